@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/internal/model/dagdef"
 )
 
 // Assets lists the assets that DAGs declare or that have events, by name.
@@ -34,7 +34,7 @@ type AssetEventParams struct {
 
 // AssetEvents lists events, the oldest first.
 type AssetEvents struct {
-	Events []schedule.AssetEvent `json:"events" nullable:"false"`
+	Events []dagdef.AssetEvent `json:"events" nullable:"false"`
 }
 
 // An AssetEventRequest says that an asset was updated. It needs the name or the URI of a known asset.
@@ -55,6 +55,6 @@ func (c *Client) AssetEvents(ctx context.Context, p AssetEventParams) (AssetEven
 }
 
 // CreateAssetEvent records an event, which may start runs.
-func (c *Client) CreateAssetEvent(ctx context.Context, r AssetEventRequest) (schedule.AssetEvent, error) {
-	return call[schedule.AssetEvent](ctx, c, to("POST", "/dag-assets/events").withBody(r).ifSupported())
+func (c *Client) CreateAssetEvent(ctx context.Context, r AssetEventRequest) (dagdef.AssetEvent, error) {
+	return call[dagdef.AssetEvent](ctx, c, to("POST", "/dag-assets/events").withBody(r).ifSupported())
 }

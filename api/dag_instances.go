@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/internal/model/dagdef"
 )
 
 // An InstanceQuery selects runs of a DAG, and task instances in each. A run must pass every filter that is given.
@@ -31,8 +31,8 @@ type Instances struct {
 
 // RunInstances is a run with the task instances that a query has selected.
 type RunInstances struct {
-	Run       schedule.RunInfo `json:"run" doc:"Without its asset events."`
-	Instances []TaskInstance   `json:"instances,omitempty"`
+	Run       dagdef.RunInfo `json:"run" doc:"Without its asset events."`
+	Instances []TaskInstance `json:"instances,omitempty"`
 }
 
 // A TaskInstance is a task in a run, or one item of a mapped task, in Airflow's terms.

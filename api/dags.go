@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/weirstream/weir/schedule"
-	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/model/dagdef"
 )
 
 // A DAGDefinition is a DAG as it is submitted.
-type DAGDefinition = schedule.DAG
+type DAGDefinition = dagdef.DAG
 
 // DAGs lists the DAGs of a cluster by name.
 type DAGs struct {
@@ -31,7 +31,7 @@ type DAG struct {
 	Paused      bool              `json:"paused,omitempty"`
 	By          string            `json:"submitted_by,omitempty"`
 	Submitted   time.Time         `json:"submitted"`
-	Backfill    *book.Backfill    `json:"backfill,omitempty"`
+	Backfill    *model.Backfill   `json:"backfill,omitempty"`
 	Runs        []Run             `json:"runs,omitempty"`
 	Grid        []GridRun         `json:"grid,omitempty"`
 	Tasks       []Task            `json:"tasks,omitempty" doc:"As the next run has them. A list of DAGs leaves them out."`
@@ -47,17 +47,17 @@ type Task struct {
 
 // A Run is one run of a DAG.
 type Run struct {
-	DAG    string     `json:"dag"`
-	ID     string     `json:"run"`
-	Kind   book.Kind  `json:"kind"`
-	Phase  book.Phase `json:"phase"`
-	Day    string     `json:"day"`
-	Start  time.Time  `json:"interval_start"`
-	End    time.Time  `json:"interval_end"`
-	Began  time.Time  `json:"began"`
-	Ended  time.Time  `json:"ended,omitzero"`
-	Queued bool       `json:"queued,omitempty" doc:"It waits because of max_active_runs, or for its time."`
-	Tasks  []TaskRun  `json:"tasks"`
+	DAG    string         `json:"dag"`
+	ID     string         `json:"run"`
+	Kind   model.RunKind  `json:"kind"`
+	Phase  model.RunPhase `json:"phase"`
+	Day    string         `json:"day"`
+	Start  time.Time      `json:"interval_start"`
+	End    time.Time      `json:"interval_end"`
+	Began  time.Time      `json:"began"`
+	Ended  time.Time      `json:"ended,omitzero"`
+	Queued bool           `json:"queued,omitempty" doc:"It waits because of max_active_runs, or for its time."`
+	Tasks  []TaskRun      `json:"tasks"`
 
 	RunID       string          `json:"run_id,omitempty" doc:"Airflow's id of the run."`
 	LogicalDate time.Time       `json:"logical_date,omitzero"`
@@ -76,30 +76,30 @@ type TaskRun struct {
 	Name   string          `json:"task"`
 	After  []string        `json:"after,omitempty"`
 	Item   int             `json:"item,omitempty" doc:"Counted from 1."`
-	Phase  book.Phase      `json:"phase"`
+	Phase  model.RunPhase  `json:"phase"`
 	Try    int             `json:"try,omitempty"`
 	Node   string          `json:"node,omitempty"`
 	Since  time.Time       `json:"since,omitzero"`
 	Due    time.Time       `json:"due,omitzero"`
 	Reason string          `json:"reason,omitempty"`
 	Result json.RawMessage `json:"result,omitempty"`
-	Tries  []book.Try      `json:"tries,omitempty"`
+	Tries  []model.Try     `json:"tries,omitempty"`
 
 	Deferred bool `json:"deferred,omitempty" doc:"It waits for an event, and uses no slot."`
 }
 
 // A GridRun is a run with only the phases of its tasks.
 type GridRun struct {
-	ID    string     `json:"run"`
-	Phase book.Phase `json:"phase"`
-	Tasks []GridTask `json:"tasks"`
-	Day   string     `json:"day"`
+	ID    string         `json:"run"`
+	Phase model.RunPhase `json:"phase"`
+	Tasks []GridTask     `json:"tasks"`
+	Day   string         `json:"day"`
 }
 
 // A GridTask is one cell of a grid.
 type GridTask struct {
-	Name  string     `json:"task"`
-	Phase book.Phase `json:"phase"`
+	Name  string         `json:"task"`
+	Phase model.RunPhase `json:"phase"`
 }
 
 // MaxRuns is how many runs one response lists at most, and by default.
@@ -148,9 +148,9 @@ type ClearRequest struct {
 
 // A MarkRequest sets the state of tasks by hand.
 type MarkRequest struct {
-	Tasks  []string   `json:"tasks,omitempty" doc:"The default is the whole run."`
-	State  book.Phase `json:"state" required:"true" enum:"success,failed"`
-	DryRun bool       `json:"dry_run,omitempty" doc:"Only return the tasks that would change."`
+	Tasks  []string       `json:"tasks,omitempty" doc:"The default is the whole run."`
+	State  model.RunPhase `json:"state" required:"true" enum:"success,failed"`
+	DryRun bool           `json:"dry_run,omitempty" doc:"Only return the tasks that would change."`
 }
 
 // TaskChanges is what clearing or marking does to a run.

@@ -4,21 +4,21 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // The types in this file have the fields of Flink's REST API. Their times are in milliseconds.
 
 // Overview counts the jobs, task managers and slots of a cluster.
 type Overview struct {
-	Jobs           map[fsm.Phase]int `json:"jobs" doc:"By phase."`
-	Cancelled      int               `json:"jobs-cancelled"`
-	Failed         int               `json:"jobs-failed"`
-	Finished       int               `json:"jobs-finished"`
-	Running        int               `json:"jobs-running" doc:"All jobs that have not ended."`
-	SlotsAvailable int               `json:"slots-available" doc:"All slots that are not drained, because jobs share slots."`
-	Slots          int               `json:"slots-total"`
-	TaskManagers   int               `json:"taskmanagers"`
+	Jobs           map[model.Phase]int `json:"jobs" doc:"By phase."`
+	Cancelled      int                 `json:"jobs-cancelled"`
+	Failed         int                 `json:"jobs-failed"`
+	Finished       int                 `json:"jobs-finished"`
+	Running        int                 `json:"jobs-running" doc:"All jobs that have not ended."`
+	SlotsAvailable int                 `json:"slots-available" doc:"All slots that are not drained, because jobs share slots."`
+	Slots          int                 `json:"slots-total"`
+	TaskManagers   int                 `json:"taskmanagers"`
 }
 
 // Config is the configuration of Flink's dashboard.

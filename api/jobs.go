@@ -4,28 +4,26 @@ import (
 	"context"
 	"io"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // The types that the job manager itself takes and reports.
 type (
 	// A JobRequest asks for a new job, or for a new version of one.
-	JobRequest = jobmanager.Request
+	JobRequest = model.Request
 	// JobInfo is a job with its plan, its operators' figures and its checkpoints.
-	JobInfo = jobmanager.Info
+	JobInfo = model.Info
 	// A Preview says what an upgrade would do to a job's state.
-	Preview = jobmanager.Preview
+	Preview = model.Preview
 	// A RefusedNode is a process that could not join the cluster.
-	RefusedNode = jobmanager.Refusal
+	RefusedNode = model.Refusal
 	// A SkipRequest names a record that a source is to skip.
-	SkipRequest = jobmanager.SkipRequest
+	SkipRequest = model.SkipRequest
 	// A Skip is the record that a SkipRequest has named.
-	Skip = jobmanager.SkipAnswer
+	Skip = model.SkipAnswer
 	// A ReplayRequest gives dead letters back to a Go job.
-	ReplayRequest = jobmanager.ReplayRequest
+	ReplayRequest = model.ReplayRequest
 )
 
 // A Job is a JobInfo with the fields of Flink's API beside it. Their times are in milliseconds.
@@ -76,8 +74,8 @@ type Upload struct {
 
 // Checkpoints are the recent checkpoints of a job.
 type Checkpoints struct {
-	Completed []fsm.EpochRecord `json:"completed" doc:"The checkpoints and savepoints that are retained."`
-	History   []checkpoint.Stat `json:"history"`
+	Completed []model.EpochRecord    `json:"completed" doc:"The checkpoints and savepoints that are retained."`
+	History   []model.CheckpointStat `json:"history"`
 }
 
 // CancelParams are the parameters of CancelJob.

@@ -5,8 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // A Lineage is the graph of all datasets, jobs and DAGs of a cluster, with their current figures. It includes those
@@ -35,7 +34,7 @@ type LineageJob struct {
 	ID          dataflow.JobID    `json:"id"`
 	Project     string            `json:"project,omitempty"`
 	Language    string            `json:"language" enum:"flow,sql,go"`
-	Phase       fsm.Phase         `json:"phase"`
+	Phase       model.Phase       `json:"phase"`
 	Changed     time.Time         `json:"changed" doc:"When its phase last changed."`
 	Restarts    int               `json:"restarts"`
 	LastFailure time.Time         `json:"last_failure,omitzero"`
@@ -53,13 +52,13 @@ type LineageJob struct {
 
 // A LineageDAG summarizes a DAG.
 type LineageDAG struct {
-	Name    string     `json:"name"`
-	Project string     `json:"project,omitempty"`
-	Paused  bool       `json:"paused,omitempty"`
-	LastRun string     `json:"last_run,omitempty"`
-	Phase   book.Phase `json:"phase,omitempty" doc:"Of the last run."`
-	Reads   []string   `json:"reads,omitempty" doc:"The ids of datasets."`
-	Writes  []string   `json:"writes,omitempty" doc:"The ids of datasets."`
+	Name    string         `json:"name"`
+	Project string         `json:"project,omitempty"`
+	Paused  bool           `json:"paused,omitempty"`
+	LastRun string         `json:"last_run,omitempty"`
+	Phase   model.RunPhase `json:"phase,omitempty" doc:"Of the last run."`
+	Reads   []string       `json:"reads,omitempty" doc:"The ids of datasets."`
+	Writes  []string       `json:"writes,omitempty" doc:"The ids of datasets."`
 }
 
 // A LineageEdge says that a job or a DAG computes one dataset from another.

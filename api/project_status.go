@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // A ProjectStatus says what is broken in a project, and what is stale because of it.
@@ -50,9 +50,9 @@ const (
 	CheckFailed       ProblemKind = "check_failed"
 	DatasetOverdue    ProblemKind = "overdue" // it has had no new rows for longer than an alert rule allows
 
-	JobBehind          = ProblemKind(jobmanager.Behind)
-	RecordsRejected    = ProblemKind(jobmanager.RecordsRejected)
-	RetractionsDropped = ProblemKind(jobmanager.RetractionsDropped)
+	JobBehind          = ProblemKind(model.Behind)
+	RecordsRejected    = ProblemKind(model.RecordsRejected)
+	RetractionsDropped = ProblemKind(model.RetractionsDropped)
 )
 
 // A DatasetState says whether a dataset is affected by a problem.

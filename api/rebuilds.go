@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // A RebuildRequest asks a job to compute some of its tables again, from the start of their inputs.
@@ -19,9 +19,9 @@ type RebuildRequest struct {
 
 // A RebuildStarted names the job that rebuilds the tables.
 type RebuildStarted struct {
-	Job     dataflow.JobID      `json:"jobid,omitempty" doc:"It is missing after a dry run."`
-	Ends    bool                `json:"ends,omitempty" doc:"All inputs of the job end, so the tables are replaced when it has finished."`
-	Readers []jobmanager.Reader `json:"append_only_readers,omitempty" doc:"The sources of running jobs that cannot follow the replacement."`
+	Job     dataflow.JobID `json:"jobid,omitempty" doc:"It is missing after a dry run."`
+	Ends    bool           `json:"ends,omitempty" doc:"All inputs of the job end, so the tables are replaced when it has finished."`
+	Readers []model.Reader `json:"append_only_readers,omitempty" doc:"The sources of running jobs that cannot follow the replacement."`
 }
 
 // RebuildTables starts a rebuild, and does not wait for it. The pipeline need not be running.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // A RecoveryRequest is the body of Recover.
@@ -35,7 +35,7 @@ type RecoveredCluster struct {
 type RecoveredPipeline struct {
 	Name       dataflow.Pipeline `json:"name"`
 	Job        dataflow.JobID    `json:"jobid,omitempty"`
-	Phase      fsm.Phase         `json:"phase,omitempty" doc:"As the store had it."`
+	Phase      model.Phase       `json:"phase,omitempty" doc:"As the store had it."`
 	Checkpoint dataflow.Epoch    `json:"checkpoint,omitempty" doc:"The newest."`
 	Resumes    bool              `json:"resumes"`
 	Problem    string            `json:"problem,omitempty" doc:"Why it was not taken over, or why its job does not resume."`

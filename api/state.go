@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // A StateRequest names state in a checkpoint of a job.
@@ -19,10 +19,10 @@ type StateRequest struct {
 
 // A StateCheckpoint says which checkpoint was read.
 type StateCheckpoint struct {
-	Pipeline dataflow.Pipeline `json:"pipeline"`
-	Epoch    dataflow.Epoch    `json:"epoch"`
-	Kind     checkpoint.Kind   `json:"kind"`
-	Time     time.Time         `json:"time"`
+	Pipeline dataflow.Pipeline    `json:"pipeline"`
+	Epoch    dataflow.Epoch       `json:"epoch"`
+	Kind     model.CheckpointKind `json:"kind"`
+	Time     time.Time            `json:"time"`
 }
 
 // A StateListing describes the keyed state in a checkpoint.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // JobSteps is a job as its author wrote it, with current figures. The operators that Weir adds are part of the step
@@ -15,7 +15,7 @@ type JobSteps struct {
 	Job      dataflow.JobID    `json:"jobid"`
 	Pipeline dataflow.Pipeline `json:"pipeline"`
 	Language string            `json:"language" enum:"flow,sql,go"`
-	Phase    fsm.Phase         `json:"phase"`
+	Phase    model.Phase       `json:"phase"`
 	Trouble  string            `json:"trouble,omitempty" doc:"What goes wrong now, although the job runs."`
 	Unknown  string            `json:"unknown,omitempty" doc:"Why the steps are Weir's operators, and not those of the job's file."`
 	Steps    []Step            `json:"steps" nullable:"false" doc:"Each comes after its inputs."`

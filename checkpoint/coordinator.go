@@ -11,41 +11,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Options configures a Coordinator. A zero field means its default.
-type Options struct {
-	Interval      time.Duration // target gap between two checkpoint starts; 10s; negative: only on demand
-	Timeout       time.Duration // a pending epoch older than this is aborted; 10m
-	MinPause      time.Duration // least gap between the end of one and the start of the next; 0
-	Tolerable     int           // consecutive aborted epochs that do not fail the attempt; 0: any number; -1: none
-	MaxUnfinished int           // complete epochs whose commits are not all answered; 3
-	RepeatCommit  time.Duration // an unanswered Commit is sent again after this; 5s
-	// CommitTimeout is how long no epoch may be opened for want of commits that keep
-	// failing; then the job stops with the sink's reason. 2m; negative: for ever.
-	CommitTimeout time.Duration
-}
-
-// DefaultInterval is Options.Interval where it is not given.
-const DefaultInterval = 10 * time.Second
-
-func (o Options) withDefaults() Options {
-	o.Interval = cmp.Or(o.Interval, DefaultInterval)
-	o.Timeout = cmp.Or(o.Timeout, 10*time.Minute)
-	o.MaxUnfinished = cmp.Or(o.MaxUnfinished, 3)
-	o.RepeatCommit = cmp.Or(o.RepeatCommit, 5*time.Second)
-	o.CommitTimeout = cmp.Or(o.CommitTimeout, 2*time.Minute)
-	return o
-}
-
-// Validate reports every fault of o.
-func (o Options) Validate() error {
-	o = o.withDefaults()
-	if o.Timeout < 0 || o.MinPause < 0 || o.Tolerable < -1 || o.MaxUnfinished < 1 || o.RepeatCommit < 0 {
-		return fmt.Errorf("checkpoint: options are out of range: Timeout %v, MinPause %v, RepeatCommit %v must not be negative, Tolerable %d at least -1, MaxUnfinished %d at least 1",
-			o.Timeout, o.MinPause, o.RepeatCommit, o.Tolerable, o.MaxUnfinished)
-	}
-	return nil
-}
-
 // Unfinished is a complete epoch whose prepared output is not all committed.
 type Unfinished struct {
 	Epoch   dataflow.Epoch
@@ -66,19 +31,6 @@ func HandlesOf(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.CommitH
 		})
 	}
 	return out
-}
-
-// A Stat is the record of one epoch, for people.
-type Stat struct {
-	Epoch    dataflow.Epoch `json:"epoch"`
-	Kind     Kind           `json:"kind"`
-	Status   string         `json:"status"` // in_progress, completed, finished, aborted
-	Reason   string         `json:"reason,omitempty"`
-	Started  time.Time      `json:"started"`
-	Duration time.Duration  `json:"duration_ns"` // until complete or aborted
-	Bytes    int64          `json:"bytes"`       // of all files named
-	NewBytes int64          `json:"new_bytes"`   // uploaded for it
-	Held     time.Duration  `json:"held_ns"`     // the longest that it kept a subtask from its rows
 }
 
 const keepStats = 64
@@ -157,7 +109,7 @@ type committing struct {
 
 // NewCoordinator returns a Coordinator without an attempt.
 func NewCoordinator(opts Options) *Coordinator {
-	return &Coordinator{opts: opts.withDefaults()}
+	return &Coordinator{opts: opts.WithDefaults()}
 }
 
 // Stats returns the newest records, oldest first.

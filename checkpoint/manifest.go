@@ -15,19 +15,6 @@ import (
 // ManifestVersion is the format written; readers refuse newer ones.
 const ManifestVersion = 1
 
-// Kind says why an epoch was opened.
-type Kind string
-
-// The kinds of epochs.
-const (
-	Periodic  Kind = "checkpoint" // by the interval; retention applies
-	OnDemand  Kind = "on-demand"  // asked for; retention applies
-	Savepoint Kind = "savepoint"  // asked for and owned by the user; kept until disposed of
-	Suspend   Kind = "suspend"    // of an orderly shutdown, resumed by the next start; retention applies
-	Final     Kind = "final"      // after the end of all input
-	Adopted   Kind = "adopted"    // copied from a savepoint that another pipeline or cluster owns; retention applies
-)
-
 // A Manifest names everything that one epoch consists of. It is immutable and
 // lies at ManifestKey.
 type Manifest struct {
@@ -61,15 +48,6 @@ func (m *Manifest) Committed() dataflow.Epoch {
 		return m.Origin.Epoch
 	}
 	return m.Epoch
-}
-
-// A Ref names a published manifest.
-type Ref struct {
-	Epoch dataflow.Epoch `json:"epoch"`
-	Kind  Kind           `json:"kind"`
-	Key   string         `json:"key"`  // object key of the manifest
-	Hash  string         `json:"hash"` // SHA-256 of its bytes, hex
-	Bytes int64          `json:"bytes"`
 }
 
 // EpochDir returns the folder that holds the objects of an epoch.

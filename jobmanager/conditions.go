@@ -2,7 +2,6 @@ package jobmanager
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -12,49 +11,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A Condition is a reason why the results of a running job are missing, outdated or wrong. The leader derives
-// conditions from the operators' reports. Status, metrics and alerts all show the same ones.
-type Condition struct {
-	Kind     ConditionKind       `json:"kind"`
-	Operator dataflow.OperatorID `json:"operator,omitempty"` // empty if it is about the job's commits
-	Since    time.Time           `json:"since"`
-	Text     string              `json:"text"`
-	Count    int64               `json:"count,omitempty"` // the lag, the rejected records or the dropped retractions
-}
-
-// A ConditionKind says what a Condition is. Later versions may add kinds.
-type ConditionKind string
-
-// The kinds of conditions.
-const (
-	RetractionsDropped ConditionKind = "retractions_dropped"
-	Blocked            ConditionKind = "job_blocked" // an external system does not answer, or refuses requests
-	RecordsRejected    ConditionKind = "records_rejected"
-	Behind             ConditionKind = "behind"
-)
-
 // ConditionKinds returns all kinds, causes before their likely effects.
 func ConditionKinds() []ConditionKind {
 	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind}
-}
-
-// String returns the text with the count.
-func (c Condition) String() string {
-	switch {
-	case c.Count == 0:
-		return c.Text
-	case c.Kind == Behind:
-		return fmt.Sprintf("%s (its lag is %d)", c.Text, c.Count)
-	}
-	return fmt.Sprintf("%s (%d so far)", c.Text, c.Count)
-}
-
-// HeldUp returns Trouble, unless that only repeats conditions under which the job still makes progress.
-func (i *Info) HeldUp() string {
-	if i.ofConditions {
-		return ""
-	}
-	return i.Trouble
 }
 
 func describeConditions(all []Condition) string {

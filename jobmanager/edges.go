@@ -9,18 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/control"
 )
 
-// EdgeInfo sums what passes from one operator to another.
-type EdgeInfo struct {
-	From     dataflow.OperatorID `json:"from"`
-	To       dataflow.OperatorID `json:"to"`
-	Chained  bool                `json:"chained,omitempty"` // both run in one subtask: rows pass in memory
-	Rows     int64               `json:"rows"`
-	Rate     float64             `json:"rows_per_second"`
-	Waiting  int64               `json:"rows_waiting"` // that From has made and To has not taken
-	Held     float64             `json:"backpressured"`
-	WaitsFor string              `json:"waits_for,omitempty"` // what keeps To from taking them
-}
-
 // sumEdges returns the edges of a job's graph in their order. i.Operators are known.
 func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 	graph, exchanged := &i.Plan.Graph, make([]int, len(i.Plan.Edges))
@@ -72,18 +60,18 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 	}
 	for n := range out {
 		if out[n].Held >= mostly {
-			out[n].WaitsFor = i.waitsFor(out, n)
+			out[n].WaitsFor = waitsFor(i, out, n)
 		}
 	}
 	return out
 }
 
 // waitsFor follows rows that wait to what they wait for.
-func (i *Info) waitsFor(edges []EdgeInfo, n int) string {
+func waitsFor(i *Info, edges []EdgeInfo, n int) string {
 	var path []string
 	for range edges {
 		to := edges[n].To
-		if op := i.operator(to); op.Kind == dataflow.KindSink {
+		if op := operatorOf(i, to); op.Kind == dataflow.KindSink {
 			path = append(path, destination(op)+" to take rows")
 			break
 		}
@@ -96,7 +84,7 @@ func (i *Info) waitsFor(edges []EdgeInfo, n int) string {
 	return strings.Join(path, ", which waits for ")
 }
 
-func (i *Info) operator(name dataflow.OperatorID) *dataflow.Operator {
+func operatorOf(i *Info, name dataflow.OperatorID) *dataflow.Operator {
 	n := slices.IndexFunc(i.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Name == name })
 	return &i.Plan.Graph.Operators[n]
 }

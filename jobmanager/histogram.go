@@ -8,13 +8,6 @@ import (
 // heldBuckets are upper bounds of a Histogram, in seconds.
 var heldBuckets = [...]float64{10e-6, 25e-6, 50e-6, 100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-3, 10e-3, 25e-3, 50e-3, 100e-3, 250e-3, 1}
 
-// A Histogram counts times, as Prometheus does.
-type Histogram struct {
-	Count   uint64             `json:"count"`
-	Sum     float64            `json:"sum_seconds"`
-	Buckets map[float64]uint64 `json:"-"` // by upper bound in seconds, each with those below
-}
-
 // histogram is filled by one goroutine and read by any.
 type histogram struct {
 	mu     sync.Mutex

@@ -49,13 +49,6 @@ func (m *Manager) SetNodes(nodes []job.Node) {
 	m.tellNodes()
 }
 
-// A Refusal is a process that could not join the cluster.
-type Refusal struct {
-	Name   string    `json:"name"`
-	Reason string    `json:"reason"`
-	At     time.Time `json:"at"`
-}
-
 // refusalsFor is how long users are told of one.
 const refusalsFor = 10 * time.Minute
 

@@ -11,33 +11,6 @@ import (
 	"github.com/weirstream/weir/jobmanager/job"
 )
 
-// A Preview says what would become of a job's state if the job went on with another pack.
-type Preview struct {
-	Job    dataflow.JobID `json:"jobid"`
-	Epoch  dataflow.Epoch `json:"epoch,omitempty"` // the checkpoint that was looked at; 0: the job has none yet
-	States []job.Fate     `json:"states"`
-	// Refused says why it could not go on, or not without a loss; "": it could.
-	Refused string `json:"refused,omitempty"`
-
-	// Nodes and Readers are those of an SQL job.
-	Nodes   []NodeFate `json:"nodes,omitempty"`
-	Readers []Reader   `json:"append_only_readers,omitempty"`
-}
-
-// A NodeFate says whether the state of a node of an SQL job is reused, rebuilt, retired, empty or dropped.
-type NodeFate struct {
-	Node string `json:"node"`
-	Fate string `json:"fate"`
-	Why  string `json:"why"`
-}
-
-// A Reader is a source that takes only the appends of a view whose rows an upgrade replaces.
-type Reader struct {
-	Pipeline dataflow.Pipeline   `json:"pipeline"`
-	Source   dataflow.OperatorID `json:"source"`
-	Table    string              `json:"table"`
-}
-
 // Preview compares a submission with the state of a job, lets the nodes look at what it would read
 // and write if that runs, and starts nothing.
 func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) (*Preview, error) {

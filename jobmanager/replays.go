@@ -18,23 +18,6 @@ const (
 	MaxReplayBytes   = 1 << 20 // of all records
 )
 
-// A ReplayRequest sends dead letters back to the operators of a running Go job.
-type ReplayRequest struct {
-	// Follows is ReplayInfo.Number as it was before the letters were read from the queue.
-	Follows int               `json:"follows"`
-	Letters []dataflow.Letter `json:"letters,omitempty"`
-	Cancel  bool              `json:"cancel,omitempty"` // withdraws that replay instead
-}
-
-// ReplayInfo describes the newest replay of a job. It has no record of the job's data.
-type ReplayInfo struct {
-	Number  int       `json:"number"`
-	Letters int       `json:"letters"` // 0: it was canceled
-	Pending bool      `json:"pending"` // its output is not committed yet
-	By      string    `json:"by,omitempty"`
-	At      time.Time `json:"at"`
-}
-
 func replayInfo(j *fsm.Job, p *fsm.Pipeline) ReplayInfo {
 	r := j.Replay
 	if r == nil {
@@ -50,7 +33,7 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 	if err != nil {
 		return "", err
 	}
-	if err := req.validate(j); err != nil {
+	if err := validateReplay(req, j); err != nil {
 		return "", err
 	}
 	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Request: fmt.Sprintf("%d-%016x", r.m.term, r.m.jitter.mark())}
@@ -62,7 +45,7 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 	})
 }
 
-func (req ReplayRequest) validate(j *fsm.Job) error {
+func validateReplay(req ReplayRequest, j *fsm.Job) error {
 	bytes, g := 0, &j.Plan.Graph
 	for _, l := range req.Letters {
 		bytes += len(l.Record)

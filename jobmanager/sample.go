@@ -38,7 +38,7 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 	port := i.Plan.Graph.Edges[n].Port
 	id, came := d.view.ask()
 	defer d.view.asked(id)
-	for _, node := range i.nodes {
+	for _, node := range i.Hints.Nodes {
 		m.say(control.Start{To: control.To{Job: i.ID, Attempt: i.Attempt, Node: node}, Sample: &control.Sample{ID: id, Operator: from, Port: port}})
 	}
 	late := m.opts.Clock.NewTimer(sampleWithin)

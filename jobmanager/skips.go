@@ -12,23 +12,6 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A SkipRequest asks that a source skips one record.
-type SkipRequest struct {
-	Source dataflow.OperatorID `json:"source" required:"true"`
-	// Split is the id of a split, or the part after a slash if that is unique: a partition's number, a file's name.
-	Split  string `json:"split" required:"true"`
-	Offset *int64 `json:"offset" required:"true"`
-	Cancel bool   `json:"cancel,omitempty"` // withdraws the same request
-}
-
-// A SkipAnswer says which record a SkipRequest has named.
-type SkipAnswer struct {
-	dataflow.Skip
-	Job dataflow.JobID `json:"jobid"`
-	// Restarts is false if the job is over or suspended. The skip then applies when the pipeline runs again.
-	Restarts bool `json:"restarts"`
-}
-
 // Skip records that a source of a job must skip a record, and restarts the job if it is live. by names the user.
 func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by string) (SkipAnswer, error) {
 	j, err := r.find(name)

@@ -132,14 +132,6 @@ func (v *view) message(m control.Message, now time.Time) {
 	}
 }
 
-// A Start is how an attempt came to run.
-type Start struct {
-	Attempt  dataflow.Attempt
-	Began    time.Time      // when it was first deployed, be it as a head start
-	Ran      time.Time      // when the log had it as running
-	Restored dataflow.Epoch // 0: it began without state
-}
-
 // startsKept is how many of a job are remembered.
 const startsKept = 20
 
@@ -230,101 +222,6 @@ func (v *view) outside() string {
 	return strings.Join(all, "; ")
 }
 
-// Info is a job as users see it.
-type Info struct {
-	ID          dataflow.JobID                 `json:"id"`
-	Pipeline    dataflow.Pipeline              `json:"pipeline"`
-	Mark        string                         `json:"-"` // of its submission
-	Phase       fsm.Phase                      `json:"phase"`
-	Reason      string                         `json:"reason,omitempty"`   // of the last failure, or why it is over
-	Trouble     string                         `json:"trouble,omitempty"`  // what goes wrong now, though the job runs
-	Stays       string                         `json:"stays,omitempty"`    // why it has not left a task manager that is drained
-	Progress    string                         `json:"progress,omitempty"` // of what the job waits for before it runs
-	Attempt     dataflow.Attempt               `json:"attempt"`
-	Restarts    int                            `json:"restarts"`
-	Submitted   time.Time                      `json:"submitted"`
-	Changed     time.Time                      `json:"changed"`
-	Plan        dataflow.Plan                  `json:"plan"`
-	Params      map[string]string              `json:"params,omitempty"`
-	Settings    map[string]string              `json:"settings,omitempty"` // its own connections
-	Pack        string                         `json:"pack,omitempty"`     // checksum of its code
-	Options     fsm.Options                    `json:"options"`
-	Resumed     *fsm.Resumed                   `json:"resumed,omitempty"` // what it went on from; null: it began without state
-	Notes       []string                       `json:"notes,omitempty"`   // what restores found otherwise than the checkpoint had it
-	After       dataflow.Epoch                 `json:"after,omitempty"`   // later epochs are the job's own, others of earlier jobs of its pipeline
-	Epochs      []fsm.EpochRecord              `json:"epochs,omitempty"`  // complete and kept, of the pipeline until the job was over
-	Checkpoints []checkpoint.Stat              `json:"checkpoints,omitempty"`
-	Aborted     int64                          `json:"checkpoints_failed"` // since this job manager leads
-	Sinks       map[dataflow.OperatorID]string `json:"sinks,omitempty"`    // newest commit of each
-	Bypassed    map[dataflow.OperatorID]int    `json:"-"`                  // sinks that each failover passes over
-	Held        Histogram                      `json:"held"`               // times that epochs kept subtasks from their rows
-	Shares      []job.Share                    `json:"task_managers,omitempty"`
-	Operators   []OperatorInfo                 `json:"operators,omitempty"`
-	Slowest     []dataflow.OperatorID          `json:"slowest,omitempty"` // the operator, or else the chain, that the others wait for
-	Edges       []EdgeInfo                     `json:"edges,omitempty"`
-	Failures    []Failure                      `json:"failures,omitempty"`  // the last ones, newest last
-	Handovers   []fsm.Handover                 `json:"handovers,omitempty"` // likewise
-	Skips       []fsm.Skip                     `json:"skips,omitempty"`     // requested for this job
-	Replay      ReplayInfo                     `json:"replay,omitzero"`
-	Starts      []Start                        `json:"-"`                   // likewise, of attempts that this job manager deployed
-	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
-
-	Conditions []Condition `json:"conditions,omitempty"`
-	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
-
-	ofConditions bool // Trouble repeats Conditions, none of which is Blocked
-
-	nodes     []string // that told of its rows
-	outdated  bool     // Trouble is of subtasks that report nothing: they restart, or their node is silent
-	ofCommits bool     // Trouble is about commits that fail or take long
-	ofSources bool     // Trouble repeats what sources wait for
-	ofSteps   bool     // the operators stand for steps: see WhyOfStep
-}
-
-// A Failure is what ended attempts, one after the other for the same reason.
-type Failure struct {
-	Since  time.Time `json:"since"`
-	Last   time.Time `json:"last"`
-	Times  int       `json:"times"`
-	Reason string    `json:"reason"`
-}
-
-// Own returns those of Epochs that the job itself took.
-func (i *Info) Own() []fsm.EpochRecord {
-	first := slices.IndexFunc(i.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > i.After && e.Kind != checkpoint.Adopted })
-	if first < 0 {
-		return nil
-	}
-	return i.Epochs[first:]
-}
-
-// OperatorInfo sums the subtasks of one operator.
-type OperatorInfo struct {
-	Operator  dataflow.OperatorID `json:"operator"`
-	In        int64               `json:"rows_in"`
-	Out       int64               `json:"rows_out"`
-	InRate    float64             `json:"rows_in_per_second"`
-	OutRate   float64             `json:"rows_out_per_second"`
-	Watermark int64               `json:"watermark"`
-	HeldBy    string              `json:"watermark_held_by,omitempty"` // the input, or split, that holds it back
-	Lag       int64               `json:"lag"`
-	LagKnown  bool                `json:"-"` // a subtask has told its lag: a source that is only opening has none yet
-	State     int64               `json:"state_bytes"`
-	Busy      float64             `json:"busy"`                    // of the busiest subtask
-	Held      float64             `json:"backpressured"`           // of the most held subtask
-	HotShare  float64             `json:"hot_key_share,omitempty"` // of the rows of a subtask, most of which have one key; 0: none has such a key
-	Counts    map[string]int64    `json:"counts,omitempty"`
-}
-
-// Late returns how many rows came after their windows had closed and were dropped, or when
-// rows that they were to be joined with may have been forgotten.
-func (i *Info) Late() (n int64) {
-	for _, o := range i.Operators {
-		n += o.Counts["late_records_dropped_total"] + o.Counts["late_records_joined_total"]
-	}
-	return n
-}
-
 // Jobs returns every job, oldest first.
 func (m *Manager) Jobs() []Info {
 	var out []Info
@@ -393,17 +290,17 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if halted == "" && (j.Phase == fsm.Running || j.Phase == fsm.Stopping) {
 		halted = v.quiet(at)
 	}
-	i.Stays, i.Shares, i.outdated = v.stays, v.shares, halted != ""
+	i.Stays, i.Shares, i.Hints.Outdated = v.stays, v.shares, halted != ""
 	i.Trouble, i.Progress, i.Held, i.Notes = cmp.Or(halted, v.trouble, v.standby(), v.outside()), cmp.Or(v.copies, v.resting), v.held.snapshot(), slices.Clone(v.notes)
 	i.Checkpoints, i.Sinks, i.Starts = slices.Clone(v.stats), maps.Clone(v.results), slices.Clone(v.starts)
 	i.Bypassed = maps.Clone(v.bypassed)
-	i.ofCommits, i.ofSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
+	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
 	if i.Trouble == "" && j.Phase == fsm.Running {
-		i.Trouble, i.ofConditions = describeConditions(i.Conditions), true
+		i.Trouble, i.Hints.OfConditions = describeConditions(i.Conditions), true
 	}
 	i.Aborted = v.aborted.n
-	i.nodes = slices.Sorted(maps.Keys(v.reports))
+	i.Hints.Nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)
 	for n := range i.Operators {

@@ -105,7 +105,7 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		say("the job is %s%s%s", j.Phase, after(": ", j.Progress), after(": ", line))
 		return out
 	}
-	if j.outdated { // what its subtasks said last is of before
+	if j.Hints.Outdated { // what its subtasks said last is of before
 		line, _, _ := strings.Cut(j.Trouble, "\n")
 		return []string{line}
 	}
@@ -122,12 +122,12 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		}
 		if s.Outside != "" {
 			waits = true
-			say("%s waits: %s", j.nameOf(s.Operator, s.Subtask), s.Outside)
+			say("%s waits: %s", subtaskName(j, s.Operator, s.Subtask), s.Outside)
 		}
 	}
 	switch {
-	case j.Trouble == "", waits && j.ofSources:
-	case j.ofCommits:
+	case j.Trouble == "", waits && j.Hints.OfSources:
+	case j.Hints.OfCommits:
 		say("output waits to be committed: %s", j.Trouble)
 	default:
 		say("%s", j.Trouble)
@@ -137,13 +137,13 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		return out
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Busy, b.Busy) }); s.Busy >= mostly && bottleneck == "" {
-		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", j.nameOf(s.Operator, s.Subtask), s.Busy*100, after(" on ", s.Node))
+		say("%s is busy %.0f %% of the time%s: weir rescale can spread its keys over more subtasks", subtaskName(j, s.Operator, s.Subtask), s.Busy*100, after(" on ", s.Node))
 	}
 	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.HotShare, b.HotShare) }); s.HotShare > 0 {
-		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", j.nameOf(s.Operator, s.Subtask), s.HotShare*100)
+		say("%s gets %.0f %% of its rows with one key, which more subtasks cannot share", subtaskName(j, s.Operator, s.Subtask), s.HotShare*100)
 	}
-	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= mostly && !j.is(operator, dataflow.KindSink) && bottleneck == "" {
-		say("%s is backpressured %.0f %% of the time%s", j.nameOf(s.Operator, s.Subtask), s.Held*100, after(": it waits for ", names(j.Slowest)))
+	if s := slices.MaxFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Held, b.Held) }); s.Held >= mostly && !hasKind(j, operator, dataflow.KindSink) && bottleneck == "" {
+		say("%s is backpressured %.0f %% of the time%s", subtaskName(j, s.Operator, s.Subtask), s.Held*100, after(": it waits for ", names(j.Slowest)))
 	}
 	for _, e := range j.Edges {
 		if e.WaitsFor != "" {
@@ -151,16 +151,16 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 		}
 	}
 	if i := slices.IndexFunc(own, func(s SubtaskInfo) bool { return s.Early }); i >= 0 {
-		say("%s is paused by watermark alignment until slower sources have caught up in event time", j.nameOf(own[i].Subtask.Chain, own[i].Subtask))
+		say("%s is paused by watermark alignment until slower sources have caught up in event time", subtaskName(j, own[i].Subtask.Chain, own[i].Subtask))
 	}
 	for _, s := range own {
 		if s.Awaits != "" {
-			say("%s is aligning a checkpoint and waits for the barrier from %s", j.nameOf(s.Operator, s.Subtask), s.Awaits)
+			say("%s is aligning a checkpoint and waits for the barrier from %s", subtaskName(j, s.Operator, s.Subtask), s.Awaits)
 			break
 		}
 	}
 	if s := slices.MinFunc(own, func(a, b SubtaskInfo) int { return cmp.Compare(a.Watermark, b.Watermark) }); s.Timer != 0 && s.Watermark < s.Timer {
-		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", j.nameOf(s.Operator, s.Subtask), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
+		say("%s has its next window or timer due at %s or soon after, and its watermark is %s%s", subtaskName(j, s.Operator, s.Subtask), at(s.Timer), at(s.Watermark), after(", held back by ", holding(j, s, all)))
 	}
 	out = append(out, whyOfCounts(own)...)
 	if !waits && own[0].Lag == 0 && !slices.ContainsFunc(own, func(s SubtaskInfo) bool { return s.Lag != 0 }) {
@@ -177,9 +177,9 @@ const mostly = 0.5
 
 func (s *SubtaskInfo) name() string { return fmt.Sprintf("%s/%d", s.Operator, s.Subtask.Index) }
 
-// nameOf returns the words for one subtask of an operator.
-func (i *Info) nameOf(op dataflow.OperatorID, s dataflow.SubtaskID) string {
-	if !i.ofSteps {
+// subtaskName returns the words for one subtask of an operator.
+func subtaskName(i *Info, op dataflow.OperatorID, s dataflow.SubtaskID) string {
+	if !i.Hints.OfSteps {
 		return fmt.Sprintf("%s/%d", op, s.Index)
 	}
 	if o := i.Plan.Graph.Operator(op); o != nil && o.Parallelism == 1 {
@@ -191,7 +191,7 @@ func (i *Info) nameOf(op dataflow.OperatorID, s dataflow.SubtaskID) string {
 // holders follows what holds event time back, from subtask to subtask, to the split that it began with.
 func holders(j *Info, s SubtaskInfo, all []SubtaskInfo) (subtasks []string, source dataflow.OperatorID, split string) {
 	for by := cmp.Or(s.HeldBy, silent(j, s, all)); by != "" && len(subtasks) <= len(all); by = s.HeldBy {
-		if j.is(s.Subtask.Chain, dataflow.KindSource) {
+		if hasKind(j, s.Subtask.Chain, dataflow.KindSource) {
 			return subtasks, s.Subtask.Chain, by
 		}
 		subtasks = append(subtasks, by)
@@ -222,7 +222,7 @@ func holding(j *Info, s SubtaskInfo, all []SubtaskInfo) string {
 	return strings.Join(path, ", which is held back by ")
 }
 
-func (i *Info) is(op dataflow.OperatorID, kind dataflow.OpKind) bool {
+func hasKind(i *Info, op dataflow.OperatorID, kind dataflow.OpKind) bool {
 	return slices.ContainsFunc(i.Plan.Graph.Operators, func(o dataflow.Operator) bool { return o.Name == op && o.Kind == kind })
 }
 

@@ -28,15 +28,15 @@ func whyOfBottleneck(j *Info, all []SubtaskInfo, operator dataflow.OperatorID) s
 	case slow.Operator != operator:
 		return fmt.Sprintf("%s runs in one chain with %s, which is the bottleneck", operator, slow.Operator)
 	}
-	name := j.nameOf(operator, slow.Subtask)
-	if j.ofSteps {
+	name := subtaskName(j, operator, slow.Subtask)
+	if j.Hints.OfSteps {
 		name = strings.Replace(name, string(operator), "it", 1)
 	}
 	is := fmt.Sprintf("%s is the bottleneck: %s", operator, name)
 	switch {
 	case slow.Working >= slow.Saturated:
 		return fmt.Sprintf("%s is busy %.0f %% of the time%s; weir rescale can spread its rows over more subtasks", is, percent, after(" on ", slow.Node))
-	case j.is(operator, dataflow.KindSink):
+	case hasKind(j, operator, dataflow.KindSink):
 		return fmt.Sprintf("%s waits %.0f %% of the time for its destination to take rows", is, percent)
 	}
 	return fmt.Sprintf("%s waits %.0f %% of the time for answers, with as many calls in flight as it may have", is, percent)

@@ -14,11 +14,11 @@ func WhyOfStep(j Info, all []SubtaskInfo, step dataflow.OperatorID, first ...str
 	var own []EdgeInfo
 	for n, e := range j.Edges {
 		if e.From == step && e.Held >= mostly {
-			e.WaitsFor = j.waitsFor(j.Edges, n)
+			e.WaitsFor = waitsFor(&j, j.Edges, n)
 			own = append(own, e)
 		}
 	}
-	j.Edges, j.ofSteps = own, true
+	j.Edges, j.Hints.OfSteps = own, true
 	if slices.Contains(j.Slowest, step) && whyOfBottleneck(&j, all, step) == "" {
 		first = append(first, fmt.Sprintf("%s takes the most time of the steps that share a busy subtask", step))
 	}
@@ -35,7 +35,7 @@ type Wait struct {
 
 // WaitOf returns the earliest window or timer of some operators that the watermark has not reached.
 func WaitOf(j *Info, all []SubtaskInfo, operators []dataflow.OperatorID) (w Wait, waits bool) {
-	if j.Phase != fsm.Running && j.Phase != fsm.Stopping || j.outdated {
+	if j.Phase != fsm.Running && j.Phase != fsm.Stopping || j.Hints.Outdated {
 		return w, false
 	}
 	for _, s := range all {

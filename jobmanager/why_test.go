@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -41,7 +42,7 @@ func TestWhy(t *testing.T) {
 		"what follows is":   {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Held = 0.9 })}, "sums/0 is backpressured 90 % of the time: it waits for out"},
 		"a barrier":         {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Awaits = "events/1" })}, "waits for the barrier from events/1"},
 		"it is aligned":     {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Early = true })}, "until slower sources have caught up"},
-		"a region restarts": {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", outdated: true}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
+		"a region restarts": {Info{Phase: fsm.Running, Trouble: "1 of 4 subtasks restart: panic\nits stack", Hints: model.Hints{Outdated: true}}, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) { r.Busy = 1 })}, "1 of 4 subtasks restart: panic"},
 		"it has failed":     {Info{Phase: fsm.Failed, Reason: "panic; its restart strategy is none\nits stack"}, nil, "the job is failed: panic; its restart strategy is none; weir info has the rest"},
 		"calls are in flight": {running, []SubtaskInfo{sub("sums", 0, func(r *control.OperatorReport) {
 			r.Counts = map[string]int64{"calls_started_total": 9, "calls_finished_total": 2}
@@ -55,7 +56,7 @@ func TestWhy(t *testing.T) {
 		"the job waits":       {Info{Phase: fsm.Created, Progress: "3 slots are missing"}, nil, "the job is created: 3 slots are missing"},
 		"it waits to restart": {Info{Phase: fsm.Restarting, Progress: "until noon", Reason: "no disk"}, nil, "the job is restarting: until noon: no disk"},
 		"it got over a fault": {Info{Phase: fsm.Finished, Reason: "a secret failure"}, nil, "the job is finished"},
-		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer", ofSources: true}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
+		"a server is away":    {Info{Phase: fsm.Running, Trouble: "events: no answer", Hints: model.Hints{OfSources: true}}, []SubtaskInfo{sub("events", 0, func(r *control.OperatorReport) { r.Outside = "no answer" }), sub("sums", 0, none)}, "events/0 waits: no answer"},
 		"commits are refused": {Info{Phase: fsm.Running, Trouble: "the table is locked"}, []SubtaskInfo{sub("sums", 0, none)}, "the table is locked"},
 	} {
 		if got := strings.Join(why(&c.job, c.all, "sums"), "\n"); !strings.Contains(got, c.want) || strings.Count(got, "\n") > 0 {

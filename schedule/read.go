@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -170,7 +171,7 @@ func (r *reader) rule(n *yaml.Node) {
 	times, err := r.dag.Schedule.Times()
 	if err != nil {
 		r.At(n, "%s", err)
-	} else if !times.end.IsZero() && times.end.Before(times.start) {
+	} else if times.EndsBeforeStart() {
 		r.At(n, "the schedule ends before it starts")
 	}
 }
@@ -252,7 +253,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 			if t.Wait.DAG == "" && (len(t.Wait.Tasks) > 0 || t.Wait.Earlier != 0) {
 				r.At(n, "tasks and earlier refer to another DAG: wait: {dag: NAME, tasks: [load]}")
 			}
-			if _, err := clockTime(t.Wait.Until); err != nil {
+			if _, err := dagdef.ClockTime(t.Wait.Until); err != nil {
 				r.At(n, "%s", err)
 			}
 			for key, value := range yamlfile.Pairs(n) {
@@ -393,7 +394,7 @@ func (r *reader) applyDialect(t *Task, name *yaml.Node, own string) {
 	case !isSQL && own != "":
 		r.At(name, "dialect applies only to sql tasks: remove it from task %s", t.Name)
 	case isSQL && cmp.Or(own, r.dialect) == "spark":
-		t.Process.Command = append(t.Process.Command, sparkFlag)
+		t.Process.Command = append(t.Process.Command, dagdef.SparkFlag)
 	}
 }
 

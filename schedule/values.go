@@ -1,10 +1,6 @@
 package schedule
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
 	"regexp"
 	"strings"
@@ -93,57 +89,3 @@ func (v *Values) expand(text string, literal func(data string) string) string {
 
 // MaxConf bounds the conf of a run, in bytes.
 const MaxConf = 64 << 10
-
-// plainDollars rewrites the escaped dollar sign with which the placeholder of a secret starts in stored JSON.
-var plainDollars = strings.NewReplacer(`\\`, `\\`, `\u0024`, `$`)
-
-// PlainObject checks that JSON is an object of at most limit bytes, and returns it in a form in which nothing stands for
-// a secret. It returns nil for no text and for null.
-func PlainObject(raw json.RawMessage, limit int) (json.RawMessage, error) {
-	var compact bytes.Buffer
-	switch err := json.Compact(&compact, raw); {
-	case len(raw) == 0 || compact.String() == "null":
-		return nil, nil
-	case err != nil || compact.Bytes()[0] != '{':
-		return nil, errors.New(`want a JSON object, such as {"region": "north"}`)
-	case compact.Len() > limit:
-		return nil, fmt.Errorf("it has %d bytes, and the limit is %d: store the data in a file, and pass its name", compact.Len(), limit)
-	}
-	return json.RawMessage(plainDollars.Replace(compact.String())), nil
-}
-
-// clockTime reads a time of the day, 15:04.
-func clockTime(text string) (time.Duration, error) {
-	if text == "" {
-		return 0, nil
-	}
-	t, err := time.Parse("15:04", text)
-	if err != nil {
-		return 0, fmt.Errorf("%q is no time of the day: write it as 06:30", text)
-	}
-	return time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute, nil
-}
-
-// Until returns when a Wait for a time of the day ends, for a run whose interval ends at end.
-func (w *Wait) until(end time.Time) time.Time {
-	d, err := clockTime(w.Until)
-	if err != nil || w.Until == "" {
-		return end
-	}
-	return time.Date(end.Year(), end.Month(), end.Day(), int(d/time.Hour), int(d%time.Hour/time.Minute), 0, 0, end.Location())
-}
-
-// Over tells whether the times of w have passed, for a run whose interval ends at end and a
-// task that began at began.
-func (w *Wait) Over(now, began, end time.Time) bool {
-	return !now.Before(began.Add(w.For)) && !now.Before(w.until(end))
-}
-
-// Ends returns when the times of w have passed, as Over has them.
-func (w *Wait) Ends(began, end time.Time) time.Time {
-	a, b := began.Add(w.For), w.until(end)
-	if a.After(b) {
-		return a
-	}
-	return b
-}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -70,7 +71,7 @@ func checkRunRequest(q *api.RunRequest) (err error) {
 	case q.Reset && q.RunID == "" && !dated:
 		return errors.New("reset needs the run id or the logical date of the run")
 	}
-	if q.Conf, err = schedule.PlainObject(q.Conf, schedule.MaxConf); err != nil {
+	if q.Conf, err = dagdef.PlainObject(q.Conf, schedule.MaxConf); err != nil {
 		return fmt.Errorf("conf: %w", err)
 	}
 	return nil

@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"net/http"
-	"path"
 	"reflect"
 	"regexp"
 	"slices"
@@ -55,20 +54,6 @@ func describe(operations []operation) *huma.OpenAPI {
 
 // schemaPrefix begins each reference to a schema.
 const schemaPrefix = "#/components/schemas/"
-
-// newRegistry names the types of package api as they are called there, and others with their package in front.
-func newRegistry() huma.Registry {
-	return huma.NewMapRegistry(schemaPrefix, func(t reflect.Type, hint string) string {
-		for t.Kind() == reflect.Pointer {
-			t = t.Elem()
-		}
-		name, pkg := huma.DefaultSchemaNamer(t, hint), path.Base(t.PkgPath())
-		if t.Name() == "" || pkg == "api" || pkg == "web" {
-			return name
-		}
-		return strings.ToUpper(pkg[:1]) + pkg[1:] + name
-	})
-}
 
 // jsonFields returns the fields of a struct that encoding/json writes, by their names there.
 func jsonFields(t reflect.Type) map[string]reflect.StructField {

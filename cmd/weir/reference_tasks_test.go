@@ -82,7 +82,7 @@ func TestReferenceTaskVariables(t *testing.T) {
 	}
 	context := findInSource(t, python+"_context.py", `(?s)\ndef context\(.*?\n    values = \{(.*?)\n    \}`)
 	older := findInSource(t, python+"_context.py", `(?s)\ndef context\(.*?values\.update(\(.*?)\n    return`)
-	answer := findInSource(t, "schedule/dag.go", `(?s)type Answer struct \{(.*?)\n\tRetry `) // only the Airflow supervisor may set the rest
+	answer := findInSource(t, "internal/model/dagdef/dag.go", `(?s)type Answer struct \{(.*?)\n\tRetry `) // only the Airflow supervisor may set the rest
 	checkDocumented(t, "taskPlaceholders", findInSource(t, "schedule/values.go", `"(run:\w+)"`), namesOf(taskPlaceholders))
 	checkDocumented(t, "taskSQLParameters", findAll(`(?m)^(\w+)=`, args), namesOf(taskSQLParameters))
 	checkDocumented(t, "taskAnswer", findAll(`json:"(\w+)`, answer...), namesOf(taskAnswer))

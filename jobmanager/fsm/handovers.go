@@ -7,15 +7,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Handover is a time at which a job got another plan, other code or other nodes, for people.
-// Nothing is decided by it: a voter with an older weir does not keep it.
-type Handover struct {
-	Job  dataflow.JobID `json:"job"`
-	At   int64          `json:"at_us"`
-	What string         `json:"what"` // rescaled, moved, upgraded or recovered
-	Text string         `json:"text,omitempty"`
-}
-
 const keptHandovers = 20
 
 // handedOver remembers that j is to go on with a plan, before it has that.

@@ -45,11 +45,15 @@ func TestNewFieldsSaySince(t *testing.T) {
 	}
 	first := strings.Fields(string(b))
 	for _, f := range fieldsOf(reflect.TypeFor[Command](), map[reflect.Type]bool{}) {
-		if !slices.Contains(first, f) {
+		if !slices.Contains(first, listedAs.Replace(f)) {
 			t.Errorf("%s is new in the entries of the log: let control.Speaks return one version more, and give the field the tag since with that number", f)
 		}
 	}
 }
+
+// listedAs gives the types of package model the names of their aliases, which the list uses.
+var listedAs = strings.NewReplacer("model.Checkpoint", "checkpoint.", "model.Ref.", "checkpoint.Ref.",
+	"model.JobOptions.", "fsm.Options.", "model.", "fsm.")
 
 // fieldsOf returns all fields without a tag that entries can have.
 func fieldsOf(t reflect.Type, seen map[reflect.Type]bool) (out []string) {

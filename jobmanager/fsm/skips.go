@@ -7,19 +7,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Skip is a user's request that a source skips one record. It belongs to the pipeline, so that it also applies
-// to the job that follows a failed one. It ends when a checkpoint has passed the record, because a file or a topic
-// of the same name may later have another record there.
-type Skip struct {
-	dataflow.Skip
-	Job   dataflow.JobID `json:"job"` // for which it was requested
-	By    string         `json:"by,omitempty"`
-	At    int64          `json:"at_us"`
-	Ended int64          `json:"ended_us,omitempty"` // 0: it is in force
-	// Canceled says that a user ended it.
-	Canceled bool `json:"canceled,omitempty"`
-}
-
 // SetSkip puts a skip in force, or ends it.
 type SetSkip struct {
 	Job    dataflow.JobID `json:"job"`

@@ -13,36 +13,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// Phase is where a job stands; the words are Flink's.
-type Phase string
-
-// The phases of a job.
-const (
-	Created      Phase = "created"      // submitted, waits for slots
-	Initializing Phase = "initializing" // an attempt is being deployed and restored
-	Running      Phase = "running"
-	Stopping     Phase = "stopping" // draining, or stopping with a savepoint
-	Restarting   Phase = "restarting"
-	Cancelling   Phase = "cancelling"
-	Suspended    Phase = "suspended" // stopped by the cluster's own shutdown; resumes with it
-	Canceled     Phase = "canceled"
-	Failed       Phase = "failed"
-	Finished     Phase = "finished"
-)
-
-// Terminal reports whether a job in this phase is over.
-func (p Phase) Terminal() bool { return p == Canceled || p == Failed || p == Finished }
-
-// Options are a job's settings that checkpointing and restarts need. Durations
-// are in nanoseconds in JSON; a zero field means its default.
-type Options struct {
-	Checkpoint     checkpoint.Options `json:"checkpoint"`
-	Retain         int                `json:"retain,omitempty"`           // completed checkpoints kept; 2
-	RetainOnCancel bool               `json:"retain_on_cancel,omitempty"` // keep checkpoints when the job is cancelled
-	MaxRestarts    int                `json:"max_restarts,omitempty"`     // 0: no limit; -1: none
-	Restart        Restart            `json:"restart,omitzero"`
-}
-
 // A Job is one submission.
 type Job struct {
 	ID        dataflow.JobID    `json:"id"`
@@ -120,19 +90,6 @@ func (j *Job) failed(at int64, reason string) {
 	j.Failures = j.Failures[max(0, len(j.Failures)-keptFailures):]
 }
 
-// Resumed is what a job goes on from, for people.
-type Resumed struct {
-	Pipeline dataflow.Pipeline `json:"pipeline"`
-	Epoch    dataflow.Epoch    `json:"epoch"`
-	Kind     checkpoint.Kind   `json:"kind"`
-	Changes  []string          `json:"changes,omitempty"` // fields of its states that were added or dropped
-}
-
-// String says it in a sentence's end, with a line for each change.
-func (r *Resumed) String() string {
-	return strings.Join(append([]string{fmt.Sprintf("resumed from %s %d of pipeline %s", r.Kind, r.Epoch, r.Pipeline)}, r.Changes...), "\n  ")
-}
-
 // Elsewhere reports that j was told where to start: the pipeline's checkpoints of before do
 // not count for it.
 func (j *Job) Elsewhere() bool { return j.Fresh || j.Restore != nil }
@@ -148,18 +105,6 @@ func (j *Job) Abandons(e dataflow.Epoch) bool {
 // from the newest epoch again, and what is missing on it may have been committed.
 func (j *Job) fellBackOver(e dataflow.Epoch) bool {
 	return j.FellBack != 0 && (e == j.FellBack || e > max(j.FellBack, j.After))
-}
-
-// An EpochRecord is a completed epoch.
-type EpochRecord struct {
-	checkpoint.Ref
-	Term     dataflow.Term `json:"term,omitempty"` // of the leader that completed it
-	Finished bool          `json:"finished"`
-	// Abandoned: a later job started elsewhere before all its output was committed,
-	// which therefore never is.
-	Abandoned bool  `json:"abandoned,omitempty"`
-	At        int64 `json:"at_us"`
-	Bytes     int64 `json:"data_bytes"` // of all files that its parts name
 }
 
 // Epochs is a range of epochs, both ends in it.

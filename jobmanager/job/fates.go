@@ -15,15 +15,6 @@ const (
 	Added   = "added" // it begins empty
 )
 
-// A Fate is what becomes of one state.
-type Fate struct {
-	Operator dataflow.OperatorID `json:"operator"`
-	State    string              `json:"state,omitempty"` // "": what the operator itself keeps, such as positions in a source
-	Fate     string              `json:"fate"`
-	Added    []string            `json:"added,omitempty"` // fields
-	Dropped  []string            `json:"dropped,omitempty"`
-}
-
 // Fates tells what becomes of each state of a checkpoint, operator by operator, and which
 // ones are new.
 func Fates(m *checkpoint.Manifest, g *dataflow.Graph) (out []Fate) {

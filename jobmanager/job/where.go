@@ -8,14 +8,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Share is what a task manager has of a job, for people to see.
-type Share struct {
-	Node     string `json:"node"`
-	Slots    int    `json:"slots"`
-	Subtasks int    `json:"subtasks"`
-	Why      string `json:"why_none,omitempty"`
-}
-
 // Shares returns one for each task manager while the job runs. Where there is only the job manager's
 // own, there is nothing to tell.
 func (d *Driver) Shares() []Share {

@@ -29,14 +29,6 @@ type Release struct {
 	Run string `json:"run"`
 }
 
-// AirflowType returns Airflow's run_type.
-func (k Kind) AirflowType() string {
-	if k == Event {
-		return "asset_triggered"
-	}
-	return string(k)
-}
-
 // Identity returns that of a run. One that stores none is known by its ID.
 func (s *State) Identity(r *Run) Identity {
 	if r.Identity != nil {

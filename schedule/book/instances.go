@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/schedule"
 )
 
@@ -112,7 +113,7 @@ func (x *resolver) expand(v *vertex, t *Task) Phase {
 		t.Reason = "there is nothing to map over"
 		return Skipped
 	case n > schedule.MaxInstances:
-		t.Reason = schedule.ErrTooManyInstances.Error()
+		t.Reason = dagdef.ErrTooManyInstances.Error()
 		return Failed
 	default:
 		t.expand(n)

@@ -57,7 +57,7 @@ func verdict(d *schedule.Task, tasks map[string]*Task) Phase {
 			open++
 		case p == Succeeded:
 			won++
-		case p.failed():
+		case isFailure(p):
 			failed++
 		case p == Skipped:
 			skipped++
@@ -254,7 +254,7 @@ func (s *State) finish(r *Run, def *schedule.DAG, at int64) {
 // failure, and every failure that no task has handled.
 func (s *State) failsRun(def *schedule.DAG, r *Run, name string) bool {
 	switch phase := r.Tasks[name].Phase; {
-	case !phase.failed():
+	case !isFailure(phase):
 		return false
 	case def.FailFast && phase == Failed && !find(def, name).Teardown: // the tasks that would decide were skipped
 		return true

@@ -78,26 +78,6 @@ const (
 	RunRecovered What = "recovered"
 )
 
-// A Backfill makes the runs of intervals that have none.
-type Backfill struct {
-	Next   int64 `json:"next_us"` // end of the interval that follows
-	To     int64 `json:"to_us"`   // the last is due before
-	AtOnce int   `json:"at_once"`
-	Paused bool  `json:"paused,omitempty"`
-	Rerun  bool  `json:"rerun,omitempty"` // intervals that have run get a new run too
-}
-
-// Kind is why a run began.
-type Kind string
-
-// The kinds of runs.
-const (
-	Scheduled Kind = "scheduled"
-	Manual    Kind = "manual"
-	Backfills Kind = "backfill"
-	Event     Kind = "event" // a table or another DAG had news
-)
-
 // A Run is one pass over the tasks of a DAG.
 type Run struct {
 	DAG        string            `json:"dag"`
@@ -126,33 +106,8 @@ type Run struct {
 	Callbacks []*Callback           `json:"callbacks,omitempty"`     // the pending ones and the last
 }
 
-// Phase is where a run or a task stands. The words are Airflow's, where it has them.
-type Phase string
-
-// The phases of tasks; some are those of runs, too.
-const (
-	Waiting        Phase = "waiting"  // for tasks before it
-	Ready          Phase = "ready"    // for a place
-	Running        Phase = "running"  // or its condition is looked at
-	Retrying       Phase = "retrying" // it failed, and begins again at Due
-	Succeeded      Phase = "success"
-	Failed         Phase = "failed"
-	UpstreamFailed Phase = "upstream_failed" // a task before it did
-	Skipped        Phase = "skipped"
-	Cancelled      Phase = "cancelled"
-)
-
-// Over tells whether nothing follows.
-func (p Phase) Over() bool {
-	switch p {
-	case Succeeded, Failed, UpstreamFailed, Skipped, Cancelled:
-		return true
-	}
-	return false
-}
-
-// failed tells whether p is one of the failures.
-func (p Phase) failed() bool { return p == Failed || p == UpstreamFailed || p == Cancelled }
+// isFailure reports whether p is one of the failures.
+func isFailure(p Phase) bool { return p == Failed || p == UpstreamFailed || p == Cancelled }
 
 // A Task is how one stands in a run.
 type Task struct {
@@ -185,15 +140,6 @@ type Report struct {
 	Length   *int           `json:"length,omitempty"`
 	Skips    []string       `json:"skips,omitempty"` // sorted
 	Next     *schedule.Next `json:"next,omitempty"`
-}
-
-// A Try is one that ended.
-type Try struct {
-	Try    int    `json:"try"`
-	Began  int64  `json:"began_us"`
-	Ended  int64  `json:"ended_us"`
-	Node   string `json:"node,omitempty"`
-	Reason string `json:"reason,omitempty"` // why it failed; "" if it did not
 }
 
 // What is remembered.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -50,11 +51,11 @@ func (s *step) continuous(b *book.State, name string, d *book.DAG, def *schedule
 		return
 	}
 	end := s.now.Truncate(time.Second)
-	if last, err := schedule.Instant(def.Schedule.End, zone); err == nil && end.After(last) {
+	if last, err := dagdef.Instant(def.Schedule.End, zone); err == nil && end.After(last) {
 		return
 	}
 	start, bounded := end.Add(-time.Second), false
-	if first, err := schedule.Instant(def.Schedule.Start, zone); err == nil {
+	if first, err := dagdef.Instant(def.Schedule.Start, zone); err == nil {
 		start, bounded = first, true
 	}
 	if reached, ok := d.Ran.Reached(math.MaxInt64); ok && (!bounded || reached > start.UnixMicro()) {

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -36,7 +37,7 @@ func runCommand(c *client.Conn) *cobra.Command {
 				return err
 			}
 			if date != "" {
-				if q.LogicalDate, err = schedule.Instant(date, time.UTC); err != nil {
+				if q.LogicalDate, err = dagdef.Instant(date, time.UTC); err != nil {
 					return fmt.Errorf("--logical-date: %w", err)
 				}
 			}
@@ -61,7 +62,7 @@ func runCommand(c *client.Conn) *cobra.Command {
 
 // jsonObjectFlag reads the value of a flag that takes a JSON object.
 func jsonObjectFlag(name, text string) (json.RawMessage, error) {
-	object, err := schedule.PlainObject([]byte(text), schedule.MaxConf)
+	object, err := dagdef.PlainObject([]byte(text), schedule.MaxConf)
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", name, err)
 	}

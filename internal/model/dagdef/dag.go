@@ -1,4 +1,4 @@
-package schedule
+package dagdef
 
 import (
 	"cmp"
@@ -197,19 +197,19 @@ func (t *Task) Does() string {
 
 // SQLFile returns the name of the file with the statements of an sql task, and false for other tasks.
 func (t *Task) SQLFile() (string, bool) {
-	if p := t.Process; p != nil && (len(p.Command) == 4 || len(p.Command) == 5 && p.Command[4] == sparkFlag) && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
+	if p := t.Process; p != nil && (len(p.Command) == 4 || len(p.Command) == 5 && p.Command[4] == SparkFlag) && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
 		return p.Command[3], true
 	}
 	return "", false
 }
 
-// sparkFlag ends the command of an sql task in Spark's dialect. An older weir fails at the flag, and so never gives
+// SparkFlag ends the command of an sql task in Spark's dialect. An older weir fails at the flag, and so never gives
 // the statements another meaning.
-const sparkFlag = "--dialect=spark"
+const SparkFlag = "--dialect=spark"
 
 // SQLDialect returns the dialect of an sql task's statements.
 func (t *Task) SQLDialect() syntax.Dialect {
-	if t.Process != nil && slices.Contains(t.Process.Command, sparkFlag) {
+	if t.Process != nil && slices.Contains(t.Process.Command, SparkFlag) {
 		return syntax.Spark
 	}
 	return syntax.DuckDB

@@ -1,4 +1,4 @@
-package schedule
+package dagdef
 
 import (
 	"cmp"
@@ -72,7 +72,7 @@ func (d *DAG) Check() error {
 			return no("wait", "a task cannot wait for a topic: only a schedule can")
 		}
 		if t.Wait != nil {
-			if _, err := clockTime(t.Wait.Until); err != nil {
+			if _, err := ClockTime(t.Wait.Until); err != nil {
 				return no("wait", "%s", err)
 			}
 		}

@@ -1,4 +1,4 @@
-package schedule
+package dagdef
 
 // Manual returns a schedule that starts no runs, and keeps what gives the dates of a run their meaning.
 func (s *Schedule) Manual() Schedule {

@@ -1,4 +1,4 @@
-package schedule
+package dagdef
 
 import (
 	"errors"
@@ -293,3 +293,6 @@ func (t *Times) Interval(end time.Time) (start, _ time.Time) {
 	}
 	return start.In(t.Zone), end
 }
+
+// EndsBeforeStart reports whether the schedule has an end that precedes its start.
+func (t *Times) EndsBeforeStart() bool { return !t.end.IsZero() && t.end.Before(t.start) }

@@ -1,0 +1,112 @@
+package model
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Refusal is a process that could not join the cluster.
+type Refusal struct {
+	Name   string    `json:"name"`
+	Reason string    `json:"reason"`
+	At     time.Time `json:"at"`
+}
+
+// A Preview says what would become of a job's state if the job went on with another pack.
+type Preview struct {
+	Job    dataflow.JobID `json:"jobid"`
+	Epoch  dataflow.Epoch `json:"epoch,omitempty"` // the checkpoint that was looked at; 0: the job has none yet
+	States []Fate         `json:"states"`
+	// Refused says why it could not go on, or not without a loss; "": it could.
+	Refused string `json:"refused,omitempty"`
+
+	// Nodes and Readers are those of an SQL job.
+	Nodes   []NodeFate `json:"nodes,omitempty"`
+	Readers []Reader   `json:"append_only_readers,omitempty"`
+}
+
+// A NodeFate says whether the state of a node of an SQL job is reused, rebuilt, retired, empty or dropped.
+type NodeFate struct {
+	Node string `json:"node"`
+	Fate string `json:"fate"`
+	Why  string `json:"why"`
+}
+
+// A Reader is a source that takes only the appends of a view whose rows an upgrade replaces.
+type Reader struct {
+	Pipeline dataflow.Pipeline   `json:"pipeline"`
+	Source   dataflow.OperatorID `json:"source"`
+	Table    string              `json:"table"`
+}
+
+// A ReplayRequest sends dead letters back to the operators of a running Go job.
+type ReplayRequest struct {
+	// Follows is ReplayInfo.Number as it was before the letters were read from the queue.
+	Follows int               `json:"follows"`
+	Letters []dataflow.Letter `json:"letters,omitempty"`
+	Cancel  bool              `json:"cancel,omitempty"` // withdraws that replay instead
+}
+
+// ReplayInfo describes the newest replay of a job. It has no record of the job's data.
+type ReplayInfo struct {
+	Number  int       `json:"number"`
+	Letters int       `json:"letters"` // 0: it was canceled
+	Pending bool      `json:"pending"` // its output is not committed yet
+	By      string    `json:"by,omitempty"`
+	At      time.Time `json:"at"`
+}
+
+// A Request is what a user asks of a new job: the body of POST /jobs, and what
+// local.Cluster.Run takes.
+type Request struct {
+	Pack        string            `json:"pack" required:"true"`      // what an upload answered, a path on the job manager's machine, or the name of a linked job
+	Name        string            `json:"name,omitempty"`            // pipeline; the pack's name
+	Params      map[string]string `json:"params,omitempty"`          // of the job's build function
+	Forget      []string          `json:"forget,omitempty"`          // parameters of the version before that it does not keep
+	Parallelism int               `json:"parallelism,omitempty"`     // default of operators; 1
+	KeyGroups   int               `json:"max_parallelism,omitempty"` // the pipeline's, else 128
+	Options     JobOptions        `json:"options"`
+	Restore     string            `json:"restore,omitempty"`                  // object key, path or URL of a savepoint; the pipeline's newest checkpoint
+	Bounded     bool              `json:"bounded,omitempty"`                  // its sources end with what there is when it begins
+	Fresh       bool              `json:"fresh,omitempty"`                    // begin without state, whatever checkpoints the pipeline has
+	TakeOver    bool              `json:"take_over,omitempty"`                // the pipeline, if another cluster on the same checkpoint store owns it
+	SkipState   bool              `json:"allow_non_restored_state,omitempty"` // what the job no longer has, operators or fields, may be dropped
+	LoseOutput  bool              `json:"allow_lost_output,omitempty"`        // of Restore, where nobody is known to have committed it
+
+	// LoseHistory names the tables that may be rebuilt without rows whose input can no longer be read.
+	LoseHistory []string `json:"lose_history,omitempty"`
+
+	// State names Delta tables whose rows replace the state of operators.
+	State map[dataflow.OperatorID]string `json:"state,omitempty"`
+
+	// Settings are named connections that the job gets beside the cluster's, with the keys of cluster settings. If it
+	// is nil, the job keeps those of the pipeline's last job. An empty map removes them.
+	Settings map[string]string `json:"settings,omitzero"`
+}
+
+// A SkipRequest asks that a source skips one record.
+type SkipRequest struct {
+	Source dataflow.OperatorID `json:"source" required:"true"`
+	// Split is the id of a split, or the part after a slash if that is unique: a partition's number, a file's name.
+	Split  string `json:"split" required:"true"`
+	Offset *int64 `json:"offset" required:"true"`
+	Cancel bool   `json:"cancel,omitempty"` // withdraws the same request
+}
+
+// A SkipAnswer says which record a SkipRequest has named.
+type SkipAnswer struct {
+	dataflow.Skip
+	Job dataflow.JobID `json:"jobid"`
+	// Restarts is false if the job is over or suspended. The skip then applies when the pipeline runs again.
+	Restarts bool `json:"restarts"`
+}
+
+// A Fate is what becomes of one state.
+type Fate struct {
+	Operator dataflow.OperatorID `json:"operator"`
+	State    string              `json:"state,omitempty"` // "": what the operator itself keeps, such as positions in a source
+	Fate     string              `json:"fate"`
+	Added    []string            `json:"added,omitempty"` // fields
+	Dropped  []string            `json:"dropped,omitempty"`
+}

@@ -1,0 +1,32 @@
+package jobmanager
+
+import "github.com/weirstream/weir/internal/model"
+
+// The types that this package shares with package api.
+type (
+	Condition     = model.Condition
+	ConditionKind = model.ConditionKind
+	EdgeInfo      = model.EdgeInfo
+	Failure       = model.Failure
+	Histogram     = model.Histogram
+	Info          = model.Info
+	NodeFate      = model.NodeFate
+	OperatorInfo  = model.OperatorInfo
+	Preview       = model.Preview
+	Reader        = model.Reader
+	Refusal       = model.Refusal
+	ReplayInfo    = model.ReplayInfo
+	ReplayRequest = model.ReplayRequest
+	Request       = model.Request
+	SkipAnswer    = model.SkipAnswer
+	SkipRequest   = model.SkipRequest
+	Start         = model.Start
+)
+
+// Their values, which package model documents.
+const (
+	RetractionsDropped = model.RetractionsDropped
+	Blocked            = model.Blocked
+	RecordsRejected    = model.RecordsRejected
+	Behind             = model.Behind
+)
