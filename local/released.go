@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
 
-// These names were released here, so they stay. Their documentation is in package node.
+// These names were released here, so they stay. Their documentation is in packages node and memtune.
 
 type (
 	// ByteSize is node.ByteSize.

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node/supervisor"
@@ -81,7 +82,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
-		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: opts.Log,
+		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: opts.Log,
 	}); err != nil {
 		a.Workers.Close()
 		return nil, err

@@ -25,11 +25,14 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
@@ -112,17 +115,15 @@ type Cluster struct {
 	book    *book.Book
 	history *archive.Archive              // of the runs that have left book
 	runner  atomic.Pointer[runner.Runner] // of DAGs; nil before Resume
-	backups *backups                      // of tokens, DAGs and ended jobs
+	backups *recovery.Backups             // of tokens, DAGs and ended jobs
 	idle    idleness                      // of the jobs of tasks
 	gossip  *gossip.Gossip                // nil: there is none
 	api     atomic.Pointer[http.Handler]  // for tasks; nil: they cannot ask
 	sharing sync.RWMutex                  // read-locked from where a pack is shared until the log names it
 	tidying func()                        // ends what tidies; nil: nothing does
 
-	projects    *projects.Store
-	watch       projectWatch
-	trends      trendKeeper
-	overview    *Overview
+	settings    *projects.Settings
+	monitor     *monitor.Monitor
 	rebuilds    rebuilds
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
@@ -196,7 +197,7 @@ func (o Options) withDefaults() (_ Options, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join(o.Dir, "lake"))
 	o.Slots = cmp.Or(o.Slots, 6)
 	o.Lease = cmp.Or(o.Lease, remote.DefaultLease)
-	o.StateBudget = cmp.Or(o.StateBudget, int64(DefaultStateBudget()))
+	o.StateBudget = cmp.Or(o.StateBudget, int64(memtune.DefaultStateBudget()))
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Secrets == nil {
 		o.Secrets = secret.New("")
@@ -232,7 +233,10 @@ func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
 func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
 	opts := c.opts
 	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
-	if _, err := (ownSettings{c}).channels(nil); err != nil {
+	c.settings = &projects.Settings{
+		Cluster: opts.Settings, Secrets: opts.Secrets, SignedOnly: len(opts.Signers) > 0, Log: opts.Log,
+	}
+	if _, err := c.settings.Channels(nil); err != nil {
 		return err
 	}
 	store, err := openStore(ctx, opts.Secrets, opts.Checkpoints)
@@ -240,7 +244,9 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		return err
 	}
 	c.store = ownStore{store}
-	c.projects = projects.NewStore(projects.Options{Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log})
+	c.settings.Store = projects.NewStore(projects.Options{
+		Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log,
+	})
 	up, down := new(link), new(link)
 	joined := opts.TaskManagers != ""
 	if !joined || opts.Slots > 0 {
@@ -263,7 +269,10 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level}, decided.jobs, log, down); err != nil {
 		return err
 	}
-	c.overview = newOverview(c)
+	c.monitor = monitor.New(monitor.Options{
+		Jobs: c.Jobs, Book: c.book, Settings: c.settings, Store: c.store,
+		Lake: opts.Lake, Connectors: opts.connectors(), Leads: log.Verify, Log: opts.Log,
+	})
 	c.diagnostics = newDiagnostics(c, log.Self().Node)
 	c.recording = c.diagnostics.record()
 	jm := c.diagnostics.up(splitLink{c.Jobs, c.runner.Load})
@@ -287,8 +296,8 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
 	c.rebuilds.start(c)
-	tidying, doors, lineage := c.keepTidy(), c.keepDoors(!joined), reportLineage(c)
-	c.tidying = func() { tidying(); doors(); lineage() }
+	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
+	c.tidying = func() { tidying(); doors() }
 	return nil
 }
 
@@ -297,16 +306,13 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 func (c *Cluster) Close() error {
 	var errs []error
 	if c.backups != nil {
-		c.backups.close()
+		c.backups.Close()
 	}
 	if r := c.runner.Load(); r != nil {
 		r.Close()
 	}
-	if c.watch.stop != nil {
-		c.watch.stop()
-	}
-	if c.trends.stop != nil {
-		c.trends.stop()
+	if c.monitor != nil {
+		c.monitor.Close()
 	}
 	if c.tidying != nil {
 		c.tidying()
@@ -419,7 +425,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 // checkpoint every so often.
 func (c *Cluster) check(s *jobmanager.Submission, every time.Duration, bounded bool) error {
 	drivers := jobfile.DriversOf(c.opts.connectors())
-	settings, err := ownSettings{c}.revealed(s.Settings)
+	settings, err := c.settings.Revealed(s.Settings)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func TestBundlesAreCollectedAndRecovered(t *testing.T) {
 	s.trigger(old, "first")
 	s.must(old.SubmitDAG(ctx, replaced, ""))
 	s.must(old.SubmitDAG(ctx, current, ""))
-	s.must(old.backups.journal.Save(ctx))
+	s.must(old.backups.Save(ctx))
 	s.must(old.Close())
 
 	c := s.start("new")

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -79,7 +80,7 @@ func answerWeir(job func(map[string]string) (spi.Job, error), args []string) (as
 
 // startWorker starts the task manager of a worker process.
 func startWorker(job func(map[string]string) (spi.Job, error), c process.Config, rows *net.UnixConn, up control.Link) (process.Agent, error) {
-	tuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
+	memtune.TuneWorker(c.StateBudget, c.Memory) // one that is prepared hears of its share only when its first rows flow
 	secrets := secret.New(c.Settings[secretsSetting])
 	secrets.Share() // for the life of the process
 	secrets.Adopt(c.Settings)
@@ -94,7 +95,7 @@ func startWorker(job func(map[string]string) (spi.Job, error), c process.Config,
 	}
 	if a.Manager, err = taskmanager.New(taskmanager.Options{
 		Node: c.Node, Dir: c.Dir, Former: c.Former, Store: store, Up: redactingLink{up}, Loader: only(job), Sources: builtin.Sources(), Sinks: builtin.Sinks(), Value: builtin.ValueCodec,
-		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: collectEarly, Calm: early.calm, Log: log,
+		Settings: c.Settings, StateBudget: c.StateBudget, Exchange: a.rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: log,
 	}); err != nil {
 		return nil, errors.Join(err, a.end())
 	}
@@ -120,7 +121,7 @@ func (a workerAgent) Send(m control.Message) {
 
 // SetStateBudget tunes the collector as well.
 func (a workerAgent) SetStateBudget(bytes int64) {
-	tuneWorker(bytes, a.memory)
+	memtune.TuneWorker(bytes, a.memory)
 	a.Manager.SetStateBudget(bytes)
 }
 

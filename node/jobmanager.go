@@ -287,7 +287,7 @@ func (j *JobManager) take() *Cluster {
 func (j *JobManager) Close() error {
 	var errs []error
 	if c := j.Leads(); j.log != nil && c != nil && !j.Alone() {
-		c.trends.stop() // which saves them for the next leader
+		c.monitor.StopTrends() // which saves them for the next leader
 		if err := j.log.Resign(); err != nil {
 			j.opts.Log.Warn("no other job manager took over at once", "err", err)
 		}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -12,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -99,19 +97,4 @@ func (p *pruner) pass(dir string, named map[string]bool, now time.Time) error {
 		p.unused[file.Name()] = true
 		return before[file.Name()]
 	})
-}
-
-// periodically calls f at an interval, with the number of the call from 1, until end is called.
-func periodically(interval time.Duration, f func(ctx context.Context, n int)) (end func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for n := 1; clock.Sleep(ctx, clock.Wall(), interval) == nil; n++ {
-			f(ctx, n)
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
-	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
@@ -51,7 +52,7 @@ func (r *rebuilds) planningOf(req RunRequest) *sync.Mutex {
 // start looks at the jobs of a cluster until stop is called.
 func (r *rebuilds) start(c *Cluster) {
 	r.c = c
-	r.stop = periodically(rebuildsEvery, func(ctx context.Context, _ int) {
+	r.stop = background.Every(rebuildsEvery, func(ctx context.Context, _ int) {
 		before := r.examined
 		r.examined = map[dataflow.JobID]dataflow.Epoch{}
 		for _, s := range r.c.Jobs.Statuses() {

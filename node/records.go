@@ -18,7 +18,7 @@ func (r jobRuntime) Source(kind string) spi.SourceDriver {
 }
 
 func (r jobRuntime) Settings(own map[string]string) (map[string]string, error) {
-	return ownSettings(r).revealed(own)
+	return r.c.settings.Revealed(own)
 }
 
 // packOf returns the path of a job's pack on this machine, or "" if the job is linked into this program.

@@ -78,7 +78,7 @@ func (s *site) work(c *Cluster) string {
 	s.must(err)
 	s.must(c.SubmitDAG(s.t.Context(), dagWithFile("d"), ""))
 	s.trigger(c, "first")
-	s.must(c.backups.journal.Save(s.t.Context())) // which follows within a second anyway
+	s.must(c.backups.Save(s.t.Context())) // which follows within a second anyway
 	return secret
 }
 
@@ -147,7 +147,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	})
 	s.wantWork(c, secret)
 	waitFor(t, "the old cluster to give up its job and its DAG", func() bool {
-		return old.Jobs.Jobs()[0].Phase == fsm.Failed && old.backups.state().dags()["d"].Paused
+		return old.Jobs.Jobs()[0].Phase == fsm.Failed && dagOf(old, "d").Paused
 	})
 	if reason := old.Jobs.Jobs()[0].Reason; !strings.Contains(reason, c.Jobs.Journals().ID()) {
 		t.Errorf("the old job failed with %q, which does not name the new cluster", reason)
@@ -187,8 +187,8 @@ func TestSupersededClusterKeepsItsSchedule(t *testing.T) {
 	s.must(old.SubmitDAG(t.Context(), d, ""))
 	_, err := c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
-	waitFor(t, "the old cluster to pause its DAG", func() bool { return old.backups.state().dags()["d"].Paused })
-	if old.backups.state().dags()["d"].Next == 0 {
+	waitFor(t, "the old cluster to pause its DAG", func() bool { return dagOf(old, "d").Paused })
+	if dagOf(old, "d").Next == 0 {
 		t.Error("the DAG would never be due again if it were resumed")
 	}
 }
@@ -203,7 +203,7 @@ func TestRecoveryDoesNotRepeatTaskWithoutRetries(t *testing.T) {
 	_, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})
 	s.must(err)
 	waitFor(t, "the task", func() bool { _, err := os.Stat(paid); return err == nil })
-	s.must(errors.Join(c.backups.journal.Save(t.Context()), c.Close()))
+	s.must(errors.Join(c.backups.Save(t.Context()), c.Close()))
 	c = s.start("new")
 	defer c.Close()
 	_, err = c.Recover(t.Context(), api.RecoveryRequest{})
@@ -280,4 +280,9 @@ func TestRecoveryWithoutCodeKeepsCheckpoints(t *testing.T) {
 	_, err = c.Run(t.Context(), RunRequest{Pack: "f"})
 	s.must(err)
 	s.feed()
+}
+
+func dagOf(c *Cluster, name string) (d book.DAG) {
+	c.book.Look(func(s *book.State) { d = *s.DAGs[name] })
+	return d
 }

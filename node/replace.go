@@ -39,7 +39,7 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 	if err != nil {
 		return false, err
 	}
-	differs := ownSettings{c}.differ(r.Settings, i.Settings)
+	differs := c.settings.Differ(r.Settings, i.Settings)
 	for name, value := range r.Params {
 		had, given := i.Params[name]
 		differs = differs || !given || had != value

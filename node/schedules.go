@@ -59,24 +59,23 @@ func (c *Cluster) Book() *book.Book { return c.book }
 
 // schedule lets DAGs run. The job manager must lead.
 func (c *Cluster) schedule() {
-	c.backups.start()
-	c.watch.start(c)
-	c.trends.start(c)
+	c.backups.Start()
+	c.monitor.Start()
 	users := c.Tokens(c.opts.Secret)
 	r := runner.Start(runner.Options{
 		Book: c.book, Nodes: c.taskNodes, Tasks: taskLink{c}, Jobs: scheduledJobs{c}, Look: lakeLook{c}, Dead: func(node string) bool { return strings.HasPrefix(node, hereIn) }, Lease: c.opts.Lease, Log: c.opts.Log,
-		Tell: c.tell, May: mayRun(users), Pass: passes(users), Signers: c.opts.dagSigners(),
+		Tell: c.monitor.AlertOfDAG, May: mayRun(users), Pass: passes(users), Signers: c.opts.dagSigners(),
 		Archive: c.history, MayUpgrade: func() bool { return c.level() >= control.RunHistory },
 		Append: func(entry []byte) (any, error) {
 			if c.level() < control.Schedules {
 				return nil, fmt.Errorf("not all job managers know schedules yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
 			}
-			if err := c.backups.open(); err != nil {
+			if err := c.backups.Open(); err != nil {
 				return nil, err
 			}
 			return c.decides.Append(cluster.Entry(book.Machine, entry))
 		},
-		Changed: c.backups.schedulesChanged,
+		Changed: c.backups.SchedulesChanged,
 	})
 	c.runner.Store(r)
 }
@@ -163,7 +162,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	settings, err := ownSettings(s).connectionsOfDAG(ctx, runner.DAGOf(mark))
+	settings, err := s.c.settings.ConnectionsOfDAG(ctx, runner.DAGOf(mark))
 	if err != nil {
 		return err
 	}
@@ -293,9 +292,9 @@ func (l lakeLook) Table(ctx context.Context, name string) (int64, time.Time, err
 
 // Topic implements runner.Look.
 func (l lakeLook) Topic(ctx context.Context, dag, name string) (end int64, err error) {
-	settings, err := ownSettings(l).connectionsOfDAG(ctx, dag)
+	settings, err := l.c.settings.ConnectionsOfDAG(ctx, dag)
 	if err == nil {
-		settings, err = ownSettings(l).revealed(settings)
+		settings, err = l.c.settings.Revealed(settings)
 	}
 	if err != nil {
 		return 0, err
@@ -345,7 +344,7 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	if err := c.checkBundle(ctx, &d); err != nil {
 		return err
 	}
-	channels, err := ownSettings{c}.channelsOfDAG(ctx, d.Name)
+	channels, err := c.settings.ChannelsOfDAG(ctx, d.Name)
 	if err != nil {
 		return c.opts.Secrets.HideError(err)
 	}

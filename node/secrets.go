@@ -85,7 +85,7 @@ func (r *resolver) connections(own map[string]string) (map[string]string, error)
 		return nil, err
 	}
 	all := map[string]string{}
-	for key, text := range control.MergeSettings(withPrefix(r.declared, "connections."), own) {
+	for key, text := range control.MergeSettings(control.SettingsUnder(r.declared, "connections."), own) {
 		value, isOwn := resolved[key]
 		if !isOwn { // the job may not use it, so a secret that is gone is no error
 			value = r.store.Value(text, r.settings[key]).Reveal()

@@ -4,6 +4,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -23,7 +24,7 @@ func newState(known int) *state {
 	s.machines.Add(token.Machine, s.tokens)
 	s.machines.Add(cluster.LevelMachine, s.level)
 	s.machines.Add(book.Machine, s.schedules)
-	s.machines.Add(restoreMachine, backedUp{s.tokens, s.schedules})
+	s.machines.Add(recovery.Machine, recovery.NewState(s.tokens, s.schedules))
 	return s
 }
 

@@ -44,7 +44,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		}
 		r = RunRequest(s.Request)
 	}
-	if err := (ownSettings{c}).settle(ctx, &s, settings); err != nil {
+	if err := c.settleConnections(ctx, &s, settings); err != nil {
 		return s, err
 	}
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)

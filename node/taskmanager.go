@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/control/remote"
@@ -174,7 +175,7 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	pruning := periodically(pruneEvery, func(context.Context, int) { // the store has a copy of each pack
+	pruning := background.Every(pruneEvery, func(context.Context, int) { // the store has a copy of each pack
 		if err := jobs.pruner.pass(o.Dir, a.hosted.packs(), clock.Wall().Now()); err != nil {
 			o.Log.Warn("unused packs were not removed", "err", err)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/objstore"
@@ -35,7 +36,7 @@ const (
 // keepTidy tidies now and then until end is called.
 func (c *Cluster) keepTidy() (end func()) {
 	const passes = int(tidyEvery / pruneEvery)
-	return periodically(pruneEvery, func(ctx context.Context, n int) {
+	return background.Every(pruneEvery, func(ctx context.Context, n int) {
 		now := clock.Wall().Now()
 		err := c.prune(ctx, now)
 		if n%passes == 1 { // also in a process that never runs for long
@@ -146,8 +147,8 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 	if err != nil {
 		return err
 	}
-	for _, of := range append(others, c.backups.state()) {
-		of.schedules.Look(func(s *book.State) {
+	for _, of := range append(others, c.book) {
+		of.Look(func(s *book.State) {
 			for _, r := range s.Runs {
 				logs[archive.RefOf(s, r, "").Logs()] = true
 			}

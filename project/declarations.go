@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
-	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -138,7 +137,7 @@ func (l *loader) readAlerts() {
 		for _, channel := range a.To {
 			rule.To = append(rule.To, channel.Value)
 		}
-		if err := status.CheckRules(&api.Project{Resources: resources, Alerts: []api.AlertRule{rule}}); err != nil && len(l.faults) == 0 {
+		if err := lineage.CheckAlertRules(&api.Project{Resources: resources, Alerts: []api.AlertRule{rule}}); err != nil && len(l.faults) == 0 {
 			l.report(l.Config.Fault(a.On[0].Position, "%v", err))
 		}
 		rule.To = slices.DeleteFunc(rule.To, l.isMuted)

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/node/status"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/web/provision"
 )
 
@@ -95,7 +95,7 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	if p.Environment == api.DevEnvironment && !s.Development {
 		return nil, api.Errorf(api.Refused, "the environment dev runs only on the cluster of weir dev, and this is another one: add an environment for it to weir.yaml, and name that with --env")
 	}
-	if err := status.CheckRules(&p); err != nil {
+	if err := lineage.CheckAlertRules(&p); err != nil {
 		return nil, err
 	}
 	p.By = s.person(r).Name

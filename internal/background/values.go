@@ -1,7 +1,7 @@
 // Package background runs slow work for callers that cannot wait for it: Values loads each value once, and a Pacer
-// repeats work as often as its cost allows.
+// repeats work as often as its cost allows. Every repeats work at a fixed interval.
 //
-// Concurrency: both may be used from any goroutine, and start goroutines that end when the work does. Durability: none.
+// Concurrency: all may be used from any goroutine, and start goroutines that end when the work does. Durability: none.
 package background
 
 import (

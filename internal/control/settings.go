@@ -40,3 +40,14 @@ func MergeSettings(cluster, own map[string]string) map[string]string {
 	maps.Copy(all, own)
 	return all
 }
+
+// SettingsUnder returns the settings whose keys have a prefix.
+func SettingsUnder(settings map[string]string, prefix string) map[string]string {
+	part := map[string]string{}
+	for key, value := range settings {
+		if strings.HasPrefix(key, prefix) {
+			part[key] = value
+		}
+	}
+	return part
+}

@@ -1,5 +1,5 @@
 // Package projects keeps the records of a cluster's projects in its checkpoint store. docs/format/project.md describes
-// the objects.
+// the objects. Settings combines the connections and alert channels of projects with the cluster's.
 //
 // Concurrency: a Store may be used from any goroutine. The records that it returns are shared, and must not be changed.
 // Durability: a record is in the checkpoint store when Put returns. The Raft log has nothing of it.

@@ -188,8 +188,8 @@ func TestFiguresFollowTheGraph(t *testing.T) {
 func TestRuleThatCannotFireIsRefused(t *testing.T) {
 	p := shop()
 	for name, refused := range map[string]bool{"gold": false, "topic:orders": false, "redis:features": true, "s3://bucket/t": true} {
-		if p.Alerts = staleRule(time.Hour, name); (CheckRules(p) != nil) != refused {
-			t.Errorf("%s: %v", name, CheckRules(p))
+		if p.Alerts = staleRule(time.Hour, name); (lineage.CheckAlertRules(p) != nil) != refused {
+			t.Errorf("%s: %v", name, lineage.CheckAlertRules(p))
 		}
 	}
 }

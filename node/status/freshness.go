@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 const (
@@ -28,12 +29,6 @@ const (
 	// deepestCommit is how far back a table's log is searched for a change of its rows.
 	deepestCommit = 1000
 )
-
-// hasFreshness reports whether a dataset tells when its rows last changed.
-func hasFreshness(d api.Dataset) bool {
-	_, _, inLake := browse.SplitTable(d.Name)
-	return d.Kind == api.TopicDataset || d.Kind == api.TableDataset && inLake
-}
 
 // Freshness looks at those of some datasets of a project that are topics or tables of the lake.
 func (o *Observer) Freshness(ctx context.Context, p *api.Project, datasets []api.Dataset) map[api.Dataset]Freshness {
@@ -54,7 +49,7 @@ func (o *Observer) Freshness(ctx context.Context, p *api.Project, datasets []api
 	for _, d := range slices.Compact(slices.SortedFunc(slices.Values(datasets), api.Dataset.Compare)) {
 		if d.Kind == api.TopicDataset {
 			topics[d.Connection] = append(topics[d.Connection], d)
-		} else if hasFreshness(d) {
+		} else if lineage.HasFreshness(d) {
 			tables = append(tables, d)
 		}
 	}

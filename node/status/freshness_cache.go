@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/background"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 const (
@@ -55,7 +56,7 @@ func (c *FreshnessCache) Get(ctx context.Context, datasets map[api.Dataset]*api.
 		var from origin
 		if d.Kind == api.TopicDataset {
 			from = origin{true, p.Name, d.Connection}
-		} else if !hasFreshness(d) {
+		} else if !lineage.HasFreshness(d) {
 			continue
 		}
 		_, known := c.known[d]

@@ -85,21 +85,10 @@ func (in *inspection) apply() {
 	}
 }
 
-// written returns the outputs of a resource that meet a condition, without its dead-letter queue.
-func written(r *api.Resource, meet func(api.Output) bool) (all []api.Dataset) {
-	for _, o := range r.Outputs {
-		if o.Mode != api.WriteDeadLetters && (meet == nil || meet(o)) {
-			all = append(all, o.Dataset)
-		}
-	}
-	slices.SortFunc(all, api.Dataset.Compare)
-	return slices.Compact(all)
-}
-
 func (in *inspection) job(r *api.Resource) {
 	j, known := in.Jobs[r.Name]
 	failed, reason := j.lastFailure()
-	p := api.Problem{ID: "job/" + r.Name, Job: r.Name, Since: j.Changed, Datasets: written(r, nil)}
+	p := api.Problem{ID: "job/" + r.Name, Job: r.Name, Since: j.Changed, Datasets: lineage.Written(r, nil)}
 	switch {
 	case !known:
 		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"
@@ -140,7 +129,7 @@ func (in *inspection) conditions(r *api.Resource, connectors *spec.Registry) {
 	for _, c := range j.Conditions {
 		p := api.Problem{Kind: api.ProblemKind(c.Kind), ID: "job/" + r.Name + "/" + string(c.Operator), Job: r.Name,
 			Cause: c.String(), Since: c.Since, Help: "info " + r.Name}
-		p.Datasets = written(r, func(o api.Output) bool { return figures.leadingTo(o.Dataset)(c.Operator) })
+		p.Datasets = lineage.Written(r, func(o api.Output) bool { return figures.leadingTo(o.Dataset)(c.Operator) })
 		switch c.Kind {
 		case jobmanager.Blocked: // job reports it
 			continue
@@ -164,7 +153,7 @@ func (in *inspection) conditions(r *api.Resource, connectors *spec.Registry) {
 
 func (in *inspection) dag(r *api.Resource) {
 	d, known := in.DAGs[r.Name]
-	whole := api.Problem{ID: "dag/" + r.Name, DAG: r.Name, Datasets: written(r, nil)}
+	whole := api.Problem{ID: "dag/" + r.Name, DAG: r.Name, Datasets: lineage.Written(r, nil)}
 	if !known && in.Name == "" { // it has just been removed
 		return
 	}
@@ -174,7 +163,7 @@ func (in *inspection) dag(r *api.Resource) {
 		return
 	}
 	inPhase := func(run *Run, phase book.Phase) []api.Dataset {
-		return written(r, func(o api.Output) bool { return run.Tasks[o.Task].Phase == phase })
+		return lineage.Written(r, func(o api.Output) bool { return run.Tasks[o.Task].Phase == phase })
 	}
 	ofTask := func(kind api.ProblemKind, run *Run, task, summary string, datasets []api.Dataset) {
 		in.add(api.Problem{Kind: kind, ID: r.Name + "/" + task, DAG: r.Name, Summary: summary, Cause: run.Tasks[task].Reason, Since: run.Ended,
@@ -194,7 +183,7 @@ func (in *inspection) dag(r *api.Resource) {
 			ofTask(api.RunFailed, last, failed[0], summary+" in task "+strings.Join(failed, ", "), inPhase(last, book.Failed))
 		case len(explained) == 0:
 			in.add(api.Problem{Kind: api.RunFailed, ID: r.Name, DAG: r.Name, Summary: summary, Since: last.Ended, Help: "dag runs " + r.Name + " " + last.ID,
-				Datasets: written(r, func(o api.Output) bool { return last.Tasks[o.Task].Phase != book.Succeeded })})
+				Datasets: lineage.Written(r, func(o api.Output) bool { return last.Tasks[o.Task].Phase != book.Succeeded })})
 		}
 	}
 	if d.Paused && in.Name != "" {

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -60,7 +59,7 @@ func watchesOf(p *api.Project) (all []watch) {
 	for i := range p.Resources {
 		r := &p.Resources[i]
 		if r.Kind == api.JobResource {
-			outputs[r.Name] = written(r, nil)
+			outputs[r.Name] = lineage.Written(r, nil)
 		}
 		for _, c := range r.Checks {
 			checks[c.Dataset] = append(checks[c.Dataset], watched{dag: r.Name, task: c.Task, dataset: c.Dataset})
@@ -86,7 +85,7 @@ func watchesOf(p *api.Project) (all []watch) {
 			}
 		}
 		for _, d := range datasets {
-			add(rule.StaleAfter > 0 && hasFreshness(d), watched{dataset: d, limit: rule.StaleAfter})
+			add(rule.StaleAfter > 0 && lineage.HasFreshness(d), watched{dataset: d, limit: rule.StaleAfter})
 			add(rule.FailedChecks, checks[d]...)
 		}
 	}
@@ -96,28 +95,6 @@ func watchesOf(p *api.Project) (all []watch) {
 	}
 	slices.SortFunc(all, func(a, b watch) int { return cmp.Or(cmp.Compare(a.limit, b.limit), cmp.Compare(a.key(), b.key())) })
 	return all
-}
-
-// CheckRules refuses a rule about staleness that could never fire.
-func CheckRules(p *api.Project) error {
-	fresh := map[string]bool{}
-	for i, r := range p.Resources {
-		fresh[r.Name] = fresh[r.Name] || r.Kind == api.JobResource && slices.ContainsFunc(written(&p.Resources[i], nil), hasFreshness)
-	}
-	for _, rule := range p.Alerts {
-		blind := map[string]bool{}
-		for _, d := range rule.Datasets {
-			blind[d.String()] = !hasFreshness(d)
-		}
-		for _, job := range rule.Jobs {
-			blind["the outputs of job "+job] = !fresh[job] && !rule.RestartLoop
-		}
-		if maps.DeleteFunc(blind, func(_ string, is bool) bool { return !is }); rule.StaleAfter > 0 && len(blind) > 0 && len(p.Resources) > 0 {
-			return api.Errorf(api.Refused, "an alert has stale_after for %s, but only topics and tables of the lake tell when they last changed: watch one of their inputs instead",
-				strings.Join(slices.Sorted(maps.Keys(blind)), ", "))
-		}
-	}
-	return nil
 }
 
 // judge says whether what is watched is in trouble, and describes it. The alert has no incident and no time yet.

@@ -1,4 +1,4 @@
-package node
+package memtune
 
 import (
 	"context"
@@ -36,14 +36,17 @@ const (
 // early is that of this process.
 var early = earlyCollector{clock: clock.Wall(), heap: heapNow, collect: runtime.GC, lend: heap.lend}
 
-// collectEarly is told of a handover. It leaves the collector alone where that is not Weir's to tune, as in a program that embeds it.
-func collectEarly(d time.Duration) {
+// CollectEarly is told of a handover. It leaves the collector alone where that is not Weir's to tune, as in a program that embeds it.
+func CollectEarly(d time.Duration) {
 	heap.mu.Lock()
 	defer heap.mu.Unlock()
 	if heap.now != 0 {
 		early.watchFor(d)
 	}
 }
+
+// Calm keeps garbage collections away from the last barrier of a handover. It returns within a second.
+func Calm(ctx context.Context) { early.calm(ctx) }
 
 // A heapState is what the runtime tells of its heap.
 type heapState struct {

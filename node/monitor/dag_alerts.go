@@ -1,4 +1,4 @@
-package node
+package monitor
 
 import (
 	"context"
@@ -18,15 +18,15 @@ const (
 	tellAgain = 20 * time.Second
 )
 
-// tell lets the channels of a DAG hear what is new. It fails only if nobody did.
-func (c *Cluster) tell(ctx context.Context, n book.News, a schedule.Alerts) error {
+// AlertOfDAG sends an alert to the channels of a DAG. It fails only if no channel received it.
+func (m *Monitor) AlertOfDAG(ctx context.Context, n book.News, a schedule.Alerts) error {
 	at, to := time.UnixMicro(n.At), a.Failure
 	if n.What == book.RunLate {
 		to = a.Late
 	}
-	c.opts.Log.Warn("a DAG needs somebody", "what", n.What, "dag", n.DAG, "run", n.Run, "reason", n.Reason, "who", to)
+	m.opts.Log.Warn("a DAG needs somebody", "what", n.What, "dag", n.DAG, "run", n.Run, "reason", n.Reason, "who", to)
 	heard := false
-	channels, err := ownSettings{c}.channelsOfDAG(ctx, n.DAG)
+	channels, err := m.opts.Settings.ChannelsOfDAG(ctx, n.DAG)
 	errs := []error{err}
 	if err != nil {
 		to = nil
@@ -43,6 +43,6 @@ func (c *Cluster) tell(ctx context.Context, n book.News, a schedule.Alerts) erro
 	if !heard && clock.Wall().Now().Sub(at) < tellFor {
 		return errors.Join(err, clock.Sleep(ctx, clock.Wall(), tellAgain))
 	}
-	c.opts.Log.Error("an alert did not reach all that it was for", "dag", n.DAG, "run", n.Run, "err", err)
+	m.opts.Log.Error("an alert did not reach all that it was for", "dag", n.DAG, "run", n.Run, "err", err)
 	return nil
 }

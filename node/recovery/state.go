@@ -1,4 +1,4 @@
-package node
+package recovery
 
 import (
 	"encoding/json"
@@ -11,13 +11,16 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// backedUp is the part of the Raft state that a backup of the cluster has as snapshots.
-type backedUp struct {
+// State is the part of the Raft state that a backup of the cluster has as snapshots.
+type State struct {
 	tokens    *token.Book
 	schedules *book.Book
 }
 
-func (s backedUp) snapshots() (map[string]json.RawMessage, error) {
+// NewState returns the state that consists of two machines of the Raft log.
+func NewState(tokens *token.Book, schedules *book.Book) State { return State{tokens, schedules} }
+
+func (s State) snapshots() (map[string]json.RawMessage, error) {
 	tokens, tokensErr := s.tokens.Snapshot()
 	schedules, schedulesErr := s.schedules.Snapshot()
 	all := map[string]json.RawMessage{token.Machine: tokens, book.Machine: schedules}
@@ -26,8 +29,8 @@ func (s backedUp) snapshots() (map[string]json.RawMessage, error) {
 }
 
 // readBackup decodes the snapshots of a backup.
-func readBackup(snapshots map[string]json.RawMessage) (backedUp, error) {
-	s := backedUp{new(token.Book), book.New()}
+func readBackup(snapshots map[string]json.RawMessage) (State, error) {
+	s := State{new(token.Book), book.New()}
 	for _, name := range slices.Sorted(maps.Keys(snapshots)) {
 		if name != token.Machine && name != book.Machine {
 			return s, fmt.Errorf("the backup has %q, which this weir does not know: use a newer weir", name)
@@ -37,7 +40,7 @@ func readBackup(snapshots map[string]json.RawMessage) (backedUp, error) {
 }
 
 // dags returns copies of the DAGs by name.
-func (s backedUp) dags() map[string]book.DAG {
+func (s State) dags() map[string]book.DAG {
 	all := map[string]book.DAG{}
 	s.schedules.Look(func(state *book.State) {
 		for name, d := range state.DAGs {
@@ -48,7 +51,7 @@ func (s backedUp) dags() map[string]book.DAG {
 }
 
 // mayTake returns why s must not get the schedules of another cluster in place of its own, or nil.
-func (s backedUp) mayTake(other backedUp) error {
+func (s State) mayTake(other State) error {
 	ours, theirs := s.dags(), other.dags()
 	if len(theirs) == 0 { // nothing is replaced
 		return nil
@@ -64,8 +67,8 @@ func (s backedUp) mayTake(other backedUp) error {
 	return nil
 }
 
-// restoreMachine is the name under which backedUp applies entries of the log. It has no state of its own.
-const restoreMachine = "restore"
+// Machine is the name under which State applies entries of the log. It has no state of its own.
+const Machine = "restore"
 
 // A restoreEntry copies a backup to the log.
 type restoreEntry struct {
@@ -78,7 +81,7 @@ type restoreEntry struct {
 type restoreRefusal string
 
 // Apply implements cluster.Applier.
-func (s backedUp) Apply(raw []byte) any {
+func (s State) Apply(raw []byte) any {
 	var e restoreEntry
 	if err := json.Unmarshal(raw, &e); err != nil {
 		return fmt.Errorf("the entry that restores a backup is damaged: %w", err)
@@ -105,7 +108,7 @@ func (s backedUp) Apply(raw []byte) any {
 }
 
 // Snapshot implements cluster.Applier.
-func (backedUp) Snapshot() ([]byte, error) { return nil, nil }
+func (State) Snapshot() ([]byte, error) { return nil, nil }
 
 // Restore implements cluster.Applier.
-func (backedUp) Restore([]byte) error { return nil }
+func (State) Restore([]byte) error { return nil }

@@ -1,4 +1,4 @@
-package node
+package monitor
 
 import (
 	"context"
@@ -30,29 +30,30 @@ const (
 
 // An Overview shows the jobs and the datasets of a cluster as their authors know them.
 type Overview struct {
-	c         *Cluster
+	opts      Options
+	observer  *status.Observer
 	outlines  steps.Outlines
 	dags      background.Values[string, api.Resource] // by the hash of the definition
 	freshness status.FreshnessCache
 }
 
 // Overview returns that of the cluster.
-func (c *Cluster) Overview() *Overview { return c.overview }
+func (m *Monitor) Overview() *Overview { return m.overview }
 
-func newOverview(c *Cluster) *Overview {
-	o := &Overview{c: c}
-	o.outlines.Connectors = c.opts.connectors()
+func newOverview(opts Options, observer *status.Observer) *Overview {
+	o := &Overview{opts: opts, observer: observer}
+	o.outlines.Connectors = o.opts.Connectors
 	o.outlines.Text = func(id dataflow.JobID) (text []byte, err error) {
 		err = o.detached(func(ctx context.Context) error {
-			text, err = c.Jobs.Records().Flow(ctx, string(id))
+			text, err = o.opts.Jobs.Records().Flow(ctx, string(id))
 			return err
 		})
-		return text, c.opts.Secrets.HideError(err)
+		return text, o.opts.Settings.Secrets.HideError(err)
 	}
 	o.freshness.Now = clock.Wall().Now
 	o.freshness.Read = func(p *api.Project, datasets []api.Dataset) (all map[api.Dataset]status.Freshness) {
 		_ = o.detached(func(ctx context.Context) error { // each dataset has its own error
-			all = c.watch.observer.Freshness(ctx, p, datasets)
+			all = o.observer.Freshness(ctx, p, datasets)
 			return nil
 		})
 		return all
@@ -64,17 +65,17 @@ func newOverview(c *Cluster) *Overview {
 func (o *Overview) detached(f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), loadTimeout)
 	defer cancel()
-	return o.c.Jobs.WhileLeading(ctx, f)
+	return o.opts.Jobs.WhileLeading(ctx, f)
 }
 
 // Steps returns the steps of a job, which is named by its id or its pipeline. hide, unless it is nil, replaces the texts
 // that the job or a connector wrote before they become part of sentences.
 func (o *Overview) Steps(ctx context.Context, name string, hide func(string) string) (api.JobSteps, error) {
-	j, err := o.c.Jobs.Job(name)
+	j, err := o.opts.Jobs.Job(name)
 	if err != nil {
 		return api.JobSteps{}, err
 	}
-	subtasks := o.c.Jobs.SubtasksOf(j.ID)
+	subtasks := o.opts.Jobs.SubtasksOf(j.ID)
 	if hide != nil {
 		jobmanager.Redact(&j, subtasks, hide)
 	}
@@ -89,7 +90,7 @@ func (o *Overview) News() int64 { return o.freshness.Firsts() }
 // Lineage returns the graph of all datasets, jobs and DAGs, without the counts of dead letters. It has the freshness of
 // datasets as far as that is known, and starts to read it again.
 func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
-	projects, err := o.c.projects.All(ctx)
+	projects, err := o.opts.Settings.Store.All(ctx)
 	if err != nil {
 		return api.Lineage{}, err
 	}
@@ -105,7 +106,7 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 	soon, cancel := context.WithTimeout(ctx, lineagePatience)
 	defer cancel()
 	unowned.Resources = o.otherDAGs(soon, owned[api.DAGResource])
-	facts, details := o.c.watch.observer.Facts(ctx, projects), map[string]status.JobDetails{}
+	facts, details := o.observer.Facts(ctx, projects), map[string]status.JobDetails{}
 	for _, name := range slices.Sorted(maps.Keys(facts.Jobs)) {
 		j := facts.Jobs[name].JobInfo
 		if j.ID == "" || api.IsReplay(j.Pipeline) {
@@ -114,7 +115,7 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 		outline := o.outlines.Of(soon, &j)
 		d := status.JobDetails{Datasets: outline.Datasets, Language: outline.Language()}
 		if len(j.Slowest) > 0 {
-			d.Bottleneck = outline.Bottleneck(&j, o.c.Jobs.SubtasksOf(j.ID))
+			d.Bottleneck = outline.Bottleneck(&j, o.opts.Jobs.SubtasksOf(j.ID))
 		}
 		if details[name] = d; !owned[api.JobResource][name] {
 			unowned.Resources = append(unowned.Resources, api.Resource{Kind: api.JobResource, Name: name, Outputs: outline.Outputs})
@@ -123,13 +124,13 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 	soon, cancel = context.WithTimeout(ctx, lineagePatience)
 	defer cancel()
 	facts.Data = o.freshness.Get(soon, status.Owners(projects, facts))
-	return status.Lineage(projects, facts, details, o.c.opts.connectors()), nil
+	return status.Lineage(projects, facts, details, o.opts.Connectors), nil
 }
 
 // otherDAGs returns the DAGs that no project owns. One whose files are not read before ctx ends has no outputs yet.
 func (o *Overview) otherDAGs(ctx context.Context, owned map[string]bool) (all []api.Resource) {
 	hashes, definitions, used := map[string]string{}, map[string]schedule.DAG{}, map[string]bool{}
-	o.c.book.Look(func(s *book.State) {
+	o.opts.Book.Look(func(s *book.State) {
 		for name, d := range s.DAGs {
 			if !owned[name] {
 				hashes[name], definitions[name], used[d.Definition] = d.Definition, *s.Definitions[d.Definition], true
@@ -152,7 +153,7 @@ func (o *Overview) readDAG(d schedule.DAG) (r api.Resource, err error) {
 	err = o.detached(func(ctx context.Context) error {
 		for _, t := range d.Tasks {
 			if file, ok := t.SQLFile(); ok && hashes[file] != "" {
-				text, err := objstore.ReadAll(ctx, o.c.store, process.TaskFiles+hashes[file])
+				text, err := objstore.ReadAll(ctx, o.opts.Store, process.TaskFiles+hashes[file])
 				if err != nil {
 					return err
 				}

@@ -1,4 +1,4 @@
-package node
+package monitor
 
 import (
 	"context"
@@ -7,8 +7,10 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/webclient"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/openlineage"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -18,18 +20,20 @@ const lineageEvery = time.Second
 
 // lineageRuns finds the runs of projects in what the leader knows anyway, so that no job or task waits for it.
 type lineageRuns struct {
-	c    *Cluster
-	jobs map[dataflow.JobID]openlineage.Run // as of the last look
+	manager *jobmanager.Manager
+	book    *book.Book
+	jobs    map[dataflow.JobID]openlineage.Run // as of the last look
 }
 
 // reportLineage posts OpenLineage events until end is called.
-func reportLineage(c *Cluster) (end func()) {
+func reportLineage(o Options) (end func()) {
 	reporter := openlineage.NewReporter(openlineage.Options{
-		Settings: c.opts.Settings, Reveal: c.opts.Secrets.Reveal, Client: webclient.New(), Clock: clock.Wall(), Log: c.opts.Log,
+		Settings: o.Settings.Cluster, Reveal: o.Settings.Secrets.Reveal,
+		Client: webclient.New(), Clock: clock.Wall(), Log: o.Log,
 	})
-	runs := &lineageRuns{c: c}
-	stop := periodically(lineageEvery, func(ctx context.Context, _ int) {
-		all, err := c.projects.All(ctx)
+	runs := &lineageRuns{manager: o.Jobs, book: o.Book}
+	stop := background.Every(lineageEvery, func(ctx context.Context, _ int) {
+		all, err := o.Settings.Store.All(ctx)
 		if err == nil { // otherwise the next look tries again, and requests for projects report the error
 			reporter.Observe(runs.of(all))
 		}
@@ -57,14 +61,14 @@ func (l *lineageRuns) ofJobs(owned map[string]openlineage.Job) (all []openlineag
 	if l.jobs = map[dataflow.JobID]openlineage.Run{}; len(owned) == 0 {
 		return nil
 	}
-	for _, s := range l.c.Jobs.Statuses() {
+	for _, s := range l.manager.Statuses() {
 		job, ok := owned[string(s.Pipeline)]
 		if !ok {
 			continue
 		}
 		run, known := before[s.ID]
 		if !known || run.End != openlineage.JobEnd(s.Phase) {
-			info, err := l.c.Jobs.Job(string(s.ID))
+			info, err := l.manager.Job(string(s.ID))
 			if err != nil { // it has just been forgotten
 				continue
 			}
@@ -84,7 +88,7 @@ func (l *lineageRuns) ofTasks(owned map[string]openlineage.Job) (all []openlinea
 		return nil
 	}
 	since := clock.Wall().Now().Add(-openlineage.Recent).UnixMicro()
-	l.c.book.Look(func(s *book.State) {
+	l.book.Look(func(s *book.State) {
 		for _, run := range s.Runs {
 			if dag, ok := owned[run.DAG]; ok && (!run.Phase.Over() || run.Ended >= since) {
 				all = append(all, openlineage.Tries(dag, run)...)

@@ -1,63 +1,81 @@
-package node
+package recovery
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/journal"
-	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // recoveriesAtOnce is how many pipelines are taken over at a time.
 const recoveriesAtOnce = 16
 
+// Jobs is what a recovery needs of the job manager.
+type Jobs interface {
+	Journals() *journal.Cluster
+	Histories(ctx context.Context) ([]*journal.History, error)
+	Recover(ctx context.Context, name dataflow.Pipeline, accept func(*journal.History) error) error
+	Job(name string) (model.Info, error)
+}
+
+// A Recoverer takes over the work of other clusters. All fields are required.
+type Recoverer struct {
+	Jobs    Jobs
+	Backups *Backups
+	Store   string // the location of the checkpoint store, for messages
+	// Packs keeps the packs in the store from being deleted. Several goroutines may hold it at a time.
+	Packs sync.Locker
+	// Unfit returns why this cluster can never resume the live job of a record, or "".
+	Unfit func(context.Context, journal.Record) (string, error)
+	Log   *slog.Logger
+}
+
 // A storedCluster is another cluster as the checkpoint store has it.
 type storedCluster struct {
 	api.RecoveredCluster
-	backup *backedUp // nil if it has none, or if a cluster has taken it over already
-	active bool      // it has a live job, or a DAG that is not paused
+	backup *State // nil if it has none, or if a cluster has taken it over already
+	active bool   // it has a live job, or a DAG that is not paused
 }
 
 // Recover takes over the work of another cluster from the checkpoint store: its pipelines with their
 // jobs, its DAGs with their runs, and its tokens. If that cluster still runs, it can no longer commit.
 // After an error, Recover may be called again and does what is left.
-func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.Recovery, err error) {
-	if c.awaitLevel(ctx, control.Recovery); c.level() < control.Recovery {
-		return done, errors.New("not all job managers can recover a cluster yet: upgrade the others, or remove those that are gone for good (weir nodes remove)")
-	}
-	if err := c.backups.open(); err != nil {
+func (r *Recoverer) Recover(ctx context.Context, req api.RecoveryRequest) (done api.Recovery, err error) {
+	if err := r.Backups.Open(); err != nil {
 		return done, err
 	}
-	all, err := c.storedClusters(ctx, r.From)
+	all, err := r.storedClusters(ctx, req.From)
 	if err != nil {
 		return done, err
 	}
-	if done.Unjournaled, err = c.Jobs.Journals().Unjournaled(ctx); err != nil {
+	if done.Unjournaled, err = r.Jobs.Journals().Unjournaled(ctx); err != nil {
 		return done, err
 	}
-	chosen, err := c.choose(all, r.From, len(done.Unjournaled) > 0)
+	chosen, err := r.choose(all, req.From, len(done.Unjournaled) > 0)
 	if err != nil {
 		return done, err
 	}
 	if chosen != nil && chosen.backup != nil {
-		if err := c.backups.state().mayTake(*chosen.backup); err != nil {
+		if err := r.Backups.opts.State.mayTake(*chosen.backup); err != nil {
 			return done, err
 		}
 	}
-	if chosen != nil && !r.DryRun {
-		err = c.takeOver(ctx, chosen)
+	if chosen != nil && !req.DryRun {
+		err = r.takeOver(ctx, chosen)
 	}
 	for _, s := range all {
 		if s == chosen {
@@ -71,7 +89,7 @@ func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.
 
 // storedClusters returns the other clusters that have something to recover. named is the one that the
 // user asks for, or "".
-func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCluster, error) {
+func (r *Recoverer) storedClusters(ctx context.Context, named string) ([]*storedCluster, error) {
 	byID := map[string]*storedCluster{}
 	cluster := func(id string, seen time.Time) *storedCluster {
 		if byID[id] == nil {
@@ -82,7 +100,7 @@ func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCl
 		}
 		return byID[id]
 	}
-	histories, err := c.Jobs.Histories(ctx)
+	histories, err := r.Jobs.Histories(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +110,7 @@ func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCl
 			s.Pipelines, s.active = append(s.Pipelines, describe(h.Record)), s.active || h.Live()
 		}
 	}
-	backups, err := c.backups.journal.Others(ctx)
+	backups, err := r.Backups.journal.Others(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -110,8 +128,8 @@ func (c *Cluster) storedClusters(ctx context.Context, named string) ([]*storedCl
 		for _, d := range dags {
 			s.active = s.active || !d.Paused
 		}
-		for _, name := range c.tokens.Names() {
-			if slices.Contains(s.Tokens, name) && !c.Jobs.Journals().Succeeds(b.Backup) {
+		for _, name := range r.Backups.opts.State.tokens.Names() {
+			if slices.Contains(s.Tokens, name) && !r.Jobs.Journals().Succeeds(b.Backup) {
 				s.TokensKept = append(s.TokensKept, name)
 			}
 		}
@@ -132,8 +150,8 @@ func describe(r journal.Record) api.RecoveredPipeline {
 
 // choose returns the cluster to recover, or nil if there is nothing left to do. older tells that the
 // store has pipelines without a journal.
-func (c *Cluster) choose(all []*storedCluster, named string, older bool) (*storedCluster, error) {
-	recovered := c.Jobs.Journals().Recovered()
+func (r *Recoverer) choose(all []*storedCluster, named string, older bool) (*storedCluster, error) {
+	recovered := r.Jobs.Journals().Recovered()
 	var active []*storedCluster
 	var known []string
 	for _, s := range all {
@@ -146,7 +164,7 @@ func (c *Cluster) choose(all []*storedCluster, named string, older bool) (*store
 		}
 		known = append(known, fmt.Sprintf("%s (last seen at %s; pipelines: %d, DAGs: %d)", s.ID, s.LastSeen.Format(time.RFC3339), len(s.Pipelines), len(s.DAGs)))
 	}
-	store := objstore.Redact(c.opts.Checkpoints)
+	store := objstore.Redact(r.Store)
 	switch {
 	case named != "" && slices.Contains(recovered, named):
 		return nil, nil
@@ -168,28 +186,28 @@ func (c *Cluster) choose(all []*storedCluster, named string, older bool) (*store
 
 // takeOver recovers a cluster, and updates its description with the outcome. Pipelines come first,
 // because runs of DAGs wait for their jobs.
-func (c *Cluster) takeOver(ctx context.Context, s *storedCluster) error {
+func (r *Recoverer) takeOver(ctx context.Context, s *storedCluster) error {
 	var g errgroup.Group
 	g.SetLimit(recoveriesAtOnce)
 	for i := range s.Pipelines {
 		g.Go(func() error {
-			c.takePipeline(ctx, s.ID, &s.Pipelines[i])
+			r.takePipeline(ctx, s.ID, &s.Pipelines[i])
 			return nil
 		})
 	}
 	_ = g.Wait() // each pipeline has its outcome
-	c.opts.Log.Warn("this cluster takes over from another one", "from_cluster", s.ID, "pipelines", len(s.Pipelines), "dags", len(s.DAGs))
-	return c.backups.journal.TakeOver(ctx, s.ID, s.backup != nil)
+	r.Log.Warn("this cluster takes over from another one", "from_cluster", s.ID, "pipelines", len(s.Pipelines), "dags", len(s.DAGs))
+	return r.Backups.journal.TakeOver(ctx, s.ID, s.backup != nil)
 }
 
-func (c *Cluster) takePipeline(ctx context.Context, from string, p *api.RecoveredPipeline) {
-	c.sharing.RLock()
-	defer c.sharing.RUnlock()
-	err := c.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {
+func (r *Recoverer) takePipeline(ctx context.Context, from string, p *api.RecoveredPipeline) {
+	r.Packs.Lock()
+	defer r.Packs.Unlock()
+	err := r.Jobs.Recover(ctx, p.Name, func(h *journal.History) error {
 		if h.Cluster != from {
 			return h
 		}
-		unfit, err := c.unfit(ctx, h.Record)
+		unfit, err := r.Unfit(ctx, h.Record)
 		if unfit != "" {
 			h.End(fsm.Failed, unfit)
 		}
@@ -199,53 +217,7 @@ func (c *Cluster) takePipeline(ctx context.Context, from string, p *api.Recovere
 	})
 	if err != nil {
 		p.Resumes, p.Problem = false, "it was not taken over: "+err.Error()
-	} else if j, err := c.Jobs.Job(string(p.Name)); err == nil {
+	} else if j, err := r.Jobs.Job(string(p.Name)); err == nil {
 		p.Job = j.ID
 	}
-}
-
-// unfit returns why this cluster can never resume the live job of a record, or "".
-func (c *Cluster) unfit(ctx context.Context, r journal.Record) (string, error) {
-	const cure = ": submit the job again with weir run, and it resumes from its checkpoint"
-	if !r.Live() || r.Job.PackHash == "" && c.opts.Jobs[r.Job.Pack] != nil {
-		return "", nil
-	}
-	if r.Job.PackHash == "" {
-		return "its code was linked into another program" + cure, nil
-	}
-	kept, err := c.loader.fetch(ctx, c.store, r.Job.Pack)
-	if errors.Is(err, objstore.ErrNotFound) {
-		return "the checkpoint store does not have its code" + cure, nil
-	}
-	if err != nil {
-		return "", err
-	}
-	if err := pack.CheckSigned(kept, string(r.Pipeline.Name), c.opts.Signers); err != nil {
-		return err.Error() + cure, nil
-	}
-	return "", nil
-}
-
-// storedUses returns the packs that journals name, and the schedules in the backups of other clusters.
-// A recovery needs what they refer to, even if this cluster's log knows nothing of it.
-func (c *Cluster) storedUses(ctx context.Context) (packs map[string]bool, others []backedUp, err error) {
-	if packs, err = c.Jobs.StoredPacks(ctx); err != nil {
-		return nil, nil, err
-	}
-	backups, err := c.backups.journal.Others(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, b := range backups {
-		if b.Taken {
-			continue
-		}
-		state, err := readBackup(b.Machines)
-		if err != nil {
-			return nil, nil, err
-		}
-		others = append(others, state)
-		maps.Copy(packs, scheduledPacks(state.schedules))
-	}
-	return packs, others, nil
 }

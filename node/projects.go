@@ -1,0 +1,63 @@
+package node
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/monitor"
+	"github.com/weirstream/weir/node/projects"
+	"github.com/weirstream/weir/node/trends"
+)
+
+// Projects returns the records of the cluster's projects. New ones go through PutProject.
+func (c *Cluster) Projects() *projects.Store { return c.settings.Store }
+
+// SettingsWith returns the cluster's settings with the connections that a request brings, if its caller may use those.
+// Secrets remain references.
+func (c *Cluster) SettingsWith(ctx context.Context, given map[string]string) (map[string]string, error) {
+	own, err := c.settings.Admit(ctx, given)
+	return control.MergeSettings(c.opts.Settings, own), err
+}
+
+// settleConnections leaves in a submission the connections that its job keeps. If its request gives none, they are those of
+// the pipeline's last job.
+func (c *Cluster) settleConnections(ctx context.Context, s *jobmanager.Submission, given map[string]string) (err error) {
+	if given == nil {
+		if last, err := c.Jobs.Job(string(s.Pipeline)); err == nil && last.Pipeline == s.Pipeline {
+			s.Settings = last.Settings
+		}
+		return nil
+	}
+	if s.Settings, err = c.settings.AdmitForJob(ctx, given); err != nil || s.Settings == nil {
+		return err
+	}
+	return c.checkSpeaks(ctx, control.Projects, "give a job connections of its own")
+}
+
+// PutProject stores the next record of a project, if the cluster can use its settings and its alert rules.
+func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, error) {
+	return c.settings.PutProject(ctx, p)
+}
+
+// KafkaSettings returns the Kafka connections of the cluster and of its projects. Secrets remain references.
+func (c *Cluster) KafkaSettings(ctx context.Context) map[string]string { return c.settings.Kafka(ctx) }
+
+// ConnectKafka connects to the brokers that some settings give a connection.
+func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, name string) (*kgo.Client, error) {
+	return c.monitor.ConnectKafka(ctx, settings, name)
+}
+
+// ProjectStatus says what is broken in a project. It does not count dead letters.
+func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
+	return c.monitor.ProjectStatus(ctx, p)
+}
+
+// Overview returns the steps of the cluster's jobs and the lineage of its datasets.
+func (c *Cluster) Overview() *monitor.Overview { return c.monitor.Overview() }
+
+// Trends returns the figures of the cluster's pipelines over time. Close saves what is added to them.
+func (c *Cluster) Trends() *trends.Recorder { return c.monitor.Trends() }
