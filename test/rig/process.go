@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,7 +22,7 @@ import (
 // Output runs a command to its end and returns its standard output. An error includes all that the command printed.
 func Output(cmd *exec.Cmd) (string, error) {
 	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
+	cmd.Stderr = io.MultiWriter(&stderr, cmp.Or(cmd.Stderr, io.Discard))
 	out, err := cmd.Output()
 	if err != nil {
 		err = fmt.Errorf("%s: %w: %s", commandLine(cmd), err, strings.TrimSpace(string(out)+stderr.String()))
@@ -74,12 +76,10 @@ func StartLogged(t testing.TB, cmd *exec.Cmd, dir string) *Process {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
 	dieWithParent(cmd.SysProcAttr)
-	Check(t, cmd.Start())
 	p := &Process{t: t, cmd: cmd, log: log.Name(), done: make(chan struct{})}
-	go func() {
-		p.err = cmd.Wait()
-		close(p.done)
-	}()
+	started := make(chan error)
+	go p.run(started)
+	Check(t, <-started)
 	t.Cleanup(func() {
 		p.Kill()
 		if out := p.Output(); strings.Contains(out, "DATA RACE") {
@@ -87,6 +87,18 @@ func StartLogged(t testing.TB, cmd *exec.Cmd, dir string) *Process {
 		}
 	})
 	return p
+}
+
+// run keeps its thread until the process exits, because Linux takes the end of that thread for the parent's death.
+func (p *Process) run(started chan<- error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	defer close(p.done)
+	err := p.cmd.Start()
+	started <- err
+	if err == nil {
+		p.err = p.cmd.Wait()
+	}
 }
 
 // Pid returns the process ID.

@@ -123,7 +123,8 @@ func (c *Cluster) TryToEnd(r node.RunRequest) error {
 	if err != nil {
 		return err
 	}
-	if job := c.AwaitPhase(id, fsm.Finished, fsm.Restarting, fsm.Failed); job.Phase != fsm.Finished {
+	job := c.AwaitPhase(id, fsm.Finished, fsm.Restarting, fsm.Failed)
+	if job.Phase != fsm.Finished || job.Restarts > 0 {
 		return errors.New(status(job))
 	}
 	return nil
