@@ -24,6 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // They make this test binary a broker, this one or that of earlier releases:
@@ -59,7 +60,7 @@ type server struct {
 // ours starts this broker as a process.
 func ours(t *testing.T) *server {
 	t.Helper()
-	s := &server{t: t, addr: freeAddr(t), dir: t.TempDir()}
+	s := &server{t: t, addr: rig.FreeAddress(t), dir: t.TempDir()}
 	t.Cleanup(s.kill)
 	s.start()
 	return s

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 // earlier makes this process what releases up to December 2026 embedded.
@@ -34,7 +36,7 @@ func earlier(addr, dir string) {
 func TestImport(t *testing.T) {
 	for _, end := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		t.Run(end.String(), func(t *testing.T) {
-			srv := &server{t: t, addr: freeAddr(t), dir: t.TempDir(), earlier: true}
+			srv := &server{t: t, addr: rig.FreeAddress(t), dir: t.TempDir(), earlier: true}
 			t.Cleanup(srv.kill)
 			srv.start()
 			srv.ready()
@@ -92,13 +94,4 @@ func TestImport(t *testing.T) {
 			}
 		})
 	}
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	b := start(t, "", nil) // to find a free port
-	if err := b.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return b.Addr()
 }

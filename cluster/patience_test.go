@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A slowStore is on a disk that others keep busy: each write takes half an election.
@@ -43,7 +44,7 @@ func TestVotesTakeLong(t *testing.T) {
 	all := openThree(t, func(s logStore) logStore { return slowStore{s, &slow} })
 	slow.Store(true)
 	all[0].close(t)
-	await(t, "another one leads, and both know", func() bool {
+	testenv.Eventually(t, "another one leads, and both know", func() bool {
 		_, one := all[1].Leads()
 		_, other := all[2].Leads()
 		return one != other && all[1].Leader() == all[2].Leader()
@@ -61,14 +62,14 @@ func TestSilenceIsNoticed(t *testing.T) {
 	all := openThree(t, func(s logStore) logStore { return s })
 	for _, v := range all[1:] {
 		defer v.close(t)
-		await(t, "it knows who leads", func() bool { return v.Leader() != "" })
+		testenv.Eventually(t, "it knows who leads", func() bool { return v.Leader() != "" })
 		v.patience.mu.Lock()
 		v.patience.wait(2 * time.Hour)
 		v.patience.wait(time.Hour)
 		v.patience.mu.Unlock()
 	}
 	all[0].close(t)
-	await(t, "another one leads", func() bool {
+	testenv.Eventually(t, "another one leads", func() bool {
 		_, one := all[1].Leads()
 		_, other := all[2].Leads()
 		return one || other

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A connection reaches the node that Raft wants or none, whoever has its address in the log now.
@@ -62,7 +64,7 @@ func TestRemoveKeepsTheMajority(t *testing.T) {
 	}
 	dead.close(t)
 	remove := func(node string) (err error) { // on a busy machine the other one may be elected
-		await(t, "a leader decides", func() bool {
+		testenv.Eventually(t, "a leader decides", func() bool {
 			return slices.ContainsFunc(all[:2], func(v voter) bool {
 				err = v.Remove(node)
 				late, _ := errors.AsType[*MajorityError](err)

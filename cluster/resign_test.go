@@ -3,6 +3,8 @@ package cluster
 import (
 	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A leader that resigns while much is appended closes: requests of its to others that are
@@ -20,7 +22,7 @@ func TestBusyLeaderResigns(t *testing.T) {
 			}
 		})
 	}
-	await(t, "much is there", func() bool { return len(all[2].got.read()) > 500 })
+	testenv.Eventually(t, "much is there", func() bool { return len(all[2].got.read()) > 500 })
 	if err := first.Resign(); err != nil {
 		t.Error(err)
 	}

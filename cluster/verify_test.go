@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A leader that only a standby still hears does not take itself for one.
@@ -18,8 +19,8 @@ func TestStandbyVerifiesNothing(t *testing.T) {
 	if err := leader.Admit(standby.Self().Node, standby.port.Address()); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it keeps up", standby.KeepsUp)
-	await(t, "one is verified", func() bool { return all[0].Verify() == nil || all[1].Verify() == nil || all[2].Verify() == nil })
+	testenv.Eventually(t, "it keeps up", standby.KeepsUp)
+	testenv.Eventually(t, "one is verified", func() bool { return all[0].Verify() == nil || all[1].Verify() == nil || all[2].Verify() == nil })
 	all[1].close(t)
 	all[2].close(t)
 	for range 10 { // a connection that is closing may answer once more

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -9,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // voter is a replica with what it applied.
@@ -66,7 +65,7 @@ func openVoters(t *testing.T, n int, disk func(logStore) logStore) (all []voter)
 		if err := all[0].Admit(v.Self().Node, v.port.Address()); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "it keeps up", v.KeepsUp)
+		testenv.Eventually(t, "it keeps up", v.KeepsUp)
 		if err := all[0].Promote(v.Self().Node, v.port.Address()); err != nil {
 			t.Fatal(err)
 		}
@@ -82,17 +81,6 @@ func (v voter) close(t *testing.T) {
 	}
 	if err := v.port.Close(); err != nil {
 		t.Error(err)
-	}
-}
-
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !ok() {
-		if clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond) != nil {
-			t.Fatalf("waited in vain until %s", what)
-		}
 	}
 }
 
@@ -123,7 +111,7 @@ func TestVoters(t *testing.T) {
 		if err := first.Admit(v.Self().Node, v.port.Address()); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "it keeps up", v.KeepsUp)
+		testenv.Eventually(t, "it keeps up", v.KeepsUp)
 		if err := first.Promote(v.Self().Node, v.port.Address()); err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +125,7 @@ func TestVoters(t *testing.T) {
 	}
 	first.close(t)
 	var next voter
-	await(t, "another leads", func() bool {
+	testenv.Eventually(t, "another leads", func() bool {
 		for _, v := range all[1:] {
 			if _, ok := v.Leads(); ok {
 				next = v
@@ -160,7 +148,7 @@ func TestVoters(t *testing.T) {
 		}
 		return out
 	}
-	await(t, "the first is missing", func() bool { return missing() == first.Self().Node })
+	testenv.Eventually(t, "the first is missing", func() bool { return missing() == first.Self().Node })
 	again := openVoter(t, dirs[0], "127.0.0.1:0", "") // at another address
 	if err := next.Admit(again.Self().Node, again.port.Address()); err != nil {
 		t.Fatal(err)
@@ -168,9 +156,9 @@ func TestVoters(t *testing.T) {
 	want := []string{"of before", "of the first", "of the next"}
 	all[0] = again
 	for _, v := range all {
-		await(t, fmt.Sprintf("%s has all entries", v.Self().Node), func() bool { return slices.Equal(v.got.read(), want) })
+		testenv.Eventually(t, fmt.Sprintf("%s has all entries", v.Self().Node), func() bool { return slices.Equal(v.got.read(), want) })
 	}
-	await(t, "none is missing", func() bool { return missing() == "" })
+	testenv.Eventually(t, "none is missing", func() bool { return missing() == "" })
 	for _, v := range all {
 		v.close(t)
 	}
@@ -208,7 +196,7 @@ func TestFiveVoters(t *testing.T) {
 	write := func() (leader int) {
 		for range 10 {
 			entry := fmt.Sprint("entry ", len(want))
-			await(t, entry+" is appended", func() bool {
+			testenv.Eventually(t, entry+" is appended", func() bool {
 				leader = slices.IndexFunc(left, func(v voter) bool { _, err := v.Append([]byte(entry)); return err == nil })
 				return leader >= 0
 			})
@@ -227,7 +215,7 @@ func TestFiveVoters(t *testing.T) {
 	lose(0)
 	leader = write()
 	for _, v := range left {
-		await(t, v.Self().Node+" has all entries", func() bool { return hasAll(v) })
+		testenv.Eventually(t, v.Self().Node+" has all entries", func() bool { return hasAll(v) })
 	}
 
 	lose((leader + 1) % len(left)) // the leader stays, and tries

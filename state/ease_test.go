@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -150,11 +151,8 @@ func TestHeldStoreDoesNotCompact(t *testing.T) {
 		t.Errorf("%d compactions have begun, at ease: %v", m.Count+m.NumInProgress, s.atEase())
 	}
 	s.Hold(false)
-	for write(); s.SubLevels() > compactSubLevels; {
-		if err := clock.Sleep(t.Context(), clock.Wall(), time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	write()
+	testenv.Eventually(t, "compactions", func() bool { return s.SubLevels() <= compactSubLevels })
 }
 
 // A merge or a compaction that is under way is given up then, long before the store is closed.

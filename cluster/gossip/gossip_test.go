@@ -3,17 +3,15 @@ package gossip
 import (
 	"bytes"
 	"compress/lzw"
-	"context"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // start starts a member that knows one other, "" being none.
@@ -29,17 +27,6 @@ func start(t *testing.T, keys *cluster.Keys, jobManager bool, load float64, seed
 	}
 	t.Cleanup(func() { port.Close() })
 	return g, port.Address()
-}
-
-func until(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for !holds() {
-		if clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond) != nil {
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
 }
 
 func secretKeys(t *testing.T) *cluster.Keys {
@@ -61,16 +48,16 @@ func TestAnyMemberIsEnough(t *testing.T) {
 	keys := secretKeys(t)
 	first, firstAt := start(t, keys, true, 0, "")
 	worker, workerAt := start(t, keys, false, 0.5, firstAt)
-	until(t, "the first job manager is known", func() bool { return slices.Equal(worker.JobManagers(), []string{firstAt}) })
+	testenv.Eventually(t, "the first job manager is known", func() bool { return slices.Equal(worker.JobManagers(), []string{firstAt}) })
 	second, secondAt := start(t, keys, true, 0, firstAt)
-	until(t, "the second is known", func() bool { return len(worker.JobManagers()) == 2 })
+	testenv.Eventually(t, "the second is known", func() bool { return len(worker.JobManagers()) == 2 })
 	if err := first.Close(); err != nil {
 		t.Error(err)
 	}
-	until(t, "the first has left", func() bool { return slices.Equal(worker.JobManagers(), []string{secondAt}) })
+	testenv.Eventually(t, "the first has left", func() bool { return slices.Equal(worker.JobManagers(), []string{secondAt}) })
 	late, _ := start(t, keys, false, 0, workerAt)
-	until(t, "a late one finds it through the worker", func() bool { return slices.Equal(late.JobManagers(), []string{secondAt}) })
-	until(t, "the load is known", func() bool { return second.Loads()[workerAt] == 0.5 })
+	testenv.Eventually(t, "a late one finds it through the worker", func() bool { return slices.Equal(late.JobManagers(), []string{secondAt}) })
+	testenv.Eventually(t, "the load is known", func() bool { return second.Loads()[workerAt] == 0.5 })
 	for _, g := range []*Gossip{late, worker, second} {
 		if err := g.Close(); err != nil {
 			t.Error(err)
@@ -125,7 +112,7 @@ func TestSecretHidesMembers(t *testing.T) {
 			second, secondAt := start(t, keys, false, 0.375, tap.Addr().String())
 			defer second.Close()
 			asked, answered := overhear(t, tap, firstAt)
-			until(t, "each knows the other's load", func() bool { return first.Loads()[secondAt] == 0.375 && second.Loads()[firstAt] == 0.125 })
+			testenv.Eventually(t, "each knows the other's load", func() bool { return first.Loads()[secondAt] == 0.375 && second.Loads()[firstAt] == 0.125 })
 			for text, wire := range map[string][]byte{`"load":0.375`: asked, `"load":0.125`: answered} {
 				if got, want := readable(wire, text), keys == nil; got != want {
 					t.Errorf("%s is readable in %d bytes: %v, want %v", text, len(wire), got, want)

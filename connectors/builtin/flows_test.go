@@ -1,9 +1,7 @@
 package builtin_test
 
 import (
-	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,8 +19,8 @@ import (
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // A bench runs flows with the built-in connectors and the test connector.
@@ -48,27 +46,17 @@ func newBench(t *testing.T) *bench {
 // run runs flows to their end, one after the other, and compares what their tally sinks got with want, in any order.
 func (b *bench) run(t *testing.T, want []string, flows ...string) {
 	t.Helper()
-	jobs := map[string]local.Build{}
+	jobs := map[string]node.Build{}
 	for i, text := range flows {
 		f, err := flow.ParseWith(b.connectors, "f.yaml", fmt.Appendf(nil, "flow: f%d\n%s", i, strings.ReplaceAll(text, "DIR", b.dir)))
 		check(t, err)
 		jobs[f.Name] = f.Graph
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c, err := local.Start(ctx, local.Options{Dir: b.dir, Jobs: jobs, Connectors: b.connectors, Settings: b.settings, Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
-	defer func() { check(t, c.Close()) }()
+	c := cluster.Start(t, node.Options{Dir: b.dir, Jobs: jobs, Connectors: b.connectors, Settings: b.settings})
 	for i := range flows {
-		_, err := c.Run(ctx, local.RunRequest{Pack: fmt.Sprint("f", i), KeyGroups: 2})
-		check(t, err)
-		check(t, c.Wait(ctx, 5*time.Millisecond, nil))
+		c.RunToEnd(node.RunRequest{Pack: fmt.Sprint("f", i), KeyGroups: 2})
 	}
-	for _, j := range c.Jobs.Jobs() {
-		if j.Phase != fsm.Finished {
-			t.Errorf("%s is %s: %s", j.Pipeline, j.Phase, j.Reason)
-		}
-	}
+	c.Stop()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if slices.Sort(b.lines); !slices.Equal(b.lines, slices.Sorted(slices.Values(want))) {

@@ -2,20 +2,19 @@ package builtin_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/batch"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/memory"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 type sale struct{ N, Shop int64 }
@@ -41,13 +40,14 @@ func (to *tables) build(g *stream.Graph) error {
 // Tables have each row once, and the complete result of changes, though the cluster goes away within a
 // commit. The call that it was in comes again with the same id and rows.
 func TestRowsArriveOnce(t *testing.T) {
+	t.Parallel()
 	var first atomic.Pointer[[]sale]
 	var firstID, again atomic.Int64
-	within := make(chan struct{})
+	var within atomic.Bool
 	to := &tables{call: func(ctx context.Context, id int64, rows []sale) error {
 		if first.CompareAndSwap(nil, &rows) {
 			firstID.Store(id)
-			close(within)
+			within.Store(true)
 			<-ctx.Done()
 			return ctx.Err()
 		}
@@ -56,30 +56,12 @@ func TestRowsArriveOnce(t *testing.T) {
 		}
 		return nil
 	}}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	options := local.Options{Dir: t.TempDir(), Jobs: map[string]local.Build{"sales": to.build}}
-	c, err := local.Start(ctx, options)
-	if err == nil {
-		_, err = c.Run(ctx, local.RunRequest{Pack: "sales", Parallelism: 2, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 30 * time.Millisecond}}})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	select {
-	case <-within:
-	case <-ctx.Done():
-		t.Fatalf("no call has come: %+v", c.Jobs.Jobs())
-	}
-	if err = c.Close(); err == nil {
-		c, err = local.Start(ctx, options)
-	}
-	if err == nil {
-		err = errors.Join(c.Wait(ctx, 5*time.Millisecond, nil), c.Close())
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := cluster.Start(t, node.Options{Jobs: map[string]node.Build{"sales": to.build}, CheckpointInterval: 30 * time.Millisecond})
+	id := c.Submit(node.RunRequest{Pack: "sales", Parallelism: 2})
+	c.Eventually("the first call", within.Load)
+	c.Restart()
+	c.AwaitPhase(id, fsm.Finished)
+	c.Stop()
 	byNumber := func(a, b sale) int { return int(a.N - b.N + a.Shop - b.Shop) }
 	got := slices.SortedFunc(slices.Values(to.sales.Rows()), func(a, b sale) int { return int(a.N - b.N) })
 	if len(got) != sales || len(slices.Compact(got)) != sales || again.Load() != 1 {

@@ -1,11 +1,9 @@
 package view_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -20,18 +18,18 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
-// A cluster runs jobs that copy the table bronze to views, and those to further ones.
-type cluster struct {
-	*local.Cluster
+// A copyCluster runs jobs that copy the table bronze to views, and those to further ones.
+type copyCluster struct {
+	*cluster.Cluster
 	t      *testing.T
 	lake   string
 	bronze *deltalake.Table
@@ -40,7 +38,7 @@ type cluster struct {
 }
 
 // copyJob reads a table and writes it to a view. With a key, the changes are scattered on their way.
-func (c *cluster) copyJob(from, to string, follow plan.Follow, key []string) local.Build {
+func (c *copyCluster) copyJob(from, to string, follow plan.Follow, key []string) node.Build {
 	return func(g *stream.Graph) error {
 		var p plan.Plan
 		source := plan.Connector{Name: "delta", Options: map[string][]string{"table": {from}, "look_interval": {"5ms"}}}
@@ -67,59 +65,41 @@ func (c *cluster) copyJob(from, to string, follow plan.Follow, key []string) loc
 	}
 }
 
-func newCluster(t *testing.T, properties map[string]string) *cluster {
+func newCopyCluster(t *testing.T, properties map[string]string) *copyCluster {
 	dir := t.TempDir()
-	c := &cluster{t: t, lake: filepath.Join(dir, "lake")}
+	c := &copyCluster{t: t, lake: filepath.Join(dir, "lake")}
 	var err error
 	c.bronze, err = deltalake.Create(t.Context(), c.store("bronze"), deltalake.CreateOptions{Schema: factSchema, Properties: properties})
 	check(t, err)
-	c.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Log: slog.New(slog.DiscardHandler), Jobs: map[string]local.Build{
+	c.Cluster = cluster.Start(t, node.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Jobs: map[string]node.Build{
 		"silver":  c.copyJob("bronze", "silver", plan.FollowChanges, []string{"k"}),
 		"gold":    c.copyJob("silver", "gold", plan.FollowChanges, nil),
 		"slow":    c.copyJob("bronze", "slow", plan.FollowAppends, nil),
 		"appends": c.copyJob("bronze", "appends", plan.FollowAppends, nil),
 	}})
-	check(t, err)
-	t.Cleanup(func() { check(t, c.Close()) })
 	return c
 }
 
-func (c *cluster) store(name string) deltalake.Store {
+func (c *copyCluster) store(name string) deltalake.Store {
 	return deltalake.NewFolderStore(filepath.Join(c.lake, name))
 }
 
-func (c *cluster) run(name string, fresh bool) dataflow.JobID {
+func (c *copyCluster) run(name string, fresh bool) dataflow.JobID {
 	restart := fsm.Restart{Delay: time.Millisecond, MaxDelay: time.Millisecond}
-	id, err := c.Run(c.t.Context(), local.RunRequest{Pack: name, Parallelism: 2, KeyGroups: 8, Fresh: fresh, Options: fsm.Options{Restart: restart}})
-	check(c.t, err)
-	return id
-}
-
-func (c *cluster) until(what string, done func() bool) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	defer cancel()
-	for !done() {
-		if clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond) != nil {
-			for _, j := range c.Jobs.Jobs() {
-				c.t.Logf("%s is %s: %s %s", j.Pipeline, j.Phase, j.Reason, j.Trouble)
-			}
-			c.t.Fatalf("waited in vain for %s", what)
-		}
-	}
+	return c.Submit(node.RunRequest{Pack: name, Parallelism: 2, KeyGroups: 8, Fresh: fresh, Options: fsm.Options{Restart: restart}})
 }
 
 // awaitCopy waits until a view has the rows of bronze.
-func (c *cluster) awaitCopy(name string) {
+func (c *copyCluster) awaitCopy(name string) {
 	c.t.Helper()
-	want := tableLines(c.t, c.bronze.Latest())
-	c.until(name, func() bool {
+	want := cluster.Rows(c.t, c.bronze.Latest())
+	c.Eventually(name, func() bool {
 		table, err := deltalake.Open(c.t.Context(), c.store(name), deltalake.TableOptions{})
-		return err == nil && slices.Equal(tableLines(c.t, table.Latest()), want)
+		return err == nil && slices.Equal(cluster.Rows(c.t, table.Latest()), want)
 	})
 }
 
-func (c *cluster) newRows(rng *rand.Rand, n int) *deltalake.Batch {
+func (c *copyCluster) newRows(rng *rand.Rand, n int) *deltalake.Batch {
 	facts := make([]fact, n)
 	for i := range facts {
 		c.nextK++
@@ -128,13 +108,13 @@ func (c *cluster) newRows(rng *rand.Rand, n int) *deltalake.Batch {
 	return batchOf(facts...)
 }
 
-func (c *cluster) append(rng *rand.Rand, n int) {
+func (c *copyCluster) append(rng *rand.Rand, n int) {
 	_, err := c.bronze.Append(c.t.Context(), deltalake.Batches(c.newRows(rng, n)), deltalake.WriteOptions{})
 	check(c.t, err)
 }
 
 // change makes a random commit to bronze.
-func (c *cluster) change(rng *rand.Rand) {
+func (c *copyCluster) change(rng *rand.Rand) {
 	ctx := c.t.Context()
 	some, err := deltalake.ParseExpr(fmt.Sprintf("k %% %d = %d", 2+rng.IntN(30), rng.IntN(2)))
 	check(c.t, err)
@@ -158,7 +138,7 @@ func (c *cluster) change(rng *rand.Rand) {
 }
 
 // wrongVersions compares each version of a view with the version of its input that it names, plus shift.
-func (c *cluster) wrongVersions(name, input string, shift int64) (wrong, all int) {
+func (c *copyCluster) wrongVersions(name, input string, shift int64) (wrong, all int) {
 	ctx := c.t.Context()
 	table, err := deltalake.Open(ctx, c.store(name), deltalake.TableOptions{})
 	check(c.t, err)
@@ -173,7 +153,7 @@ func (c *cluster) wrongVersions(name, input string, shift int64) (wrong, all int
 		check(c.t, json.Unmarshal(inputs[0].Splits[0].Position, &at))
 		from, err := deltalake.ReadVersion(ctx, c.store(input), max(0, at.Version-1+shift), deltalake.TableOptions{})
 		check(c.t, err)
-		if all++; !slices.Equal(tableLines(c.t, s), tableLines(c.t, from)) {
+		if all++; !slices.Equal(cluster.Rows(c.t, s), cluster.Rows(c.t, from)) {
 			wrong++
 		}
 	}
@@ -181,9 +161,9 @@ func (c *cluster) wrongVersions(name, input string, shift int64) (wrong, all int
 }
 
 // churn changes bronze while silver and gold follow it through crashes, rescaling and a rebuild.
-func churn(t *testing.T, seed uint64) *cluster {
+func churn(t *testing.T, seed uint64) *copyCluster {
 	rng := rand.New(rand.NewPCG(seed, 2))
-	c := newCluster(t, map[string]string{"delta.enableDeletionVectors": fmt.Sprint(seed%2 == 0), "delta.enableChangeDataFeed": fmt.Sprint(seed%3 == 1)})
+	c := newCopyCluster(t, map[string]string{"delta.enableDeletionVectors": fmt.Sprint(seed%2 == 0), "delta.enableChangeDataFeed": fmt.Sprint(seed%3 == 1)})
 	c.append(rng, 3000)
 	jobs := map[string]dataflow.JobID{"silver": c.run("silver", false)}
 	c.awaitCopy("silver")
@@ -211,15 +191,16 @@ func churn(t *testing.T, seed uint64) *cluster {
 	return c
 }
 
-func (c *cluster) cancel(jobs ...dataflow.Pipeline) {
+func (c *copyCluster) cancel(jobs ...dataflow.Pipeline) {
 	for _, name := range jobs {
 		check(c.t, c.Jobs.Cancel(c.t.Context(), c.Jobs.Live(name).ID))
-		c.until("the cancellation", func() bool { return c.Jobs.Live(name) == nil })
+		c.Eventually("the cancellation", func() bool { return c.Jobs.Live(name) == nil })
 	}
 }
 
 func TestEachVersionEqualsTheInputThatItNames(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	for seed := range uint64(3) {
 		c := churn(t, seed)
 		for name, input := range map[string]string{"silver": "bronze", "gold": "silver"} {
@@ -235,7 +216,8 @@ func TestEachVersionEqualsTheInputThatItNames(t *testing.T) {
 
 func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
 	testenv.Part(t, "readers")
-	c, rng := newCluster(t, nil), rand.New(rand.NewPCG(1, 3))
+	t.Parallel()
+	c, rng := newCopyCluster(t, nil), rand.New(rand.NewPCG(1, 3))
 	c.append(rng, 2000)
 	id := c.run("appends", false)
 	for range 12 {
@@ -247,7 +229,7 @@ func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
 	}
 	c.readBy([]string{testenv.Python(t)}, "pyarrow", "appends")
 	_, err := c.bronze.Delete(t.Context(), nil)
-	c.until("the failure", func() bool { return c.Jobs.Live("appends") == nil })
+	c.Eventually("the failure", func() bool { return c.Jobs.Live("appends") == nil })
 	job, jobErr := c.Jobs.Job(string(id))
 	if check(t, errors.Join(err, jobErr)); !strings.Contains(job.Reason, "version 14 updates or deletes rows") {
 		t.Errorf("the job is %s: %s", job.Phase, job.Reason)
@@ -257,7 +239,7 @@ func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
 // The snapshot of the input takes a checkpoint for each file. No version of the view has only some of its rows.
 func TestViewIsNeverHalfBuilt(t *testing.T) {
 	t.Parallel()
-	c, rng := newCluster(t, nil), rand.New(rand.NewPCG(1, 1))
+	c, rng := newCopyCluster(t, nil), rand.New(rand.NewPCG(1, 1))
 	for range 6 {
 		c.append(rng, 10)
 	}
@@ -268,7 +250,7 @@ func TestViewIsNeverHalfBuilt(t *testing.T) {
 	for version := range table.Latest().Version() {
 		s, err := table.At(t.Context(), version)
 		check(t, err)
-		if n := len(tableLines(t, s)); n != 0 && n != 60 {
+		if n := len(cluster.Rows(t, s)); n != 0 && n != 60 {
 			t.Errorf("version %d has %d of 60 rows", version, n)
 		}
 	}

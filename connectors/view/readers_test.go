@@ -13,10 +13,11 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // readBy lets another engine read views, which must have the rows of bronze, and try to write them.
-func (c *cluster) readBy(python []string, reader string, views ...string) {
+func (c *copyCluster) readBy(python []string, reader string, views ...string) {
 	c.t.Helper()
 	args := slices.Concat(python[1:], []string{"testdata/read.py", reader})
 	for _, name := range views {
@@ -38,7 +39,7 @@ func (c *cluster) readBy(python []string, reader string, views ...string) {
 		c.t.Fatalf("%s printed %.500s", reader, out)
 	}
 	for i, r := range results {
-		if want := tableLines(c.t, c.bronze.Latest()); !slices.Equal(linesOf(r.Rows), want) {
+		if want := cluster.Rows(c.t, c.bronze.Latest()); !slices.Equal(linesOf(r.Rows), want) {
 			c.t.Errorf("%s reads %d rows of %s that are not the %d of bronze", reader, len(r.Rows), views[i], len(want))
 		}
 		if !strings.Contains(r.Refusal, deltalake.ViewFeature) {

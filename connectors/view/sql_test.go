@@ -2,22 +2,21 @@ package view_test
 
 import (
 	"fmt"
-	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // runSQL runs a job to its end, from empty state, on a cluster in a folder.
@@ -28,20 +27,15 @@ func runSQL(t testing.TB, dir, text string, parallelism int) {
 		_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors()})
 		return err
 	}
-	c, err := local.Start(t.Context(), local.Options{Dir: dir, Jobs: map[string]local.Build{"job": build}, Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
-	defer func() { check(t, c.Close()) }()
-	id, err := c.Run(t.Context(), local.RunRequest{Pack: "job", Parallelism: parallelism, Fresh: true, Options: fsm.Options{MaxRestarts: -1}})
-	check(t, err)
-	check(t, c.Wait(t.Context(), 10*time.Millisecond, nil))
-	if info, err := c.Jobs.Job(string(id)); err != nil || info.Phase != fsm.Finished {
-		t.Fatalf("the job is %s: %s %v", info.Phase, info.Reason, err)
-	}
+	c := cluster.Start(t, node.Options{Dir: dir, Jobs: map[string]node.Build{"job": build}})
+	c.RunToEnd(node.RunRequest{Pack: "job", Parallelism: parallelism, Fresh: true, Options: fsm.Options{MaxRestarts: -1}})
+	c.Stop()
 }
 
 // Each run has another query, and replaces the view.
 func TestViewsOfAJobThatEnds(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "sales.jsonl")
 	check(t, os.WriteFile(file, []byte(`{"shop":"a","n":1,"tags":["x"]}`+"\n"+`{"n":2}`+"\n"+`{"shop":"a","n":4}`+"\n"), 0o644))
@@ -55,7 +49,7 @@ func TestViewsOfAJobThatEnds(t *testing.T) {
 			CREATE MATERIALIZED VIEW gold.v AS %s`, file, query), 2)
 		table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(filepath.Join(dir, "lake/gold/v")), deltalake.TableOptions{})
 		check(t, err)
-		if got := fmt.Sprint(tableLines(t, table.Latest())); got != want {
+		if got := fmt.Sprint(cluster.Rows(t, table.Latest())); got != want {
 			t.Errorf("%s gives %s", query, got)
 		}
 		r, err := stored.RecordOf(table.Latest())

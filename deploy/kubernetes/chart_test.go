@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A shop is a release with every component, and a flow that takes orders by webhook.
@@ -66,11 +67,11 @@ func (s *shop) install() {
 		}
 	}
 	first := s.pod("weir-jobmanager-0")
-	stdout, stderr := readFile(s.t, first.log("stdout")), readFile(s.t, first.log("stderr"))
+	stdout, stderr := rig.ReadFile(s.t, first.log("stdout")), rig.ReadFile(s.t, first.log("stderr"))
 	if !strings.Contains(stderr, `msg="this job manager leads"`) || strings.Contains(stdout, "msg=") || !strings.Contains(stdout, "task managers join at") {
 		s.t.Errorf("want the log on standard error and the addresses on standard output, got\n%s\nand\n%s", stderr, stdout)
 	}
-	if file := readFile(s.t, first.translate("/data/weir/weir.log")); !strings.Contains(file, `msg="this job manager leads"`) {
+	if file := rig.ReadFile(s.t, first.translate("/data/weir/weir.log")); !strings.Contains(file, `msg="this job manager leads"`) {
 		s.t.Errorf("the log file has %q", file)
 	}
 	s.token = strings.Fields(s.weir("token", "create", "--name", "anna", "--role", "operator"))[0]
@@ -91,7 +92,7 @@ source:
 steps: [{select: {id: id}}]
 sink: {delta: bronze.orders}
 `)
-	s.weir("run", writeFile(s.t, filepath.Join(s.dir, "orders.yaml"), flow), "-p", "2", "--checkpoint-interval", "2s")
+	s.weir("run", rig.WriteFile(s.t, filepath.Join(s.dir, "orders.yaml"), flow), "-p", "2", "--checkpoint-interval", "2s")
 	for _, p := range s.component("taskmanager") {
 		waitFor(s.t, p.Metadata.Name+" refuses a wrong token", func() bool {
 			return hasStatus(request(s.user, "POST", "https://"+p.address("webhooks")+"/orders", "wrong", object{"id": -1}, nil), http.StatusUnauthorized)
@@ -129,10 +130,10 @@ func (s *shop) awaitOrders() {
 }
 
 func (s *shop) runTasks() {
-	s.weir("dag", "submit", writeFile(s.t, filepath.Join(s.dir, "totals.yaml"),
+	s.weir("dag", "submit", rig.WriteFile(s.t, filepath.Join(s.dir, "totals.yaml"),
 		"dag: totals\ntasks:\n  sum: {sql: create table gold.totals as select sum(id)::bigint as total from bronze.orders}\n"))
 	s.weir("dag", "run", "totals", "--wait")
-	s.weir("dag", "submit", writeFile(s.t, filepath.Join(s.dir, "greet.py"), `import os
+	s.weir("dag", "submit", rig.WriteFile(s.t, filepath.Join(s.dir, "greet.py"), `import os
 from airflow.sdk import DAG, task
 
 with DAG("greet", schedule=None):
@@ -163,7 +164,7 @@ func (s *shop) query() {
 		s.t.Errorf("the metastore without a token: %v", err)
 	}
 	for _, p := range append(s.component("sql"), s.component("metastore")...) {
-		if log := readFile(s.t, p.log("stderr")); strings.Contains(log, "reason=EOF") {
+		if log := rig.ReadFile(s.t, p.log("stderr")); strings.Contains(log, "reason=EOF") {
 			s.t.Errorf("the probes fill the log of %s:\n%s", p.Metadata.Name, log)
 		}
 	}
@@ -199,7 +200,7 @@ func (s *shop) signalTaskManager() {
 		defer pause(syscall.SIGCONT)
 		waitFor(s.t, "it is live and stopping", func() bool { return p.answers("stopping") })
 	})
-	if n, log := s.restarts(), readFile(s.t, p.log("stderr")); n != 0 || strings.Contains(log, "not all jobs were handed over") {
+	if n, log := s.restarts(), rig.ReadFile(s.t, p.log("stderr")); n != 0 || strings.Contains(log, "not all jobs were handed over") {
 		s.t.Errorf("the job restarted %d times:\n%s", n, log)
 	}
 }
@@ -207,12 +208,12 @@ func (s *shop) signalTaskManager() {
 func (s *shop) deleteTaskManager() {
 	s.awaitRollout()
 	signals := filepath.Join(s.dir, "signals")
-	s.weir("dag", "submit", writeFile(s.t, filepath.Join(signals, "slow.yaml"), fmt.Sprintf(
+	s.weir("dag", "submit", rig.WriteFile(s.t, filepath.Join(signals, "slow.yaml"), fmt.Sprintf(
 		"dag: slow\ntasks:\n  work: {shell: 'cd %s; echo $POD >name; mv name started; until [ -e go ]; do sleep 0.2; done; touch finished'}\n", signals)))
 	s.weir("dag", "run", "slow")
 	exists := func(name string) bool { _, err := os.Stat(filepath.Join(signals, name)); return err == nil }
 	waitFor(s.t, "the task runs", func() bool { return exists("started") })
-	p := s.pod(strings.TrimSpace(readFile(s.t, filepath.Join(signals, "started"))))
+	p := s.pod(strings.TrimSpace(rig.ReadFile(s.t, filepath.Join(signals, "started"))))
 
 	sending, stop := context.WithCancel(s.t.Context())
 	var sender sync.WaitGroup
@@ -231,7 +232,7 @@ func (s *shop) deleteTaskManager() {
 		s.get("/taskmanagers", &nodes)
 		return slices.Contains(nodes.TaskManagers, struct{ Subtasks, Tasks int }{0, 1})
 	})
-	writeFile(s.t, filepath.Join(signals, "go"), "")
+	rig.WriteFile(s.t, filepath.Join(signals, "go"), "")
 	waitFor(s.t, "the pod is gone", p.gone.Load)
 	s.awaitRollout()
 	stop()

@@ -6,9 +6,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // namespace holds every object of a test. It enforces the restricted Pod Security Standard.
@@ -36,12 +36,12 @@ type controlPlane struct {
 func startControlPlane(t *testing.T) *controlPlane {
 	c := &controlPlane{t: t, dir: t.TempDir(), token: rand.Text()}
 	in := func(name string) string { return filepath.Join(c.dir, name) }
-	mustRun(t, exec.Command(testenv.Weir(t), "ca", "--dir", c.dir, "apiserver"))
+	rig.Run(t, exec.Command(testenv.Weir(t), "ca", "--dir", c.dir, "apiserver"))
 	c.client = tlsClient(t, in("ca.pem"))
-	etcd, peers, port := "http://127.0.0.1:"+freePort(t), "http://127.0.0.1:"+freePort(t), freePort(t)
+	etcd, peers, port := "http://127.0.0.1:"+rig.FreePort(t), "http://127.0.0.1:"+rig.FreePort(t), rig.FreePort(t)
 	c.url = "https://127.0.0.1:" + port
-	writeFile(t, in("tokens"), c.token+",admin,admin,system:masters\n")
-	writeFile(t, in("kubeconfig"), fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
+	rig.WriteFile(t, in("tokens"), c.token+",admin,admin,system:masters\n")
+	rig.WriteFile(t, in("kubeconfig"), fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "test",
 		"clusters": [{"name": "test", "cluster": {"server": %q, "certificate-authority": %q}}],
 		"users": [{"name": "test", "user": {"token": %q}}],
 		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": %q}}]}`, c.url, in("ca.pem"), c.token, namespace))
@@ -66,18 +66,10 @@ func startControlPlane(t *testing.T) *controlPlane {
 func (c *controlPlane) serve(program string, args ...string) {
 	cmd := exec.Command(testenv.Program(c.t, program), args...)
 	cmd.Env = []string{"HOME=" + c.dir}
-	log := filepath.Join(c.dir, program+".log")
-	exited, err := start(cmd, log, log)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	p := rig.Start(c.t, rig.InGroup(cmd))
 	c.t.Cleanup(func() {
-		select {
-		case <-exited:
-			c.t.Errorf("%s exited:\n%s", program, tail(log))
-		default:
-			_ = cmd.Process.Kill() // it may have exited just now
-			<-exited
+		if out := p.Output(); p.Exited() {
+			c.t.Errorf("%s exited:\n%s", program, out[max(0, len(out)-3000):])
 		}
 	})
 }
@@ -163,7 +155,7 @@ func request(client *http.Client, method, url, token string, body, answer any) e
 // trusting verifies servers with a certificate of weir ca, which always names localhost.
 func trusting(t *testing.T, ca string) *tls.Config {
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM([]byte(readFile(t, ca))) {
+	if !roots.AppendCertsFromPEM([]byte(rig.ReadFile(t, ca))) {
 		t.Fatalf("%s has no certificate", ca)
 	}
 	return &tls.Config{RootCAs: roots, ServerName: "localhost"}
@@ -173,7 +165,8 @@ func tlsClient(t *testing.T, ca string) *http.Client {
 	return &http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: trusting(t, ca)}}
 }
 
-// start runs cmd in a process group of its own, with its output appended to files.
+// start runs a process of a pod. It may be called on any goroutine, and keeps the two outputs apart, as a kubelet does.
+// It runs cmd in a process group of its own, with its output appended to files.
 func start(cmd *exec.Cmd, stdout, stderr string) (exited <-chan struct{}, err error) {
 	for to, path := range map[*io.Writer]string{&cmd.Stdout: stdout, &cmd.Stderr: stderr} {
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -195,55 +188,17 @@ func start(cmd *exec.Cmd, stdout, stderr string) (exited <-chan struct{}, err er
 	return done, nil
 }
 
-func mustRun(t *testing.T, cmd *exec.Cmd) string {
-	t.Helper()
-	var stderr strings.Builder
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s%s", cmd.Args, err, out, &stderr)
-	}
-	return strings.TrimSpace(string(out))
-}
-
 const pollEvery = 250 * time.Millisecond
 
+// waitFor is testenv.Within with time for a rollout.
 func waitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(4 * time.Minute); !ok(); {
-		if time.Now().After(deadline) || clock.Sleep(t.Context(), clock.Wall(), pollEvery) != nil {
-			t.Fatalf("timed out waiting until %s", what)
+	testenv.Within(t, 4*time.Minute, "the cluster", func() error {
+		if !ok() {
+			return errors.New("want: " + what)
 		}
-	}
-}
-
-func freePort(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
-}
-
-func writeFile(t *testing.T, path, text string) string {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
+		return nil
+	})
 }
 
 // tail returns the end of a log, for the message of a failure.

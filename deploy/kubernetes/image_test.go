@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The Dockerfile's build commands work as processes. A job that the builder compiles as a plugin
@@ -19,7 +20,7 @@ func TestImages(t *testing.T) {
 	dockerfile := filepath.Join(testenv.Root(t), "deploy/Dockerfile")
 	stages := map[string]*stage{}
 	var current *stage
-	for line := range strings.Lines(strings.ReplaceAll(readFile(t, dockerfile), "\\\n", "")) {
+	for line := range strings.Lines(strings.ReplaceAll(rig.ReadFile(t, dockerfile), "\\\n", "")) {
 		instruction, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
 		words := strings.Fields(rest)
 		switch {
@@ -33,7 +34,7 @@ func TestImages(t *testing.T) {
 		case instruction == "COPY":
 			from, last := stages[strings.TrimPrefix(words[0], "--from=")], len(words)-1
 			for _, file := range words[1:last] {
-				mustRun(t, exec.Command("cp", from.translate(file), current.translate(words[last])))
+				rig.Run(t, exec.Command("cp", from.translate(file), current.translate(words[last])))
 			}
 		case instruction == "RUN" && words[0] == "apt-get": // it would change this machine
 		case instruction == "RUN":
@@ -44,8 +45,8 @@ func TestImages(t *testing.T) {
 	}
 
 	builder, runtime := stages["builder"], stages["runtime"]
-	writeFile(t, filepath.Join(builder.workdir, "go.mod"), "module example.com/numbers\n\ngo 1.26\n")
-	writeFile(t, filepath.Join(builder.workdir, "job.go"), `package numbers
+	rig.WriteFile(t, filepath.Join(builder.workdir, "go.mod"), "module example.com/numbers\n\ngo 1.26\n")
+	rig.WriteFile(t, filepath.Join(builder.workdir, "job.go"), `package numbers
 
 import (
 	"github.com/weirstream/weir/connectors/delta"
@@ -108,14 +109,14 @@ func (s *stage) run(script string) string {
 	cmd := exec.Command("/bin/sh", "-c", script)
 	cmd.Dir = s.workdir
 	cmd.Env = append(cmd.Environ(), "VERSION=v1.2.3", "GOFLAGS=", "MAKEFLAGS=", "PATH="+s.translate("/usr/local/bin")+s.path)
-	return mustRun(s.t, cmd)
+	return strings.TrimSpace(rig.Run(s.t, cmd))
 }
 
 // copyContext copies the files of the checkout that .dockerignore lets into the build context.
 func copyContext(t *testing.T, to string) {
 	root := testenv.Root(t)
-	patterns := strings.Split(readFile(t, filepath.Join(root, ".dockerignore")), "\n")
-	files := strings.Split(mustRun(t, exec.Command("git", "-C", root, "ls-files", "-co", "--exclude-standard")), "\n")
+	patterns := strings.Split(rig.ReadFile(t, filepath.Join(root, ".dockerignore")), "\n")
+	files := strings.Split(strings.TrimSpace(rig.Run(t, exec.Command("git", "-C", root, "ls-files", "-co", "--exclude-standard"))), "\n")
 	files = slices.DeleteFunc(files, func(file string) (ignored bool) {
 		for _, pattern := range patterns {
 			pattern, exception := strings.CutPrefix(pattern, "!")
@@ -130,5 +131,5 @@ func copyContext(t *testing.T, to string) {
 	})
 	tar := exec.Command("bash", "-o", "pipefail", "-c", `tar c -C "$1" --ignore-failed-read -T - | tar x -C "$2"`, "bash", root, to)
 	tar.Stdin = strings.NewReader(strings.Join(files, "\n"))
-	mustRun(t, tar)
+	rig.Run(t, tar)
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A release is the Helm release "weir" in a cluster of its own, with a bucket and the Secrets that a user creates.
@@ -33,7 +34,7 @@ func newRelease(t *testing.T, values string) *release {
 		return fmt.Sprintf("s3://%s/%s?endpoint=%s&path_style=true", filepath.Base(bucket), folder, endpoint)
 	}
 	r := &release{node: startNode(startControlPlane(t)), chart: filepath.Join(testenv.Root(t), "deploy/helm/weir"), lake: url("lake")}
-	r.values = writeFile(t, filepath.Join(r.dir, "values.yaml"),
+	r.values = rig.WriteFile(t, filepath.Join(r.dir, "values.yaml"),
 		fmt.Sprintf("checkpoints: %q\nlake: %q\nenvFrom: [{secretRef: {name: bucket}}]\n%s", url("checkpoints"), r.lake, values))
 	r.keys = r.createKeys("weir-keys")
 	r.user = tlsClient(t, filepath.Join(r.keys, "ca.pem"))
@@ -54,9 +55,9 @@ func (r *release) createSecret(name string, data object) {
 // createKeys makes a Secret as the notes of the chart say.
 func (r *release) createKeys(name string) (dir string) {
 	dir, data := filepath.Join(r.dir, name), object{}
-	mustRun(r.t, exec.Command(testenv.Weir(r.t), "ca", "--dir", dir, "node"))
+	rig.Run(r.t, exec.Command(testenv.Weir(r.t), "ca", "--dir", dir, "node"))
 	for _, file := range []string{"ca.pem", "secret", "node.pem", "node-key.pem"} {
-		data[file] = readFile(r.t, filepath.Join(dir, file))
+		data[file] = rig.ReadFile(r.t, filepath.Join(dir, file))
 	}
 	r.createSecret(name, data)
 	return dir
@@ -117,13 +118,13 @@ func (r *release) weir(args ...string) string {
 	cmd := exec.Command(testenv.Weir(r.t), args...)
 	cmd.Env = append(os.Environ(), "WEIR_JOB_MANAGER="+r.network.resolve("weir")+":8081", "WEIR_LAKE="+r.lake,
 		"WEIR_TLS_CA="+filepath.Join(r.keys, "ca.pem"), "WEIR_SECRET_FILE="+filepath.Join(r.keys, "secret"))
-	return mustRun(r.t, cmd)
+	return strings.TrimSpace(rig.Run(r.t, cmd))
 }
 
 // get asks the REST API, and waits out an election.
 func (r *release) get(path string, answer any) {
 	r.t.Helper()
-	secret := strings.TrimSpace(readFile(r.t, filepath.Join(r.keys, "secret")))
+	secret := strings.TrimSpace(rig.ReadFile(r.t, filepath.Join(r.keys, "secret")))
 	waitFor(r.t, path+" answers", func() bool {
 		return request(r.user, "GET", "https://"+r.network.resolve("weir")+":8081"+path, secret, nil, answer) == nil
 	})

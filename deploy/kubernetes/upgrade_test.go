@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // firstChart is the last commit that changed chart 0.1.0.
@@ -32,13 +33,13 @@ tolerations: [{key: weir, operator: Exists}]
 func TestUpgrade(t *testing.T) {
 	testenv.Part(t, "kubernetes")
 	r := newRelease(t, valuesOfFirstChart)
-	mustRun(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), firstChart, r.dir))
+	rig.Run(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), firstChart, r.dir))
 	r.mustHelm("install", "weir", filepath.Join(r.dir, "deploy/helm/weir"), "-f", r.values)
 	r.awaitRollout()
 	input := filepath.Join(r.dir, "input")
-	writeFile(t, filepath.Join(input, "1.jsonl"), "{\"id\": 1}\n")
+	rig.WriteFile(t, filepath.Join(input, "1.jsonl"), "{\"id\": 1}\n")
 	flow := fmt.Sprintf("flow: orders\nsource: {files: {path: %q, watch: 1s, fields: {id: long}}}\nsteps: [{select: {id: id}}]\nsink: {delta: bronze.orders}\n", input)
-	r.weir("run", writeFile(t, filepath.Join(r.dir, "orders.yaml"), flow), "-p", "2", "--checkpoint-interval", "2s")
+	r.weir("run", rig.WriteFile(t, filepath.Join(r.dir, "orders.yaml"), flow), "-p", "2", "--checkpoint-interval", "2s")
 	r.restarts()
 	old := r.matching(nil)
 
@@ -81,7 +82,7 @@ func TestUpgrade(t *testing.T) {
 	r.mustHelm("rollback", "weir")
 	r.awaitRollout()
 	r.restarts()
-	writeFile(t, filepath.Join(input, "2.jsonl"), "{\"id\": 2}\n")
+	rig.WriteFile(t, filepath.Join(input, "2.jsonl"), "{\"id\": 2}\n")
 	waitFor(t, "the table has both rows once", func() bool {
 		return strings.HasSuffix(r.weir("sql", "-o", "csv", "select sum(id) from bronze.orders"), "\n3")
 	})

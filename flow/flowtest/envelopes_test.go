@@ -3,7 +3,6 @@ package flowtest_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -14,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 const envelopesFlow = `flow: envelopes
@@ -52,15 +52,12 @@ func TestEnvelopes(t *testing.T) {
 	dir := t.TempDir()
 	f, err := flow.Parse("envelopes.yaml", []byte(strings.Replace(envelopesFlow, "spare", dir+"/spare", 1)))
 	check(t, err)
-	c, err := local.Start(ctx, local.Options{
-		Dir: dir, Jobs: map[string]local.Build{f.Name: f.Graph}, Slots: 2, Log: slog.New(slog.DiscardHandler),
+	c := cluster.Start(t, node.Options{
+		Dir: dir, Jobs: map[string]node.Build{f.Name: f.Graph}, Slots: 2,
 		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": brokers.ListenAddrs()[0]},
 	})
-	check(t, err)
-	defer func() { check(t, c.Close()) }()
-	_, err = c.Run(ctx, local.RunRequest{Pack: f.Name, Parallelism: 2, KeyGroups: 4})
-	check(t, err)
-	check(t, c.Wait(ctx, 10*time.Millisecond, nil))
+	defer c.Stop()
+	c.RunToEnd(node.RunRequest{Pack: f.Name, Parallelism: 2, KeyGroups: 4})
 
 	want := map[string][]string{
 		"all":   {`"ann" {"id":1,"tag":"a"} h="1" h="" null=null`, `"ann" tombstone h="1"`, `"ann" {"id":2,"tag":"b"}`},

@@ -1,21 +1,20 @@
 package flowtest_test
 
 import (
-	"context"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // letterTime matches the time of a dead letter, which these sources take from a clock.
@@ -26,9 +25,9 @@ func TestGoldenTables(t *testing.T) {
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir+"/lake", os.DirFS(goldenDir+"/input")))
 	flows := flowsOf(t, goldenDir+"/tables.yaml")
-	var requests []local.RunRequest
+	var requests []node.RunRequest
 	for _, f := range flows {
-		requests = append(requests, local.RunRequest{Pack: f.Name, Params: map[string]string{"dir": dir}, KeyGroups: 4})
+		requests = append(requests, node.RunRequest{Pack: f.Name, Params: map[string]string{"dir": dir}, KeyGroups: 4})
 	}
 	runToEnd(t, dir, flows, requests)
 	g := openGolden(t, goldenDir+"/tables.golden")
@@ -45,41 +44,24 @@ func TestGoldenTables(t *testing.T) {
 }
 
 // runToEnd runs jobs of the flows on a cluster in dir until all have finished.
-func runToEnd(t *testing.T, dir string, flows []*flow.Flow, requests []local.RunRequest) {
-	jobs := map[string]local.Build{}
+func runToEnd(t *testing.T, dir string, flows []*flow.Flow, requests []node.RunRequest) {
+	jobs := map[string]node.Build{}
 	for _, f := range flows {
 		jobs[f.Name] = f.Graph
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	c, err := local.Start(ctx, local.Options{Dir: dir, Jobs: jobs, Slots: len(requests), Log: slog.New(slog.DiscardHandler)})
-	check(t, err)
-	defer func() { check(t, c.Close()) }()
+	c := cluster.Start(t, node.Options{Dir: dir, Jobs: jobs, Slots: len(requests)})
+	defer c.Stop()
 	for _, r := range requests {
-		if _, err := c.Run(ctx, r); err != nil {
-			t.Errorf("%s: %v", r.Pack, err)
-		}
+		c.Submit(r)
 	}
-	err = c.Wait(ctx, 10*time.Millisecond, nil)
 	for _, j := range c.Jobs.Jobs() {
-		if j.Phase != fsm.Finished {
-			t.Errorf("%s is %s: %s", j.Pipeline, j.Phase, j.Reason)
-		}
+		c.AwaitPhase(j.ID, fsm.Finished)
 	}
-	check(t, err)
 }
 
 // written returns the lines that a files sink has committed to a folder, sorted.
-func written(t *testing.T, folder string) (lines []string) {
-	files, err := filepath.Glob(folder + "/[^.]*")
-	check(t, err)
-	for _, file := range files {
-		for line := range strings.Lines(read(t, file)) {
-			lines = append(lines, strings.TrimSuffix(line, "\n"))
-		}
-	}
-	slices.Sort(lines)
-	return lines
+func written(t *testing.T, folder string) []string {
+	return slices.Sorted(slices.Values(rig.Lines(t, folder+"/[^.]*")))
 }
 
 // tableRows returns the columns of a Delta table and its rows, sorted.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 )
 
 // The release ac35262 stopped two flows in the middle of their input file, with open windows and values in a dedupe
@@ -30,11 +30,11 @@ func TestReleasedStateResumes(t *testing.T) {
 		check(t, os.WriteFile(folder+"/sales.jsonl", []byte(text), 0o644))
 	}
 	var flows []*flow.Flow
-	var requests []local.RunRequest
+	var requests []node.RunRequest
 	for _, name := range []string{"tumbling", "sliding"} {
 		flows = append(flows, flowsOf(t, data+"/"+name+".yaml")...)
 		add := func(run, in, savepoint string) {
-			requests = append(requests, local.RunRequest{
+			requests = append(requests, node.RunRequest{
 				Pack: name, Name: name + run, Restore: savepoint, Bounded: true, KeyGroups: 4,
 				Params: map[string]string{"in": cwd + in, "out": filepath.Join(dir, name+run)},
 			})

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"os"
 	"path"
@@ -17,9 +16,8 @@ import (
 
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/from"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // A fileFlow imports and runs flows in a folder, for which their graphs have /DIR.
@@ -52,16 +50,9 @@ func (f fileFlow) run(services string, graph ...string) {
 	f.Logf("%s", made.Flows[0].Text)
 	parsed, err := flow.Parse("a.yaml", made.Flows[0].Text)
 	f.check(err)
-	c, err := local.Start(f.Context(), local.Options{Dir: f.TempDir(), Jobs: map[string]local.Build{"job": parsed.Graph}, Log: slog.New(slog.DiscardHandler)})
-	f.check(err)
-	defer c.Close()
-	_, err = c.Run(f.Context(), local.RunRequest{Pack: "job", Parallelism: 1, Bounded: true})
-	f.check(err)
-	f.check(c.Wait(f.Context(), 10*time.Millisecond, func(jobs []jobmanager.Info) {
-		if j := jobs[0]; j.Phase == fsm.Restarting || j.Phase == fsm.Failed {
-			f.Fatal(j.Reason)
-		}
-	}))
+	c := cluster.Start(f, node.Options{Jobs: map[string]node.Build{"job": parsed.Graph}})
+	c.RunToEnd(node.RunRequest{Pack: "job", Parallelism: 1, Bounded: true})
+	c.Stop()
 }
 
 // read returns the contents of the files that match a pattern.

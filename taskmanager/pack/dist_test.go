@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The release archive matches its checksums. Its programs are stripped and run a flow and SQL
@@ -22,9 +23,7 @@ func TestReleaseArchive(t *testing.T) {
 	unpack := exec.Command("bash", "-ec", `make -s -C "$1" dist VERSION="$2" DIST_DIR="$PWD"
 		sha256sum -c SHA256SUMS; tar xzf "$3.tar.gz"; cd "$3"; sha256sum -c SHA256SUMS`, "bash", tree(t), version, name)
 	unpack.Dir = dir
-	if out, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	rig.Run(t, unpack)
 	for _, program := range []string{"weir", "weir-sql"} {
 		f, err := elf.Open(filepath.Join(dir, name, "bin", program))
 		if err != nil {
@@ -45,36 +44,26 @@ func TestReleaseArchive(t *testing.T) {
 
 	t.Run("no compiler", func(t *testing.T) {
 		t.Setenv("PATH", t.TempDir())
-		w := &weirCLI{t: t, bin: link, dir: writeFiles(t, map[string]string{
+		w := weirIn(t, link, writeFiles(t, map[string]string{
 			"in/1.jsonl": "{\"n\": 1}\n{\"n\": 41}\n",
 			"sum.yaml":   "flow: sum\nsource:\n  files: {path: in, fields: {n: long}}\nsteps: [{select: {n: n}}]\nsink:\n  delta: {table: gold/numbers}\n",
-		})}
-		if out := w.must("version"); !strings.HasPrefix(out, "weir "+version+" ") {
+		}))
+		if out := w.Weir("version"); !strings.HasPrefix(out, "weir "+version+" ") {
 			t.Errorf("weir version says %q", out)
 		}
-		w.must(append(dev, "sum.yaml")...)
-		if out := w.must("sql", "--lake", "data/lake", "select sum(n) from gold.numbers"); !strings.Contains(out, "42") {
+		w.Weir(append(dev, "sum.yaml")...)
+		if out := w.Weir("sql", "--lake", "data/lake", "select sum(n) from gold.numbers"); !strings.Contains(out, "42") {
 			t.Errorf("the sum is %q, want 42", out)
 		}
 	})
 	for kind, flags := range map[string][]string{"plugin": nil, "static": {"--static"}} {
 		t.Run(kind, func(t *testing.T) {
-			w := &weirCLI{t: t, bin: link, dir: t.TempDir()}
-			w.must(append([]string{"build", testdata(t, "first")}, flags...)...)
-			w.must(append(dev, "first.wj")...)
+			w := weirIn(t, link, t.TempDir())
+			w.Weir(append([]string{"build", testdata(t, "first")}, flags...)...)
+			w.Weir(append(dev, "first.wj")...)
 			if rows := w.lines("words"); len(rows) != 3 {
 				t.Errorf("rows %q, want 3", rows)
 			}
 		})
 	}
-}
-
-// must runs weir, which must succeed, and returns what it printed.
-func (w *weirCLI) must(args ...string) string {
-	w.t.Helper()
-	out, said, err := w.run(args...)
-	if err != nil {
-		w.t.Fatalf("weir %v: %v\n%s%s", args, err, out, said)
-	}
-	return out
 }

@@ -11,47 +11,30 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
-// A weirCLI is the weir of this tree, built as make build does it.
-type weirCLI struct {
-	t   *testing.T
-	bin string
-	dir string // working folder
+// A weirCLI is a weir with its working folder.
+type weirCLI struct{ rig.Folder }
+
+func builtWeir(t *testing.T) *weirCLI { return weirIn(t, testenv.Weir(t), t.TempDir()) }
+
+func weirIn(t *testing.T, program, dir string) *weirCLI {
+	return &weirCLI{rig.Folder{TB: t, Program: program, Dir: dir}}
 }
 
-func builtWeir(t *testing.T) *weirCLI {
-	t.Helper()
-	return &weirCLI{t: t, dir: t.TempDir(), bin: testenv.Weir(t)}
-}
-
-// run runs weir and returns what it printed and said.
+// run runs weir and returns its standard output and standard error.
 func (w *weirCLI) run(args ...string) (out, said string, err error) {
-	cmd := exec.CommandContext(w.t.Context(), w.bin, args...)
-	cmd.Dir = w.dir
-	var o, e bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &o, &e
-	err = cmd.Run()
-	return o.String(), e.String(), err
+	var stderr strings.Builder
+	cmd := w.Command(w.Context(), args...)
+	cmd.Stderr = &stderr
+	out, err = rig.Output(cmd)
+	return out, stderr.String(), err
 }
 
 // lines returns the lines of all files that a files sink wrote, sorted.
 func (w *weirCLI) lines(folder string) []string {
-	w.t.Helper()
-	files, err := filepath.Glob(filepath.Join(w.dir, folder, "part-*"))
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	var out []string
-	for _, f := range files {
-		b, err := os.ReadFile(f)
-		if err != nil {
-			w.t.Fatal(err)
-		}
-		out = append(out, strings.Split(strings.TrimSpace(string(b)), "\n")...)
-	}
-	slices.Sort(out)
-	return out
+	return slices.Sorted(slices.Values(rig.Lines(w, w.Path(folder+"/part-*"))))
 }
 
 // testdata unpacks a module of testdata: "-- NAME --" begins a file, $WEIR stands for
@@ -100,7 +83,7 @@ func TestOutsideModule(t *testing.T) {
 	if jerr := json.Unmarshal([]byte(out), &answer); err == nil || jerr != nil || len(answer.Clashes) != 1 || answer.Clashes[0].String() != clash {
 		t.Fatalf("error %v, answer %s", err, out)
 	}
-	if packs, _ := filepath.Glob(filepath.Join(w.dir, "*"+Suffix)); len(packs) > 0 {
+	if packs, _ := filepath.Glob(filepath.Join(w.Dir, "*"+Suffix)); len(packs) > 0 {
 		t.Fatalf("%v were written", packs)
 	}
 
@@ -112,63 +95,61 @@ func TestOutsideModule(t *testing.T) {
 	if err != nil || !bytes.Equal(before, after) {
 		t.Errorf("the job's go.mod was changed: %v\n%s", err, after)
 	}
-	m, err := Open(filepath.Join(w.dir, "shop.wj"))
+	m, err := Open(filepath.Join(w.Dir, "shop.wj"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if m.Kind != KindPlugin || m.Package != "example.com/shop" || !slices.Contains(m.Modules, "github.com/lithammer/shortuuid/v4@v4.0.0") {
 		t.Errorf("manifest %+v", m)
 	}
-	if out, said, err := w.run("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "shop.wj"); err != nil {
-		t.Fatalf("%v\n%s%s", err, out, said)
-	}
+	w.Weir("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "shop.wj")
 	if rows := w.lines("counts"); len(rows) != 1000 {
 		t.Errorf("%d rows, want 1000", len(rows))
 	}
 	w.changed(job)
-	w.refusals()
+	w.refusals(t)
 }
 
 // changed changes the job's code and runs it in a weir that has opened the code as it
 // was, which Go refuses within one process.
 func (w *weirCLI) changed(job string) {
-	w.t.Helper()
+	w.Helper()
 	file := filepath.Join(job, "shop.go")
 	code, err := os.ReadFile(file)
 	if err == nil {
 		err = os.WriteFile(file, bytes.ReplaceAll(code, []byte("files.Sink(\"counts\""), []byte("files.Sink(\"totals\"")), 0o644)
 	}
 	if err != nil {
-		w.t.Fatal(err)
+		w.Fatal(err)
 	}
 	if _, said, err := w.run("build", job, "--fix", "--name", "changed"); err != nil {
-		w.t.Fatalf("%v\n%s", err, said)
+		w.Fatalf("%v\n%s", err, said)
 	}
 	out, said, err := w.run("dev", "--dir", "both", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "shop.wj", "changed.wj")
 	if err != nil || !strings.Contains(out, "changed runs as job-000002") {
-		w.t.Fatalf("%v\n%s%s", err, out, said)
+		w.Fatalf("%v\n%s%s", err, out, said)
 	}
 	if rows := w.lines("totals"); len(rows) != 1000 {
-		w.t.Errorf("the changed job wrote %d rows, want 1000", len(rows))
+		w.Errorf("the changed job wrote %d rows, want 1000", len(rows))
 	}
 }
 
 // refusals builds a job whose Build refuses, panics or exits.
-func (w *weirCLI) refusals() {
-	job := testdata(w.t, "refusing")
+func (w *weirCLI) refusals(t *testing.T) {
+	job := testdata(t, "refusing")
 	for param, want := range map[string]string{
 		"how=error": "the job compiles but does not load: stream: build: no shop is open",
 		"how=panic": "the job compiles but does not load: stream: build: the build function panicked: assignment to entry in nil map",
 		"how=exit":  "the job ended the scratch process: Build and init functions must not exit",
 		"how=type":  `operator "in"`,
 	} {
-		_, said, err := w.run("build", job, "--param", param, "--weir-source", tree(w.t))
+		_, said, err := w.run("build", job, "--param", param, "--weir-source", tree(t))
 		if err == nil || !strings.Contains(said, want) || strings.Contains(said, "goroutine ") {
-			w.t.Errorf("%s: error %v, said %q, want %q", param, err, said, want)
+			w.Errorf("%s: error %v, said %q, want %q", param, err, said, want)
 		}
 	}
-	if packs, _ := filepath.Glob(filepath.Join(w.dir, "refusing*")); len(packs) > 0 {
-		w.t.Errorf("%v were written", packs)
+	if packs, _ := filepath.Glob(filepath.Join(w.Dir, "refusing*")); len(packs) > 0 {
+		w.Errorf("%v were written", packs)
 	}
 }
 
@@ -191,14 +172,12 @@ func TestStaticFallback(t *testing.T) {
 	if !strings.Contains(said, "paint.wj is a static pack, because no plugin can be made") {
 		t.Errorf("said %s", said)
 	}
-	if out, said, err := w.run("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "paint.wj"); err != nil {
-		t.Fatalf("%v\n%s%s", err, out, said)
-	}
+	w.Weir("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "paint.wj")
 	if rows := w.lines("painted"); len(rows) != 100 {
 		t.Errorf("%d rows, want 100", len(rows))
 	}
 	// The executable is a program of its own, too.
-	exe, err := (&Loader{Dir: w.dir}).Command(filepath.Join(w.dir, "paint.wj"))
+	exe, err := (&Loader{Dir: w.Dir}).Command(filepath.Join(w.Dir, "paint.wj"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,23 +2,20 @@ package pack
 
 import (
 	"archive/zip"
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // release publishes this tree as a version of its module in a folder that the go command
@@ -114,51 +111,26 @@ func TestFirstScreen(t *testing.T) {
 	testenv.Part(t, "install")
 	t.Setenv("GOFLAGS", "") // as most people have it
 	version := release(t)
-	w := &weirCLI{t: t, dir: t.TempDir()}
-	w.bin = filepath.Join(w.dir, "bin", "weir")
-	t.Setenv("GOBIN", filepath.Dir(w.bin))
-	t.Setenv("PATH", anyPorts(t, w.bin)+string(os.PathListSeparator)+os.Getenv("PATH"))
+	w := weirIn(t, "", t.TempDir())
+	w.Program = filepath.Join(w.Dir, "bin", "weir")
+	t.Setenv("GOBIN", filepath.Dir(w.Program))
+	t.Setenv("PATH", anyPorts(t, w.Program)+string(os.PathListSeparator)+os.Getenv("PATH"))
 	screen := shellBlocks(t, "docs/guides/go-job.md")
 	shell := func(dir, script string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
-		cmd.Dir = filepath.Join(w.dir, dir)
+		cmd.Dir = filepath.Join(w.Dir, dir)
 		return cmd
 	}
 
-	if out, err := shell("", shellBlocks(t, "README.md")[0]).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	if out := w.must("sql", "--lake", t.TempDir(), "select 6 * 7"); !strings.Contains(out, "42") {
+	rig.Run(t, shell("", shellBlocks(t, "README.md")[0]))
+	if out := w.Weir("sql", "--lake", t.TempDir(), "select 6 * 7"); !strings.Contains(out, "42") {
 		t.Errorf("weir sql printed %q, want 42", out)
 	}
 
-	dev := shell("", screen[0])
-	dev.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	dev.Stderr = os.Stderr
-	out, err := dev.StdoutPipe()
-	if err == nil {
-		err = dev.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		err := syscall.Kill(-dev.Process.Pid, syscall.SIGTERM)
-		_, rerr := io.Copy(io.Discard, out) // its end is that of weir dev, not of the shell
-		if err := errors.Join(err, rerr); err != nil {
-			t.Error(err)
-		}
-		_ = dev.Wait() // it was told to end
-	}()
-	lines := bufio.NewScanner(out)
-	at := regexp.MustCompile(`http://(\S+)\s+kafka (\S+)`)
-	var where []string
-	for where == nil && lines.Scan() {
-		where = at.FindStringSubmatch(lines.Text())
-	}
-	if where == nil {
-		t.Fatal("weir dev did not start")
-	}
+	dev := rig.Start(t, rig.InGroup(shell("", screen[0])))
+	defer dev.Stop(syscall.SIGTERM)
+	dev.Within(buildTime, "weir dev", func() bool { return strings.Contains(dev.Output(), "REST http") })
+	where := dev.Find(`http://(\S+)\s+kafka (\S+)`)
 	t.Setenv("TEST_REST", where[1])
 	t.Setenv("TEST_KAFKA", where[2])
 	if out, _, err := w.run("version"); err != nil || !strings.HasPrefix(out, "weir "+version+" ") {
@@ -166,34 +138,25 @@ func TestFirstScreen(t *testing.T) {
 	}
 
 	most, show, _ := strings.Cut(screen[1], "weir table show")
-	if out, err := shell("", most).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for {
-		out, err := shell("shop", "weir table show"+show).CombinedOutput()
-		if err == nil && strings.Contains(string(out), "ann") {
-			break
-		}
-		if clock.Sleep(t.Context(), clock.Wall(), 100*time.Millisecond) != nil {
-			t.Fatalf("%v\n%s", err, out)
-		}
-	}
+	rig.Run(t, shell("", most))
+	dev.Eventually("a row in the table", func() bool {
+		out, err := rig.Output(shell("shop", "weir table show"+show))
+		return err == nil && strings.Contains(out, "ann")
+	})
 	w.static(testdata(t, "first"), version)
 }
 
 // static makes a static pack of a job with an installed weir, which needs all of weir's
 // source, and runs it.
 func (w *weirCLI) static(job, version string) {
-	w.t.Helper()
-	get := exec.CommandContext(w.t.Context(), "go", "get", weirModule+"@"+version)
+	w.Helper()
+	get := exec.CommandContext(w.Context(), "go", "get", weirModule+"@"+version)
 	get.Dir = job
-	if out, err := get.CombinedOutput(); err != nil {
-		w.t.Fatalf("%v\n%s", err, out)
-	}
-	w.must("build", job, "--static")
-	w.must("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "first.wj")
+	rig.Run(w, get)
+	w.Weir("build", job, "--static")
+	w.Weir("dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done", "first.wj")
 	if rows := w.lines("words"); len(rows) != 3 {
-		w.t.Errorf("rows %q, want 3", rows)
+		w.Errorf("rows %q, want 3", rows)
 	}
 }
 

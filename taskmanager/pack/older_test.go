@@ -1,10 +1,7 @@
 package pack
 
 import (
-	"bytes"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // olderCommit is one whose packs do not name their host and whose weir kept none.
@@ -25,21 +22,19 @@ const olderCommit = "be1d096"
 func TestOlderWeir(t *testing.T) {
 	testenv.Part(t, "upgrades")
 	was, bin := testenv.OlderWeir(t, olderCommit)
-	now, old := builtWeir(t), &weirCLI{t: t, dir: t.TempDir(), bin: bin}
-	if out, said, err := old.run("build", moduleOf(t, "slow", was), "--name", "slow"); err != nil {
-		t.Fatalf("%v\n%s%s", err, out, said)
-	}
-	old.until(1, "slow.wj")
+	now, old := builtWeir(t), weirIn(t, bin, t.TempDir())
+	old.Weir("build", moduleOf(t, "slow", was), "--name", "slow")
+	old.runDev(1, "slow.wj")
 	if n := len(old.lines("totals")); n >= 4000 {
 		t.Fatalf("the older weir wrote all %d rows", n)
 	}
 
-	for how, args := range map[string][]string{"older weir": {"--older-weir", old.bin}, "new code": {moduleOf(t, "slow", tree(t))}} {
-		w := &weirCLI{t: t, bin: now.bin, dir: filepath.Join(t.TempDir(), "moved")}
-		if err := os.CopyFS(w.dir, os.DirFS(old.dir)); err != nil {
+	for how, args := range map[string][]string{"older weir": {"--older-weir", old.Program}, "new code": {moduleOf(t, "slow", tree(t))}} {
+		w := weirIn(t, now.Program, filepath.Join(t.TempDir(), "moved"))
+		if err := os.CopyFS(w.Dir, os.DirFS(old.Dir)); err != nil {
 			t.Fatal(err)
 		}
-		if out := w.until(4000, args...); !strings.Contains(out, "slow resumes from checkpoint ") {
+		if out := w.runDev(4000, args...); !strings.Contains(out, "slow resumes from checkpoint ") {
 			t.Errorf("%s: weir dev said %s", how, out)
 		}
 		rows := w.lines("totals")
@@ -49,30 +44,16 @@ func TestOlderWeir(t *testing.T) {
 	}
 }
 
-// until runs weir dev until the job has written so many rows, and stops it with a
+// runDev runs weir dev until the job has written so many rows, and stops it with a
 // checkpoint. It returns what was printed.
-func (w *weirCLI) until(rows int, args ...string) string {
-	w.t.Helper()
-	dev := exec.Command(w.bin, append([]string{"dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9"}, args...)...)
-	var out bytes.Buffer
-	dev.Dir, dev.Stdout = w.dir, &out
-	if err := dev.Start(); err != nil {
-		w.t.Fatal(err)
-	}
-	over := make(chan error, 1)
-	go func() { over <- dev.Wait() }()
-	for len(w.lines("totals")) < rows {
-		select {
-		case err := <-over:
-			w.t.Fatalf("weir dev ended: %v\n%s", err, out.String())
-		default:
-		}
-		if err := clock.Sleep(w.t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-			w.t.Fatal(err)
-		}
-	}
-	if err := errors.Join(dev.Process.Signal(syscall.SIGTERM), <-over); err != nil {
-		w.t.Fatal(err)
-	}
-	return out.String()
+func (w *weirCLI) runDev(rows int, args ...string) string {
+	w.Helper()
+	args = append([]string{"dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9"}, args...)
+	dev := rig.Start(w, w.Command(w.Context(), args...))
+	dev.Within(buildTime, "the rows", func() bool { return len(w.lines("totals")) >= rows })
+	rig.Check(w, dev.Stop(syscall.SIGTERM))
+	return dev.Output()
 }
+
+// buildTime bounds a wait during which a job may be compiled with an empty cache.
+const buildTime = 30 * time.Minute

@@ -1,13 +1,10 @@
 package process
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -41,13 +38,7 @@ func TestRanks(t *testing.T) {
 		if w.Send(first); now() > 0 {
 			t.Errorf("behind a %s it has %+d", control.Name(first), now())
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		for now() != 0 {
-			if clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond) != nil {
-				t.Fatalf("it keeps %+d", now())
-			}
-		}
-		cancel()
+		testenv.Eventually(t, "the normal priority", func() bool { return now() == 0 })
 		w.Close()
 	}
 }

@@ -165,7 +165,7 @@ func TestBadRecordsFollowTheirPolicy(t *testing.T) {
 		out, err = r.weir("info", "-o", "json", "drop")
 		return err == nil && regexp.MustCompile(`"bad_records(_total)?": 4\b`).MatchString(out)
 	})
-	r.kill()
+	r.Kill()
 	r = w.startWith(nil)
 	for _, which := range []string{"drop", "letters"} {
 		r.until(which+" runs again", func() bool {

@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A flow is a weir dev process that mirrors the tables of one database.
@@ -19,7 +20,8 @@ type flow struct {
 	program string
 	dir     string
 	args    []string
-	process *exec.Cmd // nil while weir is down
+	process *rig.Process  // nil while weir is down
+	printed func() string // by the newest process
 }
 
 func newFlow(t *testing.T, program, name string, db database) *flow {
@@ -29,16 +31,12 @@ func newFlow(t *testing.T, program, name string, db database) *flow {
 
 // flowOf is newFlow for any flow.
 func flowOf(t *testing.T, program, text string, parallelism int, db database) *flow {
-	f := &flow{t: t, program: program, dir: t.TempDir()}
-	file := filepath.Join(f.dir, "flow.yaml")
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	f := &flow{t: t, program: program, dir: t.TempDir(), printed: func() string { return "" }}
+	file := rig.WriteFile(t, filepath.Join(f.dir, "flow.yaml"), text)
 	f.args = []string{"dev", file, "--dir", filepath.Join(f.dir, "data"), "--listen", "", "-p", strconv.Itoa(parallelism), "--checkpoint-interval", "300ms"}
 	for _, setting := range db.settings() {
 		f.args = append(f.args, "--set", setting)
 	}
-	t.Cleanup(f.kill)
 	return f
 }
 
@@ -47,17 +45,8 @@ func (f *flow) start() {
 	if f.process != nil {
 		return
 	}
-	out, err := os.Create(filepath.Join(f.dir, "output"))
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	defer out.Close()
-	cmd := exec.Command(f.program, f.args...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = out, out, &syscall.SysProcAttr{Setpgid: true}
-	if err := cmd.Start(); err != nil {
-		f.t.Fatal(err)
-	}
-	f.process = cmd
+	f.process = rig.Start(f.t, rig.InGroup(exec.Command(f.program, f.args...)))
+	f.printed = f.process.Output
 }
 
 // kill sends SIGKILL to weir and its children.
@@ -65,10 +54,7 @@ func (f *flow) kill() {
 	if f.process == nil {
 		return
 	}
-	if err := syscall.Kill(-f.process.Process.Pid, syscall.SIGKILL); err != nil {
-		f.t.Errorf("kill weir: %v", err)
-	}
-	_ = f.process.Wait() // it reports the signal
+	f.process.Kill()
 	f.process = nil
 }
 
@@ -101,11 +87,11 @@ func (f *flow) stopReason() string {
 
 // diagnostics returns the last lines that weir printed and logged.
 func (f *flow) diagnostics() string {
-	last := func(name string, n int) string {
-		lines := slices.DeleteFunc(strings.Split(f.file(name), "\n"), func(line string) bool {
+	last := func(text string, n int) string {
+		lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool {
 			return strings.Contains(line, "checkpoint complete")
 		})
 		return strings.Join(lines[max(0, len(lines)-n):], "\n")
 	}
-	return last("output", 4) + last("data/weir.log", 25)
+	return last(f.printed(), 4) + last(f.file("data/weir.log"), 25)
 }

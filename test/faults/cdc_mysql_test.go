@@ -110,18 +110,18 @@ func (s *mysqlServer) crash(t *testing.T) {
 	if err := script("kill9"); err != nil {
 		t.Fatal(err)
 	}
-	retry(t, func() error { return script("start") })
-	retry(t, func() error { return s.admin() })
+	testenv.Within(t, testenv.Patience, "the database server", func() error { return script("start") })
+	testenv.Within(t, testenv.Patience, "the database server", func() error { return s.admin() })
 }
 
 func (s *mysqlServer) create(t *testing.T, name string, r *rand.Rand) database {
 	d := &mysqlDatabase{t: t, server: s, name: name, r: r, mariaDB: s.kind == "mariadb"}
 	user := name + "@'127.0.0.1'"
 	drop := func() error { return s.admin("DROP DATABASE IF EXISTS "+name, "DROP USER IF EXISTS "+user) }
-	retry(t, drop)
+	testenv.Within(t, testenv.Patience, "the database server", drop)
 	t.Cleanup(func() {
 		d.close()
-		retry(t, drop)
+		testenv.Within(t, testenv.Patience, "the database server", drop)
 	})
 	err := s.admin("CREATE DATABASE "+name+" CHARACTER SET "+pick(r, "utf8mb4", "utf8mb4", "latin1"), "CREATE USER "+user,
 		"GRANT SELECT ON "+name+".* TO "+user, "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO "+user)

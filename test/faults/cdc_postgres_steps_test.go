@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -80,7 +78,7 @@ func changesThroughSteps(t *testing.T, seed uint64, changes string) (lake, copie
 	settle := func() { // until both sinks have a row that was written after all others
 		mark++
 		query(fmt.Sprintf("INSERT INTO items VALUES (%d, 0, NULL)", mark))
-		for end := clock.Wall().Monotonic() + cdcPatience/3; ; {
+		testenv.Within(t, cdcPatience, "the sinks to catch up", func() error {
 			got, err := readDelta(t.Context(), f.tablePath("items"))
 			if err != nil {
 				t.Fatal(err)
@@ -89,12 +87,14 @@ func changesThroughSteps(t *testing.T, seed uint64, changes string) (lake, copie
 			lake, copied = difference(want, got), difference(want, query("SELECT * FROM copy"))
 			if lake == "" && len(query(fmt.Sprint("SELECT 1 FROM copy WHERE id = ", mark)).rows) == 1 {
 				copied = difference(want, query("SELECT * FROM copy"))
-				return
+				return nil
 			}
-			if f.stopReason() != "" || clock.Wall().Monotonic() > end || clock.Sleep(t.Context(), clock.Wall(), 100*time.Millisecond) != nil {
-				t.Fatalf("seed %d: the sinks do not catch up:\nDelta: %s\nPostgreSQL: %s\n%s", seed, lake, copied, f.diagnostics())
+			err = fmt.Errorf("seed %d:\nDelta: %s\nPostgreSQL: %s\n%s", seed, lake, copied, f.diagnostics())
+			if f.stopReason() != "" {
+				t.Fatalf("the flow has stopped: %v", err)
 			}
-		}
+			return err
+		})
 	}
 	play(30)
 	f.start()

@@ -12,11 +12,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -61,21 +59,7 @@ func (s *postgresServer) crash(t *testing.T) {
 	if err := script("kill9"); err != nil {
 		t.Fatal(err)
 	}
-	retry(t, func() error { return script("start") }) // the old server's processes end a moment later
-}
-
-// retry calls try until it succeeds.
-func retry(t *testing.T, try func() error) {
-	t.Helper()
-	err := try()
-	for tries := 0; err != nil && tries < 100; tries++ {
-		if err = clock.Sleep(context.Background(), clock.Wall(), 200*time.Millisecond); err == nil {
-			err = try()
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	testenv.Within(t, testenv.Patience, "the database server", func() error { return script("start") }) // the old server's processes end a moment later
 }
 
 // admin runs statements in the server's first database.
@@ -100,10 +84,10 @@ func (s *postgresServer) create(t *testing.T, name string, r *rand.Rand) databas
 		return s.admin(d.terminate(), "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '"+name+"'",
 			"DROP DATABASE IF EXISTS "+name+" WITH (FORCE)", "DROP ROLE IF EXISTS "+name)
 	}
-	retry(t, drop)
+	testenv.Within(t, testenv.Patience, "the database server", drop)
 	t.Cleanup(func() {
 		d.close()
-		retry(t, drop)
+		testenv.Within(t, testenv.Patience, "the database server", drop)
 	})
 	if err := errors.Join(s.admin("CREATE DATABASE "+name, "CREATE ROLE "+name+" LOGIN SUPERUSER"), d.reconnect()); err != nil {
 		t.Fatal(err)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A crew is a cluster of several processes.
@@ -64,7 +65,7 @@ func (c *crew) open(n int) {
 	w.t.Helper()
 	c.workers = map[string]*run{}
 	for i := range n {
-		o := &office{name: fmt.Sprintf("jm%d", i), dir: w.dir, joins: freeAddress(w.t)}
+		o := &office{name: fmt.Sprintf("jm%d", i), dir: w.dir, joins: rig.FreeAddress(w.t)}
 		if i > 0 {
 			o.dir = fmt.Sprintf("%s-%d", w.dir, i)
 		}
@@ -93,7 +94,7 @@ func (c *crew) startManager(o *office, env ...string) {
 	}
 	o.run = c.start(o.name, args, env...)
 	o.until("task managers may join", func() bool {
-		m := joinsLine.FindStringSubmatch(o.said())
+		m := joinsLine.FindStringSubmatch(o.Output())
 		if m != nil {
 			o.joins = m[1]
 		}
@@ -129,7 +130,7 @@ func (c *crew) start(name string, args []string, env ...string) *run {
 		return c.w.launch(args, env...)
 	}
 	r := c.w.launchIn(c.web.group(name), args, env...)
-	c.web.is(r.cmd.Process.Pid, name)
+	c.web.is(r.Pid(), name)
 	return r
 }
 
@@ -168,7 +169,7 @@ func (c *crew) again(name string) {
 func (c *crew) weir(args ...string) (string, error) {
 	var live []string
 	for _, m := range c.managers {
-		if !m.over() {
+		if !m.Exited() {
 			live = append(live, m.rest())
 		}
 	}
@@ -178,24 +179,32 @@ func (c *crew) weir(args ...string) (string, error) {
 // flagsEnd returns where the parameters of a job begin, or would.
 func flagsEnd(args []string) int { return slices.Index(append(slices.Clip(args), "--"), "--") }
 
-// until waits for something that must happen, whoever dies meanwhile.
+// until is testenv.Within with the world's patience. After a failure, the files of the processes have their stacks.
 func (c *crew) until(what string, is func() bool) {
 	c.w.t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(c.w.patience()); !is(); {
-		select {
-		case <-tick.C:
-		case <-late:
-			for _, name := range c.names() { // what they were doing is in the files of what they said
-				if r := c.of(name); r != nil {
-					r.cmd.Process.Signal(syscall.SIGQUIT)
-					<-r.ended
-				}
-			}
-			c.w.fatalf(c.managers[0].run, "waited %v in vain until %s", c.w.patience(), what)
+	failed := true
+	defer func() {
+		if failed {
+			c.dumpStacks()
+		}
+	}()
+	testenv.Within(c.w.t, c.w.patience(), "the cluster", func() error {
+		if !is() {
+			return errors.New("want: " + what)
+		}
+		return nil
+	})
+	failed = false
+}
+
+func (c *crew) dumpStacks() {
+	for _, name := range c.names() {
+		if r := c.of(name); r != nil {
+			r.Signal(syscall.SIGCONT)
+			_ = r.Stop(syscall.SIGQUIT)
 		}
 	}
+	c.w.t.Logf("the first job manager said: %s\n%s", c.managers[0].Output(), c.managers[0].logTail())
 }
 
 // submit runs the job as soon as there are slots for it. By default it would wait longer for each
@@ -302,12 +311,12 @@ func TestExactlyOnceOverTaskManagers(t *testing.T) {
 	for kill := range kills {
 		c.progress(fmt.Sprintf("%d kills", kill))
 		if kill%4 == 3 {
-			c.managers[0].kill()
+			c.managers[0].Kill()
 			c.startManager(c.managers[0])
 			continue
 		}
 		name := workerNames[r.IntN(len(workerNames))]
-		c.workers[name].kill()
+		c.workers[name].Kill()
 		c.startWorker(name)
 	}
 	c.finish()
@@ -333,18 +342,18 @@ func TestExactlyOnceOverJobManagers(t *testing.T) {
 	for _, point := range points {
 		armed := c.leader()
 		c.replace(armed, fmt.Sprintf("%s=%s:3", failpoint.EnvPoints, point))
-		for next := c.leader(); next != armed && !armed.over(); next = c.leader() { // it may have led and died since
+		for next := c.leader(); next != armed && !armed.Exited(); next = c.leader() { // it may have led and died since
 			c.replace(next)
 		}
 		armed.untilDead()
 		c.replace(armed)
 	}
 	frozen := c.leader() // its connections stay
-	frozen.cmd.Process.Signal(syscall.SIGSTOP)
+	frozen.Signal(syscall.SIGSTOP)
 	since := time.Now()
 	c.progress("a job manager stands still")
 	t.Logf("a checkpoint is complete %v after a job manager stands still", time.Since(since).Round(time.Millisecond))
-	frozen.cmd.Process.Signal(syscall.SIGCONT)
+	frozen.Signal(syscall.SIGCONT)
 	c.progress("it goes on")
 	out, err := c.weir("info", pipeline)
 	if err != nil || !strings.Contains(out, "attempt 1, 0 restarts") {
@@ -357,7 +366,7 @@ func TestExactlyOnceOverJobManagers(t *testing.T) {
 // die. The job goes on meanwhile.
 func (c *crew) replace(o *office, env ...string) {
 	c.w.t.Helper()
-	o.kill()
+	o.Kill()
 	died, before := time.Now(), c.complete()
 	c.startManager(o, env...)
 	c.until("a checkpoint after the death of a job manager", func() bool { return c.complete() > before })
@@ -377,7 +386,7 @@ func TestWithoutHandoverRowsAreLost(t *testing.T) {
 	w.startFeed(1000, 0)
 	c.submit()
 	c.until("rows flow", func() bool { return w.sink.has(0) })
-	c.managers[0].kill()
+	c.managers[0].Kill()
 	c.startManager(c.managers[0], failpoint.EnvPoints+"="+string(failpoint.RaftAfter)+":3")
 	c.managers[0].untilDead()
 	c.startManager(c.managers[0])
@@ -420,13 +429,8 @@ func TestBenchCluster(t *testing.T) {
 	beside(t)
 	bin := binFolder(t)
 	cmd := exec.Command(filepath.Join(bin, "weir"), "bench", "cluster", "--repeat", "1", "--state", "1MiB", "-o", "json")
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
 	var r map[string]any
-	if err := errors.Join(err, json.Unmarshal(out, &r)); err != nil {
-		t.Fatalf("%v\n%s", err, said.String())
-	}
+	rig.Check(t, json.Unmarshal([]byte(rig.Run(t, cmd)), &r))
 	for _, name := range []string{"leader_lost_s", "worker_lost_s", "node_lost_s", "lease_s", "checkpoint_pause_ms", "state_bytes"} {
 		if n, ok := r[name].(float64); !ok || n <= 0 {
 			t.Errorf("%s is %v", name, r[name])

@@ -26,7 +26,7 @@ func TestCommandIsKilled(t *testing.T) {
 	for range kills {
 		before := len(posted(t, out))
 		r.until("more has come", func() bool { return len(posted(t, out)) > before })
-		r.kill()
+		r.Kill()
 		r = w.startWith([]string{flow})
 	}
 	r.until("all is there", func() bool { return len(posted(t, out)) >= all })

@@ -60,7 +60,7 @@ func TestTasksOutliveLeaders(t *testing.T) {
 		c.until("a run begins", func() bool { return note() > had })
 		o := c.leader()
 		t.Logf("kill %d: %s", i+1, o.name)
-		o.kill()
+		o.Kill()
 		if r.IntN(2) == 0 { // else it is back at once
 			had = note()
 			c.until("another one leads", func() bool { return note() > had })
@@ -151,8 +151,8 @@ func (c *crew) loseTask() {
 	c.until("both tasks run", func() bool { return look() && strings.Count(began(), "\n") == 2 })
 	for _, x := range run.Tasks {
 		name, _, _ := strings.Cut(x.Node, ".")
-		if r := c.workers[name]; !r.over() {
-			r.kill()
+		if r := c.workers[name]; !r.Exited() {
+			r.Kill()
 		}
 	}
 	c.until("the run is over", func() bool { return look() && run.Phase != "running" })

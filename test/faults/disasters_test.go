@@ -262,7 +262,7 @@ func (d *drill) strikeWithSecondCluster(next disaster) {
 	resume()
 
 	var job jobInfo
-	first.poll("the first cluster's job has failed", func() bool { return first.get("/jobs/"+pipeline, &job) && job.Phase == "failed" })
+	first.until("the first cluster's job has failed", func() bool { return first.get("/jobs/"+pipeline, &job) && job.Phase == "failed" })
 	if !takeoverReason.MatchString(job.Reason) {
 		d.w.t.Errorf("the first cluster's job failed with %q, which does not name the takeover", job.Reason)
 	}

@@ -38,7 +38,7 @@ func (d *drill) submitDAG() {
 func (d *drill) changeMetadata() {
 	d.w.t.Helper()
 	d.retry("dag", "run", "d", "--wait")
-	d.poll("the runs are listed", func() bool {
+	d.until("the runs are listed", func() bool {
 		runs, ok := d.successfulRuns()
 		if ok = ok && len(runs) > len(d.runs); ok {
 			d.runs = runs
@@ -46,13 +46,13 @@ func (d *drill) changeMetadata() {
 		return ok
 	})
 	if d.token != "" {
-		d.poll("the token is revoked", func() bool {
+		d.until("the token is revoked", func() bool {
 			_, err := d.weir("token", "revoke", d.tokenName)
 			return err == nil || denied.MatchString(err.Error())
 		})
 		d.revoked = append(d.revoked, d.token)
 	}
-	d.poll("a token is created", func() bool {
+	d.until("a token is created", func() bool {
 		d.tokenName = d.newName("user")
 		out, err := d.weir("token", "create", "--role", "viewer", "--name", d.tokenName)
 		d.token = strings.TrimSpace(out)
@@ -77,18 +77,18 @@ func (d *drill) checkMetadata() {
 	use := func(token string) error {
 		return (&users{secret: token}).call("GET", d.managers[0].rest(), "/overview", nil, new(any))
 	}
-	d.poll("the token is valid", func() bool { return use(d.token) == nil })
+	d.until("the token is valid", func() bool { return use(d.token) == nil })
 	for _, token := range d.revoked {
 		if use(token) == nil {
 			d.w.t.Error("a revoked token is valid again")
 		}
 	}
-	d.poll(fmt.Sprintf("the DAG has the runs %v", d.runs), func() bool {
+	d.until(fmt.Sprintf("the DAG has the runs %v", d.runs), func() bool {
 		runs, _ := d.successfulRuns()
 		return !slices.ContainsFunc(d.runs, func(id string) bool { return !slices.Contains(runs, id) })
 	})
 	var dag struct{ Paused bool }
-	if d.poll("the DAG is shown", func() bool { return d.get("/dags/d", &dag) }); dag.Paused {
+	if d.until("the DAG is shown", func() bool { return d.get("/dags/d", &dag) }); dag.Paused {
 		d.w.t.Error("the DAG is paused")
 	}
 }
@@ -116,7 +116,7 @@ func (d *drill) drainJob() int64 {
 func (d *drill) judgeAll() {
 	d.w.t.Helper()
 	var epochs struct{ Completed []checkpoint.Ref }
-	d.poll("the savepoints are listed", func() bool { return d.get("/jobs/"+pipeline+"/checkpoints", &epochs) })
+	d.until("the savepoints are listed", func() bool { return d.get("/jobs/"+pipeline+"/checkpoints", &epochs) })
 	unlisted, sent := len(d.savepoints), d.sentSoon()
 	for _, e := range epochs.Completed {
 		if _, known := d.savepoints[e.Key]; known {

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/test/rig"
 )
 
 const (
@@ -80,7 +81,7 @@ func (d *drill) newName(prefix string) string {
 
 func (d *drill) newOffice() *office {
 	name := d.newName("jm")
-	return &office{name: name, dir: filepath.Join(d.root, name), joins: freeAddress(d.w.t)}
+	return &office{name: name, dir: filepath.Join(d.root, name), joins: rig.FreeAddress(d.w.t)}
 }
 
 // startCluster starts a cluster with empty folders, or weir dev.
@@ -110,7 +111,7 @@ func (d *drill) startCopy(folder string) *crew {
 	}
 	c.startManager(c.managers[0])
 	// Until the copy leads, its task managers would find the original by gossip, and join that.
-	c.poll("the copy leads", func() bool { return c.get("/overview", new(any)) })
+	c.until("the copy leads", func() bool { return c.get("/overview", new(any)) })
 	d.replaceWorkers(c)
 	return c
 }
@@ -131,7 +132,7 @@ func (c *crew) bootstrap() {
 	for _, o := range c.managers {
 		c.startManager(o)
 	}
-	c.poll("all job managers vote", func() bool {
+	c.until("all job managers vote", func() bool {
 		var all struct{ JobManagers []cluster.Voter }
 		return c.get("/jobmanagers", &all) && len(all.JobManagers) == len(c.managers) &&
 			!slices.ContainsFunc(all.JobManagers, func(v cluster.Voter) bool { return v.Standby })
@@ -150,7 +151,7 @@ func (d *drill) replaceWorkers(c *crew) {
 func (c *crew) killWorkers() {
 	signalAll(processesOf(c.workerPIDs()), syscall.SIGKILL)
 	for _, r := range c.workers {
-		<-r.ended
+		<-r.Done()
 	}
 	clear(c.workers)
 }
@@ -169,7 +170,7 @@ func (c *crew) wipe(managers []*office) {
 		signalAll(processesOf(o.pids()), syscall.SIGKILL)
 	}
 	for _, o := range managers {
-		<-o.ended
+		<-o.Done()
 		c.until("the folder of "+o.name+" is gone", func() bool { return os.RemoveAll(o.dir) == nil }) // a worker of weir dev may still write
 	}
 }
@@ -223,10 +224,10 @@ func (d *drill) restoreFolders(copies map[*office]string, managers []*office, su
 
 // pids returns the process and its workers.
 func (r *run) pids() []int {
-	if r.over() {
+	if r.Exited() {
 		return nil
 	}
-	return append(r.children(), r.cmd.Process.Pid)
+	return append(r.children(), r.Pid())
 }
 
 func (c *crew) managerPIDs() (pids []int) {
@@ -278,7 +279,7 @@ func (d *drill) reach(at moment) (resume func()) {
 		return d.stopInSavepoint([]failpoint.Point{failpoint.ManifestAfterPut, failpoint.RaftAfter, failpoint.DeltaBeforePut}[d.r.IntN(3)])
 	case inRescale:
 		var job jobInfo
-		d.poll("the job is shown", func() bool { return d.get("/jobs/"+pipeline, &job) && len(job.Vertices) > 0 })
+		d.until("the job is shown", func() bool { return d.get("/jobs/"+pipeline, &job) && len(job.Vertices) > 0 })
 		other := 1 + (job.Vertices[0].Parallelism+d.r.IntN(2))%3
 		answered := d.request("PATCH", fmt.Sprint("/rescaling?parallelism=", other))
 		if pause(drillInterval); !answered.Load() {
@@ -330,18 +331,11 @@ func (c *crew) get(path string, answer any) bool {
 	return (&users{secret: drillSecret}).call("GET", c.managers[0].rest(), path, nil, answer) == nil
 }
 
-// poll is until for conditions that cost a request.
-func (c *crew) poll(what string, is func() bool) {
-	c.w.t.Helper()
-	ticks := 0
-	c.until(what, func() bool { ticks++; return ticks%5 == 1 && is() })
-}
-
 // retry runs a command until it succeeds, because a busy machine can change the leader or restart the job at any time.
 func (c *crew) retry(args ...string) (out string) {
 	c.w.t.Helper()
 	var last string
-	c.poll("weir "+strings.Join(args, " ")+" succeeds", func() bool {
+	c.until("weir "+strings.Join(args, " ")+" succeeds", func() bool {
 		var err error
 		if out, err = c.weir(args...); err != nil && err.Error() != last {
 			last = err.Error()
@@ -361,7 +355,7 @@ func (d *drill) runFlags(output string) []string {
 
 func (d *drill) startJob(flags ...string) {
 	d.w.t.Helper()
-	d.poll("the task managers have joined", func() bool { // submit would start a process for each look
+	d.until("the task managers have joined", func() bool { // submit would start a process for each look
 		var all struct{ TaskManagers []struct{} }
 		return d.get("/taskmanagers", &all) && len(all.TaskManagers) >= len(d.workers)
 	})
@@ -396,7 +390,7 @@ type jobInfo struct {
 // awaitRecovered waits until the job's history has an event "recovered" that is later than since.
 func (d *drill) awaitRecovered(since time.Time) {
 	d.w.t.Helper()
-	d.poll("the job is recovered", func() bool {
+	d.until("the job is recovered", func() bool {
 		var job jobInfo
 		if !d.get("/jobs/"+pipeline, &job) {
 			return false

@@ -63,11 +63,11 @@ sink: {kafka: {topic: out, key: n}, failover: {files: %q, failover: {files: %q}}
 	r := w.startWith([]string{file})
 	put(0)
 	r.until("the first rows are in the topic", func() bool { return len(topic()) == each })
-	w.stop()
+	w.stopBroker()
 	put(1)
 	r.until("the folder takes over", func() bool { return len(posted(t, second)) > 0 })
 	put(2)
-	r.kill()
+	r.Kill()
 	r = w.startWith([]string{file}) // Kafka is still away
 	put(3)
 	r.until("the folder has all since", func() bool { return len(posted(t, second)) == 3*each })
@@ -78,7 +78,7 @@ sink: {kafka: {topic: out, key: n}, failover: {files: %q, failover: {files: %q}}
 	if said, err := r.weir("list"); err != nil || !strings.Contains(said, "instead of kafka and files rows go to files") {
 		t.Errorf("weir list: %s, %v", said, err)
 	}
-	r.kill()
+	r.Kill()
 	r = w.startWith([]string{file})
 	put(5)
 	r.until("the third has all since", func() bool { return len(all())+len(posted(t, third)) >= 5*each })

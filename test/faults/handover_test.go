@@ -48,10 +48,10 @@ func TestHandover(t *testing.T) {
 	if strings.Contains(out, "no head start") || strings.Count(c.managers[0].logged(), "gets a head start") != 5 {
 		t.Errorf("want a head start for each of five handovers:\n%s", out)
 	}
-	if !strings.Contains(c.workers["a"].said(), "worker started") {
+	if !strings.Contains(c.workers["a"].Output(), "worker started") {
 		t.Error("a task manager with limits ran the job in its own process")
 	}
-	if n := strings.Count(c.workers["a"].said(), "goes on with the memory"); n < 3 {
+	if n := strings.Count(c.workers["a"].Output(), "goes on with the memory"); n < 3 {
 		t.Errorf("%d subtasks in its worker processes kept their memory, want one for each rescale", n)
 	}
 	c.finish()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A sender posts ids to one path of a node, each until it hears that it was taken.
@@ -56,12 +57,12 @@ func TestIngressNodes(t *testing.T) {
 	w := newWorld(t, 1)
 	w.patient = 5 * time.Minute
 	c := &crew{w: w, workers: map[string]*run{}, lease: 8 * time.Second, labels: map[string]string{}}
-	o := &office{name: "jm0", dir: w.dir, joins: freeAddress(t)}
+	o := &office{name: "jm0", dir: w.dir, joins: rig.FreeAddress(t)}
 	c.managers = append(c.managers, o)
 	c.startManager(o)
 	at := map[string]string{}
 	for _, name := range []string{"a", "b"} {
-		at[name] = freeAddress(t)
+		at[name] = rig.FreeAddress(t)
 		c.labels[name] = "ingress=" + at[name]
 	}
 	for _, name := range workerNames {
@@ -103,7 +104,7 @@ func TestIngressNodes(t *testing.T) {
 	}
 	all := []string{"disk-a", "disk-b", "store-a", "store-b"}
 	more(all...)
-	c.workers["a"].kill()
+	c.workers["a"].Kill()
 	last := fmt.Sprint("store-a-", senders["store-a"].taken.Load()-1)
 	c.until("what the store had of the node that is gone comes", func() bool { return slices.Contains(w.files("store"), last) })
 	more("disk-b", "store-b")

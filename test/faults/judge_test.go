@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A verdict is what a judge found.
@@ -50,13 +51,8 @@ func (w *world) judgeTableAt(table string, n int64, options ...string) (out []ve
 	}
 	cmd := exec.Command(testenv.Python(t), args...)
 	cmd.Env = append(os.Environ(), w.env...)
-	var said strings.Builder
-	cmd.Stderr = &said
-	b, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("judge of %s: %v: %s", table, err, said.String())
-	}
-	for _, line := range strings.Split(strings.TrimSpace(string(b)), "\n") {
+	b := rig.Run(t, cmd)
+	for _, line := range strings.Split(strings.TrimSpace(b), "\n") {
 		var v verdict
 		if err := json.Unmarshal([]byte(line), &v); err != nil {
 			t.Fatalf("judge said %q: %v", line, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -160,14 +161,14 @@ func (w *world) disturb(r *rand.Rand) {
 	wait := func(run *run, most time.Duration) {
 		select {
 		case <-time.After(time.Duration(r.Int64N(int64(most)))):
-		case <-run.ended:
+		case <-run.Done():
 		}
 	}
 	switch r.IntN(3) {
 	case 0:
 		run := w.start()
 		wait(run, 1200*time.Millisecond)
-		run.kill()
+		run.Kill()
 		w.t.Logf("  killed while it started")
 	case 1:
 		point := failpoint.Points()[r.IntN(len(failpoint.Points()))]
@@ -177,9 +178,9 @@ func (w *world) disturb(r *rand.Rand) {
 	case 2:
 		run := w.start()
 		wait(run, 2*time.Second)
-		run.cmd.Process.Signal(os.Interrupt)
+		run.Signal(syscall.SIGINT)
 		wait(run, 700*time.Millisecond)
-		run.kill()
+		run.Kill()
 		w.t.Logf("  killed while it stopped with a savepoint, or after")
 	}
 }
@@ -202,16 +203,17 @@ func (w *world) life(point failpoint.Point, r *rand.Rand, kill int, sent int64) 
 		run.until("an epoch is complete", func() bool { c, _, _ := run.epochs(); return c > 0 && w.sent() >= sent })
 		select {
 		case <-time.After(time.Duration(r.Int64N(int64(900 * time.Millisecond)))):
-		case <-run.ended:
+		case <-run.Done():
 		}
-		run.kill()
+		run.Kill()
 	} else {
 		run.untilDead()
 		where = lastLine(deathLog)
 	}
 	inFlight := w.sent() - w.seen()
-	if ws := run.cmd.ProcessState.Sys().(syscall.WaitStatus); !ws.Signaled() || ws.Signal() != syscall.SIGKILL {
-		w.fatalf(run, "weir ended by itself: %v", run.death)
+	exit, ok := errors.AsType[*exec.ExitError](run.Wait())
+	if !ok || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+		w.fatalf(run, "weir ended by itself: %v", run.Wait())
 	}
 	complete, aborted, last := run.epochs()
 	counts = complete > 0 && inFlight > 0
@@ -229,7 +231,7 @@ func (w *world) life(point failpoint.Point, r *rand.Rand, kill int, sent int64) 
 func (r *run) untilDead() {
 	r.w.t.Helper()
 	select {
-	case <-r.ended:
+	case <-r.Done():
 	case <-time.After(r.w.patience()):
 		r.w.fatalf(r, "weir lives on after %v without passing its fault point", r.w.patience())
 	}
@@ -260,8 +262,8 @@ func (w *world) untilAborted(topic string) {
 		w.t.Fatal(err)
 	}
 	defer cl.Close()
-	adm, late := kadm.NewClient(cl), time.After(w.patience())
-	for {
+	adm := kadm.NewClient(cl)
+	testenv.Within(w.t, w.patience(), "the end of all transactions", func() error {
 		ends, err1 := adm.ListEndOffsets(w.t.Context(), topic)
 		stable, err2 := adm.ListCommittedOffsets(w.t.Context(), topic)
 		open := len(ends[topic]) == 0
@@ -269,15 +271,11 @@ func (w *world) untilAborted(topic string) {
 			o, ok := stable.Lookup(topic, end.Partition)
 			open = open || !ok || o.Offset != end.Offset
 		})
-		if err := errors.Join(err1, err2); err == nil && !open {
-			return
+		if open {
+			return errors.Join(fmt.Errorf("the ends are %v, and stable are %v", ends, stable), err1, err2)
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-late:
-			w.t.Fatalf("transactions are open for more than %v: ends %v (%v), stable %v (%v)", w.patience(), ends, err1, stable, err2)
-		}
-	}
+		return errors.Join(err1, err2)
+	})
 }
 
 // An outage that is longer than the transaction time-out neither loses nor doubles what

@@ -30,11 +30,11 @@ func TestTaskManagerLeaves(t *testing.T) {
 	c := busyCrew(newWorld(t, 997), 8*time.Second)
 	leave := func(name string) string {
 		r := c.workers[name]
-		r.cmd.Process.Signal(syscall.SIGTERM)
-		if c.until(name+" has left", r.over); r.death != nil {
-			t.Errorf("%s ended with %v: %s", name, r.death, r.said())
+		r.Signal(syscall.SIGTERM)
+		if c.until(name+" has left", r.Exited); r.Wait() != nil {
+			t.Errorf("%s ended with %v: %s", name, r.Wait(), r.Output())
 		}
-		return r.said()
+		return r.Output()
 	}
 	said := leave("a")
 	c.progress("a has left")
@@ -65,10 +65,10 @@ func TestRemovedJobManagerEnds(t *testing.T) {
 			_, err = c.weir("nodes", "remove", o.joins)
 			return err == nil
 		}
-		return o.over()
+		return o.Exited()
 	})
-	if c.until("it has ended", o.over); o.death != nil || !strings.Contains(o.said(), "was removed from its cluster") {
-		t.Errorf("it ended with %v: %s", o.death, o.said())
+	if c.until("it has ended", o.Exited); o.Wait() != nil || !strings.Contains(o.Output(), "was removed from its cluster") {
+		t.Errorf("it ended with %v: %s", o.Wait(), o.Output())
 	}
 }
 
@@ -85,7 +85,7 @@ func TestWorkerOfZombieEnds(t *testing.T) {
 			if len(a.children()) == 0 {
 				t.Fatal("a has no worker")
 			}
-			a.cmd.Process.Signal(syscall.SIGSTOP)
+			a.Signal(syscall.SIGSTOP)
 			c.until("it is given up", func() bool { return strings.Contains(c.managers[0].logged(), `a task manager is gone" name=a`) })
 			c.progress("it is given up")
 			if left := a.children(); (len(left) > 0) != (off != "") {

@@ -101,7 +101,7 @@ func (h *hearing) record(faults ...func()) []porcupine.Operation {
 	h.recorded++
 	node := fmt.Sprint("h", h.recorded)
 	h.startWorker(node)
-	defer h.workers[node].kill()
+	defer h.workers[node].Kill()
 	u := &users{secret: h.secret, pack: h.pack, begin: time.Now(), unheard: map[thing]int{}, seen: map[thing]string{}, ids: map[string]string{},
 		things: []thing{{aDrain, node}, {aToken, node + "a"}, {aToken, node + "b"}, {aJob, node + "a"}, {aJob, node + "b"}}}
 	h.users = u
@@ -163,13 +163,13 @@ func (h *hearing) stall() {
 	leader := h.leader()
 	door := leader.rest()
 	h.direct(leader)
-	leader.cmd.Process.Signal(syscall.SIGSTOP)
+	leader.Signal(syscall.SIGSTOP)
 	h.answered(60)
 	for i, of := range slices.Repeat(h.users.things, 4) {
 		h.asking.Go(func() { h.users.ask(100+i, question{thing: of, verb: look}, door) })
 	}
 	<-time.After(100 * time.Millisecond)
-	leader.cmd.Process.Signal(syscall.SIGCONT)
+	leader.Signal(syscall.SIGCONT)
 	h.direct(nil)
 }
 
@@ -190,7 +190,7 @@ func (h *hearing) cutOff() {
 
 func (h *hearing) killLeader() {
 	leader := h.leader()
-	leader.kill()
+	leader.Kill()
 	h.startManager(leader)
 	h.direct(nil)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // restartManager starts a job manager of the crew in its folder, at o.joins and without --join.
@@ -47,7 +48,7 @@ func (c *crew) whole(after string, ids map[*office]string) map[*office]string {
 
 func (c *crew) killManagers() {
 	for _, o := range c.managers {
-		o.kill()
+		o.Kill()
 	}
 }
 
@@ -58,7 +59,7 @@ func TestAllAddressesChange(t *testing.T) {
 	c := openCrew(newWorld(t, 97), 3, nil, 4*time.Second)
 	ids := c.whole("the start", nil)
 	a, b, d := c.managers[0].joins, c.managers[1].joins, c.managers[2].joins
-	for _, addresses := range [][]string{{b, d, a}, {freeAddress(t), freeAddress(t), freeAddress(t)}} {
+	for _, addresses := range [][]string{{b, d, a}, {rig.FreeAddress(t), rig.FreeAddress(t), rig.FreeAddress(t)}} {
 		c.killManagers()
 		for i, o := range c.managers {
 			o.joins = addresses[i]
@@ -76,23 +77,23 @@ func TestSharedSettingsChange(t *testing.T) {
 	ids, last := c.whole("the start", nil), c.managers[2]
 	refused := func(want string) {
 		t.Helper()
-		c.until("it has ended", last.over)
-		if last.death == nil || !strings.Contains(last.said(), want) {
-			t.Fatalf("it ended with %v, and said %s; want %q", last.death, last.said(), want)
+		c.until("it has ended", last.Exited)
+		if last.Wait() == nil || !strings.Contains(last.Output(), want) {
+			t.Fatalf("it ended with %v, and said %s; want %q", last.Wait(), last.Output(), want)
 		}
 		c.until("weir nodes says "+want, func() bool { out, _ := c.weir("nodes"); return strings.Contains(out, want) })
 	}
 	changed := []string{"--set", "connections.kafka.other.sasl.password=hunter2"}
-	last.kill()
+	last.Kill()
 	c.restartManager(last, changed...)
 	refused("the setting connections.kafka.other.sasl.password differs")
 
 	for _, o := range slices.Backward(c.managers) {
-		o.kill()
+		o.Kill()
 		c.restartManager(o, append(changed, "--settings-version", "1")...)
 		c.whole("the change of "+o.name, ids)
 	}
-	last.kill()
+	last.Kill()
 	c.restartManager(last)
 	refused("the newer --settings-version 1")
 
@@ -102,8 +103,8 @@ func TestSharedSettingsChange(t *testing.T) {
 		c.restartManager(o)
 	}
 	refused("give all of them the same --lake")
-	if strings.Contains(last.said(), "this job manager leads") {
-		t.Errorf("the one with another lake has led: %s", last.said())
+	if strings.Contains(last.Output(), "this job manager leads") {
+		t.Errorf("the one with another lake has led: %s", last.Output())
 	}
 	c.restartManager(last)
 	c.whole("a change with all stopped", ids)

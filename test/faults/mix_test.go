@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // mixed are flows that run in one process. Each moves ids from another kind of source to another
@@ -47,7 +48,7 @@ func newMix(t *testing.T, env ...string) *mix {
 	testenv.Python(t)
 	m := &mix{world: newWorld(t, 1), stop: make(chan struct{}), sent: map[string][]string{}}
 	m.env, m.flags = env, []string{"-p", "1"}
-	hook := freeAddress(t)
+	hook := rig.FreeAddress(t)
 	server := httptest.NewServer(http.HandlerFunc(m.answer))
 	t.Cleanup(server.Close)
 	spool := filepath.Join(m.dir, "spool")
@@ -329,10 +330,10 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 		}
 		select {
 		case <-time.After(time.Duration(random.Int64N(int64(1500 * time.Millisecond)))):
-		case <-r.ended:
-			m.fatalf(r, "weir ended by itself: %v", r.death)
+		case <-r.Done():
+			m.fatalf(r, "weir ended by itself: %v", r.Wait())
 		}
-		r.kill()
+		r.Kill()
 	}
 	if faults := m.finish(); len(faults) > 0 {
 		t.Errorf("not once each: %v", faults)
@@ -345,7 +346,7 @@ func TestMixWithoutAckChainIsSeen(t *testing.T) {
 	m := newMix(t, failpoint.EnvGuards+"="+string(failpoint.AckChain), failpoint.EnvSpoil+"=2")
 	r := m.startWith(m.flows)
 	r.until("epochs came to nothing", func() bool { _, n, _ := r.epochs(); return n >= 2*len(m.flows) })
-	r.kill()
+	r.Kill()
 	m.env[1] = failpoint.EnvSpoil + "="
 	if faults := m.finish(); len(faults) == 0 {
 		t.Error("rows of aborted epochs are lost, and nobody sees it")

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A network lies between the processes of a crew, and can be cut.
@@ -55,7 +57,7 @@ type filter struct {
 
 func (f *filter) way(name string) (address, listen string) {
 	f.t.Helper()
-	address = freeAddress(f.t)
+	address = rig.FreeAddress(f.t)
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
 		f.t.Fatal(err)

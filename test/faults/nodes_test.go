@@ -82,13 +82,13 @@ func TestBadNodes(t *testing.T) {
 	} {
 		r := w.launch(append([]string{"taskmanager", "--job-manager", c.managers[0].joins, "--name", tt.name, "--dir", t.TempDir()}, tt.flags...), strings.Fields(tt.env)...)
 		c.shows(tt.words...)
-		if c.until(tt.name+" has ended", r.over); r.death == nil {
-			t.Errorf("%s ended well: %s", tt.name, r.said())
+		if c.until(tt.name+" has ended", r.Exited); r.Wait() == nil {
+			t.Errorf("%s ended well: %s", tt.name, r.Output())
 		}
 	}
 
-	c.workers["b"].kill()
-	c.workers["c"].kill()
+	c.workers["b"].Kill()
+	c.workers["c"].Kill()
 	c.shows("is lost", "the job needs 4 slots, the cluster has 2", "add task managers")
 
 	join := func(name, dir string) *run {
@@ -102,7 +102,7 @@ func TestBadNodes(t *testing.T) {
 	}
 	broken := join("broken", dir)
 	c.shows("broken", "cannot start the job", "packs", "start another task manager")
-	broken.kill()
+	broken.Kill()
 	c.until("it is gone", func() bool { out, err := c.weir("nodes"); return err == nil && !strings.Contains(out, "broken.") })
 
 	disk := t.TempDir()

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math/rand/v2"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A site is a project on a cluster. A flow writes each number to bronze.rows with v = id * factor. The view silver.rows
@@ -78,35 +78,29 @@ func (s *site) try(killAfter time.Duration, args ...string) (said string, killed
 	}
 	leader := s.leader()
 	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.w.bin, "weir"), append(args, "--env", "test", "--job-manager", strings.Join(addresses, ","))...)
-	var out bytes.Buffer
-	cmd.Dir, cmd.Stdout, cmd.Stderr = s.dir, &out, &out
-	if err := cmd.Start(); err != nil {
-		s.t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
+	cmd.Dir = s.dir
+	client := rig.Start(s.t, cmd)
 	var kill <-chan time.Time
 	if killAfter > 0 {
 		kill = time.After(killAfter)
 	}
 	for late := time.After(s.w.patience()); ; {
 		select {
-		case err := <-ended:
-			return out.String(), killed, err
+		case <-client.Done():
+			return client.Output(), killed, client.Wait()
 		case <-late:
-			cmd.Process.Kill()
-			<-ended
+			client.Kill()
 			list, _ := s.weir("list")
-			s.w.fatalf(s.managers[0].run, "weir %s did not end: %s\n%s", args, &out, list)
+			s.w.fatalf(s.managers[0].run, "weir %s did not end: %s\n%s", args, client.Output(), list)
 		case <-kill:
 			victim := [...]string{"client", "leader"}[s.r.IntN(2)]
 			s.t.Logf("the %s is killed %v into weir %s", victim, killAfter.Round(time.Millisecond), args[0])
 			killed = true
 			if s.kills[victim]++; victim == "client" {
-				cmd.Process.Kill()
+				client.Kill()
 				continue
 			}
-			leader.kill()
+			leader.Kill()
 			s.startManager(leader)
 			s.voting(len(s.managers))
 		}

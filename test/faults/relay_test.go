@@ -237,8 +237,8 @@ func (x relay) run(t *testing.T) {
 		wait := func(most time.Duration) {
 			select {
 			case <-time.After(time.Duration(random.Int64N(int64(most)))):
-			case <-r.ended:
-				w.fatalf(r, "weir ended by itself: %v", r.death)
+			case <-r.Done():
+				w.fatalf(r, "weir ended by itself: %v", r.Wait())
 			}
 		}
 		for kill := range relayKills {
@@ -247,14 +247,14 @@ func (x relay) run(t *testing.T) {
 			server(x.dies)
 			if kill%2 == 0 { // it begins again while nobody answers
 				wait(time.Second)
-				r.kill()
+				r.Kill()
 				r = w.startWith(flows)
 				wait(2 * time.Second)
 			}
 			server("start")
 			if kill%2 == 1 {
 				wait(time.Second)
-				r.kill()
+				r.Kill()
 				r = w.startWith(flows)
 			}
 			kills++

@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A sqlSession is a connection to a SQL server with a lake of its own.
@@ -27,30 +27,21 @@ type sqlSession struct {
 }
 
 func startSQL(t *testing.T, program string, flags ...string) *sqlSession {
-	s, address := &sqlSession{t: t, lake: t.TempDir()}, freeAddress(t)
+	s, address := &sqlSession{t: t, lake: t.TempDir()}, rig.FreeAddress(t)
 	for _, param := range []string{"n=2", "day=2026-01-02", "name=x' OR 1=1 --", "ids=[1, 3]", "names=[a, c]"} {
 		flags = append(flags, "--param", param)
 	}
 	server := exec.CommandContext(t.Context(), program, append(flags, "--lake", s.lake, "--temp", t.TempDir(), "--threads", "1", "--listen", address)...)
 	config, err := pgconn.ParseConfig("postgres://weir@" + address + "/lake?sslmode=disable")
-	if err == nil {
-		err = server.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = server.Wait() })
+	rig.Check(t, err)
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		s.warned = s.warned || strings.Contains(n.Message, "ac35262 gave")
 	}
-	for tick, tries := time.Tick(100*time.Millisecond), 600; ; tries-- {
-		if s.conn, err = pgconn.ConnectConfig(t.Context(), config); err == nil {
-			return s
-		} else if tries == 0 {
-			t.Fatal(err)
-		}
-		<-tick
-	}
+	rig.Start(t, server).Eventually("a connection", func() bool {
+		s.conn, err = pgconn.ConnectConfig(t.Context(), config)
+		return err == nil
+	})
+	return s
 }
 
 // run returns the rows of some statements, which it sends one by one.
@@ -89,7 +80,7 @@ func TestReleasedStatements(t *testing.T) {
 	testenv.Part(t, "releases")
 	corpus := filepath.Join(testenv.OlderTree(t, "c49e4537"), "sql/testdata/golden")
 	seed, _ := strconv.ParseUint(os.Getenv("WEIR_RELEASES_SEED"), 10, 64)
-	manual := readText(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
+	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
 	for _, words := range correctedStatements {
 		if !strings.Contains(manual, words) {
 			t.Errorf("docs/upgrading.md does not mention %q", words)
@@ -98,7 +89,7 @@ func TestReleasedStatements(t *testing.T) {
 	forReleases(t, func(t *testing.T, release string) {
 		for _, file := range filesIn(t, corpus, "*.txt") {
 			var flags []string
-			text := readText(t, filepath.Join(corpus, file))
+			text := rig.ReadFile(t, filepath.Join(corpus, file))
 			switch {
 			case file == "spark.txt" && release == "ac35262": // which had no dialects
 				continue
@@ -173,12 +164,4 @@ func randomAssignments(seed uint64, n int) (lines string) {
 		lines += fmt.Sprintf("\n= %s", expression(2))
 	}
 	return lines
-}
-
-func readText(t *testing.T, path string) string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }

@@ -55,7 +55,7 @@ func TestSavepointRestoresAtAnotherParallelism(t *testing.T) {
 	base := scratch(t)
 	w := openWorld(t, 1009, filepath.Join(base, "2"))
 	savepoint, next := w.stopWithSavepoint()
-	w.stop()
+	w.stopBroker()
 	for _, p := range []struct {
 		parallelism string
 		flags       []string

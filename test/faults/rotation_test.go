@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A keyedCrew is a cluster with TLS and a secret, whose nodes each have their own copy of the files.
@@ -105,8 +106,8 @@ func (k *keyedCrew) scrape() (all string) {
 var secureAPILine = regexp.MustCompile(`REST https://(\S+)`)
 
 func secureAPI(r *run) string {
-	r.until("its address is known", func() bool { return secureAPILine.MatchString(r.said()) })
-	return secureAPILine.FindStringSubmatch(r.said())[1]
+	r.until("its address is known", func() bool { return secureAPILine.MatchString(r.Output()) })
+	return secureAPILine.FindStringSubmatch(r.Output())[1]
 }
 
 // The secret and the authority are replaced under a running job, which does not restart. Afterwards the old ones are
@@ -118,7 +119,7 @@ func TestRotationUnderARunningJob(t *testing.T) {
 	k := &keyedCrew{crew: &crew{w: w, lease: 16 * time.Second, workers: map[string]*run{}}, t: t, ca: t.TempDir(), mounts: t.TempDir()}
 	k.weirCA("jm0", "jm1", "jm2", "a", "b", "c", "late", "stale")
 	for i := range 3 {
-		o := &office{name: fmt.Sprint("jm", i), dir: t.TempDir(), joins: freeAddress(t)}
+		o := &office{name: fmt.Sprint("jm", i), dir: t.TempDir(), joins: rig.FreeAddress(t)}
 		k.managers = append(k.managers, o)
 		k.restartManager(o, append(k.mount(o.name), "--join", k.managers[0].joins, "--stay-put")...)
 	}
@@ -164,8 +165,8 @@ func TestRotationUnderARunningJob(t *testing.T) {
 		}
 	}
 	stale := k.taskManager("stale", append(k.mount("late"), "--secret-file", filepath.Join(old, "secret"))...)
-	if k.until("the task manager with the old secret has ended", stale.over); !strings.Contains(stale.said(), "another cluster secret") {
-		t.Errorf("it said %s", stale.said())
+	if k.until("the task manager with the old secret has ended", stale.Exited); !strings.Contains(stale.Output(), "another cluster secret") {
+		t.Errorf("it said %s", stale.Output())
 	}
 
 	// This one knows only a task manager, so it needs gossip. The drain then needs new connections for rows.

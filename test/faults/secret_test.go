@@ -56,7 +56,7 @@ func TestCanaryInWorkers(t *testing.T) {
 	})
 	ask()
 	for _, name := range c.names() {
-		c.of(name).kill()
+		c.of(name).Kill()
 	}
 	err := filepath.WalkDir(filepath.Dir(w.dir), func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {

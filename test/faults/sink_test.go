@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // Two sinks stand still while 240 MB wait for them, Kafka and a server that does not answer. Meanwhile
@@ -74,7 +75,7 @@ func TestSinksStandStill(t *testing.T) {
 		came[r.Header.Get("Idempotency-Key")] = ids
 	}))
 	t.Cleanup(server.Close)
-	t.Cleanup(sync.OnceFunc(func() { w.broker.Signal(syscall.SIGCONT) }))
+	t.Cleanup(func() { w.broker.Signal(syscall.SIGCONT) })
 
 	var flows []string
 	for i, sink := range []string{"kafka: {topic: out}", fmt.Sprintf("http: {url: %q, batch: 5000}", server.URL)} {
@@ -86,9 +87,8 @@ func TestSinksStandStill(t *testing.T) {
 	}
 	r := w.startWith(flows)
 	r.until("some rows are in the topic", func() bool { return len(w.topic("out")) > 0 })
-	if err := errors.Join(w.broker.Signal(syscall.SIGSTOP), os.Rename(all, filepath.Join(in, "all.jsonl"))); err != nil {
-		t.Fatal(err)
-	}
+	w.broker.Signal(syscall.SIGSTOP)
+	rig.Check(t, os.Rename(all, filepath.Join(in, "all.jsonl")))
 	says := func(job, words string) {
 		r.until(fmt.Sprintf("weir why %s says %q", job, words), func() bool {
 			said, err := r.weir("why", job, "source")
@@ -120,9 +120,7 @@ func TestSinksStandStill(t *testing.T) {
 	if most > least+128<<20 {
 		t.Errorf("memory grew from %d to %d MB while the sinks stood still", least>>20, most>>20)
 	}
-	if err := w.broker.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	w.broker.Signal(syscall.SIGCONT)
 	close(answer)
 	var ids []string
 	r.until("the server has all rows", func() bool {
@@ -150,7 +148,7 @@ func once(t *testing.T, where string, ids []string, rows int) {
 
 // memory returns the bytes that the process holds.
 func (r *run) memory() (bytes int) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", r.cmd.Process.Pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", r.Pid()))
 	if err != nil {
 		r.w.t.Fatal(err)
 	}

@@ -58,8 +58,8 @@ func TestStorm(t *testing.T) {
 		f()
 		for _, name := range s.names() {
 			select {
-			case <-s.of(name).ended:
-				s.w.fatalf(s.of(name), "%s ended by itself: %v", name, s.of(name).death)
+			case <-s.of(name).Done():
+				s.w.fatalf(s.of(name), "%s ended by itself: %v", name, s.of(name).Wait())
 			default:
 			}
 		}
@@ -156,7 +156,7 @@ func (s *storm) killOne() {
 	s.hit["killed nodes"]++
 	s.limited = s.r.IntN(2) == 0
 	s.w.t.Logf("kill %s", name)
-	s.of(name).kill()
+	s.of(name).Kill()
 	if s.r.IntN(2) == 0 { // else it is back at once
 		s.progress("the death of " + name)
 	}
@@ -202,7 +202,7 @@ func (s *storm) zombieAt(point failpoint.Point, happened func() bool) {
 	self := s.stopAt(point)
 	name, still := "a worker", []int{self}
 	for _, n := range s.names() {
-		machine := append(s.of(n).children(), s.of(n).cmd.Process.Pid)
+		machine := append(s.of(n).children(), s.of(n).Pid())
 		if i := slices.Index(machine, self); i == len(machine)-1 || i >= 0 && (s.machines || s.r.IntN(4) > 0) { // a worker by itself is killed for it as a rule
 			name, still = n, machine
 			break

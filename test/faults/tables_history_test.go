@@ -215,7 +215,7 @@ func (h *tableHistory) disturb(r *rand.Rand, informed, unaware *pgx.Conn) {
 		h.startStream(name, true)
 		h.startStream(name, false)
 	case 2: // while the jobs are down
-		h.kill()
+		h.cluster.Kill()
 		h.note("kill -9", nil)
 		if r.IntN(2) == 0 {
 			recreate(unaware)
@@ -246,7 +246,7 @@ func (h *tableHistory) disturb(r *rand.Rand, informed, unaware *pgx.Conn) {
 func (h *tableHistory) judge(python string) {
 	var l lake
 	stopped := 0
-	h.await(func() string {
+	testenv.Within(h.t, testenv.Patience, "the jobs to catch up", func() error {
 		jobs := h.jobs()
 		l, stopped = readLake(h.t, python, h.lake), 0
 		for _, s := range h.streams {
@@ -260,11 +260,10 @@ func (h *tableHistory) judge(python string) {
 				missing = slices.DeleteFunc(slices.Clone(versions[len(versions)-1].IDs), func(id int64) bool { return copied[id] })
 			}
 			if len(missing) > 0 {
-				pause(time.Second)
-				return fmt.Sprintf("%s of table %s is %s (%s), and lacks %v", s.name, s.table, j.Phase, j.Reason, missing)
+				return fmt.Errorf("%s of table %s is %s (%s), and lacks %v", s.name, s.table, j.Phase, j.Reason, missing)
 			}
 		}
-		return ""
+		return nil
 	})
 	if lost, doubled := l.lost(h.acked, h.deleted), l.doubled(); len(lost)+len(doubled) > 0 {
 		h.t.Errorf("acknowledged rows that are lost: %v; doubled: %v", lost, doubled)

@@ -1,24 +1,21 @@
 package faults
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A sharedLake is a cluster, its lake, and two SQL servers, of which one knows the cluster.
@@ -27,7 +24,7 @@ type sharedLake struct {
 	weir, dir string
 	lake      string
 	manager   string // the cluster's address
-	kill      func() // ends the cluster with SIGKILL
+	cluster   *rig.Process
 	informed  string // address of the SQL server that knows the cluster
 	unaware   string
 
@@ -43,12 +40,7 @@ func newSharedLake(t *testing.T, weir string) *sharedLake {
 			t.Log(strings.Join(w.steps, "\n"))
 		}
 	})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.manager = l.Addr().String()
-	l.Close()
+	w.manager = rig.FreeAddress(t)
 	w.startCluster()
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // stands for a cluster that does not answer
 	if err != nil {
@@ -61,7 +53,8 @@ func newSharedLake(t *testing.T, weir string) *sharedLake {
 		}
 	}()
 	serve := func(manager string) string {
-		port, _ := w.start(`ready.*-p (\d+)`, "sql", "--lake", w.lake, "--listen", "127.0.0.1:0", "--threads", "1", "--job-manager", manager)
+		server := w.start("sql", "--lake", w.lake, "--listen", "127.0.0.1:0", "--threads", "1", "--job-manager", manager)
+		port := server.Find(`ready.*-p (\d+)`)[1]
 		return "postgres://me@127.0.0.1:" + port + "/lake"
 	}
 	w.informed, w.unaware = serve(w.manager), serve(silent.Addr().String())
@@ -69,50 +62,17 @@ func newSharedLake(t *testing.T, weir string) *sharedLake {
 }
 
 func (w *sharedLake) startCluster() {
-	_, w.kill = w.start(`(http://)`, "dev", "--dir", "data", "--listen", w.manager, "--checkpoint-interval", "150ms", "--slots", "32")
+	w.cluster = w.start("dev", "--dir", "data", "--listen", w.manager, "--checkpoint-interval", "150ms", "--slots", "32")
+	w.cluster.REST()
 }
 
-// start runs a server until the test ends, and returns what it printed when it was ready.
-func (w *sharedLake) start(ready string, args ...string) (said string, kill func()) {
-	log, err := os.CreateTemp(w.dir, "log-")
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer log.Close()
-	cmd := exec.Command(w.weir, args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = w.dir, log, log, &syscall.SysProcAttr{Setpgid: true}
-	cmd.Env = append(os.Environ(), "TMPDIR="+w.dir)
-	if err := cmd.Start(); err != nil {
-		w.t.Fatal(err)
-	}
-	kill = sync.OnceFunc(func() {
-		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
-		cmd.Wait()
-	})
-	w.t.Cleanup(kill)
-	w.await(func() string {
-		text, _ := os.ReadFile(log.Name())
-		if m := regexp.MustCompile(ready).FindSubmatch(text); m != nil {
-			said = string(m[1])
-			return ""
-		}
-		return fmt.Sprintf("weir %s is not ready: %s", args[0], text)
-	})
-	return said, kill
+// start runs a server until the test ends.
+func (w *sharedLake) start(args ...string) *rig.Process {
+	return w.folder("TMPDIR=" + w.dir).Start(args...)
 }
 
-// await waits until missing returns "".
-func (w *sharedLake) await(missing func() string) {
-	w.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); ; pause(200 * time.Millisecond) {
-		what := missing()
-		if what == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			w.t.Fatal(what)
-		}
-	}
+func (w *sharedLake) folder(variable string) rig.Folder {
+	return rig.Folder{TB: w.t, Dir: w.dir, Program: w.weir, Env: append(os.Environ(), variable)}
 }
 
 func (w *sharedLake) note(what string, err error) error {
@@ -122,15 +82,8 @@ func (w *sharedLake) note(what string, err error) error {
 	return err
 }
 
-func (w *sharedLake) output(input string, args ...string) ([]byte, error) {
-	cmd := exec.Command(w.weir, args...)
-	var complaint bytes.Buffer
-	cmd.Dir, cmd.Stdin, cmd.Stderr, cmd.Env = w.dir, strings.NewReader(input), &complaint, append(os.Environ(), "WEIR_JOB_MANAGER="+w.manager)
-	out, err := cmd.Output()
-	if err != nil {
-		err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(complaint.Bytes()))
-	}
-	return out, err
+func (w *sharedLake) output(input string, args ...string) (string, error) {
+	return w.folder("WEIR_JOB_MANAGER="+w.manager).Try(input, args...)
 }
 
 // command runs weir with some input.
@@ -165,7 +118,7 @@ func (w *sharedLake) jobs() map[string]listedJob {
 	var all []listedJob
 	out, err := w.output("", "list", "-o", "json")
 	if err == nil {
-		err = json.Unmarshal(out, &all)
+		err = json.Unmarshal([]byte(out), &all)
 	}
 	if err != nil {
 		w.t.Fatal(err)

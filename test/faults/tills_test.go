@@ -64,8 +64,8 @@ func TestTillLogs(t *testing.T) {
 	if n := len(lines()); n >= each {
 		t.Logf("the kill comes late, after %d lines", n)
 	}
-	r.kill()
-	w.stop()
+	r.Kill()
+	w.stopBroker()
 	put(1)
 	r = w.startWith([]string{file}) // Kafka is away
 	put(2)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // newWorldInOne makes a world whose broker is the embedded one of weir dev: whatever
@@ -22,7 +23,7 @@ func newWorldInOne(t *testing.T, keys int64) *world {
 	t.Helper()
 	beside(t)
 	bin := binFolder(t)
-	w := &world{t: t, bin: bin, dir: filepath.Join(scratch(t), "weir"), keys: keys, brokers: freeAddress(t)}
+	w := &world{t: t, bin: bin, dir: filepath.Join(scratch(t), "weir"), keys: keys, brokers: rig.FreeAddress(t)}
 	w.at = filepath.Join(w.dir, "lake", "gold", "out")
 	w.flags = []string{"--kafka", "", "--broker-listen", w.brokers}
 	if err := os.MkdirAll(w.dir, 0o755); err != nil {
@@ -68,8 +69,8 @@ func (w *world) killBrokers(r *rand.Rand, done <-chan struct{}) (kills int) {
 			return kills
 		case <-time.After(time.Second + time.Duration(r.Int64N(int64(3*time.Second)))):
 		}
-		if life := w.now.Load(); life != nil && restLine.MatchString(life.said()) { // it has begun
-			if pid := brokerOf(life.cmd.Process.Pid); pid != 0 && syscall.Kill(pid, syscall.SIGKILL) == nil {
+		if life := w.now.Load(); life != nil && restLine.MatchString(life.Output()) { // it has begun
+			if pid := brokerOf(life.Pid()); pid != 0 && syscall.Kill(pid, syscall.SIGKILL) == nil {
 				kills++
 			}
 		}
@@ -96,11 +97,7 @@ func TestExactlyOnceTogetherWithBroker(t *testing.T) {
 	t.Logf("the broker was killed alone %d times", <-alone)
 
 	judged := exec.Command(filepath.Join(w.bin, "weir"), "broker", "--dir", filepath.Join(w.dir, "broker"), "--listen", w.brokers)
-	judged.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := judged.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { judged.Process.Kill(); judged.Wait() })
+	rig.Start(t, judged)
 	w.mustBeClean(n)
 
 	// The judge would have noticed.
@@ -110,9 +107,7 @@ func TestExactlyOnceTogetherWithBroker(t *testing.T) {
 	}
 	again := exec.Command(filepath.Join(w.bin, "weir"), "topic", "write", "out", "--kafka", w.brokers)
 	again.Stdin = strings.NewReader(row)
-	if out, err := again.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	rig.Run(t, again)
 	if v := w.again(n).judge(n); v.Twice != 1 {
 		t.Errorf("a row that was written twice is not noticed: %s", v)
 	}

@@ -95,15 +95,7 @@ func TestTrialCluster(t *testing.T) {
 // awaitPaid waits until so many checkouts are committed.
 func (g *register) awaitPaid(t *testing.T, n int64, after string) {
 	t.Helper()
-	ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer stop()
-	for g.paid.Load() < n {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			t.Fatalf("after %s: %d baskets are checked out, want %d", after, g.paid.Load(), n)
-		}
-	}
+	testenv.Eventually(t, fmt.Sprintf("%d checkouts after %s", n, after), func() bool { return g.paid.Load() >= n })
 }
 
 // readCarts counts the lines of each basket, and the checkouts, in the job's input.

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A web is a network that carries what the processes of a crew say to one another, and can hold it back. To
@@ -71,7 +73,7 @@ func (w *web) way(name string) (address, listen string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	address, listen = l.Addr().String(), freeAddress(w.t)
+	address, listen = l.Addr().String(), rig.FreeAddress(w.t)
 	w.keep(l, name)
 	w.wg.Go(func() {
 		for {

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A webhook has all that is posted while weir is killed.
@@ -72,7 +73,7 @@ func TestLinesAreKilled(t *testing.T) {
 func outlives(t *testing.T, source string, send func(at string, n int64) (taken bool, err error)) {
 	w := newWorld(t, 1)
 	w.flags = []string{"-p", "1"}
-	door := freeAddress(t)
+	door := rig.FreeAddress(t)
 	out, flow := filepath.Join(w.dir, "sent"), filepath.Join(w.dir, "sent.yaml")
 	text := fmt.Sprintf("flow: sent\nsource: {%s}\nsteps: [{select: {n: n}}]\nsink: {files: {path: %q}}\n", fmt.Sprintf(source, door), out)
 	if err := os.WriteFile(flow, []byte(text), 0o644); err != nil {
@@ -98,7 +99,7 @@ func outlives(t *testing.T, source string, send func(at string, n int64) (taken 
 	r := w.startWith([]string{flow})
 	for k := range int64(kills) {
 		r.until("some more were taken", func() bool { return taken.Load() > (k+1)*all/(kills+1) })
-		r.kill()
+		r.Kill()
 		r = w.startWith([]string{flow})
 	}
 	r.until("all were taken", func() bool { return taken.Load() == all })

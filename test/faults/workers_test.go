@@ -61,7 +61,7 @@ func TestWorkers(t *testing.T) {
 	c.submit()
 	c.progress("the start")
 	for _, name := range c.names() {
-		if strings.Contains(proc(t, c.of(name).cmd.Process.Pid, "maps"), "/plugins/") {
+		if strings.Contains(proc(t, c.of(name).Pid(), "maps"), "/plugins/") {
 			t.Errorf("%s has opened a plugin", name)
 		}
 	}

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -13,7 +12,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -22,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // binFolder returns the folder of weir and of the job's pack.
@@ -35,31 +34,22 @@ const (
 	partitions = 4
 )
 
-// command runs a program to its end and returns what it wrote to its output; the error
-// holds all that it said.
+// command is rig.Output in a folder. After a failure, the output includes the standard error.
 func command(dir, name string, args ...string) (string, error) {
+	var stderr strings.Builder
 	cmd := exec.Command(name, args...)
-	cmd.Dir = dir
-	var said bytes.Buffer // what is waited for is told there, if it takes long
-	cmd.Stderr = &said
-	out, err := cmd.Output()
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := rig.Output(cmd)
 	if err != nil {
-		out = append(out, said.Bytes()...)
-		return string(out), fmt.Errorf("%s %s: %w: %s", filepath.Base(name), strings.Join(args, " "), err, bytes.TrimSpace(out))
+		out += stderr.String()
 	}
-	return string(out), nil
+	return out, err
 }
 
 // scriptOutput runs a script of deploy/real.
 func scriptOutput(name string, args ...string) (string, error) {
-	cmd := exec.Command("../../deploy/real/"+name, args...)
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, bytes.TrimSpace(said.Bytes()))
-	}
-	return strings.TrimSpace(string(out)), nil
+	out, err := rig.Output(exec.Command("../../deploy/real/"+name, args...))
+	return strings.TrimSpace(out), err
 }
 
 // A world is a broker in its own process, a folder for weir, and what is known of
@@ -77,8 +67,7 @@ type world struct {
 	seen    func() int64 // how much of it has come out, for good
 	jobs    []string     // names of the pipelines, whose packs lie in bin
 	flow    string       // file of the one that runs instead; "": none
-	stop    func()       // ends the broker in order; nothing may be open in it
-	broker  *os.Process
+	broker  *rig.Process
 	listen  string // where the next broker listens; "": at any free port
 	at      string // folder or URL of the table
 	folder  string // where a server keeps it, if at is a URL
@@ -152,34 +141,18 @@ func (w *world) startBroker() string {
 	w.t.Helper()
 	cmd := exec.Command(filepath.Join(w.bin, "weir"), "broker", "--dir", filepath.Join(filepath.Dir(w.dir), "broker"),
 		"--listen", cmp.Or(w.listen, "127.0.0.1:0"), "--topic", "in:"+strconv.Itoa(partitions), "--topic", "out:"+strconv.Itoa(partitions), "--topic", "copy:1")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		w.t.Fatal(err)
-	}
-	w.broker = cmd.Process
-	w.stop = sync.OnceFunc(func() { cmd.Process.Signal(syscall.SIGTERM); cmd.Wait() })
-	w.t.Cleanup(w.stop)
-	line := bufio.NewScanner(out)
-	if !line.Scan() {
-		w.t.Fatalf("the broker did not start: %s", said.String())
-	}
-	return line.Text()
+	w.broker = rig.Start(w.t, cmd)
+	return w.broker.Find(`^\S+:\d+$`)[0]
 }
+
+// stopBroker ends the broker in order. No transaction may be open in it.
+func (w *world) stopBroker() { _ = w.broker.Stop(syscall.SIGTERM) }
 
 // A run is one life of a weir process.
 type run struct {
-	w     *world
-	cmd   *exec.Cmd
-	out   string // file of what it said
-	from  int64  // where its part of weir.log begins
-	ended chan struct{}
-	death error
+	*rig.Process
+	w    *world
+	from int64 // where its part of weir.log begins
 }
 
 // start starts weir dev with its jobs. It dies with the test.
@@ -216,41 +189,15 @@ func (w *world) launchIn(group uint32, args []string, env ...string) *run {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	out, err := os.CreateTemp(filepath.Dir(w.dir), "out-*.txt")
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	defer out.Close()
 	cmd := exec.Command(filepath.Join(w.bin, "weir"), args...)
 	cmd.Env = append(append(os.Environ(), w.env...), env...)
-	cmd.Stdout, cmd.Stderr = out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if group != 0 {
-		cmd.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(os.Getuid()), Gid: group, NoSetGroups: true}
+		user := &syscall.Credential{Uid: uint32(os.Getuid()), Gid: group, NoSetGroups: true}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: user}
 	}
-	if err := cmd.Start(); err != nil {
-		w.t.Fatal(err)
-	}
-	r := &run{w: w, cmd: cmd, out: out.Name(), from: end, ended: make(chan struct{})}
+	r := &run{Process: rig.StartLogged(w.t, cmd, filepath.Dir(w.dir)), w: w, from: end}
 	w.now.Store(r)
-	go func() { r.death = cmd.Wait(); close(r.ended) }()
-	w.t.Cleanup(func() {
-		if said := r.said(); strings.Contains(said, "DATA RACE") {
-			w.t.Errorf("weir has a data race: %s", said)
-		}
-	})
-	w.t.Cleanup(r.kill)
 	return r
-}
-
-// over reports whether the process has ended.
-func (r *run) over() bool {
-	select {
-	case <-r.ended:
-		return true
-	default:
-		return false
-	}
 }
 
 // children returns the processes that it has started, and that have not ended.
@@ -258,7 +205,7 @@ func (r *run) children() (pids []int) {
 	all, _ := filepath.Glob("/proc/[0-9]*") // the pattern is right
 	for _, dir := range all {
 		pid, _ := strconv.Atoi(filepath.Base(dir))
-		if state, parent := stateOf(pid); parent == r.cmd.Process.Pid && state != "Z" {
+		if state, parent := stateOf(pid); parent == r.Pid() && state != "Z" {
 			pids = append(pids, pid)
 		}
 	}
@@ -272,32 +219,16 @@ func stateOf(pid int) (state string, parent int) {
 	return cmp.Or(state, "Z"), parent
 }
 
-// kill ends the process as a crash does and waits until it is gone.
-func (r *run) kill() {
-	r.cmd.Process.Kill()
-	<-r.ended
-}
-
 // interrupt is a user's Ctrl-C, which comes twice where a program like npm passes it on; it waits for the orderly end.
 func (r *run) interrupt() {
 	r.w.t.Helper()
-	r.cmd.Process.Signal(os.Interrupt)
+	r.Signal(syscall.SIGINT)
 	<-time.After(20 * time.Millisecond)
-	r.cmd.Process.Signal(os.Interrupt)
-	select {
-	case <-r.ended:
-	case <-time.After(r.w.patience()):
-		r.w.fatalf(r, "weir did not stop within %v of an interrupt", r.w.patience())
+	r.Signal(syscall.SIGINT)
+	r.until("it has stopped after an interrupt", r.Exited)
+	if r.Wait() != nil {
+		r.w.fatalf(r, "weir ended with %v after an interrupt", r.Wait())
 	}
-	if r.death != nil {
-		r.w.fatalf(r, "weir ended with %v after an interrupt", r.death)
-	}
-}
-
-// said is what this life wrote to the terminal.
-func (r *run) said() string {
-	b, _ := os.ReadFile(r.out)
-	return string(b)
 }
 
 // logged is what this life wrote to weir.log.
@@ -326,30 +257,23 @@ func (r *run) epochs() (complete, aborted int, last int64) {
 	return complete, len(abortedLine.FindAllString(log, -1)), last
 }
 
-// until waits for something that must happen while the process lives.
+// until is Within with the world's patience, and with the end of the log after a failure.
 func (r *run) until(what string, is func() bool) {
 	r.w.t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	late := time.After(r.w.patience())
-	for !is() {
-		select {
-		case <-tick.C:
-		case <-r.ended:
-			if is() {
-				return
-			}
-			r.w.fatalf(r, "weir ended (%v) before %s", r.death, what)
-		case <-late:
-			r.w.fatalf(r, "waited %v in vain until %s", r.w.patience(), what)
+	failed := true
+	defer func() {
+		if failed {
+			r.w.t.Log(r.logTail())
 		}
-	}
+	}()
+	r.Within(r.w.patience(), "the moment when "+what, is)
+	failed = false
 }
 
 // rest returns the address of the REST API.
 func (r *run) rest() (addr string) {
 	r.until("its address is known", func() bool {
-		m := restLine.FindStringSubmatch(r.said())
+		m := restLine.FindStringSubmatch(r.Output())
 		if m != nil {
 			addr = m[1]
 		}
@@ -363,10 +287,14 @@ func (r *run) weir(args ...string) (string, error) {
 	return command("", filepath.Join(r.w.bin, "weir"), append(args, "--job-manager", r.rest())...)
 }
 
+func (r *run) logTail() string {
+	log := strings.Split(r.logged(), "\n")
+	return "last lines of its log:\n" + strings.Join(log[max(0, len(log)-40):], "\n")
+}
+
 func (w *world) fatalf(r *run, format string, args ...any) {
 	w.t.Helper()
-	log := strings.Split(r.logged(), "\n")
-	w.t.Fatalf("%s\nit said: %s\nlast lines of its log:\n%s", fmt.Sprintf(format, args...), r.said(), strings.Join(log[max(0, len(log)-40):], "\n"))
+	w.t.Fatalf("%s\nit said: %s\n%s", fmt.Sprintf(format, args...), r.Output(), r.logTail())
 }
 
 // A feed writes numbers to the topic in at a steady rate.

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
+	"github.com/weirstream/weir/test/rig"
 )
 
 const (
@@ -37,20 +38,13 @@ type recordedStep struct {
 	book.Report
 }
 
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func readRecordings(t *testing.T) (all []airflowRecording) {
 	f, err := os.Open(recordingFile)
-	noError(t, err)
+	rig.Check(t, err)
 	defer f.Close()
 	z, err := gzip.NewReader(f)
-	noError(t, err)
-	noError(t, json.NewDecoder(z).Decode(&all))
+	rig.Check(t, err)
+	rig.Check(t, json.NewDecoder(z).Decode(&all))
 	if len(all) != dagCount {
 		t.Fatalf("the recording has %d DAGs", len(all))
 	}
@@ -64,7 +58,7 @@ type player struct {
 }
 
 func newPlayer(t *testing.T, d schedule.DAG) player {
-	noError(t, d.Check())
+	rig.Check(t, d.Check())
 	p := player{t, book.New()}
 	p.apply(book.Command{Upgrade: &book.Upgrade{}}, book.Command{Submit: &book.Submit{DAG: d}}, book.Command{Begin: &book.Begin{DAG: d.Name, Kind: book.Manual}})
 	return p
@@ -72,10 +66,10 @@ func newPlayer(t *testing.T, d schedule.DAG) player {
 
 func (p player) apply(commands ...book.Command) {
 	entry, err := json.Marshal(book.Entry{At: 1, Do: commands})
-	noError(p.t, err)
+	rig.Check(p.t, err)
 	for _, answer := range p.book.Apply(entry).(book.Answer) {
 		refusal, _ := answer.(error)
-		noError(p.t, refusal)
+		rig.Check(p.t, refusal)
 	}
 }
 
@@ -128,6 +122,7 @@ func (r *airflowRecording) compare(states map[string]string) error {
 
 // After each task, the same instances are ready as in Airflow, and all end in the same states.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	counts := map[string]int{}
 	for _, r := range readRecordings(t) {
 		if err := replayRecording(t, r); err != nil {
@@ -145,6 +140,7 @@ func TestReplay(t *testing.T) {
 
 // The recording depends on each feature: the replay fails if the scheduler does not know of it.
 func TestReplayNoticesMissingFeatures(t *testing.T) {
+	t.Parallel()
 	features := map[string]func(*schedule.Task){
 		"setup":        func(t *schedule.Task) { t.Setup = false },
 		"teardown":     func(t *schedule.Task) { t.Teardown, t.FailsRun = false, false },
@@ -179,6 +175,7 @@ func TestReplayNoticesMissingFeatures(t *testing.T) {
 
 // Every run ends, in whichever order its tasks do. The test logs how many DAGs then have other states.
 func TestOtherOrders(t *testing.T) {
+	t.Parallel()
 	random, dependent := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 	for _, r := range readRecordings(t) {
 		for range testenv.Size(2, 10) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -13,12 +14,13 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow/sdk"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 	"github.com/weirstream/weir/web"
 )
 
@@ -43,11 +45,11 @@ func runPython(t *testing.T, env []string, args ...string) {
 func generateDAGs(t *testing.T, folder string, seed int) (files []string, dags []schedule.DAG) {
 	runPython(t, nil, "testdata/generate.py", folder, fmt.Sprint(seed), fmt.Sprint(*liveDAGs))
 	files, err := filepath.Glob(filepath.Join(folder, "*.py"))
-	noError(t, err)
+	rig.Check(t, err)
 	parsed, err := sdk.Parse(t.Context(), sdk.Options{Python: os.Getenv("WEIR_AIRFLOW"), Folder: folder}, files)
-	noError(t, err)
+	rig.Check(t, err)
 	for _, f := range parsed {
-		noError(t, f.Err)
+		rig.Check(t, f.Err)
 		dags = append(dags, f.DAGs...)
 	}
 	if len(dags) != *liveDAGs {
@@ -65,10 +67,10 @@ func TestStatesOfLiveAirflow(t *testing.T) {
 	env := []string{"AIRFLOW_HOME=" + home, "AIRFLOW__CORE__DAGS_FOLDER=" + folder, "AIRFLOW__CORE__LOAD_EXAMPLES=False", "AIRFLOW__LOGGING__LOGGING_LEVEL=CRITICAL"}
 	runPython(t, env, append([]string{"testdata/oracle.py", output}, files...)...)
 	lines, err := os.ReadFile(output)
-	noError(t, err)
+	rig.Check(t, err)
 	all, decoder := make([]airflowRecording, len(dags)), json.NewDecoder(bytes.NewReader(lines))
 	for i, d := range dags {
-		noError(t, decoder.Decode(&all[i]))
+		rig.Check(t, decoder.Decode(&all[i]))
 		d.SDK.Python = "python3"
 		all[i].DAG = d
 		if err := replayRecording(t, all[i]); err != nil {
@@ -78,9 +80,9 @@ func TestStatesOfLiveAirflow(t *testing.T) {
 	if *rewrite {
 		var packed bytes.Buffer
 		z := gzip.NewWriter(&packed)
-		noError(t, json.NewEncoder(z).Encode(all))
-		noError(t, z.Close())
-		noError(t, os.WriteFile(recordingFile, packed.Bytes(), 0o644))
+		rig.Check(t, json.NewEncoder(z).Encode(all))
+		rig.Check(t, z.Close())
+		rig.Check(t, os.WriteFile(recordingFile, packed.Bytes(), 0o644))
 	}
 }
 
@@ -89,25 +91,29 @@ func TestStatesInACluster(t *testing.T) {
 	testenv.Part(t, "airflow-states")
 	folder, ctx := t.TempDir(), t.Context()
 	_, dags := generateDAGs(t, folder, 0)
-	client := startCluster(t)
+	client := startScheduler(t)
 	listing, err := bundle.List(folder, bundle.Options{})
-	noError(t, err)
+	rig.Check(t, err)
 	packed, err := listing.Pack()
-	noError(t, err)
-	noError(t, client.UploadDAGBundle(ctx, packed.Hash, bytes.NewReader(packed.Archive)))
+	rig.Check(t, err)
+	rig.Check(t, client.UploadDAGBundle(ctx, packed.Hash, bytes.NewReader(packed.Archive)))
 	for _, d := range dags {
 		d.Bundle = packed.Hash
-		noError(t, client.SubmitDAG(ctx, d))
+		rig.Check(t, client.SubmitDAG(ctx, d))
 		_, err := client.StartRun(ctx, d.Name, api.RunRequest{})
-		noError(t, err)
+		rig.Check(t, err)
 	}
 	for _, r := range readRecordings(t)[:len(dags)] {
 		var ended api.Instances
-		for len(ended.Runs) == 0 {
-			noError(t, clock.Sleep(ctx, clock.Wall(), 20*time.Millisecond))
+		// All DAGs share two slots, so the first may be the last to end.
+		testenv.Within(t, time.Hour, "the end of "+r.Name, func() error {
 			ended, err = client.Instances(ctx, r.Name, api.InstanceQuery{States: []string{"success", "failed"}, AllTasks: true})
-			noError(t, err)
-		}
+			rig.Check(t, err)
+			if len(ended.Runs) == 0 {
+				return errors.New("no run has ended")
+			}
+			return nil
+		})
 		states := map[string]string{"run": ended.Runs[0].Run.State}
 		for _, x := range ended.Runs[0].Instances {
 			states[instanceName(x.Task, x.MapIndex)] = x.State
@@ -124,11 +130,9 @@ func TestStatesInACluster(t *testing.T) {
 	}
 }
 
-func startCluster(t *testing.T) *api.Client {
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Lake: t.TempDir(), Slots: 2})
-	noError(t, err)
-	t.Cleanup(func() { noError(t, c.Close()) })
-	handler := web.New(c, web.Options{})
+func startScheduler(t *testing.T) *api.Client {
+	c := cluster.Start(t, node.Options{Lake: t.TempDir(), Slots: 2})
+	handler := web.New(c.Cluster, web.Options{})
 	c.Serve(handler)
 	return web.Client(handler)
 }

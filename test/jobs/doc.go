@@ -5,7 +5,7 @@
 //	views          materialized views against DuckDB: random queries and histories, Nexmark and TPC-H
 //	formats        Avro, Protobuf, JSON Schema, Debezium, and tables that get their columns from the records
 //	python         Python functions in SQL jobs, flows and batch SQL
-//	examples       the files of examples/flows and examples/sql
+//	examples       examples/flows, examples/sql and examples/medallion
 //	projects       the commands for projects, with the built weir
 //	airflow        the states of tasks and runs against those of real Airflow, on seeded random DAGs
 //

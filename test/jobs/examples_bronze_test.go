@@ -7,6 +7,7 @@ import (
 )
 
 func TestBronze(t *testing.T) {
+	t.Parallel()
 	w := newWorld(t, "events")
 	w.StartFile(flowExamples + "bronze.yaml")
 	w.Produce(&kgo.Record{Topic: "events", Key: []byte("k"), Value: []byte(`{"n": 1}`), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte{0xff}}}})

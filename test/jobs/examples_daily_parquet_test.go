@@ -3,7 +3,6 @@ package jobs
 import (
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,81 +15,54 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // An orderTopic runs flows that read the topic orders.
 type orderTopic struct {
 	testing.TB
-	address string
-	client  *kgo.Client
-}
-
-func (o orderTopic) check(err error) {
-	o.Helper()
-	if err != nil {
-		o.Fatal(err)
-	}
+	*cluster.Broker
 }
 
 func newOrderTopic(t testing.TB) orderTopic {
-	o := orderTopic{TB: t}
-	server, err := broker.Start(broker.Options{Topics: map[string]int32{"orders": 1}})
-	o.check(err)
-	t.Cleanup(func() { server.Close() })
-	o.address = server.Addr()
-	o.client, err = kgo.NewClient(kgo.SeedBrokers(o.address), kgo.DefaultProduceTopic("orders"))
-	o.check(err)
-	t.Cleanup(o.client.Close)
-	return o
+	return orderTopic{t, cluster.StartBroker(t, 1, "orders")}
 }
 
 // produce writes orders at a fixed distance, from the start of 1 March 2026 in Berlin.
 func (o orderTopic) produce(from, to int, every time.Duration) {
-	sent := kgo.AbortingFirstErrPromise(o.client)
+	sent := kgo.AbortingFirstErrPromise(o.Client)
 	for i := from; i < to; i++ {
 		at := time.Date(2026, 2, 28, 23, 0, 0, 0, time.UTC).Add(time.Duration(i) * every).Format(time.RFC3339)
-		o.client.Produce(o.Context(), kgo.SliceRecord(fmt.Appendf(nil, `{"id":%d,"at":%q,"shop":"s%d","amount":%d.50}`, i, at, i%8, i%997)), sent.Promise())
+		value := fmt.Appendf(nil, `{"id":%d,"at":%q,"shop":"s%d","amount":%d.50}`, i, at, i%8, i%997)
+		o.Client.Produce(o.Context(), &kgo.Record{Topic: "orders", Value: value}, sent.Promise())
 	}
-	o.check(sent.Err())
+	rig.Check(o, sent.Err())
 }
 
-func (o orderTopic) cluster(dir, text string, checkpoints time.Duration) *local.Cluster {
+func (o orderTopic) cluster(text string, checkpoints time.Duration) *cluster.Cluster {
 	f, err := flow.Parse("flow.yaml", []byte(text))
-	o.check(err)
-	c, err := local.Start(o.Context(), local.Options{Dir: dir, Jobs: map[string]local.Build{"job": f.Graph}, CheckpointInterval: checkpoints,
-		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": o.address}, Log: slog.New(slog.DiscardHandler)})
-	o.check(err)
-	return c
+	rig.Check(o, err)
+	return cluster.Start(o, node.Options{
+		Jobs: map[string]node.Build{"job": f.Graph}, CheckpointInterval: checkpoints, Settings: o.Settings(),
+	})
 }
 
 // finish runs the flow to the end of the topic.
-func (o orderTopic) finish(c *local.Cluster, parallelism int) {
-	defer c.Close()
-	_, err := c.Run(o.Context(), local.RunRequest{Pack: "job", Parallelism: parallelism, Bounded: true})
-	o.check(err)
-	o.check(c.Wait(o.Context(), 20*time.Millisecond, func(jobs []jobmanager.Info) {
-		if j := jobs[0]; j.Phase == fsm.Restarting || j.Phase == fsm.Failed {
-			o.Fatal(j.Reason)
-		}
-	}))
+func (o orderTopic) finish(c *cluster.Cluster, parallelism int) {
+	c.RunToEnd(node.RunRequest{Pack: "job", Parallelism: parallelism, Bounded: true})
+	c.Stop()
 }
 
-func (o orderTopic) await(c *local.Cluster, pattern string) {
-	o.Helper()
-	for range 2000 {
-		if found, _ := filepath.Glob(pattern); found != nil {
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
+func fileExists(path string) func() bool {
+	return func() bool {
+		_, err := os.Stat(path)
+		return err == nil
 	}
-	o.Fatalf("%s does not appear: %s", pattern, c.Jobs.Jobs()[0].Reason)
 }
 
 func parquetRowsIn(t testing.TB, dir, pattern string) (rows int) {
@@ -108,28 +80,25 @@ func parquetRowsIn(t testing.TB, dir, pattern string) (rows int) {
 
 // runDailyParquet restarts the cluster while rows of the second day are spooled. dir shows the target's objects.
 func runDailyParquet(t *testing.T, target, dir string) {
-	o, state := newOrderTopic(t), t.TempDir()
-	text, err := os.ReadFile(flowExamples + "daily-parquet.yaml")
-	o.check(err)
-	c := o.cluster(state, string(text), 50*time.Millisecond)
-	defer func() { c.Close() }()
-	_, err = c.Run(t.Context(), local.RunRequest{Pack: "job", Parallelism: 2, Params: map[string]string{"target": target}})
-	o.check(err)
+	o := newOrderTopic(t)
+	c := o.cluster(rig.ReadFile(t, flowExamples+"daily-parquet.yaml"), 50*time.Millisecond)
+	defer c.Stop()
+	c.Submit(node.RunRequest{Pack: "job", Parallelism: 2, Params: map[string]string{"target": target}})
 	o.produce(0, 30, time.Hour)
-	o.await(c, dir+"/day=2026-03-01/_SUCCESS")
+	c.Eventually("the end of the day", fileExists(dir+"/day=2026-03-01/_SUCCESS"))
 	if n := parquetRowsIn(t, dir, "day=*/*.parquet"); n != 24 {
 		t.Errorf("%d rows are visible after one day", n)
 	}
-	o.check(c.Close())
-	c = o.cluster(state, string(text), 50*time.Millisecond)
+	c.Restart()
 	o.produce(30, 54, time.Hour)
-	o.await(c, dir+"/day=2026-03-02/_SUCCESS")
+	c.Eventually("the end of the day", fileExists(dir+"/day=2026-03-02/_SUCCESS"))
 	if n := parquetRowsIn(t, dir, "day=*/*.parquet"); n != 48 {
 		t.Errorf("%d rows are visible after two days", n)
 	}
 }
 
 func TestDailyParquet(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	runDailyParquet(t, dir, dir)
 }
@@ -152,9 +121,10 @@ print(duckdb.execute("select day::text, count(distinct id), sum(amount)::text fr
 
 // Fields need no declaration to choose a folder.
 func TestDailyFilesWithoutSchema(t *testing.T) {
+	t.Parallel()
 	o, dir := newOrderTopic(t), t.TempDir()
 	o.produce(0, 1, 0)
-	o.finish(o.cluster(t.TempDir(), fmt.Sprintf(`flow: f
+	o.finish(o.cluster(fmt.Sprintf(`flow: f
 source: {kafka: {topic: orders, start: earliest}}
 sinks:
   a: {files: {path: %[1]s, partition_by: shop, success_file: _SUCCESS}}
@@ -178,7 +148,7 @@ func BenchmarkParquetAgainstDelta(b *testing.B) {
 	o.produce(0, records, 8*24*time.Hour/records)
 	cpu := func() float64 {
 		var u syscall.Rusage
-		o.check(syscall.Getrusage(syscall.RUSAGE_SELF, &u))
+		rig.Check(o, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 		return float64(u.Utime.Nano() + u.Stime.Nano())
 	}
 	costs := map[string][]float64{}
@@ -190,7 +160,7 @@ func BenchmarkParquetAgainstDelta(b *testing.B) {
 			"delta-flat":      "delta: {table: %s}",
 		} {
 			dir := b.TempDir()
-			c := o.cluster(b.TempDir(), fmt.Sprintf(`flow: f
+			c := o.cluster(fmt.Sprintf(`flow: f
 source: {kafka: {topic: orders, start: earliest, fields: {id: long, at: timestamp, shop: string, amount: "decimal(10,2)"}}}
 steps: [{select: {id: id, at: at, shop: shop, amount: amount}}]
 sink: {`+sink+"}", dir), time.Second)

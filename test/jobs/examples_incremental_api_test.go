@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // The webhook gets each paid order once, including one that appears after a restart with the time of the cursor.
@@ -41,15 +43,10 @@ func TestIncrementalAPI(t *testing.T) {
 	}))
 	defer hook.Close()
 
-	must := func(err error) {
-		if t.Helper(); err != nil {
-			t.Fatal(err)
-		}
-	}
 	text, err := os.ReadFile(flowExamples + "incremental_api.yaml")
-	must(err)
+	rig.Check(t, err)
 	f, err := flow.Parse("incremental_api.yaml", text)
-	must(err)
+	rig.Check(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	keys := map[string]bool{}
@@ -67,20 +64,18 @@ func TestIncrementalAPI(t *testing.T) {
 			}
 		}
 	}
-	options := local.Options{Dir: t.TempDir(), Jobs: map[string]local.Build{f.Name: f.Graph}, CheckpointInterval: 30 * time.Millisecond,
+	options := node.Options{Dir: t.TempDir(), Jobs: map[string]node.Build{f.Name: f.Graph}, CheckpointInterval: 30 * time.Millisecond,
 		Settings: map[string]string{"lake.root": t.TempDir()}, Log: slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))}
 	visible.Store(3)
-	c, err := local.Start(ctx, options)
-	must(err)
-	_, err = c.Run(ctx, local.RunRequest{Pack: f.Name, Parallelism: 1, Params: map[string]string{"shop": shop.URL, "hook": hook.URL, "every": "1s"}})
-	must(err)
+	c := cluster.Start(t, options)
+	params := map[string]string{"shop": shop.URL, "hook": hook.URL, "every": "1s"}
+	c.Submit(node.RunRequest{Pack: f.Name, Parallelism: 1, Params: params})
 	expect(1)
 	expect(3)
-	must(c.Close())
+	c.Stop()
 
 	visible.Store(4)
-	c, err = local.Start(ctx, options)
-	must(err)
+	c.Restart()
 	expect(4)
-	must(c.Close())
+	c.Stop()
 }

@@ -4,6 +4,7 @@ import "testing"
 
 // An order waits for its payment across a restart, and a payment after more than an hour has no match.
 func TestPaidOrders(t *testing.T) {
+	t.Parallel()
 	const ann, bob = `{"id":1,"customer":"ann","amount":9.90}`, `{"id":2,"customer":"bob","amount":5.00}`
 	w := newWorld(t, "orders", "payments")
 	w.Send("orders", `{"id": 2, "customer": "bob", "placed": "2026-03-01T12:00:00Z"}`, `{"id": 3, "customer": "eve", "placed": "2026-03-01T12:00:00Z"}`,

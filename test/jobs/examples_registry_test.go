@@ -3,6 +3,7 @@ package jobs
 import "testing"
 
 func TestRegistry(t *testing.T) {
+	t.Parallel()
 	const order = `{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}, {"name": "quantity", "type": "int"},
 		{"name": "card", "type": "string"}`
 	const first, second = order + `]}`, order + `, {"name": "due", "type": {"type": "int", "logicalType": "date"}}]}`

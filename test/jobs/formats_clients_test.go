@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // Confluent's Python client writes random values of random schemas, and adds fields halfway. delta-rs finds the same
@@ -27,10 +28,10 @@ func TestRealClients(t *testing.T) {
 	w := newWorld(t, append(copies, topics...)...)
 	w.Registry = registry
 	clients := func(command string) {
-		args := append([]string{"testdata/clients.py", command, w.Brokers, registry, w.Lake}, topics...)
+		args := append([]string{"testdata/clients.py", command, w.Addr, registry, w.Lake}, topics...)
 		out, err := exec.CommandContext(t.Context(), strings.TrimSpace(string(python)), args...).CombinedOutput()
 		t.Logf("%s", out)
-		w.Check(err)
+		rig.Check(t, err)
 	}
 	clients("write")
 	for _, topic := range topics {
@@ -41,7 +42,7 @@ func TestRealClients(t *testing.T) {
 		if format == "avro" {
 			sinks += ", copy: {kafka: {format: avro, guarantee: at_least_once, topic: copy-" + topic + "}}"
 		}
-		w.StartText("f.yaml", declaredFlow(topic, weirInfer(t, "", "--kafka", w.Brokers, "--registry", registry, "--topic", topic), sinks))
+		w.StartText("f.yaml", declaredFlow(topic, weirInfer(t, "", "--kafka", w.Addr, "--registry", registry, "--topic", topic), sinks))
 		w.Finish()
 	}
 	clients("check")

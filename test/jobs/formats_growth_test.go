@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // randomJSON mostly has the type that shape says, so that both fitting and conflicting values are common.
@@ -62,9 +63,9 @@ func lost(w *world, sent map[any]map[string]any, rescue bool) int {
 	missing := maps.Clone(sent)
 	for _, text := range w.Rows("t", "") {
 		var row map[string]any
-		w.Check(json.Unmarshal([]byte(text), &row))
+		rig.Check(w.t, json.Unmarshal([]byte(text), &row))
 		if rescued, ok := row["_rescued"].(string); ok && rescue {
-			w.Check(json.Unmarshal([]byte(rescued), &row))
+			rig.Check(w.t, json.Unmarshal([]byte(rescued), &row))
 		}
 		delete(row, "_rescued")
 		withoutNulls(row)
@@ -78,6 +79,7 @@ func lost(w *world, sent map[any]map[string]any, rescue bool) int {
 // Two subtasks add columns at once, and the job is restarted between a new column and its checkpoint. Every record is in
 // the table once and can be put together again, and the table stays within its limit.
 func TestGrowthKeepsEveryValue(t *testing.T) {
+	t.Parallel()
 	for name, options := range map[string]string{
 		"append": "", "partitions": ", partition_by: part, commit_interval: 50ms", "upsert": ", key: id, newest_by: part",
 		"mapping": ", properties: {delta.columnMapping.mode: name}",
@@ -96,7 +98,7 @@ func checkGrowth(t *testing.T, r *rand.Rand, options string) {
 	text := fmt.Sprintf("flow: f\nsource: {kafka: {topic: in, fields: {id: long, part: long}}}\nsink: {delta: {table: t, new_fields: columns, max_columns: %d%s}}", limit, options)
 	w, sent := newWorld(t, "in"), map[any]map[string]any{}
 	columns := func() int {
-		if snap := w.Table("t"); snap != nil {
+		if snap := w.cluster.Table("t"); snap != nil {
 			return infer.Count(snap.Schema().Struct())
 		}
 		return 0
@@ -112,13 +114,15 @@ func checkGrowth(t *testing.T, r *rand.Rand, options string) {
 				object[fmt.Sprint("f", k)] = randomJSON(r, k, 2+2*round, 2)
 			}
 			value, err := json.Marshal(object)
-			w.Check(err)
+			rig.Check(t, err)
 			ids, records = append(ids, fmt.Sprintf(`{"id":%d}`, len(sent))), append(records, &kgo.Record{Topic: "in", Partition: r.Int32N(2), Value: value})
 			sent[object["id"]] = object
 		}
 		before := columns()
 		w.Produce(records...)
-		w.Until(func() bool { return columns() > before || before >= limit-2 }) // the last two may be too few for a struct
+		w.cluster.Eventually("a new column", func() bool {
+			return !w.finished() && (columns() > before || before >= limit-2) // the last two may be too few for a struct
+		})
 		switch round % 3 {
 		case 1:
 			w.Restart()

@@ -14,9 +14,10 @@ import (
 	"github.com/weirstream/weir/cmd/weir/topic"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 )
 
 const (
@@ -54,7 +55,10 @@ func TestDebeziumJSON(t *testing.T) {
 	w := newWorld(t, "in")
 	w.StartText("f.yaml", "flow: f\nsource: {kafka: {topic: in, envelope: debezium, fields: {id: long}}}\nsink: {delta: {table: t, key: id, new_fields: columns}}")
 	w.Send("in", `{"op":"r","after":{"id":1,"a":{"x":1}}}`, `{"op":"c","after":{"id":2}}`, `{"op":"c","after":{"id":3}}`)
-	w.Until(func() bool { return w.Table("t") != nil && w.Table("t").Schema().Index("a") >= 0 })
+	w.cluster.Eventually("the column a", func() bool {
+		s := w.cluster.Table("t")
+		return s != nil && s.Schema().Index("a") >= 0
+	})
 	w.Send("in", `{"op":"d","before":{"id":2},"after":null}`, `{"op":"u","before":null,"after":{"id":3,"a":{"y":2},"b":true}}`)
 	w.Produce(&kgo.Record{Topic: "in", Key: []byte("2")})
 	const third = `{"id":3,"_rescued":null,"a":{"x":null,"y":2},"b":true}`
@@ -116,7 +120,7 @@ func TestSQLFormats(t *testing.T) {
 func TestGo(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "in")
-	w.Jobs = map[string]local.Build{"job": func(g *stream.Graph) error {
+	w.Jobs = map[string]node.Build{"job": func(g *stream.Graph) error {
 		source := kafka.Topic("in", stream.Text(), kafka.AsJSON("avro"), kafka.End(kafka.Latest()))
 		stream.Write(stream.Read(g, "in", kafka.Messages(source)), "out", delta.Table("t", delta.Expand("value", 100)))
 		return nil
@@ -169,14 +173,14 @@ func TestInfer(t *testing.T) {
 	const a, b = `{"n":1,"at":"2026-01-01T00:00:00Z","o":{"a-b":[1],"from":true},"x":1}`, `{"n":1.5,"a b":null,"x":"s"}`
 	const fields = "fields:\n  n: double\n  at: \"timestamp?\"\n  o: \"struct<`a-b`: array<long>, from: boolean>?\"\n  x: variant\n  \"a b\": \"variant?\"\n"
 	file := filepath.Join(t.TempDir(), "a.json")
-	w.Check(os.WriteFile(file, []byte(" ["+a+",\n"+b+"]"), 0o600))
+	rig.Check(t, os.WriteFile(file, []byte(" ["+a+",\n"+b+"]"), 0o600))
 	w.Send("json", a, b)
 	w.Send("in", "junk", w.Avro(placed, `{"id":1,"note":null}`), w.Avro(paid, `{"id":1,"at":1}`))
 	for i, tt := range [][2]string{
-		{weirInfer(t, a+"\n"+b), fields}, {weirInfer(t, "", file), fields}, {weirInfer(t, "", "--kafka", w.Brokers, "--topic", "json"), fields},
-		{weirInfer(t, "", "--kafka", w.Brokers, "--topic", "in", "--registry", w.Registry),
+		{weirInfer(t, a+"\n"+b), fields}, {weirInfer(t, "", file), fields}, {weirInfer(t, "", "--kafka", w.Addr, "--topic", "json"), fields},
+		{weirInfer(t, "", "--kafka", w.Addr, "--topic", "in", "--registry", w.Registry),
 			"format: avro\nfields:\n  id: integer\n  note: \"struct<string: string, long: long>?\"\n  at: \"timestamp?\"\n"},
-		{weirInfer(t, "", "--kafka", w.Brokers, "--topic", "in"), "check --registry"},
+		{weirInfer(t, "", "--kafka", w.Addr, "--topic", "in"), "check --registry"},
 		{weirInfer(t, `{"op":"c","after":{"id":1}}`, "--debezium", "--sql"), "(\n  `id` bigint\n)"},
 		{weirInfer(t, a, "-o", "json"), `"type": "timestamp"`},
 		{weirInfer(t, a+" 7"), "1 of 2 records could not be used"}, {weirInfer(t, "a,b"), "record 1 is not JSON"}, {weirInfer(t, ""), "no record"},

@@ -7,19 +7,22 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 const revenue = "select shop, orders, revenue from gold.revenue order by shop"
 
 // starter returns a new project whose environment prod is a cluster of its own.
 func starter(t *testing.T) (f folder, address string) {
-	f, address = folder{t, filepath.Join(t.TempDir(), "shop")}, startProduction(t)
-	folder{t, filepath.Dir(f.dir)}.weir("init", "shop")
-	f.edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q, parameters: {least_price: 1}}\n  staging: {cluster: %[1]q, inherit: prod}\n", address))
+	parent := newFolder(t)
+	parent.Weir("init", "shop")
+	f, address = parent.below("shop"), startProduction(t)
+	f.Edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q, parameters: {least_price: 1}}\n  staging: {cluster: %[1]q, inherit: prod}\n", address))
 	return f, address
 }
 
@@ -28,11 +31,7 @@ func TestApply(t *testing.T) {
 	t.Parallel()
 	f, address := starter(t)
 	git := func(args ...string) string {
-		out, err := exec.Command("git", append([]string{"-C", f.dir}, args...)...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %s", err, out)
-		}
-		return strings.TrimSpace(string(out))
+		return strings.TrimSpace(rig.Run(t, exec.Command("git", append([]string{"-C", f.Dir}, args...)...)))
 	}
 	for _, args := range []string{"init", "config user.email ada@example.com", "config user.name Ada", "add .", "commit --no-gpg-sign -m first"} {
 		git(strings.Fields(args)...)
@@ -46,12 +45,12 @@ func TestApply(t *testing.T) {
 	if err != nil || record.Commit != git("rev-parse", "HEAD") || record.Dirty || record.User != "ada@example.com" || record.Revision != 2 {
 		t.Fatalf("after one apply and one that changed nothing, the record is %+v (%v)", record, err)
 	}
-	f.refuses("runs the environment prod of shop, and not staging", "apply", "--env", "staging")
-	f.refuses("runs the environment prod of shop, and not dev", "apply", "--job-manager", address)
+	f.Refuses("runs the environment prod of shop, and not staging", "apply", "--env", "staging")
+	f.Refuses("runs the environment prod of shop, and not dev", "apply", "--job-manager", address)
 
 	order := func(id int, shop string, price float64) {
 		line := fmt.Sprintf(`{"id": %d, "shop": %q, "price": %v, "at": "2026-03-01T12:00:00Z"}`, id, shop, price)
-		if _, err := f.try(line, "topic", "write", "orders", "--env", "prod"); err != nil {
+		if _, err := f.Try(line, "topic", "write", "orders", "--env", "prod"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -60,47 +59,47 @@ func TestApply(t *testing.T) {
 	order(3, "South", 4)
 	f.answers("north,1,2.00 south,1,4.00", revenue, "--env", "prod")
 
-	f.edit("sql/silver.sql", "lower(shop)", "upper(shop)")
-	f.edit("weir.yaml", "least_price: 1}", "least_price: 3}")
-	f.edit("weir.yaml", "partitions: 1", "partitions: 2")
+	f.Edit("sql/silver.sql", "lower(shop)", "upper(shop)")
+	f.Edit("weir.yaml", "least_price: 1}", "least_price: 3}")
+	f.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	f.applies("change topic:orders, change orders, rebuild silver")
 	order(4, "North", 2)
 	order(5, "North", 5)
 	f.answers("NORTH,2,7.00 SOUTH,1,4.00", revenue, "--env", "prod")
 
-	f.weir("stop", "gold", "--env", "prod")
-	f.edit("dags/nightly.yaml", "UTC", "Europe/Oslo")
-	f.weir("dag", "submit", "dags/nightly.yaml", "--env", "prod")
-	f.edit("dags/nightly.yaml", "Europe/Oslo", "UTC")
+	f.Weir("stop", "gold", "--env", "prod")
+	f.Edit("dags/nightly.yaml", "UTC", "Europe/Oslo")
+	f.Weir("dag", "submit", "dags/nightly.yaml", "--env", "prod")
+	f.Edit("dags/nightly.yaml", "Europe/Oslo", "UTC")
 	f.applies("start gold, change nightly")
 
-	f.edit("weir.yaml", "partitions: 2", "partitions: 1")
-	f.edit("dags/nightly.yaml", "0 2 *", "0 3 *")
-	f.refuses("1 of 2 steps are refused, so nothing was changed", "apply", "--env", "prod", "--yes")
-	f.edit("weir.yaml", "partitions: 1", "partitions: 2")
+	f.Edit("weir.yaml", "partitions: 2", "partitions: 1")
+	f.Edit("dags/nightly.yaml", "0 2 *", "0 3 *")
+	f.Refuses("1 of 2 steps are refused, so nothing was changed", "apply", "--env", "prod", "--yes")
+	f.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	f.applies("change nightly")
 
-	if err := os.Rename(filepath.Join(f.dir, "sql/gold.sql"), filepath.Join(f.dir, "sql/revenue.sql")); err != nil {
+	if err := os.Rename(filepath.Join(f.Dir, "sql/gold.sql"), filepath.Join(f.Dir, "sql/revenue.sql")); err != nil {
 		t.Fatal(err)
 	}
-	f.refuses("sql/gold.test.yaml:1:1: these are the tests of gold.sql", "apply", "--env", "prod")
-	f.edit("weir.yaml", "topics:", "ignore: [dags, gold.test.yaml]\ntopics:")
-	f.refuses("add SET 'pipeline.name' = 'gold'", "apply", "--env", "prod", "--yes")
-	f.edit("sql/revenue.sql", "CREATE", "SET 'pipeline.name' = 'gold'; CREATE")
+	f.Refuses("sql/gold.test.yaml:1:1: these are the tests of gold.sql", "apply", "--env", "prod")
+	f.Edit("weir.yaml", "topics:", "ignore: [dags, gold.test.yaml]\ntopics:")
+	f.Refuses("add SET 'pipeline.name' = 'gold'", "apply", "--env", "prod", "--yes")
+	f.Edit("sql/revenue.sql", "CREATE", "SET 'pipeline.name' = 'gold'; CREATE")
 	f.applies("remove nightly!, change gold")
 	order(6, "South", 10)
 	f.answers("NORTH,2,7.00 SOUTH,2,14.00", revenue, "--env", "prod")
-	f.weir("status", "--env", "prod")
+	f.Weir("status", "--env", "prod")
 
-	f.edit("flows/orders.yaml", "flow: orders", "flow: sales")
+	f.Edit("flows/orders.yaml", "flow: orders", "flow: sales")
 	if got, want := f.steps("--dry-run"), "remove orders!, create sales!"; got != want {
 		t.Errorf("the plan for a renamed flow is %q, want %q", got, want)
 	}
-	f.edit("flows/orders.yaml", "flow: sales", "flow: orders")
-	f.edit("weir.yaml", "ignore: [", "ignore: [revenue.sql, ")
+	f.Edit("flows/orders.yaml", "flow: sales", "flow: orders")
+	f.Edit("weir.yaml", "ignore: [", "ignore: [revenue.sql, ")
 	f.applies("remove gold!")
 	order(7, "South", 100)
-	f.edit("weir.yaml", "ignore: [revenue.sql, ", "ignore: [")
+	f.Edit("weir.yaml", "ignore: [revenue.sql, ", "ignore: [")
 	f.applies("start gold")
 	f.answers("NORTH,2,7.00 SOUTH,3,114.00", revenue, "--env", "prod")
 }
@@ -109,79 +108,80 @@ func TestApply(t *testing.T) {
 func TestApplyRebuildsReadersOfAppends(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	f := folder{t, t.TempDir()}
-	f.write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
+	f := newFolder(t)
+	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
 	const source = "CREATE TABLE n (v BIGINT) WITH ('connector' = 'kafka', 'topic' = 'n');\n"
-	f.write("first.sql", source+"CREATE MATERIALIZED VIEW s.first AS SELECT v FROM n; CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS n FROM n")
-	f.write("sum.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS total FROM s.first")
-	f.write("once.sql", "CREATE MATERIALIZED VIEW s.once AS SELECT * FROM (VALUES (1)) AS t (v)")
+	f.Write("first.sql", source+"CREATE MATERIALIZED VIEW s.first AS SELECT v FROM n; CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS n FROM n")
+	f.Write("sum.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS total FROM s.first")
+	f.Write("once.sql", "CREATE MATERIALIZED VIEW s.once AS SELECT * FROM (VALUES (1)) AS t (v)")
 	f.applies("create topic:n, create first, create once, create sum")
-	if _, err := f.try("{\"v\": 1}\n{\"v\": 2}\n", "topic", "write", "n", "--env", "prod"); err != nil {
+	if _, err := f.Try("{\"v\": 1}\n{\"v\": 2}\n", "topic", "write", "n", "--env", "prod"); err != nil {
 		t.Fatal(err)
 	}
 	f.answers("3", "select total from s.sum", "--env", "prod")
 
-	f.edit("first.sql", "SELECT v FROM", "SELECT v * 10 AS v, v AS plain FROM")
-	f.edit("once.sql", "(1)", "(2)")
+	f.Edit("first.sql", "SELECT v FROM", "SELECT v * 10 AS v, v AS plain FROM")
+	f.Edit("once.sql", "(1)", "(2)")
 	f.applies("rebuild first, rebuild once, rebuild sum")
 	f.answers("30,2", "select total, v from s.sum, s.once", "--env", "prod")
 
-	f.edit("first.sql", "; CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS n FROM n", "")
+	f.Edit("first.sql", "; CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS n FROM n", "")
 	f.applies("change first!")
-	f.weir("status", "--env", "prod")
+	f.Weir("status", "--env", "prod")
 }
 
 // A flow's rows stay in its table whatever becomes of the flow, so a plan that would double them or leave some out says so.
 func TestApplyKnowsWhoWroteATable(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	f := folder{t, t.TempDir()}
-	f.write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
-	f.write("f.yaml", "flow: f\nsource: {kafka: {topic: n, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: {delta: b.t}\n")
+	f := newFolder(t)
+	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
+	f.Write("f.yaml", "flow: f\nsource: {kafka: {topic: n, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: {delta: b.t}\n")
 	f.applies("create topic:n, create f")
-	f.edit("f.yaml", "b.t", "b.typo")
+	f.Edit("f.yaml", "b.t", "b.typo")
 	f.applies("change f!")
-	f.edit("f.yaml", "b.typo", "b.t")
+	f.Edit("f.yaml", "b.typo", "b.t")
 	f.applies("change f!")
 
-	f.edit("weir.yaml", "none", "f.yaml")
+	f.Edit("weir.yaml", "none", "f.yaml")
 	f.applies("remove f!")
-	f.edit("weir.yaml", "f.yaml", "none")
-	f.edit("f.yaml", "flow: f", "flow: g")
+	f.Edit("weir.yaml", "f.yaml", "none")
+	f.Edit("f.yaml", "flow: f", "flow: g")
 	f.applies("create g!")
-	f.edit("f.yaml", "flow: g", "flow: f")
+	f.Edit("f.yaml", "flow: g", "flow: f")
 	f.applies("remove g!, start f!")
 
-	f.edit("weir.yaml", "ignore:", "alerts: {on: f, restart_loop: true, to: opz}\nignore:")
-	f.refuses("weir.yaml:3:41: neither the environment prod nor its cluster has the channel opz", "apply", "--env", "prod", "--dry-run")
+	f.Edit("weir.yaml", "ignore:", "alerts: {on: f, restart_loop: true, to: opz}\nignore:")
+	f.Refuses("weir.yaml:3:41: neither the environment prod nor its cluster has the channel opz", "apply", "--env", "prod", "--dry-run")
 }
 
 // A function that cannot be loaded keeps its job restarting, from which an apply must lead out.
 func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
 	testenv.Part(t, "python")
-	t.Setenv("WEIR_PYTHON_INTERPRETER", testenv.Python(t))
-	f := folder{t, t.TempDir()}
+	t.Parallel()
+	usePython(t)
+	f := newFolder(t)
 	const declarations = "CREATE FUNCTION h(v BIGINT) RETURNS BIGINT LANGUAGE PYTHON DETERMINISTIC AS 'm.h';"
 	const source = "CREATE TABLE n (v BIGINT) WITH ('connector' = 'kafka', 'topic' = 'n');\n"
-	f.write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
-	f.write("functions/h.sql", declarations)
-	f.write("functions/m.py", "def h(v): return v + 1\n")
-	f.write("old.sql", source+"CREATE MATERIALIZED VIEW s.old AS SELECT h(v) AS v FROM n")
+	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: }\nignore: [none]\nenvironments: {prod: {cluster: %q}}\n", startProduction(t)))
+	f.Write("functions/h.sql", declarations)
+	f.Write("functions/m.py", "def h(v): return v + 1\n")
+	f.Write("old.sql", source+"CREATE MATERIALIZED VIEW s.old AS SELECT h(v) AS v FROM n")
 	f.applies("create topic:n, create old")
 	write := func(record string) {
-		if _, err := f.try(record, "topic", "write", "n", "--env", "prod"); err != nil {
+		if _, err := f.Try(record, "topic", "write", "n", "--env", "prod"); err != nil {
 			t.Fatal(err)
 		}
 	}
 	write(`{"v": 1}`)
 	f.answers("2", "select v from s.old", "--env", "prod")
 
-	f.edit("functions/m.py", "def", "import no_such_module\ndef")
-	f.write("new.sql", source+"CREATE MATERIALIZED VIEW s.new AS SELECT h(v) AS v FROM n")
-	f.refuses("keeps failing", "apply", "--env", "prod")
-	f.edit("functions/m.py", "import no_such_module\n", "")
-	f.edit("weir.yaml", "none", "new.sql")
-	f.weir("apply", "--env", "prod", "--yes")
+	f.Edit("functions/m.py", "def", "import no_such_module\ndef")
+	f.Write("new.sql", source+"CREATE MATERIALIZED VIEW s.new AS SELECT h(v) AS v FROM n")
+	f.Refuses("keeps failing", "apply", "--env", "prod")
+	f.Edit("functions/m.py", "import no_such_module\n", "")
+	f.Edit("weir.yaml", "none", "new.sql")
+	f.Weir("apply", "--env", "prod", "--yes")
 	write(`{"v": 2}`)
 	f.answers("2 3", "select v from s.old order by v", "--env", "prod")
 }
@@ -190,8 +190,8 @@ func TestRebuildSaysWhatADAGHasYetToDo(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
 	f, _ := starter(t)
-	f.weir("apply", "--env", "prod")
-	if got, want := f.weir("rebuild", "silver.orders", "--env", "prod", "--yes"), "rebuilt silver.orders, gold.revenue\nnot rebuilt until the next run: gold.days\n"; got != want {
+	f.Weir("apply", "--env", "prod")
+	if got, want := f.Weir("rebuild", "silver.orders", "--env", "prod", "--yes"), "rebuilt silver.orders, gold.revenue\nnot rebuilt until the next run: gold.days\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -199,30 +199,30 @@ func TestRebuildSaysWhatADAGHasYetToDo(t *testing.T) {
 func TestDevReloads(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	f := folder{t, t.TempDir()}
-	f.weir("init")
+	f := newFolder(t)
+	f.Weir("init")
 	servers := []string{"--sql-listen", "127.0.0.1:0", "--metastore-listen", "127.0.0.1:0"}
 	d := f.dev(servers...)
-	for _, port := range []string{d.says(`SQL server psql -h 127.0.0.1 -p (\d+)`)[1], d.says(`metastore thrift://127.0.0.1:(\d+)`)[1]} {
+	for _, port := range []string{d.Expect(`SQL server psql -h 127.0.0.1 -p (\d+)`)[1], d.Expect(`metastore thrift://127.0.0.1:(\d+)`)[1]} {
 		c, err := net.Dial("tcp", "127.0.0.1:"+port)
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.Close()
 	}
-	d.says("is up to date")
-	below := folder{t, filepath.Join(f.dir, "sql")}
+	d.Expect("is up to date")
+	below := f.below("sql")
 	below.answers("north,2,5.75 south,1,4.00 west,1,12.00", revenue)
 
-	f.edit("sql/gold.sql", "sum(price)", "sum(prise)")
-	d.says(`^sql/gold.sql:2:\d+: .*prise`)
-	f.edit("sql/gold.sql", "sum(prise)", "max(price)")
-	d.says("done: rebuild job gold")
+	f.Edit("sql/gold.sql", "sum(price)", "sum(prise)")
+	d.Expect(`^sql/gold.sql:2:\d+: .*prise`)
+	f.Edit("sql/gold.sql", "sum(prise)", "max(price)")
+	d.Expect("done: rebuild job gold")
 	below.answers("north,2,3.50 south,1,4.00 west,1,12.00", revenue)
 
-	d.stop()
-	f.edit("sql/gold.sql", "max(price)", "min(price)")
-	f.dev(servers...).says("is up to date")
+	_ = d.Stop(syscall.SIGINT)
+	f.Edit("sql/gold.sql", "max(price)", "min(price)")
+	f.dev(servers...).Expect("is up to date")
 	below.answers("north,2,2.25 south,1,4.00 west,1,12.00", revenue)
 	below.answers("5", "select count(*) from bronze.orders") // the sample was written once
 }
@@ -232,22 +232,24 @@ func TestDevReloads(t *testing.T) {
 func BenchmarkPlan(b *testing.B) {
 	address := startProduction(b)
 	for _, n := range []int{500, 5000} {
-		f, topics := folder{b, b.TempDir()}, ""
+		f, topics := newFolder(b), ""
 		for i := range n / 5 {
 			topics += fmt.Sprintf("  t%d: {partitions: 1}\n", i)
-			f.write(fmt.Sprintf("flows/f%d.yaml", i), fmt.Sprintf("flow: f%d\nsource: {kafka: {topic: t%[1]d, fields: {id: long, v: long}}}\nsteps: [{where: v > 0}, {select: [id, v]}]\nsink: {delta: bronze.t%[1]d}\n", i))
-			f.write(fmt.Sprintf("sql/s%d.sql", i), fmt.Sprintf("CREATE MATERIALIZED VIEW silver.t%d AS SELECT id, sum(v) AS v FROM bronze.t%[1]d GROUP BY id", i))
+			f.Write(fmt.Sprintf("flows/f%d.yaml", i), fmt.Sprintf("flow: f%d\nsource: {kafka: {topic: t%[1]d, fields: {id: long, v: long}}}\nsteps: [{where: v > 0}, {select: [id, v]}]\nsink: {delta: bronze.t%[1]d}\n", i))
+			f.Write(fmt.Sprintf("sql/s%d.sql", i), fmt.Sprintf("CREATE MATERIALIZED VIEW silver.t%d AS SELECT id, sum(v) AS v FROM bronze.t%[1]d GROUP BY id", i))
 			before := fmt.Sprintf("gold.t%d", i-1)
 			if i == 0 {
 				before = "bronze.t0"
 			}
-			f.write(fmt.Sprintf("sql/g%05d.sql", n-i), fmt.Sprintf("CREATE MATERIALIZED VIEW gold.t%d AS SELECT a.id, a.v + b.v AS v FROM silver.t%[1]d a JOIN %s b ON a.id = b.id", i, before))
-			f.write(fmt.Sprintf("dags/d%d.yaml", i), fmt.Sprintf("dag: d%d\nschedule: '@daily'\ntasks: {copy: {sql: 'CREATE OR REPLACE TABLE night.t%[1]d AS SELECT * FROM gold.t%[1]d'}}\n", i))
+			f.Write(fmt.Sprintf("sql/g%05d.sql", n-i), fmt.Sprintf("CREATE MATERIALIZED VIEW gold.t%d AS SELECT a.id, a.v + b.v AS v FROM silver.t%[1]d a JOIN %s b ON a.id = b.id", i, before))
+			f.Write(fmt.Sprintf("dags/d%d.yaml", i), fmt.Sprintf("dag: d%d\nschedule: '@daily'\ntasks: {copy: {sql: 'CREATE OR REPLACE TABLE night.t%[1]d AS SELECT * FROM gold.t%[1]d'}}\n", i))
 		}
-		f.write("weir.yaml", fmt.Sprintf("project: large\nenvironments: {prod: {cluster: %q}}\ntopics:\n%s", address, topics))
+		f.Write("weir.yaml", fmt.Sprintf("project: large\nenvironments: {prod: {cluster: %q}}\ntopics:\n%s", address, topics))
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			f := f
+			f.TB = b
 			for b.Loop() {
-				if steps := strings.Count(folder{b, f.dir}.steps("--dry-run"), "create "); steps != n {
+				if steps := strings.Count(f.steps("--dry-run"), "create "); steps != n {
 					b.Fatalf("the plan has %d steps", steps)
 				}
 			}
@@ -259,14 +261,14 @@ func BenchmarkPlan(b *testing.B) {
 func TestDevStaysOnTheLaptop(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	address := folder{t, t.TempDir()}.start("jobmanager", "--listen", "127.0.0.1:0", "--task-managers", "127.0.0.1:0").says(`REST http://(\S+)`)[1]
-	f := folder{t, t.TempDir()}
-	f.weir("init")
+	address := newFolder(t).Start("jobmanager", "--listen", "127.0.0.1:0", "--task-managers", "127.0.0.1:0").REST()
+	f := newFolder(t)
+	f.Weir("init")
 	for _, command := range []string{"apply", "run flows/orders.yaml", "upgrade orders flows/orders.yaml", "run dags/nightly.yaml", "dag submit dags/nightly.yaml"} {
-		f.refuses("is not one of weir dev", append(strings.Fields(command), "--job-manager", address)...)
+		f.Refuses("is not one of weir dev", append(strings.Fields(command), "--job-manager", address)...)
 	}
-	f.edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q}\n", address))
+	f.Edit("weir.yaml", "environments:\n", fmt.Sprintf("environments:\n  prod: {cluster: %q}\n", address))
 	for _, command := range []string{"apply", "check", "run flows/orders.yaml"} {
-		f.refuses("flows/orders.yaml:2:14: the parameter least_price has no value in the environment prod", append(strings.Fields(command), "--env", "prod")...)
+		f.Refuses("flows/orders.yaml:2:14: the parameter least_price has no value in the environment prod", append(strings.Fields(command), "--env", "prod")...)
 	}
 }

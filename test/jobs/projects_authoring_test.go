@@ -24,41 +24,41 @@ func must[T any](v T, err error) func(*testing.T) T {
 func TestDevRunsAFlowThatIsSentAsText(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	f, ctx := folder{t, t.TempDir()}, t.Context()
+	f, ctx := newFolder(t), t.Context()
 	d := f.dev()
-	addresses := d.says(`REST http://(\S+) +kafka (\S+)`)
+	addresses := d.Expect(`REST http://(\S+) +kafka (\S+)`)
 	c := must(api.NewClient(api.Options{Addresses: addresses[1:2]}))(t)
 	weather := string(must(os.ReadFile(filepath.Join(testenv.Root(t), "examples", "flows", "weather.yaml")))(t))
 	source := api.JobSource{File: "weather.yaml", Text: strings.Replace(weather, "topic: weather,", "topic: weather, connection: eu,", 1)}
 
 	job := must(c.CompileJob(ctx, api.CompileRequest{JobSource: source}))(t)
 	must(c.RunJob(ctx, api.JobRequest{Pack: job.Pack}))(t)
-	d.says("created topic weather")
-	must(f.try(`{"station_id":"muc","temp_c":10,"ts":0}`, "topic", "write", "weather_raw", "--kafka", addresses[2]))(t)
+	d.Expect("created topic weather")
+	must(f.Try(`{"station_id":"muc","temp_c":10,"ts":0}`, "topic", "write", "weather_raw", "--kafka", addresses[2]))(t)
 	preview := must(c.PreviewFlow(ctx, api.FlowPreviewRequest{JobSource: source}))(t)
 	if got := fmt.Sprintf("%s", preview.Stages[2].Rows); !strings.Contains(got, `"station":"muc","fahrenheit":50`) {
 		t.Errorf("the sink would get %s", got)
 	}
-	f.start("topic", "read", "weather", "--follow", "--kafka", addresses[2]).says(`"fahrenheit":50`)
+	f.Start("topic", "read", "weather", "--follow", "--kafka", addresses[2]).Expect(`"fahrenheit":50`)
 }
 
 func TestDevAppliesWhatIsSavedThroughTheAPI(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	f, ctx := folder{t, t.TempDir()}, t.Context()
-	f.weir("init")
+	f, ctx := newFolder(t), t.Context()
+	f.Weir("init")
 	d := f.dev("--sql-listen", "127.0.0.1:0", "--metastore-listen", "127.0.0.1:0")
-	c := must(api.NewClient(api.Options{Addresses: d.says(`REST http://(\S+)`)[1:]}))(t)
-	d.says("is up to date")
+	c := must(api.NewClient(api.Options{Addresses: d.Expect(`REST http://(\S+)`)[1:]}))(t)
+	d.Expect("is up to date")
 
 	file := api.WorkspaceFile{Path: "sql/shops.sql", Text: "CREATE MATERIALIZED VIEW gold.shops AS SELECT shopp FROM gold.revenue"}
 	file.Digest = must(c.SaveWorkspaceFile(ctx, file))(t).Digest
-	d.says("is not fully applied")
+	d.Expect("is not fully applied")
 	if w := must(c.Workspace(ctx))(t); len(w.Flows) != 1 || !strings.Contains(w.Error, "sql/shops.sql:1:") {
 		t.Errorf("the workspace is %+v", w)
 	}
 	file.Text = strings.Replace(file.Text, "shopp", "shop", 1)
 	must(c.SaveWorkspaceFile(ctx, file))(t)
-	d.says("is up to date")
+	d.Expect("is up to date")
 	f.answers("north south west", "select shop from gold.shops order by 1")
 }

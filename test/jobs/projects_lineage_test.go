@@ -26,18 +26,18 @@ func TestTheClusterHasTheLineageOfTheFiles(t *testing.T) {
 	}))
 	defer receiver.Close()
 	f, address := starter(t)
-	f.edit("weir.yaml", "prod: {", fmt.Sprintf("prod: {openlineage: %q, ", receiver.URL))
-	outside := folder{t, t.TempDir()}
-	outside.refuses("the cluster has no project", "lineage", "--job-manager", address)
-	f.weir("apply", "--env", "prod")
+	f.Edit("weir.yaml", "prod: {", fmt.Sprintf("prod: {openlineage: %q, ", receiver.URL))
+	outside := newFolder(t)
+	outside.Refuses("the cluster has no project", "lineage", "--job-manager", address)
+	f.Weir("apply", "--env", "prod")
 
-	files := f.weir("lineage", "gold.revenue.revenue", "--env", "prod")
-	if applied := outside.weir("lineage", "gold.revenue.revenue", "--job-manager", address); applied != files || !strings.Contains(files, "topic:orders.price") {
+	files := f.Weir("lineage", "gold.revenue.revenue", "--env", "prod")
+	if applied := outside.Weir("lineage", "gold.revenue.revenue", "--job-manager", address); applied != files || !strings.Contains(files, "topic:orders.price") {
 		t.Errorf("the files have\n%s\nand the cluster has\n%s", files, applied)
 	}
 
 	var printed openlineage.Event
-	for line := range strings.Lines(f.weir("lineage", "--env", "prod", "-o", "openlineage")) {
+	for line := range strings.Lines(f.Weir("lineage", "--env", "prod", "-o", "openlineage")) {
 		var e openlineage.Event
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatal(err)
@@ -51,7 +51,7 @@ func TestTheClusterHasTheLineageOfTheFiles(t *testing.T) {
 		if e.Type != openlineage.Start || len(e.Outputs) == 0 || !reflect.DeepEqual(e.Outputs, printed.Outputs) || !reflect.DeepEqual(e.Inputs, printed.Inputs) {
 			t.Errorf("the leader posts %+v, and the command prints %+v", e, printed)
 		}
-	case <-time.After(patience):
+	case <-time.After(testenv.Patience):
 		t.Error("the leader posts nothing")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The tests of this file need no Python.
@@ -42,12 +43,12 @@ func TestNewModelRebuildsOnlyTheViewsThatUseIt(t *testing.T) {
 	p.write("functions/model.pkl", "\xff2")
 	after := p.read("j.sql").(*sqljob.Job)
 	u, err := after.After(before, false)
-	p.must(err)
+	rig.Check(t, err)
 	if fmt.Sprint(u.Replaced) != "[risky]" || jobfile.Same(before, after) || !jobfile.Same(u.Job, after) {
 		t.Errorf("%v are replaced", u.Replaced)
 	}
 	published, err := u.Job.Published()
-	p.must(err)
+	rig.Check(t, err)
 	if len(u.Job.Retired) != 1 || len(published.Retired) != 0 {
 		t.Errorf("%d old functions during the rebuild, and %d after it", len(u.Job.Retired), len(published.Retired))
 	}
@@ -61,16 +62,16 @@ func TestJobsCarryOnlyTheirFunctions(t *testing.T) {
 	} {
 		p := withModel(t, name, fmt.Sprintf(text, "abs"))
 		alone, err := jobfile.Compile(t.Context(), p.path(name), fmt.Appendf(nil, text, "abs"), jobfile.Options{})
-		p.must(err)
+		rig.Check(t, err)
 		if inProject := p.read(name).Text(); !bytes.Equal(inProject, alone.Text()) || bytes.Contains(inProject, []byte("functions")) {
 			t.Errorf("%s calls no function, and is stored as\n%s", name, inProject)
 		}
 		p.write(name, fmt.Sprintf(text, "risk"))
 		opened, err := jobfile.Open(builtin.Connectors(), name, p.read(name).Text())
-		p.must(err)
+		rig.Check(t, err)
 		if job, ok := opened.(*sqljob.Job); ok {
 			opened, err = job.With(t.Context(), map[string]string{"t": "b"}, func(context.Context) (string, error) { return p.dir, nil })
-			p.must(err)
+			rig.Check(t, err)
 		}
 		if f := opened.Functions(); len(f) != 1 || len(f[0].Files) != 2 || !jobfile.Same(opened, p.read(name)) {
 			t.Errorf("%s has the functions %v", name, f)
@@ -104,13 +105,13 @@ func TestPythonMistakes(t *testing.T) {
 func TestTasksGetTheFunctionsThatTheyUse(t *testing.T) {
 	p := withModel(t)
 	l, err := python.Find(p.path("functions"))
-	p.must(err)
+	rig.Check(t, err)
 	signed := func() (*schedule.DAG, []byte) {
 		d, err := schedule.Parse("d.yaml", []byte("dag: d\ntasks:\n  score: {sql: select risk(1)}\n  plain: {sql: select 1}\n"), nil)
-		p.must(err)
-		p.must(l.Attach(d))
+		rig.Check(t, err)
+		rig.Check(t, l.Attach(d))
 		text, err := d.Signed()
-		p.must(err)
+		rig.Check(t, err)
 		return d, text
 	}
 	d, before := signed()
@@ -119,7 +120,7 @@ func TestTasksGetTheFunctionsThatTheyUse(t *testing.T) {
 	}
 	p.write("functions/model.pkl", "other")
 	l, err = python.Find(p.dir)
-	p.must(err)
+	rig.Check(t, err)
 	if _, after := signed(); bytes.Equal(before, after) {
 		t.Error("the signature does not cover the model")
 	}

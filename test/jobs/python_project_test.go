@@ -3,7 +3,6 @@ package jobs
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,13 +12,14 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/udf"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // A pythonProject is a folder with weir.yaml. DIR in its files is its path.
@@ -36,21 +36,14 @@ func newPythonProject(t testing.TB, files ...string) *pythonProject {
 	return p
 }
 
-func usePython(t testing.TB) { t.Setenv(udf.InterpreterVariable, testenv.Python(t)) }
-
-func (p *pythonProject) must(err error) {
-	p.t.Helper()
-	if err != nil {
-		p.t.Fatal(err)
-	}
-}
+// usePython names the interpreter for the rest of the process. t.Setenv would keep the tests from running in parallel.
+func usePython(t testing.TB) { rig.Check(t, os.Setenv(udf.InterpreterVariable, testenv.Python(t))) }
 
 func (p *pythonProject) path(name string) string { return filepath.Join(p.dir, name) }
 
 func (p *pythonProject) write(files ...string) {
 	for pair := range slices.Chunk(files, 2) {
-		p.must(os.MkdirAll(filepath.Dir(p.path(pair[0])), 0o755))
-		p.must(os.WriteFile(p.path(pair[0]), []byte(strings.ReplaceAll(pair[1], "DIR", p.dir)), 0o644))
+		rig.WriteFile(p.t, p.path(pair[0]), strings.ReplaceAll(pair[1], "DIR", p.dir))
 	}
 }
 
@@ -61,40 +54,34 @@ func (p *pythonProject) tryRead(name string) (jobfile.Definition, error) {
 func (p *pythonProject) read(name string) jobfile.Definition {
 	p.t.Helper()
 	d, err := p.tryRead(name)
-	p.must(err)
+	rig.Check(p.t, err)
 	return d
 }
 
 // run runs a job until its inputs end, and returns why it failed.
 func (p *pythonProject) run(name string, parallelism int) (failure string) {
 	p.t.Helper()
-	p.must(jobfile.Pack(p.read(name), p.path("job.wj"), ""))
-	c, err := node.Start(p.t.Context(), node.Options{Dir: p.path("data"), CheckpointInterval: 500 * time.Millisecond, Log: slog.New(slog.DiscardHandler)})
-	p.must(err)
-	defer c.Close()
-	_, err = c.Run(p.t.Context(), node.RunRequest{Pack: p.path("job.wj"), Parallelism: parallelism, KeyGroups: 8, Bounded: true, Options: fsm.Options{MaxRestarts: -1}})
-	p.must(err)
-	err = c.Wait(p.t.Context(), 10*time.Millisecond, func(all []jobmanager.Info) {
-		for _, j := range all {
-			if j.Phase == fsm.Failed {
-				failure = j.Reason
-			}
-		}
+	rig.Check(p.t, jobfile.Pack(p.read(name), p.path("job.wj"), ""))
+	c := cluster.Start(p.t, node.Options{Dir: p.path("data"), CheckpointInterval: 500 * time.Millisecond})
+	defer c.Stop()
+	id := c.Submit(node.RunRequest{
+		Pack: p.path("job.wj"), Parallelism: parallelism, KeyGroups: 8, Bounded: true, Options: fsm.Options{MaxRestarts: -1},
 	})
-	if failure == "" {
-		p.must(err)
+	rig.Check(p.t, c.Wait(p.t.Context(), 10*time.Millisecond, nil)) // without a time limit, for the benchmark
+	if job := c.Job(id); job.Phase == fsm.Failed {
+		return job.Reason
 	}
-	return failure
+	return ""
 }
 
 func (p *pythonProject) session(o sql.Options) *sql.Session {
 	l, err := python.Find(p.dir)
-	p.must(err)
+	rig.Check(p.t, err)
 	o.Lake, o.Functions, o.External.Connectors = p.path("data/lake"), l.Functions(), builtin.Connectors()
-	p.must(os.MkdirAll(o.Lake, 0o755))
+	rig.Check(p.t, os.MkdirAll(o.Lake, 0o755))
 	s, err := sql.New(p.t.Context(), o)
-	p.must(err)
-	p.t.Cleanup(func() { p.must(s.Close()) })
+	rig.Check(p.t, err)
+	p.t.Cleanup(func() { rig.Check(p.t, s.Close()) })
 	return s
 }
 

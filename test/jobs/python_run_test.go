@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // randomColumns have a type, a value of DuckDB for a random number h, and a Python expression that changes a value x.
@@ -46,6 +47,7 @@ pq.write_table(table, sys.argv[1])
 
 func TestAllTypesAgainstPlainPython(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	usePython(t)
 	for seed := range testenv.Seeds(1) {
 		var declared strings.Builder
@@ -105,6 +107,7 @@ func withScore(t *testing.T, files ...string) *pythonProject {
 
 func TestExceptionsBecomeDeadLettersAndKillsLoseNothing(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	for name, text := range map[string]string{
 		"j.sql": `SET 'errors' = 'files'; SET 'errors.path' = 'DIR/errors';
 			CREATE MATERIALIZED VIEW scored AS SELECT id, CASE WHEN id <> 7 THEN score(id) END AS s FROM numbers`,
@@ -125,6 +128,7 @@ func TestExceptionsBecomeDeadLettersAndKillsLoseNothing(t *testing.T) {
 
 func TestFailuresAreNoDeadLetters(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	const view = "CREATE MATERIALIZED VIEW scored AS SELECT score(id) AS s FROM numbers"
 	for want, files := range map[string][]string{
 		"raised ValueError: unlucky": {"j.sql", view},
@@ -142,6 +146,7 @@ func TestFailuresAreNoDeadLetters(t *testing.T) {
 
 func TestVerifyAndRefreshUseTheViewsFunctions(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	p := withScore(t, "killed", "", "j.sql", `SET 'errors' = 'drop';
 		CREATE FUNCTION bucket(s BIGINT) RETURNS INT LANGUAGE PYTHON DETERMINISTIC AS $$ return s % 3 $$;
 		CREATE MATERIALIZED VIEW sums AS SELECT bucket(id) AS b, sum(score(id)) AS s FROM numbers GROUP BY bucket(id);
@@ -155,7 +160,7 @@ func TestVerifyAndRefreshUseTheViewsFunctions(t *testing.T) {
 		t.Errorf("%+v, %v", v, err)
 	}
 	refreshes, err := p.read("j.sql").(*sqljob.Job).Refreshes("j")
-	p.must(err)
+	rig.Check(t, err)
 	p.expect(s, refreshes[0].Statement+"; SELECT count(*) FROM nightly", "[4995]")
 
 	p.write("functions/factor.txt", "3")
@@ -166,6 +171,7 @@ func TestVerifyAndRefreshUseTheViewsFunctions(t *testing.T) {
 
 func TestBatchSessions(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	p := withScore(t)
 	for _, dialect := range sql.Dialects {
 		s := p.session(sql.Options{Dialect: dialect})
@@ -183,6 +189,7 @@ func TestBatchSessions(t *testing.T) {
 
 func TestTestsRunTheFunctions(t *testing.T) {
 	testenv.Part(t, "python")
+	t.Parallel()
 	p := withScore(t, "j.sql", events+"CREATE MATERIALIZED VIEW v AS SELECT score(id) AS s FROM events",
 		"j.test.yaml", "tests:\n- name: right\n  given: {events: [{id: 4}]}\n  expect: {v: [{s: 8}]}\n- name: wrong\n  given: {events: [{id: 4}]}\n  expect: {v: [{s: 9}]}\n")
 	results, err := flowtest.RunJob(p.read("j.sql"))

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // cpuTime returns that of this process and of its children that have ended.
 func cpuTime(p *pythonProject) (total time.Duration) {
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
 		var u syscall.Rusage
-		p.must(syscall.Getrusage(who, &u))
+		rig.Check(p.t, syscall.Getrusage(who, &u))
 		total += time.Duration(u.Utime.Nano() + u.Stime.Nano())
 	}
 	return total

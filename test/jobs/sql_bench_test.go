@@ -1,12 +1,10 @@
 package jobs
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
-	"os"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,19 +13,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 func check(t testing.TB, err error) {
@@ -41,8 +37,8 @@ func check(t testing.TB, err error) {
 type bench struct {
 	t       *testing.T
 	dir     string
-	cluster *local.Cluster
-	kafka   *kgo.Client // nil without topics
+	cluster *cluster.Cluster
+	kafka   *cluster.Broker // nil without topics
 
 	plans  []*plan.Plan // of the jobs so far
 	replay []exec.DeadLetter
@@ -56,19 +52,10 @@ func newBench(t *testing.T, topics ...string) *bench {
 
 func newBenchWith(t *testing.T, settings map[string]string, topics ...string) *bench {
 	b := &bench{t: t, dir: t.TempDir(), plans: make([]*plan.Plan, 0, maxJobs)}
-	o := local.Options{Dir: b.dir, Jobs: map[string]local.Build{}, Log: slog.New(slog.DiscardHandler), Settings: settings, CheckpointInterval: 200 * time.Millisecond}
+	o := node.Options{Dir: b.dir, Jobs: map[string]node.Build{}, Settings: settings, CheckpointInterval: 200 * time.Millisecond}
 	if topics != nil {
-		partitions := map[string]int32{}
-		for _, topic := range topics {
-			partitions[topic] = 2
-		}
-		server, err := broker.Start(broker.Options{Topics: partitions})
-		check(t, err)
-		t.Cleanup(func() { check(t, server.Close()) })
-		b.kafka, err = kgo.NewClient(kgo.SeedBrokers(server.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-		check(t, err)
-		t.Cleanup(b.kafka.Close)
-		settings["connections.kafka.default.bootstrap.servers"] = server.Addr()
+		b.kafka = cluster.StartBroker(t, 2, topics...)
+		maps.Copy(settings, b.kafka.Settings())
 	}
 	for i := range maxJobs {
 		o.Jobs[fmt.Sprint("job", i)] = func(g *stream.Graph) error {
@@ -79,40 +66,29 @@ func newBenchWith(t *testing.T, settings map[string]string, topics ...string) *b
 			return err
 		}
 	}
-	var err error
-	b.cluster, err = local.Start(t.Context(), o)
-	check(t, err)
-	t.Cleanup(func() { check(t, b.cluster.Close()) })
+	b.cluster = cluster.Start(t, o)
 	return b
 }
 
-func (b *bench) snapshot(name string) (*deltalake.Snapshot, error) {
-	path := filepath.Join(b.dir, "lake", strings.ReplaceAll(name, ".", "/"))
-	if _, err := os.Stat(path); err != nil {
-		return nil, nil
-	}
-	table, err := deltalake.Open(b.t.Context(), deltalake.NewFolderStore(path), deltalake.TableOptions{})
-	if err != nil {
-		return nil, err
-	}
-	return table.Latest(), nil
+func (b *bench) snapshot(name string) *deltalake.Snapshot {
+	return b.cluster.Table(strings.ReplaceAll(name, ".", "/"))
 }
 
 // Table implements streaming.Lake.
 func (b *bench) Table(name string) (*streaming.LakeTable, error) {
-	s, err := b.snapshot(name)
+	s := b.snapshot(name)
 	if s == nil {
-		return nil, err
+		return nil, nil
 	}
 	info, isView := view.Describe(s.Protocol(), s.Metadata())
 	return &streaming.LakeTable{Schema: s.Schema(), View: isView, AppendOnly: info.AppendOnly}, nil
 }
 
-// start submits the stored plan of a file.
-func (b *bench) start(text string, bounded bool) error {
+// request compiles a file, and returns the request to run its stored plan.
+func (b *bench) request(text string, bounded bool) (node.RunRequest, error) {
 	job, err := streaming.Compile("job.sql", text, streaming.Options{Connectors: builtin.Connectors(), Lake: b, Params: map[string]string{"dir": b.dir}})
 	if err != nil {
-		return err
+		return node.RunRequest{}, err
 	}
 	stored, err := job.Plan.Encode()
 	check(b.t, err)
@@ -120,28 +96,16 @@ func (b *bench) start(text string, bounded bool) error {
 	check(b.t, err)
 	name := fmt.Sprint("job", len(b.plans))
 	b.plans = append(b.plans, plan)
-	_, err = b.cluster.Run(b.t.Context(), local.RunRequest{Pack: name, KeyGroups: 4, Parallelism: 2, Bounded: bounded})
-	return err
+	return node.RunRequest{Pack: name, KeyGroups: 4, Parallelism: 2, Bounded: bounded}, nil
 }
 
 // try runs a file until its inputs end.
 func (b *bench) try(text string) error {
-	if err := b.start(text, true); err != nil {
+	r, err := b.request(text, true)
+	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
-	defer cancel()
-	err := b.cluster.Wait(ctx, 5*time.Millisecond, func(jobs []jobmanager.Info) {
-		if slices.ContainsFunc(jobs, func(j jobmanager.Info) bool { return j.Phase == fsm.Restarting }) {
-			cancel()
-		}
-	})
-	for _, j := range b.cluster.Jobs.Jobs() {
-		if j.Phase != fsm.Finished {
-			return fmt.Errorf("the job is %s: %s", j.Phase, j.Reason)
-		}
-	}
-	return err
+	return b.cluster.TryToEnd(r)
 }
 
 func (b *bench) run(text string) {
@@ -150,7 +114,7 @@ func (b *bench) run(text string) {
 }
 
 func (b *bench) write(name string, lines ...string) {
-	check(b.t, os.WriteFile(filepath.Join(b.dir, name), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	rig.WriteFile(b.t, filepath.Join(b.dir, name), strings.Join(lines, "\n")+"\n")
 }
 
 // produce writes records of the form key|value to a partition. A record without a value is a tombstone.
@@ -164,20 +128,13 @@ func (b *bench) produce(topic string, partition int32, records ...string) {
 		if value != "" {
 			r.Value = []byte(value)
 		}
-		check(b.t, b.kafka.ProduceSync(b.t.Context(), r).FirstErr())
+		b.kafka.Produce(r)
 	}
 }
 
 // lines returns those of all files in a folder.
-func (b *bench) lines(folder string) (all []string) {
-	files, err := filepath.Glob(filepath.Join(b.dir, folder, "[^._]*"))
-	check(b.t, err)
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		check(b.t, err)
-		all = append(all, strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")...)
-	}
-	return all
+func (b *bench) lines(folder string) []string {
+	return rig.Lines(b.t, filepath.Join(b.dir, folder, "[^._]*"))
 }
 
 // remaining returns the rows that are left of the Debezium changes in a folder.
@@ -200,19 +157,9 @@ func (b *bench) remaining(folder string) (all []string) {
 }
 
 // rows returns those of a table of the lake.
-func (b *bench) rows(table string) (all []string) {
+func (b *bench) rows(table string) []string {
 	b.t.Helper()
-	s, err := b.snapshot(table)
-	if check(b.t, err); s == nil {
-		b.t.Fatalf("there is no table %s", table)
-	}
-	for batch, err := range s.Scan(b.t.Context(), deltalake.ScanOptions{}) {
-		check(b.t, err)
-		for _, r := range record.All(batch) {
-			all = append(all, r.String())
-		}
-	}
-	return all
+	return cluster.Rows(b.t, b.snapshot(table))
 }
 
 // same compares rows in any order.

@@ -3,15 +3,14 @@ package jobs
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -44,21 +43,24 @@ func TestTotalsOfChangingTable(t *testing.T) {
 	b := newBenchWith(t, map[string]string{
 		prefix + "host": server.Hostname(), prefix + "port": server.Port(), prefix + "user": server.User.Username(), prefix + "dbname": database,
 	})
-	check(t, b.start(`
+	request, err := b.request(`
 		CREATE TABLE orders (id INT PRIMARY KEY NOT ENFORCED, city STRING, n INT) WITH ('connector' = 'postgres', 'table' = 'orders', 'slot' = '`+database+`');
 		CREATE TABLE totals (city STRING PRIMARY KEY NOT ENFORCED, total BIGINT) WITH ('connector' = 'postgres', 'table' = 'totals');
-		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city`, false))
+		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city`, false)
+	check(t, err)
+	b.cluster.Submit(request)
 	await := func(want ...string) {
 		t.Helper()
-		var got []string
-		for tries := 0; tries < 600 && !slices.Equal(got, want); tries++ {
-			check(t, clock.Sleep(t.Context(), clock.Wall(), 100*time.Millisecond))
+		testenv.Within(t, testenv.Patience, fmt.Sprint("the totals ", want), func() error {
 			rows, err := db.Query(t.Context(), "SELECT city || total FROM totals ORDER BY 1")
 			check(t, err)
-			got, err = pgx.CollectRows(rows, pgx.RowTo[string])
+			got, err := pgx.CollectRows(rows, pgx.RowTo[string])
 			check(t, err)
-		}
-		same(t, got, want...)
+			if !slices.Equal(got, want) {
+				return fmt.Errorf("got %v", got)
+			}
+			return nil
+		})
 	}
 	await("a3", "b4")
 	exec(db, "DELETE FROM orders WHERE id = 3; UPDATE orders SET id = 7, city = 'c' WHERE id = 1; UPDATE orders SET n = 8 WHERE id = 2")

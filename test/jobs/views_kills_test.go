@@ -16,16 +16,17 @@ import (
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 func (l *lake) create(name, columns string, properties map[string]string) *deltalake.Table {
 	l.t.Helper()
 	t, err := syntax.ParseType("struct<"+columns+">", syntax.Spark)
-	l.must(err)
+	rig.Check(l.t, err)
 	row, err := expr.TypeOf(t)
-	l.must(err)
+	rig.Check(l.t, err)
 	table, err := deltalake.Create(l.t.Context(), l.store(name), deltalake.CreateOptions{Schema: column.NewSchema(row.Fields...), Properties: properties})
-	l.must(err)
+	rig.Check(l.t, err)
 	return table
 }
 
@@ -35,10 +36,10 @@ func (l *lake) overwrite(to *deltalake.Table, t table, rows []row) int64 {
 	batch := column.NewBatch(to.Latest().Schema())
 	reader := jsoncodec.NewRowReader(batch.Schema, nil)
 	for _, r := range rows {
-		l.must(reader.Read([]byte(t.json(r)), batch))
+		rig.Check(l.t, reader.Read([]byte(t.json(r)), batch))
 	}
 	_, err := to.Overwrite(l.t.Context(), func(yield func(*deltalake.Batch, error) bool) { yield(batch, nil) }, deltalake.OverwriteOptions{})
-	l.must(err)
+	rig.Check(l.t, err)
 	return to.Latest().Version()
 }
 
@@ -46,16 +47,16 @@ func (l *lake) overwrite(to *deltalake.Table, t table, rows []row) int64 {
 func (l *lake) inputVersions(v *deltalake.Table, s *deltalake.Snapshot) map[string]int64 {
 	l.t.Helper()
 	record, err := view.RecordOf(s)
-	if l.must(err); record == nil {
+	if rig.Check(l.t, err); record == nil {
 		return nil
 	}
 	inputs, err := record.ReadInputs(l.t.Context(), v.Store())
-	l.must(err)
+	rig.Check(l.t, err)
 	versions := map[string]int64{}
 	for _, in := range inputs {
 		var next struct{ Version int64 }
 		if in.Connector == "delta" {
-			l.must(json.Unmarshal(in.Splits[0].Position, &next))
+			rig.Check(l.t, json.Unmarshal(in.Splits[0].Position, &next))
 			versions[strings.Fields(in.Name)[0]] = next.Version - 1
 		}
 	}
@@ -66,6 +67,7 @@ func (l *lake) inputVersions(v *deltalake.Table, s *deltalake.Snapshot) map[stri
 // another parallelism. Every version of every view must be DuckDB's answer for the input versions that it names.
 func TestRandomViewsWithKills(t *testing.T) {
 	testenv.Part(t, "views")
+	t.Parallel()
 	o := newOracle(t)
 	for seed := range seeds(t, 1) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkWithKills(t, o, 1<<32+seed) })
@@ -116,7 +118,7 @@ func checkWithKills(t *testing.T, o *oracle, seed uint64) {
 		v := l.open(viewName(i))
 		for version := range v.Latest().Version() + 1 {
 			s, err := v.At(t.Context(), version)
-			l.must(err)
+			rig.Check(l.t, err)
 			versions := l.inputVersions(v, s)
 			if versions == nil {
 				continue

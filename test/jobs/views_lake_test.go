@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A lake is the folder of a cluster, with its tables and the pack of one job.
@@ -33,13 +34,6 @@ type lake struct {
 
 func newLake(t testing.TB) *lake { return &lake{t, t.TempDir()} }
 
-func (l *lake) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
-}
-
 func (l *lake) store(table string) deltalake.Store {
 	return deltalake.NewFolderStore(filepath.Join(l.dir, "lake", table))
 }
@@ -47,7 +41,7 @@ func (l *lake) store(table string) deltalake.Store {
 func (l *lake) open(table string) *deltalake.Table {
 	l.t.Helper()
 	t, err := deltalake.Open(l.t.Context(), l.store(table), deltalake.TableOptions{})
-	l.must(err)
+	rig.Check(l.t, err)
 	return t
 }
 
@@ -55,7 +49,7 @@ func (l *lake) open(table string) *deltalake.Table {
 func (l *lake) rows(s *deltalake.Snapshot) (all []string) {
 	l.t.Helper()
 	for b, err := range s.Scan(l.t.Context(), deltalake.ScanOptions{}) {
-		l.must(err)
+		rig.Check(l.t, err)
 		for i := range b.Len {
 			all = append(all, lineAt(b, i))
 		}
@@ -71,8 +65,8 @@ func (l *lake) build(text string) *sqljob.Job {
 	l.t.Helper()
 	root := func(context.Context) (string, error) { return filepath.Join(l.dir, "lake"), nil }
 	job, err := sqljob.Compile(l.t.Context(), "views.sql", []byte(text), sqljob.Options{Connectors: builtin.Connectors(), Lake: root, Dialect: "spark"})
-	l.must(err)
-	l.must(jobfile.Pack(job, packIn(l.dir), ""))
+	rig.Check(l.t, err)
+	rig.Check(l.t, jobfile.Pack(job, packIn(l.dir), ""))
 	return job
 }
 
@@ -178,7 +172,7 @@ func (l *lake) run(r run) (killed bool) {
 	l.t.Helper()
 	r.Dir = l.dir
 	text, err := json.Marshal(r)
-	l.must(err)
+	rig.Check(l.t, err)
 	child := exec.CommandContext(l.t.Context(), os.Args[0])
 	child.Env = append(os.Environ(), "WEIR_VIEW_RUN="+string(text))
 	out, err := child.CombinedOutput()

@@ -10,22 +10,24 @@ import (
 
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // All Nexmark queries run as views of one job, and q10 into a table. Their answers come from the separately written
 // queries for DuckDB. The day changes within the events.
 func TestNexmarkViews(t *testing.T) {
 	testenv.Part(t, "views")
+	t.Parallel()
 	l, o, events := newLake(t), newOracle(t), t.TempDir()
 	generator := nexmark.NewGenerator(nexmark.Config{Density: 1000, Start: time.Date(2015, 7, 15, 23, 59, 40, 0, time.UTC)})
-	l.must(nexmark.WriteJSON(generator, 40_000, events))
+	rig.Check(l.t, nexmark.WriteJSON(generator, 40_000, events))
 	for _, table := range []string{"person", "auction", "bid"} {
 		o.exec("CREATE TABLE %s AS FROM read_json('%s', timestampformat = '%%Y-%%m-%%d %%H:%%M:%%S.%%g')", table, filepath.Join(events, table, "*"))
 	}
 	statements := nexmark.Definitions(events)
 	for _, q := range nexmark.Queries() {
 		text, err := q.Text()
-		l.must(err)
+		rig.Check(l.t, err)
 		switch q.Name {
 		case "q10":
 			l.create(q.Name, "auction BIGINT, bidder BIGINT, price BIGINT, date_time TIMESTAMP, extra STRING, dt STRING, hm STRING", nil)
@@ -43,7 +45,7 @@ func TestNexmarkViews(t *testing.T) {
 	}
 	for _, q := range nexmark.Queries() {
 		text, err := fs.ReadFile(nexmark.SQL, "sql/"+q.Name+".sql")
-		l.must(err)
+		rig.Check(l.t, err)
 		got := l.rows(l.open(q.Name).Latest())
 		if difference := o.compare(strings.TrimSpace(string(text)), got); difference != "" || len(got) == 0 {
 			t.Errorf("%s has %d rows: %s", q.Name, len(got), difference)

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // queriesOf returns the queries of a seed, and the statements that make them the views v0, v1 and so on.
@@ -87,13 +88,13 @@ func submit(t *testing.T, text string) (*sqljob.Job, *plan.Plan) {
 	l := newLake(t)
 	job := l.build(text)
 	opened, err := jobfile.OpenPack(builtin.Connectors(), packIn(l.dir))
-	l.must(err)
+	rig.Check(l.t, err)
 	report, err := jobfile.Check(job.File, opened, nil, jobfile.Deployment{})
-	if l.must(err); report.Faults != nil {
+	if rig.Check(l.t, err); report.Faults != nil {
 		t.Fatal(report.Faults)
 	}
 	plan, err := opened.Plan(nil)
-	l.must(err)
+	rig.Check(l.t, err)
 	return job, plan
 }
 
@@ -176,6 +177,7 @@ func seeds(t *testing.T, n int) iter.Seq[uint64] {
 // Each seed has two queries. Ten seeds share a history.
 func TestRandomQueries(t *testing.T) {
 	testenv.Part(t, "views")
+	t.Parallel()
 	o := newOracle(t)
 	var steps []step
 	loaded := ^uint64(0)

@@ -16,6 +16,8 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // cpuOf returns the CPU time that the process uses while f runs.
@@ -47,7 +49,7 @@ func BenchmarkTPCHChange(b *testing.B) {
 	}
 	w := newWarehouse(b, scale)
 	session, err := sql.New(b.Context(), sql.Options{Lake: filepath.Join(w.dir, "lake")})
-	w.must(err)
+	rig.Check(w.t, err)
 	defer session.Close()
 	for n := 1; n <= len(w.queries); n++ {
 		b.Run(fmt.Sprint("q", n), func(b *testing.B) {
@@ -63,7 +65,7 @@ func BenchmarkTPCHChange(b *testing.B) {
 					if difference := w.difference(n); difference != "" {
 						b.Fatal(difference)
 					}
-					batch += cpuOf(b, func() { w.must(session.Run(b.Context(), w.queries[n-1], discarded{})) })
+					batch += cpuOf(b, func() { rig.Check(w.t, session.Run(b.Context(), w.queries[n-1], discarded{})) })
 				}
 			}
 			b.ReportMetric(0, "ns/op")
@@ -87,21 +89,16 @@ func (w *warehouse) start(b *testing.B, n int) (commit func()) {
 	w.build(w.view(n))
 	const budget = 4 << 30
 	node.TuneMemory(budget)
-	c, err := node.Start(ctx, node.Options{Dir: b.TempDir(), Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour})
-	w.must(err)
-	b.Cleanup(func() { w.must(c.Close()) })
-	id, err := c.Run(ctx, node.RunRequest{Pack: packIn(w.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
-	w.must(err)
+	c := cluster.Start(b, node.Options{Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour})
+	id := c.Submit(node.RunRequest{Pack: packIn(w.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
 	commit = func() {
-		w.must(clock.Sleep(ctx, clock.Wall(), 1200*time.Millisecond)) // the sources look for commits once a second
-		ref, err := c.Jobs.Checkpoint(ctx, id, false)
-		w.must(err)
-		w.must(c.Jobs.AwaitCommit(ctx, "views", ref.Epoch))
+		rig.Check(w.t, clock.Sleep(ctx, clock.Wall(), 1200*time.Millisecond)) // the sources look for commits once a second
+		c.Checkpoint(id)
 	}
 	for {
 		commit()
 		record, err := view.RecordOf(w.open(fmt.Sprint("q", n)).Latest())
-		if w.must(err); record != nil && record.Build != "" {
+		if rig.Check(w.t, err); record != nil && record.Build != "" {
 			return commit
 		}
 	}

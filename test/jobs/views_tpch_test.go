@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A warehouse has the tables of TPC-H twice: in a lake, and in DuckDB, which also brings the rows and the queries.
@@ -32,25 +33,25 @@ func newWarehouse(t testing.TB, scale float64) *warehouse {
 	for _, name := range tpchTables {
 		w.export(name, filepath.Join(w.dir, "lake", name))
 		table, err := deltalake.Convert(t.Context(), w.store(name), nil, deltalake.TableOptions{})
-		w.must(err)
+		rig.Check(w.t, err)
 		_, err = table.SetProperties(t.Context(), map[string]*string{"delta.enableDeletionVectors": &enabled})
-		w.must(err)
+		rig.Check(w.t, err)
 	}
 	rows, err := w.oracle.db.QueryContext(t.Context(), "SELECT query FROM tpch_queries() ORDER BY query_nr")
-	w.must(err)
+	rig.Check(w.t, err)
 	defer rows.Close()
 	for rows.Next() {
 		var text string
-		w.must(rows.Scan(&text))
+		rig.Check(w.t, rows.Scan(&text))
 		// A column of a view needs a name.
 		w.queries = append(w.queries, strings.NewReplacer(";", "", "sum(l_quantity)\nFROM", "sum(l_quantity) AS quantity\nFROM").Replace(text))
 	}
-	w.must(rows.Err())
+	rig.Check(w.t, rows.Err())
 	return w
 }
 
 func (w *warehouse) export(from, folder string) {
-	w.must(os.MkdirAll(folder, 0o755))
+	rig.Check(w.t, os.MkdirAll(folder, 0o755))
 	w.oracle.exec("COPY %s TO '%s'", from, filepath.Join(folder, "rows.parquet"))
 }
 
@@ -58,25 +59,25 @@ func (w *warehouse) insert(table, query string) {
 	folder := w.t.TempDir()
 	w.export("("+query+")", folder)
 	_, err := w.open(table).Append(w.t.Context(), deltalake.ReadParquet(w.t.Context(), deltalake.NewFolderStore(folder), "rows.parquet"), deltalake.WriteOptions{})
-	w.must(err)
+	rig.Check(w.t, err)
 	w.oracle.exec("INSERT INTO %s %s", table, query)
 }
 
 func (w *warehouse) delete(table, where string) {
 	condition, err := deltalake.ParseExpr(where)
-	w.must(err)
+	rig.Check(w.t, err)
 	_, err = w.open(table).Delete(w.t.Context(), condition)
-	w.must(err)
+	rig.Check(w.t, err)
 	w.oracle.exec("DELETE FROM %s WHERE %s", table, where)
 }
 
 func (w *warehouse) update(table, column, value, where string) {
 	set, setErr := deltalake.ParseExpr(value)
 	condition, err := deltalake.ParseExpr(where)
-	w.must(setErr)
-	w.must(err)
+	rig.Check(w.t, setErr)
+	rig.Check(w.t, err)
 	_, err = w.open(table).Update(w.t.Context(), map[string]*deltalake.Expr{column: set}, condition)
-	w.must(err)
+	rig.Check(w.t, err)
 	w.oracle.exec("UPDATE %s SET %s = %s WHERE %s", table, column, value, where)
 }
 
@@ -102,7 +103,7 @@ func (w *warehouse) oldSales() {
 // difference compares view qN with DuckDB's answer, which has doubles where Spark's dialect has decimals of scale 6.
 func (w *warehouse) difference(n int) string {
 	want, err := w.oracle.answer(w.queries[n-1])
-	w.must(err)
+	rig.Check(w.t, err)
 	got := w.rows(w.open(fmt.Sprint("q", n)).Latest())
 	if slices.EqualFunc(got, want, func(a, b string) bool {
 		return slices.EqualFunc(strings.Split(a, ","), strings.Split(b, ","), func(a, b string) bool {
@@ -122,6 +123,7 @@ func (w *warehouse) view(n int) string {
 
 func TestTPCHViews(t *testing.T) {
 	testenv.Part(t, "views")
+	t.Parallel()
 	w, text := newWarehouse(t, 0.01), ""
 	w.orders *= 50
 	for i := range w.queries {

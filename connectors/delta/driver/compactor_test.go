@@ -12,19 +12,19 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // until waits for a condition, and lets the fake clock of compactions run meanwhile.
 func (s *stage) until(what string, is func() bool) {
 	s.t.Helper()
-	for late := time.Now().Add(30 * time.Second); !is(); <-time.After(2 * time.Millisecond) {
-		if f, ok := s.clock.(*clock.Fake); ok {
+	testenv.Eventually(s.t, what, func() bool {
+		holds := is()
+		if f, ok := s.clock.(*clock.Fake); ok && !holds {
 			f.Advance(compactEvery)
 		}
-		if time.Now().After(late) {
-			s.t.Fatalf("waited 30 s in vain until %s", what)
-		}
-	}
+		return holds
+	})
 }
 
 // open opens the table anew, as another process would.

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"strings"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -83,14 +85,13 @@ func TestLagWhileAReadIsStuck(t *testing.T) {
 
 func awaitLag(t *testing.T, r spi.Reader, fake *clock.Fake, want int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for r.Lag() != want {
-		fake.Advance(time.Second)
-		if clock.Sleep(ctx, clock.Wall(), time.Millisecond) != nil {
-			t.Fatalf("the lag is %d, want %d", r.Lag(), want)
+	testenv.Within(t, testenv.Patience, "the lag", func() error {
+		if got := r.Lag(); got != want {
+			fake.Advance(time.Second)
+			return fmt.Errorf("it is %d, want %d", got, want)
 		}
-	}
+		return nil
+	})
 }
 
 func TestLagOfAStaticTable(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -331,11 +331,7 @@ func TestSweepWaitsForReaders(t *testing.T) {
 	}
 	until := func(version int64) {
 		t.Helper()
-		for must(unread(ctx)) != version {
-			if err := clock.Sleep(ctx, clock.Wall(), time.Millisecond); err != nil {
-				t.Fatal(err)
-			}
-		}
+		testenv.Eventually(t, "the first unread version", func() bool { return must(unread(ctx)) == version })
 	}
 	until(3)
 	if m := must(table.Compact(ctx, deltalake.CompactOptions{MinFiles: 2})); m.FilesRemoved != 9 {

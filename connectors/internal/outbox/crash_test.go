@@ -64,6 +64,7 @@ func TestCrashes(t *testing.T) {
 	points := append(failpoint.OutboxPoints(), failpoint.RaftAfter)
 	for _, user := range users {
 		t.Run(user, func(t *testing.T) {
+			t.Parallel()
 			kills := map[failpoint.Point]int{}
 			for seed := range testenv.Seeds(12) {
 				r := rand.New(rand.NewPCG(seed, 1))

@@ -18,14 +18,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
+	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/files"
+	filesdriver "github.com/weirstream/weir/connectors/files/driver"
 	weirhttp "github.com/weirstream/weir/connectors/http"
+	httpdriver "github.com/weirstream/weir/connectors/http/driver"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/connectors/seal"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -61,12 +64,17 @@ type checkpoint struct {
 	spi.Prepared
 }
 
+// connectors returns only those that the jobs use, because the test binary is started again after each crash.
+func connectors() *spec.Registry {
+	return spec.NewRegistry(deltadriver.Spec(), filesdriver.Spec(), httpdriver.Spec())
+}
+
 func (j *job) lake() string { return filepath.Join(j.Dir, "lake") }
 
 func (j *job) sink() stream.Sink {
 	first := failover.Target{Name: "http", Sink: weirhttp.To(j.Server, weirhttp.Batch(4))}
 	c := failover.Config{Targets: []failover.Target{first}}
-	c.Connectors = builtin.Connectors()
+	c.Connectors = connectors()
 	switch j.User {
 	case "http":
 		return first.Sink
@@ -128,7 +136,7 @@ func (j *job) open(ctx context.Context) (restored checkpoint, err error) {
 	}
 	to := j.sink()
 	if to.Driver == nil {
-		to.Driver = builtin.Sinks()[to.Kind]
+		to.Driver = connectors().SinkDrivers()[to.Kind]
 	}
 	j.wake = make(chan struct{}, 1)
 	env := spi.Env{
@@ -143,7 +151,7 @@ func (j *job) open(ctx context.Context) (restored checkpoint, err error) {
 			}
 		},
 	}
-	if env.Value, err = builtin.ValueCodec(dataflow.Operator{Connector: &dataflow.Connector{Format: "json"}}, env.Elem); err != nil {
+	if env.Value, err = connectors().ValueCodec(dataflow.Operator{Connector: &dataflow.Connector{Format: "json"}}, env.Elem); err != nil {
 		return restored, err
 	}
 	if j.writer, err = to.Driver.OpenWriter(ctx, env, map[int][]byte{0: restored.Writer}); err != nil {

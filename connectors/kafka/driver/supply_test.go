@@ -2,13 +2,14 @@ package driver
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -23,16 +24,12 @@ func (l lagging) Lag() (int64, bool) { return l.lag.Microseconds(), true }
 // supplyBecomes waits until the reader says want.
 func supplyBecomes(t *testing.T, r spi.Reader, want ...spi.Supply) {
 	t.Helper()
-	var got []spi.Supply
-	for range 6000 {
-		if got = r.(spi.Supplier).Supply(nil); slices.Equal(got, want) {
-			return
+	testenv.Within(t, testenv.Patience, "the supply", func() error {
+		if got := r.(spi.Supplier).Supply(nil); !slices.Equal(got, want) {
+			return fmt.Errorf("it is %v, want %v", got, want)
 		}
-		if err := clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Fatalf("supply is %v, want %v", got, want)
+		return nil
+	})
 }
 
 // A partition is waiting until it is known to be read to its end, and again when it has

@@ -2,22 +2,20 @@ package driver
 
 import (
 	"fmt"
-	"net"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/redis"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A node is a process of a cluster on loopback.
@@ -25,25 +23,6 @@ type node struct {
 	*goredis.Client
 	port, bus string
 	kill      func()
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return fmt.Sprint(l.Addr().(*net.TCPAddr).Port)
-}
-
-func await(t *testing.T, done func() bool) {
-	t.Helper()
-	for !done() {
-		if err := clock.Sleep(t.Context(), clock.Wall(), 50*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 func (n *node) must(t *testing.T, args ...any) {
@@ -60,7 +39,7 @@ func startNode(t *testing.T) *node {
 	if err != nil {
 		testenv.Missing(t, "there is no redis-server: run deploy/real/redis.sh install")
 	}
-	n := &node{port: freePort(t), bus: freePort(t)}
+	n := &node{port: rig.FreePort(t), bus: rig.FreePort(t)}
 	cmd := exec.Command(program, "--bind", "127.0.0.1", "--port", n.port, "--dir", t.TempDir(), "--save", "", "--requirepass", "hush", "--masterauth", "hush",
 		"--cluster-enabled", "yes", "--cluster-port", n.bus, "--repl-diskless-sync-delay", "0")
 	if err := cmd.Start(); err != nil {
@@ -70,7 +49,7 @@ func startNode(t *testing.T) *node {
 	n.Client = goredis.NewClient(&goredis.Options{Addr: "127.0.0.1:" + n.port, Password: "hush", PoolSize: 1000})
 	n.kill = func() { _, _, _ = n.Close(), cmd.Process.Kill(), cmd.Wait() }
 	t.Cleanup(n.kill)
-	await(t, func() bool { return n.Ping(t.Context()).Err() == nil })
+	testenv.Eventually(t, "the server", func() bool { return n.Ping(t.Context()).Err() == nil })
 	return n
 }
 
@@ -84,9 +63,9 @@ func TestCluster(t *testing.T) {
 	for _, n := range []*node{second, replica} {
 		n.must(t, "CLUSTER", "MEET", "127.0.0.1", first.port, first.bus)
 	}
-	await(t, func() bool { return replica.ClusterReplicate(ctx, first.ClusterMyID(ctx).Val()).Err() == nil })
+	testenv.Eventually(t, "the replica to follow", func() bool { return replica.ClusterReplicate(ctx, first.ClusterMyID(ctx).Val()).Err() == nil })
 	for _, n := range []*node{first, second, replica} {
-		await(t, func() bool {
+		testenv.Eventually(t, "the cluster to form", func() bool {
 			//lint:ignore SA1019 the client uses the same command
 			slots := n.ClusterSlots(ctx).Val()
 			replicated := slices.ContainsFunc(slots, func(s goredis.ClusterSlot) bool { return len(s.Nodes) == 2 })
@@ -133,7 +112,7 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	round(1, first)
-	await(t, func() bool { return replica.DBSize(ctx).Val() == first.DBSize(ctx).Val() })
+	testenv.Eventually(t, "the replica to catch up", func() bool { return replica.DBSize(ctx).Val() == first.DBSize(ctx).Val() })
 	first.kill()
 	replica.must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
 	round(2, replica)
