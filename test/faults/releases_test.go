@@ -1,19 +1,22 @@
 package faults
 
 import (
+	"cmp"
 	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
-// goldenReaders has, for each release, today's tests that read its golden files, by package. Those of messages, help
-// and plans are left out.
+// goldenReaders has, for each release, today's tests that read its golden files, by the release's package. Those of
+// messages, help and plans are left out.
 var goldenReaders = map[string]map[string]string{
 	"ac35262": {
 		"deltalake":         "Golden",
@@ -34,6 +37,30 @@ var goldenReaders = map[string]map[string]string{
 	},
 }
 
+// movedPackages has today's folder for the packages of goldenReaders whose tests have moved.
+var movedPackages = map[string]string{
+	"flow/functions":    "deltalake/functions",
+	"schedule/calendar": "internal/calendar",
+}
+
+func currentPackage(released string) string { return cmp.Or(movedPackages[released], released) }
+
+// Each test of goldenReaders exists, so that make test notices one that has moved or has another name.
+func TestGoldenReadersExist(t *testing.T) {
+	for _, packages := range goldenReaders {
+		for released, tests := range packages {
+			pkg := currentPackage(released)
+			source := rig.Lines(t, filepath.Join(testenv.Root(t), pkg, "*_test.go"))
+			for name := range strings.SplitSeq(tests, "|") {
+				declares := func(line string) bool { return strings.HasPrefix(line, "func Test"+name+"(") }
+				if !slices.ContainsFunc(source, declares) {
+					t.Errorf("%s has no Test%s: update goldenReaders or movedPackages", pkg, name)
+				}
+			}
+		}
+	}
+}
+
 func forReleases(t *testing.T, test func(t *testing.T, release string)) {
 	for _, release := range []string{"ac35262", "c49e4537"} {
 		t.Run(release, func(t *testing.T) { test(t, release) })
@@ -48,7 +75,8 @@ func TestReleasedGoldenFiles(t *testing.T) {
 		tree := testenv.OlderTree(t, release)
 		for pkg, tests := range goldenReaders[release] {
 			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
-			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree, "-run", "^Test("+tests+")$", "./"+pkg)
+			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree,
+				"-run", "^Test("+tests+")$", "./"+currentPackage(pkg))
 			for name := range strings.SplitSeq(tests, "|") {
 				if pkg == "flow/functions" && name == "Golden" && onlyCorrectedRules(out) {
 					continue
