@@ -1,11 +1,9 @@
 package manual
 
 import (
-	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"path"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // weir accepts every flow, YAML DAG, configuration file and SQL statement of the manual.
@@ -29,10 +28,13 @@ func TestPythonBlocks(t *testing.T) {
 }
 
 func checkBlocks(t *testing.T, languages ...string) {
-	for _, p := range readTree(t).pages {
-		if p.path != "README.md" && !strings.HasPrefix(p.path, "docs/") || p.isRecord() {
-			continue
-		}
+	pages := slices.DeleteFunc(readTree(t).pages, func(p *page) bool {
+		return p.path != "README.md" && !strings.HasPrefix(p.path, "docs/") || p.isRecord()
+	})
+	if slices.Contains(languages, "yaml") {
+		markValidFlows(t, pages...)
+	}
+	for _, p := range pages {
 		t.Run(p.path, func(t *testing.T) {
 			t.Parallel()
 			for _, language := range languages {
@@ -42,26 +44,46 @@ func checkBlocks(t *testing.T, languages ...string) {
 	}
 }
 
+// markValidFlows checks the flows without tests in one run of weir, because a start costs more than a check. A flow that
+// does not pass, perhaps for lack of another file of its page, is checked again by blockFaults.
+func markValidFlows(t *testing.T, pages ...*page) {
+	f, flows := newFolder(t), map[string]*block{}
+	for _, p := range pages {
+		if slices.ContainsFunc(p.withHereDocuments(), func(b block) bool { return b.file == config.FileName }) {
+			continue // its flows are part of a project
+		}
+		for i, b := range p.blocks {
+			if b.language != "yaml" {
+				continue
+			}
+			if text, err := complete(b); err == nil && hasKey(text, "flow") && !hasKey(text, "tests") {
+				name := fmt.Sprintf("flow-%d.yaml", len(flows))
+				f.Write(name, text)
+				flows[name] = &p.blocks[i]
+			}
+		}
+	}
+	if len(flows) == 0 {
+		return
+	}
+	out, _ := f.Try("", slices.AppendSeq([]string{"check"}, maps.Keys(flows))...)
+	for name, b := range flows {
+		b.valid = strings.Contains(out, name+" is valid\n")
+	}
+}
+
 // A folder is where the blocks of one page are checked. It holds their files and their lake.
-type folder struct {
-	t   *testing.T
-	dir string
+type folder struct{ rig.Folder }
+
+func newFolder(t *testing.T) folder {
+	f := rig.NewFolder(t)
+	f.Env = environment(noCluster)
+	return folder{f}
 }
 
 func (f folder) weir(args ...string) error {
-	out, err := run(f.t, f.dir, testenv.Weir(f.t), args...)
-	if err != nil {
-		return fmt.Errorf("weir %s: %w\n%s", strings.Join(args, " "), err, out)
-	}
-	return nil
-}
-
-func writeFile(t *testing.T, dir, name, text string) {
-	t.Helper()
-	name = filepath.Join(dir, name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, []byte(text), 0o644)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.Try("", args...)
+	return err
 }
 
 // languageOf gives the language of a file by its extension.
@@ -89,11 +111,11 @@ func (p *page) withHereDocuments() (blocks []block) {
 
 // blockFaults checks the page's blocks of one language.
 func blockFaults(t *testing.T, p *page, language string) (faults []string) {
-	f := folder{t, t.TempDir()}
+	f := newFolder(t)
 	blocks := p.withHereDocuments()
 	for _, b := range blocks {
 		if b.file != "" {
-			writeFile(t, f.dir, b.file, b.text)
+			f.Write(b.file, b.text)
 		}
 	}
 	for _, b := range blocks {
@@ -101,21 +123,21 @@ func blockFaults(t *testing.T, p *page, language string) (faults []string) {
 		switch {
 		case b.language == "yml" && language == "yaml", b.language == "py" && language == "python":
 			err = fmt.Errorf("name the block's language %s, so that it is checked", language)
-		case b.language != language, language == "python" && b.marker == "fragment":
+		case b.valid, b.language != language, language == "python" && b.marker == "fragment":
 		case b.marker == "project" && slices.Contains(walkthroughs, p.path): // it needs the project that the walkthrough creates
 		case language == "yaml":
 			err = f.checkYAML(b)
 		case language == "sql" && b.marker == "job":
-			writeFile(t, f.dir, "block.sql", b.text)
+			f.Write("block.sql", b.text)
 			err = f.weir("check", "--lake", "lake", "block.sql")
 		case b.marker != "":
 			err = fmt.Errorf("unknown marker %q", b.marker)
 		case language == "python":
-			writeFile(t, f.dir, "block.py", b.text)
+			f.Write("block.py", b.text)
 			err = f.weir("dag", "explain", "block.py")
 		default:
 			// :day is the parameter that a DAG gives to its SQL tasks.
-			writeFile(t, f.dir, "block.sql", b.text)
+			f.Write("block.sql", b.text)
 			err = f.weir("sql", "--lake", "lake", "--param", "day=2026-03-01", "-f", "block.sql")
 		}
 		if err != nil {
@@ -161,14 +183,14 @@ func complete(b block) (string, error) {
 
 func (f folder) checkYAML(b block) error {
 	if hasKey(b.text, "project") { // its other files are not on the page
-		_, err := config.Parse(f.dir, []byte(b.text))
+		_, err := config.Parse(f.Dir, []byte(b.text))
 		return err
 	}
 	text, err := complete(b)
 	if err != nil {
 		return err
 	}
-	writeFile(f.t, f.dir, "block.yaml", text)
+	f.Write("block.yaml", text)
 	switch {
 	case strings.HasSuffix(b.file, ".test.yaml"):
 		return f.weir("test", b.file)
@@ -194,9 +216,11 @@ func (f folder) checkYAML(b block) error {
 // reports all mistakes in a file at once, so the rest is valid if that key is the only mistake.
 func (f folder) checkConfiguration(role, text string) error {
 	const unknown = "key-that-prevents-the-start"
-	writeFile(f.t, f.dir, "node.yaml", text+unknown+": true\n")
-	// The command always fails. The variable would override a key of the file.
-	out, _ := run(f.t, f.dir, "env", "-u", "WEIR_JOB_MANAGER", testenv.Weir(f.t), role, "--config", "node.yaml")
+	f.Write("node.yaml", text+unknown+": true\n")
+	// The command always fails. WEIR_JOB_MANAGER would override a key of the file.
+	f.Env = rig.Environ()
+	printed, _ := f.Command(f.Context(), role, "--config", "node.yaml").CombinedOutput()
+	out := string(printed)
 	if strings.Count(out, "node.yaml:") != 1 || !strings.Contains(out, `"`+unknown+`"`) {
 		return fmt.Errorf("weir %s says:\n%s", role, out)
 	}
@@ -227,6 +251,7 @@ func TestBlocksFindMistakes(t *testing.T) {
 				testenv.Program(t, "python3")
 			}
 			p := sample(fmt.Sprintf("~~~%s\n%s\n~~~\n~~~%[1]s\n%[3]s\n~~~", tt.fence, tt.good, tt.bad))
+			markValidFlows(t, p)
 			blocks := p.withHereDocuments()
 			expectFaults(t, blockFaults(t, p, language), p.at(blocks[len(blocks)-1].line))
 		})

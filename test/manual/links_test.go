@@ -53,13 +53,15 @@ func (p *page) anchors() (anchors []string) {
 
 // has reports whether name is a file or a folder of the tree.
 func (tr *tree) has(name string) bool {
-	return name == "." || slices.ContainsFunc(tr.files, func(f string) bool { return f == name || strings.HasPrefix(f, name+"/") })
+	folder := name + "/"
+	return name == "." || slices.ContainsFunc(tr.files, func(f string) bool { return f == name || strings.HasPrefix(f, folder) })
 }
 
 // shownAt returns the page that a reader sees at name: the file itself, or the README of a folder. It may be nil.
 func (tr *tree) shownAt(name string) *page {
+	readme := path.Join(name, "README.md")
 	for _, p := range tr.pages {
-		if p.path == name || p.path == path.Join(name, "README.md") {
+		if p.path == name || p.path == readme {
 			return p
 		}
 	}
@@ -67,7 +69,10 @@ func (tr *tree) shownAt(name string) *page {
 }
 
 func linkFaults(tr *tree) (faults []string) {
-	leadsTo := map[*page][]*page{}
+	leadsTo, anchors := map[*page][]*page{}, map[*page][]string{}
+	for _, p := range tr.pages {
+		anchors[p] = p.anchors()
+	}
 	for _, p := range tr.pages {
 		for _, l := range p.links() {
 			u, err := url.Parse(l.text)
@@ -86,7 +91,7 @@ func linkFaults(tr *tree) (faults []string) {
 			switch {
 			case !tr.has(name):
 				faults = append(faults, p.at(l.number)+"there is no file "+name)
-			case u.Fragment != "" && (target == nil || !slices.Contains(target.anchors(), u.Fragment)):
+			case u.Fragment != "" && !slices.Contains(anchors[target], u.Fragment):
 				faults = append(faults, p.at(l.number)+name+" has no heading #"+u.Fragment)
 			}
 			for _, other := range tr.pages {

@@ -37,6 +37,7 @@ type block struct {
 	file     string // the name in a comment on its first line, if any
 	text     string
 	closed   bool
+	valid    bool // weir has accepted it already
 }
 
 var (

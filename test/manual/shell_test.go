@@ -1,15 +1,13 @@
 package manual
 
 import (
-	"context"
-	"os"
-	"os/exec"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 	"time"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 // patience bounds one command, and the wait for one expected output.
@@ -19,20 +17,7 @@ const patience = time.Minute
 const noCluster = "127.0.0.1:0"
 
 // environment returns that of the test without the user's settings for weir, and with the given cluster.
-func environment(cluster string) []string {
-	env := slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "WEIR_") })
-	return append(env, "WEIR_JOB_MANAGER="+cluster)
-}
-
-// run runs a program in dir and returns its standard output and standard error together.
-func run(t *testing.T, dir, program string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir, cmd.Env = dir, environment(noCluster)
-	out, err := cmd.CombinedOutput()
-	return string(out), err
-}
+func environment(cluster string) []string { return rig.Environ("WEIR_JOB_MANAGER=" + cluster) }
 
 // A command is one simple command of a shell script.
 type command struct {

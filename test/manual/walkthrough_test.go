@@ -2,9 +2,7 @@ package manual
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // walkthroughs are the pages whose commands are run as printed.
@@ -51,7 +50,7 @@ func walk(t *testing.T, p *page) {
 type reader struct {
 	t        *testing.T
 	dir      string
-	bin      string             // holds the wrapper that gives weir dev a free port, and its output
+	bin      string             // holds the wrapper that gives weir dev a free port
 	patience time.Duration      // for a query to print what is expected
 	cluster  string             // address of the REST API
 	stopDev  func()             // presses Ctrl-C in the first terminal, and waits
@@ -69,10 +68,7 @@ if [ "$1" = dev ]; then exec %[1]q "$@" --listen 127.0.0.1:0; fi
 %[1]q "$@"
 }
 `, testenv.Weir(t))
-	if err := os.WriteFile(filepath.Join(r.bin, "weir.sh"), []byte(wrapper), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { r.stopDev() })
+	rig.WriteFile(t, filepath.Join(r.bin, "weir.sh"), wrapper)
 	return r
 }
 
@@ -81,7 +77,7 @@ func (r *reader) follow(p *page) (faults []string) {
 	ran := 0
 	for i, b := range p.blocks {
 		if b.file != "" {
-			writeFile(r.t, r.dir, b.file, b.text)
+			rig.WriteFile(r.t, filepath.Join(r.dir, b.file), b.text)
 		}
 		if b.language != "sh" {
 			continue
@@ -118,7 +114,7 @@ func (r *reader) step(script, want string) error {
 	if slices.ContainsFunc(commands, func(c command) bool { return !r.repeats(c) }) {
 		return once()
 	}
-	return r.poll(once)
+	return r.repeat(500*time.Millisecond, once)
 }
 
 // is reports whether c runs the weir command that the words name.
@@ -128,25 +124,25 @@ func (c command) is(words string) bool {
 }
 
 func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
+	cmd := rig.InGroup(exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script))
 	cmd.Dir = r.dir
 	cmd.Env = append(environment(r.cluster), "BASH_ENV="+filepath.Join(r.bin, "weir.sh"))
 	if r.cluster == noCluster { // or commands would ask it for its lake
 		cmd.Env = append(cmd.Env, "WEIR_LAKE=weir-data/lake")
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = patience
 	return cmd
 }
 
-// poll returns nil as soon as try does, or its last error when the reader's patience is at an end.
-func (r *reader) poll(try func() error) error {
+// repeat returns nil as soon as try does, or its last error when the reader's patience is at an end. The pauses grow to
+// two seconds, because a query starts a process, and may have to wait for several checkpoints.
+func (r *reader) repeat(pause time.Duration, try func() error) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), r.patience)
 	defer cancel()
-	for {
+	for ; ; pause = min(pause*5/4, 2*time.Second) {
 		err := try()
-		if err == nil || clock.Sleep(ctx, clock.Wall(), 100*time.Millisecond) != nil {
+		if err == nil || clock.Sleep(ctx, clock.Wall(), pause) != nil {
 			return err
 		}
 	}
@@ -157,31 +153,17 @@ var restAddress = regexp.MustCompile(`http://(127\.0\.0\.1:\d+)\s`)
 // startDev runs a script that ends in weir dev, in place of the previous one, and waits for the start of its output.
 func (r *reader) startDev(script, want string) error {
 	r.stopDev()
-	log, err := os.Create(filepath.Join(r.bin, "dev.log"))
-	if err != nil {
-		return err
-	}
-	ctx, interrupt := context.WithCancel(r.t.Context())
-	dev := r.shell(ctx, script)
-	dev.Stdout, dev.Stderr = log, log
-	r.stopDev = func() {
-		interrupt()
-		_ = dev.Wait() // it was interrupted
-	}
-	if err := errors.Join(dev.Start(), log.Close()); err != nil {
-		return err
-	}
-	return r.poll(func() error {
-		out, err := os.ReadFile(log.Name())
-		if err != nil {
-			return err
-		}
-		m := restAddress.FindSubmatch(out)
+	dev := rig.Start(r.t, r.shell(context.Background(), script))
+	r.stopDev = func() { _ = dev.Stop(syscall.SIGINT) }
+	r.t.Cleanup(r.stopDev)
+	return r.repeat(20*time.Millisecond, func() error {
+		out := dev.Output()
+		m := restAddress.FindStringSubmatch(out)
 		if m == nil {
 			return fmt.Errorf("weir dev did not start:\n%s", out)
 		}
-		r.cluster = string(m[1])
-		return compareOutput(strings.ReplaceAll(string(out), r.cluster, "127.0.0.1:8081"), want+"…\n")
+		r.cluster = m[1]
+		return compareOutput(strings.ReplaceAll(out, r.cluster, "127.0.0.1:8081"), want+"…\n")
 	})
 }
 
