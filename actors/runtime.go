@@ -12,7 +12,14 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// A Runtime hosts the subtasks of one worker on one protoactor system.
+// system is shared by all runtimes of a process, because creating one allocates 32,768 maps. It has nothing to log:
+// drivers report their own failures, and a message to a stopped subtask is dropped by design.
+var system = sync.OnceValue(func() *actor.ActorSystem {
+	silent := func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }
+	return actor.NewActorSystem(actor.WithLoggerFactory(silent))
+})
+
+// A Runtime hosts the subtasks of one worker.
 type Runtime struct {
 	clock  clock.Clock
 	log    *slog.Logger
@@ -20,8 +27,9 @@ type Runtime struct {
 	system *actor.ActorSystem
 	pool   sync.Pool // of *items
 
-	mu   sync.Mutex
-	open int // attempts not stopped; guarded by mu
+	mu     sync.Mutex
+	open   int  // attempts not stopped; guarded by mu
+	closed bool // guarded by mu
 }
 
 // New returns a runtime without subtasks. It starts no goroutine.
@@ -31,21 +39,21 @@ func New(o RuntimeOptions) *Runtime {
 	o.Executor = cmp.Or[Executor](o.Executor, Goroutines{})
 	return &Runtime{
 		clock: o.Clock, log: o.Log, exec: o.Executor,
-		system: actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return o.Log })),
+		system: system(),
 		pool:   sync.Pool{New: func() any { return new(items) }},
 	}
 }
 
-// Close releases the actor system. Every attempt must have been stopped.
+// Close ends the runtime. Every attempt must have been stopped.
 func (r *Runtime) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.open > 0 {
 		return fmt.Errorf("actors: %d attempts are not stopped: stop them before the runtime", r.open)
 	}
-	if r.system.IsStopped() {
+	if r.closed {
 		return errors.New("actors: the runtime is closed already")
 	}
-	r.system.Shutdown()
+	r.closed = true
 	return nil
 }
