@@ -74,6 +74,7 @@ func opens(t *testing.T, dir string) {
 
 // A first start may end before any of its writes: the next goes on from there.
 func TestFirstStartEndsAnywhere(t *testing.T) {
+	t.Parallel()
 	dir, to := t.TempDir(), t.TempDir()
 	store, err := openStore(filepath.Join(dir, "log.db"))
 	if err != nil {
@@ -110,6 +111,7 @@ func (c *copying) writes() int {
 
 // The file's own first write may arrive in part, or as zeros after a power cut.
 func TestFirstPagesAreTorn(t *testing.T) {
+	t.Parallel()
 	path := filepath.Join(t.TempDir(), "whole")
 	db, err := bbolt.Open(path, 0o600, nil)
 	if err != nil {

@@ -92,6 +92,7 @@ func TestMachines(t *testing.T) {
 // A log with entries for a machine that a newer weir has is not applied in part: it is
 // refused by name, from the log and from a snapshot.
 func TestUnknownMachine(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	newer := NewMachines(new(lines))
 	newer.Add("dreams", new(lines))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // lines is a machine that keeps its entries. Its answers are their numbers.
@@ -51,6 +52,7 @@ func (l *lines) read() []string {
 // What was appended by many at a time is applied once each, in one order that the next
 // process replays, from a snapshot and from the log behind it; terms grow.
 func TestLogReplays(t *testing.T) {
+	t.Parallel()
 	const rounds, writers, each = 3, 4, 10
 	dir := t.TempDir()
 	var want []string
@@ -132,15 +134,10 @@ func TestFullDisk(t *testing.T) {
 	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	for tries := 0; ; tries++ {
-		if _, err = l.Append(entry); err == nil {
-			break
-		}
-		if tries == 100 {
-			t.Fatalf("there is room again, yet: %v", err)
-		}
-		clock.Sleep(t.Context(), clock.Wall(), 50*time.Millisecond)
-	}
+	testenv.Within(t, 20*time.Second, "an append when there is room again", func() error {
+		_, err := l.Append(entry)
+		return err
+	})
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -151,6 +148,7 @@ func TestFullDisk(t *testing.T) {
 
 // A log that another process has open is refused and not waited for.
 func TestLogIsLocked(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	l, err := OpenLog(t.Context(), LogOptions{Dir: dir}, &lines{})
 	if err != nil {

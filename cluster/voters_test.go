@@ -87,6 +87,7 @@ func (v voter) close(t *testing.T) {
 // A log that one voter kept goes on over three, loses its leader and has every entry; a
 // folder of before there were several opens as the first of them.
 func TestVoters(t *testing.T) {
+	t.Parallel()
 	dirs := []string{t.TempDir(), t.TempDir(), t.TempDir()}
 	alone, err := OpenLog(t.Context(), LogOptions{Dir: dirs[0]}, &lines{})
 	if err != nil {

@@ -59,6 +59,7 @@ func TestAlerts(t *testing.T) {
 
 // A channel that cannot work keeps the cluster from starting, with the name of its setting.
 func TestWrongChannel(t *testing.T) {
+	t.Parallel()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Settings: map[string]string{"alerts.ops.slack": "ops"}})
 	if err == nil || !strings.Contains(err.Error(), "alerts.ops.slack: want a URL") {
 		t.Errorf("got %v", err)
@@ -70,6 +71,7 @@ func TestWrongChannel(t *testing.T) {
 
 // A DAG names only channels that there are.
 func TestUnknownChannel(t *testing.T) {
+	t.Parallel()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t)})
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 // A task asks the cluster as who submitted its DAG, wherever it runs; when the token of that user
 // is revoked, his DAGs do no more.
 func TestTasksAskAsTheirSubmitter(t *testing.T) {
+	t.Parallel()
 	for name, here := range map[string]bool{"in the same process": true, "on a task manager": false} {
 		t.Run(name, func(t *testing.T) {
 			o := Options{Dir: t.TempDir(), Secret: "sesame", Slots: -1, TaskManagers: "127.0.0.1:0", Log: testLog(t)}
@@ -73,6 +74,7 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 
 // A task manager asks the job manager that it works for, though one of another cluster is known and answers.
 func TestOwnJobManagerIsAsked(t *testing.T) {
+	t.Parallel()
 	own := newCouncil(t, 1, nil)
 	defer own.close()
 	own.leader()

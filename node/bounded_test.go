@@ -17,6 +17,7 @@ import (
 // A bounded run of a job without an end reads what there is, and finishes; one that can have no
 // end is refused.
 func TestBoundedRun(t *testing.T) {
+	t.Parallel()
 	const n = 500
 	type cart struct {
 		User  string

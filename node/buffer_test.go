@@ -24,6 +24,7 @@ import (
 // Rows of files that are gone wait on the disk, encrypted, while their sink is away, also through a kill; then it gets
 // each once.
 func TestRowsWaitOnDisk(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	got, away := map[int]int{}, true
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
 )
@@ -22,6 +22,7 @@ import (
 // Rows whose calls are under way when the cluster stops are called for again by the
 // next one: each answer arrives once.
 func TestCallsUnderWayAtStop(t *testing.T) {
+	t.Parallel()
 	const n, first = 3000, 1000
 	out := t.TempDir()
 	var may atomic.Int64 // calls for numbers below it return
@@ -61,10 +62,11 @@ func TestCallsUnderWayAtStop(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		if until == first {
 			_, err = c.Run(ctx, RunRequest{Pack: "double", Parallelism: 2, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
-			for err == nil && len(lines()) < 100 {
-				err = clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond)
+			if err != nil {
+				t.Fatal(err)
 			}
-			err = errors.Join(err, c.Suspend(ctx))
+			testenv.Eventually(t, "100 lines", func() bool { return len(lines()) >= 100 })
+			err = c.Suspend(ctx)
 		} else {
 			err = c.Wait(ctx, 5*time.Millisecond, nil)
 		}

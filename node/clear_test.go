@@ -9,6 +9,7 @@ import (
 
 // After a change of its DAG, a cleared SQL task gets a new idempotency key unless that could duplicate rows.
 func TestClearRunAfterChange(t *testing.T) {
+	t.Parallel()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)

@@ -113,6 +113,7 @@ func start(t *testing.T, dir, addr string, log *slog.Logger) *Cluster {
 // A bounded job from Kafka through keyed actors to Delta finishes with every event
 // counted once.
 func TestBoundedJobFinishes(t *testing.T) {
+	t.Parallel()
 	const n = 20_000
 	addr, dir := broker(t, n), t.TempDir()
 	c := start(t, dir, addr, testLog(t))
@@ -155,6 +156,7 @@ func tableRows(t *testing.T, dir string) int64 {
 // A job that was suspended resumes from its checkpoint with the next cluster, and
 // so does one whose cluster just closed; neither loses nor doubles a row.
 func TestResume(t *testing.T) {
+	t.Parallel()
 	const n = 4_000
 	addr, dir, log := broker(t, n), t.TempDir(), testLog(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

@@ -30,6 +30,7 @@ func runDAGOnce(t *testing.T, c *Cluster, dag, run string, parameters map[string
 // Tasks get the secrets that their DAG names, also by way of a result. Data that looks like a name stays text,
 // and no result is stored with a secret in it.
 func TestOnlyTheDAGNamesSecrets(t *testing.T) {
+	t.Parallel()
 	dir, secrets := t.TempDir(), t.TempDir()
 	if err := os.WriteFile(filepath.Join(secrets, "db"), []byte("swordfish"), 0o600); err != nil {
 		t.Fatal(err)
@@ -71,6 +72,7 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 
 // A cluster that requires it runs the processes only of DAGs that a signer signed, whenever those were submitted.
 func TestSignedDAGs(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	trusted, err := pack.NewKey(at("trusted"))

@@ -70,7 +70,7 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 	}
 	await := func(pattern string) (match []string) {
 		t.Helper()
-		waitFor(t, pattern, func() bool {
+		testenv.Eventually(t, pattern, func() bool {
 			text, _ := logOf(t.Context(), t, c, "")
 			match = regexp.MustCompile(pattern).FindStringSubmatch(text)
 			return match != nil
@@ -79,7 +79,7 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 	}
 	await(`node=a attempt=1 source=worker msg=".* by log"`)
 	await(`node=b attempt=1 source=worker msg=".* WARN by slog"`)
-	waitFor(t, "the job to run", func() bool { i := c.Jobs.Jobs()[0]; return i.Phase == fsm.Running && len(i.Shares) == 2 })
+	testenv.Eventually(t, "the job to run", func() bool { i := c.Jobs.Jobs()[0]; return i.Phase == fsm.Running && len(i.Shares) == 2 })
 	got, err := c.Profile(t.Context(), c.Jobs.Jobs()[0], api.ProfileRequest{Kinds: control.ProfileKinds(), Duration: 50 * time.Millisecond})
 	nodes := got.Nodes
 	if err != nil || len(nodes) != 2 {
@@ -122,6 +122,7 @@ func TestLogsAndProfilesOfWorkers(t *testing.T) {
 
 // A node that is too old, or does not answer, is named. One that does not exist is refused.
 func TestNodesThatCannotBeAsked(t *testing.T) {
+	t.Parallel()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(1 << 40)}})
 	if err != nil {
 		t.Fatal(err)
@@ -133,7 +134,7 @@ func TestNodesThatCannotBeAsked(t *testing.T) {
 		t.Fatal(err)
 	}
 	var info jobmanager.Info
-	waitFor(t, "the job to run", func() bool { info = c.Jobs.Jobs()[0]; return len(info.Shares) == 2 })
+	testenv.Eventually(t, "the job to run", func() bool { info = c.Jobs.Jobs()[0]; return len(info.Shares) == 2 })
 	got, err := c.Profile(t.Context(), info, api.ProfileRequest{Kinds: []string{"goroutine"}})
 	nodes := got.Nodes
 	if err != nil || len(nodes) != 2 || !nodes[0].Shared || len(nodes[0].Profiles) != 1 || !strings.Contains(nodes[1].Error, "older weir") {

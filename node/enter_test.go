@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // lose ends a job manager and removes its folder. The next that starts has its address.
@@ -48,10 +50,11 @@ func (c *council) refuses(name, want string) {
 
 // The job manager that began a cluster loses its folder. With --join or without, it begins no second one.
 func TestFirstLosesItsFolder(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 3, nil)
 	defer func() { c.close() }()
 	list, cluster := c.addresses(), c.all[0].log.Self().Cluster
-	waitFor(t, "the store names all", func() bool {
+	testenv.Eventually(t, "the store names all", func() bool {
 		lines, _ := os.ReadFile(filepath.Join(c.dir, "checkpoints", sharedManagers))
 		return len(strings.Fields(string(lines))) == 3
 	})
@@ -61,8 +64,8 @@ func TestFirstLosesItsFolder(t *testing.T) {
 	c.refuses("0", "say --join 127.0.0.1:")
 	c.join = list
 	c.refuses("0", "say weir nodes remove node-1 and start it again")
-	waitFor(t, "its name is taken out", func() bool { at, _ := c.leader(); return c.all[at].RemoveJobManager("node-1") == nil })
-	waitFor(t, "all know it", func() bool { return len(c.all[0].others())+len(c.all[1].others()) == 2 })
+	testenv.Eventually(t, "its name is taken out", func() bool { at, _ := c.leader(); return c.all[at].RemoveJobManager("node-1") == nil })
+	testenv.Eventually(t, "all know it", func() bool { return len(c.all[0].others())+len(c.all[1].others()) == 2 })
 	j, err := c.start("0", "")
 	if err != nil {
 		t.Fatal(err)
@@ -70,12 +73,13 @@ func TestFirstLosesItsFolder(t *testing.T) {
 	if c.all = append(c.all, j); j.log.Self().Cluster != cluster {
 		t.Fatalf("it is in cluster %s, the others in %s", j.log.Self().Cluster, cluster)
 	}
-	waitFor(t, "it follows", j.log.KeepsUp)
+	testenv.Eventually(t, "it follows", j.log.KeepsUp)
 }
 
 // The first of a list begins without the others only in a store that no cluster has used. In one that was, it does
 // when they have lost their folders, too.
 func TestAllLoseTheirFolders(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 1, nil)
 	defer func() { c.close() }()
 	c.leader()

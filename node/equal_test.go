@@ -218,6 +218,7 @@ func wayOf(seed uint64) way {
 // However a job is run, it says the same in the end, and that is what the simple executor of
 // package streamtest says. WEIR_WAYS tells in how many ways it is run; 4, with fewer orders.
 func TestEveryWaySaysTheSame(t *testing.T) {
+	t.Parallel()
 	ways, orders := 4, 3000
 	if n, err := strconv.Atoi(os.Getenv("WEIR_WAYS")); err == nil {
 		ways, orders = n, 12_000

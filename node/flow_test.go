@@ -17,6 +17,7 @@ import (
 // A flow moves files of a spool folder as they are: they are in the other folder when the job is
 // finished, and only there.
 func TestFlowMovesFiles(t *testing.T) {
+	t.Parallel()
 	in, out := t.TempDir(), t.TempDir()
 	want := map[string]string{"a.bin": "\x00\xff\r\n", "b.log": strings.Repeat("no line end", 100_000), "small": "x"}
 	for name, text := range want {
@@ -61,6 +62,7 @@ sink: {files: {path: "OUT", as: whole}}
 
 // The parts of an answer are the records of a flow.
 func TestFlowReadsItems(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, `{"items": [{"sku": "a", "price": "1.50"}, {"sku": "b", "price": 2}]}`)
 	}))

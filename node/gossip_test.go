@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A task manager that knows one member, whatever that is, finds the job manager that leads,
 // also when all that it ever heard of are replaced.
 func TestJobManagersAreReplaced(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 1, nil)
 	defer func() { c.close() }()
 	_, lead := c.leader()
@@ -41,9 +43,9 @@ func TestJobManagersAreReplaced(t *testing.T) {
 		}
 	}
 	join("a", c.all[0].Address())
-	waitFor(t, "a task manager that knows the job manager", there("a"))
+	testenv.Eventually(t, "a task manager that knows the job manager", there("a"))
 	join("b", lead.members.List()[0].Rows)
-	waitFor(t, "one that knows the other", there("a", "b"))
+	testenv.Eventually(t, "one that knows the other", there("a", "b"))
 
 	for i := range 2 {
 		j, err := c.start(fmt.Sprint("new", i), "")
@@ -52,7 +54,7 @@ func TestJobManagersAreReplaced(t *testing.T) {
 		}
 		c.all = append(c.all, j)
 	}
-	waitFor(t, "all vote", func() bool {
+	testenv.Eventually(t, "all vote", func() bool {
 		voters, err := c.all[0].JobManagers()
 		return err == nil && len(voters) == 3 && !slices.ContainsFunc(voters, func(v cluster.Voter) bool { return v.Standby })
 	})
@@ -61,5 +63,5 @@ func TestJobManagersAreReplaced(t *testing.T) {
 	}
 	c.all = c.all[1:]
 	_, lead = c.leader()
-	waitFor(t, "both are with the next one", there("a", "b"))
+	testenv.Eventually(t, "both are with the next one", there("a", "b"))
 }

@@ -49,7 +49,7 @@ func (a *arrivals) since(t *testing.T, keys int) (moved int) {
 		before[k] = a.rows[int64(k)]
 	}
 	a.mu.Unlock()
-	waitFor(t, "rows of all keys", func() bool {
+	testenv.Eventually(t, "rows of all keys", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		for k, n := range before {
@@ -99,7 +99,7 @@ func TestKeysThatStayKeepTheirMemory(t *testing.T) {
 		if err := tt.do(); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the next attempt", func() bool { i := c.Jobs.Jobs()[0]; return i.Attempt > before && i.Phase == fsm.Running })
+		testenv.Eventually(t, "the next attempt", func() bool { i := c.Jobs.Jobs()[0]; return i.Attempt > before && i.Phase == fsm.Running })
 		if moved := float64(book.since(t, keys)) / keys; moved < tt.moves-0.1 || moved > tt.moves+0.1 {
 			t.Errorf("%s: %.2f of the keys came into another memory, want about %.2f", tt.name, moved, tt.moves)
 		}

@@ -22,6 +22,7 @@ import (
 // Pages of a server that answers badly now and then become lines of files, each item
 // once, and the job ends by itself.
 func TestPagesToFiles(t *testing.T) {
+	t.Parallel()
 	const pages, each = 5, 300
 	asked := 0
 	server := httptest.NewServer(nethttp.HandlerFunc(func(w nethttp.ResponseWriter, r *nethttp.Request) {

@@ -58,7 +58,7 @@ func newCouncil(t *testing.T, n int, jobs map[string]Build) *council {
 		}
 		c.all = append(c.all, j)
 	}
-	waitFor(t, "all vote", func() bool {
+	testenv.Eventually(t, "all vote", func() bool {
 		voters, err := c.all[0].JobManagers()
 		for _, v := range voters {
 			err = cmp.Or(err, map[bool]error{true: context.Canceled}[v.Standby])
@@ -93,7 +93,7 @@ func (c *council) close() {
 func (c *council) leader() (int, *Cluster) {
 	c.t.Helper()
 	at, lead := 0, (*Cluster)(nil)
-	waitFor(c.t, "a job manager leads", func() bool {
+	testenv.Eventually(c.t, "a job manager leads", func() bool {
 		for i, j := range c.all {
 			if l := j.Leads(); l != nil {
 				at, lead = i, l
@@ -107,6 +107,7 @@ func (c *council) leader() (int, *Cluster) {
 // A job goes on while task managers are drained, it is rescaled and the job manager that
 // leads leaves; every job manager answers users, and every row counts once.
 func TestJobManagers(t *testing.T) {
+	t.Parallel()
 	const n = 60_000
 	c := newCouncil(t, 3, map[string]Build{"count": func(g *stream.Graph) error { // for some seconds
 		return counts(stream.Read(g, "events", gen.Sequence(n, func(i int64) event { return event{User: string(rune('a' + i%8)), Price: i} }, gen.Rate(6000), gen.Splits(4))))
@@ -126,18 +127,18 @@ func TestJobManagers(t *testing.T) {
 			}
 		}()
 	}
-	waitFor(t, "three task managers", func() bool { return len(lead.Jobs.Nodes()) == 3 })
+	testenv.Eventually(t, "three task managers", func() bool { return len(lead.Jobs.Nodes()) == 3 })
 	id, err := lead.Run(t.Context(), RunRequest{Pack: "count", Parallelism: 2, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 100 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	info := func() jobmanager.Info { i, _ := lead.Jobs.Job(string(id)); return i }
-	waitFor(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
+	testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
 
 	if err := lead.Jobs.DrainNode("a", false); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "nothing runs on a", func() bool {
+	testenv.Eventually(t, "nothing runs on a", func() bool {
 		on := ""
 		for node, n := range lead.Jobs.Subtasks() {
 			on += strings.Repeat(node[:1], n)
@@ -153,12 +154,12 @@ func TestJobManagers(t *testing.T) {
 	if err := lead.Jobs.DrainNode("b", true); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "it runs", func() bool { return info().Phase == fsm.Running })
-	waitFor(t, "it is rescaled", func() bool { // not while it leaves a task manager
+	testenv.Eventually(t, "it runs", func() bool { return info().Phase == fsm.Running })
+	testenv.Eventually(t, "it is rescaled", func() bool { // not while it leaves a task manager
 		_, err := lead.Jobs.Rescale(t.Context(), id, 4)
 		return err == nil
 	})
-	waitFor(t, "it runs at four", func() bool { return info().Phase == fsm.Running && info().Plan.Chains[0].Parallelism == 4 })
+	testenv.Eventually(t, "it runs at four", func() bool { return info().Phase == fsm.Running && info().Plan.Chains[0].Parallelism == 4 })
 
 	before := info()
 	left := c.all[at]
@@ -167,7 +168,7 @@ func TestJobManagers(t *testing.T) {
 	}
 	c.all = append(c.all[:at:at], c.all[at+1:]...)
 	at, lead = c.leader()
-	waitFor(t, "a checkpoint of the next job manager", func() bool {
+	testenv.Eventually(t, "a checkpoint of the next job manager", func() bool {
 		i := info()
 		return len(i.Epochs) > 0 && i.Epochs[len(i.Epochs)-1].Term == lead.Jobs.Term()
 	})
@@ -182,7 +183,7 @@ func TestJobManagers(t *testing.T) {
 			t.Errorf("a job manager answers %d %q, want %q", w.Code, w.Body, want)
 		}
 	}
-	waitFor(t, "the end", func() bool { return info().Phase.Terminal() })
+	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
 	if i := info(); i.Phase != fsm.Finished {
 		t.Fatalf("the job is %s: %s", i.Phase, i.Reason)
 	}
@@ -193,6 +194,7 @@ func TestJobManagers(t *testing.T) {
 
 // Who would lead the cluster in another way is not let in.
 func TestJobManagerIsRefused(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 1, nil)
 	defer c.close()
 	if j, err := c.start("other", t.TempDir()); err == nil || !strings.Contains(err.Error(), "give all of them the same --checkpoints") {
@@ -209,6 +211,7 @@ func TestJobManagerIsRefused(t *testing.T) {
 
 // What the leader answers without reading a long body reaches who asked another job manager.
 func TestEarlyAnswerIsPassedOn(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 3, nil)
 	defer c.close()
 	for range testenv.Size(3, 20) {

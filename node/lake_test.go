@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -60,6 +60,7 @@ func goldJob(g *stream.Graph) error {
 // Three jobs that read each other's tables add up, although the cluster goes away while
 // they run. The last has no lag: rows of one time stand in many files, and none is late.
 func TestTablesInChain(t *testing.T) {
+	t.Parallel()
 	dir, log := t.TempDir(), testLog(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
@@ -77,18 +78,11 @@ func TestTablesInChain(t *testing.T) {
 		}
 		return c
 	}
-	until := func(what string, done func() bool) {
-		t.Helper()
-		for !done() {
-			if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
-				t.Fatalf("%s: %v", what, err)
-			}
-		}
-	}
+
 	c := open()
 	run(c, "bronze")
 	run(c, "silver")
-	until("some rows are in silver", func() bool { return rowsIn(t, dir, "silver") > 0 })
+	testenv.Eventually(t, "some rows are in silver", func() bool { return rowsIn(t, dir, "silver") > 0 })
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -98,9 +92,9 @@ func TestTablesInChain(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	until("all rows are in silver", func() bool { return rowsIn(t, dir, "silver") >= sales/shops*(shops-1) })
+	testenv.Eventually(t, "all rows are in silver", func() bool { return rowsIn(t, dir, "silver") >= sales/shops*(shops-1) })
 	run(c, "gold")
-	until("the last job ends", func() bool {
+	testenv.Eventually(t, "the last job ends", func() bool {
 		for _, i := range c.Jobs.Jobs() {
 			if i.Pipeline == "gold" && i.Phase == fsm.Finished {
 				return true
@@ -152,6 +146,7 @@ func rowsIn(t *testing.T, dir, name string) int64 {
 
 // A stream of changes becomes a table with one row for each key, over a restart of the cluster.
 func TestUpsertJob(t *testing.T) {
+	t.Parallel()
 	const rows, keys = 40_000, 500
 	type change struct {
 		ID, Version int64
@@ -200,11 +195,7 @@ func runUntil(ctx context.Context, t *testing.T, opts Options, pack string, para
 			t.Fatal(err)
 		}
 	}
-	for !done(c.Jobs.Jobs()[0]) {
-		if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.Eventually(t, "the job", func() bool { return done(c.Jobs.Jobs()[0]) })
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}

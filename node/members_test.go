@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -43,17 +42,6 @@ func taskManagerWith(t *testing.T, c *Cluster, o TaskManagerOptions) (kill func(
 	return kill
 }
 
-func waitFor(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	for !ok() {
-		if clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond) != nil {
-			t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
 // steadyJob counts n events, 8,000 a second: it runs for as long as a test needs on any
 // machine.
 func steadyJob(n int64) Build {
@@ -65,6 +53,7 @@ func steadyJob(n int64) Build {
 // A job over several task managers counts every event once, though one of them dies
 // while it runs and another takes its place.
 func TestTaskManagerIsLost(t *testing.T) {
+	t.Parallel()
 	const n = 20_000
 	dir, log := t.TempDir(), testLog(t)
 	c, err := Start(t.Context(), Options{Dir: dir, Log: log, Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(n)}})
@@ -84,15 +73,15 @@ func TestTaskManagerIsLost(t *testing.T) {
 	}
 	taskManager(t, c, "a", 2)
 	kill := taskManager(t, c, "b", 2)
-	waitFor(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
+	testenv.Eventually(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
 	if _, err := c.Run(t.Context(), request); err != nil {
 		t.Fatal(err)
 	}
 	info := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
-	waitFor(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
+	testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
 	kill()
 	taskManager(t, c, "c", 2)
-	waitFor(t, "the end", func() bool { return info().Phase.Terminal() })
+	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
 	if i := info(); i.Phase != fsm.Finished || i.Restarts == 0 {
 		t.Fatalf("the job is %s after %d restarts: %s", i.Phase, i.Restarts, i.Reason)
 	}
@@ -115,12 +104,12 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 		}
 		taskManager(t, c, "a", 2)
 		kill := taskManager(t, c, "b", 2)
-		waitFor(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
+		testenv.Eventually(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
 		if _, err := c.Run(t.Context(), RunRequest{Pack: "count", Parallelism: 4, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}}); err != nil {
 			t.Fatal(err)
 		}
 		info := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
-		waitFor(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
+		testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
 		before := info()
 		o.TaskManagers, _ = c.Members()
 		if err := c.Close(); err != nil {
@@ -135,14 +124,14 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 		if lost {
 			taskManager(t, c, "c", 2)
 		}
-		waitFor(t, "a checkpoint of the next job manager", func() bool {
+		testenv.Eventually(t, "a checkpoint of the next job manager", func() bool {
 			epochs := info().Epochs // it loses old ones meanwhile
 			return epochs[len(epochs)-1].Term > before.Epochs[0].Term
 		})
 		if now := info(); (now.Attempt != before.Attempt) != lost {
 			t.Errorf("lost %v: attempt %d after %d: %s", lost, now.Attempt, before.Attempt, now.Reason)
 		}
-		waitFor(t, "the end", func() bool { return info().Phase.Terminal() })
+		testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
 		if i := info(); i.Phase != fsm.Finished {
 			t.Fatalf("the job is %s: %s", i.Phase, i.Reason)
 		}
@@ -158,6 +147,7 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 // A task manager that cannot start a job's code is left out while others have room, and is
 // named to users when none has.
 func TestTaskManagerCannotStartJob(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(100)}})
 	if err != nil {
@@ -166,7 +156,7 @@ func TestTaskManagerCannotStartJob(t *testing.T) {
 	defer c.Close()
 	taskManagerWith(t, c, TaskManagerOptions{Name: "lame", Slots: 2})
 	kill := taskManager(t, c, "sound", 2)
-	waitFor(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
+	testenv.Eventually(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
 	request := RunRequest{Pack: "count", Parallelism: 2}
 	info := func(id dataflow.JobID) jobmanager.Info {
 		i, err := c.Jobs.Job(string(id))
@@ -179,17 +169,17 @@ func TestTaskManagerCannotStartJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the end", func() bool { return info(id).Phase.Terminal() })
+	testenv.Eventually(t, "the end", func() bool { return info(id).Phase.Terminal() })
 	if i := info(id); i.Phase != fsm.Finished || i.Restarts != 0 || len(i.Failures) != 1 || !strings.Contains(i.Failures[0].Reason, "lame.") {
 		t.Errorf("the job is %s after %d restarts: %+v", i.Phase, i.Restarts, i.Failures)
 	}
 	kill()
-	waitFor(t, "one task manager", func() bool { _, all := c.Members(); return len(all) == 1 })
+	testenv.Eventually(t, "one task manager", func() bool { _, all := c.Members(); return len(all) == 1 })
 	request.Name = "again"
 	if id, err = c.Run(t.Context(), request); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the first failure", func() bool { return info(id).Reason != "" })
+	testenv.Eventually(t, "the first failure", func() bool { return info(id).Reason != "" })
 	if why := info(id).Reason; !strings.HasPrefix(why, "lame.") || !strings.Contains(why, "cannot start the job, and no other") || !strings.HasSuffix(why, "start another task manager") {
 		t.Errorf("users read %q", why)
 	}

@@ -43,11 +43,11 @@ func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(
 			t.Error(err)
 		}
 	})
-	self := func(string) ([]string, error) { exe, err := os.Executable(); return []string{exe}, err }
+	self := workerCommand("WEIR_TEST_JOB=" + name)
 	return c, func(name string, slots int) func() {
 		_, before := c.Members()
 		kill := taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: slots, Jobs: c.opts.Jobs, command: self})
-		waitFor(t, name, func() bool { _, all := c.Members(); return len(all) > len(before) })
+		testenv.Eventually(t, name, func() bool { _, all := c.Members(); return len(all) > len(before) })
 		return kill
 	}
 }
@@ -56,7 +56,6 @@ func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(
 // ran, on a task manager that was idle, and beside those of one that runs on. No row is lost or doubled.
 func TestLostSubtasksRestartAlone(t *testing.T) {
 	testenv.Part(t, "full-size", "race")
-	t.Setenv("WEIR_TEST_JOB", "copy")
 	out := t.TempDir()
 	c, join := withProcesses(t, "copy", copyJob)
 	join("a", 4)
@@ -87,9 +86,9 @@ func TestLostSubtasksRestartAlone(t *testing.T) {
 		}
 		return pids
 	}
-	waitFor(t, "rows of all splits", func() bool { w := writers(); return !slices.ContainsFunc(w[:], func(p []int) bool { return p == nil }) })
+	testenv.Eventually(t, "rows of all splits", func() bool { w := writers(); return !slices.ContainsFunc(w[:], func(p []int) bool { return p == nil }) })
 	tasks := c.Jobs.SubtasksOf
-	waitFor(t, "reports", func() bool { return len(tasks(id)) == 12 })
+	testenv.Eventually(t, "reports", func() bool { return len(tasks(id)) == 12 })
 	var ofB int // a split that b reads
 	for _, s := range tasks(id) {
 		if strings.HasPrefix(s.Node, "b.") {
@@ -97,7 +96,7 @@ func TestLostSubtasksRestartAlone(t *testing.T) {
 		}
 	}
 	goesOn := func(what string, processes int) {
-		waitFor(t, what, func() bool { return len(writers()[ofB]) == processes })
+		testenv.Eventually(t, what, func() bool { return len(writers()[ofB]) == processes })
 	}
 	if err := syscall.Kill(writers()[ofB][0], syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -108,7 +107,7 @@ func TestLostSubtasksRestartAlone(t *testing.T) {
 	goesOn("another task manager", 3)
 	killC()
 	goesOn("the one that is left", 4)
-	waitFor(t, "its reports alone", func() bool {
+	testenv.Eventually(t, "its reports alone", func() bool {
 		return len(tasks(id)) == 12 && !slices.ContainsFunc(tasks(id), func(s jobmanager.SubtaskInfo) bool { return !strings.HasPrefix(s.Node, "a.") })
 	})
 	if _, err := c.Jobs.Stop(t.Context(), id, false); err != nil {
@@ -147,7 +146,6 @@ func spanJob(g *stream.Graph) error {
 // counts have no gap and none twice, and the other region, beside it in a process that lives, reads no row again.
 func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
 	testenv.Part(t, "full-size", "race")
-	t.Setenv("WEIR_TEST_JOB", "span")
 	out := t.TempDir()
 	c, join := withProcesses(t, "span", spanJob)
 	kill := map[string]func(){"a": join("a", 2), "b": join("b", 2), "c": join("c", 2)}
@@ -164,7 +162,7 @@ func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
 		}
 		return by
 	}
-	waitFor(t, "rows of three processes, and which is to live", func() bool {
+	testenv.Eventually(t, "rows of three processes, and which is to live", func() bool {
 		for _, s := range c.Jobs.SubtasksOf(id) {
 			if s.Subtask.Chain == "numbers" {
 				delete(kill, s.Node[:1])
@@ -180,14 +178,14 @@ func TestRegionOnSeveralNodesRestartsAlone(t *testing.T) {
 			break
 		}
 	}
-	waitFor(t, "rows of another process", func() bool { return len(said("wide")) == 4 })
+	testenv.Eventually(t, "rows of another process", func() bool { return len(said("wide")) == 4 })
 	killD := join("d", 1)
 	kill[slices.Sorted(maps.Keys(kill))[0]]()
-	waitFor(t, "rows of another task manager", func() bool { return len(said("wide")) == 5 })
+	testenv.Eventually(t, "rows of another task manager", func() bool { return len(said("wide")) == 5 })
 	killD() // one that has a part of the region takes more
-	waitFor(t, "the third restart", func() bool { return c.Jobs.Jobs()[0].Restarts == 3 })
+	testenv.Eventually(t, "the third restart", func() bool { return c.Jobs.Jobs()[0].Restarts == 3 })
 	before := len(linesIn(t, filepath.Join(out, "wide")))
-	waitFor(t, "rows of those that are left", func() bool { return len(linesIn(t, filepath.Join(out, "wide"))) > before+2000 })
+	testenv.Eventually(t, "rows of those that are left", func() bool { return len(linesIn(t, filepath.Join(out, "wide"))) > before+2000 })
 	if _, err := c.Jobs.Stop(t.Context(), id, false); err != nil {
 		t.Fatal(err)
 	}

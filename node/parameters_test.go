@@ -6,11 +6,13 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 )
 
 // A job that follows an ended one keeps its parameters, unless it is told otherwise or no longer has them.
 func TestParametersOutliveTheirJob(t *testing.T) {
+	t.Parallel()
 	reading := func(names ...string) Build {
 		return func(g *stream.Graph) error {
 			for _, name := range names {
@@ -46,6 +48,6 @@ func TestParametersOutliveTheirJob(t *testing.T) {
 		if err := c.Jobs.Cancel(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		waitFor(t, "the end of the job", func() bool { return c.Jobs.Live("p") == nil })
+		testenv.Eventually(t, "the end of the job", func() bool { return c.Jobs.Live("p") == nil })
 	}
 }

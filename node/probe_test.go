@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
 )
@@ -41,6 +41,7 @@ func numbers[T any](row func(int64) T, more func(*stream.Graph)) Build {
 // A running job is not stopped for a version that could not begin: the tables and topics of that
 // are looked at before, and what is refused is said by a plan and by an upgrade.
 func TestUpgradeLooksFirst(t *testing.T) {
+	t.Parallel()
 	plain := func(i int64) number { return number{i} }
 	jobs := map[string]Build{
 		"v1":     numbers(plain, nil),
@@ -64,11 +65,7 @@ func TestUpgradeLooksFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for rowsIn(t, c.opts.Dir, "numbers") == 0 {
-		if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.Eventually(t, "the first rows", func() bool { return rowsIn(t, c.opts.Dir, "numbers") > 0 })
 	before, err := c.Jobs.Job(string(id))
 	if err != nil {
 		t.Fatal(err)
@@ -103,6 +100,7 @@ func TestUpgradeLooksFirst(t *testing.T) {
 
 // The next version is looked at with its secrets, and one that no node has keeps the job as it is.
 func TestUpgradeHasSecrets(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "table"), []byte("numbers"), 0o600); err != nil {
 		t.Fatal(err)
@@ -122,11 +120,7 @@ func TestUpgradeHasSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for rowsIn(t, c.opts.Dir, "numbers") == 0 {
-		if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.Eventually(t, "the first rows", func() bool { return rowsIn(t, c.opts.Dir, "numbers") > 0 })
 	if _, err := c.Upgrade(ctx, RunRequest{Pack: "v2", Params: map[string]string{"table": "secret:none"}}, string(id)); err == nil || !strings.Contains(err.Error(), "secret") {
 		t.Errorf("with a secret that is not there: %v", err)
 	}
@@ -151,6 +145,7 @@ func tallying(name string) Build {
 // The next version takes over what the running one holds, whichever made the newest checkpoint. What was
 // given up once is no loss any more.
 func TestUpgradeIsJudgedByWhatRuns(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Jobs: map[string]Build{"a": tallying("a"), "b": tallying("b")}})
@@ -165,16 +160,13 @@ func TestUpgradeIsJudgedByWhatRuns(t *testing.T) {
 	}
 	runs := func() {
 		t.Helper()
-		for {
+		testenv.Eventually(t, "the job to run", func() bool {
 			j, err := c.Jobs.Job(string(id))
 			if err != nil || j.Phase.Terminal() {
 				t.Fatalf("the job is %s: %s: %v", j.Phase, j.Reason, err)
-			} else if j.Phase == fsm.Running {
-				return
-			} else if err := clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond); err != nil {
-				t.Fatal(err)
 			}
-		}
+			return j.Phase == fsm.Running
+		})
 	}
 	for _, step := range []struct {
 		when, pack, lost string

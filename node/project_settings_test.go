@@ -39,7 +39,7 @@ func TestJobKeepsItsOwnConnections(t *testing.T) {
 	runs := func(what string) {
 		t.Helper()
 		began := clock.Wall().Now()
-		waitFor(t, what, func() bool {
+		testenv.Eventually(t, what, func() bool {
 			i, err := c.Jobs.Job("forever")
 			return err == nil && i.Phase == fsm.Running && maps.Equal(i.Settings, own) &&
 				slices.ContainsFunc(i.Checkpoints, func(s checkpoint.Stat) bool { return s.Started.After(began) })

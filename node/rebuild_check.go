@@ -11,10 +11,10 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -51,7 +51,7 @@ func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 // has the letters of other jobs. It gets the job's letters again, as when a view is rebuilt.
 func (r rebuild) keepsLetters(op *dataflow.Operator) bool {
 	table := r.c.tableOf(op)
-	return exec.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
+	return model.IsQueue(op) && (table == "" || r.otherWriter(table, true) != "")
 }
 
 // checkOutput returns why a sink stands in the way of starting its job from scratch, or nil.
@@ -62,7 +62,7 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 		return nil
 	case table == "":
 		return fmt.Errorf("its %s sink %q is not a Delta table, and would get all rows twice: move that output to a job of its own", op.Connector.Kind, op.Name)
-	case !exec.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return c.sameTable(named, table) }):
+	case !model.IsQueue(op) && !slices.ContainsFunc(r.Tables, func(named string) bool { return c.sameTable(named, table) }):
 		return fmt.Errorf("it also writes %s: rebuild that table too", table)
 	case op.Connector.Kind == view.Kind:
 		return nil
@@ -92,7 +92,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	}
 	again := &rereads{c: r.c, from: from}
 	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
-		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), exec.IsQueue)
+		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), model.IsQueue)
 	})
 	var errs []error
 	for _, op := range s.Graph.Operators {
@@ -113,7 +113,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 
 // appendsToTable reports whether an operator is a sink that may keep several records of one key.
 func appendsToTable(op dataflow.Operator) bool {
-	isResult := op.Kind == dataflow.KindSink && op.Connector != nil && !exec.IsQueue(&op)
+	isResult := op.Kind == dataflow.KindSink && op.Connector != nil && !model.IsQueue(&op)
 	return isResult && op.Connector.Options["upsert_key"] == ""
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -31,7 +32,7 @@ func TestSkipInCluster(t *testing.T) {
 	}()
 	_, err := lead.Run(t.Context(), RunRequest{Pack: "f", Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 20 * time.Millisecond}}})
 	s.must(err)
-	waitFor(t, "the bad record", func() bool { return len(lead.Jobs.Jobs()[0].Failures) > 0 })
+	testenv.Eventually(t, "the bad record", func() bool { return len(lead.Jobs.Jobs()[0].Failures) > 0 })
 	line := int64(2)
 	skipped, err := lead.Jobs.Records().Skip(t.Context(), "f", jobmanager.SkipRequest{Source: "source", Split: "a.jsonl", Offset: &line}, "anna")
 	s.must(err)
@@ -39,5 +40,5 @@ func TestSkipInCluster(t *testing.T) {
 		_, err = lead.Run(t.Context(), RunRequest{Pack: "f", Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 20 * time.Millisecond}}})
 		s.must(err)
 	}
-	waitFor(t, "the other records", func() bool { return rowsIn(t, c.dir, "silver/numbers") == 2 })
+	testenv.Eventually(t, "the other records", func() bool { return rowsIn(t, c.dir, "silver/numbers") == 2 })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -62,7 +63,7 @@ func (s *site) feed() {
 	s.rows++
 	s.must(os.WriteFile(filepath.Join(s.root, "next"), []byte(`{"n": 1}`+"\n"), 0o600))
 	s.must(os.Rename(filepath.Join(s.root, "next"), filepath.Join(s.root, "in", strings.Repeat("a", int(s.rows))+".jsonl")))
-	waitFor(s.t, "the row", func() bool { return rowsIn(s.t, s.root, "silver/numbers") >= s.rows })
+	testenv.Eventually(s.t, "the row", func() bool { return rowsIn(s.t, s.root, "silver/numbers") >= s.rows })
 	if got := rowsIn(s.t, s.root, "silver/numbers"); got != s.rows {
 		s.t.Fatalf("the table has %d rows, want %d", got, s.rows)
 	}
@@ -136,7 +137,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	s.feed() // still by the old cluster
 
 	// On a busy machine, the old cluster's frequent checkpoints can win every race for the journal.
-	waitFor(t, "the takeover", func() bool {
+	testenv.Eventually(t, "the takeover", func() bool {
 		done, err := c.Recover(t.Context(), api.RecoveryRequest{})
 		s.must(err)
 		problem := done.Cluster.Pipelines[0].Problem
@@ -146,7 +147,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 		return problem == ""
 	})
 	s.wantWork(c, secret)
-	waitFor(t, "the old cluster to give up its job and its DAG", func() bool {
+	testenv.Eventually(t, "the old cluster to give up its job and its DAG", func() bool {
 		return old.Jobs.Jobs()[0].Phase == fsm.Failed && dagOf(old, "d").Paused
 	})
 	if reason := old.Jobs.Jobs()[0].Reason; !strings.Contains(reason, c.Jobs.Journals().ID()) {
@@ -187,7 +188,7 @@ func TestSupersededClusterKeepsItsSchedule(t *testing.T) {
 	s.must(old.SubmitDAG(t.Context(), d, ""))
 	_, err := c.Recover(t.Context(), api.RecoveryRequest{})
 	s.must(err)
-	waitFor(t, "the old cluster to pause its DAG", func() bool { return dagOf(old, "d").Paused })
+	testenv.Eventually(t, "the old cluster to pause its DAG", func() bool { return dagOf(old, "d").Paused })
 	if dagOf(old, "d").Next == 0 {
 		t.Error("the DAG would never be due again if it were resumed")
 	}
@@ -202,7 +203,7 @@ func TestRecoveryDoesNotRepeatTaskWithoutRetries(t *testing.T) {
 	s.must(c.SubmitDAG(t.Context(), schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: pay}}}, ""))
 	_, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}})
 	s.must(err)
-	waitFor(t, "the task", func() bool { _, err := os.Stat(paid); return err == nil })
+	testenv.Eventually(t, "the task", func() bool { _, err := os.Stat(paid); return err == nil })
 	s.must(errors.Join(c.backups.Save(t.Context()), c.Close()))
 	c = s.start("new")
 	defer c.Close()
@@ -251,7 +252,7 @@ func TestRunTakesOverOnePipeline(t *testing.T) {
 	s.feed() // a refused job takes nothing over
 	_, err = c.Run(t.Context(), RunRequest{Pack: "f", TakeOver: true})
 	s.must(err)
-	waitFor(t, "the old job to fail", func() bool { return old.Jobs.Jobs()[0].Phase == fsm.Failed })
+	testenv.Eventually(t, "the old job to fail", func() bool { return old.Jobs.Jobs()[0].Phase == fsm.Failed })
 	s.feed()
 }
 

@@ -78,7 +78,7 @@ func twoFor(t *testing.T, dir string, job Build, settings map[string]string) *Cl
 	})
 	taskManager(t, c, "a", 2)
 	taskManager(t, c, "b", 2)
-	waitFor(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
+	testenv.Eventually(t, "two task managers", func() bool { _, all := c.Members(); return len(all) == 2 })
 	return c
 }
 
@@ -90,7 +90,7 @@ func runOnTwo(t *testing.T, dir string, job Build, settings map[string]string) j
 	if _, err := c.Run(t.Context(), RunRequest{Pack: "job", Parallelism: 4, Options: options}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase.Terminal() })
+	testenv.Eventually(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase.Terminal() })
 	i := c.Jobs.Jobs()[0]
 	if i.Phase != fsm.Finished {
 		t.Fatalf("the job is %s: %s", i.Phase, i.Reason)

@@ -38,6 +38,7 @@ func rejectsJob(folder string) Build {
 // Every row is either in the sink or among what it refused, once, although the cluster
 // goes away in between.
 func TestSinkRejects(t *testing.T) {
+	t.Parallel()
 	const n = 4_000
 	addr, dir, log := broker(t, n), t.TempDir(), testLog(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)

@@ -28,6 +28,7 @@ func TestUnsaid(t *testing.T) {
 // A parameter has the value that was given last, in whatever version of the job; one that was never
 // given has the default of the version that runs.
 func TestParametersOfVersions(t *testing.T) {
+	t.Parallel()
 	reads := func(who, where string) Build {
 		return numbers(func(i int64) number { return number{i} }, func(g *stream.Graph) {
 			stream.Param(g, "who", who)

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
 )
@@ -56,6 +56,7 @@ func ruledJob(g *stream.Graph) error {
 // Rules that were broadcast before a rescale are known to every subtask after it:
 // their topic is not read again.
 func TestRulesSurviveRescale(t *testing.T) {
+	t.Parallel()
 	const users = 20
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, "events", "discounts"))
 	if err != nil {
@@ -102,16 +103,16 @@ func TestRulesSurviveRescale(t *testing.T) {
 		t.Helper()
 		round += 1000
 		produce("events", `{"user":"u%d","price":%d}`, round)
-		for {
-			all, ok := answers(t, dir, round, users)
+		testenv.Within(t, testenv.Patience, "all answers", func() error {
+			var all int
+			all, found = answers(t, dir, round, users)
 			if all == users {
-				return ok
+				return nil
 			}
-			if err := clock.Sleep(ctx, clock.Wall(), 20*time.Millisecond); err != nil {
-				i := c.Jobs.Jobs()[0]
-				t.Fatalf("%d answers of round %d; job is %s (%s): %v", all, round, i.Phase, i.Reason, err)
-			}
-		}
+			i := c.Jobs.Jobs()[0]
+			return fmt.Errorf("%d answers of round %d; job is %s (%s)", all, round, i.Phase, i.Reason)
+		})
+		return found
 	}
 	for ask() < users { // the two topics are read in no particular order
 	}

@@ -25,7 +25,7 @@ import (
 // awaitRun waits until a run of a DAG is over and returns it as text.
 func awaitRun(t *testing.T, c *Cluster, key string) (out string) {
 	t.Helper()
-	waitFor(t, "the DAG", func() bool {
+	testenv.Eventually(t, "the DAG", func() bool {
 		c.Book().Look(func(s *book.State) {
 			r := s.Runs[key]
 			if r == nil || !r.Phase.Over() {
@@ -44,6 +44,7 @@ func awaitRun(t *testing.T, c *Cluster, key string) (out string) {
 
 // A DAG's processes and jobs run in the cluster, once, also when that is stopped in between.
 func TestSchedules(t *testing.T) {
+	t.Parallel()
 	dir, lake := t.TempDir(), t.TempDir()
 	count, gate := filepath.Join(dir, "count"), filepath.Join(dir, "gate")
 	opts := Options{Dir: filepath.Join(dir, "data"), Lake: lake, CheckpointInterval: 100 * time.Millisecond, Log: testLog(t), Jobs: map[string]Build{"numbers": func(g *stream.Graph) error {
@@ -66,7 +67,7 @@ func TestSchedules(t *testing.T) {
 	if _, err := c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the DAG", func() bool { b, err := os.ReadFile(count); return err == nil && len(b) > 0 }) // the shell makes the file before it writes
+	testenv.Eventually(t, "the DAG", func() bool { b, err := os.ReadFile(count); return err == nil && len(b) > 0 }) // the shell makes the file before it writes
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -154,6 +155,7 @@ sink: {delta: {table: silver/numbers}}
 
 // A topic ends behind its records; one that is not there is named.
 func TestTopicEnds(t *testing.T) {
+	t.Parallel()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Settings: map[string]string{"connections.kafka.default.bootstrap.servers": broker(t, 5)}})
 	if err != nil {
 		t.Fatal(err)

@@ -45,6 +45,7 @@ func TestSigners(t *testing.T) {
 
 // A flow that one of the signers signed runs there, to its end.
 func TestSignedFlow(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	key, err := pack.NewKey(at("key"))
@@ -70,5 +71,5 @@ func TestSignedFlow(t *testing.T) {
 	if _, err := c.Run(t.Context(), RunRequest{Pack: at("words.wj")}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the job is finished", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Finished })
+	testenv.Eventually(t, "the job is finished", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Finished })
 }

@@ -36,7 +36,7 @@ func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
 	}
 	defer c.Close()
 	taskManagerWith(t, c, TaskManagerOptions{Name: "old", Slots: 1, speaks: control.Versions{Least: 1, Most: control.Recovery}})
-	waitFor(t, "the task manager", func() bool {
+	testenv.Eventually(t, "the task manager", func() bool {
 		_, members := c.Members()
 		return len(members) == 2 // the job manager has slots too, and is not old
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -29,6 +30,7 @@ func secretsOf(t *testing.T, name, value string) *secret.Store {
 // A node whose folder of checkpoints only has the same name is refused, though an earlier cluster has used it. Here
 // a secret makes one name mean two folders.
 func TestFolderThatIsNotShared(t *testing.T) {
+	t.Parallel()
 	start := func(folder string, join ...string) (*JobManager, error) {
 		return StartJobManager(t.Context(), JobManagerOptions{Join: join, API: func(*Cluster) http.Handler { return nil }, Options: Options{
 			Dir: t.TempDir(), Checkpoints: "file://${secret:at}?sync=off", Lake: "mem://", Slots: -1, TaskManagers: "127.0.0.1:0", Secrets: secretsOf(t, "at", folder)}})
@@ -41,7 +43,7 @@ func TestFolderThatIsNotShared(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer j.Close()
-		waitFor(t, "a leader", func() bool { return j.Leads() != nil })
+		testenv.Eventually(t, "a leader", func() bool { return j.Leads() != nil })
 		last = j
 	}
 	_, jm := start(left, last.Address())
@@ -57,6 +59,7 @@ func TestFolderThatIsNotShared(t *testing.T) {
 
 // The URLs of checkpoints and of the lake may name secrets.
 func TestStoresBySecrets(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Checkpoints: "file://${secret:at}/checkpoints", Lake: "file://${secret:at}/lake", Secrets: secretsOf(t, "at", dir),
 		Jobs: map[string]Build{"count": steadyJob(100)}})
@@ -67,7 +70,7 @@ func TestStoresBySecrets(t *testing.T) {
 	if _, err := c.Run(token.WithCaller(t.Context(), token.Caller{Name: "anna", Role: token.Submitter}), RunRequest{Pack: "count"}); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Finished })
+	testenv.Eventually(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Finished })
 	if rows := tableRows(t, dir); rows != 100 {
 		t.Errorf("the table has %d rows", rows)
 	}

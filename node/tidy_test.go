@@ -13,6 +13,7 @@ import (
 // Packs and executables that nobody names go, but not while they are young, or while one is
 // between its place in the store and the log.
 func TestTidy(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c, err := Start(t.Context(), Options{Dir: dir, TaskManagers: "127.0.0.1:0", Log: testLog(t)})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 )
 
@@ -30,6 +31,7 @@ func (c *council) again(i int, v control.Versions) *JobManager {
 // may be older. Who does not know the log, or speaks nothing that the others speak, ends with
 // the reason, and users see it until he is back as another.
 func TestNeighbouringVersions(t *testing.T) {
+	t.Parallel()
 	c := newCouncil(t, 3, nil)
 	defer func() { c.close() }()
 	levels := func() (all string) {
@@ -43,7 +45,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	all := func(level int) func() bool {
 		return func() bool { return levels() == strings.Repeat(fmt.Sprint(level), 3) }
 	}
-	waitFor(t, "all are at the newest", all(now))
+	testenv.Eventually(t, "all are at the newest", all(now))
 	for i := range c.all {
 		c.again(i, next)
 		at, _ := c.leader()
@@ -51,7 +53,7 @@ func TestNeighbouringVersions(t *testing.T) {
 			t.Errorf("with %d of 3 upgraded the log is at %s", i+1, levels())
 		}
 	}
-	waitFor(t, "all are at the next", all(next.Most))
+	testenv.Eventually(t, "all are at the next", all(next.Most))
 
 	refused := func(i int, v control.Versions, want string) {
 		t.Helper()
@@ -67,7 +69,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	refused(2, control.Versions{Least: 1, Most: now}, fmt.Sprintf("version %d by now", next.Most))
 	const far = "this job manager speaks versions 98 to 99 of weir's protocol, the one at "
 	refused(2, control.Versions{Least: 98, Most: 99}, far)
-	waitFor(t, "users see it", func() bool { all := refusals(); return len(all) > 0 && strings.HasPrefix(all[len(all)-1].Reason, far) })
+	testenv.Eventually(t, "users see it", func() bool { all := refusals(); return len(all) > 0 && strings.HasPrefix(all[len(all)-1].Reason, far) })
 	if j, err := c.start("new", ""); err == nil || !strings.Contains(err.Error(), far) {
 		t.Errorf("another one joins %v: %v", j, err)
 	}
@@ -78,7 +80,7 @@ func TestNeighbouringVersions(t *testing.T) {
 	go func() {
 		done <- RunTaskManager(ctx, TaskManagerOptions{JobManager: c.all[0].Address(), Name: "older", Dir: t.TempDir(), Keys: c.keys, Log: testLog(t), speaks: control.Versions{Least: 1, Most: 1}})
 	}()
-	waitFor(t, "an older task manager joins", func() bool { _, lead := c.leader(); return len(lead.Jobs.Nodes()) == 1 })
+	testenv.Eventually(t, "an older task manager joins", func() bool { _, lead := c.leader(); return len(lead.Jobs.Nodes()) == 1 })
 	cancel()
 	if err := <-done; err != nil {
 		t.Error(err)

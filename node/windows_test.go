@@ -90,6 +90,7 @@ func wantSums() map[string]map[string]shopSum {
 // Windows and ranks that tell early what they have end up in tables as the whole input has
 // them, over a restart of the cluster and at any parallelism.
 func TestRunningResults(t *testing.T) {
+	t.Parallel()
 	want := wantSums()
 	for _, parallelism := range testenv.Size([]int{4}, []int{1, 4}) {
 		dir := overRestart(t, summedJob, parallelism)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -83,14 +84,19 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func startWorked(t *testing.T) (*Cluster, string) {
+// workerCommand runs workers as this test binary, with environment variables in the form NAME=VALUE.
+func workerCommand(env ...string) func(string) ([]string, error) {
+	return func(string) ([]string, error) {
+		self, err := os.Executable()
+		return slices.Concat([]string{"/usr/bin/env"}, env, []string{self}), err
+	}
+}
+
+func startWorked(t *testing.T, env ...string) (*Cluster, string) {
 	t.Helper()
 	dir := t.TempDir()
 	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"worked": workedJob, "broken": brokenJob, "parent": parentJob},
-		command: func(string) ([]string, error) {
-			self, err := os.Executable()
-			return []string{self}, err
-		}})
+		command: workerCommand(env...)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,8 +160,8 @@ func noFolders(t *testing.T, dir string) {
 
 // A worker that ends by itself fails the job with how it ended.
 func TestWorkerEnds(t *testing.T) {
-	t.Setenv("WEIR_TEST_JOB", "broken")
-	c, _ := startWorked(t)
+	t.Parallel()
+	c, _ := startWorked(t, "WEIR_TEST_JOB=broken")
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	_, err := c.Run(ctx, RunRequest{Pack: "broken", Options: fsm.Options{MaxRestarts: -1}})
@@ -177,10 +183,9 @@ func TestWorkerEnds(t *testing.T) {
 // The death of a worker is noticed though a child of its job lives on and holds its
 // output open.
 func TestWorkerDiesBeforeItsChild(t *testing.T) {
+	t.Parallel()
 	born := filepath.Join(t.TempDir(), "born")
-	t.Setenv("WEIR_TEST_JOB", "parent")
-	t.Setenv("WEIR_TEST_BORN", born)
-	c, dir := startWorked(t)
+	c, dir := startWorked(t, "WEIR_TEST_JOB=parent", "WEIR_TEST_BORN="+born)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	id, err := c.Run(ctx, RunRequest{Pack: "parent", Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
@@ -222,6 +227,7 @@ func TestWorkerDiesBeforeItsChild(t *testing.T) {
 // A job spreads over task managers though it needs a process of its own on some of them, and
 // counts each row once though one of those processes is killed.
 func TestWorkersExchangeRows(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, Lease: time.Minute, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"worked": workedJob}})
 	if err != nil {
@@ -229,21 +235,17 @@ func TestWorkersExchangeRows(t *testing.T) {
 	}
 	defer c.Close()
 	pids := filepath.Join(dir, "pids")
-	t.Setenv("WEIR_TEST_PIDS", pids)
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	command := workerCommand("WEIR_TEST_PIDS=" + pids)
 	for _, name := range []string{"a", "b"} {
-		taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: 1, Jobs: c.opts.Jobs, command: func(string) ([]string, error) { return []string{self}, nil }})
+		taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: 1, Jobs: c.opts.Jobs, command: command})
 	}
 	taskManager(t, c, "c", 1)
-	waitFor(t, "three task managers", func() bool { _, all := c.Members(); return len(all) == 3 })
+	testenv.Eventually(t, "three task managers", func() bool { _, all := c.Members(); return len(all) == 3 })
 	if _, err := c.Run(t.Context(), RunRequest{Pack: "worked", Parallelism: 3, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}}); err != nil {
 		t.Fatal(err)
 	}
 	info := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
-	waitFor(t, "a checkpoint", func() bool { return len(info().Epochs) > 0 })
+	testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 0 })
 	b, err := os.ReadFile(pids)
 	if err != nil {
 		t.Fatal(err)
@@ -259,7 +261,7 @@ func TestWorkersExchangeRows(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	waitFor(t, "the end", func() bool { return info().Phase.Terminal() })
+	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
 	if i := info(); i.Phase != fsm.Finished || i.Restarts != 1 {
 		t.Errorf("the job is %s after %d restarts: %s", i.Phase, i.Restarts, i.Reason)
 	}

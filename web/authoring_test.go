@@ -59,6 +59,7 @@ func wantFault(t *testing.T, faults []api.Fault, line int, text string) {
 
 // A flow takes every component and option that is offered.
 func TestFlowComponents(t *testing.T) {
+	t.Parallel()
 	c, _ := newAuthor(t, node.Options{}, nil)
 	all, err := c.viewer.FlowComponents(t.Context())
 	noError(t, err)
@@ -83,6 +84,7 @@ func TestFlowComponents(t *testing.T) {
 }
 
 func TestCompileRunAndReadBack(t *testing.T) {
+	t.Parallel()
 	goJob := func(g *stream.Graph) error {
 		stream.Discard(stream.Read(g, "in", gen.Sequence(1, func(i int64) int64 { return i })), "out")
 		return nil
@@ -129,6 +131,7 @@ func TestCompileRunAndReadBack(t *testing.T) {
 }
 
 func TestAuthoringWhereCodeIsSigned(t *testing.T) {
+	t.Parallel()
 	key, err := pack.NewKey(filepath.Join(t.TempDir(), "key"))
 	noError(t, err)
 	c, _ := newAuthor(t, node.Options{Signers: []string{key}}, nil)
@@ -181,6 +184,7 @@ func TestPreviewFlow(t *testing.T) {
 }
 
 func TestWorkspace(t *testing.T) {
+	t.Parallel()
 	ctx, dir, outside := t.Context(), t.TempDir(), t.TempDir()
 	const orders = "flow: orders\nparameters: {from: a}\nsource: {kafka: {topic: \"${from}\", fields: {id: long}}}\nsteps: [{select: [id]}]\nsink: {delta: bronze.orders}\n"
 	for name, text := range map[string]string{
@@ -243,6 +247,7 @@ func TestWorkspace(t *testing.T) {
 }
 
 func TestNoWorkspace(t *testing.T) {
+	t.Parallel()
 	c, _ := newAuthor(t, node.Options{}, nil)
 	described, err := c.viewer.Workspace(t.Context())
 	wantJSON(t, described, err, `{}`)

@@ -204,10 +204,10 @@ func TestChangesThroughAFollower(t *testing.T) {
 		join = []string{all[0].Address()}
 	}
 	client := connectTo(t, Front(Options{JobManager: all[2]}, func() health.State { return health.Ready }), "")
-	for voting := false; !voting; noError(t, clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond)) {
+	testenv.Eventually(t, "three voters", func() bool {
 		list, err := client.JobManagers(ctx)
-		voting = err == nil && len(list.JobManagers) == 3 && !slices.ContainsFunc(list.JobManagers, func(j api.JobManager) bool { return j.Standby })
-	}
+		return err == nil && len(list.JobManagers) == 3 && !slices.ContainsFunc(list.JobManagers, func(j api.JobManager) bool { return j.Standby })
+	})
 	s, err := client.Changes(ctx, "")
 	noError(t, err)
 	defer s.Close()

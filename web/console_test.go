@@ -12,6 +12,7 @@ import (
 
 // The page needs no token, has a new nonce each time, and names only files that the program has.
 func TestConsoleFiles(t *testing.T) {
+	t.Parallel()
 	_, _, h := guarded(t, node.Options{})
 	page := ask(h, "GET", "/", "")
 	policy := page.Header().Get("Content-Security-Policy")
@@ -36,6 +37,7 @@ func TestConsoleFiles(t *testing.T) {
 }
 
 func TestSessionCookie(t *testing.T) {
+	t.Parallel()
 	_, keeper, h := guarded(t, node.Options{})
 	send := func(method, url string, headers ...string) *httptest.ResponseRecorder {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, url, nil)

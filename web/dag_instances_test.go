@@ -47,6 +47,7 @@ func (c *console) archiveRun(key string) {
 }
 
 func TestInstancesAndTriggeredRuns(t *testing.T) {
+	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	noError(t, c.submitter.SubmitDAG(ctx, sdkDAG("größe", schedule.Task{Name: "a"}, schedule.Task{Name: "g.b", TaskGroups: []string{"g"}, Expand: &schedule.Length{Fixed: 2}})))
 	for _, day := range []int{3, 1, 2} {
@@ -95,6 +96,7 @@ func TestInstancesAndTriggeredRuns(t *testing.T) {
 }
 
 func TestClearingFollowsMarkers(t *testing.T) {
+	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	submit := func(name string, m schedule.Marker) {
 		noError(t, c.submitter.SubmitDAG(ctx, sdkDAG(name, schedule.Task{Name: "a"}, schedule.Task{Name: "m", After: []string{"a"}, Marker: &m})))
@@ -117,6 +119,7 @@ func TestClearingFollowsMarkers(t *testing.T) {
 }
 
 func TestAssetsOfDAGs(t *testing.T) {
+	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	consumer := sdkDAG("report")
 	consumer.Schedule.Assets = &schedule.AssetCondition{All: []schedule.AssetCondition{{Asset: &schedule.Asset{Name: "orders"}}, {Asset: &schedule.Asset{Name: "rates", URI: "r"}}}}
@@ -141,6 +144,7 @@ func TestAssetsOfDAGs(t *testing.T) {
 }
 
 func TestAPausedOnceDAGRunsWhenResumed(t *testing.T) {
+	t.Parallel()
 	c, d := newConsole(t, node.Options{}), sdkDAG("d")
 	d.StartPaused, d.Schedule.Once, d.Schedule.Start = true, true, "2024-01-05"
 	noError(t, c.submitter.SubmitDAG(t.Context(), d))

@@ -17,6 +17,7 @@ import (
 )
 
 func TestDeadLetters(t *testing.T) {
+	t.Parallel()
 	c, ctx, dir := newConsole(t, node.Options{CheckpointInterval: 20 * time.Millisecond}), t.Context(), t.TempDir()
 	noError(t, os.WriteFile(filepath.Join(dir, "in.jsonl"), []byte(`{"sku":"a","price":"1.5"}
 {"sku":"b","price":"2,5"}

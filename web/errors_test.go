@@ -29,6 +29,7 @@ func wantCode(t *testing.T, what string, err error, want api.Code) *api.Error {
 }
 
 func TestErrorCodes(t *testing.T) {
+	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	_, keeper, h := guarded(t, node.Options{Dir: dir, Jobs: map[string]node.Build{"ticks": func(g *stream.Graph) error {
 		stream.Discard(stream.Read(g, "in", gen.Sequence(gen.Forever, func(i int64) int64 { return i }, gen.Rate(10))), "out")
@@ -58,6 +59,7 @@ func TestErrorCodes(t *testing.T) {
 // The same failure of the file system is the client's mistake in a folder that the client names, and the server's
 // fault in a folder of the server.
 func TestFaultsOfTheServer(t *testing.T) {
+	t.Parallel()
 	dir, ctx := t.TempDir(), t.Context()
 	_, keeper, h := guarded(t, node.Options{Dir: dir})
 	c := Client(h).WithToken(keeper.Secret)
@@ -78,6 +80,7 @@ func TestFaultsOfTheServer(t *testing.T) {
 }
 
 func TestMistakeInAFlowHasItsPosition(t *testing.T) {
+	t.Parallel()
 	_, keeper, h := guarded(t, node.Options{})
 	c, file := Client(h).WithToken(keeper.Secret), filepath.Join(t.TempDir(), "f.wj")
 	text := []byte("flow: f\nsource: {files: {path: /in, fields: {n: long}}}\nsink: {files: {path: /out}}\nstepps: []\n")

@@ -18,6 +18,7 @@ import (
 
 // Whatever shows the rows or keys of a job needs the grants of its sources and of its lookup tables.
 func TestJobDataNeedsGrantsOfInputs(t *testing.T) {
+	t.Parallel()
 	const open = "source: {delta: {table: public.visits, fields: {id: long}}}\n"
 	for name, reads := range map[string]string{
 		"source": "source: {delta: {table: clinic.patients, fields: {id: long}}}\nsteps: [{select: [id]}]\n",

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/deadletter"
 )
 
@@ -51,7 +51,7 @@ func (n letterCount) holds(job dataflow.JobID, changed time.Time, limit time.Dur
 // addTo adds a count to a dataset that the job writes.
 func (n letterCount) addTo(row *api.DatasetStatus, job string) {
 	if n.err == nil {
-		steps.Add(&row.DeadLetters, n.pending)
+		jobmanager.AddFigure(&row.DeadLetters, n.pending)
 	} else {
 		row.Unknown = cmp.Or(row.Unknown, "the dead letters of "+job+" cannot be counted: "+n.err.Error())
 	}

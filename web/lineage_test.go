@@ -23,19 +23,17 @@ import (
 )
 
 // poll returns the first result of get that meets a condition.
-func poll[T any](t testing.TB, get func(context.Context) (T, error), meets func(T) bool) T {
+func poll[T any](t testing.TB, get func(context.Context) (T, error), meets func(T) bool) (v T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	for {
-		v, err := get(ctx)
-		if err == nil && meets(v) {
-			return v
+	testenv.Within(t, testenv.Patience, "a result", func() error {
+		var err error
+		v, err = get(t.Context())
+		if err == nil && !meets(v) {
+			return fmt.Errorf("the last result is %+v", v)
 		}
-		if clock.Sleep(ctx, clock.Wall(), 20*time.Millisecond) != nil {
-			t.Fatalf("the last result is %+v, %v", v, err)
-		}
-	}
+		return err
+	})
+	return v
 }
 
 // startFile submits the text of a flow or an SQL job.
@@ -108,6 +106,7 @@ func TestLineageOfProjectsAndOfWhatBelongsToNone(t *testing.T) {
 }
 
 func TestLineageDoesNotWaitForABrokerThatSaysNothing(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	noError(t, err)
 	defer silent.Close()

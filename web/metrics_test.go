@@ -5,27 +5,20 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // Each job manager tells Prometheus its own figures, and only the one that leads those of
 // the cluster: else three that are scraped would count everything three times.
 func TestMetricsOfLeaderAlone(t *testing.T) {
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Slots: 3})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	}()
+	t.Parallel()
+	c := cluster.Start(t, node.Options{Dir: t.TempDir(), Slots: 3}).Cluster
 	scrape := func(leading *jobmanager.Manager) string {
 		w := httptest.NewRecorder()
 		metricsHandler(func() *jobmanager.Manager { return leading }, false).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
@@ -44,21 +37,14 @@ func TestMetricsOfLeaderAlone(t *testing.T) {
 
 // A hot key is named only where that was asked for, and as text, whatever its bytes.
 func TestMetricsNameHotKeys(t *testing.T) {
+	t.Parallel()
 	build := func(g *stream.Graph) error {
 		rows := stream.Read(g, "rows", gen.Sequence(gen.Forever, func(i int64) int64 { return i }, gen.Rate(100_000)))
 		byShop := stream.KeyBy(rows, func(int64) string { return "shop\xff" })
 		stream.Discard(stream.Last(byShop, "last", nil), "out")
 		return nil
 	}
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Jobs: map[string]node.Build{"shops": build}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := c.Close(); err != nil {
-			t.Error(err)
-		}
-	}()
+	c := cluster.Start(t, node.Options{Dir: t.TempDir(), Jobs: map[string]node.Build{"shops": build}}).Cluster
 	if _, err := c.Run(t.Context(), node.RunRequest{Pack: "shops"}); err != nil {
 		t.Fatal(err)
 	}
@@ -67,11 +53,9 @@ func TestMetricsNameHotKeys(t *testing.T) {
 		metricsHandler(func() *jobmanager.Manager { return c.Jobs }, keys).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 		return w.Body.String()
 	}
-	for !strings.Contains(scrape(false), `weir_operator_hot_key_ratio{operator="last",pipeline="shops"} 1`) {
-		if err := clock.Sleep(t.Context(), clock.Wall(), 20*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	testenv.Eventually(t, "the hot key", func() bool {
+		return strings.Contains(scrape(false), `weir_operator_hot_key_ratio{operator="last",pipeline="shops"} 1`)
+	})
 	named := regexp.MustCompile(`\nweir_subtask_hot_key_ratio\{key="[^\n]*shop[^\n]*,operator="last",pipeline="shops",subtask="0"\} 1\n`)
 	if got := scrape(true); !named.MatchString(got) {
 		t.Errorf("the key is not named: %s", got)

@@ -79,6 +79,7 @@ func TestStatusOfJobs(t *testing.T) {
 }
 
 func TestStatusOfTopics(t *testing.T) {
+	t.Parallel()
 	c, ctx, p := newConsole(t, node.Options{}), t.Context(), shopRecord(ownBroker(t))
 	wantChanges(t, c.submitter, api.DatasetsRequest{Settings: p.Settings, Topics: []api.TopicDefinition{topicOf("empty", 1, nil), topicOf("old", 2, nil)}}, created, created)
 	p.Resources = []api.Resource{{Kind: api.TopicResource, Name: "topic:empty@own"}, {Kind: api.TopicResource, Name: "topic:gone@own"}, {Kind: api.TopicResource, Name: "topic:old@own"}}

@@ -20,6 +20,7 @@ func shopRecord(settings map[string]string) api.Project {
 }
 
 func TestProjectRecords(t *testing.T) {
+	t.Parallel()
 	const eu = "connections.kafka.eu.bootstrap.servers"
 	c, ctx := newConsole(t, node.Options{Settings: map[string]string{eu: "127.0.0.1:1", "alerts.ops.webhook": "http://127.0.0.1:1"}}), t.Context()
 	for want, change := range map[string]func(*api.Project){
@@ -57,6 +58,7 @@ func TestProjectRecords(t *testing.T) {
 }
 
 func TestOnlyAdminsAddSettingsWhereCodeIsSigned(t *testing.T) {
+	t.Parallel()
 	key, err := pack.NewKey(filepath.Join(t.TempDir(), "key"))
 	noError(t, err)
 	c, ctx := newConsole(t, node.Options{Signers: []string{key}}), t.Context()
@@ -108,6 +110,7 @@ func ownBroker(t testing.TB) map[string]string {
 }
 
 func TestTopicsOfAProjectsConnectionCanBeRead(t *testing.T) {
+	t.Parallel()
 	c, ctx, p := newConsole(t, node.Options{}), t.Context(), shopRecord(ownBroker(t))
 	noError(t, errorOf(c.submitter.PutProject(ctx, p)))
 	noError(t, errorOf(c.viewer.Topics(ctx, "own", api.PageParams{})))
@@ -117,6 +120,7 @@ func TestTopicsOfAProjectsConnectionCanBeRead(t *testing.T) {
 }
 
 func TestApplyTopics(t *testing.T) {
+	t.Parallel()
 	c := newConsole(t, node.Options{})
 	r := api.DatasetsRequest{Settings: ownBroker(t), Topics: []api.TopicDefinition{
 		topicOf("a", 2, map[string]string{"retention.ms": "5000"}), topicOf("b", 2, nil), topicOf("c", 0, nil), topicOf("d", 1, nil)}}
@@ -142,6 +146,7 @@ func tableOf(name string, columns ...api.Column) api.TableDefinition {
 }
 
 func TestApplyTables(t *testing.T) {
+	t.Parallel()
 	c := newConsole(t, node.Options{})
 	apply := func(d api.TableDefinition, want string) {
 		t.Helper()

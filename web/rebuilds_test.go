@@ -7,11 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule"
@@ -20,6 +19,7 @@ import (
 
 // A rebuild in the background shows its failure, excludes a second one, and is finished by the next leader.
 func TestRebuildDatasets(t *testing.T) {
+	t.Parallel()
 	ctx, dir, exit := t.Context(), t.TempDir(), filepath.Join(t.TempDir(), "exit")
 	var c *node.Cluster
 	var client *api.Client
@@ -29,15 +29,7 @@ func TestRebuildDatasets(t *testing.T) {
 		noError(t, err)
 		client = Client(New(c, Options{}))
 	}
-	await := func(what string, holds func() bool) {
-		t.Helper()
-		for tries := 0; !holds(); tries++ {
-			if tries == 6000 {
-				t.Fatal("waited in vain for", what)
-			}
-			noError(t, clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond))
-		}
-	}
+
 	taskIs := func(phase book.Phase) func() bool {
 		return func() bool {
 			run, err := client.Run(ctx, "d", "last")
@@ -64,7 +56,7 @@ func TestRebuildDatasets(t *testing.T) {
 	noError(t, err)
 	_, err = client.StartRun(ctx, "d", api.RunRequest{})
 	noError(t, errors.Join(err, os.WriteFile(exit, []byte("0"), 0o600)))
-	await("the first run", taskIs(book.Succeeded))
+	testenv.Eventually(t, "the first run", taskIs(book.Succeeded))
 
 	if _, err := rebuild("gold.none", false); !errors.Is(err, api.Refused) {
 		t.Errorf("an unknown dataset: %v, want a refusal", err)
@@ -82,19 +74,19 @@ func TestRebuildDatasets(t *testing.T) {
 		t.Errorf("a second rebuild: %v, want a conflict", err)
 	}
 	noError(t, os.WriteFile(exit, []byte("3"), 0o600))
-	await("the cause", func() bool { cause, _ := unfinished(); return strings.Contains(cause, "exit code 3") })
+	testenv.Eventually(t, "the cause", func() bool { cause, _ := unfinished(); return strings.Contains(cause, "exit code 3") })
 
-	await("the next rebuild", func() bool { _, err := rebuild("gold.sums", false); return err == nil })
-	await("its task", taskIs(book.Running))
+	testenv.Eventually(t, "the next rebuild", func() bool { _, err := rebuild("gold.sums", false); return err == nil })
+	testenv.Eventually(t, "its task", taskIs(book.Running))
 	noError(t, c.Close())
 	lead()
 	if cause, is := unfinished(); !is || cause != "" {
 		t.Errorf("after a leader change the rebuild is unfinished: %v, because of %q", is, cause)
 	}
-	await("the loss of its task", taskIs(book.Failed))
+	testenv.Eventually(t, "the loss of its task", taskIs(book.Failed))
 	plan, err = rebuild("gold.sums", false)
 	noError(t, errors.Join(err, os.WriteFile(exit, []byte("0"), 0o600)))
-	await("the end of the rebuild", func() bool { _, is := unfinished(); return !is })
+	testenv.Eventually(t, "the end of the rebuild", func() bool { _, is := unfinished(); return !is })
 	if !taskIs(book.Succeeded)() || !strings.Contains(plan.Description[0], "interrupted") {
 		t.Errorf("the task has not succeeded, or the plan %+v was a new one", plan)
 	}
@@ -102,6 +94,7 @@ func TestRebuildDatasets(t *testing.T) {
 
 // A rebuild ends with the rights of who asked for it, and a viewer does not learn why.
 func TestRebuildHasTheCallersRights(t *testing.T) {
+	t.Parallel()
 	c, keeper, h := guarded(t, node.Options{})
 	ctx, admin := t.Context(), Client(h).WithToken(keeper.Secret)
 	noError(t, admin.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "sum", Wait: &schedule.Wait{DAG: "never"}}}}))
@@ -110,20 +103,22 @@ func TestRebuildHasTheCallersRights(t *testing.T) {
 	noError(t, err)
 	_, err = admin.StartRun(ctx, "d", api.RunRequest{})
 	noError(t, err)
-	for run := (api.Run{}); len(run.Tasks) == 0 || run.Tasks[0].Try == 0; noError(t, clock.Sleep(ctx, clock.Wall(), time.Millisecond)) {
-		run, err = admin.Run(ctx, "d", "last")
+	testenv.Eventually(t, "the first try", func() bool {
+		run, err := admin.Run(ctx, "d", "last")
 		noError(t, err)
-	}
+		return len(run.Tasks) > 0 && run.Tasks[0].Try > 0
+	})
 	anna, err := keeper.Create("anna", token.Submitter, 0)
 	noError(t, err)
 	_, err = admin.WithToken(anna).RebuildDatasets(ctx, api.RebuildDatasetsRequest{Datasets: []string{"sums"}})
 	noError(t, errors.Join(err, keeper.Revoke("anna")))
 	cause := ""
-	for tries := 0; cause == "" && tries < 6000; tries++ {
+	testenv.Eventually(t, "the rebuild to fail", func() bool {
 		p, err := c.Projects().Get(ctx, "shop")
-		noError(t, errors.Join(err, clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond)))
+		noError(t, err)
 		cause = p.Rebuilds[0].Error
-	}
+		return cause != ""
+	})
 	viewer, err := keeper.Create("vera", token.Viewer, 0)
 	noError(t, err)
 	seen, err := admin.WithToken(viewer).Project(ctx, "shop")

@@ -17,6 +17,7 @@ import (
 	httpsource "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
@@ -72,11 +73,11 @@ func markedCluster(t *testing.T) (*token.Keeper, http.Handler) {
 		{Name: "fails", Process: shell(`echo @tasklog; echo @lastwords; exit 3`)},
 	}}, "me"))
 	must(c.Schedules().Do(book.Command{Begin: &book.Begin{DAG: "d", ID: "r", Kind: book.Manual}}))
-	for ready := false; !ready; must(nil, clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond)) {
+	testenv.Eventually(t, "the jobs and the run", func() (ready bool) {
 		all := c.Jobs.Jobs()
 		c.Book().Look(func(s *book.State) { ready = len(s.Live()) == 0 })
-		ready = ready && all[0].Phase.Terminal() && (len(all[1].Operators) > 0 || all[1].Reason != "")
-	}
+		return ready && all[0].Phase.Terminal() && (len(all[1].Operators) > 0 || all[1].Reason != "")
+	})
 	return keeper, h
 }
 

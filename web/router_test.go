@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/node"
+	testcluster "github.com/weirstream/weir/test/rig/cluster"
 )
 
 func noError(t *testing.T, err error) {
@@ -28,9 +29,7 @@ func guarded(t *testing.T, o node.Options) (*node.Cluster, *token.Keeper, http.H
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
-	c, err := node.Start(t.Context(), o)
-	noError(t, err)
-	t.Cleanup(func() { noError(t, c.Close()) })
+	c := testcluster.Start(t, o).Cluster
 	secret := filepath.Join(o.Dir, "secret")
 	noError(t, os.WriteFile(secret, []byte("the secret of this cluster"), 0o600))
 	keys, err := cluster.LoadKeys(cluster.KeyFiles{Secret: secret})
@@ -50,6 +49,7 @@ func ask(h http.Handler, method, path, token string) *httptest.ResponseRecorder 
 
 // Each operation serves the roles that it declares, and nobody without a valid token.
 func TestRoles(t *testing.T) {
+	t.Parallel()
 	_, keeper, h := guarded(t, node.Options{})
 	said := map[string]string{"no token": "", "the cluster's secret": keeper.Secret}
 	has := map[string]token.Role{"no token": token.Anyone, "the cluster's secret": token.Admin}
@@ -100,6 +100,7 @@ func TestRoles(t *testing.T) {
 
 // A body beyond its route's limit is refused, whether or not its length is said first.
 func TestBodyLimits(t *testing.T) {
+	t.Parallel()
 	_, keeper, h := guarded(t, node.Options{})
 	body := `"` + strings.Repeat("x", 8<<20) + `"`
 	for _, tt := range []struct {

@@ -81,6 +81,7 @@ func TestFollowATopic(t *testing.T) {
 }
 
 func TestFollowUntilTheEnd(t *testing.T) {
+	t.Parallel()
 	c, _ := newAuthor(t, node.Options{}, nil)
 	writeTable(t, filepath.Join(c.lake, "open", "t"), "a")
 	events := func(query string) (all []api.QueryEvent) {
@@ -113,6 +114,7 @@ func TestFollowUntilTheEnd(t *testing.T) {
 }
 
 func TestQueriesThatAreNotFollowed(t *testing.T) {
+	t.Parallel()
 	c, _ := newAuthor(t, node.Options{}, nil)
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "a")
 	writeTable(t, filepath.Join(c.lake, "_trash", "pay"), "a")

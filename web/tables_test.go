@@ -125,6 +125,7 @@ func writeTable(t *testing.T, folder string, texts ...string) {
 }
 
 func TestTables(t *testing.T) {
+	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	const odd = `<b>a.b 50% ?#&"ü`
 	writeTable(t, filepath.Join(c.lake, "silver", odd), "a", "b", "c")
@@ -171,6 +172,7 @@ func TestTables(t *testing.T) {
 
 // No name, entry or log leads to a table that the caller has no grant for, or that is outside the lake.
 func TestTablesStayWithinGrants(t *testing.T) {
+	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	outside := filepath.Join(filepath.Dir(c.lake), "outside")
 	writeTable(t, outside, "outside")

@@ -12,6 +12,7 @@ import (
 
 // An upload is gone once it was asked to run; a pack that somebody keeps stays.
 func TestUploadsAreRemoved(t *testing.T) {
+	t.Parallel()
 	_, keeper, h := guarded(t, node.Options{})
 	c := Client(h).WithToken(keeper.Secret)
 	up, err := c.UploadPack(t.Context(), strings.NewReader("no pack"))

@@ -45,6 +45,7 @@ func secretKeys(t *testing.T) *cluster.Keys {
 // Who knows any one member finds the job managers that are there now, also when all of those
 // that it began with are gone; and hears how busy others are.
 func TestAnyMemberIsEnough(t *testing.T) {
+	t.Parallel()
 	keys := secretKeys(t)
 	first, firstAt := start(t, keys, true, 0, "")
 	worker, workerAt := start(t, keys, false, 0.5, firstAt)
@@ -101,6 +102,7 @@ func readable(b []byte, text string) bool {
 
 // What members say of themselves can be read on the wire only if the cluster has no secret.
 func TestSecretHidesMembers(t *testing.T) {
+	t.Parallel()
 	for name, keys := range map[string]*cluster.Keys{"with a secret": secretKeys(t), "without": nil} {
 		t.Run(name, func(t *testing.T) {
 			tap, err := net.Listen("tcp", "127.0.0.1:0")

@@ -4,9 +4,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // The limit rises above what lives, but not beyond what the process may have, and comes down again.
@@ -16,15 +15,10 @@ func TestHeapLimitFollowsWhatLives(t *testing.T) {
 	h := &heapLimit{set: limit.Swap}
 	await := func(what string, ok func(limit int64) bool) {
 		t.Helper()
-		for range 1000 {
-			if runtime.GC(); ok(limit.Load()) {
-				return
-			}
-			if err := clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-				t.Fatal(err)
-			}
-		}
-		t.Fatalf("%s: the limit is %d MiB", what, limit.Load()>>20)
+		testenv.Eventually(t, "the limit when "+what, func() bool {
+			runtime.GC()
+			return ok(limit.Load())
+		})
 	}
 	runtime.GC()
 	h.between(1, 1<<40)

@@ -2,10 +2,6 @@ package follow
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"sync"
-	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/api"
@@ -14,16 +10,9 @@ import (
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
-)
-
-const (
-	batchChanges  = 1000    // of an event
-	batchBytes    = 1 << 20 // after which an event takes no further change
-	batchInterval = 100 * time.Millisecond
 )
 
 // Events runs a job that Compile has returned, and sends its columns and then its changes. The job waits while send
@@ -38,7 +27,7 @@ func Events(ctx context.Context, job *sqljob.Job, o Options, send func(api.Query
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	b := &batcher{full: make(chan struct{}, 1)}
+	b := browse.NewChangeBatcher()
 	o.Cluster.Connectors = connectors(b)
 	var err error
 	ended := make(chan struct{})
@@ -46,7 +35,7 @@ func Events(ctx context.Context, job *sqljob.Job, o Options, send func(api.Query
 		defer close(ended)
 		err = Run(ctx, job, o)
 	}()
-	if sendErr := b.drain(ended, send); sendErr != nil {
+	if sendErr := b.Drain(ended, send); sendErr != nil {
 		cancel()
 		<-ended
 		return sendErr
@@ -55,7 +44,7 @@ func Events(ctx context.Context, job *sqljob.Job, o Options, send func(api.Query
 }
 
 // connectors returns the only ones that such a job has. None of them writes.
-func connectors(to *batcher) *spec.Registry {
+func connectors(to *browse.ChangeBatcher) *spec.Registry {
 	topics, tables, out := kafka.Spec(), delta.Spec(), console.Spec()
 	declare := topics.Source.Declare
 	topics.Source.Declare = func(in *spec.Input) {
@@ -66,83 +55,10 @@ func connectors(to *batcher) *spec.Registry {
 	return spec.NewRegistry(topics, tables, out)
 }
 
-// A batcher holds the changes of the next event.
-type batcher struct {
-	full chan struct{}
-
-	mu      sync.Mutex
-	changes []api.RowChange
-	bytes   int
-	wake    func() // lets the sink go on, if it waits
-}
-
-// drain sends the changes until the job has ended and none is left.
-func (b *batcher) drain(ended <-chan struct{}, send func(api.QueryEvent) error) error {
-	wall := clock.Wall()
-	timer := wall.NewTimer(batchInterval)
-	defer timer.Stop()
-	for sent, last := wall.Monotonic(), false; !last; timer.Reset(batchInterval) {
-		select {
-		case <-b.full:
-		case <-timer.C():
-		case <-ended:
-			last = true
-		}
-		changes := b.take()
-		if changes == nil && wall.Monotonic()-sent < api.HeartbeatInterval {
-			continue
-		}
-		if err := send(api.QueryEvent{Changes: changes}); err != nil {
-			return err
-		}
-		sent = wall.Monotonic()
-	}
-	return nil
-}
-
-func (b *batcher) take() []api.RowChange {
-	b.mu.Lock()
-	changes, wake := b.changes, b.wake
-	b.changes, b.bytes, b.wake = nil, 0, nil
-	b.mu.Unlock()
-	if wake != nil {
-		wake()
-	}
-	return changes
-}
-
-// add takes as many rows as there is room for. wake is called when there is room for the others.
-func (b *batcher) add(rows []record.Row, wake func()) (taken int, err error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for i, r := range rows {
-		if len(b.changes) >= batchChanges || b.bytes >= batchBytes {
-			b.wake = wake
-			select {
-			case b.full <- struct{}{}:
-			default:
-			}
-			return i, nil
-		}
-		change, size := api.RowChange{Retract: r.Gone(), Row: make([]json.RawMessage, len(r.Batch.Columns))}, 0
-		for c, v := range r.Batch.Columns {
-			if change.Row[c], err = json.Marshal(browse.JSONValue(v.Value(int(r.At)))); err != nil {
-				return i, fmt.Errorf("column %s: %w", r.Batch.Schema.Fields[c].Name, err)
-			}
-			size += len(change.Row[c])
-		}
-		if size > browse.MaxPageBytes {
-			return i, fmt.Errorf("one row is larger than the limit of %d MiB: select fewer columns or shorter values", browse.MaxPageBytes>>20)
-		}
-		b.changes, b.bytes = append(b.changes, change), b.bytes+size
-	}
-	return len(rows), nil
-}
-
 // A sink gives its rows to a batcher, and has nothing to commit.
 type sink struct {
 	console.Blackhole
-	to *batcher
+	to *browse.ChangeBatcher
 }
 
 func (s sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
@@ -152,10 +68,10 @@ func (s sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 
 type writer struct {
 	spi.Writer
-	to   *batcher
+	to   *browse.ChangeBatcher
 	wake func()
 }
 
 func (w writer) Write(b spi.Batch, from int) (int, error) {
-	return w.to.add(unsafe.Slice((*record.Row)(b.Base()), b.Len())[from:], w.wake)
+	return w.to.Add(unsafe.Slice((*record.Row)(b.Base()), b.Len())[from:], w.wake)
 }

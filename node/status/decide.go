@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -187,10 +186,10 @@ func (f *jobFigures) addTo(row *api.DatasetStatus) {
 		}
 		counted.Operators = append(counted.Operators, o)
 		if f.live {
-			steps.AddLag(&row.Lag, &row.LagBytes, f.sources[o.Operator], o)
+			jobmanager.AddLag(&row.Lag, &row.LagBytes, f.sources[o.Operator], o)
 		}
 	}
 	if counted.Operators != nil {
-		steps.Add(&row.LateRows, counted.Late())
+		jobmanager.AddFigure(&row.LateRows, counted.Late())
 	}
 }

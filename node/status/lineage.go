@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -151,7 +151,7 @@ func (b *lineageBuilder) addEdges(r *api.Resource) (reads, writes []string, queu
 }
 
 func summarize(j *Job) api.LineageJob {
-	t := steps.TotalsOf(&j.JobInfo)
+	t := jobmanager.TotalsOf(&j.JobInfo)
 	out := api.LineageJob{Name: j.Pipeline, ID: j.ID, Phase: j.Phase, Changed: j.Changed, Restarts: j.Restarts, InRate: t.InRate, OutRate: t.OutRate, Lag: t.Lag, LagBytes: t.LagBytes}
 	out.LastFailure, _ = j.lastFailure()
 	for _, c := range j.Plan.Chains {

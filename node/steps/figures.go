@@ -187,7 +187,7 @@ func (r *reading) figures(i int) api.Step {
 		out.Watermark, out.StateBytes = eventTime(op.Watermark), out.StateBytes+op.State
 		r.addRows(s, &out, op)
 		if source := r.job.Plan.Graph.Operator(name); source.Kind == dataflow.KindSource && !r.job.Phase.Terminal() {
-			AddLag(&out.Lag, &out.LagBytes, source.Connector, op)
+			jobmanager.AddLag(&out.Lag, &out.LagBytes, source.Connector, op)
 		}
 	}
 	out.LateRows, out.Subtasks = own.Late(), []api.Subtask{}

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
@@ -93,7 +94,7 @@ func OfGraph(g *dataflow.Graph, connectors *spec.Registry) *Outline {
 }
 
 func ofOperator(op dataflow.Operator) *exec.Step {
-	s := &exec.Step{Name: string(op.Name), Kind: op.Type, Label: string(op.Name), Detail: op.Description, Windowed: op.Window != "", DeadLetters: exec.IsQueue(&op)}
+	s := &exec.Step{Name: string(op.Name), Kind: op.Type, Label: string(op.Name), Detail: op.Description, Windowed: op.Window != "", DeadLetters: model.IsQueue(&op)}
 	if op.Connector != nil {
 		s.Kind = op.Connector.Kind
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node/steps"
 )
 
 // counters are those of a job at its last sample.
@@ -33,7 +32,7 @@ func sample(j *jobmanager.Info, before *counters, now time.Time) (Point, counter
 	if len(j.Operators) == 0 {
 		return p, next
 	}
-	t := steps.TotalsOf(j)
+	t := jobmanager.TotalsOf(j)
 	next.at, next.in, next.out = now, t.In, t.Out
 	if before != nil && !before.at.IsZero() && now.After(before.at) && t.In >= before.in && t.Out >= before.out {
 		seconds := now.Sub(before.at).Seconds()

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -15,12 +15,7 @@ import (
 const Rejected = "refused"
 
 // QueueSink is the name of the sink that writes the dead-letter queue.
-const QueueSink = "errors"
-
-// IsQueue reports whether a sink of a graph gets the dead letters of a plan or of a Go job.
-func IsQueue(op *dataflow.Operator) bool {
-	return op.Name == QueueSink && strings.HasSuffix(op.Elem, "record.Row") || strings.HasSuffix(op.Elem, "stream.DeadLetter")
-}
+const QueueSink = model.QueueSink
 
 // These follow the name of a source in the step of a dead letter whose record is not a row.
 const (

@@ -1,7 +1,7 @@
 package process
 
 import (
-	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // One budget is divided over the keyed subtasks that run, in whatever process, and
@@ -34,22 +34,19 @@ func TestBudgetIsDivided(t *testing.T) {
 		plan := dataflow.Plan{KeyGroups: 8, Chains: []dataflow.Chain{{ID: "in", Parallelism: 1}, {ID: "count", Parallelism: keyed, Keyed: true}}}
 		w.Send(control.Deploy{To: control.To{Job: job, Attempt: 1}, Pack: pack, Plan: plan, Subtasks: plan.Subtasks()})
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
 	heard := 0 // bytes of what it was told
 	hears := func(budget string) {
 		t.Helper()
 		want := `{"state_budget":` + budget + "}\n"
-		for {
+		testenv.Within(t, 20*time.Second, "the budget", func() error {
 			b, _ := os.ReadFile(told)
-			if i := strings.Index(string(b[heard:]), want); i >= 0 {
-				heard += i + len(want)
-				return
+			i := strings.Index(string(b[heard:]), want)
+			if i < 0 {
+				return fmt.Errorf("the worker was told %q, then not %q", b, want)
 			}
-			if clock.Sleep(ctx, clock.Wall(), time.Millisecond) != nil {
-				t.Fatalf("the worker was told %q, then not %q", b, want)
-			}
-		}
+			heard += i + len(want)
+			return nil
+		})
 	}
 	ours := func(want int64) {
 		t.Helper()

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/rebuild"
-	"github.com/weirstream/weir/sql/exec"
 )
 
 // A Plan is what weir rebuild does, and prints.
@@ -194,7 +194,7 @@ func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
 			reached[g.Edges[edge].To] = reached[g.Edges[edge].To] || reached[op.Name]
 		}
 		for _, set := range lineage.OfOperator(op, builtin.Connectors()) {
-			if reached[op.Name] && op.Kind == dataflow.KindSink && !exec.IsQueue(&op) && set.Kind != api.TableDataset {
+			if reached[op.Name] && op.Kind == dataflow.KindSink && !model.IsQueue(&op) && set.Kind != api.TableDataset {
 				return rebuild.CannotFollow(string(r.Pipeline), set.String(), r.Table)
 			}
 		}

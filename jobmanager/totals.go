@@ -1,9 +1,8 @@
-package steps
+package jobmanager
 
 import (
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/internal/model"
 )
 
 // Totals are the figures of a whole job.
@@ -14,7 +13,7 @@ type Totals struct {
 }
 
 // TotalsOf sums the sources and the sinks of a job.
-func TotalsOf(j *jobmanager.Info) (t Totals) {
+func TotalsOf(j *Info) (t Totals) {
 	for _, o := range j.Operators {
 		switch op := j.Plan.Graph.Operator(o.Operator); {
 		case op.Kind == dataflow.KindSource:
@@ -22,7 +21,7 @@ func TotalsOf(j *jobmanager.Info) (t Totals) {
 			if !j.Phase.Terminal() {
 				AddLag(&t.Lag, &t.LagBytes, op.Connector, o)
 			}
-		case op.Kind == dataflow.KindSink && !exec.IsQueue(op):
+		case op.Kind == dataflow.KindSink && !model.IsQueue(op):
 			t.Out, t.OutRate = t.Out+o.In, t.OutRate+o.InRate
 		}
 	}
@@ -30,18 +29,18 @@ func TotalsOf(j *jobmanager.Info) (t Totals) {
 }
 
 // AddLag adds the lag of a source, if it is known, to the figure for its unit.
-func AddLag(records, bytes **int64, source *dataflow.Connector, o jobmanager.OperatorInfo) {
+func AddLag(records, bytes **int64, source *dataflow.Connector, o OperatorInfo) {
 	switch {
 	case source == nil || !o.LagKnown:
-	case jobmanager.LagsInBytes(source):
-		Add(bytes, o.Lag)
+	case LagsInBytes(source):
+		AddFigure(bytes, o.Lag)
 	default:
-		Add(records, o.Lag)
+		AddFigure(records, o.Lag)
 	}
 }
 
-// Add adds to a figure, which is known from then on.
-func Add(figure **int64, n int64) {
+// AddFigure adds to a figure, which is known from then on.
+func AddFigure(figure **int64, n int64) {
 	if *figure != nil {
 		n += **figure
 	}

@@ -1,4 +1,4 @@
-package history
+package node_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/history"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -36,7 +37,7 @@ func TestNewest(t *testing.T) {
 		"load": {Phase: book.Succeeded, Tries: []book.Try{{Try: 1, Began: us(1), Ended: us(2), Reason: "exit code 1"}, {Try: 2, Began: us(2), Ended: us(3)}}},
 	}}}}
 	all := func() []api.Event {
-		return slices.Concat(Jobs(jobs), Runs(dags), []api.Event{{At: day.Add(3 * time.Minute), Kind: api.TableEvent, Name: "gold.sums", ID: "7", What: "WRITE", By: "nightly/load"}})
+		return slices.Concat(history.Jobs(jobs), history.Runs(dags), []api.Event{{At: day.Add(3 * time.Minute), Kind: api.TableEvent, Name: "gold.sums", ID: "7", What: "WRITE", By: "nightly/load"}})
 	}
 	for _, tt := range []struct {
 		about string
@@ -55,7 +56,7 @@ func TestNewest(t *testing.T) {
 		{"nightly", 2, "02:04 run nightly r1 success took 3m0s\n02:03 table gold.sums 7 WRITE nightly/load"},
 		{"night", 9, ""},
 	} {
-		if got := said(Newest(all(), tt.about, tt.limit)); got != tt.want {
+		if got := said(history.Newest(all(), tt.about, tt.limit)); got != tt.want {
 			t.Errorf("%d of %q:\n%s\nwant\n%s", tt.limit, tt.about, got, tt.want)
 		}
 	}
@@ -64,7 +65,7 @@ func TestNewest(t *testing.T) {
 // A job that was given up before its second attempt has not restarted.
 func TestNeverRestarted(t *testing.T) {
 	j := jobmanager.Info{ID: "1", Phase: fsm.Canceled, Attempt: 1, Submitted: day, Failures: []jobmanager.Failure{{Last: day, Reason: "no broker"}}}
-	if got := said(Jobs([]jobmanager.Info{j})); got != "02:00 job 1 submitted\n02:00 job 1 failed no broker" {
+	if got := said(history.Jobs([]jobmanager.Info{j})); got != "02:00 job 1 submitted\n02:00 job 1 failed no broker" {
 		t.Error(got)
 	}
 }
@@ -101,14 +102,14 @@ func TestTables(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tables := &Tables{Lake: lake, Clock: now}
+	tables := &history.Tables{Lake: lake, Clock: now}
 	look := func(want string) {
 		t.Helper()
 		events, wrong, err := tables.Look(t.Context())
 		if err != nil || len(wrong) > 0 {
 			t.Fatal(wrong, err)
 		}
-		if got := said(Newest(slices.DeleteFunc(events, func(e api.Event) bool { return e.What != "WRITE" }), "", 9)); got != want {
+		if got := said(history.Newest(slices.DeleteFunc(events, func(e api.Event) bool { return e.What != "WRITE" }), "", 9)); got != want {
 			t.Errorf("got\n%s\nwant\n%s", got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package steps
+package node_test
 
 import (
 	"fmt"
@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/steps"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 )
@@ -45,7 +46,7 @@ func noError(t *testing.T, err error) {
 }
 
 // outlineOf returns the outline of a file as a job manager finds it, and a job with its graph.
-func outlineOf(t *testing.T, file, text string) (*Outline, *jobmanager.Info) {
+func outlineOf(t *testing.T, file, text string) (*steps.Outline, *jobmanager.Info) {
 	t.Helper()
 	d, err := jobfile.Compile(t.Context(), file, []byte(text), jobfile.Options{})
 	noError(t, err)
@@ -54,12 +55,12 @@ func outlineOf(t *testing.T, file, text string) (*Outline, *jobmanager.Info) {
 	plan, err := dataflow.MakePlan(built.Graph(), 2, 0)
 	noError(t, err)
 	j := &jobmanager.Info{ID: "job-1", Phase: fsm.Running, Plan: plan}
-	all := Outlines{Connectors: builtin.Connectors(), Text: func(dataflow.JobID) ([]byte, error) { return d.Text(), nil }}
+	all := steps.Outlines{Connectors: builtin.Connectors(), Text: func(dataflow.JobID) ([]byte, error) { return d.Text(), nil }}
 	return all.Of(t.Context(), j), j
 }
 
 // brief describes the steps of a job, and checks what holds for all jobs.
-func brief(t *testing.T, o *Outline, j *jobmanager.Info) string {
+func brief(t *testing.T, o *steps.Outline, j *jobmanager.Info) string {
 	t.Helper()
 	all := o.Steps(j, nil, time.Time{})
 	var text strings.Builder
@@ -164,7 +165,7 @@ func TestStepsOfAGoJob(t *testing.T) {
 1 step map "changes" line 0 from [0]
 2 sink delta "gold.numbers" line 0 from [1]
 3 dead_letters delta "quarantine.numbers" line 0 from [1]`
-	if got := brief(t, OfGraph(&j.Plan.Graph, builtin.Connectors()), j); got != want {
+	if got := brief(t, steps.OfGraph(&j.Plan.Graph, builtin.Connectors()), j); got != want {
 		t.Errorf("got %s\nwant %s", got, want)
 	}
 }
@@ -230,7 +231,7 @@ func TestASilentWindowNamesThePartitionThatHoldsItBack(t *testing.T) {
 
 func TestAFileThatCannotBeReadLeavesTheOperators(t *testing.T) {
 	_, j := outlineOf(t, "sales.yaml", salesFlow)
-	all := Outlines{Connectors: builtin.Connectors(), Text: func(dataflow.JobID) ([]byte, error) { return nil, api.Errorf(api.Internal, "the store is down") }}
+	all := steps.Outlines{Connectors: builtin.Connectors(), Text: func(dataflow.JobID) ([]byte, error) { return nil, api.Errorf(api.Internal, "the store is down") }}
 	if got := all.Of(t.Context(), j).Steps(j, nil, time.Time{}); len(got.Steps) != len(j.Plan.Graph.Operators) || !strings.Contains(got.Unknown, "the store is down") {
 		t.Errorf("got %+v", got)
 	}

@@ -1,8 +1,7 @@
-package statetable_test
+package node_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -20,11 +19,11 @@ import (
 	"github.com/weirstream/weir/connectors/memory"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/local"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 type purchase struct {
@@ -88,7 +87,7 @@ var tillOperators = map[dataflow.OperatorID]string{
 	"tills": `{"shop": "a", "till": -1, "size": 2.500}`, "tumbling": "a", "sliding": "-1", "sessions": "a", "changelog": "a",
 }
 
-func tillsJob(in string, out *memory.Table[outputLine]) local.Build {
+func tillsJob(in string, out *memory.Table[outputLine]) node.Build {
 	return func(g *stream.Graph) error {
 		rows := stream.Read(g, "in", files.Source(in, stream.JSON[purchase](), files.Watch(5*time.Millisecond)),
 			stream.EventTime(func(p purchase) time.Time { return p.At }, time.Second)).Parallelism(1)
@@ -113,7 +112,7 @@ func countWindows[K comparable](rows stream.Keyed[K, purchase], name string, w s
 
 // A tillsRun is one job of tillsJob in a cluster of its own.
 type tillsRun struct {
-	*local.Cluster
+	*cluster.Cluster
 	t   *testing.T
 	in  string
 	out memory.Table[outputLine]
@@ -126,27 +125,14 @@ func (r *tillsRun) must(err error) {
 	}
 }
 
-func (r *tillsRun) await(what string, done func() bool) {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
-	defer cancel()
-	for !done() {
-		if clock.Sleep(ctx, clock.Wall(), 5*time.Millisecond) != nil {
-			r.t.Fatalf("waited in vain for %s", what)
-		}
-	}
-}
-
-func startTills(t *testing.T, dir, in string, req local.RunRequest) *tillsRun {
+func startTills(t *testing.T, dir, in string, req node.RunRequest) *tillsRun {
 	t.Helper()
 	r := &tillsRun{t: t, in: in}
-	var err error
-	r.Cluster, err = local.Start(t.Context(), local.Options{Dir: dir, CheckpointInterval: time.Hour, Jobs: map[string]local.Build{"tills": tillsJob(in, &r.out)}})
-	r.must(err)
+	jobs := map[string]node.Build{"tills": tillsJob(in, &r.out)}
+	r.Cluster = cluster.Start(t, node.Options{Dir: dir, CheckpointInterval: time.Hour, Jobs: jobs})
 	req.Pack = "tills"
-	_, err = r.Run(t.Context(), req)
-	r.must(err)
-	r.await("the job runs", func() bool {
+	r.Submit(req)
+	r.Eventually("the job runs", func() bool {
 		i, _ := r.Jobs.Job("tills")
 		if i.Restarts > 0 || i.Phase.Terminal() {
 			t.Fatal(i.Reason)
@@ -167,7 +153,7 @@ func (r *tillsRun) finish(all []purchase, drain bool) dataflow.Epoch {
 	r.must(errors.Join(os.WriteFile(next, b, 0o644), os.Chtimes(next, old, old), os.Rename(next, filepath.Join(r.in, fmt.Sprint(all[0].At.UnixNano(), ".jsonl")))))
 	i, _ := r.Jobs.Job("tills")
 	last := lineOf(tillKey{all[len(all)-1].Shop, 0, dataflow.MustParseDecimal("2.5")}).Text
-	r.await("the last purchase", func() bool {
+	r.Eventually("the last purchase", func() bool {
 		_, err := r.Jobs.Checkpoint(r.t.Context(), i.ID, false)
 		r.must(err)
 		return slices.ContainsFunc(r.out.Rows(), func(l outputLine) bool { return strings.HasPrefix(l.Text, strings.TrimSpace(last)) })
@@ -229,14 +215,14 @@ func purchases(random *rand.Rand) (lists [2][]purchase) {
 func interruptTills(t *testing.T, seed uint64, edit func(tables map[dataflow.OperatorID]string)) bool {
 	random := rand.New(rand.NewPCG(seed, 0))
 	lists := purchases(random)
-	whole := startTills(t, t.TempDir(), t.TempDir(), local.RunRequest{})
+	whole := startTills(t, t.TempDir(), t.TempDir(), node.RunRequest{})
 	whole.finish(slices.Concat(lists[:]...), true)
 	whole.must(whole.Close())
 
 	dir, in, kept := t.TempDir(), t.TempDir(), t.TempDir()
-	first := startTills(t, dir, in, local.RunRequest{Parallelism: 1 + random.IntN(3), KeyGroups: 8 + random.IntN(20)})
+	first := startTills(t, dir, in, node.RunRequest{Parallelism: 1 + random.IntN(3), KeyGroups: 8 + random.IntN(20)})
 	epoch := first.finish(lists[0], false)
-	req := local.RunRequest{Parallelism: 1 + random.IntN(4), State: map[dataflow.OperatorID]string{}}
+	req := node.RunRequest{Parallelism: 1 + random.IntN(4), State: map[dataflow.OperatorID]string{}}
 	for op := range tillOperators {
 		req.State[op] = filepath.Join(kept, string(op))
 		_, err := first.State().Export(t.Context(), "tills", api.StateRequest{Operator: op, To: req.State[op]})
