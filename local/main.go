@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -77,7 +78,7 @@ func parseAlone(args []string, out io.Writer) (o aloneOptions, err error) {
 		return err
 	})
 	f.Func("param", "KEY=VALUE parameter of the job; may be repeated", func(s string) error { return pair(s, o.params) })
-	o.budget = node.DefaultStateBudget()
+	o.budget = memtune.DefaultStateBudget()
 	f.Var(&o.budget, "state-budget", "memory for keyed state")
 	f.Func("set", "KEY=VALUE setting, such as a named connection; may be repeated", func(s string) error { return pair(s, o.settings) })
 	if err := f.Parse(args); err != nil {
@@ -110,13 +111,13 @@ func runAlone(build Build, args []string, out io.Writer) (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := node.CheckStateBudget(o.budget); err != nil {
+	if err := memtune.CheckStateBudget(o.budget); err != nil {
 		return err
 	}
-	if s := node.SmallStateBudget(o.budget, o.parallelism); s != "" {
+	if s := memtune.SmallStateBudget(o.budget, o.parallelism); s != "" {
 		fmt.Fprintln(os.Stderr, s)
 	}
-	node.TuneMemory(int64(o.budget))
+	memtune.TuneMemory(int64(o.budget))
 	c, err := Start(ctx, Options{Dir: o.dir, Lake: o.lake, Checkpoints: o.checkpoints, Settings: o.settings, StateBudget: int64(o.budget),
 		Slots: max(6, o.parallelism), Jobs: map[string]Build{linked: build}, Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	if err != nil {

@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/taskmanager/pack/goplugin"
 )
@@ -10,8 +11,8 @@ import (
 // These names were released here, so they stay. Their documentation is in packages node and memtune.
 
 type (
-	// ByteSize is node.ByteSize.
-	ByteSize = node.ByteSize
+	// ByteSize is memtune.ByteSize.
+	ByteSize = memtune.ByteSize
 	// JobManager is node.JobManager.
 	JobManager = node.JobManager
 	// JobManagerOptions is node.JobManagerOptions.
@@ -47,25 +48,25 @@ func RunPlugin(file string, args []string) error {
 // RunJob is node.RunJob.
 func RunJob(build Build, args []string) error { return node.RunJob(build, args) }
 
-// DefaultStateBudget is node.DefaultStateBudget.
-func DefaultStateBudget() ByteSize { return node.DefaultStateBudget() }
+// DefaultStateBudget is memtune.DefaultStateBudget.
+func DefaultStateBudget() ByteSize { return memtune.DefaultStateBudget() }
 
-// CheckStateBudget is node.CheckStateBudget.
-func CheckStateBudget(b ByteSize) error { return node.CheckStateBudget(b) }
+// CheckStateBudget is memtune.CheckStateBudget.
+func CheckStateBudget(b ByteSize) error { return memtune.CheckStateBudget(b) }
 
-// SmallStateBudget is node.SmallStateBudget.
+// SmallStateBudget is memtune.SmallStateBudget.
 func SmallStateBudget(b ByteSize, parallelism int) string {
-	return node.SmallStateBudget(b, parallelism)
+	return memtune.SmallStateBudget(b, parallelism)
 }
 
-// CheckJobLimits is node.CheckJobLimits.
-func CheckJobLimits(memory ByteSize, cpus int) error { return node.CheckJobLimits(memory, cpus) }
+// CheckJobLimits is memtune.CheckJobLimits.
+func CheckJobLimits(memory ByteSize, cpus int) error { return memtune.CheckJobLimits(memory, cpus) }
 
-// TuneMemory is node.TuneMemory.
-func TuneMemory(stateBudget int64) { node.TuneMemory(stateBudget) }
+// TuneMemory is memtune.TuneMemory.
+func TuneMemory(stateBudget int64) { memtune.TuneMemory(stateBudget) }
 
-// TuneSmall is node.TuneSmall.
-func TuneSmall() { node.TuneSmall() }
+// TuneSmall is memtune.TuneSmall.
+func TuneSmall() { memtune.TuneSmall() }
 
-// ForgetProgram is node.ForgetProgram.
-func ForgetProgram() error { return node.ForgetProgram() }
+// ForgetProgram is memtune.ForgetProgram.
+func ForgetProgram() error { return memtune.ForgetProgram() }

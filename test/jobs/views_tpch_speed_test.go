@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql"
@@ -88,7 +89,7 @@ func (w *warehouse) start(b *testing.B, n int) (commit func()) {
 	ctx := b.Context()
 	w.build(w.view(n))
 	const budget = 4 << 30
-	node.TuneMemory(budget)
+	memtune.TuneMemory(budget)
 	c := cluster.Start(b, node.Options{Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour})
 	id := c.Submit(node.RunRequest{Pack: packIn(w.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
 	commit = func() {

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 // Command is weir bench.
@@ -36,7 +36,7 @@ func Command() *cobra.Command {
 type benchFlags struct {
 	output                      cli.Format
 	cpuProfile, memProfile, log string
-	budget                      node.ByteSize
+	budget                      memtune.ByteSize
 }
 
 // add gives them to cmd; format is cli.AddFormat, or what also takes html.
@@ -115,7 +115,7 @@ func nexmarkCommand() *cobra.Command {
 			if cmd.Flags().Changed("beyond") {
 				return f.nexmarkBeyond(cmd, query, beyond)
 			}
-			node.TuneMemory(o.StateBudget)
+			memtune.TuneMemory(o.StateBudget)
 			clean, err := nexmarkBeside(cmd, beside, python, &o)
 			if err != nil {
 				return err

@@ -10,12 +10,13 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/node"
 )
 
 func clusterCommand() *cobra.Command {
 	o := bench.ClusterOptions{}
-	state, output := node.ByteSize(1<<30), cli.Format("")
+	state, output := memtune.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Measure recovery time after killing the processes of a cluster", Args: cobra.NoArgs,
 		Long: `Starts three job managers, three task managers and a job with keyed state on this machine. It kills

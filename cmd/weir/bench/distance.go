@@ -14,12 +14,13 @@ import (
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/bench/nexmark"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/node"
 )
 
 func distanceCommand() *cobra.Command {
 	o := bench.DistanceOptions{}
-	events, budget, output := cli.Count(10e6), node.ByteSize(1<<30), cli.Format("")
+	events, budget, output := cli.Count(10e6), memtune.ByteSize(1<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "distance", Short: "Measure the cost of shuffling rows between processes", Args: cobra.NoArgs,
 		Long: `Runs Nexmark queries in one process, and then on two task managers on this machine, each with half
@@ -30,7 +31,7 @@ its processes and runs.`,
 			if o.Repeat < 1 {
 				return fmt.Errorf("--repeat %d: want at least 1", o.Repeat)
 			}
-			if err := node.CheckJobLimits(0, o.CPUs); err != nil {
+			if err := memtune.CheckJobLimits(0, o.CPUs); err != nil {
 				return err
 			}
 			if o.Weir, err = os.Executable(); err != nil {

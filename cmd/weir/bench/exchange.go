@@ -12,13 +12,13 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 const exchangeFarName = "exchange-far"
 
 func exchangeCommand() *cobra.Command {
-	amount, output := node.ByteSize(8<<30), cli.Format("")
+	amount, output := memtune.ByteSize(8<<30), cli.Format("")
 	cmd := &cobra.Command{
 		Use: "exchange", Short: "Measure the throughput of data exchange between two processes", Args: cobra.NoArgs,
 		Long: `Sends checksummed frames of 64 KiB to another process on this machine, over a Unix socket and over

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 func latencyCommand() *cobra.Command {
@@ -45,7 +45,7 @@ scheduling pauses of the machine itself, for comparison.`,
 			if o.Timers > 0 && !cmd.Flags().Changed("duration") {
 				o.Run = 2 * time.Second
 			}
-			node.TuneMemory(o.StateBudget)
+			memtune.TuneMemory(o.StateBudget)
 			o.Hiccups = func(ctx context.Context, long time.Duration) (s ontime.Summary, err error) {
 				err = runJSON(ctx, self, []string{"bench", "hiccups", "--duration=" + long.String()}, &s)
 				return s, err

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/bench/report"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 // benchMainJob is the flags of weir bench mainjob.
@@ -150,7 +150,7 @@ func (f *benchMainJob) runAll(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	node.TuneMemory(int64(f.budget))
+	memtune.TuneMemory(int64(f.budget))
 	o := bench.MainJobOptions{Workload: f.workload, Brokers: f.brokers, Kafka: kind, Events: int64(f.events), Keys: f.keys, Parallelism: f.parallelism, StateBudget: int64(f.budget),
 		Interval: f.interval, Log: log, Rate: f.rate, Guarantee: f.guarantee, Idle: f.idle, Kgo: f.properties}
 	o.Pace = f.pace(self, mainjob.Paced, mainjob.Out, f.warm, f.run)

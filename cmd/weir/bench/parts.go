@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 func partsCommand() *cobra.Command {
@@ -33,7 +33,7 @@ sum of those steps next to the total.`,
 			if o.Events = int64(events); len(o.Workloads) == 0 {
 				o.Workloads = bench.PartsWorkloads()
 			}
-			node.TuneMemory(o.StateBudget)
+			memtune.TuneMemory(o.StateBudget)
 			o.Whole = func(ctx context.Context, name string) (float64, error) {
 				args := []string{"bench", "nexmark", "--query=" + name}
 				if slices.Contains(bench.Workloads(), name) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 func soakCommand() *cobra.Command {
@@ -24,7 +24,7 @@ usage, to show what grows.`,
 		Example: `  weir bench soak --for 10m`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Budget = int64(f.budget)
-			node.TuneMemory(o.Budget)
+			memtune.TuneMemory(o.Budget)
 			log, done, err := bench.LogTo(f.log)
 			if err != nil {
 				return err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/bench"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 func stateCommand() *cobra.Command {
@@ -24,7 +24,7 @@ and restores the state.`,
 		Example: `  weir bench state --keys 2M --epochs 20`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			o.Keys, o.Touched, o.Budget = int64(keys), int64(touched), int64(f.budget)
-			node.TuneMemory(o.Budget)
+			memtune.TuneMemory(o.Budget)
 			log, done, err := bench.LogTo(f.log)
 			if err != nil {
 				return err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 // Counts and sizes are read as people write them, and anything else is refused by
@@ -28,13 +28,13 @@ func TestNumbers(t *testing.T) {
 		{"-1k", new(Count), 0, "0"},
 		{"9999999999B", new(Count), 0, "0"},
 		{"ten", new(Count), 0, "0"},
-		{"1048576", new(node.ByteSize), 1 << 20, "1MiB"},
-		{"512MiB", new(node.ByteSize), 512 << 20, "512MiB"},
-		{"1GiB", new(node.ByteSize), 1 << 30, "1GiB"},
-		{"1000", new(node.ByteSize), 1000, "1000"},
-		{"1GB", new(node.ByteSize), 0, "0"},
-		{"9999999TiB", new(node.ByteSize), 0, "0"},
-		{"", new(node.ByteSize), 0, "0"},
+		{"1048576", new(memtune.ByteSize), 1 << 20, "1MiB"},
+		{"512MiB", new(memtune.ByteSize), 512 << 20, "512MiB"},
+		{"1GiB", new(memtune.ByteSize), 1 << 30, "1GiB"},
+		{"1000", new(memtune.ByteSize), 1000, "1000"},
+		{"1GB", new(memtune.ByteSize), 0, "0"},
+		{"9999999TiB", new(memtune.ByteSize), 0, "0"},
+		{"", new(memtune.ByteSize), 0, "0"},
 		{"90d", new(Span), int64(90 * 24 * time.Hour), "2160h0m0s"},
 		{"12h", new(Span), int64(12 * time.Hour), "12h0m0s"},
 		{"-1d", new(Span), 0, ""},

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/traces"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/health"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/web"
@@ -198,7 +199,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 		return nil, err
 	}
 	budget := int64(64 << 20) // nothing keyed runs here
-	node.TuneMemory(budget)
+	memtune.TuneMemory(budget)
 	var jm *node.JobManager
 	jm, err = node.StartJobManager(ctx, node.JobManagerOptions{
 		Options: node.Options{TaskManagers: o.taskManagers, Lease: o.lease, StayPut: o.stayPut, Build: build, Version: process.Version(), CheckpointInterval: 10 * time.Second, Apart: apart, Dir: o.dir, Lake: o.lake,

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/health"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 )
@@ -31,7 +32,7 @@ func taskManagerCommand() *cobra.Command {
 	var secrets, probes string
 	var members []string
 	var leaveWithin time.Duration
-	budget, memory := node.ByteSize(512<<20), node.ByteSize(0)
+	budget, memory := memtune.ByteSize(512<<20), memtune.ByteSize(0)
 	cmd := &cobra.Command{
 		Use: "taskmanager", Short: "Run a task manager, which executes jobs and DAG tasks", Args: cobra.NoArgs,
 		Long: `Joins a cluster and runs the subtasks and DAG tasks that the job manager assigns to it. If the job
@@ -44,7 +45,7 @@ checkpoint.`,
 		Example: `  weir taskmanager --job-manager 127.0.0.1:6123 --slots 4
   weir taskmanager --config taskmanager.yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
-			if err := node.CheckJobLimits(memory, o.JobCPUs); err != nil {
+			if err := memtune.CheckJobLimits(memory, o.JobCPUs); err != nil {
 				return err
 			}
 			if leaveWithin < 0 {
@@ -71,7 +72,7 @@ checkpoint.`,
 			}
 			defer func() { err = errors.Join(err, unlock()) }()
 			o.StateBudget, o.JobMemory = int64(budget), int64(memory)
-			node.TuneMemory(o.StateBudget)
+			memtune.TuneMemory(o.StateBudget)
 			o.Secrets = secret.New(secrets)
 			o.Log = slog.New(o.Secrets.Handler(slog.NewTextHandler(cmd.ErrOrStderr(), nil)))
 			o.JobLogs = joblog.NewRecorder(clock.Wall(), o.Secrets.HideLine)

@@ -4,13 +4,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 // RunRetention says how much of the run history a cluster keeps.
 type RunRetention struct {
 	Age   cli.Span
-	Bytes node.ByteSize
+	Bytes memtune.ByteSize
 }
 
 // AddFlags adds --keep-runs and --keep-runs-bytes.

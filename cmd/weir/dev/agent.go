@@ -25,17 +25,17 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/from"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
 )
 
 // agentOptions is what only the command line of weir agent says.
 type agentOptions struct {
 	devOptions
-	buffer node.ByteSize
+	buffer memtune.ByteSize
 	key    string
 	flume  string // the agent, where a file of Flume's has several
 }
@@ -106,7 +106,7 @@ func (o *agentOptions) agentSettings(secrets *secret.Store) ([]string, error) {
 }
 
 func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer) (err error) {
-	_ = node.ForgetProgram() // its start read much that is not read again
+	_ = memtune.ForgetProgram() // its start read much that is not read again
 	keys, err := cluster.LoadKeys(o.keys)
 	if err == nil && o.listen != "" {
 		err = cluster.CheckListen("listen", o.listen, keys)
@@ -123,7 +123,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	if err != nil {
 		return err
 	}
-	node.TuneSmall()
+	memtune.TuneSmall()
 	o.settings, o.slots, o.keepJobs, o.onDemand = slices.Concat(buffer, found.settings, o.settings), max(1, o.parallelism), 1, true
 	log, lines, leave, err := daemon.OpenFolder("state", o.dir, o.logFile, nil, secrets)
 	if err != nil {
@@ -150,7 +150,7 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	if err := a.submit(ctx, found); err != nil {
 		return err
 	}
-	forget := time.AfterFunc(startupTime, func() { _ = node.ForgetProgram() }) // it goes without
+	forget := time.AfterFunc(startupTime, func() { _ = memtune.ForgetProgram() }) // it goes without
 	defer forget.Stop()
 	return a.watch(ctx, interrupted, again)
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -51,7 +52,7 @@ type devOptions struct {
 	keepDropped                                                            cli.Span
 	keepRuns                                                               daemon.RunRetention
 	interval, timeout, commitTimeout                                       time.Duration
-	stateBudget                                                            node.ByteSize
+	stateBudget                                                            memtune.ByteSize
 	settings, params, older                                                []string
 	keys                                                                   cluster.KeyFiles
 }
@@ -114,7 +115,7 @@ code.`,
 	daemon.AddMetricsKeys(f, &o.metricsKeys)
 	o.keepRuns.AddFlags(f)
 	f.Var(&o.keepDropped, "keep-dropped", "how long the files of dropped tables stay in the lake's _trash folder (default 30d)")
-	o.stateBudget = node.DefaultStateBudget()
+	o.stateBudget = memtune.DefaultStateBudget()
 	f.Var(&o.stateBudget, "state-budget", "memory for the keyed state of all jobs, including their worker processes; in a container the default is at most a quarter of its memory")
 	f.StringArrayVar(&o.older, "older-weir", nil, "older weir executable that runs the jobs in --dir that were built for it; may be repeated")
 	f.StringArrayVar(&o.settings, "set", nil, "cluster setting as KEY=VALUE, such as a property of a named connection; may be repeated")
@@ -153,7 +154,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	if o.keepJobs == 0 {
 		return daemon.ErrKeepNone
 	}
-	if err := node.CheckStateBudget(o.stateBudget); err != nil {
+	if err := memtune.CheckStateBudget(o.stateBudget); err != nil {
 		return err
 	}
 	keys, err := cluster.LoadKeys(o.keys)
@@ -163,7 +164,7 @@ func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (er
 	if err != nil {
 		return err
 	}
-	node.TuneMemory(int64(o.stateBudget))
+	memtune.TuneMemory(int64(o.stateBudget))
 	d := &dev{opts: o, started: time.Now(), out: daemon.NewStatus(out), lines: make(chan string)}
 	if o.fresh {
 		if err := emptyDir(o.dir); err != nil {
@@ -305,7 +306,7 @@ func (d *dev) packs(ctx context.Context, jobs []string) ([]packed, error) {
 
 // submit starts the jobs given. Those that already live go on as they are given.
 func (d *dev) submit(ctx context.Context, jobs []packed) error {
-	if s := node.SmallStateBudget(d.opts.stateBudget, d.opts.parallelism); s != "" && len(jobs) > 0 {
+	if s := memtune.SmallStateBudget(d.opts.stateBudget, d.opts.parallelism); s != "" && len(jobs) > 0 {
 		d.out.Linef("%s", s)
 	}
 	params := map[string]string{}

@@ -6,12 +6,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/internal/memtune"
 )
 
 func optimizeCommand() *cobra.Command {
 	var f flags
-	var target node.ByteSize
+	var target memtune.ByteSize
 	var full bool
 	var zorder []string
 	cmd := change("optimize TABLE", "Compact small files", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
