@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -117,9 +117,9 @@ func (c *commits) commit(ctx context.Context, next commit) (result string, err e
 	if len(next.handles) == 0 {
 		return "", nil
 	}
-	pause := c.d.a.opts.CommitBackoff
-	longest := pause * 64
-	for tries := 1; ; tries++ {
+	first := c.d.a.opts.CommitBackoff
+	loop := retry.Policy{First: first, Max: max(64*first, time.Millisecond)}.Start(c.d.a.rt.clock)
+	for {
 		err := guard(func() (err error) {
 			end := ctx
 			if failpoint.Off(failpoint.Halt) {
@@ -133,14 +133,14 @@ func (c *commits) commit(ctx context.Context, next commit) (result string, err e
 		}
 		if errors.Is(err, spi.ErrStop) {
 			return "", fmt.Errorf("epoch %d could not be committed, in try %d: %w. %s",
-				next.epoch, tries, err, afterFailedCommit)
+				next.epoch, loop.Try(), err, afterFailedCommit)
 		}
-		c.d.log.Warn("commit failed, will be tried again", "operator", string(c.sink), "epoch", uint64(next.epoch), "tries", tries, "pause", pause.String(), "err", err)
-		c.d.a.opts.Events.CommitRetry(c.sink, next.epoch, tries, err)
-		if err := clock.Sleep(ctx, c.d.a.rt.clock, pause); err != nil {
+		c.d.log.Warn("commit failed, will be tried again", "operator", string(c.sink), "epoch", uint64(next.epoch),
+			"tries", loop.Try(), "pause", loop.Pause().String(), "err", err)
+		c.d.a.opts.Events.CommitRetry(c.sink, next.epoch, loop.Try(), err)
+		if err := loop.Wait(ctx); err != nil {
 			return "", err
 		}
-		pause = min(2*pause, max(longest, time.Millisecond))
 	}
 }
 

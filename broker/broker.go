@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/broker/journal"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // Options configures a Broker. A zero field means its default.
@@ -151,14 +152,9 @@ const journalName = "journal"
 // retry repeats what may fail for a moment because the broker before this one is still
 // dying.
 func (b *Broker) retry(passing error, try func() error) error {
-	const patience = 2 * time.Second
-	until := b.clock.Monotonic() + patience
-	for {
-		err := try()
-		if !errors.Is(err, passing) || b.dir == "" || b.clock.Monotonic() >= until || clock.Sleep(context.Background(), b.clock, 20*time.Millisecond) != nil {
-			return err
-		}
-	}
+	const pause, patience = 20 * time.Millisecond, 2 * time.Second
+	transient := func(err error) bool { return errors.Is(err, passing) && b.dir != "" }
+	return retry.Policy{First: pause, Max: pause, Within: patience}.Do(context.Background(), b.clock, transient, try)
 }
 
 // loadCluster reads, or makes, what the broker is known by.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // Unfinished is a complete epoch whose prepared output is not all committed.
@@ -239,7 +240,7 @@ func (c *Coordinator) backoff() time.Duration {
 	if c.opts.Interval > 0 {
 		first = min(first, c.opts.Interval)
 	}
-	return min(first<<min(c.failures-3, 20), backoffMost)
+	return retry.Policy{First: first, Max: backoffMost}.Pause(1 + min(c.failures-3, 20))
 }
 
 // mayOpen tells whether nothing but time keeps the next epoch from being opened.

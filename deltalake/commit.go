@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // Commit is one transaction. The zero value of each field means "not part of it".
@@ -354,12 +357,12 @@ func (t *Table) publish(ctx context.Context, base *Snapshot, data []byte, txnID 
 	path := commitPath(version)
 	var firstErr error
 	sent := false
-	wait := time.Millisecond
-	for spent := time.Duration(0); spent <= t.opts.Patience; wait *= 2 {
+	loop := retry.Policy{First: 2 * time.Millisecond}.Start(clock.Wall())
+	for spent := time.Duration(0); spent <= t.opts.Patience; {
 		if firstErr != nil {
-			spent += wait
-			if err := pause(ctx, wait); err != nil {
-				return false, err
+			spent += loop.Pause()
+			if loop.Wait(ctx) != nil {
+				return false, ctx.Err()
 			}
 		}
 		outrun, err := base.Fingerprint().check(ctx, t.store)
@@ -397,18 +400,6 @@ func (t *Table) publish(ctx context.Context, base *Snapshot, data []byte, txnID 
 		}
 	}
 	return false, fmt.Errorf("deltalake: version %d cannot be written: %w", version, firstErr)
-}
-
-// pause waits, or ends early with the context's error.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 func ours(actions []action, txnID string) bool {

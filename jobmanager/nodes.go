@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 )
@@ -86,12 +86,11 @@ func (m *Manager) welcome(before, now []job.Node) {
 // room refuses a plan that has no room. Task managers take a moment to find a new job
 // manager: within a lease of its election they are waited for.
 func (m *Manager) room(ctx context.Context, p *dataflow.Plan, together bool) error {
-	for {
+	transient := func(error) bool { return m.coming() }
+	return retry.Every(50*time.Millisecond).Do(ctx, m.opts.Clock, transient, func() error {
 		_, err := job.Place(&fsm.Job{Together: together}, p, m.Nodes())
-		if err == nil || !m.coming() || clock.Sleep(ctx, m.opts.Clock, 50*time.Millisecond) != nil {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // coming reports that task managers may be there that have not found this job manager yet.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/internal/secret"
 )
 
@@ -66,11 +67,8 @@ func (d *directory) publish(ctx context.Context, node, address string) {
 	put := func(ctx context.Context, s objstore.Store, prefix string) error {
 		return s.Put(ctx, prefix+node, strings.NewReader(address+"\n"), -1)
 	}
-	for d.with(ctx, put) != nil { // the leader's checkpoints say what is wrong with the store
-		if clock.Sleep(ctx, clock.Wall(), askWithin) != nil {
-			return
-		}
-	}
+	write := func() error { return d.with(ctx, put) }
+	_ = retry.Every(askWithin).Do(ctx, clock.Wall(), retry.Always, write) // checkpoints report a store that fails
 }
 
 // forget deletes the address of a node.

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -212,7 +213,7 @@ func (c *chooser) down(x *side, err error) {
 	}
 	x.why = err
 	x.tries++
-	rest := min(firstRest<<min(x.tries-1, 10), longestRest)
+	rest := retry.Policy{First: firstRest, Max: longestRest}.Pause(x.tries)
 	if c.alone {
 		rest = min(rest, longestAlone)
 	} else if x.tries <= c.patience.Times {

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -43,7 +44,7 @@ type Retry struct {
 
 // Pause returns how long to wait before retry n, counted from 1.
 func (r Retry) Pause(n int) time.Duration {
-	return time.Duration(float64(r.Within) * float64(uint64(1)<<(n-1)) / float64(uint64(1)<<r.Times-1))
+	return retry.Spread(r.Times, r.Within).Pause(n)
 }
 
 // DeadLetters is the output for the rows that a sink does not take.

@@ -2,10 +2,14 @@ package objstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // A Backoff repeats calls that failed in passing. Its zero value tries 8 times
@@ -36,12 +40,13 @@ func (b Backoff) Rewrite(ctx context.Context, f func() error) error {
 
 // While is Do with passing as the judge of which errors may pass.
 func (b Backoff) While(ctx context.Context, passing func(error) bool, f func() error) error {
-	for try := 1; ; try++ {
+	loop := b.start()
+	for {
 		err := f()
-		if err == nil || !passing(err) || try >= b.tries() {
+		if err == nil || !passing(err) || loop.Last() {
 			return err
 		}
-		if cause := b.pause(ctx, try); cause != nil {
+		if cause := loop.Wait(ctx); cause != nil {
 			return fmt.Errorf("%w (gave up waiting: %w)", err, cause)
 		}
 	}
@@ -56,7 +61,8 @@ func (b Backoff) While(ctx context.Context, passing func(error) bool, f func() e
 // the object may still appear.
 func (b Backoff) PutOnce(ctx context.Context, s Store, key string, body []byte) error {
 	lost := false // an earlier try may have happened
-	for try := 1; ; try++ {
+	loop := b.start()
+	for {
 		err := PutBytesIfAbsent(ctx, s, key, body)
 		if err == nil {
 			return nil
@@ -80,10 +86,10 @@ func (b Backoff) PutOnce(ctx context.Context, s Store, key string, body []byte) 
 		} else if !Retryable(err) {
 			return settle(err, lost)
 		}
-		if try >= b.tries() {
+		if loop.Last() {
 			return settle(err, lost)
 		}
-		if cause := b.pause(ctx, try); cause != nil {
+		if cause := loop.Wait(ctx); cause != nil {
 			return settle(fmt.Errorf("%w (gave up waiting: %w)", err, cause), lost)
 		}
 	}
@@ -96,37 +102,13 @@ func settle(err error, lost bool) error {
 	return err
 }
 
-func (b Backoff) tries() int {
-	if b.Tries <= 0 {
-		return 8
-	}
-	return b.Tries
-}
-
-func (b Backoff) pause(ctx context.Context, try int) error {
-	d, limit := b.First, b.Max
-	if d <= 0 {
-		d = 50 * time.Millisecond
-	}
-	if limit <= 0 {
-		limit = 5 * time.Second
-	}
-	for i := 1; i < try && d < limit; i++ {
-		d *= 2
-	}
-	d = min(d, limit)
-	if b.Jitter != nil {
-		d -= time.Duration(float64(d) / 2 * b.Jitter())
-	}
-	if b.Sleep != nil {
-		return b.Sleep(ctx, d)
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+// start fills in the defaults.
+func (b Backoff) start() retry.Loop {
+	return retry.Policy{
+		Tries:  cmp.Or(max(b.Tries, 0), 8),
+		First:  cmp.Or(max(b.First, 0), 50*time.Millisecond),
+		Max:    cmp.Or(max(b.Max, 0), 5*time.Second),
+		Jitter: b.Jitter,
+		Sleep:  b.Sleep,
+	}.Start(clock.Wall())
 }

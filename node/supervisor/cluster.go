@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/taskmanager/process"
 )
 
@@ -19,13 +20,16 @@ func (s *Supervisor) clientOf(l *process.Launch) (*api.Client, error) {
 const leaderPatience = 2 * time.Minute
 
 // patiently repeats a request while the cluster has no leader, so that an election fails no task.
-func patiently[T any](ctx context.Context, request func() (T, error)) (T, error) {
-	wall := clock.Wall()
-	for began := wall.Monotonic(); ; {
-		answer, err := request()
-		transient := errors.Is(err, api.Unavailable) || errors.Is(err, api.Unreachable) || errors.Is(err, api.NoResponse) || errors.Is(err, api.NotJobManager)
-		if !transient || wall.Monotonic()-began > leaderPatience || clock.Sleep(ctx, wall, 500*time.Millisecond) != nil {
-			return answer, err
-		}
+func patiently[T any](ctx context.Context, request func() (T, error)) (answer T, err error) {
+	const pause = 500 * time.Millisecond
+	transient := func(err error) bool {
+		return errors.Is(err, api.Unavailable) || errors.Is(err, api.Unreachable) ||
+			errors.Is(err, api.NoResponse) || errors.Is(err, api.NotJobManager)
 	}
+	policy := retry.Policy{First: pause, Max: pause, Within: leaderPatience}
+	err = policy.Do(ctx, clock.Wall(), transient, func() (err error) {
+		answer, err = request()
+		return err
+	})
+	return answer, err
 }

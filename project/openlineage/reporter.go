@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 const (
@@ -141,12 +142,13 @@ func (r *Reporter) deliver(n notice) error {
 	if err != nil {
 		return err
 	}
-	for try := 1; ; try++ {
-		retry, err := r.post(address, body)
-		if !retry || try == maxTries {
+	loop := retry.Policy{First: time.Second, Tries: maxTries}.Start(r.opts.Clock)
+	for {
+		transient, err := r.post(address, body)
+		if !transient || loop.Last() {
 			return err
 		}
-		if err := clock.Sleep(r.ctx, r.opts.Clock, time.Second<<(try-1)); err != nil {
+		if err := loop.Wait(r.ctx); err != nil {
 			return err
 		}
 	}

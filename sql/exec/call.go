@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -53,7 +53,8 @@ func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row
 
 // retried calls ask until it succeeds or no try is left.
 func retried(ctx context.Context, r plan.Retry, ask func(ctx context.Context) error) error {
-	for n := 1; ; n++ {
+	loop := retry.Spread(r.Times, r.Within).Start(clock.Wall())
+	for {
 		one, cancel := context.WithTimeout(ctx, askTimeout)
 		err := ask(one)
 		cancel()
@@ -61,10 +62,10 @@ func retried(ctx context.Context, r plan.Retry, ask func(ctx context.Context) er
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if n > r.Times {
-			return fmt.Errorf("%w (tried %d times within %v)", err, n, r.Within)
+		if loop.Last() {
+			return fmt.Errorf("%w (tried %d times within %v)", err, loop.Try(), r.Within)
 		}
-		if err := clock.Sleep(ctx, clock.Wall(), failover.Retry(r).Pause(n)); err != nil {
+		if err := loop.Wait(ctx); err != nil {
 			return err
 		}
 	}

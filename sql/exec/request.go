@@ -13,11 +13,11 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/connectors/failover"
 	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/sql/plan"
@@ -41,7 +41,7 @@ type requester struct {
 	authorize func(*http.Request) // adds the user's headers and bearer token
 	password  credential
 	tokens    func(context.Context) *webrequest.Tokens
-	pause     func(retry int) time.Duration
+	policy    retry.Policy
 	givesUp   bool           // a row whose last try fails is a bad record
 	added     *column.Schema // all nullable
 	fields    *column.Schema // those of added that come from a JSON response
@@ -100,12 +100,13 @@ func (b *builder) newRequester(step string, op plan.Lookup) (*requester, error) 
 	q.client = &http.Client{Timeout: q.Timeout, Transport: transport, CheckRedirect: keepMethod}
 
 	q.givesUp = b.retry.Times > 0 && b.action != plan.Fail
-	q.pause = func(retry int) time.Duration { return min(firstPause<<(retry-1), longestPause) }
+	q.policy = retry.Policy{First: firstPause, Max: longestPause}
 	if q.Retries < 0 && b.retry.Times > 0 {
-		q.Retries, q.pause = b.retry.Times, failover.Retry(b.retry).Pause
+		q.Retries, q.policy = b.retry.Times, retry.Spread(b.retry.Times, b.retry.Within)
 	} else if q.Retries < 0 {
 		q.Retries = requestRetries
 	}
+	q.policy.Tries = q.Retries + 1
 	return q, nil
 }
 
@@ -125,9 +126,10 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 	}
 	const system = "the HTTP server"
 	wall, requests := clock.Wall(), spi.Requests(ctx)
-	for try := 1; ; try++ {
+	loop := q.policy.Start(wall)
+	for {
 		got, err := q.send(req)
-		last := try > q.Retries
+		last := loop.Last()
 		var wait time.Duration
 		switch {
 		case ctx.Err() != nil:
@@ -143,13 +145,13 @@ func (q *requester) find(ctx context.Context, r Row) (*Row, error) {
 		}
 		requests.Report(system, fmt.Errorf("%s: %w", q.address, err))
 		if last {
-			err = fmt.Errorf("%s: %w (tried %d times)", q.address, err, try)
+			err = fmt.Errorf("%s: %w (tried %d times)", q.address, err, loop.Try())
 			if q.givesUp {
 				err = badRowError{err}
 			}
 			return nil, err
 		}
-		if err := clock.Sleep(ctx, wall, max(wait, q.pause(try))); err != nil {
+		if err := loop.WaitAtLeast(ctx, wait); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -124,9 +125,7 @@ func (k *compactor) run(ctx context.Context) {
 				failures = 0
 			}
 			pause := max(compactEvery, compactRest*(k.clock.Monotonic()-began))
-			for range min(failures, 10) {
-				pause = min(2*pause, max(pause, compactPatrol))
-			}
+			pause = retry.Policy{First: pause, Max: max(pause, compactPatrol)}.Pause(1 + min(failures, 10))
 			if clock.Sleep(ctx, k.clock, pause) != nil {
 				return
 			}

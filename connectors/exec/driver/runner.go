@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 const (
@@ -45,7 +46,8 @@ func (x *runner) stop() {
 }
 
 func (x *runner) run() {
-	for rest := time.Second; ; {
+	loop := retry.Policy{First: time.Second, Max: longestRest}.Start(x.Clock)
+	for {
 		if clock.Sleep(x.ctx, x.Clock, x.due()) != nil || !x.Put(x.ctx, taken.Piece{}.Entry(began)) {
 			return
 		}
@@ -64,12 +66,11 @@ func (x *runner) run() {
 			continue
 		}
 		if x.Clock.Now().UnixMicro()-x.last > longestRest.Microseconds() {
-			rest = time.Second // it ran for a while
+			loop.Reset() // it ran for a while
 		}
-		if clock.Sleep(x.ctx, x.Clock, rest) != nil {
+		if loop.Wait(x.ctx) != nil {
 			return
 		}
-		rest = min(2*rest, longestRest)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/ftp"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/internal/sftp"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -58,10 +59,12 @@ func newRefused(env spi.Env, c clock.Clock, restored []dataflow.SplitState, open
 
 // knock tries to log in until that succeeds, fails in another way, or the reader closes.
 func (r *refused) knock(ctx context.Context, why error) {
-	for pause := firstPause; isRefused(why); pause = min(2*pause, longerPause) {
+	loop := retry.Policy{First: firstPause, Max: longerPause}.Start(r.clock)
+	for isRefused(why) {
+		pause := loop.Pause()
 		r.Say(fmt.Sprintf("%v: tried again in %v", why, pause))
 		r.env.Log.Warn("files source: a server refuses the login", "error", why, "tried again in", pause)
-		if clock.Sleep(ctx, r.clock, pause) != nil {
+		if loop.Wait(ctx) != nil {
 			return
 		}
 		in, err := r.open()

@@ -14,7 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/webrequest"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/webclient"
 )
@@ -73,8 +73,12 @@ func tokensOf(o option.Set) *webrequest.Tokens {
 // fetch asks until the server answers.
 func (p *poller) fetch(at position) (*page, error) {
 	defer p.client.CloseIdleConnections()
-	pause := shortestRest
-	for try := 1; ; try++ {
+	policy, retries := retry.Policy{First: shortestRest, Max: longestRest}, int(p.Whole("retries"))
+	if retries > 0 {
+		policy = retry.Spread(retries, p.Span("retry_within"))
+	}
+	loop := policy.Start(p.clock)
+	for {
 		got, err := p.once(at)
 		wait := time.Duration(0)
 		if err == nil {
@@ -94,24 +98,20 @@ func (p *poller) fetch(at position) (*page, error) {
 			fatal = true
 		}
 		p.env.Requests.Report("the HTTP server", err)
-		last := int(p.Whole("retries"))
-		if last > 0 && (fatal || try > last) {
+		try := loop.Try()
+		if retries > 0 && (fatal || loop.Last()) {
 			return nil, &gaveUp{fmt.Errorf("%w (tried %d times)", err, try)}
 		}
-		if last == 0 && (fatal || try >= firstTries && (!p.known || errors.As(err, new(*errorPage)))) {
+		if retries == 0 && (fatal || try >= firstTries && (!p.known || errors.As(err, new(*errorPage)))) {
 			return nil, err
 		}
 		p.ask(false)
-		if last > 0 { // the tries fill the time, each pause twice the last
-			pause = time.Duration(float64(p.Span("retry_within")) * float64(uint64(1)<<(try-1)) / float64(uint64(1)<<last-1))
-		}
-		wait = max(wait, pause)
+		wait = max(wait, loop.Pause())
 		p.env.Count("http_retries_total", 1)
 		p.env.Log.Warn("http source: the server is asked again", "tries", try, "in", wait, "reason", err)
-		if clock.Sleep(p.ctx, p.clock, wait) != nil {
+		if loop.WaitAtLeast(p.ctx, wait) != nil {
 			return nil, errClosed
 		}
-		pause = min(2*pause, longestRest)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -93,7 +94,8 @@ func openGatherer(ctx context.Context, env spi.Env, restored []dataflow.SplitSta
 
 // run reads new objects ahead of Poll.
 func (r *gatherer) run() {
-	for pause := lookAgain; r.Ctx.Err() == nil; {
+	backoff := retry.Policy{First: lookAgain, Max: triesMost}
+	for try := 1; r.Ctx.Err() == nil; {
 		some, err := r.look()
 		r.Env.Requests.Report("the lake", err)
 		switch {
@@ -101,13 +103,14 @@ func (r *gatherer) run() {
 			r.Fail(err)
 			return
 		case err != nil && r.Ctx.Err() == nil:
-			pause = min(2*pause, triesMost)
-			r.Env.Log.Warn("http source: the lake is asked again for what was posted", "error", err, "pause", pause)
+			try++
+			r.Env.Log.Warn("http source: the lake is asked again for what was posted",
+				"error", err, "pause", backoff.Pause(try))
 		default:
-			pause = lookAgain
+			try = 1
 		}
 		if !some {
-			_ = clock.Sleep(r.Ctx, r.clock, pause) // the loop sees its end
+			_ = clock.Sleep(r.Ctx, r.clock, backoff.Pause(try)) // the loop sees its end
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // unreadable is how often an answer that is no JSON is asked for: one of a proxy, or one
@@ -120,13 +121,14 @@ func (p *poller) page(at position) (*answer, error) {
 
 // readable fetches a page, and fetches it again while it is not JSON.
 func (p *poller) readable(at position) (*page, error) {
-	for try := 1; ; try++ {
+	loop := retry.Policy{First: time.Second, Max: time.Second, Tries: unreadable}.Start(p.clock)
+	for {
 		got, err := p.fetch(at)
-		if err != nil || !errors.Is(got.fault, errNotJSON) || try == unreadable {
+		if err != nil || !errors.Is(got.fault, errNotJSON) || loop.Last() {
 			return got, err
 		}
 		p.env.Log.Warn("http source: an answer cannot be read and is asked for again", "url", at.Page, "reason", got.fault)
-		if clock.Sleep(p.ctx, p.clock, time.Second) != nil {
+		if loop.Wait(p.ctx) != nil {
 			return nil, errClosed
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -222,22 +223,24 @@ func (r *Reader) Begin(steps ...func(ctx context.Context) error) error {
 
 // again tries until it succeeds, as long as another try may. The job has to go back to its checkpoint where rows are torn.
 func (r *Reader) again(ctx context.Context, try func(ctx context.Context) error) error {
-	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 10*time.Second) {
+	loop := retry.Policy{First: 100 * time.Millisecond, Max: 10 * time.Second}.Start(r.Clock)
+	for {
 		before := r.At.At
 		err := try(ctx)
 		if err == nil || ctx.Err() != nil || r.torn || errors.Is(err, ErrReplaced) || errors.Is(err, spi.ErrStop) || r.Server.Lasting(err) {
 			return err
 		}
 		if before != r.At.At {
-			pause = 100 * time.Millisecond
+			loop.Reset()
 		}
 		r.Rows.Take() // they come again
 		if r.aside != nil {
 			r.aside.Close() // it may not know yet that the server is another one
 		}
 		r.Away("the database", err)
-		r.Env.Log.Warn(r.Who+": the database is asked again", "connection", r.Connection, "error", err, "pause", pause)
-		if err := clock.Sleep(ctx, r.Clock, pause); err != nil {
+		r.Env.Log.Warn(r.Who+": the database is asked again", "connection", r.Connection,
+			"error", err, "pause", loop.Pause())
+		if err := loop.Wait(ctx); err != nil {
 			return err
 		}
 	}

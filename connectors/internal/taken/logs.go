@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
 	"github.com/weirstream/weir/internal/reload"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -103,16 +104,17 @@ func (l *Logs) close(folder string, x *filled) error {
 
 // Free listens at an address, which a process that ends may have for a moment.
 func Free[T any](ctx context.Context, c clock.Clock, address string, listen func() (T, error)) (T, error) {
-	until := c.Monotonic() + freed
-	for {
-		l, err := listen()
-		if err == nil {
-			return l, nil
-		}
-		if !errors.Is(err, syscall.EADDRINUSE) || c.Monotonic() > until || clock.Sleep(ctx, c, 100*time.Millisecond) != nil {
-			return l, fmt.Errorf("cannot listen at %s: %w", address, err)
-		}
+	const pause = 100 * time.Millisecond
+	var l T
+	inUse := func(err error) bool { return errors.Is(err, syscall.EADDRINUSE) }
+	err := retry.Policy{First: pause, Max: pause, Within: freed}.Do(ctx, c, inUse, func() (err error) {
+		l, err = listen()
+		return err
+	})
+	if err != nil {
+		return l, fmt.Errorf("cannot listen at %s: %w", address, err)
 	}
+	return l, nil
 }
 
 // Secure returns what a server speaks TLS with. It follows the files, because certificates are renewed.

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -157,11 +158,12 @@ func (c *committer) reaches(step int) {
 func (c *committer) decided(ctx context.Context, client *kgo.Client, topic string, h handle) (is fate, err error) {
 	wait, cancel := context.WithTimeout(ctx, commitTry)
 	defer cancel()
-	for pause := commitPause; ; pause *= 2 {
+	loop := retry.Policy{First: commitPause}.Start(c.clock)
+	for {
 		if is, err = fateOf(wait, client, topic, h); is != undecided {
 			return is, err
 		}
-		if clock.Sleep(wait, c.clock, pause) != nil {
+		if loop.Wait(wait) != nil {
 			if err == nil {
 				err = fmt.Errorf("it is still open in topic %q, at offset %d of partition %d", topic, h.At[0][1], h.At[0][0])
 			}
@@ -411,15 +413,10 @@ func (c *committer) tries(ctx context.Context, id string) (out []handle, err err
 
 // ask repeats a request to a group's coordinator while the answer is to wait.
 func (c *committer) ask(ctx context.Context, once func() error) error {
-	for {
-		err := once()
-		switch {
-		case err == nil:
-			return nil
-		case errors.Is(err, kerr.GroupAuthorizationFailed):
-			return fmt.Errorf("the brokers do not let us keep notes of what is written again: grant READ on groups with the prefix %q: %w", c.cfg.prefix, err)
-		case !waits(err), clock.Sleep(ctx, c.clock, commitPause) != nil:
-			return err
-		}
+	transient := func(err error) bool { return waits(err) && !errors.Is(err, kerr.GroupAuthorizationFailed) }
+	err := retry.Every(commitPause).Do(ctx, c.clock, transient, once)
+	if errors.Is(err, kerr.GroupAuthorizationFailed) {
+		return fmt.Errorf("the brokers do not let us keep notes of what is written again: grant READ on groups with the prefix %q: %w", c.cfg.prefix, err)
 	}
+	return err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // A commit marker is a group offset stored inside the prepared transaction: it is
@@ -113,12 +114,13 @@ func hasMarker(ctx context.Context, clk clock.Clock, client *kgo.Client, h handl
 	gt.Topic, gt.Partitions = topic, []int32{0}
 	g.Topics = append(g.Topics, gt)
 	req.Groups = append(req.Groups, g)
-	for {
-		found, err := fetchMarker(ctx, client, req, h)
-		if err == nil || !waits(err) && !errors.Is(err, kerr.UnstableOffsetCommit) || clock.Sleep(ctx, clk, commitPause) != nil {
-			return found, err
-		}
-	}
+	found := false
+	transient := func(err error) bool { return waits(err) || errors.Is(err, kerr.UnstableOffsetCommit) }
+	err := retry.Every(commitPause).Do(ctx, clk, transient, func() (err error) {
+		found, err = fetchMarker(ctx, client, req, h)
+		return err
+	})
+	return found, err
 }
 
 func fetchMarker(ctx context.Context, client *kgo.Client, req *kmsg.OffsetFetchRequest, h handle) (found bool, err error) {

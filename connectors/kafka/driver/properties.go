@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -189,19 +190,17 @@ func gather(name string, settings, options map[string]string) (map[string]string
 // that a new partition or leader is used soon.
 const metadataPause = 250 * time.Millisecond
 
-// backoff is the pause before try number tries of a request, in milliseconds 5, 10,
+// backoff has the pauses between the tries of a request, in milliseconds 5, 10,
 // 20 and so on to 2.5 s; retry.backoff.ms replaces it. It begins small because the
 // first request of a transaction is often told to wait for the markers of the one
 // before (CONCURRENT_TRANSACTIONS), which takes the broker a few milliseconds: with
 // the client's own 250 ms, one epoch in ten came that much later.
-func backoff(tries int) time.Duration {
-	return min(5*time.Millisecond<<min(max(tries, 1)-1, 10), 2500*time.Millisecond)
-}
+var backoff = retry.Policy{First: 5 * time.Millisecond, Max: 2500 * time.Millisecond}
 
 // clientOptions turns properties into client options common to both sides and
 // those of the given side. Requests are counted and the client logs where env can.
 func clientOptions(mine side, props map[string]string, env spi.Env) ([]kgo.Opt, error) {
-	c := clientConfig{props: props, opts: []kgo.Opt{kgo.RetryBackoffFn(backoff)}}
+	c := clientConfig{props: props, opts: []kgo.Opt{kgo.RetryBackoffFn(backoff.Pause)}}
 	all := properties()
 	for _, k := range slices.Sorted(maps.Keys(props)) {
 		p := all[k]

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -28,22 +29,16 @@ const startTry = 3 * time.Second
 
 // until repeats try until it succeeds, fails for good or the time is over; its
 // last error is then returned.
-func until(ctx context.Context, clk clock.Clock, limit time.Duration, try func(ctx context.Context) (retry bool, err error)) error {
+func until(ctx context.Context, clk clock.Clock, limit time.Duration, try func(ctx context.Context) (again bool, err error)) error {
 	deadline := clk.Monotonic() + limit
-	for {
+	again := false
+	transient := func(error) bool { return again && clk.Monotonic()+retryEvery <= deadline }
+	return retry.Every(retryEvery).Do(ctx, clk, transient, func() (err error) {
 		one, cancel := context.WithTimeout(ctx, min(limit, startTry))
-		retry, err := try(one)
-		cancel()
-		if err == nil || !retry || ctx.Err() != nil {
-			return err
-		}
-		if clk.Monotonic()+retryEvery > deadline {
-			return err
-		}
-		if clock.Sleep(ctx, clk, retryEvery) != nil {
-			return err
-		}
-	}
+		defer cancel()
+		again, err = try(one)
+		return err
+	})
 }
 
 // errUnreachable makes the sentence for a cluster that does not answer.

@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -120,7 +121,8 @@ func (Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitSt
 
 // run connects again whenever the connection breaks.
 func (r *reader) run(s *subscriber) {
-	for pause := time.Second; ; {
+	loop := retry.Policy{First: time.Second, Max: triesMost}.Start(clock.Wall())
+	for {
 		began := clock.Wall().Monotonic()
 		err := s.serve()
 		if r.Ctx.Err() != nil {
@@ -131,12 +133,12 @@ func (r *reader) run(s *subscriber) {
 			return
 		}
 		if clock.Wall().Monotonic()-began > triesMost {
-			pause = time.Second
+			loop.Reset()
 		}
-		for s = nil; s == nil; pause = min(2*pause, triesMost) {
+		for s = nil; s == nil; {
 			r.Away("the broker", err)
-			r.Env.Log.Warn("mqtt source: the broker is asked again", "error", err, "pause", pause)
-			if clock.Sleep(r.Ctx, clock.Wall(), pause) != nil {
+			r.Env.Log.Warn("mqtt source: the broker is asked again", "error", err, "pause", loop.Pause())
+			if loop.Wait(r.Ctx) != nil {
 				return
 			}
 			s, err = r.connect(r.Ctx)

@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -172,7 +173,8 @@ func (r *reader) run() {
 		}
 	}()
 	field := r.client.Text("field")
-	for pause := time.Second; r.Ctx.Err() == nil; {
+	loop := retry.Policy{First: time.Second, Max: triesMost}.Start(clock.Wall())
+	for r.Ctx.Err() == nil {
 		entries, info, err := r.fetch()
 		switch {
 		case wrongType(err):
@@ -183,13 +185,13 @@ func (r *reader) run() {
 			return
 		case err != nil:
 			if r.Away("the server", err); r.Ctx.Err() == nil {
-				r.Env.Log.Warn("redis source: the server is asked again", "stream", r.split, "error", err, "pause", pause)
+				r.Env.Log.Warn("redis source: the server is asked again", "stream", r.split,
+					"error", err, "pause", loop.Pause())
 			}
-			_ = clock.Sleep(r.Ctx, clock.Wall(), pause) // the loop sees its end
-			pause = min(2*pause, triesMost)
+			_ = loop.Wait(r.Ctx) // the loop sees its end
 			continue
 		}
-		pause = time.Second
+		loop.Reset()
 		if clock.Wall().Monotonic()-r.warned > warnFor {
 			r.warning = ""
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // JoinOptions configures a Membership. All but Discover, Clock and Log are required.
@@ -94,7 +95,8 @@ const (
 func (m *Membership) Run(ctx context.Context) error {
 	defer m.end()
 	said := ""
-	for pause := firstPause; ; pause = min(2*pause, mostPause) {
+	backoff := retry.Policy{First: firstPause, Max: mostPause}
+	for try := 1; ; try++ {
 		joined, err := m.any(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -104,15 +106,15 @@ func (m *Membership) Run(ctx context.Context) error {
 			return err
 		}
 		if joined {
-			pause, said = firstPause, ""
+			try, said = 1, ""
 		} else if err != nil && err.Error() != said {
 			said = err.Error()
 			m.opts.Log.Warn("no job manager takes this task manager yet, they are asked again", "reason", err)
 		}
-		rest := pause
+		rest := backoff.Pause(try)
 		if m.expire(); m.worker != nil {
-			pause = min(pause, 4*firstPause)
-			rest = min(pause, m.left())
+			try = min(try, 3) // the pauses stay short while the lease lasts
+			rest = min(backoff.Pause(try), m.left())
 		}
 		if clock.Sleep(ctx, m.opts.Clock, rest) != nil {
 			return nil

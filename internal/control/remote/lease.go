@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/retry"
 )
 
 // A task manager's lease ends before its job manager takes it for over, whatever the network loses or holds back:
@@ -62,8 +62,9 @@ func (m *Members) outlast(x *member) {
 	defer cancel()
 	over := m.opts.Clock.AfterFunc(time.Duration(x.conn.heard.Load())+m.opts.Lease-m.opts.Clock.Monotonic(), cancel)
 	defer over.Stop()
-	for pause := 5 * time.Millisecond; m.has(x) && !m.opts.Ended(ctx, x.Member); pause = min(2*pause, 250*time.Millisecond) {
-		if clock.Sleep(ctx, m.opts.Clock, pause) != nil {
+	loop := retry.Policy{First: 5 * time.Millisecond, Max: 250 * time.Millisecond}.Start(m.opts.Clock)
+	for m.has(x) && !m.opts.Ended(ctx, x.Member) {
+		if loop.Wait(ctx) != nil {
 			return
 		}
 	}
