@@ -13,11 +13,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster"
+	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -49,9 +49,9 @@ type process struct {
 	name  string
 	args  []string
 	cmd   *exec.Cmd
-	ended chan struct{} // closed when cmd is over
-	rest  string        // where a job manager answers users
-	joins string        // where others join it
+	ended <-chan struct{} // closed when cmd is over
+	rest  string          // where a job manager answers users
+	joins string          // where others join it
 }
 
 func (p *process) kill() {
@@ -112,16 +112,11 @@ func (f *fleet) run(p *process) error {
 	}
 	cmd := exec.Command(f.weir, args...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
+	started, err := child.Start(cmd, child.Options{})
+	if err != nil {
 		return err
 	}
-	ended := make(chan struct{})
-	p.cmd, p.ended = cmd, ended
-	go func() {
-		_ = cmd.Wait() // until says what it said
-		close(ended)
-	}()
+	p.cmd, p.ended = cmd, started.Exited()
 	if p.joins == "" {
 		return nil
 	}

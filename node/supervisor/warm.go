@@ -76,17 +76,14 @@ func startWarm(dir string, key warmKey, as *syscall.Credential) (*warm, error) {
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = dir, child.Environ(), []*os.File{theirs}
 	cmd.Env = append(cmd.Env, "PYTHONHASHSEED=0") // a DAG that iterates over a set must look as it did to the parser
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &w.printed, &w.printed, time.Second
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if os.Geteuid() == 0 {
-		cmd.SysProcAttr.Credential = as
-	}
-	if err := cmd.Start(); err != nil {
+	process, err := child.Start(cmd, child.Options{Mode: child.Cooperative, User: as})
+	if err != nil {
 		err = fmt.Errorf("%w: install this interpreter with Airflow on every task manager, or submit the DAG with another --python", err)
 		return nil, errors.Join(err, control.Close(), os.Remove(home))
 	}
 	go func() {
 		defer close(w.exited)
-		_ = cmd.Wait() // its tasks report how it ended
+		<-process.Exited() // its tasks report how it ended
 		control.Close()
 		_ = os.RemoveAll(home) // the next start of the node removes what is left
 	}()

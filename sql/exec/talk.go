@@ -9,12 +9,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/internal/child"
@@ -160,29 +158,25 @@ func (c *command) start(said io.Writer) (*program, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd, starter := exec.Command(c.args[0], c.args[1:]...), child.NewStarter()
-	cmd.Dir, cmd.Env, cmd.SysProcAttr = c.dir, child.Environ(), &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if as != nil && os.Geteuid() == 0 {
-		cmd.SysProcAttr.Credential = as
-	}
-	cmd.Stderr = said
-	p := &program{kill: func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }}
-	p.wait = func() error {
-		defer starter.Close()
-		return cmd.Wait()
-	}
-	p.out, err = cmd.StdoutPipe()
-	if err == nil {
-		p.in, err = cmd.StdinPipe()
-	}
-	if err == nil {
-		err = starter.Start(cmd)
-	}
+	cmd := exec.Command(c.args[0], c.args[1:]...)
+	cmd.Dir, cmd.Env, cmd.Stderr = c.dir, child.Environ(), said
+	out, err := cmd.StdoutPipe()
 	if err != nil {
-		starter.Close()
 		return nil, err
 	}
-	return p, nil
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	process, err := child.Start(cmd, child.Options{User: as})
+	if err != nil {
+		return nil, err
+	}
+	wait := func() error {
+		defer process.Close()
+		return process.Wait()
+	}
+	return &program{in: in, out: out, kill: process.Kill, wait: wait}, nil
 }
 
 // watch ends the program when nobody has asked since.

@@ -69,14 +69,18 @@ func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 			return nil, fmt.Errorf("%s is %q: want a duration such as 5m", timeoutVariable, text)
 		}
 	}
+	as, err := child.Credentials(r.User)
+	if err != nil {
+		return nil, err
+	}
 	dir, err := os.MkdirTemp("", "weir-python-*")
 	if err != nil {
 		return nil, err
 	}
-	cmd, err := command(dir, r.User, f)
+	cmd, err := command(dir, r.User, as, f)
 	if err == nil {
 		cmd.Args = append(cmd.Args, r.flags...)
-		err = p.launch(l, cmd)
+		err = p.launch(l, cmd, as)
 	}
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
@@ -89,17 +93,13 @@ func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 }
 
 // command lays out the worker and the files of a function in a folder, and returns the command that runs there.
-func command(dir, userName string, f *Function) (*exec.Cmd, error) {
+func command(dir, userName string, as *syscall.Credential, f *Function) (*exec.Cmd, error) {
 	python, err := exec.LookPath(cmp.Or(os.Getenv(InterpreterVariable), "python3"))
 	if err == nil {
 		python, err = filepath.Abs(python)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the function %s needs Python: install python3 with its venv module, or name an interpreter in %s: %w", f.Name, InterpreterVariable, err)
-	}
-	as, err := child.Credentials(userName)
-	if err != nil {
-		return nil, err
 	}
 	code, err := fs.Sub(worker, "worker")
 	if err == nil {
@@ -120,13 +120,13 @@ func command(dir, userName string, f *Function) (*exec.Cmd, error) {
 		if err != nil {
 			return nil, err
 		}
-		cmd.SysProcAttr, cmd.Env = &syscall.SysProcAttr{Credential: as}, append(cmd.Env, "HOME="+u.HomeDir, "XDG_CACHE_HOME=")
+		cmd.Env = append(cmd.Env, "HOME="+u.HomeDir, "XDG_CACHE_HOME=")
 	}
 	return cmd, nil
 }
 
 // launch starts a command, and removes its folder when it has ended. It ends with the lease at the latest.
-func (p *process) launch(l *lease, cmd *exec.Cmd) error {
+func (p *process) launch(l *lease, cmd *exec.Cmd, as *syscall.Credential) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil {
@@ -136,16 +136,15 @@ func (p *process) launch(l *lease, cmd *exec.Cmd) error {
 	replies, theirReplies, err := os.Pipe()
 	defer theirRequests.Close()
 	defer theirReplies.Close()
-	said, starter := joblog.NewStderr(l.log.Load(), "python"), child.NewStarter()
+	said := joblog.NewStderr(l.log.Load(), "python")
 	release := func() {
-		starter.Close()
 		requests.Close()
 		replies.Close()
 	}
-	var group *child.Group
+	var python *child.Process
 	if err = errors.Join(requestsErr, err); err == nil {
 		cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = said, said, []*os.File{theirRequests, theirReplies}
-		group, err = starter.StartGroup(cmd)
+		python, err = child.Start(cmd, child.Options{Mode: child.Guarded, User: as})
 	}
 	if err != nil {
 		release()
@@ -155,10 +154,10 @@ func (p *process) launch(l *lease, cmd *exec.Cmd) error {
 	p.requests, p.replies, p.reader, p.kill = requests, replies, bufio.NewReaderSize(replies, 1<<16), kill
 	l.running.Go(func() {
 		defer close(p.ended)
-		stop := context.AfterFunc(ctx, func() { group.Signal(syscall.SIGKILL) })
-		_ = cmd.Wait() // ProcessState says how it ended
+		stop := context.AfterFunc(ctx, python.Kill)
+		<-python.Exited()
 		stop()
-		group.Close()
+		python.Close()
 		release()
 		p.why = errors.New(cmd.ProcessState.String())
 		if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {

@@ -22,32 +22,27 @@ var errTimeout = errors.New("it was stopped after its time-out")
 // A supervised is the command of a task with every process that it starts.
 type supervised struct {
 	cmd            *exec.Cmd
-	out            io.Writer     // takes standard output and standard error
-	timeout, grace time.Duration // no time-out if it is 0
+	user           *syscall.Credential // nil: the user of this process
+	out            io.Writer           // takes standard output and standard error
+	timeout, grace time.Duration       // no time-out if it is 0
 }
 
 // run returns when none of the processes is left. When ctx ends they are killed at once, because the task
 // may then start elsewhere. After the time-out they get SIGTERM first, and the error is errTimeout.
-func (s supervised) run(ctx context.Context, starter *child.Starter) error {
+func (s supervised) run(ctx context.Context) error {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	s.cmd.Stdout, s.cmd.Stderr = w, w
-	group, err := starter.StartGroup(s.cmd)
+	process, err := child.Start(s.cmd, child.Options{Mode: child.Guarded, User: s.user})
 	w.Close()
 	if err != nil {
 		return err
 	}
 	output := &taskOutput{pipe: r, done: make(chan struct{})}
 	go output.copyTo(s.out)
-	exited := make(chan struct{})
-	var exit error
-	go func() {
-		defer close(exited)
-		exit = s.cmd.Wait()
-	}()
 	var late <-chan time.Time
 	if s.timeout > 0 {
 		timer := clock.Wall().NewTimer(s.timeout)
@@ -59,33 +54,20 @@ func (s supervised) run(ctx context.Context, starter *child.Starter) error {
 		err = context.Cause(ctx)
 	case <-late:
 		err = errTimeout
-		s.terminate(ctx, group)
-	case <-exited:
+		process.Terminate(ctx, clock.Wall(), s.grace)
+	case <-process.Exited():
 		select { // a filter in the background may still be writing
 		case <-output.done:
 		case <-ctx.Done():
 		case <-clock.After(clock.Wall(), linger):
 		}
 	}
-	group.Close()            // what is left would run beside the next try
-	_ = s.cmd.Process.Kill() // it may have left its group
-	<-exited
+	process.Close() // what is left would run beside the next try
 	output.finish()
 	if err != nil {
 		return err
 	}
-	return exit
-}
-
-// terminate sends SIGTERM and waits for the whole group: a shell ends at once, while its child cleans up.
-func (s supervised) terminate(ctx context.Context, group *child.Group) {
-	ctx, cancel := context.WithTimeout(ctx, s.grace)
-	defer cancel()
-	for signal := syscall.SIGTERM; group.Signal(signal); signal = 0 {
-		if clock.Sleep(ctx, clock.Wall(), 20*time.Millisecond) != nil {
-			return
-		}
-	}
+	return process.Wait()
 }
 
 // A taskOutput reads what the processes of a task print.

@@ -11,12 +11,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // At a time-out the whole group gets SIGTERM and time to clean up, and then SIGKILL.
 func TestTerminate(t *testing.T) {
-	starter := child.NewStarter()
-	defer starter.Close()
 	for _, tt := range []struct {
 		name, script string
 		grace        time.Duration
@@ -33,12 +32,12 @@ func TestTerminate(t *testing.T) {
 			defer r.Close()
 			s := supervised{cmd: exec.Command("/bin/sh", "-c", tt.script), grace: tt.grace}
 			s.cmd.Stdout = w
-			group, err := starter.StartGroup(s.cmd)
+			group, err := child.Start(s.cmd, child.Options{Mode: child.Guarded})
 			w.Close()
 			if err != nil {
 				t.Fatal(err)
 			}
-			go s.cmd.Wait()
+			go group.Wait()
 			if _, err := r.Read(make([]byte, len("ready\n"))); err != nil {
 				t.Fatal(err)
 			}
@@ -50,7 +49,7 @@ func TestTerminate(t *testing.T) {
 				<-output.done
 				cancel()
 			}()
-			s.terminate(ctx, group)
+			group.Terminate(ctx, clock.Wall(), s.grace)
 			group.Close()
 			output.finish()
 			if out.String() != tt.want {
@@ -62,10 +61,8 @@ func TestTerminate(t *testing.T) {
 
 // A task that has timed out has failed, and the signal that ended it was SIGTERM.
 func TestTimeoutFails(t *testing.T) {
-	starter := child.NewStarter()
-	defer starter.Close()
 	s := supervised{cmd: exec.Command("sleep", "600"), out: new(strings.Builder), timeout: time.Millisecond, grace: time.Minute}
-	err := s.run(t.Context(), starter)
+	err := s.run(t.Context())
 	if signal := s.cmd.ProcessState.Sys().(syscall.WaitStatus).Signal(); !errors.Is(err, errTimeout) || signal != syscall.SIGTERM {
 		t.Errorf("it ended by %v with %v", signal, err)
 	}

@@ -46,13 +46,12 @@ type TaskOptions struct {
 // Tasks runs the processes of scheduled tasks, each once however often it is asked for. They
 // die with this process.
 type Tasks struct {
-	opts    TaskOptions
-	as      *syscall.Credential // nil: as this process
-	starter *child.Starter
-	door    *door
-	wg      sync.WaitGroup
-	ctx     context.Context
-	cancel  context.CancelFunc
+	opts   TaskOptions
+	as     *syscall.Credential // nil: as this process
+	door   *door
+	wg     sync.WaitGroup
+	ctx    context.Context
+	cancel context.CancelFunc
 
 	mu  sync.Mutex
 	all map[dataflow.JobID]*task // also those that are forgotten, the last keptTasks
@@ -96,7 +95,7 @@ func NewTasks(o TaskOptions) (*Tasks, error) {
 		}
 		o.Weir = self
 	}
-	t := &Tasks{opts: o, as: as, starter: child.NewStarter(), door: newDoor(o.API), all: map[dataflow.JobID]*task{}}
+	t := &Tasks{opts: o, as: as, door: newDoor(o.API), all: map[dataflow.JobID]*task{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil
 }
@@ -106,7 +105,6 @@ func (t *Tasks) Close() {
 	t.cancel()
 	t.wg.Wait()
 	t.door.stop()
-	t.starter.Close()
 }
 
 // Run starts a process, or says again how it ended.
@@ -277,10 +275,7 @@ func (t *Tasks) execute(ctx context.Context, l *Launch) error {
 		defer stop()
 		cmd.ExtraFiles, cmd.Env = []*os.File{socket}, append(cmd.Env, "AIRFLOW_WEIR_LOOKUP_FD=3")
 	}
-	if t.as != nil && os.Geteuid() == 0 {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: t.as}
-	}
-	return supervised{cmd: cmd, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx, t.starter)
+	return supervised{cmd: cmd, user: t.as, out: l.Out, timeout: l.Task.Timeout, grace: taskGrace}.run(ctx)
 }
 
 // mostAnswer is more than any answer may have, so that one that is too long is named.

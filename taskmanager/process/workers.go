@@ -53,7 +53,6 @@ type Options struct {
 type Workers struct {
 	opts    Options
 	here    Agent // this process's task manager
-	starter *child.Starter
 	folders *folders
 	lease   *lease          // nil: Options.Lease is 0
 	ctx     context.Context // done when it is closed
@@ -121,7 +120,7 @@ func New(opts Options) (*Workers, error) {
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, starter: child.NewStarter(), folders: left, byJob: map[dataflow.JobID]*worker{}, next: map[dataflow.JobID]*worker{}, shares: shares{budget: opts.StateBudget}}, nil
+	return &Workers{ctx: ctx, cancel: cancel, opts: opts, lease: shared, folders: left, byJob: map[dataflow.JobID]*worker{}, next: map[dataflow.JobID]*worker{}, shares: shares{budget: opts.StateBudget}}, nil
 }
 
 // Attach names the task manager of this process, before the first Send. Messages that
@@ -259,8 +258,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 	}
 	cmd.Stdout, cmd.Stderr = said, said
 	cmd.WaitDelay = linger
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL} // a Ctrl-C is ours to pass on
-	err = w.starter.Start(cmd)
+	process, err := child.Start(cmd, child.Options{})
 	err = errors.Join(err, in.Close(), out.Close())
 	if rows != nil {
 		if err == nil {
@@ -288,7 +286,7 @@ func (w *Workers) start(p *worker, command []string, to control.To) error {
 		w.listen(p, fromChild)
 	})
 	w.wg.Go(func() {
-		err := cmd.Wait() // not the end of its messages: a child may have inherited the pipe
+		err := process.Wait() // not the end of its messages: a child may have inherited the pipe
 		p.end()
 		toChild.Close()
 		late := time.AfterFunc(linger, func() { fromChild.Close() })
@@ -468,7 +466,6 @@ func (w *Workers) Close() {
 	w.mu.Unlock()
 	w.wg.Wait()
 	w.folders.close()
-	w.starter.Close()
 	if w.lease != nil {
 		_ = w.lease.close() // nobody looks at it any more
 	}

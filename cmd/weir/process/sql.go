@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -31,11 +30,9 @@ func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	run := exec.CommandContext(ctx, exe, args...)
 	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
 	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
-	run.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	starter := child.NewStarter()
-	defer starter.Close()
-	if err = starter.Start(run); err == nil {
-		err = run.Wait()
+	process, err := child.Start(run, child.Options{Mode: child.Foreground})
+	if err == nil {
+		err = process.Wait()
 	}
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
 		return cli.ExitError{Code: max(failed.ExitCode(), 1)} // it has said why

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"sync"
 	"syscall"
@@ -28,21 +27,17 @@ const (
 type runner struct {
 	taken.Filler
 	plan
-	as      *syscall.Credential // nil: as this process
-	last    int64               // when it began last, microseconds; 0: never
-	starter *child.Starter
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
+	as     *syscall.Credential // nil: as this process
+	last   int64               // when it began last, microseconds; 0: never
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
 }
 
 // stop ends the command when what it printed is in the log.
 func (x *runner) stop() {
 	x.cancel()
 	x.wg.Wait()
-	if x.starter != nil {
-		x.starter.Close()
-	}
 }
 
 func (x *runner) run() {
@@ -91,40 +86,19 @@ func (x *runner) once() error {
 	for name, value := range x.Secrets("env.") {
 		cmd.Env = append(cmd.Env, name+"="+value.Reveal())
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
-	if x.as != nil && os.Geteuid() == 0 {
-		cmd.SysProcAttr.Credential = x.as
-	}
 	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = x.starter.Start(cmd)
-	}
 	if err != nil {
 		return err
 	}
-	signal := func(s syscall.Signal) { _ = syscall.Kill(-cmd.Process.Pid, s) } // it may be gone
-	over := make(chan struct{})
-	var told sync.WaitGroup
-	told.Go(func() {
-		select {
-		case <-over:
-			return
-		case <-x.ctx.Done():
-		}
-		signal(syscall.SIGTERM)
-		kill := x.Clock.NewTimer(linger)
-		defer kill.Stop()
-		select {
-		case <-over:
-		case <-kill.C():
-			signal(syscall.SIGKILL)
-		}
-	})
+	process, err := child.Start(cmd, child.Options{User: x.as})
+	if err != nil {
+		return err
+	}
+	stop := context.AfterFunc(x.ctx, func() { process.Terminate(context.Background(), x.Clock, linger) })
 	rest := x.take(out)
-	err = cmd.Wait()
-	close(over)
-	told.Wait()
-	signal(syscall.SIGKILL) // what it left behind
+	err = process.Wait()
+	stop()
+	process.Close() // kills what it left behind, and ends Terminate
 	for i := range rest {
 		if x.ctx.Err() != nil || !cmd.ProcessState.Exited() { // the line may be cut short
 			rest[i].Fault = cmp.Or(rest[i].Fault, "the command was stopped within it")

@@ -156,7 +156,6 @@ func (x *runner) start(user string, fresh, over bool) (err error) {
 	if some && from == ended && !x.Put(x.ctx, taken.Piece{}.Entry(began)) { // what ended was another job's
 		return x.ctx.Err()
 	}
-	x.starter = child.NewStarter()
 	x.wg.Go(x.run)
 	return nil
 }

@@ -10,14 +10,12 @@ import (
 
 // The grandchildren of a process end with it. The guard sees that death as the end of its pipe.
 func TestGroupEndsWithItsOwner(t *testing.T) {
-	s := NewStarter()
-	defer s.Close()
-	for name, end := range map[string]func(*Group){
-		"the owner dies": func(g *Group) {
-			g.alive.Close()
-			g.guard.Wait()
+	for name, end := range map[string]func(*Process){
+		"the owner dies": func(g *Process) {
+			g.guard.alive.Close()
+			g.guard.shell.Wait()
 		},
-		"the owner closes it": (*Group).Close,
+		"the owner closes it": (*Process).Close,
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, w, err := os.Pipe()
@@ -27,17 +25,17 @@ func TestGroupEndsWithItsOwner(t *testing.T) {
 			defer r.Close()
 			cmd := exec.Command("/bin/sh", "-c", "(echo started; sleep 30; echo survived) & wait")
 			cmd.Stdout = w
-			g, err := s.StartGroup(cmd)
+			g, err := Start(cmd, Options{Mode: Guarded})
 			w.Close()
 			if err != nil {
 				t.Fatal(err)
 			}
 			out := bufio.NewReader(r)
-			if line, err := out.ReadString('\n'); err != nil || !g.Signal(0) {
+			if line, err := out.ReadString('\n'); err != nil || !g.signal(0) {
 				t.Fatalf("the group did not start: %q, %v", line, err)
 			}
 			end(g)
-			if rest, err := io.ReadAll(out); len(rest) > 0 || err != nil || cmd.Wait() == nil {
+			if rest, err := io.ReadAll(out); len(rest) > 0 || err != nil || g.Wait() == nil {
 				t.Errorf("the group went on: %q, %v", rest, err)
 			}
 		})
