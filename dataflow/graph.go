@@ -1,8 +1,6 @@
 package dataflow
 
-import (
-	"slices"
-)
+import "slices"
 
 // OpKind says what an operator is to the engine.
 type OpKind string
@@ -36,6 +34,9 @@ type Connector struct {
 	// when it has ended. It is there until the job is taken.
 	AwaitedBy OperatorID `json:"awaited_by,omitempty" since:"5"`
 }
+
+// FailoverKindPrefix begins the Kind of a failover sink, and the operator's name follows. Stored graphs contain it.
+const FailoverKindPrefix = "standby."
 
 // StateKind is the shape of a named state.
 type StateKind string

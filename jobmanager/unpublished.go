@@ -57,13 +57,11 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 	return nil
 }
 
-// failoverKindPrefix begins the kind of a sink that queues rows in the lake. It is failover.KindPrefix.
-const failoverKindPrefix = "standby."
-
 // abandonedQueues warns of the removed sinks that may have queued rows. A checkpoint does not say whether they have.
 func abandonedQueues(was, now *dataflow.Graph) (warnings []string) {
 	for _, op := range was.Operators {
-		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, failoverKindPrefix) && now.Operator(op.Name) == nil {
+		if op.Connector != nil && strings.HasPrefix(op.Connector.Kind, dataflow.FailoverKindPrefix) &&
+			now.Operator(op.Name) == nil {
 			warnings = append(warnings, fmt.Sprintf("if sink %q was down when its job ended, its queued rows stay in "+
 				"the lake's outbox until the pipeline runs with that sink again", op.Name))
 		}

@@ -24,8 +24,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// KindPrefix begins the connector kind of a failover sink, and the operator's name follows. Stored graphs contain it.
-const KindPrefix = "standby."
+
+// KindPrefix begins the connector kind of a failover sink.
+const KindPrefix = dataflow.FailoverKindPrefix
 
 // Row is the type of the rows that a failover sink takes.
 type Row = record.Row
