@@ -16,6 +16,17 @@ func ConditionKinds() []ConditionKind {
 	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind}
 }
 
+// markConditions sets InTrouble by where Trouble came from.
+func markConditions(i *Info) {
+	for n, c := range i.Conditions {
+		sameOrigin := i.Hints.OfSources
+		if c.Operator == "" {
+			sameOrigin = i.Hints.OfCommits
+		}
+		i.Conditions[n].InTrouble = i.Hints.OfConditions || c.Kind == Blocked && sameOrigin
+	}
+}
+
 func describeConditions(all []Condition) string {
 	var texts []string
 	for _, c := range all {
@@ -194,7 +205,9 @@ func (v *view) conditions(g *dataflow.Graph, running bool, now time.Time) (all [
 		}
 		add := func(kind ConditionKind, since onset, after time.Duration, count int64, text string) {
 			if since.lasted(after, now) {
-				all = append(all, Condition{kind, op.Name, since.UTC(), string(op.Name) + text, count})
+				all = append(all, Condition{
+					Kind: kind, Operator: op.Name, Since: since.UTC(), Text: string(op.Name) + text, Count: count,
+				})
 			}
 		}
 		add(RetractionsDropped, h.wrong, confirmAfter, h.unmatched-h.early,

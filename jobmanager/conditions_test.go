@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -67,6 +68,25 @@ func TestConditions(t *testing.T) {
 		}
 		if got := strings.Join(changes, " "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+// A condition is marked if the job's trouble was made from it, or from the same report.
+func TestConditionsInTrouble(t *testing.T) {
+	for name, tt := range map[string]struct {
+		hints model.Hints
+		want  [3]bool
+	}{
+		"a silent node":      {model.Hints{}, [3]bool{}},
+		"commits":            {model.Hints{OfCommits: true}, [3]bool{true, false, false}},
+		"an external system": {model.Hints{OfSources: true}, [3]bool{false, true, false}},
+		"the conditions":     {model.Hints{OfSources: true, OfConditions: true}, [3]bool{true, true, true}},
+	} {
+		all := []Condition{{Kind: Blocked}, {Kind: Blocked, Operator: "in"}, {Kind: Behind, Operator: "in"}}
+		markConditions(&Info{Hints: tt.hints, Conditions: all})
+		if got := [3]bool{all[0].InTrouble, all[1].InTrouble, all[2].InTrouble}; got != tt.want {
+			t.Errorf("trouble from %s marks %v, want %v", name, got, tt.want)
 		}
 	}
 }

@@ -299,6 +299,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if i.Trouble == "" && j.Phase == fsm.Running {
 		i.Trouble, i.Hints.OfConditions = describeConditions(i.Conditions), true
 	}
+	markConditions(&i)
 	i.Aborted = v.aborted.n
 	i.Hints.Nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)

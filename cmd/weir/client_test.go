@@ -264,3 +264,14 @@ func TestFirstOutput(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+// weir info prints the trouble of a job, and the conditions that it does not describe.
+func TestInfoShowsEachTroubleOnce(t *testing.T) {
+	j := jobmanager.Info{Trouble: "login is slow", Conditions: []jobmanager.Condition{
+		{Text: "login is slow", InTrouble: true}, {Text: "in is slow"},
+	}}
+	out, _, err := weir(t, "info", "shop", serveJob(t, j))
+	if err != nil || !strings.Contains(out, "restarts\ntrouble: login is slow\ntrouble: in is slow\n\n") {
+		t.Errorf("printed %q, %v", out, err)
+	}
+}

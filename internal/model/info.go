@@ -16,6 +16,8 @@ type Condition struct {
 	Since    time.Time           `json:"since"`
 	Text     string              `json:"text"`
 	Count    int64               `json:"count,omitempty"` // the lag, the rejected records or the dropped retractions
+
+	InTrouble bool `json:"in_trouble,omitempty"` // the job's Trouble already describes it
 }
 
 // String returns the text with the count.

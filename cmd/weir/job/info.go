@@ -109,13 +109,12 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if j.Progress != "" {
 		fmt.Fprintf(w, "%s\n", j.Progress)
 	}
-	lines := []string{cmp.Or(j.Trouble, client.WhyStays(j))}
-	for _, c := range j.Conditions {
-		lines = append(lines, c.Text)
+	if trouble := cmp.Or(j.Trouble, client.WhyStays(j)); trouble != "" {
+		fmt.Fprintf(w, "trouble: %s\n", trouble)
 	}
-	for i, line := range lines {
-		if line != "" && (i == 0 || !strings.Contains(lines[0], line)) { // the first may sum up the others
-			fmt.Fprintf(w, "trouble: %s\n", line)
+	for _, c := range j.Conditions {
+		if !c.InTrouble {
+			fmt.Fprintf(w, "trouble: %s\n", c.Text)
 		}
 	}
 	if len(j.Slowest) > 0 {
