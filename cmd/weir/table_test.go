@@ -1,18 +1,21 @@
-package table
+package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/cmd/weir/table"
 )
 
 // weirTable runs weir table with arguments and returns what it prints.
 func weirTable(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	cmd := Command()
+	cmd := table.Command()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
 	var out bytes.Buffer
 	cmd.SetOut(&out)
@@ -140,13 +143,6 @@ func TestTableFilesPaths(t *testing.T) {
 	}
 }
 
-// A table's options may hold secrets, which are not shown.
-func TestPlain(t *testing.T) {
-	if got := plain("gs://b/t?credentials_json=hush"); got != "gs://b/t" {
-		t.Errorf("plain = %s", got)
-	}
-}
-
 // A file's name may hold commas, and several files may be named with commas between them.
 func TestAppendFileNames(t *testing.T) {
 	dir := t.TempDir()
@@ -206,5 +202,23 @@ func TestTableByName(t *testing.T) {
 	}
 	if _, err := weirTable(t, "show", "gold.nights"); err == nil || !strings.Contains(err.Error(), "lake/gold/nights") {
 		t.Error(err)
+	}
+}
+
+// A wrong output format is refused before anything is changed.
+func TestTableFormatFirst(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := weirTable(t, "create", dir, "--columns", "id long"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := weirTable(t, "properties", dir, "--set", "a=b", "-o", "xml"); err == nil || !strings.Contains(err.Error(), "want table or json") {
+		t.Errorf("error %v", err)
+	}
+	tbl, err := table.Open(context.Background(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if v := tbl.Latest().Version(); v != 0 {
+		t.Errorf("the table is at version %d", v)
 	}
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -35,4 +36,12 @@ func (p localPath) Set(text string) error {
 		return err
 	}
 	return p.Value.Set(text)
+}
+
+// WithoutOptions returns a URI without its options, which may hold secrets.
+func WithoutOptions(uri string) string {
+	if at, _, ok := strings.Cut(uri, "?"); ok && strings.Contains(at, "://") {
+		return at
+	}
+	return uri
 }

@@ -33,3 +33,10 @@ func TestRefuseURLs(t *testing.T) {
 		}
 	}
 }
+
+// A table's options may hold secrets, which are not shown.
+func TestPlain(t *testing.T) {
+	if got := WithoutOptions("gs://b/t?credentials_json=hush"); got != "gs://b/t" {
+		t.Errorf("WithoutOptions = %s", got)
+	}
+}

@@ -25,9 +25,9 @@ func appendCommand() *cobra.Command {
 			if o.Where, err = f.condition(); err != nil {
 				return nil, "", err
 			}
-			r, err = t.Overwrite(ctx, f.meter.counted(source), o)
+			r, err = t.Overwrite(ctx, f.meter.Counted(source), o)
 		} else {
-			r, err = t.Append(ctx, f.meter.counted(source), opts)
+			r, err = t.Append(ctx, f.meter.Counted(source), opts)
 		}
 		if err != nil {
 			return nil, "", err

@@ -22,9 +22,9 @@ commits. It is unrelated to the checkpoints of jobs.`,
 				return err
 			}
 			var v int64
-			err := f.meter.during(cmd.ErrOrStderr(), cmd.Name(), func() (err error) { v, err = writeCheckpoint(cmd.Context(), f.meter); return err })
+			err := f.meter.During(cmd.ErrOrStderr(), cmd.Name(), func() (err error) { v, err = writeCheckpoint(cmd.Context(), f.meter); return err })
 			if err != nil {
-				return fmt.Errorf("table %s: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s: %w", cli.WithoutOptions(args[0]), err)
 			}
 			return f.say(cmd.OutOrStdout(), map[string]int64{"version": v}, fmt.Sprintf("checkpoint of version %d", v))
 		},

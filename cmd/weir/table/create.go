@@ -48,12 +48,12 @@ default as identity. An identity column may add (start with N increment by N).`,
 			}
 			t, err := deltalake.Create(cmd.Context(), store, deltalake.CreateOptions{Schema: schema, PartitionColumns: partition, ClusterBy: cluster, Properties: values})
 			if err != nil {
-				return fmt.Errorf("table %s: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s: %w", cli.WithoutOptions(args[0]), err)
 			}
 			if err := rows.append(cmd.Context(), t); err != nil {
-				return fmt.Errorf("table %s was created but is empty; correct the files and load them with weir table append: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s was created but is empty; correct the files and load them with weir table append: %w", cli.WithoutOptions(args[0]), err)
 			}
-			return f.say(cmd.OutOrStdout(), t.Latest().Info(), fmt.Sprintf("table %s is at version %d", plain(args[0]), t.Latest().Version()))
+			return f.say(cmd.OutOrStdout(), t.Latest().Info(), fmt.Sprintf("table %s is at version %d", cli.WithoutOptions(args[0]), t.Latest().Version()))
 		},
 	}
 	cli.AddFormat(cmd, &f.output)

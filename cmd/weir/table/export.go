@@ -33,9 +33,9 @@ func exportCommand() *cobra.Command {
 				return err
 			}
 			var rows int64
-			err = f.meter.during(cmd.ErrOrStderr(), "export", func() (err error) { rows, err = exportFile(cmd.Context(), s, o, to); return err })
+			err = f.meter.During(cmd.ErrOrStderr(), "export", func() (err error) { rows, err = exportFile(cmd.Context(), s, o, to); return err })
 			if err != nil {
-				return fmt.Errorf("table %s: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s: %w", cli.WithoutOptions(args[0]), err)
 			}
 			result := struct {
 				Version int64  `json:"version"`

@@ -22,7 +22,7 @@ func historyCommand() *cobra.Command {
 			}
 			h, err := deltalake.ReadHistory(cmd.Context(), f.meter, f.limit)
 			if err != nil {
-				return fmt.Errorf("table %s: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s: %w", cli.WithoutOptions(args[0]), err)
 			}
 			w := cmd.OutOrStdout()
 			return f.print(w, h, func() error {

@@ -31,7 +31,7 @@ func mergeCommand() *cobra.Command {
 			if del {
 				clauses = append(clauses, deltalake.MergeClause{Action: deltalake.NotMatchedBySourceDelete})
 			}
-			return measured(t.Merge(ctx, deltalake.Merge{Source: f.meter.counted(source), On: e, EvolveSchema: evolve, Clauses: clauses, Options: opts}))
+			return measured(t.Merge(ctx, deltalake.Merge{Source: f.meter.Counted(source), On: e, EvolveSchema: evolve, Clauses: clauses, Options: opts}))
 		})
 	from.add(cmd)
 	cmd.Flags().StringVar(&on, "on", "", "condition that matches rows, such as 'target.id = source.id'")

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/table/meter"
 	"github.com/weirstream/weir/deltalake"
 )
 
@@ -30,7 +31,7 @@ type flags struct {
 	columns   []string
 	limit     int
 	rowIDs    bool
-	meter     *meter // of the table that open opened
+	meter     *meter.Meter // of the table that open opened
 }
 
 // Command is weir table.
@@ -60,14 +61,6 @@ backticks, and binary values as X'00FF'.`,
 	return cmd
 }
 
-// plain is a table's URI without its options, which may hold secrets.
-func plain(uri string) string {
-	if at, _, ok := strings.Cut(uri, "?"); ok && strings.Contains(at, "://") {
-		return at
-	}
-	return uri
-}
-
 // Open opens the table at a path or a URI.
 func Open(ctx context.Context, uri string) (*deltalake.Table, error) {
 	return new(flags).open(ctx, uri)
@@ -77,7 +70,7 @@ func Open(ctx context.Context, uri string) (*deltalake.Table, error) {
 func (f *flags) counted(ctx context.Context, uri string) error {
 	store, err := openStore(ctx, uri)
 	if err == nil {
-		f.meter = newMeter(store)
+		f.meter = meter.New(store)
 	}
 	return err
 }
@@ -89,7 +82,7 @@ func (f *flags) open(ctx context.Context, uri string) (*deltalake.Table, error) 
 	}
 	t, err := deltalake.Open(ctx, f.meter, deltalake.TableOptions{})
 	if err != nil {
-		return nil, fmt.Errorf("table %s: %w", plain(uri), err)
+		return nil, fmt.Errorf("table %s: %w", cli.WithoutOptions(uri), err)
 	}
 	return t, nil
 }
@@ -121,7 +114,7 @@ func (f *flags) snapshot(ctx context.Context, uri string) (*deltalake.Snapshot, 
 	}
 	s, err := read(f.meter)
 	if err != nil {
-		return nil, fmt.Errorf("table %s: %w", plain(uri), err)
+		return nil, fmt.Errorf("table %s: %w", cli.WithoutOptions(uri), err)
 	}
 	return s, nil
 }
@@ -237,9 +230,9 @@ func change(use, short string, f *flags, run func(ctx context.Context, t *deltal
 			}
 			var v any
 			var text string
-			err = f.meter.during(cmd.ErrOrStderr(), cmd.Name(), func() (err error) { v, text, err = run(cmd.Context(), t); return err })
+			err = f.meter.During(cmd.ErrOrStderr(), cmd.Name(), func() (err error) { v, text, err = run(cmd.Context(), t); return err })
 			if err != nil {
-				return fmt.Errorf("table %s: %w", plain(args[0]), err)
+				return fmt.Errorf("table %s: %w", cli.WithoutOptions(args[0]), err)
 			}
 			return f.say(cmd.OutOrStdout(), v, text)
 		},

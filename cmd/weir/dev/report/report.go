@@ -148,8 +148,7 @@ func (d Data) Location(name string) string {
 // which may hold secrets.
 func (d Data) Shown(location string) string {
 	if strings.Contains(location, "://") {
-		at, _, _ := strings.Cut(location, "?")
-		return at
+		return cli.WithoutOptions(location)
 	}
 	if rel, err := filepath.Rel(d.Dir, location); err == nil {
 		return rel

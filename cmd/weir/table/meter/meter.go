@@ -1,4 +1,4 @@
-package table
+package meter
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/deltalake"
 )
 
-// A meter is a store that counts what goes through it, for progress lines. It is
+// A Meter is a store that counts what goes through it, for progress lines. It is
 // safe for concurrent use, as every store.
-type meter struct {
+type Meter struct {
 	deltalake.Store
 
 	mu      sync.Mutex
@@ -23,28 +23,32 @@ type meter struct {
 	written int             // data files
 	deleted int             // objects
 	in, out int64           // bytes
-	rows    int64           // that passed counted
+	rows    int64           // that passed Counted
 	listed  int             // objects
 }
 
-func newMeter(s deltalake.Store) *meter { return &meter{Store: s, files: map[string]bool{}} }
+// New returns a Meter of a store.
+func New(s deltalake.Store) *Meter { return &Meter{Store: s, files: map[string]bool{}} }
 
 // Unwrap lets a table see what kind of store it has.
-func (m *meter) Unwrap() deltalake.Store { return m.Store }
+func (m *Meter) Unwrap() deltalake.Store { return m.Store }
 
-func (m *meter) Get(ctx context.Context, path string) ([]byte, error) {
+// Get implements deltalake.Store.
+func (m *Meter) Get(ctx context.Context, path string) ([]byte, error) {
 	b, err := m.Store.Get(ctx, path)
 	m.read(path, len(b))
 	return b, err
 }
 
-func (m *meter) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
+// GetRange implements deltalake.Store.
+func (m *Meter) GetRange(ctx context.Context, path string, off, n int64) ([]byte, error) {
 	b, err := m.Store.GetRange(ctx, path, off, n)
 	m.read(path, len(b))
 	return b, err
 }
 
-func (m *meter) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
+// List implements deltalake.Store.
+func (m *Meter) List(ctx context.Context, prefix, after string) iter.Seq2[deltalake.ObjectInfo, error] {
 	return func(yield func(deltalake.ObjectInfo, error) bool) {
 		for o, err := range m.Store.List(ctx, prefix, after) {
 			m.mu.Lock()
@@ -57,19 +61,22 @@ func (m *meter) List(ctx context.Context, prefix, after string) iter.Seq2[deltal
 	}
 }
 
-func (m *meter) Put(ctx context.Context, path string, data []byte) error {
+// Put implements deltalake.Store.
+func (m *Meter) Put(ctx context.Context, path string, data []byte) error {
 	err := m.Store.Put(ctx, path, data)
 	m.wrote(path, int64(len(data)), true)
 	return err
 }
 
-func (m *meter) PutIfAbsent(ctx context.Context, path string, data []byte) error {
+// PutIfAbsent implements deltalake.Store.
+func (m *Meter) PutIfAbsent(ctx context.Context, path string, data []byte) error {
 	err := m.Store.PutIfAbsent(ctx, path, data)
 	m.wrote(path, int64(len(data)), true)
 	return err
 }
 
-func (m *meter) Create(ctx context.Context, path string) (deltalake.ObjectWriter, error) {
+// Create implements deltalake.Store.
+func (m *Meter) Create(ctx context.Context, path string) (deltalake.ObjectWriter, error) {
 	w, err := m.Store.Create(ctx, path)
 	if err != nil {
 		return nil, err
@@ -77,7 +84,8 @@ func (m *meter) Create(ctx context.Context, path string) (deltalake.ObjectWriter
 	return &meteredWriter{w, m, path}, nil
 }
 
-func (m *meter) Delete(ctx context.Context, path string) error {
+// Delete implements deltalake.Store.
+func (m *Meter) Delete(ctx context.Context, path string) error {
 	err := m.Store.Delete(ctx, path)
 	m.mu.Lock()
 	m.deleted++
@@ -87,7 +95,7 @@ func (m *meter) Delete(ctx context.Context, path string) error {
 
 type meteredWriter struct {
 	deltalake.ObjectWriter
-	m    *meter
+	m    *Meter
 	path string
 }
 
@@ -107,7 +115,7 @@ func isData(path string) bool {
 	return strings.HasSuffix(path, ".parquet") && !strings.HasPrefix(path, "_delta_log/")
 }
 
-func (m *meter) read(path string, n int) {
+func (m *Meter) read(path string, n int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.in += int64(n)
@@ -116,7 +124,7 @@ func (m *meter) read(path string, n int) {
 	}
 }
 
-func (m *meter) wrote(path string, n int64, whole bool) {
+func (m *Meter) wrote(path string, n int64, whole bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.out += n
@@ -125,8 +133,8 @@ func (m *meter) wrote(path string, n int64, whole bool) {
 	}
 }
 
-// counted counts the rows of a source.
-func (m *meter) counted(source iter.Seq2[*deltalake.Batch, error]) iter.Seq2[*deltalake.Batch, error] {
+// Counted counts the rows of a source.
+func (m *Meter) Counted(source iter.Seq2[*deltalake.Batch, error]) iter.Seq2[*deltalake.Batch, error] {
 	return func(yield func(*deltalake.Batch, error) bool) {
 		for b, err := range source {
 			if b != nil {
@@ -141,8 +149,8 @@ func (m *meter) counted(source iter.Seq2[*deltalake.Batch, error]) iter.Seq2[*de
 	}
 }
 
-// text says what was done in d.
-func (m *meter) text(d time.Duration) string {
+// Text says what was done in d.
+func (m *Meter) Text(d time.Duration) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var parts []string
@@ -163,9 +171,9 @@ func (m *meter) text(d time.Duration) string {
 	return strings.Join(parts, ", ")
 }
 
-// during shows on said what the meter counts until work, named what, has ended.
-func (m *meter) during(said io.Writer, what string, work func() error) error {
+// During shows on said what the meter counts until work, named what, has ended.
+func (m *Meter) During(said io.Writer, what string, work func() error) error {
 	p := cli.NewProgress(said, 5*time.Second)
 	p.Hold(time.Now())
-	return p.During(func(d time.Duration) string { return what + ": " + m.text(d) }, work)
+	return p.During(func(d time.Duration) string { return what + ": " + m.Text(d) }, work)
 }
