@@ -71,7 +71,8 @@ restarts and upgrades. Commands that act on a job accept a job's id or its pipel
   weir sql "select count(*) from bronze.orders"`,
 	}
 	cli.Group(cmd, "Projects", project.LocalCommands()...)
-	cli.Group(cmd, "Clusters", append(cluster.ServerCommands(), dev.Command(), dev.AgentCommand(), dev.BrokerCommand())...)
+	cli.Group(cmd, "Clusters", append(cluster.ServerCommands(),
+		dev.Command(), dev.AgentCommand(), dev.BrokerCommand())...)
 	cli.Group(cmd, "Jobs", slices.Concat(job.Commands(), records.Commands(), project.Commands(), cluster.Commands(),
 		author.Commands(), []*cobra.Command{dag.Command()})...)
 	cli.Group(cmd, "Data", query.Command(), query.VerifyCommand(), catalog.Command(), table.Command(),

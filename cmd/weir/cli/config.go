@@ -75,16 +75,22 @@ func noteMistyped(cmd *cobra.Command) {
 
 // NameVariables says in the help that WEIR_ variables set flags of cmd: those named, or all. It does not read them.
 func NameVariables(cmd *cobra.Command, names ...string) {
+	mark := func(f *pflag.Flag) {
+		_ = cmd.Flags().SetAnnotation(f.Name, hasVariable, nil) // it fails for unknown flags only
+	}
+	if len(names) == 0 {
+		cmd.Flags().VisitAll(mark)
+	}
 	for _, name := range names {
-		if f := cmd.Flag(name); f != nil && !strings.Contains(f.Usage, Variable(name)) {
-			f.Usage += " ($" + Variable(name) + ")"
+		f := cmd.Flag(name)
+		if f == nil {
+			continue
+		}
+		mark(f)
+		if variable := Variable(name); !strings.Contains(f.Usage, variable) {
+			f.Usage += " ($" + variable + ")"
 		}
 	}
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if len(names) == 0 || slices.Contains(names, f.Name) {
-			_ = cmd.Flags().SetAnnotation(f.Name, hasVariable, nil) // it fails for unknown flags only
-		}
-	})
 }
 
 // ByVariable lets flags of cmd be WEIR_ variables: those named, or all.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// An ExitError ends the process with a code; what there was to say is said.
+// An ExitError ends the process with a code. The command has already printed the reason.
 type ExitError struct{ Code int }
 
 func (e ExitError) Error() string { return fmt.Sprintf("exit %d", e.Code) }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -122,7 +123,7 @@ func afterGrace(told context.Context, grace time.Duration) (context.Context, con
 }
 
 // selfSum tells this binary from any other: a plugin loads in the one it was built for.
-func selfSum() (string, error) {
+var selfSum = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return "", err
@@ -137,4 +138,4 @@ func selfSum() (string, error) {
 		return "", err
 	}
 	return hex.EncodeToString(h.Sum(nil))[:12], nil
-}
+})

@@ -23,8 +23,8 @@ const (
 	logsKept = 3
 )
 
-// OpenFolder locks the folder of a process and opens its log, which becomes the default logger. logCopy, unless it is nil,
-// also gets every line. flag names the folder in errors, and leave closes and unlocks everything.
+// OpenFolder locks the folder of a process and opens its log, which becomes the default logger. logCopy, unless it is
+// nil, also gets every line. flag names the folder in errors, and leave closes and unlocks everything.
 func OpenFolder(flag, dir, file string, logCopy io.Writer, secrets *secret.Store) (log *slog.Logger, lines *Logs, leave func() error, err error) {
 	unlock, err := LockDir(flag, dir)
 	if err != nil {

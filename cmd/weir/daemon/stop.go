@@ -37,8 +37,8 @@ func Suspend(ctx context.Context, c *node.Cluster, out *Status, interrupted <-ch
 	}
 }
 
-// SignalEcho is how long a second signal is the first once more: timeout, npm and others pass on to a process what its whole
-// group gets.
+// SignalEcho is how long a second signal counts as a copy of the first. Programs such as timeout and npm forward a
+// signal that the whole process group has already received.
 const SignalEcho = 500 * time.Millisecond
 
 // StopAfterEcho stops catching signals once the echo of the last one is over. It would kill a process that stopped quickly.

@@ -37,7 +37,7 @@ func (s *Session) Submit(ctx context.Context, said io.Writer, job string, req jo
 	return id, err
 }
 
-// reachFor is reach for a command that names a job's code, which it checks first.
+// reachFor is Conn.Reach for a command that names a job's code, which it checks first.
 func reachFor(ctx context.Context, c *client.Conn, job string) error {
 	if _, err := os.Stat(job); err != nil {
 		return fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)

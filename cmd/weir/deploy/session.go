@@ -23,11 +23,16 @@ func New(c *client.Conn) *Session { return &Session{conn: c} }
 
 // From returns the Session for a single file, which may belong to a project. done must be called, unless there
 // is an error.
-func From(ctx context.Context, c *client.Conn, path string, params map[string]string) (s *Session, done func(), err error) {
+func From(ctx context.Context, c *client.Conn, path string,
+	params map[string]string) (s *Session, done func(), err error) {
 	if config.IsProject(path) {
 		return nil, nil, fmt.Errorf("%s is a project: deploy it with weir apply %[1]s", path)
 	}
-	l, done, err := source.ProjectReader{Env: c.Target.Env, Params: params, Lake: c.Lake, Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, Stderr: io.Discard}.Around(ctx, path)
+	reader := source.ProjectReader{
+		Env: c.Target.Env, Params: params, Lake: c.Lake,
+		Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, Stderr: io.Discard,
+	}
+	l, done, err := reader.Around(ctx, path)
 	if err != nil || l == nil || !l.Has(path) {
 		return New(c), done, err
 	}

@@ -240,11 +240,11 @@ func runsAlready(ctx context.Context, c *client.Conn, j *jobmanager.Info, d jobf
 
 // applyChange does what compare found.
 func applyChange(cmd *cobra.Command, c *client.Conn, x *change, req jobmanager.Request) error {
-	ctx := cmd.Context()
+	ctx, session := cmd.Context(), deploy.New(c)
 	switch x.Does {
 	case "start":
 		req.Params, req.Forget, req.LoseHistory = x.params, x.forget, x.lose
-		refreshes, hasJob, err := deploy.New(c).Compiler(io.Discard).With(x.params).Refreshes(ctx, x.File, x.Flow)
+		refreshes, hasJob, err := session.Compiler(io.Discard).With(x.params).Refreshes(ctx, x.File, x.Flow)
 		if err != nil {
 			return err
 		}
@@ -252,17 +252,17 @@ func applyChange(cmd *cobra.Command, c *client.Conn, x *change, req jobmanager.R
 			x.Why = "it has only scheduled views, whose DAGs are submitted"
 			return deploy.ScheduleViews(ctx, c, refreshes)
 		}
-		if x.job, err = deploy.New(c).Submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
+		if x.job, err = session.Submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
 			return err
 		}
-		return deploy.New(c).Reschedule(ctx, x.File, x.job)
+		return session.Reschedule(ctx, x.File, x.job)
 	case upgrades:
 		req = api.JobRequest{Params: x.params, Forget: x.forget, LoseHistory: x.lose}
-		made, err := deploy.New(c).Upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
+		made, err := session.Upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
 		if err != nil {
 			return err
 		}
-		return deploy.New(c).Reschedule(ctx, x.File, string(made.Job))
+		return session.Reschedule(ctx, x.File, string(made.Job))
 	}
 	return nil
 }

@@ -51,7 +51,10 @@ func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Conf
 // applyProject is weir apply for a project.
 func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o applyOptions) error {
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
-	reader := source.ProjectReader{Env: c.Target.Env, Params: o.params, Lake: c.Lake, KeyFile: o.keyFile, Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, SkipBroken: true, Stderr: stderr}
+	reader := source.ProjectReader{
+		Env: c.Target.Env, Params: o.params, Lake: c.Lake, KeyFile: o.keyFile,
+		Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, SkipBroken: true, Stderr: stderr,
+	}
 	p, remove, err := reader.Load(ctx, cfg)
 	if err != nil {
 		return err
