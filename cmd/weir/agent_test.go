@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 )
@@ -15,6 +16,7 @@ import (
 // An agent runs what is named, as it is written now: neither a flow that fails and is not named any
 // more nor one that has finished keeps the others back.
 func TestAgentStartsAnew(t *testing.T) {
+	runsServers(t)
 	dir := t.TempDir()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	write := func(name, text string) string {
@@ -44,25 +46,20 @@ func TestAgentStartsAnew(t *testing.T) {
 	changed := write("changed.yaml", "flow: changed\nsource: {files: {path: DIR/*.jsonl, fields: {id: long}, watch: 20ms}}\nsteps: [{select: {id: id}}]\nsink: {files: DIR/changed}\n")
 	bad := write("bad.yaml", "flow: bad\nsource: {files: {path: DIR/bad.txt, format: json, fields: {id: long}}}\nsink: {files: DIR/bad}\n")
 
-	c, err := node.Start(t.Context(), node.Options{Dir: at("state"), CheckpointInterval: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := startRig(t, node.Options{Dir: at("state"), CheckpointInterval: 20 * time.Millisecond})
 	for name, path := range map[string]string{"changed": changed, "bad": bad} {
 		if err := (source.Compiler{}).Pack(t.Context(), path, at(name+".wj"), ""); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Run(t.Context(), node.RunRequest{Pack: at(name + ".wj")}); err != nil {
+		if _, err := c.Cluster.Run(t.Context(), node.RunRequest{Pack: at(name + ".wj")}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	waitFor(t, "one flow that runs and one that fails", func() bool {
+	testenv.Eventually(t, "one flow that runs and one that fails", func() bool {
 		i, err := c.Jobs.Job("bad")
 		return err == nil && i.Phase == fsm.Restarting && written("changed") != ""
 	})
-	if err := c.Close(); err != nil { // as after a kill
-		t.Fatal(err)
-	}
+	c.stop() // as after a kill
 
 	write("2.jsonl", `{"id":2}`+"\n")
 	write("changed.yaml", "flow: changed\nsource: {files: {path: DIR/*.jsonl, fields: {id: long}}}\nsteps: [{select: {id: id * 100}}]\nsink: {files: DIR/changed}\n")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,13 +14,8 @@ import (
 // A folder of flows is brought to a cluster: what does not run starts, what changed goes on with its
 // state. One that would lose some, has a mistake or does not start keeps no other back. A dry run changes nothing.
 func TestApply(t *testing.T) {
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	api := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
-	defer api.Close()
+	t.Parallel()
+	c := startRig(t, node.Options{CheckpointInterval: 200 * time.Millisecond})
 	dir, out := t.TempDir(), t.TempDir()
 	write := func(name, text string) {
 		text = strings.NewReplacer("IN", t.TempDir(), "OUT", out).Replace(text)
@@ -55,7 +49,7 @@ func TestApply(t *testing.T) {
 		if tt.file != "" {
 			write(tt.file, tt.text)
 		}
-		args := append([]string{"apply", dir, "--job-manager", api.URL}, tt.args...)
+		args := append([]string{"apply", dir, "--job-manager", c.url}, tt.args...)
 		said, _, err := weir(t, args...)
 		if (err == nil) != (tt.fails == "") || err != nil && !strings.Contains(err.Error(), tt.fails) {
 			t.Fatalf("%s: %v", tt.name, err)

@@ -1,44 +1,25 @@
 package main
 
 import (
-	"io"
-	"log/slog"
-	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/cmd/weir/daemon"
-	"github.com/weirstream/weir/web"
+	"github.com/weirstream/weir/node"
 )
 
 // What was changed, or refused to somebody known, is in the file and in weir audit, also after
 // a restart; what was only looked at is not, and no token either.
 func TestAudit(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "audit.log")
-	open := func() (*web.Audit, io.Closer) {
-		f, err := daemon.OpenRotated(path, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a, err := web.NewAudit(path, f, slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return a, f
-	}
-	audit, file := open()
-	keeper, api, secret := guarded(t, audit)
+	c := startGuarded(t, node.Options{})
+	keeper, path := c.keeper, c.path("data/audit.log")
 	anna, err := keeper.Create("anna", token.Viewer, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := httptest.NewServer(api)
-	defer s.Close()
-	t.Setenv("WEIR_JOB_MANAGER", s.URL)
-	t.Setenv("WEIR_SECRET_FILE", secret)
+	t.Setenv("WEIR_JOB_MANAGER", c.url)
+	t.Setenv("WEIR_SECRET_FILE", c.path("secret"))
 	ben, _, err := weir(t, "token", "create", "--name", "ben", "--role", "operator")
 	if err != nil {
 		t.Fatal(err)
@@ -62,17 +43,13 @@ func TestAudit(t *testing.T) {
 			t.Errorf("line %q, want %q", line, want[2*i:2*i+2])
 		}
 	}
-	if err := file.Close(); err != nil {
-		t.Fatal(err)
-	}
+	c.stop()
 	b, err := os.ReadFile(path)
 	if err != nil || strings.Count(string(b), "\n") != len(want)/2 || strings.Contains(string(b), "weir_") || strings.Contains(string(b), keeper.Secret) {
 		t.Errorf("the file has, %v:\n%s", err, b)
 	}
-	later, file := open()
-	defer file.Close()
-	_, restarted, _ := guarded(t, later)
-	if got := ask(restarted, "GET", "/audit", keeper.Secret); strings.Count(got.Body.String(), `"at"`) != len(want)/2 {
+	c.start()
+	if got := ask(c.api, "GET", "/audit", keeper.Secret); strings.Count(got.Body.String(), `"at"`) != len(want)/2 {
 		t.Errorf("after a restart: %s", got.Body)
 	}
 }

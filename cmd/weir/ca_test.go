@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -56,22 +55,17 @@ func TestKeysOfOneProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := keys.Secret()
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Secret: old, ClusterSecrets: keys.Secrets})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	api := apiOf(c, keys, t.TempDir(), nil)
-	s := httptest.NewServer(api)
-	defer s.Close()
-	t.Setenv("WEIR_JOB_MANAGER", s.URL)
+	c := newRig(t, node.Options{Secret: old, ClusterSecrets: keys.Secrets})
+	c.keys = keys
+	c.start()
+	t.Setenv("WEIR_JOB_MANAGER", c.url)
 	t.Setenv("WEIR_SECRET_FILE", in("secret"))
 	for _, step := range []string{"add", "switch", "drop"} {
 		run("ca", "--dir", dir, "--rotate-secret", step)
 		if out := run("nodes", "keys", "--wait", "0s"); strings.Contains(out, keys.Secret()) || strings.Contains(out, ",") != (step != "drop") {
 			t.Errorf("after %s: %s", step, out)
 		}
-		if got := ask(api, "GET", "/me", old).Code; (got == 200) != (step != "drop") {
+		if got := ask(c.api, "GET", "/me", old).Code; (got == 200) != (step != "drop") {
 			t.Errorf("after %s the old secret gets %d", step, got)
 		}
 	}
@@ -82,7 +76,7 @@ func TestKeysOfOneProcess(t *testing.T) {
 		t.Errorf("with half a certificate: %s, %v", out, err)
 	}
 	want := regexp.MustCompile(`(?s)weir_node_ca_expiry_seconds\{node="node-1",role="job manager"\} \d.*weir_node_certificate_expiry_seconds\{[^}]*\} \d.*weir_node_key_reload_failed\{[^}]*\} 1\n`)
-	if got := ask(api, "GET", "/metrics", keys.Secret()).Body.String(); !want.MatchString(got) {
+	if got := ask(c.api, "GET", "/metrics", keys.Secret()).Body.String(); !want.MatchString(got) {
 		t.Errorf("the metrics are %s", got)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -15,23 +14,21 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/failpoint"
-	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/sftp/sftptest"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // canaryOptions are the options that a connector needs besides its secret, by connector, side and option. The most
@@ -110,12 +107,9 @@ var canarySpellings = []string{
 
 // A canaryRig is a cluster whose jobs talk to servers that repeat the credentials that they get.
 type canaryRig struct {
-	t            *testing.T
-	dir, secrets string
-	cluster      *node.Cluster
-	stop         func() error
-	api          http.Handler
-	places       *strings.Replacer
+	*cliRig
+	secrets string
+	places  *strings.Replacer
 
 	cases map[string]string // by their canaries
 	leaks []string
@@ -136,39 +130,30 @@ func repeatCredentials(w http.ResponseWriter, r *http.Request) {
 }
 
 func newCanaryRig(t *testing.T) *canaryRig {
-	r := &canaryRig{t: t, dir: t.TempDir(), secrets: t.TempDir(), cases: map[string]string{}}
+	r := &canaryRig{cliRig: newRig(t, node.Options{Slots: 64, CheckpointInterval: 400 * time.Millisecond}),
+		secrets: t.TempDir(), cases: map[string]string{}}
 	web := httptest.NewUnstartedServer(http.HandlerFunc(repeatCredentials))
 	web.Config.ReadHeaderTimeout = time.Second // it also stands for servers that refuse other protocols
 	web.Start()
 	t.Cleanup(web.Close)
 	sftp := sftptest.Start(t, 1)
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "in", "out"))
-	noError(t, err)
+	rig.Check(t, err)
 	t.Cleanup(broker.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...))
-	noError(t, err)
+	rig.Check(t, err)
 	defer producer.Close()
-	noError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte{0, 0, 0, 0, 9, 2}}).FirstErr())
-	noError(t, os.WriteFile(filepath.Join(r.dir, "print-key"), []byte("#!/bin/sh\necho $API_KEY >&2\nexit 1\n"), 0o700))
+	rig.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: []byte{0, 0, 0, 0, 9, 2}}).FirstErr())
+	rig.Check(t, os.WriteFile(filepath.Join(r.dir, "print-key"), []byte("#!/bin/sh\necho $API_KEY >&2\nexit 1\n"), 0o700))
 	r.places = strings.NewReplacer("<WEB>", web.Listener.Addr().String(), "<SFTP>", sftp.Address, "<HOSTKEY>", sftp.HostKey,
 		"<DIR>", r.dir, "<BROKER>", broker.ListenAddrs()[0])
 
-	before, store := slog.Default(), secret.New(r.secrets)
-	log, lines, leave, err := daemon.OpenFolder("dir", r.dir, "", nil, store)
-	noError(t, err)
-	t.Cleanup(func() { slog.SetDefault(before); noError(t, leave()) })
-	r.cluster, err = node.Start(t.Context(), node.Options{
-		Dir: r.dir, Secrets: store, Log: log, JobLogs: lines.Jobs, Slots: 64, CheckpointInterval: 400 * time.Millisecond,
-	})
-	noError(t, err)
-	r.stop = sync.OnceValue(r.cluster.Close)
-	t.Cleanup(func() { noError(t, r.stop()) })
-	r.api = apiOf(r.cluster, nil, filepath.Join(r.dir, "packs"), lines.Audit)
+	r.startLogging(r.secrets)
 	return r
 }
 
-// start submits a job with a new canary in one option.
-func (r *canaryRig) start(s canarySite, spelling string, asFlow bool) {
+// submitCanary submits a job with a new canary in one option.
+func (r *canaryRig) submitCanary(s canarySite, spelling string, asFlow bool) {
 	name := fmt.Sprintf("c%04d", len(r.cases))
 	canary := "canary-" + name
 	r.cases[canary] = fmt.Sprintf("%s %s %s (flow: %v) as %s", s.connector, s.side, s.option, asFlow, spelling)
@@ -198,8 +183,8 @@ func (r *canaryRig) start(s canarySite, spelling string, asFlow bool) {
 	default:
 		options[s.option] = strings.ReplaceAll(spelling, "NAME", name)
 	}
-	noError(r.t, os.WriteFile(filepath.Join(r.secrets, name), []byte(value), 0o600))
-	r.t.Setenv(name, value)
+	r.must(os.WriteFile(filepath.Join(r.secrets, name), []byte(value), 0o600))
+	r.Setenv(name, value)
 
 	dead := filepath.Join(r.dir, "dead", name)
 	file, text := name+".sql", canarySQL(s, name, dead, options)
@@ -207,13 +192,13 @@ func (r *canaryRig) start(s canarySite, spelling string, asFlow bool) {
 		file, text = name+".yaml", canaryFlow(s, name, dead, options)
 	}
 	request.Pack = filepath.Join(r.secrets, name+".pack")
-	job, err := jobfile.Compile(r.t.Context(), file, []byte(text), jobfile.Options{Params: request.Params})
+	job, err := jobfile.Compile(r.Context(), file, []byte(text), jobfile.Options{Params: request.Params})
 	if err == nil {
-		noError(r.t, jobfile.Pack(job, request.Pack, ""))
-		_, err = r.cluster.Run(r.t.Context(), request)
+		r.must(jobfile.Pack(job, request.Pack, ""))
+		_, err = r.Cluster.Run(r.Context(), request)
 	}
 	if err != nil && !s.refused {
-		r.t.Errorf("%s does not start, and may need an entry in canaryOptions: %v", r.cases[canary], err)
+		r.Errorf("%s does not start, and may need an entry in canaryOptions: %v", r.cases[canary], err)
 	}
 	r.search("the answer to its submission", fmt.Append(nil, err), false)
 }
@@ -269,21 +254,21 @@ func (r *canaryRig) search(place string, text []byte, hasJobText bool) {
 	}
 }
 
-// finish waits until each job has met its server, and returns where canaries are served, logged or stored.
-func (r *canaryRig) finish() []string {
-	for _, job := range r.cluster.Jobs.Jobs() {
-		waitFor(r.t, "an end, a warning or checkpoints of "+r.cases["canary-"+string(job.Pipeline)], func() bool {
-			all := r.cluster.Jobs.Jobs()
+// findLeaks waits until each job has met its server, and returns where canaries are served, logged or stored.
+func (r *canaryRig) findLeaks() []string {
+	for _, job := range r.Jobs.Jobs() {
+		r.eventually("an end, a warning or checkpoints of "+r.cases["canary-"+string(job.Pipeline)], func() bool {
+			all := r.Jobs.Jobs()
 			j := all[slices.IndexFunc(all, func(j jobmanager.Info) bool { return j.ID == job.ID })]
 			return j.Phase.Terminal() || j.Trouble != "" || len(j.Epochs) >= 4 ||
 				strings.Contains(ask(r.api, "GET", "/jobs/"+string(j.ID)+"/log", "").Body.String(), "WARN")
 		})
 	}
 	var doc struct{ Paths map[string]struct{ Get any } }
-	noError(r.t, json.Unmarshal(ask(r.api, "GET", "/openapi.json", "").Body.Bytes(), &doc))
+	r.must(json.Unmarshal(ask(r.api, "GET", "/openapi.json", "").Body.Bytes(), &doc))
 	asked := map[string]bool{}
-	for _, j := range r.cluster.Jobs.Jobs() {
-		r.t.Logf("%s: %s %.300s%.300s", r.cases["canary-"+string(j.Pipeline)], j.Phase, j.Reason, j.Trouble)
+	for _, j := range r.Jobs.Jobs() {
+		r.Logf("%s: %s %.300s%.300s", r.cases["canary-"+string(j.Pipeline)], j.Phase, j.Reason, j.Trouble)
 		r.search("the job's failure", []byte(j.Reason+j.Trouble), false)
 		fill := strings.NewReplacer("/jobs/{id}", "/jobs/"+string(j.ID), "{pipeline}", string(j.Pipeline),
 			"{database}", "gold", "{table}", string(j.Pipeline))
@@ -295,8 +280,8 @@ func (r *canaryRig) finish() []string {
 			}
 		}
 	}
-	noError(r.t, r.stop())
-	noError(r.t, filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
+	r.stop()
+	r.must(filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
 		}
@@ -315,10 +300,10 @@ func TestCanaries(t *testing.T) {
 	r := newCanaryRig(t)
 	for i, site := range canarySites() {
 		if i%8 == 3 {
-			r.start(site, canarySpellings[i%len(canarySpellings)], false)
+			r.submitCanary(site, canarySpellings[i%len(canarySpellings)], false)
 		}
 	}
-	for _, leak := range r.finish() {
+	for _, leak := range r.findLeaks() {
 		t.Error(leak)
 	}
 }
@@ -331,9 +316,9 @@ func TestCanariesInEverySpelling(t *testing.T) {
 			t.Run(fmt.Sprintf("%d flow %v", i, asFlow), func(t *testing.T) {
 				r := newCanaryRig(t)
 				for _, site := range canarySites() {
-					r.start(site, spelling, asFlow && !site.sqlOnly)
+					r.submitCanary(site, spelling, asFlow && !site.sqlOnly)
 				}
-				for _, leak := range r.finish() {
+				for _, leak := range r.findLeaks() {
 					t.Error(leak)
 				}
 			})
@@ -345,15 +330,15 @@ func TestCanariesInEverySpelling(t *testing.T) {
 func TestCanariesAreFoundWithoutTheGuard(t *testing.T) {
 	defer failpoint.SwitchOff(failpoint.Secrets)()
 	r := newCanaryRig(t)
-	r.start(canarySite{connector: "kafka", side: "source", option: "properties.sasl.password"}, "${secret:NAME}", false)
-	r.start(canarySite{connector: "http", side: "source", option: "bearer"}, "secret:NAME", false)
-	r.start(canarySite{connector: "http", side: "sink", option: "bearer"}, "env:NAME", false)
-	waitFor(t, "the end of the HTTP jobs", func() bool {
-		return !slices.ContainsFunc(r.cluster.Jobs.Jobs(), func(j jobmanager.Info) bool {
+	r.submitCanary(canarySite{connector: "kafka", side: "source", option: "properties.sasl.password"}, "${secret:NAME}", false)
+	r.submitCanary(canarySite{connector: "http", side: "source", option: "bearer"}, "secret:NAME", false)
+	r.submitCanary(canarySite{connector: "http", side: "sink", option: "bearer"}, "env:NAME", false)
+	testenv.Eventually(t, "the end of the HTTP jobs", func() bool {
+		return !slices.ContainsFunc(r.Jobs.Jobs(), func(j jobmanager.Info) bool {
 			return j.Pipeline != "c0000" && !j.Phase.Terminal()
 		})
 	})
-	leaks := strings.Join(r.finish(), "\n") + "\n"
+	leaks := strings.Join(r.findLeaks(), "\n") + "\n"
 	for _, place := range []string{"/_delta_log/", ": dead/", ": GET /jobs/{id}\n", ".log\n"} {
 		if !strings.Contains(leaks, place) {
 			t.Errorf("no canary was found in %q, only in\n%s", place, leaks)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,32 +9,18 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/node"
 )
 
 // A flow that counts is rescaled, and goes on with a new version that has one more result: what it had
 // counted is in the results. One that would count by other columns is refused, and nothing is lost by it.
 func TestFlowChanges(t *testing.T) {
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), CheckpointInterval: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	api := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
-	defer api.Close()
+	t.Parallel()
+	c := startRig(t, frequentCheckpoints)
 	in, out, file := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "shops.yaml")
 	version := func(by, results string) {
 		text := fmt.Sprintf("flow: shops\nsource: {files: {path: %q, watch: 1s, after: delete, fields: {shop: string, till: long, at: timestamp}, time: at}}\nsteps:\n  - window: {every: 1h, by: %s, select: {%s}}\n    name: hours\nsink: {files: {path: %q}}\n", in, by, results, out)
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
-		}
-	}
-	run := func(fails string, args ...string) {
-		t.Helper()
-		if _, _, err := weir(t, append(args, "--job-manager", api.URL)...); (err == nil) != (fails == "") || err != nil && !strings.Contains(err.Error(), fails) {
-			t.Fatalf("weir %v: got %v, want %q", args, err, fails)
 		}
 	}
 	give := func(n int) { // rows of two shops, and waits until a checkpoint has them
@@ -54,40 +39,36 @@ func TestFlowChanges(t *testing.T) {
 		if err := os.Rename(name+"x", name); err != nil {
 			t.Fatal(err)
 		}
-		for {
-			if _, err := os.Stat(name); os.IsNotExist(err) {
-				return
-			}
-			if err := clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-				t.Fatal(err)
-			}
-		}
+		c.eventually("the deletion of the input", func() bool {
+			_, err := os.Stat(name)
+			return os.IsNotExist(err)
+		})
 	}
 	version("shop", "sales: count()")
-	run(`there is no savepoint "23": give --restore the path`, "run", file, "-s", "23")
-	run("", "run", file)
+	c.refuses(`there is no savepoint "23": give --restore the path`, "run", file, "-s", "23")
+	c.ok("run", file)
 	give(100)
-	run("", "rescale", "shops", "-p", "3")
+	c.ok("rescale", "shops", "-p", "3")
 	give(40)
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); !strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("that rows of the folder waited is not noted: %q", notes)
 	}
 	version("[shop, till]", "sales: count()")
-	run("operator \"hours\"", "upgrade", "shops", file)
+	c.refuses("operator \"hours\"", "upgrade", "shops", file)
 	version("shop", "sales: count(), last: max(till)")
-	run("", "upgrade", "shops", file)
+	c.ok("upgrade", "shops", file)
 	give(60)
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)
 	}
 	version("[shop]", "sales: count(), last: max(till)")
-	if _, said, err := weir(t, "run", file, "-p", "2", "--job-manager", api.URL); err != nil || !strings.Contains(said, "is upgraded to this version and keeps its state") {
+	if _, said, err := c.weir("run", file, "-p", "2"); err != nil || !strings.Contains(said, "is upgraded to this version and keeps its state") {
 		t.Errorf("weir run of a job that runs said %q: %v", said, err)
 	}
-	if printed, said, err := weir(t, "stop", "shops", "--drain", "--job-manager", api.URL); err != nil || printed != "" || !strings.Contains(said, "has finished") {
+	if printed, said, err := c.weir("stop", "shops", "--drain"); err != nil || printed != "" || !strings.Contains(said, "has finished") {
 		t.Fatalf("stop --drain printed %q and said %q: %v", printed, said, err)
 	}
-	told, _, err := weir(t, "history", "shops", "--job-manager", api.URL)
+	told, _, err := c.weir("history", "shops")
 	if !regexp.MustCompile(`(?s)submitted.*rescaled +from parallelism 1 to 3.*upgraded.*finished`).MatchString(told) || strings.Count(told, "upgraded") != 2 {
 		t.Errorf("%v: the history is\n%s", err, told)
 	}
@@ -96,22 +77,4 @@ func TestFlowChanges(t *testing.T) {
 	if want := []string{`{"shop":"a",` + hour + `,"sales":100,"last":58}`, `{"shop":"b",` + hour + `,"sales":100,"last":59}`}; !slices.Equal(rows, want) {
 		t.Errorf("got %v, want %v", rows, want)
 	}
-}
-
-// linesIn returns what the JSON Lines files of a folder hold, in order.
-func linesIn(t *testing.T, dir string) (rows []string) {
-	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range names {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		rows = append(rows, strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' })...)
-	}
-	slices.Sort(rows)
-	return rows
 }

@@ -53,7 +53,7 @@ func TestCheckAdmitsConnectors(t *testing.T) {
 }
 
 func TestCheckLoadsPythonFunctions(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	t.Setenv(udf.InterpreterVariable, "")
 	t.Setenv("WEIR_PYTHON_CACHE", t.TempDir())
 	const declaration = "CREATE FUNCTION fare(km INT) RETURNS INT LANGUAGE PYTHON AS "

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/web"
 )
 
@@ -204,6 +205,7 @@ func TestWholePath(t *testing.T) {
 
 // What Flink's users type sets the flags that say the same here.
 func TestFlinkWords(t *testing.T) {
+	t.Parallel()
 	run := func(args ...string) (jobmanager.Request, error) {
 		var got jobmanager.Request
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -248,7 +250,7 @@ func TestFirstOutput(t *testing.T) {
 	file := put(t, filepath.Join(t.TempDir(), "x.wj"), nil)
 	firstOutput := func() string {
 		_, said, err := weir(t, "run", file, serveJob(t, j))
-		noError(t, err)
+		rig.Check(t, err)
 		return said
 	}
 	j.Options.Checkpoint.Interval = 3 * time.Second

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // airflow2Rig returns a rig, the folder of calls.py, and the lines that the file writes in Airflow 2.11.
@@ -18,7 +19,7 @@ func airflow2Rig(t *testing.T) (r *taskRig, dir, recorded string) {
 	r = newTaskRig(t, nil)
 	dir = filepath.Join(r.data, "airflow2")
 	text, err := os.ReadFile(filepath.Join(dir, "calls.txt"))
-	noError(t, err)
+	rig.Check(t, err)
 	return r, dir, string(text)
 }
 
@@ -49,7 +50,7 @@ func TestAirflow2CallsWorkOrAreNamed(t *testing.T) {
 func compareAirflow2Calls(t *testing.T, python string, wantWarned int) {
 	r, dir, recorded := airflow2Rig(t)
 	source, err := os.ReadFile(filepath.Join(dir, "calls.py"))
-	noError(t, err)
+	rig.Check(t, err)
 	report := r.ok("dag", "check", dir, "--airflow", "2", "--python", python)
 	r.ok("dag", "submit", dir, "--airflow", "2", "--python", python)
 	r.ok("dag", "run", "calls", "--day", "2026-03-01", "--wait")
@@ -77,7 +78,7 @@ func compareAirflow2Calls(t *testing.T, python string, wantWarned int) {
 
 // Warnings name the lines of the DAG file, of its modules and of its templates, and the file is still accepted.
 func TestDAGCheckNamesFailingCalls(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	inFolder(t, map[string]string{
 		"load.sh":   "echo {{ ds }}\necho {{ next_ds }}\n",
 		"notify.py": "def send(context):\n    run = context.get('ti').get_dagrun()\n    run.set_state('failed')\n",
@@ -106,9 +107,9 @@ with DAG("a"):
 
 // An XCom outlives every end of its task, and only those of the last try count.
 func TestStandInKeepsPushedXComs(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	r, file := newTaskRig(t, nil), filepath.Join(t.TempDir(), "ends.py")
-	noError(t, os.WriteFile(file, []byte(`import os
+	rig.Check(t, os.WriteFile(file, []byte(`import os
 from airflow.sdk import DAG, task
 from airflow.exceptions import AirflowFailException, AirflowSkipException
 @task
@@ -132,7 +133,7 @@ with DAG("ends", schedule_interval=None):
 
 // An installed Airflow that Weir cannot use stops no file that the stand-in can run.
 func TestUnusableAirflowFallsBackToStandIn(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	for version, reason := range map[string]string{"2.9.3": "2.9.3 is not supported", "3.3.0": "half installed"} {
 		t.Run(version, func(t *testing.T) {
 			inFolder(t, map[string]string{
@@ -141,7 +142,7 @@ func TestUnusableAirflowFallsBackToStandIn(t *testing.T) {
 				"site/apache_airflow_core-" + version + ".dist-info/METADATA": "Version: " + version + "\n",
 			})
 			site, err := filepath.Abs("site")
-			noError(t, err)
+			rig.Check(t, err)
 			t.Setenv("PYTHONPATH", site)
 			expectOutput(t, "dag check dags", "uses its stand-in", reason, "ok a.py")
 			expectOutput(t, "dag test dags/a.py", "uses its stand-in", reason, "333")

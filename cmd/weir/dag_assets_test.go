@@ -6,11 +6,13 @@ import (
 
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/test/rig"
 )
 
 func TestAssetsAndConfOnTheCommandLine(t *testing.T) {
-	c := startSaving(t, node.Options{Dir: t.TempDir()})
-	noError(t, c.SubmitDAG(t.Context(), schedule.DAG{
+	t.Parallel()
+	c := startGuarded(t, node.Options{})
+	rig.Check(t, c.SubmitDAG(t.Context(), schedule.DAG{
 		Name: "d", SDK: &schedule.SDK{Python: "python3", File: "d.py"}, Tasks: []schedule.Task{{Name: "a"}},
 		Schedule: schedule.Schedule{Assets: &schedule.AssetCondition{Asset: &schedule.Asset{Name: "orders", URI: "file:///orders"}}},
 	}, "ann"))
@@ -26,8 +28,8 @@ func TestAssetsAndConfOnTheCommandLine(t *testing.T) {
 			t.Errorf("weir %s: %s\nwant %q", tt.command, got, tt.want)
 		}
 	}
-	c.await("the run of the event", func() bool { return strings.Contains(c.ok("dag", "runs", "d"), "asset-2") })
-	c.refused("want a JSON object", "dag", "run", "d", "--conf", "{")
-	c.refused("has this run id", "dag", "run", "d", "--run-id", "repair")
-	c.refused("0 assets", "dag", "assets", "other")
+	c.eventually("the run of the event", func() bool { return strings.Contains(c.ok("dag", "runs", "d"), "asset-2") })
+	c.refuses("want a JSON object", "dag", "run", "d", "--conf", "{")
+	c.refuses("has this run id", "dag", "run", "d", "--run-id", "repair")
+	c.refuses("0 assets", "dag", "assets", "other")
 }

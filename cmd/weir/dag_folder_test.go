@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // pythonDAG has a start date that differs each time it is read, and is not due during a test.
@@ -38,29 +39,7 @@ func yamlDAG(name string) string {
 	return "dag: " + name + "\nschedule: {cron: '@daily', start: 2100-01-01}\ntasks:\n  t: {shell: 'ls \"$WEIR_DAG_FOLDER\"'}\n"
 }
 
-func saveDAGFile(t *testing.T, path, text string) {
-	t.Helper()
-	noError(t, os.WriteFile(path, []byte(text), 0o644))
-}
-
-// expectOutput runs a command, which must fail if it begins with !, and returns all that it printed.
-func expectOutput(t *testing.T, command string, parts ...string) string {
-	t.Helper()
-	args, fails := strings.CutPrefix(command, "!")
-	out, said, err := weir(t, strings.Fields(args)...)
-	got := fmt.Sprintln(out, said, err)
-	if (err != nil) != fails {
-		t.Fatalf("weir %s:\n%s", command, got)
-	}
-	for _, part := range parts {
-		if !strings.Contains(strings.Join(strings.Fields(got), " "), part) {
-			t.Fatalf("weir %s does not say %q:\n%s", command, part, got)
-		}
-	}
-	return got
-}
-
-func (c *savingCluster) dagState(name string) (state book.DAG, definition schedule.DAG) {
+func (c *cliRig) dagState(name string) (state book.DAG, definition schedule.DAG) {
 	c.Book().Look(func(s *book.State) {
 		if d := s.DAGs[name]; d != nil {
 			state, definition = *d, *s.Definitions[d.Definition]
@@ -70,7 +49,7 @@ func (c *savingCluster) dagState(name string) (state book.DAG, definition schedu
 }
 
 func TestDAGFolderCheck(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	inFolder(t, map[string]string{
 		"a.py": pythonDAG("a", "pass"), "broken.py": "import airflow # dag\n1/0", "factory.py": "from airflow import DAG", "lib/script.py": "1/0",
 		"one.yaml": yamlDAG("twice"), "two.yml": yamlDAG("twice"), "config.yaml": "dag:\n  owner: me\n", "job.yaml": "dag: j\ntasks: {t: {job: gone.yaml}}",
@@ -85,14 +64,13 @@ func TestDAGFolderCheck(t *testing.T) {
 
 func TestDAGFolderSync(t *testing.T) {
 	inFolder(t, map[string]string{"dags/a.yaml": yamlDAG("a"), "dags/b.yaml": yamlDAG("b"), "dags/model.bin": "\x00", "other/x.yaml": yamlDAG("a")})
-	c := startSaving(t, node.Options{Dir: t.TempDir()})
+	c := startGuarded(t, node.Options{}).export()
 	var writes atomic.Int32
-	handler := c.api
-	c.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c.intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method != http.MethodGet {
 			writes.Add(1)
 		}
-		handler.ServeHTTP(w, r)
+		return false
 	})
 	expectOutput(t, "dag sync dags --dry-run", "2 would change")
 	expectOutput(t, "dag submit dags", "create a (a.yaml)", "create b")
@@ -105,11 +83,11 @@ func TestDAGFolderSync(t *testing.T) {
 	expectOutput(t, "!dag sync other", "both x.yaml and a.yaml of the source")
 	expectOutput(t, "!dag submit other/x.yaml", "both other/x.yaml and a.yaml of the source")
 
-	saveDAGFile(t, "dags/a.yaml", "dag: a\ntasks: [")
-	noError(t, os.Remove("dags/b.yaml"))
-	saveDAGFile(t, "dags/c.yaml", yamlDAG("c"))
+	rig.WriteFile(t, "dags/a.yaml", "dag: a\ntasks: [")
+	rig.Check(t, os.Remove("dags/b.yaml"))
+	rig.WriteFile(t, "dags/c.yaml", yamlDAG("c"))
 	expectOutput(t, "!dag sync dags --prune", "error a.yaml", "keep a", "retire b", "create c")
-	noError(t, os.Remove("dags/a.yaml"))
+	rig.Check(t, os.Remove("dags/a.yaml"))
 	expectOutput(t, "dag submit dags", "1 changed")
 	expectOutput(t, "dag sync dags", "retire a", "1 changed")
 	expectOutput(t, "dag list", "a when asked retired")
@@ -117,9 +95,9 @@ func TestDAGFolderSync(t *testing.T) {
 		t.Errorf("a retired DAG is due: %+v", a)
 	}
 
-	saveDAGFile(t, "dags/moved.yaml", yamlDAG("a"))
-	saveDAGFile(t, "dags/b.yaml", yamlDAG("b"))
-	noError(t, os.Remove("dags/c.yaml"))
+	rig.WriteFile(t, "dags/moved.yaml", yamlDAG("a"))
+	rig.WriteFile(t, "dags/b.yaml", yamlDAG("b"))
+	rig.Check(t, os.Remove("dags/c.yaml"))
 	expectOutput(t, "dag sync dags --prune", "restore a (moved.yaml)", "restore b", "remove c")
 	expectOutput(t, "dag list", "a @daily 2100-01-0", "b @daily paused")
 	expectOutput(t, "!dag runs c")
@@ -141,12 +119,12 @@ func TestDAGFolderFromGit(t *testing.T) {
 	}
 	git("init", "add .", "commit -m first", "tag -a v1 -m v1")
 	dir, err := os.Getwd()
-	noError(t, err)
+	rig.Check(t, err)
 	key := filepath.Join(t.TempDir(), "key")
 	signer, err := pack.NewKey(key)
-	noError(t, err)
+	rig.Check(t, err)
 	strict := map[string]string{"dags.require_signature": "true"}
-	c := startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{signer}, Settings: strict})
+	c := startGuarded(t, node.Options{Signers: []string{signer}, Settings: strict}).export()
 	sync := "dag sync file://" + dir + " --subfolder dags"
 	expectOutput(t, "!"+sync, "is not signed")
 	sync += " --sign " + key
@@ -158,12 +136,12 @@ func TestDAGFolderFromGit(t *testing.T) {
 	cmd.SetOut(io.Discard)
 	cmd.SetArgs(strings.Fields(sync + " --every 1s"))
 	go func() { ended <- cmd.ExecuteContext(ctx) }()
-	c.await("the first pass", func() bool { _, a := c.dagState("a"); return a.SignedBy == signer })
-	saveDAGFile(t, "dags/b.yaml", yamlDAG("b"))
+	c.eventually("the first pass", func() bool { _, a := c.dagState("a"); return a.SignedBy == signer })
+	rig.WriteFile(t, "dags/b.yaml", yamlDAG("b"))
 	git("rm dags/a.yaml", "add .", "commit -m second")
-	c.await("the second commit", func() bool { _, a := c.dagState("a"); return a.Retired })
+	c.eventually("the second commit", func() bool { _, a := c.dagState("a"); return a.Retired })
 	cancel()
-	noError(t, <-ended)
+	rig.Check(t, <-ended)
 	expectOutput(t, sync, "0 changed, 1 unchanged")
 	expectOutput(t, sync+" --ref v1", "restore a", "retire b")
 
@@ -181,17 +159,16 @@ func TestDAGFolderFromGit(t *testing.T) {
 
 // A file that the stand-in reads is still submitted where its folder cannot be.
 func TestDAGFolderFallsBack(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	inFolder(t, map[string]string{"a.py": pythonDAG("a", "pass"), "huge": ""})
-	c := startSaving(t, node.Options{Dir: t.TempDir()})
+	c := startGuarded(t, node.Options{}).export()
 	var old atomic.Bool
-	handler := c.api
-	c.api = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	c.intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		if old.Load() && strings.HasPrefix(r.URL.Path, "/dag-") {
 			api.Errorf(api.NoRoute, "no such route").Write(w)
-			return
+			return true
 		}
-		handler.ServeHTTP(w, r)
+		return false
 	})
 	submit := func(warning string) {
 		t.Helper()
@@ -204,12 +181,12 @@ func TestDAGFolderFallsBack(t *testing.T) {
 	old.Store(true)
 	submit("older weir")
 	old.Store(false)
-	noError(t, os.Truncate("huge", bundle.MaxBytes+1))
+	rig.Check(t, os.Truncate("huge", bundle.MaxBytes+1))
 	submit("more than 128 MiB")
 }
 
 func TestDAGTestChoosesReaderAndDAG(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	inFolder(t, map[string]string{
 		"dags/two.py": pythonDAG("a", "1/0") + pythonDAG("b", `print(open(os.environ["WEIR_DAG_FOLDER"] + "/data.txt").read())`), "dags/data.txt": "shipped",
 		"site/apache_airflow_core-3.0.1.dist-info/METADATA": "Name: apache-airflow-core\nVersion: 3.0.1\n",
@@ -221,14 +198,14 @@ func TestDAGTestChoosesReaderAndDAG(t *testing.T) {
 }
 
 func TestDAGFolderInProject(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	dagFolderInProject(t, "{stand_in: true}")
 }
 
 func dagFolderInProject(t *testing.T, setting string) {
-	c := startSaving(t, node.Options{Dir: t.TempDir()})
+	c := startGuarded(t, node.Options{}).export()
 	other := t.TempDir()
-	saveDAGFile(t, filepath.Join(other, "x.yaml"), yamlDAG("a"))
+	rig.WriteFile(t, filepath.Join(other, "x.yaml"), yamlDAG("a"))
 	a := pythonDAG("a", "from lib.words import WORD; print(WORD)")
 	inFolder(t, map[string]string{
 		"weir.yaml": fmt.Sprintf("project: p\nairflow: %s\nenvironments: {prod: {cluster: %q}}\n", setting, os.Getenv("WEIR_JOB_MANAGER")),
@@ -239,16 +216,16 @@ func dagFolderInProject(t *testing.T, setting string) {
 	expectOutput(t, "apply --env prod", "up to date")
 	expectOutput(t, "!dag sync "+other+" --replace", "both x.yaml and dags/a.py of the project p")
 
-	saveDAGFile(t, "dags/a.py", a+"1/0\n")
-	saveDAGFile(t, "b.yaml", yamlDAG("b"))
+	rig.WriteFile(t, "dags/a.py", a+"1/0\n")
+	rig.WriteFile(t, "b.yaml", yamlDAG("b"))
 	expectOutput(t, "!apply --env prod", "done: create dag b", "ZeroDivisionError")
 	if state, _ := c.dagState("a"); state.Next == 0 {
 		t.Errorf("the DAG of a broken file is no longer due: %+v", state)
 	}
-	noError(t, os.Rename("dags", ".away"))
+	rig.Check(t, os.Rename("dags", ".away"))
 	expectOutput(t, "apply --env prod", "done: retire dag a")
-	noError(t, os.Rename(".away", "dags"))
-	saveDAGFile(t, "dags/a.py", a)
+	rig.Check(t, os.Rename(".away", "dags"))
+	rig.WriteFile(t, "dags/a.py", a)
 	expectOutput(t, "apply --env prod", "scheduled again")
 	expectOutput(t, "dag logs a last t", "imported")
 }
@@ -275,7 +252,7 @@ with DAG("second", is_paused_upon_creation=True):
     t()
 `,
 	})
-	startSaving(t, node.Options{Dir: t.TempDir()})
+	startGuarded(t, node.Options{}).export()
 	expectOutput(t, "!dag sync . --python "+python, "create first", "create second", "No module named 'local'")
 	expectOutput(t, "!dag sync . --python "+python, "0 changed, 2 unchanged, 1 failed")
 	expectOutput(t, `dag test team/pair.py --folder . --dag first --conf {"n":7} --python `+python, "called back", "imported 7")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,18 +22,10 @@ func TestArchivedRuns(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	start := func() (c *node.Cluster, stop func()) {
-		c, err := node.Start(t.Context(), node.Options{Dir: filepath.Join(dir, "data")})
-		if err != nil {
-			t.Fatal(err)
-		}
-		server := httptest.NewServer(apiOf(c, nil, t.TempDir(), nil))
-		t.Setenv("WEIR_JOB_MANAGER", server.URL)
-		return c, func() { server.Close(); c.Close() }
-	}
+	c := startRig(t, node.Options{})
 	says := func(command, want string) string {
 		t.Helper()
-		said, _, err := weir(t, strings.Fields(command)...)
+		said, _, err := c.weir(strings.Fields(command)...)
 		if err != nil {
 			said = err.Error()
 		}
@@ -43,10 +34,9 @@ func TestArchivedRuns(t *testing.T) {
 		}
 		return said
 	}
-	c, stop := start()
 	settled := func(lines int) {
 		t.Helper()
-		waitFor(t, "the runs", func() (done bool) {
+		testenv.Eventually(t, "the runs", func() (done bool) {
 			c.Book().Look(func(s *book.State) { done = len(s.Live()) == 0 && s.DAGs["d"].Backfill == nil && len(s.Runs) <= 100 })
 			b, _ := os.ReadFile(out)
 			return done && strings.Count(string(b), "\n") == lines
@@ -54,9 +44,7 @@ func TestArchivedRuns(t *testing.T) {
 	}
 	says("dag submit "+file, "d")
 	settled(120)
-	stop()
-	c, stop = start()
-	defer func() { stop() }()
+	c.start()
 
 	says("dag submit "+file, "d")
 	if all := says("dag runs d", "2024-01-02T00:00Z"); strings.Count(all, "1 success") != 120 {
@@ -84,7 +72,7 @@ func TestArchivedRuns(t *testing.T) {
 	if all := says("dag runs d", "backfill"); strings.Count(all, "1 success") != 121 {
 		t.Errorf("it lists\n%s", all)
 	}
-	d, err := web.Client(apiOf(c, nil, t.TempDir(), nil)).DAG(t.Context(), "d", api.DAGParams{Grid: 100})
+	d, err := web.Client(c.api).DAG(t.Context(), "d", api.DAGParams{Grid: 100})
 	if views := d.Grid; err != nil || len(views) != 100 || views[99].ID != "2024-01-22T00:00Z" || views[99].Tasks[0].Phase != book.Succeeded {
 		t.Errorf("the grid has %+v, %v", views, err)
 	}

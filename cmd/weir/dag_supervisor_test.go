@@ -13,11 +13,13 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/web"
 )
 
 // A taskRig is a cluster with one slot whose Airflow tasks append what they see to a file.
 type taskRig struct {
-	*savingCluster
+	*cliRig
 	data, out, secrets string
 }
 
@@ -26,55 +28,58 @@ func newTaskRig(t *testing.T, secrets map[string]string) *taskRig {
 	t.Setenv("OUT", r.out)
 	t.Setenv("PYTHONDONTWRITEBYTECODE", "1")
 	for name, value := range secrets {
-		noError(t, os.WriteFile(filepath.Join(r.secrets, name), []byte(value+"\n"), 0o600))
+		rig.Check(t, os.WriteFile(filepath.Join(r.secrets, name), []byte(value+"\n"), 0o600))
 	}
-	noError(t, os.WriteFile(r.out, nil, 0o600))
-	r.savingCluster = startSaving(t, node.Options{Dir: t.TempDir(), Slots: 1, Secret: "the secret of this cluster", Secrets: secret.New(r.secrets)})
+	rig.Check(t, os.WriteFile(r.out, nil, 0o600))
+	r.cliRig = startGuarded(t, node.Options{Slots: 1, Secret: clusterSecret, Secrets: secret.New(r.secrets)}).export()
 	r.Serve(r.api)
 	return r
 }
 
 func (r *taskRig) seen() string {
 	text, err := os.ReadFile(r.out)
-	noError(r.t, err)
+	r.must(err)
 	return strings.Join(slices.Sorted(strings.Lines(string(text))), "")
 }
 
 func (r *taskRig) awaitLine(text string) {
-	r.t.Helper()
-	r.await(text, func() bool { return strings.Contains(r.seen(), text) })
+	r.Helper()
+	r.eventually(text, func() bool { return strings.Contains(r.seen(), text) })
 }
 
-func (r *taskRig) awaitEnd(dag string) (run api.Run) {
-	r.t.Helper()
-	r.await("the end of "+dag, func() bool {
-		noError(r.t, json.Unmarshal([]byte(r.ok("dag", "runs", dag, "last", "-o", "json")), &run))
-		return run.Phase.Over() && !run.CallbackPending()
+func (r *cliRig) awaitEnd(dag string) (run api.Run) {
+	r.Helper()
+	rest := web.Client(r.api).WithToken(r.keeper.Secret) // far cheaper to poll than a command
+	r.eventually("the end of "+dag, func() bool {
+		now, err := rest.Run(r.Context(), dag, "last")
+		r.must(err)
+		return now.Phase.Over() && !now.CallbackPending()
 	})
+	r.must(json.Unmarshal([]byte(r.ok("dag", "runs", dag, "last", "-o", "json")), &run))
 	return run
 }
 
 // expect waits for the last run of a DAG, compares the sorted lines, and empties the file.
 func (r *taskRig) expect(dag string, lines ...string) {
-	r.t.Helper()
+	r.Helper()
 	run := r.awaitEnd(dag)
 	if got, want := strings.TrimSpace(r.seen()), strings.TrimSpace(strings.Join(lines, "\n")); got != want {
-		r.t.Errorf("%s: got\n%s\nwant\n%s\n%s", dag, got, want, r.ok("dag", "runs", dag, "last"))
+		r.Errorf("%s: got\n%s\nwant\n%s\n%s", dag, got, want, r.ok("dag", "runs", dag, "last"))
 		for _, task := range run.Tasks {
 			if task.Reason != "" {
-				log, _, err := weir(r.t, "dag", "logs", dag, "last", task.Name)
-				r.t.Log(task.Name, log[max(0, len(log)-1000):], err)
+				log, _, err := weir(r.T, "dag", "logs", dag, "last", task.Name)
+				r.Logf("%s: %s %v", task.Name, log[max(0, len(log)-1000):], err)
 			}
 		}
 	}
-	noError(r.t, os.Truncate(r.out, 0))
+	r.must(os.Truncate(r.out, 0))
 }
 
 func (r *taskRig) shows(text string, parts ...string) {
-	r.t.Helper()
+	r.Helper()
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
-			r.t.Errorf("no %q in\n%s", part, text)
+			r.Errorf("no %q in\n%s", part, text)
 		}
 	}
 }
@@ -102,8 +107,8 @@ func TestSupervisorValuesAsAirflow(t *testing.T) {
 	dir := filepath.Join(testenv.Root(t), "schedule/airflow/testdata/package")
 	var connections map[string]string
 	text, err := os.ReadFile(filepath.Join(dir, "connections.json"))
-	noError(t, err)
-	noError(t, json.Unmarshal(text, &connections))
+	rig.Check(t, err)
+	rig.Check(t, json.Unmarshal(text, &connections))
 	secrets := map[string]string{"AIRFLOW_VAR_REGION": "eu"}
 	for name, value := range connections {
 		secrets["AIRFLOW_CONN_"+name] = value
@@ -138,7 +143,7 @@ func TestSupervisorLifecycle(t *testing.T) {
 			"AIRFLOW_VAR_REGION": "eu", "AIRFLOW_VAR_BUCKET": "exports", "AIRFLOW_VAR_API_KEY": "key-1234",
 			"AIRFLOW_CONN_SHOP": "postgres://app:hunter%262@shop-db/shop?token=token-5678", "AIRFLOW_CONN_MALFORMED": "no URI",
 		})
-		noError(t, os.Mkdir(filepath.Join(r.secrets, "AIRFLOW_VAR_UNREADABLE"), 0o700))
+		rig.Check(t, os.Mkdir(filepath.Join(r.secrets, "AIRFLOW_VAR_UNREADABLE"), 0o700))
 		r.ok("dag", "submit", "--python", python, filepath.Join(r.data, "package"))
 
 		r.ok("dag", "run", "failures")
@@ -153,7 +158,7 @@ func TestSupervisorLifecycle(t *testing.T) {
 		r.ok("dag", "run", "waits")
 		r.awaitLine("waiting")
 		r.ok("dag", "run", "secrets", "--wait") // in the only slot
-		noError(t, os.WriteFile(r.out+".wait", nil, 0o600))
+		rig.Check(t, os.WriteFile(r.out+".wait", nil, 0o600))
 		r.expect("waits", "['hunter&2', 'key-1234'] exports", "ended with 7", "poke 0 1", "poke 1 1",
 			"resumed 2 datetime.date(2026, 1, 2) 50000", "resumed starts from the trigger 1", "resumed wait None 1", "waiting")
 		shown := r.ok("dag", "logs", "secrets", "last", "prints") + r.ok("dag", "runs", "secrets", "last", "-o", "json")
@@ -165,9 +170,9 @@ func TestSupervisorLifecycle(t *testing.T) {
 		r.ok("dag", "run", "cancelled")
 		r.awaitLine("sleeping")
 		pid, err := os.ReadFile(r.out + ".pid")
-		noError(t, err)
+		rig.Check(t, err)
 		r.ok("dag", "cancel", "cancelled", "last")
-		r.await("the end of the task's grandchild", func() bool {
+		r.eventually("the end of the task's grandchild", func() bool {
 			_, err := os.Stat("/proc/" + strings.TrimSpace(string(pid)))
 			return err != nil
 		})
@@ -197,7 +202,7 @@ func TestSupervisorRunsProviders(t *testing.T) {
 	r.ok("dag", "submit", "--python", olderAirflow(t), dir)
 	for name, conf := range map[string][]string{"core": {"--", "file=a.csv", "region=eu"}, "providers": nil} {
 		want, err := os.ReadFile(filepath.Join(dir, name+".txt"))
-		noError(t, err)
+		rig.Check(t, err)
 		r.ok(append([]string{"dag", "run", name}, conf...)...)
 		r.expect(name, string(want))
 	}
@@ -207,7 +212,7 @@ func TestSupervisorRunsAirflow2Names(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
 	r := newTaskRig(t, map[string]string{"AIRFLOW_CONN_SHOP": `{"conn_type": "sqlite", "host": "` + t.TempDir() + `/shop.db"}`})
 	r.ok("dag", "submit", "--python", olderAirflow(t), "--airflow", "2", filepath.Join(r.data, "nightly/old_names.py"))
-	r.await("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
+	r.eventually("the scheduled run", func() bool { return strings.Contains(r.ok("dag", "runs", "old_names"), "2026-03-01") })
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
 	r.ok("dag", "run", "old_names", "--day", "2026-03-01")
 	r.expect("old_names", "2026-03-01 2026-02-28 [('2026-03-02',)] pushed 5")
@@ -217,7 +222,7 @@ func TestSupervisorRunsAirflow2Names(t *testing.T) {
 func TestClassicNightlyPipeline(t *testing.T) {
 	testenv.Part(t, "airflow-tasks")
 	spark, conf, table := installed(t, "WEIR_SPARK"), t.TempDir(), t.TempDir()
-	noError(t, os.WriteFile(filepath.Join(conf, "spark-defaults.conf"), []byte(`spark.driver.extraClassPath `+spark+`/jars/*
+	rig.Check(t, os.WriteFile(filepath.Join(conf, "spark-defaults.conf"), []byte(`spark.driver.extraClassPath `+spark+`/jars/*
 spark.sql.extensions io.delta.sql.DeltaSparkSessionExtension
 spark.sql.catalog.spark_catalog org.apache.spark.sql.delta.catalog.DeltaCatalog
 spark.databricks.delta.snapshotPartitions 1
@@ -239,23 +244,23 @@ spark.ui.enabled false
 }
 
 func TestStandInRefusesOtherRunsAndPauses(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	r, file := newTaskRig(t, nil), filepath.Join(t.TempDir(), "prior.py")
-	noError(t, os.WriteFile(file, []byte(`from airflow.sdk import DAG, task
+	rig.Check(t, os.WriteFile(file, []byte(`from airflow.sdk import DAG, task
 with DAG("prior", max_consecutive_failed_dag_runs=1):
     task(lambda ti: ti.xcom_pull("t", include_prior_dates=True), task_id="t")()
 `), 0o600))
 	r.ok("dag", "submit", "--stand-in", file)
-	r.refused("failed", "dag", "run", "prior", "--wait")
+	r.refuses("failed", "dag", "run", "prior", "--wait")
 	r.shows(r.ok("dag", "runs", "prior", "last")+r.ok("dag", "list"), "no results of other runs", "paused")
 }
 
 // The stand-in gets variables with computed names and short values, and masks only credentials.
 func TestStandInLooksUpVariables(t *testing.T) {
-	testenv.Program(t, "python3")
+	needsPython(t)
 	r := newTaskRig(t, map[string]string{"AIRFLOW_VAR_REGION": "eu", "AIRFLOW_VAR_BUCKET_EU": "exports", "AIRFLOW_CONN_EU": "postgres://app:hunter2@shop-db"})
 	file := filepath.Join(t.TempDir(), "lookups.py")
-	noError(t, os.WriteFile(file, []byte(`from airflow.sdk import DAG, Connection, Variable, task
+	rig.Check(t, os.WriteFile(file, []byte(`from airflow.sdk import DAG, Connection, Variable, task
 with DAG("lookups"):
     @task
     def prints():

@@ -11,6 +11,7 @@ import (
 
 // A second weir dev or agent over one folder ends at once, and --fresh does not empty it.
 func TestDevLocksItsFolder(t *testing.T) {
+	runsServers(t)
 	dir := t.TempDir()
 	held := filepath.Join(dir, "raft")
 	if err := os.Mkdir(held, 0o755); err != nil {
@@ -45,6 +46,7 @@ func TestDevLocksItsFolder(t *testing.T) {
 
 // With nothing to wait for --until-done ends with a word.
 func TestDevUntilDoneWithoutJobs(t *testing.T) {
+	runsServers(t)
 	_, _, err := weir(t, "dev", "--dir", t.TempDir(), "--listen", "", "--kafka", "127.0.0.1:9", "--until-done")
 	if err == nil || !strings.Contains(err.Error(), "--until-done waits for jobs") || strings.Contains(err.Error(), "\n") {
 		t.Errorf("error %v", err)

@@ -2,7 +2,7 @@ package main
 
 import (
 	"bufio"
-	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,11 +22,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // endingFlow has every kind of sink that buffers. The sink "seen" shows without a checkpoint that a row was read.
@@ -66,6 +64,9 @@ type ending struct {
 var renameSinks = []string{
 	"rolled:", "r2:", "plain:", "p2:", "outbox:", "o2:", "chain:", "c2:", "table:", "t2:", "  topic:", "  k2:",
 }
+
+// withoutFlush is the ending that switches a guard off for the whole process, so no other may run beside it.
+const withoutFlush = "cancel without a flush and fresh"
 
 var endings = map[string]ending{
 	"cancel":  {sinkUp, func(r *endingRig) { r.says("canceled", "cancel", "shop") }},
@@ -127,7 +128,7 @@ var endings = map[string]ending{
 		r.givenUp = "outbox"
 		r.settle()
 	}},
-	"cancel without a flush and fresh": {sinkUp, func(r *endingRig) {
+	withoutFlush: {sinkUp, func(r *endingRig) {
 		r.eventually("the commits", func() bool { return len(r.wrong()) == 2 })
 		restore := failpoint.SwitchOff(failpoint.Publish)
 		_, err := r.try("cancel", "shop")
@@ -147,9 +148,12 @@ func TestEndings(t *testing.T) {
 				continue
 			}
 			t.Run(name+"/"+source, func(t *testing.T) {
+				if name != withoutFlush {
+					t.Parallel()
+				}
 				r := newEndingRig(t, source, endings[name].status, name == "kill")
 				endings[name].do(r)
-				r.awaitPublished()
+				testenv.Within(t, testenv.Patience, "all rows", r.published)
 			})
 		}
 	}
@@ -170,21 +174,16 @@ func TestEndingsWithoutGuard(t *testing.T) {
 
 // An endingRig runs endingFlow, and takes checkpoints only on demand.
 type endingRig struct {
-	*lettersRig
+	*cliRig
 	source, address, server string
 	givenUp                 string // a sink that need not have the rows
 	status                  atomic.Int32
 	posted                  sync.Map // bodies by path and idempotency key
 }
 
-func unusedAddress() string {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
-	defer l.Close()
-	return l.Addr().String()
-}
-
 func newEndingRig(t *testing.T, source string, status int32, process bool) *endingRig {
-	r := &endingRig{lettersRig: newLettersRig(t), source: source}
+	r := &endingRig{cliRig: newKafkaRig(t), source: source}
+	r.options.CheckpointInterval, r.options.Log = 0, slog.New(slog.DiscardHandler)
 	r.status.Store(status)
 	server := httptest.NewServer(r)
 	t.Cleanup(server.Close)
@@ -193,9 +192,9 @@ func newEndingRig(t *testing.T, source string, status int32, process bool) *endi
 	if process {
 		r.startProcess()
 	} else {
-		r.startCluster()
+		r.start()
 	}
-	r.address = unusedAddress()
+	r.address = rig.FreeAddress(t)
 	r.run()
 	for i := range 2 {
 		id := fmt.Sprint("row-", i)
@@ -214,35 +213,6 @@ func (r *endingRig) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	} else if err == nil {
 		r.posted.Store([2]string{req.URL.Path[1:], req.Header.Get("Idempotency-Key")}, string(body))
 	}
-}
-
-func (r *endingRig) startCluster() {
-	c := must(node.Start(r.Context(), node.Options{
-		Dir: r.path("data"), Log: slog.New(slog.DiscardHandler),
-		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": r.brokers},
-	}))
-	api := httptest.NewServer(apiOf(c, nil, r.TempDir(), nil))
-	r.served = served{c, api.URL}
-	r.stop = sync.OnceFunc(func() {
-		api.Close()
-		r.must(c.Close())
-	})
-	r.Cleanup(r.stop)
-}
-
-// startProcess starts weir dev, which stop kills.
-func (r *endingRig) startProcess() {
-	program, address := testenv.Weir(r.T), unusedAddress()
-	cmd := exec.Command(program, "dev", "--dir", r.path("data"), "--listen", address, "--kafka", r.brokers)
-	cmd.Dir = r.dir
-	r.must(cmd.Start())
-	r.api = "http://" + address
-	r.stop = sync.OnceFunc(func() {
-		r.must(cmd.Process.Kill())
-		_ = cmd.Wait() // it reports the signal
-	})
-	r.Cleanup(r.stop)
-	r.eventually("weir dev answers", func() bool { _, err := r.try("list"); return err == nil })
 }
 
 // flow writes endingFlow with some replacements, and returns its file.
@@ -272,14 +242,18 @@ func (r *endingRig) resume() {
 
 // settle takes checkpoints until the running job has published everything.
 func (r *endingRig) settle() {
-	r.eventually("all rows", func() bool {
+	testenv.Within(r.T, testenv.Patience, "all rows", func() error {
 		_, err := r.try("checkpoint", "shop")
-		return err == nil && len(r.wrong()) == 0
+		return errors.Join(err, r.published())
 	})
 }
 
-func (r *endingRig) awaitPublished() {
-	r.eventually("all rows", func() bool { return len(r.wrong()) == 0 })
+// published returns an error unless each sink has both rows once.
+func (r *endingRig) published() error {
+	if wrong := r.wrong(); len(wrong) > 0 {
+		return errors.Join(fmt.Errorf("these sinks are wrong: %v", wrong), jobList{r.cliRig})
+	}
+	return nil
 }
 
 func (r *endingRig) awaitInfo(text string) {
@@ -287,18 +261,6 @@ func (r *endingRig) awaitInfo(text string) {
 		j := must(r.Jobs.Job("shop"))
 		return strings.Contains(j.Trouble+j.Reason, text)
 	})
-}
-
-func (r *endingRig) eventually(what string, holds func() bool) {
-	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
-	defer cancel()
-	for !holds() {
-		if clock.Sleep(ctx, clock.Wall(), 50*time.Millisecond) != nil {
-			info, err := r.try("info", "shop")
-			r.Fatalf("timed out waiting for %q; wrong sinks: %v\n%s%v", what, r.wrong(), info, err)
-		}
-	}
 }
 
 func (r *endingRig) readsFiles() bool { return r.source == "delete" || r.source == "move" }
@@ -331,7 +293,7 @@ func (r *endingRig) send(record string) bool {
 
 // topic returns the committed records of a topic.
 func (r *endingRig) topic(name string) (text string) {
-	cl := must(browse.ConnectKafka(r.Context(), kgo.SeedBrokers(r.brokers)))
+	cl := must(browse.ConnectKafka(r.Context(), kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()
 	t := must(browse.OpenTopic(r.Context(), cl, name))
 	r.must(t.Read(r.Context(), browse.ReadOptions{Spans: must(t.Spans(r.Context()))}, func(rec *kgo.Record) error {

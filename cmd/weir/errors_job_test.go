@@ -2,147 +2,59 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
-	"log/slog"
-	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/web"
 )
 
-// A lettersRig is a cluster with one linked job, "shop", and a broker with the topics "in" and "letters".
-type lettersRig struct {
-	*testing.T
-	dir, brokers string
-	build        node.Build
-	hangUp, stop func() // close the API, and the cluster too
-	served
-}
-
-func newLettersRig(t *testing.T) *lettersRig {
-	b, err := broker.Start(broker.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { b.Close() })
-	r := &lettersRig{T: t, dir: t.TempDir(), brokers: b.Addr()}
-	for _, topic := range []string{"in", "letters"} {
-		if _, _, err := weir(t, "topic", "create", topic, "--partitions", "1", "--kafka", b.Addr()); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return r
-}
-
-func (r *lettersRig) path(name string) string { return filepath.Join(r.dir, name) }
-
-// start starts the cluster, or restarts it on the same folder.
-func (r *lettersRig) start() {
-	if r.stop != nil {
-		r.stop()
-	}
-	c, err := node.Start(r.Context(), node.Options{Dir: r.path("data"), CheckpointInterval: 20 * time.Millisecond, Jobs: map[string]node.Build{"shop": r.build},
-		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": r.brokers}})
-	r.must(err)
-	audit, err := web.NewAudit(r.path("audit"), io.Discard, slog.New(slog.DiscardHandler))
-	r.must(err)
-	api := httptest.NewServer(apiOf(c, nil, r.TempDir(), audit))
-	r.served, r.hangUp = served{c, api.URL}, api.Close
-	r.stop = sync.OnceFunc(func() {
-		api.Close()
-		r.must(c.Close())
-	})
-	r.Cleanup(r.stop)
-}
-
-func (r *lettersRig) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
-func (r *lettersRig) submit(pack string, restart fsm.Restart) {
+func (r *cliRig) submit(pack string, restart fsm.Restart) {
 	_, err := r.Cluster.Run(r.Context(), node.RunRequest{Pack: pack, Parallelism: 2, Options: fsm.Options{Restart: restart}})
 	r.must(err)
 }
 
 var restartAtOnce = fsm.Restart{Strategy: fsm.FixedDelay, Delay: 10 * time.Millisecond}
 
-func (r *lettersRig) produce(values ...string) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(r.brokers), kgo.DefaultProduceTopic("in"))
-	r.must(err)
-	defer cl.Close()
-	for _, v := range values {
-		r.must(cl.ProduceSync(r.Context(), kgo.StringRecord(v)).FirstErr())
-	}
-}
-
-func (r *lettersRig) try(args ...string) (string, error) {
-	out, _, err := weir(r.T, append([]string{"--job-manager", r.api}, args...)...)
-	return out, err
-}
-
-// says runs a command that must succeed and print want.
-func (r *lettersRig) says(want string, args ...string) {
+// awaitShop waits for a state of the job "shop".
+func (r *cliRig) awaitShop(what string, holds func(j jobmanager.Info) bool) {
 	r.Helper()
-	if out, err := r.try(args...); err != nil || !strings.Contains(out, want) {
-		r.Fatalf("weir %q: got %q, %v; want %q", args, out, err, want)
-	}
+	r.eventually(what, func() bool {
+		j, err := r.Jobs.Job("shop")
+		return err == nil && holds(j)
+	})
 }
 
-func (r *lettersRig) refuses(want string, args ...string) {
-	r.Helper()
-	if out, err := r.try(args...); err == nil || !strings.Contains(err.Error(), want) {
-		r.Errorf("weir %q: got %q, %v; want a refusal with %q", args, out, err, want)
-	}
-}
-
-func (r *lettersRig) await(what string, holds func(j jobmanager.Info) bool) {
-	r.Helper()
-	for range 6_000 {
-		if j, err := r.Jobs.Job("shop"); err == nil && holds(j) {
-			return
-		}
-		r.must(clock.Sleep(r.Context(), clock.Wall(), 5*time.Millisecond))
-	}
-	j, err := r.Jobs.Job("shop")
-	r.Fatalf("waited in vain for %s: the job is %s (%s, %v) and wrote %q", what, j.Phase, j.Reason, err, linesIn(r.T, r.path("out")))
-}
-
-func (r *lettersRig) awaitRows(want ...string) {
+func (r *cliRig) awaitRows(want ...string) {
 	r.Helper()
 	want = slices.Sorted(slices.Values(want))
-	r.await(fmt.Sprint(want), func(jobmanager.Info) bool { return slices.Equal(linesIn(r.T, r.path("out")), want) })
+	testenv.Within(r.T, testenv.Patience, fmt.Sprint(want), func() error {
+		if got := linesIn(r.T, r.path("out")); !slices.Equal(got, want) {
+			return errors.Join(fmt.Errorf("the job wrote %q", got), jobList{r})
+		}
+		return nil
+	})
 }
 
-func (r *lettersRig) pending(n int) (all []flow.Refusal) {
+func (r *cliRig) pending(n int) (all []flow.Refusal) {
 	r.Helper()
-	r.await(fmt.Sprint(n, " letters"), func(j jobmanager.Info) bool {
+	r.awaitShop(fmt.Sprint(n, " letters"), func(j jobmanager.Info) bool {
 		all = nil
 		out, err := r.try("errors", "list", "shop", "-o", "json")
 		return j.Phase == fsm.Running && err == nil && json.Unmarshal([]byte(out), &all) == nil && len(all) == n
@@ -154,9 +66,9 @@ func (r *lettersRig) pending(n int) (all []flow.Refusal) {
 var skipHint = regexp.MustCompile(`\(to skip this record: weir (errors skip [^)]*)\)`)
 
 // hint waits until the job's newest failure has the command that skips an offset, and returns its arguments.
-func (r *lettersRig) hint(offset int) (args []string) {
+func (r *cliRig) hint(offset int) (args []string) {
 	r.Helper()
-	r.await(fmt.Sprint("a failure at offset ", offset), func(j jobmanager.Info) bool {
+	r.awaitShop(fmt.Sprint("a failure at offset ", offset), func(j jobmanager.Info) bool {
 		if len(j.Failures) == 0 {
 			return false
 		}
@@ -169,10 +81,13 @@ func (r *lettersRig) hint(offset int) (args []string) {
 	return args
 }
 
+// A sale is the row of the Go jobs in these tests. They share it, because each type of row is slow to compile.
 type sale struct {
 	User  string `json:"user"`
 	Cents int64  `json:"cents"`
 }
+
+func saleOf(cents int64) sale { return sale{Cents: cents} }
 
 type salesTotal struct {
 	Cents int64
@@ -195,18 +110,18 @@ func saleRow(user string, cents int) string {
 // the cluster restarts during the replay.
 func TestErrorsOfAGoJob(t *testing.T) {
 	testenv.Part(t, "operations")
-	for name, queue := range map[string]func(*lettersRig) stream.Sink{
-		"files": func(r *lettersRig) stream.Sink { return files.Sink(r.path("letters"), "json") },
-		"kafka": func(*lettersRig) stream.Sink { return kafka.To("letters") },
-		"delta": func(*lettersRig) stream.Sink { return delta.Table("quarantine.shop") },
+	for name, queue := range map[string]func(*cliRig) stream.Sink{
+		"files": func(r *cliRig) stream.Sink { return files.Sink(r.path("letters"), "json") },
+		"kafka": func(*cliRig) stream.Sink { return kafka.To("letters") },
+		"delta": func(*cliRig) stream.Sink { return delta.Table("quarantine.shop") },
 	} {
-		t.Run(name, func(t *testing.T) { replayGoJob(newLettersRig(t), queue) })
+		t.Run(name, func(t *testing.T) { replayGoJob(newKafkaRig(t), queue) })
 	}
 }
 
-func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
+func replayGoJob(r *cliRig, queue func(*cliRig) stream.Sink) {
 	var fixed, broken atomic.Bool
-	r.build = func(g *stream.Graph) error {
+	r.linkShop(func(g *stream.Graph) error {
 		named := stream.Map(stream.Read(g, "in", kafka.Topic("in", stream.JSON[sale]())), "named", func(s sale) sale {
 			if s.User == "" && !fixed.Load() {
 				panic("no user")
@@ -222,7 +137,7 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 		}), "out", files.Sink(r.path("out"), "json"))
 		stream.WriteDeadLetters(g, "letters", queue(r))
 		return nil
-	}
+	})
 	r.produce(saleRow("ann", 1), saleRow("ann", 100), saleRow("ann", 2), saleRow("bob", 200), saleRow("", 5), saleRow("cy", 666))
 	r.start()
 	r.submit("shop", restartAtOnce)
@@ -241,12 +156,12 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 		done := make(chan error, 1)
 		before, err := r.Jobs.Job("shop")
 		r.must(err)
-		api := r.api
+		url := r.url
 		go func() {
-			_, _, err := weir(r.T, "--job-manager", api, "errors", "replay", "shop")
+			_, _, err := weir(r.T, "--job-manager", url, "errors", "replay", "shop")
 			done <- err
 		}()
-		r.await("failures", func(j jobmanager.Info) bool { return j.Replay.Pending && j.Restarts > before.Restarts+1 })
+		r.awaitShop("failures", func(j jobmanager.Info) bool { return j.Replay.Pending && j.Restarts > before.Restarts+1 })
 		return done
 	}
 	done := replayUntilItFails()
@@ -258,13 +173,13 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 
 	done = replayUntilItFails()
 	r.refuses("not committed yet", "errors", "replay", "shop")
-	r.hangUp()
+	r.server.Close()
 	<-done
 	r.start()
 	broken.Store(false)
 	want := []string{saleRow("", 5), saleRow("ann", 1), saleRow("ann", 103), saleRow("ann", 3), saleRow("bob", 200)}
 	r.awaitRows(want...)
-	r.await("the replay is committed", func(j jobmanager.Info) bool { return !j.Replay.Pending })
+	r.awaitShop("the replay is committed", func(j jobmanager.Info) bool { return !j.Replay.Pending })
 	again := r.pending(1)
 	if again[0].Record != saleRow("cy", 666) || again[0].ID == first[3].ID {
 		r.Errorf("the row that failed again is %+v, and was %+v", again[0], first[3])
@@ -283,19 +198,19 @@ func replayGoJob(r *lettersRig, queue func(*lettersRig) stream.Sink) {
 // commands that its failures print.
 func TestSkipInKafka(t *testing.T) {
 	testenv.Part(t, "operations")
-	r := newLettersRig(t)
-	r.build = func(g *stream.Graph) error {
-		stream.Discard(stream.Read(g, "numbers", gen.Sequence(1, func(i int64) int64 { return i })), "nowhere")
+	r := newKafkaRig(t)
+	r.linkShop(func(g *stream.Graph) error {
+		stream.Discard(stream.Read(g, "numbers", gen.Sequence(1, saleOf)), "nowhere")
 		stream.Write(stream.Map(stream.Read(g, "in", kafka.Topic("in", stream.JSON[sale]())), "share", func(s sale) sale {
 			return sale{s.User, 100 / s.Cents}
 		}), "out", files.Sink(r.path("out"), "json"))
 		return nil
-	}
+	})
 	r.produce("not JSON", saleRow("a", 1), saleRow("b", 0), saleRow("c", 2))
 	r.start()
 	r.submit("shop", fsm.Restart{Strategy: fsm.NoRestart})
 	skipFirst := r.hint(0)
-	r.await("the end", func(j jobmanager.Info) bool { return j.Phase == fsm.Failed })
+	r.awaitShop("the end", func(j jobmanager.Info) bool { return j.Phase == fsm.Failed })
 	skip := func(source, split, offset string, more ...string) []string {
 		return append([]string{"errors", "skip", "shop", "--source", source, "--split", split, "--offset", offset}, more...)
 	}
@@ -313,7 +228,7 @@ func TestSkipInKafka(t *testing.T) {
 	r.submit("shop", restartAtOnce)
 	r.says("restarts", r.hint(2)...)
 	r.awaitRows(saleRow("a", 100), saleRow("c", 50))
-	r.await("the count, and the end of the skip", func(j jobmanager.Info) bool {
+	r.awaitShop("the count, and the end of the skip", func(j jobmanager.Info) bool {
 		return j.Skips[0].Ended != 0 && slices.ContainsFunc(j.Operators, func(o jobmanager.OperatorInfo) bool { return o.Counts["skipped_records_total"] > 0 })
 	})
 	r.refuses("already passed", skip("in", "0", "1")...)
@@ -323,7 +238,8 @@ func TestSkipInKafka(t *testing.T) {
 
 // A flow skips lines of a file, also the last one, which has no line end.
 func TestSkipInAFile(t *testing.T) {
-	r := &lettersRig{T: t, dir: t.TempDir()}
+	t.Parallel()
+	r := newRig(t, frequentCheckpoints)
 	r.must(os.WriteFile(r.path("in.csv"), []byte("sku,price\na,1\n\"b\nb\",two\nc,3\nd,four"), 0o644))
 	file := r.path("shop.yaml")
 	r.must(os.WriteFile(file, fmt.Appendf(nil, `flow: shop
@@ -336,7 +252,7 @@ sink: {files: {path: %s}}
 	r.submit(r.path("shop.wj"), restartAtOnce)
 	r.says("restarts", r.hint(4)...)
 	r.says("restarts", "errors", "skip", "shop", "--source", r.hint(6)[4], "--split", "in.csv", "--offset", "6")
-	r.await("the end", func(j jobmanager.Info) bool { return j.Phase == fsm.Finished })
+	r.awaitShop("the end", func(j jobmanager.Info) bool { return j.Phase == fsm.Finished })
 	r.awaitRows(`{"price":1}`, `{"price":3}`)
 	r.refuses("already passed", "errors", "skip", "shop", "--source", "source", "--split", "in.csv", "--offset", "2")
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A user sees where event time stands, what holds it back, and that rows were late.
@@ -18,7 +19,7 @@ func TestInfoShowsEventTime(t *testing.T) {
 		{Operator: "sums", Watermark: dataflow.MinTime, HeldBy: "events/1", Counts: map[string]int64{"late_records_dropped_total": 7, "bad_records_total": 2}},
 		{Operator: "out", Watermark: dataflow.MaxTime},
 	}}))
-	noError(t, err)
+	rig.Check(t, err)
 	out = regexp.MustCompile(`  +`).ReplaceAllString(out, "\t")
 	for _, want := range []string{
 		"events\t2026-01-01T12:00:00Z\torders-3\t-\n",

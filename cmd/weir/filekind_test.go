@@ -10,6 +10,7 @@ import (
 
 // A command that is given the wrong kind of file says in one line what the file is and which command takes it.
 func TestWrongKindOfFile(t *testing.T) {
+	runsServers(t)
 	t.Chdir(t.TempDir())
 	const flow = "flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsink: {kafka: b}\n"
 	for name, text := range map[string]string{

@@ -8,11 +8,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/node"
 )
 
 // A script for Flink looks at a job, saves, rescales and stops it, and polls for each.
 func TestFlinkAPI(t *testing.T) {
-	_, s := unguarded(t)
+	t.Parallel()
+	c := startRig(t, node.Options{})
 	file := filepath.Join(t.TempDir(), "shops.yaml")
 	text := fmt.Appendf(nil, "flow: shops\nsource: {files: {path: %q, watch: 1s, fields: {shop: string, at: timestamp}, time: at}}\nsteps:\n  - window: {every: 1h, by: shop, select: {n: count()}}\n    name: hours\nsink: {files: {path: %q}}\n", t.TempDir(), t.TempDir())
 	if err := os.WriteFile(file, text, 0o644); err != nil {
@@ -26,7 +29,7 @@ func TestFlinkAPI(t *testing.T) {
 	call := func(method, path, body string, code int, wants ...string) (d done) {
 		t.Helper()
 		w := httptest.NewRecorder()
-		s.Config.Handler.ServeHTTP(w, httptest.NewRequest(method, "/v1"+path, strings.NewReader(body)))
+		c.api.ServeHTTP(w, httptest.NewRequest(method, "/v1"+path, strings.NewReader(body)))
 		if err := json.Unmarshal(w.Body.Bytes(), &d); err != nil || w.Code != code {
 			t.Fatalf("%s %s %s: %d %s, %v; want %d", method, path, body, w.Code, w.Body, err, code)
 		}
@@ -37,12 +40,7 @@ func TestFlinkAPI(t *testing.T) {
 		}
 		return d
 	}
-	run := func() {
-		t.Helper()
-		if _, _, err := weir(t, "run", "--fresh", file); err != nil {
-			t.Fatal(err)
-		}
-	}
+	run := func() { c.ok("run", "--fresh", file) }
 	const job, completed = "/jobs/shops", `"status":{"id":"COMPLETED"}`
 	save := func(path, body, status string) done {
 		t.Helper()

@@ -8,10 +8,12 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // A process that others could reach refuses to start without keys, before it does anything.
 func TestListensWithKeysOnly(t *testing.T) {
+	runsServers(t)
 	dir := filepath.Join(t.TempDir(), "none")
 	for _, args := range [][]string{
 		{"jobmanager", "--dir", dir, "--listen", "0.0.0.0:0"},
@@ -37,10 +39,10 @@ func TestGuardedAPI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
-	noError(t, err)
-	defer c.Close()
-	stop, at, err := daemon.ServeAPI("127.0.0.1:0", keys, apiOf(c, keys, t.TempDir(), nil))
+	c := newRig(t, node.Options{})
+	c.keys = keys
+	c.start()
+	stop, at, err := daemon.ServeAPI("127.0.0.1:0", keys, c.api)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,9 +79,9 @@ func TestDevReadsSecretFileVariable(t *testing.T) {
 func TestUnsignedDAGWarns(t *testing.T) {
 	t.Chdir(t.TempDir())
 	signer, _, err := weir(t, "key", "new", "key")
-	noError(t, err)
-	startSaving(t, node.Options{Dir: t.TempDir(), Signers: []string{strings.TrimSpace(signer)}})
-	saveDAGFile(t, "d.yaml", yamlDAG("d"))
+	rig.Check(t, err)
+	startGuarded(t, node.Options{Signers: []string{strings.TrimSpace(signer)}}).export()
+	rig.WriteFile(t, "d.yaml", yamlDAG("d"))
 	expectOutput(t, "dag submit d.yaml", "warning: DAG d is not signed")
 	if said := expectOutput(t, "dag submit d.yaml --sign key"); strings.Contains(said, "not signed") {
 		t.Error(said)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // emptyBucket returns the URL of an S3 server without objects. It counts the requests that are not the cluster's.
@@ -38,8 +39,8 @@ func TestCommandsUseLakeEndpoint(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	const lake = "s3://depot/lake?access_key=cluster&secret_key=key&endpoint="
-	startSaving(t, node.Options{Dir: t.TempDir(), Lake: lake + emptyBucket(t, &atCluster)})
-	saveDAGFile(t, "v.sql", "CREATE MATERIALIZED VIEW gold.v AS SELECT id FROM raw.parcels;")
+	startGuarded(t, node.Options{Lake: lake + emptyBucket(t, &atCluster)}).export()
+	rig.WriteFile(t, "v.sql", "CREATE MATERIALIZED VIEW gold.v AS SELECT id FROM raw.parcels;")
 	expect := func(variable string, want *atomic.Int64, commands ...string) {
 		t.Helper()
 		t.Setenv("WEIR_LAKE", variable)
@@ -57,6 +58,6 @@ func TestCommandsUseLakeEndpoint(t *testing.T) {
 	expect("s3://depot/lake?access_key=mine&secret_key=key", &atCluster, "run v.sql")
 	expect("s3://another/lake", &atCluster, "run v.sql")
 
-	startSaving(t, node.Options{Dir: t.TempDir(), Lake: lake + "${env:OWN_ENDPOINT}"})
+	startGuarded(t, node.Options{Lake: lake + "${env:OWN_ENDPOINT}"}).export()
 	expectOutput(t, "!run v.sql", "warning: using AWS_ENDPOINT_URL")
 }

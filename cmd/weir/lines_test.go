@@ -11,6 +11,7 @@ import (
 
 // A line that did not match waits as it was, and goes on when the flow knows how to read it.
 func TestLinesArePutBack(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	file, out := filepath.Join(dir, "lines.yaml"), filepath.Join(dir, "out")
 	write := func(match string) {
@@ -24,13 +25,13 @@ errors: {files: %q}
 		}
 	}
 	write(`(?P<sku>\w+) (?P<n>\d+)`)
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, file)
-	if said := run("errors", "list", file, "-o", "json"); !strings.Contains(said, `"b two"`) {
+	c := startRig(t, frequentCheckpoints)
+	c.finish(file)
+	if said := c.output("errors", "list", file, "-o", "json"); !strings.Contains(said, `"b two"`) {
 		t.Errorf("refused: %s", said)
 	}
 	write(`(?P<sku>\w+) (?P<n>\w+)`)
-	if said := run("errors", "replay", file); said != "replayed: 1, pending: 0\n" {
+	if said := c.output("errors", "replay", file); said != "replayed: 1, pending: 0\n" {
 		t.Error(said)
 	}
 	got := linesIn(t, out)

@@ -10,20 +10,20 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/web"
 )
 
 // weir log shows what a flow's script writes to standard error, and weir profile says whose process it has profiled.
 func TestLogAndProfileOfFlow(t *testing.T) {
-	c, _ := unguarded(t)
+	t.Parallel()
+	c := startRig(t, node.Options{})
 	dir := t.TempDir()
 	text := fmt.Sprintf(`flow: scores
 source: {files: {path: %q, watch: 1s, fields: {n: long}}}
@@ -37,46 +37,31 @@ sink: {files: {path: %q}}
 			t.Fatal(err)
 		}
 	}
-	run := func(args ...string) string {
-		t.Helper()
-		out, _, err := weir(t, args...)
-		if err != nil {
-			t.Fatalf("weir %v: %v", args, err)
-		}
-		return out
-	}
-	refused := func(want string, args ...string) {
-		t.Helper()
-		if _, _, err := weir(t, args...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("weir %v: got %v, want %q", args, err, want)
-		}
-	}
-	run("run", filepath.Join(dir, "scores.yaml"))
-	for !strings.Contains(run("log", "scores"), `node=local attempt=1 source=script msg="scoring a row"`) || c.Jobs.Jobs()[0].Phase != fsm.Running {
-		if err := clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if out := run("log", "scores", "--tail", "1", "--node", "local"); strings.Count(out, "\n") != 1 {
+	c.output("run", filepath.Join(dir, "scores.yaml"))
+	c.eventually("the script's line in the log of the running job", func() bool {
+		return strings.Contains(c.output("log", "scores"), `node=local attempt=1 source=script msg="scoring a row"`) &&
+			c.Jobs.Jobs()[0].Phase == fsm.Running
+	})
+	if out := c.output("log", "scores", "--tail", "1", "--node", "local"); strings.Count(out, "\n") != 1 {
 		t.Errorf("--tail 1 prints %s", out)
 	}
 	var files []struct {
 		File   string
 		Shared bool
 	}
-	if err := json.Unmarshal([]byte(run("profile", "scores", "--kind", "goroutine", "--dir", dir, "-o", "json")), &files); err != nil || len(files) != 1 || !files[0].Shared {
+	if err := json.Unmarshal([]byte(c.output("profile", "scores", "--kind", "goroutine", "--dir", dir, "-o", "json")), &files); err != nil || len(files) != 1 || !files[0].Shared {
 		t.Fatalf("the profiles are %+v: %v", files, err)
 	}
 	if info, err := os.Stat(files[0].File); err != nil || info.Size() == 0 {
 		t.Errorf("the profile is not there: %v", err)
 	}
-	refused("choose one of local", "log", "scores", "--node", "tm9")
-	refused("-1 for all", "log", "scores", "--tail", "-2")
-	refused("the kinds are", "profile", "scores", "--kind", "disk")
-	refused("up to 5m", "profile", "scores", "--duration", "6m")
-	refused("only a CPU profile", "profile", "scores", "--kind", "heap", "--duration", "1s")
-	run("cancel", "scores")
-	refused("only a running job", "profile", "scores")
+	c.refuses("choose one of local", "log", "scores", "--node", "tm9")
+	c.refuses("-1 for all", "log", "scores", "--tail", "-2")
+	c.refuses("the kinds are", "profile", "scores", "--kind", "disk")
+	c.refuses("up to 5m", "profile", "scores", "--duration", "6m")
+	c.refuses("only a CPU profile", "profile", "scores", "--kind", "heap", "--duration", "1s")
+	c.output("cancel", "scores")
+	c.refuses("only a running job", "profile", "scores")
 }
 
 // Following a log survives an election, warns once, and ends after the last lines of a job that is over.

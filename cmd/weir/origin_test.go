@@ -31,24 +31,25 @@ sink: {delta: gold.prices}
 			t.Fatal(err)
 		}
 	}
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, file)
-	said := run("origin", file, "sku=A3")
+	c := startRig(t, frequentCheckpoints)
+	c.finish(file)
+	said := c.output("origin", file, "sku=A3")
 	for _, want := range []string{"by source (files) from " + in + ", line 3", `{"sku": "a3", "price": 2, "note": "env:SHOP_KEY"}`, `{"sku": "A3", "price": 4}`} {
 		if !strings.Contains(said, want) {
 			t.Errorf("%s\nwant %s", said, want)
 		}
 	}
-	if said := run("origin", file, "source "+in+":2"); !strings.Contains(said, "1 where") || strings.Contains(said, "A2") || !strings.Contains(said, "went no further") {
+	if said := c.output("origin", file, "source "+in+":2"); !strings.Contains(said, "1 where") || strings.Contains(said, "A2") || !strings.Contains(said, "went no further") {
 		t.Errorf("a row that a step dropped: %s", said)
 	}
-	if said := run("origin", file, "sku=A999"); !strings.Contains(said, "not in the sample") {
+	if said := c.output("origin", file, "sku=A999"); !strings.Contains(said, "not in the sample") {
 		t.Errorf("a row beside the sample: %s", said)
 	}
 }
 
 // The sample goes on behind windows: of a record that was counted the result is shown, and what became of that.
 func TestOriginShowsResults(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	in, file := filepath.Join(dir, "in.jsonl"), filepath.Join(dir, "sales.yaml")
 	var text strings.Builder
@@ -68,18 +69,18 @@ sink: {delta: gold.sales}
 			t.Fatal(err)
 		}
 	}
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, file)
-	said := run("origin", file, "source "+in+":3") // shop s0, price 2: 0+2+4+6+8 are sold
+	c := startRig(t, frequentCheckpoints)
+	c.finish(file)
+	said := c.output("origin", file, "source "+in+":3") // shop s0, price 2: 0+2+4+6+8 are sold
 	for _, want := range []string{`after source: {"shop": "s0", "price": 2,`, `after quarters: {"shop": "s0",`, `"sold": 20}`, `after hours: {"shop": "s0",`, `"most": 170}`, `after cents: {"shop": "s0", "most": 17000}`} {
 		if strings.Count(said, want) != 1 {
 			t.Errorf("%s\nwant %s once", said, want)
 		}
 	}
-	if said := run("origin", file, "shop=s1"); !strings.Contains(said, `after cents: {"shop": "s1", "most": 17500}`) || strings.Contains(said, "after quarters") || strings.Contains(said, "no further") {
+	if said := c.output("origin", file, "shop=s1"); !strings.Contains(said, `after cents: {"shop": "s1", "most": 17500}`) || strings.Contains(said, "after quarters") || strings.Contains(said, "no further") {
 		t.Errorf("a result that does not say where it comes from: %s", said)
 	}
-	if said := run("origin", file, "source "+in+":40"); !strings.Contains(said, "not in the sample") {
+	if said := c.output("origin", file, "source "+in+":40"); !strings.Contains(said, "not in the sample") {
 		t.Errorf("a row beside the sample: %s", said)
 	}
 }

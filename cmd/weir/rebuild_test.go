@@ -22,17 +22,17 @@ import (
 
 // A rebuildRig runs jobs over the topic "in", whose records each have n = 1, and records them as a project.
 type rebuildRig struct {
-	*sqlRig
+	*cliRig
 	record api.Project
 }
 
 func newRebuildRig(t *testing.T) *rebuildRig {
-	r := &rebuildRig{newSQLRig(t), api.Project{Name: "shop", Environment: "test", State: api.Applied}}
-	r.build = func(g *stream.Graph) error {
+	r := &rebuildRig{newKafkaRig(t), api.Project{Name: "shop", Environment: "test", State: api.Applied}}
+	r.linkShop(func(g *stream.Graph) error {
 		type row struct{ ID, N int64 }
 		stream.Write(stream.Read(g, "in", kafka.Topic("in", stream.JSON[row]())), "out", delta.Table("by_go"))
 		return nil
-	}
+	})
 	r.start()
 	r.add(20)
 	return r
@@ -123,7 +123,7 @@ func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 	r.is("silver/rows", 40, 120)
 
 	r.says("is upgraded", "upgrade", "rows", r.write("rows.yaml", copyFlow("rows", "n * 4", sinks)))
-	must(web.Client(apiOf(r.Cluster, nil, t.TempDir(), nil)).RebuildDatasets(r.Context(), api.RebuildDatasetsRequest{Datasets: []string{"bronze.rows"}}))
+	must(web.Client(r.api).RebuildDatasets(r.Context(), api.RebuildDatasetsRequest{Datasets: []string{"bronze.rows"}}))
 	r.eventually("the leader's rebuild", func() bool { return len(must(r.Cluster.Projects().Get(r.Context(), "shop")).Rebuilds) == 0 })
 	r.is("gold/sums", 5, 160)
 }
@@ -180,7 +180,7 @@ func TestRebuildRefusals(t *testing.T) {
 	r.own("a", "b", "c")
 	r.refuses(`sink "topic" is not a Delta table`, "rebuild", "b", "--yes")
 
-	cl := must(kgo.NewClient(kgo.SeedBrokers(r.brokers)))
+	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()
 	var offsets kadm.Offsets
 	offsets.AddOffset("in", 0, 3, -1)
@@ -263,7 +263,7 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 	}
 
 	r.must(os.Mkdir(r.path("p"), 0o700))
-	r.write("p/weir.yaml", fmt.Sprintf("project: p\nexternal: [\"topic:in\"]\nenvironments: {prod: {cluster: %q}}", r.api))
+	r.write("p/weir.yaml", fmt.Sprintf("project: p\nexternal: [\"topic:in\"]\nenvironments: {prod: {cluster: %q}}", r.url))
 	r.write("p/w.sql", source("")+"CREATE MATERIALIZED VIEW w AS SELECT n FROM src;")
 	apply := []string{"apply", r.path("p"), "--env", "prod", "--yes"}
 	r.says("create", apply...)
@@ -279,7 +279,7 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 func TestACompactedTopicIsNoHistory(t *testing.T) {
 	testenv.Part(t, "readers")
 	r := newRebuildRig(t)
-	cl := must(kgo.NewClient(kgo.SeedBrokers(r.brokers)))
+	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()
 	must(kadm.NewClient(cl).CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "last"))
 	r.must(cl.ProduceSync(t.Context(), &kgo.Record{Topic: "last", Key: []byte("a"), Value: []byte(`{"n": 1}`)}).FirstErr())
@@ -290,6 +290,7 @@ func TestACompactedTopicIsNoHistory(t *testing.T) {
 }
 
 func TestPlanKeepsTheLastParameters(t *testing.T) {
+	t.Parallel()
 	r := newRebuildRig(t)
 	file := r.write("v.sql", `SET 'parameter.topic' = 'letters';
 		CREATE TABLE src (n BIGINT) WITH ('connector' = 'kafka', 'topic' = '${topic}');

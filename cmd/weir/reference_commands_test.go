@@ -133,6 +133,7 @@ func describeCommand(p *clitest.Page, c *clitest.Command, shared flagSet) {
 }
 
 func TestReferenceCommands(t *testing.T) {
+	t.Parallel()
 	all := allCommands(t)
 	shared := flagSet{"Client flags", all.Find("weir list").Flags}
 	p := newReferencePage("Commands")

@@ -43,6 +43,7 @@ var variablePrefixes = []string{"WEIR_SECRET", "WEIR_TLS"}
 
 // Every WEIR_ variable in the code is on one of the reference pages.
 func TestReferenceVariables(t *testing.T) {
+	t.Parallel()
 	inCode := findInSource(t, "", `"(WEIR_[A-Z_]*[A-Z])["=]`)
 	documented := slices.Concat(namesOf(otherVariables, taskEnvironment), internalTaskVariables, variablePrefixes)
 	for _, c := range allCommands(t).All() {
@@ -56,6 +57,7 @@ func TestReferenceVariables(t *testing.T) {
 }
 
 func TestReferenceConfiguration(t *testing.T) {
+	t.Parallel()
 	checkDocumented(t, "connectionSettings", findInSource(t, "connectors/", `"connections\.(\w+)\."`), namesOf(connectionSettings))
 	checkDocumented(t, "alertSettings", findInSource(t, "schedule/alert/", `"(\w+)": new[A-Z]`), namesOf(alertSettings))
 	checkDocumented(t, "tracingVariables", findInSource(t, "cmd/", `"(OTEL_\w+)"`), namesOf(tracingVariables))

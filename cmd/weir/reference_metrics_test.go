@@ -65,6 +65,7 @@ var metricSections = []entry{
 }
 
 func TestReferenceMetrics(t *testing.T) {
+	t.Parallel()
 	counters := slices.DeleteFunc(findInSource(t, "", `"([a-z]\w*_total)"`), func(name string) bool { return strings.HasPrefix(name, "weir_") })
 	checkDocumented(t, "operatorCounters", counters, namesOf(operatorCounters))
 	for _, name := range findInSource(t, "", `NewDesc\("(\w+)",`) {

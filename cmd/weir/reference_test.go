@@ -70,9 +70,19 @@ func checkDocumented(t *testing.T, list string, inCode, documented []string) {
 }
 
 // notProduct are folders whose code users do not run.
-var notProduct = []string{"bench", "deploy", "docs", "examples", "test/faults", "test/minicluster", "internal/testenv"}
+var notProduct = []string{
+	"bench", "deploy", "docs", "examples", "test/faults", "test/minicluster", "test/rig", "internal/testenv",
+}
 
-var commentLine = regexp.MustCompile(`(?m)^\s*(//|#).*$`)
+func withoutCommentLines(text string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(text) {
+		if code := strings.TrimSpace(line); !strings.HasPrefix(code, "//") && !strings.HasPrefix(code, "#") {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String()
+}
 
 // productSource returns the Go and Python files of the product without their comment lines, by their paths in the
 // repository.
@@ -89,7 +99,7 @@ var productSource = sync.OnceValues(func() (map[string]string, error) {
 			return nil
 		}
 		text, err := fs.ReadFile(repository, path)
-		files[path] = commentLine.ReplaceAllString(string(text), "")
+		files[path] = withoutCommentLines(string(text))
 		return err
 	})
 })
@@ -101,20 +111,24 @@ func findInSource(t *testing.T, prefix, pattern string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var found []string
+	var texts []string
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		if strings.HasPrefix(path, prefix) {
-			found = append(found, findAll(pattern, files[path])...)
+			texts = append(texts, files[path])
 		}
 	}
+	found := findAll(pattern, texts...)
 	slices.Sort(found)
 	return slices.Compact(found)
 }
 
 // findAll returns what the first group of a pattern matches in texts.
 func findAll(pattern string, texts ...string) (found []string) {
-	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(strings.Join(texts, "\n"), -1) {
-		found = append(found, m[1])
+	wanted := regexp.MustCompile(pattern)
+	for _, text := range texts {
+		for _, m := range wanted.FindAllStringSubmatch(text, -1) {
+			found = append(found, m[1])
+		}
 	}
 	return found
 }

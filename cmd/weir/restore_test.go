@@ -10,14 +10,16 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/web"
 )
 
 // A job is restored without its file, with its state, its options and its parallelism.
 func TestRestore(t *testing.T) {
-	f, c := newIDFlow(t), startSaving(t, node.Options{Dir: t.TempDir()})
+	t.Parallel()
+	f, c := newIDFlow(t), startGuarded(t, node.Options{})
 	c.ok("run", f.file, "-d", "-p", "2", "--max-restarts", "7")
-	noError(t, os.Remove(f.file))
+	rig.Check(t, os.Remove(f.file))
 	f.feed(c, 1, 10)
 	if _, err := web.Client(c.api).WithToken(c.keeper.Secret).RestoreJob(t.Context(), "ids", api.RestoreRequest{}); !errors.Is(err, api.Conflict) {
 		t.Errorf("restoring a running job: %v, want a conflict", err)
@@ -31,8 +33,8 @@ func TestRestore(t *testing.T) {
 		}
 	}
 	c.ok("stop", "ids")
-	c.refused("needs the role submitter", "restore", "ids", c.as(token.Operator))
-	c.refused("there is no savepoint", "restore", "ids", "--from", "pipelines/ids/none")
+	c.refuses("needs the role submitter", "restore", "ids", c.as(token.Operator))
+	c.refuses("there is no savepoint", "restore", "ids", "--from", "pipelines/ids/none")
 	restored(2, 20)
 	restored(3, 30, "--from", c.ok("stop", "ids", "--to", t.TempDir()), "-p", "3")
 
@@ -40,7 +42,7 @@ func TestRestore(t *testing.T) {
 	c.ok("run", other.file, "--name", "other")
 	c.ok("checkpoint", "other")
 	c.ok("cancel", "other")
-	c.refused("the checkpoints of other are deleted", "restore", "other")
+	c.refuses("the checkpoints of other are deleted", "restore", "other")
 }
 
 // A Go job is restored, and so is an SQL job whose plan was derived from an earlier version.

@@ -13,8 +13,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // Running jobs send the new value of a secret. Another secret with the same old value is not affected.
@@ -28,7 +30,7 @@ func TestJobsFollowRotatedSecrets(t *testing.T) {
 	defer web.Close()
 	// This server reads the first packet of Redis and MQTT clients, which has their login, and hangs up.
 	raw, err := net.Listen("tcp", "127.0.0.1:0")
-	noError(t, err)
+	rig.Check(t, err)
 	defer raw.Close()
 	go func() {
 		for conn, err := raw.Accept(); err == nil; conn, err = raw.Accept() {
@@ -43,12 +45,11 @@ func TestJobsFollowRotatedSecrets(t *testing.T) {
 		}
 	}()
 	dir := t.TempDir()
-	put := func(name, value string) { noError(t, os.WriteFile(filepath.Join(dir, name), []byte(value), 0o600)) }
+	put := func(name, value string) { rig.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(value), 0o600)) }
 	put("key", "first-value")
 	put("twin", "first-value")
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir(), Secrets: secret.New(dir), CheckpointInterval: 100 * time.Millisecond})
-	noError(t, err)
-	defer c.Close()
+	c := startRig(t, node.Options{Secrets: secret.New(dir), CheckpointInterval: 100 * time.Millisecond})
+	defer c.stop()
 	const rows = "source: {datagen: {rows_per_second: 10, fields: {n: long}}}\n"
 	for i, text := range []string{
 		"source: {http: {url: WEB/source, every: 1s, bearer: KEY}}\nsink: {http: {url: WEB/twin, bearer: 'secret:twin'}}",
@@ -59,14 +60,14 @@ func TestJobsFollowRotatedSecrets(t *testing.T) {
 	} {
 		text = strings.NewReplacer("WEB", web.URL, "RAW", raw.Addr().String(), "KEY", "'${secret:key}'").Replace(text)
 		job, err := jobfile.Compile(t.Context(), "f.yaml", fmt.Appendf(nil, "flow: f%d\n%s", i, text), jobfile.Options{})
-		noError(t, err)
+		rig.Check(t, err)
 		request := node.RunRequest{Pack: filepath.Join(t.TempDir(), "f.pack"), KeyGroups: 2}
 		request.Options.MaxRestarts = -1
-		noError(t, jobfile.Pack(job, request.Pack, ""))
-		_, err = c.Run(t.Context(), request)
-		noError(t, err)
+		rig.Check(t, jobfile.Pack(job, request.Pack, ""))
+		_, err = c.Cluster.Run(t.Context(), request)
+		rig.Check(t, err)
 	}
-	await := func(what string) { waitFor(t, what, func() bool { _, ok := heard.Load(what); return ok }) }
+	await := func(what string) { testenv.Eventually(t, what, func() bool { _, ok := heard.Load(what); return ok }) }
 	for _, value := range []string{"first-value", "second-value"} {
 		put("key", value)
 		heard.Delete("/twin first-value")

@@ -14,32 +14,30 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/gen"
-	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // canaryJob uses its password as jobs do that say too much: it is in the log, the description
 // of an operator and, after some checkpoints, a panic.
 func canaryJob(g *stream.Graph) error {
 	password := stream.Param(g, "password", "")
-	rows := stream.Read(g, "numbers", gen.Sequence(1<<40, func(i int64) int64 { return i }, gen.Rate(1000))).Describe("logs in with " + password)
-	seen := stream.Map(rows, "log in", func(i int64) int64 {
-		if i == 100 {
+	rows := stream.Read(g, "numbers", gen.Sequence(1<<40, saleOf, gen.Rate(1000))).Describe("logs in with " + password)
+	seen := stream.Map(rows, "log in", func(s sale) sale {
+		if s.Cents == 100 {
 			slog.Warn("logging in", "password", password, "url", "db://me:"+password+"@host")
 		}
-		if i == 2000 {
+		if s.Cents == 2000 {
 			panic("no login with " + password)
 		}
-		return i
+		return s
 	})
-	stream.Write(stream.Map(seen, "row", func(i int64) struct{ N int64 } { return struct{ N int64 }{i} }), "rows", delta.Table("rows"))
+	stream.Write(stream.Map(seen, "row", func(s sale) sale { return s }), "rows", delta.Table("rows"))
 	return nil
 }
 
@@ -64,25 +62,10 @@ func TestSecretsAreNotTold(t *testing.T) {
 
 // canaryRun returns where canary is after a run of canaryJob.
 func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
-	dir := t.TempDir()
-	before := slog.Default()
-	defer slog.SetDefault(before)
-	store := secret.New(secrets)
-	log, lines, leave, err := daemon.OpenFolder("dir", dir, "", nil, store)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		if err := leave(); err != nil {
-			t.Error(err)
-		}
-	}()
 	settings := map[string]string{"connections.kafka.other.sasl.password": param}
-	c, err := node.Start(t.Context(), node.Options{Dir: dir, Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings, Secrets: store, Log: log, JobLogs: lines.Jobs})
-	if err != nil {
-		t.Fatal(err)
-	}
-	api := apiOf(c, nil, filepath.Join(dir, "packs"), lines.Audit)
+	c := newRig(t, node.Options{Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings})
+	c.startLogging(secrets)
+	api, dir := c.api, c.dir
 	body, err := json.Marshal(jobmanager.Request{Pack: "canary", Params: map[string]string{"password": param}, Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)
@@ -92,16 +75,12 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 		t.Fatalf("POST /jobs: %d %s", w.Code, w.Body)
 	}
 	job := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
-	for !job().Phase.Terminal() {
-		if err := clock.Sleep(t.Context(), clock.Wall(), 10*time.Millisecond); err != nil {
-			t.Fatal(err)
-		}
-	}
+	c.eventually("the end of the job", func() bool { return job().Phase.Terminal() })
 	if j := job(); j.Phase != fsm.Failed || !strings.Contains(j.Reason, "no login with") || len(j.Epochs) == 0 {
 		t.Fatalf("the job is %s with %d checkpoints: %s", j.Phase, len(j.Epochs), j.Reason)
 	}
 	var doc struct{ Paths map[string]struct{ Get any } }
-	noError(t, json.Unmarshal(ask(api, "GET", "/openapi.json", "").Body.Bytes(), &doc))
+	rig.Check(t, json.Unmarshal(ask(api, "GET", "/openapi.json", "").Body.Bytes(), &doc))
 	for pattern, operations := range doc.Paths {
 		if operations.Get != nil {
 			path := strings.NewReplacer("/jobs/{id}", "/jobs/"+string(job().ID), "{operator}", "row").Replace(pattern)
@@ -112,9 +91,7 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 			}
 		}
 	}
-	if err := c.Close(); err != nil {
-		t.Error(err)
-	}
+	c.stop()
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

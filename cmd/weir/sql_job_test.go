@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"slices"
@@ -33,21 +32,8 @@ FROM TABLE(TUMBLE(TABLE checkouts, DESCRIPTOR(ts), INTERVAL '1' MINUTE))
 GROUP BY window_start, window_end, category;
 `
 
-// A sqlRig runs SQL jobs over the topic "in".
-type sqlRig struct {
-	*lettersRig
-	produced int
-}
-
-func newSQLRig(t *testing.T) *sqlRig { return &sqlRig{lettersRig: newLettersRig(t)} }
-
-func (r *sqlRig) write(name, text string) string {
-	r.must(os.WriteFile(r.path(name), []byte(text), 0o600))
-	return r.path(name)
-}
-
 // checkouts produces further records: one a second, each for 1.25 in one of three categories.
-func (r *sqlRig) checkouts(n int) {
+func (r *cliRig) checkouts(n int) {
 	var records []string
 	for range n {
 		at := time.Date(2026, 1, 1, 0, 0, r.produced, 0, time.UTC).Format(time.DateTime)
@@ -57,37 +43,14 @@ func (r *sqlRig) checkouts(n int) {
 	r.produce(records...)
 }
 
-// dev starts weir dev as a process, with no other program on its PATH. kill ends it as kill -9 does.
-func (r *sqlRig) dev(args ...string) (kill func()) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	r.must(err)
-	r.api = l.Addr().String()
-	r.must(l.Close())
-	cmd := exec.Command(testenv.Weir(r.T), append([]string{"dev", "--dir", r.path("data"), "--kafka", r.brokers, "--listen", r.api}, args...)...)
-	cmd.Env = []string{"PATH="}
-	r.must(cmd.Start())
-	kill = sync.OnceFunc(func() {
-		r.must(cmd.Process.Kill())
-		_ = cmd.Wait() // it was killed
-	})
-	r.Cleanup(kill)
+// dev starts weir dev as a process, and waits for a running job. kill ends it as kill -9 does.
+func (r *cliRig) dev(args ...string) (kill func()) {
+	r.startProcess(args...)
 	r.eventually("a running job", func() bool {
-		out, _ := r.try("list") // it fails until the port is open
-		return strings.Contains(out, " running ")
+		out, err := r.try("list")
+		return err == nil && strings.Contains(out, " running ")
 	})
-	return kill
-}
-
-func (r *sqlRig) eventually(what string, holds func() bool) {
-	r.Helper()
-	for range 3_000 {
-		if holds() {
-			return
-		}
-		r.must(clock.Sleep(r.Context(), clock.Wall(), 20*time.Millisecond))
-	}
-	out, err := r.try("list")
-	r.Fatalf("waited in vain for %s:\n%s%v", what, out, err)
+	return r.stop
 }
 
 // A viewState is what a reader sees of a view that has a column n.
@@ -97,7 +60,7 @@ type viewState struct {
 	n             int64 // the sum
 }
 
-func (r *sqlRig) view(name string) (v viewState) {
+func (r *cliRig) view(name string) (v viewState) {
 	t, err := table.Open(r.Context(), r.path("data/lake/"+name))
 	if err != nil {
 		return v
@@ -116,7 +79,7 @@ func (r *sqlRig) view(name string) (v viewState) {
 
 func TestSQLJobIsKilledAndResumed(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
+	r := newKafkaRig(t)
 	file := r.write("revenue.sql", checkoutsTable+revenueView+totalView)
 	for _, closed := range []int{3, 6} { // each kill leaves a window open
 		kill := r.dev(file, "--checkpoint-interval", "100ms")
@@ -127,7 +90,7 @@ func TestSQLJobIsKilledAndResumed(t *testing.T) {
 		kill()
 	}
 	r.checkouts(30)
-	out, err := exec.Command(testenv.Weir(t), "dev", file, "--until-done", "--dir", r.path("data"), "--kafka", r.brokers, "--listen", "").CombinedOutput()
+	out, err := exec.Command(testenv.Weir(t), "dev", file, "--until-done", "--dir", r.path("data"), "--kafka", r.broker.Addr, "--listen", "").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "revenue resumes from checkpoint") {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -156,7 +119,7 @@ const (
 // A reader sees the old view and then the new one, each with all rows, although the cluster is killed in between.
 func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
+	r := newKafkaRig(t)
 	file := r.write("shop.sql", checkoutsTable+countsView+totalView)
 	kill := r.dev(file, "--checkpoint-interval", "-1s") // so the rebuild goes on only when the test asks
 	catchUp := func(columns int) {
@@ -210,16 +173,9 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	}
 }
 
-func must[T any](x T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return x
-}
-
 func TestSQLJobCommands(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
+	r := newKafkaRig(t)
 	r.start()
 	r.checkouts(30)
 	holds := func(view string, n int64) {
@@ -267,7 +223,7 @@ func TestSQLJobCommands(t *testing.T) {
 		t.Errorf("after the upgrade the views have %+v and %+v", counts, total)
 	}
 
-	cl := must(kgo.NewClient(kgo.SeedBrokers(r.brokers)))
+	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()
 	deleted := kadm.Offsets{}
 	deleted.AddOffset("in", 0, 10, -1)
@@ -288,7 +244,7 @@ func TestSQLJobCommands(t *testing.T) {
 // An upgrade gives a windowed view a dead-letter queue and keeps its open windows. It also changes scheduled views.
 func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
+	r := newKafkaRig(t)
 	r.start()
 	r.checkouts(100)
 	const views = `CREATE MATERIALIZED VIEW minutes AS SELECT window_start, count(*) AS n
@@ -311,7 +267,7 @@ func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
 
 func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
+	r := newKafkaRig(t)
 	r.start()
 	job := func(typ string) string {
 		return r.write("shop.sql", `SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';
@@ -334,8 +290,8 @@ func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 
 func TestFollow(t *testing.T) {
 	testenv.Part(t, "readers")
-	r := newSQLRig(t)
-	cmd := exec.Command(testenv.Weir(t), "sql", "--follow", "--kafka", r.brokers, "-f", r.write("tables.sql", checkoutsTable), "SELECT category, count(*) FROM checkouts WHERE category = 'c0' GROUP BY 1")
+	r := newKafkaRig(t)
+	cmd := exec.Command(testenv.Weir(t), "sql", "--follow", "--kafka", r.broker.Addr, "-f", r.write("tables.sql", checkoutsTable), "SELECT category, count(*) FROM checkouts WHERE category = 'c0' GROUP BY 1")
 	cmd.Env, cmd.Stderr = []string{"PATH="}, os.Stderr
 	lines := bufio.NewScanner(must(cmd.StdoutPipe()))
 	r.must(cmd.Start())

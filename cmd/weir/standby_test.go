@@ -18,6 +18,7 @@ import (
 // What a server refuses for good waits among the errors with its reason, and goes to the sink when it is put back;
 // the rest has arrived once. weir origin tells of a row where it was read.
 func TestRefusedBySinkIsPutBack(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	got, mended := map[string]int{}, false
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -48,10 +49,10 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 			t.Fatal(err)
 		}
 	}
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, file)
+	c := startRig(t, frequentCheckpoints)
+	c.finish(file)
 	var all []flow.Refusal
-	if err := json.Unmarshal([]byte(run("errors", "list", file, "-o", "json")), &all); err != nil {
+	if err := json.Unmarshal([]byte(c.output("errors", "list", file, "-o", "json")), &all); err != nil {
 		t.Fatal(err)
 	}
 	if len(all) != 2 || all[1].Step != "server" || !strings.Contains(all[1].Reason, "no b here") || all[1].Offset != 2 || got["c"] != 1 || len(got) != 1 {
@@ -60,11 +61,11 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 	mu.Lock()
 	mended = true
 	mu.Unlock()
-	if said := run("errors", "replay", file); said != "replayed: 2, pending: 0\n" || got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
+	if said := c.output("errors", "replay", file); said != "replayed: 2, pending: 0\n" || got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
 		t.Errorf("%s, arrived: %v", said, got)
 	}
 	for _, row := range [][]string{{"sku=b"}, {"source " + in + ":2"}} {
-		said := run(append([]string{"origin", file}, row...)...)
+		said := c.output(append([]string{"origin", file}, row...)...)
 		if !strings.Contains(said, "by source (files) from "+in+", line 2") || !strings.Contains(said, "1 select") || len(row[0]) == 5 && !strings.Contains(said, "by checkpoint ") {
 			t.Errorf("%v: %s", row, said)
 		}
@@ -73,6 +74,7 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 
 // The dead letters of steps and of sinks go to the queue's failover while the queue is down, and are listed from there.
 func TestErrorsFailOver(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusConflict)
 	}))
@@ -91,10 +93,10 @@ errors: {files: %[1]s/blocked, failover: {files: %[1]s/spare, failover: {delta: 
 			t.Fatal(err)
 		}
 	}
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, filepath.Join(dir, "f.yaml"))
+	c := startRig(t, frequentCheckpoints)
+	c.finish(filepath.Join(dir, "f.yaml"))
 	var all []flow.Refusal
-	err := json.Unmarshal([]byte(run("errors", "list", "f", "-o", "json")), &all)
+	err := json.Unmarshal([]byte(c.output("errors", "list", "f", "-o", "json")), &all)
 	if stored := linesIn(t, filepath.Join(dir, "spare")); err != nil || len(all) != 2 || len(stored) != 2 {
 		t.Errorf("listed %+v (%v), stored %q", all, err, stored)
 	}

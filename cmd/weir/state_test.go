@@ -12,14 +12,16 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The state of a flow is read, exported, repaired in the table, and given back to the flow.
 func TestStateCommands(t *testing.T) {
+	t.Parallel()
 	f, dir := newIDFlow(t), t.TempDir()
-	c := startSaving(t, node.Options{Dir: dir})
+	c := startGuarded(t, node.Options{Dir: dir})
 	c.ok("run", f.file, "-d", "-p", "2")
-	c.refused("has no checkpoint", "state", "list", "ids")
+	c.refuses("has no checkpoint", "state", "list", "ids")
 	f.feed(c, 1, 5)
 	early := c.ok("savepoint", "ids")
 	f.feed(c, 6, 10)
@@ -36,27 +38,27 @@ func TestStateCommands(t *testing.T) {
 	has(c.ok("state", "get", "ids", "once", "7", c.as(token.Operator)), found, `"timers": { "forget": "2026-01-01T01:00:00Z" }`)
 	has(c.ok("state", "get", "ids", "once", `{"id": 77}`), absent)
 	var older struct{ Checkpoint struct{ Epoch int } }
-	noError(t, json.Unmarshal([]byte(c.ok("state", "get", early, "once", "1")), &older))
+	rig.Check(t, json.Unmarshal([]byte(c.ok("state", "get", early, "once", "1")), &older))
 	has(c.ok("state", "get", "ids", "once", "7", "--checkpoint", fmt.Sprint(older.Checkpoint.Epoch)), absent, `"kind": "savepoint"`)
-	c.refused(`the operators with keyed state are "once"`, "state", "get", "ids", "twice", "7")
-	c.refused("id: seven is not an integer", "state", "get", "ids", "once", "seven")
-	c.refused("needs the role operator", "state", "get", "ids", "once", "7", c.as(token.Viewer))
+	c.refuses(`the operators with keyed state are "once"`, "state", "get", "ids", "twice", "7")
+	c.refuses("id: seven is not an integer", "state", "get", "ids", "once", "seven")
+	c.refuses("needs the role operator", "state", "get", "ids", "once", "7", c.as(token.Viewer))
 	has(ask(c.api, "GET", "/audit", c.keeper.Secret).Body.String(), `"who":"operator"`, `"what":"POST /jobs/ids/state/get","with":{"key":"7","operator":"once"}`)
 
-	c.refused("already runs", "run", f.file, "--state", "once="+exported(c, "debug.running"))
+	c.refuses("already runs", "run", f.file, "--state", "once="+exported(c, "debug.running"))
 	c.ok("stop", "ids", "--to", dir+"/folder")
 	has(c.ok("state", "get", "ids", "once", "7"), found)
-	c.refused("exists already", "state", "export", "ids", "once", "--to", "debug.running")
+	c.refuses("exists already", "state", "export", "ids", "once", "--to", "debug.running")
 	has(c.ok("state", "get", dir+"/folder", "once", "7", "--job-manager", "no cluster"), found)
 	has(c.ok("state", "export", dir+"/folder", "once", "--to", dir+"/table", "--job-manager", "no cluster"), "10 rows of savepoint")
 
 	repaired, err := table.Open(t.Context(), dir+"/table")
-	noError(t, err)
+	rig.Check(t, err)
 	where, err := deltalake.ParseExpr("key.id > 8")
-	noError(t, err)
+	rig.Check(t, err)
 	_, err = repaired.Delete(t.Context(), where)
-	noError(t, err)
-	c.refused("no Delta table here", "run", f.file, "--state", "once=debug.absent")
+	rig.Check(t, err)
+	c.refuses("no Delta table here", "run", f.file, "--state", "once=debug.absent")
 	c.ok("run", f.file, "-d", "-p", "3", "--state", "once="+dir+"/table")
 	f.feed(c, 2, 12)
 	c.ok("stop", "ids") // a subtask that has only repeated ids may still have been publishing
@@ -69,14 +71,14 @@ func TestStateCommands(t *testing.T) {
 func TestStateKeepsPositionsOfAnotherCluster(t *testing.T) {
 	testenv.Part(t, "operations")
 	f, store, totals := newIDFlow(t), t.TempDir(), t.TempDir()
-	c := startSaving(t, node.Options{Dir: t.TempDir(), Checkpoints: store})
+	c := startGuarded(t, node.Options{Checkpoints: store})
 	c.ok("run", f.file, "-d")
 	f.feed(c, 1, 5)
 	saved := c.ok("stop", "ids")
 	exported(c, totals)
 	c.stop()
-	c = startSaving(t, node.Options{Dir: t.TempDir(), Checkpoints: store})
-	c.refused("--restore "+saved, "run", f.file, "--state", "once="+totals)
+	c = startGuarded(t, node.Options{Checkpoints: store})
+	c.refuses("--restore "+saved, "run", f.file, "--state", "once="+totals)
 	c.ok("run", f.file, "-d", "--state", "once="+totals, "--restore", saved)
 	if rows := f.feed(c, 3, 8); rows != 8 {
 		t.Errorf("the output has %d rows, want 8", rows)
@@ -84,8 +86,8 @@ func TestStateKeepsPositionsOfAnotherCluster(t *testing.T) {
 }
 
 // exported exports the flow's state to a table, and returns its name.
-func exported(c *savingCluster, name string) string {
-	c.t.Helper()
+func exported(c *cliRig, name string) string {
+	c.Helper()
 	c.ok("state", "export", "ids", "once", "--to", name)
 	return name
 }

@@ -18,7 +18,7 @@ import (
 func (r *rebuildRig) hasProblem(job, kind, text string) {
 	r.Helper()
 	r.eventually(kind+" of "+job, func() bool {
-		res := must(http.Get(r.api + "/metrics"))
+		res := must(http.Get(r.url + "/metrics"))
 		defer res.Body.Close()
 		metric := fmt.Sprintf("weir_job_problem{kind=%q,pipeline=%q} 1", kind, job)
 		return strings.Contains(string(must(io.ReadAll(res.Body))), metric)

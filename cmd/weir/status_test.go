@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,17 +12,14 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
-	"github.com/weirstream/weir/web"
+	"github.com/weirstream/weir/test/rig"
 )
 
 func TestStatusCommand(t *testing.T) {
-	c, err := node.Start(t.Context(), node.Options{Dir: t.TempDir()})
-	noError(t, err)
-	defer c.Close()
-	server := httptest.NewServer(web.New(c, web.Options{}))
-	defer server.Close()
+	t.Parallel()
+	c := startRig(t, node.Options{})
 	status := func(args string) (string, error) {
-		out, _, err := weir(t, append([]string{"status", "--job-manager", server.URL}, strings.Fields(args)...)...)
+		out, _, err := weir(t, append([]string{"status", "--job-manager", c.url}, strings.Fields(args)...)...)
 		return regexp.MustCompile(` +`).ReplaceAllString(out, " "), err
 	}
 	if _, err := status(""); err == nil || !strings.Contains(err.Error(), "the cluster has no project") {
@@ -37,7 +33,7 @@ func TestStatusCommand(t *testing.T) {
 	} {
 		p.Environment, p.State = "prod", api.Applied
 		_, err := c.PutProject(t.Context(), p)
-		noError(t, err)
+		rig.Check(t, err)
 	}
 	const broken = "BROKEN: job clean is not on the cluster\n affects: gold.revenue, silver.orders\n try: weir apply --env prod\n"
 	for _, tt := range []struct {

@@ -52,10 +52,10 @@ errors: {retry: {times: 2, within: 30ms}, then: {files: %q}}
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c, run := clusterFor(t, nil)
-	finish(t, c, run, file)
+	c := startRig(t, frequentCheckpoints)
+	c.finish(file)
 	var all []flow.Refusal
-	if err := json.Unmarshal([]byte(run("errors", "list", file, "-o", "json")), &all); err != nil {
+	if err := json.Unmarshal([]byte(c.output("errors", "list", file, "-o", "json")), &all); err != nil {
 		t.Fatal(err)
 	}
 	slices.SortFunc(all, func(a, b flow.Refusal) int { return strings.Compare(a.Step, b.Step) })
@@ -63,12 +63,12 @@ errors: {retry: {times: 2, within: 30ms}, then: {files: %q}}
 		!strings.Contains(all[0].Reason, "503") || !strings.Contains(all[1].Reason, "503") || !strings.Contains(all[1].Reason, "tried 3 times") {
 		t.Fatalf("refused: %+v", all)
 	}
-	said, _, err := weir(t, "errors", "replay", file, "--job-manager", c.api)
+	said, _, err := weir(t, "errors", "replay", file, "--job-manager", c.url)
 	if said != "replayed: 2, pending: 2\n" || err == nil {
 		t.Errorf("a replay in which every record fails again: %q, %v", said, err)
 	}
 	well.Store(true)
-	if said := run("errors", "replay", file); said != "replayed: 2, pending: 0\n" {
+	if said := c.output("errors", "replay", file); said != "replayed: 2, pending: 0\n" {
 		t.Error(said)
 	}
 	var names []string

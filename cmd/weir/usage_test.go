@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -9,20 +8,9 @@ import (
 	"testing"
 )
 
-// weir runs the whole command line in this process.
-func weir(t *testing.T, args ...string) (out, said string, err error) {
-	t.Helper()
-	cmd := root()
-	var o, e bytes.Buffer
-	cmd.SetOut(&o)
-	cmd.SetErr(&e)
-	cmd.SetArgs(args)
-	err = cmd.ExecuteContext(t.Context())
-	return o.String(), e.String(), err
-}
-
 // A mistake on the command line is told in one sentence with what was meant.
 func TestUsage(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		args string
 		want string
@@ -61,6 +49,7 @@ func TestUsage(t *testing.T) {
 
 // What a job manager refuses, and what is no job manager, is told in one sentence.
 func TestClientRefusals(t *testing.T) {
+	t.Parallel()
 	answers := map[string]func(http.ResponseWriter){
 		"refusal": func(w http.ResponseWriter) {
 			w.WriteHeader(404)

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli/clitest"
 	"github.com/weirstream/weir/cmd/weir/query"
+	"github.com/weirstream/weir/node"
 )
 
 const isServer, isOwnCluster = "it is a server, and prints only a log", "its flags configure the cluster that it starts"
@@ -41,37 +40,6 @@ func TestVocabulary(t *testing.T) {
 	stray.Flags().Duration("wait", time.Second, "")
 	if got := clitest.Misfits("weir stray", stray, exceptions); len(got) != 5 {
 		t.Errorf("a command that breaks five rules has these misfits: %q", got)
-	}
-}
-
-// inFolder makes a new folder with some files the working folder.
-func inFolder(t *testing.T, files map[string]string) {
-	t.Chdir(t.TempDir())
-	for path, text := range files {
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
-// expectLines runs command lines, each with a part of what it prints. One that begins with ! must fail.
-func expectLines(t *testing.T, lines [][2]string) {
-	t.Helper()
-	for _, l := range lines {
-		line, fails := strings.CutPrefix(l[0], "!")
-		out, said, err := weir(t, strings.Fields(line)...)
-		if strings.Contains(line, "-o json") && !json.Valid([]byte(out)) {
-			t.Errorf("weir %s printed no JSON: %s", line, out)
-		}
-		if out += said; err != nil {
-			out += err.Error()
-		}
-		if fails != (err != nil) || !strings.Contains(out, l[1]) {
-			t.Errorf("weir %s: error %v, want %q in:\n%s", line, err, l[1], out)
-		}
 	}
 }
 
@@ -151,9 +119,9 @@ tests: [{name: small, given: [{n: 1}, {n: 7}], expect: [{n: 7}]}]
 
 // weir run submits a DAG and starts a run with the parameters, on the cluster of the project's environment.
 func TestRunDAGInEnvironment(t *testing.T) {
-	_, server := unguarded(t)
+	c := startRig(t, node.Options{}).export()
 	inFolder(t, map[string]string{
-		"weir.yaml": "project: shop\nexternal: gold.carts\nenvironments: {prod: {cluster: '" + server.Listener.Addr().String() + "'}}\n",
+		"weir.yaml": "project: shop\nexternal: gold.carts\nenvironments: {prod: {cluster: '" + c.server.Listener.Addr().String() + "'}}\n",
 		"dag.yaml":  "dag: nightly\nparameters: {word: tea}\ntasks:\n  a: {wait: {table: gold.carts}}\n",
 	})
 	expectLines(t, [][2]string{
