@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"reflect"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/internal/memtune"
 )
 
@@ -20,15 +19,15 @@ func TestNumbers(t *testing.T) {
 		want  int64 // 0: refused
 		shown string
 	}{
-		{"100000", new(cli.Count), 100_000, "100k"},
-		{"100k", new(cli.Count), 100_000, "100k"},
-		{"10M", new(cli.Count), 10_000_000, "10M"},
-		{"2B", new(cli.Count), 2_000_000_000, "2B"},
-		{"12345", new(cli.Count), 12_345, "12345"},
-		{"0", new(cli.Count), 0, "0"},
-		{"-1k", new(cli.Count), 0, "0"},
-		{"9999999999B", new(cli.Count), 0, "0"},
-		{"ten", new(cli.Count), 0, "0"},
+		{"100000", new(Count), 100_000, "100k"},
+		{"100k", new(Count), 100_000, "100k"},
+		{"10M", new(Count), 10_000_000, "10M"},
+		{"2B", new(Count), 2_000_000_000, "2B"},
+		{"12345", new(Count), 12_345, "12345"},
+		{"0", new(Count), 0, "0"},
+		{"-1k", new(Count), 0, "0"},
+		{"9999999999B", new(Count), 0, "0"},
+		{"ten", new(Count), 0, "0"},
 		{"1048576", new(memtune.ByteSize), 1 << 20, "1MiB"},
 		{"512MiB", new(memtune.ByteSize), 512 << 20, "512MiB"},
 		{"1GiB", new(memtune.ByteSize), 1 << 30, "1GiB"},
@@ -36,11 +35,11 @@ func TestNumbers(t *testing.T) {
 		{"1GB", new(memtune.ByteSize), 0, "0"},
 		{"9999999TiB", new(memtune.ByteSize), 0, "0"},
 		{"", new(memtune.ByteSize), 0, "0"},
-		{"90d", new(cli.Span), int64(90 * 24 * time.Hour), "2160h0m0s"},
-		{"12h", new(cli.Span), int64(12 * time.Hour), "12h0m0s"},
-		{"-1d", new(cli.Span), 0, ""},
-		{"200000d", new(cli.Span), 0, ""},
-		{"90", new(cli.Span), 0, ""},
+		{"90d", new(Span), int64(90 * 24 * time.Hour), "2160h0m0s"},
+		{"12h", new(Span), int64(12 * time.Hour), "12h0m0s"},
+		{"-1d", new(Span), 0, ""},
+		{"200000d", new(Span), 0, ""},
+		{"90", new(Span), 0, ""},
 	} {
 		err := tt.value.Set(tt.text)
 		got := reflect.ValueOf(tt.value).Elem().Int()
