@@ -247,7 +247,7 @@ func TestRowSetRoundTrip(t *testing.T) {
 		}
 		want[row] = true
 	}
-	back, err := decodeRows(s.encode())
+	back, err := decodeRows(encodedRows(t, s))
 	if err != nil || back.count != int64(len(want)) {
 		t.Fatalf("%v: %d rows, want %d", err, back.count, len(want))
 	}

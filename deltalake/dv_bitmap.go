@@ -14,17 +14,11 @@ func (t *Table) ReadVector(ctx context.Context, a *AddFile) (RowBitmap, error) {
 	if deleted == nil {
 		return nil, err
 	}
-	var chunks uint64
-	for k := range deleted.chunks {
-		chunks = max(chunks, k+1)
-	}
-	if chunks > maxBitmapRows>>16 {
+	last := deleted.last()
+	if last >= maxBitmapRows {
 		return nil, fmt.Errorf("deltalake: the deletion vector of %s has a row number above %d: OPTIMIZE rewrites the file", a.Path, maxBitmapRows)
 	}
-	rows := make(RowBitmap, int(chunks)*chunkWords)
-	for k, c := range deleted.chunks {
-		c.toBits()
-		copy(rows[int(k)*chunkWords:], c.bits[:])
-	}
+	rows := make(RowBitmap, (last>>16+1)<<16/64) // whole containers of 65,536 rows
+	deleted.bucket(0).WriteDenseTo(rows)
 	return rows, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/bits"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,24 +34,6 @@ func (b RowBitmap) Count() (n int64) {
 	return n
 }
 
-// rowSet returns the rows as a set that shares the bitmap's memory.
-func (b RowBitmap) rowSet() *rowSet {
-	s, key := newRowSet(), uint64(0)
-	for words := range slices.Chunk(b, chunkWords) {
-		if n := words.Count(); n > 0 {
-			if len(words) < chunkWords {
-				words = append(make(RowBitmap, 0, chunkWords), words...)[:chunkWords]
-			}
-			s.chunks[key] = &rowChunk{bits: (*[chunkWords]uint64)(words)}
-			s.count += n
-		}
-		key++
-	}
-	return s
-}
-
-const chunkWords = len(rowChunk{}.bits)
-
 // WriteVectors stores a deletion vector for each of some data files, and returns the actions that add the files with
 // them. deleted[i] are all deleted rows of files[i], including those of the vector that it has now.
 func (t *Table) WriteVectors(ctx context.Context, files []*AddFile, deleted []RowBitmap) ([]*AddFile, error) {
@@ -71,7 +52,9 @@ func (t *Table) writeVectors(ctx context.Context, vectors []pendingVector) (adds
 	id := uuid.New()
 	sets := make([][]byte, len(vectors))
 	for i, v := range vectors {
-		sets[i] = v.rows.encode()
+		if sets[i], err = v.rows.encode(); err != nil {
+			return nil, err
+		}
 	}
 	file, offsets := encodeVectorFile(sets)
 	if err := t.store.Put(ctx, "deletion_vector_"+id.String()+".bin", file); err != nil {

@@ -239,13 +239,13 @@ func FuzzDeletionVector(f *testing.F) {
 	for i := range int64(9000) {
 		s.add(i * i % 70000)
 	}
-	f.Add(s.encode())
+	f.Add(encodedRows(f, s))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s, err := decodeRows(data)
 		if err != nil {
 			return
 		}
-		back, err := decodeRows(s.encode())
+		back, err := decodeRows(encodedRows(t, s))
 		if err != nil || back.count != s.count {
 			t.Fatalf("%v: %d rows come back as %d", err, s.count, back.count)
 		}

@@ -234,8 +234,7 @@ func (rw *rewriter) close(ctx context.Context) error {
 func (rw *rewriter) mark(a *AddFile, old, hit *rowSet) {
 	all := hit
 	if old != nil {
-		all = old.clone()
-		all.addAll(hit)
+		all = old.union(hit)
 	}
 	rw.vectors = append(rw.vectors, pendingVector{a, all})
 }

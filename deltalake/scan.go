@@ -432,12 +432,15 @@ func liveRows(deleted *rowSet, first int64, n int) []int32 {
 	if deleted == nil || deleted.count == 0 {
 		return nil
 	}
-	live := make([]int32, 0, n)
-	for i := range n {
-		if !deleted.has(first + int64(i)) {
-			live = append(live, int32(i))
+	live, next := make([]int32, 0, n), int32(0)
+	keepUntil := func(row int64) {
+		for ; next < int32(row-first); next++ {
+			live = append(live, next)
 		}
+		next++
 	}
+	deleted.each(first, first+int64(n), keepUntil)
+	keepUntil(first + int64(n))
 	if len(live) == n {
 		return nil
 	}

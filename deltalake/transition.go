@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"math/bits"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/internal/parquet"
@@ -235,21 +233,6 @@ func (s *Snapshot) readDifference(ctx context.Context, a, other *AddFile, schema
 		}
 		return emit(b, rows)
 	})
-}
-
-// without returns the rows of s that other lacks, in order.
-func (s *rowSet) without(other *rowSet) (rows []int64) {
-	for _, key := range slices.Sorted(maps.Keys(s.chunks)) {
-		mine, theirs := *s.chunks[key], *cmp.Or(other.chunks[key], &rowChunk{})
-		mine.toBits()
-		theirs.toBits()
-		for w, word := range mine.bits {
-			for word &^= theirs.bits[w]; word != 0; word &= word - 1 {
-				rows = append(rows, int64(key<<16)+int64(w*64+bits.TrailingZeros64(word)))
-			}
-		}
-	}
-	return rows
 }
 
 // A rowList is row numbers of a file, in order.
