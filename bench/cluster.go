@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"time"
 
@@ -43,8 +42,6 @@ type ClusterResult struct {
 // Cluster runs three job managers, three task managers and a job with keyed state as
 // processes on the loopback interface, and kills them in turn.
 func Cluster(ctx context.Context, o ClusterOptions) (r ClusterResult, err error) {
-	runtime.LockOSThread() // what it starts dies with this thread
-	defer runtime.UnlockOSThread()
 	r = ClusterResult{Bench: "cluster", Lease: o.Lease.Seconds(), Repeat: o.Repeat, Interval: o.Interval.Seconds(), Machine: ThisMachine(), Commit: Commit()}
 	dir, err := os.MkdirTemp("", "weir-bench-*")
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/examples/retail/load"
+	"github.com/weirstream/weir/internal/child"
 )
 
 // A brokerChild is the embedded broker in a process of its own, which is started again
@@ -22,7 +23,8 @@ type brokerChild struct {
 	self, dir, listen string
 	flags             []string
 	log               *os.File
-	cmd               *exec.Cmd // the present one
+	cmd               *exec.Cmd      // the present one
+	process           *child.Process // of cmd
 }
 
 // startBroker starts the embedded broker, unless there is a Kafka to use, and returns
@@ -59,15 +61,13 @@ func (d *dev) startBroker(ctx context.Context) (stop func() error, err error) {
 // keep starts the broker again whenever it has ended, until ctx is done.
 func (c *brokerChild) keep(ctx context.Context) error {
 	for {
-		ended := make(chan error, 1)
-		go func() { ended <- c.cmd.Wait() }()
 		select {
 		case <-ctx.Done():
 			err := c.cmd.Process.Signal(syscall.SIGTERM)
-			<-ended // as it was told to
+			<-c.process.Exited() // as it was told to
 			return err
-		case err := <-ended:
-			fmt.Fprintf(c.log, "the broker exited (%v) and is restarting\n", err)
+		case <-c.process.Exited():
+			fmt.Fprintf(c.log, "the broker exited (%v) and is restarting\n", c.process.Wait())
 		}
 		for {
 			_, err := c.start(ctx)
@@ -92,12 +92,11 @@ func (c *brokerChild) start(ctx context.Context) (addr string, err error) {
 	}
 	c.cmd = exec.Command(c.self, append([]string{"broker", "--listen", c.listen, "--dir", c.dir}, c.flags...)...)
 	c.cmd.Stderr = c.log
-	c.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a Ctrl-C is ours to pass on
 	out, err := c.cmd.StdoutPipe()
 	if err != nil {
 		return "", err
 	}
-	if err := c.cmd.Start(); err != nil {
+	if c.process, err = child.Start(c.cmd, child.Options{}); err != nil {
 		return "", fmt.Errorf("embedded broker: %w", err)
 	}
 	line := make(chan string, 1)
@@ -111,7 +110,7 @@ func (c *brokerChild) start(ctx context.Context) (addr string, err error) {
 		if addr != "" {
 			return addr, nil
 		}
-		err = c.cmd.Wait()
+		err = c.process.Wait()
 		why, _ := os.ReadFile(c.log.Name())
 		return "", fmt.Errorf("the embedded broker did not start (%w): %s", err, strings.TrimSpace(string(why[min(said, int64(len(why))):])))
 	case <-time.After(30 * time.Second):
@@ -119,7 +118,7 @@ func (c *brokerChild) start(ctx context.Context) (addr string, err error) {
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	return "", errors.Join(err, c.cmd.Process.Kill(), c.cmd.Wait())
+	return "", errors.Join(err, c.cmd.Process.Kill(), c.process.Wait())
 }
 
 // startFeed begins to write the retail records into their topics.

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cmd/weir/daemon"
 	"github.com/weirstream/weir/cmd/weir/process"
+	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/web"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -49,7 +50,7 @@ func chooseAddresses(flags *pflag.FlagSet, usual map[string]string) error {
 // cannot start is reported, and the jobs run without it.
 func (d *dev) startServers(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var started []*exec.Cmd
+	var started []*child.Process
 	start := func(what, address string, program func() (string, error), args ...string) string {
 		if address == "" {
 			return ""
@@ -61,12 +62,12 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 		if d.opts.keys.CA != "" {
 			args = append(args, "--tls-ca", d.opts.keys.CA)
 		}
-		cmd, reach, err := startServer(ctx, program, args, filepath.Join(d.opts.dir, strings.ToLower(strings.Fields(what)[0])+".log"))
+		server, reach, err := startServer(ctx, program, args, filepath.Join(d.opts.dir, strings.ToLower(strings.Fields(what)[0])+".log"))
 		if err != nil {
 			d.out.Linef("warning: the %s did not start: %v", what, err)
 			return ""
 		}
-		started = append(started, cmd)
+		started = append(started, server)
 		d.out.Linef("%s %s", what, reach)
 		return reach
 	}
@@ -77,14 +78,14 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 	d.running.Metastore = strings.TrimPrefix(start("metastore", d.opts.metastoreListen, os.Executable, "catalog", "serve"), "thrift://")
 	return func() {
 		cancel()
-		for _, cmd := range started {
-			_ = cmd.Wait() // it was killed
+		for _, server := range started {
+			<-server.Exited()
 		}
 	}
 }
 
 // startServer starts a process that lasts as long as ctx, and waits until it says how it is reached.
-func startServer(ctx context.Context, program func() (string, error), args []string, logFile string) (cmd *exec.Cmd, reach string, err error) {
+func startServer(ctx context.Context, program func() (string, error), args []string, logFile string) (server *child.Process, reach string, err error) {
 	path, err := program()
 	if err != nil {
 		return nil, "", err
@@ -93,12 +94,11 @@ func startServer(ctx context.Context, program func() (string, error), args []str
 	if err != nil {
 		return nil, "", err
 	}
-	cmd = exec.CommandContext(ctx, path, args...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // a Ctrl-C is ours to pass on
+	cmd := exec.CommandContext(ctx, path, args...)
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, daemon.SignalEcho
 	out, err := cmd.StderrPipe()
 	if err == nil {
-		err = cmd.Start()
+		server, err = child.Start(cmd, child.Options{})
 	}
 	if err != nil {
 		return nil, "", errors.Join(err, log.Close())
@@ -111,10 +111,10 @@ func startServer(ctx context.Context, program func() (string, error), args []str
 				_, _ = io.Copy(log, said) // until the process ends
 				log.Close()
 			}()
-			return cmd, reach, nil
+			return server, reach, nil
 		}
 		if last = cmp.Or(strings.TrimSpace(line), last); err != nil {
-			return nil, "", errors.Join(fmt.Errorf("%s (%w)", last, cmp.Or(cmd.Wait(), err)), log.Close())
+			return nil, "", errors.Join(fmt.Errorf("%s (%w)", last, cmp.Or(server.Wait(), err)), log.Close())
 		}
 	}
 }
