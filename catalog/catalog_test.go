@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 func open(t *testing.T) (*Catalog, string) {
@@ -169,7 +169,7 @@ func (noDelete) Delete(context.Context, string) error { return errBroken }
 func TestLetters(t *testing.T) {
 	ctx := t.Context()
 	onDisk, _ := open(t)
-	objects := &Catalog{store: stores.ForTable(objstore.NewMem(nil), objstore.Backoff{}), uri: "s3://bucket/lake", clock: onDisk.clock}
+	objects := &Catalog{store: tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{}), uri: "s3://bucket/lake", clock: onDisk.clock}
 	for _, c := range []*Catalog{onDisk, objects} {
 		must := func(err error) {
 			t.Helper()

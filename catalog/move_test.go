@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 // A breaking store fails once, at the change that left counts down to.
@@ -83,7 +83,7 @@ func TestObjectsMove(t *testing.T) {
 	}
 	for _, drop := range []bool{false, true} {
 		for broken, failed := 1, true; failed; broken++ {
-			s := stores.ForTable(objstore.NewMem(nil), objstore.Backoff{})
+			s := tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{})
 			c := &Catalog{store: s, uri: "s3://bucket/lake", clock: clock.NewFake(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC))}
 			tbl, err := deltalake.Create(ctx, deltalake.Sub(s, "gold/t"), deltalake.CreateOptions{Schema: schema})
 			must(err)

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 // Files of a dropped table stay for a while and go then, in a folder as in an object store. What
@@ -17,7 +17,7 @@ func TestEmptyTrash(t *testing.T) {
 	for _, lake := range []string{t.TempDir(), ""} {
 		c, err := Open(t.Context(), lake, now)
 		if lake == "" {
-			c, err = &Catalog{store: stores.ForTable(objstore.NewMem(nil), objstore.Backoff{}), clock: now}, nil
+			c, err = &Catalog{store: tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{}), clock: now}, nil
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	http "github.com/weirstream/weir/connectors/http/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -39,7 +40,7 @@ func takeWebhooks(in *http.Ingress, settings map[string]string, secrets *secret.
 		lake, err := secrets.Reveal(settings["lake.root"])
 		if err == nil {
 			in.Lake, in.Reveal = lake, secrets.RevealAll
-			err = in.Run(ctx)
+			err = in.Run(ctx, builtin.Openers())
 		}
 		if err != nil {
 			in.Log.Error("this node takes no webhooks", "error", err)
@@ -121,7 +122,7 @@ func (c *Cluster) publishDoors(ctx context.Context, doors []http.Door, had map[s
 	if err != nil {
 		return had, err
 	}
-	return http.PublishDoors(ctx, lake, doors, had)
+	return http.PublishDoors(ctx, builtin.Openers(), lake, doors, had)
 }
 
 // doors returns those that are to be open, and whether any job has or had one.

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -77,7 +78,7 @@ func (r rebuild) checkOutput(ctx context.Context, s *jobmanager.Submission, op *
 	if err != nil {
 		return err
 	}
-	return driver.Sink{}.CheckReplacing(ctx, env)
+	return driver.CheckReplacing(ctx, cloud.Open, env)
 }
 
 // checkInputs refuses a submission if one of its sources cannot give it all the rows that the pipeline has read.

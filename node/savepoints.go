@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
@@ -85,7 +86,7 @@ func (c *Cluster) withTarget(ctx context.Context, location string, f func(locati
 
 // CheckSavepointTarget returns an error unless CopySavepoint could write to a path or URL.
 func (c *Cluster) CheckSavepointTarget(ctx context.Context, to string) error {
-	return c.withTarget(ctx, to, func(to string) error { return savepoint.CheckTarget(ctx, to) })
+	return c.withTarget(ctx, to, func(to string) error { return savepoint.CheckTarget(ctx, builtin.Openers(), to) })
 }
 
 // CopySavepoint writes a savepoint or a retained checkpoint of a pipeline as a self-contained folder at an absolute
@@ -101,7 +102,7 @@ func (c *Cluster) CopySavepoint(ctx context.Context, pipeline dataflow.Pipeline,
 				return err
 			}
 			committed = from.Committed
-			return savepoint.Write(ctx, from, to)
+			return savepoint.Write(ctx, builtin.Openers(), from, to)
 		})
 	})
 	return committed, err
@@ -123,7 +124,7 @@ func (c *Cluster) ownCheckpoint(ctx context.Context, pipeline dataflow.Pipeline,
 // withSavepoint calls f with the checkpoint at a location outside the cluster's store.
 func (c *Cluster) withSavepoint(ctx context.Context, location string, f func(*checkpoint.Source) error) error {
 	return c.withLocation(ctx, location, func(location string) error {
-		from, err := savepoint.Open(ctx, location)
+		from, err := savepoint.Open(ctx, builtin.Openers(), location)
 		if errors.Is(err, objstore.ErrNotFound) && !savepoint.IsURL(location) {
 			return fmt.Errorf("%w; a path is one on the machine of the job manager that leads", err)
 		}

@@ -84,7 +84,7 @@ func (t StateTables) withTable(ctx context.Context, table, does string, need cat
 		if err := t.mayUse(ctx, table, does, need); err != nil {
 			return err
 		}
-		at, err := driver.Find(ctx, table, t.c.opts.Lake, nil)
+		at, err := driver.Find(ctx, cloud.Open, table, t.c.opts.Lake)
 		if err != nil {
 			return err
 		}

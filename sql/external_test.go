@@ -17,6 +17,7 @@ import (
 	files "github.com/weirstream/weir/connectors/files/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 // A world is a folder for files and, once it is needed, a broker with the topic events of two partitions.
@@ -30,7 +31,7 @@ func newWorld(t *testing.T) *world { return &world{t: t, dir: t.TempDir()} }
 
 func (o *world) options() Options {
 	return Options{Lake: filepath.Join(o.dir, "lake"), Threads: 1, External: External{
-		Connectors: spec.NewRegistry(kafka.Spec(), files.Spec(), delta.Spec()),
+		Connectors: spec.NewRegistry(kafka.Spec(), files.Spec(stores.Openers()), delta.Spec(stores.Openers())),
 		Settings: func(context.Context) (map[string]string, error) {
 			return map[string]string{"connections.kafka.default.bootstrap.servers": o.brokers}, nil
 		},

@@ -13,8 +13,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 // A value of VALUES is stored as it would be alone, whatever the other rows hold.
@@ -227,7 +227,7 @@ func TestCommitNeedsItsStagedFiles(t *testing.T) {
 // S3 tells times in seconds, so an object can change without a new size or time.
 func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 	s, ctx := begin(t, Options{Lake: t.TempDir()}), t.Context()
-	store := stores.ForTable(objstore.NewMem(nil), objstore.Backoff{})
+	store := tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{})
 	for _, text := range []string{"old", "new"} {
 		put := store.Put(ctx, "a.txt", []byte(text))
 		info, err := store.Stat(ctx, "a.txt")

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
-	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 )
 
@@ -126,7 +126,7 @@ func (s *server) connections(r *http.Request) (api.Connections, error) {
 		if at, err := filepath.Abs(root); err == nil && !strings.Contains(root, "://") && !secret.Refers(root) {
 			root = at
 		}
-		options, hiddenEndpoint := stores.PublicOptions(lake)
+		options, hiddenEndpoint := objstore.PublicOptions(lake)
 		list = append(list, api.Connection{
 			Kind: "lake", Name: "default", Root: root, Options: options.Encode(), HiddenEndpoint: hiddenEndpoint,
 		})

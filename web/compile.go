@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
@@ -51,7 +52,7 @@ func (s *server) compileJob(r *http.Request, in api.CompileRequest) (out api.Com
 
 // compileOptions returns the surroundings of a text that the caller of ctx has sent.
 func (s *server) compileOptions(ctx context.Context, params map[string]string) jobfile.Options {
-	o := jobfile.Options{Tables: sqljob.TablesOf(ctx, func(context.Context) (string, error) { return s.cluster.Lake() })}
+	o := jobfile.Options{Tables: sqljob.TablesOf(ctx, builtin.Openers(), func(context.Context) (string, error) { return s.cluster.Lake() })}
 	if p := s.Workspace.Project(); p != nil {
 		o = p.CompileOptions(o.Tables)
 	}

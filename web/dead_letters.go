@@ -199,7 +199,7 @@ func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, e
 		err = c.s.cluster.MayRead(ctx, path)
 	}
 	if err == nil {
-		path, err = driver.Find(ctx, path, root, nil)
+		path, err = driver.Find(ctx, cloud.Open, path, root)
 	}
 	if err != nil {
 		return nil, err

@@ -21,7 +21,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/secret"
 )
 
@@ -30,10 +29,10 @@ var epochFolder = regexp.MustCompile(`^(.*/)?(pipelines/[^/]+/epochs/[0-9]{20})$
 
 // Open returns the checkpoint at a location, which is a savepoint folder or the folder of an epoch in a checkpoint
 // store, or the manifest in either. Its store is read-only, and the caller closes it.
-func Open(ctx context.Context, location string) (*checkpoint.Source, error) {
+func Open(ctx context.Context, stores objstore.Openers, location string) (*checkpoint.Source, error) {
 	place, options := split(location)
 	folder := strings.TrimSuffix(strings.TrimRight(place, "/"), "/manifest.json")
-	from, err := open(ctx, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
+	from, err := open(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
 	if at := epochFolder.FindStringSubmatch(folder); at != nil && errors.Is(err, checkpoint.ErrNoFolder) {
 		root, key := at[1], at[2]
 		if !IsURL(location) {
@@ -41,7 +40,7 @@ func Open(ctx context.Context, location string) (*checkpoint.Source, error) {
 		} else if key, err = url.PathUnescape(key); err != nil {
 			return nil, failure(location, err)
 		}
-		from, err = open(ctx, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.SourceAt(ctx, key) })
+		from, err = open(ctx, stores, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.SourceAt(ctx, key) })
 	}
 	if errors.Is(err, checkpoint.ErrNoFolder) || errors.Is(err, objstore.ErrNotFound) {
 		err = fmt.Errorf("there is no savepoint: %w; name a folder that weir savepoint --to wrote, or the folder of an epoch inside its checkpoint store", err)
@@ -49,8 +48,8 @@ func Open(ctx context.Context, location string) (*checkpoint.Source, error) {
 	return from, failure(location, err)
 }
 
-func open(ctx context.Context, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
-	store, err := stores.Openers().OpenReadOnly(ctx, root)
+func open(ctx context.Context, stores objstore.Openers, root string, read func(checkpoint.Objects) (*checkpoint.Source, error)) (*checkpoint.Source, error) {
+	store, err := stores.OpenReadOnly(ctx, root)
 	if err != nil {
 		return nil, err
 	}
@@ -66,8 +65,8 @@ func objects(store objstore.Store) checkpoint.Objects {
 }
 
 // CheckTarget returns an error unless the folder at a location is empty and can be written.
-func CheckTarget(ctx context.Context, location string) error {
-	return withTarget(ctx, location, func(to checkpoint.Objects) error {
+func CheckTarget(ctx context.Context, stores objstore.Openers, location string) error {
+	return withTarget(ctx, stores, location, func(to checkpoint.Objects) error {
 		if err := to.CheckEmpty(ctx); err != nil {
 			return err
 		}
@@ -80,15 +79,15 @@ func CheckTarget(ctx context.Context, location string) error {
 }
 
 // Write writes a checkpoint as a savepoint folder at a location.
-func Write(ctx context.Context, from *checkpoint.Source, location string) error {
-	return withTarget(ctx, location, func(to checkpoint.Objects) error { return from.WriteFolder(ctx, to) })
+func Write(ctx context.Context, stores objstore.Openers, from *checkpoint.Source, location string) error {
+	return withTarget(ctx, stores, location, func(to checkpoint.Objects) error { return from.WriteFolder(ctx, to) })
 }
 
-func withTarget(ctx context.Context, location string, f func(checkpoint.Objects) error) error {
+func withTarget(ctx context.Context, stores objstore.Openers, location string, f func(checkpoint.Objects) error) error {
 	if strings.HasPrefix(strings.ToLower(location), "mem://") {
 		return errors.New("a savepoint in mem:// would be lost at once: name a folder or a bucket")
 	}
-	store, err := stores.Openers().Open(ctx, location)
+	store, err := stores.Open(ctx, location)
 	if err == nil {
 		err = errors.Join(f(objects(store)), store.Close())
 	}

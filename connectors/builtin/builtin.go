@@ -31,31 +31,31 @@ import (
 
 // Connectors returns Weir's own connectors. A new connector is one more line here.
 func Connectors() *spec.Registry {
-	logs := new(socket.Logs)
+	logs, openers := new(socket.Logs), Openers()
 	return spec.NewRegistry(
 		kafka.Spec(),
-		delta.Spec(),
-		files.Spec(),
+		delta.Spec(openers),
+		files.Spec(openers),
 		tail.Spec(),
-		http.Spec(),
-		http.WebhookSpec(),
+		http.Spec(openers),
+		http.WebhookSpec(openers),
 		socket.SyslogSpec(logs),
 		socket.LinesSpec(logs),
 		exec.Spec(logs),
-		redis.Spec(),
-		mqtt.Spec(),
-		flume.Spec(logs),
+		redis.Spec(openers),
+		mqtt.Spec(openers),
+		flume.Spec(openers, logs),
 		flume.KafkaSpec(),
-		http.OpenSearchSpec(),
-		postgres.Spec(),
-		mysql.Spec(),
+		http.OpenSearchSpec(openers),
+		postgres.Spec(openers),
+		mysql.Spec(openers),
 		console.Spec(),
 		console.BlackholeSpec(),
 		gen.DatagenSpec(),
 		gen.TimerSpec(),
 		gen.Spec(),
-		batch.Spec(),
-		view.Spec(),
+		batch.Spec(openers),
+		view.Spec(openers),
 	)
 }
 

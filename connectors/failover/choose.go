@@ -56,7 +56,7 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 	s = s.storedIn(env.Connector)
 	c := &chooser{chain: s, env: env, clock: clock.Wall()}
 	var err error
-	if c.box, err = outbox.OpenBox(ctx, env, folderSuffix); err != nil {
+	if c.box, err = outbox.OpenBox(ctx, s.connectors.LakeStores(), env, folderSuffix); err != nil {
 		return nil, err
 	}
 	for k := range s.sinks {

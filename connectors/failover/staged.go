@@ -120,7 +120,7 @@ func (s *chain) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (
 
 // writer returns one that makes objects of about the given size. It gets half of the quota, and the committer the rest.
 func (s *chain) writer(ctx context.Context, env spi.Env, objectBytes int64, pending int) (*writer, error) {
-	box, err := outbox.OpenBox(ctx, env, folderSuffix)
+	box, err := outbox.OpenBox(ctx, s.connectors.LakeStores(), env, folderSuffix)
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 // The settings of a process that say where rows wait for their sinks.
@@ -25,7 +26,7 @@ func Of(settings map[string]string) (*Key, error) {
 }
 
 // Outbox opens the store where rows wait for their sinks, below _outbox.
-func Outbox(ctx context.Context, settings map[string]string) (deltalake.Store, error) {
+func Outbox(ctx context.Context, stores objstore.Openers, settings map[string]string) (deltalake.Store, error) {
 	root := settings[DirSetting]
 	if root == "" {
 		root = settings["lake.root"]
@@ -37,7 +38,7 @@ func Outbox(ctx context.Context, settings map[string]string) (deltalake.Store, e
 	if err != nil {
 		return nil, err
 	}
-	store, err := cloud.Open(ctx, root)
+	store, err := tablestore.Open(ctx, stores, root)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -17,6 +18,9 @@ type Spec struct {
 	Kind   string // as a job's graph spells it, if that differs
 	Source *Source
 	Sink   *Sink
+
+	// LakeStores are the object stores that can hold the lake. Only the connector of the lake's tables sets them.
+	LakeStores objstore.Openers
 }
 
 // An Endpoint is what the descriptions of sources and sinks have in common.
@@ -97,6 +101,7 @@ func (e *Endpoint) Datasets(options map[string]string) (all []Dataset) {
 type Registry struct {
 	sources []*Source
 	sinks   []*Sink
+	stores  objstore.Openers
 }
 
 // NewRegistry returns a registry of connectors, in the order in which messages list them.
@@ -104,8 +109,11 @@ func NewRegistry(specs ...Spec) *Registry { return new(Registry).With(specs...) 
 
 // With returns a registry that has further connectors.
 func (r *Registry) With(specs ...Spec) *Registry {
-	out := &Registry{slices.Clone(r.sources), slices.Clone(r.sinks)}
+	out := &Registry{slices.Clone(r.sources), slices.Clone(r.sinks), r.stores}
 	for _, s := range specs {
+		if s.LakeStores != nil {
+			out.stores = s.LakeStores
+		}
 		if s.Source != nil {
 			source := *s.Source
 			source.Name, source.Kind = s.Name, cmp.Or(s.Kind, s.Name)
@@ -118,6 +126,15 @@ func (r *Registry) With(specs ...Spec) *Registry {
 		}
 	}
 	return out
+}
+
+// LakeStores returns the object stores through which lookups and failover sinks reach the lake. They are those of the
+// Delta connector. Without that connector, or with a nil registry, the lake must be a local folder.
+func (r *Registry) LakeStores() objstore.Openers {
+	if r == nil {
+		return nil
+	}
+	return r.stores
 }
 
 // Sources returns the sources that front ends offer.

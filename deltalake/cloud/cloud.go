@@ -10,14 +10,9 @@ package cloud
 
 import (
 	"context"
-	"fmt"
-	"net/url"
-	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
@@ -34,42 +29,5 @@ import (
 // from the environment that AWS's, Google's and Azure's own tools read, where the
 // query has none. It makes no request. Other schemes are refused by name.
 func Open(ctx context.Context, uri string) (deltalake.Store, error) {
-	if rest, ok := strings.CutPrefix(uri, "file:"); ok && strings.HasPrefix(rest, "/") {
-		path := filePath(rest)
-		if path == "" {
-			return nil, fmt.Errorf("deltalake/cloud: %s names a host or a path that is not absolute, write file:///path", uri)
-		}
-		return deltalake.NewFolderStore(filepath.FromSlash(path)), nil
-	}
-	scheme, _, ok := strings.Cut(uri, "://")
-	if !ok {
-		return deltalake.NewFolderStore(uri), nil
-	}
-	openers := stores.Openers()
-	if openers[scheme] == nil {
-		return nil, fmt.Errorf("deltalake/cloud: scheme %q of %s is not supported, use a path, file://, s3://, gs://, az://, abfss:// or hdfs://", scheme, uri)
-	}
-	s, err := openers.Open(ctx, uri)
-	if err != nil {
-		return nil, fmt.Errorf("deltalake/cloud: %w", err)
-	}
-	return stores.ForTable(s, objstore.Backoff{}), nil
-}
-
-// filePath is the folder that a file URI without its scheme names, "" when that is on
-// another host. Escapes are undone, unless a folder has the very name: Hadoop's tools
-// do not escape.
-func filePath(rest string) string {
-	path := rest
-	if host, ok := strings.CutPrefix(rest, "//"); ok {
-		if path = strings.TrimPrefix(host, "localhost"); !strings.HasPrefix(path, "/") {
-			return ""
-		}
-	}
-	if plain, err := url.PathUnescape(path); err == nil && plain != path {
-		if _, err := os.Stat(filepath.FromSlash(path)); err != nil {
-			return plain
-		}
-	}
-	return path
+	return tablestore.Open(ctx, stores.Openers(), uri)
 }

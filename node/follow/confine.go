@@ -24,7 +24,7 @@ import (
 // the lake that they may read, and topics of named connections. The error is an *api.Error.
 func Compile(ctx context.Context, req api.FollowRequest, access node.LakeAccess) (*sqljob.Job, error) {
 	access.OnlyLake = true
-	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, func(context.Context) (string, error) { return access.Lake, nil })}
+	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, builtin.Openers(), func(context.Context) (string, error) { return access.Lake, nil })}
 	tables.mayRead = func(name string) error { return access.MayRead(ctx, name) }
 	job, err := sqljob.Compile(ctx, "query", []byte(req.Statements), sqljob.Options{Connectors: builtin.Connectors(), Tables: tables, Dialect: req.Dialect})
 	if faults, ok := errors.AsType[flow.Faults](err); ok {

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
 	console "github.com/weirstream/weir/connectors/console/driver"
 	delta "github.com/weirstream/weir/connectors/delta/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
@@ -45,7 +46,7 @@ func Events(ctx context.Context, job *sqljob.Job, o Options, send func(api.Query
 
 // connectors returns the only ones that such a job has. None of them writes.
 func connectors(to *browse.ChangeBatcher) *spec.Registry {
-	topics, tables, out := kafka.Spec(), delta.Spec(), console.Spec()
+	topics, tables, out := kafka.Spec(), delta.Spec(builtin.Openers()), console.Spec()
 	declare := topics.Source.Declare
 	topics.Source.Declare = func(in *spec.Input) {
 		declare(in)

@@ -89,7 +89,7 @@ func Read(ctx context.Context, path string, params map[string]string, lake sqljo
 	if err != nil {
 		return nil, err
 	}
-	return Compile(ctx, path, text, Options{Functions: functions, Params: params, Tables: sqljob.TablesOf(ctx, lake)})
+	return Compile(ctx, path, text, Options{Functions: functions, Params: params, Tables: sqljob.TablesOf(ctx, builtin.Openers(), lake)})
 }
 
 // Options are what a file needs from its surroundings.

@@ -12,9 +12,10 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -40,7 +41,7 @@ var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
 func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
 	sql := strings.TrimPrefix(string(text), "\ufeff")
 	if o.Tables == nil {
-		o.Tables = TablesOf(ctx, o.Lake)
+		o.Tables = TablesOf(ctx, o.Connectors.LakeStores(), o.Lake)
 	}
 	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: o.Tables, Params: o.Params, Library: o.Library})
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
@@ -81,11 +82,14 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 }
 
 // TablesOf returns what finds the tables that a lake has.
-func TablesOf(ctx context.Context, root Lake) streaming.Lake { return lake{ctx, root} }
+func TablesOf(ctx context.Context, stores objstore.Openers, root Lake) streaming.Lake {
+	return lake{ctx, tablestore.NewOpener(stores), root}
+}
 
 // lake implements streaming.Lake.
 type lake struct {
 	ctx  context.Context
+	open tablestore.Opener
 	root Lake
 }
 
@@ -94,11 +98,11 @@ func (l lake) Table(name string) (*streaming.LakeTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	at, err := driver.Find(l.ctx, name, root, nil)
+	at, err := driver.Find(l.ctx, l.open, name, root)
 	if err != nil {
 		return nil, err
 	}
-	store, err := cloud.Open(l.ctx, at)
+	store, err := l.open(l.ctx, at)
 	if err != nil {
 		return nil, err
 	}

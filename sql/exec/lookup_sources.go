@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/intake"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
@@ -58,11 +58,7 @@ func (b *builder) finder(step string, op plan.Lookup) finder {
 	}
 	open, name := fileRows, op.File
 	if op.Table != "" {
-		lake := b.Lake
-		name = op.Table
-		open = func(ctx context.Context, name string) iter.Seq2[*column.Batch, error] {
-			return tableRows(ctx, lake, name)
-		}
+		open, name = b.lakeTables().rows, op.Table
 	}
 	return whole(op.Keep, func(ctx context.Context) (map[string]*Row, error) {
 		all, err := index(open(ctx, name), op.Key, wanted, read)
@@ -115,19 +111,29 @@ func fileRows(ctx context.Context, name string) iter.Seq2[*column.Batch, error] 
 	return src.Rows(ctx)
 }
 
-func tableRows(ctx context.Context, lake, name string) iter.Seq2[*column.Batch, error] {
-	s, err := latestVersion(ctx, lake, name)
+// lakeTables reads the tables that lookups name.
+type lakeTables struct {
+	root string
+	open tablestore.Opener
+}
+
+func (b *builder) lakeTables() lakeTables {
+	return lakeTables{root: b.Lake, open: tablestore.NewOpener(b.Connectors.LakeStores())}
+}
+
+func (l lakeTables) rows(ctx context.Context, name string) iter.Seq2[*column.Batch, error] {
+	s, err := l.latestVersion(ctx, name)
 	if err != nil {
 		return func(yield func(*column.Batch, error) bool) { yield(nil, err) }
 	}
 	return s.Scan(ctx, deltalake.ScanOptions{})
 }
 
-func latestVersion(ctx context.Context, lake, name string) (*deltalake.Snapshot, error) {
-	uri, err := driver.Find(ctx, name, lake, nil)
+func (l lakeTables) latestVersion(ctx context.Context, name string) (*deltalake.Snapshot, error) {
+	uri, err := driver.Find(ctx, l.open, name, l.root)
 	var store deltalake.Store
 	if err == nil {
-		store, err = cloud.Open(ctx, uri)
+		store, err = l.open(ctx, uri)
 	}
 	var t *deltalake.Table
 	if err == nil {

@@ -61,7 +61,7 @@ type loadedTable struct {
 // A tableLoader loads a Delta table once for all subtasks of a process.
 type tableLoader struct {
 	plan.LookupTable
-	lake  string
+	lake  lakeTables
 	side  *joinSide
 	above batchFunc
 	clock clock.Clock
@@ -81,7 +81,7 @@ func (l *tableLoader) load(ctx context.Context) (*loadedTable, error) {
 	if l.table != nil && l.clock.Monotonic()-l.loadedAt < l.shared() {
 		return l.table, nil
 	}
-	latest, err := latestVersion(ctx, l.lake, l.Table)
+	latest, err := l.lake.latestVersion(ctx, l.Table)
 	if err != nil {
 		return nil, fmt.Errorf("the lookup table %s: %w", l.Table, err)
 	}
@@ -163,7 +163,7 @@ func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable
 	if op.Residual != nil && err == nil {
 		j.residual, err = compile(op.Residual, n.Schema)
 	}
-	loader := &tableLoader{LookupTable: table, lake: b.Lake, side: m.right, above: above, clock: clock.Wall()}
+	loader := &tableLoader{LookupTable: table, lake: b.lakeTables(), side: m.right, above: above, clock: clock.Wall()}
 	return stream.ProcessFresh(rows, n.Name, loader.load, table.Keep-loader.shared(), func(out stream.Emitter[Row], t *loadedTable, rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			made, lefts, err := j.join(t, run)

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/secret"
@@ -182,7 +183,7 @@ func readState[T any](ctx context.Context, c *client.Conn, job string, req api.S
 		return &got, client.OrTooOld(err)
 	}
 	err = withRevealed(job, func(location string) error {
-		from, err := savepoint.Open(ctx, location)
+		from, err := savepoint.Open(ctx, builtin.Openers(), location)
 		if err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/jobfile"
@@ -68,7 +69,7 @@ func tableOf(ctx context.Context, c *client.Conn, path string) (*deltalake.Table
 			return nil, err
 		}
 	}
-	uri, err := driver.Find(ctx, path, root, nil)
+	uri, err := driver.Find(ctx, cloud.Open, path, root)
 	if err != nil {
 		return nil, err
 	}

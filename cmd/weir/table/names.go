@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -64,5 +65,5 @@ func locate(cmd *cobra.Command, root, name string) (string, error) {
 			return catalog.Reach(root, e.Location), nil
 		}
 	}
-	return driver.Find(ctx, name, root, nil)
+	return driver.Find(ctx, cloud.Open, name, root)
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
-	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 // ClusterLake returns the lake that a cluster's jobs use, ready to be opened on this machine. Unlike in Lake, a
@@ -38,11 +38,11 @@ func (t *Target) locate(ctx context.Context, lake api.Connection) (string, error
 			root = known
 		}
 	}
-	own, ownHidden := stores.PublicOptions(root)
+	own, ownHidden := objstore.PublicOptions(root)
 	if !strings.Contains(root, "://") || own.Has("endpoint") || ownHidden {
 		return root, nil
 	}
-	options, _ := stores.PublicOptions("?" + lake.Options)
+	options, _ := objstore.PublicOptions("?" + lake.Options)
 	for name := range own {
 		options.Del(name)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -22,7 +23,9 @@ const (
 )
 
 // Sink is the spi.SinkDriver of kind "batch". The zero value is ready to use.
-type Sink struct{}
+type Sink struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 // Check refuses unknown options and wrong types.
 func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
@@ -31,31 +34,32 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := option.Read(who, options, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}
-	return outbox.Open(ctx, who, string(env.Operator), env, o)
+	return outbox.Open(ctx, s.Stores, who, string(env.Operator), env, o)
 }
 
 // OpenCommitter opens what calls the function.
-func (Sink) OpenCommitter(_ context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(_ context.Context, env spi.Env) (spi.Committer, error) {
 	call, err := called.Of(env.Hooks)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}
-	return &committer{env, call}, nil
+	return &committer{env, s.Stores, call}, nil
 }
 
 type committer struct {
-	env  spi.Env
-	call func(context.Context, called.Batch) error
+	env    spi.Env
+	stores objstore.Openers
+	call   func(context.Context, called.Batch) error
 }
 
 // Commit calls the function with the rows of an epoch, unless it has taken them.
 func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
-	waiting, err := outbox.EpochOf(ctx, who, c.env, handles)
+	waiting, err := outbox.EpochOf(ctx, c.stores, who, c.env, handles)
 	if err != nil {
 		return "", err
 	}

@@ -14,7 +14,8 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -138,6 +139,8 @@ func (c *committer) checkPrepared(ctx context.Context, tx deltalake.Commit, prep
 // mirrorBindings are the tables that a mirror has committed to, by their names in the database. It is safe for
 // concurrent use.
 type mirrorBindings struct {
+	stores objstore.Openers
+
 	mu       sync.Mutex
 	tables   map[string]*binding
 	prepared map[dataflow.Epoch][]string // tables that each unfinished epoch changes
@@ -169,7 +172,7 @@ func (m *mirrorBindings) prepare(env spi.Env, epoch dataflow.Epoch, portions []p
 	m.mu.Unlock()
 	seen := map[string]deltalake.Fingerprint{}
 	for name := range changed {
-		if f, err := mirroredFingerprint(env, name); err == nil { // else the older fingerprint stays
+		if f, err := mirroredFingerprint(m.stores, env, name); err == nil { // else the older fingerprint stays
 			seen[name] = f
 		}
 	}
@@ -193,14 +196,14 @@ func (m *mirrorBindings) prepare(env spi.Env, epoch dataflow.Epoch, portions []p
 	return maps.Clone(m.tables)
 }
 
-func mirroredFingerprint(env spi.Env, name string) (deltalake.Fingerprint, error) {
+func mirroredFingerprint(stores objstore.Openers, env spi.Env, name string) (deltalake.Fingerprint, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), identityTimeout)
 	defer cancel()
-	at, err := mirroredAt(ctx, env, name)
+	at, err := mirroredAt(ctx, stores, env, name)
 	if err != nil {
 		return deltalake.Fingerprint{}, err
 	}
-	store, err := cloud.Open(ctx, at)
+	store, err := tablestore.Open(ctx, stores, at)
 	if err != nil {
 		return deltalake.Fingerprint{}, err
 	}

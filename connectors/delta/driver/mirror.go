@@ -16,9 +16,11 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -33,7 +35,8 @@ const (
 // What becomes of rows waits in the lake until its checkpoint is complete (docs/format/outbox.md), and longer while
 // what was copied is no state of the database yet. The commit sums it up, one version for each table that changed.
 type Mirror struct {
-	Clock clock.Clock // of compactions; nil: the wall clock
+	Stores objstore.Openers // can hold the tables and the outbox, besides local folders
+	Clock  clock.Clock      // of compactions; nil: the wall clock
 }
 
 // Check refuses unknown options, and paths that cannot be resolved.
@@ -97,11 +100,11 @@ func (g *gathering) encode() (text []byte, err error) {
 }
 
 // OpenWriter opens the outbox.
-func (Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
+func (s Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
 	if !codec.IsRow(env.Elem) || env.Parallelism != 1 {
 		return nil, fmt.Errorf("%s: it takes the rows of a database's tables from one subtask, not %v from %d", mirrorWho, env.Elem, env.Parallelism)
 	}
-	w := &mirrorWriter{env: env}
+	w := &mirrorWriter{env: env, bound: mirrorBindings{stores: s.Stores}}
 	if text := restored[0]; len(text) > 0 {
 		if err := json.Unmarshal(text, &w.state); err != nil {
 			return nil, fmt.Errorf("%s: restored state is damaged: %w", mirrorWho, err)
@@ -109,7 +112,7 @@ func (Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	}
 	w.bound.tables, w.bound.prepared, w.bound.changed = map[string]*binding{}, map[dataflow.Epoch][]string{}, map[string]bool{}
 	maps.Copy(w.bound.tables, w.state.Tables)
-	box, err := outbox.OpenBox(ctx, env, "")
+	box, err := outbox.OpenBox(ctx, s.Stores, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
@@ -255,7 +258,7 @@ func batchesOf(ctx context.Context, store deltalake.Store, p portion, each func(
 }
 
 // mirroredAt returns where a table of the database is kept.
-func mirroredAt(ctx context.Context, env spi.Env, table string) (string, error) {
+func mirroredAt(ctx context.Context, stores objstore.Openers, env spi.Env, table string) (string, error) {
 	name := strings.ReplaceAll(env.Connector.Options["path"], "{table}", table)
-	return Find(ctx, name, env.Settings["lake.root"], nil)
+	return Find(ctx, tablestore.NewOpener(stores), name, env.Settings["lake.root"])
 }

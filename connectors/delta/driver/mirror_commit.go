@@ -13,10 +13,11 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -25,6 +26,7 @@ type mirror struct {
 	env    spi.Env
 	app    string
 	box    *outbox.Box
+	stores objstore.Openers
 	clock  clock.Clock
 	tables map[string]*kept
 }
@@ -39,11 +41,14 @@ type kept struct {
 
 // OpenCommitter opens the outbox. Tables are opened when they change.
 func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	box, err := outbox.OpenBox(ctx, env, "")
+	box, err := outbox.OpenBox(ctx, s.Stores, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
-	return &mirror{env: env, app: appID(env), box: box, clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{}}, nil
+	return &mirror{
+		env: env, app: appID(env), box: box, stores: s.Stores,
+		clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{},
+	}, nil
 }
 
 // Check has nothing to compare: what is done again changes nothing.
@@ -103,10 +108,10 @@ func (m *mirror) open(ctx context.Context, name string) (*kept, error) {
 	}
 	k := &kept{}
 	var err error
-	if k.path, err = mirroredAt(ctx, m.env, name); err != nil {
+	if k.path, err = mirroredAt(ctx, m.stores, m.env, name); err != nil {
 		return nil, err
 	}
-	if k.store, err = cloud.Open(ctx, k.path); err != nil {
+	if k.store, err = tablestore.Open(ctx, m.stores, k.path); err != nil {
 		return nil, err
 	}
 	m.tables[name] = k

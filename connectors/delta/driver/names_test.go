@@ -26,11 +26,11 @@ func TestFind(t *testing.T) {
 		"orders": "orders", "bronze/orders": "bronze/orders", "bronze.orders": "bronze/orders", "a.b.c": "a/b/c", "default.orders": "orders",
 		"bronze.old": "bronze.old", "bronze.both": "bronze.both", "bronze/v1.5": "bronze/v1.5", ".orders": ".orders", "a..b": "a..b",
 	} {
-		if got, err := Find(t.Context(), path, lake, nil); err != nil || got != filepath.Join(lake, want) {
+		if got, err := Find(t.Context(), nil, path, lake); err != nil || got != filepath.Join(lake, want) {
 			t.Errorf("%s is %s, %v: want %s", path, got, err, want)
 		}
 	}
-	if got, err := Find(t.Context(), "s3://bucket/bronze.orders", lake, nil); err != nil || got != "s3://bucket/bronze.orders" {
+	if got, err := Find(t.Context(), nil, "s3://bucket/bronze.orders", lake); err != nil || got != "s3://bucket/bronze.orders" {
 		t.Errorf("a URL is %s, %v", got, err)
 	}
 }

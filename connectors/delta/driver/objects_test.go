@@ -13,8 +13,9 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -28,7 +29,7 @@ func TestObjects(t *testing.T) {
 		faulty := objstore.NewFaulty(mem, objstore.FaultyOptions{Rand: rnd, Odds: map[objstore.Fault]float64{objstore.LostAfter: 0.1, objstore.LostBefore: 0.1, objstore.Late: 0.05, objstore.Conflict: 0.1, objstore.Throttle: 0.1, objstore.Truncate: 0.1}})
 		wait := objstore.Backoff{Tries: 50, Sleep: func(context.Context, time.Duration) error { return nil }}
 		sink := Sink{Store: func(context.Context, string) (deltalake.Store, error) {
-			return stores.ForTable(faulty, wait), nil
+			return tablestore.Adapt(faulty, wait), nil
 		}}
 		s := newStage(t)
 		e := env[purchase](s, 0, 1, "path", "mem://t")
@@ -58,7 +59,7 @@ func TestObjects(t *testing.T) {
 		}
 		w.Close()
 		c.Close()
-		tbl, err := deltalake.Open(context.Background(), stores.ForTable(mem, wait), deltalake.TableOptions{})
+		tbl, err := deltalake.Open(context.Background(), tablestore.Adapt(mem, wait), deltalake.TableOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -94,7 +95,7 @@ func TestRealS3(t *testing.T) {
 	s := newStage(t)
 	e := env[purchase](s, 0, 1, "partition_by", "day")
 	e.Settings["lake.root"] = "s3://" + bucket + "/lake?endpoint=" + os.Getenv("WEIR_S3_ENDPOINT") + "&region=us-east-1"
-	sink := Sink{}
+	sink := Sink{Store: cloud.Open}
 	w, err := sink.OpenWriter(context.Background(), e, nil)
 	if err != nil {
 		t.Fatal(err)

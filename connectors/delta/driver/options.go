@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 )
 
 const who = "delta sink"
@@ -166,16 +166,13 @@ var sqlName = regexp.MustCompile(`^[^./\\:]+(\.[^./\\:]+)+$`)
 func IsName(path string) bool { return sqlName.MatchString(path) }
 
 // Find is Locate for paths that may be names as in SQL, where bronze.orders is the folder bronze/orders. A table
-// whose own folder is called bronze.orders stays that one. open is cloud.Open where it is nil.
-func Find(ctx context.Context, path, root string, open func(ctx context.Context, uri string) (deltalake.Store, error)) (string, error) {
+// whose own folder is called bronze.orders stays that one.
+func Find(ctx context.Context, open tablestore.Opener, path, root string) (string, error) {
 	at, err := Locate(path, root)
 	if err != nil || !IsName(path) {
 		return at, err
 	}
-	if open == nil {
-		open = cloud.Open
-	}
-	store, err := open(ctx, at)
+	store, err := open.Open(ctx, at)
 	if err != nil {
 		return "", err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -61,10 +62,11 @@ func EndReplacing(c dataflow.Connector) *dataflow.Connector {
 }
 
 // CheckReplacing returns why a sink could not replace the rows of its table, or nil. env has no row type.
-func (s Sink) CheckReplacing(ctx context.Context, env spi.Env) error {
+func CheckReplacing(ctx context.Context, open tablestore.Opener, env spi.Env) error {
+	s := Sink{Store: open}
 	cfg, err := read(env.Connector, env.Settings)
 	if err == nil {
-		cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store)
+		cfg.location, err = Find(ctx, s.Store, string(cfg.path), env.Settings["lake.root"])
 	}
 	if err != nil {
 		return err

@@ -90,7 +90,7 @@ func TestARebuildReplacesTheRowsOnce(t *testing.T) {
 func TestARebuildOfAnAppendOnlyTableIsRefused(t *testing.T) {
 	s := newStage(t)
 	e := env[purchase](s, 0, 1, "delta.appendOnly", "true")
-	ok(t, s.sink().CheckReplacing(t.Context(), e)) // there is no table yet
+	ok(t, CheckReplacing(t.Context(), s.sink().Store, e)) // there is no table yet
 	s.writer(e, nil)
-	expect(t, s.sink().CheckReplacing(t.Context(), e), "delta.appendOnly is true")
+	expect(t, CheckReplacing(t.Context(), s.sink().Store, e), "delta.appendOnly is true")
 }

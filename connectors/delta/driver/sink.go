@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -24,8 +24,8 @@ const (
 
 // Sink is the spi.SinkDriver of kind "delta".
 type Sink struct {
-	Store func(ctx context.Context, location string) (deltalake.Store, error) // opens a table's store; cloud.Open
-	Clock clock.Clock                                                         // of compactions; the wall clock
+	Store tablestore.Opener // opens a table's store; nil opens only local folders
+	Clock clock.Clock       // of compactions; the wall clock
 }
 
 func (s Sink) clock() clock.Clock {
@@ -43,11 +43,7 @@ func (s Sink) Check(c dataflow.Connector, settings map[string]string) error {
 
 // store opens the store at the declared place.
 func (s Sink) store(ctx context.Context, cfg *config) (deltalake.Store, error) {
-	open := s.Store
-	if open == nil {
-		open = cloud.Open
-	}
-	st, err := open(ctx, cfg.location)
+	st, err := s.Store.Open(ctx, cfg.location)
 	if err != nil {
 		return nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}
@@ -75,7 +71,7 @@ func (s Sink) declared(ctx context.Context, env spi.Env) (*config, []rowtype.Col
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}
-	if cfg.location, err = Find(ctx, string(cfg.path), env.Settings["lake.root"], s.Store); err != nil {
+	if cfg.location, err = Find(ctx, s.Store, string(cfg.path), env.Settings["lake.root"]); err != nil {
 		return nil, nil, nil, fmt.Errorf("%s: table %q: %w", who, cfg.path, err)
 	}
 	store, err := s.store(ctx, cfg)

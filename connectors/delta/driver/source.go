@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -35,8 +35,8 @@ const (
 // What is committed later is read by one of them, in the order of the commits: else no
 // subtask could tell whether another one has rows of an earlier time still to come.
 type Source struct {
-	Store func(ctx context.Context, location string) (deltalake.Store, error) // opens a table's store; cloud.Open
-	Clock clock.Clock                                                         // of looks for new commits; nil: the wall clock
+	Store tablestore.Opener // opens a table's store; nil opens only local folders
+	Clock clock.Clock       // of looks for new commits; nil: the wall clock
 }
 
 // reading is a checked declaration.
@@ -191,14 +191,11 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 // openStore finds the table of a declaration, and notes its location there.
 func (s Source) openStore(ctx context.Context, cfg *reading, settings map[string]string) (deltalake.Store, error) {
 	var err error
-	cfg.location, err = Find(ctx, string(cfg.path), settings["lake.root"], s.Store)
+	cfg.location, err = Find(ctx, s.Store, string(cfg.path), settings["lake.root"])
 	if err != nil {
 		return nil, err
 	}
-	if s.Store != nil {
-		return s.Store(ctx, cfg.location)
-	}
-	return cloud.Open(ctx, cfg.location)
+	return s.Store.Open(ctx, cfg.location)
 }
 
 // fit refuses rows whose columns the table does not have.

@@ -9,19 +9,23 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Spec describes the Delta connector.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
+	open := tablestore.NewOpener(stores)
 	return spec.Spec{
-		Name: delta.Kind,
+		Name:       delta.Kind,
+		LakeStores: stores,
 		Source: &spec.Source{
 			Endpoint: spec.Endpoint{
 				Doc: "rows of a Delta table: those that it has, then those that are appended", Options: sourceOptions,
 				ExactlyOnce: true, Guarantee: "checkpoints hold the version of the table and the row",
 			},
-			Driver: Source{}, Declare: declareSource, Metadata: metadata,
+			Driver: Source{Store: open}, Declare: declareSource, Metadata: metadata,
 			Bounded: true, Replayable: true, Deletes: true, Columnar: true, Versioned: true, RecordTime: true,
 			Preview: &spec.Preview{Doc: "rows of the table's newest version", Adapt: adaptForPreview},
 		},
@@ -30,14 +34,15 @@ func Spec() spec.Spec {
 				Doc: "a Delta table, exactly once; it is created if it does not exist", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "each checkpoint commits one table version, which records the checkpoint's number",
 			},
-			Driver: Sink{}, Declare: declareSink, Typed: true, Deletes: true, Remote: true, BindsTable: true, KeyOption: "key", AddColumnsOption: "add_columns",
+			Driver: Sink{Store: open}, Declare: declareSink,
+			Typed: true, Deletes: true, Remote: true, BindsTable: true, KeyOption: "key", AddColumnsOption: "add_columns",
 			TakesUntyped: takesNewFields,
 			Mirror: &spec.Sink{
 				Endpoint: spec.Endpoint{
 					Name: delta.Kind, Kind: delta.MirrorKind, Options: mirrorOptions,
 					ExactlyOnce: true, Guarantee: "each checkpoint is a state that the database had, and one version of each table that changed since the last",
 				},
-				Driver: Mirror{}, Declare: declareMirror, Deletes: true,
+				Driver: Mirror{Stores: stores}, Declare: declareMirror, Deletes: true,
 			},
 		},
 	}

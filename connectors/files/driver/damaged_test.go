@@ -29,7 +29,7 @@ func TestDamagedFileIsNotDeleted(t *testing.T) {
 
 func TestMistakenSinkPaths(t *testing.T) {
 	for path, want := range map[string]string{"hdfs:/node/x": "two slashes", "s3:/b": "two slashes", "out/%Y-%m": "option folder"} {
-		if err := (Sink{}).checkPath(path); err == nil || !strings.Contains(err.Error(), want) {
+		if err := testStores(nil).checkPath(path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/glob"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -87,7 +88,7 @@ func (s *stage) await() {
 
 func (s *stage) open(env spi.Env, restored []dataflow.SplitState) spi.Reader {
 	s.t.Helper()
-	r, err := Source{}.Open(context.Background(), env, restored, nil)
+	r, err := Source{Stores: stores.Openers()}.Open(context.Background(), env, restored, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}

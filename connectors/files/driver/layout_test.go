@@ -65,7 +65,7 @@ func TestLayoutMistakes(t *testing.T) {
 	} {
 		values := spec.Values{"path": {"out"}}
 		values[o[0]] = o[1:]
-		if _, err := Spec().Sink.Open(values, spec.Rows{Schema: schema}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := Spec(nil).Sink.Open(values, spec.Rows{Schema: schema}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %s", o, err, want)
 		}
 	}

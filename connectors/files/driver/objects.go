@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 )
 
 // objects is the disk of an object store. Its names are paths within the bucket, or URLs without options.
@@ -40,13 +39,14 @@ type renamer interface {
 }
 
 // newObjects returns the store that holds what a URL names or matches, and the URL's path. It makes no connection.
-func newObjects(location string) (*objects, string) {
+func newObjects(stores objstore.Openers, location string) (*objects, string) {
 	place, _, _ := strings.Cut(location, "?")
 	scheme, rest, _ := strings.Cut(place, "://")
 	host, at, _ := strings.Cut(rest, "/")
 	at = "/" + at
 	fixed := at[:strings.IndexAny(at+"*", "*[")]
-	o := &objects{base: scheme + "://" + host, root: fixed[:strings.LastIndexByte(fixed, '/')+1], options: location[len(place):], openers: stores.Openers()}
+	o := &objects{base: scheme + "://" + host, root: fixed[:strings.LastIndexByte(fixed, '/')+1], openers: stores}
+	o.options = location[len(place):]
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	return o, at
 }

@@ -27,7 +27,7 @@ import (
 // testPlace runs the sink, copies of whole files and each value of after in an empty folder of a store or a server.
 func testPlace(t *testing.T, folder, query string, account filesdecl.FTPAccount) {
 	login := filesdecl.FTP(account)
-	cfg := must(Sink{}.read(dataflow.Connector{Format: "json", Options: filesdecl.Sink(folder+query, "json", login).Options}))
+	cfg := must(testStores(nil).read(dataflow.Connector{Format: "json", Options: filesdecl.Sink(folder+query, "json", login).Options}))
 	defer cfg.close()
 	download := func(sub string) string {
 		dir := t.TempDir()

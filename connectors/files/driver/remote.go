@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/ftp"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/sftp"
 )
 
@@ -42,10 +43,12 @@ type remote struct {
 }
 
 // diskOf returns where a path leads, and the path there. It makes no connection.
-func diskOf(o option.Set) (disk, string, error) { return diskAt(o, "path", "") }
+func diskOf(stores objstore.Openers, o option.Set) (disk, string, error) {
+	return diskAt(stores, o, "path", "")
+}
 
 // diskAt is diskOf for a path and an account whose options have other names.
-func diskAt(o option.Set, option, prefix string) (disk, string, error) {
+func diskAt(stores objstore.Openers, o option.Set, option, prefix string) (disk, string, error) {
 	name := o.Text(option)
 	user, host, at, far, err := filesdecl.ServerPath(name)
 	scheme, _, _ := strings.Cut(name, "://")
@@ -53,7 +56,7 @@ func diskAt(o option.Set, option, prefix string) (disk, string, error) {
 	case err != nil || dataflow.CheckLocalPath(name) == nil:
 		return local{}, name, err
 	case !far:
-		store, at := newObjects(name)
+		store, at := newObjects(stores, name)
 		return store, at, nil
 	case scheme != "sftp":
 		s := ftp.New(ftp.Options{Address: host, User: user, Password: o.Secret(prefix + "password"), TLS: scheme == "ftps", Implicit: o.Switch(prefix + "implicit_tls"), CAFile: o.Text(prefix + "ca_file")})

@@ -69,7 +69,7 @@ type sinkJob struct {
 
 func newSinkJob(t *testing.T, to stream.Sink) *sinkJob {
 	check(t, to.Err)
-	j := &sinkJob{stage: newStage(t), to: to, now: 1, elem: reflect.TypeFor[visitRow]()}
+	j := &sinkJob{stage: newStage(t), sink: testStores(new(atomic.Bool)), to: to, now: 1, elem: reflect.TypeFor[visitRow]()}
 	t.Cleanup(j.kill)
 	return j
 }
@@ -192,7 +192,7 @@ func testStores(crash *atomic.Bool) Sink {
 		return crashingStore{folder(u), crash}, nil
 	}
 	all["renames"] = func(_ context.Context, u *url.URL) (objstore.Store, error) { return renamingStore{folder(u)}, nil }
-	return Sink{&all}
+	return Sink{Stores: all}
 }
 
 // survivesKills aborts checkpoints, interrupts commits and rescales at random. It reports whether each row is then in

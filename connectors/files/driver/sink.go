@@ -28,7 +28,7 @@ const (
 
 // Sink is the spi.SinkDriver of kind "files". The zero value is ready to use.
 type Sink struct {
-	openers *objstore.Openers // nil: all stores that Weir has
+	Stores objstore.Openers // the object stores that a path may name
 }
 
 // Check refuses unknown options and wrong types.

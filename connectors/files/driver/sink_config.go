@@ -22,7 +22,6 @@ import (
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -80,33 +79,26 @@ func (s Sink) readIn(env spi.Env) (*sinkConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.disk, cfg.folder, err = diskOf(o.In(env))
+	cfg.disk, cfg.folder, err = diskOf(s.Stores, o.In(env))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", sinkWho, err)
 	}
 	if store, ok := cfg.disk.(*objects); ok {
 		cfg.folder = path.Clean(cfg.folder)
-		store.root, store.openers = withSlash(cfg.folder), s.stores()
+		store.root = withSlash(cfg.folder)
 	}
-	cfg.from, _, err = diskAt(o.In(env), "from", "from_")
+	cfg.from, _, err = diskAt(s.Stores, o.In(env), "from", "from_")
 	if err != nil {
 		return nil, fmt.Errorf("%s: option \"from\": %w", sinkWho, err)
 	}
 	return cfg, nil
 }
 
-func (s Sink) stores() objstore.Openers {
-	if s.openers != nil {
-		return *s.openers
-	}
-	return stores.Openers()
-}
-
 func (s Sink) checkPath(location string) error {
 	if err := filesdecl.CheckSinkPath(location); err != nil {
 		return err
 	}
-	known := append(slices.Sorted(maps.Keys(s.stores())), "file", "sftp", "ftp", "ftps")
+	known := append(slices.Sorted(maps.Keys(s.Stores)), "file", "sftp", "ftp", "ftps")
 	if scheme, rest, found := strings.Cut(location, ":/"); found && slices.Contains(known, scheme) && !strings.HasPrefix(rest, "/") {
 		return fmt.Errorf("a URL has two slashes after its scheme: write %s://", scheme)
 	}

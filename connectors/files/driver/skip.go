@@ -15,19 +15,19 @@ import (
 // and editors show. A record that spans lines is skipped as a whole by any of them.
 
 // ListSplits implements spi.Skipper.
-func (Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err error) {
+func (s Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err error) {
 	o, err := option.Read(sourceWho, sourceOptions, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
 	}
 	r := &reader{env: env, named: o.Named(), watch: o.Span("watch_interval")}
-	if r.disk, r.path, err = placeOf(o); err != nil {
+	if r.disk, r.path, err = s.placeOf(o); err != nil {
 		return nil, err
 	}
 	r.pattern = r.whole(r.path)
 	found, err := r.search(ctx, skipList{})
-	for _, s := range found {
-		paths = append(paths, s.path)
+	for _, file := range found {
+		paths = append(paths, file.path)
 	}
 	return paths, errors.Join(err, r.closePlace())
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -33,7 +34,8 @@ const sourceWho = "files source"
 
 // Source is the spi.SourceDriver of kind "files". The zero value is ready to use.
 type Source struct {
-	Clock clock.Clock // of the watch interval; nil: the wall clock
+	Stores objstore.Openers // the object stores that a path may name
+	Clock  clock.Clock      // of the watch interval; nil: the wall clock
 }
 
 // Check refuses unknown options and wrong types.
@@ -43,7 +45,7 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 		_, err = formOptions(o)
 	}
 	if err == nil {
-		_, _, err = placeOf(o)
+		_, _, err = s.placeOf(o)
 	}
 	if err == nil {
 		err = checkRepeat(c.Options)
@@ -52,8 +54,8 @@ func (s Source) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // placeOf returns the disk that the path names and the path there.
-func placeOf(o option.Set) (disk, string, error) {
-	d, at, err := diskOf(o)
+func (s Source) placeOf(o option.Set) (disk, string, error) {
+	d, at, err := diskOf(s.Stores, o)
 	if err != nil {
 		return nil, "", fmt.Errorf("%s: %w", sourceWho, err)
 	}
@@ -149,7 +151,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return nil, err
 	}
 	r.clock = cmp.Or(r.clock, clock.Wall())
-	if r.disk, r.path, err = placeOf(o); err != nil {
+	if r.disk, r.path, err = s.placeOf(o); err != nil {
 		return nil, err
 	}
 	r.pattern = r.whole(r.path)

@@ -12,11 +12,13 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Spec describes the files connector.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
+	sink := Sink{Stores: stores}
 	return spec.Spec{
 		Name: filesdecl.Kind,
 		Source: &spec.Source{
@@ -24,7 +26,8 @@ func Spec() spec.Spec {
 				Doc: "records of files: lines of JSON, or CSV, Excel, XML, Avro and Parquet; or files as they are", Options: sourceOptions, BadRecords: true, Codec: valueCodec,
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
-			Driver: Source{}, Declare: declareSource, Bounded: true, Replayable: true, Columnar: true, Records: true,
+			Driver: Source{Stores: stores}, Declare: declareSource,
+			Bounded: true, Replayable: true, Columnar: true, Records: true,
 			Preview: &spec.Preview{Doc: "the first records of the files", Adapt: adaptForPreview},
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
@@ -36,7 +39,7 @@ func Spec() spec.Spec {
 				Doc: "JSON Lines, text, CSV, Avro or Parquet files in partitioned folders, exactly once", Options: sinkOptions, BadRecords: true, Codec: sinkCodec,
 				ExactlyOnce: true, Guarantee: "files appear when their checkpoint is complete",
 			},
-			Driver: Sink{}, Declare: declareSink,
+			Driver: sink, Declare: sink.declare,
 			TypedWith: func(v spec.Values) bool {
 				return v.Text("format") == "csv" && v.Text("infer_columns") != "true" || columnar(v.Text("format"))
 			},
@@ -225,7 +228,7 @@ var sinkOptions = slices.Concat([]spec.Option{
 	option.BadRecords,
 })
 
-func declareSink(out *spec.Output) {
+func (s Sink) declare(out *spec.Output) {
 	v := out.Values
 	out.Check("", filesdecl.CheckServer(out.Options))
 	format := v.Text("format")
@@ -249,7 +252,7 @@ func declareSink(out *spec.Output) {
 		out.Check("", err)
 		return
 	}
-	cfg := Sink{}.configure(o, out.Format, out.Fail)
+	cfg := s.configure(o, out.Format, out.Fail)
 	if out.Format == "csv" && !cfg.infers {
 		out.Options["columns"], err = csvHeader(cfg.style, out.Schema.Without(cfg.omitted))
 		out.Check("format", err)
@@ -291,7 +294,7 @@ func declareCopy(out *spec.Output) {
 	for i, in := range out.Sources {
 		_, host, _, _, _ := filesdecl.ServerPath(in.Options["path"]) // the source reports what is wrong with it
 		if host == "" && strings.Contains(in.Options["path"], "://") {
-			store, _ := newObjects(in.Options["path"])
+			store, _ := newObjects(nil, in.Options["path"]) // only splits the URL
 			host = store.base + store.root + store.options
 		}
 		if !in.WholeFiles {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/reload"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -27,7 +28,9 @@ const (
 )
 
 // Sink is the spi.SinkDriver of the kind "flume". The zero value is ready to use.
-type Sink struct{}
+type Sink struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 func readSink(options map[string]string) (option.Set, error) {
 	o, err := option.Read(sinkName, sinkOptions, options, nil)
@@ -58,7 +61,7 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readSink(env.Connector.Options)
 	if err != nil {
 		return nil, err
@@ -76,7 +79,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 		}
 	}
 	env.Value = encoder
-	return outbox.Open(ctx, sinkName, o.Text("address"), env, o)
+	return outbox.Open(ctx, s.Stores, sinkName, o.Text("address"), env, o)
 }
 
 // An eventEncoder is the codec with which one writer stages its rows.
@@ -106,14 +109,14 @@ func (c *eventEncoder) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {
 }
 
 // OpenCommitter opens what sends the staged batches.
-func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	o, err := readSink(env.Connector.Options)
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{Set: o}
-	return outbox.Send(ctx, sinkName, env, s.send, func() error {
-		s.disconnect()
+	to := &sender{Set: o}
+	return outbox.Send(ctx, s.Stores, sinkName, env, to.send, func() error {
+		to.disconnect()
 		return nil
 	})
 }

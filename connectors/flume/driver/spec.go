@@ -13,11 +13,12 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Spec describes the Flume connector.
-func Spec(logs *taken.Logs) spec.Spec {
+func Spec(stores objstore.Openers, logs *taken.Logs) spec.Spec {
 	return spec.Spec{
 		Name: flume.Kind,
 		Source: &spec.Source{
@@ -38,7 +39,7 @@ func Spec(logs *taken.Logs) spec.Spec {
 				Doc: "events to the Avro source of a Flume agent", Options: sinkOptions, BadRecords: true,
 				Guarantee: "a batch that the receiver did not acknowledge is sent again",
 			},
-			Driver: Sink{}, Remote: true,
+			Driver: Sink{Stores: stores}, Remote: true,
 			Declare: func(out *spec.Output) {
 				declareEvents(out)
 				_, err := readSink(out.Options)

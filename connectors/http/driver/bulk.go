@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/connectors/webrequest"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -25,7 +26,9 @@ const (
 )
 
 // Bulk is the spi.SinkDriver of kind "http-bulk". The zero value is ready to use.
-type Bulk struct{}
+type Bulk struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 func readBulk(c dataflow.Connector) (option.Set, error) {
 	o, err := readSink(bulkWho, c, bulkOptions)
@@ -42,12 +45,12 @@ func (Bulk) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readBulk(env.Connector)
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, bulkWho, o.Text("index"), env, o)
+	w, err := outbox.Open(ctx, s.Stores, bulkWho, o.Text("index"), env, o)
 	if err != nil {
 		return nil, err
 	}
@@ -58,13 +61,13 @@ func (Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 }
 
 // OpenCommitter opens what sends batches.
-func (Bulk) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s Bulk) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	o, err := readBulk(env.Connector)
 	if err != nil {
 		return nil, err
 	}
 	p := newPoster(env, o)
-	return outbox.Send(ctx, bulkWho, env, p.bulk, p.close)
+	return outbox.Send(ctx, s.Stores, bulkWho, env, p.bulk, p.close)
 }
 
 // An action is the part of a bulk request that writes one row.

@@ -17,9 +17,10 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -51,18 +52,20 @@ type gatheredAt struct {
 }
 
 // openLake opens the store below whose _inbox records pass.
-func openLake(ctx context.Context, root string) (deltalake.Store, error) {
+func openLake(ctx context.Context, stores objstore.Openers, root string) (deltalake.Store, error) {
 	if root == "" {
 		return nil, fmt.Errorf("%s: nodes put what they take into the lake, and lake.root is not set", listenWho)
 	}
-	return cloud.Open(ctx, root)
+	return tablestore.Open(ctx, stores, root)
 }
 
 func logsOf(pipeline, source string) string {
 	return path.Join("_inbox", "logs", url.PathEscape(pipeline), url.PathEscape(source)) + "/"
 }
 
-func openGatherer(ctx context.Context, env spi.Env, restored []dataflow.SplitState, o option.Set, c clock.Clock) (spi.Reader, error) {
+func openGatherer(ctx context.Context, stores objstore.Openers, env spi.Env, restored []dataflow.SplitState,
+	o option.Set, c clock.Clock,
+) (spi.Reader, error) {
 	r := &gatherer{clock: c, at: map[string]int64{}, known: map[string]int64{}, done: map[string]int64{}}
 	if err := r.Begin(env, taken.Form{Package: "http", URL: o.Text("path")}); err != nil || env.Index > 0 {
 		return r, err
@@ -84,7 +87,7 @@ func openGatherer(ctx context.Context, env spi.Env, restored []dataflow.SplitSta
 	}
 	maps.Copy(r.known, r.at)
 	var err error
-	if r.store, err = openLake(ctx, env.Settings["lake.root"]); err != nil {
+	if r.store, err = openLake(ctx, stores, env.Settings["lake.root"]); err != nil {
 		return nil, err
 	}
 	r.place = logsOf(string(env.Pipeline), string(env.Operator))

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/inbox"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 const (
@@ -53,7 +54,9 @@ func DoorsOf(pipeline dataflow.Pipeline, g *dataflow.Graph) (all []Door) {
 }
 
 // PublishDoors lets the lake have these doors and no others. had is what it returned before, nil at first.
-func PublishDoors(ctx context.Context, root string, all []Door, had map[string]string) (map[string]string, error) {
+func PublishDoors(
+	ctx context.Context, stores objstore.Openers, root string, all []Door, had map[string]string,
+) (map[string]string, error) {
 	want := map[string]string{}
 	for _, d := range all {
 		text, err := json.Marshal(d)
@@ -65,7 +68,7 @@ func PublishDoors(ctx context.Context, root string, all []Door, had map[string]s
 	if had != nil && maps.Equal(had, want) {
 		return had, nil
 	}
-	store, err := openLake(ctx, root)
+	store, err := openLake(ctx, stores, root)
 	if err != nil {
 		return had, err
 	}
@@ -120,13 +123,13 @@ type gate struct {
 }
 
 // Run returns when ctx is done.
-func (g *Ingress) Run(ctx context.Context) error {
+func (g *Ingress) Run(ctx context.Context, stores objstore.Openers) error {
 	if g.Clock == nil {
 		g.Clock = clock.Wall()
 	}
 	g.open, g.doors = map[string]*gate{}, cmp.Or(g.doors, new(Doors))
 	var err error
-	if g.store, err = openLake(ctx, g.Lake); err != nil {
+	if g.store, err = openLake(ctx, stores, g.Lake); err != nil {
 		return err
 	}
 	said := ""

@@ -24,7 +24,7 @@ func node(t *testing.T, lake, dir string) (url string, end func()) {
 		Reveal: func(o map[string]string) (map[string]string, error) { return maps.Clone(o), nil }}
 	ctx, cancel := context.WithCancel(context.Background())
 	over := make(chan error)
-	go func() { over <- g.Run(ctx) }()
+	go func() { over <- g.Run(ctx, nil) }()
 	for url == "" && t.Context().Err() == nil {
 		doors.mu.Lock()
 		for _, x := range doors.doors {
@@ -52,7 +52,7 @@ func TestNodesTakeWhileNobodyReads(t *testing.T) {
 			}
 			src := httpdecl.Listen("127.0.0.1:0", "/orders", stream.JSON[price](), options...)
 			g := &dataflow.Graph{Operators: []dataflow.Operator{{Name: "orders", Connector: &dataflow.Connector{Kind: src.Kind, Options: src.Options}}}}
-			had, err := PublishDoors(t.Context(), lake, DoorsOf("p", g), nil)
+			had, err := PublishDoors(t.Context(), nil, lake, DoorsOf("p", g), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -110,7 +110,7 @@ func TestNodesTakeWhileNobodyReads(t *testing.T) {
 			if all := strings.Fields(skus(got)); len(slices.Compact(slices.Sorted(slices.Values(all)))) != sent {
 				t.Errorf("%d were sent, and %v came", sent, all)
 			}
-			if _, err := PublishDoors(t.Context(), lake, nil, had); err != nil { // the job is cancelled
+			if _, err := PublishDoors(t.Context(), nil, lake, nil, had); err != nil { // the job is cancelled
 				t.Fatal(err)
 			}
 			for t.Context().Err() == nil {
@@ -130,7 +130,7 @@ func TestIngressKeepsQuota(t *testing.T) {
 	s, lake := &stage{t: t, wake: make(chan struct{}, 1)}, t.TempDir()
 	options := []httpdecl.SourceOption{httpdecl.Ingress(), httpdecl.Quota(1 << 20)}
 	src := httpdecl.Listen("127.0.0.1:0", "/orders", stream.JSON[price](), options...)
-	if _, err := PublishDoors(t.Context(), lake, []Door{{"p", "orders", src.Options}}, nil); err != nil {
+	if _, err := PublishDoors(t.Context(), nil, lake, []Door{{"p", "orders", src.Options}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	url, end := node(t, lake, t.TempDir())

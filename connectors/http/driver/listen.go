@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -19,8 +20,9 @@ const listenWho = "http source"
 
 // Listener is the spi.SourceDriver of kind "http-listen". All of a process share Doors.
 type Listener struct {
-	Doors *Doors
-	Clock clock.Clock // nil: the wall clock
+	Doors  *Doors
+	Stores objstore.Openers // can hold the lake, besides local folders
+	Clock  clock.Clock      // nil: the wall clock
 }
 
 // Check refuses unknown options and wrong types, and doors that are open to strangers.
@@ -48,7 +50,7 @@ func (s Listener) Open(ctx context.Context, env spi.Env, restored []dataflow.Spl
 		return nil, err
 	}
 	if o.Text("nodes") != "" {
-		return openGatherer(ctx, env, restored, o, cmp.Or(s.Clock, clock.Wall()))
+		return openGatherer(ctx, s.Stores, env, restored, o, cmp.Or(s.Clock, clock.Wall()))
 	}
 	form := taken.Form{Package: "http", URL: "http://" + o.Text("address") + o.Text("path")}
 	if env.Index > 0 {

@@ -12,13 +12,16 @@ import (
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 const sinkWho = "http sink"
 
 // Sink is the spi.SinkDriver of kind "http". The zero value is ready to use.
-type Sink struct{}
+type Sink struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 // readSink reads the options of a sink that posts.
 func readSink(who string, c dataflow.Connector, known []spec.Option) (option.Set, error) {
@@ -55,12 +58,12 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, form, err := readHTTPSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, sinkWho, o.Text("url"), env, o)
+	w, err := outbox.Open(ctx, s.Stores, sinkWho, o.Text("url"), env, o)
 	if err == nil && form != nil {
 		w.Check = form.check
 	}
@@ -68,16 +71,16 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 }
 
 // OpenCommitter opens what sends batches.
-func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	o, form, err := readHTTPSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
 	p := newPoster(env, o)
 	if form == nil {
-		return outbox.Send(ctx, sinkWho, env, p.postOrDrop, p.close)
+		return outbox.Send(ctx, s.Stores, sinkWho, env, p.postOrDrop, p.close)
 	}
-	c, err := outbox.Send(ctx, sinkWho, env, (&rowSender{poster: p, form: form}).send, p.close)
+	c, err := outbox.Send(ctx, s.Stores, sinkWho, env, (&rowSender{poster: p, form: form}).send, p.close)
 	if err == nil {
 		c.MarkTaken = true
 	}

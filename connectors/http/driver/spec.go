@@ -17,11 +17,12 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/webclient"
 )
 
 // Spec describes the connector that polls a URL or posts rows to one.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{
 		Name: httpdecl.Kind,
 		Source: &spec.Source{
@@ -42,30 +43,31 @@ func Spec() spec.Spec {
 				Doc: "an address that gets rows by POST, in batches with an idempotency key", Options: sinkOptions, BadRecords: true,
 				Guarantee: "a batch is sent again when its response is lost: a server that honours the Idempotency-Key header stores each row once",
 			},
-			Driver: Sink{}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches,
+			Driver: Sink{Stores: stores}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches,
 		},
 	}
 }
 
 // WebhookSpec describes the connector that accepts POST requests.
-func WebhookSpec() spec.Spec {
+func WebhookSpec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{Name: "webhook", Kind: httpdecl.ListenKind, Source: &spec.Source{
 		Endpoint: spec.Endpoint{
 			Doc: "HTTP POST requests, which are acknowledged once they are on disk", Options: listenOptions, BadRecords: true, Codec: taken.Codec,
 			Guarantee: "an acknowledged request is read once, but a sender that misses the acknowledgement sends it again: a dedupe step on an id from the sender drops the duplicate",
 		},
-		Driver: Listener{Doors: new(Doors)}, Declare: declareListener, RecordTime: true, Ticks: true, Records: true, Metadata: taken.Metadata,
+		Driver:  Listener{Doors: new(Doors), Stores: stores},
+		Declare: declareListener, RecordTime: true, Ticks: true, Records: true, Metadata: taken.Metadata,
 	}}
 }
 
 // OpenSearchSpec describes the connector that writes to an index.
-func OpenSearchSpec() spec.Spec {
+func OpenSearchSpec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{Name: "opensearch", Kind: httpdecl.BulkKind, Sink: &spec.Sink{
 		Endpoint: spec.Endpoint{
 			Doc: "an index of OpenSearch or Elasticsearch", Options: bulkOptions, BadRecords: true,
 			ExactlyOnce: true, Guarantee: "a document has the same id however often it is sent",
 		},
-		Driver: Bulk{}, Declare: declareBulk, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "id", Deletes: true,
+		Driver: Bulk{Stores: stores}, Declare: declareBulk, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "id", Deletes: true,
 	}}
 }
 

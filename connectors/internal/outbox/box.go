@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -25,8 +26,8 @@ type Box struct {
 }
 
 // OpenBox opens the outbox of a sink. The suffix is appended to the folder's name, for a sink that wraps another one.
-func OpenBox(ctx context.Context, env spi.Env, suffix string) (*Box, error) {
-	store, err := seal.Outbox(ctx, env.Settings)
+func OpenBox(ctx context.Context, stores objstore.Openers, env spi.Env, suffix string) (*Box, error) {
+	store, err := seal.Outbox(ctx, stores, env.Settings)
 	if err != nil {
 		return nil, err
 	}

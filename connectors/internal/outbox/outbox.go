@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -40,8 +41,8 @@ type Writer struct {
 
 // Open opens the outbox of a sink whose name begins its faults. o has the options of option.Outbox.
 // to is where rows go, for people.
-func Open(ctx context.Context, who, to string, env spi.Env, o option.Set) (*Writer, error) {
-	box, err := OpenBox(ctx, env, "")
+func Open(ctx context.Context, stores objstore.Openers, who, to string, env spi.Env, o option.Set) (*Writer, error) {
+	box, err := OpenBox(ctx, stores, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}

@@ -40,12 +40,12 @@ func TestSinkWaitsForServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := Open(t.Context(), "sink", "shop", env, o)
+	w, err := Open(t.Context(), nil, "sink", "shop", env, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.Close()
-	c, err := Send(t.Context(), "sink", env, func(_ context.Context, _ string, body []byte) error {
+	c, err := Send(t.Context(), nil, "sink", env, func(_ context.Context, _ string, body []byte) error {
 		<-well
 		all, err := Rows(body)
 		for _, row := range all {

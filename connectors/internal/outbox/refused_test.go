@@ -33,7 +33,7 @@ func TestRefusedWithinBatch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w, err := Open(t.Context(), "sink", "shop", env, o)
+	w, err := Open(t.Context(), nil, "sink", "shop", env, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -34,8 +35,10 @@ const Taken = "false"
 
 // Send returns the committer of a sink. send sends a batch, a JSON array, whose key is the same however often it is
 // sent; an error of class spi.ErrStop is one that another try does not change. end is called by Close.
-func Send(ctx context.Context, who string, env spi.Env, send func(ctx context.Context, key string, body []byte) error, end func() error) (*Committer, error) {
-	box, err := OpenBox(ctx, env, "")
+func Send(ctx context.Context, stores objstore.Openers, who string, env spi.Env,
+	send func(ctx context.Context, key string, body []byte) error, end func() error,
+) (*Committer, error) {
+	box, err := OpenBox(ctx, stores, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -21,8 +22,8 @@ type Epoch struct {
 }
 
 // EpochOf returns the batches that handles name.
-func EpochOf(ctx context.Context, who string, env spi.Env, handles []dataflow.CommitHandle) (*Epoch, error) {
-	box, err := OpenBox(ctx, env, "")
+func EpochOf(ctx context.Context, stores objstore.Openers, who string, env spi.Env, handles []dataflow.CommitHandle) (*Epoch, error) {
+	box, err := OpenBox(ctx, stores, env, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -17,7 +18,11 @@ type Database interface {
 }
 
 // A Sink is the spi.SinkDriver of a kind of database. The zero value is ready to use.
-type Sink[D Database] struct{ database D }
+type Sink[D Database] struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+
+	database D
+}
 
 // Check refuses unknown options, wrong types and connections that are not set up.
 func (s Sink[D]) Check(c dataflow.Connector, settings map[string]string) error {
@@ -29,6 +34,7 @@ func (s Sink[D]) read(c dataflow.Connector, settings map[string]string, log *slo
 	if o, err = readOptions(s.database.Who(), c); err == nil {
 		d, err = s.database.Dialect(o.Connection, settings, log)
 	}
+	o.stores = s.Stores
 	return o, d, err
 }
 

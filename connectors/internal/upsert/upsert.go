@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/rowtype"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -45,6 +46,7 @@ type Options struct {
 	Who, Connection, Table string
 	Key, Columns           []string
 	set                    option.Set
+	stores                 objstore.Openers
 }
 
 // readOptions checks a declaration.
@@ -121,7 +123,7 @@ func newWriter(ctx context.Context, o Options, d Dialect, env spi.Env) (spi.Writ
 		return nil, err
 	}
 	s.Close()
-	w, err := outbox.Open(ctx, o.Who, o.Table, env, o.set)
+	w, err := outbox.Open(ctx, o.stores, o.Who, o.Table, env, o.set)
 	if err != nil {
 		return nil, err
 	}
@@ -232,7 +234,7 @@ func (c *Committer) commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		}
 		c.s = s
 	}
-	batches, err := outbox.EpochOf(ctx, c.Who, c.env, handles)
+	batches, err := outbox.EpochOf(ctx, c.stores, c.Who, c.env, handles)
 	if err != nil {
 		return "", err
 	}

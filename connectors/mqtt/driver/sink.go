@@ -16,6 +16,7 @@ import (
 	mqttdecl "github.com/weirstream/weir/connectors/mqtt"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -27,7 +28,9 @@ const (
 )
 
 // Sink is the spi.SinkDriver of kind "mqtt". The zero value is ready to use.
-type Sink struct{}
+type Sink struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 func readSink(c dataflow.Connector) (o option.Set, err error) {
 	o, err = option.Read(sinkWho, sinkOptions, c.Options, nil)
@@ -44,12 +47,12 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, sinkWho, o.Text("topic"), env, o)
+	w, err := outbox.Open(ctx, s.Stores, sinkWho, o.Text("topic"), env, o)
 	if err != nil {
 		return nil, err
 	}
@@ -61,13 +64,13 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 }
 
 // OpenCommitter opens what publishes batches.
-func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	o, err := readSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
 	p := &publisher{Set: o.In(env), env: env}
-	return outbox.Send(ctx, sinkWho, env, p.send, p.close)
+	return outbox.Send(ctx, s.Stores, sinkWho, env, p.send, p.close)
 }
 
 // topicOf returns the topic of a row, or why it can have none.

@@ -7,10 +7,11 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	mqttdecl "github.com/weirstream/weir/connectors/mqtt"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 // Spec describes the MQTT connector.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{
 		Name: mqttdecl.Kind,
 		Source: &spec.Source{
@@ -26,7 +27,7 @@ func Spec() spec.Spec {
 				Doc: "a topic of an MQTT broker, one JSON object per row", Options: sinkOptions, BadRecords: true,
 				Guarantee: "a message that the broker did not acknowledge is published again",
 			},
-			Driver: Sink{}, Remote: true, Rejects: spec.RejectsBatches,
+			Driver: Sink{Stores: stores}, Remote: true, Rejects: spec.RejectsBatches,
 			Declare: func(out *spec.Output) {
 				out.Check("", mqttdecl.To(out.Values.Text("url"), out.Values.Text("topic")).Err)
 			},

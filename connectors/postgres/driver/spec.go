@@ -5,15 +5,16 @@ import (
 	"github.com/weirstream/weir/connectors/internal/upsert"
 	"github.com/weirstream/weir/connectors/postgres"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 // Spec describes the PostgreSQL connector.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
 	const guarantee = "checkpoints hold the position in the database's log and never split a transaction. The server keeps the log while the flow is stopped; when you remove the flow, drop its slot: SELECT pg_drop_replication_slot('weir_FLOW_SOURCE')"
 	return spec.Spec{
 		Name:   postgres.Kind,
 		Source: changes.Spec(Source{}, "PostgreSQL tables and their changes (change data capture)", guarantee, sourceOptions),
-		Sink:   upsert.Spec(Sink{}, "PostgreSQL"),
+		Sink:   upsert.Spec(Sink{Stores: stores}, "PostgreSQL"),
 	}
 }
 

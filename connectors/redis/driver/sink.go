@@ -17,6 +17,7 @@ import (
 	redisdecl "github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -29,7 +30,9 @@ const (
 )
 
 // Sink is the spi.SinkDriver of kind "redis". The zero value is ready to use.
-type Sink struct{}
+type Sink struct {
+	Stores objstore.Openers // can hold the outbox, besides local folders
+}
 
 func readSink(c dataflow.Connector) (o option.Set, err error) {
 	o, err = option.Read(sinkWho, sinkOptions, c.Options, nil)
@@ -49,12 +52,12 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 }
 
 // OpenWriter opens the outbox.
-func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readSink(env.Connector)
 	if err != nil {
 		return nil, err
 	}
-	w, err := outbox.Open(ctx, sinkWho, cmp.Or(o.Text("stream"), o.Text("key")), env, o)
+	w, err := outbox.Open(ctx, s.Stores, sinkWho, cmp.Or(o.Text("stream"), o.Text("key")), env, o)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +70,7 @@ func (Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.
 }
 
 // OpenCommitter opens what sends batches.
-func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	o, err := readSink(env.Connector)
 	if err != nil {
 		return nil, err
@@ -77,7 +80,7 @@ func (Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, erro
 		return nil, err
 	}
 	w := &writer{client: c, env: env, mark: marker(o.Text("stream"), string(env.Pipeline)+"/"+string(env.Operator))}
-	committer, err := outbox.Send(ctx, sinkWho, env, w.send, c.close)
+	committer, err := outbox.Send(ctx, s.Stores, sinkWho, env, w.send, c.close)
 	if err != nil {
 		return nil, err
 	}

@@ -8,10 +8,11 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	redisdecl "github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore"
 )
 
 // Spec describes the Redis connector.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{
 		Name: redisdecl.Kind,
 		Source: &spec.Source{
@@ -27,7 +28,7 @@ func Spec() spec.Spec {
 				Doc: "a stream of Redis or Valkey, or a key for each row", Options: sinkOptions, BadRecords: true,
 				ExactlyOnce: true, Guarantee: "a batch of a stream is known by a mark beside it, and the row of a key is the same however often it is written",
 			},
-			Driver: Sink{}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "key", Deletes: true,
+			Driver: Sink{Stores: stores}, Declare: declareSink, Remote: true, Rejects: spec.RejectsBatches, KeyOption: "key", Deletes: true,
 		},
 	}
 }

@@ -24,20 +24,21 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Spec describes the sink. Front ends do not offer it as a connector: a plan reaches it through plan.Materialize.
-func Spec() spec.Spec {
+func Spec(stores objstore.Openers) spec.Spec {
 	return spec.Spec{Name: view.Kind, Sink: &spec.Sink{
 		Endpoint: spec.Endpoint{
 			Doc: "a materialized view", Options: options, GoOnly: true,
 			ExactlyOnce: true, Guarantee: "each checkpoint that changes rows commits one table version",
 		},
-		Driver: Sink{}, Typed: true, Deletes: true,
+		Driver: Sink{Store: tablestore.NewOpener(stores)}, Typed: true, Deletes: true,
 	}}
 }
 
@@ -49,7 +50,7 @@ var options = []spec.Option{
 
 // Sink is the spi.SinkDriver of the kind view.Kind.
 type Sink struct {
-	Store func(ctx context.Context, location string) (deltalake.Store, error) // opens a table's store; cloud.Open
+	Store tablestore.Opener // opens a table's store; nil opens only local folders
 }
 
 // The table properties that the sink reads or sets.
@@ -101,13 +102,9 @@ func (s Sink) open(ctx context.Context, env spi.Env) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	open := s.Store
-	if open == nil {
-		open = cloud.Open
-	}
-	location, err := delta.Find(ctx, t.path, env.Settings["lake.root"], open)
+	location, err := delta.Find(ctx, s.Store, t.path, env.Settings["lake.root"])
 	if err == nil {
-		t.store, err = open(ctx, location)
+		t.store, err = s.Store.Open(ctx, location)
 	}
 	t.env = env
 	return t, t.explain(err)

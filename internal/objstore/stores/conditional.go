@@ -21,7 +21,6 @@ import (
 var errUnconditional = errors.New("the store ignores conditional writes")
 
 const (
-	probeOption = "check_conditional_writes"
 	probePrefix = "_weir_probe_" // readers of tables and folders skip names that begin with an underscore
 
 	refusalLifetime = time.Minute // after which a server is probed again, because it may have been upgraded
@@ -42,12 +41,12 @@ type verdict struct {
 func probing(open objstore.Opener) objstore.Opener {
 	return func(ctx context.Context, u *url.URL) (objstore.Store, error) {
 		name, options, wanted := objstore.Redact(u.String()), u.Query(), true
-		if options.Has(probeOption) {
+		if options.Has(objstore.ProbeOption) {
 			var err error
-			if wanted, err = strconv.ParseBool(options.Get(probeOption)); err != nil {
-				return nil, fmt.Errorf("objstore: open %s: %s must be true or false", name, probeOption)
+			if wanted, err = strconv.ParseBool(options.Get(objstore.ProbeOption)); err != nil {
+				return nil, fmt.Errorf("objstore: open %s: %s must be true or false", name, objstore.ProbeOption)
 			}
-			options.Del(probeOption)
+			options.Del(objstore.ProbeOption)
 			u = new(*u)
 			u.RawQuery = options.Encode()
 		}
@@ -77,7 +76,7 @@ func (s *probed) PutIfAbsent(ctx context.Context, key string, body io.Reader, si
 		return s.Store.PutIfAbsent(ctx, key, body, size)
 	case errors.Is(err, errUnconditional):
 		return fmt.Errorf("%s: %w, so concurrent commits would overwrite each other: upgrade its server, or add "+
-			"%s=false to its URL if it never has more than one writer", s.name, err, probeOption)
+			"%s=false to its URL if it never has more than one writer", s.name, err, objstore.ProbeOption)
 	case errors.Is(err, objstore.ErrAmbiguous): // that is about the probe, and the caller's object was not sent
 		return fmt.Errorf("test conditional writes before writing %s: %v: %w", key, err, objstore.ErrRetry)
 	default:

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
 )
 
@@ -52,7 +53,7 @@ func TestProbe(t *testing.T) {
 	}{
 		"a good store is probed once": {server: &server{}, writes: 2 + 4, objects: 4},
 		"a bad one is refused":        {server: &server{ignores: true}, want: errUnconditional, writes: 2},
-		"unless the probe is off":     {server: &server{ignores: true}, query: probeOption + "=false", writes: 4, objects: 4},
+		"unless the probe is off":     {server: &server{ignores: true}, query: objstore.ProbeOption + "=false", writes: 4, objects: 4},
 		"keys for one folder":         {server: &server{only: "log/"}, writes: 3 + 4, objects: 4},
 		"read-only keys":              {server: &server{only: "none"}, want: fs.ErrPermission, writes: 2 * 4},
 		"a lost reply is retried":     {server: &server{loseReply: 1}, writes: 3 + 4, objects: 4},
@@ -76,7 +77,7 @@ func TestProbe(t *testing.T) {
 			var wg sync.WaitGroup
 			for i, s := range all {
 				wg.Go(func() {
-					err := ForTable(s, objstore.Backoff{First: 1}).PutIfAbsent(ctx, fmt.Sprint("log/", i), nil)
+					err := tablestore.Adapt(s, objstore.Backoff{First: 1}).PutIfAbsent(ctx, fmt.Sprint("log/", i), nil)
 					if !errors.Is(err, tt.want) {
 						t.Errorf("got %v, want %v", err, tt.want)
 					}
@@ -105,7 +106,7 @@ func TestEveryCloudIsProbed(t *testing.T) {
 			fmt.Fprint(w, "{}")
 		}))
 		defer server.Close()
-		for option, want := range map[string]error{"": errUnconditional, "&" + probeOption + "=false": nil} {
+		for option, want := range map[string]error{"": errUnconditional, "&" + objstore.ProbeOption + "=false": nil} {
 			s, err := Openers().Open(t.Context(), location+"&endpoint="+server.URL+option)
 			if err == nil {
 				err = errors.Join(objstore.PutBytesIfAbsent(t.Context(), s, "k", []byte("v")), s.Close())
@@ -125,7 +126,7 @@ func TestPublicOptions(t *testing.T) {
 		"s3://b?endpoint=http://me:k@host":                              " true",
 		"s3://b?endpoint=${secret:e}&region=${env:R}":                   " true",
 	} {
-		if options, hidden := PublicOptions(location); fmt.Sprint(options.Encode(), " ", hidden) != want {
+		if options, hidden := objstore.PublicOptions(location); fmt.Sprint(options.Encode(), " ", hidden) != want {
 			t.Errorf("%s: %v, %v, want %s", location, options, hidden, want)
 		}
 	}

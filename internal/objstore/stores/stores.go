@@ -1,8 +1,7 @@
-// Package stores is the table of object stores by URL scheme. It also lends any of them
-// to package deltalake, which has a small interface of its own.
+// Package stores is the table of object stores by URL scheme. It links the AWS, Azure and HDFS clients, so libraries
+// take an objstore.Openers from their caller instead of importing it.
 //
-// Concurrency: a table's store may be called from any goroutine, an ObjectWriter of it
-// from one.
+// Concurrency: the stores are safe for concurrent use.
 //
 // Durability: that of the object store.
 package stores

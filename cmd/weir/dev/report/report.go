@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/examples/retail"
 	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/jobmanager"
@@ -158,7 +159,7 @@ func (d Data) Shown(location string) string {
 
 // open returns a table of the lake, which a sink names by a path or as SQL does, and where it is.
 func (d Data) open(ctx context.Context, path string) (t *deltalake.Table, at string, err error) {
-	if at, err = deltadriver.Find(ctx, path, d.Location(""), nil); err == nil {
+	if at, err = deltadriver.Find(ctx, cloud.Open, path, d.Location("")); err == nil {
 		t, err = table.Open(ctx, at)
 	}
 	return t, at, err

@@ -1,4 +1,4 @@
-package stores
+package tablestore
 
 import (
 	"context"
@@ -14,10 +14,10 @@ import (
 // repeated; a larger one is streamed and cannot.
 const heldBytes = 16 << 20
 
-// ForTable makes an object store a table's store. Passing failures are waited out, and
+// Adapt makes an object store a table's store. Passing failures are waited out, and
 // so is the lost answer of a write that may happen twice. That of a put-if-absent is
 // left to the table, which reads back.
-func ForTable(s objstore.Store, wait objstore.Backoff) deltalake.Store { return &table{s, wait} }
+func Adapt(s objstore.Store, wait objstore.Backoff) deltalake.Store { return &table{s, wait} }
 
 type table struct {
 	s    objstore.Store

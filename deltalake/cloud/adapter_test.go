@@ -1,4 +1,4 @@
-package stores
+package cloud
 
 import (
 	"context"
@@ -9,12 +9,13 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/storetest"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
 )
 
 // The adapter keeps the promises of deltalake.Store over an object store.
 func TestAdapter(t *testing.T) {
-	storetest.Check(t, ForTable(objstore.NewMem(nil), objstore.Backoff{}))
+	storetest.Check(t, tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{}))
 }
 
 // Passing failures of the object store are waited out. So is the lost answer of a write
@@ -44,7 +45,7 @@ func TestPassingFailures(t *testing.T) {
 		{"put if absent", claim, objstore.ErrAmbiguous, 1, objstore.ErrAmbiguous},
 	} {
 		f := &failing{Store: objstore.NewMem(nil), fault: tt.fault}
-		if err := tt.do(t.Context(), ForTable(f, objstore.Backoff{})); !errors.Is(err, tt.want) || f.calls != tt.calls {
+		if err := tt.do(t.Context(), tablestore.Adapt(f, objstore.Backoff{})); !errors.Is(err, tt.want) || f.calls != tt.calls {
 			t.Errorf("%s after %v: %v after %d calls, want %v after %d", tt.name, tt.fault, err, f.calls, tt.want, tt.calls)
 		}
 	}

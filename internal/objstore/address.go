@@ -1,4 +1,4 @@
-package stores
+package objstore
 
 import (
 	"net/url"
@@ -8,11 +8,14 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 )
 
+// ProbeOption is the option of a URL that says whether its server is tested for conditional writes.
+const ProbeOption = "check_conditional_writes"
+
 // publicOptions are the options of a URL that say where and how its server is reached, by all their names.
 var publicOptions = map[string]string{
 	"endpoint": "endpoint", "base_url": "endpoint", "region": "region", "path_style": "path_style",
 	"account": "account", "account_name": "account", "use_emulator": "use_emulator", "api_version": "api_version",
-	"anonymous": "anonymous", "skip_signature": "anonymous", probeOption: probeOption,
+	"anonymous": "anonymous", "skip_signature": "anonymous", ProbeOption: ProbeOption,
 }
 
 // vendorPrefix matches what delta-rs puts before the names of options.
