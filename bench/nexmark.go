@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/nexmark"
+	"github.com/weirstream/weir/connectors/builtin"
 )
 
 // NexmarkOptions configures a run of a Nexmark query. A zero field means its
@@ -114,7 +115,7 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 		params["start"] = strconv.FormatInt(o.Start.UnixMicro(), 10)
 	}
 	if o.JSON != "" {
-		q.Build, params, r.Settings["source"] = q.BuildOver(o.JSON), nil, "json"
+		q.Build, params, r.Settings["source"] = q.BuildOver(builtin.Connectors(), o.JSON), nil, "json"
 	} else {
 		r.Generator = generatorCPU(generator, o.Events)
 	}

@@ -48,7 +48,7 @@ func noError(t *testing.T, err error) {
 // outlineOf returns the outline of a file as a job manager finds it, and a job with its graph.
 func outlineOf(t *testing.T, file, text string) (*steps.Outline, *jobmanager.Info) {
 	t.Helper()
-	d, err := jobfile.Compile(t.Context(), file, []byte(text), jobfile.Options{})
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{})
 	noError(t, err)
 	built, err := d.Build(nil)
 	noError(t, err)

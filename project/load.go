@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
@@ -62,7 +63,7 @@ type loader struct {
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them
 // serves only to look at the jobs that could be compiled.
-func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
+func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Options) (*Project, error) {
 	env, err := c.Environment(o.Environment)
 	if err != nil {
 		return nil, err
@@ -72,7 +73,7 @@ func Load(ctx context.Context, c *config.Config, o Options) (*Project, error) {
 		files: map[fileKind][]source{}, used: map[string]bool{},
 		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{},
 	}
-	l.Project.loader = l
+	l.loader, l.connectors = l, connectors
 	for name, value := range env.Parameters {
 		l.Params[name] = value.Value
 	}

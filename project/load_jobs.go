@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/config"
@@ -70,7 +69,7 @@ func compareBools(a, b bool) int {
 }
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
-	d, err := jobfile.Compile(l.ctx, j.Path, j.text, jobfile.Options{Params: l.Params, Tables: tables, Functions: l.functions})
+	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{Params: l.Params, Tables: tables, Functions: l.functions})
 	if err != nil {
 		return err
 	}
@@ -107,7 +106,7 @@ func (l *loader) readPack(j *Job, kind fileKind) (err error) {
 			return err
 		}
 	}
-	j.sum, j.graph, j.Outputs = m.Sum, m.Graph, lineage.OfGraph(&m.Graph, builtin.Connectors())
+	j.sum, j.graph, j.Outputs = m.Sum, m.Graph, lineage.OfGraph(&m.Graph, l.connectors)
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/starter"
@@ -47,7 +48,7 @@ func load(t *testing.T, env string, more files) (*Project, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Load(t.Context(), c, Options{Environment: env, Lake: emptyLake{}})
+	return Load(t.Context(), builtin.Connectors(), c, Options{Environment: env, Lake: emptyLake{}})
 }
 
 func TestMistakesHaveTheirFileAndLine(t *testing.T) {
@@ -157,7 +158,7 @@ func TestStarterIsValidAndReplacesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p, err := Load(t.Context(), c, Options{Lake: emptyLake{}}); err != nil || p.Warnings != nil || c.Name != "my_shop" {
+	if p, err := Load(t.Context(), builtin.Connectors(), c, Options{Lake: emptyLake{}}); err != nil || p.Warnings != nil || c.Name != "my_shop" {
 		t.Fatalf("%s: %v, %+v", c.Name, err, p)
 	}
 	before, _ := Fingerprint(c)

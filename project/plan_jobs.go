@@ -11,7 +11,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -49,7 +48,7 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 		switch {
 		case code == "":
 			s.Action, s.submit = Create, true
-		case !j.ends():
+		case !j.ends(p.project.connectors):
 			s.Action, s.submit = Start, true
 		case !strings.HasPrefix(j.digest(), code):
 			p.runAgain(s)
@@ -106,7 +105,7 @@ func hasReadAll(j *api.Job) bool {
 }
 
 // ends reports whether all sources of a job end by themselves.
-func (j *Job) ends() bool {
+func (j *Job) ends(connectors *spec.Registry) bool {
 	graph := j.graph
 	if j.Definition != nil {
 		built, err := j.Definition.Build(j.Params)
@@ -117,7 +116,7 @@ func (j *Job) ends() bool {
 			return false
 		}
 	}
-	drivers := builtin.Connectors().SourceDrivers()
+	drivers := connectors.SourceDrivers()
 	return !slices.ContainsFunc(graph.Operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSource && !spec.Ends(drivers[op.Connector.Kind], *op.Connector)
 	})
@@ -148,7 +147,7 @@ func (p *Plan) compare(ctx context.Context, j *Job, running *api.Job) (previous 
 	if err != nil || !sqljob.IsStored(stored.Text) {
 		return nil, false, nil // it is another kind of job, and the preview says what that means
 	}
-	if previous, err = sqljob.Open(builtin.Connectors(), stored.Text); err != nil {
+	if previous, err = sqljob.Open(p.project.connectors, stored.Text); err != nil {
 		return nil, false, err
 	}
 	return previous, jobfile.Same(previous, j.Definition), nil

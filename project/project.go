@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
@@ -41,8 +42,9 @@ type Project struct {
 	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
 	Broken yamlfile.Faults
 
-	byPath map[string]*Job // all files of jobs, also those with mistakes
-	loader *loader         // that read it
+	byPath     map[string]*Job // all files of jobs, also those with mistakes
+	loader     *loader         // that read it
+	connectors *spec.Registry
 }
 
 // A source is a file of the project, or the folder of a Go job.

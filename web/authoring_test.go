@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project"
@@ -199,7 +200,7 @@ func TestWorkspace(t *testing.T) {
 	c, _ := newAuthor(t, node.Options{}, w)
 	file, err := config.Read(dir)
 	noError(t, err)
-	loaded, err := project.Load(ctx, file, project.Options{})
+	loaded, err := project.Load(ctx, builtin.Connectors(), file, project.Options{})
 	noError(t, err)
 	w.Loaded(loaded)
 	w.Applied(fmt.Errorf("a row is wrong"))

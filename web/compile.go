@@ -31,7 +31,7 @@ func (s *server) compileJob(r *http.Request, in api.CompileRequest) (out api.Com
 	}
 	defer s.authoring.compilations.leave()
 	err = s.within(r, readTimeout, func(ctx context.Context) error {
-		d, err := jobfile.Compile(ctx, in.File, []byte(in.Text), s.compileOptions(ctx, in.Params))
+		d, err := jobfile.Compile(ctx, builtin.Connectors(), in.File, []byte(in.Text), s.compileOptions(ctx, in.Params))
 		if err == nil {
 			out, err = s.examine(d, in)
 		}

@@ -63,7 +63,7 @@ func (s *server) withQueue(r *http.Request, limit time.Duration, f func(context.
 		if err != nil {
 			return err
 		}
-		q, err := deadletter.OfJob(ctx, ownCluster{s, caller(r).Name, job.Settings}, r.PathValue("id"), nil)
+		q, err := deadletter.OfJob(ctx, builtin.Connectors(), ownCluster{s, caller(r).Name, job.Settings}, r.PathValue("id"), nil)
 		if err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
 )
@@ -39,7 +40,7 @@ func TestJobDataNeedsGrantsOfInputs(t *testing.T) {
 			}, func(api.Triggered) bool { return true })
 
 			successor := api.JobRequest{Pack: filepath.Join(dir, "open.wj")}
-			d, err := jobfile.Compile(ctx, "ward.yaml", []byte(head+open+"steps: [{select: [id]}]\n"), jobfile.Options{})
+			d, err := jobfile.Compile(ctx, builtin.Connectors(), "ward.yaml", []byte(head+open+"steps: [{select: [id]}]\n"), jobfile.Options{})
 			noError(t, err)
 			noError(t, jobfile.Pack(d, successor.Pack, ""))
 			restored := api.JobRequest{Pack: successor.Pack, Name: "copy", Restore: saved.Location}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
@@ -73,7 +74,7 @@ func (c *letterCounts) read(ctx context.Context, s *server, name string, changed
 	job, err := s.jobs.Job(name)
 	var q *deadletter.Queue
 	if err == nil {
-		q, err = deadletter.OfJob(ctx, ownCluster{s: s, settings: job.Settings}, name, nil)
+		q, err = deadletter.OfJob(ctx, builtin.Connectors(), ownCluster{s: s, settings: job.Settings}, name, nil)
 	}
 	if err == nil {
 		q.MaxBytes = maxQueueBytes

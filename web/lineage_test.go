@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -40,7 +41,7 @@ func poll[T any](t testing.TB, get func(context.Context) (T, error), meets func(
 func startFile(t testing.TB, c *node.Cluster, file, text string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "job.wj")
-	d, err := jobfile.Compile(t.Context(), file, []byte(text), jobfile.Options{})
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{})
 	if err == nil {
 		err = jobfile.Pack(d, path, "")
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project/rebuild/drive"
 )
 
@@ -19,7 +20,8 @@ func (s *server) rebuildDatasets(r *http.Request, req api.RebuildDatasetsRequest
 	}
 	note(r, "datasets", strings.Join(req.Datasets, " "))
 	noteDryRun(r, req.DryRun)
-	driver := drive.Driver{API: s.clientOf(r), LoseHistory: req.LoseHistory}
+	driver := drive.New(s.clientOf(r), builtin.Connectors())
+	driver.LoseHistory = req.LoseHistory
 	target, err := driver.Find(r.Context(), req.Datasets)
 	if err != nil {
 		return out, refusal(err)

@@ -2,8 +2,11 @@ package mainjob
 
 import (
 	"github.com/weirstream/weir/connectors/delta"
+	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/flow"
+	kafkadriver "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -37,7 +40,8 @@ sink:
 
 // KafkaCleanedByFlow is KafkaCleaned without Go.
 func KafkaCleanedByFlow(g *stream.Graph) error {
-	f, err := flow.Parse("clean.yaml", []byte(cleanFlow))
+	connectors := spec.NewRegistry(kafkadriver.Spec(), deltadriver.Spec(nil)) // only to compile; a worker has its own
+	f, err := flowjob.Parse(connectors, "clean.yaml", []byte(cleanFlow))
 	if err != nil {
 		return err
 	}

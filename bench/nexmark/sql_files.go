@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/exec"
@@ -116,17 +116,17 @@ func columnsOf(s *column.Schema) string {
 }
 
 // BuildOver returns the job of Statements.
-func (q Query) BuildOver(folder string) func(*stream.Graph) error {
+func (q Query) BuildOver(connectors *spec.Registry, folder string) func(*stream.Graph) error {
 	return func(g *stream.Graph) error {
 		statements, err := q.Statements(folder)
 		if err != nil {
 			return err
 		}
-		job, err := streaming.Compile(q.Name+".sql", Script(statements...), streaming.Options{Connectors: builtin.Connectors()})
+		job, err := streaming.Compile(q.Name+".sql", Script(statements...), streaming.Options{Connectors: connectors})
 		if err != nil {
 			return err
 		}
-		_, err = exec.Build(g, job.Plan, exec.Options{Pipeline: q.Name, Connectors: builtin.Connectors()})
+		_, err = exec.Build(g, job.Plan, exec.Options{Pipeline: q.Name, Connectors: connectors})
 		return err
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/project/browse"
@@ -94,7 +95,7 @@ func withCode(err error) *api.Error {
 		e.Code = api.Timeout
 	case errors.As(err, new(*catalog.DeniedError)):
 		e.Code = api.Forbidden
-	case errors.As(err, new(*sql.NoTableError)):
+	case errors.As(err, new(*sql.NoTableError)), errors.As(err, new(*fetch.MissingError)):
 		e.Code = api.NotFound
 	case errors.As(err, new(*deltalake.ConflictError)), errors.As(err, new(*catalog.InUseError)):
 		e.Code = api.Conflict

@@ -192,7 +192,7 @@ func (r *canaryRig) submitCanary(s canarySite, spelling string, asFlow bool) {
 		file, text = name+".yaml", canaryFlow(s, name, dead, options)
 	}
 	request.Pack = filepath.Join(r.secrets, name+".pack")
-	job, err := jobfile.Compile(r.Context(), file, []byte(text), jobfile.Options{Params: request.Params})
+	job, err := jobfile.Compile(r.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{Params: request.Params})
 	if err == nil {
 		r.must(jobfile.Pack(job, request.Pack, ""))
 		_, err = r.Cluster.Run(r.Context(), request)

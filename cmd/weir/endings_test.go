@@ -21,6 +21,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
@@ -293,10 +294,10 @@ func (r *endingRig) send(record string) bool {
 
 // topic returns the committed records of a topic.
 func (r *endingRig) topic(name string) (text string) {
-	cl := must(browse.ConnectKafka(r.Context(), kgo.SeedBrokers(r.broker.Addr)))
+	cl := must(fetch.Connect(r.Context(), kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()
 	t := must(browse.OpenTopic(r.Context(), cl, name))
-	r.must(t.Read(r.Context(), browse.ReadOptions{Spans: must(t.Spans(r.Context()))}, func(rec *kgo.Record) error {
+	r.must(t.Read(r.Context(), fetch.ReadOptions{Spans: must(t.Spans(r.Context()))}, func(rec *kgo.Record) error {
 		text += string(rec.Value)
 		return nil
 	}))

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
@@ -59,7 +60,7 @@ func TestJobsFollowRotatedSecrets(t *testing.T) {
 		rows + "sink: {mqtt: {url: 'mqtt://RAW', topic: out, user: ann, password: KEY}}",
 	} {
 		text = strings.NewReplacer("WEB", web.URL, "RAW", raw.Addr().String(), "KEY", "'${secret:key}'").Replace(text)
-		job, err := jobfile.Compile(t.Context(), "f.yaml", fmt.Appendf(nil, "flow: f%d\n%s", i, text), jobfile.Options{})
+		job, err := jobfile.Compile(t.Context(), builtin.Connectors(), "f.yaml", fmt.Appendf(nil, "flow: f%d\n%s", i, text), jobfile.Options{})
 		rig.Check(t, err)
 		request := node.RunRequest{Pack: filepath.Join(t.TempDir(), "f.pack"), KeyGroups: 2}
 		request.Options.MaxRestarts = -1

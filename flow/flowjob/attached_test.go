@@ -1,9 +1,11 @@
-package flow
+package flowjob
 
 import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/weirstream/weir/connectors/builtin"
 )
 
 // A module belongs to the text of its flow: whoever has that needs no other file.
@@ -13,7 +15,7 @@ func TestModuleTravels(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "m.wasm"), code, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := Parse(filepath.Join(dir, "f.yaml"), []byte(`
+	f, err := Parse(builtin.Connectors(), filepath.Join(dir, "f.yaml"), []byte(`
 flow: f
 source: {files: {path: in, fields: {do: string, with: string}}}
 steps: [{name: s, script: {wasm: m.wasm, fields: {says: string}}}]
@@ -27,7 +29,7 @@ errors: {console: {}}`))
 		t.Fatal(err)
 	}
 	for _, text := range [][]byte{f.Text(), again} {
-		g, err := Parse("elsewhere.yaml", text)
+		g, err := Parse(builtin.Connectors(), "elsewhere.yaml", text)
 		if err == nil {
 			_, err = g.Build(nil)
 		}

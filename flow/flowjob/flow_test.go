@@ -1,4 +1,4 @@
-package flow_test
+package flowjob_test
 
 import (
 	"encoding/json"
@@ -18,7 +18,7 @@ import (
 func TestManualIsWhole(t *testing.T) {
 	const flows = "reference/flows.md"
 	names := func(page, name string, settings []flow.Setting) {
-		text, err := os.ReadFile("../docs/" + page)
+		text, err := os.ReadFile("../../docs/" + page)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -48,8 +48,8 @@ func TestFlowsAreJobs(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob("flowtest/testdata/*.yaml")
-	more, merr := filepath.Glob("../examples/flows/*.yaml")
+	files, err := filepath.Glob("../flowtest/testdata/*.yaml")
+	more, merr := filepath.Glob("../../examples/flows/*.yaml")
 	if files = append(files, more...); err != nil || merr != nil || len(files) < 6 {
 		t.Fatal(files, err, merr)
 	}

@@ -1,4 +1,4 @@
-package flow
+package flowjob
 
 import (
 	"bytes"
@@ -11,7 +11,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -61,6 +60,9 @@ func (f *Flow) Source() []byte {
 // Warnings returns what is valid, but may not be meant.
 func (f *Flow) Warnings() Faults { return f.warnings }
 
+// Connectors returns the connectors that the flow was compiled with.
+func (f *Flow) Connectors() *spec.Registry { return f.connectors }
+
 // Pipeline returns the flow's name.
 func (f *Flow) Pipeline() string { return f.Name }
 
@@ -71,12 +73,7 @@ var flowNames = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
 // Parse reads a flow; file names it in faults. All mistakes are found, those that only
 // parameters without a default could show excepted. The error is Faults.
-func Parse(file string, text []byte) (*Flow, error) {
-	return ParseWith(builtin.Connectors(), file, text)
-}
-
-// ParseWith is Parse for a flow that may use other connectors than Weir's own.
-func ParseWith(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
+func Parse(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
 	return ParseIn(Options{Connectors: connectors}, file, text)
 }
 

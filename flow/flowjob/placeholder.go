@@ -1,4 +1,4 @@
-package flow
+package flowjob
 
 import (
 	"go.yaml.in/yaml/v3"

@@ -1,20 +1,16 @@
-package flow
+package flowjob
 
 import (
 	"encoding/json"
 	"maps"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 )
 
 type object = map[string]any
 
 // Schema returns the JSON Schema of flows, by which editors complete and check them.
-func Schema() ([]byte, error) { return SchemaWith(builtin.Connectors()) }
-
-// SchemaWith is Schema for flows that may use other connectors than Weir's own.
-func SchemaWith(connectors *spec.Registry) ([]byte, error) {
+func Schema(connectors *spec.Registry) ([]byte, error) {
 	sources, sinks, steps := object{}, object{}, object{"name": object{"type": "string", "description": "by which what the step keeps is found again"}}
 	for _, s := range connectors.Sources() {
 		sources[s.Name] = settingsSchema(s.Doc, SourceSettings(s))

@@ -1,4 +1,4 @@
-package flow
+package flowjob
 
 import (
 	"fmt"
@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Plans that earlier versions stored for an http sink name these operators, and their checkpoints are of the kind http.
 func TestHTTPSinkKeepsItsOperators(t *testing.T) {
 	for policy, want := range map[string]string{"drop": "drop_rejected=true", "{files: /refused}": "continues=http"} {
-		f, err := Parse("f.yaml", []byte("flow: f\nsource: {kafka: in}\nsink: {http: 'http://127.0.0.1:1'}\nerrors: "+policy))
+		f, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {kafka: in}\nsink: {http: 'http://127.0.0.1:1'}\nerrors: "+policy))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +35,7 @@ func TestSinksTellOfDroppedRows(t *testing.T) {
 		"redis": `{url: "redis://h", stream: s}`, "mqtt": `{url: "mqtt://h", topic: t}`, "opensearch": `{url: "http://h", index: i}`, "postgres": `{table: t}`, "mysql": `{table: t}`,
 		"kafka": "t", "files": "out", "delta": "t", "http": "http://h",
 	} {
-		f, err := Parse("f.yaml", fmt.Appendf(nil, "flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps: [{select: {n: n}}]\nsink: {%s: %s}\nerrors: drop\n", sink, settings))
+		f, err := Parse(builtin.Connectors(), "f.yaml", fmt.Appendf(nil, "flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps: [{select: {n: n}}]\nsink: {%s: %s}\nerrors: drop\n", sink, settings))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +63,7 @@ func TestSinkWithoutEventTime(t *testing.T) {
 	} {
 		const text = "flow: f\nsource: {files: {path: in, fields: {at: timestamp}, %s}}\nsink: {files: {path: out, %s}}"
 		got := ""
-		if f, err := Parse("f.yaml", fmt.Appendf(nil, text, tt.source, tt.sink)); err != nil {
+		if f, err := Parse(builtin.Connectors(), "f.yaml", fmt.Appendf(nil, text, tt.source, tt.sink)); err != nil {
 			got = err.Error()
 		} else if warnings := f.Warnings(); len(warnings) > 0 {
 			got = fmt.Sprint(warnings)
@@ -75,7 +76,7 @@ func TestSinkWithoutEventTime(t *testing.T) {
 
 func TestDeadLettersOfDeletedFiles(t *testing.T) {
 	for after, want := range map[string]int{"delete": 1, "rename": 0} {
-		f, err := Parse("f.yaml", []byte("flow: f\nsource: {files: {path: in, as: whole, after: "+after+"}}\nsink: {files: {path: out, as: whole}}\nerrors: {files: bad}"))
+		f, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {files: {path: in, as: whole, after: "+after+"}}\nsink: {files: {path: out, as: whole}}\nerrors: {files: bad}"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,9 +1,11 @@
-package flow
+package flowjob
 
 import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/connectors/builtin"
 )
 
 func sqlFlow(query, sink string) []byte {
@@ -21,12 +23,12 @@ func TestMistakesOfQueries(t *testing.T) {
 		{counts, "{delta: t}", "give it key"},
 		{"{key: id, query: SELECT shop FROM input}", "console", `no "id" here`},
 	} {
-		if _, err := Parse("f.yaml", sqlFlow(c[0], c[1])); err == nil || !strings.Contains(err.Error(), c[2]) {
+		if _, err := Parse(builtin.Connectors(), "f.yaml", sqlFlow(c[0], c[1])); err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%s into %s: %v, want %q", c[0], c[1], err, c[2])
 		}
 	}
 	for query, warnings := range map[string]int{counts: 1, `{ttl: 1h, query: "` + counts + `"}`: 0} {
-		if f, err := Parse("f.yaml", sqlFlow(query, "{delta: {table: t, key: shop}}")); err != nil || len(f.Warnings()) != warnings {
+		if f, err := Parse(builtin.Connectors(), "f.yaml", sqlFlow(query, "{delta: {table: t, key: shop}}")); err != nil || len(f.Warnings()) != warnings {
 			t.Errorf("%s: %v, want %d warnings", query, err, warnings)
 		}
 	}
@@ -34,7 +36,7 @@ func TestMistakesOfQueries(t *testing.T) {
 
 // A task manager of a later version must not plan the query again.
 func TestQueryKeepsItsPlan(t *testing.T) {
-	f, err := Parse("f.yaml", sqlFlow("SELECT upper(shop) AS shop FROM input", "console"))
+	f, err := Parse(builtin.Connectors(), "f.yaml", sqlFlow("SELECT upper(shop) AS shop FROM input", "console"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +45,7 @@ func TestQueryKeepsItsPlan(t *testing.T) {
 	for name, plan := range f.files {
 		other.attach(name, bytes.ReplaceAll(plan, []byte("fn:upper"), []byte("fn:lower")))
 	}
-	if f, err = Parse("f.yaml", other.text); err != nil {
+	if f, err = Parse(builtin.Connectors(), "f.yaml", other.text); err != nil {
 		t.Fatal(err)
 	}
 	if plan, err := f.Plan(nil); err != nil || !strings.Contains(plan.Explain(), "lower(shop)") || !bytes.Equal(f.Text(), other.text) {

@@ -1,9 +1,10 @@
-package flow
+package flowjob
 
 import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake/functions"
 )
 
@@ -23,7 +24,7 @@ func TestUnknownFunction(t *testing.T) {
 		"lenght(n)":           `did you mean "length"?`,
 		"regex_replac(n)":     `did you mean "regexp_replace"?`,
 	} {
-		_, err := Parse("f.yaml", []byte("flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps:\n  - select: {x: \""+call+"\"}\nsink: {kafka: b}\n"))
+		_, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps:\n  - select: {x: \""+call+"\"}\nsink: {kafka: b}\n"))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", call, err, want)
 		}

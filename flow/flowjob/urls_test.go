@@ -1,4 +1,4 @@
-package flow_test
+package flowjob_test
 
 import (
 	"strings"

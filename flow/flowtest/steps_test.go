@@ -7,4 +7,4 @@ import (
 )
 
 // Each of these flows tests one step.
-func TestSteps(t *testing.T) { flowtest.Files(t, "../testdata/steps/*.yaml") }
+func TestSteps(t *testing.T) { flowtest.Files(t, "../flowjob/testdata/steps/*.yaml") }

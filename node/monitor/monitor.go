@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/clock"
@@ -18,7 +19,6 @@ import (
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/node/trends"
-	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -120,7 +120,7 @@ func (m *Monitor) ConnectKafka(ctx context.Context, settings map[string]string, 
 	if err != nil {
 		return nil, api.Wrap(api.Internal, err)
 	}
-	cl, err := browse.ConnectKafka(ctx, opts...)
+	cl, err := fetch.Connect(ctx, opts...)
 	if err != nil {
 		return nil, api.Errorf(api.Unavailable, "no broker of the Kafka connection %q answers: %w", connection, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 )
 
 // Messages returns up to r.Limit committed messages. It returns at least one if there is any, whatever its size.
@@ -24,15 +25,16 @@ func (t *Topic) Messages(ctx context.Context, r api.MessagesRequest) (api.Messag
 	}
 	span, ok := spans[*r.Partition]
 	if !ok {
-		return api.Messages{}, api.Errorf(api.NotFound, "there is no partition %d: topic %q has partitions 0 to %d", *r.Partition, t.detail.Topic, len(spans)-1)
+		return api.Messages{}, api.Errorf(api.NotFound, "there is no partition %d: topic %q has partitions 0 to %d", *r.Partition, t.Detail().Topic, len(spans)-1)
 	}
 	page := api.Messages{Messages: []api.Message{}, Next: &span.To}
 	if r.Offset == nil {
-		page.Messages, err = t.newest(ctx, map[int32]Span{*r.Partition: span}, r.Limit)
+		page.Messages, err = t.newest(ctx, map[int32]fetch.Span{*r.Partition: span}, r.Limit)
 		return page, err
 	}
 	size := 0
-	err = t.Read(ctx, ReadOptions{Spans: map[int32]Span{*r.Partition: {max(span.From, *r.Offset), span.To}}}, func(rec *kgo.Record) error {
+	spans = map[int32]fetch.Span{*r.Partition: {From: max(span.From, *r.Offset), To: span.To}}
+	err = t.Read(ctx, fetch.ReadOptions{Spans: spans}, func(rec *kgo.Record) error {
 		m := messageOf(rec)
 		if size += sizeOf(m); len(page.Messages) == r.Limit || size > MaxPageBytes && len(page.Messages) > 0 {
 			page.Next = &m.Offset
@@ -49,15 +51,15 @@ func (t *Topic) Messages(ctx context.Context, r api.MessagesRequest) (api.Messag
 
 // newest reads each partition backwards in growing steps, until it has seen limit messages of it. Offsets cannot be
 // counted instead, because transaction markers, aborted messages and compaction leave gaps.
-func (t *Topic) newest(ctx context.Context, unread map[int32]Span, limit int) ([]api.Message, error) {
+func (t *Topic) newest(ctx context.Context, unread map[int32]fetch.Span, limit int) ([]api.Message, error) {
 	kept := tail{messages: []api.Message{}, limit: limit, byTime: len(unread) > 1}
 	seen := map[int32]int{}
 	for step := int64(limit); len(unread) > 0; step *= 4 {
-		spans := map[int32]Span{}
+		spans := map[int32]fetch.Span{}
 		for p, s := range unread {
-			spans[p] = Span{max(s.From, s.To-step), s.To}
+			spans[p] = fetch.Span{From: max(s.From, s.To-step), To: s.To}
 		}
-		err := t.Read(ctx, ReadOptions{Spans: spans}, func(rec *kgo.Record) error {
+		err := t.Read(ctx, fetch.ReadOptions{Spans: spans}, func(rec *kgo.Record) error {
 			seen[rec.Partition]++
 			kept.add(messageOf(rec))
 			return nil
@@ -66,7 +68,8 @@ func (t *Topic) newest(ctx context.Context, unread map[int32]Span, limit int) ([
 			return nil, err
 		}
 		for p, s := range spans {
-			if unread[p] = (Span{unread[p].From, s.From}); s.From == unread[p].From || seen[p] >= limit {
+			unread[p] = fetch.Span{From: unread[p].From, To: s.From}
+			if s.From == unread[p].From || seen[p] >= limit {
 				delete(unread, p)
 			}
 		}

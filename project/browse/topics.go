@@ -9,30 +9,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 )
-
-// ConnectKafka returns a client that has reached one of its brokers.
-func ConnectKafka(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
-	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(int16(kmsg.Fetch), 12) // later ones name topics by id
-	cl, err := kgo.NewClient(append(opts, kgo.MaxVersions(versions), kgo.DisableClientMetrics())...)
-	if err != nil {
-		return nil, err
-	}
-	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	if err := cl.Ping(soon); err != nil {
-		cl.Close()
-		return nil, err
-	}
-	return cl, nil
-}
 
 // Topics lists the topics in the order of their names.
 func Topics(ctx context.Context, cl *kgo.Client) ([]api.TopicSummary, error) {
@@ -44,52 +26,27 @@ func Topics(ctx context.Context, cl *kgo.Client) ([]api.TopicSummary, error) {
 	return list, err
 }
 
-// A Topic is a Kafka topic that exists.
+// A Topic is a Kafka topic that exists, as the REST API describes it.
 type Topic struct {
-	cl     *kgo.Client
-	adm    *kadm.Client
-	detail kadm.TopicDetail
+	*fetch.Topic
+	adm *kadm.Client
 }
 
 // OpenTopic finds a topic. The error for a missing one has the code api.NotFound.
 func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error) {
-	missing := api.Errorf(api.NotFound, "topic %q does not exist", name)
-	if len(name) > 249 { // Kafka's limit
-		return nil, missing
+	t, err := fetch.Open(ctx, cl, name)
+	if errors.As(err, new(*fetch.MissingError)) {
+		return nil, api.Wrap(api.NotFound, err)
 	}
-	adm := kadm.NewClient(cl)
-	all, err := adm.ListTopics(ctx, name)
-	t := all[name]
-	switch err = cmp.Or(err, t.Err); {
-	case err == nil && len(t.Partitions) == 0, errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.InvalidTopicException):
-		return nil, missing
-	case err != nil:
-		return nil, fmt.Errorf("topic %q: %w", name, err)
+	if err != nil {
+		return nil, err
 	}
-	return &Topic{cl, adm, t}, nil
-}
-
-// A Span is a range of offsets, without To.
-type Span struct{ From, To int64 }
-
-// Spans returns the offsets that can be read of each partition: from its start to the first open transaction.
-func (t *Topic) Spans(ctx context.Context) (map[int32]Span, error) {
-	name := t.detail.Topic
-	starts, err1 := t.adm.ListStartOffsets(ctx, name)
-	ends, err2 := t.adm.ListCommittedOffsets(ctx, name)
-	if err := errors.Join(err1, err2, starts.Error(), ends.Error()); err != nil {
-		return nil, fmt.Errorf("topic %q: %w", name, err)
-	}
-	spans := map[int32]Span{}
-	for p, end := range ends[name] {
-		spans[p] = Span{starts[name][p].Offset, end.Offset}
-	}
-	return spans, nil
+	return &Topic{t, kadm.NewClient(cl)}, nil
 }
 
 // Describe returns the topic's partitions and settings.
 func (t *Topic) Describe(ctx context.Context) (api.Topic, error) {
-	name := t.detail.Topic
+	name := t.Detail().Topic
 	spans, err := t.Spans(ctx)
 	if err != nil {
 		return api.Topic{}, err
@@ -108,7 +65,7 @@ func (t *Topic) Describe(ctx context.Context) (api.Topic, error) {
 			}
 		}
 	}
-	for _, p := range t.detail.Partitions.Sorted() {
+	for _, p := range t.Detail().Partitions.Sorted() {
 		n := p.Partition
 		row := api.Partition{Partition: n, Leader: p.Leader, Start: spans[n].From, End: ends[name][n].Offset, Committed: spans[n].To}
 		if at, ok := newest.Lookup(name, n); ok && at.Err == nil && at.Offset >= 0 {
@@ -138,7 +95,7 @@ func (t *Topic) Groups(ctx context.Context, partitions []api.Partition) (all []a
 		}
 		g := api.ConsumerGroup{Group: name}
 		for _, p := range partitions {
-			if o, ok := fetched.Fetched.Lookup(t.detail.Topic, p.Partition); ok && o.Err == nil && o.At >= 0 {
+			if o, ok := fetched.Fetched.Lookup(t.Detail().Topic, p.Partition); ok && o.Err == nil && o.At >= 0 {
 				lag := max(0, p.End-max(o.At, p.Start))
 				g.Offsets, g.Lag = append(g.Offsets, api.GroupOffset{Partition: p.Partition, Offset: o.At, Lag: lag}), g.Lag+lag
 			}

@@ -19,13 +19,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 )
@@ -57,7 +57,7 @@ type Queue struct {
 	// MaxBytes limits the size of the pending letters and of the marks that Read keeps; 0 means no limit.
 	MaxBytes int
 	// Pending has the letters that were neither replayed nor marked as done when Read was last called.
-	Pending []flow.Refusal
+	Pending []flowjob.Refusal
 	// RejectedAgain is how many records of the last Replay became dead letters again.
 	RejectedAgain int
 
@@ -75,7 +75,9 @@ func OfFlow(c Cluster, f jobfile.Definition, params map[string]string) *Queue {
 }
 
 // OfJob returns the queue of a job on the cluster. For a flow, params override the parameters that it runs with.
-func OfJob(ctx context.Context, c Cluster, name string, params map[string]string) (*Queue, error) {
+func OfJob(
+	ctx context.Context, connectors *spec.Registry, c Cluster, name string, params map[string]string,
+) (*Queue, error) {
 	j, err := c.Job(ctx, name)
 	if err != nil {
 		return nil, err
@@ -93,7 +95,7 @@ func OfJob(ctx context.Context, c Cluster, name string, params map[string]string
 	if text == nil {
 		return nil, fmt.Errorf("job %s has no dead-letter queue: set the option DeadLetters on its operators and call stream.WriteDeadLetters, or skip a record with weir errors skip", j.Pipeline)
 	}
-	f, err := jobfile.Open(builtin.Connectors(), "the flow of job "+string(j.Pipeline), text)
+	f, err := jobfile.Open(connectors, "the flow of job "+string(j.Pipeline), text)
 	if err != nil {
 		return nil, err
 	}
@@ -129,11 +131,11 @@ const letterBytes = 256
 
 // Read reads the whole queue and sets Pending.
 func (q *Queue) Read(ctx context.Context) error {
-	var letters []flow.Refusal
+	var letters []flowjob.Refusal
 	var marks []string
 	size := 0
-	err := q.readSinks(ctx, func(x flow.Refusal) error {
-		if x.Reason == flow.PutBack || x.Reason == flow.Done {
+	err := q.readSinks(ctx, func(x flowjob.Refusal) error {
+		if x.Reason == flowjob.PutBack || x.Reason == flowjob.Done {
 			marks, size = append(marks, x.ID), size+letterBytes
 		} else {
 			letters, size = append(letters, x), size+letterBytes+len(x.Reason)+len(x.Record)+len(x.Stack)
@@ -147,7 +149,7 @@ func (q *Queue) Read(ctx context.Context) error {
 		return err
 	}
 	slices.Sort(marks)
-	q.Pending = slices.DeleteFunc(letters, func(x flow.Refusal) bool {
+	q.Pending = slices.DeleteFunc(letters, func(x flowjob.Refusal) bool {
 		_, marked := slices.BinarySearch(marks, x.ID)
 		return marked
 	})
@@ -157,8 +159,8 @@ func (q *Queue) Read(ctx context.Context) error {
 }
 
 // Select returns a copy of the pending letters that match a filter. Letters that it names come in its order.
-func (q *Queue) Select(f api.DeadLetterFilter) ([]flow.Refusal, error) {
-	some := []flow.Refusal{}
+func (q *Queue) Select(f api.DeadLetterFilter) ([]flowjob.Refusal, error) {
+	some := []flowjob.Refusal{}
 	if len(f.IDs) == 0 {
 		some = append(some, q.Pending...)
 	} else {
@@ -176,7 +178,7 @@ func (q *Queue) Select(f api.DeadLetterFilter) ([]flow.Refusal, error) {
 			}
 		}
 	}
-	return slices.DeleteFunc(some, func(x flow.Refusal) bool {
+	return slices.DeleteFunc(some, func(x flowjob.Refusal) bool {
 		return f.Step != "" && x.Step != f.Step || f.Cause != "" && cause(x.Reason) != f.Cause
 	}), nil
 }

@@ -19,9 +19,10 @@ import (
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/stream"
 )
@@ -33,7 +34,7 @@ type failingOver interface {
 
 // readSinks reads the queue's sink and its failover sinks. A letter and its mark may be in different ones, so each
 // must be read, unless it was never written.
-func (q *Queue) readSinks(ctx context.Context, each func(flow.Refusal) error) error {
+func (q *Queue) readSinks(ctx context.Context, each func(flowjob.Refusal) error) error {
 	first, err := q.sink()
 	var others []stream.Sink
 	if f, ok := q.flow.(failingOver); ok && err == nil {
@@ -69,9 +70,9 @@ func (e unwritten) Unwrap() error { return e.error }
 type unreadable struct{ error }
 
 // read calls each for the letters and marks that a sink has written.
-func read(ctx context.Context, c Cluster, from stream.Sink, each func(flow.Refusal) error) error {
+func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Refusal) error) error {
 	decode := func(line []byte) error {
-		var r flow.Refusal
+		var r flowjob.Refusal
 		if err := json.Unmarshal(line, &r); err != nil || r.Step == "" {
 			return fmt.Errorf("the dead-letter queue holds %.80q, which is not a dead letter", line)
 		}
@@ -151,10 +152,10 @@ func readTopic(ctx context.Context, cl *kgo.Client, name string, each func([]byt
 	if err != nil {
 		return err
 	}
-	return t.Read(ctx, browse.ReadOptions{Spans: spans}, func(rec *kgo.Record) error { return each(rec.Value) })
+	return t.Read(ctx, fetch.ReadOptions{Spans: spans}, func(rec *kgo.Record) error { return each(rec.Value) })
 }
 
-func readTable(ctx context.Context, t *deltalake.Table, each func(flow.Refusal) error) error {
+func readTable(ctx context.Context, t *deltalake.Table, each func(flowjob.Refusal) error) error {
 	for b, err := range t.Latest().Scan(ctx, deltalake.ScanOptions{}) {
 		if err != nil {
 			return err
@@ -166,7 +167,7 @@ func readTable(ctx context.Context, t *deltalake.Table, each func(flow.Refusal) 
 				}
 				return column.Scalar{}
 			}
-			r := flow.Refusal{Step: value("step").Str, Reason: value("reason").Str, Record: value("record").Str, Source: value("source").Str, Split: value("split").Str, Offset: value("offset").Int, ID: value("id").Str}
+			r := flowjob.Refusal{Step: value("step").Str, Reason: value("reason").Str, Record: value("record").Str, Source: value("source").Str, Split: value("split").Str, Offset: value("offset").Int, ID: value("id").Str}
 			if at := value("time"); at.Kind != column.NullScalar {
 				r.Time = time.UnixMicro(at.Int).UTC()
 			}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -20,7 +20,7 @@ import (
 
 // Replay replays those of some pending letters that can be, waits for the commit, and reads the queue again. For a
 // flow, at names another step to enter at, and apart lets the records pass stateful steps.
-func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apart bool) (api.DeadLetterOutcome, error) {
+func (q *Queue) Replay(ctx context.Context, some []flowjob.Refusal, at string, apart bool) (api.DeadLetterOutcome, error) {
 	before := map[string]bool{}
 	for _, letter := range q.Pending {
 		before[letter.ID] = true
@@ -41,7 +41,7 @@ func (q *Queue) Replay(ctx context.Context, some []flow.Refusal, at string, apar
 }
 
 // rejectedAgain counts the replayed letters whose origin or record a new letter has, and returns the first reason.
-func (q *Queue) rejectedAgain(replayed []flow.Refusal, old map[string]bool) (n int, reason string) {
+func (q *Queue) rejectedAgain(replayed []flowjob.Refusal, old map[string]bool) (n int, reason string) {
 	type origin struct {
 		split  string
 		offset int64
@@ -65,7 +65,7 @@ func (q *Queue) rejectedAgain(replayed []flow.Refusal, old map[string]bool) (n i
 }
 
 // Edit replaces the record of a letter that Select has returned, for Replay. The queue keeps the original.
-func (q *Queue) Edit(letter *flow.Refusal, record string) error {
+func (q *Queue) Edit(letter *flowjob.Refusal, record string) error {
 	if q.job != nil && !json.Valid([]byte(record)) {
 		return api.Errorf(api.InvalidRequest, "the edited record is not JSON, which the records of a Go job are")
 	}
@@ -83,7 +83,7 @@ func (q *Queue) MarkDone(ctx context.Context, ids []string) (api.DeadLetterOutco
 		return api.DeadLetterOutcome{}, err
 	}
 	for i := range some {
-		some[i].Reason = flow.Done
+		some[i].Reason = flowjob.Done
 	}
 	return api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending) - len(some)}, q.send(ctx, some)
 }
@@ -99,7 +99,7 @@ func (q *Queue) refresh(ctx context.Context) (err error) {
 }
 
 // replayable returns those of some letters that can be replayed, and a sentence for each kind that stays pending.
-func (q *Queue) replayable(some []flow.Refusal, at string, apart bool) (can []flow.Refusal, stay []string, err error) {
+func (q *Queue) replayable(some []flowjob.Refusal, at string, apart bool) (can []flowjob.Refusal, stay []string, err error) {
 	if q.job != nil {
 		if at != "" || apart {
 			return nil, nil, errors.New("--at and --apart are for flows: the records of a Go job go back to the operator that failed, with its state")
@@ -118,7 +118,7 @@ func (q *Queue) replayable(some []flow.Refusal, at string, apart bool) (can []fl
 }
 
 // replayableIn returns those of some letters that a Go job can take back, and a sentence for each kind that stays.
-func replayableIn(j *jobmanager.Info, some []flow.Refusal) (can []flow.Refusal, stay []string) {
+func replayableIn(j *jobmanager.Info, some []flowjob.Refusal) (can []flowjob.Refusal, stay []string) {
 	left := map[[2]string]int{} // by operator and reason
 	for _, x := range some {
 		switch {
@@ -140,7 +140,7 @@ func replayableIn(j *jobmanager.Info, some []flow.Refusal) (can []flow.Refusal, 
 }
 
 // send runs the flow or the Go job on letters until they are through.
-func (q *Queue) send(ctx context.Context, some []flow.Refusal) error {
+func (q *Queue) send(ctx context.Context, some []flowjob.Refusal) error {
 	if q.job != nil {
 		return replayInJob(ctx, q.cluster, q.job, some)
 	}
@@ -182,8 +182,8 @@ func awaitEnd(ctx context.Context, c Cluster, id string) error {
 	}
 }
 
-func letterOf(x flow.Refusal) (dataflow.Letter, error) {
-	l := dataflow.Letter{ID: x.ID, Operator: dataflow.OperatorID(x.Step), Time: x.Time.UnixMicro(), Done: x.Reason == flow.Done}
+func letterOf(x flowjob.Refusal) (dataflow.Letter, error) {
+	l := dataflow.Letter{ID: x.ID, Operator: dataflow.OperatorID(x.Step), Time: x.Time.UnixMicro(), Done: x.Reason == flowjob.Done}
 	if l.Done {
 		return l, nil
 	}
@@ -198,7 +198,7 @@ func letterOf(x flow.Refusal) (dataflow.Letter, error) {
 
 // replayInJob sends letters back into a running Go job in the order of their event times, in as many replays as
 // the limits require, and waits for the commit of each.
-func replayInJob(ctx context.Context, c Cluster, j *jobmanager.Info, some []flow.Refusal) error {
+func replayInJob(ctx context.Context, c Cluster, j *jobmanager.Info, some []flowjob.Refusal) error {
 	// In both cases the queue may still get marks that were not read.
 	if j.Replay.Pending {
 		return api.Errorf(api.Conflict, "the previous replay of %s is not committed yet: wait for the job's next checkpoint, or cancel it with weir errors replay %[1]s --cancel", j.Pipeline)
@@ -207,7 +207,7 @@ func replayInJob(ctx context.Context, c Cluster, j *jobmanager.Info, some []flow
 		return api.Errorf(api.Conflict, "job %s is %s: the dead letters of a Go job go back into the job while it runs", j.ID, j.Phase)
 	}
 	some = slices.Clone(some)
-	slices.SortStableFunc(some, func(a, b flow.Refusal) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(some, func(a, b flowjob.Refusal) int { return a.Time.Compare(b.Time) })
 	for follows := j.Replay.Number; len(some) > 0; follows++ {
 		req, bytes := jobmanager.ReplayRequest{Follows: follows}, 0
 		for ; len(some) > 0 && len(req.Letters) < jobmanager.MaxReplayLetters; some = some[1:] {

@@ -9,10 +9,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream/spi"
@@ -21,9 +20,9 @@ import (
 
 // A Report says what a cluster would make of a job, as far as that is known without servers and secrets.
 type Report struct {
-	Faults   flow.Faults // every cluster refuses these
-	Warnings flow.Faults // a flag of weir run can cure these
-	Needs    []string    // the settings, secrets, files and servers that were not looked at
+	Faults   flowjob.Faults // every cluster refuses these
+	Warnings flowjob.Faults // a flag of weir run can cure these
+	Needs    []string       // the settings, secrets, files and servers that were not looked at
 }
 
 // Check builds the job in a file and admits its connectors, as a submission does. The deployment has the connections
@@ -37,7 +36,7 @@ func Check(file string, def Definition, params map[string]string, d Deployment) 
 	if err != nil {
 		return Report{}, err
 	}
-	r := newDryRun(file, d)
+	r := newDryRun(def.Connectors(), file, d)
 	if r.steps, err = def.Outline(params); err != nil {
 		return Report{}, err
 	}
@@ -50,8 +49,8 @@ func Check(file string, def Definition, params map[string]string, d Deployment) 
 }
 
 // CheckGraph is Check for a Go job, which is built already.
-func CheckGraph(file string, graph dataflow.Graph, d Deployment) Report {
-	return newDryRun(file, d).check(graph)
+func CheckGraph(connectors *spec.Registry, file string, graph dataflow.Graph, d Deployment) Report {
+	return newDryRun(connectors, file, d).check(graph)
 }
 
 // A dryRun admits the connectors of one job.
@@ -64,8 +63,7 @@ type dryRun struct {
 	steps      map[dataflow.OperatorID]*exec.Step
 }
 
-func newDryRun(file string, d Deployment) *dryRun {
-	connectors := builtin.Connectors()
+func newDryRun(connectors *spec.Registry, file string, d Deployment) *dryRun {
 	return &dryRun{Deployment: d, file: file, connectors: connectors, drivers: DriversOf(connectors)}
 }
 
@@ -180,10 +178,10 @@ func (r *dryRun) complete(c dataflow.Connector, known map[string]string) (d Depl
 }
 
 // faults returns each line of a driver's error at the place of its operator.
-func (r *dryRun) faults(op dataflow.Operator, err error) (all flow.Faults) {
+func (r *dryRun) faults(op dataflow.Operator, err error) (all flowjob.Faults) {
 	line := max(cmp.Or(r.steps[op.Name], new(exec.Step)).Line, 1)
 	for text := range strings.SplitSeq(err.Error(), "\n") {
-		all = append(all, flow.Fault{File: r.file, Line: line, Column: 1, Text: fmt.Sprintf("%s: %s", op.Name, text)})
+		all = append(all, flowjob.Fault{File: r.file, Line: line, Column: 1, Text: fmt.Sprintf("%s: %s", op.Name, text)})
 	}
 	return all
 }

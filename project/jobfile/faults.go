@@ -5,13 +5,13 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 )
 
 // Faults returns the errors of compiling a file as the REST API reports them, by line. Some of errs may be nil.
 func Faults(file string, errs ...error) (all []api.Fault) {
 	for _, err := range errs {
-		located, ok := errors.AsType[flow.Faults](err)
+		located, ok := errors.AsType[flowjob.Faults](err)
 		if !ok && err != nil {
 			all = append(all, api.Fault{Message: err.Error()})
 		}

@@ -12,10 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/exec"
@@ -27,7 +26,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// A Definition is a *flow.Flow or a *sqljob.Job. params are the parameters of a command line. An SQL job has
+// A Definition is a *flowjob.Flow or a *sqljob.Job. params are the parameters of a command line. An SQL job has
 // their values in its plan, and looks only at their names.
 type Definition interface {
 	// Pipeline returns the job's name, and Code tells its versions from other jobs and from its replays.
@@ -39,33 +38,35 @@ type Definition interface {
 	// Functions returns the Python functions that Source uses, and Python their runtime.
 	Functions() udf.Bundle
 	Python() *udf.Runtime
+	// Connectors returns the connectors that the job was compiled with.
+	Connectors() *spec.Registry
 
 	// Given returns those of some parameters that the job has. Parameters adds the defaults of the others.
 	Given(params map[string]string) map[string]string
 	Parameters(params map[string]string) map[string]string
 
 	Plan(params map[string]string) (*plan.Plan, error)
-	Explain(params map[string]string) ([]flow.Part, error)
+	Explain(params map[string]string) ([]flowjob.Part, error)
 	// Outline returns the step that each operator of the graph serves.
 	Outline(params map[string]string) (map[dataflow.OperatorID]*exec.Step, error)
 	// Warnings returns what is valid but may not be meant.
-	Warnings() flow.Faults
+	Warnings() flowjob.Faults
 
 	// Configure takes the settings of the process that runs the job, before Build.
 	Configure(settings map[string]string) error
 	Build(params map[string]string) (spi.Job, error)
 
 	// Cases returns the job's tests, which run TestJob. They need not expect the columns that Marks names.
-	Cases() ([]flow.Case, error)
+	Cases() ([]flowjob.Case, error)
 	TestJob(params map[string]string) (spi.Job, error)
 	Marks() []string
 
 	// Errors returns the sink of the dead letters. Redirect and Back return those that can be replayed, and a sentence
 	// for each kind that cannot. Again returns the text of the job that replays them.
 	Errors(params map[string]string) (stream.Sink, error)
-	Redirect(params map[string]string, all []flow.Refusal, at string) (can []flow.Refusal, stay []string, err error)
-	Back(params map[string]string, all []flow.Refusal, apart bool) (can []flow.Refusal, stay []string, err error)
-	Again(all []flow.Refusal) ([]byte, error)
+	Redirect(params map[string]string, all []flowjob.Refusal, at string) (can []flowjob.Refusal, stay []string, err error)
+	Back(params map[string]string, all []flowjob.Refusal, apart bool) (can []flowjob.Refusal, stay []string, err error)
+	Again(all []flowjob.Refusal) ([]byte, error)
 }
 
 // IsFlow reports whether a path has the extension of a flow.
@@ -78,9 +79,11 @@ func IsFlow(path string) bool {
 func IsSQL(path string) bool { return strings.EqualFold(filepath.Ext(path), ".sql") }
 
 // Read compiles the file at a path: as an SQL job if it has that extension, and otherwise as a flow. Mistakes in the
-// file are flow.Faults. An SQL job is planned with params and the tables of the lake. A file in a project can call its
+// file are flowjob.Faults. An SQL job is planned with params and the tables of the lake. A file in a project can call its
 // Python functions.
-func Read(ctx context.Context, path string, params map[string]string, lake sqljob.Lake) (Definition, error) {
+func Read(
+	ctx context.Context, connectors *spec.Registry, path string, params map[string]string, lake sqljob.Lake,
+) (Definition, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -89,7 +92,8 @@ func Read(ctx context.Context, path string, params map[string]string, lake sqljo
 	if err != nil {
 		return nil, err
 	}
-	return Compile(ctx, path, text, Options{Functions: functions, Params: params, Tables: sqljob.TablesOf(ctx, builtin.Openers(), lake)})
+	tables := sqljob.TablesOf(ctx, connectors.LakeStores(), lake)
+	return Compile(ctx, connectors, path, text, Options{Functions: functions, Params: params, Tables: tables})
 }
 
 // Options are what a file needs from its surroundings.
@@ -98,20 +102,22 @@ type Options struct {
 	Tables    streaming.Lake    // that an SQL job reads without declaring them
 	Functions *python.Library   // of the project; may be nil
 
-	ReadFile func(path string) ([]byte, error) // as flow.Options has it
+	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
 }
 
 // ForFlow returns what a flow needs of the options.
-func (o Options) ForFlow() flow.Options {
-	return flow.Options{Connectors: builtin.Connectors(), Functions: o.Functions.Functions(), ReadFile: o.ReadFile}
+func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
+	return flowjob.Options{Connectors: connectors, Functions: o.Functions.Functions(), ReadFile: o.ReadFile}
 }
 
 // Compile is Read for the text of the file.
-func Compile(ctx context.Context, path string, text []byte, o Options) (Definition, error) {
+func Compile(ctx context.Context, connectors *spec.Registry, path string, text []byte, o Options) (Definition, error) {
 	if IsSQL(path) {
-		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{Connectors: builtin.Connectors(), Tables: o.Tables, Params: o.Params, Library: o.Functions.Functions()}))
+		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
+			Connectors: connectors, Tables: o.Tables, Params: o.Params, Library: o.Functions.Functions(),
+		}))
 	}
-	return definition(flow.ParseIn(o.ForFlow(), path, text))
+	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))
 }
 
 // Same reports whether two definitions have the same source text and the same versions of the functions that it uses,
@@ -132,7 +138,7 @@ func Open(connectors *spec.Registry, file string, text []byte) (Definition, erro
 	if sqljob.IsStored(text) {
 		return definition(sqljob.Open(connectors, text))
 	}
-	return definition(flow.ParseWith(connectors, file, text))
+	return definition(flowjob.Parse(connectors, file, text))
 }
 
 // definition keeps a nil pointer out of the interface.

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
@@ -22,7 +21,7 @@ func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error)
 	if err != nil {
 		return nil, err
 	}
-	t := newTracer(builtin.Connectors())
+	t := newTracer(d.Connectors())
 	if job, ok := d.(*sqljob.Job); ok && job.Compiled != nil {
 		t.views = job.Compiled.ViewRows
 		for _, v := range job.Compiled.Views {

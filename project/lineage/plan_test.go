@@ -60,7 +60,7 @@ func (l lake) Table(name string) (*streaming.LakeTable, error) {
 func compile(t *testing.T, file, text string) jobfile.Definition {
 	t.Helper()
 	tables := lake{"ref.stores": {column.Col("store", column.Of(column.KindString)), column.Col("city", column.Of(column.KindString))}}
-	d, err := jobfile.Compile(t.Context(), file, []byte(text), jobfile.Options{Tables: tables})
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{Tables: tables})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
@@ -26,7 +26,7 @@ const TestSuffix = ".test.yaml"
 func TestFile(path string) string { return strings.TrimSuffix(path, filepath.Ext(path)) + TestSuffix }
 
 // Cases returns the tests in the file beside the job's. It returns none if there is no such file.
-func (j *Job) Cases() ([]flow.Case, error) {
+func (j *Job) Cases() ([]flowjob.Case, error) {
 	r := yamlfile.Reader{File: TestFile(j.path)}
 	text, err := os.ReadFile(r.File)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,7 +50,7 @@ func (j *Job) Cases() ([]flow.Case, error) {
 		return nil, err
 	}
 	var scans []string
-	inputs, outputs := flow.Ends{Kind: "input table"}, flow.Ends{Kind: "view or output table"}
+	inputs, outputs := flowjob.Ends{Kind: "input table"}, flowjob.Ends{Kind: "view or output table"}
 	for _, n := range j.plan.Nodes {
 		if isScan(n) {
 			scans = append(scans, n.Name)
@@ -62,7 +62,7 @@ func (j *Job) Cases() ([]flow.Case, error) {
 	for _, o := range outputsOf(j.plan) {
 		outputs.Names = append(outputs.Names, o.table)
 	}
-	cases, err := flow.ReadCases(r.File, tests, inputs, outputs)
+	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
 		cases[i].Final, cases[i].Given = true, recordsByScan(scans, cases[i].Given)
 	}

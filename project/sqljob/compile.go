@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/streaming"
@@ -37,7 +37,7 @@ type Options struct {
 
 var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
 
-// Compile makes a job of the text of the file at a path. Mistakes in the text are flow.Faults.
+// Compile makes a job of the text of the file at a path. Mistakes in the text are flowjob.Faults.
 func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
 	sql := strings.TrimPrefix(string(text), "\ufeff")
 	if o.Tables == nil {
@@ -65,9 +65,9 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	return j, nil
 }
 
-func faults(path string, all []*syntax.Error) (faults flow.Faults) {
+func faults(path string, all []*syntax.Error) (faults flowjob.Faults) {
 	for _, e := range all {
-		faults = append(faults, flow.Fault{File: path, Line: e.Line, Column: e.Column, Text: e.Message})
+		faults = append(faults, flowjob.Fault{File: path, Line: e.Line, Column: e.Column, Text: e.Message})
 	}
 	return faults
 }

@@ -7,21 +7,21 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 )
 
 // Explain returns the job's sources and outputs with their delivery guarantees, and its error policy.
-func (j *Job) Explain(map[string]string) (parts []flow.Part, err error) {
+func (j *Job) Explain(map[string]string) (parts []flowjob.Part, err error) {
 	ends, err := exec.EndpointsOf(j.plan, j.connectors)
 	if err != nil {
 		return nil, err
 	}
 	outputs := outputsOf(j.plan)
 	for _, in := range ends.Inputs {
-		part := flow.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
+		part := flowjob.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
 		reached := fedBy(j.plan, j.entry(in.Name))
 		for _, o := range outputs {
 			if slices.Contains(reached, o.Node) {
@@ -32,13 +32,13 @@ func (j *Job) Explain(map[string]string) (parts []flow.Part, err error) {
 	}
 	for _, o := range outputs {
 		if o.view {
-			parts = append(parts, flow.Part{Name: o.table, Kind: "view", Does: "is a Delta table with the rows of its query", Once: true, Why: "each checkpoint commits one version of the table"})
+			parts = append(parts, flowjob.Part{Name: o.table, Kind: "view", Does: "is a Delta table with the rows of its query", Once: true, Why: "each checkpoint commits one version of the table"})
 		}
 	}
 	for _, out := range ends.Outputs {
-		parts = append(parts, flow.Part{Name: out.Name, Kind: out.Sink.Name, Does: "writes " + out.Sink.Doc, Once: out.ExactlyOnce, Why: out.Guarantee})
+		parts = append(parts, flowjob.Part{Name: out.Name, Kind: out.Sink.Name, Does: "writes " + out.Sink.Doc, Once: out.ExactlyOnce, Why: out.Guarantee})
 	}
-	return append(parts, flow.PolicyPart(j.plan.Errors.Action, ends.Queue)), nil
+	return append(parts, flowjob.PolicyPart(j.plan.Errors.Action, ends.Queue)), nil
 }
 
 // ExplainPlans describes the job's plan, and then that of each EXPLAIN statement.
@@ -54,7 +54,7 @@ func (j *Job) ExplainPlans() string {
 }
 
 // Warnings returns those of the compiler, and one for each node whose state grows without bound.
-func (j *Job) Warnings() flow.Faults {
+func (j *Job) Warnings() flowjob.Faults {
 	if j.Compiled == nil {
 		return nil
 	}

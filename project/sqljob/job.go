@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/functions"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -49,7 +49,7 @@ type header struct {
 	// RebuildID names the last Job.Rebuild, until the text changes.
 	RebuildID string `json:"rebuild,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
-	Replay []flow.Refusal `json:"replay,omitempty"`
+	Replay []flowjob.Refusal `json:"replay,omitempty"`
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
 	Used    udf.Bundle `json:"functions,omitempty"`
 	Retired udf.Bundle `json:"retired_functions,omitempty"`
@@ -122,6 +122,9 @@ func (j *Job) Source() []byte { return []byte(j.SQL) }
 // Pipeline returns the job's name.
 func (j *Job) Pipeline() string { return j.Name }
 
+// Connectors returns the connectors that the job was compiled with.
+func (j *Job) Connectors() *spec.Registry { return j.connectors }
+
 // Code tells versions of the job, which may take over from one another, from all others.
 func (j *Job) Code() string {
 	if j.Replay == nil {
@@ -154,7 +157,7 @@ func (j *Job) Plan(map[string]string) (*plan.Plan, error) { return j.plan, nil }
 
 // Configure gives the job the settings of the process that runs it.
 func (j *Job) Configure(settings map[string]string) error {
-	j.lake, j.python.User = settings["lake.root"], settings[flow.UserSetting]
+	j.lake, j.python.User = settings["lake.root"], settings[flowjob.UserSetting]
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -175,11 +175,11 @@ func TestReplayOnlyWhereItIsRight(t *testing.T) {
 		"INSERT INTO copies SELECT user_id FROM users WHERE name <> 'no order'": "no longer has that node",
 	} {
 		j := compile(t, queue+text)
-		can, stay, err := j.Back(nil, []flow.Refusal{{Step: "orders", Record: `{"id": 1}`}}, false)
+		can, stay, err := j.Back(nil, []flowjob.Refusal{{Step: "orders", Record: `{"id": 1}`}}, false)
 		if err != nil || len(can)+len(stay) != 1 || (refusal == "") != (stay == nil) || !strings.Contains(strings.Join(stay, ""), refusal) {
 			t.Errorf("%s: %v, %q, %v", text, can, stay, err)
 		}
-		again, err := j.Again(append(can, flow.Refusal{Step: "orders", Reason: flow.Done}))
+		again, err := j.Again(append(can, flowjob.Refusal{Step: "orders", Reason: flowjob.Done}))
 		if err == nil {
 			j, err = Open(builtin.Connectors(), again)
 		}

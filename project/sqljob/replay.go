@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -30,16 +30,16 @@ func (j *Job) Errors(map[string]string) (stream.Sink, error) {
 }
 
 // Redirect refuses to let dead letters enter at another node than the one that rejected them.
-func (j *Job) Redirect(map[string]string, []flow.Refusal, string) ([]flow.Refusal, []string, error) {
+func (j *Job) Redirect(map[string]string, []flowjob.Refusal, string) ([]flowjob.Refusal, []string, error) {
 	return nil, nil, errors.New("--at is for flows: the records of an SQL job go back to the node that rejected them")
 }
 
 // Back returns those of some dead letters that can be replayed, and a sentence for each kind that cannot.
-func (j *Job) Back(_ map[string]string, all []flow.Refusal, apart bool) (can []flow.Refusal, stay []string, err error) {
+func (j *Job) Back(_ map[string]string, all []flowjob.Refusal, apart bool) (can []flowjob.Refusal, stay []string, err error) {
 	if apart {
 		return nil, nil, errors.New("--apart is for flows: without the state of the running job, an SQL job would write wrong rows")
 	}
-	by := map[string][]flow.Refusal{}
+	by := map[string][]flowjob.Refusal{}
 	for _, r := range all {
 		by[r.Step] = append(by[r.Step], r)
 	}
@@ -98,13 +98,13 @@ func (j *Job) obstacle(step string) string {
 	return ""
 }
 
-// Again returns the text of a job that reads nothing but dead letters. Those whose reason is flow.Done only leave the
+// Again returns the text of a job that reads nothing but dead letters. Those whose reason is flowjob.Done only leave the
 // list of pending ones.
-func (j *Job) Again(all []flow.Refusal) ([]byte, error) {
+func (j *Job) Again(all []flowjob.Refusal) ([]byte, error) {
 	h, reached := j.header, map[*plan.Node]bool{}
 	h.Replay = slices.Clone(all)
 	for i, r := range h.Replay {
-		if r.Reason == flow.Done {
+		if r.Reason == flowjob.Done {
 			continue
 		}
 		at := j.entry(r.Step)

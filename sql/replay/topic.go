@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -41,12 +41,12 @@ func ReadTopic(ctx context.Context, settings map[string]string, connection, name
 	if err != nil {
 		return err
 	}
-	client, err := browse.ConnectKafka(ctx, opts...)
+	client, err := fetch.Connect(ctx, opts...)
 	if err != nil {
 		return fmt.Errorf("no broker of the Kafka connection %q answers: %w", connection, err)
 	}
 	defer client.Close()
-	topic, err := browse.OpenTopic(ctx, client, name)
+	topic, err := fetch.Open(ctx, client, name)
 	if err != nil {
 		return err
 	}
@@ -54,5 +54,5 @@ func ReadTopic(ctx context.Context, settings map[string]string, connection, name
 	if err != nil {
 		return err
 	}
-	return topic.Read(ctx, browse.ReadOptions{Spans: spans}, each)
+	return topic.Read(ctx, fetch.ReadOptions{Spans: spans}, each)
 }

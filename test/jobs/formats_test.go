@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/cmd/weir/topic"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/node"
@@ -148,7 +149,7 @@ func TestFormatMistakes(t *testing.T) {
 		if !strings.HasPrefix(text, table) {
 			file, text = "f.yaml", "flow: f\n"+text
 		}
-		if _, err := jobfile.Compile(t.Context(), file, []byte(text), jobfile.Options{}); !contains(err, want) {
+		if _, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{}); !contains(err, want) {
 			t.Errorf("%s\ngot %v, want %q", text, err, want)
 		}
 	}
@@ -205,7 +206,7 @@ func declaredFlow(topic, proposal, sink string) string {
 
 func TestWarnsOfHiddenFields(t *testing.T) {
 	const text = "flow: f\nsource: {kafka: {topic: a, fields: {s: 'struct<a: int>', n: int}, metadata: {k: key, _o: offset}}}\nsink: {delta: {table: t, new_fields: columns}}"
-	d, err := jobfile.Compile(t.Context(), "f.yaml", []byte(text), jobfile.Options{})
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), "f.yaml", []byte(text), jobfile.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats"
@@ -79,7 +80,7 @@ func (w *world) StartFile(path string) {
 // StartText is StartFile for the text of a file.
 func (w *world) StartText(name, text string) {
 	w.t.Helper()
-	d, err := jobfile.Compile(w.t.Context(), name, []byte(text), jobfile.Options{})
+	d, err := jobfile.Compile(w.t.Context(), builtin.Connectors(), name, []byte(text), jobfile.Options{})
 	rig.Check(w.t, err)
 	pack := filepath.Join(w.t.TempDir(), d.Pipeline()+".weir")
 	rig.Check(w.t, jobfile.Pack(d, pack, ""))

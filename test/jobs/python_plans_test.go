@@ -61,7 +61,7 @@ func TestJobsCarryOnlyTheirFunctions(t *testing.T) {
 		"f.yaml": flow,
 	} {
 		p := withModel(t, name, fmt.Sprintf(text, "abs"))
-		alone, err := jobfile.Compile(t.Context(), p.path(name), fmt.Appendf(nil, text, "abs"), jobfile.Options{})
+		alone, err := jobfile.Compile(t.Context(), builtin.Connectors(), p.path(name), fmt.Appendf(nil, text, "abs"), jobfile.Options{})
 		rig.Check(t, err)
 		if inProject := p.read(name).Text(); !bytes.Equal(inProject, alone.Text()) || bytes.Contains(inProject, []byte("functions")) {
 			t.Errorf("%s calls no function, and is stored as\n%s", name, inProject)

@@ -48,7 +48,7 @@ func (p *pythonProject) write(files ...string) {
 }
 
 func (p *pythonProject) tryRead(name string) (jobfile.Definition, error) {
-	return jobfile.Read(p.t.Context(), p.path(name), nil, func(context.Context) (string, error) { return p.path("data/lake"), nil })
+	return jobfile.Read(p.t.Context(), builtin.Connectors(), p.path(name), nil, func(context.Context) (string, error) { return p.path("data/lake"), nil })
 }
 
 func (p *pythonProject) read(name string) jobfile.Definition {

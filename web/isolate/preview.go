@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
@@ -45,7 +46,7 @@ func (p *Preview) serve(ctx context.Context) *api.FlowPreview {
 		around.Functions, err = python.Find(p.Project)
 	}
 	result := preview.Run(ctx, p.FlowPreviewRequest, preview.Options{
-		Options: around.ForFlow(), Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead, Programs: p.Programs, Sealed: p.Sealed,
+		Options: around.ForFlow(builtin.Connectors()), Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead, Programs: p.Programs, Sealed: p.Sealed,
 	})
 	result.Faults = append(jobfile.Faults(p.File, err), result.Faults...)
 	return &result

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
 )
@@ -171,7 +172,7 @@ func (c *checker) checkFile(ctx context.Context, path string) error {
 		if err != nil {
 			return err
 		}
-		return orNoFaults(c.take(jobfile.CheckGraph(path, graph, c.deployment(path))))
+		return orNoFaults(c.take(jobfile.CheckGraph(builtin.Connectors(), path, graph, c.deployment(path))))
 	case source.SQLFile:
 		c.use(c.params)
 		return c.checkScript(ctx, path)

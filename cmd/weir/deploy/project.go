@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
@@ -70,7 +71,9 @@ func VersionOf(ctx context.Context, c *config.Config) (v project.Version) {
 
 // RebuildDriver returns a driver of rebuilds that shows its progress. loseHistory is the value of --lose-history.
 func RebuildDriver(c *client.Conn, loseHistory []string) drive.Driver {
-	return drive.Driver{API: c.API, During: c.During, Say: c.Progress.Linef, LoseHistory: loseHistory}
+	driver := drive.New(c.API, builtin.Connectors())
+	driver.During, driver.Say, driver.LoseHistory = c.During, c.Progress.Linef, loseHistory
+	return driver
 }
 
 // projectOperations implements project.Operations.

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/deadletter"
 	"github.com/weirstream/weir/project/jobfile"
@@ -85,7 +86,7 @@ func deadLetters(cmd *cobra.Command, c *client.Conn, args []string) (q *deadlett
 		q = deadletter.OfFlow(cluster, f, params)
 	} else if ids, params, err = afterFirst(cmd, args); err == nil {
 		if err = c.Reach(ctx); err == nil {
-			q, err = deadletter.OfJob(ctx, cluster, args[0], params)
+			q, err = deadletter.OfJob(ctx, builtin.Connectors(), cluster, args[0], params)
 		}
 	}
 	if err != nil {

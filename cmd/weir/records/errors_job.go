@@ -20,11 +20,11 @@ import (
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -99,7 +99,7 @@ func (r remoteCluster) Kafka(ctx context.Context, connection string) (*kgo.Clien
 	if err != nil {
 		return nil, err
 	}
-	cl, err := browse.ConnectKafka(ctx, kgo.SeedBrokers(strings.Split(k.Servers, ",")...))
+	cl, err := fetch.Connect(ctx, kgo.SeedBrokers(strings.Split(k.Servers, ",")...))
 	if err != nil {
 		return nil, fmt.Errorf("no Kafka answers at %s, which the cluster names: %w", k.Servers, err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/project/jobfile"
@@ -65,7 +66,7 @@ func (c Compiler) Read(ctx context.Context, path string) (jobfile.Definition, er
 	} else if j != nil && j.Definition != nil {
 		return j.Definition, nil
 	}
-	d, err := jobfile.Read(ctx, path, c.Params, c.Lake)
+	d, err := jobfile.Read(ctx, builtin.Connectors(), path, c.Params, c.Lake)
 	if j, ok := d.(*sqljob.Job); ok && err == nil {
 		_, err = j.Refreshes(j.Name) // for the mistakes in schedules
 	}

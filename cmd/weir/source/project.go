@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/sqljob"
@@ -43,8 +44,8 @@ func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.P
 		return nil, nil, err
 	}
 	built := 0
-	p, err = project.Load(ctx, c, project.Options{
-		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
+	p, err = project.Load(ctx, builtin.Connectors(), c, project.Options{
+		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, builtin.Openers(), r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/project/browse"
 )
@@ -53,7 +54,7 @@ keeps printing new records.`,
 				return err
 			}
 			r := &printer{readOptions: o, out: bufio.NewWriter(cmd.OutOrStdout())}
-			err = t.Read(cmd.Context(), browse.ReadOptions{Spans: spans, Follow: o.follow, NewPartitions: o.follow && o.partitions == nil, AfterFetch: r.out.Flush}, r.take)
+			err = t.Read(cmd.Context(), fetch.ReadOptions{Spans: spans, Follow: o.follow, NewPartitions: o.follow && o.partitions == nil, AfterFetch: r.out.Flush}, r.take)
 			if errors.Is(err, browse.ErrPageFull) || cmd.Context().Err() != nil { // the limit or an interrupt
 				err = nil
 			}
@@ -71,7 +72,7 @@ keeps printing new records.`,
 }
 
 // spans returns the offsets that --partition and --from select.
-func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Topic, topic string) (map[int32]browse.Span, error) {
+func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Topic, topic string) (map[int32]fetch.Span, error) {
 	spans, err := t.Spans(ctx)
 	if err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Top
 		return nil, err
 	}
 	for p, s := range spans {
-		if spans[p] = (browse.Span{From: min(max(from(p), s.From), s.To), To: s.To}); o.partitions != nil && !slices.Contains(o.partitions, p) {
+		if spans[p] = (fetch.Span{From: min(max(from(p), s.From), s.To), To: s.To}); o.partitions != nil && !slices.Contains(o.partitions, p) {
 			delete(spans, p)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/project/browse"
 )
 
@@ -72,7 +73,7 @@ func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, erro
 		found, none = defaultBroker, "no cluster answers at "+t.Address+" and no Kafka at %s: start weir dev, or name one with --job-manager or --kafka: %w"
 	}
 	w.brokers = found
-	cl, err := browse.ConnectKafka(ctx, append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...))...)
+	cl, err := fetch.Connect(ctx, append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...))...)
 	if err != nil {
 		return nil, fmt.Errorf(none, w.brokers, err)
 	}

@@ -12,16 +12,24 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/lineage"
 )
 
 // A Driver rebuilds tables with the rights of a client.
 type Driver struct {
-	API    *api.Client
 	During func(what string, work func() error) error // calls work, and shows what is waited for; may be nil
 	Say    func(format string, args ...any)           // reports a step that has ended; may be nil
 
 	LoseHistory []string // the tables that may lose rows whose input can no longer be read
+
+	client     *api.Client
+	connectors *spec.Registry
+}
+
+// New returns a driver for the cluster of a client. The connectors say which datasets its jobs write.
+func New(client *api.Client, connectors *spec.Registry) Driver {
+	return Driver{client: client, connectors: connectors}
 }
 
 func (d Driver) during(what string, work func() error) error {
@@ -46,7 +54,7 @@ func (d Driver) save(ctx context.Context, plan *Plan, left []Step) error {
 	for _, s := range left {
 		next.Rebuilds = append(next.Rebuilds, s.Rebuild)
 	}
-	stored, err := d.API.PutProject(ctx, next)
+	stored, err := d.client.PutProject(ctx, next)
 	if err == nil {
 		plan.record = stored
 	}

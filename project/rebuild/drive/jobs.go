@@ -26,13 +26,13 @@ const (
 func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
 	request := api.RebuildRequest{ID: r.ID, Tables: r.Tables, Upgrade: req, DryRun: dry, LoseHistory: d.LoseHistory}
 	send := func() (err error) {
-		started, err = d.API.RebuildTables(ctx, r.Name, request)
+		started, err = d.client.RebuildTables(ctx, r.Name, request)
 		return err
 	}
 	if req != nil { // an upload is lost with its leader
 		err = send()
 	} else {
-		err = d.API.AcrossLeaders(ctx, send)
+		err = d.client.AcrossLeaders(ctx, send)
 	}
 	return started, err
 }
@@ -43,8 +43,8 @@ func (d Driver) awaitRebuild(ctx context.Context, started api.RebuildStarted) er
 	id, w := string(started.Job), rebuildWatch{ends: started.Ends, restarts: -1}
 	for round, next := 0, 2; ; round++ {
 		var j api.Job
-		err := d.API.AcrossLeaders(ctx, func() (err error) {
-			j, err = d.API.Job(ctx, id)
+		err := d.client.AcrossLeaders(ctx, func() (err error) {
+			j, err = d.client.Job(ctx, id)
 			return err
 		})
 		if err != nil {
@@ -55,7 +55,7 @@ func (d Driver) awaitRebuild(ctx context.Context, started api.RebuildStarted) er
 		}
 		if j.Phase == fsm.Running && !w.ends && (round >= next || w.published) {
 			next = round + min(max(round/2, 2), 100)
-			_, _ = d.API.TakeCheckpoint(ctx, id) // if it fails, the job takes another
+			_, _ = d.client.TakeCheckpoint(ctx, id) // if it fails, the job takes another
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), pollEvery); err != nil {
 			return err

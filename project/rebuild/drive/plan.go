@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -124,8 +123,8 @@ type Target struct {
 // Find resolves the names of some datasets.
 func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) {
 	var all api.Projects
-	err = d.API.AcrossLeaders(ctx, func() (err error) {
-		all, err = d.API.Projects(ctx)
+	err = d.client.AcrossLeaders(ctx, func() (err error) {
+		all, err = d.client.Projects(ctx)
 		return err
 	})
 	if err != nil {
@@ -184,7 +183,7 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 // checkReader refuses a source that takes only appends and leads to a sink outside the lake. The record does not show
 // that where a view of the same job lies between the two.
 func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
-	j, err := d.API.Job(ctx, string(r.Pipeline))
+	j, err := d.client.Job(ctx, string(r.Pipeline))
 	if err != nil {
 		return err
 	}
@@ -193,7 +192,7 @@ func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
 		for _, edge := range g.Out(op.Name) {
 			reached[g.Edges[edge].To] = reached[g.Edges[edge].To] || reached[op.Name]
 		}
-		for _, set := range lineage.OfOperator(op, builtin.Connectors()) {
+		for _, set := range lineage.OfOperator(op, d.connectors) {
 			if reached[op.Name] && op.Kind == dataflow.KindSink && !model.IsQueue(&op) && set.Kind != api.TableDataset {
 				return rebuild.CannotFollow(string(r.Pipeline), set.String(), r.Table)
 			}

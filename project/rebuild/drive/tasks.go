@@ -29,7 +29,7 @@ func (d Driver) rebuildTasks(ctx context.Context, r api.Rebuild, dry bool) error
 	}
 	for _, run := range again.runs {
 		err := d.during(fmt.Sprintf("rebuilding %s in the run %s of %s", strings.Join(r.Tables, ", "), run.ID, r.Name), func() error {
-			return d.API.AcrossLeaders(ctx, func() error { return d.rerunTasks(ctx, run, again.tasks) })
+			return d.client.AcrossLeaders(ctx, func() error { return d.rerunTasks(ctx, run, again.tasks) })
 		})
 		if err != nil {
 			return err
@@ -42,9 +42,9 @@ func (d Driver) rebuildTasks(ctx context.Context, r api.Rebuild, dry bool) error
 func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err error) {
 	var outputs []api.Output
 	var dag api.DAG
-	err = d.API.AcrossLeaders(ctx, func() (err error) {
+	err = d.client.AcrossLeaders(ctx, func() (err error) {
 		if outputs, err = d.outputsOfDAG(ctx, r.Name); err == nil {
-			dag, err = d.API.DAG(ctx, r.Name, api.DAGParams{})
+			dag, err = d.client.DAG(ctx, r.Name, api.DAGParams{})
 		}
 		return err
 	})
@@ -70,7 +70,7 @@ func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err 
 	if err := errors.Join(errs...); err != nil {
 		return again, fmt.Errorf("rebuilding %s runs its tasks and those after them again, but %w", strings.Join(r.Tables, ", "), err)
 	}
-	err = d.API.AcrossLeaders(ctx, func() (err error) {
+	err = d.client.AcrossLeaders(ctx, func() (err error) {
 		again.runs, err = d.runsOf(ctx, r.Name, again.tasks, everyRun)
 		return err
 	})
@@ -79,7 +79,7 @@ func (d Driver) planRerun(ctx context.Context, r api.Rebuild) (again rerun, err 
 
 // outputsOfDAG returns what a DAG writes, as the record of its project has it.
 func (d Driver) outputsOfDAG(ctx context.Context, dag string) ([]api.Output, error) {
-	all, err := d.API.Projects(ctx)
+	all, err := d.client.Projects(ctx)
 	for _, p := range all.Projects {
 		for _, r := range p.Resources {
 			if r.Kind == api.DAGResource && r.Name == dag {
@@ -106,7 +106,7 @@ func tasksBehind(all []api.Task, first []string) []string {
 // runsOf returns the runs in which one of some tasks was tried: all that the cluster keeps, or that of the last interval.
 func (d Driver) runsOf(ctx context.Context, dag string, tasks []string, all bool) (runs []api.Run, err error) {
 	for page := (api.Runs{}); ; {
-		if page, err = d.API.Runs(ctx, dag, api.RunParams{Before: page.Next}); err != nil {
+		if page, err = d.client.Runs(ctx, dag, api.RunParams{Before: page.Next}); err != nil {
 			return nil, err
 		}
 		for _, run := range page.Runs {
@@ -128,7 +128,7 @@ func (d Driver) runsOf(ctx context.Context, dag string, tasks []string, all bool
 // awaitRunOver returns a run once it is over.
 func (d Driver) awaitRunOver(ctx context.Context, dag, id string) (api.Run, error) {
 	for {
-		run, err := d.API.Run(ctx, dag, id)
+		run, err := d.client.Run(ctx, dag, id)
 		if err != nil || run.Phase.Over() {
 			return run, err
 		}
@@ -142,7 +142,7 @@ func (d Driver) awaitRunOver(ctx context.Context, dag, id string) (api.Run, erro
 func (d Driver) rerunTasks(ctx context.Context, run api.Run, tasks []string) error {
 	run, err := d.awaitRunOver(ctx, run.DAG, run.ID)
 	if err == nil {
-		err = d.API.ClearRun(ctx, run.DAG, run.ID, api.ClearRequest{Tasks: tasks})
+		err = d.client.ClearRun(ctx, run.DAG, run.ID, api.ClearRequest{Tasks: tasks})
 	}
 	if err == nil {
 		run, err = d.awaitRunOver(ctx, run.DAG, run.ID)
