@@ -66,7 +66,7 @@ type checkpoint struct {
 
 // connectors returns only those that the jobs use, because the test binary is started again after each crash.
 func connectors() *spec.Registry {
-	return spec.NewRegistry(deltadriver.Spec(), filesdriver.Spec(), httpdriver.Spec())
+	return spec.NewRegistry(deltadriver.Spec(nil), filesdriver.Spec(nil), httpdriver.Spec(nil))
 }
 
 func (j *job) lake() string { return filepath.Join(j.Dir, "lake") }
