@@ -26,7 +26,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/gomodule/redigo/redis"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/internal/clock"
@@ -175,17 +175,16 @@ func (h *lakehouse) awaitStreams(ctx context.Context) error {
 
 // readFeatures adds up what Redis has of each customer.
 func (h *lakehouse) readFeatures(ctx context.Context, url string) error {
-	options, err := redis.ParseURL(url)
+	client, err := redis.DialURLContext(ctx, url)
 	if err != nil {
 		return err
 	}
-	client := redis.NewClient(options)
 	defer client.Close()
 	return h.await(ctx, "customers in Redis, with what they spent", func() (string, error) {
-		keys, err := client.Keys(ctx, "customer:*").Result()
+		keys, err := redis.Strings(client.Do("KEYS", "customer:*"))
 		cents := 0
 		for _, key := range keys {
-			spent, readErr := client.HGet(ctx, key, "spent").Float64()
+			spent, readErr := redis.Float64(client.Do("HGET", key, "spent"))
 			cents, err = cents+int(math.Round(spent*100)), cmp.Or(err, readErr)
 		}
 		return fmt.Sprint(len(keys), " ", money(cents)), err

@@ -3,7 +3,6 @@ package driver
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -11,27 +10,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/redis/go-redis/v9"
-	"github.com/redis/go-redis/v9/logging"
-	"github.com/redis/go-redis/v9/maintnotifications"
+	"github.com/gomodule/redigo/redis"
+	"github.com/mna/redisc"
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-const (
-	dialWithin   = 10 * time.Second
-	answerWithin = 30 * time.Second
-
-	// poolSize is more than the dials of one call. go-redis redials in the background once that many have failed.
-	poolSize = 64
-)
-
-// silence stops go-redis from logging to stderr. Its errors also reach the caller.
-var silence = sync.OnceFunc(logging.Disable)
+// maxRedirects is how often a cluster may redirect a command within one call.
+const maxRedirects = 4
 
 // A client sends commands to the server that the URL names. It switches to the cluster protocol when that server
 // redirects a command, or when it is unavailable and has named other nodes before. A server behind a proxy is therefore
@@ -44,17 +32,17 @@ type client struct {
 	url *url.URL
 	db  int
 
-	conn  redis.UniversalClient // nil: the next call connects
-	nodes []string              // addresses of the cluster's nodes, as last seen
+	conns map[string]*connection // by address; if it is empty, the next call connects
+	nodes []string               // addresses of the cluster's nodes, as last seen
+	slots []slotRange            // nil while all commands go to the server of the URL
 }
 
 func newClient(o option.Set) (*client, error) {
-	silence()
 	u, err := url.Parse(o.Text("url"))
 	if err != nil {
 		return nil, err
 	}
-	c := &client{Set: o, url: u}
+	c := &client{Set: o, url: u, conns: map[string]*connection{}}
 	db := cmp.Or(strings.TrimPrefix(u.Path, "/"), "0")
 	c.db, err = strconv.Atoi(db)
 	if err != nil || c.db < 0 {
@@ -63,173 +51,157 @@ func newClient(o option.Set) (*client, error) {
 	return c, nil
 }
 
-// credentials is called for each connection.
-func (c *client) credentials() (user, password string) {
-	user, password = c.Login()
-	if user == "default" {
-		user = "" // servers before version 6 have no users
-	}
-	return user, password
-}
-
 func (c *client) address() string {
 	return net.JoinHostPort(c.url.Hostname(), cmp.Or(c.url.Port(), "6379"))
 }
 
-func (c *client) options() *redis.UniversalOptions {
-	o := &redis.UniversalOptions{
-		Addrs: append([]string{c.address()}, c.nodes...), DB: c.db, CredentialsProvider: c.credentials,
-		Protocol: 2, DisableIdentity: true, MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
-		MaxRetries: -1, DialerRetries: 1, PoolSize: poolSize,
-		DialTimeout: dialWithin, ReadTimeout: answerWithin, WriteTimeout: answerWithin,
-	}
-	if c.url.Scheme == "rediss" {
-		o.TLSConfig = new(tls.Config)
-	}
-	return o
+// A command is a request and, after client.do, its reply.
+type command struct {
+	words []string
+	key   string // decides which node of a cluster gets it
+
+	node   string // the address that it is sent to
+	asking bool   // that node is still importing the key's slot
+
+	reply any   // nil, a string, an int64, or a slice of these
+	err   error // the server's error reply
 }
 
-// interruptible makes ctx end the calls on conn, which on their own only honour time-outs.
-func interruptible(ctx context.Context, conn redis.UniversalClient) (stop func() bool) {
-	return context.AfterFunc(ctx, func() { _ = conn.Close() }) // the interrupted call returns the error
+// newCommand returns a command whose first key is words[key].
+func newCommand(key int, words ...string) *command { return &command{words: words, key: words[key]} }
+
+// isReply reports whether an error is a reply of the server, and not a failure of the connection.
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }
+
+// replyHas reports whether an error is a reply that contains a text. Scripts put their own words before an error code.
+func replyHas(err error, text string) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && strings.Contains(reply.Error(), text)
+}
+
+// wrongType reports whether a key holds another type than the command needs.
+func wrongType(err error) bool { return replyHas(err, "WRONGTYPE") }
+
+func noSuchKey(err error) bool { return replyHas(err, "no such key") }
+
+// do sends commands in one pipeline for each node. If it returns nil, each command has a reply or an error about its
+// key: wrongType or noSuchKey.
+func (c *client) do(ctx context.Context, commands ...*command) (err error) {
+	if len(c.conns) == 0 {
+		err = c.connect(ctx)
+	}
+	unreachable := err != nil && !isReply(err)
+	if err == nil {
+		err = c.route(ctx, commands)
+	}
+	if err == nil {
+		return nil
+	}
+	_ = c.close() // err says more
+	err = fmt.Errorf("%s: %w", c.address(), cmp.Or(context.Cause(ctx), err))
+	if unreachable {
+		return fmt.Errorf("%w: %w", spi.ErrNotSent, err)
+	}
+	return err
 }
 
 // connect connects to the server of the URL and learns the other nodes of its cluster, if it has any.
 func (c *client) connect(ctx context.Context) error {
-	conn := redis.NewClient(c.options().Simple())
-	defer interruptible(ctx, conn)()
-	//lint:ignore SA1019 Redis 6 does not have its successor, CLUSTER SHARDS
-	slots, err := conn.ClusterSlots(ctx).Result()
-	if _, answered := errors.AsType[redis.Error](err); err != nil && !answered {
-		_ = conn.Close() // it has no working connection
-		if len(c.nodes) > 0 && ctx.Err() == nil {
-			return c.connectCluster(ctx)
-		}
-		return err
-	}
-	if err == nil {
-		c.nodes = nil
-	}
-	for _, slot := range slots {
-		for _, node := range slot.Nodes {
-			c.learn(node.Addr)
-		}
-	}
-	c.conn = conn
-	return nil
-}
-
-func (c *client) learn(address string) {
-	if !strings.HasPrefix(address, ":") && address != c.address() && !slices.Contains(c.nodes, address) {
-		c.nodes = append(c.nodes, address)
-	}
-}
-
-// connectCluster reads the topology from any known node.
-func (c *client) connectCluster(ctx context.Context) error {
-	o := c.options().Cluster()
-	o.DisableRoutingPolicies = true // every command names its key
-	conn := redis.NewClusterClient(o)
-	defer interruptible(ctx, conn)()
-	var mu sync.Mutex
-	err := conn.ForEachShard(ctx, func(_ context.Context, node *redis.Client) error {
-		mu.Lock()
-		defer mu.Unlock()
-		c.learn(node.Options().Addr)
+	_, err := c.askSlots(ctx, c.address())
+	switch {
+	case isReply(err) && len(c.conns) > 0: // the login has succeeded, but the server is no cluster or does not say
 		return nil
-	})
-	if err != nil {
-		_ = conn.Close() // it has no working connection
-		return fmt.Errorf("no node of the cluster reports its slots: %w", err)
+	case err != nil && !isReply(err) && len(c.nodes) > 0 && ctx.Err() == nil:
+		return c.loadSlots(ctx, c.nodes)
 	}
-	c.conn = conn
-	return nil
+	return err
 }
 
-// A command is one that go-redis never repeats after a failure. It still follows the redirects of a cluster.
-type command struct{ *redis.Cmd }
-
-// NoRetry implements redis.Cmder.
-func (command) NoRetry() bool { return true }
-
-// newCommand returns a command whose first key is words[key].
-func newCommand(key int8, words ...string) command {
-	args := make([]any, len(words))
-	for i, w := range words {
-		args[i] = w
-	}
-	c := redis.NewCmd(context.Background(), args...)
-	c.SetFirstKeyPos(key)
-	return command{c}
-}
-
-// wrongType reports whether a key holds another type than the command needs. Scripts put their own words before the code.
-func wrongType(err error) bool {
-	reply, ok := errors.AsType[redis.Error](err)
-	return ok && strings.Contains(reply.Error(), "WRONGTYPE")
-}
-
-func noSuchKey(err error) bool { return redis.HasErrorPrefix(err, "no such key") }
-
-// do sends commands in one pipeline. If it returns nil, each command has a result or an error about its key: redis.Nil,
-// wrongType or noSuchKey. The commands must be idempotent together, because all are sent again after a redirect.
-func (c *client) do(ctx context.Context, commands ...command) error {
-	if c.conn == nil {
-		if err := c.connect(ctx); err != nil {
-			return fmt.Errorf("%w: %s: %w", spi.ErrNotSent, c.address(), cmp.Or(context.Cause(ctx), err))
-		}
-	}
-	err := c.pipeline(ctx, commands)
-	to, moved := redis.IsMovedError(err)
-	if !moved {
-		to, moved = redis.IsAskError(err)
-	}
-	if _, direct := c.conn.(*redis.Client); moved && direct {
-		c.learn(to)
-		_ = c.close() // the cluster's client replaces it
-		if err = c.connectCluster(ctx); err == nil {
-			err = c.pipeline(ctx, commands)
-		}
-	}
-	if err != nil {
-		_ = c.close() // err says more
-		return fmt.Errorf("%s: %w", c.address(), cmp.Or(context.Cause(ctx), err))
-	}
-	return nil
-}
-
-// pipeline returns the first error that is not about a key.
-func (c *client) pipeline(ctx context.Context, commands []command) error {
-	defer interruptible(ctx, c.conn)()
-	p := c.conn.Pipeline()
+// route sends each command to the node that has its key, and follows redirects. It returns the first error that is not
+// about a key.
+func (c *client) route(ctx context.Context, commands []*command) error {
 	for _, x := range commands {
-		x.SetErr(nil)
-		if err := p.Process(ctx, x); err != nil {
+		x.node, x.asking = c.nodeOf(x.key), false
+	}
+	for round := 0; len(commands) > 0; round++ {
+		if err := c.pipeline(ctx, commands); err != nil {
+			return err
+		}
+		var redirected []*command
+		var informed []string // nodes that know a newer topology
+		for _, x := range commands {
+			to := redisc.ParseRedir(x.err)
+			switch {
+			case to != nil && round < maxRedirects:
+				from := x.node
+				x.node, x.asking = reachableAt(to.Addr, from), to.Type == "ASK"
+				redirected = append(redirected, x)
+				if !x.asking {
+					informed = []string{from, x.node}
+				}
+			case x.err != nil && !wrongType(x.err) && !noSuchKey(x.err):
+				return x.err
+			}
+		}
+		if informed != nil {
+			if err := c.loadSlots(ctx, slices.Concat(informed, c.nodes)); err != nil {
+				return err
+			}
+		}
+		commands = redirected
+	}
+	return nil
+}
+
+// pipeline sends the commands to their nodes, which work at the same time, and then reads the replies.
+func (c *client) pipeline(ctx context.Context, commands []*command) error {
+	byNode := map[string][]*command{}
+	for _, x := range commands {
+		byNode[x.node] = append(byNode[x.node], x)
+	}
+	for node, batch := range byNode {
+		conn, err := c.connection(ctx, node)
+		if err != nil {
+			return err
+		}
+		if err := conn.send(ctx, batch); err != nil {
 			return err
 		}
 	}
-	failed := func(err error) bool {
-		return err != nil && !errors.Is(err, redis.Nil) && !wrongType(err) && !noSuchKey(err)
-	}
-	if _, err := p.Exec(ctx); failed(err) {
-		return err
-	}
-	for _, x := range commands {
-		if failed(x.Err()) {
-			return x.Err()
+	for node, batch := range byNode {
+		if err := c.conns[node].receive(ctx, batch); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (c *client) close() error {
-	if c.conn == nil {
-		return nil
+// connection returns a working connection to an address.
+func (c *client) connection(ctx context.Context, address string) (*connection, error) {
+	if conn := c.conns[address]; conn != nil && conn.alive(ctx) {
+		return conn, nil
 	}
-	err := c.conn.Close()
-	c.conn = nil
-	if errors.Is(err, redis.ErrClosed) { // by a context that ended
-		return nil
+	delete(c.conns, address) // a connection that has failed is closed
+	conn, err := dial(ctx, address, c.url.Scheme == "rediss")
+	if err != nil {
+		return nil, err
 	}
+	user, password := c.Login() // for each connection, because secrets rotate
+	if err := conn.login(ctx, user, password, c.db); err != nil {
+		_ = conn.Close() // err says more
+		return nil, err
+	}
+	c.conns[address] = conn
+	return conn, nil
+}
+
+func (c *client) close() (err error) {
+	for _, conn := range c.conns {
+		if conn.Err() == nil { // otherwise a failure or a context has closed it
+			err = errors.Join(err, conn.Close())
+		}
+	}
+	clear(c.conns)
+	c.slots = nil
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	goredis "github.com/redis/go-redis/v9"
+	redigo "github.com/gomodule/redigo/redis"
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/redis"
@@ -20,16 +20,18 @@ import (
 
 // A node is a process of a cluster on loopback.
 type node struct {
-	*goredis.Client
+	redigo.Conn
 	port, bus string
 	kill      func()
 }
 
-func (n *node) must(t *testing.T, args ...any) {
+func (n *node) must(t *testing.T, name string, args ...any) any {
 	t.Helper()
-	if err := n.Do(t.Context(), args...).Err(); err != nil {
-		t.Fatal(args, err)
+	reply, err := n.Do(name, args...)
+	if err != nil {
+		t.Fatal(name, args, err)
 	}
+	return withStrings(reply)
 }
 
 func startNode(t *testing.T) *node {
@@ -45,32 +47,36 @@ func startNode(t *testing.T) *node {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	silence()
-	n.Client = goredis.NewClient(&goredis.Options{Addr: "127.0.0.1:" + n.port, Password: "hush", PoolSize: 1000})
-	n.kill = func() { _, _, _ = n.Close(), cmd.Process.Kill(), cmd.Wait() }
+	n.kill = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
 	t.Cleanup(n.kill)
-	testenv.Eventually(t, "the server", func() bool { return n.Ping(t.Context()).Err() == nil })
+	testenv.Within(t, testenv.Patience, "the server", func() (err error) {
+		n.Conn, err = redigo.Dial("tcp", "127.0.0.1:"+n.port, redigo.DialPassword("hush"))
+		return err
+	})
+	t.Cleanup(func() { n.Close() })
 	return n
 }
 
 // Sources and sinks reach the keys of all nodes, and go on when a replica replaces the node that their URL names.
+// They also follow a slot during and after its migration.
 func TestCluster(t *testing.T) {
 	testenv.Part(t, "servers")
-	ctx := t.Context()
 	first, second, replica := startNode(t), startNode(t), startNode(t)
 	first.must(t, "CLUSTER", "ADDSLOTSRANGE", 0, 8191)
 	second.must(t, "CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
 	for _, n := range []*node{second, replica} {
 		n.must(t, "CLUSTER", "MEET", "127.0.0.1", first.port, first.bus)
 	}
-	testenv.Eventually(t, "the replica to follow", func() bool { return replica.ClusterReplicate(ctx, first.ClusterMyID(ctx).Val()).Err() == nil })
+	testenv.Eventually(t, "the replica to follow", func() bool {
+		_, err := replica.Do("CLUSTER", "REPLICATE", first.must(t, "CLUSTER", "MYID"))
+		return err == nil
+	})
 	for _, n := range []*node{first, second, replica} {
 		testenv.Eventually(t, "the cluster to form", func() bool {
-			//lint:ignore SA1019 the client uses the same command
-			slots := n.ClusterSlots(ctx).Val()
-			replicated := slices.ContainsFunc(slots, func(s goredis.ClusterSlot) bool { return len(s.Nodes) == 2 })
-			first.Publish(ctx, "tick", "")
-			return replicated && strings.Contains(n.ClusterInfo(ctx).Val(), "cluster_state:ok")
+			slots := n.must(t, "CLUSTER", "SLOTS").([]any) // each has two slot numbers, and then its nodes
+			replicated := slices.ContainsFunc(slots, func(s any) bool { return len(s.([]any)) == 4 })
+			first.must(t, "PUBLISH", "tick", "")
+			return replicated && strings.Contains(n.must(t, "CLUSTER", "INFO").(string), "cluster_state:ok")
 		})
 	}
 	url := "redis://:hush@127.0.0.1:" + first.port
@@ -107,13 +113,42 @@ func TestCluster(t *testing.T) {
 		for _, step := range steps {
 			step(n)
 		}
-		if a, b := owner.Keys(ctx, "*:price").Val(), second.Keys(ctx, "*:price").Val(); len(a) == 0 || len(b) == 0 || len(a)+len(b) != 50*int(n) {
+		a, b := owner.must(t, "KEYS", "*:price").([]any), second.must(t, "KEYS", "*:price").([]any)
+		if len(a) == 0 || len(b) == 0 || len(a)+len(b) != 50*int(n) {
 			t.Errorf("the nodes have %d and %d hashes, want %d in all", len(a), len(b), 50*n)
 		}
 	}
 	round(1, first)
-	testenv.Eventually(t, "the replica to catch up", func() bool { return replica.DBSize(ctx).Val() == first.DBSize(ctx).Val() })
+	testenv.Eventually(t, "the replica to catch up", func() bool {
+		return replica.must(t, "DBSIZE") == first.must(t, "DBSIZE")
+	})
 	first.kill()
 	replica.must(t, "CLUSTER", "FAILOVER", "TAKEOVER")
 	round(2, replica)
+
+	slot := second.must(t, "CLUSTER", "KEYSLOT", "a")
+	from, to := second.must(t, "CLUSTER", "MYID"), replica.must(t, "CLUSTER", "MYID")
+	replica.must(t, "CLUSTER", "SETSLOT", slot, "IMPORTING", from)
+	second.must(t, "CLUSTER", "SETSLOT", slot, "MIGRATING", to)
+	keys := second.must(t, "CLUSTER", "GETKEYSINSLOT", slot, 100).([]any)
+	second.must(t, "MIGRATE", append([]any{"127.0.0.1", replica.port, "", 0, 60_000, "AUTH", "hush", "KEYS"}, keys...)...)
+	round(3, replica) // second replies ASK
+	replica.must(t, "CLUSTER", "SETSLOT", slot, "NODE", to)
+	second.must(t, "CLUSTER", "SETSLOT", slot, "NODE", to)
+	round(4, replica) // second replies MOVED
+}
+
+func TestAnnouncedAddresses(t *testing.T) {
+	for _, tt := range []struct{ announced, origin, want string }{
+		{"b.test:7001", "a.test:7000", "b.test:7001"},
+		{":7001", "a.test:7000", "a.test:7001"},
+		{"127.0.0.1:7001", "a.test:7000", "a.test:7001"},
+		{"127.0.0.2:7001", "localhost:7000", "127.0.0.2:7001"},
+		{"2001:db8::1:7001", "a.test:7000", "[2001:db8::1]:7001"},
+		{"b.test:0", "a.test:7000", "b.test:7000"},
+	} {
+		if got := reachableAt(tt.announced, tt.origin); got != tt.want {
+			t.Errorf("reachableAt(%q, %q) = %q, want %q", tt.announced, tt.origin, got, tt.want)
+		}
+	}
 }

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"bufio"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -42,8 +41,7 @@ func small(t *testing.T) (s *fake, url string) {
 	return s, "redis://" + l.Addr().String()
 }
 
-// ask sends one command.
-func ask(t *testing.T, url string, command ...string) any {
+func clientOf(t *testing.T, url string) *client {
 	t.Helper()
 	o, err := option.Read("test", []spec.Option{{Name: "url"}}, map[string]string{"url": url}, nil)
 	if err != nil {
@@ -53,12 +51,19 @@ func ask(t *testing.T, url string, command ...string) any {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return c
+}
+
+// ask sends one command.
+func ask(t *testing.T, url string, command ...string) any {
+	t.Helper()
+	c := clientOf(t, url)
 	defer c.close()
-	x := newCommand(1, command...)
-	if err := errors.Join(c.do(t.Context(), x), x.Err()); err != nil {
-		t.Fatal(err)
+	x := newCommand(min(1, len(command)-1), command...)
+	if err := c.do(t.Context(), x); err != nil || x.err != nil {
+		t.Fatal(err, x.err)
 	}
-	return x.Val()
+	return x.reply
 }
 
 // A fake does what the connector asks of a server, and no more.
@@ -74,12 +79,16 @@ type fake struct {
 
 func (s *fake) close() {
 	s.listener.Close()
+	s.hangUp()
+	s.wg.Wait()
+}
+
+func (s *fake) hangUp() {
 	s.mu.Lock()
 	for c := range s.conns {
 		c.Close()
 	}
 	s.mu.Unlock()
-	s.wg.Wait()
 }
 
 func (s *fake) serve() {
@@ -218,8 +227,6 @@ func (s *fake) do(w []string) string {
 		}
 		return bulk(out...)
 	case "PEXPIRE":
-	case "hello", "cluster":
-		return "-ERR unknown command\r\n"
 	default:
 		return "-ERR unknown command " + strings.Join(w, " ") + "\r\n"
 	}

@@ -148,8 +148,7 @@ func TestEntriesThatAreNoRecords(t *testing.T) {
 func TestStrangeReplies(t *testing.T) {
 	of := func(entry ...any) any { return []any{[]any{"s", []any{entry}}} }
 	for _, reply := range []any{"OK", []any{}, []any{[]any{"s"}}, of("1-1"), of("1", []any{"a", "b"}), of("1-1", nil), of("1-1", []any{"a"}), of("1-1", []any{"a", int64(1)})} {
-		c := newCommand(1, "XREAD")
-		c.SetVal(reply)
+		c := &command{reply: reply}
 		_, read := parseEntries(c)
 		if _, info := parseInfo(c); !errors.Is(read, errReply) || !errors.Is(info, errReply) {
 			t.Errorf("%v: got %v and %v", reply, read, info)

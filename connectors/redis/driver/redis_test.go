@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/redis"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -194,6 +195,7 @@ func TestAway(t *testing.T) {
 		t.Errorf("it waits for %s", said)
 	}
 	s.close()
-	for !strings.HasPrefix(r.(spi.Awaiting).Awaits(), "the server does not answer: ") {
-	}
+	testenv.Eventually(t, "the report", func() bool {
+		return strings.HasPrefix(r.(spi.Awaiting).Awaits(), "the server does not answer: ")
+	})
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/formats/cell"
 )
@@ -63,12 +61,9 @@ func parseEntry(reply any) (e entry, err error) {
 }
 
 // parseEntries reads the reply to an XREAD of one stream.
-func parseEntries(read command) ([]entry, error) {
-	reply, err := read.Result()
-	if errors.Is(err, redis.Nil) {
-		return nil, nil
-	}
-	if err != nil {
+func parseEntries(read *command) ([]entry, error) {
+	reply, err := read.reply, read.err
+	if err != nil || reply == nil {
 		return nil, err
 	}
 	var stream, list []any
@@ -103,8 +98,8 @@ type streamInfo struct {
 // unknown stands for a number of entries that cannot be known.
 const unknown = -1
 
-func parseInfo(describe command) (info streamInfo, err error) {
-	reply, err := describe.Result()
+func parseInfo(describe *command) (info streamInfo, err error) {
+	reply, err := describe.reply, describe.err
 	if noSuchKey(err) {
 		return info, nil
 	}

@@ -156,15 +156,15 @@ func (w *writer) addEntries(ctx context.Context, key string, rows []*row) error 
 	if err := w.do(ctx, script); err != nil {
 		return err
 	}
-	if wrongType(script.Err()) {
-		return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream"), script.Err(), spi.ErrStop)
+	if wrongType(script.err) {
+		return fmt.Errorf("%s is no stream: %w: %w", w.Text("stream"), script.err, spi.ErrStop)
 	}
-	return script.Err()
+	return script.err
 }
 
 // setKeys writes the rows that are not nil to their keys. It sets whys for those whose key holds another type.
 func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
-	var commands []command
+	var commands []*command
 	var of []int // rows of the commands
 	queue := func(i int, name string, words ...string) {
 		if len(words) > 0 {
@@ -187,7 +187,7 @@ func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
 		return err
 	}
 	for k, c := range commands {
-		if err := c.Err(); err != nil {
+		if err := c.err; err != nil {
 			whys[of[k]] = fmt.Errorf("%s: %w", rows[of[k]].key, err)
 		}
 	}
