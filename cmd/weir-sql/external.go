@@ -11,7 +11,9 @@ import (
 
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql"
 )
@@ -48,7 +50,7 @@ func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql
 	}
 	secrets := secret.New(t.SecretsDir())
 	warn := func(text string) { fmt.Fprintln(os.Stderr, "warning:", text) }
-	return sql.External{Connectors: builtin.Connectors(), Reveal: secrets.RevealAll, Warn: warn, Settings: func(ctx context.Context) (map[string]string, error) {
+	return sql.External{Connectors: connectors(), Reveal: secrets.RevealAll, Warn: warn, Settings: func(ctx context.Context) (map[string]string, error) {
 		settings, err := secrets.RevealAll(given)
 		if err != nil || hasBrokers || cluster == nil {
 			return settings, err
@@ -60,3 +62,6 @@ func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql
 		return all, err
 	}}, nil
 }
+
+// connectors returns those that a statement can declare. Queries read only topics, files and tables.
+func connectors() *spec.Registry { return registry.WithoutMySQLDrivers(stores.Openers()) }

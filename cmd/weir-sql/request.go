@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
@@ -44,7 +43,7 @@ func serveRequest(ctx context.Context, in io.Reader, out io.Writer) error {
 // runRequest runs a statement in a session like that of a PostgreSQL client.
 func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error {
 	s, err := sql.New(ctx, sql.Options{Lake: req.Lake, Confined: true, Dialect: req.Dialect, Params: req.Params, Who: req.Who, Timeout: time.Duration(req.Timeout) * time.Second,
-		External: sql.External{Connectors: builtin.Connectors(), Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
+		External: sql.External{Connectors: connectors(), Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
 		Person:   func(context.Context) (catalog.Person, error) { return req.Person, nil },
 		Sinks:    func(context.Context) []catalog.Sink { return req.Sinks },
 		Knows: func(_ context.Context, name string) (bool, error) {

@@ -6,57 +6,19 @@ package builtin
 import (
 	"reflect"
 
-	batch "github.com/weirstream/weir/connectors/batch/driver"
-	console "github.com/weirstream/weir/connectors/console/driver"
-	delta "github.com/weirstream/weir/connectors/delta/driver"
-	exec "github.com/weirstream/weir/connectors/exec/driver"
-	files "github.com/weirstream/weir/connectors/files/driver"
-	flume "github.com/weirstream/weir/connectors/flume/driver"
-	gen "github.com/weirstream/weir/connectors/gen/driver"
-	http "github.com/weirstream/weir/connectors/http/driver"
-	kafka "github.com/weirstream/weir/connectors/kafka/driver"
-	mqtt "github.com/weirstream/weir/connectors/mqtt/driver"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	mysql "github.com/weirstream/weir/connectors/mysql/driver"
-	postgres "github.com/weirstream/weir/connectors/postgres/driver"
-	redis "github.com/weirstream/weir/connectors/redis/driver"
-	socket "github.com/weirstream/weir/connectors/socket/driver"
 	"github.com/weirstream/weir/connectors/spec"
-	tail "github.com/weirstream/weir/connectors/tail/driver"
-	view "github.com/weirstream/weir/connectors/view/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// Connectors returns Weir's own connectors. A new connector is one more line here.
+// Connectors returns Weir's own connectors, which package registry lists, with all drivers and object stores.
 func Connectors() *spec.Registry {
-	logs, openers := new(socket.Logs), Openers()
-	return spec.NewRegistry(
-		kafka.Spec(),
-		delta.Spec(openers),
-		files.Spec(openers),
-		tail.Spec(),
-		http.Spec(openers),
-		http.WebhookSpec(openers),
-		socket.SyslogSpec(logs),
-		socket.LinesSpec(logs),
-		exec.Spec(logs),
-		redis.Spec(openers),
-		mqtt.Spec(openers),
-		flume.Spec(openers, logs),
-		flume.KafkaSpec(),
-		http.OpenSearchSpec(openers),
-		postgres.Spec(openers),
-		mysql.Spec(openers),
-		console.Spec(),
-		console.BlackholeSpec(),
-		gen.DatagenSpec(),
-		gen.TimerSpec(),
-		gen.Spec(),
-		batch.Spec(openers),
-		view.Spec(openers),
-	)
+	openers := Openers()
+	return registry.New(openers, mysql.Spec(openers))
 }
 
 // Sources returns the source drivers by kind.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -29,7 +29,7 @@ func TestBufferTellsOfRefusal(t *testing.T) {
 func TestDeadLettersOfAnUnbufferedSink(t *testing.T) {
 	for _, kind := range []string{"postgres", "mysql"} {
 		to := Declare("sink", Config{
-			Targets: targets(kind, stream.Sink{Kind: kind}), Connectors: builtin.Connectors(), Buffer: 1 << 20,
+			Targets: targets(kind, stream.Sink{Kind: kind}), Connectors: registry.WithoutMySQLDrivers(nil), Buffer: 1 << 20,
 			DeadLetters: &DeadLetters{Sink: files.Sink("bad", "json")},
 		})
 		if s, ok := to.Driver.(*chain); !ok || !s.alone || to.Options["continues"] != kind {

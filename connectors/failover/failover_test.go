@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/connectors/files"
 	weirhttp "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
@@ -97,7 +97,7 @@ func targets(names string, sinks ...stream.Sink) (all []Target) {
 // openChain opens both halves of a sink with another one behind it, for http.
 func openChain(t *testing.T, s *chain) (spi.Bounded, *chooser) {
 	t.Helper()
-	s.connectors = builtin.Connectors()
+	s.connectors = registry.WithoutMySQLDrivers(nil)
 	for i := range s.sinks {
 		if s.sinks[i].Err != nil {
 			t.Fatal(s.sinks[i].Err)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -149,7 +149,7 @@ func TestDecide(t *testing.T) {
 	} {
 		p, f := shop(), healthy()
 		tt.change(p, f)
-		if got := brief(Decide(p, []*api.Project{p}, f, builtin.Connectors())); got != tt.want {
+		if got := brief(Decide(p, []*api.Project{p}, f, registry.WithoutMySQLDrivers(nil))); got != tt.want {
 			t.Errorf("%s:\ngot  %s\nwant %s", name, got, tt.want)
 		}
 	}
@@ -161,7 +161,7 @@ func TestProblemsOfAnotherProjectShowOnlyIfTheyReachThisOne(t *testing.T) {
 		f := healthy()
 		f.Jobs["posts"] = running()
 		delete(f.Jobs, missing)
-		if got := brief(Decide(blog, []*api.Project{blog, shop()}, f, builtin.Connectors())); got != want {
+		if got := brief(Decide(blog, []*api.Project{blog, shop()}, f, registry.WithoutMySQLDrivers(nil))); got != want {
 			t.Errorf("without %s: got %s, want %s", missing, got, want)
 		}
 	}
@@ -178,7 +178,7 @@ func TestFiguresFollowTheGraph(t *testing.T) {
 		j.Operators = append(j.Operators, jobmanager.OperatorInfo{Operator: source, Lag: int64(10 + i), LagKnown: true, Counts: map[string]int64{"late_records_dropped_total": int64(i)}})
 	}
 	p := &api.Project{Name: "p", State: api.Applied, Resources: []api.Resource{{Kind: api.JobResource, Name: "j", Outputs: []api.Output{output("", "a"), output("", "b")}}}}
-	for i, d := range Decide(p, nil, Facts{Now: noon, Jobs: map[string]Job{"j": j}}, builtin.Connectors()).Datasets {
+	for i, d := range Decide(p, nil, Facts{Now: noon, Jobs: map[string]Job{"j": j}}, registry.WithoutMySQLDrivers(nil)).Datasets {
 		if *d.Lag != int64(10+i) || *d.LateRows != int64(i) {
 			t.Errorf("%s has the lag %d and %d late rows", d.Dataset, *d.Lag, *d.LateRows)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -53,7 +53,7 @@ func TestAQueueBeyondItsLimitIsRefused(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "part-1.jsonl"), []byte(strings.Repeat(`{"step":"s","id":"a"}`+"\n", 3)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	f, err := flowjob.Parse(builtin.Connectors(), "f.yaml", fmt.Appendf(nil, "flow: f\nsource: {files: {path: in, fields: {n: long}}}\nsink: {files: {path: out}}\nerrors: {files: {path: %s}}\n", dir))
+	f, err := flowjob.Parse(registry.WithoutMySQLDrivers(nil), "f.yaml", fmt.Appendf(nil, "flow: f\nsource: {files: {path: in, fields: {n: long}}}\nsink: {files: {path: out}}\nerrors: {files: {path: %s}}\n", dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/stream"
@@ -29,7 +29,7 @@ func TestAGoJobHasTheInputsThatReachEachSink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compare(t, show(OfGraph(&g, builtin.Connectors())), `
+	compare(t, show(OfGraph(&g, registry.WithoutMySQLDrivers(nil))), `
 bronze.sales (change) <- topic:sales
   id long:
   note string:

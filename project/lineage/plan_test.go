@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/streaming"
@@ -60,7 +60,7 @@ func (l lake) Table(name string) (*streaming.LakeTable, error) {
 func compile(t *testing.T, file, text string) jobfile.Definition {
 	t.Helper()
 	tables := lake{"ref.stores": {column.Col("store", column.Of(column.KindString)), column.Col("city", column.Of(column.KindString))}}
-	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{Tables: tables})
+	d, err := jobfile.Compile(t.Context(), registry.WithoutMySQLDrivers(nil), file, []byte(text), jobfile.Options{Tables: tables})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -193,7 +193,7 @@ CREATE MATERIALIZED VIEW b AS SELECT window_end, sum(total) AS total
 	if err != nil {
 		t.Fatal(err)
 	}
-	outputs, err := OfPlan(p, builtin.Connectors())
+	outputs, err := OfPlan(p, registry.WithoutMySQLDrivers(nil))
 	if err != nil {
 		t.Fatal(err)
 	}

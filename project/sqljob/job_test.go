@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
@@ -26,7 +26,7 @@ CREATE TABLE copies (id BIGINT) WITH ('connector' = 'kafka', 'topic' = 'copies')
 
 func tryCompile(t *testing.T, text string) (*Job, error) {
 	lake := t.TempDir()
-	return Compile(t.Context(), "shop.sql", []byte(text), Options{Connectors: builtin.Connectors(), Lake: func(context.Context) (string, error) { return lake, nil }})
+	return Compile(t.Context(), "shop.sql", []byte(text), Options{Connectors: registry.WithoutMySQLDrivers(nil), Lake: func(context.Context) (string, error) { return lake, nil }})
 }
 
 func compile(t *testing.T, text string) *Job {
@@ -79,7 +79,7 @@ func TestStoredJobsKeepTheirGraphs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		j, err := Open(builtin.Connectors(), stored)
+		j, err := Open(registry.WithoutMySQLDrivers(nil), stored)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,12 +114,12 @@ func read(t *testing.T, path string) []byte {
 
 func TestStoredJobIsNotPlannedAgain(t *testing.T) {
 	j := compile(t, tables+"INSERT INTO copies SELECT id FROM orders")
-	other, err := Open(builtin.Connectors(), []byte(strings.Replace(string(j.Text()), "INSERT INTO", "no longer SQL", 1)))
+	other, err := Open(registry.WithoutMySQLDrivers(nil), []byte(strings.Replace(string(j.Text()), "INSERT INTO", "no longer SQL", 1)))
 	if err != nil || graphOf(t, other) != graphOf(t, j) {
 		t.Errorf("the text decides what runs: %v", err)
 	}
 	for old, now := range map[string]string{`"sql_job": 1`: `"sql_job": 2`, `"file"`: `"folder"`} {
-		if _, err := Open(builtin.Connectors(), []byte(strings.Replace(string(j.Text()), old, now, 1))); err == nil || !strings.Contains(err.Error(), "upgrade this one") {
+		if _, err := Open(registry.WithoutMySQLDrivers(nil), []byte(strings.Replace(string(j.Text()), old, now, 1))); err == nil || !strings.Contains(err.Error(), "upgrade this one") {
 			t.Errorf("%s: %v", now, err)
 		}
 	}
@@ -181,7 +181,7 @@ func TestReplayOnlyWhereItIsRight(t *testing.T) {
 		}
 		again, err := j.Again(append(can, flowjob.Refusal{Step: "orders", Reason: flowjob.Done}))
 		if err == nil {
-			j, err = Open(builtin.Connectors(), again)
+			j, err = Open(registry.WithoutMySQLDrivers(nil), again)
 		}
 		if err != nil {
 			t.Fatal(err)

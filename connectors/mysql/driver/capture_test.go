@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
@@ -89,14 +90,14 @@ func TestStops(t *testing.T) {
 
 // A possible cascade is counted, and stops only a source that asks for that.
 func TestPossibleCascade(t *testing.T) {
-	for option, want := range map[string]int64{"": 1, stopFlow: 0, ignore: 0} {
+	for option, want := range map[string]int64{"": 1, mysqlspec.StopFlow: 0, mysqlspec.Ignore: 0} {
 		cfg, counted := &config{database: "shop", unlogged: option}, int64(0)
 		r := &reader{Reader: new(changes.Reader), cfg: cfg, server: &server{cfg: cfg}, warned: map[string]time.Duration{}}
 		r.Env = spi.Env{Log: slog.New(slog.DiscardHandler), Count: func(_ string, n int64) { counted += n }}
 		r.Clock, r.Relations = clock.Wall(), []*changes.Relation{{Table: &changes.Table{Name: "lines"}}}
 		r.At.Tables = map[string]uint32{"lines": 0}
 		err := r.cascade([]tableName{{"shop", "lines"}}, tableName{"shop", "orders"})
-		if counted != want || errors.Is(err, spi.ErrStop) != (option == stopFlow) {
+		if counted != want || errors.Is(err, spi.ErrStop) != (option == mysqlspec.StopFlow) {
 			t.Errorf("unlogged_changes %q: counted %d, with %v", option, counted, err)
 		}
 	}

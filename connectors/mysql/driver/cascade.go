@@ -12,6 +12,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 )
 
 // A foreignKey is one with an action that changes the child's rows. InnoDB does not log these changes.
@@ -101,7 +102,7 @@ func parseForeignKeys(child tableName, create string) (all []foreignKey, err err
 // loadForeignKeys reads the foreign keys of the captured tables and of their ancestors. It avoids information_schema,
 // which hides constraints from users who have only SELECT.
 func (r *reader) loadForeignKeys(ctx context.Context) error {
-	if r.policy() == ignore {
+	if r.policy() == mysqlspec.Ignore {
 		r.keys = foreignKeys{}
 		return nil
 	}
@@ -195,7 +196,7 @@ func (r *reader) keysChanged(name tableName, e effect) error {
 		slices.ContainsFunc(e.clauses, func(c *ast.AlterTableSpec) bool {
 			return c.Tp == ast.AlterTableDropForeignKey || c.Tp == ast.AlterTableDropCheck
 		})
-	if !hides || r.policy() != takeSnapshot || !r.server.mayHave(r.keys.asOf) {
+	if !hides || r.policy() != mysqlspec.TakeSnapshot || !r.server.mayHave(r.keys.asOf) {
 		return nil
 	}
 	return r.cascade(append(r.keys.below(name), name), name)

@@ -12,17 +12,11 @@ import (
 	tidb "github.com/pingcap/tidb/pkg/parser/mysql"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 )
 
 // fresh is the cure when the log cannot tell what happened.
 const fresh = "start the flow with --fresh to take a new snapshot"
-
-// The values of the option unlogged_changes.
-const (
-	takeSnapshot = "snapshot"
-	stopFlow     = "stop"
-	ignore       = "ignore"
-)
 
 // unlogged handles rows that may have changed without row events.
 func (r *reader) unlogged(rel *changes.Relation, why string) error {
@@ -30,9 +24,9 @@ func (r *reader) unlogged(rel *changes.Relation, why string) error {
 		return err
 	}
 	switch r.policy() {
-	case takeSnapshot:
+	case mysqlspec.TakeSnapshot:
 		r.tx.stale[rel.Name] = why
-	case stopFlow:
+	case mysqlspec.StopFlow:
 		return changes.Stop("table %s: %s, and the binary log does not contain the affected rows. Set unlogged_changes to snapshot to read the whole table again, or to ignore to go on without these changes", rel.Name, why)
 	}
 	return nil
@@ -45,9 +39,9 @@ func (r *reader) policy() string {
 	case r.cfg.unlogged != "":
 		return r.cfg.unlogged
 	case r.Keeps:
-		return takeSnapshot
+		return mysqlspec.TakeSnapshot
 	}
-	return stopFlow
+	return mysqlspec.StopFlow
 }
 
 // skips tells whether the current transaction does not matter for a table, because the table is not being followed or

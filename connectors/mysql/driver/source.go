@@ -19,6 +19,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -28,11 +29,12 @@ const who = "mysql source"
 
 // Source is the spi.SourceDriver of kind "mysql". The zero value is ready to use.
 type Source struct {
+	mysqlspec.Bounder
 	Clock clock.Clock // nil: the wall clock
 }
 
 func read(c dataflow.Connector, settings map[string]string) (*config, error) {
-	o, set, err := changes.ReadOptions(who, c, sourceOptions)
+	o, set, err := changes.ReadOptions(who, c, mysqlspec.SourceOptions)
 	if err != nil {
 		return nil, err
 	}
@@ -51,11 +53,6 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 func (Source) Check(c dataflow.Connector, settings map[string]string) error {
 	_, err := read(c, settings)
 	return err
-}
-
-// Bound implements spi.Bounder.
-func (Source) Bound(dataflow.Connector) (map[string]string, error) {
-	return map[string]string{"once": "true"}, nil
 }
 
 // A reader reads for one subtask.
