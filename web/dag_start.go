@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
@@ -22,7 +23,8 @@ var (
 	// confKey matches the keys that a run may add to an Airflow DAG's parameters. None can refer to a secret.
 	confKey = regexp.MustCompile(`^[\pL\pN_.-]+$`)
 
-	validRunID = regexp.MustCompile(`^[\pL\pN_.~:+-]{1,250}$`)
+	// validRunID leaves the length to its caller, because a counted repetition takes 10 MB to compile.
+	validRunID = regexp.MustCompile(`^[\pL\pN_.~:+-]+$`)
 	// reservedRunID matches the ids that the scheduler may give to later runs.
 	reservedRunID = regexp.MustCompile(`^(scheduled|backfill|asset_triggered)__|^(manual|asset)-\d+$`)
 )
@@ -66,7 +68,7 @@ func checkRunRequest(q *api.RunRequest) (err error) {
 	switch dated := !q.LogicalDate.IsZero(); {
 	case dated && q.NoLogicalDate, q.Day != "" && (dated || q.NoLogicalDate):
 		return errors.New("give only one of a day, a logical date and no logical date")
-	case q.RunID != "" && !validRunID.MatchString(q.RunID):
+	case q.RunID != "" && (!validRunID.MatchString(q.RunID) || utf8.RuneCountInString(q.RunID) > 250):
 		return fmt.Errorf("run id %.300q: use up to 250 letters, digits and characters of _.~:+-", q.RunID)
 	case q.Reset && q.RunID == "" && !dated:
 		return errors.New("reset needs the run id or the logical date of the run")

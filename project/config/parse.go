@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -19,7 +20,9 @@ import (
 var (
 	projectKey = regexp.MustCompile(`(?m)^\x{feff}?["']?project["']? *:`)
 	plainName  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
-	topicName  = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}(@[A-Za-z0-9_-]+)?$`)
+	topicName  = sync.OnceValue(func() *regexp.Regexp { // the counted repetition is slow to compile
+		return regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}(@[A-Za-z0-9_-]+)?$`)
+	})
 )
 
 // Parse reads the text of the project file in a folder. The error is yamlfile.Faults.
@@ -82,7 +85,7 @@ func (r *reader) root(root *yaml.Node) {
 
 func (r *reader) topic(key, n *yaml.Node) Topic {
 	t := Topic{Name: pinned(key), Config: map[string]string{}}
-	if !topicName.MatchString(key.Value) {
+	if !topicName().MatchString(key.Value) {
 		r.At(key, "%q is not the name of a topic: use letters, digits and . _ -, and @NAME for another Kafka connection", key.Value)
 	}
 	r.mapping(n, "a topic", keys{
