@@ -48,7 +48,7 @@ func TestFlowsAreJobs(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	files, err := filepath.Glob("../flowtest/testdata/*.yaml")
+	files, err := filepath.Glob("testdata/*.yaml")
 	more, merr := filepath.Glob("../../examples/flows/*.yaml")
 	if files = append(files, more...); err != nil || merr != nil || len(files) < 6 {
 		t.Fatal(files, err, merr)

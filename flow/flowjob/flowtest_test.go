@@ -1,4 +1,4 @@
-package flowtest_test
+package flowjob_test
 
 import (
 	"testing"

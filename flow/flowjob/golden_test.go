@@ -1,4 +1,4 @@
-package flowtest_test
+package flowjob_test
 
 import (
 	"encoding/json"
@@ -21,7 +21,8 @@ import (
 	"github.com/weirstream/weir/stream/streamtest"
 )
 
-var rewrite = flag.Bool("rewrite", false, "record the golden files again")
+// rewriting reports whether the golden files are recorded again. Package datadriven declares the flag.
+func rewriting() bool { return flag.Lookup("rewrite").Value.String() == "true" }
 
 const goldenDir = "testdata/golden"
 
@@ -35,7 +36,7 @@ type golden struct {
 // openGolden reads a golden file. With -rewrite, it writes the file when the test ends.
 func openGolden(t *testing.T, path string) *golden {
 	g := &golden{path: path, recorded: map[string]string{}}
-	if *rewrite {
+	if rewriting() {
 		t.Cleanup(func() { check(t, os.WriteFile(path, []byte(g.got.String()), 0o644)) })
 		return g
 	}
@@ -51,7 +52,7 @@ func (g *golden) compare(t *testing.T, name string, lines []string) {
 	t.Helper()
 	got := strings.Join(lines, "\n")
 	fmt.Fprintf(&g.got, "## %s\n%s\n", name, got)
-	if want, ok := g.recorded[name]; !*rewrite && (!ok || got != want) {
+	if want, ok := g.recorded[name]; !rewriting() && (!ok || got != want) {
 		recorded := strings.Split(want, "\n")
 		t.Errorf("%s: %s differs, in these lines or in their order:\n%s%s",
 			g.path, name, onlyIn("- ", recorded, lines), onlyIn("+ ", lines, recorded))

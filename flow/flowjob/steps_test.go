@@ -1,4 +1,4 @@
-package flowtest_test
+package flowjob_test
 
 import (
 	"testing"
@@ -7,4 +7,4 @@ import (
 )
 
 // Each of these flows tests one step.
-func TestSteps(t *testing.T) { flowtest.Files(t, "../flowjob/testdata/steps/*.yaml") }
+func TestSteps(t *testing.T) { flowtest.Files(t, "../testdata/steps/*.yaml") }

@@ -39,6 +39,7 @@ var goldenReaders = map[string]map[string]string{
 
 // movedPackages has today's folder for the packages of goldenReaders whose tests have moved.
 var movedPackages = map[string]string{
+	"flow/flowtest":     "flow/flowjob",
 	"flow/functions":    "deltalake/functions",
 	"schedule/calendar": "internal/calendar",
 }

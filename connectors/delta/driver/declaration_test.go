@@ -1,4 +1,4 @@
-package delta_test
+package driver_test
 
 import (
 	"maps"

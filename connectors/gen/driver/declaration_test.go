@@ -1,4 +1,4 @@
-package gen_test
+package driver_test
 
 import (
 	"maps"

@@ -13,6 +13,7 @@ import (
 
 	httpdecl "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -150,7 +151,8 @@ func TestIngressKeepsQuota(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Completed(1, r.Snapshot())
-		for post(t, url, large).StatusCode != http.StatusNoContent && t.Context().Err() == nil {
-		}
+		testenv.Eventually(t, "room for a record", func() bool {
+			return post(t, url, large).StatusCode == http.StatusNoContent
+		})
 	}
 }

@@ -1,4 +1,4 @@
-package kafka_test
+package driver_test
 
 import (
 	"maps"

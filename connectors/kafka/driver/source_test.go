@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -427,6 +428,7 @@ func TestSourceAway(t *testing.T) {
 		t.Errorf("it waits for %s", said)
 	}
 	c.Close()
-	for !strings.HasPrefix(r.Awaits(), "broker 127.0.0.1:") {
-	}
+	testenv.Eventually(t, "the report", func() bool {
+		return strings.HasPrefix(r.Awaits(), "broker 127.0.0.1:")
+	})
 }

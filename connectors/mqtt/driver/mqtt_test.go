@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/mqtt"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -122,6 +123,7 @@ func TestAway(t *testing.T) {
 		t.Errorf("it waits for %s", said)
 	}
 	f.close()
-	for !strings.HasPrefix(r.(spi.Awaiting).Awaits(), "the broker does not answer: ") {
-	}
+	testenv.Eventually(t, "the report", func() bool {
+		return strings.HasPrefix(r.(spi.Awaiting).Awaits(), "the broker does not answer: ")
+	})
 }

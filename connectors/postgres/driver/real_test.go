@@ -179,8 +179,9 @@ func TestMadeAnew(t *testing.T) {
 	d.want(x.Rows(3), "insert _table=a id=7 n=8", "truncate _table=a", "insert _table=a id=9")
 	d.do("INSERT INTO a VALUES (10)", "DROP TABLE a", "INSERT INTO b VALUES (2)")
 	d.want(x.Rows(2), "insert _table=a id=10", "insert _table=b id=2")
-	for !strings.HasPrefix(x.Reader.(spi.Awaiting).Awaits(), "table a is not followed: it was dropped") {
-	}
+	testenv.Eventually(t, "the report", func() bool {
+		return strings.HasPrefix(x.Reader.(spi.Awaiting).Awaits(), "table a is not followed: it was dropped")
+	})
 	d.do("DROP TABLE b; CREATE TABLE b (id int PRIMARY KEY)", "INSERT INTO b VALUES (3)")
 	d.want(x.Rows(2), "truncate _table=b", "insert _table=b id=3")
 	at := x.Snapshot()

@@ -99,8 +99,7 @@ func TestTrimmedWhileRunning(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	for r.Lag() == 0 {
-	}
+	testenv.Eventually(t, "the first entry", func() bool { return r.Lag() > 0 })
 	for i := range 20 {
 		ask(t, url, "XADD", "clicks", "MAXLEN", "3", "*", "n", fmt.Sprint(i))
 	}
