@@ -148,6 +148,7 @@ func TestChanges(t *testing.T) {
 // A process that changes names and rights is killed at any moment: each change is there whole or not
 // at all, and the next process goes on. WEIR_FAULTS=full kills 200 of them.
 func TestKilledWhileChanging(t *testing.T) {
+	t.Parallel()
 	kills := 20
 	if os.Getenv("WEIR_FAULTS") == "full" {
 		kills = 200

@@ -12,6 +12,7 @@ import (
 
 // Of many who lock a table one has it at a time, until he gives it back or his time is over.
 func TestLock(t *testing.T) {
+	t.Parallel()
 	now := clock.NewFake(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC))
 	c, err := Open(t.Context(), t.TempDir(), now)
 	if err != nil {

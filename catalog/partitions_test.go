@@ -11,6 +11,7 @@ import (
 
 // Processes that change partitions at once lose no change, also across snapshots, and the log stays short.
 func TestRacingPartitionChanges(t *testing.T) {
+	t.Parallel()
 	lake, e := t.TempDir(), &Entry{Database: "d", Name: "t"}
 	process := func() *Catalog {
 		c, err := Open(t.Context(), lake, clock.Wall())

@@ -67,6 +67,7 @@ func TestRights(t *testing.T) {
 
 // Of many who grant at a time none is lost, and old versions do not pile up.
 func TestRightsAtOnce(t *testing.T) {
+	t.Parallel()
 	c, err := Open(t.Context(), t.TempDir(), clock.Wall())
 	if err != nil {
 		t.Fatal(err)

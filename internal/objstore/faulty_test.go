@@ -19,6 +19,7 @@ import (
 
 // Without faults a Faulty is the store behind it.
 func TestFaultyConforms(t *testing.T) {
+	t.Parallel()
 	objstoretest.Run(t, objstoretest.Options{}, func(*testing.T) objstore.Store {
 		return objstore.NewFaulty(objstore.NewMem(nil), objstore.FaultyOptions{})
 	})

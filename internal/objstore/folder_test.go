@@ -173,6 +173,7 @@ func mustRead(t *testing.T, s objstore.Store, key string) []byte {
 // A process killed with SIGKILL leaves whole objects and what it was told is
 // there; its unfinished files are swept by the next open.
 func TestFolderKill(t *testing.T) {
+	t.Parallel()
 	root := t.TempDir()
 	told := map[string]bool{}
 	for round := range 8 {

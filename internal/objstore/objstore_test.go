@@ -11,10 +11,12 @@ import (
 )
 
 func TestMemConforms(t *testing.T) {
+	t.Parallel()
 	objstoretest.Run(t, objstoretest.Options{}, func(*testing.T) objstore.Store { return objstore.NewMem(nil) })
 }
 
 func TestFolderConforms(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name string
 		opts objstore.FolderOptions

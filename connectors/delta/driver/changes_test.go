@@ -25,6 +25,7 @@ type stock struct {
 // With each epoch the table has what remains of all changes, though those of a row come through
 // several subtasks and in any order, and though commits are repeated.
 func TestChangesRemain(t *testing.T) {
+	t.Parallel()
 	for seed := range testenv.Seeds(8) {
 		r := rand.New(rand.NewPCG(seed, 41))
 		s := newStage(t)

@@ -40,6 +40,7 @@ func (s *stage) open() *deltalake.Table {
 // A table that is committed to often ends with few files, though every epoch is
 // visible at once, and who follows it meanwhile sees every row once.
 func TestCompactionBesideCommits(t *testing.T) {
+	t.Parallel()
 	const epochs, perEpoch = 60, 20
 	s := newStage(t)
 	s.clock = clock.NewFake(time.Unix(0, 0))
@@ -115,6 +116,7 @@ func TestCompactionBesideCommits(t *testing.T) {
 
 // What the table or the declaration says decides whether anything is merged.
 func TestCompactionOff(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name    string
 		options []string

@@ -32,6 +32,7 @@ func keyedEnv(s *stage, index int, options ...string) spi.Env {
 
 // The table is what a map would be that gets the same changes one by one, over two subtasks and with repeated commits.
 func TestChangesOfFlows(t *testing.T) {
+	t.Parallel()
 	for _, options := range [][]string{
 		{"in_order", "true"},
 		{"in_order", "true", "partition_by", "day"},

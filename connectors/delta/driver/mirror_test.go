@@ -143,6 +143,7 @@ func (k *keeper) compare() {
 // Whatever becomes of the rows of a database, at each checkpoint the tables are what they are there; while they are
 // copied there are none.
 func TestMirror(t *testing.T) {
+	t.Parallel()
 	for seed := range testenv.Seeds(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			k, r := newKeeper(t), rand.New(rand.NewPCG(seed, 1))

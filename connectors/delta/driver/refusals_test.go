@@ -62,6 +62,7 @@ type money struct {
 // Rows that the table cannot hold are dropped or become dead letters, and the others are
 // in the table, each once, also where the partitions of both are the same.
 func TestRefusedRows(t *testing.T) {
+	t.Parallel()
 	for _, partition := range []string{"", "day", "amount"} {
 		for _, policy := range []string{"drop", "dead-letter"} {
 			t.Run(partition+" "+policy, func(t *testing.T) {

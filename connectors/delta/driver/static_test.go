@@ -34,6 +34,7 @@ func tableAt(changes []staticItem, at time.Time) map[item]int {
 // At each refresh a static table has the rows of the newest version by then, however it was changed and
 // wherever its reader stopped and went on.
 func TestStaticIsItsVersions(t *testing.T) {
+	t.Parallel()
 	ctx, noon := t.Context(), time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for seed := range uint64(6) {
 		rnd, s := rand.New(rand.NewPCG(seed, 9)), newStage(t)

@@ -24,6 +24,7 @@ type account struct {
 // The table has the newest row of each key, whatever the order in which they come, over
 // several subtasks, and with commits that are repeated.
 func TestUpsert(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(6) {
 		r := rand.New(rand.NewPCG(seed, 21))
 		s := newStage(t)
@@ -77,6 +78,7 @@ func TestUpsert(t *testing.T) {
 
 // A row that says so deletes the one of its key, if that is older.
 func TestUpsertDeletes(t *testing.T) {
+	t.Parallel()
 	type thing struct {
 		ID, Version int64
 		Gone        *bool

@@ -81,6 +81,7 @@ func testPlace(t *testing.T, folder, query string, account filesdecl.FTPAccount)
 }
 
 func TestFolderStore(t *testing.T) {
+	t.Parallel()
 	testPlace(t, "file://"+t.TempDir(), "?sync=off", filesdecl.FTPAccount{})
 }
 

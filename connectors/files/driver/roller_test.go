@@ -260,6 +260,7 @@ func survivesKills(t *testing.T, seed uint64, location string, fetch func() stri
 }
 
 func TestPartitionsExactlyOnce(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(testenv.Size(3, 24)) {
 		dir, scheme := t.TempDir(), []string{"copies://", "", "renames://"}[seed%3]
 		if !survivesKills(t, seed, scheme+dir, func() string { return dir }, false) {

@@ -35,7 +35,7 @@ func TestSequence(t *testing.T) {
 }
 
 // What cannot be generated is said.
-func TestFaults(t *testing.T) {
+func TestDeclarationFaults(t *testing.T) {
 	src := gen.Sequence[int](-5, func(int64) int { return 0 }, gen.Splits(0), gen.Rate(0))
 	for _, want := range []string{"count is -5", "0 splits", "0 rows per second"} {
 		if src.Err == nil || !strings.Contains(src.Err.Error(), want) {

@@ -50,6 +50,7 @@ func setTopic(t *testing.T, cl *kgo.Client, topic, name, value string) {
 // A topic's limit that is lowered while rows flow costs no attempt: all are there once and
 // in order, whether the cluster tells the limit or not.
 func TestLimitLowered(t *testing.T) {
+	t.Parallel()
 	const epochs, each = 6, 4000
 	run := func(t *testing.T, brokers []string, options ...string) (topic string) {
 		topic = unique("lowered")

@@ -50,6 +50,7 @@ func (r *rival) end() error {
 // The committer of a former attempt wakes up while the new one brings the same records
 // back: wherever each of them stands, all are there once in the end.
 func TestAwayRace(t *testing.T) {
+	t.Parallel()
 	race := func(t *testing.T, brokers []string, first, second int, between func(a *away)) *away {
 		a := newAway(t, brokers, false)
 		a.env.Connector.Options["transaction.timeout.ms"] = "60000"

@@ -12,6 +12,7 @@ import (
 // epoch, where another transaction begins: in a compacted topic the last one of a key
 // stands.
 func TestSinkKeepsOrder(t *testing.T) {
+	t.Parallel()
 	everyKafka(t, func(t *testing.T, brokers []string, _ bool) {
 		topic := unique("order")
 		makeTopic(t, client(t, brokers), topic, 1)

@@ -112,6 +112,7 @@ func api(status int, code string) http.HandlerFunc {
 }
 
 func TestAnswers(t *testing.T) {
+	t.Parallel()
 	says := objstoretest.Says
 	objstoretest.RunHTTP(t, objstoretest.HTTP{Open: openFake, WrongSum: map[string]string{"Content-MD5": "AAAAAAAAAAAAAAAAAAAAAA=="}, Answers: []objstoretest.Answer{
 		says("409 that means it exists", api(409, "BlobAlreadyExists"), objstore.ErrExists),
@@ -135,6 +136,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestRepeats(t *testing.T) {
+	t.Parallel()
 	open := func(t *testing.T, endpoint string) objstore.Store { return openFake(t, endpoint, 20*time.Second) }
 	objstoretest.RunRepeats(t, open, objstoretest.Status(200, `<EnumerationResults><Blobs/><NextMarker/></EnumerationResults>`),
 		api(503, "ServerBusy"), api(500, "InternalError"), objstoretest.Lost)
@@ -246,6 +248,7 @@ func lister(t *testing.T, names []string, startFrom, folders bool) *fake {
 // Lists have the order of keys and no gap, whatever the server can do; a walk over
 // pages asks once for each.
 func TestListOrder(t *testing.T) {
+	t.Parallel()
 	names := []string{"a-b", "a.b", "a/b", "a/c/d", "a0", "b", "c d", "d%e"}
 	for i := range 40 {
 		names = append(names, fmt.Sprintf("p/%02d", i))

@@ -106,6 +106,7 @@ func api(code int, reason string) http.HandlerFunc {
 }
 
 func TestAnswers(t *testing.T) {
+	t.Parallel()
 	says := objstoretest.Says
 	objstoretest.RunHTTP(t, objstoretest.HTTP{Open: openFake, WrongSum: map[string]string{"X-Goog-Hash": "md5=aaaa,crc32c=AAAAAA=="}, Answers: []objstoretest.Answer{
 		says("412", api(412, "conditionNotMet"), objstore.ErrExists),
@@ -126,6 +127,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestRepeats(t *testing.T) {
+	t.Parallel()
 	open := func(t *testing.T, endpoint string) objstore.Store { return openFake(t, endpoint, 20*time.Second) }
 	objstoretest.RunRepeats(t, open, objstoretest.Status(200, `{"name":"k","size":"3","done":true}`),
 		api(503, "backendError"), api(429, "rateLimitExceeded"), objstoretest.Lost)
