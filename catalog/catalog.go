@@ -27,13 +27,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
 )
 
 // Default is the database of tables that lie in the lake itself.
-const Default = "default"
+const Default = tablename.DefaultDatabase
 
 // Errors that callers tell apart; others wrap them.
 var (

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/project/browse"
 )
 
@@ -58,7 +59,7 @@ func (s *server) denials(ctx context.Context, who catalog.Person) func(api.Datas
 	})
 	byDatabase := map[string]error{}
 	return func(d api.Dataset) error {
-		database, _, inLake := browse.SplitTable(d.Name)
+		database, _, inLake := tablename.Split(d.Name)
 		if who.Admin || d.Kind != api.TableDataset || !inLake {
 			return nil
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/project/lineage"
@@ -104,7 +105,7 @@ func findTable(ctx context.Context, open func() (*browse.Lake, error), d api.Dat
 	if err != nil {
 		return tableMark{}, err
 	}
-	database, name, _ := browse.SplitTable(d.Name)
+	database, name, _ := tablename.Split(d.Name)
 	store, err := lake.Find(ctx, database, name)
 	if err != nil {
 		return tableMark{}, err

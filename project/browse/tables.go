@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
@@ -69,9 +70,6 @@ func (l *Lake) database(ctx context.Context, name string, need catalog.Right) (s
 	return spelled, err
 }
 
-// maxNameBytes is the longest name of a table whose entry in the catalog a file system can hold.
-const maxNameBytes = 250
-
 // open returns the entry of a table and its store, which is nil for a view.
 func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry, deltalake.Store, error) {
 	database, err := l.database(ctx, database, catalog.Select)
@@ -79,7 +77,7 @@ func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry,
 		return nil, nil, err
 	}
 	missing := api.Errorf(api.NotFound, "there is no table %q in database %s", name, database)
-	if len(name) > maxNameBytes || !utf8.ValidString(name) {
+	if len(name) > tablename.MaxBytes || !utf8.ValidString(name) {
 		return nil, nil, missing
 	}
 	e, err := l.names.Table(ctx, database, name)
@@ -147,22 +145,7 @@ func (l *Lake) May(database string, need catalog.Right) error {
 	return l.rights.May(l.who, database, need)
 }
 
-// SplitTable returns the database and the name of a table that is written as TABLE or DATABASE.TABLE.
-func SplitTable(table string) (database, name string, ok bool) {
-	database, name, qualified := strings.Cut(table, ".")
-	if !qualified {
-		database, name = catalog.Default, table
-	}
-	if strings.EqualFold(database, catalog.Default) || strings.EqualFold(database, "main") {
-		database = catalog.Default
-	}
-	plain := func(s string) bool {
-		return s != "" && s[0] != '_' && len(s) <= maxNameBytes && utf8.ValidString(s) && !strings.ContainsAny(s, "./\\?#%\x00")
-	}
-	return database, name, plain(database) && plain(name)
-}
-
-// NewTable returns the store in which the person may create a table. The names are from SplitTable.
+// NewTable returns the store in which the person may create a table. The names are from tablename.Split.
 func (l *Lake) NewTable(ctx context.Context, database, name string) (deltalake.Store, error) {
 	if err := l.May(database, catalog.Create); err != nil {
 		return nil, err

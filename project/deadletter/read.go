@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/kafka"
@@ -23,7 +24,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/flow/flowjob"
-	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -144,7 +144,10 @@ func readFile(name string, each func([]byte) error) error {
 }
 
 func readTopic(ctx context.Context, cl *kgo.Client, name string, each func([]byte) error) error {
-	t, err := browse.OpenTopic(ctx, cl, name)
+	t, err := fetch.Open(ctx, cl, name)
+	if errors.As(err, new(*fetch.MissingError)) {
+		return api.Wrap(api.NotFound, err)
+	}
 	if err != nil {
 		return err
 	}

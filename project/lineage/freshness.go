@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/project/browse"
+	"github.com/weirstream/weir/catalog/tablename"
 )
 
 // HasFreshness reports whether a dataset tells when its rows last changed.
 func HasFreshness(d api.Dataset) bool {
-	_, _, inLake := browse.SplitTable(d.Name)
+	_, _, inLake := tablename.Split(d.Name)
 	return d.Kind == api.TopicDataset || d.Kind == api.TableDataset && inLake
 }
 

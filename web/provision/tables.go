@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -47,7 +48,7 @@ func Tables(ctx context.Context, root string, who catalog.Person, all []api.Tabl
 	for i, d := range all {
 		change := &changes[i]
 		change.Dataset = d.Dataset
-		database, name, ok := browse.SplitTable(d.Dataset.Name)
+		database, name, ok := tablename.Split(d.Dataset.Name)
 		switch folded := strings.ToLower(database + "." + name); {
 		case !ok || d.Dataset.Kind != api.TableDataset || d.Dataset.Connection != "":
 			change.Refused = "this is not the name of a table of the lake: write DATABASE.TABLE"
