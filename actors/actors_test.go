@@ -244,13 +244,18 @@ func checkCounts(t testing.TB, g *fake.Gen, table *fake.Table) {
 		}
 	}
 	rows, _ := table.Rows()
-	got := map[fake.Row]int{}
-	for _, r := range rows {
-		got[r]++
-	}
+	got := make(map[uint64][]int32, len(want)) // by key and count
 	for key, n := range want {
-		for i := int64(1); i <= n; i++ {
-			if c := got[fake.Row{Key: key, Val: i}]; c != 1 {
+		got[key] = make([]int32, n+1)
+	}
+	for _, r := range rows {
+		if seen := got[r.Key]; r.Val > 0 && r.Val < int64(len(seen)) { // any other row shows in the total
+			seen[r.Val]++
+		}
+	}
+	for key, seen := range got {
+		for i := 1; i < len(seen); i++ {
+			if c := seen[i]; c != 1 {
 				t.Fatalf("count %d of key %d is visible %d times, want once", i, key, c)
 			}
 		}

@@ -25,22 +25,29 @@ func (numberKeyer) Key(b spi.Batch, i int) string { return fmt.Sprint(b.Head().H
 // A key with most rows is found among many others, however these are cut into batches, and forgotten
 // when another one has them. Where none has most, none is told.
 func TestHotKeys(t *testing.T) {
+	const total, largestBatch = 1 << 21, 2000
+	cases := []struct {
+		hot  uint32
+		part float64
+		keys []uint32 // drawn once; each seed takes its batches from other places
+	}{{hot: 7, part: 0.7}, {hot: 8, part: 0.9}, {hot: 9, part: 0.3}}
+	for i := range cases {
+		c, rng := &cases[i], rand.New(rand.NewPCG(uint64(i), 2))
+		c.keys = make([]uint32, total+largestBatch)
+		for row := range c.keys {
+			c.keys[row] = c.hot
+			if rng.Float64() >= c.part {
+				c.keys[row] = 100 + rng.Uint32N(1<<20)
+			}
+		}
+	}
 	for seed := range testenv.Seeds(50) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		var k hotKeys
-		for _, c := range []struct {
-			hot  uint32
-			part float64
-		}{{7, 0.7}, {8, 0.9}, {9, 0.3}} {
-			for rows := 0; rows < 1<<21; {
-				b := &numbered{}
-				for range 1 + rng.IntN(2000) {
-					key := 100 + rng.Uint32N(1<<20)
-					if rng.Float64() < c.part {
-						key = c.hot
-					}
-					b.head.Hashes = append(b.head.Hashes, key)
-				}
+		b := &numbered{}
+		for _, c := range cases {
+			for rows := 0; rows < total; {
+				b.head.Hashes = c.keys[rng.IntN(total):][:1+rng.IntN(largestBatch)]
 				rows += b.Len()
 				k.see(b, numberKeyer{})
 			}

@@ -32,6 +32,7 @@ type sim struct {
 	faults  bool
 	attempt dataflow.Attempt
 	nodes   []*node
+	offered []choice // the memory that choices reuses
 	byID    map[dataflow.SubtaskID]*node
 	plan    dataflow.Plan
 	job     *fake.Job
@@ -283,17 +284,22 @@ var errDisk = errors.New("disk full")
 
 // choice is one thing that may happen next.
 type choice struct {
-	weight int
-	do     func() error
+	weight  int
+	do      func(s *sim, n *node, channel int) error // captures nothing, so that a step allocates nothing
+	node    *node
+	channel int
 }
 
 // choices lists what may happen, in a fixed order.
 func (s *sim) choices() (all []choice) {
-	add := func(weight int, do func() error) { all = append(all, choice{weight, do}) }
+	all = s.offered[:0]
+	add := func(weight int, n *node, i int, do func(*sim, *node, int) error) {
+		all = append(all, choice{weight, do, n, i})
+	}
 	for _, n := range s.nodes {
 		for i := range n.in {
 			if len(n.in[i]) > 0 {
-				add(n.speed[i], func() error {
+				add(n.speed[i], n, i, func(_ *sim, n *node, i int) error {
 					it := n.in[i][0]
 					n.in[i] = n.in[i][1:]
 					n.m.Receive(i, it)
@@ -304,7 +310,7 @@ func (s *sim) choices() (all []choice) {
 		}
 		for i := range n.credit {
 			if len(n.credit[i]) > 0 {
-				add(4, func() error {
+				add(4, n, i, func(_ *sim, n *node, i int) error {
 					c := n.credit[i][0]
 					n.credit[i] = n.credit[i][1:]
 					n.m.Credit(i, c)
@@ -314,7 +320,7 @@ func (s *sim) choices() (all []choice) {
 			}
 		}
 		if len(n.mail) > 0 {
-			add(4, func() error {
+			add(4, n, 0, func(s *sim, n *node, _ int) error {
 				k := s.r.IntN(len(n.mail))
 				f := n.mail[k]
 				n.mail = slices.Delete(n.mail, k, k+1)
@@ -324,27 +330,28 @@ func (s *sim) choices() (all []choice) {
 			})
 		}
 		if n.ready || n.wakeAt > 0 && n.wakeAt <= s.now {
-			add(6, func() error { return s.turn(n) })
+			add(6, n, 0, func(s *sim, n *node, _ int) error { return s.turn(n) })
 		}
 	}
 	if !s.open && len(s.commits) < 3 && (s.naps > 0 || !s.dry()) {
-		add(1, func() error { s.naps--; return s.openEpoch() })
+		add(1, nil, 0, func(s *sim, _ *node, _ int) error { s.naps--; return s.openEpoch() })
 	}
 	if s.open && len(s.parts) == len(s.nodes) {
-		add(4, func() error { return s.completeEpoch() })
+		add(4, nil, 0, func(s *sim, _ *node, _ int) error { return s.completeEpoch() })
 	}
 	if len(s.commits) > 0 {
-		add(2, func() error { return s.commit() })
+		add(2, nil, 0, func(s *sim, _ *node, _ int) error { return s.commit() })
 	}
 	if s.faults {
 		if s.open && s.r.IntN(s.patience) == 0 {
-			add(1, func() error { s.abort(); return nil })
+			add(1, nil, 0, func(s *sim, _ *node, _ int) error { s.abort(); return nil })
 		}
 		if s.r.IntN(20) == 0 || s.fresh && s.r.IntN(4) == 0 {
 			s.fresh = false
-			add(2, func() error { s.kills++; return s.deploy() })
+			add(2, nil, 0, func(s *sim, _ *node, _ int) error { s.kills++; return s.deploy() })
 		}
 	}
+	s.offered = all
 	return all
 }
 
@@ -442,7 +449,7 @@ func (s *sim) run() error {
 		k := s.r.IntN(total)
 		for _, c := range all {
 			if k -= c.weight; k < 0 {
-				if err := c.do(); err != nil {
+				if err := c.do(s, c.node, c.channel); err != nil {
 					return err
 				}
 				break
@@ -454,17 +461,21 @@ func (s *sim) run() error {
 
 // dry tells whether all sources gave what is there for now, and some have more to come.
 func (s *sim) dry() bool {
+	if s.lull <= 0 {
+		return false
+	}
 	dry := false
 	for n, st := range s.stamps {
-		if n.m.Stats().Ended {
+		stats := n.m.Stats()
+		if stats.Ended {
 			continue
 		}
-		if !n.m.Stats().IdleInput {
+		if !stats.IdleInput {
 			return false
 		}
 		dry = dry || st != nil
 	}
-	return dry && s.lull > 0
+	return dry
 }
 
 // endLull lets more rows be there. Time must have gone on to the highest watermark of

@@ -77,6 +77,7 @@ func (t *Table) Commit(epoch dataflow.Epoch, handles []dataflow.CommitHandle) er
 		return nil
 	}
 	for _, h := range handles {
+		t.rows, t.times = reserve(t.rows, len(h.Data)/24), reserve(t.times, len(h.Data)/24)
 		for b := h.Data; len(b) >= 24; b = b[24:] {
 			t.rows = append(t.rows, Row{binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))})
 			t.times = append(t.times, int64(binary.BigEndian.Uint64(b[16:])))
@@ -106,6 +107,7 @@ func (w *writer) Write(b spi.Batch, from int) (int, error) {
 		return 0, nil
 	}
 	rows := b.(*Batch[Row])
+	w.data = reserve(w.data, 24*(len(rows.Values)-from))
 	for i := from; i < len(rows.Values); i++ {
 		w.data = binary.BigEndian.AppendUint64(w.data, rows.Values[i].Key)
 		w.data = binary.BigEndian.AppendUint64(w.data, uint64(rows.Values[i].Val))
@@ -132,3 +134,11 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 func (w *writer) Finished(dataflow.Epoch) {}
 
 func (w *writer) Close() error { return nil }
+
+// reserve makes room for n more elements by doubling. Append grows a large slice by only a quarter each time.
+func reserve[T any](s []T, n int) []T {
+	if cap(s)-len(s) >= n {
+		return s
+	}
+	return slices.Grow(s, max(n, len(s)))
+}
