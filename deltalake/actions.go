@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
 )
@@ -218,11 +219,7 @@ func (c *CommitInfo) UnmarshalJSON(data []byte) error {
 		}
 		out := make(map[string]string, len(m))
 		for k, r := range m {
-			var s string
-			if json.Unmarshal(r, &s) != nil || bytes.Equal(r, []byte("null")) {
-				s = string(r)
-			}
-			out[k] = s
+			out[k] = freeText(r)
 		}
 		return out
 	}
@@ -239,6 +236,19 @@ func (c *CommitInfo) UnmarshalJSON(data []byte) error {
 	c.OperationMetrics = texts("operationMetrics")
 	c.Tags = texts("tags")
 	return nil
+}
+
+// freeText returns the content of a valid JSON string, and any other valid value as it is written.
+func freeText(value json.RawMessage) string {
+	if value[0] != '"' {
+		return string(value)
+	}
+	if bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value) {
+		return string(value[1 : len(value)-1])
+	}
+	var s string
+	_ = json.Unmarshal(value, &s) // it is a valid string
+	return s
 }
 
 // checkpointMetadata is the head of a V2 checkpoint.

@@ -79,8 +79,12 @@ func TestCheckpointRepeatsWhatIsOld(t *testing.T) {
 			if err := sameState(tbl.Latest(), opened.Latest()); err != nil {
 				t.Fatalf("seed %d, version %d: %v", seed, tbl.Latest().version, err)
 			}
+			written := map[fileKey]AddFile{}
+			for a := range tbl.Latest().AllFiles() {
+				written[a.key()] = *a
+			}
 			for a := range opened.Latest().AllFiles() {
-				want := *tbl.Latest().files.get(a.key())
+				want := written[a.key()]
 				want.DataChange = false // a checkpoint changes no data
 				if !reflect.DeepEqual(*a, want) {
 					t.Fatalf("seed %d: %v, want %v", seed, plainjson.Text(a), plainjson.Text(want))

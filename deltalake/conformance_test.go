@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sort"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -28,9 +29,9 @@ type checksum struct {
 }
 
 func (c *checksum) add(b *Batch, skip map[string]bool) {
+	var row []byte
 	for i := range b.Len {
-		var row []byte
-		row = append(row, '(')
+		row = append(row[:0], '(')
 		for j, v := range b.Columns {
 			if !skip[b.Schema.Fields[j].Name] {
 				row = appendCanonical(row, v, i)
@@ -75,9 +76,9 @@ func appendCanonical(b []byte, v *Vector, i int) []byte {
 		}
 		return append(b, 'F')
 	case KindByte, KindShort, KindInteger:
-		return fmt.Appendf(b, "i%d", v.Ints[i])
+		return strconv.AppendInt(append(b, 'i'), int64(v.Ints[i]), 10)
 	case KindLong:
-		return fmt.Appendf(b, "i%d", v.Longs[i])
+		return strconv.AppendInt(append(b, 'i'), v.Longs[i], 10)
 	case KindFloat:
 		return float(float64(v.Floats[i]))
 	case KindDouble:
@@ -93,9 +94,9 @@ func appendCanonical(b []byte, v *Vector, i int) []byte {
 	case KindBinary:
 		return append(fmt.Appendf(b, "b%d:", len(v.Bytes(i))), v.Bytes(i)...)
 	case KindDate:
-		return fmt.Appendf(b, "d%d", v.Ints[i])
+		return strconv.AppendInt(append(b, 'd'), int64(v.Ints[i]), 10)
 	case KindTimestamp, KindTimestampNTZ:
-		return fmt.Appendf(b, "t%d", v.Longs[i])
+		return strconv.AppendInt(append(b, 't'), v.Longs[i], 10)
 	case KindStruct:
 		b = append(b, '(')
 		for _, c := range v.Children {

@@ -321,7 +321,7 @@ func (b *fileBlock) file(i int) *AddFile {
 }
 
 // chunk unpacks the statistics of a chunk.
-func (b *fileBlock) chunk(c int) string {
+func (b *fileBlock) chunk(c int) []byte {
 	lo := uint32(0)
 	if c > 0 {
 		lo = b.chunkEnds[c-1]
@@ -330,7 +330,7 @@ func (b *fileBlock) chunk(c int) string {
 	if err != nil {
 		panic(fmt.Sprintf("deltalake: statistics in memory are damaged: %v", err))
 	}
-	return string(raw)
+	return raw
 }
 
 // get decodes one row.
@@ -345,7 +345,7 @@ func (p *filePack) get(row uint32) *AddFile {
 		for k := int(b.chunkRow[c]); k < i; k++ {
 			off += b.statLens[k]
 		}
-		a.Stats = strings.Clone(b.chunk(c)[off : off+n])
+		a.Stats = string(b.chunk(c)[off : off+n])
 	}
 	return a
 }
@@ -370,7 +370,7 @@ func (p *filePack) each(lo, hi int, stats bool, hidden map[uint32]bool, yield fu
 			a := b.file(i)
 			if stats && n > 0 {
 				if !unpacked {
-					text, unpacked = b.chunk(next-1), true
+					text, unpacked = string(b.chunk(next-1)), true
 				}
 				a.Stats = text[off-n : off]
 			}

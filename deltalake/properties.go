@@ -2,6 +2,7 @@ package deltalake
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -66,7 +67,7 @@ func checkProperty(k string, v *string) error {
 // knownProperty refuses names in Delta's own space that Delta does not know: a slip
 // of the pen would be kept and do nothing.
 func knownProperty(k string) error {
-	if !strings.HasPrefix(strings.ToLower(k), "delta.") {
+	if !strings.HasPrefix(strings.ToLower(k), "delta.") || slices.Contains(knownProperties, k) {
 		return nil
 	}
 	for _, prefix := range []string{"delta.feature.", "delta.constraints.", "delta.coordinatedCommits.", "delta.universalFormat.", "delta.iceberg"} {
@@ -76,9 +77,6 @@ func knownProperty(k string) error {
 	}
 	near := ""
 	for _, known := range knownProperties {
-		if known == k {
-			return nil
-		}
 		if strings.EqualFold(known, k) || near == "" && likely(known, k) {
 			near = known
 		}

@@ -280,6 +280,7 @@ func (p *Writer) endGroup() error {
 	}
 	start := max(p.Pos, 4)
 	g := format.RowGroup{NumRows: p.groupRows, FileOffset: start, Ordinal: int16(len(p.groups))}
+	g.Columns = make([]format.ColumnChunk, 0, len(p.Schema.Leaves))
 	for i, l := range p.Schema.Leaves {
 		tried := l.useDict
 		if err := l.endPage(p.comp); err != nil {
