@@ -69,10 +69,11 @@ func (c *Cutter) next() ([]byte, error) {
 	if c.want >= 0 {
 		room = min(room, c.want-c.got+1)
 	}
-	b := bytes.NewBuffer(make([]byte, 0, min(room, 64<<10)))
-	if c.want >= 0 {
-		b = bytes.NewBuffer(make([]byte, 0, room))
+	size := room
+	if c.want < 0 {
+		size = min(room, 64<<10)
 	}
+	b := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead)) // with less to spare, the last read doubles the buffer
 	b.Write(c.peek)
 	if _, err := io.CopyN(b, c.r, room-int64(len(c.peek))); err != nil && err != io.EOF {
 		return nil, fmt.Errorf("read the body: %w", err)
