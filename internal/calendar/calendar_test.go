@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -23,6 +24,8 @@ func TestYearIsThatOfCroniter(t *testing.T) {
 	if len(lines) != 41 || len(rules) < 15 {
 		t.Fatalf("testdata/year.tsv has %d zones and %d rules", len(lines)-1, len(rules))
 	}
+	var forward, back []time.Time
+	var listed []byte
 	for _, line := range lines[1:] {
 		sums := strings.Split(line, "\t")
 		zone, err := time.LoadLocation(sums[0])
@@ -31,14 +34,13 @@ func TestYearIsThatOfCroniter(t *testing.T) {
 		}
 		for i, rule := range rules {
 			r := mustParse(t, rule, zone)
-			var forward, back []time.Time
+			forward, back, listed = forward[:0], back[:0], listed[:0]
 			start, end := time.Date(2022, 1, 1, 0, 0, 0, 0, zone), time.Date(2023, 1, 1, 0, 0, 0, 0, zone)
-			sum := crc32.NewIEEE()
 			for at := r.Next(start.Add(-1)); at.Before(end); at = r.Next(at) {
 				forward = append(forward, at)
-				fmt.Fprintln(sum, at.Unix())
+				listed = append(strconv.AppendInt(listed, at.Unix(), 10), '\n')
 			}
-			if got := fmt.Sprintf("%08x", sum.Sum32()); got != sums[i+1] {
+			if got := fmt.Sprintf("%08x", crc32.ChecksumIEEE(listed)); got != sums[i+1] {
 				t.Errorf("%s in %s: %d instants, checksum %s, want %s", rule, zone, len(forward), got, sums[i+1])
 			}
 			if len(forward) > 10000 {

@@ -2,6 +2,7 @@ package calendar
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,6 +149,8 @@ func (c *cron) seek(minute, step int64) (int64, bool) {
 			switch of := minute - day*dayLen; {
 			case c.hours>>(of/60)&1 == 0:
 				leave(60)
+			case step == 1 && c.minutes>>(of%60)&1 == 0: // on to the next minute of the rule, or the next hour
+				minute += min(int64(bits.TrailingZeros64(c.minutes>>(of%60))), 60-of%60)
 			case c.minutes>>(of%60)&1 == 0:
 				minute += step
 			default:
@@ -160,13 +163,14 @@ func (c *cron) seek(minute, step int64) (int64, bool) {
 
 func (c *cron) onDay(day int64) bool {
 	t := time.Unix(day*dayLen*60, 0).UTC()
-	if c.months>>t.Month()&1 == 0 {
+	_, month, date := t.Date()
+	if c.months>>month&1 == 0 {
 		return false
 	}
-	left := time.Date(t.Year(), t.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() - t.Day() // in the month
+	amongLast := func(days int) bool { return date+days > 28 && t.AddDate(0, 0, days).Month() != month }
 	week := c.weekdays[t.Weekday()]
-	inMonth := c.days>>t.Day()&1 == 1 || c.days&1 == 1 && left == 0
-	inWeek := week>>((t.Day()+6)/7)&1 == 1 || week&1 == 1 && left < 7
+	inMonth := c.days>>date&1 == 1 || c.days&1 == 1 && amongLast(1)
+	inWeek := week>>((date+6)/7)&1 == 1 || week&1 == 1 && amongLast(7)
 	if c.either {
 		return inMonth || inWeek
 	}
