@@ -29,7 +29,9 @@ func (b *sliceBatch) Elem() reflect.Type   { return b.rows.Type().Elem() }
 func (b *sliceBatch) Base() unsafe.Pointer { return b.rows.UnsafePointer() }
 func (b *sliceBatch) Extend(n int) unsafe.Pointer {
 	at := b.Len()
-	b.rows.Set(reflect.AppendSlice(b.rows, reflect.MakeSlice(b.rows.Type(), n, n)))
+	b.rows.Grow(n)
+	b.rows.SetLen(at + n)
+	b.rows.Slice(at, at+n).Clear()
 	b.head.Times = append(b.head.Times, make([]int64, n)...)
 	b.head.Hashes = b.head.Hashes[:0]
 	return unsafe.Add(b.Base(), uintptr(at)*b.Elem().Size())
