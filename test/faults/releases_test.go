@@ -74,6 +74,10 @@ func TestReleasedGoldenFiles(t *testing.T) {
 	testenv.Part(t, "releases")
 	forReleases(t, func(t *testing.T, release string) {
 		tree := testenv.OlderTree(t, release)
+		// The tests of sql/dialect read the recordings of the functions by today's path.
+		if err := os.Symlink("../flow/functions", filepath.Join(tree, "deltalake/functions")); !os.IsExist(err) {
+			rig.Check(t, err)
+		}
 		for pkg, tests := range goldenReaders[release] {
 			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
 			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree,
