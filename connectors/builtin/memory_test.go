@@ -56,7 +56,9 @@ func TestRowsArriveOnce(t *testing.T) {
 		}
 		return nil
 	}}
-	c := cluster.Start(t, node.Options{Jobs: map[string]node.Build{"sales": to.build}, CheckpointInterval: 30 * time.Millisecond})
+	c := cluster.Start(t, node.Options{
+		Jobs: map[string]node.Build{"sales": to.build}, CheckpointInterval: 30 * time.Millisecond,
+	})
 	id := c.Submit(node.RunRequest{Pack: "sales", Parallelism: 2})
 	c.Eventually("the first call", within.Load)
 	c.Restart()

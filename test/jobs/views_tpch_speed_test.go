@@ -90,7 +90,9 @@ func (w *warehouse) start(b *testing.B, n int) (commit func()) {
 	w.build(w.view(n))
 	const budget = 4 << 30
 	memtune.TuneMemory(budget)
-	c := cluster.Start(b, node.Options{Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour})
+	c := cluster.Start(b, node.Options{
+		Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour,
+	})
 	id := c.Submit(node.RunRequest{Pack: packIn(w.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
 	commit = func() {
 		rig.Check(w.t, clock.Sleep(ctx, clock.Wall(), 1200*time.Millisecond)) // the sources look for commits once a second

@@ -44,8 +44,8 @@ func checkBlocks(t *testing.T, languages ...string) {
 	}
 }
 
-// markValidFlows checks the flows without tests in one run of weir, because a start costs more than a check. A flow that
-// does not pass, perhaps for lack of another file of its page, is checked again by blockFaults.
+// markValidFlows checks the flows without tests in one run of weir, because a start costs more than a check. A flow
+// that does not pass, perhaps for lack of another file of its page, is checked again by blockFaults.
 func markValidFlows(t *testing.T, pages ...*page) {
 	f, flows := newFolder(t), map[string]*block{}
 	for _, p := range pages {

@@ -135,8 +135,8 @@ func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
 	return cmd
 }
 
-// repeat returns nil as soon as try does, or its last error when the reader's patience is at an end. The pauses grow to
-// two seconds, because a query starts a process, and may have to wait for several checkpoints.
+// repeat returns nil as soon as try does, or its last error when the reader's patience is at an end. The pauses grow
+// to two seconds, because a query starts a process, and may have to wait for several checkpoints.
 func (r *reader) repeat(pause time.Duration, try func() error) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), r.patience)
 	defer cancel()

@@ -138,7 +138,8 @@ func (p *Process) Kill() {
 	<-p.done
 }
 
-// Stop sends a signal at which the process must exit, and returns what Wait does. It then kills what is left of a group.
+// Stop sends a signal at which the process must exit, and returns what Wait does. It then kills what is left
+// of a group.
 func (p *Process) Stop(signal syscall.Signal) error {
 	p.t.Helper()
 	if !p.Exited() {
