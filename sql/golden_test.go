@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,8 +9,6 @@ import (
 	"strings"
 	"testing"
 )
-
-var rewrite = flag.Bool("rewrite", false, "rewrite the answers in testdata/golden")
 
 // TestGolden runs each file of testdata/golden in a lake of its own. A line of such a file is one of these:
 //

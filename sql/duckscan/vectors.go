@@ -4,11 +4,9 @@ package duckscan
 import "C"
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
 	"errors"
-	"math/bits"
 	"reflect"
 	"runtime"
 	"runtime/cgo"
@@ -18,6 +16,7 @@ import (
 	"github.com/duckdb/duckdb-go/v2/mapping"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/internal/rowmask"
 )
 
 // liveFunction takes the number of a deletion vector and that of a row, and is false if the row is deleted.
@@ -123,54 +122,6 @@ func (v *vectors) bitmap(n int32) (deltalake.RowBitmap, error) {
 	return bitmap, nil
 }
 
-// markRun sets live for the leading rows that have the same vector, and returns how many they are.
-func markRun(deleted deltalake.RowBitmap, numbers []int32, rows []int64, live []bool) int {
-	first, rows, live := numbers[0], rows[:len(numbers)], live[:len(numbers)]
-	if consecutive(numbers, rows) {
-		markRange(deleted, rows[0], live)
-		return len(live)
-	}
-	for i, n := range numbers {
-		if n != first {
-			return i
-		}
-		row, word := uint64(rows[i]), uint64(0)
-		if row/64 < uint64(len(deleted)) {
-			word = deleted[row/64]
-		}
-		live[i] = word&(1<<(row%64)) == 0
-	}
-	return len(numbers)
-}
-
-// consecutive reports whether all rows follow each other in one file, as they do unless a filter came first.
-func consecutive(numbers []int32, rows []int64) bool {
-	next := rows[0]
-	for _, row := range rows {
-		if row != next {
-			return false
-		}
-		next++
-	}
-	raw := unsafe.Slice((*byte)(unsafe.Pointer(&numbers[0])), 4*len(numbers))
-	return rows[0] >= 0 && bytes.Equal(raw[4:], raw[:len(raw)-4]) // each number equals the next
-}
-
-// markRange sets live for the rows from first on. It visits only the deleted ones.
-func markRange(deleted deltalake.RowBitmap, first int64, live []bool) {
-	live[0] = true
-	for n := 1; n < len(live); n *= 2 {
-		copy(live[n:], live[:n])
-	}
-	for w := first / 64; w < int64(len(deleted)) && w*64-first < int64(len(live)); w++ {
-		for word := deleted[w]; word != 0; word &= word - 1 {
-			if i := w*64 + int64(bits.TrailingZeros64(word)) - first; i >= 0 && i < int64(len(live)) {
-				live[i] = false
-			}
-		}
-	}
-}
-
 func valuesOf[T any](v mapping.Vector, n mapping.IdxT) []T {
 	return unsafe.Slice((*T)(mapping.VectorGetData(v)), n)
 }
@@ -188,6 +139,6 @@ func liveRows(info, input, output unsafe.Pointer) {
 			mapping.ScalarFunctionSetError(call, err.Error())
 			return
 		}
-		i += markRun(deleted, numbers[i:], rows[i:], live[i:])
+		i += rowmask.MarkRun(deleted, numbers[i:], rows[i:], live[i:])
 	}
 }

@@ -163,7 +163,7 @@ func (s side) fastest(ctx context.Context, text, answer string, times int) (best
 			best = took
 		}
 		if answer != "" {
-			if err := same(got.rows, answer, s.round); err != nil {
+			if err := Compare(got.rows, answer, s.round); err != nil {
 				return 0, nil, err
 			}
 		}
@@ -181,8 +181,8 @@ func asAnswer(rows [][]string) string {
 	return out
 }
 
-// same compares rows with an answer: a head, then a line each with bars between cells.
-func same(rows [][]string, answer string, round float64) error {
+// Compare compares rows with an answer: a head, then a line each with bars between cells.
+func Compare(rows [][]string, answer string, round float64) error {
 	want := strings.Split(strings.TrimSuffix(answer, "\n"), "\n")[1:]
 	if len(rows) != len(want) {
 		return fmt.Errorf("%d rows, and %d are right", len(rows), len(want))

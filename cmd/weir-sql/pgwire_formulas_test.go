@@ -1,4 +1,4 @@
-package pgwire
+package main_test
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package ducksql_test
+package sql_test
 
 import (
 	"database/sql"

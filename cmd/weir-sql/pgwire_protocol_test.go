@@ -1,10 +1,12 @@
-package pgwire
+package main_test
 
 import (
 	"bytes"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/pgwire"
 )
 
 // exchange sends messages that end with a Sync or a Query, and returns the answer in short.
@@ -90,14 +93,14 @@ var describedStatements = []string{
 
 // withParquetTable connects to a lake with the table h, which a server cannot register itself.
 func withParquetTable(t *testing.T, dialect string) *pgx.Conn {
-	server := &Server{SQL: sql.Options{Dialect: dialect}}
+	server := &pgwire.Server{SQL: sql.Options{Dialect: dialect}}
 	address := start(t, server)
 	s, err := sql.New(t.Context(), sql.Options{Lake: server.SQL.Lake})
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := fmt.Sprintf(`copy (select 1 as a, 'y' as p) to %[1]s (format parquet, partition_by p);
-		create table h (a int, p string) using parquet partitioned by (p) location %[1]s`, quote(server.SQL.Lake+"/files"))
+		create table h (a int, p string) using parquet partitioned by (p) location %[1]s`, "'"+server.SQL.Lake+"/files'")
 	if err := errors.Join(s.Run(t.Context(), text, &sql.Cursor{}), s.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +150,7 @@ func TestDeclaredParameters(t *testing.T) {
 
 // A portal gives its rows in parts and in order, while other statements run, and keeps on disk what exceeds the memory.
 func TestRowLimits(t *testing.T) {
-	s := &Server{}
+	s := &pgwire.Server{}
 	s.SQL.Memory, s.SQL.Threads = "48MB", 1
 	c := connect(t, "postgres://me@"+start(t, s)+"/lake")
 	expect(t, c, "create table t as select range as n from range(5); begin")
@@ -194,7 +197,7 @@ func TestCopyRoundTrip(t *testing.T) {
 func TestCopyRefuses(t *testing.T) {
 	c := connect(t, serve(t, 1))
 	expect(t, c, "create table t (n int, day date)")
-	header := binarySignature + strings.Repeat("\x00", 8)
+	header := "PGCOPY\n\xff\r\n\x00" + strings.Repeat("\x00", 8)
 	for _, tt := range []struct{ options, data, code string }{
 		{"csv", "1,\n2\n", "22P04"}, {"csv", "1,\"", "22P04"}, {"csv", "1.5,\n", "22P02"}, {"csv", "1,never\n", "22P02"}, {"csv", "1,\xff\n", "22P02"},
 		{"csv", "1,\n\\.\n2,\n", "22P04"}, {"binary", "1,\n", "22P04"}, {"binary", header + "\x00\x02\x00", "22P04"},
@@ -294,10 +297,13 @@ func TestCatalog(t *testing.T) {
 	} {
 		expect(t, c, text, want...)
 	}
-	for name, d := range definitions() {
-		if table, ok := strings.CutPrefix(name, "pgc.pg_"); ok && d.kind != "MACRO" {
-			expect(t, c, "select * from pg_"+table+" limit 0")
-		}
+	definitions, err := os.ReadFile("../../sql/pgwire/catalog.sql")
+	relations := regexp.MustCompile(`CREATE (?:TABLE|VIEW) pgc\.(pg_\w+)`).FindAllStringSubmatch(string(definitions), -1)
+	if len(relations) == 0 {
+		t.Fatalf("found no table of the catalog: %v", err)
+	}
+	for _, relation := range relations {
+		expect(t, c, "select * from "+relation[1]+" limit 0")
 	}
 }
 

@@ -1,21 +1,19 @@
-package ducksql_test
+package sql_test
 
 import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"flag"
 	"os"
 	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql"
 )
 
-var rewrite = flag.Bool("rewrite", false, "record testdata/spark.jsonl again from real Spark")
-
-const recordedPath = "testdata/spark.jsonl"
+const recordedPath = "testdata/spark/spark.jsonl"
 
 // checkGenerated wants no expression to differ, and 95 % to agree in every row.
 func (j judge) checkGenerated(answers []answer) {
@@ -48,11 +46,11 @@ func TestGeneratedExpressionsAgainstSpark(t *testing.T) {
 	newJudge(t).checkGenerated(askSpark(t, generate(t, seed, 5000)))
 }
 
-// The queries of testdata/queries.txt and the first generated expressions have the answers that Spark gave.
+// The queries of testdata/spark/queries.txt and the first generated expressions have the answers that Spark gave.
 func TestRecordedAnswersOfSpark(t *testing.T) {
-	written := linesOf(t, "testdata/queries.txt")
+	written := linesOf(t, "testdata/spark/queries.txt")
 	queries := slices.Concat(written, generate(t, 1, 300))
-	if *rewrite {
+	if *sql.Rewrite {
 		var b bytes.Buffer
 		out := json.NewEncoder(&b)
 		out.SetEscapeHTML(false)

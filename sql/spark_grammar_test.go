@@ -1,4 +1,4 @@
-package ducksql_test
+package sql_test
 
 import (
 	"fmt"
@@ -34,7 +34,7 @@ func linesOf(t *testing.T, path string) (lines []string) {
 func edgesQuery(t *testing.T) string {
 	var names []string
 	var rows [6]string
-	for _, line := range linesOf(t, "testdata/edges.txt") {
+	for _, line := range linesOf(t, "testdata/spark/edges.txt") {
 		cells := strings.Split(line, separator)
 		names = append(names, cells[0])
 		for i := range rows {
@@ -49,7 +49,7 @@ var placeholder = regexp.MustCompile(`\$[a-z]+`)
 // generate returns queries of n different expressions over the table edges.
 func generate(t *testing.T, seed uint64, n int) (queries []string) {
 	forms := map[string][]string{}
-	for _, line := range linesOf(t, "testdata/grammar.txt") {
+	for _, line := range linesOf(t, "testdata/spark/grammar.txt") {
 		parts := strings.SplitN(line, " ", 3)
 		key := "$" + parts[0] + parts[1]
 		forms[key] = append(forms[key], strings.Split(parts[2], separator)...)

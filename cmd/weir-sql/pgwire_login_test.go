@@ -1,4 +1,4 @@
-package pgwire
+package main_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/pgwire"
 )
 
 // Clients say a token as their password, over TLS alone where the server has it. Each has the rights
@@ -26,7 +27,7 @@ func TestLogin(t *testing.T) {
 	}
 	certified := httptest.NewTLSServer(nil)
 	defer certified.Close()
-	address := start(t, &Server{Who: who, TLS: certified.TLS})
+	address := start(t, &pgwire.Server{Who: who, TLS: certified.TLS})
 	enter := func(user, password, mode string) (*pgx.Conn, error) {
 		return pgx.Connect(t.Context(), "postgres://"+user+":"+password+"@"+address+"/lake?sslmode="+mode)
 	}

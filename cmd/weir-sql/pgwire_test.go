@@ -1,4 +1,4 @@
-package pgwire
+package main_test
 
 import (
 	"context"
@@ -15,15 +15,16 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/pgwire"
 )
 
 // serve starts a server over an empty lake and returns its address.
 func serve(t *testing.T, connections int) string {
 	t.Helper()
-	return "postgres://me@" + start(t, &Server{Connections: connections}) + "/lake"
+	return "postgres://me@" + start(t, &pgwire.Server{Connections: connections}) + "/lake"
 }
 
-func start(t *testing.T, s *Server) string {
+func start(t *testing.T, s *pgwire.Server) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -278,7 +279,7 @@ func TestSearchPath(t *testing.T) {
 // A fault of our own ends the statement that meets it: the connection, and those of others, go on.
 func TestBroken(t *testing.T) {
 	var breaks atomic.Bool
-	srv := &Server{Connections: 2}
+	srv := &pgwire.Server{Connections: 2}
 	srv.SQL.Person = func(context.Context) (catalog.Person, error) {
 		if breaks.Swap(false) {
 			panic("here")
