@@ -9,10 +9,7 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/compress"
-	"github.com/apache/arrow-go/v18/parquet/pqarrow"
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -23,7 +20,7 @@ func (s *Session) remote(ctx context.Context, statement string, out Output) erro
 	if err != nil {
 		return err
 	}
-	var file *pqarrow.FileWriter
+	var file *parquetFile
 	var values []any
 	rows, begun := int64(0), false
 	begin := func(schema *arrow.Schema) (err error) {
@@ -35,7 +32,7 @@ func (s *Session) remote(ctx context.Context, statement string, out Output) erro
 			return errTwoFiles
 		}
 		s.sent = true
-		file, err = pqarrow.NewFileWriter(schema, s.opts.Parquet, parquet.NewWriterProperties(parquet.WithCompression(compress.Codecs.Zstd)), pqarrow.DefaultWriterProps())
+		file, err = newParquetFile(s.opts.Parquet, schema)
 		return err
 	}
 	answered, err := s.spark.Run(ctx, src, func(batch arrow.RecordBatch) error {
@@ -46,7 +43,7 @@ func (s *Session) remote(ctx context.Context, statement string, out Output) erro
 		}
 		rows += batch.NumRows()
 		if file != nil {
-			return file.WriteBuffered(batch)
+			return file.write(batch)
 		}
 		values = make([]any, batch.NumCols())
 		for i := range int(batch.NumRows()) {
@@ -65,7 +62,7 @@ func (s *Session) remote(ctx context.Context, statement string, out Output) erro
 	case !answered:
 		return out.Done("done", 0)
 	case file != nil:
-		if err := file.Close(); err != nil {
+		if err := file.writer.Close(); err != nil {
 			return err
 		}
 		return out.Done(fmt.Sprintf("%d rows", rows), rows)

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,9 +25,26 @@ import (
 	"github.com/weirstream/weir/sql"
 )
 
-// A fakeSpark answers every query with one row, and notes what it is asked. deploy/real/hive.sh
+// A fakeSpark answers every query with the same rows, and notes what it is asked. deploy/real/hive.sh
 // asks a real one.
-type fakeSpark struct{ asked chan string }
+type fakeSpark struct {
+	asked chan string
+	rows  string // an Arrow IPC stream
+}
+
+// newFakeSpark takes each batch as a JSON array of rows.
+func newFakeSpark(t *testing.T, fields []arrow.Field, batches ...string) *fakeSpark {
+	var data bytes.Buffer
+	schema := arrow.NewSchema(fields, nil)
+	w := ipc.NewWriter(&data, ipc.WithSchema(schema))
+	for _, rows := range batches {
+		batch, _, err := array.RecordFromJSON(memory.DefaultAllocator, schema, strings.NewReader(rows))
+		must(t, err)
+		must(t, w.Write(batch))
+	}
+	must(t, w.Close())
+	return &fakeSpark{make(chan string, 10), data.String()}
+}
 
 // of encodes a field of text or of others.
 func of(number byte, content ...string) string {
@@ -57,17 +76,7 @@ func (f *fakeSpark) serve(_ any, stream grpc.ServerStream) error {
 	case strings.Contains(raw, "WRONG"):
 		return status.Error(codes.Internal, "[PARSE_SYNTAX_ERROR] Syntax error at 'WRONG'.;\n'Project\n+- more")
 	case strings.Contains(raw, "the answer"):
-		schema := arrow.NewSchema([]arrow.Field{{Name: "n", Type: arrow.PrimitiveTypes.Int64}, {Name: "names", Type: arrow.ListOf(arrow.BinaryTypes.String)}, {Name: "price", Type: &arrow.Decimal128Type{Precision: 9, Scale: 2}}}, nil)
-		b := array.NewRecordBuilder(memory.DefaultAllocator, schema)
-		if err := b.UnmarshalJSON([]byte(`{"n": 7, "names": ["a", null], "price": "1.50"}`)); err != nil {
-			return err
-		}
-		var data bytes.Buffer
-		w := ipc.NewWriter(&data, ipc.WithSchema(schema))
-		if err := errors.Join(w.Write(b.NewRecordBatch()), w.Close()); err != nil {
-			return err
-		}
-		return answer(of(2, of(2, data.String())))
+		return answer(of(2, of(2, f.rows)))
 	}
 	text := raw[strings.Index(raw, "<"):]
 	f.asked <- text[:strings.Index(text, ">")+1]
@@ -106,7 +115,11 @@ func (l *lines) Row(values []any) error {
 }
 
 func TestStatementsRunOnASpark(t *testing.T) {
-	spark := &fakeSpark{asked: make(chan string, 10)}
+	spark := newFakeSpark(t, []arrow.Field{
+		{Name: "n", Type: arrow.PrimitiveTypes.Int64},
+		{Name: "names", Type: arrow.ListOf(arrow.BinaryTypes.String)},
+		{Name: "price", Type: &arrow.Decimal128Type{Precision: 9, Scale: 2}},
+	}, `[{"n": 7, "names": ["a", null], "price": "1.50"}]`)
 	value := `'; DROP TABLE x; \`
 	s, err := sql.New(t.Context(), sql.Options{Lake: t.TempDir(), Spark: spark.start(t), Params: map[string]string{"p": value}})
 	if err != nil {
@@ -158,6 +171,63 @@ func TestAddressOfASpark(t *testing.T) {
 	} {
 		if _, err := sql.New(t.Context(), sql.Options{Lake: t.TempDir(), Spark: address}); err == nil || err.Error() != want {
 			t.Errorf("%s: got %v, want %s", address, err, want)
+		}
+	}
+}
+
+// Each type that Spark sends keeps its values and nulls in a Parquet file, as DuckDB reads it.
+func TestAnswerOfSparkAsParquet(t *testing.T) {
+	reader, lake := newSession(t, t.TempDir(), ""), t.TempDir()
+	text, long := arrow.BinaryTypes.String, arrow.PrimitiveTypes.Int64
+	record := arrow.StructOf(arrow.Field{Name: "a", Type: long}, arrow.Field{Name: "b", Type: text, Nullable: true})
+	const moment = "2026-01-31 12:00:00.000001"
+	for _, tt := range []struct {
+		of          arrow.DataType
+		value, want string // want is empty for a type that is refused
+	}{
+		{arrow.Null, `null`, `"NULL" `},
+		{arrow.FixedWidthTypes.Boolean, `true`, "BOOLEAN true"},
+		{arrow.PrimitiveTypes.Int8, `-128`, "TINYINT -128"},
+		{arrow.PrimitiveTypes.Int16, `-300`, "SMALLINT -300"},
+		{arrow.PrimitiveTypes.Int32, `70000`, "INTEGER 70000"},
+		{long, `5000000000`, "BIGINT 5000000000"},
+		{arrow.PrimitiveTypes.Float32, `1.5`, "FLOAT 1.5"},
+		{arrow.PrimitiveTypes.Float64, `0.1`, "DOUBLE 0.1"},
+		{&arrow.Decimal128Type{Precision: 9, Scale: 2}, `"-1.50"`, "DECIMAL(9,2) -1.50"},
+		{&arrow.Decimal128Type{Precision: 38}, `"-100000000000000000001"`, "DECIMAL(38,0) -100000000000000000001"},
+		{text, `"ü"`, "VARCHAR ü"},
+		{arrow.BinaryTypes.LargeString, `"ü"`, "VARCHAR ü"},
+		{arrow.BinaryTypes.Binary, `"AP8="`, `BLOB \x00\xFF`},
+		{arrow.BinaryTypes.LargeBinary, `"AP8="`, `BLOB \x00\xFF`},
+		{arrow.FixedWidthTypes.Date32, `"1969-12-31"`, "DATE 1969-12-31"},
+		{arrow.FixedWidthTypes.Timestamp_us, `"` + moment + `"`, "TIMESTAMP WITH TIME ZONE " + moment + "+00"},
+		{&arrow.TimestampType{Unit: arrow.Microsecond}, `"` + moment + `"`, "TIMESTAMP " + moment},
+		{arrow.FixedWidthTypes.Time64us, `"12:00:01"`, "TIME 12:00:01"},
+		{arrow.FixedWidthTypes.Time64ns, `"12:00:01"`, "TIME_NS 12:00:01"},
+		{arrow.ListOfNonNullable(long), `[1, 2]`, "BIGINT[] [1, 2]"},
+		{arrow.ListOf(record), `[null, {"a": 1, "b": null}]`, "STRUCT(a BIGINT, b VARCHAR)[] [NULL, {'a': 1, 'b': NULL}]"},
+		{arrow.MapOf(text, long), `[{"key": "k", "value": null}]`, "MAP(VARCHAR, BIGINT) {k=NULL}"},
+		{arrow.FixedWidthTypes.Duration_us, `null`, ""},
+	} {
+		rows := `[{"v": null}, {"v": ` + tt.value + `}]`
+		spark := newFakeSpark(t, []arrow.Field{{Name: "v", Type: tt.of, Nullable: true}}, rows, rows)
+		var file bytes.Buffer
+		s, err := sql.New(t.Context(), sql.Options{Lake: lake, Spark: spark.start(t), Parquet: &file})
+		must(t, err)
+		out := new(lines)
+		err = errors.Join(s.Run(t.Context(), "<select>", out), s.Close())
+		if refused := tt.want == ""; refused != (err != nil) {
+			t.Errorf("%s: got the error %v", tt.of, err)
+		}
+		if err != nil {
+			continue
+		}
+		name := filepath.Join(t.TempDir(), "answer.parquet")
+		must(t, os.WriteFile(name, file.Bytes(), 0o600))
+		query := "SELECT typeof(v), v::VARCHAR FROM '%s' OFFSET 3; SELECT v IS NULL FROM '%[1]s' LIMIT 1"
+		must(t, reader.Run(t.Context(), fmt.Sprintf(query, name), out))
+		if want := []string{"4 rows", tt.want, "true"}; !slices.Equal(out.all, want) {
+			t.Errorf("%s: got %q, want %q", tt.of, out.all, want)
 		}
 	}
 }

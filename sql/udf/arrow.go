@@ -4,136 +4,26 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/apache/arrow-go/v18/arrow"
 	"github.com/apache/arrow-go/v18/arrow/array"
-	"github.com/apache/arrow-go/v18/arrow/bitutil"
-	"github.com/apache/arrow-go/v18/arrow/decimal128"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
-	"github.com/apache/arrow-go/v18/arrow/memory"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/internal/arrowcol"
 )
-
-var arrowPrimitives = map[column.Kind]arrow.DataType{
-	column.KindBoolean: arrow.FixedWidthTypes.Boolean, column.KindByte: arrow.PrimitiveTypes.Int8, column.KindShort: arrow.PrimitiveTypes.Int16,
-	column.KindInteger: arrow.PrimitiveTypes.Int32, column.KindLong: arrow.PrimitiveTypes.Int64, column.KindFloat: arrow.PrimitiveTypes.Float32,
-	column.KindDouble: arrow.PrimitiveTypes.Float64, column.KindString: arrow.BinaryTypes.String, column.KindBinary: arrow.BinaryTypes.Binary,
-	column.KindDate: arrow.FixedWidthTypes.Date32, column.KindTimestamp: &arrow.TimestampType{Unit: arrow.Microsecond, TimeZone: "UTC"},
-	column.KindTimestampNTZ: &arrow.TimestampType{Unit: arrow.Microsecond},
-}
-
-// arrowType returns nil for a type that functions cannot have.
-func arrowType(t *column.Type) arrow.DataType {
-	switch {
-	case t.IsVariant() || t.IsInterval() || t.IsVoid():
-	case t.Kind == column.KindDecimal:
-		return &arrow.Decimal128Type{Precision: int32(t.Precision), Scale: int32(t.Scale)}
-	case t.Kind == column.KindList:
-		if element := arrowType(t.Elem); element != nil {
-			return arrow.ListOf(element)
-		}
-	case t.Kind == column.KindMap:
-		if key, value := arrowType(t.Key), arrowType(t.Elem); key != nil && value != nil {
-			return arrow.MapOf(key, value)
-		}
-	case t.Kind == column.KindStruct:
-		if fields := arrowFields(t.Fields); !slices.ContainsFunc(fields, func(f arrow.Field) bool { return f.Type == nil || !f.Nullable }) {
-			return arrow.StructOf(fields...)
-		}
-	default:
-		return arrowPrimitives[t.Kind]
-	}
-	return nil
-}
-
-func arrowFields(of []column.Field) []arrow.Field {
-	fields := make([]arrow.Field, len(of))
-	for i, f := range of {
-		fields[i] = arrow.Field{Name: f.Name, Type: arrowType(f.Type), Nullable: f.Nullable}
-	}
-	return fields
-}
 
 // encode returns a batch as an Arrow IPC stream.
 func encode(b *column.Batch) ([]byte, error) {
-	schema := arrow.NewSchema(arrowFields(b.Schema.Fields), nil)
+	schema := arrow.NewSchema(arrowcol.Fields(b.Schema.Fields), nil)
 	columns := make([]arrow.Array, len(b.Columns))
 	for i, v := range b.Columns {
-		columns[i] = array.MakeFromData(toArrow(v, schema.Field(i).Type))
+		columns[i] = array.MakeFromData(arrowcol.FromVector(v, schema.Field(i).Type))
 	}
 	var out bytes.Buffer
 	w := ipc.NewWriter(&out, ipc.WithSchema(schema))
 	err := errors.Join(w.Write(array.NewRecordBatch(schema, columns, int64(b.Len))), w.Close())
 	return out.Bytes(), err
-}
-
-// toArrow returns a vector as an array, which shares its memory where the layouts agree.
-func toArrow(v *column.Vector, t arrow.DataType) arrow.ArrayData {
-	buffers, nulls := []*memory.Buffer{nil}, 0
-	if v.Valid != nil {
-		buffers[0] = memory.NewBufferBytes(bitmap(v.Valid))
-		nulls = v.Len - bitutil.CountSetBits(buffers[0].Bytes(), 0, v.Len)
-	}
-	add := func(b []byte) { buffers = append(buffers, memory.NewBufferBytes(b)) }
-	var children []arrow.ArrayData
-	switch t := t.(type) {
-	case *arrow.BooleanType:
-		add(bitmap(v.Bools))
-	case *arrow.Int8Type:
-		add(arrow.GetBytes(converted[int8](v.Ints)))
-	case *arrow.Int16Type:
-		add(arrow.GetBytes(converted[int16](v.Ints)))
-	case *arrow.Int32Type, *arrow.Date32Type:
-		add(arrow.GetBytes(v.Ints))
-	case *arrow.Int64Type, *arrow.TimestampType:
-		add(arrow.GetBytes(v.Longs))
-	case *arrow.Float32Type:
-		add(arrow.GetBytes(v.Floats))
-	case *arrow.Float64Type:
-		add(arrow.GetBytes(v.Doubles))
-	case *arrow.Decimal128Type:
-		values := make([]decimal128.Num, v.Len)
-		for i, d := range v.Decimals {
-			values[i] = decimal128.New(d.Hi, d.Lo)
-		}
-		add(arrow.GetBytes(values))
-	case *arrow.StringType, *arrow.BinaryType:
-		add(arrow.GetBytes(v.Offsets))
-		add(v.Data)
-	case *arrow.ListType:
-		add(arrow.GetBytes(v.Offsets))
-		children = append(children, toArrow(v.Children[0], t.Elem()))
-	case *arrow.MapType:
-		add(arrow.GetBytes(v.Offsets))
-		children = append(children, toArrow(&column.Vector{Len: v.Children[0].Len, Children: v.Children}, t.Elem()))
-	case *arrow.StructType:
-		for i, member := range v.Children {
-			children = append(children, toArrow(member, t.Field(i).Type))
-		}
-	default:
-		panic(fmt.Sprintf("udf: arrowType does not return %s", t))
-	}
-	return array.NewData(t, v.Len, buffers, children, nulls, 0)
-}
-
-func bitmap(set []bool) []byte {
-	bits := make([]byte, (len(set)+7)/8)
-	for i, is := range set {
-		if is {
-			bitutil.SetBit(bits, i)
-		}
-	}
-	return bits
-}
-
-func converted[To, From ~int8 | ~int16 | ~int32 | ~int64](values []From) []To {
-	out := make([]To, len(values))
-	for i, x := range values {
-		out[i] = To(x)
-	}
-	return out
 }
 
 // decode returns the one column of an Arrow IPC stream, which the worker has given the type and the length.
@@ -143,68 +33,8 @@ func decode(stream []byte, t *column.Type, rows int) (*column.Vector, error) {
 		return nil, fmt.Errorf("the result of a Python function is damaged: %w", err)
 	}
 	defer r.Release()
-	if !r.Next() || r.RecordBatch().NumCols() != 1 || r.RecordBatch().NumRows() != int64(rows) || !arrow.TypeEqual(r.Schema().Field(0).Type, arrowType(t)) {
+	if !r.Next() || r.RecordBatch().NumCols() != 1 || r.RecordBatch().NumRows() != int64(rows) || !arrow.TypeEqual(r.Schema().Field(0).Type, arrowcol.Type(t)) {
 		return nil, errors.Join(fmt.Errorf("the result of a Python function is not %d values of type %s", rows, t), r.Err())
 	}
-	return fromArrow(r.RecordBatch().Column(0), t), nil
-}
-
-// fromArrow returns an array as a vector. Both have memory of the garbage collector, which they may share.
-func fromArrow(a arrow.Array, t *column.Type) *column.Vector {
-	v := column.NewVector(t)
-	if v.Len = a.Len(); v.Len == 0 {
-		return v
-	}
-	if a.NullN() > 0 {
-		v.Valid = each(v.Len, a.IsValid)
-	}
-	switch a := a.(type) {
-	case *array.Boolean:
-		v.Bools = each(v.Len, a.Value)
-	case *array.Int8:
-		v.Ints = converted[int32](a.Int8Values())
-	case *array.Int16:
-		v.Ints = converted[int32](a.Int16Values())
-	case *array.Int32:
-		v.Ints = a.Int32Values()
-	case *array.Date32:
-		v.Ints = converted[int32](a.Date32Values())
-	case *array.Int64:
-		v.Longs = a.Int64Values()
-	case *array.Timestamp:
-		v.Longs = converted[int64](a.TimestampValues())
-	case *array.Float32:
-		v.Floats = a.Float32Values()
-	case *array.Float64:
-		v.Doubles = a.Float64Values()
-	case *array.Decimal128:
-		v.Decimals = each(v.Len, func(i int) column.Decimal { return column.Decimal{Hi: a.Value(i).HighBits(), Lo: a.Value(i).LowBits()} })
-	case *array.String:
-		v.Offsets, v.Data = fromZero(a.ValueOffsets()), a.ValueBytes()
-	case *array.Binary:
-		v.Offsets, v.Data = fromZero(a.ValueOffsets()), a.ValueBytes()
-	case *array.List:
-		v.Offsets, v.Children[0] = a.Offsets()[:v.Len+1], fromArrow(a.ListValues(), t.Elem)
-	case *array.Map:
-		v.Offsets, v.Children[0], v.Children[1] = a.Offsets()[:v.Len+1], fromArrow(a.Keys(), t.Key), fromArrow(a.Items(), t.Elem)
-	case *array.Struct:
-		for i, f := range t.Fields {
-			v.Children[i] = fromArrow(a.Field(i), f.Type)
-		}
-	default:
-		panic(fmt.Sprintf("udf: arrowType does not return %s", a.DataType()))
-	}
-	return v
-}
-
-func fromZero(offsets []int32) []int32 {
-	return each(len(offsets), func(i int) int32 { return offsets[i] - offsets[0] })
-}
-
-func each[T any](n int, at func(i int) T) []T {
-	out := make([]T, n)
-	for i := range out {
-		out[i] = at(i)
-	}
-	return out
+	return arrowcol.ToVector(r.RecordBatch().Column(0), t), nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/dialect"
+	"github.com/weirstream/weir/sql/internal/arrowcol"
 )
 
 // A Function is a declaration with all that it needs to run. Its JSON is part of packs (docs/format/python.md).
@@ -115,7 +116,7 @@ func typeText(written *syntax.Type) (string, *syntax.Error) {
 	switch {
 	case err != nil:
 		return "", mistake(written, "%s", strings.TrimPrefix(err.Error(), "deltalake: "))
-	case arrowType(t) == nil:
+	case arrowcol.Type(t) == nil:
 		return "", mistake(written, "a Python function cannot take or return %s: variants, intervals and NOT NULL are not supported", text)
 	}
 	return text, nil

@@ -41,7 +41,11 @@ func compute(r *Runtime, f *Function, values ...int64) (string, error) {
 	if err != nil {
 		return err.Error(), err
 	}
-	return fmt.Sprint(each(out.Len, out.Value)), nil
+	got := make([]any, out.Len)
+	for i := range got {
+		got[i] = out.Value(i)
+	}
+	return fmt.Sprint(got), nil
 }
 
 func TestWhatFunctionsTakeAndReturn(t *testing.T) {

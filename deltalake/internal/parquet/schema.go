@@ -38,6 +38,7 @@ func (n *Node) addNulls(k int64) {
 type Schema struct {
 	elements []format.SchemaElement
 	Leaves   []*leafWriter
+	leafAt   []int // the index in elements of each leaf
 	Roots    []*Node
 }
 
@@ -101,6 +102,7 @@ func (s *Schema) add(t *column.Type, logical, name string, id int32, optional bo
 	default:
 		n.Leaf = &leafWriter{typ: t, name: logical, path: path, maxRep: rep, maxDef: def}
 		leafElement(t, &el, n.Leaf)
+		s.leafAt = append(s.leafAt, len(s.elements))
 		s.elements = append(s.elements, el)
 		s.Leaves = append(s.Leaves, n.Leaf)
 	}
@@ -161,4 +163,29 @@ func leafElement(t *column.Type, el *format.SchemaElement, l *leafWriter) {
 	}
 	el.Type = thrift.New(phys)
 	l.phys = phys
+}
+
+// An Annotation is a logical type that no Delta type maps to.
+type Annotation uint8
+
+// The annotations.
+const (
+	AlwaysNull Annotation = iota + 1
+	TimeMicros
+	TimeNanos
+)
+
+// Annotate gives the leaves of some types another logical type.
+func (s *Schema) Annotate(types map[*column.Type]Annotation) {
+	for i, leaf := range s.Leaves {
+		logical := &s.elements[s.leafAt[i]].LogicalType
+		switch types[leaf.typ] {
+		case AlwaysNull:
+			logical.Value = &format.NullType{}
+		case TimeMicros:
+			logical.Value = &format.TimeType{Unit: format.TimeUnit{Value: &format.MicroSeconds{}}}
+		case TimeNanos:
+			logical.Value = &format.TimeType{Unit: format.TimeUnit{Value: &format.NanoSeconds{}}}
+		}
+	}
 }
