@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/sql/duckscan"
 )
 
 // A bucket is a folder that passes for an object store, and counts the bytes that it sends of data files.
@@ -151,5 +153,54 @@ func TestCountsComeFromTheLog(t *testing.T) {
 	answers(t, begin(t, o), "SELECT count(*) FROM d.t WHERE p = 1", "101")
 	if err := s.Run(t.Context(), "SELECT sum(i) FROM t", r); err == nil || !strings.Contains(err.Error(), ".parquet") {
 		t.Errorf("a query that needs the files gave %v", err)
+	}
+}
+
+// If one of DuckDB's readers does not see lazy files, a scan downloads each file once, and warns once.
+func TestWholeFilesAreDownloadedWithoutLazyFiles(t *testing.T) {
+	ctx, dir, w := t.Context(), t.TempDir(), &world{t: t}
+	ask(t, begin(t, Options{Lake: t.TempDir()}), "COPY (FROM range(1000) r(n)) TO '"+dir+"/a.parquet'")
+	b := &bucket{Store: deltalake.NewFolderStore(dir)}
+	info, err := b.Stat(ctx, "a.parquet")
+	w.must(err)
+	table := &duckscan.Table{
+		Fields: []deltalake.Field{deltalake.Col("n", deltalake.Of(deltalake.KindLong))},
+		Files:  []duckscan.File{duckscan.ListedFile(b, info, nil)},
+	}
+	for _, reader := range []string{"read_parquet", "read_csv"} {
+		db, err := sql.Open("duckdb", "")
+		w.must(err)
+		conn, err := db.Conn(ctx)
+		w.must(err)
+		// During the check, a macro that reads nothing hides the reader.
+		_, err = conn.ExecContext(ctx, "CREATE MACRO "+reader+"(path) AS TABLE SELECT 0")
+		w.must(err)
+		var warnings []string
+		scanner, err := duckscan.New(ctx, conn, duckscan.Options{
+			Dir: t.TempDir(), Warn: func(text string) { warnings = append(warnings, text) },
+		})
+		w.must(err)
+		_, err = conn.ExecContext(ctx, "DROP MACRO TABLE "+reader)
+		w.must(err)
+
+		b.down.Store(true)
+		if _, err := scanner.Query(ctx, table); !errors.Is(err, errBucketDown) {
+			t.Errorf("%s: a failed download gave %v", reader, err)
+		}
+		b.down.Store(false)
+		b.sent.Store(0)
+		for range 2 {
+			text, err := scanner.Query(ctx, table)
+			w.must(err)
+			var sum int64
+			w.must(conn.QueryRowContext(ctx, "SELECT sum(n)::BIGINT FROM ("+text+")").Scan(&sum))
+			if sum != 499500 || b.sent.Load() != info.Size {
+				t.Errorf("%s: got %d from %d bytes, want 499500 from %d", reader, sum, b.sent.Load(), info.Size)
+			}
+		}
+		if len(warnings) != 1 || !strings.Contains(warnings[0], "downloaded whole") {
+			t.Errorf("%s: got the warnings %q", reader, warnings)
+		}
+		w.must(errors.Join(conn.Close(), db.Close(), scanner.Close()))
 	}
 }

@@ -44,13 +44,13 @@ func (c *scratch) create(parent string) (path string, err error) {
 }
 
 // connect makes the scanner. cache may be nil.
-func (c *scratch) connect(ctx context.Context, conn *sql.Conn, cache *rangecache.Cache, reaches func(string) bool) (err error) {
+func (c *scratch) connect(ctx context.Context, conn *sql.Conn, cache *rangecache.Cache, reaches func(string) bool, warn func(string)) (err error) {
 	if cache == nil {
 		if c.cache, err = NewCache(c.folder.Path, 0); err != nil {
 			return err
 		}
 	}
-	c.scanner, err = duckscan.New(ctx, conn, duckscan.Options{Dir: filepath.Join(c.folder.Path, "files"), Reaches: reaches, Cache: cmp.Or(cache, c.cache)})
+	c.scanner, err = duckscan.New(ctx, conn, duckscan.Options{Dir: filepath.Join(c.folder.Path, "files"), Reaches: reaches, Cache: cmp.Or(cache, c.cache), Warn: warn})
 	return err
 }
 

@@ -173,7 +173,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	}
 	s.db = sql.OpenDB(connector)
 	if s.conn, err = s.db.Conn(ctx); err == nil {
-		err = s.scratch.connect(ctx, s.conn, o.Cache, s.reaches)
+		err = s.scratch.connect(ctx, s.conn, o.Cache, s.reaches, o.External.Warn)
 	}
 	if err == nil {
 		s.callbacks, err = callback.NewRegistry(s.conn), s.settle(ctx)

@@ -162,7 +162,7 @@ func (s *Scanner) linkAll(ctx context.Context, fresh map[string]*object, parquet
 		if Folder(o.Store) == "" {
 			o.cache = s.opts.Cache
 		}
-		if o.cache != nil && parquet {
+		if o.cache != nil && parquet && s.notLazy == nil {
 			footers.Go(func() error { return o.findFooter(ctx) })
 		}
 	}
@@ -206,6 +206,8 @@ func (s *Scanner) link(link string, o *object) (err error) {
 			return fmt.Errorf("a data file is missing, perhaps after VACUUM: %w", err)
 		}
 		err = os.Symlink(at, link)
+	} else if s.notLazy != nil {
+		err = s.download(o.File, link)
 	} else {
 		lazy, err = lazyfile.Create(link, o.size(), func(p []byte, off int64) error {
 			err := o.read(s.context(), p, off)

@@ -2,7 +2,8 @@
 //
 // DuckDB gets a local file by its own path if that names the file's partition as Hive does. It gets any other file
 // through a link in a temporary folder, whose path carries the partition values and the number of the deletion vector.
-// The link to an object of a store is a lazy file, so only the ranges that DuckDB reads are fetched.
+// The link to an object of a store is a lazy file, so only the ranges that DuckDB reads are fetched. Where lazy
+// files do not work, the link is a copy of the object.
 //
 // Concurrency: a Scanner belongs to one session, and DuckDB calls back from its own threads. Durability: none.
 package duckscan
@@ -58,6 +59,7 @@ type Options struct {
 	Dir     string                 // for links; DuckDB may open it
 	Reaches func(path string) bool // whether DuckDB may open a local file
 	Cache   *rangecache.Cache
+	Warn    func(text string) // is told before the first whole download; may be nil
 }
 
 // A Scanner serves one DuckDB database.
@@ -67,6 +69,8 @@ type Scanner struct {
 	links   map[string]target // by path
 	vectors *vectors
 	checked map[string]bool // see checkText
+	notLazy error           // why lazy files do not work; nil if they do
+	warned  bool            // of notLazy
 
 	statement atomic.Pointer[context.Context]
 	failure   atomic.Pointer[error] // the first of a fetch
@@ -74,7 +78,7 @@ type Scanner struct {
 
 // A target is what a link stands for.
 type target struct {
-	lazy *lazyfile.File // nil for a symbolic link
+	lazy *lazyfile.File // nil for a symbolic link or a copy
 	name string
 }
 
@@ -86,6 +90,7 @@ func New(ctx context.Context, conn *sql.Conn, o Options) (s *Scanner, err error)
 	if _, err := conn.ExecContext(ctx, "SET parquet_prefetch_column_gap = 1024"); err != nil {
 		return nil, err
 	}
+	s.notLazy = s.checkLazyFiles(ctx)
 	s.vectors, err = newVectors(conn, s.context)
 	return s, err
 }

@@ -17,6 +17,7 @@ import (
 	"errors"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"unsafe"
 )
@@ -73,4 +74,23 @@ func lazyRead(device, number uint64, to unsafe.Pointer, n, off int64) int64 {
 		return C.LAZY_FAILED
 	}
 	return n
+}
+
+// Check reports an error unless some C code sees the content of lazy files. That depends on the linker, on the
+// functions that the code calls, and on the file system. It makes a lazy file, and calls verify to have it read.
+func Check(path string, content []byte, verify func() error) error {
+	var intercepted atomic.Bool
+	f, err := Create(path, int64(len(content)), func(p []byte, off int64) error {
+		intercepted.Store(true)
+		copy(p, content[off:])
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	err = verify()
+	if !intercepted.Load() {
+		err = errors.New("this build does not intercept the reads of files")
+	}
+	return errors.Join(err, f.Close())
 }
