@@ -25,7 +25,7 @@ func mentions(t *testing.T, s *Session, statement string, words ...string) {
 
 func TestCopyIntoReportsSkippedFiles(t *testing.T) {
 	s, _ := bothDialects(t)
-	w := &world{t: t, dir: filepath.Dir(s.lake.root) + "/in"}
+	w := &world{t: t, dir: filepath.Dir(s.lake.Root) + "/in"}
 	load := "copy into t from '" + w.dir + "' fileformat = csv"
 	landFiles(t, s, "in/a.csv", "1\n", "in/b.csv._COPYING_", "2", "in/_temporary/c.csv", "3\n", "in/_SUCCESS", "{}")
 	play(t, s, "create table t (id int)")

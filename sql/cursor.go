@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // cursorPage is how many rows a Cursor reads at a time.
@@ -42,19 +45,19 @@ func (c *Cursor) End() error { return nil }
 func (c *Cursor) Done(string, int64) error { return nil }
 
 // take stores the rows of a query.
-func (c *Cursor) take(ctx context.Context, s *Session, q query, cols []Column) (int64, error) {
+func (c *Cursor) take(ctx context.Context, s *Session, q duck.Query, cols []Column) (int64, error) {
 	names := make([]string, len(cols))
 	for i := range names {
 		names[i] = fmt.Sprint("c", i)
 	}
 	s.cursors++
-	table := ident(fmt.Sprint("weir: cursor ", s.cursors))
-	q.text = fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT * FROM (%s\n) AS q(%s)", table, q.text, strings.Join(names, ", "))
-	if err := s.exec(ctx, q); err != nil {
-		return 0, withoutLine(err)
+	table := sqltext.Ident(fmt.Sprint("weir: cursor ", s.cursors))
+	q.Text = fmt.Sprintf("CREATE TEMP TABLE %s AS SELECT * FROM (%s\n) AS q(%s)", table, q.Text, strings.Join(names, ", "))
+	if err := s.db.Exec(ctx, q); err != nil {
+		return 0, duck.WithoutLine(err)
 	}
 	c.s, c.Cols, c.table = s, cols, table
-	err := s.conn.QueryRowContext(ctx, "SELECT count(*) FROM "+table).Scan(&c.size)
+	err := s.db.Conn.QueryRowContext(ctx, "SELECT count(*) FROM "+table).Scan(&c.size)
 	return c.size, err
 }
 
@@ -67,7 +70,7 @@ func (c *Cursor) Fetch(ctx context.Context, limit int64, row func([]any) error) 
 		if len(c.page) == 0 {
 			to := c.next + min(max(limit, 1024), cursorPage)
 			text := fmt.Sprintf("SELECT * FROM %s WHERE rowid >= %d AND rowid < %d", c.table, c.next, to)
-			if err := c.s.stream(ctx, query{text: text}, c); err != nil {
+			if err := c.s.db.Stream(ctx, duck.Query{Text: text}, c); err != nil {
 				return err
 			}
 			c.next = to

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/matview"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -32,12 +35,12 @@ type declaration struct {
 }
 
 // compile compiles a script of streaming SQL.
-func (s *Session) compile(lake streaming.Lake, name, script, dialect string) (*streaming.Job, error) {
+func (s *Session) compile(tables streaming.Lake, name, script, dialect string) (*streaming.Job, error) {
 	if s.opts.External.Connectors == nil {
 		return nil, errors.New("this session has no connectors")
 	}
 	job, err := streaming.Compile(name, script, streaming.Options{
-		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: lake, Params: s.opts.Params,
+		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: tables, Params: s.opts.Params,
 		Library: s.opts.Functions, Runtime: s.python.forJobs(),
 	})
 	if err == nil && s.opts.Confined && job.Functions != nil {
@@ -46,27 +49,9 @@ func (s *Session) compile(lake streaming.Lake, name, script, dialect string) (*s
 	return job, err
 }
 
-// jobLake is the lake of a session as the compiler of jobs sees it.
-type jobLake struct {
-	ctx context.Context
-	*lake
-}
-
-func (l jobLake) Table(name string) (*streaming.LakeTable, error) {
-	_, snap, err := l.snapshot(l.ctx, ref{path: inLake(strings.Split(name, "."))})
-	if errors.Is(err, deltalake.ErrNotFound) || errors.As(err, new(*viewError)) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	info, isView := view.Describe(snap.Protocol(), snap.Metadata())
-	return &streaming.LakeTable{Schema: snap.Schema(), View: isView, AppendOnly: info.AppendOnly}, nil
-}
-
-// declaration returns a statement in DuckDB's dialect as one that declares a table with a connector, or nil.
-func (f *fragment) declaration() *syntax.DeclareTable {
-	statement, _ := syntax.Parse(f.src, syntax.Spark) // the caller has DuckDB's mistake to report
+// declarationIn returns a statement in DuckDB's dialect as one that declares a table with a connector, or nil.
+func declarationIn(f *stmt.Fragment) *syntax.DeclareTable {
+	statement, _ := syntax.Parse(f.Src, syntax.Spark) // the caller has DuckDB's mistake to report
 	if n, ok := statement.(*syntax.DeclareTable); ok && n.Options != nil {
 		return n
 	}
@@ -74,22 +59,25 @@ func (f *fragment) declaration() *syntax.DeclareTable {
 }
 
 // declare is CREATE [TEMPORARY] TABLE .. WITH ('connector' = ..), in the dialect spark or flink.
-func (d *declarations) declare(ctx context.Context, f *fragment, n *syntax.DeclareTable, dialect string, out Output) error {
-	key := nameKey(n.Table)
+func (d *declarations) declare(
+	ctx context.Context, f *stmt.Fragment, n *syntax.DeclareTable, dialect string, out Output,
+) error {
+	key := sqltext.NameKey(n.Table)
 	switch exists := d.tables[key] != nil; {
 	case n.Query != nil:
-		return f.errorAt(n.Query.Span, "weir sql only reads a table with a connector: a job writes it, so put the statement into a file for weir run")
+		return f.ErrorAt(n.Query.Span,
+			"weir sql only reads a table with a connector: a job writes it, so put the statement into a file for weir run")
 	case exists && n.IfNotExists:
 		return out.Done(n.Table.String()+" is declared already", 0)
 	case exists && !n.Replace:
-		return f.errorAt(n.Table[0].Span, "%s is declared already: CREATE OR REPLACE replaces it", n.Table)
+		return f.ErrorAt(n.Table[0].Span, "%s is declared already: CREATE OR REPLACE replaces it", n.Table)
 	}
-	if _, err := d.s.lake.open(ctx, inLake(n.Table.Parts())); err == nil || errors.As(err, new(*viewError)) {
-		return f.errorAt(n.Table[0].Span, "the lake has a table or view %s: give this one another name", n.Table)
+	if _, err := d.s.lake.Open(ctx, stmt.InLake(n.Table.Parts())); err == nil || errors.As(err, new(*lake.ViewError)) {
+		return f.ErrorAt(n.Table[0].Span, "the lake has a table or view %s: give this one another name", n.Table)
 	}
-	job, err := d.s.compile(jobLake{ctx, d.s.lake}, "", f.src, dialect)
+	job, err := d.s.compile(d.s.lake.ForJobs(ctx), "", f.Src, dialect)
 	if err != nil {
-		return f.located(err)
+		return f.Located(err)
 	}
 	d.tables[key] = &declaration{table: job.Tables[0]}
 	return out.Done(n.Table.String()+" is declared for this session", 0)
@@ -97,10 +85,10 @@ func (d *declarations) declare(ctx context.Context, f *fragment, n *syntax.Decla
 
 // drop forgets a table, and reports whether it was declared.
 func (d *declarations) drop(ctx context.Context, name syntax.Name) (bool, error) {
-	if d.tables[nameKey(name)] == nil {
+	if d.tables[sqltext.NameKey(name)] == nil {
 		return false, nil
 	}
-	delete(d.tables, nameKey(name))
+	delete(d.tables, sqltext.NameKey(name))
 	return true, d.s.forget(ctx, name.Parts())
 }
 
@@ -123,9 +111,9 @@ func (d *declarations) read(ctx context.Context, name string) (rows *ducksql.Tab
 	case t.rows != nil:
 		return t.rows, nil
 	case t.table != nil:
-		rows, err = d.s.loader.current(ctx, t.table, false)
+		rows, err = d.s.loader.Current(ctx, t.table, false)
 	default:
-		rows, err = d.s.loader.topic(ctx, t.connection, t.topic)
+		rows, err = d.s.loader.Topic(ctx, t.connection, t.topic)
 	}
 	if err == nil {
 		t.rows = rows
@@ -134,25 +122,26 @@ func (d *declarations) read(ctx context.Context, name string) (rows *ducksql.Tab
 }
 
 // show makes a declared table a view of DuckDB's. Its computed columns have Spark's meaning, and are computed first.
-func (d *declarations) show(ctx context.Context, r ref) error {
+func (d *declarations) show(ctx context.Context, r stmt.Ref) error {
 	t, err := d.read(ctx, r.String())
 	if err != nil {
 		return err
 	}
 	if t.Projections != nil {
 		all := &syntax.Query{Body: &syntax.Select{Items: []*syntax.SelectItem{{X: &syntax.Star{}}}, From: []syntax.Table{&syntax.TableName{Name: syntax.NewName("t")}}}}
-		printed, err := d.s.printer.query(all, ducksql.Options{Readable: true, Table: func(syntax.Table) (*ducksql.Table, error) { return t, nil }})
+		printed, err := d.s.printer.Query(all,
+			ducksql.Options{Readable: true, Table: func(syntax.Table) (*ducksql.Table, error) { return t, nil }})
 		if err != nil {
 			return err
 		}
 		named, shown := d.s.named, d.s.shown // of the query that names the table
-		q, err := d.s.preparePrinted(ctx, printed, "")
+		q, err := d.s.preparePrinted(ctx, printed)
 		if d.s.named, d.s.shown = named, shown; err != nil {
 			return err
 		}
-		name, err := d.s.loader.create(ctx, "AS "+q.text)
+		name, err := d.s.db.CreateTemporary(ctx, "AS "+q.Text)
 		if err != nil {
-			return evaluatorsError(err)
+			return duck.CleanError(err)
 		}
 		*t = ducksql.Table{From: name, Columns: printed.Columns}
 	}
@@ -160,7 +149,7 @@ func (d *declarations) show(ctx context.Context, r ref) error {
 }
 
 // call declares the table that a call of topicFunction reads, and returns its name.
-func (d *declarations) call(f *fragment, x *syntax.Call) (string, error) {
+func (d *declarations) call(f *stmt.Fragment, x *syntax.Call) (string, error) {
 	if len(d.s.open) > 0 {
 		return "", errors.New("a view in the lake cannot read a topic: use a temporary view, or a materialized view")
 	}
@@ -172,7 +161,7 @@ func (d *declarations) call(f *fragment, x *syntax.Call) (string, error) {
 		} else if i == 0 {
 			name = "topic"
 		}
-		text, err := f.constant(arg, "a string", syntax.String)
+		text, err := f.Constant(arg, "a string", syntax.String)
 		if err != nil {
 			return "", err
 		}
@@ -183,7 +172,7 @@ func (d *declarations) call(f *fragment, x *syntax.Call) (string, error) {
 		values[name] = text
 	}
 	if values["topic"] == "" {
-		return "", f.errorAt(x.Span, "write %s('TOPIC'), or %[1]s('TOPIC', connection => 'NAME')", topicFunction)
+		return "", f.ErrorAt(x.Span, "write %s('TOPIC'), or %[1]s('TOPIC', connection => 'NAME')", topicFunction)
 	}
 	t := &declaration{topic: values["topic"], connection: cmp.Or(values["connection"], "default")}
 	name := fmt.Sprintf("weir: topic %x of %x", t.topic, t.connection) // names ignore letter case, and topics do not
@@ -194,29 +183,46 @@ func (d *declarations) call(f *fragment, x *syntax.Call) (string, error) {
 }
 
 // named returns a fragment in which each call of topicFunction has become the name of its table.
-func (d *declarations) named(f *fragment) (*fragment, error) {
-	for i, tok := range f.toks {
-		if !tok.Is(topicFunction) || !f.token(i+1).Is("(") {
+func (d *declarations) named(f *stmt.Fragment) (*stmt.Fragment, error) {
+	for i, tok := range f.Toks {
+		if !tok.Is(topicFunction) || !f.Token(i+1).Is("(") {
 			continue
 		}
 		end := i
-		for !f.token(end).Is(")") && f.token(end).Kind != syntax.EndToken {
+		for !f.Token(end).Is(")") && f.Token(end).Kind != syntax.EndToken {
 			end++
 		}
-		part := f.part(syntax.Span{From: tok.From, To: f.token(end).To})
-		x, err := syntax.ParseExpr(part.src, syntax.DuckDB)
+		part := f.Part(syntax.Span{From: tok.From, To: f.Token(end).To})
+		x, err := syntax.ParseExpr(part.Src, syntax.DuckDB)
 		call, ok := x.(*syntax.Call)
 		if err != nil || !ok {
-			return nil, f.errorAt(tok.Span, "%s takes only strings", topicFunction)
+			return nil, f.ErrorAt(tok.Span, "%s takes only strings", topicFunction)
 		}
 		name, err := d.call(part, call)
 		if err != nil {
 			return nil, err
 		}
 		rest := *f
-		rest.src = f.src[:tok.From] + ident(name) + f.src[f.token(end).To:]
-		rest.toks = lex(rest.src)
+		rest.Src = f.Src[:tok.From] + sqltext.Ident(name) + f.Src[f.Token(end).To:]
+		rest.Toks = sqltext.Lex(rest.Src)
 		return d.named(&rest)
 	}
 	return f, nil
+}
+
+func (s *Session) definition(tables streaming.Lake, name, script string) (*matview.Definition, error) {
+	if err := streaming.CheckFunctions(script, s.opts.Functions); err != nil && s.opts.Confined {
+		return nil, errNoPython
+	} else if err != nil {
+		return nil, err
+	}
+	job, err := s.compile(tables, "the definition of "+name, script, "")
+	if err != nil {
+		return nil, err
+	}
+	if len(job.Views) == 0 {
+		return nil, fmt.Errorf("the definition of %s has no materialized view", name)
+	}
+	return &matview.Definition{Job: job, View: job.Views[len(job.Views)-1],
+		Functions: job.Functions.Bind(nil, s.python.forJobs())}, nil
 }

@@ -26,7 +26,7 @@ func TestDeletionVectorsApplyWhileScanning(t *testing.T) {
 					DELETE FROM %[1]s WHERE i IN (0, 7, 8, 63, 64, 65535, 65536, 70002, 70029)`, table, table == "marked", tt.column))
 			}
 			exports := func() []string {
-				files, err := filepath.Glob(filepath.Join(s.temp, "*.parquet"))
+				files, err := filepath.Glob(filepath.Join(s.db.Temp, "*.parquet"))
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -11,17 +11,18 @@ import (
 	"testing"
 	"time"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/result"
 )
 
 // play runs statements, one in each line. After " => " a line has the answer, and after " !! " a part of the error.
 // ´ stands for a backtick, and DIR for the folder above the lake.
 func play(t *testing.T, s *Session, script string) {
 	t.Helper()
-	script = strings.NewReplacer("´", "`", "DIR", filepath.Dir(s.lake.root)).Replace(strings.TrimSpace(script))
+	script = strings.NewReplacer("´", "`", "DIR", filepath.Dir(s.lake.Root)).Replace(strings.TrimSpace(script))
 	for line := range strings.SplitSeq(script, "\n") {
 		text, want, answers := strings.Cut(strings.TrimSpace(line), " => ")
 		text, refusal, fails := strings.Cut(text, " !! ")
@@ -53,7 +54,7 @@ func inEachDialect(t *testing.T, test func(*testing.T, *Session)) {
 func landFiles(t *testing.T, s *Session, pairs ...string) {
 	t.Helper()
 	for pair := range slices.Chunk(pairs, 2) {
-		if err := deltalake.NewFolderStore(filepath.Dir(s.lake.root)).Put(t.Context(), pair[0], []byte(pair[1])); err != nil {
+		if err := deltalake.NewFolderStore(filepath.Dir(s.lake.Root)).Put(t.Context(), pair[0], []byte(pair[1])); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -121,7 +122,7 @@ func TestSparkReadsDeltaStatements(t *testing.T) {
 	landFiles(t, s, "in/a.json", `{"id": 4}`)
 	const load = "\ncopy into d from 'DIR/in' fileformat = json"
 	play(t, s, deltaFeatures+load)
-	at := func(table string) string { return "delta.`" + filepath.Join(s.lake.root, table) + "`" }
+	at := func(table string) string { return "delta.`" + filepath.Join(s.lake.Root, table) + "`" }
 	tables, statements := []string{"t", "shallow", "deep", "old", "again", "d", "moved"}, []string{"INSERT INTO " + at("d") + " (id) VALUES (9)"}
 	for _, table := range tables {
 		statements = append(statements, "SELECT * FROM "+at(table))
@@ -158,7 +159,7 @@ func TestCopyIntoBesideAnother(t *testing.T) {
 	s, other := bothDialects(t)
 	landFiles(t, s, "in/a.json", `{"id": 1}`, "in/b.json", `{"id": 2}`)
 	load := sync.OnceFunc(func() { play(t, other, "copy into t from 'DIR/in/a.json' fileformat = json") })
-	if err := duckdb.RegisterScalarUDF(s.conn, "meanwhile", meanwhile{load}); err != nil {
+	if err := duckdb.RegisterScalarUDF(s.db.Conn, "meanwhile", meanwhile{load}); err != nil {
 		t.Fatal(err)
 	}
 	play(t, s, `create table t (id int)
@@ -259,7 +260,8 @@ func TestSparkSession(t *testing.T) {
 		select * from m, m version as of 0 as old => 1|1
 		select * from table_changes('m', 1) !! removed column mapping`)
 	args := map[string]any{"id": int64(7), "none": nil, "at": time.Date(2026, 3, 1, 23, 0, 0, 0, time.UTC)}
-	if err := spark.RunWith(t.Context(), "insert into t values (:id div 2, :none, :at)", args, &shape{}); err != nil {
+	if err := spark.RunWith(t.Context(), "insert into t values (:id div 2, :none, :at)",
+		args, &result.Shape{}); err != nil {
 		t.Error(err)
 	}
 	play(t, duck, `set spark.sql.sources.partitionOverwriteMode = dynamic; set spark.databricks.delta.commitInfo.userMetadata = second-try
@@ -274,7 +276,7 @@ func TestSparkSession(t *testing.T) {
 func TestSparkChangesSkipFiles(t *testing.T) {
 	_, s := bothDialects(t)
 	play(t, s, "create table t partitioned by (day) as select * from values (1, date '2000-01-01'), (50, date '2999-01-01') as v(id, day)")
-	if err := os.RemoveAll(filepath.Join(s.lake.root, "t", "day=2000-01-01")); err != nil {
+	if err := os.RemoveAll(filepath.Join(s.lake.Root, "t", "day=2000-01-01")); err != nil {
 		t.Fatal(err)
 	}
 	play(t, s, `update t set id = 51 where day > date_sub(current_date(), 7) => t is at version 1, 1 rows updated
@@ -288,7 +290,7 @@ func TestSparkChangesSkipFiles(t *testing.T) {
 
 func TestRightsOfDeltaStatements(t *testing.T) {
 	duck, _ := bothDialects(t)
-	lake := duck.lake.root
+	lake := duck.lake.Root
 	landFiles(t, duck, "outside/a.csv", "1\n", "lake/open/in/a.csv", "2\n")
 	play(t, duck, `create table closed.t tblproperties (delta.enableChangeDataFeed = true) as select 1 as id; create table open.t (id int)
 		create function closed.one() return 1

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -18,6 +18,9 @@ import (
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // edges are columns with the names that the test data of deltalake/functions and sql/dialect use. ~ is null.
@@ -88,10 +91,10 @@ func newDifferential(t *testing.T) *differential {
 			}
 		}
 		d.rows.Schema.Fields, d.rows.Columns = append(d.rows.Schema.Fields, column.Col(c[0], typ)), append(d.rows.Columns, v)
-		definitions = append(definitions, ident(c[0])+" "+ducksql.TypeName(typ))
+		definitions = append(definitions, sqltext.Ident(c[0])+" "+ducksql.TypeName(typ))
 	}
 	d.must(d.s.Declare(t.Context(), "CREATE TABLE edges ("+strings.Join(definitions, ", ")+")"))
-	d.must(d.s.conn.Raw(func(conn any) error {
+	d.must(d.s.db.Conn.Raw(func(conn any) error {
 		a, err := duckdb.NewAppenderFromConn(conn.(driver.Conn), "", "edges")
 		d.must(err)
 		for i := range d.rows.Len {
@@ -123,19 +126,19 @@ func (d *differential) duck(text string, meaning dialect.Dialect, rows ...string
 	if err != nil {
 		return nil, err
 	}
-	d.must(d.s.callbacks.Use(printed))
+	d.must(d.s.db.Callbacks.Use(printed))
 	out := &vectorOutput{v: column.NewVector(printed.Columns[0].Type)}
-	if err := d.s.answer(d.t.Context(), query{text: printed.Text}, out); err != nil {
+	if err := d.s.answer(d.t.Context(), duck.Query{Text: printed.Text}, out); err != nil {
 		return nil, err
 	}
-	if got, want := out.cols[0].Type, spelled(ducksql.TypeName(out.v.Type)); got != want && out.v.Type.Primitive() {
+	if got, want := out.Cols[0].Type, spelled(ducksql.TypeName(out.v.Type)); got != want && out.v.Type.Primitive() {
 		d.t.Errorf("%s has the type %s in DuckDB, want %s", text, got, want)
 	}
 	return d.cells(out.v), nil
 }
 
 type vectorOutput struct {
-	shape
+	result.Shape
 	v *column.Vector
 }
 

@@ -6,20 +6,21 @@ import (
 	"fmt"
 	"strings"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // runWithDigitNames runs a statement in DuckDB's dialect, in which a word such as 30d_sales is a name. If the statement
 // has no meaning that way, as SELECT 1a has not, it gets DuckDB's reading of a number with an alias, and a warning.
-func (s *Session) runWithDigitNames(ctx context.Context, f *fragment, out Output) error {
-	quoted, names := syntax.QuoteDigitNames(f.src)
+func (s *Session) runWithDigitNames(ctx context.Context, f *stmt.Fragment, out Output) error {
+	quoted, names := syntax.QuoteDigitNames(f.Src)
 	if names == nil {
 		return s.run(ctx, f, out)
 	}
-	script := f.script[:f.offset] + quoted
-	err := s.run(ctx, s.fragment(script, syntax.Span{From: f.offset, To: len(script)}), out)
+	script := f.Script[:f.Offset] + quoted
+	err := s.run(ctx, s.fragment(script, syntax.Span{From: f.Offset, To: len(script)}), out)
 	if !isMeaningless(err) {
 		return err
 	}

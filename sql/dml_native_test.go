@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A statementMaker makes random rows and statements. In its texts T and U stand for the changed table and another.
@@ -145,7 +146,7 @@ func compareWithNative(t *testing.T, s *Session, seed uint64, layout string, sta
 	m := &statementMaker{Rand: rand.New(rand.NewPCG(seed, 48))}
 	inLake, inDuckDB := strings.NewReplacer(" T", " a.t", " U", " a.u"), strings.NewReplacer(" T", " nt", " U", " nu")
 	native := func(text string) (int64, error) {
-		res, err := s.conn.ExecContext(t.Context(), inDuckDB.Replace(text))
+		res, err := s.db.Conn.ExecContext(t.Context(), inDuckDB.Replace(text))
 		if err != nil {
 			return 0, err
 		}
@@ -210,8 +211,8 @@ os._exit(0)`
 			t.Fatalf("%v: %s", err, said)
 		}
 		const columns = "select id, n, d, f, s, b, day, ts, o, l from "
-		summed := fmt.Sprintf("(%[1]s where _change_type in ('insert', 'update_postimage') except all %[1]s where _change_type in ('delete', 'update_preimage'))", columns+literal(feed))
-		for _, read := range []string{"(" + columns + literal(rows) + ")", summed} {
+		summed := fmt.Sprintf("(%[1]s where _change_type in ('insert', 'update_postimage') except all %[1]s where _change_type in ('delete', 'update_preimage'))", columns+sqltext.Literal(feed))
+		for _, read := range []string{"(" + columns + sqltext.Literal(rows) + ")", summed} {
 			if n := differing(t, s, read, "nt"); n != "0" {
 				t.Errorf("seed %d: %s rows differ in %s", seed, n, read)
 			}

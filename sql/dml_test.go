@@ -9,10 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/write"
 )
 
 // A DELETE takes the rows that a SELECT shows with the same condition, also where Spark would take others.
@@ -72,7 +73,7 @@ func TestChangesConflict(t *testing.T) {
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	runs := 0
-	if err := duckdb.RegisterScalarUDF(s.conn, "meanwhile", meanwhile{func() {
+	if err := duckdb.RegisterScalarUDF(s.db.Conn, "meanwhile", meanwhile{func() {
 		if runs++; runs == 1 {
 			if err := other.Run(context.Background(), "insert into t values (2, 'b')", &record{}); err != nil {
 				t.Error(err)
@@ -143,7 +144,8 @@ func TestNestedSubstitutesAreBounded(t *testing.T) {
 	}
 	s := begin(t, Options{Lake: t.TempDir()})
 	deep := strings.Repeat("element_at(array(", 30) + "n" + strings.Repeat("), 1)", 30)
-	if err := s.Run(t.Context(), "create table t (n int); update t set n = "+deep, &record{}); !errors.Is(err, errProbed) {
+	if err := s.Run(t.Context(), "create table t (n int); update t set n = "+deep, &record{}); !errors.Is(err,
+		write.ErrTooManyProbes) {
 		t.Error(err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/objstore/stores"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A world is a folder for files and, once it is needed, a broker with the topic events of two partitions.
@@ -139,7 +140,7 @@ func TestRefreshMaterializedView(t *testing.T) {
 	input := o.file("in.json", `{"n": 2}`, `{"n": -1}`)
 	refresh := func(job, view string) string {
 		return "REFRESH MATERIALIZED VIEW gold.v FOR JOB '" + job + "' AS " +
-			literal(fmt.Sprintf("CREATE TABLE t (n INT) WITH ('connector' = 'files', 'path' = '%s');\nCREATE MATERIALIZED VIEW gold.v %s;", input, view))
+			sqltext.Literal(fmt.Sprintf("CREATE TABLE t (n INT) WITH ('connector' = 'files', 'path' = '%s');\nCREATE MATERIALIZED VIEW gold.v %s;", input, view))
 	}
 	const recursive = `(CONSTRAINT positive EXPECT (n > 0) ON VIOLATION DROP ROW, CONSTRAINT small EXPECT (n < 9) ON VIOLATION FAIL UPDATE) SCHEDULE EVERY 1 HOUR AS
 		WITH RECURSIVE c AS (SELECT n FROM t UNION ALL SELECT n - 1 FROM c WHERE n > 0) SELECT n FROM c`

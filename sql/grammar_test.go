@@ -12,13 +12,15 @@ import (
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/prune"
 )
 
 // duckTree returns DuckDB's own tree of a query without positions, or nil if DuckDB does not parse it.
 func duckTree(ctx context.Context, t *testing.T, s *Session, text string) any {
 	t.Helper()
 	var tree any
-	if err := s.conn.QueryRowContext(ctx, "SELECT json_serialize_sql($q)", sql.Named("q", text)).Scan(&tree); err != nil {
+	if err := s.db.Conn.QueryRowContext(ctx, "SELECT json_serialize_sql($q)",
+		sql.Named("q", text)).Scan(&tree); err != nil {
 		t.Fatal(err)
 	}
 	if top, _ := tree.(map[string]any); top["error"] == true {
@@ -33,7 +35,7 @@ func duckTree(ctx context.Context, t *testing.T, s *Session, text string) any {
 			}
 			strip(child)
 		}
-		for _, child := range anyList(x) {
+		for _, child := range prune.AnyList(x) {
 			strip(child)
 		}
 	}

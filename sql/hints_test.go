@@ -3,6 +3,8 @@ package sql
 import (
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/sql/internal/duck"
 )
 
 // Where DuckDB lacks a function of Spark's, or has another of its name, the error says what does the
@@ -11,7 +13,7 @@ func TestHints(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	const from = ` from (select 1 as a, null::int as b, date '2026-01-31' as day, date '2026-02-28' as later, timestamp '2026-01-31 10:00:00' as at, 'a1' as text, '{"k": 1}' as doc, [1, 2] as items)`
 	calls := map[string]string{"datediff": "datediff(later, day)", "date_sub": "date_sub(day, 3)", "trunc": "trunc(day, 'month')", "element_at": "element_at(items, 1)"}
-	for name, instead := range sparks {
+	for name, instead := range duck.SparkEquivalents {
 		call := calls[name]
 		if call == "" {
 			call = name + "(a)"

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/internal/localpath"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 func putFiles(t *testing.T, dir string, files map[string]string) {
@@ -50,7 +52,7 @@ func TestHivePartitions(t *testing.T) {
 		ask(t, s, "ALTER TABLE raw.t DROP IF EXISTS PARTITION (n = -1), PARTITION (n = 1), PARTITION (n = NULL); REPAIR TABLE raw.t DROP PARTITIONS; ALTER TABLE raw.t RENAME TO raw.u")
 		answers(t, s, "SHOW PARTITIONS raw.u; SHOW COLUMNS IN raw.u; SELECT count(*) FROM information_schema.columns", "n=09", "n=10", "id", "note", "n", "3")
 		ask(t, s, "DESCRIBE raw.u; DESCRIBE EXTENDED raw.u; DROP TABLE raw.u")
-		if !exists(dir + "/late/a") {
+		if !localpath.Exists(dir + "/late/a") {
 			t.Error("the files of an external table are gone")
 		}
 	}
@@ -76,7 +78,8 @@ func TestHiveLocationsAreConfined(t *testing.T) {
 	server := begin(t, Options{Lake: lake, Confined: true})
 	failsWith(t, server, "FROM open.a", "outside the lake")
 	answers(t, server, "FROM open.b", "private")
-	if err := owner.lake.names.ChangeRights(t.Context(), catalog.Person{Name: "root", Admin: true}, "closed", func(g *catalog.Grants) { g.Grant([]string{"anna"}, catalog.AllRights) }); err != nil {
+	if err := owner.lake.Names.ChangeRights(t.Context(), catalog.Person{Name: "root", Admin: true}, "closed",
+		func(g *catalog.Grants) { g.Grant([]string{"anna"}, catalog.AllRights) }); err != nil {
 		t.Fatal(err)
 	}
 	failsWith(t, begin(t, Options{Lake: lake, Confined: true}), "FROM open.b", "closed")
@@ -103,13 +106,13 @@ func TestHiveFilesThatDoNotFitAreRefused(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		putFiles(t, dir, files)
-		ask(t, s, "DROP TABLE IF EXISTS t; CREATE TABLE t (n int, s string, d date) USING CSV OPTIONS (header true) LOCATION "+literal(dir))
+		ask(t, s, "DROP TABLE IF EXISTS t; CREATE TABLE t (n int, s string, d date) USING CSV OPTIONS (header true) LOCATION "+sqltext.Literal(dir))
 		failsWith(t, s, "FROM t", want)
 	}
 	for file, want := range map[string]string{"p=/a": "not a partition", "2026/a": "subfolder"} {
 		dir := t.TempDir()
 		putFiles(t, dir, map[string]string{file: "1\n"})
-		failsWith(t, s, "CREATE TABLE u USING CSV LOCATION "+literal(dir), want)
+		failsWith(t, s, "CREATE TABLE u USING CSV LOCATION "+sqltext.Literal(dir), want)
 		failsWith(t, s, "FROM u", "no table")
 	}
 }

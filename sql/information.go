@@ -3,45 +3,28 @@ package sql
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/journal"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
-
-// A Table is what the catalog says of one, or of a view.
-type Table struct {
-	Schema, Name string
-	Bytes        int64 // of its data files
-	Columns      []TableColumn
-	View         string // its query; "": it is a table
-	Comment      string
-
-	MaySelect, MayModify bool // the rights of the session's user
-}
-
-// A TableColumn has a type of DuckDB's.
-type TableColumn struct {
-	Name, Type string
-	Null       bool
-	Comment    string
-}
 
 // Tables returns all tables and views of the lake with their columns.
 func (s *Session) Tables(ctx context.Context) (out []Table, err error) {
-	names, err := s.lake.list(ctx)
+	names, err := s.lake.List(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, n := range names {
-		t, schema, err := s.lake.head(ctx, n)
+		t, schema, err := s.lake.Head(ctx, n)
 		if err != nil {
 			continue // it is for whoever reads the table to say why
 		}
@@ -73,66 +56,21 @@ func (s *Session) Contents(ctx context.Context) (databases []string, tables []Ta
 			t.MaySelect, t.MayModify = tables[i-1].MaySelect, tables[i-1].MayModify
 			continue
 		}
-		path := inLake([]string{t.Schema, t.Name})
-		t.MaySelect, t.MayModify = s.lake.may(ctx, path, catalog.Select) == nil, s.lake.may(ctx, path, catalog.Modify) == nil
+		path := stmt.InLake([]string{t.Schema, t.Name})
+		t.MaySelect, t.MayModify = s.lake.May(ctx, path, catalog.Select) == nil, s.lake.May(ctx, path, catalog.Modify) == nil
 	}
-	databases, err = s.lake.databases(ctx)
+	databases, err = s.lake.Databases(ctx)
 	return databases, tables, err
-}
-
-// head reads the columns of a table or view and little else.
-func (l *lake) head(ctx context.Context, name string) (t Table, schema *deltalake.Schema, err error) {
-	at, err := l.location(ctx, strings.Split(name, "."))
-	if err != nil {
-		return t, nil, err
-	}
-	read := func(at string) error {
-		store, err := cloud.Open(ctx, at)
-		if err != nil {
-			return err
-		}
-		if staged := l.tx.staged(catalog.Canonical(at)); staged != nil {
-			store = staged.Store()
-		}
-		head, err := deltalake.ReadHead(ctx, store, deltalake.TableOptions{})
-		if err == nil {
-			t.Bytes, t.Comment, schema = head.Bytes, head.Metadata.Description, head.Schema
-		}
-		return err
-	}
-	if err = read(at); !errors.Is(err, deltalake.ErrNotFound) {
-		return t, schema, err
-	}
-	e, err := l.entry(ctx, name)
-	if err == nil && e.View == nil {
-		err = requireDelta(ctx, l.names, e)
-	}
-	switch hive, isHive := errors.AsType[*notDeltaError](err); {
-	case isHive:
-		fields, err := hive.table.Columns()
-		return t, deltalake.NewSchema(fields...), err
-	case err != nil:
-		return t, nil, err
-	case e.View != nil:
-		schema = &deltalake.Schema{}
-		if t.View, err = readable(e.View); err != nil {
-			t.View = e.View.Spark
-		}
-		return t, schema, json.Unmarshal(e.View.Schema, schema)
-	case l.alone:
-		return t, nil, errors.New("it lies outside of the lake")
-	}
-	at, _ = l.reached(e.Location)
-	return t, schema, read(at)
 }
 
 // information is DuckDB's schema for what the lake has to say in information_schema.
 const information = "information_schema of the lake"
 
 // informs tells whether a query asks information_schema for what the lake knows.
-func informs(t ref) bool {
-	return len(t.path) == 2 && strings.EqualFold(t.path[0], "information_schema") &&
-		slices.ContainsFunc([]string{"tables", "columns", "views", "schemata", "statements"}, func(s string) bool { return strings.EqualFold(s, t.path[1]) })
+func informs(t stmt.Ref) bool {
+	return len(t.Path) == 2 && strings.EqualFold(t.Path[0], "information_schema") &&
+		slices.ContainsFunc([]string{"tables", "columns", "views", "schemata", "statements"},
+			func(s string) bool { return strings.EqualFold(s, t.Path[1]) })
 }
 
 // inform writes what the lake knows where queries of information_schema look.
@@ -142,7 +80,7 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 		if err != nil {
 			return err
 		}
-		rows, err := s.lake.statements(ctx, clock.Wall().Now(), own)
+		rows, err := journal.Rows(ctx, s.lake, clock.Wall().Now(), own)
 		if err != nil {
 			return err
 		}
@@ -159,13 +97,13 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 	var schemas, tables, views, columns []string
 	row := func(to *[]string, values ...string) { *to = append(*to, "('lake', "+strings.Join(values, ", ")+")") }
 	for _, t := range all {
-		schema, name, kind := literal(t.Schema), literal(t.Name), "'BASE TABLE'"
+		schema, name, kind := sqltext.Literal(t.Schema), sqltext.Literal(t.Name), "'BASE TABLE'"
 		if one := "('lake', " + schema + ")"; !slices.Contains(schemas, one) {
 			schemas = append(schemas, one)
 		}
 		if t.View != "" {
 			kind = "'VIEW'"
-			row(&views, schema, name, literal(t.View))
+			row(&views, schema, name, sqltext.Literal(t.View))
 		}
 		row(&tables, schema, name, kind)
 		for i, c := range t.Columns {
@@ -173,7 +111,7 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 			if c.Null {
 				null = "'YES'"
 			}
-			row(&columns, schema, name, literal(c.Name), strconv.Itoa(i+1), null, literal(c.Type))
+			row(&columns, schema, name, sqltext.Literal(c.Name), strconv.Itoa(i+1), null, sqltext.Literal(c.Type))
 		}
 	}
 	for _, v := range []struct {
@@ -198,6 +136,6 @@ func (s *Session) informed(ctx context.Context, name, columns string, rows []str
 	if len(rows) == 0 {
 		rows, end = []string{"(" + strings.Repeat("'', ", strings.Count(columns, ",")) + "'')"}, " WHERE false"
 	}
-	return s.exec(ctx, query{text: fmt.Sprintf("CREATE SCHEMA IF NOT EXISTS %[1]s; CREATE OR REPLACE VIEW %[1]s.%[2]s AS SELECT * FROM (VALUES %[3]s) AS v(%[4]s)%[5]s",
-		ident(information), name, strings.Join(rows, ", "), columns, end)})
+	return s.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("CREATE SCHEMA IF NOT EXISTS %[1]s; CREATE OR REPLACE VIEW %[1]s.%[2]s AS SELECT * FROM (VALUES %[3]s) AS v(%[4]s)%[5]s",
+		sqltext.Ident(information), name, strings.Join(rows, ", "), columns, end)})
 }

@@ -5,13 +5,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/sql/internal/journal"
 )
 
 const endless = "select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5"
 
 func TestHistoryLacksTheScriptOfAView(t *testing.T) {
 	const refresh = "REFRESH MATERIALIZED VIEW a.v FOR JOB 'j' AS "
-	if got := secretless(refresh + "'CREATE TABLE t (n INT) WITH (''password'' = ''walnut'')'"); got != refresh+"'…'" {
+	if got := journal.Redact(refresh + "'CREATE TABLE t (n INT) WITH (''password'' = ''walnut'')'"); got != refresh+"'…'" {
 		t.Error(got)
 	}
 }

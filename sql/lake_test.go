@@ -1,6 +1,10 @@
 package sql
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/weirstream/weir/sql/internal/lake"
+)
 
 // What a catalog names is opened with the options of the lake where they hold.
 func TestPlacesOfTheCatalog(t *testing.T) {
@@ -19,11 +23,11 @@ func TestPlacesOfTheCatalog(t *testing.T) {
 		{"/data/lake", "/data/lake/../t", "/data/lake/../t", false},
 		{"/data/lake", "s3://data/lake/t", "s3://data/lake/t", false},
 	} {
-		l, err := openLake(tt.lake, false)
+		l, err := lake.Open(tt.lake, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if uri, inside := l.reached(tt.place); uri != tt.uri || inside != tt.inside {
+		if uri, inside := l.Reach(tt.place); uri != tt.uri || inside != tt.inside {
 			t.Errorf("in %s, %s is reached by %s, inside %t", tt.lake, tt.place, uri, inside)
 		}
 	}

@@ -5,39 +5,40 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"iter"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
-
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/duckscan"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/localpath"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // Limit keeps the session's DuckDB to the tables and files that a text names, all of whose statements are to
 // run, and to other files and folders that are allowed. A view that somebody else keeps in the lake then reads
 // no file of whoever selects from it. Limit is called once, before anything runs: DuckDB opens no more later.
 func (s *Session) Limit(ctx context.Context, src string, allow ...string) error {
-	if s.spark != nil || s.opts.Confined {
+	if s.remote != nil || s.opts.Confined {
 		return nil
 	}
 	s.args = s.given()
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
 	for _, path := range allow {
-		if _, err := os.Stat(absolute(path)); err != nil {
+		if _, err := os.Stat(localpath.Absolute(path)); err != nil {
 			return fmt.Errorf("--allow %s: there is no such file or folder", path)
 		}
 		r.write(path)
 	}
 	for _, span := range syntax.Split(src, s.grammar()) {
-		f := s.fragment(src, span).in(s.grammar())
-		f.within = r.within
+		f := s.fragment(src, span).In(s.grammar())
+		f.Within = r.within
 		r.statement(ctx, f, true)
 	}
 	if r.conn != nil {
@@ -45,80 +46,8 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 			return err
 		}
 	}
-	s.lake.guard.rights = nil // the first statement asks for those of its time
-	s.limited, s.folders, s.paths = true, r.folders, r.files
-	return s.keep(ctx)
-}
-
-// keep lets DuckDB open the session's files and folders, its own among them, and nothing else.
-func (s *Session) keep(ctx context.Context) error {
-	return s.setAll(ctx, "SET allowed_directories = "+literals(append(slices.Clone(s.folders), s.temp)), "SET allowed_paths = "+literals(s.paths), "SET enable_external_access = false")
-}
-
-// reaches tells whether the session's DuckDB may open a file, or those below a folder. Of a database that was
-// made since a connection to a server began it may not, and gets them in the session's own folder.
-func (s *Session) reaches(path string) bool {
-	if !s.opts.Confined && !s.limited {
-		return true
-	}
-	path = absolute(path)
-	return below(path, s.temp) || slices.Contains(s.paths, path) || slices.ContainsFunc(s.folders, func(f string) bool { return below(path, f) })
-}
-
-// wild are the characters that make a path a pattern.
-const wild = "*?["
-
-func below(path, folder string) bool {
-	return path == folder || strings.HasPrefix(path, strings.TrimSuffix(folder, "/")+"/")
-}
-
-// closed is the error for a file that the session may not open.
-func closed(path string) error {
-	if to, err := filepath.EvalSymlinks(absolute(path)); err == nil && to != absolute(path) {
-		return refused("%s is a link to %s, which these statements do not name themselves: --allow %[2]s opens it to them", path, to)
-	}
-	allow := path
-	if i := strings.IndexAny(path, wild); i >= 0 {
-		allow = filepath.Dir(path[:i] + "x")
-	}
-	return &duckdb.Error{Type: duckdb.ErrorTypePermission, Msg: fmt.Sprintf("these statements do not name the file %s themselves: --allow %s opens it to them", path, allow)}
-}
-
-// owned refuses files of a table's log that are no table's: a clone has those of another.
-func (s *Session) owned(adds iter.Seq[*deltalake.AddFile]) error {
-	known := map[string]bool{}
-	for a := range adds {
-		path, err := url.PathUnescape(a.Path)
-		if err != nil || !s.limited || path[0] != '/' && !strings.HasPrefix(path, "file:") {
-			continue
-		}
-		path = "/" + strings.TrimLeft(strings.TrimPrefix(path, "file:"), "/")
-		dir := filepath.Dir(path)
-		for up := dir; !known[dir] && up != "/"; up = filepath.Dir(up) {
-			known[dir] = exists(filepath.Join(up, "_delta_log"))
-		}
-		if !known[dir] && !s.reaches(path) {
-			return closed(path)
-		}
-	}
-	return nil
-}
-
-// absolute returns a path as DuckDB understands it.
-func absolute(path string) string {
-	path = strings.TrimPrefix(path, "file://")
-	if strings.Contains(path, "://") {
-		return path
-	}
-	if rest, ok := strings.CutPrefix(path, "~"); ok && (rest == "" || rest[0] == '/') {
-		if home, err := os.UserHomeDir(); err == nil {
-			path = home + rest
-		}
-	}
-	if abs, err := filepath.Abs(path); err == nil {
-		return abs
-	}
-	return path
+	s.lake.ForgetRights() // the first statement asks for those of its time
+	return s.db.Limit(ctx, r.folders, r.files)
 }
 
 // A reach is what statements name, as far as it is known before they run. What is not found costs
@@ -143,8 +72,8 @@ var (
 )
 
 // statement takes what one names. Of a text that is not the user's, a view's, that is tables alone.
-func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
-	toks, last := f.toks, len(f.toks)-1
+func (r *reach) statement(ctx context.Context, f *stmt.Fragment, mine bool) {
+	toks, last := f.Toks, len(f.Toks)-1
 	switch {
 	case toks[0].Is("use") && last > 1:
 		r.within = toks[last-1].Text
@@ -153,7 +82,7 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 		r.set(ctx, f)
 	case toks[0].Is("set") && toks[1].Is("file_search_path"):
 		for _, dir := range strings.Split(toks[last-1].Text, ",") {
-			r.folders = append(r.folders, absolute(dir))
+			r.folders = append(r.folders, localpath.Absolute(dir))
 		}
 		return
 	}
@@ -180,7 +109,7 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 		case mine && t.Is("macro"), mine && t.Is("function"):
 			r.macros[strings.ToLower(next.Text)] = true
 		case mine && i > 0 && next.Kind != syntax.ParamToken && (toks[i-1].Is("to") && toks[0].Is("copy") || toks[i-1].Is("database") || toks[i-1].Is("location")):
-			r.write(f.value(t))
+			r.write(f.Value(t))
 		case t.IsName() && next.Is("("):
 			if mine && !t.Is("unnest") && (here || r.macros[strings.ToLower(t.Text)]) {
 				r.arguments(ctx, f, i+2)
@@ -188,12 +117,12 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 		case here && (!t.IsName() || t.Kind == syntax.NameToken && strings.ContainsAny(t.Text, "/.") && !next.Is(".")):
 			if mine {
 				r.written = append(r.written, t)
-				r.read(ctx, f.value(t))
+				r.read(ctx, f.Value(t))
 			}
 		case here:
-			path, _ := f.path(i)
-			path = inLake(path)
-			if mine && isFileSource(path) {
+			path, _ := f.Path(i)
+			path = stmt.InLake(path)
+			if mine && external.IsFileSource(path) {
 				r.written = append(r.written, toks[i+2])
 				r.read(ctx, path[1])
 			}
@@ -201,8 +130,8 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 				r.written = append(r.written, toks[i+2])
 			}
 			hidden := len(path) == 1 && queries[strings.ToLower(path[0])]
-			if len(path) == 1 && f.within != "" {
-				r.table(ctx, []string{f.within, path[0]}, hidden)
+			if len(path) == 1 && f.Within != "" {
+				r.table(ctx, []string{f.Within, path[0]}, hidden)
 			}
 			r.table(ctx, path, hidden)
 		}
@@ -213,20 +142,20 @@ func (r *reach) statement(ctx context.Context, f *fragment, mine bool) {
 // by then, and one that a query of WITH hides may be what that reads.
 func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 	l, key := r.s.lake, strings.ToLower(strings.Join(path, "\x00"))
-	if r.seen[key] || !l.local && path[0] != "delta" { // objects of a store are read through links
+	if r.seen[key] || !l.Local && path[0] != "delta" { // objects of a store are read through links
 		return
 	}
 	r.seen[key] = !hidden
 	err := deltalake.ErrNotFound
 	var t *deltalake.Table
 	if !hidden {
-		t, err = l.open(ctx, path)
+		t, err = l.Open(ctx, path)
 	}
-	if v, ok := errors.AsType[*viewError](err); ok {
-		if v.view.Dialect != "" {
-			r.statement(ctx, newFragment(v.view.Spark, v.view.Within).in(syntax.Spark), false)
-		} else if src, err := readable(v.view); err == nil {
-			r.statement(ctx, newFragment(src, v.view.Within), false)
+	if v, ok := errors.AsType[*lake.ViewError](err); ok {
+		if v.View.Dialect != "" {
+			r.statement(ctx, stmt.New(v.View.Spark, v.View.Within).In(syntax.Spark), false)
+		} else if src, err := lake.ViewText(v.View); err == nil {
+			r.statement(ctx, stmt.New(src, v.View.Within), false)
 		}
 		return
 	}
@@ -234,29 +163,29 @@ func (r *reach) table(ctx context.Context, path []string, hidden bool) {
 		if folder := duckscan.Folder(t.Store()); folder != "" {
 			r.folders = append(r.folders, folder)
 		}
-	} else if at, lost := l.location(ctx, path); lost == nil && errors.Is(err, deltalake.ErrNotFound) {
-		r.folders = append(r.folders, absolute(at))
+	} else if at, lost := l.Location(ctx, path); lost == nil && errors.Is(err, deltalake.ErrNotFound) {
+		r.folders = append(r.folders, localpath.Absolute(at))
 	}
 }
 
 // read takes a file or a folder of files, or the folder in which a pattern begins: files may come while the
 // statements run. A folder that has the user's home or work in it is not meant as a whole by a pattern.
 func (r *reach) read(ctx context.Context, path string) {
-	whole := absolute(path)
+	whole := localpath.Absolute(path)
 	r.files = append(r.files, whole)
-	i := strings.IndexAny(path, wild)
+	i := strings.IndexAny(path, localpath.Wildcards)
 	if i < 0 && whole != "/" {
 		r.folders = append(r.folders, whole)
 	}
 	if i < 0 || strings.Contains(path, "://") {
 		return
 	}
-	folder := absolute(filepath.Dir(path[:i] + "x"))
-	if !below(absolute("."), folder) && !below(absolute("~"), folder) {
+	folder := localpath.Absolute(filepath.Dir(path[:i] + "x"))
+	if !localpath.Below(localpath.Absolute("."), folder) && !localpath.Below(localpath.Absolute("~"), folder) {
 		r.folders = append(r.folders, folder)
 		return
 	}
-	rows, err := r.s.conn.QueryContext(ctx, "SELECT file FROM glob($p)", sql.Named("p", path))
+	rows, err := r.s.db.Conn.QueryContext(ctx, "SELECT file FROM glob($p)", sql.Named("p", path))
 	if err != nil {
 		return
 	}
@@ -264,30 +193,30 @@ func (r *reach) read(ctx context.Context, path string) {
 	for rows.Next() {
 		var file string
 		if rows.Scan(&file) == nil {
-			r.files = append(r.files, absolute(file))
+			r.files = append(r.files, localpath.Absolute(file))
 		}
 	}
 }
 
 // write takes what a statement makes: a file, which DuckDB first writes under another name, or a folder.
 func (r *reach) write(path string) {
-	path = absolute(path)
+	path = localpath.Absolute(path)
 	r.files = append(r.files, path, filepath.Join(filepath.Dir(path), "tmp_"+filepath.Base(path)))
 	r.folders = append(r.folders, path)
 }
 
 // arguments takes the paths among those of a call; the from-th token is the first.
-func (r *reach) arguments(ctx context.Context, f *fragment, from int) {
+func (r *reach) arguments(ctx context.Context, f *stmt.Fragment, from int) {
 	depth := 0
-	for i := from; f.toks[i].Kind != syntax.EndToken && depth >= 0; i++ {
-		switch t := f.toks[i]; {
+	for i := from; f.Toks[i].Kind != syntax.EndToken && depth >= 0; i++ {
+		switch t := f.Toks[i]; {
 		case t.Is("("), t.Is("["), t.Is("{"):
 			depth++
 		case t.Is(")"), t.Is("]"), t.Is("}"):
 			depth--
 		}
-		if depth < 0 || depth == 0 && f.toks[i].Is(",") {
-			if i > from && !slices.ContainsFunc([]string{"=", ":=", "=>"}, f.toks[from+1].Is) { // an option has a name
+		if depth < 0 || depth == 0 && f.Toks[i].Is(",") {
+			if i > from && !slices.ContainsFunc([]string{"=", ":=", "=>"}, f.Toks[from+1].Is) { // an option has a name
 				r.argument(ctx, f, from, i)
 			}
 			from = i + 1
@@ -296,8 +225,8 @@ func (r *reach) arguments(ctx context.Context, f *fragment, from int) {
 }
 
 // argument takes the paths that the tokens [from, to) give.
-func (r *reach) argument(ctx context.Context, f *fragment, from, to int) {
-	toks, files := f.toks[from:to], opening.MatchString(f.callOf(from))
+func (r *reach) argument(ctx context.Context, f *stmt.Fragment, from, to int) {
+	toks, files := f.Toks[from:to], opening.MatchString(callOf(f, from))
 	first := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Kind == syntax.StringToken })
 	if first < 0 && !slices.ContainsFunc(toks, func(t syntax.Token) bool { return t.Kind == syntax.ParamToken }) {
 		return
@@ -316,7 +245,7 @@ func (r *reach) argument(ctx context.Context, f *fragment, from, to int) {
 		return
 	}
 	var v any
-	if err := r.run(ctx, f.part(syntax.Span{From: toks[0].From, To: toks[len(toks)-1].To}), func(text string) error {
+	if err := r.run(ctx, f.Part(syntax.Span{From: toks[0].From, To: toks[len(toks)-1].To}), func(text string) error {
 		return r.conn.QueryRowContext(ctx, "SELECT "+text).Scan(&v)
 	}); err != nil || v == nil { // it is known while the statement runs, but for how it begins
 		if first >= 0 && files && wholePath(toks[first].Text) != toks[first].Text {
@@ -345,13 +274,13 @@ func (r *reach) argument(ctx context.Context, f *fragment, from, to int) {
 var opening = regexp.MustCompile(`(?i)^(read_.*|parquet_.*|.*_scan|glob|sniff_csv)$`)
 
 // callOf returns the function whose arguments the i-th token is among.
-func (f *fragment) callOf(i int) string {
+func callOf(f *stmt.Fragment, i int) string {
 	for depth := 0; i > 0; i-- {
-		switch before := f.toks[i-1]; {
+		switch before := f.Toks[i-1]; {
 		case before.Is(")"):
 			depth++
 		case before.Is("(") && depth == 0 && i > 1:
-			return f.toks[i-2].Text
+			return f.Toks[i-2].Text
 		case before.Is("("):
 			depth--
 		}
@@ -364,13 +293,13 @@ func wholePath(path string) string {
 	if path == "" || path[0] == '/' || strings.HasPrefix(path, "file:") {
 		return path
 	}
-	return absolute(path)
+	return localpath.Absolute(path)
 }
 
 // rooted writes a query so that it reads the same files from every folder.
-func (s *Session) rooted(ctx context.Context, f *fragment) (string, error) {
+func (s *Session) rooted(ctx context.Context, f *stmt.Fragment) (string, error) {
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
-	r.statement(ctx, newFragment(f.src, "").in(f.grammar()), true)
+	r.statement(ctx, stmt.New(f.Src, "").In(f.Grammar()), true)
 	if r.conn != nil {
 		if err := r.conn.Close(); err != nil {
 			return "", err
@@ -379,12 +308,12 @@ func (s *Session) rooted(ctx context.Context, f *fragment) (string, error) {
 	if r.put != "" {
 		return "", fmt.Errorf("a view is read from other folders, too, and %s is a path from this one: write the whole path, which begins with /", r.put)
 	}
-	return rewrittenIn(f.grammar(), f.src, func(t syntax.Token, written string) string {
+	return sqltext.RewriteIn(f.Grammar(), f.Src, func(t syntax.Token, written string) string {
 		if (t.Kind == syntax.StringToken || t.Kind == syntax.NameToken) && strings.ContainsAny(t.Text, "/.") && slices.Contains(r.written, t) {
 			if whole := wholePath(t.Text); whole != t.Text && t.Kind == syntax.StringToken {
-				return syntax.QuoteString(whole, f.grammar())
+				return syntax.QuoteString(whole, f.Grammar())
 			} else if whole != t.Text {
-				return syntax.QuoteName(whole, f.grammar())
+				return syntax.QuoteName(whole, f.Grammar())
 			}
 		}
 		return written
@@ -392,7 +321,7 @@ func (s *Session) rooted(ctx context.Context, f *fragment) (string, error) {
 }
 
 // set gives a variable its value, which may be the name of a file. One that comes from tables has none yet.
-func (r *reach) set(ctx context.Context, f *fragment) {
+func (r *reach) set(ctx context.Context, f *stmt.Fragment) {
 	_ = r.run(ctx, f, func(text string) error {
 		_, err := r.conn.ExecContext(ctx, text)
 		return err
@@ -400,16 +329,16 @@ func (r *reach) set(ctx context.Context, f *fragment) {
 }
 
 // run gives a part of a statement to a connection that has the statements' variables.
-func (r *reach) run(ctx context.Context, f *fragment, do func(text string) error) (err error) {
+func (r *reach) run(ctx context.Context, f *stmt.Fragment, do func(text string) error) (err error) {
 	if r.conn == nil {
-		if r.conn, err = r.s.db.Conn(ctx); err != nil {
+		if r.conn, err = r.s.db.NewConn(ctx); err != nil {
 			return err
 		}
 	}
 	if err := r.s.spell(ctx, f); err != nil {
 		return err
 	}
-	text, _, err := f.translate(nil)
+	text, _, err := f.Translate(nil)
 	if err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func TestReplaceRedefines(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, `create table t (id int, zip int) cluster by (zip) comment 'old' tblproperties ('team' = 'x', 'delta.columnMapping.mode' = 'name');
 		alter table t add constraint small check (zip < 10); insert into t values (1, 1)`)
-	before, _ := s.existing(t.Context(), []string{"t"})
+	before, _ := s.lake.Existing(t.Context(), []string{"t"})
 	id := before.Latest().Metadata().ID
 	ask(t, s, "create or replace table t comment 'new' tblproperties ('delta.appendOnly' = true, 'delta.enableDeletionVectors' = 'true') as select 50 as id")
 	now := before.Latest()

@@ -3,7 +3,6 @@ package sql
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,126 +10,93 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
-
-// enter makes an entry of the catalog, and its database if there is none.
-func (s *Session) enter(ctx context.Context, path []string, e catalog.Entry) error {
-	c, err := s.lake.naming(ctx, path)
-	if err != nil {
-		return err
-	}
-	e.Database, e.Name = inCatalog(path)
-	if _, err := c.Database(ctx, e.Database); errors.Is(err, catalog.ErrNotFound) {
-		if err := c.Create(ctx, catalog.Entry{Database: e.Database}); err != nil && !errors.Is(err, catalog.ErrExists) {
-			return err
-		}
-	}
-	return c.Create(ctx, e)
-}
-
-// dropTable is DROP TABLE.
-func (s *Session) dropTable(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
-	path := f.table(n.Name)
-	temporary, err := s.temporaryName(ctx, n.Name)
-	if err != nil {
-		return err
-	}
-	if temporary != "" {
-		if err := s.exec(ctx, query{text: "DROP TABLE temp.main." + ident(temporary)}); err != nil {
-			return err
-		}
-		return out.Done("the temporary table "+temporary+" is dropped", 0)
-	}
-	c, err := s.lake.naming(ctx, path)
-	if err != nil {
-		return err
-	}
-	database, name := inCatalog(path)
-	stay := "; its files are in the folder _trash of the lake"
-	e, err := c.Table(ctx, database, name)
-	if err == nil && e.View != nil {
-		return fmt.Errorf("%s is a view: DROP VIEW takes it away", strings.Join(path, "."))
-	}
-	if err == nil && e.Location != c.Location(e.Database, e.Name) {
-		stay = "; its files stay at " + e.Location
-	}
-	if err == nil && e.Metastore != "" {
-		stay += "; weir catalog follow brings the name back unless the table is dropped in " + e.Metastore + ", too"
-	}
-	err = c.Drop(ctx, database, name, true)
-	if errors.Is(err, catalog.ErrNotFound) {
-		if n.IfExists {
-			return out.Done(fmt.Sprintf("there is no %s", strings.Join(path, ".")), 0)
-		}
-		return s.lake.unknown(strings.Join(path, "."))
-	}
-	if err != nil {
-		return err
-	}
-	if err := s.forget(ctx, path); err != nil {
-		return err
-	}
-	return out.Done(fmt.Sprintf("%s is dropped%s", strings.Join(path, "."), stay), 0)
-}
 
 // forget takes away what the session keeps of a name that is no more.
 func (s *Session) forget(ctx context.Context, path []string) error {
-	if at, err := s.lake.location(ctx, path); err == nil {
-		delete(s.lake.tables, catalog.Canonical(at))
-		delete(s.lake.now, at)
-	}
-	t, err := s.apart(ctx, ref{path: path})
+	s.lake.Forget(ctx, path)
+	t, err := s.apart(ctx, stmt.Ref{Path: path})
 	if err != nil {
 		return err
 	}
-	view := t.view()
+	view := t.View()
 	maps.DeleteFunc(s.views, func(name string, _ shownAt) bool { return strings.EqualFold(name, view) })
-	return s.exec(ctx, query{text: "DROP VIEW IF EXISTS memory." + view})
+	return s.db.Exec(ctx, duck.Query{Text: "DROP VIEW IF EXISTS memory." + view})
 }
 
 // apart tells a table from those of the session whose names differ in the case of letters alone: DuckDB does not.
-func (s *Session) apart(ctx context.Context, t ref) (ref, error) {
-	if len(t.path) == 1 && strings.ContainsAny(t.path[0], "/.") || len(t.path) == 2 && strings.Contains(t.path[1], "/") {
+func (s *Session) apart(ctx context.Context, t stmt.Ref) (stmt.Ref, error) {
+	if len(t.Path) == 1 && strings.ContainsAny(t.Path[0], "/.") || len(t.Path) == 2 && strings.Contains(t.Path[1], "/") {
 		return t, nil // a file or a folder
 	}
-	at, err := s.lake.place(ctx, t.path)
+	at, err := s.lake.Place(ctx, t.Path)
 	if err != nil {
 		return t, fmt.Errorf("table %s: %w", t, err)
 	}
-	key, last := strings.ToLower(strings.Join(t.path, "\x00")), len(at.path)-1
-	t.twin = slices.IndexFunc(s.places[key], func(o spot) bool {
-		return slices.Equal(o.path[:last], at.path[:last]) && (!o.there || !at.there || o.path[last] == at.path[last])
+	key, last := strings.ToLower(strings.Join(t.Path, "\x00")), len(at.Path)-1
+	t.Twin = slices.IndexFunc(s.places[key], func(o lake.Place) bool {
+		return slices.Equal(o.Path[:last], at.Path[:last]) && (!o.Exists || !at.Exists || o.Path[last] == at.Path[last])
 	})
-	if t.twin < 0 {
-		t.twin = len(s.places[key])
+	if t.Twin < 0 {
+		t.Twin = len(s.places[key])
 		s.places[key] = append(s.places[key], at)
-	} else if at.there {
-		s.places[key][t.twin] = at
+	} else if at.Exists {
+		s.places[key][t.Twin] = at
 	}
 	return t, nil
 }
 
-// temporaryName returns a name if a temporary table or view of the session has it. In a query, that hides
-// the lake's table of the same name.
-func (s *Session) temporaryName(ctx context.Context, name syntax.Name) (string, error) {
-	if len(name) > 1 {
-		return "", nil
-	}
-	if hidden, err := s.hides(ctx, name[0].Name); !hidden || err != nil {
-		return "", err
-	}
-	return name[0].Name, nil
-}
-
 // notTemporary refuses to change the lake's table under a name that means a temporary one.
-func (s *Session) notTemporary(ctx context.Context, f *fragment, table syntax.Name) error {
+func (s *Session) notTemporary(ctx context.Context, f *stmt.Fragment, table syntax.Name) error {
 	if s.translator.temporary(table) != nil {
-		return fmt.Errorf("%s is a temporary view, and %s needs a table of the lake: name that with its database", table, f.verb)
+		return fmt.Errorf("%s is a temporary view, and %s needs a table of the lake: name that with its database",
+			table, f.Verb)
 	}
-	name, err := s.temporaryName(ctx, table)
+	name, err := s.db.TemporaryName(ctx, table)
 	if name == "" {
 		return err
 	}
 	return fmt.Errorf("%[1]s is a temporary table or view of this session, and %[2]s changes only tables of the lake: use CREATE OR REPLACE TEMP TABLE, or write %[3]s.%[1]s for the lake's table",
-		name, f.verb, cmp.Or(f.within, catalog.Default))
+		name, f.Verb, cmp.Or(f.Within, catalog.Default))
 }
+
+// use is USE name: tables that are named without a database are those of one, for this session.
+func (s *Session) use(ctx context.Context, name string, out Output) error {
+	within := ""
+	if !strings.EqualFold(name, catalog.Default) && !strings.EqualFold(name, "main") {
+		c, err := s.lake.Catalog(ctx)
+		if err == nil {
+			_, err = c.Database(ctx, name)
+		}
+		if err != nil {
+			return s.lake.SuggestDatabase(ctx, name, err)
+		}
+		within = name
+	}
+	s.within = within
+	return out.Done("names without a database are those of "+name, 0)
+}
+
+// UseFirst is USE for the first of some names, as clients of PostgreSQL say them in a search_path. "$user" and
+// the schemas of PostgreSQL's own are none; without another, tables are those of the lake itself.
+func (s *Session) UseFirst(ctx context.Context, path string) error {
+	within := catalog.Default
+	for name := range strings.SplitSeq(path, ",") {
+		name = strings.Trim(name, ` '"`)
+		if known := strings.ToLower(name); known == "" || known == "$user" || known == "default" || known == "public" || known == "main" || strings.HasPrefix(known, "pg_") {
+			continue
+		}
+		if within != catalog.Default {
+			return fmt.Errorf("search_path names %s and %s, and tables without a database are those of one: leave one out", within, name)
+		}
+		within = name
+	}
+	return s.use(ctx, within, &result.Shape{})
+}
+
+// Within returns the database of tables that are named without one.
+func (s *Session) Within() string { return cmp.Or(s.within, "main") }

@@ -38,7 +38,7 @@ func TestNames(t *testing.T) {
 // A name that comes from a metastore comes back from there, so who drops it hears where to.
 func TestDropFollowed(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
-	c, err := s.lake.catalog(t.Context())
+	c, err := s.lake.Catalog(t.Context())
 	for _, e := range []catalog.Entry{{Database: "theirs"}, {Database: "theirs", Name: "t", Location: "/their/t", Metastore: "thrift://metastore:9083"}} {
 		if err == nil {
 			err = c.Create(t.Context(), e)

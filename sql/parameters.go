@@ -6,12 +6,17 @@ import (
 	"slices"
 	"strings"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // ParamTypes returns DuckDB's names for the types of a statement's parameters, as far as their places tell them.
@@ -21,7 +26,7 @@ func (s *Session) ParamTypes(ctx context.Context, text string) (map[string]strin
 		return nil, err
 	}
 	whole := syntax.Span{To: len(text)}
-	text, err := s.lake.withoutCatalog(ctx, text, whole, s.grammar())
+	text, err := s.lake.WithoutCatalog(ctx, text, whole, s.grammar())
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +45,7 @@ func (s *Session) ParamTypes(ctx context.Context, text string) (map[string]strin
 // An inference finds the types of parameters from the columns that they are compared with or assigned to.
 type inference struct {
 	s      *Session
-	f      *fragment
+	f      *stmt.Fragment
 	tables []aliasedTable // the target comes first
 	types  map[string]string
 }
@@ -72,9 +77,9 @@ func (in *inference) collect(ctx context.Context, n syntax.Node) {
 		alias = name[len(name)-1].Name
 	}
 	table := aliasedTable{alias: alias}
-	t, err := in.s.lake.open(ctx, in.f.table(name))
-	if view, ok := errors.AsType[*viewError](err); ok {
-		table.fields, _ = view.fields()
+	t, err := in.s.lake.Open(ctx, in.f.Table(name))
+	if view, ok := errors.AsType[*lake.ViewError](err); ok {
+		table.fields, _ = view.Fields()
 	} else if err == nil {
 		table.fields = t.Latest().Schema().Fields
 	}
@@ -177,11 +182,11 @@ func (in *inference) castType(ctx context.Context, t *syntax.Type) string {
 		}
 		return ""
 	}
-	r := &shape{}
-	if in.s.stream(ctx, query{text: "SELECT CAST(NULL AS " + t.Of(in.f.src) + ")"}, r) != nil {
+	r := &result.Shape{}
+	if in.s.db.Stream(ctx, duck.Query{Text: "SELECT CAST(NULL AS " + t.Of(in.f.Src) + ")"}, r) != nil {
 		return ""
 	}
-	return r.cols[0].Type
+	return r.Cols[0].Type
 }
 
 var paramTypes = map[duckdb.Type]string{
@@ -193,14 +198,14 @@ var paramTypes = map[duckdb.Type]string{
 
 // askDuckDB takes the types that DuckDB's binder finds in a query. It knows scopes and functions, so it has the last word.
 func (in *inference) askDuckDB(ctx context.Context) {
-	for _, name := range paramNames(in.f.toks) {
+	for _, name := range sqltext.ParamNames(in.f.Toks) {
 		in.s.args[name] = nil
 	}
 	q, err := in.s.prepare(ctx, in.f)
 	if err != nil {
 		return
 	}
-	_ = in.s.examined(ctx, q.text, func(st *duckdb.Stmt) error {
+	_ = in.s.db.Examine(ctx, q.Text, func(st *duckdb.Stmt) error {
 		for n := 1; n <= st.NumInput(); n++ {
 			name, err := st.ParamName(n)
 			if err != nil {

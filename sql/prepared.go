@@ -3,10 +3,11 @@ package sql
 import (
 	"context"
 	"errors"
-	"regexp"
 	"slices"
 
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/result"
 )
 
 // queryVerbs begin the statements that DuckDB also takes as a subquery.
@@ -47,7 +48,7 @@ func (s *Session) Describe(ctx context.Context, text string, args map[string]any
 	case len(all) != 1 || !HasResult(command):
 		return nil, nil
 	case command == "EXPLAIN": // ANALYZE would run the query
-		return []Column{{"explain_key", "VARCHAR"}, {"explain_value", "VARCHAR"}}, nil
+		return result.TextColumns("explain_key", "explain_value"), nil
 	}
 	if err := s.lookAgain(ctx); err != nil {
 		return nil, err
@@ -55,31 +56,31 @@ func (s *Session) Describe(ctx context.Context, text string, args map[string]any
 	s.args = args
 	p := &probe{}
 	err := s.statement(ctx, text, all[0], p)
-	return p.cols, err
+	return p.Cols, err
 }
 
 // lookAgain forgets what the last statement saw, for work that is not part of the query history.
 func (s *Session) lookAgain(ctx context.Context) error {
 	s.read, s.scans = 0, nil
-	s.lake.begin()
+	s.lake.Begin()
 	s.declared.begin()
-	return errors.Join(s.renewed(ctx), s.loader.forget(ctx))
+	return errors.Join(s.renewed(ctx), s.db.DropTemporaries(ctx))
 }
 
 // A taker is an Output that handles a query itself, instead of getting all its rows. take returns their number.
 type taker interface {
-	take(ctx context.Context, s *Session, q query, cols []Column) (int64, error)
+	take(ctx context.Context, s *Session, q duck.Query, cols []Column) (int64, error)
 }
 
 // A probe takes only the columns of a result.
-type probe struct{ shape }
+type probe struct{ result.Shape }
 
-func (p *probe) take(_ context.Context, _ *Session, _ query, cols []Column) (int64, error) {
+func (p *probe) take(_ context.Context, _ *Session, _ duck.Query, cols []Column) (int64, error) {
 	return 0, p.Columns(cols)
 }
 
 // answer gives the result of a query to out.
-func (s *Session) answer(ctx context.Context, q query, out Output) error {
+func (s *Session) answer(ctx context.Context, q duck.Query, out Output) error {
 	inner, history := out, &Statement{}
 	if staged, ok := inner.(*stagedOutput); ok {
 		inner = staged.Output
@@ -88,34 +89,13 @@ func (s *Session) answer(ctx context.Context, q query, out Output) error {
 		inner, history = c.Output, c.of
 	}
 	t, ok := inner.(taker)
-	if !ok || !slices.Contains(queryVerbs, syntax.Verb(q.text)) {
-		return s.stream(ctx, q, out)
+	if !ok || !slices.Contains(queryVerbs, syntax.Verb(q.Text)) {
+		return s.db.Stream(ctx, q, out)
 	}
-	cols, err := s.resultColumns(ctx, q)
+	cols, err := s.db.ResultColumns(ctx, q)
 	if err != nil {
-		return withoutLine(err)
+		return duck.WithoutLine(err)
 	}
 	history.Rows, err = t.take(ctx, s, q, cols)
 	return err
-}
-
-// renamed matches the name that a subquery gives to a column whose name is taken.
-var renamed = regexp.MustCompile(`[_:]\d+$`)
-
-// resultColumns returns the columns of a query without computing its rows.
-func (s *Session) resultColumns(ctx context.Context, q query) ([]Column, error) {
-	r := &shape{}
-	if err := s.stream(ctx, query{"SELECT * FROM (" + q.text + "\n) LIMIT 0", q.args}, r); err != nil {
-		return nil, err
-	}
-	if !slices.ContainsFunc(r.cols, func(c Column) bool { return renamed.MatchString(c.Name) }) {
-		return r.cols, nil
-	}
-	names := &Cursor{}
-	if s.stream(ctx, query{"DESCRIBE " + q.text, q.args}, names) == nil && len(names.page) == len(r.cols) { // not every query can follow DESCRIBE
-		for i, row := range names.page {
-			r.cols[i].Name, _ = row[0].(string)
-		}
-	}
-	return r.cols, nil
 }

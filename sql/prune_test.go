@@ -105,7 +105,7 @@ func filesLeftOut(t *testing.T, properties string) {
 			t.Fatalf("%s\ngives %d rows, and %d if all files are read", text, len(got), len(want))
 		}
 		for _, s := range some.scans {
-			left += s.of - s.files
+			left += s.Of - s.Files
 		}
 	}
 	if left < queries*5/3 {

@@ -11,6 +11,9 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -39,7 +42,7 @@ func (p *python) begin(ctx context.Context) (end func() bool) {
 	return context.AfterFunc(ctx, p.release)
 }
 
-// forJobs returns the runtime for the plans that the session compiles.
+// ForJobs returns the runtime for the plans that the session compiles.
 func (p *python) forJobs() *udf.Runtime {
 	if p.s.opts.Confined {
 		return nil
@@ -51,11 +54,11 @@ func (p *python) forJobs() *udf.Runtime {
 func (p *python) bound() expr.Functions { return p.scope.All().Bind(nil, &p.runtime) }
 
 // declare is CREATE FUNCTION .. LANGUAGE PYTHON.
-func (p *python) declare(ctx context.Context, f *fragment, n *syntax.CreateFunction, out Output) error {
+func (p *python) declare(ctx context.Context, f *stmt.Fragment, n *syntax.CreateFunction, out Output) error {
 	if p.s.opts.Confined {
 		return errNoPython
 	}
-	declared, mistake := p.scope.Declare(n, udf.Source{File: "SQL", Text: f.script, Offset: f.offset})
+	declared, mistake := p.scope.Declare(n, udf.Source{File: "SQL", Text: f.Script, Offset: f.Offset})
 	if mistake != nil {
 		return mistake
 	}
@@ -68,24 +71,25 @@ func (p *python) declare(ctx context.Context, f *fragment, n *syntax.CreateFunct
 }
 
 // run runs a statement in DuckDB's dialect, with the functions that it names.
-func (p *python) run(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+func (p *python) run(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
 	if n, ok := statement.(*syntax.CreateFunction); ok {
 		return p.declare(ctx, f, n, out)
 	}
-	named := p.scope.NamedIn(f.src, syntax.DuckDB)
+	named := p.scope.NamedIn(f.Src, syntax.DuckDB)
 	if named == nil {
 		return p.s.dispatch(ctx, f, statement, out)
 	}
 	switch statement.(type) {
 	case *syntax.CreateView, *syntax.AlterView, *syntax.CreateSQLFunction:
-		return f.errorAt(statement.Pos(), "an SQL function or a view in the lake cannot call the Python function %s, which its readers lack: use a temporary or a materialized view", named[0].Name)
+		return f.ErrorAt(statement.Pos(),
+			"an SQL function or a view in the lake cannot call the Python function %s, which its readers lack: use a temporary or a materialized view", named[0].Name)
 	}
 	for _, function := range named {
 		if err := p.define(ctx, function); err != nil {
 			return err
 		}
 	}
-	return evaluatorsError(p.s.dispatch(ctx, f, statement, out))
+	return duck.CleanError(p.s.dispatch(ctx, f, statement, out))
 }
 
 // define makes a function known to DuckDB. That cannot replace a function, so it gets each version under its ID, and
@@ -94,12 +98,14 @@ func (p *python) define(ctx context.Context, f *udf.Function) error {
 	parameters, result := f.Signature()
 	if !p.known[f.ID()] {
 		var taken bool
-		err := p.s.conn.QueryRowContext(ctx, "SELECT count(*) > 0 FROM duckdb_functions() WHERE internal AND function_name = "+literal(f.Key())).Scan(&taken)
+		err := p.s.db.Conn.QueryRowContext(ctx,
+			"SELECT count(*) > 0 FROM duckdb_functions() WHERE internal AND function_name = "+sqltext.Literal(f.Key())).Scan(&taken)
 		if err == nil && taken {
 			err = fmt.Errorf("%s is a built-in function of DuckDB: give the Python function another name", f.Name)
 		}
 		if err == nil {
-			err = p.s.callbacks.Register(f.ID(), &ducksql.Callback{Arguments: parameters, Result: result, Compute: p.runtime.Computing(f)}, !f.Deterministic)
+			err = p.s.db.Callbacks.Register(f.ID(),
+				&ducksql.Callback{Arguments: parameters, Result: result, Compute: p.runtime.Computing(f)}, !f.Deterministic)
 		}
 		if err != nil {
 			return err
@@ -108,7 +114,8 @@ func (p *python) define(ctx context.Context, f *udf.Function) error {
 	}
 	names := make([]string, len(parameters.Fields))
 	for i, field := range parameters.Fields {
-		names[i] = ident(field.Name)
+		names[i] = sqltext.Ident(field.Name)
 	}
-	return p.s.setAll(ctx, fmt.Sprintf("CREATE OR REPLACE TEMP MACRO %s(%s) AS %s(%[2]s)", ident(f.Key()), strings.Join(names, ", "), ident(f.ID())))
+	return p.s.db.SetAll(ctx, fmt.Sprintf("CREATE OR REPLACE TEMP MACRO %s(%s) AS %s(%[2]s)",
+		sqltext.Ident(f.Key()), strings.Join(names, ", "), sqltext.Ident(f.ID())))
 }

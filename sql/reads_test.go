@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	duckdb "github.com/duckdb/duckdb-go/v2"
+	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
@@ -33,7 +33,7 @@ func TestStatementCommitsAgainstWhatItRead(t *testing.T) {
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	left, calls := 0, 0
-	if err := duckdb.RegisterScalarUDF(s.conn, "meanwhile", meanwhile{func() {
+	if err := duckdb.RegisterScalarUDF(s.db.Conn, "meanwhile", meanwhile{func() {
 		if calls++; left > 0 {
 			left--
 			if err := other.Run(context.Background(), "insert into t values (2, 'b')", &record{}); err != nil {
@@ -119,7 +119,7 @@ func TestDropOfTableInUse(t *testing.T) {
 	sinks := []catalog.Sink{{Job: "tills", Location: lake + "/gold/z"}, {Job: "shop", App: "shop/sink", Location: lake + "/gold/{table}"}}
 	s := begin(t, Options{Lake: lake, Sinks: func(context.Context) []catalog.Sink { return sinks }})
 	ask(t, s, "create table gold.a (n int); create table gold.z (n int); create table gold.m (n int)")
-	mirrored, err := s.existing(t.Context(), []string{"gold", "m"})
+	mirrored, err := s.lake.Existing(t.Context(), []string{"gold", "m"})
 	if err == nil {
 		_, err = mirrored.Commit(t.Context(), deltalake.Commit{AppID: "shop/sink", AppVersion: 1})
 	}

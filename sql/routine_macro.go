@@ -10,13 +10,17 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/coldef"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // A macro is an SQL function as DuckDB knows it. One macro has the body. Another, which statements call, converts the
 // arguments and the result, and supplies the defaults.
 type macro struct {
 	s  *Session
-	at ref
+	at stmt.Ref
 	*routine
 	isNew bool
 }
@@ -26,16 +30,16 @@ func (m *macro) check(ctx context.Context) error {
 	if err := m.define(ctx); err != nil {
 		return err
 	}
-	call := m.at.view() + "(" + strings.Join(slices.Repeat([]string{"NULL"}, m.required), ", ") + ")"
+	call := m.at.View() + "(" + strings.Join(slices.Repeat([]string{"NULL"}, m.required), ", ") + ")"
 	text := "SELECT " + call + " AS result"
 	if m.Query != nil {
 		text = "FROM " + call
 	}
-	fields, err := m.s.fieldsOf(ctx, query{text: text})
+	fields, err := m.s.db.FieldsOf(ctx, duck.Query{Text: text})
 	if m.result == nil {
 		m.result = fields
 	}
-	return cmp.Or(err, storable(m.result))
+	return cmp.Or(err, coldef.Storable(m.result))
 }
 
 func (m *macro) define(ctx context.Context) error {
@@ -45,15 +49,15 @@ func (m *macro) define(ctx context.Context) error {
 	}
 	defer leave()
 	if err := m.create(ctx); err != nil {
-		return fmt.Errorf("function %s: %w", m.Name, withoutLine(m.text.locatedOnce(err)))
+		return fmt.Errorf("function %s: %w", m.Name, duck.WithoutLine(m.text.LocatedOnce(err)))
 	}
-	m.s.views[m.at.view()] = shownAt{} // so that a temporary view that calls it has it defined again
+	m.s.views[m.at.View()] = shownAt{} // so that a temporary view that calls it has it defined again
 	return nil
 }
 
 func (m *macro) create(ctx context.Context) error {
 	write, kind := m.duckBody, ""
-	if m.text.spark {
+	if m.text.Spark {
 		write = m.sparkBody
 	}
 	body, err := write(ctx)
@@ -63,19 +67,19 @@ func (m *macro) create(ctx context.Context) error {
 	if m.Query == nil {
 		body = "SELECT " + body
 	}
-	q, err := m.s.prepare(ctx, newFragment(body, m.text.within))
+	q, err := m.s.prepare(ctx, stmt.New(body, m.text.Within))
 	if err != nil {
 		return err
 	}
-	if body = strings.TrimPrefix(q.text, "SELECT "); m.Query != nil {
-		body, kind = q.text, "TABLE "
+	if body = strings.TrimPrefix(q.Text, "SELECT "); m.Query != nil {
+		body, kind = q.Text, "TABLE "
 	}
-	schema, _, _ := strings.Cut(m.at.view(), `".`)
-	inner := schema + `".` + ident("weir: body of "+m.at.path[1])
+	schema, _, _ := strings.Cut(m.at.View(), `".`)
+	inner := schema + `".` + sqltext.Ident("weir: body of "+m.at.Path[1])
 	var names, arguments, overloads []string
 	for _, p := range m.parameters {
 		name := m.parameterName(p.Name)
-		names, arguments = append(names, name), append(arguments, castSQL(name, p.Type))
+		names, arguments = append(names, name), append(arguments, sqltext.Cast(name, p.Type))
 	}
 	for n := len(names); n >= m.required; n-- {
 		if n < len(names) {
@@ -88,9 +92,9 @@ func (m *macro) create(ctx context.Context) error {
 	for _, text := range []string{
 		"CREATE SCHEMA IF NOT EXISTS " + schema + `"`,
 		fmt.Sprintf("CREATE OR REPLACE MACRO %s(%s) AS %s(%s\n)", inner, strings.Join(names, ", "), kind, body),
-		"CREATE OR REPLACE MACRO " + m.at.view() + strings.Join(overloads, ", "),
+		"CREATE OR REPLACE MACRO " + m.at.View() + strings.Join(overloads, ", "),
 	} {
-		if err := m.s.exec(ctx, query{text: text}); err != nil {
+		if err := m.s.db.Exec(ctx, duck.Query{Text: text}); err != nil {
 			return err
 		}
 	}
@@ -99,10 +103,10 @@ func (m *macro) create(ctx context.Context) error {
 
 // parameterName returns what DuckDB calls a parameter. A printed body has names that no column can have.
 func (m *macro) parameterName(name string) string {
-	if m.text.spark {
+	if m.text.Spark {
 		name = "weir: parameter " + name
 	}
-	return ident(name)
+	return sqltext.Ident(name)
 }
 
 // converted gives the result of a call its types and names.
@@ -111,53 +115,53 @@ func (m *macro) converted(call string) string {
 	case m.Query == nil && m.result == nil:
 		return call
 	case m.Query == nil:
-		return castSQL(call, m.result[0].Type)
+		return sqltext.Cast(call, m.result[0].Type)
 	case m.result == nil:
 		return "(FROM " + call + ")"
 	}
 	items := make([]string, len(m.result))
 	for i, c := range m.result {
-		items[i] = castSQL("q."+positionName(i), c.Type) + " AS " + ident(c.Name)
+		items[i] = sqltext.Cast("q."+sqltext.PositionName(i), c.Type) + " AS " + sqltext.Ident(c.Name)
 	}
-	return "(" + selectByPosition(items, "FROM "+call, len(items)) + ")"
+	return "(" + sqltext.SelectByPosition(items, "FROM "+call, len(items)) + ")"
 }
 
 func (m *macro) defaultOf(ctx context.Context, i int) (string, error) {
 	value, p := m.Parameters[i].Default, m.s.printer
-	if !m.text.spark {
-		return castSQL(duckSQL(value), m.parameters[i].Type), nil
+	if !m.text.Spark {
+		return sqltext.Cast(sqltext.Print(value), m.parameters[i].Type), nil
 	}
-	return p.assign(ducksql.Assignment{Value: value, Column: m.parameters[i]}, p.options(ctx, m.text))
+	return p.Assign(ducksql.Assignment{Value: value, Column: m.parameters[i]}, m.s.scope.options(ctx, m.text))
 }
 
 func (m *macro) duckBody(context.Context) (string, error) {
 	if m.Query != nil {
-		return duckSQL(m.Query), nil
+		return sqltext.Print(m.Query), nil
 	}
-	return duckSQL(m.Value), nil
+	return sqltext.Print(m.Value), nil
 }
 
 func (m *macro) sparkBody(ctx context.Context) (string, error) {
 	p := m.s.printer
-	o := p.options(ctx, m.text)
+	o := m.s.scope.options(ctx, m.text)
 	if t := m.s.translator; m.Temporary && t != nil && t.grammar == syntax.Spark {
 		o = t.options(ctx, m.text)
 	} else if m.isNew {
-		o = p.defining(ctx, m.text)
+		o = m.s.scope.defining(ctx, m.text)
 	}
-	o.Rows = []ducksql.Row{{Name: m.at.path, Columns: m.parameters, SQL: m.parameterName}}
+	o.Rows = []ducksql.Row{{Name: m.at.Path, Columns: m.parameters, SQL: m.parameterName}}
 	if m.Query == nil {
 		if m.result == nil {
-			_, t, err := p.texts.Value(m.Value, o)
+			_, t, err := p.Texts.Value(m.Value, o)
 			if err != nil {
 				return "", err
 			}
 			m.result = []deltalake.Field{deltalake.Col("result", t)}
 		}
-		text, err := p.assign(ducksql.Assignment{Value: m.Value, Column: m.result[0]}, o)
-		return text, cmp.Or(err, m.s.inUTC())
+		text, err := p.Assign(ducksql.Assignment{Value: m.Value, Column: m.result[0]}, o)
+		return text, cmp.Or(err, m.s.db.CheckUTC())
 	}
-	q, err := p.query(m.Query, o)
+	q, err := p.Query(m.Query, o)
 	if err != nil {
 		return "", err
 	}
@@ -167,7 +171,7 @@ func (m *macro) sparkBody(ctx context.Context) (string, error) {
 	if len(m.result) != len(q.Columns) {
 		return "", fmt.Errorf("its query has %d columns, and it returns %d", len(q.Columns), len(m.result))
 	}
-	if q, err = p.project(q, m.result, func(i int) int { return i }); err != nil {
+	if q, err = p.Project(q, m.result, func(i int) int { return i }); err != nil {
 		return "", err
 	}
 	return q.Text, nil

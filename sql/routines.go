@@ -15,12 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
-)
-
-// The ref of an SQL function has the version routineVersion, and a path of a database and a name in lower case.
-const (
-	routineVersion   = "function"
-	sessionsDatabase = "weir: session" // of the temporary functions
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // routines are the SQL functions that a session can call. A function keeps the dialect that it was created in. It
@@ -36,30 +33,31 @@ type routines struct {
 
 type routine struct {
 	*syntax.CreateSQLFunction
-	text               *fragment
+	text               *stmt.Fragment
 	parameters, result []deltalake.Field
 	required           int
 }
 
 func (r *routines) begin() { r.stored, r.loaded = nil, map[string]*routine{} }
 
-func routineRef(f *fragment, name syntax.Name, temporary bool) ref {
-	database, last := inCatalog(f.table(name))
+func routineRef(f *stmt.Fragment, name syntax.Name, temporary bool) stmt.Ref {
+	database, last := stmt.InCatalog(f.Table(name))
 	if temporary && len(name) == 1 {
-		database = sessionsDatabase
+		database = stmt.SessionsDatabase
 	}
-	return ref{path: []string{strings.ToLower(database), strings.ToLower(last)}, version: routineVersion}
+	return stmt.Ref{Path: []string{strings.ToLower(database), strings.ToLower(last)}, Version: stmt.RoutineVersion}
 }
 
 // names returns those of the functions in a database.
 func (r *routines) names(ctx context.Context, database string) ([]string, error) {
-	if database == sessionsDatabase {
-		if slices.ContainsFunc(r.s.open, func(name string) bool { return !strings.HasPrefix(name, `"`+sessionsDatabase) }) {
+	if database == stmt.SessionsDatabase {
+		if slices.ContainsFunc(r.s.open,
+			func(name string) bool { return !strings.HasPrefix(name, `"`+stmt.SessionsDatabase) }) {
 			return nil, nil // what is stored in the lake cannot call them
 		}
 		return slices.Sorted(maps.Keys(r.temporary)), nil
 	}
-	c, err := r.s.lake.catalog(ctx)
+	c, err := r.s.lake.Catalog(ctx)
 	if err == nil && r.stored == nil {
 		r.stored, err = c.Functions(ctx)
 	}
@@ -67,14 +65,14 @@ func (r *routines) names(ctx context.Context, database string) ([]string, error)
 }
 
 // find returns the function that a name means, or nil. A temporary one hides one of the lake.
-func (r *routines) find(ctx context.Context, f *fragment, name syntax.Name) (*ref, error) {
+func (r *routines) find(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*stmt.Ref, error) {
 	for _, temporary := range []bool{true, false} {
 		at := routineRef(f, name, temporary)
-		names, err := r.names(ctx, at.path[0])
+		names, err := r.names(ctx, at.Path[0])
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(names, at.path[1]) {
+		if slices.Contains(names, at.Path[1]) {
 			return &at, nil
 		}
 	}
@@ -82,37 +80,38 @@ func (r *routines) find(ctx context.Context, f *fragment, name syntax.Name) (*re
 }
 
 // called is find for a call in DuckDB's dialect, in which DuckDB's own words and the session's macros come first.
-func (r *routines) called(ctx context.Context, f *fragment, name syntax.Name) (*ref, error) {
+func (r *routines) called(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*stmt.Ref, error) {
 	at, err := r.find(ctx, f, name)
 	if at == nil || len(name) > 1 {
 		return at, err
 	}
-	if taken, err := r.isDuckDBs(ctx, at.path[1]); taken || err != nil {
+	if taken, err := r.isDuckDBs(ctx, at.Path[1]); taken || err != nil {
 		return nil, err
 	}
 	return at, nil
 }
 
 func (r *routines) isDuckDBs(ctx context.Context, name string) (taken bool, err error) {
-	const text = `SELECT $1 IN (SELECT lower(function_name) FROM duckdb_functions() WHERE schema_name NOT LIKE '%@` + routineVersion + `'
+	const text = `SELECT $1 IN (SELECT lower(function_name) FROM duckdb_functions() WHERE schema_name NOT LIKE '%@` +
+		stmt.RoutineVersion + `'
 		UNION ALL SELECT keyword_name FROM duckdb_keywords() UNION ALL SELECT lower(type_name) FROM duckdb_types() UNION ALL VALUES ('ifnull'))`
-	err = r.s.conn.QueryRowContext(ctx, text, name).Scan(&taken)
+	err = r.s.db.Conn.QueryRowContext(ctx, text, name).Scan(&taken)
 	return taken, err
 }
 
 // load returns a function that find has found.
-func (r *routines) load(ctx context.Context, at ref) (*routine, error) {
-	if fn := r.temporary[at.path[1]]; fn != nil && at.path[0] == sessionsDatabase {
+func (r *routines) load(ctx context.Context, at stmt.Ref) (*routine, error) {
+	if fn := r.temporary[at.Path[1]]; fn != nil && at.Path[0] == stmt.SessionsDatabase {
 		return fn, nil
 	}
-	if err := r.s.lake.may(ctx, at.path, catalog.Select); err != nil || r.loaded[at.view()] != nil {
-		return r.loaded[at.view()], err
+	if err := r.s.lake.May(ctx, at.Path, catalog.Select); err != nil || r.loaded[at.View()] != nil {
+		return r.loaded[at.View()], err
 	}
-	c, err := r.s.lake.catalog(ctx)
+	c, err := r.s.lake.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := c.Function(ctx, at.path[0], at.path[1])
+	stored, err := c.Function(ctx, at.Path[0], at.Path[1])
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +120,7 @@ func (r *routines) load(ctx context.Context, at ref) (*routine, error) {
 	if err := errors.Join(err, json.Unmarshal(stored.Result, &result)); err != nil || len(result.Fields) == 0 {
 		return nil, errors.Join(fmt.Errorf("function %s is damaged or needs a newer Weir: CREATE OR REPLACE FUNCTION replaces it", at), err)
 	}
-	fn.result, r.loaded[at.view()] = result.Fields, fn
+	fn.result, r.loaded[at.View()] = result.Fields, fn
 	return fn, nil
 }
 
@@ -133,7 +132,7 @@ func parseRoutine(stored *catalog.Function) (*routine, error) {
 	if !ok || !known {
 		return nil, cmp.Or(err, errors.New("it is no SQL function of a known dialect"))
 	}
-	fn := &routine{CreateSQLFunction: n, text: newFragment(stored.SQL, stored.Within).in(grammar)}
+	fn := &routine{CreateSQLFunction: n, text: stmt.New(stored.SQL, stored.Within).In(grammar)}
 	var parameters []*syntax.ColumnDef
 	for i, p := range n.Parameters {
 		switch {
@@ -146,19 +145,19 @@ func parseRoutine(stored *catalog.Function) (*routine, error) {
 		}
 		parameters = append(parameters, &syntax.ColumnDef{Name: p.Name, Type: p.Type})
 	}
-	if fn.parameters, err = fn.text.declaredFields(parameters); err != nil {
+	if fn.parameters, err = fn.text.DeclaredFields(parameters); err != nil {
 		return nil, err
 	}
 	result := n.Columns
 	if n.Returns != nil {
 		result = []*syntax.ColumnDef{{Name: syntax.Ident{Name: "result"}, Type: n.Returns}}
 	}
-	fn.result, err = fn.text.declaredFields(result)
+	fn.result, err = fn.text.DeclaredFields(result)
 	return fn, err
 }
 
 // signature is ducksql.Options.Routine.
-func (r *routines) signature(ctx context.Context, f *fragment, name syntax.Name) (*ducksql.Routine, error) {
+func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*ducksql.Routine, error) {
 	at, err := r.find(ctx, f, name)
 	if at == nil {
 		return nil, err
@@ -167,34 +166,36 @@ func (r *routines) signature(ctx context.Context, f *fragment, name syntax.Name)
 	if err != nil {
 		return nil, err
 	}
-	return &ducksql.Routine{SQL: ident(at.path[0]) + "." + ident(at.path[1]), Parameters: fn.parameters, Required: fn.required, Result: fn.result, Table: fn.Query != nil}, nil
+	return &ducksql.Routine{SQL: sqltext.Ident(at.Path[0]) + "." + sqltext.Ident(at.Path[1]), Parameters: fn.parameters,
+		Required: fn.required, Result: fn.result, Table: fn.Query != nil}, nil
 }
 
 // create is CREATE FUNCTION .. RETURN.
-func (r *routines) create(ctx context.Context, f *fragment, n *syntax.CreateSQLFunction, out Output) error {
-	at, stored := routineRef(f, n.Name, n.Temporary), catalog.Function{SQL: f.src, Dialect: "spark", Within: f.within}
-	names, err := r.names(ctx, at.path[0])
+func (r *routines) create(ctx context.Context, f *stmt.Fragment, n *syntax.CreateSQLFunction, out Output) error {
+	at, stored := routineRef(f, n.Name, n.Temporary), catalog.Function{SQL: f.Src, Dialect: "spark", Within: f.Within}
+	names, err := r.names(ctx, at.Path[0])
 	if err == nil && !n.Temporary {
-		_, err = r.s.lake.naming(ctx, at.path)
+		_, err = r.s.lake.CatalogToChange(ctx, at.Path)
 	}
-	builtin := dialect.IsBuiltin(at.path[1])
-	if err == nil && !f.spark {
+	builtin := dialect.IsBuiltin(at.Path[1])
+	if err == nil && !f.Spark {
 		stored.Dialect = "duckdb"
-		builtin, err = r.isDuckDBs(ctx, at.path[1])
+		builtin, err = r.isDuckDBs(ctx, at.Path[1])
 	}
-	switch exists := slices.Contains(names, at.path[1]); {
+	switch exists := slices.Contains(names, at.Path[1]); {
 	case err != nil:
 		return err
 	case builtin:
-		return f.errorAt(n.Name[0].Span, "%s is a built-in function or a keyword: choose another name", at.path[1])
+		return f.ErrorAt(n.Name[0].Span, "%s is a built-in function or a keyword: choose another name", at.Path[1])
 	case n.Temporary && len(n.Name) > 1:
-		return f.errorAt(n.Name[0].Span, "a temporary function is in no database: call it %s", at.path[1])
-	case paramNames(f.toks) != nil:
-		return fmt.Errorf("a function stays, and the value of :%s does not: pass it as an argument", paramNames(f.toks)[0])
+		return f.ErrorAt(n.Name[0].Span, "a temporary function is in no database: call it %s", at.Path[1])
+	case sqltext.ParamNames(f.Toks) != nil:
+		return fmt.Errorf("a function stays, and the value of :%s does not: pass it as an argument",
+			sqltext.ParamNames(f.Toks)[0])
 	case exists && n.IfNotExists:
 		return out.Done(n.Name.String()+" is a function already", 0)
 	case exists && !n.Replace:
-		return f.errorAt(n.Name[0].Span, "the function %s exists: CREATE OR REPLACE FUNCTION replaces it", n.Name)
+		return f.ErrorAt(n.Name[0].Span, "the function %s exists: CREATE OR REPLACE FUNCTION replaces it", n.Name)
 	}
 	if !n.Temporary {
 		if stored.SQL, err = r.s.rooted(ctx, f); err != nil {
@@ -209,34 +210,34 @@ func (r *routines) create(ctx context.Context, f *fragment, n *syntax.CreateSQLF
 		return err
 	}
 	if n.Temporary {
-		r.temporary[at.path[1]] = fn
+		r.temporary[at.Path[1]] = fn
 		return out.Done(n.Name.String()+" is a function of this session", 0)
 	}
 	if stored.Result, err = json.Marshal(deltalake.NewSchema(fn.result...)); err != nil {
 		return err
 	}
-	if err := r.s.lake.names.PutFunction(ctx, at.path[0], at.path[1], stored, n.Replace); err != nil {
+	if err := r.s.lake.Names.PutFunction(ctx, at.Path[0], at.Path[1], stored, n.Replace); err != nil {
 		return err
 	}
 	return out.Done(n.Name.String()+" is a function", 0)
 }
 
-func noRoutine(f *fragment, name syntax.Name) error {
-	return f.errorAt(name[0].Span, "there is no SQL function %s: SHOW USER FUNCTIONS lists them", name)
+func noRoutine(f *stmt.Fragment, name syntax.Name) error {
+	return f.ErrorAt(name[0].Span, "there is no SQL function %s: SHOW USER FUNCTIONS lists them", name)
 }
 
-func (r *routines) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
+func (r *routines) drop(ctx context.Context, f *stmt.Fragment, n *syntax.Drop, out Output) error {
 	at, err := r.find(ctx, f, n.Name)
 	switch {
 	case err != nil:
-	case at != nil && at.path[0] == sessionsDatabase:
-		delete(r.temporary, at.path[1])
+	case at != nil && at.Path[0] == stmt.SessionsDatabase:
+		delete(r.temporary, at.Path[1])
 	case at != nil && n.Kind == "FUNCTION":
 		var c *catalog.Catalog
-		if c, err = r.s.lake.naming(ctx, at.path); err == nil {
-			err = c.DropFunction(ctx, at.path[0], at.path[1])
+		if c, err = r.s.lake.CatalogToChange(ctx, at.Path); err == nil {
+			err = c.DropFunction(ctx, at.Path[0], at.Path[1])
 		}
-	case !f.spark && n.Kind == "FUNCTION": // DuckDB's word for DROP MACRO
+	case !f.Spark && n.Kind == "FUNCTION": // DuckDB's word for DROP MACRO
 		return r.s.pass(ctx, f, n, out)
 	case n.IfExists:
 		return out.Done("there is no function "+n.Name.String(), 0)
@@ -250,18 +251,18 @@ func (r *routines) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Ou
 }
 
 var (
-	functionColumns         = []Column{{"function", "VARCHAR"}}
-	describeFunctionColumns = []Column{{"function_desc", "VARCHAR"}}
+	functionColumns         = result.TextColumns("function")
+	describeFunctionColumns = result.TextColumns("function_desc")
 )
 
 // list is SHOW USER FUNCTIONS.
-func (r *routines) list(ctx context.Context, f *fragment, n *syntax.Show, out Output) error {
-	database := strings.ToLower(cmp.Or(n.Name.String(), f.within, catalog.Default))
+func (r *routines) list(ctx context.Context, f *stmt.Fragment, n *syntax.Show, out Output) error {
+	database := strings.ToLower(cmp.Or(n.Name.String(), f.Within, catalog.Default))
 	names, err := r.names(ctx, database)
-	if err := cmp.Or(err, r.s.lake.mayIn(ctx, database, catalog.See)); err != nil {
+	if err := cmp.Or(err, r.s.lake.MayIn(ctx, database, catalog.See)); err != nil {
 		return err
 	}
-	return give(out, functionColumns, func(row func(...any)) {
+	return result.Send(out, functionColumns, func(row func(...any)) {
 		for _, name := range slices.Sorted(maps.Keys(r.temporary)) {
 			row(name)
 		}
@@ -272,7 +273,7 @@ func (r *routines) list(ctx context.Context, f *fragment, n *syntax.Show, out Ou
 }
 
 // describe is DESCRIBE FUNCTION.
-func (r *routines) describe(ctx context.Context, f *fragment, name syntax.Name, out Output) error {
+func (r *routines) describe(ctx context.Context, f *stmt.Fragment, name syntax.Name, out Output) error {
 	at, err := r.find(ctx, f, name)
 	if at == nil {
 		return cmp.Or(err, noRoutine(f, name))
@@ -285,16 +286,16 @@ func (r *routines) describe(ctx context.Context, f *fragment, name syntax.Name, 
 	if fn.Query != nil {
 		kind, returns = "TABLE", deltalake.StructOf(fn.result...)
 	}
-	return give(out, describeFunctionColumns, func(row func(...any)) {
+	return result.Send(out, describeFunctionColumns, func(row func(...any)) {
 		row("Function: " + name.String())
 		row("Type: " + kind)
-		row("Returns: " + sqlType(returns))
-		row("Definition: " + fn.text.src)
+		row("Returns: " + sqltext.TypeName(returns))
+		row("Definition: " + fn.text.Src)
 	})
 }
 
 // show makes a function a macro of DuckDB's.
-func (r *routines) show(ctx context.Context, at ref) error {
+func (r *routines) show(ctx context.Context, at stmt.Ref) error {
 	fn, err := r.load(ctx, at)
 	if err != nil {
 		return err

@@ -5,24 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
-)
-
-var (
-	tableColumns   = []Column{{"table", "VARCHAR"}}
-	historyColumns = []Column{{"version", "BIGINT"}, {"timestamp", "TIMESTAMPTZ"}, {"operation", "VARCHAR"}, {"operationParameters", "VARCHAR"}, {"operationMetrics", "VARCHAR"}, {"writer", "VARCHAR"}}
+	"github.com/weirstream/weir/sql/internal/describe"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/sparksql"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // run parses and runs one statement.
-func (s *Session) run(ctx context.Context, f *fragment, out Output) error {
-	statement, err := f.parse()
+func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
+	statement, err := f.Parse()
 	if err != nil {
-		if n := f.declaration(); n != nil {
+		if n := declarationIn(f); n != nil {
 			return s.declared.declare(ctx, f, n, "spark", out)
 		}
 		return err
@@ -31,68 +30,70 @@ func (s *Session) run(ctx context.Context, f *fragment, out Output) error {
 		text := strings.ToLower(n.Text)
 		s.wide = s.wide || strings.Contains(text, "zone") || strings.Contains(text, "collation")
 	}
-	if s.zone = ""; s.wide {
-		if err := s.conn.QueryRowContext(ctx, "SELECT current_setting('TimeZone')").Scan(&s.zone); err != nil {
+	if s.db.Zone = ""; s.wide {
+		if err := s.db.Conn.QueryRowContext(ctx, "SELECT current_setting('TimeZone')").Scan(&s.db.Zone); err != nil {
 			return err
 		}
-		if slices.Contains([]string{"utc", "etc/utc"}, strings.ToLower(s.zone)) {
-			s.zone = ""
+		if slices.Contains([]string{"utc", "etc/utc"}, strings.ToLower(s.db.Zone)) {
+			s.db.Zone = ""
 		}
 	}
 	return s.python.run(ctx, f, statement, out)
 }
 
-func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
-	if done, err := s.lake.tx.intercept(ctx, f, statement, out); done || err != nil {
+func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
+	if done, err := s.tx.intercept(ctx, f, statement, out); done || err != nil {
 		return err
 	}
-	if done, err := runOnHive(ctx, s, f, statement, out); done {
+	if done, err := s.external.RunOnHive(ctx, f, statement, out); done {
 		return err
 	}
-	ctx = deltalake.WithUserMetadata(ctx, s.settings[userMetadataSetting])
+	ctx = deltalake.WithUserMetadata(ctx, s.settings[sparksql.UserMetadataSetting])
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Raw:
 		return s.pass(ctx, f, n, out)
 	case *syntax.Insert:
-		return s.settings.idempotent(ctx, func(ctx context.Context) error {
-			return s.retry(statementTries, func() error { return s.insert(ctx, f, n, out) })
+		return s.settings.Idempotent(ctx, func(ctx context.Context) error {
+			return s.retry(statementTries, func() error { return s.writer.Insert(ctx, f, n, out) })
 		})
 	case *syntax.Update, *syntax.Delete, *syntax.Merge:
-		return s.settings.idempotent(ctx, func(ctx context.Context) error { return s.changeRows(ctx, f, n, out) })
+		return s.settings.Idempotent(ctx, func(ctx context.Context) error {
+			return s.retry(changeTries, func() error { return s.writer.ChangeRows(ctx, f, n, out) })
+		})
 	case *syntax.CopyInto:
-		return s.copyInto(ctx, f, n, out)
+		return s.retry(statementTries, func() error { return s.writer.CopyInto(ctx, f, n, out) })
 	case *syntax.Clone:
-		return s.retry(statementTries, func() error { return s.clone(ctx, f, n, out) })
+		return s.retry(statementTries, func() error { return s.ddl.Clone(ctx, f, n, out) })
 	case *syntax.Convert:
-		return s.convert(ctx, f, n, out)
+		return s.ddl.Convert(ctx, f, n, out)
 	case *syntax.Reorg:
-		return s.reorg(ctx, f, n, out)
+		return s.writer.Reorg(ctx, f, n, out)
 	case *syntax.GenerateManifest:
-		return s.manifest(ctx, f, n, out)
+		return s.writer.Manifest(ctx, f, n, out)
 	case *syntax.Truncate:
-		return s.truncate(ctx, f, n, out)
+		return s.writer.Truncate(ctx, f, n, out)
 	case *syntax.Optimize:
-		return s.optimize(ctx, f, n, out)
+		return s.writer.Optimize(ctx, f, n, out)
 	case *syntax.Vacuum:
-		return s.vacuum(ctx, f, n, out)
+		return s.writer.Vacuum(ctx, f, n, out)
 	case *syntax.Restore:
-		return s.restore(ctx, f, n, out)
+		return s.writer.Restore(ctx, f, n, out)
 	case *syntax.Refresh:
-		return s.fresh(ctx, f, n, out)
+		return s.describer.Refresh(ctx, f, n, out)
 	case *syntax.RefreshView:
-		return s.retry(statementTries, func() error { return s.refreshView(ctx, f, n, out) })
+		return s.retry(statementTries, func() error { return s.refresher.Refresh(ctx, f, n, out) })
 	case *syntax.CreateTable:
-		return s.retry(statementTries, func() error { return s.create(ctx, f, n, out) })
+		return s.retry(statementTries, func() error { return s.ddl.CreateTable(ctx, f, n, out) })
 	case *syntax.AlterTable:
-		return s.alter(ctx, f, n, out)
+		return s.ddl.AlterTable(ctx, f, n, out)
 	case *syntax.CreateView:
-		return s.saveView(ctx, f, n, out)
+		return s.ddl.CreateView(ctx, f, n, out)
 	case *syntax.AlterView:
-		return s.alterView(ctx, f, n, out)
+		return s.ddl.AlterView(ctx, f, n, out)
 	case *syntax.CreateDatabase:
-		return s.createDatabase(ctx, n, out)
+		return s.ddl.CreateDatabase(ctx, n, out)
 	case *syntax.AlterDatabase:
-		return s.alterDatabase(ctx, n, out)
+		return s.ddl.AlterDatabase(ctx, n, out)
 	case *syntax.Drop:
 		return s.drop(ctx, f, n, out)
 	case *syntax.CreateSQLFunction:
@@ -102,18 +103,18 @@ func (s *Session) dispatch(ctx context.Context, f *fragment, statement syntax.St
 }
 
 // dispatchSession is dispatch for the statements that change no table.
-func (s *Session) dispatchSession(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
+func (s *Session) dispatchSession(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
 	switch n := statement.(type) {
 	case *syntax.Set:
-		return s.settings.set(f, n.Option, out)
+		return s.settings.Set(f, n.Option, out)
 	case *syntax.Reset:
-		return s.settings.reset(n, out)
+		return s.settings.Reset(n, out)
 	case *syntax.Use:
 		return s.use(ctx, n.Database.Name, out)
 	case *syntax.Grant:
-		return s.grant(ctx, n, out)
+		return s.ddl.Grant(ctx, n, out)
 	case *syntax.Show:
-		return s.listing(ctx, f, n, matching(n, out))
+		return s.listing(ctx, f, n, describe.Matching(n, out))
 	case *syntax.Describe:
 		return s.description(ctx, f, n, out)
 	case *syntax.Explain:
@@ -123,15 +124,16 @@ func (s *Session) dispatchSession(ctx context.Context, f *fragment, statement sy
 	case *syntax.Local:
 		return s.local(ctx, f, n, out)
 	case *syntax.Copy:
-		if n.From && len(inLake(n.Table.Parts())) > 1 && !strings.EqualFold(n.Table[0].Name, "temp") && !s.opts.Confined {
+		if n.From && len(stmt.InLake(n.Table.Parts())) > 1 && !strings.EqualFold(n.Table[0].Name, "temp") &&
+			!s.opts.Confined {
 			return errors.New("COPY … FROM fills tables of the session alone: INSERT INTO silver.orders SELECT * FROM 'new.csv' writes to one of the lake")
 		}
 		return s.pass(ctx, f, n, out)
 	}
-	return f.errorAt(statement.Pos(), "weir sql cannot run this %s statement", f.verb)
+	return f.ErrorAt(statement.Pos(), "weir sql cannot run this %s statement", f.Verb)
 }
 
-func (s *Session) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Output) error {
+func (s *Session) drop(ctx context.Context, f *stmt.Fragment, n *syntax.Drop, out Output) error {
 	switch n.Kind {
 	case "TABLE":
 		if declared, err := s.declared.drop(ctx, n.Name); err != nil {
@@ -139,76 +141,77 @@ func (s *Session) drop(ctx context.Context, f *fragment, n *syntax.Drop, out Out
 		} else if declared {
 			return out.Done(n.Name.String()+" is no longer declared", 0)
 		}
-		return s.dropTable(ctx, f, n, out)
+		return s.ddl.DropTable(ctx, f, n, out)
 	case "MATERIALIZED VIEW":
-		return s.dropMaterialized(ctx, f, n, out)
+		return s.ddl.DropMaterialized(ctx, f, n, out)
 	case "FUNCTION", "TEMPORARY FUNCTION":
 		return s.routines.drop(ctx, f, n, out)
 	case "VIEW":
-		return s.dropView(ctx, f, n, out)
+		return s.ddl.DropView(ctx, f, n, out)
 	case "DATABASE":
-		return s.dropDatabase(ctx, n, out)
+		return s.ddl.DropDatabase(ctx, n, out)
 	}
-	return f.errorAt(n.Span, "weir sql has no DROP %s", n.Kind)
+	return f.ErrorAt(n.Span, "weir sql has no DROP %s", n.Kind)
 }
 
 // listing is SHOW.
-func (s *Session) listing(ctx context.Context, f *fragment, n *syntax.Show, out Output) error {
+func (s *Session) listing(ctx context.Context, f *stmt.Fragment, n *syntax.Show, out Output) error {
 	switch n.What {
 	case "TABLES":
-		return s.showNames(ctx, n, out, func(string) (bool, error) { return true, nil })
+		return s.describer.ShowNames(ctx, n, out, func(string) (bool, error) { return true, nil })
 	case "VIEWS":
-		return s.showViews(ctx, n, out)
+		return s.describer.ShowViews(ctx, n, out)
 	case "DATABASES":
-		return s.showDatabases(ctx, out)
+		return s.describer.ShowDatabases(ctx, out)
 	case "USER FUNCTIONS":
 		return s.routines.list(ctx, f, n, out)
 	case "GRANTS":
-		return s.showGrants(ctx, n, out)
+		return s.describer.ShowGrants(ctx, n, out)
 	case "COLUMNS":
-		return s.showColumns(ctx, f.table(n.Name), out)
+		return s.describer.ShowColumns(ctx, f.Table(n.Name), out)
 	case "PARTITIONS":
-		return s.showPartitions(ctx, f, n, out)
+		return s.describer.ShowPartitions(ctx, f, n, out)
 	case "TBLPROPERTIES":
-		return s.showProperties(ctx, f, n, out)
+		return s.describer.ShowProperties(ctx, f, n, out)
 	case "CREATE TABLE":
-		return s.showCreate(ctx, f.table(n.Name), f.grammar(), out)
+		return s.describer.ShowCreate(ctx, f.Table(n.Name), f.Grammar(), out)
 	case "STATEMENTS":
 		return s.answerText(ctx, "SELECT * FROM information_schema.statements LIMIT 100", out)
 	}
-	return f.errorAt(n.Span, "weir sql has no SHOW %s", n.What)
+	return f.ErrorAt(n.Span, "weir sql has no SHOW %s", n.What)
 }
 
 // description is DESCRIBE.
-func (s *Session) description(ctx context.Context, f *fragment, n *syntax.Describe, out Output) error {
+func (s *Session) description(ctx context.Context, f *stmt.Fragment, n *syntax.Describe, out Output) error {
 	switch n.What {
 	case "TABLE":
 		if len(n.Name) == 2 && strings.EqualFold(n.Name[0].Name, "information_schema") {
-			return s.answerText(ctx, "DESCRIBE SELECT * FROM information_schema."+ident(n.Name[1].Name), out)
+			return s.answerText(ctx, "DESCRIBE SELECT * FROM information_schema."+sqltext.Ident(n.Name[1].Name), out)
 		}
 		return s.pass(ctx, f, n, out)
 	case "EXTENDED":
-		return s.describeExtended(ctx, f.table(n.Name), out)
+		return s.describer.Extended(ctx, f.Table(n.Name), out)
 	case "DETAIL":
-		return s.describeDetail(ctx, f, n, out)
+		return s.describer.Detail(ctx, f, n, out)
 	case "FUNCTION":
 		return s.routines.describe(ctx, f, n.Name, out)
 	case "HISTORY":
-		return s.history(ctx, f, n, out)
+		return s.describer.History(ctx, f, n, out)
 	case "DATABASE":
-		return s.describeDatabase(ctx, n.Name.String(), out)
+		return s.describer.Database(ctx, n.Name.String(), out)
 	}
-	return f.errorAt(n.Span, "weir sql has no DESCRIBE %s", n.What)
+	return f.ErrorAt(n.Span, "weir sql has no DESCRIBE %s", n.What)
 }
 
 // pass lets DuckDB run a statement and gives its answer to out.
-func (s *Session) pass(ctx context.Context, f *fragment, statement syntax.Statement, out Output) error {
-	if s.opts.Confined && f.verb == "COPY" { // also the forms that are not parsed
+func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
+	if s.opts.Confined && f.Verb == "COPY" { // also the forms that are not parsed
 		return errors.New("this server writes no files: COPY (query) TO STDOUT answers with lines, weir sql COPY writes files")
 	}
-	if on := slices.IndexFunc(f.toks, func(t syntax.Token) bool { return t.Is("on") }); s.opts.Confined && on > 0 && f.verb == "CREATE" && f.toks[1].Is("index") {
+	if on := slices.IndexFunc(f.Toks, func(t syntax.Token) bool { return t.Is("on") }); s.opts.Confined && on > 0 &&
+		f.Verb == "CREATE" && f.Toks[1].Is("index") {
 		// pandas asks for one with each table. Unless it is unique, it changes no result.
-		path, _ := f.path(on + 1)
+		path, _ := f.Path(on + 1)
 		if name, _, err := s.target(ctx, f, syntax.NewName(path...), catalog.Modify); err == nil {
 			return out.Done(name+" is a Delta table and has no indexes: the statement has no effect", 0)
 		}
@@ -221,7 +224,7 @@ func (s *Session) pass(ctx context.Context, f *fragment, statement syntax.Statem
 		return s.sendParquet(ctx, q, out)
 	}
 	if n, ok := statement.(*syntax.Describe); ok {
-		out = s.describing(ctx, f.table(n.Name), out)
+		out = s.describer.WithNotNull(ctx, f.Table(n.Name), out)
 	}
 	return s.answer(ctx, q, out)
 }
@@ -243,7 +246,7 @@ var flagged = map[string]string{
 }
 
 // local runs a statement that affects only the session.
-func (s *Session) local(ctx context.Context, f *fragment, n *syntax.Local, out Output) error {
+func (s *Session) local(ctx context.Context, f *stmt.Fragment, n *syntax.Local, out Output) error {
 	name := strings.ToLower(n.Name.Name)
 	if cure := flagged[name]; cure != "" && n.Verb == "SET" {
 		return errors.New(cure)
@@ -252,12 +255,12 @@ func (s *Session) local(ctx context.Context, f *fragment, n *syntax.Local, out O
 		return s.pass(ctx, f, n, out)
 	}
 	err := s.spell(ctx, f)
-	var q query
+	var q duck.Query
 	if err == nil {
 		q, err = s.prepare(ctx, f)
 	}
 	if err == nil {
-		err = s.exec(ctx, query{text: q.text})
+		err = s.db.Exec(ctx, duck.Query{Text: q.Text})
 	}
 	if err != nil {
 		return err
@@ -268,61 +271,10 @@ func (s *Session) local(ctx context.Context, f *fragment, n *syntax.Local, out O
 	return out.Done("done", 0)
 }
 
-// showNames lists the names of the lake that are wanted.
-func (s *Session) showNames(ctx context.Context, n *syntax.Show, out Output, wanted func(name string) (bool, error)) error {
-	names, err := s.lake.listIn(ctx, strings.Join(inLake(n.Name.Parts()), "."))
-	if err != nil {
-		return err
-	}
-	if err := out.Columns(tableColumns); err != nil {
-		return err
-	}
-	for _, name := range names {
-		ok, err := wanted(name)
-		if err == nil && ok {
-			err = out.Row([]any{name})
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return out.End()
-}
-
-// history is DESCRIBE HISTORY name [LIMIT n]: the versions of a table, newest first.
-func (s *Session) history(ctx context.Context, f *fragment, n *syntax.Describe, out Output) error {
-	_, t, err := s.target(ctx, f, n.Name, catalog.Select)
-	if err != nil {
-		return err
-	}
-	most := 0
-	if n.Limit != nil {
-		const what = "a number of versions"
-		text, err := f.constant(n.Limit, what, syntax.Number, syntax.String)
-		if err != nil {
-			return err
-		}
-		if most, err = strconv.Atoi(text); err != nil || most < 1 {
-			return f.expected(what, n.Limit)
-		}
-	}
-	all, err := t.History(ctx, most)
-	if err != nil {
-		return err
-	}
-	if err := out.Columns(historyColumns); err != nil {
-		return err
-	}
-	for _, h := range all {
-		if err := out.Row([]any{h.Version, h.Time, h.Info.Operation, plain(h.Info.OperationParameters), plain(h.Info.OperationMetrics), catalog.Writer(&h)}); err != nil {
-			return err
-		}
-	}
-	return out.End()
-}
-
 // target opens the table that a statement names, for what needs some rights.
-func (s *Session) target(ctx context.Context, f *fragment, table syntax.Name, need ...catalog.Right) (name string, t *deltalake.Table, err error) {
+func (s *Session) target(
+	ctx context.Context, f *stmt.Fragment, table syntax.Name, need ...catalog.Right,
+) (name string, t *deltalake.Table, err error) {
 	if slices.Contains(need, catalog.Modify) {
 		if err := s.notTemporary(ctx, f, table); err != nil {
 			return "", nil, err
@@ -331,10 +283,33 @@ func (s *Session) target(ctx context.Context, f *fragment, table syntax.Name, ne
 	if s.declared.has(table.String()) {
 		return "", nil, fmt.Errorf("%s is declared with a connector, and weir sql only queries it: a job writes it", table)
 	}
-	path := f.table(table)
-	if err := s.lake.may(ctx, path, need...); err != nil {
+	path := f.Table(table)
+	if err := s.lake.May(ctx, path, need...); err != nil {
 		return "", nil, err
 	}
-	t, err = s.existing(ctx, path)
+	t, err = s.lake.Existing(ctx, path)
 	return strings.Join(path, "."), t, err
+}
+
+// How often a statement runs before a conflict with other writers is reported.
+const (
+	statementTries = 6
+	changeTries    = 21 // of UPDATE, DELETE and MERGE, as in deltalake
+)
+
+// retry runs a statement that ends with one commit. After a conflict nothing is committed, and the whole statement
+// runs again on the new version, its query included.
+func (s *Session) retry(tries int, run func() error) error {
+	for try := 1; ; try++ {
+		err := run()
+		if !errors.As(err, new(*deltalake.ConflictError)) {
+			return err
+		}
+		if try == tries {
+			return fmt.Errorf("the statement conflicted with other writers %d times and changed nothing: run it when they are idle, or limit it to partitions that they do not write: %w", try, err)
+		}
+		s.read, s.scans = 0, nil
+		s.scope.begin() // its views were printed for the old versions
+		s.lake.Begin()
+	}
 }

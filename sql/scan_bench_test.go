@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // benchSession returns a function that runs statements, and returns their last line.
@@ -92,7 +93,7 @@ func BenchmarkOneColumnOnS3(b *testing.B) {
 		"footers-B": "SELECT sum(footer_size + 8) FROM parquet_file_metadata(%s)",
 		"files-B":   "SELECT sum(file_size_bytes) FROM parquet_file_metadata(%s)",
 	} {
-		n, _ := strconv.ParseFloat(run(fmt.Sprintf(query, literal(folder+"/lake/t/*.parquet"))), 64)
+		n, _ := strconv.ParseFloat(run(fmt.Sprintf(query, sqltext.Literal(folder+"/lake/t/*.parquet"))), 64)
 		b.ReportMetric(n, unit)
 	}
 }

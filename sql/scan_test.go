@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/sql/duckscan"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A bucket is a folder that passes for an object store, and counts the bytes that it sends of data files.
@@ -40,13 +41,13 @@ func (b *bucket) GetRange(ctx context.Context, path string, off, n int64) ([]byt
 
 // inBucket makes a session read one of its tables through a bucket.
 func inBucket(t *testing.T, s *Session, name string) *bucket {
-	at := filepath.Join(s.lake.root, name)
+	at := filepath.Join(s.lake.Root, name)
 	b := &bucket{Store: deltalake.NewFolderStore(at)}
 	table, err := deltalake.Open(t.Context(), b, deltalake.TableOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lake.tables[catalog.Canonical(at)] = table
+	s.lake.Tables[catalog.Canonical(at)] = table
 	return b
 }
 
@@ -67,7 +68,7 @@ func TestOnlyNeededBytesAreFetched(t *testing.T) {
 	first, second := begin(t, o), begin(t, o)
 	ask(t, first, "CREATE TABLE t PARTITIONED BY (p) AS SELECT i % 7 AS a, md5(i::text) AS wide, i % 5 AS b, i % 2 AS p FROM range(70000) r(i)")
 	needed, _ := strconv.ParseInt(ask(t, first, fmt.Sprintf(`SELECT (SELECT sum(total_compressed_size) FROM parquet_metadata(%s) WHERE path_in_schema <> 'wide')
-		+ (SELECT sum(footer_size + 8) FROM parquet_file_metadata(%[1]s))`, literal(o.Lake+"/t/*/*.parquet")))[0], 10, 64)
+		+ (SELECT sum(footer_size + 8) FROM parquet_file_metadata(%[1]s))`, sqltext.Literal(o.Lake+"/t/*/*.parquet")))[0], 10, 64)
 	for i, s := range []*Session{first, second} {
 		b := inBucket(t, s, "t")
 		answers(t, s, "SELECT sum(a), sum(b) FROM t", "210000|140000")
@@ -100,7 +101,7 @@ func TestColumnMappingAppliesWhileScanning(t *testing.T) {
 				"2|<nil>|{'w': 2, 'l': [{'z': 2}, NULL], 'y': NULL}|{k={'v': 2}}|1")
 			inBucket(t, s, "t")
 		}
-		if exports, _ := filepath.Glob(filepath.Join(s.temp, "*.parquet")); len(exports) > 0 {
+		if exports, _ := filepath.Glob(filepath.Join(s.db.Temp, "*.parquet")); len(exports) > 0 {
 			t.Errorf("a table mapped by %s was exported", mode)
 		}
 	}

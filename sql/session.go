@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -12,18 +11,28 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
-
-	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/internal/ddl"
+	"github.com/weirstream/weir/sql/internal/describe"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/journal"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/matview"
+	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/remote"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sparksql"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/internal/verify"
+	"github.com/weirstream/weir/sql/internal/write"
 	"github.com/weirstream/weir/sql/rangecache"
-	"github.com/weirstream/weir/sql/spark"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -71,65 +80,47 @@ type Options struct {
 	Sinks func(context.Context) []catalog.Sink
 }
 
-// An Output takes what statements answer.
-type Output interface {
-	// Columns begins a result.
-	Columns(cols []Column) error
-	// Row takes the values of the next row; they are valid until it returns.
-	Row(values []any) error
-	// End ends a result.
-	End() error
-	// Done takes what a statement without a result did, and the rows that it changed, where
-	// that is known.
-	Done(text string, rows int64) error
-}
-
-// A Column of a result.
-type Column struct{ Name, Type string }
-
 // A Session runs statements one after the other. Views and tables that are declared
 // temporary live as long as it does.
 type Session struct {
 	opts   Options
-	lake   *lake
-	db     *sql.DB
-	conn   *sql.Conn
-	temp   string
-	args   map[string]any     // values of the parameters of what runs
-	once   string             // Options.Once and the number of the statement
-	places map[string][]spot  // of tables whose names differ in the case of letters alone, by the name in small ones
-	views  map[string]shownAt // versions of the tables that are views, by the view's name
-	open   []string           // views of the catalog whose query is being read
-	named  []ref              // tables of the newest query
-	shown  []ref              // those of the lake among them
-	kept   map[string][]ref   // those that a temporary view or macro reads, by its name in small letters
-	read   int64              // bytes of the files that what runs reads
-	scans  []scan             // of what runs
-	began  time.Time          // what runs
-	zone   string             // of the session, if it is another than UTC
-	wide   bool               // no file is left out: values compare otherwise than DuckDB's do at first
+	lake   *lake.Lake
+	db     *duck.DB       // not connected if remote runs the statements
+	remote *remote.Engine // nil: DuckDB runs them
+	tx     *Transaction
 
-	scratch    scratch
-	registered map[string]bool // the functions of flows that DuckDB knows
-	callbacks  *callback.Registry
+	args   map[string]any          // values of the parameters of what runs
+	once   string                  // Options.Once and the number of the statement
+	places map[string][]lake.Place // of tables whose names differ in the case of letters alone, by the name in small ones
+	views  map[string]shownAt      // versions of the tables that are views, by the view's name
+	open   []string                // views of the catalog whose query is being read
+	named  []stmt.Ref              // tables of the newest query
+	shown  []stmt.Ref              // those of the lake among them
+	kept   map[string][]stmt.Ref   // those that a temporary view or macro reads, by its name in small letters
+	read   int64                   // bytes of the files that what runs reads
+	scans  []prune.Scan            // of what runs
+	began  time.Time               // what runs
+	wide   bool                    // no file is left out: values compare otherwise than DuckDB's do at first
+
+	writer    *write.Writer
+	ddl       *ddl.Executor
+	describer *describe.Describer
+	external  *external.Reader
+	loader    *external.Loader
+	refresher *matview.Refresher
+	checker   *verify.Checker
+
 	python     *python
-	loader     *loader
 	declared   *declarations
-	printer    *sparkPrinter
 	routines   *routines
-	external   *external
-	settings   sparkSettings
+	printer    *sparksql.Printer
+	scope      *sparkScope
+	settings   sparksql.Settings
 	translator *translator // nil for DuckDB's dialect
-
-	limited bool     // DuckDB opens folders, paths and what the session has itself, and nothing else
-	folders []string // that statements may name; absolute
-	paths   []string // of files that they may
 
 	sent bool // the rows of a query went to Options.Parquet
 
-	spark *spark.Client // runs the statements; nil: DuckDB does
-
-	journal *journal
+	journal *journal.Journal
 	timeout time.Duration
 	within  string // the database in use; "" for default
 	cursors int    // how many have had a temporary table
@@ -141,104 +132,62 @@ type Session struct {
 func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
-	s = &Session{opts: o, views: map[string]shownAt{}, places: map[string][]spot{}, kept: map[string][]ref{}, registered: map[string]bool{}, timeout: o.Timeout}
-	s.loader, s.declared = &loader{s: s}, &declarations{s, map[string]*declaration{}}
-	s.python = newPython(s)
-	s.printer, s.routines, s.external, s.settings = &sparkPrinter{s: s}, &routines{s: s, temporary: map[string]*routine{}}, &external{s: s}, sparkSettings{}
+	s = &Session{
+		opts: o, db: &duck.DB{}, settings: sparksql.Settings{}, timeout: o.Timeout,
+		views: map[string]shownAt{}, places: map[string][]lake.Place{}, kept: map[string][]stmt.Ref{},
+	}
+	s.declared = &declarations{s, map[string]*declaration{}}
+	s.routines = &routines{s: s, temporary: map[string]*routine{}}
+	s.python, s.scope = newPython(s), &sparkScope{s: s}
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
 	}
-	if s.lake, err = openLake(o.Lake, o.Confined); err != nil {
+	if s.lake, err = lake.Open(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
-	s.lake.guard.identify(o)
-	s.lake.sinks, s.lake.tx = o.Sinks, &Transaction{s: s}
-	if s.journal, err = s.lake.journal(ctx, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
+	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
+	s.assemble()
+	if s.journal, err = journal.Open(ctx, s.lake, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
 		return nil, err
 	}
 	if o.Spark != "" {
-		if s.spark, err = spark.Dial(o.Spark); err != nil {
-			s.journal.end()
+		if s.remote, err = remote.Dial(o.Spark, o.Params, o.Parquet); err != nil {
+			s.journal.Close()
 			return nil, err
 		}
 		return s, nil
 	}
-	if s.temp, err = s.scratch.create(o.Temp); err != nil {
-		s.journal.end()
-		return nil, fmt.Errorf("sql: %w", err)
-	}
-	connector, err := duckdb.NewConnector("", nil)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("sql: %w", err), s.Close())
-	}
-	s.db = sql.OpenDB(connector)
-	if s.conn, err = s.db.Conn(ctx); err == nil {
-		err = s.scratch.connect(ctx, s.conn, o.Cache, s.reaches, o.External.Warn)
-	}
-	if err == nil {
-		s.callbacks, err = callback.NewRegistry(s.conn), s.settle(ctx)
-	}
-	if err != nil {
+	if err := s.connect(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("sql: %w", err), s.Close())
 	}
 	return s, nil
 }
 
-// settle gives DuckDB its limits. It fetches nothing from anywhere.
-func (s *Session) settle(ctx context.Context) error {
-	settings := []string{
-		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false", "SET allow_community_extensions = false",
-		"SET TimeZone = 'UTC'", "SET parquet_metadata_cache = true", "SET memory_limit = " + literal(s.opts.Memory), "SET temp_directory = " + literal(filepath.Join(s.temp, "spill")),
-	}
-	if s.opts.Threads > 0 {
-		settings = append(settings, fmt.Sprintf("SET threads = %d", s.opts.Threads))
-	}
-	if err := s.setAll(ctx, settings...); err != nil || !s.opts.Confined {
+// connect starts DuckDB, and keeps that of a Confined session to the lake.
+func (s *Session) connect(ctx context.Context) error {
+	o := s.opts
+	err := s.db.Connect(ctx, duck.Options{
+		Memory: o.Memory, Threads: o.Threads, Temp: o.Temp, Cache: o.Cache, Warn: o.External.Warn, Explain: s.explain,
+	})
+	if err != nil || !o.Confined {
 		return err
 	}
-	var err error
-	if s.folders, s.paths, err = s.lake.paths(ctx); err == nil {
-		err = s.keep(ctx)
-	}
+	folders, paths, err := s.lake.Paths(ctx)
 	if err != nil {
 		return err
 	}
-	return s.setAll(ctx, "SET allowed_configs = ['TimeZone']", "SET lock_configuration = true")
-}
-
-func (s *Session) setAll(ctx context.Context, settings ...string) error {
-	for _, text := range settings {
-		if _, err := s.conn.ExecContext(ctx, text); err != nil {
-			return fmt.Errorf("%s: %w", text, err)
-		}
-	}
-	return nil
-}
-
-// literals writes texts as a list.
-func literals(texts []string) string {
-	out := make([]string, len(texts))
-	for i, t := range texts {
-		out[i] = literal(t)
-	}
-	return "[" + strings.Join(out, ", ") + "]"
+	return s.db.Confine(ctx, folders, paths)
 }
 
 // Close ends the session. It rolls back an open transaction, which is an error if that has written.
 func (s *Session) Close() error {
-	errs := []error{s.lake.tx.abandon()}
-	s.journal.end()
+	err := s.tx.abandon()
+	s.journal.Close()
 	s.python.release()
-	if s.spark != nil {
-		return s.spark.Close()
+	if s.remote != nil {
+		return s.remote.Close()
 	}
-	if s.conn != nil {
-		errs = append(errs, s.conn.Close())
-	}
-	if s.db != nil {
-		errs = append(errs, s.db.Close())
-	}
-	return errors.Join(append(errs, s.scratch.close())...)
+	return errors.Join(err, s.db.Close())
 }
 
 // Run runs the statements of a text in order, up to the first that fails. What those
@@ -269,12 +218,12 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 		}
 		control, err := syntax.ParseControl(text)
 		switch {
-		case s.spark != nil:
-			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.remote(ctx, text, out) })
+		case s.remote != nil:
+			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.remote.Run(ctx, text, out) })
 		case err != nil:
-			err = s.fragment(src, span).located(err)
+			err = s.fragment(src, span).Located(err)
 		case control != nil:
-			err = s.lake.tx.control(ctx, control, out)
+			err = s.tx.control(ctx, control, out)
 		default:
 			err = s.noted(ctx, text, out, func(ctx context.Context, out Output) error { return s.statement(ctx, src, span, out) })
 		}
@@ -290,13 +239,13 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 
 // statement runs one statement of a script in the session's dialect.
 func (s *Session) statement(ctx context.Context, script string, span syntax.Span, out Output) error {
-	script, err := s.lake.withoutCatalog(ctx, script, span, s.grammar())
+	script, err := s.lake.WithoutCatalog(ctx, script, span, s.grammar())
 	if err != nil {
 		return err
 	}
 	defer s.python.begin(ctx)()
 	f := s.fragment(script, span)
-	return s.lake.tx.around(ctx, f.toks[0].Text, out, func(out Output) error {
+	return s.tx.around(ctx, f.Toks[0].Text, out, func(out Output) error {
 		if s.translator != nil {
 			return s.translator.run(ctx, f, out)
 		}
@@ -321,12 +270,12 @@ func (s *Session) SetDialect(name string) (_ syntax.Dialect, err error) {
 
 // SetTimeZone sets the zone in which a Confined session computes dates and times.
 func (s *Session) SetTimeZone(ctx context.Context, name string) error {
-	if err := s.setAll(ctx, "SET TimeZone = "+literal(name)); err != nil {
+	if err := s.db.SetAll(ctx, "SET TimeZone = "+sqltext.Literal(name)); err != nil {
 		return err
 	}
-	s.zone, s.wide = "", name != "UTC"
+	s.db.Zone, s.wide = "", name != "UTC"
 	if s.wide {
-		s.zone = name
+		s.db.Zone = name
 	}
 	return nil
 }
@@ -334,7 +283,7 @@ func (s *Session) SetTimeZone(ctx context.Context, name string) error {
 // grammar returns how the session's statements are written.
 func (s *Session) grammar() syntax.Dialect {
 	switch {
-	case s.spark != nil:
+	case s.remote != nil:
 		return syntax.Spark
 	case s.translator != nil:
 		return s.translator.grammar
@@ -342,17 +291,15 @@ func (s *Session) grammar() syntax.Dialect {
 	return syntax.DuckDB
 }
 
-var errTwoFiles = errors.New("a Parquet file has the rows of one query: run the others by themselves")
-
 // sendParquet writes the rows of a query as a Parquet file.
-func (s *Session) sendParquet(ctx context.Context, q query, out Output) error {
+func (s *Session) sendParquet(ctx context.Context, q duck.Query, out Output) error {
 	if s.sent {
-		return errTwoFiles
+		return result.ErrTwoFiles
 	}
 	s.sent = true
-	name := filepath.Join(s.temp, "answer.parquet")
+	name := filepath.Join(s.db.Temp, "answer.parquet")
 	defer os.Remove(name)
-	n, err := s.copy(ctx, q, name)
+	n, err := s.db.Copy(ctx, q, name)
 	if err != nil {
 		return err
 	}
@@ -367,167 +314,71 @@ func (s *Session) sendParquet(ctx context.Context, q query, out Output) error {
 	return out.Done(fmt.Sprintf("%d rows", n), n)
 }
 
-// stream runs a query and gives its rows to out.
-func (s *Session) stream(ctx context.Context, q query, out Output) error {
-	rows, err := s.conn.QueryContext(ctx, q.text, q.args...)
-	if err != nil {
-		return s.explain(err)
-	}
-	defer rows.Close()
-	types, err := rows.ColumnTypes()
-	if err != nil {
-		return err
-	}
-	cols := make([]Column, len(types))
-	values, to := make([]any, len(types)), make([]any, len(types))
-	for i, t := range types {
-		cols[i] = Column{t.Name(), t.DatabaseTypeName()}
-		to[i] = &values[i]
-	}
-	if err := out.Columns(cols); err != nil {
-		return err
-	}
-	for rows.Next() {
-		if err := rows.Scan(to...); err != nil {
-			return err
-		}
-		if err := out.Row(values); err != nil {
-			return err
-		}
-	}
-	if err := rows.Err(); err != nil {
-		return s.explain(err)
-	}
-	return out.End()
-}
-
-// examined looks at a query that DuckDB has read and not run.
-func (s *Session) examined(ctx context.Context, text string, look func(*duckdb.Stmt) error) error {
-	return s.conn.Raw(func(c any) error {
-		prepared, err := c.(*duckdb.Conn).PrepareContext(ctx, text)
-		if err != nil {
-			return s.explain(err)
-		}
-		defer prepared.Close()
-		return look(prepared.(*duckdb.Stmt))
-	})
-}
-
-// A shape is an Output that takes columns alone.
-type shape struct{ cols []Column }
-
-func (s *shape) Columns(cols []Column) error { s.cols = cols; return nil }
-func (s *shape) Row([]any) error             { return nil }
-func (s *shape) End() error                  { return nil }
-func (s *shape) Done(string, int64) error    { return nil }
-
 // Declare runs statements of DuckDB's for the session alone, and looks for no table of the
 // lake in them.
 func (s *Session) Declare(ctx context.Context, text string) error {
-	return s.exec(ctx, query{text: text})
+	return s.db.Exec(ctx, duck.Query{Text: text})
 }
 
-// exec runs a text that has no result of interest.
-func (s *Session) exec(ctx context.Context, q query) error {
-	_, err := s.conn.ExecContext(ctx, q.text, q.args...)
-	return s.explain(err)
+// fragment returns a span of a script, with the session's database and parameters.
+func (s *Session) fragment(script string, span syntax.Span) *stmt.Fragment {
+	return (&stmt.Fragment{Src: script, Script: script, Within: s.within, Args: s.args}).Part(span)
 }
 
-// A query is a text for DuckDB with the values of its parameters.
-type query struct {
-	text string
-	args []any
-}
-
-// prepare makes a query of a fragment: versions of tables,
-// backticks and parameters become what DuckDB knows, and every table of the lake that it
-// names a view.
-func (s *Session) prepare(ctx context.Context, f *fragment) (q query, err error) {
-	if f, err = s.declared.named(f); err != nil {
-		return q, err
+// SetTimeout ends statements from now on that take longer; 0: none but those that
+// Options.Timeout ends.
+func (s *Session) SetTimeout(d time.Duration) {
+	if s.timeout = s.opts.Timeout; d > 0 && (s.timeout == 0 || d < s.timeout) {
+		s.timeout = d
 	}
-	text, asked, err := f.translate(func(name syntax.Name) (*ref, error) { return s.routines.called(ctx, f, name) })
+}
+
+// renewed begins a statement with the rights of now. What was shown before under others is forgotten.
+func (s *Session) renewed(ctx context.Context) error {
+	s.scope.begin()
+	s.routines.begin()
+	if err := s.external.Begin(); err != nil {
+		return err
+	}
+	before := s.lake.Rights()
+	s.lake.ForgetRights()
+	if before == nil {
+		return nil
+	}
+	if err := s.lake.LoadRights(ctx); err != nil {
+		return err
+	}
+	if s.lake.Rights().Version() == before.Version() {
+		return nil
+	}
+	for view := range s.views {
+		if err := s.db.Exec(ctx, duck.Query{Text: "DROP VIEW IF EXISTS " + view}); err != nil {
+			return err
+		}
+	}
+	clear(s.views)
+	if !s.opts.Confined {
+		return nil
+	}
+	now, _, err := s.lake.Paths(ctx)
 	if err != nil {
-		return q, err
+		return err
 	}
-	for _, name := range paramNames(f.toks) {
-		v, ok := s.args[name]
-		if !ok {
-			return q, noValue(name)
-		}
-		if v, err = bound(v); err != nil {
-			return q, err
-		}
-		q.args = append(q.args, sql.Named("p_"+name, v))
-	}
-	for i, t := range asked {
-		if asked[i], err = s.apart(ctx, t); err != nil {
-			return q, err
-		}
-		text = strings.ReplaceAll(text, t.view(), asked[i].view())
-	}
-	q.text = text
-	var named []ref
-	if !f.noTables {
-		if named, err = s.tables(ctx, text, f); err != nil {
-			return q, err
+	for _, folder := range s.db.Folders {
+		if _, err := os.Stat(folder); err == nil && !slices.Contains(now, folder) {
+			return errors.New("the rights in this lake have changed since the connection began: connect again")
 		}
 	}
-	s.named = named
-	for _, t := range asked {
-		if err := s.show(ctx, t); err != nil {
-			return q, err
-		}
-		named = slices.DeleteFunc(named, func(o ref) bool { return o.view() == t.view() })
-	}
-	var shown []ref
-	show := func(t ref) {
-		if _, ok := s.views[t.view()]; ok && !slices.ContainsFunc(shown, func(o ref) bool { return o.view() == t.view() }) {
-			t.within = nil // a temporary view keeps these, and may read the table more than once
-			shown = append(shown, t)
-		}
-	}
-	for _, t := range asked {
-		if t.perStatement() {
-			show(t)
-		}
-	}
-	slices.SortFunc(named, func(a, b ref) int { return b.from - a.from })
-	for _, t := range named { // the last first, so that places before it stay
-		if informs(t) {
-			if err := s.inform(ctx, t.path[1]); err != nil {
-				return q, err
-			}
-			t.path[0] = information
-		} else if part, err := s.narrowed(ctx, &t, f); err != nil {
-			return q, err
-		} else if part != "" {
-			q.text = q.text[:t.from] + part + q.text[t.to:]
-			continue
-		} else if t, err = s.found(ctx, t, f.within); err != nil {
-			return q, err
-		}
-		show(t)
-		if _, ok := s.views[t.view()]; ok && t.twin > 0 && t.to == t.from {
-			return q, fmt.Errorf("the name of another table differs from %s in the case of letters alone: write (SELECT * FROM %s) here", t, t)
-		}
-		if _, ok := s.views[t.view()]; (ok || t.path[0] == information) && t.to > t.from {
-			q.text = q.text[:t.from] + t.view() + q.text[t.to:]
-		}
-	}
-	through := map[string]bool{} // tables that were shown for a temporary view, which reads all their rows
-	for _, word := range f.toks {
-		for _, t := range s.kept[strings.ToLower(word.Text)] {
-			if through[t.view()] {
-				continue
-			}
-			through[t.view()] = true
-			if err := s.show(ctx, t); err != nil {
-				return q, err
-			}
-			show(t)
-		}
-	}
-	s.shown = shown
-	return q, nil
+	return s.db.Scanner.Reset()
+}
+
+// Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
+// differ to out. A negative version is the newest.
+func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (v Verification, err error) {
+	err = s.noted(ctx, "weir verify "+name, out, func(ctx context.Context, out Output) (err error) {
+		defer s.python.begin(ctx)()
+		v, err = s.checker.Verify(ctx, name, version, out)
+		return err
+	})
+	return v, err
 }

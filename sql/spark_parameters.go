@@ -8,11 +8,15 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // withConstants replaces the parameters of a statement by their values. It also computes the expressions that choose
 // versions and partitions, because those must be known before the statement is planned.
-func (t *translator) withConstants(ctx context.Context, f *fragment, statement syntax.Statement) (_ syntax.Statement, err error) {
+func (t *translator) withConstants(
+	ctx context.Context, f *stmt.Fragment, statement syntax.Statement,
+) (_ syntax.Statement, err error) {
 	compute := func(x *syntax.Expr) {
 		if _, known := (*x).(*syntax.Literal); !known && *x != nil && err == nil {
 			*x, err = t.literal(ctx, f, *x)
@@ -21,7 +25,7 @@ func (t *translator) withConstants(ctx context.Context, f *fragment, statement s
 	statement = syntax.Rewrite(statement, func(n syntax.Node) syntax.Node {
 		switch n := n.(type) {
 		case *syntax.Param:
-			value, failure := f.parameter(n)
+			value, failure := parameterValue(f, n)
 			if err = cmp.Or(err, failure); err == nil {
 				return value
 			}
@@ -34,7 +38,7 @@ func (t *translator) withConstants(ctx context.Context, f *fragment, statement s
 				compute(&p.Value)
 			}
 		case *syntax.TableFunc:
-			for i := 0; isFeedFunction(n.Call.Name.String()) && i < len(n.Call.Args); i++ {
+			for i := 0; stmt.IsFeedFunction(n.Call.Name.String()) && i < len(n.Call.Args); i++ {
 				compute(&n.Call.Args[i])
 			}
 		}
@@ -44,8 +48,8 @@ func (t *translator) withConstants(ctx context.Context, f *fragment, statement s
 }
 
 // literal computes an expression, and returns its value as a string or as NULL.
-func (t *translator) literal(ctx context.Context, f *fragment, x syntax.Expr) (syntax.Expr, error) {
-	row, err := t.evaluate(ctx, f, selectValues(castNode(x, "string")))
+func (t *translator) literal(ctx context.Context, f *stmt.Fragment, x syntax.Expr) (syntax.Expr, error) {
+	row, err := t.evaluate(ctx, f, selectValues(sqltext.CastNode(x, "string")))
 	if err != nil {
 		return x, err
 	}
@@ -54,11 +58,11 @@ func (t *translator) literal(ctx context.Context, f *fragment, x syntax.Expr) (s
 	return value, nil
 }
 
-// parameter returns the value of a parameter as a constant of its type.
-func (f *fragment) parameter(p *syntax.Param) (syntax.Expr, error) {
-	value, ok := f.args[p.Name]
+// parameterValue returns the value of a parameter as a constant of its type.
+func parameterValue(f *stmt.Fragment, p *syntax.Param) (syntax.Expr, error) {
+	value, ok := f.Args[p.Name]
 	if !ok {
-		return nil, f.located(&syntax.Error{Code: expr.MissingParameter, Pos: p.From, Message: noValue(p.Name).Error()})
+		return nil, f.Located(&syntax.Error{Code: expr.MissingParameter, Pos: p.From, Message: stmt.NoValue(p.Name).Error()})
 	}
 	var x syntax.Expr = &syntax.Literal{Span: p.Span, Kind: syntax.String, Value: fmt.Sprint(value)}
 	as := &syntax.Type{}
@@ -82,11 +86,11 @@ func (f *fragment) parameter(p *syntax.Param) (syntax.Expr, error) {
 	case []byte:
 		x, as.Name = bytesNode(v), "binary"
 	case time.Time:
-		x, as.Name = stringNode(v.UTC().Format("2006-01-02 15:04:05.999999")), "timestamp"
+		x, as.Name = sqltext.StringNode(v.UTC().Format("2006-01-02 15:04:05.999999")), "timestamp"
 	case List:
 		return listParameter(p, v)
 	default:
-		return nil, f.errorAt(p.Span, "the parameter :%s is a %T, which this dialect does not take: pass a string, and cast it", p.Name, v)
+		return nil, f.ErrorAt(p.Span, "the parameter :%s is a %T, which this dialect does not take: pass a string, and cast it", p.Name, v)
 	}
 	return &syntax.Cast{Span: p.Span, X: x, Type: as}, nil
 }
@@ -97,7 +101,7 @@ func listParameter(p *syntax.Param, l List) (syntax.Expr, error) {
 	for _, text := range l.Values {
 		element := &syntax.Literal{}
 		if text != nil {
-			element = stringNode(*text)
+			element = sqltext.StringNode(*text)
 		}
 		array.Args = append(array.Args, &syntax.Cast{Span: p.Span, X: element, Type: of})
 	}

@@ -18,6 +18,8 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/internal/coldef"
+	"github.com/weirstream/weir/sql/internal/result"
 )
 
 // A sparkStep is a line that testdata/statements/record.py wrote: the start of a history, or a statement with its
@@ -100,7 +102,7 @@ func recordedCell(v *column.Vector, i int) string {
 
 // recordedRows is an Output that writes rows as record.py does.
 type recordedRows struct {
-	shape
+	result.Shape
 	fields []deltalake.Field
 	rows   []string
 }
@@ -121,7 +123,8 @@ func (r *recordedRows) Row(values []any) error {
 // stateOfTable returns what record.py would record of a table in the default database.
 func stateOfTable(t *testing.T, s *Session, name string) sparkStep {
 	t.Helper()
-	table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.root, name)), deltalake.TableOptions{})
+	table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.Root, name)),
+		deltalake.TableOptions{})
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return sparkStep{}
 	} else if err != nil {
@@ -133,14 +136,14 @@ func stateOfTable(t *testing.T, s *Session, name string) sparkStep {
 	}
 	var columns []string
 	for _, f := range out.fields {
-		text := f.Name + " " + strings.ReplaceAll(typeText(f), " ", "")
+		text := f.Name + " " + strings.ReplaceAll(coldef.TypeText(f), " ", "")
 		if !f.Nullable {
 			text += " NOT NULL"
 		}
-		if comment := said(f, "comment"); comment != "" {
+		if comment := coldef.Metadata(f, "comment"); comment != "" {
 			text += " COMMENT " + comment
 		}
-		if hasDefault(f) {
+		if coldef.HasDefault(f) {
 			text += " DEFAULT"
 		}
 		columns = append(columns, text)
@@ -185,7 +188,7 @@ func replayStatements(t *testing.T, steps []sparkStep) (n statementTally) {
 		if step.Error == "" {
 			want = step
 		}
-		err := s.Run(t.Context(), step.SQL, &shape{})
+		err := s.Run(t.Context(), step.SQL, &result.Shape{})
 		got := stateOfTable(t, s, table).state()
 		switch {
 		case err != nil && step.Error == "" && got == before.state():

@@ -4,13 +4,16 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
-	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/internal/coldef"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // variables are those of DECLARE VARIABLE. Each is a constant, cast to the variable's type.
@@ -20,7 +23,7 @@ type variables struct {
 }
 
 func variableKey(name syntax.Name) string {
-	return strings.TrimPrefix(strings.TrimPrefix(nameKey(name), "system."), "session.")
+	return strings.TrimPrefix(strings.TrimPrefix(sqltext.NameKey(name), "system."), "session.")
 }
 
 // find returns the value of the variable that a name means, or of a field of it, or else nil.
@@ -36,10 +39,10 @@ func (v *variables) find(name syntax.Name) syntax.Expr {
 	return nil
 }
 
-func (v *variables) declare(ctx context.Context, f *fragment, n *syntax.DeclareVariable, out Output) error {
+func (v *variables) declare(ctx context.Context, f *stmt.Fragment, n *syntax.DeclareVariable, out Output) error {
 	key, value := variableKey(n.Name), n.Default
 	if v.values[key] != nil && !n.Replace {
-		return f.errorAt(n.Name[0].Span, "the variable %s exists: DECLARE OR REPLACE replaces it", n.Name)
+		return f.ErrorAt(n.Name[0].Span, "the variable %s exists: DECLARE OR REPLACE replaces it", n.Name)
 	}
 	if value == nil {
 		value = &syntax.Literal{}
@@ -56,14 +59,14 @@ func (v *variables) declare(ctx context.Context, f *fragment, n *syntax.DeclareV
 }
 
 // set computes all new values before it assigns any.
-func (v *variables) set(ctx context.Context, f *fragment, n *syntax.SetVariables, out Output) (err error) {
+func (v *variables) set(ctx context.Context, f *stmt.Fragment, n *syntax.SetVariables, out Output) (err error) {
 	var row []*syntax.Cast
 	if n.Query != nil {
 		if row, err = v.t.evaluate(ctx, f, n.Query); err != nil {
 			return err
 		}
 		if len(row) != len(n.Set) {
-			return f.errorAt(n.Query.Span, "the query has %d columns for %d variables", len(row), len(n.Set))
+			return f.ErrorAt(n.Query.Span, "the query has %d columns for %d variables", len(row), len(n.Set))
 		}
 	}
 	values := make([]syntax.Expr, len(n.Set))
@@ -71,10 +74,10 @@ func (v *variables) set(ctx context.Context, f *fragment, n *syntax.SetVariables
 		initial, value := v.initial[variableKey(a.Column)], a.Value
 		switch {
 		case initial == nil:
-			return f.errorAt(a.Span, "there is no variable %s: DECLARE VARIABLE creates it", a.Column)
+			return f.ErrorAt(a.Span, "there is no variable %s: DECLARE VARIABLE creates it", a.Column)
 		case row != nil:
 			value = row[i]
-		case isDefault(value):
+		case sqltext.IsDefault(value):
 			value = initial
 		}
 		values[i] = &syntax.Cast{Span: a.Span, X: value, Type: initial.Type}
@@ -88,10 +91,10 @@ func (v *variables) set(ctx context.Context, f *fragment, n *syntax.SetVariables
 	return out.Done("done", 0)
 }
 
-func (v *variables) drop(f *fragment, n *syntax.Drop, out Output) error {
+func (v *variables) drop(f *stmt.Fragment, n *syntax.Drop, out Output) error {
 	key := variableKey(n.Name)
 	if v.values[key] == nil && !n.IfExists {
-		return f.errorAt(n.Name[0].Span, "there is no variable %s: IF EXISTS ignores that", n.Name)
+		return f.ErrorAt(n.Name[0].Span, "there is no variable %s: IF EXISTS ignores that", n.Name)
 	}
 	delete(v.values, key)
 	delete(v.initial, key)
@@ -107,26 +110,27 @@ func selectValues(values ...syntax.Expr) *syntax.Query {
 }
 
 // evaluate returns the one row of a query as constants. Without a row they are null.
-func (t *translator) evaluate(ctx context.Context, f *fragment, q *syntax.Query) (row []*syntax.Cast, err error) {
-	rows, err := t.query(ctx, f, nil, q)
+func (t *translator) evaluate(ctx context.Context, f *stmt.Fragment, q *syntax.Query) (row []*syntax.Cast, err error) {
+	rows, err := t.selection(ctx, f, q, t.options(ctx, f))
 	if err == nil {
-		err = storable(rows.columns)
+		err = coldef.Storable(rows.Columns)
 	}
 	if err != nil {
 		return nil, err
 	}
-	result := &oneRow{}
-	if err := t.s.answer(ctx, query{text: "SELECT *, count(*) OVER () > 1 FROM (FROM (" + rows.text + ") LIMIT 2)"}, result); err != nil {
+	answer := &result.OneRow{}
+	if err := t.s.answer(ctx, duck.Query{Text: "SELECT *, count(*) OVER () > 1 FROM (FROM (" + rows.Text + ") LIMIT 2)"},
+		answer); err != nil {
 		return nil, err
 	}
-	if result.row == nil {
-		result.row = make([]any, len(rows.columns))
-	} else if result.row[len(rows.columns)] == true {
-		return nil, f.errorAt(q.Span, "the query has more than one row: aggregate them, or add LIMIT 1")
+	if answer.Values == nil {
+		answer.Values = make([]any, len(rows.Columns))
+	} else if answer.Values[len(rows.Columns)] == true {
+		return nil, f.ErrorAt(q.Span, "the query has more than one row: aggregate them, or add LIMIT 1")
 	}
-	for i, c := range rows.columns {
+	for i, c := range rows.Columns {
 		v := column.NewVector(c.Type)
-		if err := callback.Append(v, result.row[i]); err != nil {
+		if err := callback.Append(v, answer.Values[i]); err != nil {
 			return nil, err
 		}
 		row = append(row, constantAt(v, 0))
@@ -137,21 +141,21 @@ func (t *translator) evaluate(ctx context.Context, f *fragment, q *syntax.Query)
 // constantAt returns a value as an expression in Spark's dialect.
 func constantAt(v *column.Vector, i int) *syntax.Cast {
 	call := &syntax.Call{}
-	typed := &syntax.Cast{X: call, Type: typeNode(v.Type)}
+	typed := &syntax.Cast{X: call, Type: sqltext.TypeNode(v.Type)}
 	switch t := v.Type; {
 	case v.Null(i):
 		typed.X = &syntax.Literal{}
 	case t.Kind == column.KindBinary:
 		typed.X = bytesNode(v.Bytes(i))
 	case t.Primitive():
-		typed.X = stringNode(column.ScalarAt(v, i).Text())
+		typed.X = sqltext.StringNode(column.ScalarAt(v, i).Text())
 	case t.IsVariant():
 		whole, _, _ := v.VariantAt(i) // a damaged one is no JSON either
-		call.Name, call.Args = syntax.NewName("parse_json"), []syntax.Expr{stringNode(whole.String())}
+		call.Name, call.Args = syntax.NewName("parse_json"), []syntax.Expr{sqltext.StringNode(whole.String())}
 	case t.Kind == column.KindStruct:
 		call.Name = syntax.NewName("named_struct")
 		for k, f := range t.Fields {
-			call.Args = append(call.Args, stringNode(f.Name), constantAt(v.Children[k], i))
+			call.Args = append(call.Args, sqltext.StringNode(f.Name), constantAt(v.Children[k], i))
 		}
 	default:
 		call.Name = syntax.NewName(typed.Type.Name)
@@ -162,25 +166,6 @@ func constantAt(v *column.Vector, i int) *syntax.Cast {
 		}
 	}
 	return typed
-}
-
-// typeNode returns a type that a table can store, as Spark's dialect writes it.
-func typeNode(t *deltalake.Type) *syntax.Type {
-	switch {
-	case t.Kind == column.KindDecimal:
-		return &syntax.Type{Name: "decimal", Args: []string{strconv.Itoa(t.Precision), strconv.Itoa(t.Scale)}}
-	case t.Primitive() || t.IsVariant():
-		return &syntax.Type{Name: sqlType(t)}
-	case t.Kind == column.KindList:
-		return &syntax.Type{Name: "array", Elem: typeNode(t.Elem)}
-	case t.Kind == column.KindMap:
-		return &syntax.Type{Name: "map", Key: typeNode(t.Key), Elem: typeNode(t.Elem)}
-	}
-	n := &syntax.Type{Name: "struct"}
-	for _, f := range t.Fields {
-		n.Fields = append(n.Fields, &syntax.ColumnDef{Name: syntax.NewName(f.Name)[0], Type: typeNode(f.Type)})
-	}
-	return n
 }
 
 func bytesNode(b []byte) syntax.Expr {

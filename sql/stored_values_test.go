@@ -15,6 +15,9 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A value of VALUES is stored as it would be alone, whatever the other rows hold.
@@ -68,7 +71,7 @@ func TestCopyIntoChangesNoValueSilently(t *testing.T) {
 		{"csv", "double", "'-Infinity'", "loaded", "-inf"},
 		{"csv format_options ('inferSchema' = 'true')", "string", "'0042'", "loaded", "0042"},
 	} {
-		file := literal(filepath.Join(dir, fmt.Sprint(i)))
+		file := sqltext.Literal(filepath.Join(dir, fmt.Sprint(i)))
 		options := fmt.Sprint("format csv, header ", strings.Contains(c.format, "header"))
 		if c.format == "parquet" {
 			options = "format parquet"
@@ -154,7 +157,7 @@ func TestWrongGeneratedValuesAreFoundAndRepaired(t *testing.T) {
 		}
 		s := begin(t, o)
 		problems := func() string {
-			table, err := s.existing(t.Context(), []string{"t"})
+			table, err := s.lake.Existing(t.Context(), []string{"t"})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -235,10 +238,11 @@ func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		info.Modified = time.Unix(1, 0)
-		paths, err := s.external.paths(ctx, &fileList{store, "s3://b", []deltalake.ObjectInfo{info}, nil}, false)
+		paths, err := s.external.Paths(ctx,
+			&external.FileList{Store: store, Root: "s3://b", Files: []deltalake.ObjectInfo{info}, Skipped: nil}, false)
 		got := &record{}
 		if err == nil {
-			err = s.answer(ctx, query{text: "FROM read_csv(" + literals(paths) + ", header = false)"}, got)
+			err = s.answer(ctx, duck.Query{Text: "FROM read_csv(" + sqltext.Literals(paths) + ", header = false)"}, got)
 		}
 		if !slices.Equal(got.lines, []string{text}) {
 			t.Errorf("read %q, want %q: %v", got.lines, text, err)

@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // SyntaxErrors gives statements to DuckDB's parser, as a session would. It returns the parser's message for each, or ""
@@ -17,7 +19,7 @@ func SyntaxErrors(ctx context.Context, statements []string) (messages []string, 
 	defer func() { err = errors.Join(err, db.Close()) }()
 	messages = make([]string, len(statements))
 	for i, statement := range statements {
-		text, _, err := newFragment(statement, "").translate(nil)
+		text, _, err := stmt.New(statement, "").Translate(nil)
 		if err != nil { // it needs the value of a parameter, so only a session can tell
 			continue
 		}

@@ -4,28 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
 )
-
-// A TransactionError refuses a statement that a transaction cannot stage.
-type TransactionError struct{ verb string }
-
-func (e *TransactionError) Error() string {
-	return "this " + e.verb + " statement cannot be rolled back, so it does not run in a transaction: run it after COMMIT, or use autocommit"
-}
 
 // Errors of transactions.
 var (
-	ErrReadOnly    = errors.New("the transaction or connection is read-only: BEGIN READ WRITE or SET default_transaction_read_only = off allows writes")
+	ErrReadOnly    = lake.ErrReadOnly
 	ErrNoSavepoint = errors.New("there is no such savepoint")
 	// ErrSerialization means that COMMIT has changed no table.
 	ErrSerialization = errors.New("the transaction conflicts with another writer and was rolled back: run it again")
@@ -43,145 +36,34 @@ type Transaction struct {
 	Modes // ReadOnly also holds outside of a transaction
 
 	s          *Session
-	open       bool
-	tables     []*stagedTable // in the order of their first use
+	staging    *lake.Staging
 	savepoints []savepoint
 	temporary  temporaryUndo
 }
 
-// A stagedTable is a table that a transaction writes, or whose version it holds on to.
-type stagedTable struct {
-	*deltalake.Stage
-	at      string   // its canonical location
-	dropped []string // its path, if it is to be dropped at COMMIT
-	folder  string   // the outermost local folder that exists only for its files
-}
-
-func (t *stagedTable) changed() bool { return t.Len() > 0 || t.dropped != nil }
-
 // A savepoint is how far a transaction had come.
 type savepoint struct {
 	name      string
-	commits   map[*stagedTable]int
-	dropped   map[*stagedTable][]string
+	staged    lake.Mark
 	temporary int
 }
 
 // Transaction returns the session's transaction, which may not have begun.
-func (s *Session) Transaction() *Transaction { return s.lake.tx }
+func (s *Session) Transaction() *Transaction { return s.tx }
 
 // Open reports whether the transaction has begun and not ended.
-func (tx *Transaction) Open() bool { return tx != nil && tx.open }
+func (tx *Transaction) Open() bool { return tx != nil && tx.staging.Open() }
 
 // Begin opens the transaction, unless it is open.
-func (tx *Transaction) Begin() { tx.open = true }
-
-func (tx *Transaction) repeatable() bool {
-	return tx.Isolation == "repeatable read" || tx.Isolation == "serializable"
-}
-
-func (tx *Transaction) changed() bool { return slices.ContainsFunc(tx.tables, (*stagedTable).changed) }
-
-// staged returns what the transaction has of the table at a canonical location, or nil. A new table may have no
-// folder yet that tells the letter case of its name.
-func (tx *Transaction) staged(at string) *stagedTable {
-	if !tx.Open() {
-		return nil
-	}
-	for _, t := range tx.tables {
-		if t.at == at || t.IsNew() && strings.EqualFold(t.at, at) {
-			return t
-		}
-	}
-	return nil
-}
-
-// stage returns the table through which a statement uses a version.
-func (tx *Transaction) stage(at string, snap *deltalake.Snapshot) *deltalake.Table {
-	t := &stagedTable{Stage: snap.Stage(), at: at}
-	if tx.Isolation == "serializable" {
-		t.ReadAll()
-	}
-	tx.tables = append(tx.tables, t)
-	return t.Table()
-}
-
-// stageNew returns the store in which a statement creates a table.
-func (tx *Transaction) stageNew(at string, store deltalake.Store) deltalake.Store {
-	t := &stagedTable{Stage: deltalake.StageNew(store), at: at}
-	if local, ok := store.(*deltalake.FolderStore); ok {
-		for dir := local.Root(); dir != tx.s.lake.root && below(dir, tx.s.lake.root) && !exists(dir); dir = filepath.Dir(dir) {
-			t.folder = dir
-		}
-	}
-	tx.tables = append(tx.tables, t)
-	return t.Store()
-}
-
-// discard deletes what was written for the table and is not committed.
-func (t *stagedTable) discard(ctx context.Context) error {
-	err := t.Discard(ctx)
-	if t.folder == "" {
-		return err
-	}
-	var dirs []string
-	_ = filepath.WalkDir(t.folder, func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() {
-			dirs = append(dirs, path)
-		}
-		return nil
-	})
-	for _, dir := range slices.Backward(dirs) {
-		_ = os.Remove(dir) // only those that are empty
-	}
-	return err
-}
-
-// releaseUnchanged lets the next statement see the newest versions of the tables that were only read.
-func (tx *Transaction) releaseUnchanged(ctx context.Context) (err error) {
-	tx.tables = slices.DeleteFunc(tx.tables, func(t *stagedTable) bool {
-		if t.changed() || tx.repeatable() && !t.IsNew() {
-			return false
-		}
-		err = errors.Join(err, t.discard(ctx))
-		return true
-	})
-	return err
-}
-
-// name returns what a table is called in the lake, or else its location without options.
-func (tx *Transaction) name(t *stagedTable) string {
-	at, _, _ := strings.Cut(t.at, "?")
-	root, _, _ := strings.Cut(catalog.Canonical(tx.s.lake.root), "?")
-	if path, ok := strings.CutPrefix(at, root+"/"); ok {
-		return strings.ReplaceAll(path, "/", ".")
-	}
-	return at
-}
-
-// listed returns the names of the lake's tables as the transaction sees them.
-func (tx *Transaction) listed(names []string) []string {
-	if !tx.Open() {
-		return names
-	}
-	for _, t := range tx.tables {
-		switch name := tx.name(t); {
-		case t.dropped != nil:
-			names = slices.DeleteFunc(names, func(n string) bool { return n == name })
-		case t.IsNew() && t.Len() > 0 && !strings.Contains(name, "/"):
-			names = append(names, name)
-		}
-	}
-	return names
-}
+func (tx *Transaction) Begin() { tx.staging.Begin(func() string { return tx.Isolation }) }
 
 // Commit ends the transaction, and publishes one version of each table that it changed. All tables are checked for
 // conflicts first. If one fails nevertheless after another was committed, the error names both.
 func (tx *Transaction) Commit(ctx context.Context) (summary string, err error) {
 	var done []string
-	if tx.changed() {
-		err = tx.s.noted(ctx, "COMMIT", &shape{}, func(ctx context.Context, _ Output) (err error) {
-			done, err = tx.publish(ctx)
+	if tx.staging.Changed() {
+		err = tx.s.noted(ctx, "COMMIT", &result.Shape{}, func(ctx context.Context, _ Output) (err error) {
+			done, err = tx.staging.Publish(ctx)
 			return err
 		})
 	}
@@ -196,41 +78,6 @@ func (tx *Transaction) Commit(ctx context.Context) (summary string, err error) {
 	return "", errors.Join(err, tx.Rollback(ctx))
 }
 
-func (tx *Transaction) publish(ctx context.Context) (done []string, err error) {
-	for _, t := range tx.tables {
-		if err := t.Check(ctx); err != nil {
-			return nil, fmt.Errorf("table %s: %w", tx.name(t), err)
-		}
-	}
-	ctx = context.WithoutCancel(ctx) // a cancellation must not come between two tables
-	for _, t := range tx.tables {
-		if t.Len() == 0 || t.dropped != nil {
-			continue
-		}
-		r, err := t.Commit(ctx)
-		if err != nil {
-			return done, fmt.Errorf("table %s: %w", tx.name(t), err)
-		}
-		t.folder = ""
-		done = append(done, fmt.Sprintf("%s is at version %d", tx.name(t), r.Version))
-	}
-	for _, t := range tx.tables {
-		if t.dropped == nil || t.IsNew() {
-			continue
-		}
-		c, err := tx.s.lake.catalog(ctx)
-		if err == nil {
-			database, name := inCatalog(t.dropped)
-			err = c.Drop(ctx, database, name, true)
-		}
-		if err != nil {
-			return done, err
-		}
-		done = append(done, tx.name(t)+" is dropped")
-	}
-	return done, nil
-}
-
 // Rollback ends the transaction and discards what it has staged.
 func (tx *Transaction) Rollback(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
@@ -239,17 +86,13 @@ func (tx *Transaction) Rollback(ctx context.Context) error {
 
 func (tx *Transaction) end(ctx context.Context) error {
 	err := tx.temporary.forget(context.WithoutCancel(ctx), tx.s)
-	for _, t := range slices.Backward(tx.tables) {
-		err = errors.Join(err, t.discard(ctx))
-	}
-	*tx = Transaction{s: tx.s}
-	tx.s.lake.begin()
-	return err
+	*tx = Transaction{s: tx.s, staging: tx.staging}
+	return errors.Join(err, tx.staging.End(ctx))
 }
 
 // abandon rolls back the transaction of a session that ends, and reports writes that are lost.
 func (tx *Transaction) abandon() (err error) {
-	if tx.changed() {
+	if tx.staging.Changed() {
 		err = errors.New("the transaction did not reach COMMIT, so its changes were discarded")
 	}
 	return errors.Join(err, tx.end(context.Background()))
@@ -257,11 +100,7 @@ func (tx *Transaction) abandon() (err error) {
 
 // Savepoint marks a point that RollbackTo can return to.
 func (tx *Transaction) Savepoint(name string) {
-	p := savepoint{name, map[*stagedTable]int{}, map[*stagedTable][]string{}, len(tx.temporary)}
-	for _, t := range tx.tables {
-		p.commits[t], p.dropped[t] = t.Len(), t.dropped
-	}
-	tx.savepoints = append(tx.savepoints, p)
+	tx.savepoints = append(tx.savepoints, savepoint{name, tx.staging.Mark(), len(tx.temporary)})
 }
 
 func (tx *Transaction) savepoint(name string) (int, error) {
@@ -290,40 +129,23 @@ func (tx *Transaction) RollbackTo(ctx context.Context, name string) error {
 	}
 	p := tx.savepoints[i]
 	tx.savepoints = tx.savepoints[:i+1]
-	for _, t := range tx.tables {
-		t.dropped = p.dropped[t]
-		if err := t.Truncate(ctx, p.commits[t]); err != nil {
-			return err
-		}
+	if err := tx.staging.RollbackTo(ctx, p.staged); err != nil {
+		return err
 	}
-	return errors.Join(tx.temporary.undo(ctx, tx.s, p.temporary), tx.releaseUnchanged(ctx))
+	return errors.Join(tx.temporary.undo(ctx, tx.s, p.temporary), tx.staging.ReleaseUnchanged(ctx))
 }
-
-// stagedVerbs begin the statements whose commits can be staged. Any other is refused when it asks for the right to
-// write, and so is every change to the catalog.
-var stagedVerbs = []string{"INSERT", "UPDATE", "DELETE", "MERGE", "TRUNCATE", "CREATE", "REPLACE", "ALTER", "COMMENT", "COPY", "DROP", "WITH", "FROM"}
 
 // around runs a statement that begins with a verb under the rules of the transaction.
 func (tx *Transaction) around(ctx context.Context, verb string, out Output, run func(Output) error) error {
-	g := &tx.s.lake.guard
-	g.readOnly = tx.ReadOnly
-	defer func() { g.verb, g.readOnly = "", false }()
-	if !tx.open {
+	defer tx.s.lake.Restrict(verb, tx.ReadOnly)()
+	if !tx.Open() {
 		return run(out)
 	}
-	g.verb = strings.ToUpper(verb)
-	err := run(&stagedOutput{out, tx, tx.commits()})
-	if cleanup := tx.releaseUnchanged(ctx); err == nil {
+	err := run(&stagedOutput{out, tx, tx.staging.Commits()})
+	if cleanup := tx.staging.ReleaseUnchanged(ctx); err == nil {
 		return cleanup
 	}
 	return err
-}
-
-func (tx *Transaction) commits() (n int) {
-	for _, t := range tx.tables {
-		n += t.Len()
-	}
-	return n
 }
 
 // A stagedOutput says that what a statement has written is not committed yet.
@@ -334,7 +156,7 @@ type stagedOutput struct {
 }
 
 func (o *stagedOutput) Done(text string, rows int64) error {
-	if o.tx.commits() > o.before {
+	if o.tx.staging.Commits() > o.before {
 		text = "staged until COMMIT: " + text
 	}
 	return o.Output.Done(text, rows)
@@ -342,7 +164,9 @@ func (o *stagedOutput) Done(text string, rows int64) error {
 
 // intercept prepares for a statement that creates or drops something, and reports whether it has run it. A table that
 // is dropped and created again is replaced, in one version.
-func (tx *Transaction) intercept(ctx context.Context, f *fragment, statement syntax.Statement, out Output) (done bool, err error) {
+func (tx *Transaction) intercept(
+	ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output,
+) (done bool, err error) {
 	if !tx.Open() {
 		return false, nil
 	}
@@ -352,54 +176,25 @@ func (tx *Transaction) intercept(ctx context.Context, f *fragment, statement syn
 			return false, tx.temporary.save(ctx, tx.s, n.Kind, n.Name.Name)
 		}
 	case *syntax.CreateTable:
-		at, err := tx.s.lake.location(ctx, f.table(n.Table))
-		if t := tx.staged(catalog.Canonical(at)); t != nil && t.dropped != nil {
-			t.dropped, n.Replace, n.IfNotExists = nil, true, false
+		at, err := tx.s.lake.Location(ctx, f.Table(n.Table))
+		if tx.staging.Undrop(at) {
+			n.Replace, n.IfNotExists = true, false
 		}
 		return false, err
 	case *syntax.Drop:
 		if n.Kind != "TABLE" && n.Kind != "VIEW" || tx.s.declared.has(n.Name.String()) {
 			break
 		}
-		switch name, err := tx.s.temporaryName(ctx, n.Name); {
+		switch name, err := tx.s.db.TemporaryName(ctx, n.Name); {
 		case err != nil:
 			return false, err
 		case name != "":
 			return false, tx.temporary.save(ctx, tx.s, n.Kind, name)
 		case n.Kind == "TABLE":
-			return true, tx.drop(ctx, f.table(n.Name), n.IfExists, out)
+			return true, tx.staging.Drop(ctx, f.Table(n.Name), n.IfExists, out)
 		}
 	}
 	return false, nil
-}
-
-// drop hides a table until COMMIT drops it.
-func (tx *Transaction) drop(ctx context.Context, path []string, ifExists bool, out Output) error {
-	l, name := tx.s.lake, strings.Join(path, ".")
-	at, err := l.location(ctx, path)
-	if err == nil {
-		err = l.may(ctx, path, catalog.Create)
-	}
-	if err == nil {
-		_, err = tx.s.existing(ctx, path)
-	}
-	if ifExists && errors.As(err, new(*NoTableError)) {
-		return out.Done("there is no "+name, 0)
-	}
-	if err != nil {
-		return err
-	}
-	t := tx.staged(catalog.Canonical(at))
-	if t == nil || strings.Contains(name, "/") { // it has a location of its own
-		return l.guard.alone()
-	}
-	spelled, err := l.place(ctx, path)
-	if err != nil {
-		return err
-	}
-	t.dropped = spelled.path
-	t.ReadAll()
-	return out.Done("staged until COMMIT: "+name+" is dropped", 0)
 }
 
 // temporaryUndo restores the temporary tables and views that a transaction has created, replaced or dropped. A
@@ -409,26 +204,27 @@ type temporaryUndo []temporaryState
 type temporaryState struct {
 	restore string // statements
 	backup  string // the quoted name of a table's copy
-	kept    map[string][]ref
+	kept    map[string][]stmt.Ref
 }
 
 // save notes the present state of a temporary TABLE or VIEW, which may not exist.
 func (u *temporaryUndo) save(ctx context.Context, s *Session, kind, name string) error {
 	var table bool
 	var view string
-	err := s.conn.QueryRowContext(ctx, `SELECT EXISTS (FROM duckdb_tables() WHERE temporary AND lower(table_name) = lower($1)),
+	err := s.db.Conn.QueryRowContext(ctx,
+		`SELECT EXISTS (FROM duckdb_tables() WHERE temporary AND lower(table_name) = lower($1)),
 		coalesce((SELECT sql FROM duckdb_views() WHERE temporary AND lower(view_name) = lower($1)), '')`, name).Scan(&table, &view)
 	if err != nil {
 		return err
 	}
-	full := "temp.main." + ident(name)
+	full := "temp.main." + sqltext.Ident(name)
 	state := temporaryState{restore: "DROP " + kind + " IF EXISTS " + full, kept: maps.Clone(s.kept)}
 	switch {
 	case view != "":
 		state.restore = "DROP VIEW IF EXISTS " + full + "; " + view
 	case table:
-		state.backup = ident(fmt.Sprint("weir: backup ", len(*u)))
-		state.restore = "DROP TABLE IF EXISTS " + full + "; ALTER TABLE " + state.backup + " RENAME TO " + ident(name)
+		state.backup = sqltext.Ident(fmt.Sprint("weir: backup ", len(*u)))
+		state.restore = "DROP TABLE IF EXISTS " + full + "; ALTER TABLE " + state.backup + " RENAME TO " + sqltext.Ident(name)
 		if err := s.Declare(ctx, "CREATE OR REPLACE TEMP TABLE "+state.backup+" AS FROM "+full); err != nil {
 			return err
 		}

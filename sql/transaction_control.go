@@ -11,9 +11,9 @@ import (
 // control runs a script's statement that begins or ends a transaction, or that concerns a savepoint.
 func (tx *Transaction) control(ctx context.Context, c *syntax.Control, out Output) (err error) {
 	switch {
-	case c.Action == "BEGIN" && tx.open:
+	case c.Action == "BEGIN" && tx.Open():
 		return errors.New("a transaction is open already: COMMIT or ROLLBACK ends it, and SAVEPOINT nests within it")
-	case c.Action != "BEGIN" && !tx.open:
+	case c.Action != "BEGIN" && !tx.Open():
 		return fmt.Errorf("%s needs a transaction: BEGIN starts one", c.Action)
 	}
 	text := "done"

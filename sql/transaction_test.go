@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // What cannot be staged is refused in a transaction, and what can be leaves no trace after a rollback.
@@ -17,7 +19,7 @@ func TestTransaction(t *testing.T) {
 		"alter table s.t rename to s.u", "restore table s.t to version as of 0", "optimize s.t", "vacuum s.t", "create view s.w as select 1 as a",
 		"create or replace view s.v as select 2 as a", "drop view s.v", "create database d", "drop database s cascade", "grant select on database s to public",
 		"create table s.u shallow clone s.t", "reorg table s.t apply (purge)", "create function s.f() returns int return 1",
-		"create table s.u (a int) location " + literal(t.TempDir()),
+		"create table s.u (a int) location " + sqltext.Literal(t.TempDir()),
 	} {
 		if err := s.Run(t.Context(), "begin; "+text, &record{}); !errors.As(err, new(*TransactionError)) {
 			t.Errorf("%s in a transaction: %v", text, err)

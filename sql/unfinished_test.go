@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // shown returns the statements of the tests and the manual.
@@ -91,7 +92,7 @@ func TestUnfinished(t *testing.T) {
 		}
 	}
 	for _, text := range shown(t) {
-		toks := lex(text)
+		toks := sqltext.Lex(text)
 		for _, cut := range toks[:len(toks)-1] {
 			try(text[:cut.From])
 			try(text[:cut.From] + text[cut.To:])

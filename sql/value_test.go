@@ -117,7 +117,7 @@ func TestStoresCast(t *testing.T) {
 		for _, of := range types {
 			v, n := fmt.Sprintf("v%d", i), 0
 			cast := fmt.Sprintf("cast(%s as %s)", v, duck[of])
-			if s.conn.QueryRowContext(t.Context(), "select count("+cast+") from main.given").Scan(&n) != nil || n < 2 {
+			if s.db.Conn.QueryRowContext(t.Context(), "select count("+cast+") from main.given").Scan(&n) != nil || n < 2 {
 				continue // there is no such cast
 			}
 			name := fmt.Sprintf("c%d", len(names))

@@ -13,6 +13,9 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/matview"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A situation is a view as a job might have left it.
@@ -54,18 +57,21 @@ var situations = []situation{
 // commit makes a version of the view v.
 func (o *world) commit(s *Session, definition, rows string, appendOnly bool, watermark int64, inputs ...view.Input) {
 	o.t.Helper()
-	ctx, store := o.t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.root, "v"))
+	ctx, store := o.t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.Root, "v"))
 	o.must(os.RemoveAll(store.Root()))
-	r, err := s.written(ctx, query{text: rows})
+	r, err := s.db.Spool(ctx, duck.Query{Text: rows})
 	o.must(err)
 	properties := view.Info{Owner: "job", Definition: definition, AppendOnly: appendOnly}.Properties()
 	properties["delta.feature.domainMetadata"] = "supported"
-	table, err := deltalake.CreateFrom(ctx, store, deltalake.CreateOptions{Schema: r.schema, Properties: properties, Table: viewWriter}, r.all, deltalake.WriteOptions{})
+	table, err := deltalake.CreateFrom(ctx, store, deltalake.CreateOptions{Schema: r.Schema, Properties: properties,
+		Table: matview.TableOptions}, r.All, deltalake.WriteOptions{})
 	o.must(err)
-	record := view.Record{Format: view.Format, Version: 1, Watermark: &watermark, Inputs: json.RawMessage(plain(inputs))}
-	_, err = table.Commit(ctx, deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain, Configuration: plain(record)}}})
+	record := view.Record{Format: view.Format, Version: 1, Watermark: &watermark,
+		Inputs: json.RawMessage(sqltext.JSON(inputs))}
+	_, err = table.Commit(ctx, deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain,
+		Configuration: sqltext.JSON(record)}}})
 	o.must(err)
-	clear(s.lake.tables)
+	clear(s.lake.Tables)
 }
 
 func position(table string, splits ...string) view.Input {

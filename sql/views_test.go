@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/internal/ddl"
 )
 
 // Views stay in the lake for every later session, follow the tables that they read, and are told
@@ -66,7 +67,7 @@ func TestViews(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(later, "select a, b from gold.sparks order by a", "1.5|it's 2|it's")
-	if got, want := forSpark(`select "a b", 'it''s \d' from t`), "select `a b`, 'it\\'s \\\\d' from t"; got != want {
+	if got, want := ddl.ForSpark(`select "a b", 'it''s \d' from t`), "select `a b`, 'it\\'s \\\\d' from t"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

@@ -27,7 +27,7 @@ var textReaders = map[string]string{
 	"internal/yamlfile/file.go:syntaxError":      "the YAML library's errors are text, with the line in it",
 	"node/secrets.go:say":                        "it only adds advice to the operating system's sentence about a full disk",
 	"sql/tables.go:explain":                      "DuckDB's errors have only a broad type, and the name at fault is in the text",
-	"sql/write.go:withoutLine":                   "DuckDB puts the excerpt of a query into the text",
+	"sql/internal/duck/hints.go:WithoutLine":     "DuckDB puts the excerpt of a query into the text",
 
 	"connectors/internal/batchtest":  "test code",
 	"internal/objstore/objstoretest": "test code",

@@ -1,0 +1,283 @@
+package external
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/duckscan"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/localpath"
+	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/result"
+)
+
+// A hiveTable reads a Parquet or CSV table of the metastore for one statement.
+type hiveTable struct {
+	*hms.Table
+	e            *Reader
+	fields, keys []deltalake.Field // keys are the last of fields
+	stores       map[string]deltalake.Store
+}
+
+func newHiveTable(e *Reader, t *hms.Table) (*hiveTable, error) {
+	fields, err := t.Columns()
+	if err != nil {
+		return nil, err
+	}
+	return &hiveTable{t, e, fields, fields[len(fields)-len(t.Keys):], map[string]deltalake.Store{}}, nil
+}
+
+// A folder is a location that a session may read.
+type folder struct {
+	location string
+	store    deltalake.Store
+	prefix   string // within store
+}
+
+// mayReadFolder refuses a location that the session may not read. Any file can be read as text, so a CSV table that somebody
+// else has registered must not reach the user's local files.
+func (e *Reader) mayReadFolder(ctx context.Context, location string, text bool) error {
+	l := e.lake
+	if strings.Contains(location+"/", "/../") || strings.Contains(location, "?") {
+		return result.Refused("a location has .. or options: register the table with a plain path or URL")
+	}
+	rest, inside := strings.CutPrefix(location+"/", catalog.Canonical(l.Root)+"/")
+	top, _, _ := strings.Cut(rest, "/")
+	switch {
+	case inside && (top == "" || top[0] == '_' || top[0] == '.'):
+		return result.Refused("%s has the lake's own files, which no statement reads", location)
+	case inside:
+		if _, err := l.Names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
+			return cmp.Or(l.MayIn(ctx, catalog.Default, catalog.Select), l.MayIn(ctx, top, catalog.Select))
+		}
+		return l.MayIn(ctx, top, catalog.Select)
+	case l.Confined:
+		return result.Refused("%s is outside the lake, and this server reads only the lake", location)
+	case text && path.IsAbs(location) && !e.db.Reaches(location):
+		return duck.NotAllowed(location)
+	}
+	return nil
+}
+
+// open returns the folder at a location. That is a path of Hadoop's, in which a percent sign stands for itself.
+func (h *hiveTable) open(ctx context.Context, location string, text bool) (f folder, err error) {
+	f.location = catalog.Canonical(location)
+	if err := h.e.mayReadFolder(ctx, f.location, text); err != nil {
+		return f, err
+	}
+	if path.IsAbs(f.location) {
+		if localpath.Exists(f.location) && !localpath.IsFolder(f.location) {
+			return f, fmt.Errorf("%s is a file: give the table its folder", f.location)
+		}
+		f.store = deltalake.NewFolderStore(f.location)
+		return f, nil
+	}
+	parts := strings.SplitAfterN(f.location+"/", "/", 4)
+	if len(parts) < 4 {
+		return f, fmt.Errorf("the location %s names no bucket", location)
+	}
+	bucket := strings.Join(parts[:3], "")
+	if h.stores[bucket] == nil {
+		uri, _ := h.e.lake.Reach(bucket)
+		h.stores[bucket], err = cloud.Open(ctx, uri)
+	}
+	f.store, f.prefix = h.stores[bucket], parts[3]
+	return f, err
+}
+
+// dataFiles lists the files at any depth, except empty ones and those that writers hide, such as _SUCCESS.
+func (f folder) dataFiles(ctx context.Context) (files []deltalake.ObjectInfo, err error) {
+	for info, err := range f.store.List(ctx, f.prefix, "") {
+		if err != nil {
+			return nil, err
+		}
+		name := strings.TrimPrefix(info.Path, f.prefix)
+		if strings.HasPrefix(name, "_delta_log/") {
+			return nil, fmt.Errorf("%s has a Delta table, whose files include deleted rows: register it with USING DELTA", f.location)
+		}
+		if info.Size > 0 && !hiddenFile.MatchString(name) {
+			files = append(files, info)
+		}
+	}
+	return files, nil
+}
+
+// discover returns a partition for each folder of the table that has data files.
+func (h *hiveTable) discover(ctx context.Context) (found []catalog.Partition, err error) {
+	root, err := h.open(ctx, h.Location, false)
+	if err != nil {
+		return nil, err
+	}
+	files, err := root.dataFiles(ctx)
+	folders := map[string]string{} // by the name of their partition
+	for _, file := range files {
+		dir := path.Dir(strings.TrimPrefix(file.Path, root.prefix))
+		values, err := h.PartitionValues(dir)
+		if err != nil {
+			return nil, fmt.Errorf("%w: move %s away, or use ALTER TABLE … ADD PARTITION", err, file.Path)
+		}
+		switch name := h.PartitionName(values); folders[name] {
+		case "":
+			folders[name] = dir
+			found = append(found, catalog.Partition{Values: values, Location: strings.TrimSuffix(h.Location, "/") + "/" + dir})
+		case dir:
+		default:
+			return nil, fmt.Errorf("the folders %s and %s are the same partition: merge them", folders[name], dir)
+		}
+	}
+	return found, err
+}
+
+func (h *hiveTable) partitions(ctx context.Context) ([]catalog.Partition, error) {
+	switch {
+	case len(h.Keys) == 0:
+		return []catalog.Partition{{Location: h.Location}}, nil
+	case h.ListsPartitions():
+		return h.Partitions(ctx, nil)
+	}
+	return h.discover(ctx)
+}
+
+// nullable returns the values of a partition as a Delta log would have them.
+func nullable(p catalog.Partition) []*string {
+	values := make([]*string, len(p.Values))
+	for i, v := range p.Values {
+		if v != hms.NullPartition {
+			values[i] = &v
+		}
+	}
+	return values
+}
+
+// typed returns a row for each partition. It refuses a value that does not fit its column.
+func (h *hiveTable) typed(partitions []catalog.Partition) (*deltalake.Batch, error) {
+	b := column.NewBatch(&deltalake.Schema{Fields: h.keys})
+	b.Len = len(partitions)
+	for _, p := range partitions {
+		for i, value := range nullable(p) {
+			if deltalake.ParsePartitionValue(b.Columns[i], value) != nil {
+				return nil, fmt.Errorf("in the partition %s, %s is not of type %s", h.PartitionName(p.Values), h.Keys[i], h.keys[i].Type)
+			}
+		}
+	}
+	return b, nil
+}
+
+// prune returns the partitions that may have rows for a predicate.
+func (h *hiveTable) prune(all []catalog.Partition, where Predicate) (some []catalog.Partition, err error) {
+	b, err := h.typed(all)
+	if err != nil {
+		return nil, err
+	}
+	e, err := where(b.Schema)
+	if e == nil || len(all) == 0 {
+		return all, err
+	}
+	if e, err = e.Bind(b.Schema); err != nil {
+		return all, nil // DuckDB may still accept the comparison
+	}
+	rows, err := e.Matches(b)
+	for _, i := range rows {
+		some = append(some, all[i])
+	}
+	return some, err
+}
+
+// scanOf returns the scan, without files, for the format of a partition.
+func (h *hiveTable) scanOf(ctx context.Context, p catalog.Partition) (*duckscan.Table, error) {
+	csv, err := h.Format(ctx, p)
+	for _, f := range h.fields[:len(h.fields)-len(h.keys)] {
+		if csv != nil && (!f.Type.Primitive() || f.Type.Kind == column.KindBinary) {
+			return nil, fmt.Errorf("weir sql does not read the column %s of type %s from text files: store the table as Parquet", f.Name, f.Type)
+		}
+	}
+	return &duckscan.Table{ID: h.Location, Fields: h.fields, Partition: h.keys, CSV: (*duckscan.CSV)(csv), Untyped: true}, err
+}
+
+// scans lists the files of some partitions, and groups them by their format.
+func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (_ map[string]*duckscan.Table, err error) {
+	byFormat := map[string]*duckscan.Table{}
+	folders, files := make([]folder, len(partitions)), make([][]deltalake.ObjectInfo, len(partitions))
+	for i, p := range partitions {
+		if byFormat[string(p.Format)] == nil {
+			if byFormat[string(p.Format)], err = h.scanOf(ctx, p); err != nil {
+				return nil, err
+			}
+		}
+		if folders[i], err = h.open(ctx, p.Location, byFormat[string(p.Format)].CSV != nil); err != nil {
+			return nil, err
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(16)
+	for i, f := range folders {
+		g.Go(func() (err error) {
+			files[i], err = f.dataFiles(ctx)
+			return err
+		})
+	}
+	err = g.Wait()
+	for i, p := range partitions {
+		t, f := byFormat[string(p.Format)], folders[i]
+		for _, file := range files[i] {
+			if name := strings.TrimPrefix(file.Path, f.prefix); strings.Contains(name, "/") {
+				return nil, fmt.Errorf("%s has files in the subfolder %s: declare the table with PARTITIONED BY, or move them up", f.location, path.Dir(name))
+			}
+			t.Files = append(t.Files, duckscan.ListedFile(f.store, file, nullable(p)))
+		}
+	}
+	return byFormat, err
+}
+
+// A Predicate returns a condition on some columns that all wanted rows satisfy, or nil if it knows none.
+type Predicate func(*deltalake.Schema) (*deltalake.Expr, error)
+
+// HiveQuery returns a query for the partitions of a table that a predicate needs, and how much it reads.
+func (e *Reader) HiveQuery(
+	ctx context.Context, table *hms.Table, where Predicate,
+) (text string, read prune.Scan, err error) {
+	h, err := newHiveTable(e, table)
+	if err != nil {
+		return "", read, err
+	}
+	all, err := h.partitions(ctx)
+	if err != nil {
+		return "", read, err
+	}
+	some, err := h.prune(all, where)
+	if err != nil {
+		return "", read, err
+	}
+	scans, err := h.scans(ctx, some)
+	if err == nil && len(scans) == 0 {
+		scans[""], err = h.scanOf(ctx, catalog.Partition{})
+	}
+	if err != nil {
+		return "", read, fmt.Errorf("table %s: %w", h, err)
+	}
+	var parts []string
+	read = prune.Scan{Files: len(some), Of: len(all), Partitions: true}
+	for _, format := range slices.Sorted(maps.Keys(scans)) {
+		text, queryErr := e.db.Scanner.Query(ctx, scans[format])
+		parts, err = append(parts, text), cmp.Or(err, e.db.Explain(queryErr))
+		for _, f := range scans[format].Files {
+			read.Bytes += f.Size
+		}
+	}
+	if err != nil {
+		return "", read, fmt.Errorf("table %s: %w", h, err)
+	}
+	return strings.Join(parts, " UNION ALL "), read, nil
+}

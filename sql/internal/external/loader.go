@@ -1,0 +1,264 @@
+package external
+
+import (
+	"context"
+	"database/sql/driver"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/ducksql/callback"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/replay"
+	"github.com/weirstream/weir/sql/streaming"
+)
+
+// Systems is how a session reaches other systems than its lake. With the zero value it reaches none.
+type Systems struct {
+	Connectors *spec.Registry
+	// Settings returns the named connections, as a task manager has them, with their secrets resolved. A Confined
+	// session reaches only these.
+	Settings func(context.Context) (map[string]string, error)
+	// Reveal resolves the references to secrets in the options of a table. A Confined session does not call it.
+	Reveal func(map[string]string) (map[string]string, error)
+	// Warn, if set, is told of the files and folders that a query of a table skips, and when data files
+	// must be downloaded whole.
+	Warn func(text string)
+}
+
+// The columns that the rows of a source have in DuckDB, beside ducksql.SequenceColumn and ducksql.DeletedColumn.
+const (
+	TimeColumn      = "weir: time"
+	WatermarkColumn = "weir: watermark"
+)
+
+// A Loader copies the rows of topics and files into temporary tables, which last until the next statement.
+type Loader struct {
+	lake     *lake.Lake
+	db       *duck.DB
+	systems  Systems
+	sequence int64 // of the last row, in any table
+}
+
+// NewLoader returns the loader of a session.
+func NewLoader(l *lake.Lake, db *duck.DB, systems Systems) *Loader {
+	return &Loader{lake: l, db: db, systems: systems}
+}
+
+// settings returns the connections for reading a source, if the session may.
+func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[string]string, err error) {
+	if l.db.Confined {
+		who, err := l.lake.Who(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if who.Viewer {
+			return nil, result.Refused("reading a topic needs the role operator")
+		}
+		if c.Name != "kafka" {
+			return nil, result.Refused("this server reads only its lake and the topics of its connections: weir sql on your own machine reads files")
+		}
+		if err := replay.CheckNamedConnection(c); err != nil {
+			return nil, result.Refused("%v", err)
+		}
+	}
+	if l.systems.Settings != nil && c.Name == "kafka" && c.Options["properties.bootstrap.servers"] == nil {
+		settings, err = l.systems.Settings(ctx)
+	}
+	if l.db.Confined && len(settings) == 0 && err == nil {
+		return nil, result.Refused("this server has no Kafka connection: start it with --kafka, or run weir sql on your own machine")
+	}
+	return settings, err
+}
+
+// Topic loads the records of a topic as they are.
+func (l *Loader) Topic(ctx context.Context, connection, topic string) (*ducksql.Table, error) {
+	settings, err := l.settings(ctx, plan.Connector{Name: "kafka"})
+	if err != nil {
+		return nil, err
+	}
+	orNull := func(b []byte) any {
+		if b == nil {
+			return nil
+		}
+		return b
+	}
+	name, err := l.db.FillTemporary(ctx, replay.TopicSchema.Fields, func(add func(...driver.Value) error) error {
+		return replay.ReadTopic(ctx, settings, connection, topic, func(r *kgo.Record) error {
+			headers := make([]any, len(r.Headers))
+			for i, h := range r.Headers {
+				headers[i] = map[string]any{"key": strings.ToValidUTF8(h.Key, "\ufffd"), "value": orNull(h.Value)}
+			}
+			return add(orNull(r.Key), orNull(r.Value), r.Partition, r.Offset, r.Timestamp.UTC(), headers)
+		})
+	})
+	return &ducksql.Table{From: name, Columns: replay.TopicSchema.Fields}, err
+}
+
+// An Input is a table of a job whose rows DuckDB can read.
+type Input struct {
+	Table   *streaming.Table
+	From    string         // the item of FROM with the rows of its scan
+	Schema  *column.Schema // the columns of from that the table declares
+	Loaded  bool           // from has the columns of a loader too
+	Skipped int            // bad records
+	Deletes int
+}
+
+// Scan loads the rows of a table, by a scan that may read only some of its columns. Bad records are skipped or fail.
+func (l *Loader) Scan(
+	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState, skip bool,
+) (*Input, error) {
+	connector := scan.Op.(plan.Scan).Source
+	if !replay.Readable(connector.Name) {
+		return nil, fmt.Errorf("the connector %s cannot be read again from its start: batch queries read kafka, files and Delta tables", connector.Name)
+	}
+	settings, err := l.settings(ctx, connector)
+	if err != nil {
+		return nil, err
+	}
+	source := replay.Source{Scan: scan, Connectors: l.systems.Connectors, Settings: settings, Reveal: l.systems.Reveal,
+		Until: until}
+	source.Warn = l.systems.Warn
+	if l.db.Confined || source.Reveal == nil {
+		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }
+	}
+	long := column.Of(column.KindLong)
+	fields := append(slices.Clip(scan.Schema.Fields), column.Col(ducksql.SequenceColumn, long),
+		column.Col(ducksql.DeletedColumn, column.Of(column.KindBoolean)), column.Col(TimeColumn, long),
+		column.Col(WatermarkColumn, long))
+	in := &Input{Table: t, Schema: scan.Schema, Loaded: true}
+	in.From, err = l.db.FillTemporary(ctx, fields, func(add func(...driver.Value) error) error {
+		var values []driver.Value
+		return source.Read(ctx, func(r replay.Row) error {
+			values = values[:0]
+			for _, v := range r.Batch.Columns {
+				values = append(values, callback.Value(v, int(r.At)))
+			}
+			if l.sequence++; r.Gone() {
+				in.Deletes++
+			}
+			return add(append(values, l.sequence, r.Gone(), r.Time, r.Watermark)...)
+		}, func(reason string) error {
+			if in.Skipped++; skip {
+				return nil
+			}
+			return fmt.Errorf("%s: the option 'json.ignore-parse-errors' = 'true' skips such records", reason)
+		})
+	})
+	return in, err
+}
+
+// scanOf returns the scan below the rows of a table, and the projections between the two, from the scan up.
+func scanOf(t *streaming.Table) (scan *plan.Node, projections []plan.Project) {
+	for scan = t.Rows; len(scan.Inputs) > 0; scan = scan.Inputs[0] {
+		if p, ok := scan.Op.(plan.Project); ok {
+			projections = slices.Insert(projections, 0, p)
+		}
+	}
+	return scan, projections
+}
+
+// DeltaName returns the name of the Delta table whose versions a scan follows, or nil for another scan.
+func DeltaName(scan *plan.Node) syntax.Name {
+	op := scan.Op.(plan.Scan)
+	if op.Follow == 0 {
+		return nil
+	}
+	name := op.Source.Options["table"][0]
+	if strings.Contains(name, "/") {
+		return syntax.NewName("delta", name)
+	}
+	return syntax.NewName(strings.Split(name, ".")...)
+}
+
+// Delta returns a version of the Delta table that a table of a job reads. A negative version is the newest.
+func (l *Loader) Delta(
+	ctx context.Context, t *streaming.Table, name syntax.Name, version int64,
+) (*Input, string, error) {
+	r, from := stmt.Ref{Path: stmt.InLake(name.Parts())}, syntax.Print(&syntax.TableName{Name: name}, syntax.DuckDB)
+	if version >= 0 {
+		r.Version, from = fmt.Sprint("v", version), fmt.Sprint(from, " VERSION AS OF ", version)
+	}
+	if err := l.lake.May(ctx, r.Path, catalog.Select); err != nil {
+		return nil, "", err
+	}
+	_, snap, err := l.lake.Snapshot(ctx, r)
+	if err != nil {
+		return nil, "", err
+	}
+	return &Input{Table: t, From: from, Schema: snap.Schema()}, snap.Metadata().ID, nil
+}
+
+// Current loads all that a declared table has now.
+func (l *Loader) Current(ctx context.Context, t *streaming.Table, skip bool) (*ducksql.Table, error) {
+	if t.Rows == nil {
+		return nil, fmt.Errorf("%s cannot be read: its connector or its options are only for writing", t.Name)
+	}
+	var in *Input
+	var err error
+	if scan, _ := scanOf(t); DeltaName(scan) != nil {
+		in, _, err = l.Delta(ctx, t, DeltaName(scan), -1)
+	} else {
+		in, err = l.Scan(ctx, t, scan, nil, skip)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("table %s: %w", t.Name, err)
+	}
+	return in.Rows("true"), nil
+}
+
+// Rows describes the table to the printer. Of a loaded one, only the records count that meet a condition.
+func (in *Input) Rows(condition string) *ducksql.Table {
+	scan, projections := scanOf(in.Table)
+	op := scan.Op.(plan.Scan)
+	out := &ducksql.Table{Columns: scan.Schema.Fields, Projections: projections, Key: in.Table.Key}
+	if !in.Loaded && op.Time != nil && op.Time.Value != nil {
+		out.Columns = op.Columns.Fields
+		timed := plan.Pick(scan.Names()[:len(out.Columns)], plan.Column{Name: op.Time.Field, Value: op.Time.Value})
+		out.Projections = slices.Insert(out.Projections, 0, timed)
+	}
+	items := make([]string, len(out.Columns))
+	for i, f := range out.Columns {
+		value := "NULL"
+		if in.Schema.Index(f.Name) >= 0 {
+			value = sqltext.Ident(f.Name)
+		}
+		items[i] = fmt.Sprintf("CAST(%s AS %s) AS %s", value, ducksql.TypeName(f.Type), sqltext.Ident(f.Name))
+	}
+	list, deleted, sequence := "SELECT "+strings.Join(items, ", "), sqltext.Ident(ducksql.DeletedColumn),
+		sqltext.Ident(ducksql.SequenceColumn)
+	records := " FROM " + in.From + " WHERE " + condition
+	switch {
+	case !in.Loaded:
+		out.From = "(" + list + " FROM " + in.From + ")"
+	case op.Changes:
+		key := make([]string, len(out.Key))
+		for i, name := range out.Key {
+			key[i] = sqltext.Ident(name)
+		}
+		out.Versions = fmt.Sprintf("(%s, %s, %s%s)", list, sequence, deleted, records)
+		out.From = fmt.Sprintf("(FROM %s QUALIFY row_number() OVER (PARTITION BY %s ORDER BY %s DESC) = 1 AND NOT %s)", out.Versions, strings.Join(key, ", "), sequence, deleted)
+		if w := in.Table.Syntax.Watermark; w != nil {
+			out.Time = w.Column.Name
+		}
+	case op.Retracts:
+		out.From = fmt.Sprintf("(%[1]s AND NOT %[2]s EXCEPT ALL %[1]s AND %[2]s)", list+records, deleted)
+	default:
+		out.From = "(" + list + records + " AND NOT " + deleted + ")"
+	}
+	return out
+}

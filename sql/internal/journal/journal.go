@@ -1,0 +1,279 @@
+package journal
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+)
+
+// A Statement is one that a session ran or runs. Lines of them are docs/format/statements.md.
+type Statement struct {
+	ID    string     `json:"id"`
+	Who   string     `json:"who"`
+	Began time.Time  `json:"began"`
+	Ended *time.Time `json:"ended,omitempty"`
+	Rows  int64      `json:"rows"`  // answered or changed
+	Bytes int64      `json:"bytes"` // of the data files that its tables have
+	Error string     `json:"error,omitempty"`
+	Text  string     `json:"statement"`
+}
+
+const (
+	statementsDir = "_statements/"
+	cancelDir     = statementsDir + "cancel/"
+	longestText   = 10_000
+	inOneFile     = 500                   // statements
+	keptDays      = 30                    // of history
+	lostAfter     = 60 * time.Second      // without a sign of life what runs is taken for lost
+	signEvery     = lostAfter / 4         // a sign of life
+	lookEvery     = time.Second           // for what is new, and for those who cancel
+	dayLayout     = "2006-01-02"          // names of folders
+	idLayout      = "20060102T150405.000" // so that ids sort by time
+)
+
+// A StoppedError says why a statement was ended before it was done.
+type StoppedError struct{ why string }
+
+func (e *StoppedError) Error() string { return "the statement was stopped: " + e.why }
+
+// Unwrap makes it one of those that a context's end makes.
+func (*StoppedError) Unwrap() error { return context.Canceled }
+
+// A Journal keeps the statements of one session in the lake, where every session sees them.
+type Journal struct {
+	store deltalake.Store
+	clock clock.Clock
+	Who   string
+	close chan struct{} // nil: nothing is kept
+	ended chan struct{}
+
+	mu     sync.Mutex
+	file   string
+	all    []*Statement // those of the file
+	fresh  bool         // the file lacks something
+	stop   context.CancelCauseFunc
+	signed time.Duration // when the file was written
+}
+
+// Open starts the journal of a session. A lake that is not there yet has none.
+func Open(ctx context.Context, l *lake.Lake, who string, now clock.Clock) (*Journal, error) {
+	j := &Journal{clock: now, Who: who}
+	if _, err := os.Stat(l.Root); l.Local && err != nil {
+		return j, nil
+	}
+	var err error
+	if j.store, err = cloud.Open(ctx, l.URI()); err != nil {
+		return nil, err
+	}
+	j.close, j.ended = make(chan struct{}), make(chan struct{})
+	go j.run(context.WithoutCancel(ctx))
+	return j, nil
+}
+
+// run writes what is new, and looks for those who cancel what runs.
+func (j *Journal) run(ctx context.Context) {
+	defer close(j.ended)
+	for last := false; !last; {
+		t := j.clock.NewTimer(lookEvery)
+		select {
+		case <-j.close:
+			t.Stop()
+			last = true
+		case <-t.C():
+		}
+		j.obey(ctx)
+		j.write(ctx, last)
+	}
+}
+
+// obey stops the statement that runs if somebody asked for it.
+func (j *Journal) obey(ctx context.Context) {
+	j.mu.Lock()
+	stop, id := j.stop, ""
+	if stop != nil {
+		id = j.all[len(j.all)-1].ID
+	}
+	j.mu.Unlock()
+	if id == "" {
+		return
+	}
+	if who, err := j.store.Get(ctx, cancelDir+id); err == nil {
+		stop(&StoppedError{string(who) + " cancelled it"})
+		_ = j.store.Delete(ctx, cancelDir+id) // it is of no use any more, and does no harm
+	}
+}
+
+// write puts the file in the lake. A lake that cannot be written has no history.
+func (j *Journal) write(ctx context.Context, last bool) {
+	j.mu.Lock()
+	running := j.stop != nil
+	if len(j.all) == 0 || !j.fresh && (!running || j.clock.Monotonic()-j.signed < signEvery) {
+		j.mu.Unlock()
+		return
+	}
+	var text bytes.Buffer
+	for _, s := range j.all {
+		_ = json.NewEncoder(&text).Encode(s) // a buffer takes it, and there is nothing that JSON cannot hold
+	}
+	file := j.file
+	j.fresh, j.signed = false, j.clock.Monotonic()
+	if len(j.all) >= inOneFile && !running {
+		j.all = nil
+	}
+	j.mu.Unlock()
+	_ = j.store.Put(ctx, file, text.Bytes())
+	if last {
+		j.sweep(ctx)
+	}
+}
+
+// sweep deletes the oldest day when it is older than history goes.
+func (j *Journal) sweep(ctx context.Context) {
+	oldest := statementsDir + j.clock.Now().UTC().AddDate(0, 0, -keptDays).Format(dayLayout)
+	for info, err := range j.store.List(ctx, statementsDir, "") {
+		if err != nil || info.Path >= oldest {
+			return
+		}
+		_ = j.store.Delete(ctx, info.Path) // the next session tries again
+	}
+}
+
+// Redact writes a statement without the options of URLs, which may be keys, and without the script of a
+// view's REFRESH, which may have passwords.
+func Redact(src string) string {
+	var refreshes, isScript bool
+	text := sqltext.Rewrite(src, func(t syntax.Token, whole string) string {
+		if isScript && t.Kind == syntax.StringToken {
+			return "'…'"
+		}
+		refreshes = refreshes || strings.EqualFold(whole, "REFRESH")
+		isScript = refreshes && strings.EqualFold(whole, "AS")
+		if at := strings.IndexByte(whole, '?'); at > 0 && t.Kind != syntax.SymbolToken && strings.Contains(whole[:at], "://") {
+			return whole[:at] + "?…" + whole[len(whole)-1:]
+		}
+		return whole
+	})
+	return strings.ToValidUTF8(text[:min(len(text), longestText)], "")
+}
+
+// Begin notes a statement; end says what became of it.
+func (j *Journal) Begin(ctx context.Context, text string) (_ context.Context, s *Statement, end func(error)) {
+	ctx, stop := context.WithCancelCause(ctx)
+	now := j.clock.Now().UTC()
+	s = &Statement{ID: now.Format(idLayout) + "-" + uuid.NewString()[:8], Who: j.Who, Began: now, Text: Redact(text)}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.all) == 0 {
+		j.file = statementsDir + now.Format(dayLayout) + "/" + s.ID + ".jsonl"
+	}
+	noted := *s // the caller's counts are its own until the end
+	j.all, j.fresh, j.stop = append(j.all, &noted), true, stop
+	return ctx, s, func(err error) {
+		defer stop(nil)
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		ended := j.clock.Now().UTC()
+		noted.Ended, noted.Rows, noted.Bytes = &ended, s.Rows, s.Bytes
+		if err != nil {
+			noted.Error = err.Error()
+		}
+		j.fresh, j.stop = true, nil
+		if j.close == nil {
+			j.all = nil
+		}
+	}
+}
+
+// Close writes what is left.
+func (j *Journal) Close() {
+	if j != nil && j.close != nil {
+		close(j.close)
+		<-j.ended
+	}
+}
+
+// Rows returns the history of all sessions, as far as who asks may see it, the newest first.
+// Each value is a constant in DuckDB's SQL.
+func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(who string) bool) (rows [][]string, err error) {
+	store, err := cloud.Open(ctx, l.URI())
+	if err != nil {
+		return nil, err
+	}
+	null := func(s string) string {
+		if s == "" {
+			return "NULL"
+		}
+		return sqltext.Literal(s)
+	}
+	for info, err := range store.List(ctx, statementsDir, "") {
+		if err != nil {
+			return nil, err
+		}
+		if !strings.HasSuffix(info.Path, ".jsonl") {
+			continue
+		}
+		text, err := store.Get(ctx, info.Path)
+		if errors.Is(err, deltalake.ErrNotFound) {
+			continue // its time was over
+		}
+		if err != nil {
+			return nil, err
+		}
+		for line := range bytes.Lines(text) {
+			var s Statement
+			if json.Unmarshal(line, &s) != nil {
+				continue // of a later version
+			}
+			if !of(s.Who) {
+				continue
+			}
+			state, ended := "done", "NULL"
+			switch {
+			case s.Ended == nil && now.Sub(info.Modified) > lostAfter:
+				state = "lost"
+			case s.Ended == nil:
+				state = "running"
+			case s.Error != "":
+				state = "failed"
+			}
+			if s.Ended != nil {
+				ended = sqltext.Literal(s.Ended.Format(time.RFC3339Nano))
+			}
+			rows = append(rows, []string{sqltext.Literal(s.ID), sqltext.Literal(s.Who), sqltext.Literal(state),
+				"TIMESTAMPTZ " + sqltext.Literal(s.Began.Format(time.RFC3339Nano)), ended + "::TIMESTAMPTZ",
+				fmt.Sprint(s.Rows), fmt.Sprint(s.Bytes), sqltext.Literal(s.Text), null(s.Error) + "::VARCHAR"})
+		}
+	}
+	slices.Reverse(rows)
+	return rows, nil
+}
+
+// Cancel asks the session that runs a statement to stop it.
+func (j *Journal) Cancel(ctx context.Context, l *lake.Lake, id string) error {
+	store, err := cloud.Open(ctx, l.URI())
+	if err != nil {
+		return err
+	}
+	return store.Put(ctx, cancelDir+id, []byte(j.Who))
+}
+
+// TimedOut returns the error of a statement that has taken longer than a limit.
+func TimedOut(limit time.Duration) error {
+	return &StoppedError{fmt.Sprintf("it took longer than %s, its time-out", limit)}
+}

@@ -1,0 +1,232 @@
+package lake
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/sql/internal/localpath"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/stmt"
+)
+
+// A guard knows who runs a session's statements, and what he may do.
+type guard struct {
+	person func(context.Context) (catalog.Person, error) // nil: nobody knows
+	writer func(context.Context) (catalog.Person, error) // as Access.Writer; nil: nobody is asked
+	rights *catalog.Rights                               // those that hold for what runs; nil: nobody has looked
+	verb   string                                        // of what runs in a transaction; "": it is in none
+
+	readOnly bool
+}
+
+// stages reports whether the statement runs in a transaction that can stage its commits.
+func (g *guard) stages() bool { return slices.Contains(stagedVerbs, g.verb) }
+
+// MayChangeNow refuses a change that takes effect at once, if the statement runs in a transaction or may only read.
+func (l *Lake) MayChangeNow() error {
+	switch {
+	case l.guard.readOnly:
+		return ErrReadOnly
+	case l.guard.verb != "":
+		return &TransactionError{l.guard.verb}
+	}
+	return nil
+}
+
+// Who returns who runs the statements.
+func (l *Lake) Who(ctx context.Context) (catalog.Person, error) {
+	if l.guard.person == nil {
+		return catalog.Person{}, nil
+	}
+	return l.guard.person(ctx)
+}
+
+// May returns why something may not be done with the table at a path, or nil. In a database that is open
+// to all, it matters only who writes.
+func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) error {
+	database, _ := stmt.InCatalog(l.below(path))
+	return l.MayIn(ctx, database, need...)
+}
+
+// CatalogToChange returns the catalog, to make, rename or drop what is at some paths.
+func (l *Lake) CatalogToChange(ctx context.Context, paths ...[]string) (*catalog.Catalog, error) {
+	if err := l.MayChangeNow(); err != nil {
+		return nil, err
+	}
+	for _, path := range paths {
+		if err := l.May(ctx, path, catalog.Create); err != nil {
+			return nil, err
+		}
+	}
+	return l.Catalog(ctx)
+}
+
+// LoadRights reads the rights that hold for the statement.
+func (l *Lake) LoadRights(ctx context.Context) error {
+	if l.guard.rights != nil {
+		return nil
+	}
+	c, err := l.Catalog(ctx)
+	if err == nil {
+		l.guard.rights, err = c.Rights(ctx)
+	}
+	return err
+}
+
+// MayIn is May for a database.
+func (l *Lake) MayIn(ctx context.Context, database string, need ...catalog.Right) error {
+	if catalog.Writes(need...) && (l.guard.readOnly || !l.guard.stages()) {
+		if err := l.MayChangeNow(); err != nil {
+			return err
+		}
+	}
+	if err := l.LoadRights(ctx); err != nil {
+		return err
+	}
+	if !l.guard.rights.Binds(database) {
+		return l.guard.mayInOpen(ctx, database, need)
+	}
+	who, err := l.Who(ctx)
+	if err != nil {
+		return fmt.Errorf("database %s is open to some alone: %w", catalog.Top(database), err)
+	}
+	return l.guard.rights.May(who, database, need...)
+}
+
+// mayInOpen is MayIn for a database without grants, in which a viewer may only read.
+func (g *guard) mayInOpen(ctx context.Context, database string, need []catalog.Right) error {
+	if g.writer == nil || !catalog.Writes(need...) {
+		return nil
+	}
+	who, err := g.writer(ctx)
+	if err != nil {
+		return err
+	}
+	return g.rights.May(who, database, need...)
+}
+
+// below returns the path in the lake of a table that is named by its folder, if it lies there.
+func (l *Lake) below(path []string) []string {
+	if len(path) != 2 || !strings.EqualFold(path[0], "delta") || !strings.Contains(path[1], "/") {
+		return path
+	}
+	at := strings.TrimPrefix(path[1], "file:")
+	if l.Local {
+		if abs, err := filepath.Abs(at); err == nil {
+			at = filepath.ToSlash(abs)
+		}
+	}
+	if rest, ok := strings.CutPrefix(at, filepath.ToSlash(l.Root)+"/"); ok {
+		return strings.Split(rest, "/")
+	}
+	return path
+}
+
+// Paths returns the folders and files right below a lake on disk that a statement may name by their
+// paths: those of databases that are open to who runs it, and none of Weir's own.
+func (l *Lake) Paths(ctx context.Context) (folders, files []string, err error) {
+	if !l.Local {
+		return nil, nil, nil
+	}
+	all, err := os.ReadDir(l.Root)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, nil, err
+	}
+	for _, f := range all {
+		name := f.Name()
+		if name[0] == '_' || name[0] == '.' {
+			continue
+		}
+		at := filepath.Join(l.Root, name)
+		err := l.mayRead(ctx, name)
+		switch {
+		case errors.As(err, new(*catalog.DeniedError)):
+		case err != nil:
+			return nil, nil, err
+		case f.IsDir():
+			folders = append(folders, at)
+		default:
+			files = append(files, at)
+		}
+	}
+	return folders, files, nil
+}
+
+// mayRead returns why the files may not be read that lie at a name right below a lake on disk, or nil.
+func (l *Lake) mayRead(ctx context.Context, name string) error {
+	at := filepath.Join(l.Root, name)
+	f, err := os.Lstat(at)
+	if err == nil && !f.IsDir() || localpath.Exists(filepath.Join(at, "_delta_log")) {
+		name = catalog.Default
+	}
+	return l.MayIn(ctx, name, catalog.Select)
+}
+
+// WhyUnreadable says why a server does not open a file of its lake; nil: it lies elsewhere.
+func (l *Lake) WhyUnreadable(ctx context.Context, path string) error {
+	rest, inside := strings.CutPrefix(localpath.Absolute(path), l.Root+string(filepath.Separator))
+	if !l.Local || !inside {
+		return nil
+	}
+	top, _, _ := strings.Cut(rest, string(filepath.Separator))
+	if top[0] == '_' || top[0] == '.' {
+		return result.Refused("%s is of the lake's own files, which no statement reads", path)
+	}
+	if strings.ContainsAny(top, localpath.Wildcards) {
+		return result.Refused("%s is in more than one database: name one of them", path)
+	}
+	if err := l.mayRead(ctx, top); err != nil {
+		return err
+	}
+	return result.Refused("%s was not there when the connection began: connect again to read files in %s", path, top)
+}
+
+// A TransactionError refuses a statement that a transaction cannot stage.
+type TransactionError struct{ verb string }
+
+func (e *TransactionError) Error() string {
+	return "this " + e.verb + " statement cannot be rolled back, so it does not run in a transaction: run it after COMMIT, or use autocommit"
+}
+
+// stagedVerbs begin the statements whose commits can be staged. Any other is refused when it asks for the right to
+// write, and so is every change to the catalog.
+var stagedVerbs = []string{"INSERT", "UPDATE", "DELETE", "MERGE", "TRUNCATE", "CREATE", "REPLACE", "ALTER", "COMMENT", "COPY", "DROP", "WITH", "FROM"}
+
+// ErrReadOnly refuses a write in a transaction or connection that is read-only.
+var ErrReadOnly = errors.New("the transaction or connection is read-only: BEGIN READ WRITE or SET default_transaction_read_only = off allows writes")
+
+// Restrict applies the rules of the transaction to a statement that begins with a verb, until end is called.
+func (l *Lake) Restrict(verb string, readOnly bool) (end func()) {
+	l.guard.readOnly = readOnly
+	if l.Tx.Open() {
+		l.guard.verb = strings.ToUpper(verb)
+	}
+	return func() { l.guard.verb, l.guard.readOnly = "", false }
+}
+
+// Access says who uses a lake. Each function may be nil.
+type Access struct {
+	Person func(context.Context) (catalog.Person, error) // who runs the statements
+	Writer func(context.Context) (catalog.Person, error) // who writes to a database that is open to all
+	Sinks  func(context.Context) []catalog.Sink          // where jobs write tables
+}
+
+// Identify must precede the first use of the lake. A confined lake asks Person in place of Writer.
+func (l *Lake) Identify(a Access) {
+	l.guard.person, l.guard.writer, l.sinks = a.Person, a.Writer, a.Sinks
+	if l.Confined {
+		l.guard.writer = a.Person
+	}
+}
+
+// Rights returns those that LoadRights or a check has read, or nil.
+func (l *Lake) Rights() *catalog.Rights { return l.guard.rights }
+
+// ForgetRights makes the next check read the rights again.
+func (l *Lake) ForgetRights() { l.guard.rights = nil }

@@ -1,0 +1,4 @@
+// Package localpath interprets the paths of local files as DuckDB does.
+//
+// Concurrency: it has no state. Durability: none.
+package localpath

@@ -1,0 +1,238 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/matview"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/replay"
+	"github.com/weirstream/weir/sql/streaming"
+)
+
+// A Verdict says whether a materialized view has the rows of its query.
+type Verdict string
+
+// The verdicts.
+const (
+	Equal        Verdict = "equal"
+	Different    Verdict = "different"
+	Unverifiable Verdict = "cannot verify"
+)
+
+// A Verification is the outcome of Verify.
+type Verification struct {
+	Verdict     Verdict  `json:"verdict"`
+	Version     int64    `json:"version"`
+	Rows        int64    `json:"rows"`                  // of the view
+	Differences int64    `json:"differences,omitempty"` // distinct rows that are missing or unexpected
+	Reason      string   `json:"reason,omitempty"`      // why it cannot be verified
+	Allowed     []string `json:"allowed,omitempty"`     // what it has allowed for
+}
+
+// An obstacle is a reason why a view cannot be verified.
+type obstacle struct{ error }
+
+func cannot(format string, args ...any) error { return obstacle{fmt.Errorf(format, args...)} }
+
+// Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
+// differ to out. A negative version is the newest.
+func (checker *Checker) Verify(
+	ctx context.Context, name string, version int64, out result.Output,
+) (Verification, error) {
+	v := &verifier{checker: checker, inputs: map[string]*external.Input{}}
+	err := v.open(ctx, name, version)
+	if err == nil {
+		err = v.load(ctx)
+	}
+	if err == nil {
+		err = v.compare(ctx, out)
+	}
+	if why, ok := errors.AsType[obstacle](err); ok && ctx.Err() == nil &&
+		!errors.As(why.error, new(*catalog.DeniedError)) {
+		v.Verdict, v.Reason, err = Unverifiable, why.Error(), nil
+	}
+	return v.Verification, err
+}
+
+// A verifier checks one version of a view.
+type verifier struct {
+	Verification
+	checker *Checker
+	*matview.Definition
+	behavior replay.Behavior
+
+	from      string // the version, as an item of FROM
+	schema    *deltalake.Schema
+	info      view.Info
+	watermark int64
+	positions []view.Input
+
+	inputs map[string]*external.Input // by the name of the table
+}
+
+// open reads the view's definition and the positions of its inputs.
+func (v *verifier) open(ctx context.Context, name string, version int64) error {
+	parts := syntax.NewName(strings.Split(name, ".")...)
+	if strings.Contains(name, "/") {
+		parts = syntax.NewName("delta", name)
+	}
+	r := stmt.Ref{Path: stmt.InLake(parts.Parts())}
+	if err := v.checker.lake.May(ctx, r.Path, catalog.Select); err != nil {
+		return err
+	}
+	t, err := v.checker.lake.Existing(ctx, r.Path)
+	if err != nil {
+		return err
+	}
+	snap := t.Latest()
+	if v.Version = version; version >= 0 {
+		snap, err = t.At(ctx, version)
+	}
+	if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
+		return obstacle{err}
+	} else if err != nil {
+		return err
+	}
+	v.Version, v.schema = snap.Version(), snap.Schema()
+	v.from = fmt.Sprint(syntax.Print(&syntax.TableName{Name: parts}, syntax.DuckDB), " VERSION AS OF ", v.Version)
+	if v.info, err = lake.MaterializedInfo(name, snap); err != nil {
+		return err
+	}
+	if v.Definition, err = v.plannedDefinition(ctx, name); err != nil {
+		return obstacle{err}
+	}
+	record, err := view.RecordOf(snap)
+	switch {
+	case v.View.Node == nil:
+		return cannot("it is refreshed in full by a batch query, which records no input positions")
+	case err != nil:
+		return err
+	case record == nil:
+		return cannot("its job has not committed a result yet")
+	case v.Plan.TTL > 0:
+		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
+	}
+	if v.behavior = replay.Examine(v.View.Node); v.behavior.Obstacle != "" {
+		return cannot("%s", v.behavior.Obstacle)
+	}
+	if v.watermark = math.MinInt64 / 2; record.Watermark != nil {
+		v.watermark = max(v.watermark, *record.Watermark)
+	}
+	if v.positions, err = record.ReadInputs(ctx, t.Store()); err != nil {
+		return obstacle{err}
+	}
+	return nil
+}
+
+// load reads each input up to its position.
+func (v *verifier) load(ctx context.Context) error {
+	for _, scan := range v.behavior.Scans {
+		table := tableOfScan(scan.Name)
+		others := func(name string) bool { return !strings.EqualFold(tableOfScan(name), table) }
+		recorded := slices.DeleteFunc(slices.Clone(v.positions), func(in view.Input) bool { return others(in.Name) })
+		at := slices.IndexFunc(v.Tables, func(t *streaming.Table) bool { return !others(t.Name) && t.Rows != nil })
+		if len(recorded) != 1 || at < 0 || v.inputs[table] != nil {
+			return cannot("the job reads %s in %d ways, and one position in it is needed", table, len(recorded))
+		}
+		in, err := v.read(ctx, v.Tables[at], scan, recorded[0].Splits)
+		if err != nil {
+			return cannot("%s cannot be read as the job read it: %w", table, err)
+		}
+		if v.inputs[table] = in; in.Skipped > 0 {
+			v.Allowed = append(v.Allowed, fmt.Sprintf("%d bad records in %s", in.Skipped, table))
+		}
+		if in.Deletes > 0 && v.behavior.Waits {
+			v.behavior.Doubt = cmp.Or(v.behavior.Doubt, "when a delete in "+table+" took effect depends on the watermark")
+		}
+	}
+	return nil
+}
+
+// tableOfScan returns the name of the table that a scan of a job reads.
+func tableOfScan(name string) string { return strings.ToLower(streaming.TableOfScan(name)) }
+
+func (v *verifier) read(
+	ctx context.Context, t *streaming.Table, scan *plan.Node, splits []view.Split,
+) (*external.Input, error) {
+	name := external.DeltaName(scan)
+	if name == nil {
+		until := []dataflow.SplitState{}
+		for _, split := range splits {
+			until = append(until, dataflow.SplitState{Split: split.Name, Position: split.Position})
+		}
+		return v.checker.loader.Scan(ctx, t, scan, until, true)
+	}
+	var at struct {
+		deltalake.Cursor
+		Row int64 `json:"row"`
+	}
+	if len(splits) != 1 || json.Unmarshal(splits[0].Position, &at) != nil || at.Initial || at.File+int(at.Row) > 0 || at.Version == 0 {
+		return nil, errors.New("the view reflects only a part of one of its commits: verify another version")
+	}
+	in, id, err := v.checker.loader.Delta(ctx, t, name, at.Version-1)
+	if err != nil {
+		return nil, err
+	}
+	if at.Table != "" && at.Table != id {
+		return nil, errors.New("it was replaced by another table")
+	}
+	if _, err := v.checker.session.PrepareText(ctx, "FROM "+in.From); err != nil { // which opens the files
+		return nil, fmt.Errorf("its version %d may have been vacuumed: %w", at.Version-1, duck.WithoutLine(err))
+	}
+	return in, nil
+}
+
+// A variant is one way in which the job may have computed its result.
+type variant struct {
+	ducksql.Replay
+	records string // the condition that the records meet which count; "" for all
+}
+
+// print returns the view's query. The other views of its file are part of it, as they are in the job.
+func (v *verifier) print(how variant) (*ducksql.Query, error) {
+	q, _ := v.RowsOf(v.View.Syntax)
+	printed, err := v.Definition.Print(q, how.Replay, func(x syntax.Table) (*ducksql.Table, error) {
+		for _, other := range v.Views {
+			if matview.NamesTable(x, other.Name) && other.Syntax.Schedule == nil {
+				q, _ := v.RowsOf(other.Syntax)
+				return &ducksql.Table{View: q}, nil
+			}
+		}
+		for _, t := range v.Tables {
+			if !matview.NamesTable(x, t.Name) || t.Rows == nil {
+				continue
+			}
+			in := v.inputs[strings.ToLower(t.Name)]
+			if in == nil { // the optimizer has found that none of its rows matter
+				in = &external.Input{Table: t, From: "(SELECT 1 WHERE false)", Schema: new(deltalake.Schema)}
+			}
+			return in.Rows(cmp.Or(how.records, "true")), nil
+		}
+		return nil, fmt.Errorf("%s is no input of the job", syntax.Print(x, syntax.Spark))
+	})
+	switch {
+	case err != nil:
+		return nil, cannot("its query has no batch form: %w", err)
+	case printed.Volatile != "":
+		return nil, cannot("%s is not deterministic", printed.Volatile)
+	}
+	return printed, nil
+}

@@ -1,0 +1,355 @@
+package write
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/coldef"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sparksql"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/internal/stmt"
+)
+
+// Insert is INSERT INTO and INSERT OVERWRITE.
+func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert, out result.Output) error {
+	name, t, err := w.session.Target(ctx, f, n.Table, catalog.Modify)
+	if err != nil {
+		return err
+	}
+	into := newTarget(t, n)
+	if err := into.partition(f, n.Partition); err != nil {
+		return err
+	}
+	into.evolves = n.EvolveSchema || w.settings.Is(sparksql.AutoMergeSetting, "true")
+	dynamic := w.settings.Is(sparksql.OverwriteModeSetting, "dynamic") || !f.Spark && into.dynamic && into.fixed == nil
+	replaced, err := into.replaced(f, n.Overwrite, dynamic)
+	if err != nil {
+		return err
+	}
+	q, err := into.withDefaults(w.printer, f, n.Query)
+	if err != nil {
+		return err
+	}
+	if !f.Spark {
+		q = into.withTypedValues(f, q)
+	}
+	selected, err := w.language(f).query(ctx, f, n.With, q)
+	if err != nil {
+		return err
+	}
+	r, err := w.shaped(ctx, f, selected, into)
+	if err != nil {
+		return err
+	}
+	defer r.Drop()
+	if into.where != nil {
+		version, err := w.replaceWhere(ctx, f, name, t, into, r)
+		if err != nil {
+			return fmt.Errorf("table %s: %w", name, err)
+		}
+		return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, version, r.N), r.N)
+	}
+	options := w.lake.WriteOptions(t)
+	options.MergeSchema = into.evolves
+	var res *deltalake.CommitResult
+	if replaced != nil {
+		replaced.WriteOptions = options
+		res, err = t.Overwrite(ctx, r.All, *replaced)
+	} else {
+		res, err = t.Append(ctx, r.All, options)
+	}
+	if err != nil {
+		return fmt.Errorf("table %s: %w", name, err)
+	}
+	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, r.N), r.N)
+}
+
+// A target says which columns the rows of an INSERT are for, and which rows they replace.
+type target struct {
+	fields  []deltalake.Field
+	parts   []string        // the partition columns
+	columns []string        // in the order of the query's
+	byName  bool            // the query's names tell
+	fixed   [][2]string     // columns of PARTITION, and SQL for their values as strings
+	dynamic bool            // PARTITION names a column without a value
+	inFixed *deltalake.Expr // the rows of the partition that fixed names
+	where   syntax.Expr     // of REPLACE WHERE
+
+	listed   bool // the statement lists the columns
+	evolves  bool // the table gets the columns that it lacks
+	metadata *deltalake.Metadata
+	matching ducksql.Matching
+}
+
+func newTarget(t *deltalake.Table, n *syntax.Insert) *target {
+	to := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns, columns: syntax.Names(n.Columns), byName: n.ByName, where: n.ReplaceWhere}
+	to.listed, to.metadata = to.columns != nil, t.Latest().Metadata()
+	if to.listed {
+		return to
+	}
+	for _, f := range to.fields {
+		if !slices.ContainsFunc(n.Partition, func(p *syntax.Assignment) bool { return p.Value != nil && strings.EqualFold(p.Column.String(), f.Name) }) {
+			to.columns = append(to.columns, f.Name)
+		}
+	}
+	return to
+}
+
+// replaced returns which rows the INSERT replaces, or nil if it only appends. PARTITION
+// alone never deletes a row: that takes OVERWRITE or REPLACE WHERE.
+func (to *target) replaced(f *stmt.Fragment, overwrite, dynamic bool) (*deltalake.OverwriteOptions, error) {
+	switch {
+	case to.where != nil && (to.dynamic || to.inFixed != nil):
+		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
+	case to.where != nil, !overwrite:
+		return nil, nil
+	case dynamic && len(to.fixed) < len(to.parts):
+		return &deltalake.OverwriteOptions{Dynamic: true}, nil
+	case to.dynamic && !f.Spark:
+		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none, or SET " + sparksql.OverwriteModeSetting + " = dynamic")
+	}
+	return &deltalake.OverwriteOptions{Where: to.inFixed}, nil
+}
+
+// withDefaults replaces the word DEFAULT among the values of a query. If there is any, the result has no span.
+func (to *target) withDefaults(p *sparksql.Printer, f *stmt.Fragment, q *syntax.Query) (_ *syntax.Query, err error) {
+	columns := map[syntax.Node]string{}
+	note := func(i int, x syntax.Expr) {
+		if sqltext.IsDefault(x) && !to.byName && i < len(to.columns) {
+			columns[x] = to.columns[i]
+		}
+	}
+	switch body := q.Body.(type) {
+	case *syntax.Values:
+		for _, row := range body.Rows {
+			for i, x := range row.Items {
+				note(i, x)
+			}
+		}
+	case *syntax.Select:
+		for i, item := range body.Items {
+			if _, several := item.X.(*syntax.Star); several {
+				break
+			}
+			note(i, item.X)
+		}
+	}
+	if len(columns) == 0 {
+		return q, nil
+	}
+	q = syntax.Replace(q, func(n syntax.Node) (value syntax.Node) {
+		if columns[n] == "" || err != nil {
+			return nil
+		}
+		var c deltalake.Field
+		if c, err = coldef.Find(to.fields, columns[n]); err == nil {
+			value, err = p.DefaultIn(f, n.Pos(), c)
+		}
+		return value
+	})
+	q.Span = syntax.Span{}
+	return q, err
+}
+
+// partition takes (day = '2026-01-31', shop): all new rows get the values that it has,
+// and the query supplies the other columns.
+func (to *target) partition(f *stmt.Fragment, clause []*syntax.Assignment) error {
+	for _, p := range clause {
+		name := p.Column.String()
+		if !slices.ContainsFunc(to.parts, func(c string) bool { return strings.EqualFold(c, name) }) {
+			if len(to.parts) == 0 {
+				return fmt.Errorf("the table has no partitions, by %s or another column: leave out PARTITION to replace all rows, or use REPLACE WHERE", name)
+			}
+			return fmt.Errorf("the table is not partitioned by %s: it is by %s", name, strings.Join(to.parts, ", "))
+		}
+		if p.Value == nil {
+			to.dynamic = true
+			continue
+		}
+		if null, ok := p.Value.(*syntax.Literal); ok && null.Kind == syntax.Null {
+			to.fixed = append(to.fixed, [2]string{name, "NULL"})
+			to.inFixed = deltalake.And(to.inFixed, &expr.Expr{Op: "isnull", Args: []*expr.Expr{{Op: "col", Name: []string{name}}}, Text: name + " IS NULL"})
+			continue
+		}
+		value, err := f.Constant(p.Value, "a string or a number", syntax.String, syntax.Number, syntax.Bool)
+		if err != nil {
+			return err
+		}
+		to.fixed = append(to.fixed, [2]string{name, sqltext.Literal(value)})
+		e := expr.Binary("=", &expr.Expr{Op: "col", Name: []string{name}}, &expr.Expr{Op: "lit", Val: column.TextOf(value)})
+		e.Text = name + " = " + sqltext.Literal(value) // for the table's history alone
+		to.inFixed = deltalake.And(to.inFixed, e)
+	}
+	return nil
+}
+
+// namesFor returns the column of the table that each column of a query is for.
+func (to *target) namesFor(have []string) ([]string, error) {
+	names := to.columns
+	if to.byName {
+		names = have
+	} else if to.evolves && !to.listed && len(have) > len(names) {
+		names = slices.Concat(names, have[len(names):])
+	}
+	if len(names) != len(have) {
+		return nil, fmt.Errorf("the query has %d columns, and %d are wanted: %s", len(have), len(names), strings.Join(names, ", "))
+	}
+	return slices.Clone(names), nil
+}
+
+// evolve gives the target the columns that it has after rows with some names and types are written.
+func (to *target) evolve(names []string, types []deltalake.Field) error {
+	var incoming []deltalake.Field
+	for i, name := range names {
+		t := types[i].Type
+		if old, err := coldef.Find(to.fields, name); err == nil && to.matching == ducksql.ByPosition {
+			t = namedLike(t, old.Type)
+		}
+		incoming = append(incoming, deltalake.Col(name, t))
+	}
+	_, after, err := evolved(to.metadata, to.fields, incoming)
+	if err == nil {
+		to.fields = after.Fields
+	}
+	return err
+}
+
+// checkFieldOrder refuses a struct with its column's fields in another order, unless Spark is certain to match them by
+// position. It is if the columns are matched by position, and one has another name or needs a cast.
+func (to *target) checkFieldOrder(names []string, columns []deltalake.Field) (err error) {
+	for i, from := range columns {
+		c, missing := coldef.Find(to.fields, names[i])
+		if missing != nil {
+			continue
+		}
+		cast := from.Type.IsVoid() || from.Type.Kind != c.Type.Kind && !(to.evolves && column.Widens(c.Type, from.Type))
+		if !to.byName && !to.listed && (from.Name != c.Name || cast) {
+			return nil
+		}
+		if reordered(from.Type, c.Type) {
+			err = fmt.Errorf("column %s is %s, and the query has these fields in another order, which Spark matches sometimes by name and sometimes by position: build the struct in the column's order", c.Name, c.Type)
+		}
+	}
+	return err
+}
+
+// reordered reports whether a struct within a type has all fields of its counterpart, but not at the same positions.
+func reordered(t, other *deltalake.Type) (moved bool) {
+	if t == nil || other == nil {
+		return false
+	}
+	for i, f := range other.Fields {
+		at := column.FieldIndex(t.Fields, f.Name)
+		if at < 0 {
+			return false
+		}
+		moved = moved || at != i || reordered(t.Fields[at].Type, f.Type)
+	}
+	return moved || reordered(t.Elem, other.Elem) || reordered(t.Key, other.Key)
+}
+
+// shaped runs a query, and gives its columns the names and types of the table's.
+func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection, to *target) (*duck.Rows, error) {
+	names, err := to.namesFor(coldef.Names(q.Columns))
+	if err != nil {
+		return nil, err
+	}
+	if f.Spark && to.matching == ducksql.ByPosition {
+		if err := to.checkFieldOrder(names, q.Columns); err != nil {
+			return nil, err
+		}
+	}
+	if to.evolves {
+		if !f.Spark {
+			to.matching = ducksql.Evolving // as DuckDB's CAST
+		}
+		types, err := w.db.Typed(ctx, q)
+		if err == nil {
+			err = to.evolve(names, types)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	var items, aliases, values []string
+	from := slices.Clone(q.Columns)
+	for _, name := range names {
+		// DuckDB's errors have the name
+		aliases, values = append(aliases, sqltext.Ident(name)), append(values, "q."+sqltext.Ident(name))
+	}
+	for _, v := range to.fixed {
+		names, values, from = append(names, v[0]), append(values, v[1]), append(from, deltalake.Col(v[0], deltalake.Of(deltalake.KindString)))
+	}
+	for i, name := range names {
+		if column.ContainsFold(names[:i], name) {
+			return nil, fmt.Errorf("column %s gets two values: leave out one", name)
+		}
+		c, err := coldef.Find(to.fields, name)
+		if err == nil {
+			values[i], err = w.language(f).store(values[i], from[i], c, to.matching)
+		}
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, values[i]+" AS "+sqltext.Ident(c.Name))
+	}
+	for _, c := range omitted(f, to.fields, names) {
+		_, value, err := w.printer.DefaultOf(c)
+		if err != nil {
+			return nil, err
+		}
+		items = append(items, value+" AS "+sqltext.Ident(c.Name))
+	}
+	r, err := w.db.Spool(ctx, duck.Query{Text: fmt.Sprintf("SELECT %s FROM (%s\n) AS q(%s)",
+		strings.Join(items, ", "), q.Text, strings.Join(aliases, ", ")), Args: q.Args})
+	if err == nil {
+		r.Retype(to.fields)
+	}
+	return r, err
+}
+
+// omitted returns the columns that new rows lack, and whose defaults the statement computes. deltalake computes the others.
+func omitted(f *stmt.Fragment, columns []deltalake.Field, given []string) []deltalake.Field {
+	return slices.DeleteFunc(slices.Clone(columns), func(c deltalake.Field) bool {
+		if !coldef.HasDefault(c) || column.ContainsFold(given, c.Name) {
+			return true
+		}
+		_, err := expr.Parse(coldef.Metadata(c, coldef.DefaultKey))
+		return !f.Spark && c.Type.Primitive() && err == nil
+	})
+}
+
+// TableRows runs the query of a new table.
+func (w *Writer) TableRows(ctx context.Context, f *stmt.Fragment, q *syntax.Query) (*duck.Rows, error) {
+	selected, err := w.language(f).query(ctx, f, nil, q)
+	if err == nil {
+		err = cmp.Or(coldef.Storable(selected.Columns), w.db.CheckDistinct(ctx, selected.Query))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := w.db.Spool(ctx, selected.Query)
+	if err == nil && f.Spark {
+		r.Retype(selected.Columns)
+	}
+	return r, err
+}
+
+// PartitionFilter returns the filter for the rows that a PARTITION clause names. An empty clause names all.
+func PartitionFilter(t *deltalake.Table, f *stmt.Fragment, clause []*syntax.Assignment) (*deltalake.Expr, error) {
+	to := newTarget(t, &syntax.Insert{})
+	err := to.partition(f, clause)
+	return cmp.Or(to.inFixed, truth(true).rows), err
+}

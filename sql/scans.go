@@ -1,0 +1,145 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hms"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/stmt"
+)
+
+// predicate returns what is understood of a table's filter over some columns, or nil if that is nothing.
+func (s *Session) predicate(of *prune.Filter, schema *deltalake.Schema) (e *deltalake.Expr, key string, err error) {
+	if of == nil || s.wide {
+		return nil, "", nil
+	}
+	return of.Predicate(schema, s.args)
+}
+
+// narrowed returns the text that replaces t.from to t.to if a query needs only some files of a table, or only its log.
+// That is a view with a name of its own, because elsewhere in the statement the same table may need all.
+func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (text string, err error) {
+	if t.Filter == nil && t.Counting == nil || t.To == t.From || hasThreePartName(f) || s.declared.has(t.String()) {
+		return "", nil
+	}
+	full := *t
+	if len(t.Path) == 1 {
+		if hidden, err := s.db.HasTemporary(ctx, t.Path[0]); hidden || err != nil {
+			return "", err
+		}
+		if f.Within != "" && !t.Top {
+			full.Path = stmt.InLake([]string{f.Within, t.Path[0]})
+		}
+	}
+	s.db.Scanner.Begin(ctx)
+	tbl, snap, err := s.lake.Snapshot(ctx, full)
+	other, isHive := errors.AsType[*lake.NotDeltaError](err)
+	if err != nil && !isHive || s.lake.May(ctx, full.Path, catalog.Select) != nil {
+		return "", nil // it is for show to say why
+	}
+	full.Version = fmt.Sprintf("part%d", len(s.scans)+1)
+	if isHive {
+		return full.View(), s.showHive(ctx, other.Table, full, t.Filter)
+	}
+	e, key, err := s.predicate(t.Filter, snap.Schema())
+	if err != nil || e == nil && t.Counting == nil {
+		return "", err
+	}
+	var files []*deltalake.AddFile
+	if e == nil {
+		files = slices.Collect(snap.AllFiles())
+	} else if files, err = snap.FilesFor(e); err != nil {
+		return "", nil
+	}
+	view := ""
+	if t.Counting != nil {
+		view = t.Counting.View(snap, files)
+	}
+	switch {
+	case view != "":
+		files = nil
+		text, t.From = t.Counting.Rewrite()
+	case len(files) == snap.NumFiles():
+		t.Within = e
+		return "", nil
+	default:
+		if view, err = s.db.ViewOf(ctx, tbl, snap, &duck.Part{Files: files, Where: e, Name: key}); err != nil {
+			return "", fmt.Errorf("table %s: %w", full, err)
+		}
+	}
+	s.lake.NoteRead(tbl, snap, e)
+	s.scan(full, snap, files)
+	return text + full.View(), s.declare(ctx, full, view, shownAt{})
+}
+
+// hasThreePartName tells whether a statement has a name of three parts, which may be a column with its table
+// and database.
+func hasThreePartName(f *stmt.Fragment) bool {
+	for i := range f.Toks[:max(len(f.Toks)-4, 0)] {
+		if f.Toks[i].IsName() && f.Toks[i+1].Is(".") && f.Toks[i+2].IsName() && f.Toks[i+3].Is(".") {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Session) scan(t stmt.Ref, snap *deltalake.Snapshot, files []*deltalake.AddFile) {
+	r := prune.Scan{Table: t.String(), Files: len(files), Of: snap.NumFiles(), Bytes: 0, Whole: snap.SizeBytes(),
+		Partitions: false}
+	for _, f := range files {
+		r.Bytes += f.Size
+	}
+	s.scans, s.read = append(s.scans, r), s.read+r.Bytes
+}
+
+// explained is an Output that ends a plan with the files that it reads.
+type explained struct {
+	Output
+	s *Session
+}
+
+func (e *explained) End() error {
+	for _, r := range slices.Backward(e.s.scans) {
+		text := fmt.Sprintf("%s: %d of %d files, %.1f of %.1f MB", r.Table, r.Files, r.Of, float64(r.Bytes)/1e6,
+			float64(r.Whole)/1e6)
+		if r.Partitions {
+			text = fmt.Sprintf("%s: %d of %d partitions, %.1f MB", r.Table, r.Files, r.Of, float64(r.Bytes)/1e6)
+		}
+		if err := e.Row([]any{"files", text}); err != nil {
+			return err
+		}
+	}
+	return e.Output.End()
+}
+
+// plan is EXPLAIN and EXPLAIN ANALYZE.
+func (s *Session) plan(ctx context.Context, f *stmt.Fragment, n *syntax.Explain, out Output) error {
+	q, err := s.prepare(ctx, f.Part(n.Query.Span))
+	if err != nil {
+		return err
+	}
+	q.Text = f.Src[:n.Query.From] + q.Text
+	return s.answer(ctx, q, &explained{out, s})
+}
+
+// showHive makes the partitions of a table that a filter needs a view with the name of t.
+func (s *Session) showHive(ctx context.Context, table *hms.Table, t stmt.Ref, where *prune.Filter) error {
+	text, read, err := s.external.HiveQuery(ctx, table, func(keys *deltalake.Schema) (*deltalake.Expr, error) {
+		e, _, err := s.predicate(where, keys)
+		return e, err
+	})
+	if err != nil {
+		return err
+	}
+	read.Table = t.String()
+	s.scans, s.read = append(s.scans, read), s.read+read.Bytes
+	return s.declare(ctx, t, text, shownAt{})
+}
