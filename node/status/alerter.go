@@ -19,8 +19,8 @@ import (
 const (
 	incidentsKey     = "projects/incidents.json"
 	incidentsVersion = 1
-	// sendFor is how long an alert that a channel does not take is sent again.
-	sendFor = 24 * time.Hour
+	// SendFor is how long an alert that a channel does not take is sent again.
+	SendFor = 24 * time.Hour
 )
 
 // incidents is what outlives a leader.
@@ -154,7 +154,7 @@ func (a *Alerter) send(ctx context.Context, projects []*api.Project, now time.Ti
 			return err
 		}
 		again, err := a.deliver(ctx, projects, m)
-		if again && now.Sub(m.Alert.At) < sendFor {
+		if again && now.Sub(m.Alert.At) < SendFor {
 			a.opts.Log.Warn("an alert was not delivered, and will be sent again", "incident", m.Alert.Incident, "err", err)
 			failing[channel] = true
 			continue

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/browse"
 	"github.com/weirstream/weir/schedule/book"
 )
 
@@ -36,9 +37,9 @@ type Job struct {
 const (
 	loopFailures  = 3
 	failureWindow = 10 * time.Minute
-	loopOver      = 2 * time.Minute // without a failure; twice the longest default delay before a restart
+	LoopOver      = 2 * time.Minute // without a failure; twice the longest default delay before a restart
 	startWithin   = time.Minute
-	stableAfter   = 5 * time.Minute
+	StableAfter   = 5 * time.Minute // of running without a failure, after which an incident ends
 )
 
 // hasReadAll reports whether a job has finished because its input has ended.
@@ -69,7 +70,7 @@ func (j *Job) recentFailures(now time.Time) (n int) {
 // keepsRestarting reports whether a job is in a restart loop.
 func (j *Job) keepsRestarting(now time.Time) bool {
 	last, _ := j.lastFailure()
-	return !j.Phase.Terminal() && j.recentFailures(now) >= loopFailures && (j.Phase != fsm.Running || now.Sub(last) < loopOver)
+	return !j.Phase.Terminal() && j.recentFailures(now) >= loopFailures && (j.Phase != fsm.Running || now.Sub(last) < LoopOver)
 }
 
 // waits reports whether a job has been waiting for a time to be deployed.
@@ -132,19 +133,9 @@ func (d DAG) check(task string) (verdict, *Run) {
 	return undecided, nil
 }
 
-// Freshness says when the rows of a table or a topic last changed.
-type Freshness struct {
-	Updated time.Time // of a table that is Empty, when it was created
-	Earlier bool      // the change was at an unknown time before Updated
-	Empty   bool
-	Missing bool
-	Unknown string    // why it could not be read
-	Read    time.Time // when, if that was before Facts.Now
-}
-
-// overdue says whether a dataset has had no new rows for a time, and since when. If nothing tells when an empty one
+// judgeAge says whether a dataset has had no new rows for a time, and since when. If nothing tells when an empty one
 // was created, the time counts from the last apply.
-func (f Freshness) overdue(limit time.Duration, applied, now time.Time) (verdict, time.Time) {
+func judgeAge(f Freshness, limit time.Duration, applied, now time.Time) (verdict, time.Time) {
 	if !f.Read.IsZero() {
 		now = f.Read
 	}
@@ -162,3 +153,6 @@ func (f Freshness) overdue(limit time.Duration, applied, now time.Time) (verdict
 	}
 	return good, since
 }
+
+// Freshness says when the rows of a dataset last changed.
+type Freshness = browse.Freshness

@@ -100,13 +100,13 @@ func (in *inspection) job(r *api.Resource) {
 		return
 	case j.Phase.Terminal():
 		p.Kind, p.Summary, p.Help = api.ResourceStopped, "was stopped", "apply"
-		if j.Changed.Sub(failed) < loopOver {
+		if j.Changed.Sub(failed) < LoopOver {
 			p.Summary, p.Cause = "was stopped after a failure", reason
 		}
 	case j.keepsRestarting(in.Now):
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobRestarting, fmt.Sprintf("keeps restarting (%d restarts)", j.Restarts), reason, "log "+r.Name
 		p.Since = j.Failures[len(j.Failures)-1].Since
-	case (j.Phase == fsm.Restarting || j.Phase == fsm.Initializing) && j.Reason != "" && in.Now.Sub(failed) < loopOver:
+	case (j.Phase == fsm.Restarting || j.Phase == fsm.Initializing) && j.Reason != "" && in.Now.Sub(failed) < LoopOver:
 		p.Kind, p.Summary, p.Cause, p.Help, p.Since = api.JobRestarting, "is restarting", reason, "log "+r.Name, failed
 	case j.waits(in.Now, startWithin):
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobBlocked, "has not started", cmp.Or(j.Reason, j.Progress), "info "+r.Name
@@ -196,7 +196,7 @@ func (in *inspection) dag(r *api.Resource) {
 func overdue(p *api.Project, f Facts) []*problem {
 	in, seen := &inspection{Project: p, Facts: f}, map[api.Dataset]bool{}
 	for _, w := range watchesOf(p) {
-		v, since := f.Data[w.dataset].overdue(w.limit, p.At, f.Now)
+		v, since := judgeAge(f.Data[w.dataset], w.limit, p.At, f.Now)
 		if w.limit > 0 && v == bad && !seen[w.dataset] {
 			seen[w.dataset] = true
 			in.add(api.Problem{Kind: api.DatasetOverdue, ID: w.dataset.String(), Summary: w.dataset.String() + " " + noRowsFor(w.limit), Since: since,

@@ -115,7 +115,7 @@ func (w watched) judge(p *api.Project, f Facts) (verdict, alert.Alert) {
 		}
 		a.Dataset = w.dataset.String()
 	default:
-		v, _ = f.Data[w.dataset].overdue(w.limit, p.At, f.Now)
+		v, _ = judgeAge(f.Data[w.dataset], w.limit, p.At, f.Now)
 		a.Kind, a.Dataset, a.Reason = alert.Late, w.dataset.String(), "it "+noRowsFor(w.limit)
 	}
 	a.Reason, _, _ = strings.Cut(a.Reason, "\n")
@@ -133,7 +133,7 @@ func (j *Job) health(now time.Time) (verdict, string) {
 		return bad, "it keeps restarting: " + reason
 	case j.waits(now, failureWindow) && j.Phase != fsm.Suspended:
 		return bad, "it has not started again: " + cmp.Or(j.Reason, j.Progress)
-	case j.hasReadAll() || j.Phase == fsm.Running && now.Sub(j.Changed) >= stableAfter && now.Sub(failed) >= stableAfter:
+	case j.hasReadAll() || j.Phase == fsm.Running && now.Sub(j.Changed) >= StableAfter && now.Sub(failed) >= StableAfter:
 		return good, ""
 	}
 	return undecided, ""

@@ -1,4 +1,4 @@
-package status
+package browse
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 )
+
+var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // A countingStore counts the objects that are read, and the listings.
 type countingStore struct {
@@ -46,7 +48,7 @@ func TestFreshnessOfATable(t *testing.T) {
 		return table
 	}
 	table := create()
-	mark, err := tableMark{store: store, version: -1, Freshness: Freshness{Empty: true}}.search(ctx)
+	mark, err := MarkTable(ctx, store)
 	want := func(f Freshness) {
 		t.Helper()
 		if err != nil || mark.Freshness != f {
@@ -63,19 +65,19 @@ func TestFreshnessOfATable(t *testing.T) {
 	written := Freshness{Updated: now.Now()}
 	now.Advance(time.Hour)
 	must(table.Optimize(ctx, deltalake.OptimizeOptions{}))
-	mark, err = mark.advance(ctx)
+	mark, err = mark.Advance(ctx)
 	want(written)
 	must(table.SetProperties(ctx, map[string]*string{"owner": new("ada")}))
-	mark, err = mark.advance(ctx)
+	mark, err = mark.Advance(ctx)
 	want(written)
 
 	store.gets, store.lists = 0, 0
-	mark, err = mark.advance(ctx)
+	mark, err = mark.Advance(ctx)
 	if want(written); mark.version != 4 || store.gets != 1 || store.lists != 0 {
 		t.Errorf("version %d, unchanged, took %d reads and %d listings", mark.version, store.gets, store.lists)
 	}
 	create()
-	if mark, err = mark.advance(ctx); err != nil || mark.store != nil {
+	if mark, err = mark.Advance(ctx); err != nil || mark.store != nil {
 		t.Errorf("the mark of a table that was created again: %+v, %v", mark, err)
 	}
 }
@@ -90,8 +92,8 @@ func TestFreshnessOfATopic(t *testing.T) {
 		"with old timestamps":  {hours(-99), hours(-2), Freshness{Updated: hours(-2)}},
 		"with a future record": {hours(99), time.Time{}, Freshness{Updated: hours(-3), Earlier: true}},
 	} {
-		mark := topicMark{end: 1, first: hours(-3), seen: noon, since: tt.grown}
-		if got := mark.freshness(map[int32]kadm.ListedOffset{0: {Timestamp: tt.record.UnixMilli()}}); got != tt.want {
+		mark := TopicMark{End: 1, First: hours(-3), Seen: noon, Since: tt.grown}
+		if got := mark.Freshness(map[int32]kadm.ListedOffset{0: {Timestamp: tt.record.UnixMilli()}}); got != tt.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
 		}
 	}

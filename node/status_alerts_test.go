@@ -1,4 +1,4 @@
-package status
+package node_test
 
 import (
 	"context"
@@ -18,19 +18,20 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/alert"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// A rig is a project whose channels ops and team are webhooks on the loopback interface.
-type rig struct {
+// An alertTest is a project whose channels ops and team are webhooks on the loopback interface.
+type alertTest struct {
 	t       *testing.T
 	clock   *clock.Fake
 	objects objstore.Store
 	project *api.Project
-	facts   Facts
-	alerter *Alerter
+	facts   status.Facts
+	alerter *status.Alerter
 	leads   func() error
 
 	mu   sync.Mutex
@@ -39,8 +40,8 @@ type rig struct {
 	to   []string
 }
 
-func newRig(t *testing.T, rules ...api.AlertRule) *rig {
-	r := &rig{t: t, clock: clock.NewFake(noon), project: shop(), facts: healthy()}
+func newAlertTest(t *testing.T, rules ...api.AlertRule) *alertTest {
+	r := &alertTest{t: t, clock: clock.NewFake(noon), project: shop(), facts: healthy()}
 	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -59,20 +60,22 @@ func newRig(t *testing.T, rules ...api.AlertRule) *rig {
 }
 
 // elect replaces the leader.
-func (r *rig) elect() {
+func (r *alertTest) elect() {
 	r.leads = func() error { return nil }
-	r.alerter = NewAlerter(AlerterOptions{Objects: r.objects, Leads: func() error { return r.leads() }, Channels: alert.New, Log: slog.New(slog.DiscardHandler),
-		Freshness: func(context.Context, *api.Project, []api.Dataset) map[api.Dataset]Freshness { return r.facts.Data }})
+	r.alerter = status.NewAlerter(status.AlerterOptions{Objects: r.objects, Leads: func() error { return r.leads() }, Channels: alert.New, Log: slog.New(slog.DiscardHandler),
+		Freshness: func(context.Context, *api.Project, []api.Dataset) map[api.Dataset]status.Freshness {
+			return r.facts.Data
+		}})
 }
 
-func (r *rig) fail(channel string) {
+func (r *alertTest) fail(channel string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.down = channel
 }
 
 // after lets time pass, evaluates the rules, and compares the alerts that arrive with want.
-func (r *rig) after(d time.Duration, want string) []alert.Alert {
+func (r *alertTest) after(d time.Duration, want string) []alert.Alert {
 	r.t.Helper()
 	r.clock.Advance(d)
 	r.facts.Now = r.clock.Now()
@@ -97,7 +100,7 @@ var (
 )
 
 func TestRestartLoopIsOneIncident(t *testing.T) {
-	r := newRig(t, loopRule, api.AlertRule{Datasets: []api.Dataset{lineage.Table("silver")}, RestartLoop: true, To: []string{"ops", "team"}})
+	r := newAlertTest(t, loopRule, api.AlertRule{Datasets: []api.Dataset{lineage.Table("silver")}, RestartLoop: true, To: []string{"ops", "team"}})
 	r.facts.Jobs["ingest"], r.facts.Jobs["clean"] = failing(fsm.Failed, 9, noon), failing(fsm.Restarting, 2, noon)
 	r.after(0, "") // no rule is about ingest, and two failures are no loop
 	r.facts.Jobs["clean"] = failing(fsm.Restarting, 3, noon)
@@ -107,7 +110,7 @@ func TestRestartLoopIsOneIncident(t *testing.T) {
 		r.after(3*time.Minute, "")
 		r.elect()
 	}
-	closed := r.after(stableAfter, "ops:recovered:clean team:recovered:clean")
+	closed := r.after(status.StableAfter, "ops:recovered:clean team:recovered:clean")
 	r.after(time.Hour, "")
 	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, r.clock.Now())
 	next := r.after(0, "ops:failed:clean team:failed:clean")
@@ -123,10 +126,10 @@ func TestRestartLoopIsOneIncident(t *testing.T) {
 }
 
 func TestStaleness(t *testing.T) {
-	r := newRig(t, api.AlertRule{Jobs: []string{"ingest"}, StaleAfter: time.Hour, To: []string{"ops"}})
+	r := newAlertTest(t, api.AlertRule{Jobs: []string{"ingest"}, StaleAfter: time.Hour, To: []string{"ops"}})
 	r.after(time.Hour, "")
 	r.after(time.Second, "ops:late:bronze") // not the job's dead-letter queue
-	for _, f := range []Freshness{{Unknown: "the lake is down"}, {Updated: r.clock.Now(), Earlier: true}, {Updated: r.clock.Now(), Empty: true}} {
+	for _, f := range []status.Freshness{{Unknown: "the lake is down"}, {Updated: r.clock.Now(), Earlier: true}, {Updated: r.clock.Now(), Empty: true}} {
 		r.facts.Data[lineage.Table("bronze")] = f
 		r.after(time.Minute, "")
 	}
@@ -135,19 +138,19 @@ func TestStaleness(t *testing.T) {
 }
 
 func TestFailedChecks(t *testing.T) {
-	r := newRig(t, api.AlertRule{Datasets: []api.Dataset{lineage.Table("gold")}, FailedChecks: true, To: []string{"ops"}})
-	unreached, cleared := runOf("r3", book.Failed, book.Failed, book.UpstreamFailed, book.UpstreamFailed), Run{Phase: book.Running, Tasks: map[string]Task{"check": {Phase: book.Ready, Tried: true}}}
+	r := newAlertTest(t, api.AlertRule{Datasets: []api.Dataset{lineage.Table("gold")}, FailedChecks: true, To: []string{"ops"}})
+	unreached, cleared := runOf("r3", book.Failed, book.Failed, book.UpstreamFailed, book.UpstreamFailed), status.Run{Phase: book.Running, Tasks: map[string]status.Task{"check": {Phase: book.Ready, Tried: true}}}
 	for _, step := range []struct {
-		runs []Run
+		runs []status.Run
 		want string
 	}{
-		{[]Run{unreached, goodRun}, ""},
-		{[]Run{badCheckRun, goodRun}, "ops:failed:gold"},
-		{[]Run{unreached, badCheckRun, goodRun}, ""},
-		{[]Run{cleared, goodRun}, ""},
-		{[]Run{goodRun, badCheckRun}, "ops:recovered:gold"},
+		{[]status.Run{unreached, goodRun}, ""},
+		{[]status.Run{badCheckRun, goodRun}, "ops:failed:gold"},
+		{[]status.Run{unreached, badCheckRun, goodRun}, ""},
+		{[]status.Run{cleared, goodRun}, ""},
+		{[]status.Run{goodRun, badCheckRun}, "ops:recovered:gold"},
 	} {
-		r.facts.DAGs["nightly"] = DAG{Runs: step.runs}
+		r.facts.DAGs["nightly"] = status.DAG{Runs: step.runs}
 		r.after(time.Hour, step.want)
 	}
 }
@@ -155,7 +158,7 @@ func TestFailedChecks(t *testing.T) {
 func TestAlertsWaitForTheirChannelAcrossLeaders(t *testing.T) {
 	rule := loopRule
 	rule.To = []string{"ops", "team"}
-	r := newRig(t, rule)
+	r := newAlertTest(t, rule)
 	r.fail("ops")
 	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, noon)
 	r.after(0, "team:failed:clean")
@@ -168,7 +171,7 @@ func TestAlertsWaitForTheirChannelAcrossLeaders(t *testing.T) {
 	r.fail("ops")
 	r.facts.Jobs["clean"] = failing(fsm.Failed, 1, noon)
 	r.after(0, "team:failed:clean")
-	r.after(sendFor, "")
+	r.after(status.SendFor, "")
 	r.fail("")
 	r.after(time.Minute, "")
 }
@@ -176,7 +179,7 @@ func TestAlertsWaitForTheirChannelAcrossLeaders(t *testing.T) {
 // The leader checks that it leads before it stores the incident, before it sends, and before it stores that it has.
 func TestLeaderIsDeposedAtEachStep(t *testing.T) {
 	for checks, byOld := range []string{"", "", "ops:failed:clean"} {
-		r := newRig(t, loopRule)
+		r := newAlertTest(t, loopRule)
 		r.leads = func() error {
 			if checks--; checks < 0 {
 				return errDeposed
@@ -194,7 +197,7 @@ func TestLeaderIsDeposedAtEachStep(t *testing.T) {
 }
 
 func TestStoredIncidents(t *testing.T) {
-	r := newRig(t, loopRule)
+	r := newAlertTest(t, loopRule)
 	const text = `{"version":1,"open":{"shop/job/clean":{"alert":{"incident":"i","kind":"failed","project":"shop","job":"clean","at":"2026-03-01T10:00:00Z"},"to":["team"]}},"unsent":null}`
 	if err := r.objects.Put(t.Context(), "projects/incidents.json", strings.NewReader(text), -1); err != nil {
 		t.Fatal(err)
@@ -203,13 +206,13 @@ func TestStoredIncidents(t *testing.T) {
 }
 
 func TestEachConditionIsAnIncident(t *testing.T) {
-	r := newRig(t, loopRule)
+	r := newAlertTest(t, loopRule)
 	running := func(observed time.Time, kinds ...jobmanager.ConditionKind) {
 		j := api.JobInfo{Phase: fsm.Running, Observed: observed}
 		for _, kind := range kinds {
 			j.Conditions = append(j.Conditions, jobmanager.Condition{Kind: kind, Since: r.clock.Now(), Text: string(kind)})
 		}
-		r.facts.Jobs["clean"] = Job{JobInfo: j}
+		r.facts.Jobs["clean"] = status.Job{JobInfo: j}
 	}
 	running(noon, jobmanager.RetractionsDropped, jobmanager.Behind)
 	r.after(0, "ops:failed:clean")
