@@ -99,3 +99,21 @@ func TestDatabaseLetters(t *testing.T) {
 		}
 	}
 }
+
+// A temporary table hides the lake's table exactly while it exists, whatever the session has asked before.
+func TestTemporaryTableHidesWhileItExists(t *testing.T) {
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, "CREATE TABLE d.t AS SELECT 1 AS n; USE d")
+	for _, step := range [][2]string{
+		{"FROM t", "1"},
+		{"CREATE TEMP TABLE t AS SELECT 2 AS n", "2"},
+		{"BEGIN; DROP TABLE t", "1"},
+		{"ROLLBACK", "2"},
+		{"DROP TABLE t", "1"},
+		{"CREATE TEMP VIEW t AS SELECT 3 AS n", "3"},
+		{"DROP VIEW t", "1"},
+	} {
+		ask(t, s, step[0])
+		answers(t, s, "SELECT n FROM t WHERE n > 0", step[1])
+	}
+}

@@ -220,6 +220,9 @@ func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.S
 	if err != nil {
 		return err
 	}
+	if !slices.Contains(queryVerbs, f.Verb) {
+		defer s.db.Invalidate()
+	}
 	if s.opts.Parquet != nil {
 		return s.sendParquet(ctx, q, out)
 	}
@@ -254,6 +257,7 @@ func (s *Session) local(ctx context.Context, f *stmt.Fragment, n *syntax.Local, 
 	if n.Verb == "PRAGMA" { // which may have an answer
 		return s.pass(ctx, f, n, out)
 	}
+	defer s.db.Invalidate()
 	err := s.spell(ctx, f)
 	var q duck.Query
 	if err == nil {

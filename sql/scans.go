@@ -126,6 +126,7 @@ func (s *Session) plan(ctx context.Context, f *stmt.Fragment, n *syntax.Explain,
 	if err != nil {
 		return err
 	}
+	defer s.db.Invalidate() // ANALYZE runs a text that may be any statement
 	q.Text = f.Src[:n.Query.From] + q.Text
 	return s.answer(ctx, q, &explained{out, s})
 }

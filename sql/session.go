@@ -317,6 +317,7 @@ func (s *Session) sendParquet(ctx context.Context, q duck.Query, out Output) err
 // Declare runs statements of DuckDB's for the session alone, and looks for no table of the
 // lake in them.
 func (s *Session) Declare(ctx context.Context, text string) error {
+	defer s.db.Invalidate()
 	return s.db.Exec(ctx, duck.Query{Text: text})
 }
 

@@ -3,7 +3,6 @@ package sql
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -33,12 +32,10 @@ type shownAt struct {
 
 // tables returns what a query names as tables.
 func (s *Session) tables(ctx context.Context, text string, f *stmt.Fragment) (refs []stmt.Ref, err error) {
-	var tree any
-	if err := s.db.Conn.QueryRowContext(ctx, "SELECT json_serialize_sql($q)",
-		sql.Named("q", text)).Scan(&tree); err != nil {
+	top, err := s.db.SyntaxTree(ctx, text)
+	if err != nil {
 		return nil, err
 	}
-	top, _ := tree.(map[string]any)
 	if top["error"] == true {
 		if sub, _ := top["error_subtype"].(string); sub == "SYNTAX_ERROR" {
 			return nil, nil // DuckDB says it better when it runs the query
@@ -263,8 +260,10 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 func (s *Session) declare(ctx context.Context, t stmt.Ref, text string, at shownAt) error {
 	name := t.View()
 	schema, _, _ := strings.Cut(name, `".`)
-	if err := s.db.Exec(ctx, duck.Query{Text: "CREATE SCHEMA IF NOT EXISTS " + schema + `"`}); err != nil {
-		return err
+	if schema != `"main` {
+		if err := s.db.Exec(ctx, duck.Query{Text: "CREATE SCHEMA IF NOT EXISTS " + schema + `"`}); err != nil {
+			return err
+		}
 	}
 	if err := s.db.Exec(ctx, duck.Query{Text: "CREATE OR REPLACE VIEW " + name + " AS " + text}); err != nil {
 		return fmt.Errorf("table %s: %w", t, err)

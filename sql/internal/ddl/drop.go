@@ -24,6 +24,7 @@ func (x *Executor) DropTable(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 		return err
 	}
 	if temporary != "" {
+		defer x.db.Invalidate()
 		if err := x.db.Exec(ctx, duck.Query{Text: "DROP TABLE temp.main." + sqltext.Ident(temporary)}); err != nil {
 			return err
 		}
@@ -84,6 +85,7 @@ func (x *Executor) DropView(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 			return err
 		}
 		if hidden {
+			defer x.db.Invalidate()
 			if err := x.db.Exec(ctx, duck.Query{Text: "DROP VIEW temp." + sqltext.Ident(name)}); err != nil {
 				return err
 			}

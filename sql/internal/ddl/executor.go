@@ -51,6 +51,8 @@ func New(
 	session Session, l *lake.Lake, db *duck.DB, printer *sparksql.Printer, settings sparksql.Settings,
 	files *external.Reader, writer *write.Writer, knows func(ctx context.Context, name string) (bool, error),
 ) *Executor {
-	return &Executor{session: session, lake: l, db: db, printer: printer, settings: settings, external: files,
-		writer: writer, knows: knows}
+	return &Executor{
+		session: session, lake: l, db: db, printer: printer, settings: settings, external: files,
+		writer: writer, knows: knows,
+	}
 }

@@ -47,8 +47,14 @@ type DB struct {
 	folder      *child.Folder
 	cache       *rangecache.Cache // nil if it is shared
 	explainer   func(error) error
-	temporaries []string // the quoted names of the statement's tables
+	temporaries []string  // the quoted names of the statement's tables
+	parser      *sql.Stmt // of SyntaxTree; nil until it is needed
+	memo        memo
 }
+
+// noExtensions keeps DuckDB from fetching or loading code.
+const noExtensions = "?autoinstall_known_extensions=false&autoload_known_extensions=false" +
+	"&allow_community_extensions=false"
 
 // Connect starts DuckDB. The caller must call Close, also after an error.
 func (db *DB) Connect(ctx context.Context, o Options) (err error) {
@@ -61,7 +67,8 @@ func (db *DB) Connect(ctx context.Context, o Options) (err error) {
 			return err
 		}
 	}
-	connector, err := duckdb.NewConnector("", nil)
+	db.memo = newMemo()
+	connector, err := duckdb.NewConnector(noExtensions, nil)
 	if err != nil {
 		return err
 	}
@@ -82,6 +89,9 @@ func (db *DB) Connect(ctx context.Context, o Options) (err error) {
 // Close ends DuckDB, and deletes the folder.
 func (db *DB) Close() error {
 	var errs []error
+	if db.parser != nil {
+		errs = append(errs, db.parser.Close())
+	}
 	if db.Conn != nil {
 		errs = append(errs, db.Conn.Close())
 	}
@@ -120,10 +130,9 @@ func NewCache(temp string, size int64) (*rangecache.Cache, error) {
 	return rangecache.New(temp, cmp.Or(size, min(defaultCacheBytes, int64(disk.Bavail)*int64(disk.Bsize)/4)))
 }
 
-// configure gives DuckDB its limits. It fetches nothing from anywhere.
+// configure gives DuckDB its limits.
 func (db *DB) configure(ctx context.Context, o Options) error {
 	settings := []string{
-		"SET autoinstall_known_extensions = false", "SET autoload_known_extensions = false", "SET allow_community_extensions = false",
 		"SET TimeZone = 'UTC'", "SET parquet_metadata_cache = true", "SET memory_limit = " + sqltext.Literal(o.Memory),
 		"SET temp_directory = " + sqltext.Literal(filepath.Join(db.Temp, "spill")),
 	}

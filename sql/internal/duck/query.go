@@ -18,6 +18,13 @@ import (
 type Query struct {
 	Text string
 	Args []any
+	// DeltaTypes says that each column is cast to a type that a table can have, so that Copy need not look at them.
+	DeltaTypes bool
+}
+
+func (q Query) withoutRows() Query {
+	q.Text = "SELECT * FROM (" + q.Text + "\n) LIMIT 0"
+	return q
 }
 
 // A Selection is a prepared query with its columns. In DuckDB's dialect those have no types.
@@ -110,7 +117,7 @@ var renamed = regexp.MustCompile(`[_:]\d+$`)
 // ResultColumns returns the columns of a query without computing its rows.
 func (db *DB) ResultColumns(ctx context.Context, q Query) ([]result.Column, error) {
 	r := &result.Shape{}
-	if err := db.Stream(ctx, Query{"SELECT * FROM (" + q.Text + "\n) LIMIT 0", q.Args}, r); err != nil {
+	if err := db.Stream(ctx, q.withoutRows(), r); err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(r.Cols, func(c result.Column) bool { return renamed.MatchString(c.Name) }) {
@@ -118,7 +125,7 @@ func (db *DB) ResultColumns(ctx context.Context, q Query) ([]result.Column, erro
 	}
 	names := &firstColumn{}
 	// not every query can follow DESCRIBE
-	if db.Stream(ctx, Query{"DESCRIBE " + q.Text, q.Args}, names) == nil && len(names.texts) == len(r.Cols) {
+	if db.Stream(ctx, Query{Text: "DESCRIBE " + q.Text, Args: q.Args}, names) == nil && len(names.texts) == len(r.Cols) {
 		for i, name := range names.texts {
 			r.Cols[i].Name = name
 		}
@@ -136,7 +143,7 @@ func (db *DB) Typed(ctx context.Context, rows *Selection) ([]deltalake.Field, er
 
 // FieldsOf returns the columns that a table would have for a query of DuckDB's.
 func (db *DB) FieldsOf(ctx context.Context, q Query) ([]deltalake.Field, error) {
-	empty, err := db.Spool(ctx, Query{"SELECT * FROM (" + q.Text + "\n) LIMIT 0", q.Args})
+	empty, err := db.Spool(ctx, q.withoutRows())
 	if err != nil {
 		return nil, err
 	}

@@ -72,8 +72,11 @@ var exactly = map[string]string{"HUGEINT": "DECIMAL(38, 0)", "UHUGEINT": "DECIMA
 
 // exact gives the columns of a query types whose values a file keeps as they are.
 func (db *DB) exact(ctx context.Context, q Query) (Query, error) {
+	if q.DeltaTypes {
+		return q, nil
+	}
 	r := &result.Shape{}
-	if err := db.Stream(ctx, Query{"SELECT * FROM (" + q.Text + "\n) LIMIT 0", q.Args}, r); err != nil {
+	if err := db.Stream(ctx, q.withoutRows(), r); err != nil {
 		return q, err
 	}
 	var cols, names []string

@@ -15,14 +15,6 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// HasTemporary tells whether a temporary table or view of the session has a name.
-func (db *DB) HasTemporary(ctx context.Context, name string) (bool, error) {
-	n := 0
-	err := db.Conn.QueryRowContext(ctx,
-		"SELECT (SELECT count(*) FROM duckdb_views() WHERE temporary AND lower(view_name) = lower($1)) + (SELECT count(*) FROM duckdb_tables() WHERE temporary AND lower(table_name) = lower($1))", name).Scan(&n)
-	return n > 0, err
-}
-
 // TemporaryName returns a name if a temporary table or view of the session has it. In a query, that hides
 // the lake's table of the same name.
 func (db *DB) TemporaryName(ctx context.Context, name syntax.Name) (string, error) {

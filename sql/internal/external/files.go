@@ -77,7 +77,7 @@ func (e *Reader) mayCopy() bool {
 	return !e.db.Confined && (!e.session.InStoredText() || !e.db.Limited)
 }
 
-// List is search for a statement that cannot report skipped files. It fails if a data file cannot be read.
+// List is Search for a statement that cannot report skipped files. It fails if a data file cannot be read.
 func (e *Reader) List(ctx context.Context, at string) (*FileList, error) {
 	l, err := e.Search(ctx, at)
 	if err != nil {

@@ -20,7 +20,7 @@ func (l *Lake) List(ctx context.Context) ([]string, error) {
 	return l.ListOf(ctx, func(string) bool { return true })
 }
 
-// ListOf is list for some names. Nobody is asked who he is for the sake of others.
+// ListOf is List for some names. Nobody is asked who he is for the sake of others.
 func (l *Lake) ListOf(ctx context.Context, wanted func(name string) bool) (seen []string, err error) {
 	list := l.listFolders
 	if !l.Local {
@@ -98,7 +98,7 @@ func (l *Lake) listFolders(context.Context) (names []string, err error) {
 	return names, err
 }
 
-// listObjects is list for an object store: from a table it jumps behind all its objects.
+// listObjects is List for an object store: from a table it jumps behind all its objects.
 func (l *Lake) listObjects(ctx context.Context) (names []string, err error) {
 	store, err := cloud.Open(ctx, l.URI())
 	if err != nil {
@@ -137,7 +137,7 @@ func (l *Lake) listObjects(ctx context.Context) (names []string, err error) {
 	}
 }
 
-// ListIn is list for the tables of one database, or those of all where it is "".
+// ListIn is List for the tables of one database, or those of all where it is "".
 func (l *Lake) ListIn(ctx context.Context, database string) (names []string, err error) {
 	if database == "" {
 		return l.List(ctx)

@@ -11,15 +11,15 @@ import (
 )
 
 // A Fragment is the text of a statement, or of a query or expression within one, with what gives its names a meaning.
-// Spans of its tokens, and of the tree that parse returns, count from the start of src.
+// Spans of its tokens, and of the tree that Parse returns, count from the start of Src.
 type Fragment struct {
 	Src   string
 	Toks  []syntax.Token // the last is the end
 	Spark bool           // it is in Spark's dialect, not in DuckDB's
 
-	Script string // the text that src is a part of, for the lines and columns of errors
-	Offset int    // of src in script
-	Verb   string // of the statement, such as INSERT; set by parse
+	Script string // the text that Src is a part of, for the lines and columns of errors
+	Offset int    // of Src in Script
+	Verb   string // of the statement, such as INSERT; set by Parse
 
 	Within   string            // the database of tables that name none; "" for default
 	Args     map[string]any    // values of parameters
@@ -199,7 +199,7 @@ const (
 	noKeys     = "a Delta table has no keys: MERGE INTO keeps rows single, and CHECK looks at each row"
 )
 
-// LocatedOnce is located for an error that may have its line already.
+// LocatedOnce is Located for an error that may have its line already.
 func (f *Fragment) LocatedOnce(err error) error {
 	if mistake, ok := errors.AsType[*syntax.Error](err); ok && mistake.Line == 0 {
 		return f.Located(err)

@@ -23,7 +23,7 @@ type Ref struct {
 	Guessed  bool            // it may be the name of a column or a function
 	Filter   *prune.Filter   // what its rows must pass; nil: nobody knows
 	Counting *prune.Counting // nil if the query does more than count its rows
-	Within   *deltalake.Expr // what is understood of filter; nil: all rows may be read
+	Within   *deltalake.Expr // what is understood of Filter; nil: all rows may be read
 }
 
 // The ref of an SQL function has the version RoutineVersion, and a path of a database and a name in lower case.

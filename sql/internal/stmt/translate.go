@@ -16,7 +16,7 @@ import (
 type translation struct {
 	*Fragment
 	out     strings.Builder
-	copied  int             // the offset up to which src is in out
+	copied  int             // the offset up to which Src is in out
 	ends    map[int]viewEnd // of each LATERAL VIEW, by the token after its call
 	asked   []Ref           // the tables that a version or time was asked of, change feeds and SQL functions
 	routine func(syntax.Name) (*Ref, error)

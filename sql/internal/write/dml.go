@@ -242,6 +242,7 @@ func (d *dml) commit(ctx context.Context, operation string, parameters map[strin
 	if err != nil {
 		return nil, err
 	}
+	q.DeltaTypes = true
 	rows, err := d.w.db.Spool(ctx, q)
 	if err != nil {
 		return nil, err

@@ -312,8 +312,9 @@ func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection
 		}
 		items = append(items, value+" AS "+sqltext.Ident(c.Name))
 	}
-	r, err := w.db.Spool(ctx, duck.Query{Text: fmt.Sprintf("SELECT %s FROM (%s\n) AS q(%s)",
-		strings.Join(items, ", "), q.Text, strings.Join(aliases, ", ")), Args: q.Args})
+	text := fmt.Sprintf("SELECT %s FROM (%s\n) AS q(%s)", strings.Join(items, ", "), q.Text, strings.Join(aliases, ", "))
+	allCast := !f.Spark && len(items) == len(names)
+	r, err := w.db.Spool(ctx, duck.Query{Text: text, Args: q.Args, DeltaTypes: allCast})
 	if err == nil {
 		r.Retype(to.fields)
 	}

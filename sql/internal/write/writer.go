@@ -51,6 +51,8 @@ func New(
 	session Session, l *lake.Lake, db *duck.DB, printer *sparksql.Printer, settings sparksql.Settings,
 	files *external.Reader,
 ) *Writer {
-	return &Writer{session: session, lake: l, db: db, printer: printer, settings: settings, external: files,
-		registered: map[string]bool{}}
+	return &Writer{
+		session: session, lake: l, db: db, printer: printer, settings: settings, external: files,
+		registered: map[string]bool{},
+	}
 }
