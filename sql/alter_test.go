@@ -12,6 +12,7 @@ import (
 // Tables are changed as users of Spark write it, one commit each time; what a Delta table does not
 // have is said with its cure. DuckDB reads what is left.
 func TestAlter(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake, Params: map[string]string{"n": "1"}})
 	for _, tt := range []struct{ text, want string }{

@@ -14,6 +14,7 @@ import (
 
 // Files of Avro are tables with the types of their schema.
 func TestAvro(t *testing.T) {
+	t.Parallel()
 	const schema = `{"type": "record", "name": "sale", "fields": [{"name": "id", "type": "long"}, {"name": "name", "type": ["null", "string"]}, {"name": "rate", "type": "double"},
 		{"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}}, {"name": "day", "type": {"type": "int", "logicalType": "date"}},
 		{"name": "at", "type": ["null", {"type": "long", "logicalType": "timestamp-micros"}]}, {"name": "raw", "type": "bytes"}, {"name": "tags", "type": {"type": "array", "items": "string"}},

@@ -11,6 +11,7 @@ import (
 
 // A table with deletion vectors has the rows of one whose files were rewritten, and is not exported for that.
 func TestDeletionVectorsApplyWhileScanning(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		name, column string
 		exported     bool

@@ -342,6 +342,7 @@ func TestLoadsKeepTheirValues(t *testing.T) {
 }
 
 func TestSparkCornerCases(t *testing.T) {
+	t.Parallel()
 	play(t, begin(t, Options{Lake: t.TempDir(), Dialect: "spark", Params: map[string]string{"n": "2"}}), `create table t (o struct<lon: int, lat: int>)
 		insert into t by name select named_struct('lat', 47, 'lon', 7) o !! in another order
 		select count(*) from (select o.lon, count(*) from t group by rollup(o.lon)) => 0

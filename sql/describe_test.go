@@ -7,6 +7,7 @@ import (
 
 // SHOW CREATE TABLE answers with statements that make the same table again.
 func TestShowCreateTable(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t (id bigint not null comment 'it''s one', `odd name` string, s struct<x: int, l: array<smallint>>, m map<string, decimal(10,2)>, day date, "+
 		"twice bigint generated always as (id * 2)) partitioned by (day) comment 'a table' tblproperties ('delta.appendOnly' = 'false', 'team' = 'it''s us'); alter table a.t add constraint real check (id > 0)")
@@ -37,6 +38,7 @@ func TestShowCreateTable(t *testing.T) {
 
 // Statements that change rows know the time, Spark's functions, and their table by its names.
 func TestConditions(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t as select 1 as id, 2.345::double as x, timestamptz '2020-01-01' as at, date '2020-01-01' as day")
 	for _, text := range []string{

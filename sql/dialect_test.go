@@ -238,6 +238,7 @@ func randomExpr(r *rand.Rand, class rune, depth int) string {
 }
 
 func TestPrintedRandomExpressions(t *testing.T) {
+	t.Parallel()
 	d := newDifferential(t)
 	for seed := range testenv.Seeds(200) {
 		r := rand.New(rand.NewPCG(seed, 49))
@@ -247,6 +248,7 @@ func TestPrintedRandomExpressions(t *testing.T) {
 
 // The strings and numbers of Spark's recorded expressions become columns, so that they are not folded.
 func TestPrintedExpressionsEqualSparks(t *testing.T) {
+	t.Parallel()
 	d, lines, differ := newDifferential(t), recorded(t, "../deltalake/functions/testdata/spark.tsv"), []string{}
 	for i := range testenv.Seeds(len(lines)) {
 		x, err := syntax.ParseExpr(lines[i][0], syntax.Spark)
@@ -280,6 +282,7 @@ func TestPrintedExpressionsEqualSparks(t *testing.T) {
 }
 
 func TestDialectReadsTheLake(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	ask(t, begin(t, Options{Lake: lake}), `CREATE TABLE shop.t PARTITIONED BY (p) AS SELECT i AS id, i % 2 AS p FROM range(4) r(i);
 		CREATE VIEW shop.v AS SELECT sum(id) AS total FROM shop.t; DELETE FROM shop.t WHERE id = 3`)
@@ -307,6 +310,7 @@ func TestDialectReadsTheLake(t *testing.T) {
 }
 
 func TestSubstitutionsAreRefused(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Dialect: "spark", Params: map[string]string{"p": "${p}"}})
 	failsWith(t, s, "SELECT '${day}'", "${day} is not substituted")
 	failsWith(t, s, "SELECT * FROM ${db}.t", "${db} is not substituted")

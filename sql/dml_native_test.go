@@ -183,6 +183,7 @@ func compareWithNative(t *testing.T, s *Session, seed uint64, layout string, sta
 
 // UPDATE, DELETE and MERGE do to a Delta table what DuckDB does to one of its own.
 func TestChangesAgainstNative(t *testing.T) {
+	t.Parallel()
 	for seed := range testenv.Seeds(testenv.Size(8, 16)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

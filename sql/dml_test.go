@@ -18,6 +18,7 @@ import (
 
 // A DELETE takes the rows that a SELECT shows with the same condition, also where Spark would take others.
 func TestSameRows(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, `create table a.t as select i as id, date '2026-01-01' + i as day, (i / 10)::float as rate,
 		['a-b-c', 'ab-c', 'x1', 'y2z3', '', null, 'abc'][i + 1] as name from (select range::int as i from range(7))`)
@@ -43,6 +44,7 @@ func TestSameRows(t *testing.T) {
 
 // A statement opens no file that its condition excludes: here those files are gone.
 func TestChangesSkipFiles(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake, Params: map[string]string{"id": "1", "ids": "[1, 2]"}})
 	ask(t, s, "create table t (id int, rate float, at timestamp, o struct<a int>, day date) partitioned by (day); "+
@@ -70,6 +72,7 @@ func TestChangesSkipFiles(t *testing.T) {
 
 // A statement runs again if another writer has added rows that its condition or a subquery could read, and only then.
 func TestChangesConflict(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	runs := 0
@@ -105,6 +108,7 @@ func TestChangesConflict(t *testing.T) {
 
 // Every table that a statement reads needs the right to select from it.
 func TestChangesNeedRightsForWhatTheyRead(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	ask(t, as(t, lake, "root"), "create table silver.orders as select 1 as id; create table open.t as select 1 as id; grant select on database silver to bob")
 	anna, bob := as(t, lake, "anna"), as(t, lake, "bob")
@@ -123,6 +127,7 @@ func TestChangesNeedRightsForWhatTheyRead(t *testing.T) {
 }
 
 func TestChangesWithOtherTables(t *testing.T) {
+	t.Parallel()
 	const before, twice = "1:10 2:20", "(values (1, 5), (1, 6)) s(id, n)"
 	checkMeanings(t, "create table t as select * from (values (1, 10), (2, 20)) v(id, n)", "select id || ':' || n from t order by id", []meaning{
 		{"update t set n = s.n from " + twice + " where t.id = s.id", before, "the same row of the table (id = 1)"},
@@ -139,6 +144,7 @@ func TestChangesWithOtherTables(t *testing.T) {
 
 // The substitute for element_at names its list twice, so that it doubles with each level.
 func TestNestedSubstitutesAreBounded(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		testenv.NotApplicable(t, "reaching the limit takes seconds")
 	}

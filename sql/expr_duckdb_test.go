@@ -177,6 +177,7 @@ func commonExpr(rng *rand.Rand, typ byte, depth int) string {
 }
 
 func TestExpressionsAgainstDuckDB(t *testing.T) {
+	t.Parallel()
 	b, db := orders(t, 100)
 	for seed := range testenv.Seeds(800) {
 		rng := rand.New(rand.NewPCG(seed, 48))

@@ -91,6 +91,7 @@ func expect(t *testing.T, s *Session, pairs ...string) {
 }
 
 func TestTopics(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	plain, transactional := o.client(), o.client(kgo.TransactionalID("t"))
 	o.produce(plain, 0, `a={"n": 1}`, `b={"n": 2}`, `a={"n": 4}`)
@@ -136,6 +137,7 @@ func TestTopics(t *testing.T) {
 }
 
 func TestRefreshMaterializedView(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	input := o.file("in.json", `{"n": 2}`, `{"n": -1}`)
 	refresh := func(job, view string) string {

@@ -21,6 +21,7 @@ import (
 //
 // The wording of a refusal is not recorded. A file with the name of a dialect runs in that dialect.
 func TestGolden(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/golden/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("found %d files: %v", len(files), err)

@@ -77,6 +77,7 @@ func agrees(t *testing.T, s *Session, text string) bool {
 }
 
 func TestGrammarOnTPCH(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	texts := ask(t, s, "select query from tpch_queries()")
 	if len(texts) != 22 {
@@ -135,6 +136,7 @@ func TestGrammarOnGoldenCorpus(t *testing.T) {
 }
 
 func TestGrammarOnClauses(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	for _, text := range []string{
 		"from t select distinct on (a) * exclude (b) replace (a + 1 as a), t.*, n: 1 order by all desc nulls last limit all offset 2",
@@ -157,6 +159,7 @@ func TestGrammarOnClauses(t *testing.T) {
 
 // Random chains of operators without parentheses are grouped as DuckDB groups them.
 func TestGrammarOnPrecedence(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	prefixes := strings.Split("not ,- ,+ ,~ ,,,,,,,,", ",")
 	suffixes := strings.Split(" is null, is not true, isnull,::int,[1], in (x), not in (x), collate nocase,,,,,,,,,,,,,,", ",")
@@ -183,6 +186,7 @@ func TestGrammarOnPrecedence(t *testing.T) {
 
 // An error names the line and column in the whole script, whichever layer finds it.
 func TestErrorPositions(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t (a int)")
 	for text, want := range map[string]string{

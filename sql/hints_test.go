@@ -10,6 +10,7 @@ import (
 // Where DuckDB lacks a function of Spark's, or has another of its name, the error says what does the
 // same, and that runs.
 func TestHints(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	const from = ` from (select 1 as a, null::int as b, date '2026-01-31' as day, date '2026-02-28' as later, timestamp '2026-01-31 10:00:00' as at, 'a1' as text, '{"k": 1}' as doc, [1, 2] as items)`
 	calls := map[string]string{"datediff": "datediff(later, day)", "date_sub": "date_sub(day, 3)", "trunc": "trunc(day, 'month')", "element_at": "element_at(items, 1)"}
@@ -30,6 +31,7 @@ func TestHints(t *testing.T) {
 
 // WITH may stand before INSERT, as in Spark, and behind its table.
 func TestWithInsert(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t (id int, name string)")
 	const text = "with n as (select 1 as id), m as (select id + 1 as id from n where id in (select 1)) insert into a.t (id) select * from n union all select * from m"
@@ -47,6 +49,7 @@ func TestWithInsert(t *testing.T) {
 
 // A slip is told with what mends it, in a few lines.
 func TestSlips(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t as select 1 as id, date '2026-01-01' as day, 'a' as region")
 	for text, want := range map[string]string{

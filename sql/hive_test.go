@@ -29,6 +29,7 @@ func failsWith(t *testing.T, s *Session, text, want string) {
 }
 
 func TestHivePartitions(t *testing.T) {
+	t.Parallel()
 	for _, dialect := range []string{"duckdb", "spark"} {
 		dir, s := t.TempDir(), begin(t, Options{Lake: t.TempDir(), Dialect: dialect})
 		putFiles(t, dir, map[string]string{"t/n=09/a.csv": "id;note\n1;\"a;b\"\n", "t/n=10/a": "id;note\n2;\n", "t/n=10/_SUCCESS": "x", "t/_temporary/0/a": "x",
@@ -59,6 +60,7 @@ func TestHivePartitions(t *testing.T) {
 }
 
 func TestHiveParquetBecomesDelta(t *testing.T) {
+	t.Parallel()
 	dir, s := t.TempDir(), begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "COPY (SELECT i, i % 2 AS p FROM range(5) r(i)) TO '"+dir+"' (FORMAT parquet, PARTITION_BY p); CREATE EXTERNAL TABLE t STORED AS PARQUET LOCATION '"+dir+"'")
 	answers(t, s, "SELECT sum(i) FROM t WHERE p = 1", "4")
@@ -70,6 +72,7 @@ func TestHiveParquetBecomesDelta(t *testing.T) {
 
 // A table that somebody has registered reads no files that its reader could not name.
 func TestHiveLocationsAreConfined(t *testing.T) {
+	t.Parallel()
 	lake, outside := t.TempDir(), t.TempDir()
 	putFiles(t, "/", map[string]string{outside + "/a": "private\n", lake + "/closed/files/a": "private\n"})
 	owner := begin(t, Options{Lake: lake})
@@ -93,6 +96,7 @@ func TestHiveLocationsAreConfined(t *testing.T) {
 
 // DuckDB would read each of these without an error.
 func TestHiveFilesThatDoNotFitAreRefused(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	const header = "n,s,d\n"
 	for want, files := range map[string]map[string]string{

@@ -12,6 +12,7 @@ import (
 
 // A time with an offset is the same moment in each statement, and the rows that change are those of a SELECT.
 func TestInstants(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"at": "2026-01-31 12:00:00+01:00"}})
 	ask(t, s, "create table s.e (id int, at timestamp, said string); create table s.moments as select '2026-01-31 12:00:00+01:00' as said")
 	instants := map[string]string{
@@ -56,6 +57,7 @@ func TestInstants(t *testing.T) {
 
 // In a zone of the session's own no row changes that a SELECT does not show.
 func TestSessionZone(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table s.e (id int, at timestamp, day date); insert into s.e values (1, '2026-01-30 23:30:00', '2026-01-31'), (2, '2026-01-31 12:00:00', '2026-01-31'); set timezone='Europe/Berlin'")
 	for _, where := range []string{"cast(at as date) = date '2026-01-31'", "at = '2026-01-31 13:00:00'", "at = timestamp '2026-01-31 00:30:00'", "hour(at) = 13", "at < date '2026-01-31' + 1", "at >= day"} {
@@ -75,6 +77,7 @@ func TestSessionZone(t *testing.T) {
 
 // A CASE of a MERGE keeps its own WHEN and THEN.
 func TestMergeCase(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	got := ask(t, s, "create table t.c as select 1 as id, 0 as n union all select 2, 0; merge into t.c using (select 1 as id, 7 as x union all select 2, 3) s on case when s.x > 0 then c.id = s.id end "+
 		"when matched and case when s.x > 5 then true else false end then update set n = case when s.x > 5 then 1 else 2 end, id = case when true then 3 end when matched then delete; select * from t.c")

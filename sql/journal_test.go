@@ -6,12 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/internal/journal"
 )
 
 const endless = "select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5"
 
 func TestHistoryLacksTheScriptOfAView(t *testing.T) {
+	t.Parallel()
 	const refresh = "REFRESH MATERIALIZED VIEW a.v FOR JOB 'j' AS "
 	if got := journal.Redact(refresh + "'CREATE TABLE t (n INT) WITH (''password'' = ''walnut'')'"); got != refresh+"'…'" {
 		t.Error(got)
@@ -21,8 +23,9 @@ func TestHistoryLacksTheScriptOfAView(t *testing.T) {
 // The lake keeps what every session ran: who, when, rows, bytes and how it ended. What runs is seen
 // and stopped from another session.
 func TestHistory(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
-	first := begin(t, Options{Lake: lake, Who: "ann"})
+	first := begin(t, Options{Lake: lake, Who: "ann", Threads: 1})
 	ask(t, first, "create table a.t as select i from range(10) t(i); select * from a.t where i < 3")
 	if err := first.Run(t.Context(), "select * from 's3://b/x?secret_access_key=abc'", &record{}); err == nil {
 		t.Error("there is no such bucket")
@@ -31,9 +34,10 @@ func TestHistory(t *testing.T) {
 	go func() { ended <- first.Run(context.Background(), endless, &record{}) }()
 	second := begin(t, Options{Lake: lake, Who: "ben"})
 	id := ""
-	for id == "" {
+	testenv.Eventually(t, "the statement to be shown as running", func() bool {
 		id = strings.Join(ask(t, second, "select id from information_schema.statements where state = 'running' and who = 'ann'"), "")
-	}
+		return id != ""
+	})
 	ask(t, second, "cancel '"+id+"'")
 	if err := <-ended; err == nil || err.Error() != "the statement was stopped: ben cancelled it" {
 		t.Errorf("it ended with %v", err)
@@ -41,9 +45,10 @@ func TestHistory(t *testing.T) {
 	want := "create table a.t as select i from range(10) t(i)|done|0|0 select * from a.t where i < 3|done|3|true " +
 		"select * from 's3://b/x?…'|failed|0|0 " + endless + "|failed|0|0"
 	got := ""
-	for !strings.Contains(got, endless+"|failed") { // until it is written
+	testenv.Eventually(t, "its end to be written", func() bool {
 		got = strings.Join(ask(t, second, "select statement, state, rows, case when bytes > 0 then 'true' else '0' end from information_schema.statements where who = 'ann' order by id"), " ")
-	}
+		return strings.Contains(got, endless+"|failed")
+	})
 	if got != want {
 		t.Errorf("the history is\n%s\nwant\n%s", got, want)
 	}

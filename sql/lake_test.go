@@ -8,6 +8,7 @@ import (
 
 // What a catalog names is opened with the options of the lake where they hold.
 func TestPlacesOfTheCatalog(t *testing.T) {
+	t.Parallel()
 	for _, tt := range []struct {
 		lake, place, uri string
 		inside           bool

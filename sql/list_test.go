@@ -7,6 +7,7 @@ import (
 
 // A list is compared by its elements wherever a list can stand, and what is none is refused there.
 func TestLists(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"ids": "[a1, c3]", "one": "a1", "n": "[1, 2]", "none": "[]", "two": "2"}})
 	ask(t, s, "create table t.sk as select * from (values ('a1', 1), ('a', 2), ('c3', 3), ('1, c', 4)) v(sku, n)")
 	for _, tt := range []struct{ where, want string }{
@@ -44,6 +45,7 @@ func TestLists(t *testing.T) {
 
 // at is a name like others, and a word of SQL's where it stands before a zone.
 func TestColumnAt(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t.e (k int, at timestamp); insert into t.e (k, at) values (1, '2026-01-01 12:00:00'), (2, '2026-01-02')")
 	for _, tt := range []struct{ text, want string }{
@@ -61,6 +63,7 @@ func TestColumnAt(t *testing.T) {
 
 // What DuckDB keeps takes the values of parameters, and a colon behind a value begins none.
 func TestParametersWrittenOut(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t.d as select date '2026-01-02' as day, 'it''s' s, 7 n")
 	args := map[string]any{"day": "2026-01-02", "s": "it's", "n": int64(7), "none": nil, "ids": `["it's", b]`}
@@ -78,6 +81,7 @@ func TestParametersWrittenOut(t *testing.T) {
 
 // A parameter that no statement has is told.
 func TestUnused(t *testing.T) {
+	t.Parallel()
 	if got := Unused("select ':b', :a; delete from t where x = :c -- :d", map[string]string{"a": "", "b": "", "c": "", "d": ""}); strings.Join(got, " ") != "b d" {
 		t.Errorf("unused are %s", got)
 	}

@@ -33,6 +33,7 @@ func checkMeanings(t *testing.T, setup, query string, cases []meaning) {
 
 // INSERT INTO appends, with PARTITION too, as in Spark and Hive.
 func TestInsertPartition(t *testing.T) {
+	t.Parallel()
 	const before = "1ax 2ay 3bx"
 	checkMeanings(t, "create table t (n int, shop string, till string) partitioned by (shop, till); insert into t values (1, 'a', 'x'), (2, 'a', 'y'), (3, 'b', 'x')",
 		"select n || shop || till from t order by n", []meaning{
@@ -50,6 +51,7 @@ func TestInsertPartition(t *testing.T) {
 
 // A comment means nothing, wherever it stands.
 func TestCommentsInChanges(t *testing.T) {
+	t.Parallel()
 	checkMeanings(t, "create table t (id int, -- the key\n n int /* pieces, or (none */); insert into t values (1, 10), (2, 30)",
 		"select id || ':' || n from t order by id", []meaning{
 			{"delete from t where n < 20 -- 25\n and id > 0", "2:30", ""},
@@ -63,6 +65,7 @@ func TestCommentsInChanges(t *testing.T) {
 
 // SET writes the column that it names, or is refused.
 func TestQualifiedAssignments(t *testing.T) {
+	t.Parallel()
 	const merge = "merge into t as d using (select 1 as id) s on d.id = s.id when matched then update set "
 	checkMeanings(t, "create table t (id int, zip int, home struct<zip: int>); insert into t select 1, 2, {'zip': 3}",
 		"select zip || ' ' || home.zip from t", []meaning{
@@ -83,6 +86,7 @@ func TestQualifiedAssignments(t *testing.T) {
 
 // A query has the same answer whether its rows lie in one file or in one file each.
 func TestPruningFollowsCasts(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"noon": "2026-05-04 12:00:00"}})
 	const columns = " (seen timestamp, x double, price decimal(10, 4)); "
 	ask(t, s, "create table apart"+columns+"insert into apart values ('2026-05-04 07:00:00', 2, 1.2340); insert into apart values ('2026-05-04 19:00:01', 5, 7)")
@@ -101,6 +105,7 @@ func TestPruningFollowsCasts(t *testing.T) {
 
 // Expressions of a MERGE see the source's values as they are, also in columns that the target has in another type.
 func TestMergeSeesSourceAsItIs(t *testing.T) {
+	t.Parallel()
 	const merge = "merge into t using (select '01' as id, 2.50::decimal(4,2) as n, 'none' as at) s on t.id = s.id when matched then update set "
 	checkMeanings(t, "create table t (id bigint, n int, at date, note string); insert into t values (1, 0, '2026-03-01', '')",
 		"select concat_ws(' ', id, n, t.at, note) from t", []meaning{
@@ -114,6 +119,7 @@ func TestMergeSeesSourceAsItIs(t *testing.T) {
 
 // CREATE OR REPLACE leaves the table that it describes, with the id and the history of the old one.
 func TestReplaceRedefines(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, `create table t (id int, zip int) cluster by (zip) comment 'old' tblproperties ('team' = 'x', 'delta.columnMapping.mode' = 'name');
 		alter table t add constraint small check (zip < 10); insert into t values (1, 1)`)
@@ -140,6 +146,7 @@ func TestReplaceRedefines(t *testing.T) {
 
 // A name means the same table in a statement that writes as in a query, and no statement only pretends to write.
 func TestTemporaryNameHidesTable(t *testing.T) {
+	t.Parallel()
 	const temporary = "temporary table or view"
 	checkMeanings(t, "create table t as select 1 as n; create temp table t as select 2 as n",
 		"create temp table if not exists t (n int); drop table t; select n from t", []meaning{
@@ -156,6 +163,7 @@ func TestTemporaryNameHidesTable(t *testing.T) {
 
 // Numbers of different types are equal in a MERGE where they are in a join.
 func TestMergeKeysOfOtherTypes(t *testing.T) {
+	t.Parallel()
 	const clauses = " s on s.given = t.k when matched then update set n = 1 when not matched then insert (k, n) values (s.given, 2)"
 	checkMeanings(t, "create table t as select 0.3::float as k, 0 as n", "select n from t order by n", []meaning{
 		{"merge into t using (select 0.3 as given)" + clauses, "1", ""},

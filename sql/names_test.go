@@ -13,6 +13,7 @@ import (
 // A table elsewhere gets a name in the lake, is read and written by it, and keeps its files
 // when the name goes; a table of the lake's own takes them to the trash.
 func TestNames(t *testing.T) {
+	t.Parallel()
 	lake, outside := t.TempDir(), t.TempDir()
 	s := begin(t, Options{Lake: lake})
 	for _, tt := range []struct{ text, want string }{
@@ -37,6 +38,7 @@ func TestNames(t *testing.T) {
 
 // A name that comes from a metastore comes back from there, so who drops it hears where to.
 func TestDropFollowed(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	c, err := s.lake.Catalog(t.Context())
 	for _, e := range []catalog.Entry{{Database: "theirs"}, {Database: "theirs", Name: "t", Location: "/their/t", Metastore: "thrift://metastore:9083"}} {
@@ -56,6 +58,7 @@ func TestDropFollowed(t *testing.T) {
 // A database is found in whatever letters it is named, and keeps those that it was made with. Of two that differ
 // in that alone, as older versions and jobs could make them, each name reads and writes its own.
 func TestDatabaseLetters(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake})
 	for _, tt := range []struct{ text, want string }{
@@ -102,6 +105,7 @@ func TestDatabaseLetters(t *testing.T) {
 
 // A temporary table hides the lake's table exactly while it exists, whatever the session has asked before.
 func TestTemporaryTableHidesWhileItExists(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "CREATE TABLE d.t AS SELECT 1 AS n; USE d")
 	for _, step := range [][2]string{

@@ -15,6 +15,7 @@ import (
 // was a hundred versions ago, names for tables elsewhere, and a stock in which an older update
 // does not win.
 func TestNightly(t *testing.T) {
+	t.Parallel()
 	lake, outside := t.TempDir(), filepath.Join(t.TempDir(), "events")
 	s := begin(t, Options{Lake: lake, Params: map[string]string{"day": "2026-01-30"}})
 	expect := func(text, want string) {

@@ -8,6 +8,7 @@ import (
 // Statements that are run again under the same name change nothing more, however far they came;
 // under another name they do.
 func TestOnce(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	const text = `create table a.t as select 1::bigint as n; insert into a.t values (2); update a.t set n = n + 10 where n = 1; delete from a.t where n = 2;
 		merge into a.t t using (select 11::bigint as n) s on t.n = s.n when matched then update set n = t.n + 100; insert into a.t values (5)`

@@ -17,6 +17,7 @@ import (
 // A query answers the same whether or not files are left out: over random tables with nulls, long
 // texts, times and files without statistics, with conditions at every place where a table can stand.
 func TestFilesLeftOut(t *testing.T) {
+	t.Parallel()
 	for _, tt := range testenv.Sample([]struct{ name, properties string }{
 		{"plain", "'a' = 'b'"}, {"with deletion vectors", "'delta.enableDeletionVectors' = 'true'"}, {"with mapped columns", "'delta.columnMapping.mode' = 'name'"},
 	}) {
@@ -115,6 +116,7 @@ func filesLeftOut(t *testing.T, properties string) {
 
 // A statement sees one version of a table, wherever it reads it and whatever is written meanwhile.
 func TestOneVersion(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	writer, reader := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	ask(t, writer, "create table a.t as select -1 as n; insert into a.t values (1)")
@@ -146,6 +148,7 @@ func TestOneVersion(t *testing.T) {
 
 // EXPLAIN says which files are read, and names that hide a table of the lake go on doing so.
 func TestExplain(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t as select 1 as n; insert into a.t values (2); insert into a.t values (3); create table t as select 7 as n")
 	got := ask(t, s, "explain select * from a.t where n > 2")

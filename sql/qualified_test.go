@@ -7,6 +7,7 @@ import (
 )
 
 func TestThreePartNames(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s := begin(t, Options{Lake: lake})
 	for _, tt := range []struct{ text, last string }{

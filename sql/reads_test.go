@@ -30,6 +30,7 @@ func (m meanwhile) Executor() duckdb.ScalarFuncExecutor {
 
 // A statement that reads its target, by whatever name, sees what was committed before its own commit.
 func TestStatementCommitsAgainstWhatItRead(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	left, calls := 0, 0
@@ -77,6 +78,7 @@ func TestStatementCommitsAgainstWhatItRead(t *testing.T) {
 
 // A session reads and writes the table that has the name now, also where its version number is the same.
 func TestTableReplacedUnderSession(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	const mapped = " tblproperties ('delta.columnMapping.mode' = 'name') as select " // read through an exported file
@@ -115,6 +117,7 @@ func TestTableReplacedUnderSession(t *testing.T) {
 
 // A table that a job writes keeps its name, and so does the rest of its database under CASCADE.
 func TestDropOfTableInUse(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	sinks := []catalog.Sink{{Job: "tills", Location: lake + "/gold/z"}, {Job: "shop", App: "shop/sink", Location: lake + "/gold/{table}"}}
 	s := begin(t, Options{Lake: lake, Sinks: func(context.Context) []catalog.Sink { return sinks }})

@@ -115,6 +115,7 @@ func (l *lines) Row(values []any) error {
 }
 
 func TestStatementsRunOnASpark(t *testing.T) {
+	t.Parallel()
 	spark := newFakeSpark(t, []arrow.Field{
 		{Name: "n", Type: arrow.PrimitiveTypes.Int64},
 		{Name: "names", Type: arrow.ListOf(arrow.BinaryTypes.String)},
@@ -163,6 +164,7 @@ func TestStatementsRunOnASpark(t *testing.T) {
 }
 
 func TestAddressOfASpark(t *testing.T) {
+	t.Parallel()
 	for address, want := range map[string]string{
 		"http://host":                  "the address of a Spark is sc://HOST:PORT, and its options follow as in sc://HOST:PORT/;use_ssl=true;token=SECRET",
 		"sc://host/;use_ssl=perhaps":   "use_ssl of the Spark's address: want true or false",
@@ -177,6 +179,7 @@ func TestAddressOfASpark(t *testing.T) {
 
 // Each type that Spark sends keeps its values and nulls in a Parquet file, as DuckDB reads it.
 func TestAnswerOfSparkAsParquet(t *testing.T) {
+	t.Parallel()
 	reader, lake := newSession(t, t.TempDir(), ""), t.TempDir()
 	text, long := arrow.BinaryTypes.String, arrow.PrimitiveTypes.Int64
 	record := arrow.StructOf(arrow.Field{Name: "a", Type: long}, arrow.Field{Name: "b", Type: text, Nullable: true})

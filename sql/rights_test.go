@@ -22,6 +22,7 @@ func as(t *testing.T, lake, name string) *Session {
 // No statement tells or changes what its user has no right to, by whatever name, and each does with
 // the right.
 func TestRights(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	root := as(t, lake, "root")
 	ask(t, root, "create schema silver; create table silver.orders as select 1 as id, 'x' as name; create table open.t as select 2 as id; create view open.v as select id from silver.orders")
@@ -85,6 +86,7 @@ func TestRights(t *testing.T) {
 
 // Who makes a database owns it, and says what others may do there.
 func TestOwners(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	anna, bob := as(t, lake, "anna"), as(t, lake, "bob")
 	ask(t, anna, "create database mine; create table mine.t as select 1 as a")
@@ -102,6 +104,7 @@ func TestOwners(t *testing.T) {
 
 // On a server each sees and stops statements of his own, and an admin all.
 func TestOwnStatements(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	for _, name := range []string{"anna", "bob"} {
 		s, err := New(t.Context(), Options{Lake: lake, Who: name + "@127.0.0.1:2"})
@@ -123,6 +126,7 @@ func TestOwnStatements(t *testing.T) {
 
 // Rights are for people who have a token, where it is known who has one.
 func TestGrantToNobody(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Confined: true, Person: func(context.Context) (catalog.Person, error) {
 		return catalog.Person{Name: "root", Admin: true}, nil
 	}, Knows: func(_ context.Context, name string) (bool, error) { return name == "anna", nil }})
@@ -136,6 +140,7 @@ func TestGrantToNobody(t *testing.T) {
 
 // Grants in one database say nothing wrong of others, and of a file that is closed why it is.
 func TestRightsElsewhere(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	root := as(t, lake, "root")
 	ask(t, root, "create table silver.orders as select 1 as id; create table open.t as select 2 as id; grant select on database silver to bob")

@@ -59,6 +59,7 @@ func answers(t *testing.T, s *Session, query string, want ...string) {
 }
 
 func TestOnlyNeededBytesAreFetched(t *testing.T) {
+	t.Parallel()
 	cache, err := NewCache(t.TempDir(), 256<<10)
 	if err != nil {
 		t.Fatal(err)
@@ -88,6 +89,7 @@ func TestOnlyNeededBytesAreFetched(t *testing.T) {
 }
 
 func TestColumnMappingAppliesWhileScanning(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"name", "id"} {
 		s := begin(t, Options{Lake: t.TempDir()})
 		ask(t, s, `CREATE TABLE t PARTITIONED BY (p) TBLPROPERTIES ('delta.columnMapping.mode' = '`+mode+`', 'delta.enableDeletionVectors' = 'true') AS
@@ -108,6 +110,7 @@ func TestColumnMappingAppliesWhileScanning(t *testing.T) {
 }
 
 func TestPartitionValuesSurviveTheirPaths(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: filepath.Join(t.TempDir(), "i=7")})
 	for n, values := range []string{`'NULL', 'a/b=c%41', '*', 'ü [x]\', '__HIVE', NULL`, `'\x00\x5C'::blob`, `1.50::decimal(5,2), -3`,
 		`TIMESTAMPTZ '2026-01-31 12:00:00.5Z'`, `TIMESTAMP '2026-01-31 12:00:00'`, `DATE '0001-01-01'`, `true, NULL`, `1e-30::double, 'inf'`} {
@@ -122,6 +125,7 @@ func TestPartitionValuesSurviveTheirPaths(t *testing.T) {
 }
 
 func TestDeletedRowsCauseNoError(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, `CREATE TABLE t TBLPROPERTIES ('delta.enableDeletionVectors' = 'true') AS SELECT if(i = 5, 'bad', i::text) AS n FROM range(1000) r(i);
 		DELETE FROM t WHERE n = 'bad'`)
@@ -129,6 +133,7 @@ func TestDeletedRowsCauseNoError(t *testing.T) {
 }
 
 func TestCountsComeFromTheLog(t *testing.T) {
+	t.Parallel()
 	o := Options{Lake: t.TempDir()}
 	s := begin(t, o)
 	ask(t, s, `CREATE TABLE d.t PARTITIONED BY (p) TBLPROPERTIES ('delta.enableDeletionVectors' = 'true') AS SELECT i, nullif(i % 3, 2) AS p FROM range(300) r(i);
@@ -159,6 +164,7 @@ func TestCountsComeFromTheLog(t *testing.T) {
 
 // If one of DuckDB's readers does not see lazy files, a scan downloads each file once, and warns once.
 func TestWholeFilesAreDownloadedWithoutLazyFiles(t *testing.T) {
+	t.Parallel()
 	ctx, dir, w := t.Context(), t.TempDir(), &world{t: t}
 	ask(t, begin(t, Options{Lake: t.TempDir()}), "COPY (FROM range(1000) r(n)) TO '"+dir+"/a.parquet'")
 	b := &bucket{Store: deltalake.NewFolderStore(dir)}

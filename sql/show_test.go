@@ -7,6 +7,7 @@ import (
 
 // Statements that people know from Spark, Hive and PostgreSQL do here what they do there.
 func TestKnownElsewhere(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	for _, tt := range []struct{ text, want string }{
 		{"create table silver.orders (id bigint not null, day date, name varchar(3), note varchar, price double precision, n numeric(4,1)) partitioned by (day)", "silver.orders is at version 0"},

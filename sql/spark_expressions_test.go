@@ -48,6 +48,7 @@ func TestGeneratedExpressionsAgainstSpark(t *testing.T) {
 
 // The queries of testdata/spark/queries.txt and the first generated expressions have the answers that Spark gave.
 func TestRecordedAnswersOfSpark(t *testing.T) {
+	t.Parallel()
 	written := linesOf(t, "testdata/spark/queries.txt")
 	queries := slices.Concat(written, generate(t, 1, 300))
 	if *sql.Rewrite {
@@ -79,6 +80,7 @@ func TestRecordedAnswersOfSpark(t *testing.T) {
 
 // The comparison notices another value, type or name, and an error on only one side.
 func TestJudgeNoticesDifferences(t *testing.T) {
+	t.Parallel()
 	j := newJudge(t)
 	right := answer{Names: []string{"v"}, Types: []string{"ARRAY<DOUBLE>"}, Rows: [][]any{nil, nil, nil, nil, nil, {[]any{"1.0"}}}}
 	for text, want := range map[string]verdict{

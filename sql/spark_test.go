@@ -9,6 +9,7 @@ import (
 
 // The page's list of what Spark answers otherwise says what is answered here.
 func TestOtherThanSpark(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../docs/reference/sql.md")
 	if err != nil {
 		t.Fatal(err)

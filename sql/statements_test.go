@@ -12,6 +12,7 @@ import (
 // Statements as users of Spark, Delta Lake and DuckDB write them, one after the other in
 // one lake.
 func TestStatements(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir(), Params: map[string]string{"day": "2026-01-02", "name": "x' OR 1=1 --", "n": "2"}})
 	for _, tt := range []struct{ text, want string }{
 		{"create table silver.orders (id bigint not null, day date, price decimal(10,2), name string) using delta partitioned by (day)", "silver.orders is at version 0"},
@@ -73,6 +74,7 @@ func TestStatements(t *testing.T) {
 
 // What cannot be done is said in a sentence with the cure, and changes nothing.
 func TestRefusals(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table silver.orders (id bigint, price decimal(4,2))")
 	ask(t, s, "create table `silver.old` (id bigint)")
@@ -135,6 +137,7 @@ func TestRefusals(t *testing.T) {
 
 // What has no result fails a statement that changes rows, and never becomes null.
 func TestNoResult(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t.e as select 7 as i, 'x' as name")
 	for text, want := range map[string]string{
@@ -153,6 +156,7 @@ func TestNoResult(t *testing.T) {
 
 // UPDATE SET * and INSERT * take each column of the table from the source, or nothing is merged.
 func TestMergeWhole(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table a.t (id int, name string, price decimal(4,2), year int generated always as (id + 2000), level int default 3)")
 	ask(t, s, "insert into a.t (id, name, price) values (1, 'a', 1)")

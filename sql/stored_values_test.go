@@ -22,6 +22,7 @@ import (
 
 // A value of VALUES is stored as it would be alone, whatever the other rows hold.
 func TestValuesDoNotShareAType(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	args := map[string]any{"whole": int64(3), "text": "4.25", "real": 0.5, "none": nil}
 	for _, c := range []struct{ kind, insert, want string }{
@@ -48,6 +49,7 @@ func TestValuesDoNotShareAType(t *testing.T) {
 }
 
 func TestCopyIntoChangesNoValueSilently(t *testing.T) {
+	t.Parallel()
 	s, dir := begin(t, Options{Lake: t.TempDir()}), t.TempDir()
 	for i, c := range []struct{ format, kind, value, outcome, want string }{
 		{"csv", "date", "'07-08-09'", "refused", "full year"},
@@ -92,6 +94,7 @@ func TestCopyIntoChangesNoValueSilently(t *testing.T) {
 
 // Each function that a table can store gives what it gives in a query.
 func TestGeneratedColumnsAgreeWithSelect(t *testing.T) {
+	t.Parallel()
 	const all = `date_format(ts, 'yyyy-01-02 15'); date_format(ts, 'yyyy_MM_dd'); date_format(ts, 'HH:mm:ss.000');
 		date_format(ts, 'EEE d MMM yy'); date_format(w, 'dd HH'); date_trunc('week', w); to_date(w); date(w); year(w);
 		month(w); day(w); dayofmonth(ts); hour(w); minute(w); second(ts); cast(w as timestamp_ntz); w = date '2025-12-31';
@@ -132,6 +135,7 @@ func TestGeneratedColumnsAgreeWithSelect(t *testing.T) {
 }
 
 func TestGeneratedColumnReadsQuotedName(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, `create table t ("Shop" text, u text generated always as (upper("Shop"))); insert into t (shop) values ('x')`)
 	answers(t, s, "select u from t", "X")
@@ -139,6 +143,7 @@ func TestGeneratedColumnReadsQuotedName(t *testing.T) {
 
 // A table with wrong generated values stays writable, Fsck names them, and an UPDATE repairs them.
 func TestWrongGeneratedValuesAreFoundAndRepaired(t *testing.T) {
+	t.Parallel()
 	for _, layout := range []string{
 		"partitioned by (m) tblproperties ('delta.enableChangeDataFeed' = 'true')",
 		"tblproperties ('delta.enableDeletionVectors' = 'true')",
@@ -185,6 +190,7 @@ func TestWrongGeneratedValuesAreFoundAndRepaired(t *testing.T) {
 }
 
 func TestNamesThatBeginWithADigit(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	for _, dialect := range Dialects {
 		s := begin(t, Options{Lake: lake, Dialect: dialect})
@@ -204,6 +210,7 @@ func TestNamesThatBeginWithADigit(t *testing.T) {
 }
 
 func TestCommitNeedsItsStagedFiles(t *testing.T) {
+	t.Parallel()
 	for pattern, write := range map[string]string{
 		"*.parquet":              "insert into t values (3)",
 		"*.bin":                  "delete from t where a = 1",
@@ -229,6 +236,7 @@ func TestCommitNeedsItsStagedFiles(t *testing.T) {
 
 // S3 tells times in seconds, so an object can change without a new size or time.
 func TestOverwrittenObjectIsReadAgain(t *testing.T) {
+	t.Parallel()
 	s, ctx := begin(t, Options{Lake: t.TempDir()}), t.Context()
 	store := tablestore.Adapt(objstore.NewMem(nil), objstore.Backoff{})
 	for _, text := range []string{"old", "new"} {
@@ -251,6 +259,7 @@ func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 }
 
 func TestReplaceWarnsOfWhatItDrops(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	const kept = "(a int not null) tblproperties ('delta.enableChangeDataFeed' = 'true')"
 	ask(t, s, "create table plain (a int)")

@@ -65,6 +65,7 @@ func differing(t *testing.T, s *Session, a, b string) string {
 
 // Tables that Spark wrote, with the rows that Spark reads from them.
 func TestSparkTables(t *testing.T) {
+	t.Parallel()
 	root := testenv.DeltaData(t)
 	found := 0
 	for _, pattern := range []string{"dat/*/expected/latest/table_content", "golden/*/expected"} {
@@ -97,6 +98,7 @@ func TestSparkTables(t *testing.T) {
 // DuckDB finds in the files of a version what deltalake reads from it, whoever wrote the
 // table and whatever features it has.
 func TestTablesOfOthers(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("../deltalake/testdata/tables/*.zip")
 	if err != nil || len(files) < 45 {
 		t.Fatalf("%v: %d tables", err, len(files))
@@ -162,6 +164,7 @@ func export(t *testing.T, snap *deltalake.Snapshot, name string) {
 
 // A statement on a server reads the lake alone, however it names a file; at home people read their own.
 func TestFilesOfOthers(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	ask(t, begin(t, Options{Lake: lake}), "create table silver.orders as select 1 as id")
 	file := filepath.Join(t.TempDir(), "mine.csv")

@@ -173,6 +173,7 @@ func (m *txModel) checkVersion(version int64, rows map[int64]int64) {
 
 // Random transactions agree with a model, with and without deletion vectors, row tracking and an identity column.
 func TestRandomTransactions(t *testing.T) {
+	t.Parallel()
 	for seed := range testenv.Seeds(8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := newTxModel(t, t.TempDir(), seed)

@@ -13,6 +13,7 @@ import (
 
 // What cannot be staged is refused in a transaction, and what can be leaves no trace after a rollback.
 func TestTransaction(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table s.t as select 1 as a; create view s.v as select a from s.t; create temp table mine as select 7 as n")
 	for _, text := range []string{
@@ -63,6 +64,7 @@ func TestTransaction(t *testing.T) {
 
 // COMMIT fails, and changes no table, exactly if another writer has changed what the transaction depends on.
 func TestTransactionConflicts(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	for i, tt := range []struct {
@@ -92,6 +94,7 @@ func TestTransactionConflicts(t *testing.T) {
 
 // A script that runs again under the same key does not repeat its transaction, and one without COMMIT says so.
 func TestTransactionInScript(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	const script = "create table if not exists t (a int); begin; insert into t values (1); update t set a = a + 1; commit; select list(a) from t"
 	for range 2 {
@@ -111,6 +114,7 @@ func TestTransactionInScript(t *testing.T) {
 
 // After a rollback the lake's tables are there that the transaction was the first to read.
 func TestReadAfterRollback(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	ask(t, begin(t, Options{Lake: lake}), "create table s.t as select 1 as a")
 	if got := ask(t, begin(t, Options{Lake: lake}), "begin; select a from s.t; rollback; select a from s.t"); got[len(got)-1] != "1" {

@@ -11,6 +11,7 @@ import (
 // What a query answers is what a table or file made of it holds: no sum is rounded, and a UUID
 // stays readable.
 func TestExactTypes(t *testing.T) {
+	t.Parallel()
 	const query = "select sum(9007199254740993::bigint) s, [1::hugeint] l, {'uuid': uuid '8a9b1f9e-6f0a-4f0e-9a53-0d3a5c1b2e4f'} as \"a b\", uuid '8a9b1f9e-6f0a-4f0e-9a53-0d3a5c1b2e4f' u"
 	const want = "9007199254740993|[1]|map[uuid:8a9b1f9e-6f0a-4f0e-9a53-0d3a5c1b2e4f]|8a9b1f9e-6f0a-4f0e-9a53-0d3a5c1b2e4f"
 	s := begin(t, Options{Lake: t.TempDir()})

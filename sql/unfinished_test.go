@@ -106,6 +106,7 @@ func TestUnfinished(t *testing.T) {
 
 // What is missing is said in a sentence.
 func TestMissing(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t.c as select 1 as id, 2 as hit")
 	for text, want := range map[string]string{
@@ -137,6 +138,7 @@ func (*panicking) Row([]any) error { panic("here") }
 
 // A fault of our own ends the statement that meets it, and no other.
 func TestBroken(t *testing.T) {
+	t.Parallel()
 	functions.All["breaks"] = &expr.Function{Least: 1, Most: 1, Type: column.Of(column.KindBoolean), Row: func([]column.Scalar, expr.Mode) (column.Scalar, error) { panic("here") }}
 	t.Cleanup(func() { delete(functions.All, "breaks") })
 	s := begin(t, Options{Lake: t.TempDir()})

@@ -8,6 +8,7 @@ import (
 
 // After USE, tables and views that are named without a database are those of one.
 func TestUse(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table orders as select 0 as id; create table silver.orders as select 1 as id; create table silver.`use` as select 7 as id")
 	for _, tt := range []struct{ text, want string }{
@@ -31,6 +32,7 @@ func TestUse(t *testing.T) {
 
 // USE holds in statements whose tables DuckDB does not name: those of the session, PIVOT, SUMMARIZE, COPY.
 func TestUseEverywhere(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	file := t.TempDir() + "/orders.csv"
 	ask(t, s, "create table silver.orders as select 3 as id, 'a' as k; create table days as select 4 as id; use silver")
@@ -59,6 +61,7 @@ func TestUseEverywhere(t *testing.T) {
 
 // A temporary view, and one of it, reads the newest version, whoever wrote that.
 func TestTemporaryViewIsNew(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	s, other := begin(t, Options{Lake: lake}), begin(t, Options{Lake: lake})
 	ask(t, s, "create table s.t as select 1 as a; create temp view v as select * from s.t; create temp view w as select a from v; create macro most() as (select max(a) from s.t)")
@@ -74,6 +77,7 @@ func TestTemporaryViewIsNew(t *testing.T) {
 // Tables are listed by database, those right in the lake by default, and a database that is not there is named
 // with the one that may be meant.
 func TestDatabaseNamed(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table days as select 1 as id; create table silver.orders as select 1 as id; create view silver.v as select 2 as n; create database gold")
 	for text, want := range map[string]string{
@@ -95,6 +99,7 @@ func TestDatabaseNamed(t *testing.T) {
 
 // Tables without a database are those of the first one in a search_path, as clients of PostgreSQL say it.
 func TestSearchPath(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table silver.orders as select 1 as id; create table orders as select 2 as id")
 	for _, tt := range []struct{ path, want string }{{"silver", "1"}, {`"$user", public`, "2"}, {"'silver', public, pg_catalog", "1"}, {"", "2"}} {

@@ -12,6 +12,7 @@ import (
 // A merge compares and computes with the source's values as they are, whatever types the table's columns of
 // their names have.
 func TestMergeKeepsFractions(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	for _, tt := range testenv.Sample([]struct{ source, then, want string }{
 		{"1.4 as k, 7 as i", "matched then delete", "1|0|<nil>"},
@@ -44,6 +45,7 @@ func TestMergeKeepsFractions(t *testing.T) {
 
 // Each statement that writes stores the same values, those that a SELECT has for their CAST.
 func TestSameValue(t *testing.T) {
+	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})
 	numbers := []string{"7 / 2", "5 / 2", "-7 / 2", "2.5", "-2.5", "0.49", "cast(2.5 as double)", "cast(-3.5 as double)", "cast(1.25 as double)", "cast(2.75 as float)", "7", "cast(null as double)"}
 	days := []string{"date '2026-01-31'", "timestamp '2026-01-31 23:59:59.5'", "cast('2026-01-31' as string)"}

@@ -112,6 +112,7 @@ func (o *world) check(s *Session, tt situation, rows []string, want Verdict, say
 }
 
 func TestVerifyAllowsForWhatAJobMayDo(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	s := begin(t, o.options())
 	for i := range testenv.Seeds(len(situations)) {
@@ -127,6 +128,7 @@ func TestVerifyAllowsForWhatAJobMayDo(t *testing.T) {
 }
 
 func TestVerifySaysWhyItCannot(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	s := begin(t, o.options())
 	for script, why := range map[string]string{
@@ -142,6 +144,7 @@ func TestVerifySaysWhyItCannot(t *testing.T) {
 }
 
 func TestVerifyReadsUpToThePositions(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	s, client := begin(t, o.options()), o.client()
 	o.produce(client, 0, `a={"n": 1}`, `b={"n": 2}`, `a={"n": 4}`, "b", `a={"n": 8}`)
@@ -162,6 +165,7 @@ func TestVerifyReadsUpToThePositions(t *testing.T) {
 }
 
 func TestVerifyAfterAnInputGainsColumns(t *testing.T) {
+	t.Parallel()
 	o := newWorld(t)
 	s := begin(t, o.options())
 	ask(t, s, `CREATE TABLE a AS SELECT 1 AS k, 2 AS n; CREATE TABLE b AS SELECT 1 AS k;

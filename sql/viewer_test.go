@@ -12,6 +12,7 @@ import (
 // A viewer reads databases without grants, and no statement of theirs changes one: neither on a server nor in a
 // command that has their token.
 func TestViewerWrites(t *testing.T) {
+	t.Parallel()
 	lake := t.TempDir()
 	root := as(t, lake, "root")
 	ask(t, root, `create table open.t as select 1 as id; create table plain as select 1 as id; create view open.v as select id from open.t;

@@ -20,6 +20,7 @@ func executions(text string) (all []pgproto3.FrontendMessage) {
 
 // The cases without a notice have the results of PostgreSQL.
 func TestImplicitTransactions(t *testing.T) {
+	t.Parallel()
 	config, err := pgx.ParseConfig(serve(t, 1))
 	if err != nil {
 		t.Fatal(err)
@@ -95,6 +96,7 @@ func lastAnswer(t *testing.T, c *pgx.Conn, messages ...pgproto3.FrontendMessage)
 
 // After a conflict, a batch runs again unless the client has seen an answer that no longer holds.
 func TestImplicitTransactionConflicts(t *testing.T) {
+	t.Parallel()
 	address := serve(t, 2)
 	c, other := connect(t, address), connect(t, address)
 	for _, k := range []struct {
@@ -113,6 +115,7 @@ func TestImplicitTransactionConflicts(t *testing.T) {
 }
 
 func TestCopyInABatch(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	expect(t, c, "create table t (n int, d date); insert into t values (1, null)")
 	for _, k := range [][2]string{{"2.5\t2026-07-08", "1"}, {"2\t07/08/09", "1"}, {"2\t2026-07-08", "2"}} {

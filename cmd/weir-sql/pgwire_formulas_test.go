@@ -6,6 +6,7 @@ import (
 )
 
 func TestCopyEscapesFormulas(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	for options, want := range map[string]string{
 		"csv header":                            "=a,b,c\n=1+1,-5,\n",

@@ -17,6 +17,7 @@ import (
 // Clients say a token as their password, over TLS alone where the server has it. Each has the rights
 // that the token gives, and none once it is revoked.
 func TestLogin(t *testing.T) {
+	t.Parallel()
 	var revoked atomic.Bool
 	who := func(_ context.Context, token string) (catalog.Person, error) {
 		name, ok := strings.CutPrefix(token, "weir_")

@@ -109,6 +109,7 @@ func withParquetTable(t *testing.T, dialect string) *pgx.Conn {
 
 // Describe tells the columns that a statement gives when it runs as a simple query, and has no effect.
 func TestDescribeAgreesWithExecute(t *testing.T) {
+	t.Parallel()
 	for dialect, own := range map[string][]string{
 		"spark": {"create temporary view u as select 1 as a", "describe u", "show user functions", "declare variable v int", "set var v = 2", "select v", "describe query select 1 as a", "select explode(array(1, 2))"},
 		"duckdb": {"from s.t", "summarize s.t", "pivot (select 1 a, 'x' p) on p in ('x') using sum(a)", "pivot (select 1 a, 'x' p) on p using sum(a)",
@@ -130,6 +131,7 @@ func TestDescribeAgreesWithExecute(t *testing.T) {
 
 // A parameter has the type that the client declares, also as text and as NULL.
 func TestDeclaredParameters(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	for _, dialect := range []string{"duckdb", "spark"} {
 		expect(t, c, "set dialect = "+dialect)
@@ -150,6 +152,7 @@ func TestDeclaredParameters(t *testing.T) {
 
 // A portal gives its rows in parts and in order, while other statements run, and keeps on disk what exceeds the memory.
 func TestRowLimits(t *testing.T) {
+	t.Parallel()
 	s := &pgwire.Server{}
 	s.SQL.Memory, s.SQL.Threads = "48MB", 1
 	c := connect(t, "postgres://me@"+start(t, s)+"/lake")
@@ -168,6 +171,7 @@ func TestRowLimits(t *testing.T) {
 
 // What COPY writes in a format, it reads back, wherever the messages are cut.
 func TestCopyRoundTrip(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	expect(t, c, `create table t (n int8, s text, x float(53), d numeric, b bytea, day date, seen timestamptz, local timestamp(6) without time zone, ok bool, l int4 array, r struct(a text));
 		insert into t values (1, e'a,"b"\t\\N\r\né''', 0.1, -1.000000001, '\x005cff'::bytea, '2026-01-31', '2026-01-31 01:02:03.000004+05', '1969-01-01 01:02:03', true, [1, null], {'a': '"'}),
@@ -195,6 +199,7 @@ func TestCopyRoundTrip(t *testing.T) {
 
 // A COPY that fails adds no row, and the connection goes on.
 func TestCopyRefuses(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	expect(t, c, "create table t (n int, day date)")
 	header := "PGCOPY\n\xff\r\n\x00" + strings.Repeat("\x00", 8)
@@ -217,6 +222,7 @@ func TestCopyRefuses(t *testing.T) {
 }
 
 func TestTransactions(t *testing.T) {
+	t.Parallel()
 	address := serve(t, 2)
 	c, other := connect(t, address), connect(t, address)
 	expect(t, c, "begin; create table t as select 1 as n; select tablename from pg_tables", "t")
@@ -235,6 +241,7 @@ func TestTransactions(t *testing.T) {
 }
 
 func TestTimeZoneAndDialect(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	const query = "select x, x::date from (select timestamptz '2026-01-31 23:30:00+00' x)"
 	expect(t, c, "begin; set time zone 'Asia/Kolkata'; "+query+"; rollback; "+query, "2026-02-01 05:00:00+05:30|2026-02-01", "2026-01-31 23:30:00+00|2026-01-31")
@@ -248,6 +255,7 @@ func TestTimeZoneAndDialect(t *testing.T) {
 
 // Parameters get the types of their columns in every statement and dialect, also in a transaction.
 func TestWritesWithParameters(t *testing.T) {
+	t.Parallel()
 	for _, dialect := range []string{"duckdb", "spark"} {
 		c := connect(t, serve(t, 1)+"?options=-c%20dialect%3D"+dialect)
 		expect(t, c, "begin; create table t (n bigint, d decimal(9,2), seen timestamp, b binary, p int) partitioned by (p)")
@@ -277,6 +285,7 @@ func TestWritesWithParameters(t *testing.T) {
 
 // The forms that BI tools and drivers use in their catalog queries.
 func TestCatalog(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	expect(t, c, `create schema empty; create table shop."Big Orders" (id int not null comment 'the key', pg_type decimal(9,2)) comment 'all'; create table t (n int)`)
 	for text, want := range map[string][]string{
@@ -308,6 +317,7 @@ func TestCatalog(t *testing.T) {
 }
 
 func TestEverydayLoads(t *testing.T) {
+	t.Parallel()
 	c := withParquetTable(t, "duckdb")
 	expect(t, c, `begin; create table t (ok boolean not null, d date); create index "ix" on t (d); commit`)
 	expect(t, c, "insert into t values (null, null)", "error 23502")

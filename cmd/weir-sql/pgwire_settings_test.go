@@ -66,6 +66,7 @@ func TestSettings(t *testing.T) {
 
 // A time zone that a driver sends unasked gives a warning. Other settings that cannot be had end the connection.
 func TestStartupSettings(t *testing.T) {
+	t.Parallel()
 	address := serve(t, 2)
 	conf, err := pgx.ParseConfig(address + "?TimeZone=Europe/Oslo&options=-c%20default_transaction_read_only%3Don")
 	if err != nil {
@@ -88,6 +89,7 @@ func TestStartupSettings(t *testing.T) {
 
 // A prepared statement does not return other columns under the names that it was described with.
 func TestPreparedStatementOfReplacedTable(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	for _, columns := range []string{"2 as paid, 1 as owed", "1 as owed, 'x' as paid", "1 as owed"} {
 		sqlState(t, c, "create or replace table t as select 1 as owed, 2 as paid")

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/pgwire"
 )
 
@@ -69,6 +70,7 @@ func ask[T any](t *testing.T, c *pgx.Conn, text string, args ...any) []T {
 // A client of PostgreSQL's writes, reads with parameters of every type, in text and in
 // binary, and finds the tables with their columns.
 func TestClient(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 2))
 	tag, err := c.Exec(t.Context(), "create table silver.orders as select i::bigint id, date '2026-01-01' + i::int as day, (i * 1.25)::decimal(10,2) price, 'n' || i as name from range(10) t(i)")
 	if err != nil || tag.String() != "CREATE TABLE" {
@@ -112,6 +114,7 @@ func TestClient(t *testing.T) {
 
 // What a server refuses has PostgreSQL's code, and the connection goes on.
 func TestServerRefuses(t *testing.T) {
+	t.Parallel()
 	address := serve(t, 1)
 	c := connect(t, address)
 	if _, err := c.Exec(t.Context(), "create table t as select 1 as a; create table templates as select 1 as a", pgx.QueryExecModeSimpleProtocol); err != nil {
@@ -154,13 +157,14 @@ func TestServerRefuses(t *testing.T) {
 
 // A statement that runs ends when its client cancels it.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 2))
 	begun := make(chan error, 1)
 	go func() {
 		_, err := c.Exec(context.Background(), "select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5", pgx.QueryExecModeSimpleProtocol)
 		begun <- err
 	}()
-	for {
+	testenv.Eventually(t, "the statement to end", func() bool {
 		if err := c.PgConn().CancelRequest(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -169,14 +173,16 @@ func TestCancel(t *testing.T) {
 			if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != "57014" {
 				t.Fatalf("%v", err)
 			}
-			return
+			return true
 		default: // it may not have begun yet
+			return false
 		}
-	}
+	})
 }
 
 // A list is a parameter, with its type or that of the column that it is compared with.
 func TestLists(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 2))
 	if _, err := c.Exec(t.Context(), "create table a.t as select i::bigint n, 'x' || chr(39) || i s, date '2026-01-01' + i::int as day from range(9) t(i)"); err != nil {
 		t.Fatal(err)
@@ -199,6 +205,7 @@ func TestLists(t *testing.T) {
 
 // COPY TO STDOUT answers as PostgreSQL does.
 func TestCopy(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 2))
 	if _, err := c.Exec(t.Context(), `create table a.t as select * from (values (1, 'a,"b"', 1.50::decimal(4,2)), (2, null, null), (3, '', 0), (4, e'x\ty\\z\n', -1)) v(n, s, d)`); err != nil {
 		t.Fatal(err)
@@ -233,6 +240,7 @@ func TestStatementTimeout(t *testing.T) {
 
 // What psql asks for \d TABLE and \l has an answer.
 func TestPsql(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	if _, err := c.Exec(t.Context(), "create table silver.orders (id int)"); err != nil {
 		t.Fatal(err)
@@ -252,6 +260,7 @@ func TestPsql(t *testing.T) {
 
 // Clients say the database of tables that are named without one when they connect, or later.
 func TestSearchPath(t *testing.T) {
+	t.Parallel()
 	at := serve(t, 4)
 	c := connect(t, at)
 	if _, err := c.Exec(t.Context(), "create table silver.orders as select 1 as id"); err != nil {
@@ -278,6 +287,7 @@ func TestSearchPath(t *testing.T) {
 
 // A fault of our own ends the statement that meets it: the connection, and those of others, go on.
 func TestBroken(t *testing.T) {
+	t.Parallel()
 	var breaks atomic.Bool
 	srv := &pgwire.Server{Connections: 2}
 	srv.SQL.Person = func(context.Context) (catalog.Person, error) {
@@ -303,6 +313,7 @@ func TestBroken(t *testing.T) {
 
 // Strings arrive as they were written, also where they look like questions to the catalog.
 func TestStringsAreNotRewritten(t *testing.T) {
+	t.Parallel()
 	c := connect(t, serve(t, 1))
 	for written, want := range map[string]string{
 		"'see pg_class and version()'":             "see pg_class and version()",

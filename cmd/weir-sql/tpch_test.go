@@ -8,6 +8,7 @@ import (
 
 // The 22 queries over Delta tables that Weir wrote give the answers that come with them.
 func TestAnswers(t *testing.T) {
+	t.Parallel()
 	n := 0
 	if err := tpch.Run(t.Context(), tpch.Options{}, func(tpch.Result) { n++ }); err != nil || n != 22 {
 		t.Errorf("%d queries, %v", n, err)
@@ -16,6 +17,7 @@ func TestAnswers(t *testing.T) {
 
 // An answer that differs in one cell is found.
 func TestSame(t *testing.T) {
+	t.Parallel()
 	rows := [][]string{{"a", "1.00000000000001"}, {"b", "2"}}
 	if err := tpch.Compare(rows, "x|y\na|1\nb|2\n", 0); err != nil {
 		t.Error(err)
