@@ -122,9 +122,7 @@ func TestProtobufIsRead(t *testing.T) {
 // A message of another definition is read by the names of its fields.
 func TestProtobufResolve(t *testing.T) {
 	const text = `syntax = "proto3";
-import (
-	"shop/kinds.proto"
-);
+import "shop/kinds.proto";
 message Other {}
 message Outer { message Order {
   string note = 1; sint64 id = 20; shop.Kind state = 3; fixed32 big = 4; int64 at = 5; repeated string tags = 6; float rate = 7; bytes unknown = 8;
