@@ -39,7 +39,7 @@ func uploadedBytes(t *testing.T, total, n int) {
 	longest := 0
 	for e := range dataflow.Epoch(epochs) {
 		f := &sorted{}
-		seen := map[int]bool{}
+		seen := make([]bool, total)
 		for range n {
 			seen[r.IntN(total)] = true
 		}
@@ -47,9 +47,7 @@ func uploadedBytes(t *testing.T, total, n int) {
 			if seen[i] {
 				k, _ := sortedKey(i, total, 128)
 				v := make([]byte, 100)
-				for j := range v {
-					v[j] = byte(r.Uint32())
-				}
+				fillRandom(r, v)
 				f.keys, f.rows = append(f.keys, k), append(f.rows, v)
 			}
 		}

@@ -199,9 +199,7 @@ func (g *generated) Rows(yield func(key, value []byte) bool) error {
 	v := make([]byte, 100)
 	for i := 0; i < g.total; i += g.step {
 		k, _ := sortedKey(i+g.r.IntN(g.step), g.total, 128)
-		for j := range v {
-			v[j] = byte(g.r.Uint32())
-		}
+		fillRandom(g.r, v)
 		if !yield(k, v) {
 			break
 		}

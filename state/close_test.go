@@ -54,9 +54,7 @@ func TestCloseEndsCompaction(t *testing.T) {
 		for n := range 200 {
 			k, _ := rowKey(plainState, 0, n, 16)
 			row := make([]byte, 4<<10) // of noise, which does not compress
-			for i := range row {
-				row[i] = byte(r.Uint32())
-			}
+			fillRandom(r, row)
 			rows[string(k)] = row
 		}
 		if _, err := s.WriteEpoch(context.Background(), e, []spi.Frozen{&dirty{rows: rows}}); err != nil {

@@ -122,7 +122,8 @@ func (m *memObjects) Fetch(ctx context.Context, key string, off, n int64, w io.W
 // an epoch, and returns the files as a manifest would name them.
 func upload(t testing.TB, s *Store, m *memObjects, object string) []dataflow.FileRef {
 	t.Helper()
-	var all []byte
+	var parts [][]byte
+	var size int64
 	files, at := s.Files(), map[string]int64{}
 	for i := range files {
 		f := &files[i]
@@ -138,13 +139,13 @@ func upload(t testing.TB, s *Store, m *memObjects, object string) []dataflow.Fil
 			if int64(len(b)) != f.Length || crc32.Checksum(b, castagnoli) != f.CRC32C {
 				t.Fatalf("file %s does not match its FileRef", f.Local)
 			}
-			at[f.Local] = int64(len(all))
-			all = append(all, b...)
+			at[f.Local] = size
+			parts, size = append(parts, b), size+f.Length
 		}
 		f.Object, f.Offset, f.Local = object, at[f.Local], ""
 	}
-	if len(all) > 0 {
-		m.put(object, all)
+	if size > 0 {
+		m.put(object, bytes.Join(parts, nil))
 	}
 	for local, offset := range at {
 		s.Uploaded(local, object, offset)

@@ -39,21 +39,20 @@ func sortedKey(i, total, groups int) ([]byte, uint64) {
 	var key [8]byte
 	binary.BigEndian.PutUint64(key[:], uint64(i))
 	g := dataflow.GroupOf(hash, groups)
-	return dataflow.AppendRowKey(nil, g, plainState, hash, key[:]), dataflow.FilterHash(plainState, 0, hash)
+	row := dataflow.AppendRowKey(make([]byte, 0, 16), g, plainState, hash, key[:])
+	return row, dataflow.FilterHash(plainState, 0, hash)
 }
 
 // sample returns every row of total with probability n/total, with random values.
 func sample(r *rand.Rand, total, n, valueBytes int) *sorted {
-	f := &sorted{}
+	f := &sorted{keys: make([][]byte, 0, n), rows: make([][]byte, 0, n)}
 	for i := range total {
 		if n < total && r.IntN(total) >= n {
 			continue
 		}
 		k, _ := sortedKey(i, total, 128)
 		v := make([]byte, valueBytes)
-		for j := 0; j+8 <= len(v); j += 8 {
-			binary.LittleEndian.PutUint64(v[j:], r.Uint64())
-		}
+		fillRandom(r, v[:len(v)&^7])
 		f.keys, f.rows = append(f.keys, k), append(f.rows, v)
 	}
 	return f
@@ -305,5 +304,15 @@ func TestConcurrentWrite(t *testing.T) {
 				t.Fatal("scan is empty")
 			}
 		}
+	}
+}
+
+// fillRandom makes v incompressible.
+func fillRandom(r *rand.Rand, v []byte) {
+	for ; len(v) >= 8; v = v[8:] {
+		binary.LittleEndian.PutUint64(v, r.Uint64())
+	}
+	for i := range v {
+		v[i] = byte(r.Uint32())
 	}
 }
