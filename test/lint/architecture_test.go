@@ -1,6 +1,7 @@
 package lint
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"os"
@@ -17,8 +18,7 @@ const architecture = "docs/architecture.md"
 var (
 	stopRef   = regexp.MustCompile("`([a-z][a-z0-9_/]*\\.go):([A-Za-z0-9_.]*)`")
 	stopLine  = regexp.MustCompile(`^([0-9]+)\. `)
-	folderRow = regexp.MustCompile(`^\| *([0-9]*) *\| *([^|]*\S) *\| *[^|]*\S *\|$`)
-	codeSpan  = regexp.MustCompile("`([^`]+)`")
+	folderRow = regexp.MustCompile("(?m)^\\| *([a-z]*) *\\| `([^`]+)` \\| .+ \\|$")
 )
 
 // Each stop on the way of a record, a barrier or a commit names a function that is there,
@@ -34,11 +34,15 @@ func TestArchitecturePage(t *testing.T) {
 	}
 	declared := declarations(mustFiles(t))
 	report(t, "a newcomer follows this page through the code. Cure: follow it yourself from the stop before, and name where it goes on", stopFaults(string(page), declared))
-	there := func(folder string) bool {
-		found, err := filepath.Glob(filepath.Join(top, folder))
-		return err == nil && len(found) > 0
+	var want []string
+	for _, l := range layers {
+		for _, folder := range l.folders {
+			want = append(want, l.name+" "+folder)
+		}
 	}
-	report(t, "the page's table of folders has the rows of table_test.go, counted from 1. Cure: move the folder in the one that is wrong", folderFaults(string(page), there))
+	if got := folderRows(string(page)); !slices.Equal(got, want) {
+		t.Errorf("the map in %s needs one row for each folder of table_test.go:\n got %q\nwant %q", architecture, got, want)
+	}
 }
 
 // declarations returns what each file that is no test declares: functions, types, and
@@ -125,55 +129,14 @@ func refFault(name, function string, declared map[string][]string) string {
 	return ""
 }
 
-// folderFaults checks the table whose first column is a row of the import table, or
-// nothing for the row above.
-func folderFaults(page string, there func(string) bool) (bad []string) {
-	row := 0
-	var named []string
-	for i, line := range strings.Split(page, "\n") {
-		m := folderRow.FindStringSubmatch(line)
-		if m == nil || row == 0 && m[1] == "" {
-			continue
-		}
-		if m[1] != "" {
-			row, _ = strconv.Atoi(m[1])
-		}
-		for _, span := range codeSpan.FindAllStringSubmatch(m[2], -1) {
-			for _, folder := range alternatives(span[1]) {
-				folder = strings.Replace(folder, "/X", "/*", 1)
-				named = append(named, folder)
-				at := fmt.Sprintf("%s:%d: %s", architecture, i+1, folder)
-				if !there(folder) {
-					bad = append(bad, at+": there is no such folder")
-				} else if h, _, ok := houseOf(folder); ok && h.row+1 != row {
-					bad = append(bad, fmt.Sprintf("%s is in row %d, for imports in %d", at, row, h.row+1))
-				}
-			}
-		}
+// folderRows returns the layer and the folder of each row of the map. A row without a layer has that of the row above.
+func folderRows(page string) (rows []string) {
+	layer := ""
+	for _, m := range folderRow.FindAllStringSubmatch(page, -1) {
+		layer = cmp.Or(m[1], layer)
+		rows = append(rows, layer+" "+m[2])
 	}
-	for _, h := range houses {
-		if !slices.ContainsFunc(named, func(n string) bool {
-			_, below := covers(n, h.path)
-			_, above := covers(h.path, n)
-			return below || above
-		}) {
-			bad = append(bad, fmt.Sprintf("%s: it does not say what is in %s", architecture, h.path))
-		}
-	}
-	return bad
-}
-
-// alternatives expands the braces of a/{b,c}.
-func alternatives(s string) (out []string) {
-	before, rest, ok := strings.Cut(s, "{")
-	if !ok {
-		return []string{s}
-	}
-	inner, after, _ := strings.Cut(rest, "}")
-	for _, alt := range strings.Split(inner, ",") {
-		out = append(out, before+alt+after)
-	}
-	return out
+	return rows
 }
 
 // The rules notice what they should.
@@ -196,22 +159,6 @@ func TestArchitectureFaults(t *testing.T) {
 	} {
 		if got := stopFaults(tt.page, declared); len(got) != tt.want {
 			t.Errorf("%q: %q, want %d", tt.page, got, tt.want)
-		}
-	}
-	there := func(folder string) bool { return !strings.HasPrefix(folder, "internal") }
-	all := len(folderFaults("", there)) // every house is missing
-	for _, tt := range []struct {
-		page string
-		want int // faults beside houses that are missing
-		less int // houses that are not
-	}{
-		{"| 1 | `dataflow` | ids |\n| 4 | `cluster` | rows |", 0, 2},
-		{"| 1 | `dataflow` | ids |\n| | `cluster` | rows |", 1, 2},
-		{"| 5 | `connectors/X/driver` | what a worker runs |", 0, 4},
-		{"| 1 | `internal/{gone,lost}` | nothing |", 2, 0},
-	} {
-		if got := folderFaults(tt.page, there); len(got) != all+tt.want-tt.less {
-			t.Errorf("%q: %d faults, want %d: %q", tt.page, len(got), all+tt.want-tt.less, got)
 		}
 	}
 }

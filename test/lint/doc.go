@@ -4,8 +4,8 @@
 //
 //	go test ./test/lint
 //
-// Each test reports every violation at once, with the rule and the cure. A new
-// package needs a line in table_test.go; an exception needs its reason there.
+// Each test reports every violation at once, with the rule and the cure. An
+// exception needs its reason in table_test.go.
 //
 // Concurrency, durability: none.
 package lint

@@ -24,7 +24,7 @@ type pkg struct {
 	ImportPath, Dir, Name string
 	Standard              bool
 	Export                string // file with its types, where asked for
-	Imports               []string
+	Imports, Deps         []string
 	GoFiles, CgoFiles     []string
 	IgnoredGoFiles        []string
 	TestGoFiles           []string
@@ -83,7 +83,7 @@ func goList(args ...string) ([]*pkg, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Dir,Name,Standard,Export,Imports,GoFiles,CgoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles,Incomplete"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Dir,Name,Standard,Export,Imports,Deps,GoFiles,CgoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles,Incomplete"}, args...)...)
 	cmd.Dir = dir
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
