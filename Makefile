@@ -16,8 +16,8 @@ EVERY_PACKAGE = -p $(TEST_PACKAGES) $(WAITING) ./...
 JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
-# -w leaves out debug information, which is a sixth of the size. For a debugger: make LDFLAGS_GO=
-LDFLAGS_GO ?= -w
+# Stack traces, profiles and plugins need no symbol table and no debug information. For a debugger: make LDFLAGS_GO=
+LDFLAGS_GO ?= -s -w
 SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
 	-o -type f \( -name '*.go' -o -name '*.[sch]' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
@@ -26,6 +26,9 @@ export CGO_ENABLED = 1
 # One set of flags, so that the programs, their plugins and the tests share the build cache.
 # The tag spares Pebble's C implementation of zstd, which Weir does not use and which is slow to compile.
 export GOFLAGS = -trimpath -tags=pebblegozstd -gcflags=all=-dwarf=false
+ifeq ($(filter -w,$(LDFLAGS_GO)),)
+GOFLAGS := $(filter-out -gcflags=%,$(GOFLAGS))
+endif
 export GO
 
 .PHONY: help build console packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
@@ -73,7 +76,7 @@ cluster: tools bin/weir ## three job managers, three task managers, a broker and
 	@deploy/cluster.sh start
 
 test: build $(BIN)/faults.wj ## the tests of every package, and the built weir under kill -9 (needs Go and a C compiler)
-	@$(TEST) -short $(EVERY_PACKAGE)
+	@$(TEST) $(if $(CI)$(FRESH),,-cached) -short $(EVERY_PACKAGE)
 
 include .ci/parts.mk
 

@@ -4,6 +4,15 @@ set -euo pipefail
 
 package=$1
 shift
+# Memory is cheaper than the garbage collector's time in the compiler and the linker.
+export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-3GiB}
+# Few cores are kept busy by one compiler each, and threads within a compiler would only add work.
+cores=$(getconf _NPROCESSORS_ONLN)
+if [ -z "${GOMAXPROCS:-}" ] && ((cores <= 4)); then
+	export GOMAXPROCS=1
+	set -- -p "$cores" "$@"
+fi
+
 compiled=0 due=5 total=
 "${GO:-go}" build -v "$@" "$package" 2>&1 | while IFS= read -r line; do
 	if [[ ! $line =~ ^[A-Za-z0-9._/~-]+$ ]]; then # not the name of a package
