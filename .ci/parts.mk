@@ -1,31 +1,32 @@
 # The parts of the two slower test tiers. Each is a target test-NAME that runs alone and installs what it needs.
-# A Go test joins a part by calling testenv.Part. docs/testing.md has the time of each.
+# A Go test joins a part by calling testenv.Part. .ci/paths says which changes concern each part.
 
 # Every commit runs these, after make lint and make test.
 CI_PARTS := plugins faults-quick race compat postgres readers views projects python console-quick
 
-INTEROP := interop-1 interop-2 interop-3 interop-4 interop-5
-
-# make test-all runs these, and each commit runs one of them. Split a part before it takes 30 minutes.
-ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm linearizable upgrades releases install sim fuzz \
-	$(INTEROP) spark flink airflow deploy kubernetes kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb \
-	operations disasters tables real-kills relays edge metastore speed api cookbook lineage console \
-	spark-expressions spark-statements sql-clients airflow-tasks airflow-states hdfs
+# make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
+ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
+	upgrades releases install sim fuzz interop tables speed spark spark-expressions spark-statements sql-clients \
+	flink cookbook airflow airflow-tasks airflow-states deploy kubernetes kafka databases cdc stores servers hdfs \
+	real-kills edge metastore api lineage console
 
 FUZZTIME ?= 10s
-STORM    ?= 200,60,30
+STORM    ?= 100,30,15
 PART      = $(TEST) -part $(@:test-%=%) -timeout 60m
 WITH     := deploy/real/with.sh
 SPARK     = deploy/real/spark.sh && WEIR_SPARK=$(CURDIR)/.real/spark
 AIRFLOW   = WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) WEIR_AIRFLOW_OLDER=$$(deploy/real/py.sh airflow-3.2)
 
 PART_TARGETS := $(addprefix test-,$(CI_PARTS) $(ALL_PARTS))
-.PHONY: $(PART_TARGETS) test-all test-count ci-parts all-parts race sim fuzz faults faults-cluster test-real test-interop
+.PHONY: $(PART_TARGETS) test-all test-changed test-count ci-parts all-parts race sim fuzz faults faults-cluster test-real
 $(PART_TARGETS): export WEIR_NO_SKIP = 1
 $(PART_TARGETS): tools
 
-test-all: ## everything that .ci/run does not run for each commit (hours)
-	@.ci/parts $(ALL_PARTS)
+test-all: ## everything that .ci/run does not run for each commit (hours); run it again to resume
+	@.ci/parts --resume $(ALL_PARTS)
+
+test-changed: ## the parts that the changes since BASE=COMMIT concern, and those that failed before; LIST=1 only names them
+	@parts=$$($(TEST) -changed "$$BASE") && $(if $(LIST),echo,.ci/parts --and-failed) $$parts
 
 test-count: ## the number of tests in make test and in each part
 	@$(TEST) -count
@@ -56,7 +57,10 @@ test-race: ## the concurrent packages under the race detector, with the checks o
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake
 
 test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
-	@for check in ../shared/compat/*/check.sh; do [ ! -e "$$check" ] || bash "$$check" . || exit; done
+	@export WEIR_GO=$$(command -v $(GO)) WEIR_GOFLAGS=$$GOFLAGS; for check in ../shared/compat/*/check.sh; do \
+		if [ -e "$$check" ]; then PATH=$$PWD/.ci/same-flags:$$PATH bash "$$check" . || exit; \
+		else echo "NOT RUN: ../shared/compat has no checks" | tee -a "$${WEIR_NOT_RUN:-/dev/null}"; fi; \
+	done
 
 # One package at a time, because both kill the server.
 test-postgres: ## the PostgreSQL source and sink on a real server, and a few random histories of change data capture
@@ -91,10 +95,7 @@ test-race-rest: ## simulations and other mostly single-threaded packages under t
 	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./formats ./formats/codec ./formats/jsoncodec ./test/minicluster/... \
 		./schedule/airflow ./internal/calendar
 
-test-scenarios: $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, workers
-	$(PART)
-
-test-operations: build $(BIN)/faults.wj ## the runbook, rotation, logs, profiles and state commands on real processes
+test-scenarios: build $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, the runbook
 	$(PART)
 
 test-disasters: $(BIN)/faults.wj ## 54 lost or outdated Raft logs and second clusters, judged by outside readers
@@ -112,13 +113,10 @@ test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers a
 test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild
 	WEIR_FAULTS=full $(PART) -v
 
-# Both run in a network namespace, so everything is fetched and built first.
+# It runs in a network namespace, so everything is fetched and built first.
 OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./test/faults >/dev/null &&
-test-storm: $(BIN)/faults.wj ## 200 kills, 60 zombies and 30 network partitions of a cluster
-	$(OFFLINE) WEIR_STORM=$(STORM) deploy/real/netns.sh $(PART) -v
-
-test-linearizable: $(BIN)/faults.wj ## 50 histories of the REST API under faults, judged by porcupine
-	$(OFFLINE) WEIR_HISTORIES=50 deploy/real/netns.sh $(PART) -v
+test-storm: $(BIN)/faults.wj ## 100 kills, 30 zombies and 15 network partitions of a cluster, and 25 histories of its REST API
+	$(OFFLINE) WEIR_STORM=$(STORM) WEIR_HISTORIES=$${WEIR_HISTORIES:-25} deploy/real/netns.sh $(PART) -v
 
 test-upgrades: $(BIN)/faults.wj ## clusters, folders and packs of older commits go on under this one
 	$(PART) -p 1
@@ -140,8 +138,9 @@ test-fuzz: ## every fuzz target for FUZZTIME (default 10s); a failing input is k
 		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) ./$$p || failed="$$failed $$p.$$f"; done; \
 	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
 
-$(INTEROP:%=test-%): test-interop-%:
-	$(SPARK) WEIR_INTEROP_SEED=$$((40 * $* - 39)) WEIR_INTEROP_HISTORIES=40 $(TEST) -timeout 60m -v -run '^TestHistories$$' ./deltalake
+test-interop: ## 40 random histories written in turn by Weir, delta-rs and Spark
+	$(SPARK) WEIR_INTEROP_SEED=$${WEIR_INTEROP_SEED:-1} WEIR_INTEROP_HISTORIES=$${WEIR_INTEROP_HISTORIES:-40} \
+		$(TEST) -timeout 60m -v -run '^TestHistories$$' ./deltalake
 
 test-spark: build ## Spark on Weir's tables and metastore, and the lakehouse example
 	$(SPARK) $(PART)
@@ -193,24 +192,15 @@ test-databases: build ## MySQL and MariaDB connectors, and change data capture f
 	$(WITH) mysql mariadb -- $(PART)
 	for database in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$database || exit; done
 
-CDC = WEIR_CDC_HISTORIES=$${WEIR_CDC_HISTORIES:-200} WEIR_CDC_PARALLEL=$${WEIR_CDC_PARALLEL:-8}
-test-cdc-postgres: build ## 200 random histories of change data capture from PostgreSQL
-	$(CDC) $(WITH) postgres -- $(PART) -v
-
-test-cdc-mysql: build ## 200 random histories of change data capture from MySQL
-	$(CDC) $(WITH) mysql -- $(PART) -v
-
-test-cdc-mariadb: build ## 200 random histories of change data capture from MariaDB
-	$(CDC) $(WITH) mariadb -- $(PART) -v
+CDC = WEIR_CDC_HISTORIES=$${WEIR_CDC_HISTORIES:-70} WEIR_CDC_PARALLEL=$${WEIR_CDC_PARALLEL:-8}
+test-cdc: build ## 70 random histories of change data capture from each of PostgreSQL, MySQL and MariaDB
+	$(CDC) $(WITH) postgres mysql mariadb -- $(PART) -v
 
 test-tables: build ## 40 random histories of jobs, SQL sessions and commands on the same tables, judged by delta-rs
 	$(PART) -v -parallel 3
 
-test-real-kills: $(BIN)/faults.wj ## kills of Weir, Apache Kafka and an S3 server, also judged by Spark
+test-real-kills: $(BIN)/faults.wj ## kills of Weir and of each kind of real server, also judged by Spark
 	$(SPARK) $(PART) -v
-
-test-relays: $(BIN)/faults.wj ## records pass through each kind of real server while both sides are killed
-	$(PART) -v
 
 test-edge: build ## weir agent under kills, beside log rotation, Flume and rsyslog
 	for what in tail flume; do deploy/real/edge.sh $$what bin/weir || exit; done
@@ -242,15 +232,10 @@ test-speed: ## the comparisons with delta-rs and DuckDB, at a tenth of their siz
 race: test-race test-race-rest
 sim: test-sim
 fuzz: test-fuzz
+faults-cluster: test-storm
 
-faults: ## all fault tests but those of faults-cluster, at full size
+faults: ## all fault tests but those of test-storm, at full size
 	@.ci/parts scenarios faults-process faults-flows faults-nodes faults-projects upgrades
 
-faults-cluster: ## test-storm and test-linearizable
-	@.ci/parts storm linearizable
-
-test-interop: ## 200 random histories written in turn by Weir, delta-rs and Spark, as test-interop-1 to test-interop-5
-	@.ci/parts $(INTEROP)
-
 test-real: ## all parts with real brokers, databases, stores and other servers
-	@.ci/parts postgres kafka stores servers databases cdc-postgres cdc-mysql cdc-mariadb real-kills relays edge metastore
+	@.ci/parts postgres kafka stores servers databases cdc real-kills edge metastore

@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       part:
-        description: The part of make test-all to run. By default the commit hash chooses one.
+        description: The part of make test-all to run. By default the date chooses one.
 
 permissions:
   contents: read

@@ -13,6 +13,7 @@ SCRIPT_LINTERS=(actionlint=1.7.12 shellcheck=0.11.0)
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel) || exit 1
 bin=$root/.real/bin/staticcheck
 cd "$root" || exit 1
+export GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-6GiB}
 
 # A binary built by an older Go cannot read newer code, so it is rebuilt with Go.
 current() { [ -x "$bin" ] && go version -m "$bin" | grep -q "honnef.co/go/tools.*$VERSION" && go version -m "$bin" | head -n 1 | grep -q "$(go env GOVERSION)"; }
@@ -49,7 +50,7 @@ check gofmt gofmt -l "${files[@]}"
 check "go vet" go vet "$@"
 # ST1005: errors of options begin with the name of the field, which is exported.
 check staticcheck "$bin" -checks inherit,-ST1005 "$@"
-check "house rules" go test -count=1 ./test/lint
+check "house rules" go test -count=1 -vet=off ./test/lint
 mapfile -t scripts < <(git ls-files '*.py' | grep -vxFf .ci/unchecked-python)
 mapfile -t sources < <(printf '%s\n' "${scripts[@]}" | grep -v /testdata/)
 # PyArrow and scikit-learn have no type information, so their results are Any.
@@ -65,7 +66,7 @@ if [ ! -e "$linters/.done" ] && command -v micromamba >/dev/null; then
 	micromamba create -y -q -p "$linters" -c conda-forge "${SCRIPT_LINTERS[@]}" >&2 && touch "$linters/.done"
 fi
 if [ -e "$linters/.done" ]; then
-	check shellcheck "$linters/bin/shellcheck" -x .ci/run .ci/parts deploy/console.sh deploy/dist.sh deploy/gobuild.sh deploy/real/sql-clients.sh deploy/real/with.sh deploy/real/lint.sh
+	check shellcheck "$linters/bin/shellcheck" -x .ci/run .ci/parts .ci/same-flags/go deploy/console.sh deploy/dist.sh deploy/gobuild.sh deploy/real/sql-clients.sh deploy/real/with.sh deploy/real/lint.sh
 	check actionlint "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
 else
 	echo "lint.sh: shellcheck and actionlint did not run: micromamba is missing or could not install them" >&2

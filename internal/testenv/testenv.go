@@ -108,6 +108,10 @@ func Root(t testing.TB) string {
 	return dir
 }
 
+// The runner raises GOGC for test binaries, whose runtime has read it by now. The programs that they start must tune
+// their garbage collector as they do for users.
+var _ = os.Unsetenv("GOGC")
+
 // The folder is looked up at start, because tests change their working folder.
 var startDir, startErr = os.Getwd()
 

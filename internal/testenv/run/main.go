@@ -1,13 +1,16 @@
 // Command run runs the tests of one tier and ends with the slowest packages and a count.
 //
-//	run [GO TEST FLAGS] PACKAGES    go test, with that report
-//	run -part NAME [GO TEST FLAGS]  the tests that call testenv.Part with NAME
-//	run -count                      the number of tests in make test and in each part
+//	run [GO TEST FLAGS] PACKAGES          go test, with that report
+//	run -cached [GO TEST FLAGS] PACKAGES  the same, but Go may reuse the results of hermetic packages
+//	run -part NAME [GO TEST FLAGS]        the tests that call testenv.Part with NAME
+//	run -count                            the number of tests in make test and in each part
+//	run -changed COMMIT                   the parts that the changes since COMMIT concern
 //
 // It must be started in the top folder of the repository, as the Makefile does.
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +19,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/clock"
 )
 
 func main() {
@@ -31,8 +36,25 @@ func run(args []string, out io.Writer) error {
 		return count(out)
 	case len(args) >= 2 && args[0] == "-part":
 		return runPart(args[1], args[2:], out)
+	case len(args) == 2 && args[0] == "-changed":
+		return printChanged(args[1], out)
+	case len(args) >= 1 && args[0] == "-cached":
+		return runCached(args[1:], out)
 	}
-	_, err := goTest(args, out)
+	_, err := goTest(append([]string{"-count=1"}, args...), out)
+	return err
+}
+
+// runCached lets Go reuse a result while the test binary, and the files and variables that it read, are unchanged. Go
+// does not see what a child process reads. But a test reads PATH to find a program, so a PATH that is new in each run
+// keeps such tests out of the cache.
+func runCached(args []string, out io.Writer) error {
+	empty, err := os.MkdirTemp("", "weir-test-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(empty)
+	_, err = goTest(args, out, "PATH="+os.Getenv("PATH")+string(os.PathListSeparator)+empty)
 	return err
 }
 
@@ -73,7 +95,7 @@ func runPart(part string, flags []string, out io.Writer) error {
 	}
 	slices.Sort(packages)
 	pattern := "^(" + strings.Join(names, "|") + ")$"
-	r, err := goTest(slices.Concat([]string{"-run", pattern}, flags, slices.Compact(packages)), out)
+	r, err := goTest(slices.Concat([]string{"-count=1", "-run", pattern}, flags, slices.Compact(packages)), out)
 	if err != nil {
 		return err
 	}
@@ -82,12 +104,26 @@ func runPart(part string, flags []string, out io.Writer) error {
 			err = errors.Join(err, fmt.Errorf("%s in %s belongs to part %s, but did not run", t.name, t.dir, part))
 		}
 	}
-	return err
+	return errors.Join(err, noteNotRun(r.notRun(), out))
 }
 
-func goTest(args []string, out io.Writer) (*report, error) {
-	cmd := exec.Command("go", append([]string{"test", "-json", "-count=1", "-vet=off"}, args...)...) // make lint runs vet
+// noteNotRun prints the lines about skipped tests, and adds them to the file from which .ci/parts takes a part's result.
+func noteNotRun(lines string, out io.Writer) error {
+	fmt.Fprint(out, lines)
+	f, err := os.OpenFile(cmp.Or(os.Getenv("WEIR_NOT_RUN"), os.DevNull), os.O_WRONLY|os.O_APPEND, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(lines)
+	return errors.Join(err, f.Close())
+}
+
+func goTest(args []string, out io.Writer, env ...string) (*report, error) {
+	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off"}, args...)...) // make lint runs vet
+	// The compiler, the linker and the tests allocate much on small heaps. The caller's GOGC comes later, so it wins.
+	cmd.Env = slices.Concat([]string{"GOGC=400"}, os.Environ(), env)
 	cmd.Stderr = os.Stderr
+	start := clock.Wall().Now()
 	events, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -97,6 +133,6 @@ func goTest(args []string, out io.Writer) (*report, error) {
 	}
 	r := newReport(out, slices.Contains(args, "-v"))
 	err = errors.Join(r.read(events), cmd.Wait())
-	r.summarize()
+	r.summarize(clock.Wall().Now().Sub(start), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 	return r, err
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 const module = "github.com/weirstream/weir/"
@@ -25,6 +26,7 @@ type testID struct{ dir, name string }
 type result struct {
 	action  string // pass, fail or skip
 	seconds float64
+	reason  string // why it was skipped
 }
 
 // A report prints a line for each package as it ends, and the output of what failed.
@@ -67,34 +69,45 @@ func (r *report) add(e event) {
 	case "output":
 		if r.verbose {
 			fmt.Fprint(r.out, e.Output)
-		} else if !strings.HasPrefix(e.Output, "=== ") {
+		}
+		if !strings.HasPrefix(e.Output, "=== ") {
 			r.pending[id] = append(r.pending[id], e.Output...)
 		}
 	case "pass", "fail", "skip":
 		if name == "" {
 			r.endPackage(id.dir, e)
 		} else if !isSubtest {
-			r.endTest(id, result{e.Action, e.Elapsed})
+			r.endTest(id, result{action: e.Action, seconds: e.Elapsed})
 		}
 	}
 }
 
 func (r *report) endTest(id testID, res result) {
-	if res.action == "fail" {
+	switch {
+	case res.action == "fail" && !r.verbose:
 		fmt.Fprintf(r.out, "%s", r.pending[id])
+	case res.action == "skip":
+		said, _, _ := strings.Cut(string(r.pending[id]), "--- SKIP")
+		res.reason = strings.Join(strings.Fields(said), " ")
 	}
 	delete(r.pending, id)
 	r.tests[id] = res
 }
 
 func (r *report) endPackage(dir string, e event) {
+	took := fmt.Sprintf("%.3fs", e.Elapsed)
+	if strings.Contains(string(r.pending[testID{dir: dir}]), "\t(cached)") {
+		took = "(cached)"
+	}
 	// A crash or a time-out leaves tests that never ended. Their output has the cause.
 	for _, id := range slices.SortedFunc(maps.Keys(r.pending), func(a, b testID) int { return cmp.Compare(b.name, a.name) }) {
 		if id.dir != dir {
 			continue
 		}
 		if e.Action == "fail" {
-			fmt.Fprintf(r.out, "%s", r.pending[id])
+			if !r.verbose {
+				fmt.Fprintf(r.out, "%s", r.pending[id])
+			}
 			if id.name != "" {
 				r.tests[id] = result{action: "fail"}
 			}
@@ -106,12 +119,24 @@ func (r *report) endPackage(dir string, e event) {
 	}
 	r.packages[dir] = e.Elapsed
 	if e.Action == "pass" && !r.verbose {
-		fmt.Fprintf(r.out, "ok  \t%s%s\t%.3fs\n", module, dir, e.Elapsed)
+		fmt.Fprintf(r.out, "ok  \t%s%s\t%s\n", module, dir, took)
 	}
 }
 
-// summarize prints the ten slowest packages, each with its slowest test, and the counts.
-func (r *report) summarize() {
+// notRun returns a line for each skipped test.
+func (r *report) notRun() string {
+	var lines []string
+	for id, res := range r.tests {
+		if res.action == "skip" {
+			lines = append(lines, fmt.Sprintf("NOT RUN: %s %s: %s\n", id.dir, id.name, res.reason))
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}
+
+// summarize prints the ten slowest packages, each with its slowest test, the counts and the total time.
+func (r *report) summarize(elapsed, cpu time.Duration) {
 	counts, slowest := map[string]int{}, map[string]testID{}
 	var failed []string
 	for id, res := range r.tests {
@@ -133,4 +158,6 @@ func (r *report) summarize() {
 		fmt.Fprintln(r.out, "FAILED:", name)
 	}
 	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", counts["pass"], counts["fail"], counts["skip"])
+	fmt.Fprintf(r.out, "Total: %d packages in %v, with %v of CPU time for compiling, linking and running\n",
+		len(dirs), elapsed.Round(time.Second), cpu.Round(time.Second))
 }

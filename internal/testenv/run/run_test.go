@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -65,10 +66,7 @@ func TestEveryTestIsRun(t *testing.T) {
 
 func notRun(tests []test, makefile string) (lost []string) {
 	makefile = strings.ReplaceAll(makefile, "\\\n", " ")
-	var parts []string
-	for _, m := range regexp.MustCompile(`(?m)^(?:CI|ALL)_PARTS := (.*)`).FindAllStringSubmatch(makefile, -1) {
-		parts = append(parts, strings.Fields(m[1])...)
-	}
+	parts := partsOf(makefile)
 	for _, t := range tests {
 		for _, part := range t.parts {
 			recipe := regexp.MustCompile(`(?m)^test-` + regexp.QuoteMeta(part) + `:.*(\n\t.*)*`).FindString(makefile)
@@ -86,6 +84,7 @@ func notRun(tests []test, makefile string) (lost []string) {
 func TestReport(t *testing.T) {
 	events := strings.ReplaceAll(`{"Action":"output","Package":"$a","Test":"TestGood","Output":"quiet\n"}
 {"Action":"pass","Package":"$a","Test":"TestGood","Elapsed":1}
+{"Action":"output","Package":"$a","Test":"TestLater","Output":"    a_test.go:1: no recipes\n--- SKIP: TestLater\n"}
 {"Action":"skip","Package":"$a","Test":"TestLater"}
 {"Action":"pass","Package":"$a","Elapsed":1.5}
 {"Action":"skip","Package":"$empty"}
@@ -110,13 +109,25 @@ Slowest packages, each with its slowest test:
 FAILED: b TestBad
 FAILED: b TestHangs
 1 passed, 2 failed, 1 skipped
+Total: 2 packages in 1m0s, with 1m30s of CPU time for compiling, linking and running
 `
 	var out strings.Builder
 	r := newReport(&out, false)
 	if err := r.read(strings.NewReader(events)); err != nil {
 		t.Fatal(err)
 	}
-	if r.summarize(); out.String() != want {
+	if r.summarize(time.Minute, 90*time.Second); out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}
+	if got, want := r.notRun(), "NOT RUN: a TestLater: a_test.go:1: no recipes\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func partsOf(makefile string) (parts []string) {
+	makefile = strings.ReplaceAll(makefile, "\\\n", " ")
+	for _, m := range regexp.MustCompile(`(?m)^(?:CI|ALL)_PARTS := (.*)`).FindAllStringSubmatch(makefile, -1) {
+		parts = append(parts, strings.Fields(m[1])...)
+	}
+	return parts
 }
