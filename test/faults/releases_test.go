@@ -42,6 +42,13 @@ var movedPackages = map[string]string{
 	"flow/flowtest":     "flow/flowjob",
 	"flow/functions":    "deltalake/functions",
 	"schedule/calendar": "internal/calendar",
+	"sql/ducksql":       "sql",
+}
+
+// movedData has the symbolic links that a release's tree needs before the tests of one of its packages find their data.
+var movedData = map[string]struct{ link, target string }{
+	"sql/dialect": {"deltalake/functions", "../flow/functions"},
+	"sql/ducksql": {"sql/ducksql/testdata/spark", "."},
 }
 
 func currentPackage(released string) string { return cmp.Or(movedPackages[released], released) }
@@ -74,11 +81,12 @@ func TestReleasedGoldenFiles(t *testing.T) {
 	testenv.Part(t, "releases")
 	forReleases(t, func(t *testing.T, release string) {
 		tree := testenv.OlderTree(t, release)
-		// The tests of sql/dialect read the recordings of the functions by today's path.
-		if err := os.Symlink("../flow/functions", filepath.Join(tree, "deltalake/functions")); !os.IsExist(err) {
-			rig.Check(t, err)
-		}
 		for pkg, tests := range goldenReaders[release] {
+			if data, moved := movedData[pkg]; moved {
+				if err := os.Symlink(data.target, filepath.Join(tree, data.link)); !os.IsExist(err) {
+					rig.Check(t, err)
+				}
+			}
 			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
 			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree,
 				"-run", "^Test("+tests+")$", "./"+currentPackage(pkg))
