@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -51,12 +52,9 @@ func recordedFlinkAnswers(t *testing.T, in *table) (answers []answer) {
 	return answers
 }
 
-// checkAll compares all answers but the skipped ones. Weir must fail for exactly the stricter ones.
-func checkAll(t *testing.T, in *table, d Dialect, answers []answer, stricter, skipped []string) {
+// checkAll compares all answers. Weir must fail for exactly the stricter ones.
+func checkAll(t *testing.T, in *table, d Dialect, answers []answer, stricter []string) {
 	for _, want := range answers {
-		if slices.Contains(skipped, want.Expression) {
-			continue
-		}
 		if fails := in.check(t, d, want); fails != slices.Contains(stricter, want.Expression) {
 			_, got, err := in.compute(t, d, want.Expression)
 			t.Errorf("%s is %v (%v), want %v; an error is expected: %t", want.Expression, got, err, want.Values, !fails)
@@ -67,13 +65,47 @@ func checkAll(t *testing.T, in *table, d Dialect, answers []answer, stricter, sk
 // The exceptions of these tests are in the manual, under the differences from Spark and from Flink.
 
 func TestSpark(t *testing.T) {
-	checkAll(t, loadTable(t), Spark, sparkAnswers(t), []string{"date_format(ts, 'YYYYww')"}, nil)
+	checkAll(t, loadTable(t), Spark, sparkAnswers(t), []string{"date_format(ts, 'YYYYww')"})
 }
 
 func TestFlink(t *testing.T) {
 	in := loadTable(t)
 	stricter := []string{"CAST(ts AS STRING)", "CAST(l AS INT)", "TRY_CAST(l AS INT)"}
-	checkAll(t, in, Flink, recordedFlinkAnswers(t, in), stricter, []string{"f * x", "map_keys(m)", "map_values(m)"})
+	answers, inSpark := recordedFlinkAnswers(t, in), sparkAnswers(t)
+	for _, text := range []string{"f * x", "map_keys(m)", "map_values(m)"} { // these have Spark's values, not Flink's
+		is := func(a answer) bool { return a.Expression == text }
+		i, want := slices.IndexFunc(answers, is), inSpark[slices.IndexFunc(inSpark, is)]
+		if same(answers[i].Values, want.Values, 1e-13) {
+			t.Errorf("%s no longer differs from Flink", text)
+		}
+		answers[i] = want
+	}
+	checkAll(t, in, Flink, answers, stricter)
+}
+
+// The random expressions avoid or tolerate these differences.
+func TestDifferencesFromFlink(t *testing.T) {
+	cases := []struct{ expression, weir, flink string }{
+		{"i * 1000000000", failed, "-1589934592"},
+		{"CAST(d AS DECIMAL(2, 1))", failed, "<nil>"},
+		{"(1.2 / 0.7) = CEIL(e)", "false", "true"},
+		{"CEIL(CEIL((tu + INTERVAL '1' DAY) TO DAY) TO MONTH)",
+			"2026-04-01 00:00:00.000000", "2026-03-01 00:00:00.000000"},
+		{"EXTRACT(DAY FROM ts - INTERVAL '60' YEAR)", "31", "1"},
+	}
+	in := loadTable(t)
+	var texts []string
+	for _, c := range cases {
+		texts = append(texts, c.expression)
+	}
+	recorded := flinktest.Recorded(t, "testdata/flink_differences.jsonl", in.script(texts))
+	for i, a := range flinkAnswers(t, texts, recorded[0]) {
+		_, got, err := in.compute(t, Flink, a.Expression)
+		must(t, err)
+		if c := cases[i]; fmt.Sprint(got[0]) != c.weir || fmt.Sprint(a.Values[0]) != c.flink {
+			t.Errorf("%s is %v in Weir and %v in Flink, want %s and %s", c.expression, got[0], a.Values[0], c.weir, c.flink)
+		}
+	}
 }
 
 // The answers that were recorded for flows hold too, where SQL has the expression.
@@ -114,14 +146,14 @@ func TestEither(t *testing.T) {
 		"s LIKE substring(s, 5)", "timestampdiff(YEAR, ts, tu)", "avg(l)", "first_value(e)",
 	}
 	// These differ only in their types or in an unspecified order, or are refused for values that their arguments cannot have.
-	skipped := []string{
+	exceptions := []string{
 		"timestampadd(WEEK, 1, dt)", "timestampadd(QUARTER, j, dt)", "map_keys(m)", "map_values(m)",
 		"array_join(split('a,b', ','), '+')", "first_value(b) FILTER (WHERE j > 2)", "last_value(i) FILTER (WHERE j = 1)",
 	}
 	inSpark := sparkAnswers(t)
 	for _, a := range recordedFlinkAnswers(t, in) {
 		i := slices.IndexFunc(inSpark, func(s answer) bool { return s.Expression == a.Expression })
-		if i < 0 || slices.Contains(skipped, a.Expression) {
+		if i < 0 {
 			continue
 		}
 		tolerance := 1e-5 // for the digits of decimals and floats
@@ -131,7 +163,11 @@ func TestEither(t *testing.T) {
 		differs := !slices.EqualFunc(inSpark[i].Values, a.Values, func(s, f any) bool { return s == failed || same(s, f, tolerance) })
 		_, _, err := in.compute(t, Either, a.Expression)
 		located, ok := errors.AsType[*syntax.Error](err)
-		if refused := ok && located.Code == DialectsDiffer; refused != (differs || slices.Contains(differsInOtherRows, a.Expression)) {
+		want := differs || slices.Contains(differsInOtherRows, a.Expression)
+		if slices.Contains(exceptions, a.Expression) {
+			want = !differs
+		}
+		if refused := ok && located.Code == DialectsDiffer; refused != want {
 			t.Errorf("%s is %v in Spark and %v in Flink; refused: %t", a.Expression, inSpark[i].Values, a.Values, refused)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,7 +99,14 @@ func compareRandom(t *testing.T, from, to uint64, run func(...flink.Script) []fl
 	for i, r := range run(scripts...) {
 		for _, want := range flinkAnswers(t, expressions[i], r) {
 			if want.Expression == roundedComparison {
-				continue
+				if !slices.Contains(want.Values, any(true)) {
+					t.Errorf("%s no longer holds in Flink", want.Expression)
+				}
+				for row, value := range want.Values {
+					if value != nil {
+						want.Values[row] = false
+					}
+				}
 			}
 			_, _, err := tables[i].compute(t, Flink, want.Expression)
 			if err != nil {

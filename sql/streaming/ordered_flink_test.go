@@ -21,7 +21,8 @@ import (
 type tickCase struct {
 	query string
 	rows  []tick
-	// free reports whether a result may differ, because the query leaves a choice. It may be nil.
+	// free reports whether the pattern matches in several ways from the first row of a result. Flink takes any of them,
+	// so both must have a match from that row, but its measures may differ. It may be nil.
 	free func(result string) bool
 }
 
@@ -89,14 +90,23 @@ func compareTicksWithFlink(t *testing.T, file string, seeds int, random func(rng
 		cases = append(cases, random(rand.New(rand.NewPCG(seed, 4))))
 	}
 	for i, want := range onFlink(t, file, cases) {
-		got := cases[i].run(t)
-		only := func(a, b []string) []string {
-			return slices.DeleteFunc(slices.Clone(a), func(row string) bool { return slices.Contains(b, row) || cases[i].free != nil && cases[i].free(row) })
-		}
-		if len(got) != len(want) || len(only(got, want))+len(only(want, got)) > 0 {
-			t.Errorf("%s\nonly Weir  %q\nonly Flink %q", cases[i].query, only(got, want), only(want, got))
+		c := cases[i]
+		if got := c.run(t); !slices.Equal(c.decided(got), c.decided(want)) {
+			t.Errorf("%s\nWeir  %q\nFlink %q", c.query, got, want)
 		}
 	}
+}
+
+// decided returns the sorted results, with only the key and the first row of those that are free.
+func (c tickCase) decided(results []string) (all []string) {
+	for _, result := range results {
+		if c.free != nil && c.free(result) {
+			result = strings.Join(strings.Split(result, ",")[:2], ",")
+		}
+		all = append(all, result)
+	}
+	slices.Sort(all)
+	return all
 }
 
 // withLateRows makes some rows late.

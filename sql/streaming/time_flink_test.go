@@ -177,15 +177,7 @@ func (c timeCase) start(t *testing.T, timeColumn string, o optimize.Options) *te
 		options = append(options, streamtest.EvictAlways())
 	}
 	q := startPlan(t, plan, tables, options...)
-	newest := map[any]string{} // the time of each key of b
 	for i, row := range c.events {
-		// Flink's deduplication drops a version that arrives after a newer one, and Weir's temporal join keeps it.
-		if key, at := row.Values[1], fmt.Sprint(row.Values[3]); row.Table == "b" && text != c.text {
-			if at < newest[key] {
-				continue
-			}
-			newest[key] = at
-		}
 		line := joinValues(row.Values)
 		if row.Kind == flink.Delete {
 			line = "-|" + line
@@ -207,15 +199,53 @@ func joinValues(values []any) string {
 	return strings.Join(texts, ",")
 }
 
-// check compares Flink's answer with Weir's: with closed windows, in update mode, and without a watermark.
-func (c timeCase) check(t *testing.T, answer flink.Result) {
+// rowsOf returns the final rows of Flink's answer.
+func (c timeCase) rowsOf(t *testing.T, answer flink.Result) (rows []string) {
+	t.Helper()
 	final, err := answer.Final()
 	if err != nil || answer.Error != "" {
 		t.Fatalf("%s\nFlink: %v %s", c.text, err, answer.Error)
 	}
-	var rows []string
 	for _, row := range final {
 		rows = append(rows, joinValues(row))
+	}
+	return rows
+}
+
+// joinLatest computes the query of timeQueries that joins the view latest. A version is stale if it arrives after a
+// newer one. Flink drops such versions, and Weir keeps them.
+func (c timeCase) joinLatest(keepStale bool) (rows []string) {
+	const id, k, v, ts = 0, 1, 2, 3
+	for _, a := range c.events {
+		if a.Table != "a" || a.Values[k] == nil {
+			continue
+		}
+		version, newest := []any{ts: ""}, ""
+		for _, b := range c.events {
+			if b.Table != "b" || b.Values[k] != a.Values[k] {
+				continue
+			}
+			at := b.Values[ts].(string)
+			newest = max(newest, at)
+			if (keepStale || at == newest) && at <= a.Values[ts].(string) && at > version[ts].(string) {
+				version = b.Values
+			}
+		}
+		if version[v] != 1 && (version[id] != nil || strings.Contains(c.text, "LEFT")) {
+			rows = append(rows, joinValues([]any{a.Values[id], version[id]}))
+		}
+	}
+	return rows
+}
+
+// check compares Flink's answer with Weir's: with closed windows, in update mode, and without a watermark.
+func (c timeCase) check(t *testing.T, answer flink.Result) {
+	rows := c.rowsOf(t, answer)
+	if strings.Contains(c.text, "latest") {
+		if got, want := inSeconds(rows), inSeconds(c.joinLatest(false)); got != want {
+			t.Errorf("seed %d, on Flink: %s\n got %s\nwant %s", c.seed, c.text, got, want)
+		}
+		rows = c.joinLatest(true)
 	}
 	compare := func(how string, q *testQuery) {
 		if got, want := inSeconds(q.rows()), inSeconds(rows); got != want {
@@ -262,6 +292,59 @@ func TestTimeAgainstRecordedFlink(t *testing.T) {
 	checkTimeCases(t, []uint64{3}, func(scripts ...flink.Script) []flink.Result {
 		return flinktest.Recorded(t, "testdata/time_flink.jsonl", scripts...)
 	})
+}
+
+// These are differences that time.md lists. The random histories avoid all but the first.
+func TestTimeDifferencesFromFlink(t *testing.T) {
+	row := func(table string, id int, key any, at float64) flink.Row {
+		return flink.Row{Table: table, Values: []any{id, key, 0, second(at), second(at)}}
+	}
+	deleted := row("p", 1, 1, 12)
+	deleted.Kind = flink.Delete
+	const (
+		latest = "SELECT latest.id FROM a JOIN latest FOR SYSTEM_TIME AS OF a.ts ON a.k = latest.k"
+		first  = "SELECT id FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY k ORDER BY ts) AS n FROM a) WHERE n = 1"
+	)
+	differences := []struct {
+		name, query string
+		events      []flink.Row
+		weir, flink string
+	}{
+		{"a version after a newer one", latest,
+			[]flink.Row{row("b", 1, 1, 12), row("b", 2, 1, 10), row("a", 3, 1, 11)}, "2", ""},
+		{"a null key in a temporal join", latest, []flink.Row{row("b", 1, nil, 10), row("a", 2, nil, 11)}, "", "1"},
+		{"a delete in a temporal join", "SELECT p.id FROM a JOIN p FOR SYSTEM_TIME AS OF a.ts ON a.k = p.k",
+			[]flink.Row{row("p", 1, 1, 10), deleted, row("a", 2, 1, 11)}, "1", ""},
+		{"a tie in a deduplication", first, []flink.Row{row("a", 2, 1, 10), row("a", 1, 1, 10)}, "1", "2"},
+		{"a row at the watermark", "SELECT id, ts FROM a ORDER BY ts",
+			[]flink.Row{row("a", 1, 1, 10), row("a", 2, 2, 12.5), row("a", 3, 3, 10)}, "1,10 2,12.5 3,10", "1,10 2,12.5"},
+		{"a watermark just before the end of a window", "SELECT sum(id) FROM a GROUP BY TUMBLE(ts, 5s)",
+			[]flink.Row{row("a", 1, 1, 12.499), row("a", 2, 1, 9)}, "1 2", "1"},
+		{"a row at the end of a session", "SELECT sum(id) FROM a GROUP BY k, SESSION(ts, 2s)",
+			[]flink.Row{row("a", 1, 1, 10), row("a", 2, 2, 14.5), row("a", 3, 1, 12)}, "2 4", "1 2 3"},
+		{"a late row in a join with a column as a bound",
+			"SELECT b.id FROM a JOIN b ON a.k = b.k AND b.ts BETWEEN a.ts AND a.expires",
+			[]flink.Row{row("a", 1, 1, 10), row("a", 2, 2, 900), row("b", 3, 3, 900), row("b", 4, 1, 10)}, "", "4"},
+	}
+	var cases []timeCase
+	var scripts []flink.Script
+	for _, d := range differences {
+		c := timeCase{timeQuery: timeQuery{text: withIntervals(d.query)}, events: d.events}
+		cases, scripts = append(cases, c), append(scripts, c.script())
+	}
+	for i, answer := range flinktest.Recorded(t, "testdata/time_differences.jsonl", scripts...) {
+		c, d := cases[i], differences[i]
+		t.Run(d.name, func(t *testing.T) {
+			if got := inSeconds(c.rowsOf(t, answer)); got != d.flink {
+				t.Errorf("Flink has %q, want %q", got, d.flink)
+			}
+			q := c.start(t, "ts", optimize.Options{})
+			q.Drain()
+			if got := inSeconds(q.rows()); got != d.weir {
+				t.Errorf("Weir has %q, want %q", got, d.weir)
+			}
+		})
+	}
 }
 
 func TestTimeAgainstFlink(t *testing.T) {
