@@ -14,12 +14,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
 // The recipes of the Flink SQL Cookbook run with only their connectors changed. Each query and each INSERT is a job.
+// Their rows must equal those that Apache Flink computes from the same seeded input.
 func TestCookbook(t *testing.T) {
 	testenv.Part(t, "cookbook")
 	root := os.Getenv("WEIR_FLINK_COOKBOOK")
@@ -28,16 +30,26 @@ func TestCookbook(t *testing.T) {
 	}
 	pages, err := fs.Glob(os.DirFS(root), "*/*/*.md")
 	check(t, err)
+	judge := flinktest.Start(t)
 	run, refused, foreign := 0, 0, 0
 	for _, page := range pages {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
-			r := readRecipe(t, filepath.Join(root, page))
+			path := filepath.Join(root, page)
+			text, err := os.ReadFile(path)
+			check(t, err)
+			r := readRecipe(t, path, string(text))
 			if r.foreign {
 				foreign++
 				t.Log("it needs a user function or Hive")
 				return
 			}
-			switch rows, err := r.run(t); {
+			results, err := r.run(t)
+			if seeded := withSeededInput(string(text)); err == nil && seeded != string(text) {
+				r = readRecipe(t, path, seeded)
+				results, err = r.run(t)
+				check(t, err)
+			}
+			switch {
 			case errors.As(err, new(*streaming.Mistakes)):
 				refused++
 				t.Logf("refused: %v", err)
@@ -45,7 +57,7 @@ func TestCookbook(t *testing.T) {
 				t.Errorf("it was accepted, and failed: %v", err)
 			default:
 				run++
-				t.Logf("ran, and printed %d changes", rows)
+				r.compare(t, judge, results)
 			}
 		})
 	}
@@ -59,8 +71,9 @@ func TestCookbook(t *testing.T) {
 type recipe struct {
 	folder           string
 	definitions      []syntax.Statement
-	inserts, queries []syntax.Statement
+	inserts, queries []syntax.Statement // the query of each insert is among the queries too
 	foreign          bool
+	input            map[string][][]any // the generated rows of each table
 }
 
 var (
@@ -69,27 +82,31 @@ var (
 	firstWord      = regexp.MustCompile(`(?i)^(CREATE|SELECT|WITH|INSERT|BEGIN|SET)\b`)
 )
 
-func readRecipe(t *testing.T, page string) *recipe {
-	text, err := os.ReadFile(page)
-	check(t, err)
-	r, defined := &recipe{folder: filepath.Dir(page)}, map[string]bool{}
-	for _, block := range sqlBlock.FindAllStringSubmatch(string(text), -1) {
+func readRecipe(t *testing.T, page, text string) *recipe {
+	r, defined := &recipe{folder: filepath.Dir(page), input: map[string][][]any{}}, map[string]bool{}
+	for _, block := range sqlBlock.FindAllStringSubmatch(text, -1) {
 		script := straySemicolon.ReplaceAllString(block[1], "$1")
 		if !firstWord.MatchString(syntax.WithoutComments(script, syntax.Flink)) { // a clause that the text explains
 			continue
 		}
+		if strings.Contains(script, "CREATE FUNCTION") || strings.Contains(script, "CREATE CATALOG") {
+			return &recipe{foreign: true}
+		}
 		statements, mistakes := syntax.ParseScript(script, syntax.Flink)
-		for _, e := range mistakes {
-			if r.foreign = e.Name == "CREATE FUNCTION" || e.Name == "CREATE CATALOG"; !r.foreign {
-				t.Fatal(e)
-			}
+		if len(mistakes) > 0 {
+			t.Fatal(mistakes[0])
 		}
 		for _, statement := range statements {
 			switch s := statement.(type) {
 			case *syntax.Query:
 				r.queries = append(r.queries, s)
-			case *syntax.Insert, *syntax.StatementSet:
+			case *syntax.Insert:
+				r.inserts, r.queries = append(r.inserts, s), append(r.queries, s.Query)
+			case *syntax.StatementSet:
 				r.inserts = append(r.inserts, s)
+				for _, insert := range s.Inserts {
+					r.queries = append(r.queries, insert.Query)
+				}
 			case *syntax.DeclareTable:
 				if !defined[s.Table.String()] { // a page may show its table twice
 					defined[s.Table.String()], r.definitions = true, append(r.definitions, s)
@@ -120,8 +137,8 @@ func setOptions(s *syntax.DeclareTable, pairs ...string) {
 	}
 }
 
-// run runs the jobs of the recipe, and returns the number of lines that they printed.
-func (r *recipe) run(t *testing.T) (int, error) {
+// run runs the jobs of the recipe, and returns the changes that each query printed.
+func (r *recipe) run(t *testing.T) (map[string]string, error) {
 	tables, topics := map[string]*syntax.DeclareTable{}, []string(nil)
 	for _, definition := range r.definitions {
 		if s, ok := definition.(*syntax.DeclareTable); ok {
@@ -130,26 +147,41 @@ func (r *recipe) run(t *testing.T) (int, error) {
 			}
 		}
 	}
-	b, script := newBench(t, topics...), flink
+	b, script := newBench(t, topics...), inFlink
 	for _, definition := range r.definitions {
 		if s, ok := definition.(*syntax.DeclareTable); ok {
 			r.changeConnector(b, s, tables[s.Like.String()])
 		}
 		script += syntax.Print(definition, syntax.Flink) + ";\n"
 	}
-	printed, err := os.Create(filepath.Join(b.dir, "printed"))
-	check(t, err)
-	defer func(was *os.File) { os.Stdout = was; check(t, printed.Close()) }(os.Stdout)
-	os.Stdout = printed
+	results := map[string]string{}
 	for _, s := range slices.Concat(r.inserts, r.queries) {
-		if text := syntax.Print(s, syntax.Flink); !r.isIllustration(text) {
-			if err := b.try(script + text); err != nil {
-				return 0, err
-			}
+		text := syntax.Print(s, syntax.Flink)
+		if r.isIllustration(text) {
+			continue
+		}
+		printed, err := printedBy(b, script+text)
+		if err != nil {
+			return nil, err
+		}
+		if _, ok := s.(*syntax.Query); ok {
+			results[text] = printed
 		}
 	}
+	return results, nil
+}
+
+// printedBy runs a job, and returns its standard output.
+func printedBy(b *bench, script string) (string, error) {
+	printed, err := os.Create(filepath.Join(b.dir, "printed"))
+	check(b.t, err)
+	defer func(was *os.File) { os.Stdout = was; check(b.t, printed.Close()) }(os.Stdout)
+	os.Stdout = printed
+	if err := b.try(script); err != nil {
+		return "", err
+	}
 	text, err := os.ReadFile(printed.Name())
-	return strings.Count(string(text), "\n"), err
+	return string(text), err
 }
 
 // isIllustration reports whether a query is not meant to run: the page on hints shows one that fails without its hint,
@@ -178,7 +210,9 @@ func (r *recipe) changeConnector(b *bench, s, like *syntax.DeclareTable) {
 		if like != nil {
 			columns = like.Columns
 		}
-		b.write(s.Table.String(), fakeRows(b.t, s, columns)...)
+		lines, rows := fakeRows(b.t, s, columns)
+		b.write(s.Table.String(), lines...)
+		r.input[s.Table.String()] = rows
 		s.Options = nil
 		setOptions(s, "connector", "filesystem", "path", "${dir}/"+s.Table.String(), "format", "json")
 	}
@@ -187,10 +221,11 @@ func (r *recipe) changeConnector(b *bench, s, like *syntax.DeclareTable) {
 // choices finds the words among which an expression of faker chooses.
 var choices = regexp.MustCompile(`[(|]([\w/ -]+)|'([\w/ -]+)'`)
 
-func fakeRows(t *testing.T, s *syntax.DeclareTable, columns []*syntax.ColumnDef) (lines []string) {
+// fakeRows returns the same seeded rows as lines of JSON and as lists of values.
+func fakeRows(t *testing.T, s *syntax.DeclareTable, columns []*syntax.ColumnDef) (lines []string, rows [][]any) {
 	random := rand.New(rand.NewPCG(uint64(len(s.Table.String())), 1))
 	for i := range 200 {
-		row := map[string]any{}
+		row, values := map[string]any{}, []any(nil)
 		for _, c := range columns {
 			word := fmt.Sprint("w", random.IntN(5))
 			if found := choices.FindAllStringSubmatch(strings.ReplaceAll(optionOf(s, "fields."+c.Name.Name+".expression"), `\`, ""), -1); found != nil {
@@ -199,19 +234,25 @@ func fakeRows(t *testing.T, s *syntax.DeclareTable, columns []*syntax.ColumnDef)
 			}
 			switch {
 			case c.Type == nil:
+				continue
 			case c.Type.Name == "array":
 				row[c.Name.Name] = []string{word, "w0"}
 			case strings.HasPrefix(c.Type.Name, "timestamp"):
-				row[c.Name.Name] = time.Date(2026, 1, 1, 0, 0, 7*i+random.IntN(3), 0, time.UTC)
+				at := time.Date(2026, 1, 1, 0, 0, 7*i+random.IntN(3), 0, time.UTC).Format(time.DateTime)
+				if c.Type.Name == "timestamp_ltz" {
+					at += "Z"
+				}
+				row[c.Name.Name] = at
 			case c.Type.Name == "string" || strings.Contains(c.Type.Name, "char"):
 				row[c.Name.Name] = word
 			default:
 				row[c.Name.Name] = 1 + random.IntN(20)
 			}
+			values = append(values, row[c.Name.Name])
 		}
 		line, err := json.Marshal(row)
 		check(t, err)
-		lines = append(lines, string(line))
+		lines, rows = append(lines, string(line)), append(rows, values)
 	}
-	return lines
+	return lines, rows
 }

@@ -199,7 +199,7 @@ SELECT t.n FROM t JOIN d FOR SYSTEM_TIME AS OF p ON t.k = d.k`)
 }
 
 func TestDefinitionStandsAlone(t *testing.T) {
-	job, err := compile(flink + declared + `SET 'parameter.topic' = 'in';
+	job, err := compile(inFlink + declared + `SET 'parameter.topic' = 'in';
 CREATE TABLE base (a INT) WITH ('connector' = 'kafka', 'topic' = '${topic}', 'properties.sasl.password' = 'hunter2', 'properties.sasl.username' = 'ann');
 CREATE TABLE x LIKE base;
 CREATE TABLE web (a INT) WITH ('connector' = 'http', 'url' = 'https://ann:hunter2@localhost/a', 'headers.X-Own' = 'hunter2', 'every' = '1 h');

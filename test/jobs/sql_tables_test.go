@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-const flink = "SET 'sql.dialect' = 'flink';\n"
+const inFlink = "SET 'sql.dialect' = 'flink';\n"
 
 func TestRevenuePerMinute(t *testing.T) {
 	t.Parallel()
@@ -39,13 +39,13 @@ func TestFormats(t *testing.T) {
 	b.write("loose.csv", "# a comment", "1,x,true", "two,\"y,\"\"z\",no", "3", `4,"open`)
 	const columns = "(id INT, name STRING, `at` TIMESTAMP(3), zoned TIMESTAMP_LTZ(3), doc STRING) "
 	csv := files("csv", "csv", "'csv.field-delimiter' = ';'", `'csv.null-literal' = '\N'`)
-	b.run(flink + "CREATE TABLE i " + columns + files("in.json", "json") + "; CREATE TABLE o " + columns + csv + `; INSERT INTO o SELECT * FROM i;
+	b.run(inFlink + "CREATE TABLE i " + columns + files("in.json", "json") + "; CREATE TABLE o " + columns + csv + `; INSERT INTO o SELECT * FROM i;
 		CREATE TABLE loose (a INT, b STRING, c BOOLEAN) ` + files("loose.csv", "csv", "'csv.allow-comments' = 'true'") + `;
 		CREATE TABLE kept WITH ('connector' = 'filesystem', 'path' = '${dir}/kept') AS SELECT * FROM loose /*+ OPTIONS('csv.ignore-parse-errors' = 'true') */`)
 	same(t, b.lines("csv"), `1;"a;""b""";2026-01-31 12:00:00.5;2026-01-31 12:00:00Z;"{""k"":[1]}"`, `2;"";\N;\N;\N`)
 	same(t, b.lines("kept"), `{"a":1,"b":"x","c":true}`, `{"a":null,"b":"y,\"z","c":false}`, `{"a":3,"b":null,"c":null}`)
 
-	b.run(flink + "CREATE TABLE i " + columns + csv + `;
+	b.run(inFlink + "CREATE TABLE i " + columns + csv + `;
 		CREATE TABLE sql_times ` + files("sql", "json") + ` LIKE i (EXCLUDING OPTIONS);
 		CREATE TABLE iso WITH ('path' = '${dir}/iso', 'json.timestamp-format.standard' = 'ISO-8601', 'json.encode.ignore-null-fields' = 'true') LIKE sql_times;
 		EXECUTE STATEMENT SET BEGIN
@@ -64,7 +64,7 @@ func TestUpsertsThroughKafka(t *testing.T) {
 	b := newBench(t, "users", "cities")
 	b.produce("users", 0, `ann|{"city":"Oslo"}`, `bob|{"city":"Rome"}`, `ann|{"city":"Rome"}`, `nobody|`)
 	b.produce("users", 1, `cy|{"city":"Lima"}`, `dan|{"city":"Bern"}`, `cy|`, `dan|{"city":"Bern"}`)
-	const tables = flink + `
+	const tables = inFlink + `
 		CREATE TABLE users (name STRING PRIMARY KEY NOT ENFORCED, city STRING) WITH ('connector' = 'upsert-kafka', 'topic' = 'users',
 			'key.format' = 'raw', 'value.format' = 'json', 'value.fields-include' = 'EXCEPT_KEY');
 		CREATE TABLE cities (k_n BIGINT, city STRING, PRIMARY KEY (k_n) NOT ENFORCED) WITH ('connector' = 'upsert-kafka', 'topic' = 'cities',
@@ -119,7 +119,7 @@ func TestComputedAndMetadataColumns(t *testing.T) {
 	b := newBench(t, "events")
 	b.produce("events", 0, `k1|{"kind":0,"a":{"ts":"2026-01-01 09:00:00","n":1}}`, `k2|{"kind":0,"a":{"ts":"2026-01-01 09:30:00","n":2}}`)
 	b.produce("events", 1, `k3|{"kind":1,"b":{"ts":"2026-01-01 01:00:00"}}`, `k4|{"kind":1}`)
-	b.run(flink + `SET 'errors' = 'files'; SET 'errors.path' = '${dir}/errors';
+	b.run(inFlink + `SET 'errors' = 'files'; SET 'errors.path' = '${dir}/errors';
 		CREATE TABLE events (id STRING, kind INT, a ROW<ts TIMESTAMP(3), n INT>, b ROW<ts TIMESTAMP(3)>,
 			p BIGINT METADATA FROM 'partition' VIRTUAL, written TIMESTAMP(3) METADATA FROM 'timestamp', twice AS a.n * 2,
 			headers MAP<STRING, BYTES> METADATA VIRTUAL,
@@ -192,7 +192,7 @@ func TestDatagen(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	job := func(folder, splits string) string {
-		return flink + `CREATE TABLE g (id INT, n BIGINT, s STRING, d DECIMAL(4,2), ts TIMESTAMP(3), l ARRAY<BOOLEAN>, m MAP<TINYINT, FLOAT>, r ROW<x DATE>)
+		return inFlink + `CREATE TABLE g (id INT, n BIGINT, s STRING, d DECIMAL(4,2), ts TIMESTAMP(3), l ARRAY<BOOLEAN>, m MAP<TINYINT, FLOAT>, r ROW<x DATE>)
 		WITH ('connector' = 'datagen', 'rows-per-second' = '1000000', 'splits' = '` + splits + `', 'fields.id.kind' = 'sequence', 'fields.id.start' = '5',
 			'fields.id.end' = '204', 'fields.n.min' = '-1', 'fields.n.max' = '1', 'fields.s.length' = '3', 'fields.s.null-rate' = '0.5',
 			'fields.ts.max-past' = '1 h', 'fields.m.key.min' = '7', 'fields.m.key.max' = '7');
