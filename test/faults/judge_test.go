@@ -69,7 +69,7 @@ func (w *world) judgeTableAt(table string, n int64, options ...string) (out []ve
 func (w *world) judgeSpark(args ...any) {
 	w.t.Helper()
 	if os.Getenv("WEIR_SPARK") == "" {
-		w.t.Log("SKIPPED: Spark did not read the tables: WEIR_SPARK=1 lets it")
+		w.t.Run("Spark", func(t *testing.T) { testenv.NotApplicable(t, "Spark reads the tables only with WEIR_SPARK=1") })
 		return
 	}
 	run := []string{"run", "testdata/spark.py"}

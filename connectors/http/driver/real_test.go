@@ -18,10 +18,7 @@ func searching(t *testing.T) (url, name string, crash func()) {
 	t.Helper()
 	testenv.Server(t, "opensearch", "WEIR_OPENSEARCH")
 	url, name = indexes(t)
-	if crash = batchtest.Restart(t, "opensearch", "kill9", url); crash == nil {
-		testenv.Missing(t, "the test kills the server, so deploy/real/opensearch.sh must have started it")
-	}
-	return url, name, crash
+	return url, name, batchtest.Restart(t, "opensearch", "kill9", url)
 }
 
 // A server that does not keep to the keys of batches and is killed has each row that was posted at least once. Its pages give

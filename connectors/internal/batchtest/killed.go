@@ -9,17 +9,17 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // Restart returns what ends a real server, by "stop" or "kill9", and starts it again. name is that of its script in deploy/real,
-// and its address ends in its port. One that somebody else has started stays as it is: then there is nil.
+// and its address ends in its port. The test is skipped if that script did not start the server.
 func Restart(t *testing.T, name, how, address string) func() {
 	t.Helper()
 	script, port := "../../../deploy/real/"+name+".sh", address[strings.LastIndexByte(address, ':')+1:]
 	if err := exec.CommandContext(t.Context(), script, "status", port).Run(); err != nil {
-		t.Logf("%s was not started by deploy/real/%s.sh, and is not restarted: %v", address, name, err)
-		return nil
+		testenv.Missing(t, "the test restarts %s, so deploy/real/%s.sh must have started it: %v", address, name, err)
 	}
 	return func() {
 		said, err := exec.CommandContext(t.Context(), script, how, port).CombinedOutput()

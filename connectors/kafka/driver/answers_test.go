@@ -344,9 +344,6 @@ func TestSourceBrokerKilled(t *testing.T) {
 	testenv.Server(t, "kafka", "WEIR_KAFKA")
 	brokers := realBrokers()
 	crash := batchtest.Restart(t, "kafka", "kill9", brokers[0])
-	if crash == nil {
-		testenv.Missing(t, "the test kills the server, so deploy/real/kafka.sh must have started it")
-	}
 	const each, atOnce = 40_000, 15_000
 	topic := unique("read")
 	cl := client(t, brokers)

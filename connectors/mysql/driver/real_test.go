@@ -245,9 +245,6 @@ func TestKilled(t *testing.T) {
 			name = "mariadb"
 		}
 		kill := batchtest.Restart(d.t, name, "kill9", address)
-		if kill == nil {
-			testenv.Missing(d.t, "the test kills the server, so deploy/real/%s.sh must have started it", name)
-		}
 		crash := func() { kill(); d.connect() }
 		d.t.Run("sink", func(t *testing.T) { batchtest.Survives(t, Sink{}, d.settings, d.all, crash) })
 		insert := func(from, to int) {

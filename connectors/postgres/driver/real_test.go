@@ -376,9 +376,6 @@ func TestKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	kill := batchtest.Restart(t, "postgres", "kill9", fmt.Sprintf("%s:%d", cfg.Host, cfg.Port))
-	if kill == nil {
-		testenv.Missing(t, "the test kills the server, so deploy/real/postgres.sh must have started it")
-	}
 	crash := func() { kill(); d.connect() }
 	t.Run("sink", func(t *testing.T) { batchtest.Survives(t, Sink{}, d.settings, d.all, crash) })
 	insert := func(from, to int) {
