@@ -218,7 +218,7 @@ test-flink: ## streaming SQL beside Apache Flink
 	deploy/real/flink.sh install
 	$(PART) -p 1
 
-test-cookbook: ## the recipes of the Flink SQL Cookbook in the folder WEIR_FLINK_COOKBOOK, if that is set
+test-cookbook: ## the recipes of the Flink SQL Cookbook in the folder WEIR_FLINK_COOKBOOK, beside Apache Flink
 	$(PART) -v
 
 test-lineage: ## column lineage beside sqlglot, and OpenLineage events; WEIR_OPENLINEAGE_SPEC adds the JSON schemas
