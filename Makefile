@@ -11,8 +11,8 @@ TEST       = $(GO) run ./internal/testenv/run
 # Packages that are tested at once. Many tests mostly wait, so this is more than the number of cores.
 TEST_PACKAGES ?= $(shell echo $$((2 + $$(getconf _NPROCESSORS_ONLN))))
 # These wait longest, so they start first.
-WAITING   := ./node ./cmd/weir ./bench ./test/faults
-EVERY_PACKAGE = -p $(TEST_PACKAGES) $(WAITING) ./...
+WAITING   := ./cmd/weir ./sql ./node ./test/jobs ./test/manual ./test/faults ./web
+EVERY_PACKAGE = -p $(TEST_PACKAGES) -parallel $(TEST_PACKAGES) $(WAITING) ./...
 JOBS      := bronze baskets revenue
 PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
@@ -24,12 +24,15 @@ SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modul
 
 export CGO_ENABLED = 1
 # One set of flags, so that the programs, their plugins and the tests share the build cache.
-# The tag spares Pebble's C implementation of zstd, which Weir does not use and which is slow to compile.
-export GOFLAGS = -trimpath -tags=pebblegozstd -gcflags=all=-dwarf=false
+# pebblegozstd spares Pebble's C implementation of zstd, which Weir does not use and which is slow to compile.
+# grpcnotrace spares gRPC's HTML templates, because of which the linker would keep all unused methods.
+export GOFLAGS = -trimpath -tags=pebblegozstd,grpcnotrace -gcflags=all=-dwarf=false
 ifeq ($(filter -w,$(LDFLAGS_GO)),)
 GOFLAGS := $(filter-out -gcflags=%,$(GOFLAGS))
 endif
 export GO
+# Test binaries load no plugins, and link much faster without support for them. See taskmanager/pack/goplugin.
+export WEIR_TEST_TAGS = pebblegozstd,grpcnotrace,weir_noplugin
 
 .PHONY: help build console packs demo lakehouse cluster dist test lint bench soak examples cover tidy ci clean tools
 
@@ -96,6 +99,7 @@ soak: tools bin/weir ## a steady stream for SOAK (default 2h): memory, files and
 
 examples: packs ## the examples' own tests, each job as a plugin, and what a job links (1 min after the build)
 	$(GO) test ./examples/...
+	$(GO) test ./test/jobs -run 'Examples$$|^Test(Bronze|DailyParquet|DailyFilesWithoutSchema|IncrementalAPI|PaidOrders|Registry|CountsAddUp)$$'
 	@for j in $(JOBS); do bin/weir inspect pack bin/$$j.wj | head -1; done
 	@echo "what the baskets job links besides std:"
 	@$(GO) list -deps -f '{{if not .Standard}}{{.ImportPath}}{{end}}' ./examples/retail/baskets

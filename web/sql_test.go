@@ -25,7 +25,7 @@ func TestStatementsInTheAuditLog(t *testing.T) {
 }
 
 func TestSQL(t *testing.T) {
-	testenv.Part(t, "operations")
+	testenv.Part(t, "scenarios")
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "secret")

@@ -118,7 +118,7 @@ CREATE MATERIALIZED VIEW gold.shops AS SELECT shop, sum(price) AS revenue FROM o
 }
 
 func TestALogRequestWaitsForText(t *testing.T) {
-	testenv.Part(t, "operations")
+	testenv.Part(t, "scenarios")
 	t.Parallel()
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: &schedule.Process{Command: []string{"/bin/sh", "-c", "sleep 0.2; echo late"}}}}}, "admin"))

@@ -19,12 +19,12 @@ import (
 )
 
 func TestPostgresHistories(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc-postgres")
+	testenv.Part(t, "postgres", "cdc")
 	runHistories(t, newPostgresServer(t))
 }
 
 func TestPostgresControl(t *testing.T) {
-	testenv.Part(t, "postgres", "cdc-postgres")
+	testenv.Part(t, "postgres", "cdc")
 	runControl(t, newPostgresServer(t))
 }
 
