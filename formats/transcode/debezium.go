@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/sqlformat"
 )
 
 // A Change is a change event of Debezium. Its bytes are valid until the next event is read.
@@ -89,12 +90,12 @@ func (d *Debezium) convert(row []byte, schema *connectRow, kind dataflow.ChangeK
 	_ = jsoncodec.EachMember(row, func(name string, value []byte) { // Read has checked the syntax
 		var wrong error
 		switch {
-		case !isPlaceholder(value):
+		case !sqlformat.IsPlaceholder(value):
 			d.row, wrong = schema.fields[name].append(appendName(d.row, name), value)
 		case kind == dataflow.Delete:
 			d.row = append(appendName(d.row, name), "null"...)
 		default:
-			wrong = ErrPlaceholder
+			wrong = sqlformat.ErrPlaceholder
 		}
 		if wrong != nil {
 			err = cmp.Or(err, fmt.Errorf("field %s: %w", name, wrong))

@@ -8,12 +8,13 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/sqlformat"
 )
 
 // Flows find the placeholder in the JSON of an event, and SQL jobs in its columns.
 func TestPlaceholderForms(t *testing.T) {
 	const text, encoded = `"__debezium_unavailable_value"`, `"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="`
-	numbers := strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ", ")
+	numbers := strings.ReplaceAll(fmt.Sprint([]byte(text[1:len(text)-1])), " ", ", ")
 	str := column.Of(column.KindString)
 	array := func(of column.Kind) *column.Type { return column.ListOf(column.Of(of)) }
 	for _, tt := range []struct {
@@ -40,7 +41,7 @@ func TestPlaceholderForms(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := new(Debezium).Read([]byte(`{"op":"u","after":` + row + `}`))
-		if inColumn := HasPlaceholder(rows.Columns[0], 0); inColumn != tt.want || errors.Is(err, ErrPlaceholder) != tt.want {
+		if inColumn := sqlformat.HasPlaceholder(rows.Columns[0], 0); inColumn != tt.want || errors.Is(err, sqlformat.ErrPlaceholder) != tt.want {
 			t.Errorf("%s as %s: %v in its column, and %v in an update", tt.value, tt.typ, inColumn, err)
 		}
 		c, err := new(Debezium).Read([]byte(`{"op":"d","before":` + row + `}`))

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/formats/transcode"
+	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -259,8 +259,8 @@ func (d *debezium) expand(out stream.Emitter[Row], rows []Row, from int, run rec
 			continue
 		}
 		for k, v := range made.Columns {
-			if transcode.HasPlaceholder(v, i) {
-				return fmt.Errorf("field %s: %w", d.rows.Fields[k].Name, transcode.ErrPlaceholder)
+			if sqlformat.HasPlaceholder(v, i) {
+				return fmt.Errorf("field %s: %w", d.rows.Fields[k].Name, sqlformat.ErrPlaceholder)
 			}
 		}
 	}

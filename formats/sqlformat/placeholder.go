@@ -1,4 +1,4 @@
-package transcode
+package sqlformat
 
 import (
 	"bytes"
@@ -31,8 +31,8 @@ var placeholderForms = []string{
 
 const punctuation = "[]{}\"\\ \t\r\n"
 
-// isPlaceholder reports whether a text or a JSON value is the placeholder, alone or as an array or a map.
-func isPlaceholder(value []byte) bool {
+// IsPlaceholder reports whether a text or a JSON value is Debezium's placeholder, alone or as an array or a map.
+func IsPlaceholder(value []byte) bool {
 	if len(value) < len(placeholder) || len(value) > 1024 {
 		return false
 	}
@@ -51,7 +51,7 @@ func HasPlaceholder(v *column.Vector, row int) bool {
 	case v.Null(row):
 		return false
 	case kind == column.KindString, kind == column.KindBinary:
-		return isPlaceholder(v.Bytes(row))
+		return IsPlaceholder(v.Bytes(row))
 	case v.Type.IsVariant():
 		return slices.ContainsFunc(v.Children, func(part *column.Vector) bool {
 			return bytes.HasSuffix(part.Bytes(row), []byte(placeholder)) && len(part.Bytes(row)) < len(placeholder)+8
