@@ -32,6 +32,10 @@ type Objects struct {
 	// Jitter returns a number in [0, 1) that shortens a pause by up to a half, so that
 	// many who failed together do not try again together; nil: none.
 	Jitter func() float64
+
+	// Decoded, if it is not nil, keeps the manifests that Load has decoded, by their hash. Load still reads and
+	// verifies each. It is for one goroutine that does not change them.
+	Decoded map[string]*Manifest
 }
 
 // Backoff is how often and how far apart calls to the store are tried.
@@ -114,7 +118,14 @@ func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Decode(b)
+	if m := o.Decoded[ref.Hash]; m != nil {
+		return m, nil
+	}
+	m, err := Decode(b)
+	if err == nil && o.Decoded != nil {
+		o.Decoded[ref.Hash] = m
+	}
+	return m, err
 }
 
 // LoadPath reads a manifest of an unknown cluster by its folder or object key;

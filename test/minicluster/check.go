@@ -26,6 +26,8 @@ type checker struct {
 	jobs      map[string]*seenJob
 	handles   map[txnKey]*seenManifest // which epoch named a prepared transaction
 	last      []byte                   // entry that began an attempt: it may come twice
+
+	decoded map[string]*manifestBody // by their text
 }
 
 // txnKey is a prepared transaction.
@@ -345,8 +347,8 @@ func (c *checker) manifest(ref seenRef) (*manifestBody, bool) {
 		c.s.violate("the log says that epoch %d is complete, its manifest %s has another hash or is missing", ref.Epoch, ref.Key)
 		return nil, false
 	}
-	m := new(manifestBody)
-	if err := json.Unmarshal(b, m); err != nil || m.Epoch != ref.Epoch {
+	m, err := c.decode(b)
+	if err != nil || m.Epoch != ref.Epoch {
 		c.s.violate("manifest %s: epoch %d, %v", ref.Key, m.Epoch, err)
 		return nil, false
 	}

@@ -3,6 +3,7 @@ package minicluster
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -215,7 +216,7 @@ func (j *seenJob) restored() uint64 {
 }
 
 // name is what a worker knows a checkpoint by.
-func (m *seenManifest) name() string { return fmt.Sprintf("%s/%d", m.p.name, m.committed) }
+func (m *seenManifest) name() string { return m.p.name + "/" + strconv.FormatUint(m.committed, 10) }
 
 // before returns the epoch before at, which j may fall back to.
 func (j *seenJob) before(at *seenManifest) *seenManifest {

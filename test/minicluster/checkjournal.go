@@ -57,8 +57,8 @@ func (c *checker) spared(key string) {
 
 // objectsOf returns the manifest that ref names and its files, or nothing if it is gone.
 func (c *checker) objectsOf(ref seenRef) (keys []string) {
-	var m manifestBody
-	if json.Unmarshal(c.object(ref.Key), &m) != nil {
+	m, err := c.decode(c.object(ref.Key))
+	if err != nil {
 		return nil
 	}
 	for _, p := range m.Parts {
@@ -67,4 +67,20 @@ func (c *checker) objectsOf(ref seenRef) (keys []string) {
 		}
 	}
 	return append(keys, ref.Key)
+}
+
+// decode parses the text of a manifest once. The caller must not change the result.
+func (c *checker) decode(text []byte) (*manifestBody, error) {
+	if m := c.decoded[string(text)]; m != nil {
+		return m, nil
+	}
+	m := new(manifestBody)
+	if err := json.Unmarshal(text, m); err != nil {
+		return m, err
+	}
+	if c.decoded == nil || len(c.decoded) >= 64 { // an observer of real processes sees any number of them
+		c.decoded = map[string]*manifestBody{}
+	}
+	c.decoded[string(text)] = m
+	return m, nil
 }

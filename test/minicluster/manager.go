@@ -303,7 +303,12 @@ func (m *manager) applied(e job.Append) job.Event {
 func (m *manager) sweep(e job.Sweep) {
 	m.sweeping = false
 	m.s.tracef("sweep of %s", e.Pipeline.Name)
-	gone, err := jobmanager.Sweep(m.s.ctx, m.objectsOf(), e)
+	if m.s.swept == nil {
+		m.s.swept = map[string]*checkpoint.Manifest{}
+	}
+	objects := m.objectsOf()
+	objects.Decoded = m.s.swept
+	gone, err := jobmanager.Sweep(m.s.ctx, objects, e)
 	if err != nil {
 		m.s.tracef("sweep: %v", err)
 		return

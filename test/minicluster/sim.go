@@ -114,6 +114,8 @@ type sim struct {
 	brittle bool
 	tracing int // events kept; 0: none
 	trace   []string
+
+	swept map[string]*checkpoint.Manifest // the manifests that sweeps have decoded
 }
 
 // Options configures a run.
