@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"sync"
 	"unsafe"
 
 	"github.com/weirstream/weir/formats/codec"
@@ -17,13 +18,21 @@ type stateCodec struct {
 	engine spi.Codec
 }
 
+// stateCodecs holds the stateCodec of each reflect.Type, since tests restart their jobs thousands of times.
+var stateCodecs sync.Map
+
 // newStateCodec refuses a type that the engine would refuse.
 func newStateCodec(t reflect.Type) (spi.Codec, error) {
+	if c, ok := stateCodecs.Load(t); ok {
+		return c.(spi.Codec), nil
+	}
 	engine, _, err := codec.NewStateCodec(t, nil)
 	if err != nil {
 		return nil, err
 	}
-	return stateCodec{plainCodec{t}, engine}, nil
+	c := stateCodec{plainCodec{t}, engine}
+	stateCodecs.Store(t, c)
+	return c, nil
 }
 
 // Append implements spi.Codec.
