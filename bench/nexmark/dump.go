@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 
 	"github.com/parquet-go/parquet-go"
@@ -61,12 +62,13 @@ type table[T any] struct {
 	n    int64
 }
 
-func create[T any](path string) (*table[T], error) {
+func create[T any](path string, options ...parquet.WriterOption) (*table[T], error) {
 	f, err := os.Create(path)
 	if err != nil {
 		return nil, err
 	}
-	return &table[T]{file: f, w: parquet.NewGenericWriter[T](f, parquet.Compression(&parquet.Snappy))}, nil
+	options = append(options, parquet.Compression(&parquet.Snappy))
+	return &table[T]{file: f, w: parquet.NewGenericWriter[T](f, options...)}, nil
 }
 
 func (t *table[T]) add(row T) error {
@@ -88,23 +90,28 @@ func (t *table[T]) close() error {
 	return errors.Join(t.flush(), t.w.Close(), t.file.Close())
 }
 
+// createAnswer creates a table of rows of type elem. A typed writer would be compiled once for each query.
+func createAnswer(path string, elem reflect.Type) (*table[any], error) {
+	return create[any](path, parquet.SchemaOf(reflect.New(elem).Interface()))
+}
+
 // eachRow calls f with the rows of an answer. The files of one subtask come in the
 // order in which it wrote them, so the last row of a key is its newest version.
-func eachRow[T any](folder string, f func(T) error) error {
+func eachRow(folder string, elem reflect.Type, f func(any) error) error {
 	files, err := filepath.Glob(filepath.Join(folder, "part-*.json*"))
 	if err != nil {
 		return err
 	}
 	slices.Sort(files) // by subtask, then epoch
 	for _, path := range files {
-		if err := eachLine(path, f); err != nil {
+		if err := eachLine(path, elem, f); err != nil {
 			return fmt.Errorf("nexmark: %s: %w", path, err)
 		}
 	}
 	return nil
 }
 
-func eachLine[T any](path string, f func(T) error) error {
+func eachLine(path string, elem reflect.Type, f func(any) error) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -113,11 +120,11 @@ func eachLine[T any](path string, f func(T) error) error {
 	lines := bufio.NewScanner(file)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var row T
-		if err := json.Unmarshal(lines.Bytes(), &row); err != nil {
+		row := reflect.New(elem)
+		if err := json.Unmarshal(lines.Bytes(), row.Interface()); err != nil {
 			return err
 		}
-		if err := f(row); err != nil {
+		if err := f(row.Elem().Interface()); err != nil {
 			return err
 		}
 	}
@@ -126,56 +133,67 @@ func eachLine[T any](path string, f func(T) error) error {
 
 // allRows converts the answer of a query that never takes a row back.
 func allRows[T any](folder, file string) (rows int64, err error) {
-	return mapRows(func(row T) (T, error) { return row, nil })(folder, file)
+	return convertAll(folder, file, reflect.TypeFor[T](), reflect.TypeFor[T](), unchanged)
 }
+
+func unchanged(row any) (any, error) { return row, nil }
 
 // mapRows is allRows for rows that are something else in the Parquet file.
 func mapRows[T, Out any](f func(T) (Out, error)) func(folder, file string) (int64, error) {
-	return func(folder, file string) (rows int64, err error) {
-		t, err := create[Out](file)
-		if err != nil {
-			return 0, err
-		}
-		defer func() { err, rows = errors.Join(err, t.close()), t.n }()
-		return 0, eachRow(folder, func(row T) error {
-			out, err := f(row)
-			if err != nil {
-				return err
-			}
-			return t.add(out)
-		})
+	return func(folder, file string) (int64, error) {
+		convert := func(row any) (any, error) { return f(row.(T)) }
+		return convertAll(folder, file, reflect.TypeFor[T](), reflect.TypeFor[Out](), convert)
 	}
+}
+
+func convertAll(folder, file string, from, to reflect.Type, f func(any) (any, error)) (rows int64, err error) {
+	t, err := createAnswer(file, to)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err, rows = errors.Join(err, t.close()), t.n }()
+	return 0, eachRow(folder, from, func(row any) error {
+		out, err := f(row)
+		if err != nil {
+			return err
+		}
+		return t.add(out)
+	})
 }
 
 // lastRows converts the answer of a query whose rows replace those of their key.
 func lastRows[T any](key func(T) any) func(folder, file string) (int64, error) {
-	return func(folder, file string) (rows int64, err error) {
-		t, err := create[T](file)
-		if err != nil {
-			return 0, err
-		}
-		defer func() { err, rows = errors.Join(err, t.close()), t.n }()
-		last := map[any]int{}
-		var all []T
-		if err := eachRow(folder, func(row T) error {
-			k := key(row)
-			i, ok := last[k]
-			if !ok {
-				i = len(all)
-				all, last[k] = append(all, row), i
-			}
-			all[i] = row
-			return nil
-		}); err != nil {
-			return 0, err
-		}
-		for _, row := range all {
-			if err := t.add(row); err != nil {
-				return 0, err
-			}
-		}
-		return 0, nil
+	return func(folder, file string) (int64, error) {
+		return convertLast(folder, file, reflect.TypeFor[T](), func(row any) any { return key(row.(T)) })
 	}
+}
+
+func convertLast(folder, file string, elem reflect.Type, key func(any) any) (rows int64, err error) {
+	t, err := createAnswer(file, elem)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err, rows = errors.Join(err, t.close()), t.n }()
+	last := map[any]int{}
+	var all []any
+	if err := eachRow(folder, elem, func(row any) error {
+		k := key(row)
+		i, ok := last[k]
+		if !ok {
+			i = len(all)
+			all, last[k] = append(all, row), i
+		}
+		all[i] = row
+		return nil
+	}); err != nil {
+		return 0, err
+	}
+	for _, row := range all {
+		if err := t.add(row); err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
 }
 
 // q1Parquet is Q1Row with its price as unscaled thousandths.

@@ -2,6 +2,7 @@ package nexmark
 
 import (
 	"errors"
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/stream"
@@ -27,10 +28,15 @@ func sumByBidder(folder, file string) (rows int64, err error) {
 		BidCount int64 `parquet:"bid_count"`
 	}
 	sums := map[int64]int64{}
-	if err := eachRow(folder, func(r Q11Row) error { sums[r.Bidder] += r.BidCount; return nil }); err != nil {
+	add := func(row any) error {
+		r := row.(Q11Row)
+		sums[r.Bidder] += r.BidCount
+		return nil
+	}
+	if err := eachRow(folder, reflect.TypeFor[Q11Row](), add); err != nil {
 		return 0, err
 	}
-	t, err := create[sum](file)
+	t, err := createAnswer(file, reflect.TypeFor[sum]())
 	if err != nil {
 		return 0, err
 	}
