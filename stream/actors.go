@@ -3,6 +3,7 @@ package stream
 import (
 	"reflect"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
 	"github.com/weirstream/weir/stream/spi"
@@ -56,58 +57,110 @@ type Actor2[L, R, Out any] interface {
 // a new value each time. uses lists the state handles and tags that the actor
 // uses.
 func Actors[K comparable, In, Out any, A Actor[In, Out]](s Keyed[K, In], name string, init func() A, uses ...Use) Stream[Out] {
-	s = s.keysOf(name)
-	in := kernel.NewActorInput(s.key, func(a A, r *kernel.Run[Out], e *In) { a.Receive(Context[Out]{r}, *e) })
-	return addActors[K, A, Out](s.s.g, name, "actors", init, []input{s.in()}, []kernel.ActorInput[K, A, Out]{in}, uses)
+	rows := actorPort{edge: s.edge, call: receiverOf[In, Out, A]()}
+	return Stream[Out]{g: s.s.g, edge: s.s.g.addActors(name, "actors", actorTypeOf[Out](init), uses, rows)}
+}
+
+//go:noinline
+func receiverOf[In, Out any, A Actor[In, Out]]() kernel.ActorCall {
+	return func(a unsafe.Pointer, r *kernel.Run, row unsafe.Pointer) {
+		(*(*A)(unsafe.Pointer(&a))).Receive(Context[Out]{r}, *(*In)(row))
+	}
 }
 
 // Connect runs one actor per key over two streams with keys of the same type. Rows
 // of the two come in no particular order between them.
 func Connect[K comparable, L, R, Out any, A Actor2[L, R, Out]](l Keyed[K, L], r Keyed[K, R], name string, init func() A, uses ...Use) Stream[Out] {
-	l, r = l.keysOf(name), r.keysOf(name)
-	ports := []kernel.ActorInput[K, A, Out]{
-		kernel.NewActorInput(l.key, func(a A, r *kernel.Run[Out], e *L) { a.ReceiveLeft(Context[Out]{r}, *e) }),
-		kernel.NewActorInput(r.key, func(a A, r *kernel.Run[Out], e *R) { a.ReceiveRight(Context[Out]{r}, *e) }),
+	left := actorPort{edge: l.edge, call: func(a unsafe.Pointer, r *kernel.Run, row unsafe.Pointer) {
+		(*(*A)(unsafe.Pointer(&a))).ReceiveLeft(Context[Out]{r}, *(*L)(row))
+	}}
+	right := actorPort{edge: r.edge, call: func(a unsafe.Pointer, r *kernel.Run, row unsafe.Pointer) {
+		(*(*A)(unsafe.Pointer(&a))).ReceiveRight(Context[Out]{r}, *(*R)(row))
+	}}
+	return Stream[Out]{g: l.s.g, edge: l.s.g.addActors(name, "connect", actorTypeOf[Out](init), uses, left, right)}
+}
+
+// An actorPort is an input of an actor operator. Its rows go either to call or to rules.
+type actorPort struct {
+	edge  *edge
+	call  kernel.ActorCall
+	rules kernel.RulesInput
+}
+
+// An actorType is the type of an actor with its factory and its optional methods, each nil if it is missing. They may
+// be called only if kernel.CheckActor accepts the type, since they take it for a pointer.
+type actorType struct {
+	typ                        reflect.Type
+	out                        kernel.RowType
+	init                       func() unsafe.Pointer
+	onTimer, onProcessingTimer kernel.TimerCall
+	onBundle                   func(a unsafe.Pointer, r *kernel.Run)
+}
+
+func actorTypeOf[Out, A any](init func() A) *actorType {
+	t := &actorType{typ: reflect.TypeFor[A](), out: kernel.RowsOf[Out]()}
+	if init != nil {
+		t.init = func() unsafe.Pointer {
+			a := init()
+			return *(*unsafe.Pointer)(unsafe.Pointer(&a))
+		}
 	}
-	return addActors[K, A, Out](l.s.g, name, "connect", init, []input{l.in(), r.in()}, ports, uses)
+	var zero A
+	if _, ok := any(zero).(Timed[Out]); ok {
+		t.onTimer = func(a unsafe.Pointer, r *kernel.Run, name string, at int64) {
+			any(*(*A)(unsafe.Pointer(&a))).(Timed[Out]).OnTimer(Context[Out]{r}, name, utc(at))
+		}
+	}
+	if _, ok := any(zero).(ProcessingTimed[Out]); ok {
+		t.onProcessingTimer = func(a unsafe.Pointer, r *kernel.Run, name string, at int64) {
+			any(*(*A)(unsafe.Pointer(&a))).(ProcessingTimed[Out]).OnProcessingTimer(Context[Out]{r}, name, utc(at))
+		}
+	}
+	if _, ok := any(zero).(Bundled[Out]); ok {
+		t.onBundle = func(a unsafe.Pointer, r *kernel.Run) {
+			any(*(*A)(unsafe.Pointer(&a))).(Bundled[Out]).OnBundle(Context[Out]{r})
+		}
+	}
+	return t
 }
 
 // addActors adds an actor operator.
-func addActors[K comparable, A, Out any](g *Graph, name, typ string, init func() A, ins []input, ports []kernel.ActorInput[K, A, Out], uses []Use) Stream[Out] {
-	spec := kernel.ActorSpec[K, A, Out]{Init: init, Inputs: ports, Timer: timerOf[A, Out](g, name), RawKeys: g.hasRawKeys(name)}
-	op := opSpec{name: name, typ: typ, ins: ins}
-	if err := kernel.CheckActor[A](); err != nil {
+func (g *Graph) addActors(name, typ string, t *actorType, uses []Use, ports ...actorPort) *edge {
+	op := &opSpec{name: name, typ: typ}
+	spec := kernel.ActorSpec{Out: t.out, Init: t.init, Timer: t.onTimer, RawKeys: g.hasRawKeys(name)}
+	for _, p := range ports {
+		in := p.edge.keyedIn(name)
+		op.ins = append(op.ins, in)
+		spec.Inputs = append(spec.Inputs, kernel.ActorInput{Keys: in.keys, Call: p.call, Rules: p.rules})
+	}
+	if m, ok := t.typ.MethodByName("OnTimer"); ok && t.onTimer == nil {
+		g.refuseTimer(name, t, m)
+	}
+	if err := kernel.CheckActor(t.typ); err != nil {
 		g.fault("operator %q: %w", name, err)
-		return addOp[Out](g, op, uses...)
+		return g.addOp(op, t.out, uses)
 	}
-	if init == nil {
-		g.fault("operator %q has no factory: pass a function that returns a new %v", name, reflect.TypeFor[A]())
+	spec.State, spec.States = t.typ.Elem(), handlesOf(uses)
+	if t.init == nil {
+		g.fault("operator %q has no factory: pass a function that returns a new %v", name, t.typ)
+	} else if t.onBundle != nil && bundles(reflect.NewAt(spec.State, t.init()).Interface()) {
+		spec.Bundle = t.onBundle
 	}
-	if reflect.TypeFor[A]().Implements(reflect.TypeFor[Bundled[Out]]()) && init != nil && bundles(init()) {
-		spec.Bundle = func(a A, r *kernel.Run[Out]) { any(a).(Bundled[Out]).OnBundle(Context[Out]{r}) }
-	}
-	op.states = kernel.ActorStates[A](spec.Timer != nil)
-	spec.States = handlesOf(uses)
-	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewActors(spec, sides) }
-	if call := processingTimerOf[A, Out](g, name); call != nil {
+	op.states = kernel.ActorStates(spec.State, spec.Timer != nil)
+	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewActors(spec, sides), nil }
+	if t.onProcessingTimer != nil {
 		op.states = append(op.states, kernel.ProcessingTimerStates()...)
-		op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewClockedActors(spec, call, sides) }
+		op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
+			return kernel.NewClockedActors(spec, t.onProcessingTimer, sides), nil
+		}
+	} else if m, ok := t.typ.MethodByName("OnProcessingTimer"); ok {
+		g.refuseTimer(name, t, m)
 	}
-	return addOp[Out](g, op, uses...)
+	return g.addOp(op, t.out, uses)
 }
 
-// timerOf returns how to call A's OnTimer, nil if it has none, and refuses one of
-// another shape, which would never be called.
-func timerOf[A, Out any](g *Graph, name string) func(a A, r *kernel.Run[Out], name string, at int64) {
-	t := reflect.TypeFor[A]()
-	if t.Implements(reflect.TypeFor[Timed[Out]]()) {
-		return func(a A, r *kernel.Run[Out], name string, at int64) {
-			any(a).(Timed[Out]).OnTimer(Context[Out]{r}, name, time.UnixMicro(at).UTC())
-		}
-	}
-	if m, ok := t.MethodByName("OnTimer"); ok {
-		g.fault("operator %q: %v has %v, which would never be called: write OnTimer(ctx stream.Context[%v], name string, at time.Time)",
-			name, t, m.Type, reflect.TypeFor[Out]())
-	}
-	return nil
+// refuseTimer reports a timer method with the wrong signature.
+func (g *Graph) refuseTimer(name string, t *actorType, m reflect.Method) {
+	g.fault("operator %q: %v has %v, which would never be called: "+
+		"write %s(ctx stream.Context[%v], name string, at time.Time)", name, t.typ, m.Type, m.Name, t.out.Elem())
 }

@@ -31,12 +31,12 @@ func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Wi
 	of := &aggregation[K, In, Acc, Out]{window: w, add: add, result: result, sign: signOf[In]()}
 	err := w.checkFixed()
 	if err == nil && !w.always {
-		err = cmp.Or(checkSteady[In](s.in(), byPeriod), checkRowTimes(s.in()))
+		err = cmp.Or(checkSteady[In](s.edge.in(), byPeriod), checkRowTimes(s.edge.in()))
 	}
 	if add == nil || result == nil {
 		err = errors.Join(err, errors.New("it lacks one of its functions: pass add and result"))
 	} else if err == nil {
-		err = checkRepeats(s.in(), w, add, result)
+		err = checkRepeats(s.edge.in(), w, add, result)
 	}
 	err = errors.Join(err, checkOneLateTo[In](uses))
 	var taken []Use // what is refused here is not refused once more
@@ -48,13 +48,14 @@ func Aggregate[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Wi
 		}
 	}
 	if w.always {
-		of.added = newAddedRows[In](s.in())
+		of.added = newAddedRows[In](s.edge.in())
 	}
 	if of.added != nil {
 		taken = append(taken, of.added.rows, of.added.count)
 	}
 	out := Actors(s, name, func() *aggregate[K, In, Acc, Out] { return &aggregate[K, In, Acc, Out]{of: of} }, taken...)
-	return out.Refuse(err).Keeps(w.kept()).Describe(w.String()).unsteady(w.always).produces(ownChanges)
+	out.edge.produces(ownChanges, w.always)
+	return out.Refuse(err).Keeps(w.kept()).Describe(w.String())
 }
 
 // byPeriod is how rows that are taken back are grouped by time.
@@ -110,7 +111,7 @@ func (a *aggregate[K, In, Acc, Out]) Receive(ctx Context[Change[Out]], row In) {
 	case a.of.late != nil:
 		a.of.late.Emit(ctx, row)
 	default:
-		ctx.countDropped()
+		countDropped(ctx.r)
 	}
 	a.wait(ctx)
 }

@@ -23,8 +23,8 @@ func JoinAsOf[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name st
 	versions := NewMap[int64, R]("versions")
 	init := func() *asOf[L, R, Out] { return &asOf[L, R, Out]{f: f, waiting: waiting, versions: versions} }
 	out := Connect(l, r, name, init, waiting.rows, versions).Keeps(fmt.Sprintf("buckets of %v", asOfWait))
-	if len(untimed(l.in(), r.in())) == 0 { // time goes on with one of them
-		out.Refuse(checkSides("rows are joined", l.in(), r.in()))
+	if len(untimed(l.edge.in(), r.edge.in())) == 0 { // time goes on with one of them
+		out.Refuse(checkSides("rows are joined", l.edge.in(), r.edge.in()))
 	}
 	return out.AwaitsTime()
 }

@@ -23,13 +23,13 @@ import (
 // is read. Give the rule to Read where you can. For Idle, a subtask is a split. Align and FollowClock are refused,
 // because only a source can pause its splits and knows whether it is caught up.
 func AssignTime[T any](s Stream[T], name string, rule TimeRule[T]) Stream[T] {
-	o := rule.options(s.g, fmt.Sprintf("operator %q", name))
+	o := sourceOptions(rule, s.g, fmt.Sprintf("operator %q", name))
 	if rule.near != 0 || rule.follow != 0 {
 		s.g.fault("operator %q is given Align or FollowClock, which only a source can do: give that rule to Read", name)
 	}
-	outs, uses := rule.outputs()
+	outs, uses := asideOutputs(rule.to)
 	return addOp[T](s.g, opSpec{
-		name: name, typ: spi.RetimerType, ins: []input{s.in()}, outs: outs, timed: true, noChain: true,
+		name: name, typ: spi.RetimerType, ins: []input{s.edge.in()}, outs: outs, timed: true, noChain: true,
 		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewAssigner(o), nil },
 	}, uses...)
 }
@@ -48,7 +48,9 @@ func ExcludeFromTime[T, R any](s Stream[T], name string, excluded Stream[R], lag
 		s.g.fault("operator %q has an event-time lag of %v: it must not be negative", name, lag)
 	}
 	return addOp[T](s.g, opSpec{
-		name: name, typ: spi.RetimerType, ins: []input{s.in(), excluded.in()}, noChain: true,
-		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewExcluder[T, R](lag.Microseconds()), nil },
+		name: name, typ: spi.RetimerType, ins: []input{s.edge.in(), excluded.edge.in()}, noChain: true,
+		runner: func(*kernel.Sides) (spi.Runner, error) {
+			return kernel.NewExcluder(s.edge.rows, excluded.edge.rows, lag.Microseconds()), nil
+		},
 	})
 }

@@ -12,7 +12,7 @@ import (
 // a context that ends with the attempt. Until then its input is under backpressure. An error fails the job.
 func Await[T any](s Stream[T], name string, prepare func(ctx context.Context) error) Stream[T] {
 	return addOp[T](s.g, opSpec{
-		name: name, typ: "await", ins: []input{s.in()},
-		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewGate[T](prepare), nil },
+		name: name, typ: "await", ins: []input{s.edge.in()},
+		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewGate(s.edge.rows, prepare), nil },
 	})
 }

@@ -69,7 +69,7 @@ func addCalls[In, Out any](s Stream[In], name, typ string, options []CallOption,
 	}
 	c.ordered, c.guard = c.ordered || isChange[In](), newDeadlineGuard(name, c.timeout)
 	return addOp[Out](s.g, opSpec{
-		name: name, typ: typ, ins: []input{s.in()}, bounds: order,
+		name: name, typ: typ, ins: []input{s.edge.in()}, bounds: order,
 		states: []spi.StateType{{Name: kernel.CallState, Kind: dataflow.ListState, Value: reflect.TypeFor[In]()}},
 		runner: func(*kernel.Sides) (spi.Runner, error) { return runner(c), nil },
 	})

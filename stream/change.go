@@ -4,8 +4,6 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/stream/internal/kernel"
-	"github.com/weirstream/weir/stream/spi"
 )
 
 // A Change is one step of a result that changes: a row that comes or goes. An update is two of
@@ -86,7 +84,7 @@ const (
 type changing interface {
 	Gone() bool
 	Sign() int64
-	write(of any, name string, sink Sink) Written
+	write(of any, name string, sink *Sink) Written
 	withRowOf(other any) any
 }
 
@@ -112,25 +110,24 @@ func isChange[T any]() bool {
 }
 
 // write writes a stream of changes.
-func (Change[T]) write(of any, name string, sink Sink) Written {
+func (Change[T]) write(of any, name string, sink *Sink) Written {
 	s := of.(Stream[Change[T]])
 	var rows Stream[T]
 	switch sink.Takes {
 	case TakesChanges:
-		rows = addOp[T](s.g, opSpec{name: name + " changes", typ: ChangesType, ins: []input{s.in()}, runner: func(sides *kernel.Sides) (spi.Runner, error) {
-			return kernel.NewProcess(func(e *kernel.Emission[T], c Change[T]) {
-				e.Sides.Change = c.Kind
-				e.Main.Batch().Add(c.Row, e.Sides.At)
-			}, sides), nil
-		}})
+		rows = Process(s, name+" changes", func(out Emitter[T], c Change[T]) {
+			out.e.Sides.Change = c.Kind
+			out.Emit(c.Row)
+		})
+		rows.edge.op().typ = ChangesType
 	case TakesNewest:
 		rows = newestOf(s, name+" changes", sink.Hooks)
 	default:
 		s.g.fault("sink %q adds rows for good, and those of %v also go: write them to delta.Table with delta.Key or to kafka.To with kafka.Compacted, or Map them to rows that say what changed", name, reflect.TypeFor[T]())
-		return writeRows(s, name, sink)
+		return s.g.writeRows(s.edge, name, sink)
 	}
-	w := writeRows(rows, name, sink)
-	w.by = rows.from[0].op
+	w := s.g.writeRows(rows.edge, name, sink)
+	w.by = rows.edge.op()
 	return w
 }
 

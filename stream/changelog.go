@@ -57,12 +57,6 @@ func rowKeyOf[E any](c changelog) rowKey[E] {
 	}
 }
 
-// produces records what the operator that made s guarantees about its changes.
-func (s Stream[T]) produces(c func() changelog) Stream[T] {
-	s.from[0].op.changelog = c
-	return s
-}
-
 // ownChanges describes the changes of an operator that retracts only what it has inserted, from the same subtask.
 func ownChanges() changelog { return changelog{ordered: true, complete: true} }
 

@@ -24,7 +24,7 @@ import (
 func CoGroup[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, w Window, f func(p Pane[K], left []L, right []R) Out, uses ...Use) Stream[Out] {
 	out := meet(l, r, name, w, func(ctx Context[Out], p Pane[K], left []L, right []R) { ctx.Emit(f(p, left, right)) }, uses)
 	if w.late > 0 {
-		out.from[0].op.repeats = &repeats{window: w}
+		out.edge.op().repeats = &repeats{window: w}
 	}
 	return out.Refuse(needs(f != nil)).Describe(w.String())
 }
@@ -89,7 +89,7 @@ func (w Window) checkMeeting() error {
 // meet adds an operator that calls emit with the rows of each key and window.
 func meet[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name string, w Window, emit func(Context[Out], Pane[K], []L, []R), uses []Use) Stream[Out] {
 	of := &meetings[K, L, R, Out]{window: w, emit: emit, left: newPile[L]("left"), right: newPile[R]("right")}
-	err := cmp.Or(w.checkMeeting(), checkSides("its windows go", l.in(), r.in()))
+	err := cmp.Or(w.checkMeeting(), checkSides("its windows go", l.edge.in(), r.edge.in()))
 	for _, u := range uses {
 		left, isLeft := u.(lateUse[L])
 		right, isRight := u.(lateUse[R])
@@ -146,7 +146,7 @@ func (m *meeter[K, L, R, Out]) ReceiveRight(ctx Context[Out], r R) {
 // tooLate sends a row that no window takes to a tag, or counts it if there is none.
 func tooLate[T, Out any](ctx Context[Out], tag *Tag[T], row T) {
 	if tag == nil {
-		ctx.countDropped()
+		countDropped(ctx.r)
 		return
 	}
 	tag.Emit(ctx, row)

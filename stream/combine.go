@@ -45,7 +45,7 @@ func (w Window) combines(lateTo bool) error {
 }
 
 // combine lets the rows of a window operator be added up before they are sent.
-func combine[K comparable, In, Acc, Out any](op *opSpec, spec kernel.WindowSpec[K, In, Acc, Out], hash func(K) uint32) {
-	op.ins[0].router = func() spi.Router { return kernel.NewCombiner(spec, hash) }
-	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewCombined(spec, sides) }
+func combine(op *opSpec, spec kernel.WindowSpec) {
+	op.ins[0].router = func() spi.Router { return kernel.NewCombiner(spec) }
+	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewCombined(spec, sides), nil }
 }

@@ -10,7 +10,7 @@ import (
 
 // A Context is what a user call sees of the engine: it belongs to one call and one
 // key and must not be kept.
-type Context[Out any] struct{ r *kernel.Run[Out] }
+type Context[Out any] struct{ r *kernel.Run }
 
 // A Scope is any Context, whatever the operator emits: state handles, tags and
 // KeyOf take one.
@@ -24,7 +24,7 @@ func (c Context[Out]) sides() *kernel.Sides { return c.r.Sides }
 
 // Emit sends v to the main output, with the event time of the row or timer being
 // handled. Whatever v points to must not be changed afterwards.
-func (c Context[Out]) Emit(v Out) { c.r.Emit(v) }
+func (c Context[Out]) Emit(v Out) { kernel.Emit(c.r, v) }
 
 // InPortions runs f as the rest of the call, when that has returned. What f emits goes on in portions
 // as there is room for it, however much it is; without it, what a call emits must fit into 8 MiB. No
@@ -50,7 +50,7 @@ func (c Context[Out]) Count(metric string, n int64) {
 }
 
 // countDropped counts a row that came too late.
-func (c Context[Out]) countDropped() { c.r.Count(kernel.LateDropped, 1) }
+func countDropped(r *kernel.Run) { r.Count(kernel.LateDropped, 1) }
 
 // SetTimer sets the named timer of the current key, replacing it if it is set:
 // OnTimer is called when the watermark has reached at. A time that the watermark
@@ -60,11 +60,15 @@ func (c Context[Out]) countDropped() { c.r.Count(kernel.LateDropped, 1) }
 // A name is one of a few constants of the program. It panics, which fails the
 // attempt, if the actor has no OnTimer.
 func (c Context[Out]) SetTimer(name string, at time.Time) {
+	setTimer(c.r, name, at)
+}
+
+func setTimer(r *kernel.Run, name string, at time.Time) {
 	us := at.UnixMicro()
 	if at.Nanosecond()%1000 != 0 {
 		us++
 	}
-	c.r.SetTimer(name, us)
+	r.SetTimer(name, us)
 }
 
 // ClearTimer drops the named timer of the current key, if it is set.
@@ -80,11 +84,11 @@ func (c Context[Out]) Clear() { c.r.Clear() }
 func (c Context[Out]) ClearExceptMaps() { c.r.ClearExceptMaps() }
 
 // Time returns the event time of the row or timer being handled, in UTC.
-func (c Context[Out]) Time() time.Time { return time.UnixMicro(c.r.Now).UTC() }
+func (c Context[Out]) Time() time.Time { return utc(c.r.Now) }
 
 // Watermark returns the event time that the operator's input has reached, in UTC. In
 // OnTimer it is never before the timer.
-func (c Context[Out]) Watermark() time.Time { return time.UnixMicro(c.r.Watermark()).UTC() }
+func (c Context[Out]) Watermark() time.Time { return utc(c.r.Watermark()) }
 
 // Ended reports whether the input has ended, or was drained: OnTimer is called for the
 // timers that are left, and no row follows. An actor whose timer stands for the next of
@@ -100,3 +104,8 @@ func KeyOf[K comparable](ctx Scope) K {
 	}
 	return k
 }
+
+// utc converts microseconds. It is not inlined, since its callers are compiled for each row type.
+//
+//go:noinline
+func utc(micros int64) time.Time { return time.UnixMicro(micros).UTC() }

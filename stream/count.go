@@ -13,7 +13,7 @@ func (e Emitter[Out]) Count(metric string, n int64) {
 }
 
 // Watermark returns the event time that the operator's input has reached, in UTC.
-func (e Emitter[Out]) Watermark() time.Time { return time.UnixMicro(e.e.Host.Watermark()).UTC() }
+func (e Emitter[Out]) Watermark() time.Time { return utc(e.e.Host.Watermark()) }
 
 func checkCounter(metric string) {
 	if !strings.HasSuffix(metric, "_total") || strings.Trim(metric, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {

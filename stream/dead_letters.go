@@ -26,7 +26,7 @@ import (
 // Such an operator is slower: it handles one row at a time, holds the whole output of a call in memory, and
 // encodes the state that a call uses before the call can change it.
 func (s Stream[T]) DeadLetters() Stream[T] {
-	s.g.optIn(s.from)
+	s.g.optIn(s.edge)
 	return s
 }
 
@@ -34,20 +34,20 @@ func (s Stream[T]) DeadLetters() Stream[T] {
 // DeadLetter. Call it once, after those operators. weir errors reads the letters from a Delta table, or from a
 // Kafka topic or a folder in the format json. Give each job a queue of its own.
 func WriteDeadLetters(g *Graph, name string, sink Sink) Written {
-	letters := Stream[DeadLetter]{g: g}
+	var from []outRef
 	for _, o := range g.ops {
 		if o.typ == dataflow.DeadLetters {
 			g.fault("sinks %q and %q both write the dead letters: a job has one dead-letter queue", o.name, name)
 		}
 		if port := o.letterPort(); port > 0 {
-			letters.from = append(letters.from, outRef{o, port})
+			from = append(from, outRef{o, port})
 		}
 	}
-	if len(letters.from) == 0 {
+	if len(from) == 0 {
 		g.fault("sink %q writes dead letters, but no operator before it has any: set the option DeadLetters on an operator first", name)
 		return Written{g: g, op: &opSpec{name: name}}
 	}
-	w := Write(letters, name, sink)
+	w := Write(streamOf[DeadLetter](g, from...), name, sink)
 	w.op.typ = dataflow.DeadLetters
 	return w
 }
@@ -61,7 +61,8 @@ func (o *opSpec) letterPort() int {
 }
 
 // optIn sets the option DeadLetters on the operator that a stream comes from.
-func (g *Graph) optIn(from []outRef) {
+func (g *Graph) optIn(e *edge) {
+	from := e.refs()
 	if len(from) != 1 {
 		if g != nil {
 			g.fault("DeadLetters is set on a union, which is not an operator: set it on the operators before or after it")

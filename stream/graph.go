@@ -72,7 +72,7 @@ type output struct {
 	tag  any    // identity of the tag; nil for port 0
 	name string // "" for port 0
 	elem reflect.Type
-	port func(port int) kernel.SidePort // nil for port 0
+	rows kernel.RowType // of a side output that the runner emits to
 	read bool
 	// spare is a port that nothing leaves by, but for which a later one would have its
 	// number.
@@ -85,7 +85,8 @@ type input struct {
 	exchange dataflow.Exchange
 	elem     reflect.Type
 	router   func() spi.Router
-	key      reflect.Type // nil unless it arrives by hash
+	key      reflect.Type    // nil unless it arrives by hash
+	keys     *kernel.KeyFunc // likewise
 }
 
 // An outRef names an output port.
@@ -113,8 +114,8 @@ func (o *opSpec) addState(g *Graph, s spi.StateType) {
 func (o *opSpec) sides() *kernel.Sides {
 	s := new(kernel.Sides)
 	for i, out := range o.outs {
-		if out.tag != nil && out.port != nil {
-			s.Add(out.tag, out.port(i))
+		if out.tag != nil && out.rows != nil {
+			s.Add(out.tag, kernel.NewPort(i, out.rows))
 		}
 	}
 	return s
@@ -128,9 +129,18 @@ func (g *Graph) fault(format string, args ...any) {
 
 // addOp adds an operator whose main output has rows of type Out.
 func addOp[Out any](g *Graph, o opSpec, uses ...Use) Stream[Out] {
-	o.outs = append([]output{{elem: reflect.TypeFor[Out]()}}, o.outs...)
-	op := g.add(&o, uses...)
-	return Stream[Out]{g: g, from: []outRef{{op, 0}}}
+	return Stream[Out]{g: g, edge: g.addOp(&o, kernel.RowsOf[Out](), uses)}
+}
+
+// addOp adds an operator and returns its main output, which has these rows.
+func (g *Graph) addOp(o *opSpec, rows kernel.RowType, uses []Use) *edge {
+	o.outs = append([]output{{elem: rows.Elem()}}, o.outs...)
+	return &edge{g: g, rows: rows, from: []outRef{{g.add(o, uses...), 0}}}
+}
+
+// streamOf returns the rows of some outputs.
+func streamOf[T any](g *Graph, from ...outRef) Stream[T] {
+	return Stream[T]{g: g, edge: &edge{g: g, rows: kernel.RowsOf[T](), from: from}}
 }
 
 // add adds an operator with its outputs as they stand.

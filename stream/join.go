@@ -95,8 +95,8 @@ func JoinOn[K comparable, L, R, Out any](l Keyed[K, L], r Keyed[K, R], name stri
 	if near.twice {
 		out.Refuse(errors.New("it is given two kinds of join: take one, Full for Left and Right"))
 	}
-	if len(untimed(l.in(), r.in())) == 0 { // time goes on with one of them
-		out.Refuse(checkSides("rows are joined", l.in(), r.in()))
+	if len(untimed(l.edge.in(), r.edge.in())) == 0 { // time goes on with one of them
+		out.Refuse(checkSides("rows are joined", l.edge.in(), r.edge.in()))
 	}
 	if near.kind != joinInner && near.kind != joinSemi { // only time tells that a row has no match
 		return out.AwaitsTime()

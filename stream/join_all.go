@@ -63,7 +63,7 @@ func JoinAll[K comparable, L, R, Out any](l Keyed[K, Change[L]], r Keyed[K, Chan
 // on must not change the rows, and must return the same for the same rows, also after an upgrade. Give
 // the result a Keeps that describes the condition, so that a job with another one is refused.
 func JoinAllOn[K comparable, L, R, Out any](l Keyed[K, Change[L]], r Keyed[K, Change[R]], name string, kind JoinKind, on func(l *L, r *R) bool, f func(l *L, r *R) Out) Stream[Change[Out]] {
-	left, right := newBag[L]("left", changelogOf(l.in())), newBag[R]("right", changelogOf(r.in()))
+	left, right := newBag[L]("left", changelogOf(l.edge.in())), newBag[R]("right", changelogOf(r.edge.in()))
 	of := &joinAllOf[L, R, Out]{kind: kind, on: on, f: f, l: left, r: right}
 	uses, keeps := []Use{left.rows, right.rows, left.aside, right.aside}, kind.String()
 	if on != nil {
@@ -76,11 +76,11 @@ func JoinAllOn[K comparable, L, R, Out any](l Keyed[K, Change[L]], r Keyed[K, Ch
 		}
 	}
 	init := func() *joinAll[L, R, Out] { return &joinAll[L, R, Out]{of: of} }
-	out := Connect(l, r, name, init, uses...).Keeps(keeps).Describe(keeps).unsteady(true)
-	out.produces(func() changelog {
-		l, r := traceChanges(l.in(), false), traceChanges(r.in(), false)
+	out := Connect(l, r, name, init, uses...).Keeps(keeps).Describe(keeps)
+	out.edge.produces(func() changelog {
+		l, r := traceChanges(l.edge.in(), false), traceChanges(r.edge.in(), false)
 		return changelog{ordered: l.ordered && r.ordered, complete: l.complete && r.complete}
-	})
+	}, true)
 	switch {
 	case f == nil:
 		out = out.Refuse(fmt.Errorf("it has no function that makes its rows"))

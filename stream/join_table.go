@@ -23,19 +23,19 @@ import (
 //
 // The table is kept by key, on disk where memory is short; a row of it until it goes.
 func JoinTable[K comparable, L, R, Out any](l Keyed[K, L], table Keyed[K, Change[R]], name string, f func(l L, r *R) Out) Stream[Out] {
-	awaitEnds(name, untimed(l.in()))
+	awaitEnds(name, untimed(l.edge.in()))
 	input := sync.OnceValue(func() changelog {
-		c := traceChanges(table.in(), false)
+		c := traceChanges(table.edge.in(), false)
 		c.ordered = false // changes are applied by their event times, not as they arrive
 		return c
 	})
 	of := &tableJoin[L, R, Out]{f: f, waiting: newPile[L]("waiting"), coming: newPile[Change[R]]("coming"), rows: newBag[R]("table", input)}
 	init := func() *tableJoiner[L, R, Out] { return &tableJoiner[L, R, Out]{of: of} }
 	out := Connect(l, table, name, init, of.waiting.sheets, of.coming.sheets, of.rows.rows, of.rows.aside)
-	if len(untimed(l.in())) == 0 { // time would go on without the table
-		out.Refuse(checkSides("rows are joined", table.in()))
+	if len(untimed(l.edge.in())) == 0 { // time would go on without the table
+		out.Refuse(checkSides("rows are joined", table.edge.in()))
 	}
-	return out.Refuse(needs(f != nil)).Refuse(checkSteady[Change[R]](table.in(), "join the rows before it with JoinAsOf, or take JoinAll"))
+	return out.Refuse(needs(f != nil)).Refuse(checkSteady[Change[R]](table.edge.in(), "join the rows before it with JoinAsOf, or take JoinAll"))
 }
 
 // tableJoin is what the actors of an operator share.

@@ -21,13 +21,13 @@ func (o *opSpec) normalizes() bool {
 	return kernel.Normalizes(o.ins[0].key) || slices.ContainsFunc(o.states, func(s spi.StateType) bool { return s.Key != nil && kernel.Normalizes(s.Key) })
 }
 
-// keysOf returns the stream with the keys that the named operator has.
-func (k Keyed[K, T]) keysOf(operator string) Keyed[K, T] {
-	normalize, key := kernel.NormalizerOf[K](), k.key
-	if normalize != nil && !k.s.g.hasRawKeys(operator) {
-		k.key = func(row T) K { return normalize(key(row)) }
+// keyedIn returns a keyed edge as an input port, with the keys that the named operator has.
+func (e *edge) keyedIn(operator string) input {
+	e = e.clone()
+	if e.keys != nil && !e.g.hasRawKeys(operator) {
+		e.keys = e.keys.Normalized()
 	}
-	return k
+	return e.in()
 }
 
 func (g *Graph) hasRawKeys(operator string) bool {

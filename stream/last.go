@@ -9,7 +9,8 @@ func Last[K comparable, T any](s Keyed[K, T], name string, order func(a, b T) in
 	changes := ownChanges()
 	changes.key = keyOfRows(func(c Change[T]) K { return s.key(c.Row) })
 	out := Actors(s, name, func() *last[T] { return &last[T]{order: order} })
-	return out.unsteady(true).produces(func() changelog { return changes })
+	out.edge.produces(func() changelog { return changes }, true)
+	return out
 }
 
 // last is the actor of a key.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
 )
@@ -51,12 +52,39 @@ func (onLateUse[T]) String() string {
 
 func (*Tag[T]) isTag() {}
 
-// afterLate makes a window operator call f, after whatever it does with late rows already.
-func afterLate[T any](before func(*kernel.Sides, *T), f func(Late, T)) func(*kernel.Sides, *T) {
-	return func(s *kernel.Sides, row *T) {
+// A lateHandler is a Use that takes the late rows of a window operator.
+type lateHandler interface {
+	// takes returns the type of its rows, and whether they still count as dropped.
+	takes() (elem reflect.Type, counted bool)
+	handleLate(late Late, row unsafe.Pointer)
+}
+
+func (lateUse[T]) takes() (reflect.Type, bool) { return reflect.TypeFor[T](), false }
+
+func (l lateUse[T]) handleLate(late Late, row unsafe.Pointer) { l.tag.Emit(late, *(*T)(row)) }
+
+func (onLateUse[T]) takes() (reflect.Type, bool) { return reflect.TypeFor[T](), true }
+
+func (l onLateUse[T]) handleLate(late Late, row unsafe.Pointer) { l.f(late, *(*T)(row)) }
+
+// addLate makes a window operator give u its late rows, after whatever it does with them already. It returns false if
+// u takes no late rows of type elem.
+func addLate(spec *kernel.WindowSpec, u Use, elem reflect.Type) bool {
+	h, ok := u.(lateHandler)
+	if !ok {
+		return false
+	}
+	takes, counted := h.takes()
+	if takes != elem {
+		return false
+	}
+	before := spec.TooLate
+	spec.CountLate = spec.CountLate || counted
+	spec.TooLate = func(s *kernel.Sides, row unsafe.Pointer) {
 		if before != nil {
 			before(s, row)
 		}
-		f(Late{s}, *row)
+		h.handleLate(Late{s}, row)
 	}
+	return true
 }

@@ -11,7 +11,8 @@ import (
 // KeyColumns declares that the operator's keys encode the values of these columns, as the keys of flows do. It
 // changes only how weir state shows and reads the keys. Go jobs do not need it.
 func (s Stream[T]) KeyColumns(columns ...dataflow.KeyType) Stream[T] {
-	return s.option("KeyColumns", func(o *opSpec) { o.keyColumns = &dataflow.KeyType{Kind: dataflow.KeyColumns, Fields: columns} })
+	s.edge.setKeyColumns(columns)
+	return s
 }
 
 // layout describes the state of a keyed operator for readers without the job's code.

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/internal/kernel"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -19,10 +20,10 @@ func newestOf[T any](s Stream[Change[T]], name string, hooks []Hook) Stream[T] {
 		}
 	}
 	keyed := KeyBy(s, func(c Change[T]) string { return key(spi.Pointer(&c.Row)) })
-	rows := newBag[T]("rows", changelogOf(keyed.in()))
+	rows := newBag[T]("rows", changelogOf(keyed.edge.in()))
 	rows.keyed = true
 	out := Actors(keyed, name, func() *newest[T] { return &newest[T]{rows: rows} }, rows.rows, rows.aside)
-	out.from[0].op.typ = ChangesType
+	out.edge.op().typ = ChangesType
 	if key == nil {
 		out = out.Refuse(fmt.Errorf("the sink keeps one row for each key, and has no key of rows of %v: give it one, such as kafka.Key", reflect.TypeFor[T]()))
 	}
@@ -67,13 +68,13 @@ func (n *newest[T]) OnBundle(ctx Context[T]) {
 	}
 	switch {
 	case last.N == 0 && (n.Has || stray):
-		ctx.r.EmitAs(gone, dataflow.Delete)
+		kernel.EmitAs(ctx.r, gone, dataflow.Delete)
 	case last.N > 0 && (!n.Has || is != n.Told):
 		kind := dataflow.Insert
 		if n.Has {
 			kind = dataflow.UpdateAfter
 		}
-		ctx.r.EmitAs(last.Row, kind)
+		kernel.EmitAs(ctx.r, last.Row, kind)
 	}
 	if n.Told, n.Has = is, last.N > 0; !n.Has && n.rows.empty(ctx) {
 		ctx.Clear()

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
@@ -33,7 +34,7 @@ type KeyedProcessor[S, In, Out any] interface {
 // Keys are the keys of one call of a KeyedProcessor, and must not be kept. One of them is the current key, to which
 // state handles and KeyOf refer. The pointers to their states are valid until the call returns.
 type Keys[S, Out any] struct {
-	r *kernel.Run[Out]
+	r *kernel.Run
 	b *kernel.Block
 }
 
@@ -58,7 +59,7 @@ func (k Keys[S, Out]) SetExpiry(at time.Time) { k.b.SetExpiry(at.UnixMicro()) }
 
 // Emit sends v to the output, with the latest event time that the subtask has seen. It waits while there is no room,
 // so a call may emit any number of rows.
-func (k Keys[S, Out]) Emit(v Out) { k.r.Emit(v) }
+func (k Keys[S, Out]) Emit(v Out) { kernel.Emit(k.r, v) }
 
 // Scope returns what state handles and KeyOf take. It stays valid for the subtask.
 func (k Keys[S, Out]) Scope() Scope { return Context[Out]{k.r} }
@@ -80,36 +81,52 @@ type KeyedSpec[S, In, Out any] struct {
 // hold a key's result back, and so emit it once for many changes. It has no event-time timers, and watermarks
 // overtake the results that it holds.
 func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, In, Out], first Keyed[K, In], more ...Keyed[K, In]) Stream[Out] {
-	op := opSpec{name: name, typ: "keyed process"}
-	var keys []func(In) K
-	for _, in := range append([]Keyed[K, In]{first}, more...) {
-		in = in.keysOf(name)
-		op.ins, keys = append(op.ins, in.in()), append(keys, in.key)
+	ins := []*edge{first.edge}
+	for _, in := range more {
+		ins = append(ins, in.edge)
 	}
-	err := kernel.CheckActor[*S]()
-	if spec.New == nil {
-		err = errors.Join(err, errors.New("it has no processor: set KeyedSpec.New"))
-	}
-	if err != nil {
-		return addOp[Out](first.s.g, op, spec.Uses...).Refuse(err)
-	}
-	op.states = kernel.ActorStates[*S](spec.Expires)
-	op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
+	bind := func(of *kernel.BlockSpec) {
 		p := spec.New()
-		of := kernel.BlockSpec[K, In, Out]{
-			Keys: keys, States: handlesOf(spec.Uses), Full: p.Full,
-			Process: func(r *kernel.Run[Out], b *kernel.Block, port int, rows []In) error {
-				return p.Process(Keys[S, Out]{r, b}, port, rows)
-			},
-			Release: func(r *kernel.Run[Out], b *kernel.Block) error { return p.Release(Keys[S, Out]{r, b}) },
+		of.Full = p.Full
+		of.Process = func(r *kernel.Run, b *kernel.Block, port int, rows spi.Batch) error {
+			return p.Process(Keys[S, Out]{r, b}, port, rows.(*kernel.Rows[In]).Values)
 		}
+		of.Release = func(r *kernel.Run, b *kernel.Block) error { return p.Release(Keys[S, Out]{r, b}) }
 		if b, ok := p.(interface{ Barrier() }); ok {
 			of.Barrier = b.Barrier
 		}
 		if spec.Expires {
-			of.Expire = func(r *kernel.Run[Out], b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }
+			of.Expire = func(r *kernel.Run, b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }
 		}
-		return kernel.NewBlocks[S](of, sides)
 	}
-	return addOp[Out](first.s.g, op, spec.Uses...).unsteady(true)
+	if spec.New == nil {
+		bind = nil
+	}
+	g, of := first.s.g, kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out]()}
+	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, spec.Expires, spec.Uses)}
+}
+
+// addKeyedProcess adds a ProcessKeyed. bind sets the functions of one subtask, and is nil if there is no processor.
+func (g *Graph) addKeyedProcess(name string, ins []*edge, of kernel.BlockSpec, bind func(*kernel.BlockSpec),
+	expires bool, uses []Use) *edge {
+	op := &opSpec{name: name, typ: "keyed process"}
+	for _, e := range ins {
+		in := e.keyedIn(name)
+		op.ins, of.Keys = append(op.ins, in), append(of.Keys, in.keys)
+	}
+	err := kernel.CheckActor(reflect.PointerTo(of.State))
+	if bind == nil {
+		err = errors.Join(err, errors.New("it has no processor: set KeyedSpec.New"))
+	}
+	if err == nil {
+		op.states, op.unsteady, of.States = kernel.ActorStates(of.State, expires), true, handlesOf(uses)
+		op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
+			own := of
+			bind(&own)
+			return kernel.NewBlocks(own, sides), nil
+		}
+	}
+	out := g.addOp(op, of.Out, uses)
+	out.refuse(err)
+	return out
 }

@@ -32,12 +32,17 @@ func processLoaded[In, Out, T any](s Stream[In], name string, load func(context.
 	if load == nil || f == nil || refresh < 0 {
 		s.g.fault("operator %q needs both of its functions, and a refresh period that is not negative", name)
 	}
+	bind := func(ctx context.Context) (kernel.ManyFunc, error) {
+		loaded, err := load(ctx)
+		return func(e *kernel.Emission, in spi.Batch, from, to int) error {
+			return f(Emitter[Out]{e}, loaded, in.(*kernel.Rows[In]).Values[from:to])
+		}, err
+	}
 	return addOp[Out](s.g, opSpec{
-		name: name, typ: "process", ins: []input{s.in()},
+		name: name, typ: "process", ins: []input{s.edge.in()},
 		runner: func(sides *kernel.Sides) (spi.Runner, error) {
-			return kernel.NewProcessLoaded(load, refresh.Microseconds(), maxAge.Microseconds(), func(e *kernel.Emission[Out], loaded T, rows []In) error {
-				return f(Emitter[Out]{e}, loaded, rows)
-			}, sides), nil
+			in, out := kernel.RowsOf[In](), kernel.RowsOf[Out]()
+			return kernel.NewProcessLoaded(in, out, bind, refresh.Microseconds(), maxAge.Microseconds(), sides), nil
 		},
 	}, tags...)
 }

@@ -1,11 +1,6 @@
 package stream
 
-import (
-	"reflect"
-	"time"
-
-	"github.com/weirstream/weir/stream/internal/kernel"
-)
+import "time"
 
 // ProcessingTimed is an Actor that sets processing-time timers. It may set event-time timers as well, if it is
 // also Timed. An actor with an OnProcessingTimer of another shape is refused by Build.
@@ -36,7 +31,7 @@ type ProcessingTimed[Out any] interface {
 
 // ProcessingTime returns the time of the machine's clock, in UTC. It does not change within a call. Unlike
 // time.Now, it follows the clock of streamtest in a test.
-func (c Context[Out]) ProcessingTime() time.Time { return time.UnixMicro(c.r.ProcessingTime()).UTC() }
+func (c Context[Out]) ProcessingTime() time.Time { return utc(c.r.ProcessingTime()) }
 
 // SetProcessingTimer sets the named processing-time timer of the current key, replacing it if it is set:
 // OnProcessingTimer is called when the clock has reached at. A time in the past fires at once, after this
@@ -49,18 +44,3 @@ func (c Context[Out]) SetProcessingTimer(name string, at time.Time) {
 
 // ClearProcessingTimer drops the named processing-time timer of the current key, if it is set.
 func (c Context[Out]) ClearProcessingTimer(name string) { c.r.ClearProcessingTimer(name) }
-
-// processingTimerOf is timerOf for OnProcessingTimer.
-func processingTimerOf[A, Out any](g *Graph, name string) func(a A, r *kernel.Run[Out], name string, at int64) {
-	t := reflect.TypeFor[A]()
-	if t.Implements(reflect.TypeFor[ProcessingTimed[Out]]()) {
-		return func(a A, r *kernel.Run[Out], name string, at int64) {
-			any(a).(ProcessingTimed[Out]).OnProcessingTimer(Context[Out]{r}, name, time.UnixMicro(at).UTC())
-		}
-	}
-	if m, ok := t.MethodByName("OnProcessingTimer"); ok {
-		g.fault("operator %q: %v has %v, which would never be called: write OnProcessingTimer(ctx stream.Context[%v], name string, at time.Time)",
-			name, t, m.Type, reflect.TypeFor[Out]())
-	}
-	return nil
-}

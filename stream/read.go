@@ -56,8 +56,8 @@ func Read[T any](g *Graph, name string, src Source[T], rules ...TimeRule[T]) Str
 		g.fault("source %q has %d rules for event time: give one", name, len(rules))
 	}
 	if len(rules) > 0 {
-		o = rules[0].options(g, fmt.Sprintf("source %q", name))
-		outs, uses = rules[0].outputs()
+		o = sourceOptions(rules[0], g, fmt.Sprintf("source %q", name))
+		outs, uses = asideOutputs(rules[0].to)
 	}
 	o.Fill, o.Rate = src.Fill, src.rate
 	if src.Err != nil {
@@ -83,18 +83,22 @@ var rejects = new(Tag[Rejected])
 // Rejects returns the records that the source which made s could not decode, and
 // sets its policy for bad records to DeadLetterBad.
 func Rejects[T any](s Stream[T]) Stream[Rejected] {
-	out := Stream[Rejected]{g: s.g}
-	for _, r := range s.from {
+	return s.g.rejectsOf(s.edge)
+}
+
+func (g *Graph) rejectsOf(e *edge) Stream[Rejected] {
+	var from []outRef
+	for _, r := range e.refs() {
 		o := r.op
 		if o.kind != dataflow.KindSource {
-			s.g.fault("Rejects is read from operator %q, which is not a source", o.name)
+			g.fault("Rejects is read from operator %q, which is not a source", o.name)
 			o.outs = append(o.outs, output{tag: rejects, name: "rejects", elem: reflect.TypeFor[Rejected](), read: true})
-			out.from = append(out.from, outRef{o, len(o.outs) - 1})
-			return out
+			from = append(from, outRef{o, len(o.outs) - 1})
+			break
 		}
-		out.from = append(out.from, o.rejectsOf(s.g))
+		from = append(from, o.rejectsOf(g))
 	}
-	return out
+	return streamOf[Rejected](g, from...)
 }
 
 // rejectsOf returns the dead-letter output of a source or sink, and makes its policy to

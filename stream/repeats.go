@@ -15,14 +15,16 @@ import (
 // repeats describes an operator that may emit the result of a window more than once.
 type repeats struct {
 	window Window
-	early  func() any // returns an early result; nil if there are none
+	early  func() reflect.Value // returns an early result; nil if there are none
 }
 
 // repeatsOf returns nil for windows that emit each result once.
-func repeatsOf[K comparable, Acc, Out any](w Window, result func(Pane[K], Acc) Out) *repeats {
+func repeatsOf(w Window, result any) *repeats {
 	switch {
 	case w.early != 0 || w.earlyRows != 0:
-		return &repeats{w, func() any { return result(samplePane[K](true), sampleOf[Acc](true)) }}
+		return &repeats{w, func() reflect.Value {
+			return sampleResult(result, true, sampleOf(reflect.TypeOf(result).In(1), true))
+		}}
 	case w.late > 0:
 		return &repeats{window: w}
 	}
@@ -59,14 +61,17 @@ func (w Window) closesWith(first Window) bool {
 }
 
 // checkRepeats refuses an aggregation in windows w that would count the results of an earlier window twice.
-func checkRepeats[K comparable, In, Acc, Out any](in input, w Window, add func(*Acc, In), result func(Pane[K], Acc) Out) error {
+func checkRepeats(in input, w Window, add, result any) error {
 	const cure = "compute those results with Aggregate, whose changes retract the previous result, and add up each row times its Sign"
-	twice := func(row func() In) bool { return countsTwice(row, add, result) }
-	if o := repeatsLate(in, w); o != nil && twice(func() In { return sampleOf[In](false) }) && twice(func() In { return sampleOf[In](true) }) {
+	twice := func(row func() reflect.Value) bool { return countsTwice(row, add, result) }
+	sample := func(flag bool) func() reflect.Value {
+		return func() reflect.Value { return sampleOf(in.elem, flag) }
+	}
+	if o := repeatsLate(in, w); o != nil && twice(sample(false)) && twice(sample(true)) {
 		return fmt.Errorf("it would count rows twice, because %q emits a window's whole result again for each late row: %s; or replace its Lateness with a longer lag at the source", o.name, cure)
 	}
 	for _, r := range in.refs { // an operator in between may drop the early results
-		if p := r.op.repeats; p != nil && p.early != nil && r.port == 0 && twice(func() In { return p.early().(In) }) {
+		if p := r.op.repeats; p != nil && p.early != nil && r.port == 0 && twice(p.early) {
 			return fmt.Errorf("it would count rows twice, because each early result of %q contains the earlier ones: %s; or Filter the early results out", r.op.name, cure)
 		}
 	}
@@ -75,27 +80,32 @@ func checkRepeats[K comparable, In, Acc, Out any](in input, w Window, add func(*
 
 // countsTwice reports whether adding a row again changes the result. Functions that panic on the sample, or
 // that are not deterministic, prove nothing.
-func countsTwice[K comparable, In, Acc, Out any](row func() In, add func(*Acc, In), result func(Pane[K], Acc) Out) (does bool) {
+func countsTwice(row func() reflect.Value, add, result any) (does bool) {
 	defer func() { does = recover() == nil && does }()
-	of := func(copies int) *Out {
-		var acc Acc
+	of := func(copies int) *any {
+		acc := reflect.New(reflect.TypeOf(result).In(1))
 		for range copies {
-			add(&acc, row())
+			reflect.ValueOf(add).Call([]reflect.Value{acc, row()})
 		}
-		return new(result(samplePane[K](false), acc))
+		return new(sampleResult(result, false, acc.Elem()).Interface())
 	}
 	return !same(of(1), of(2)) && same(of(1), of(1))
 }
 
 var sampleTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-func samplePane[K comparable](early bool) Pane[K] {
-	return Pane[K]{Key: sampleOf[K](true), Start: sampleTime, End: sampleTime.Add(time.Hour), Early: early}
+// sampleResult calls the result function of a window with a sample Pane.
+func sampleResult(result any, early bool, acc reflect.Value) reflect.Value {
+	pane := sampleOf(reflect.TypeOf(result).In(0), true)
+	pane.FieldByName("End").Set(reflect.ValueOf(sampleTime.Add(time.Hour)))
+	pane.FieldByName("Early").SetBool(early)
+	return reflect.ValueOf(result).Call([]reflect.Value{pane, acc})[0]
 }
 
 // sampleOf returns a value whose exported numbers and strings are not zero, and whose booleans are flag.
-func sampleOf[T any](flag bool) (v T) {
-	fillSample(reflect.ValueOf(&v).Elem(), flag, 4)
+func sampleOf(t reflect.Type, flag bool) reflect.Value {
+	v := reflect.New(t).Elem()
+	fillSample(v, flag, 4)
 	return v
 }
 

@@ -15,13 +15,14 @@ import "sync"
 // source does when both are in one partition. The operator stores every current row. A retraction whose
 // key has no row passes unchanged, and counts in unmatched_retractions_total.
 func RetractByKey[K comparable, T any](s Keyed[K, Change[T]], name string) Stream[Change[T]] {
-	input := sync.OnceValue(func() changelog { return changelog{ordered: traceChanges(s.in(), true).ordered} })
+	input := sync.OnceValue(func() changelog { return changelog{ordered: traceChanges(s.edge.in(), true).ordered} })
 	rows := newBag[T]("rows", input)
 	rows.keyed = true
 	out := Actors(s, name, func() *retractor[T] { return &retractor[T]{rows: rows} }, rows.rows, rows.aside)
-	return out.unsteady(checkSteady[Change[T]](s.in(), "") != nil).produces(func() changelog {
-		return changelog{ordered: traceChanges(s.in(), true).ordered, complete: true, key: keyOfRows(s.key)}
-	})
+	out.edge.produces(func() changelog {
+		return changelog{ordered: traceChanges(s.edge.in(), true).ordered, complete: true, key: keyOfRows(s.key)}
+	}, checkSteady[Change[T]](s.edge.in(), "") != nil)
+	return out
 }
 
 // retractor is the actor of a key.

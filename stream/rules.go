@@ -65,7 +65,7 @@ func (r held[K, R]) use(g *Graph, o *opSpec) {
 	if r.h.Key == nil {
 		g.fault("rules %q of operator %q have no key: pass NewRules a function that returns it", r.name, o.name)
 	}
-	if _, err := kernel.HasherOf[K](); err != nil {
+	if err := kernel.CheckKey(reflect.TypeFor[K]()); err != nil {
 		g.fault("rules %q of operator %q with keys of %v: %w", r.name, o.name, reflect.TypeFor[K](), err)
 	}
 	o.addState(g, spi.StateType{Name: r.name, Kind: dataflow.MapState, Key: reflect.TypeFor[K](), Value: reflect.TypeFor[R]()})
@@ -91,11 +91,8 @@ func WithBroadcast[K comparable, In, R any, RK comparable, Out any, A Actor[In, 
 		s.s.g.fault("operator %q is given no rules: make them by NewRules", name)
 		return Actors[K, In, Out](s, name, init, uses...)
 	}
-	s = s.keysOf(name)
-	ports := []kernel.ActorInput[K, A, Out]{
-		kernel.NewActorInput(s.key, func(a A, r *kernel.Run[Out], e *In) { a.Receive(Context[Out]{r}, *e) }),
-		kernel.NewRulesInput[K, A, Out](rules.h),
-	}
 	uses = append([]Use{held[RK, R]{rules}}, uses...)
-	return addActors[K, A, Out](s.s.g, name, "broadcast", init, []input{s.in(), Broadcast(from).in()}, ports, uses)
+	rows := actorPort{edge: s.edge, call: receiverOf[In, Out, A]()}
+	all := actorPort{edge: Broadcast(from).edge, rules: rules.h}
+	return Stream[Out]{g: s.s.g, edge: s.s.g.addActors(name, "broadcast", actorTypeOf[Out](init), uses, rows, all)}
 }

@@ -104,7 +104,7 @@ func NewMap[K comparable, V any](name string, opts ...StateOption) *MapState[K, 
 
 func (s *MapState[K, V]) use(g *Graph, o *opSpec) {
 	s.cfg.declare(g, o, s.name)
-	if _, err := kernel.HasherOf[K](); err != nil {
+	if err := kernel.CheckKey(reflect.TypeFor[K]()); err != nil {
 		g.fault("map state %q of operator %q with keys of %v: %w", s.name, o.name, reflect.TypeFor[K](), err)
 	}
 	o.addState(g, spi.StateType{Name: s.name, Kind: dataflow.MapState, Key: reflect.TypeFor[K](), Value: reflect.TypeFor[V]()})

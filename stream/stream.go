@@ -1,12 +1,11 @@
 package stream
 
 import (
-	"cmp"
 	"reflect"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/internal/kernel"
-	"github.com/weirstream/weir/stream/spi"
 )
 
 // A Stream is the rows that leave an operator. It is a small value: copy it and
@@ -15,74 +14,50 @@ import (
 // The option methods set options of the operator that made the stream and return
 // the same stream, so that they can be chained onto the call.
 type Stream[T any] struct {
+	_    [0]func(T) // prevents conversion to a stream of other rows
 	g    *Graph
-	from []outRef          // several after Union
-	via  dataflow.Exchange // "" means Forward
-	to   func(T, int) int  // of Partition
-}
-
-// in returns the stream as an input port.
-func (s Stream[T]) in() input {
-	via := s.via
-	via = cmp.Or(via, dataflow.Forward)
-	in := input{refs: s.from, exchange: via, elem: reflect.TypeFor[T]()}
-	switch {
-	case via == dataflow.Broadcast:
-		in.router = func() spi.Router { return kernel.NewBroadcast[T]() }
-	case s.to != nil:
-		in.router = func() spi.Router { return kernel.NewPartitioner(s.to) }
-	default:
-		in.router = func() spi.Router { return kernel.NewRebalance[T]() }
-	}
-	return in
-}
-
-// option applies an option to the operator that made the stream.
-func (s Stream[T]) option(name string, set func(o *opSpec)) Stream[T] {
-	if len(s.from) == 1 {
-		set(s.from[0].op)
-	} else if s.g != nil {
-		s.g.fault("%s is set on a union, which is not an operator: set it on the operators before or after it", name)
-	}
-	return s
+	edge *edge
 }
 
 // Parallelism sets how many subtasks the operator has; by default as many as the
 // job.
 func (s Stream[T]) Parallelism(n int) Stream[T] {
-	return s.option("Parallelism", func(o *opSpec) { o.setParallelism(s.g, n) })
+	s.edge.setParallelism(n)
+	return s
 }
 
 // Describe sets a sentence about the operator for people, shown where the graph
 // is.
 func (s Stream[T]) Describe(text string) Stream[T] {
-	return s.option("Describe", func(o *opSpec) { o.describe = text })
+	s.edge.setDescribe(text)
+	return s
 }
 
 // Keeps says what the operator's state depends on besides its types and keys: a job whose
 // operator says otherwise is refused when it is to go on from that state.
 func (s Stream[T]) Keeps(bounds string) Stream[T] {
-	return s.option("Keeps", func(o *opSpec) { o.bounds = bounds })
+	s.edge.setKeeps(bounds)
+	return s
 }
 
 // Refuse lets Build fail with err, unless it is nil. It is for functions that make operators
 // of others: what they were given wrong is then reported with all other faults of the job.
 func (s Stream[T]) Refuse(err error) Stream[T] {
-	if err != nil {
-		s.option("Refuse", func(o *opSpec) { s.g.fault("operator %q: %w", o.name, err) })
-	}
+	s.edge.refuse(err)
 	return s
 }
 
 // NoChain keeps the operator out of chains: it gets subtasks of its own.
 func (s Stream[T]) NoChain() Stream[T] {
-	return s.option("NoChain", func(o *opSpec) { o.noChain = true })
+	s.edge.setNoChain()
+	return s
 }
 
 // SlotGroup places the operator's subtasks in slots of that group; operators of
 // different groups never share a slot. By default all are in one group.
 func (s Stream[T]) SlotGroup(group string) Stream[T] {
-	return s.option("SlotGroup", func(o *opSpec) { o.slotGroup = group })
+	s.edge.setSlotGroup(group)
+	return s
 }
 
 func (o *opSpec) setParallelism(g *Graph, n int) {
@@ -96,20 +71,18 @@ func (o *opSpec) setParallelism(g *Graph, n int) {
 // Union returns a stream with the rows of all given streams, in no particular
 // order between them. It is not an operator and costs nothing.
 func Union[T any](first Stream[T], others ...Stream[T]) Stream[T] {
-	u := Stream[T]{g: first.g, via: first.via}
-	for _, s := range append([]Stream[T]{first}, others...) {
-		u.from = append(u.from, s.from...)
-		if (s.via != u.via || s.to != nil) && u.g != nil {
-			u.g.fault("a union of streams that travel differently (%q and %q): call Rebalance, Partition or Broadcast on the union", u.via, s.via)
-		}
+	edges := []*edge{first.edge}
+	for _, s := range others {
+		edges = append(edges, s.edge)
 	}
-	return u
+	first.edge = union(edges)
+	return first
 }
 
 // Rebalance returns the stream with its rows dealt evenly to the subtasks of
 // whatever reads it, instead of staying in their subtask.
 func Rebalance[T any](s Stream[T]) Stream[T] {
-	s.via, s.to = dataflow.Rebalance, nil
+	s.edge = s.edge.routed(dataflow.Rebalance, nil)
 	return s
 }
 
@@ -117,7 +90,8 @@ func Rebalance[T any](s Stream[T]) Stream[T] {
 // from 0. Rows with a key that operators know go by KeyBy; this is for sinks and calls to the
 // outside that gain from having certain rows together.
 func Partition[T any](s Stream[T], to func(row T, n int) int) Stream[T] {
-	if s.via, s.to = dataflow.Rebalance, to; to == nil && s.g != nil {
+	s.edge = s.edge.routed(dataflow.Rebalance, func(row unsafe.Pointer, n int) int { return to(*(*T)(row), n) })
+	if to == nil && s.g != nil {
 		s.g.fault("a stream of %v is partitioned by no function: give Partition one that returns the number of a subtask", reflect.TypeFor[T]())
 	}
 	return s
@@ -126,7 +100,7 @@ func Partition[T any](s Stream[T], to func(row T, n int) int) Stream[T] {
 // Broadcast returns the stream with every row going to every subtask of whatever
 // reads it.
 func Broadcast[T any](s Stream[T]) Stream[T] {
-	s.via, s.to = dataflow.Broadcast, nil
+	s.edge = s.edge.routed(dataflow.Broadcast, nil)
 	return s
 }
 
@@ -135,15 +109,7 @@ func Broadcast[T any](s Stream[T]) Stream[T] {
 type Keyed[K comparable, T any] struct {
 	s    Stream[T]
 	key  func(T) K
-	hash func(K) uint32 // nil after a fault
-}
-
-// in returns the keyed stream as an input port, by hash.
-func (k Keyed[K, T]) in() input {
-	in := k.s.in()
-	in.exchange, in.key = dataflow.Hash, reflect.TypeFor[K]()
-	in.router = func() spi.Router { return kernel.NewHashRouter(k.key, k.hash) }
-	return in
+	edge *edge // by hash
 }
 
 // Stream returns the rows without their key.
@@ -158,9 +124,6 @@ func (k Keyed[K, T]) Stream() Stream[T] { return k.s }
 // Keys are normalized. A Decimal loses the zeros at the end of its fraction, so 7.5 and 7.50 are
 // the key 7.5. A key type with the method NormalizedKey() K is replaced by what that returns.
 func KeyBy[T any, K comparable](s Stream[T], key func(T) K) Keyed[K, T] {
-	hash, err := kernel.HasherOf[K]()
-	if err != nil && s.g != nil {
-		s.g.fault("KeyBy with keys of %v: %w", reflect.TypeFor[K](), err)
-	}
-	return Keyed[K, T]{s: s, key: key, hash: hash}
+	keys, err := kernel.NewKeyFunc(key)
+	return Keyed[K, T]{s: s, key: key, edge: s.edge.keyBy(reflect.TypeFor[K](), keys, err)}
 }

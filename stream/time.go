@@ -136,17 +136,17 @@ func (r TimeRule[T]) Align(d time.Duration) TimeRule[T] {
 	return r
 }
 
-// outputs returns the side outputs that the rule needs.
-func (r TimeRule[T]) outputs() ([]output, []Use) {
-	if r.to == nil {
+// asideOutputs returns the side outputs of a rule with this tag of AheadTo.
+func asideOutputs(to Use) ([]output, []Use) {
+	if isNil(to) {
 		return nil, nil
 	}
 	// Dead letters have port 1, also where there are none.
-	return []output{{tag: rejects, name: "rejects", elem: reflect.TypeFor[Rejected](), spare: true}}, []Use{r.to}
+	return []output{{tag: rejects, name: "rejects", elem: reflect.TypeFor[Rejected](), spare: true}}, []Use{to}
 }
 
-// options translates the rule for the kernel. owner names the source or operator in faults.
-func (r TimeRule[T]) options(g *Graph, owner string) kernel.SourceOptions[T] {
+// sourceOptions translates the rule for the kernel. owner names the source or operator in faults.
+func sourceOptions[T any](r TimeRule[T], g *Graph, owner string) kernel.SourceOptions[T] {
 	if r.lag < 0 {
 		g.fault("%s has an event-time lag of %v: it must not be negative", owner, r.lag)
 	}

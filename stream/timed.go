@@ -37,7 +37,8 @@ func checkSides(what string, ins ...input) error {
 // make operators of actors: a job in which time never does, for it has no rule for it and no end, is refused
 // when it is submitted.
 func (s Stream[T]) AwaitsTime() Stream[T] {
-	return s.option("AwaitsTime", func(o *opSpec) { awaitEnds(o.name, untimed(o.ins...)) })
+	s.edge.awaitsTime()
+	return s
 }
 
 // awaitEnds notes that the operator name waits for the end of sources. Whether they have one is known
@@ -68,14 +69,6 @@ func untimed(inputs ...input) (sources []*opSpec) {
 		}
 	}
 	return sources
-}
-
-// unsteady marks an operator that tells changes as they happen to come, with the time of whichever row made them.
-func (s Stream[T]) unsteady(is bool) Stream[T] {
-	for _, r := range s.from {
-		r.op.unsteady = is
-	}
-	return s
 }
 
 // checkSteady refuses changes for an operator that goes by their event times, where those are of chance. It

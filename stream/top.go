@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/stream/internal/kernel"
 )
 
 // A Ranking says which rows of a key are the best. Make one with Best; it is a plain value,
@@ -91,7 +93,7 @@ type Place[K comparable] struct {
 //
 // Without windows, the best rows of a key are kept for ever.
 func Top[K comparable, T, Out any](s Keyed[K, T], name string, r Ranking[T], result func(Place[K], T) Out, uses ...Use) Stream[Out] {
-	t := &topOf[K, T, Out]{Ranking: r, late: func(ctx Context[Out], _ T) { ctx.countDropped() }}
+	t := &topOf[K, T, Out]{Ranking: r, late: func(ctx Context[Out], _ T) { countDropped(ctx.r) }}
 	if result != nil {
 		t.result = func(p Place[K], _ ChangeKind, row T) Out { return result(p, row) }
 	}
@@ -107,10 +109,10 @@ func (t *topOf[K, T, Out]) add(s Keyed[K, T], name string, uses []Use) Stream[Ou
 	r := t.Ranking
 	err := r.check()
 	if err == nil && r.windows {
-		err = cmp.Or(checkSteady[T](s.in(), byPeriod), checkRowTimes(s.in()))
+		err = cmp.Or(checkSteady[T](s.edge.in(), byPeriod), checkRowTimes(s.edge.in()))
 	}
 	if err == nil && r.same == nil && r.n > 1 {
-		if o := repeatsLate(s.in(), r.window); o != nil {
+		if o := repeatsLate(s.edge.in(), r.window); o != nil {
 			err = fmt.Errorf("it would rank a window twice, because %q emits the window's result again for each late row: say with Replace which rows are the same thing", o.name)
 		}
 	}
@@ -270,11 +272,11 @@ func (t *top[K, T, Out]) tell(ctx Context[Out], w *ranked[T], from, to, had int,
 		switch {
 		case i >= w.Len():
 			p.Vacant = true
-			ctx.r.EmitAs(t.of.result(p, Delete, last), Delete)
+			kernel.EmitAs(ctx.r, t.of.result(p, Delete, last), Delete)
 		case i >= had:
-			ctx.r.EmitAs(t.of.result(p, Insert, w.At(i)), Insert)
+			kernel.EmitAs(ctx.r, t.of.result(p, Insert, w.At(i)), Insert)
 		default:
-			ctx.r.EmitAs(t.of.result(p, UpdateAfter, w.At(i)), UpdateAfter)
+			kernel.EmitAs(ctx.r, t.of.result(p, UpdateAfter, w.At(i)), UpdateAfter)
 		}
 	}
 }

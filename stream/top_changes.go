@@ -9,11 +9,13 @@ import "slices"
 //	top := stream.TopChanges(byRegion, "best sellers", best, func(p stream.Place[string], s Sales) Row { return Row{p.Key, p.Rank, s.Product, s.Cents} })
 //	stream.Write(top, "table", delta.Table("gold/best_sellers", delta.Key("region", "rank")))
 func TopChanges[K comparable, T, Out any](s Keyed[K, T], name string, r Ranking[T], result func(Place[K], T) Out, uses ...Use) Stream[Change[Out]] {
-	t := &topOf[K, T, Change[Out]]{Ranking: r, net: true, late: func(ctx Context[Change[Out]], _ T) { ctx.countDropped() }}
+	t := &topOf[K, T, Change[Out]]{Ranking: r, net: true, late: func(ctx Context[Change[Out]], _ T) { countDropped(ctx.r) }}
 	if result != nil {
 		t.result = func(p Place[K], kind ChangeKind, row T) Change[Out] { return Change[Out]{kind, result(p, row)} }
 	}
-	return t.add(s, name, uses).unsteady(!r.windows).produces(ownChanges)
+	out := t.add(s, name, uses)
+	out.edge.produces(ownChanges, !r.windows)
+	return out
 }
 
 func (t *top[K, T, Out]) bundles() bool { return t.of.net }

@@ -10,6 +10,7 @@ import (
 	"runtime"
 	"strings"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
 	"github.com/weirstream/weir/stream/spi"
@@ -289,85 +290,65 @@ const windowType = "window"
 // returned must not share its maps, or slices that add writes to. Each of those results is whole, so
 // Build refuses a later window that it finds to add them up: use Aggregate for the first window then.
 func Windowed[K comparable, In, Acc, Out any](s Keyed[K, In], name string, w Window, add func(*Acc, In), merge func(*Acc, Acc), result func(Pane[K], Acc) Out, uses ...Use) Stream[Out] {
-	s = s.keysOf(name)
-	g := s.s.g
-	op := opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{s.in()}, repeats: repeatsOf(w, result)}
+	always := w.always
+	spec := kernel.WindowSpec{Aggregator: kernel.NewAggregator(add, merge), Out: kernel.RowsOf[Out]()}
+	spec.Result = func(out spi.Batch, key, acc unsafe.Pointer, start, end, at int64, early bool) {
+		p := Pane[K]{Key: *(*K)(key), Early: early}
+		if !always {
+			p.Start, p.End = time.UnixMicro(start).UTC(), time.UnixMicro(end).UTC()
+		}
+		out.(*kernel.Rows[Out]).Add(result(p, *(*Acc)(acc)), at)
+	}
+	return Stream[Out]{g: s.s.g, edge: s.s.g.addWindowed(s.edge, name, w, spec, add, merge, result, uses)}
+}
+
+// addWindowed completes spec and adds its operator. It gets the functions of Windowed only to check them.
+func (g *Graph) addWindowed(in *edge, name string, w Window, spec kernel.WindowSpec, add, merge, result any,
+	uses []Use) *edge {
+	op := &opSpec{name: name, typ: windowType, describe: w.String(), window: w.kept(), ins: []input{in.keyedIn(name)}}
+	op.repeats = repeatsOf(w, result)
 	if err := cmp.Or(w.check(), w.checkTime(name, op.ins[0])); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
-	if add == nil || merge == nil || result == nil {
+	if reflect.ValueOf(add).IsNil() || reflect.ValueOf(merge).IsNil() || reflect.ValueOf(result).IsNil() {
 		g.fault("operator %q lacks one of its functions: pass add, merge and result", name)
 	} else if err := cmp.Or(checkMerge(merge), checkRepeats(op.ins[0], w, add, result)); err != nil {
 		g.fault("operator %q: %w", name, err)
 	}
-	spec := kernel.WindowSpec[K, In, Acc, Out]{
-		Key: s.key, Size: w.size.Microseconds(), Slide: w.slide.Microseconds(), Gap: w.gap.Microseconds(),
-		Offset: w.offset.Microseconds(), Late: w.late.Microseconds(),
-		Step: w.step.Microseconds(), Rows: w.rows, Early: w.early.Microseconds(), News: w.earlyRows, Add: add, Merge: merge,
-		Result: func(k K, start, end int64, early bool, a *Acc) Out {
-			if w.always {
-				return result(Pane[K]{Key: k, Early: early}, *a)
-			}
-			return result(Pane[K]{k, time.UnixMicro(start).UTC(), time.UnixMicro(end).UTC(), early}, *a)
-		},
-	}
+	spec.Keys, spec.Global, spec.Rows, spec.News = op.ins[0].keys, w.always, w.rows, w.earlyRows
+	spec.Size, spec.Slide, spec.Offset = w.size.Microseconds(), w.slide.Microseconds(), w.offset.Microseconds()
+	spec.Gap, spec.Step = w.gap.Microseconds(), w.step.Microseconds()
+	spec.Late, spec.Early = w.late.Microseconds(), w.early.Microseconds()
 	if w.unit != 0 {
 		spec.Cut = w.cut
 	}
 	combined := false
 	for _, u := range uses {
-		switch u := u.(type) {
-		case combineUse:
+		if _, ok := u.(combineUse); ok {
 			combined = true
-		case lateUse[In]:
-			spec.TooLate = afterLate(spec.TooLate, func(late Late, row In) { u.tag.Emit(late, row) })
-		case onLateUse[In]:
-			spec.TooLate, spec.CountLate = afterLate(spec.TooLate, u.f), true
-		default:
-			g.fault("operator %q is given %s, which a window operator has no use for: list LateTo of a tag of %v", name, useName(u), reflect.TypeFor[In]())
+		} else if !addLate(&spec, u, op.ins[0].elem) {
+			g.fault("operator %q is given %s, which a window operator has no use for: list LateTo of a tag of %v", name, useName(u), op.ins[0].elem)
 		}
 	}
-	runner := kernel.NewWindows[K, In, Acc, Out]
-	switch {
-	case w.always:
-		runner = kernel.NewGlobal
-	case w.gap > 0:
-		runner = kernel.NewSessions
-	case w.step > 0:
-		runner = kernel.NewCumulative
-	case w.rows > 0:
-		runner = kernel.NewRowWindows
-	case w.slide < w.size:
-		runner = kernel.NewSliding
-	}
-	op.states = kernel.SessionStates[Acc]()
-	if w.gap+w.step == 0 && w.rows == 0 {
-		op.states = kernel.WindowStates[Acc]()
-	}
-	if w.slide < w.size && w.step == 0 {
-		op.states = kernel.SlidingStates[Acc]()
-	}
-	if w.always {
-		op.states = kernel.GlobalStates[Acc]()
-	}
-	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return runner(spec, sides) }
+	op.states = spec.States()
+	op.runner = func(sides *kernel.Sides) (spi.Runner, error) { return kernel.NewWindowed(spec, sides), nil }
 	if combined {
 		if err := w.combines(spec.TooLate != nil); err != nil {
 			g.fault("operator %q: %w", name, err)
 		}
-		combine(&op, spec, s.hash)
+		combine(op, spec)
 	}
-	return addOp[Out](g, op, uses...)
+	return g.addOp(op, spec.Out, uses)
 }
 
-// checkMerge returns what agg.Merge has against accumulators of type Acc. Other functions
+// checkMerge returns what agg.Merge has against the accumulators of merge. Other functions
 // are not called before there is something to merge.
-func checkMerge[Acc any](merge func(*Acc, Acc)) (err error) {
+func checkMerge(merge any) (err error) {
 	if f := runtime.FuncForPC(reflect.ValueOf(merge).Pointer()); f == nil || !strings.HasSuffix(f.Name(), "/stream/agg.Merge[...]") {
 		return nil
 	}
 	defer func() { err, _ = recover().(error) }()
-	var a, b Acc
-	merge(&a, b)
+	acc := reflect.TypeOf(merge).In(1)
+	reflect.ValueOf(merge).Call([]reflect.Value{reflect.New(acc), reflect.Zero(acc)})
 	return nil
 }

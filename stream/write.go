@@ -38,30 +38,34 @@ type Written struct {
 
 // Write sends the rows of the stream to a sink.
 func Write[T any](s Stream[T], name string, sink Sink) Written {
-	var row T
-	if c, ok := any(row).(changing); ok && sink.Takes != TakesAny {
+	return s.g.write(s, s.edge, reflect.TypeFor[T](), name, &sink)
+}
+
+// write is Write of the Stream s, which has the edge e and rows of type elem.
+func (g *Graph) write(s any, e *edge, elem reflect.Type, name string, sink *Sink) Written {
+	if c, ok := reflect.Zero(elem).Interface().(changing); ok && sink.Takes != TakesAny {
 		return c.write(s, name, sink)
 	}
 	if sink.Takes != TakesRows && sink.Takes != TakesAny && sink.Err == nil {
-		s.g.fault("sink %q takes rows that also go, and those of %v only come: write a stream of stream.Change, which Aggregate, Last, TopChanges, JoinAll and Inserted make, or leave out the sink's option for them", name, reflect.TypeFor[T]())
+		g.fault("sink %q takes rows that also go, and those of %v only come: write a stream of stream.Change, which Aggregate, Last, TopChanges, JoinAll and Inserted make, or leave out the sink's option for them", name, elem)
 	}
-	return writeRows(s, name, sink)
+	return g.writeRows(e, name, sink)
 }
 
-func writeRows[T any](s Stream[T], name string, sink Sink) Written {
+func (g *Graph) writeRows(e *edge, name string, sink *Sink) Written {
 	if sink.Err != nil {
-		s.g.fault("sink %q: %w", name, sink.Err)
+		g.fault("sink %q: %w", name, sink.Err)
 	}
-	bring(s.g, &s.g.own.sinks, name, sink.Kind, sink.Driver)
-	op := s.g.add(&opSpec{
-		name: name, typ: "write", kind: dataflow.KindSink, ins: []input{s.in()},
+	bring(g, &g.own.sinks, name, sink.Kind, sink.Driver)
+	op := g.add(&opSpec{
+		name: name, typ: "write", kind: dataflow.KindSink, ins: []input{e.in()},
 		connector: &dataflow.Connector{Kind: sink.Kind, Options: maps.Clone(sink.Options), Format: sink.Format, Own: sink.Driver != nil},
 		hooks:     sink.Hooks,
 	})
 	if sink.Single {
 		op.parallelism = 1
 	}
-	return Written{g: s.g, op: op, single: sink.Single}
+	return Written{g: g, op: op, single: sink.Single}
 }
 
 // Rejects returns the rows that the sink can never write, such as those that are too
@@ -72,7 +76,7 @@ func writeRows[T any](s Stream[T], name string, sink Sink) Written {
 //	orders := stream.Write(rows, "orders", kafka.To("orders"))
 //	stream.Write(orders.Rejects(), "refused", files.Sink("refused", "json"))
 func (w Written) Rejects() Stream[Rejected] {
-	return Stream[Rejected]{g: w.g, from: []outRef{w.op.rejectsOf(w.g)}}
+	return streamOf[Rejected](w.g, w.op.rejectsOf(w.g))
 }
 
 // Parallelism sets how many subtasks the sink has; by default as many as the job.

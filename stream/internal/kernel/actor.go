@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"fmt"
+	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
@@ -34,7 +35,7 @@ type Core struct {
 	moving  bool   // its tables have groups that the host has not: nothing is read that no row asks for
 	asked   int    // questions of handles to the store since the last slice was read ahead
 	handled int    // rows and timers since then
-	keys    any    // a keyer[K]
+	keys    any    // a nil pointer to the type of the keys
 	rawKeys bool   // see ActorSpec
 	handles []boundHandle
 	extra   []byte // what Open was given, for handles; nil afterwards
@@ -45,25 +46,26 @@ type Core struct {
 }
 
 // A Run is one running actor operator as its user code sees it.
-type Run[Out any] struct {
+type Run struct {
 	Core
 	portions
-	rows *Rows[Out]
+	out *Port
 }
 
 // Emit appends a row to the main output with the time of what is being handled.
-func (r *Run[Out]) Emit(v Out) {
-	if r.wait != nil && len(r.rows.Values) >= r.most {
+func Emit[Out any](r *Run, v Out) {
+	if r.wait != nil && r.out.len() >= r.most {
 		r.portion()
 	}
-	r.rows.Values = append(r.rows.Values, v)
-	r.rows.Meta.Times = append(r.rows.Meta.Times, r.Now)
+	rows := r.out.rows.(*Rows[Out])
+	rows.Values = append(rows.Values, v)
+	rows.Meta.Times = append(rows.Meta.Times, r.Now)
 }
 
 // EmitAs is Emit of a row that does k to the row of its key.
-func (r *Run[Out]) EmitAs(v Out, k dataflow.ChangeKind) {
-	r.Emit(v)
-	r.rows.mark(len(r.rows.Values)-1, k)
+func EmitAs[Out any](r *Run, v Out, k dataflow.ChangeKind) {
+	Emit(r, v)
+	r.out.mark(r.out.len()-1, k)
 }
 
 // Watermark returns the watermark that the row is behind or, to a timer, the one that the
@@ -128,59 +130,59 @@ func (c *Core) clear(maps bool) {
 	}
 }
 
-type keyer[K any] interface{ currentKey() K }
-
 // CurrentKey returns the key being handled; ok is false if keys are not of type K.
 func CurrentKey[K any](c *Core) (k K, ok bool) {
-	s, ok := c.keys.(keyer[K])
-	if !ok {
+	if _, ok := c.keys.(*K); !ok {
 		return k, false
 	}
-	return s.currentKey(), true
+	return *(*K)(c.tab.keyAt(c.id)), true
 }
 
-// An ActorSpec says what an actor operator is. A is a pointer to a struct.
-type ActorSpec[K comparable, A, Out any] struct {
-	Init  func() A
-	Timer func(a A, r *Run[Out], name string, at int64) // nil: no timers
+// An ActorSpec says what an actor operator is. Its functions get the address of the actor's struct.
+type ActorSpec struct {
+	State reflect.Type // the struct
+	Out   RowType
+	Init  func() unsafe.Pointer // returns a struct to be copied for a new key
+	Timer TimerCall             // nil: no timers
 	// Bundle is called for every key whose rows were handled, behind a bundle of rows and
 	// before a checkpoint can come: it tells what they changed on the whole. nil: nothing.
-	Bundle func(a A, r *Run[Out])
-	Inputs []ActorInput[K, A, Out]
-	States []Handle // in the order of the operator call
+	Bundle func(a unsafe.Pointer, r *Run)
+	Inputs []ActorInput // the first has keys
+	States []Handle     // in the order of the operator call
 	// RawKeys says that the keys of maps are stored as they come, not normalized.
 	RawKeys bool
 }
 
+// A TimerCall handles a timer of an actor.
+type TimerCall func(actor unsafe.Pointer, r *Run, name string, at int64)
+
 // actors is the runner of an actor operator.
-type actors[K comparable, A, Out any] struct {
-	Run[Out]
+type actors struct {
+	Run
 	asleep reminders
-	spec   ActorSpec[K, A, Out]
-	table  Table[K]
+	spec   ActorSpec
+	table  table
 	names  []string
 	timer  timerQueue
 	index  timerIndex
 	ids    []uint32
+	lookup keyBlock
 	miss   misses
 }
 
 // NewActors makes the runner of one subtask.
-func NewActors[K comparable, A, Out any](spec ActorSpec[K, A, Out], sides *Sides) (spi.Runner, error) {
-	coder, err := newKeyCoder[K]()
-	if err != nil {
-		return nil, err
-	}
-	x := &actors[K, A, Out]{spec: spec}
+func NewActors(spec ActorSpec, sides *Sides) spi.Runner { return newActors(spec, sides) }
+
+func newActors(spec ActorSpec, sides *Sides) *actors {
+	x := &actors{spec: spec}
 	x.passed, x.timer, x.asleep.woken = dataflow.MinTime, newTimerQueue(), dataflow.MinTime
 	x.Sides, x.rawKeys = sides, spec.RawKeys
-	x.table.coder = coder
-	x.rows = NewRows[Out](0)
-	return x, nil
+	x.out = NewPort(0, spec.Out)
+	return x
 }
 
 // Open implements spi.Runner.
-func (x *actors[K, A, Out]) Open(h spi.Host, extra []byte) error {
+func (x *actors) Open(h spi.Host, extra []byte) error {
 	x.host, x.extra = h, extra
 	defer func() { x.extra = nil }()
 	id, _, codec, err := h.State(ActorState)
@@ -188,11 +190,11 @@ func (x *actors[K, A, Out]) Open(h spi.Host, extra []byte) error {
 		return err
 	}
 	t := &x.table
-	lay := actorLayout[K, A](t.coder, x.spec.Timer != nil)
-	lay.codec, lay.reset = codec, resetOf(x.spec.Init)
+	lay := newLayout(x.spec.Inputs[0].Keys.key, x.spec.State, x.spec.Timer != nil, false, false)
+	lay.timers, lay.codec, lay.reset = true, codec, resetOf(x.spec.State, x.spec.Init)
 	x.names = nil
 	t.init(lay, id, newGroupSet(h, id), &x.names)
-	x.tab, x.keys = &t.table, x
+	x.tab, x.keys = t, reflect.NewAt(lay.key.typ, nil).Interface()
 	if x.spec.Timer != nil {
 		x.queue = &x.timer
 		id, _, _, err := h.State(ActorTimers)
@@ -215,12 +217,12 @@ func (x *actors[K, A, Out]) Open(h spi.Host, extra []byte) error {
 }
 
 // NewBatch implements spi.Runner.
-func (x *actors[K, A, Out]) NewBatch(p, capacity int) spi.Batch {
-	return x.spec.Inputs[p].newBatch(capacity)
+func (x *actors) NewBatch(p, capacity int) spi.Batch {
+	return x.spec.Inputs[p].rows().New(capacity)
 }
 
 // Step implements spi.Runner.
-func (x *actors[K, A, Out]) Step(p int, in spi.Batch, from int) (n int, err error) {
+func (x *actors) Step(p int, in spi.Batch, from int) (n int, err error) {
 	if !x.resume() {
 		return 0, x.err
 	}
@@ -229,41 +231,28 @@ func (x *actors[K, A, Out]) Step(p int, in spi.Batch, from int) (n int, err erro
 		x.owed = false
 		n = 1
 	}
-	more, err := x.spec.Inputs[p].step(x, in, from+n)
+	more, err := x.step(&x.spec.Inputs[p], in, from+n)
 	return n + more, err
 }
-
-func (x *actors[K, A, Out]) currentKey() K { return x.table.key(x.id) }
 
 // outputRows is how many rows are collected before they are sent although there
 // is room for more.
 const outputRows = 1024
 
 // Doing implements spi.Teller.
-func (x *actors[K, A, Out]) Doing() string { return fmt.Sprintf("key %#v", x.currentKey()) }
+func (x *actors) Doing() string { return fmt.Sprintf("key %#v", x.table.keyValue(x.id)) }
 
 // room returns up to which length rows may be collected now; at most their length
 // if there is no room.
-func (r *Run[Out]) room() int {
-	if len(r.rows.Values) >= outputRows {
-		r.flush()
-	}
-	limit := min(r.host.Room(0), outputRows)
-	if limit > len(r.rows.Values) {
-		return r.Sides.Room(r.host, limit-len(r.rows.Values)) + len(r.rows.Values)
-	}
-	return limit
-}
+func (r *Run) room() int { return r.out.limit(r.host, r.Sides) }
 
-func (r *Run[Out]) flush() {
-	if len(r.rows.Values) > 0 {
-		r.rows = r.host.Send(0, r.rows).(*Rows[Out])
-	}
+func (r *Run) flush() {
+	r.out.Flush(r.host)
 	r.Sides.Flush(r.host)
 }
 
 // begin prepares a user call for an entry, which finish ends.
-func (x *actors[K, A, Out]) begin(id uint32, at int64) A {
+func (x *actors) begin(id uint32, at int64) unsafe.Pointer {
 	p := x.table.at(id)
 	h := (*head)(p)
 	if h.gen != x.table.gen {
@@ -274,17 +263,15 @@ func (x *actors[K, A, Out]) begin(id uint32, at int64) A {
 		x.created = true
 	}
 	x.entry, x.id, x.Now, x.Sides.At = p, id, at, at
-	s := x.table.stateOf(p)
-	return *(*A)(unsafe.Pointer(&s))
+	return x.table.stateOf(p)
 }
 
-func (x *actors[K, A, Out]) create(p unsafe.Pointer, h *head) {
+func (x *actors) create(p unsafe.Pointer, h *head) {
 	x.table.revive(h)
-	a := x.spec.Init()
-	copyState(x.table.lay, x.table.stateOf(p), *(*unsafe.Pointer)(unsafe.Pointer(&a)))
+	copyState(x.table.lay, x.table.stateOf(p), x.spec.Init())
 }
 
-func (x *actors[K, A, Out]) finish() {
+func (x *actors) finish() {
 	if x.cleared {
 		x.clear()
 	}
@@ -298,7 +285,7 @@ func (x *actors[K, A, Out]) finish() {
 
 // clear carries out Clear after the user call: the struct is as new, and the key
 // is gone unless the call set a timer after it.
-func (x *actors[K, A, Out]) clear() {
+func (x *actors) clear() {
 	x.cleared = false
 	t := &x.table
 	if x.queue != nil && t.timersOf(x.entry).at != noTimer {
@@ -310,7 +297,7 @@ func (x *actors[K, A, Out]) clear() {
 }
 
 // Advance implements spi.Runner.
-func (x *actors[K, A, Out]) Advance(wm int64, budget int) (done bool, err error) {
+func (x *actors) Advance(wm int64, budget int) (done bool, err error) {
 	if x.queue == nil {
 		return true, nil
 	}
@@ -333,8 +320,8 @@ func (x *actors[K, A, Out]) Advance(wm int64, budget int) (done bool, err error)
 		if len(x.timer.items) == 0 || x.timer.next() > wm {
 			break
 		}
-		if len(x.rows.Values) >= limit || len(x.Sides.ports) > 0 {
-			if limit = x.room(); len(x.rows.Values) >= limit {
+		if x.out.len() >= limit || len(x.Sides.ports) > 0 {
+			if limit = x.room(); x.out.len() >= limit {
 				return false, nil
 			}
 		}
@@ -353,12 +340,12 @@ func (x *actors[K, A, Out]) Advance(wm int64, budget int) (done bool, err error)
 }
 
 // settle drops what died young; no user call runs. n rows or timers were handled since.
-func (x *actors[K, A, Out]) settle(n int) {
+func (x *actors) settle(n int) {
 	if x.next != nil {
 		return
 	}
 	x.table.reap()
-	x.timer.tidy(&x.table.table)
+	x.timer.tidy(&x.table)
 	x.handled += n
 	if x.handled >= handledMost {
 		x.readAhead()
@@ -379,7 +366,7 @@ func (c *Core) settleHandles() {
 }
 
 // NextTimer implements spi.Runner.
-func (x *actors[K, A, Out]) NextTimer() int64 {
+func (x *actors) NextTimer() int64 {
 	if x.queue == nil {
 		return dataflow.MaxTime
 	}
@@ -391,13 +378,13 @@ func (x *actors[K, A, Out]) NextTimer() int64 {
 }
 
 // End implements spi.Runner.
-func (x *actors[K, A, Out]) End() (done bool, err error) {
+func (x *actors) End() (done bool, err error) {
 	x.flush()
 	return true, nil
 }
 
 // Freeze implements spi.Runner.
-func (x *actors[K, A, Out]) Freeze() (spi.Frozen, error) {
+func (x *actors) Freeze() (spi.Frozen, error) {
 	f := &frozenRows{done: x.thaw}
 	if r := x.table.freeze(false); r != nil {
 		r.timerID, r.floor = x.index.id, x.index.floor
@@ -417,7 +404,7 @@ func (x *actors[K, A, Out]) Freeze() (spi.Frozen, error) {
 	return f, nil
 }
 
-func (x *actors[K, A, Out]) thaw(err error) {
+func (x *actors) thaw(err error) {
 	if x.next != nil {
 		x.thawn = func() { x.thaw(err) }
 		return
@@ -436,7 +423,7 @@ func (x *actors[K, A, Out]) thaw(err error) {
 }
 
 // Extra implements spi.Runner.
-func (x *actors[K, A, Out]) Extra() []byte {
+func (x *actors) Extra() []byte {
 	for _, b := range x.handles {
 		if r, ok := b.impl.(interface{ extra() []byte }); ok { // at most one: see stream.WithBroadcast
 			return r.extra()
@@ -446,7 +433,7 @@ func (x *actors[K, A, Out]) Extra() []byte {
 }
 
 // Memory implements spi.Runner.
-func (x *actors[K, A, Out]) Memory() (total, dirty int64) {
+func (x *actors) Memory() (total, dirty int64) {
 	total, dirty = x.table.memory()
 	total += x.timer.memory() + x.asleep.memory()
 	for _, b := range x.handles {
@@ -457,7 +444,7 @@ func (x *actors[K, A, Out]) Memory() (total, dirty int64) {
 }
 
 // Evict implements spi.Runner.
-func (x *actors[K, A, Out]) Evict(n int64) (freed int64) {
+func (x *actors) Evict(n int64) (freed int64) {
 	if x.next != nil {
 		return 0
 	}

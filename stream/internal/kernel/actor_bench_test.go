@@ -24,16 +24,16 @@ type benchDeep struct {
 }
 
 func benchActors[K comparable, A any](b testing.TB, init func() A, call func(a A, n int64)) (spi.Runner, *memHost) {
-	r, err := NewActors(ActorSpec[K, A, int64]{
+	r, err := actorsOf(typedActors[A, int64]{
 		Init: init,
-		Inputs: []ActorInput[K, A, int64]{NewActorInput(
+		Inputs: []ActorInput{inputOf(
 			func(e benchEvent[K]) K { return e.Key },
-			func(a A, r *Run[int64], e *benchEvent[K]) { call(a, e.N) })},
+			func(a A, r *Run, e *benchEvent[K]) { call(a, e.N) })},
 	}, new(Sides))
 	if err != nil {
 		b.Fatal(err)
 	}
-	h := &memHost{states: ActorStates[A](false), owned: dataflow.KeyGroups{From: 0, To: 128}, total: 128, room: 1 << 30}
+	h := &memHost{states: actorStatesOf[A](false), owned: dataflow.KeyGroups{From: 0, To: 128}, total: 128, room: 1 << 30}
 	if err := r.Open(h, nil); err != nil {
 		b.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func benchActors[K comparable, A any](b testing.TB, init func() A, call func(a A
 
 func benchBatches[K comparable](keys int, key func(int) K) []*Rows[benchEvent[K]] {
 	rnd := rand.New(rand.NewPCG(1, 1))
-	hash, _ := HasherOf[K]()
+	hash, _ := hasherOf[K]()
 	var out []*Rows[benchEvent[K]]
 	for range 64 {
 		b := NewRows[benchEvent[K]](1024)
@@ -113,7 +113,7 @@ func BenchmarkActorsNewKeys(b *testing.B) {
 
 func BenchmarkFreeze(b *testing.B) {
 	r, _ := benchActors[int64](b, func() *benchFlat { return new(benchFlat) }, func(a *benchFlat, n int64) { a.N += n })
-	r.(*actors[int64, *benchFlat, int64]).table.lay.codec = fixedCodec{16}
+	r.(*actors).table.lay.codec = fixedCodec{16}
 	const keys = 1 << 20
 	var turn time.Duration
 	var write int64

@@ -4,7 +4,7 @@ import "slices"
 
 // bundle lets the keys of the rows that were driven tell what those changed on the whole. It
 // runs before a checkpoint can come, so nothing of it is kept. It reports whether all have.
-func (x *actors[K, A, Out]) bundle(ids []uint32, times []int64) bool {
+func (x *actors) bundle(ids []uint32, times []int64) bool {
 	if x.spec.Bundle == nil {
 		return true
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -44,23 +45,23 @@ func (h clockHost) State(name string) (dataflow.StateID, spi.Codec, spi.Codec, e
 func (clockHost) Room(int) int { return math.MaxInt32 }
 
 // clockTimers is the hidden operator as a handle of the user's, which thus clears, freezes and evicts it.
-type clockTimers[K comparable] struct {
-	*actors[K, *timerOwner, struct{}]
-	user  *Core
-	drops []spi.Span // of the last freeze
-	due   dueTimer[K]
+type clockTimers struct {
+	*actors
+	user   *Core
+	drops  []spi.Span // of the last freeze
+	due    dueTimer
+	dueKey unsafe.Pointer // a copy of its key
 }
 
 // A dueTimer is a timer that was taken out of the state, and whose call comes next.
-type dueTimer[K comparable] struct {
-	key  K
+type dueTimer struct {
 	hash uint32
 	name string
 	at   int64
 	set  bool
 }
 
-func (t *clockTimers[K]) open(c *Core, _ ownerTable) (handleImpl, error) {
+func (t *clockTimers) open(c *Core, _ ownerTable) (handleImpl, error) {
 	t.user = c
 	err := t.Open(clockHost{c.host}, nil)
 	if c.transaction != nil {
@@ -70,17 +71,17 @@ func (t *clockTimers[K]) open(c *Core, _ ownerTable) (handleImpl, error) {
 }
 
 // take is the timer function of the hidden operator.
-func (t *clockTimers[K]) take(_ *timerOwner, _ *Run[struct{}], name string, at int64) {
-	t.due = dueTimer[K]{t.currentKey(), (*head)(t.entry).hash, name, at, true}
+func (t *clockTimers) take(_ unsafe.Pointer, _ *Run, name string, at int64) {
+	t.table.lay.key.copy(t.dueKey, t.table.keyAt(t.id))
+	t.due = dueTimer{(*head)(t.entry).hash, name, at, true}
 	t.endIfEmpty()
 }
 
-func (t *clockTimers[K]) endIfEmpty() { t.cleared = t.table.timersOf(t.entry).at == noTimer }
+func (t *clockTimers) endIfEmpty() { t.cleared = t.table.timersOf(t.entry).at == noTimer }
 
 // edit runs change on the timers of the key that the user's call is for.
-func (t *clockTimers[K]) edit(change func()) {
-	key, _ := CurrentKey[K](t.user)
-	id, err := t.entryOf(key, (*head)(t.user.entry).hash)
+func (t *clockTimers) edit(change func()) {
+	id, err := t.entryOf(t.user.tab.keyAt(t.user.id), (*head)(t.user.entry).hash)
 	if err != nil {
 		t.user.err = err
 		return
@@ -91,15 +92,15 @@ func (t *clockTimers[K]) edit(change func()) {
 	t.finish()
 }
 
-func (t *clockTimers[K]) setTimer(name string, at int64) { t.edit(func() { t.SetTimer(name, at) }) }
+func (t *clockTimers) setTimer(name string, at int64) { t.edit(func() { t.SetTimer(name, at) }) }
 
-func (t *clockTimers[K]) clearTimer(name string) { t.edit(func() { t.ClearTimer(name) }) }
+func (t *clockTimers) clearTimer(name string) { t.edit(func() { t.ClearTimer(name) }) }
 
-func (t *clockTimers[K]) clear() { t.edit(t.Clear) }
+func (t *clockTimers) clear() { t.edit(t.Clear) }
 
-func (t *clockTimers[K]) settle() { t.actors.settle(0) }
+func (t *clockTimers) settle() { t.actors.settle(0) }
 
-func (t *clockTimers[K]) freeze(runs []*run) []*run {
+func (t *clockTimers) freeze(runs []*run) []*run {
 	t.drops = nil
 	frozen, _ := t.Freeze() // that of actors has no error
 	if f, ok := frozen.(*frozenRows); ok {
@@ -108,27 +109,27 @@ func (t *clockTimers[K]) freeze(runs []*run) []*run {
 	return runs
 }
 
-func (t *clockTimers[K]) memory() (total, dirty int64) { return t.Memory() }
+func (t *clockTimers) memory() (total, dirty int64) { return t.Memory() }
 
-func (t *clockTimers[K]) evict(n int64) int64 { return t.Evict(n) }
+func (t *clockTimers) evict(n int64) int64 { return t.Evict(n) }
 
 // entryOf returns the entry of one key, which it loads if it is not cached.
-func (x *actors[K, A, Out]) entryOf(key K, hash uint32) (uint32, error) {
+func (x *actors) entryOf(key unsafe.Pointer, hash uint32) (uint32, error) {
 	t := &x.table
-	if id := t.find(hash, &key); id != 0 {
+	if id := t.find(hash, key); id != 0 {
 		return id, nil
 	}
-	id := t.add(hash, &key)
+	id := t.add(hash, key)
 	if t.groups.known(hash) {
 		return id, nil
 	}
 	x.miss.reset()
-	x.miss.add(&t.table, hash, x.miss.key(&t.table, id))
+	x.miss.add(t, hash, x.miss.key(t, id))
 	x.miss.ids = append(x.miss.ids, id)
 	return id, x.fetch()
 }
 
-// timerEditor is clockTimers without its type of keys.
+// timerEditor is clockTimers, or the deferredTimers that stand for them.
 type timerEditor interface {
 	setTimer(name string, at int64)
 	clearTimer(name string)
@@ -166,39 +167,36 @@ func (c *Core) ClearProcessingTimer(name string) {
 }
 
 // clocked is the runner of an actor operator with processing-time timers.
-type clocked[K comparable, A, Out any] struct {
-	*actors[K, A, Out]
-	clock *clockTimers[K]
-	call  func(a A, r *Run[Out], name string, at int64)
+type clocked struct {
+	*actors
+	clock *clockTimers
+	call  TimerCall
 }
 
 // NewClockedActors is NewActors for actors with processing-time timers, which call handles.
-func NewClockedActors[K comparable, A, Out any](spec ActorSpec[K, A, Out], call func(a A, r *Run[Out], name string, at int64), sides *Sides) (spi.Runner, error) {
-	clock := new(clockTimers[K])
-	hidden, err := NewActors(ActorSpec[K, *timerOwner, struct{}]{Init: func() *timerOwner { return &timerOwner{Set: true} }, Timer: clock.take}, new(Sides))
-	if err != nil {
-		return nil, err
-	}
-	clock.actors = hidden.(*actors[K, *timerOwner, struct{}])
+func NewClockedActors(spec ActorSpec, call TimerCall, sides *Sides) spi.Runner {
+	keys, owner := spec.Inputs[0].Keys, &timerOwner{Set: true}
+	clock := &clockTimers{dueKey: keys.key.new()}
+	clock.actors = newActors(ActorSpec{
+		State: reflect.TypeFor[timerOwner](), Out: spec.Out, Inputs: []ActorInput{{Keys: keys}},
+		Init:  func() unsafe.Pointer { return unsafe.Pointer(owner) },
+		Timer: clock.take,
+	}, new(Sides))
 	spec.States = append(slices.Clone(spec.States), clock)
-	user, err := NewActors(spec, sides)
-	if err != nil {
-		return nil, err
-	}
-	return &clocked[K, A, Out]{user.(*actors[K, A, Out]), clock, call}, nil
+	return &clocked{newActors(spec, sides), clock, call}
 }
 
 // NextTick implements spi.Ticker.
-func (x *clocked[K, A, Out]) NextTick() int64 { return x.clock.NextTimer() }
+func (x *clocked) NextTick() int64 { return x.clock.NextTimer() }
 
 // Tick implements spi.Ticker.
-func (x *clocked[K, A, Out]) Tick(budget int) (done bool, err error) {
+func (x *clocked) Tick(budget int) (done bool, err error) {
 	return x.fireClock(x.host.Now(), budget)
 }
 
 // Advance implements spi.Runner. At the end of the input the processing-time timers fire first, so that the
 // event-time timers that they set fire too.
-func (x *clocked[K, A, Out]) Advance(wm int64, budget int) (done bool, err error) {
+func (x *clocked) Advance(wm int64, budget int) (done bool, err error) {
 	if wm == dataflow.MaxTime {
 		x.reach(wm)
 		done, err = x.fireClock(wm, budget)
@@ -210,21 +208,21 @@ func (x *clocked[K, A, Out]) Advance(wm int64, budget int) (done bool, err error
 }
 
 // fireClock fires the timers that are due at now. It takes one at a time, since a call may clear the next.
-func (x *clocked[K, A, Out]) fireClock(now int64, budget int) (done bool, err error) {
+func (x *clocked) fireClock(now int64, budget int) (done bool, err error) {
 	defer x.flush()
 	fired := 0
 	defer func() { x.settle(fired) }()
 	if !x.resume() {
 		return false, x.err
 	}
-	for ; fired < budget && x.err == nil && len(x.rows.Values) < x.room(); fired++ {
-		x.clock.due = dueTimer[K]{}
+	for ; fired < budget && x.err == nil && x.out.len() < x.room(); fired++ {
+		x.clock.due = dueTimer{}
 		done, err = x.clock.Advance(now, 1)
 		due := x.clock.due
 		if err != nil || !due.set {
 			return done, err
 		}
-		id, err := x.entryOf(due.key, due.hash)
+		id, err := x.entryOf(x.clock.dueKey, due.hash)
 		if err != nil {
 			return false, err
 		}
@@ -240,7 +238,7 @@ func (x *clocked[K, A, Out]) fireClock(now int64, budget int) (done bool, err er
 
 // onTime returns the event time of what a processing-time timer emits: the earliest that is not late, or the
 // clock's where there is no watermark.
-func (x *clocked[K, A, Out]) onTime() int64 {
+func (x *clocked) onTime() int64 {
 	if wm := x.Watermark(); wm != dataflow.MinTime && wm != dataflow.MaxTime {
 		return wm + 1
 	}
@@ -248,7 +246,7 @@ func (x *clocked[K, A, Out]) onTime() int64 {
 }
 
 // Freeze implements spi.Runner.
-func (x *clocked[K, A, Out]) Freeze() (spi.Frozen, error) {
+func (x *clocked) Freeze() (spi.Frozen, error) {
 	frozen, err := x.actors.Freeze()
 	if err != nil || len(x.clock.drops) == 0 {
 		return frozen, err
@@ -262,16 +260,16 @@ func (x *clocked[K, A, Out]) Freeze() (spi.Frozen, error) {
 }
 
 // Movable implements spi.Mover.
-func (x *clocked[K, A, Out]) Movable() bool { return x.actors.Movable() && x.clock.Movable() }
+func (x *clocked) Movable() bool { return x.actors.Movable() && x.clock.Movable() }
 
 // Move implements spi.Mover.
-func (x *clocked[K, A, Out]) Move(h spi.Host) {
+func (x *clocked) Move(h spi.Host) {
 	x.actors.Move(h)
 	x.clock.Move(clockHost{h})
 }
 
 // Regroup implements spi.Mover.
-func (x *clocked[K, A, Out]) Regroup() error {
+func (x *clocked) Regroup() error {
 	if err := x.actors.Regroup(); err != nil {
 		return err
 	}
@@ -279,4 +277,4 @@ func (x *clocked[K, A, Out]) Regroup() error {
 }
 
 // Shed implements spi.Mover.
-func (x *clocked[K, A, Out]) Shed() (done bool) { return x.actors.Shed() && x.clock.Shed() }
+func (x *clocked) Shed() (done bool) { return x.actors.Shed() && x.clock.Shed() }

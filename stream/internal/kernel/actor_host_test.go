@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"maps"
 	"reflect"
 	"slices"
 	"sort"
-	"strings"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
@@ -19,6 +19,7 @@ import (
 // memHost is a Host over a plain map, for one operator of one subtask.
 type memHost struct {
 	store  map[string][]byte
+	sorted []string // the keys of store; nil after a change
 	states []spi.StateType
 	owned  dataflow.KeyGroups
 	total  int
@@ -95,14 +96,7 @@ func (h *memHost) Load(probes []uint64, keys [][]byte, got func(i int, row []byt
 func (h *memHost) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 	h.scans++
 	return func(yield func(k, v []byte) bool) {
-		var keys []string
-		for k := range h.store {
-			if k >= string(from) && k < string(to) {
-				keys = append(keys, k)
-			}
-		}
-		slices.Sort(keys)
-		for _, k := range keys {
+		for _, k := range h.between(from, to) {
 			if !yield([]byte(k), h.store[k]) {
 				return
 			}
@@ -111,13 +105,17 @@ func (h *memHost) Scan(from, to []byte) iter.Seq2[[]byte, []byte] {
 }
 
 func (h *memHost) Empty(id dataflow.StateID, group int) bool {
-	p := string(dataflow.AppendRowPrefix(nil, group, id))
-	for k := range h.store {
-		if strings.HasPrefix(k, p) {
-			return false
-		}
+	return len(h.between(dataflow.AppendRowPrefix(nil, group, id), dataflow.AppendRowPrefix(nil, group, id+1))) == 0
+}
+
+// between returns the stored keys in [from, to), sorted.
+func (h *memHost) between(from, to []byte) []string {
+	if h.sorted == nil {
+		h.sorted = slices.Sorted(maps.Keys(h.store))
 	}
-	return true
+	i, _ := slices.BinarySearch(h.sorted, string(from))
+	n, _ := slices.BinarySearch(h.sorted[i:], string(to))
+	return h.sorted[i : i+n]
 }
 
 // frozenWrite is what a Frozen yielded, checked for order.
@@ -152,7 +150,7 @@ func writeFrozen(f spi.Frozen) (*frozenWrite, error) {
 
 // fill gives it a store with its groups of all.
 func (h *memHost) fill(all map[string][]byte) {
-	h.store = map[string][]byte{}
+	h.store, h.sorted = map[string][]byte{}, nil
 	for k, v := range all {
 		if g, _ := dataflow.RowGroup([]byte(k)); h.owned.Contains(g) {
 			h.store[k] = v
@@ -168,12 +166,11 @@ func (h *memHost) apply(w *frozenWrite) {
 		}
 	}
 	for _, d := range w.drops {
-		for k := range h.store {
-			if k >= string(d.From) && k < string(d.To) {
-				delete(h.store, k)
-			}
+		for _, k := range h.between(d.From, d.To) {
+			delete(h.store, k)
 		}
 	}
+	h.sorted = nil
 	for i, k := range w.keys {
 		if w.rows[i] == nil {
 			delete(h.store, k)

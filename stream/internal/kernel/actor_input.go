@@ -2,48 +2,49 @@ package kernel
 
 import (
 	"fmt"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // An ActorInput is one input port of an actor operator.
-type ActorInput[K comparable, A, Out any] interface {
-	newBatch(capacity int) spi.Batch
-	step(x *actors[K, A, Out], in spi.Batch, from int) (int, error)
-	foresee(x *actors[K, A, Out], next spi.Batch)
+type ActorInput struct {
+	Keys  *KeyFunc
+	Call  ActorCall
+	Rules RulesInput // if set, the rows are rules, and there are no Keys and no Call
 }
 
-type actorInput[K comparable, A, Out, In any] struct {
-	key  func(In) K
-	call func(a A, r *Run[Out], e *In)
-}
+// An ActorCall handles a row, which it must not keep.
+type ActorCall func(actor unsafe.Pointer, r *Run, row unsafe.Pointer)
 
-// NewActorInput returns an input port whose rows have the key that key returns
-// and are handled by call, which must not keep e.
-func NewActorInput[K comparable, A, Out, In any](key func(In) K, call func(a A, r *Run[Out], e *In)) ActorInput[K, A, Out] {
-	return &actorInput[K, A, Out, In]{key, call}
+func (p *ActorInput) rows() RowType {
+	if p.Rules != nil {
+		return p.Rules.rows()
+	}
+	return p.Keys.rows
 }
-
-func (*actorInput[K, A, Out, In]) newBatch(capacity int) spi.Batch { return NewRows[In](capacity) }
 
 // blockRows is how many rows are looked up before user code runs on them: so few that
 // their entries are still in the processor's cache then. See misses.block.
 const blockRows = 256
 
-func (p *actorInput[K, A, Out, In]) step(x *actors[K, A, Out], batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[In])
+func (x *actors) step(p *ActorInput, batch spi.Batch, from int) (int, error) {
+	if p.Rules != nil {
+		return p.Rules.step(&x.Core, batch, from)
+	}
+	in := viewOf(batch, p.Keys.rows)
 	i := from
-	for i < len(in.Values) {
-		room := x.room() - len(x.rows.Values)
+	for i < in.len() {
+		room := x.room() - x.out.len()
 		if room <= 0 {
 			break
 		}
-		n := min(len(in.Values)-i, x.miss.block(&x.table.table), max(16, 2*room))
+		n := min(in.len()-i, x.miss.block(&x.table), max(16, 2*room))
 		if x.spec.Bundle != nil {
 			n = min(n, (room+1)/2) // a key's result is taken back, and told anew
 		}
-		if err := p.resolve(x, in, i, n); err != nil {
+		if err := x.resolve(p, in, i, n); err != nil {
 			return i - from, err
 		}
 		if wm := x.overdue(); wm > dataflow.MinTime {
@@ -53,8 +54,8 @@ func (p *actorInput[K, A, Out, In]) step(x *actors[K, A, Out], batch spi.Batch, 
 			}
 			x.timer.after = wm + 1
 		}
-		done := p.drive(x, in, i, n)
-		if x.next == nil && !x.bundle(x.ids[:done], in.Meta.Times[i:i+done]) {
+		done := x.drive(p, in, i, n)
+		if x.next == nil && !x.bundle(x.ids[:done], in.Times[i:i+done]) {
 			done-- // a row stands for the bundle
 		}
 		i += done
@@ -76,21 +77,21 @@ func (p *actorInput[K, A, Out, In]) step(x *actors[K, A, Out], batch spi.Batch, 
 }
 
 // resolve sets x.ids to the entries of rows [i, i+n), loading what is not cached.
-func (p *actorInput[K, A, Out, In]) resolve(x *actors[K, A, Out], in *Rows[In], i, n int) error {
+func (x *actors) resolve(p *ActorInput, in rowView, i, n int) error {
 	if cap(x.ids) < n {
 		x.ids = make([]uint32, max(n, blockRows))
 	}
 	x.ids = x.ids[:n]
 	x.miss.reset()
-	if p.find(x, in, i, x.ids); len(x.miss.keys) >= loadMisses {
+	if x.find(p, in, i, x.ids); len(x.miss.keys) >= loadMisses {
 		x.miss.worth = true
 	} else if !x.miss.worth { // else they were counted when they were foreseen
 		x.miss.count(n)
 	}
-	if n <= blockRows && len(in.Meta.Hashes) == len(in.Values) {
+	if n <= blockRows && in.hashed() {
 		for _, b := range x.handles {
 			if w, ok := b.impl.(interface{ warm(hashes []uint32) }); ok {
-				w.warm(in.Meta.Hashes[i : i+n])
+				w.warm(in.Hashes[i : i+n])
 			}
 		}
 	}
@@ -99,45 +100,41 @@ func (p *actorInput[K, A, Out, In]) resolve(x *actors[K, A, Out], in *Rows[In], 
 
 // find sets ids to the entries of the rows from i on. Those that have to be loaded are
 // added to x.miss.
-func (p *actorInput[K, A, Out, In]) find(x *actors[K, A, Out], in *Rows[In], i int, ids []uint32) {
+func (x *actors) find(p *ActorInput, in rowView, i int, ids []uint32) {
 	t := &x.table
-	hashes := in.Meta.Hashes
-	if len(hashes) != len(in.Values) {
-		hashes = nil
-	}
-	for j := range ids {
-		if hashes != nil && j%blockRows == 0 {
-			t.warm(hashes[i+j : i+min(j+blockRows, len(ids))])
-		}
-		k := p.key(in.Values[i+j])
-		var h uint32
-		if hashes != nil {
-			h = hashes[i+j]
-		} else {
-			h = t.coder.hash(k)
-		}
-		id := t.find(h, &k)
-		if id == 0 {
-			id = t.add(h, &k)
-			if !t.groups.known(h) {
-				x.miss.add(&t.table, h, x.miss.key(&t.table, id))
-				x.miss.ids = append(x.miss.ids, id)
+	for len(ids) > 0 {
+		n := min(blockRows, len(ids))
+		hashes := x.lookup.read(p.Keys, in, i, n)
+		t.warm(hashes)
+		for j, h := range hashes {
+			k := x.lookup.at(j)
+			id := t.find(h, k)
+			if id == 0 {
+				id = t.add(h, k)
+				if !t.groups.known(h) {
+					x.miss.add(t, h, x.miss.key(t, id))
+					x.miss.ids = append(x.miss.ids, id)
+				}
 			}
+			ids[j] = id
 		}
-		ids[j] = id
+		ids, i = ids[n:], i+n
 	}
 }
 
-func (p *actorInput[K, A, Out, In]) foresee(x *actors[K, A, Out], next spi.Batch) {
-	in := next.(*Rows[In])
+func (x *actors) foresee(p *ActorInput, next spi.Batch) {
+	if p.Rules != nil {
+		return
+	}
+	in := viewOf(next, p.Keys.rows)
 	var ids [blockRows]uint32
-	for i := 0; i < len(in.Values); i += blockRows {
-		p.find(x, in, i, ids[:min(blockRows, len(in.Values)-i)])
+	for i := 0; i < in.len(); i += blockRows {
+		x.find(p, in, i, ids[:min(blockRows, in.len()-i)])
 	}
 }
 
 // fetch loads what x.miss lists.
-func (x *actors[K, A, Out]) fetch() error {
+func (x *actors) fetch() error {
 	t := &x.table
 	popped := int64(noBucket) // a key that is loaded with a timer of such a bucket has a reminder
 	if x.queue != nil && len(x.miss.keys) > 0 && x.index.earliest() > x.index.floor {
@@ -150,7 +147,7 @@ func (x *actors[K, A, Out]) fetch() error {
 		id := x.miss.ids[j]
 		p := t.at(id)
 		if err := t.load(p, row); err != nil {
-			return fmt.Errorf("stream: state of key %v: %w", t.key(id), err)
+			return fmt.Errorf("stream: state of key %v: %w", t.keyValue(id), err)
 		}
 		if x.queue != nil {
 			tm := t.timersOf(p)
@@ -164,10 +161,10 @@ func (x *actors[K, A, Out]) fetch() error {
 }
 
 // Foresees implements spi.Foreseer: it does where keys are often not in memory.
-func (x *actors[K, A, Out]) Foresees() bool { return x.miss.worth && x.next == nil }
+func (x *actors) Foresees() bool { return x.miss.worth && x.next == nil }
 
 // Foresee implements spi.Foreseer.
-func (x *actors[K, A, Out]) Foresee(p int, next []spi.Batch, bytes int64) (seen int, err error) {
+func (x *actors) Foresee(p int, next []spi.Batch, bytes int64) (seen int, err error) {
 	left := int(max(0, min(bytes, loadBytes)) / x.table.entryBytes())
 	rows := 0
 	x.miss.reset()
@@ -176,7 +173,7 @@ func (x *actors[K, A, Out]) Foresee(p int, next []spi.Batch, bytes int64) (seen 
 		if left -= n; left < 0 {
 			break
 		}
-		x.spec.Inputs[p].foresee(x, b)
+		x.foresee(&x.spec.Inputs[p], b)
 		rows += n
 		seen++
 	}
@@ -185,23 +182,22 @@ func (x *actors[K, A, Out]) Foresee(p int, next []spi.Batch, bytes int64) (seen 
 }
 
 // drive runs user code on the rows that resolve looked up and returns how many.
-func (p *actorInput[K, A, Out, In]) drive(x *actors[K, A, Out], in *Rows[In], i, n int) int {
+func (x *actors) drive(p *ActorInput, in rowView, i, n int) int {
 	limit := x.room()
-	sides, changes := len(x.Sides.ports) > 0, len(in.Meta.Changes) > i
+	sides, changes := len(x.Sides.ports) > 0, len(in.Changes) > i
 	defer func() { x.Sides.Change = dataflow.Insert }()
-	times := in.Meta.Times[i : i+n]
-	values := in.Values[i : i+n]
+	times := in.Times[i : i+n]
 	for j, id := range x.ids[:n] {
-		if len(x.rows.Values) >= limit || sides {
-			if limit = x.room(); len(x.rows.Values) >= limit {
+		if x.out.len() >= limit || sides {
+			if limit = x.room(); x.out.len() >= limit {
 				return j
 			}
 		}
 		a := x.begin(id, times[j])
 		if changes {
-			x.Sides.Change = in.Meta.Change(i + j)
+			x.Sides.Change = in.Change(i + j)
 		}
-		p.call(a, &x.Run, &values[j])
+		p.Call(a, &x.Run, in.at(i+j))
 		if x.rest != nil && !x.goOn() {
 			return j
 		}

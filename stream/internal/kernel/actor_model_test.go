@@ -40,31 +40,31 @@ type wordActor[K comparable] struct {
 }
 
 type testActor[K comparable] interface {
-	receive(r *Run[string], e *event[K])
-	onTimer(r *Run[string], name string, at int64)
+	receive(r *Run, e *event[K])
+	onTimer(r *Run, name string, at int64)
 }
 
-func (a *flatActor[K]) receive(r *Run[string], e *event[K]) {
+func (a *flatActor[K]) receive(r *Run, e *event[K]) {
 	act(r, e, func(n int64) int64 { a.N += n; a.Hits++; return a.N }, a.Param)
 }
 
-func (a *flatActor[K]) onTimer(r *Run[string], name string, at int64) {
+func (a *flatActor[K]) onTimer(r *Run, name string, at int64) {
 	k, _ := CurrentKey[K](&r.Core)
-	r.Emit(fmt.Sprintf("%v timer %s %d n=%d", k, name, at, a.N))
+	Emit(r, fmt.Sprintf("%v timer %s %d n=%d", k, name, at, a.N))
 	if name == "clear" {
 		r.Clear()
 	}
 }
 
-func (a *wordActor[K]) receive(r *Run[string], e *event[K]) {
+func (a *wordActor[K]) receive(r *Run, e *event[K]) {
 	act(r, e, func(n int64) int64 { a.N += n; a.Word = fmt.Sprint("w", a.N%3); return a.N }, a.Param)
 }
 
-func (a *wordActor[K]) onTimer(r *Run[string], name string, at int64) {
+func (a *wordActor[K]) onTimer(r *Run, name string, at int64) {
 	(&flatActor[K]{N: a.N}).onTimer(r, name, at)
 }
 
-func (a *deepActor[K]) receive(r *Run[string], e *event[K]) {
+func (a *deepActor[K]) receive(r *Run, e *event[K]) {
 	act(r, e, func(n int64) int64 {
 		a.N += n
 		a.Log = append(a.Log, n)
@@ -82,25 +82,25 @@ func (a *deepActor[K]) receive(r *Run[string], e *event[K]) {
 	_ = sum
 }
 
-func (a *deepActor[K]) onTimer(r *Run[string], name string, at int64) {
+func (a *deepActor[K]) onTimer(r *Run, name string, at int64) {
 	k, _ := CurrentKey[K](&r.Core)
 	if a.Word != "" && a.Word != fmt.Sprint(a.N) {
-		r.Emit("word and number differ")
+		Emit(r, "word and number differ")
 	}
-	r.Emit(fmt.Sprintf("%v timer %s %d n=%d", k, name, at, a.N))
+	Emit(r, fmt.Sprintf("%v timer %s %d n=%d", k, name, at, a.N))
 	if name == "clear" {
 		r.Clear()
 	}
 }
 
-func act[K comparable](r *Run[string], e *event[K], add func(int64) int64, param int64) {
+func act[K comparable](r *Run, e *event[K], add func(int64) int64, param int64) {
 	k, ok := CurrentKey[K](&r.Core)
 	if !ok || k != e.Key || param != 42 {
-		r.Emit(fmt.Sprintf("key %v of row %v, param %d", k, e.Key, param))
+		Emit(r, fmt.Sprintf("key %v of row %v, param %d", k, e.Key, param))
 	}
 	switch e.Op {
 	case "add":
-		r.Emit(fmt.Sprintf("%v n=%d", e.Key, add(e.N)))
+		Emit(r, fmt.Sprintf("%v n=%d", e.Key, add(e.N)))
 	case "silent":
 		add(e.N)
 	case "look": // changes nothing

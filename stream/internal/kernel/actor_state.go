@@ -15,10 +15,9 @@ const stateTag = "state"
 // isParam reports whether a field is set by the factory and never stored.
 func isParam(f reflect.StructField) bool { return f.Tag.Get(stateTag) == "-" }
 
-// CheckActor refuses actor types that could not be kept: A must be a pointer to a
+// CheckActor refuses actor types that could not be kept: t must be a pointer to a
 // struct whose fields are exported or tagged `state:"-"`.
-func CheckActor[A any]() error {
-	t := reflect.TypeFor[A]()
+func CheckActor(t reflect.Type) error {
 	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
 		return fmt.Errorf("actor type %v must be a pointer to a struct", t)
 	}
@@ -31,20 +30,20 @@ func CheckActor[A any]() error {
 	return nil
 }
 
-// ActorStates lists the states of an actor operator of type A, without those of
+// ActorStates lists the states of an actor operator with this struct, without those of
 // handles.
-func ActorStates[A any](timed bool) []spi.StateType {
-	states := []spi.StateType{{Name: ActorState, Kind: dataflow.ValueState, Value: reflect.TypeFor[A]().Elem()}}
+func ActorStates(state reflect.Type, timed bool) []spi.StateType {
+	states := []spi.StateType{{Name: ActorState, Kind: dataflow.ValueState, Value: state}}
 	if timed {
 		states = append(states, spi.StateType{Name: ActorTimers, Kind: dataflow.TimerIndex, Panes: true})
 	}
 	return states
 }
 
-func actorLayout[K comparable, A any](c keyCoder[K], timed bool) *layout {
-	l := newLayout(reflect.TypeFor[K](), c.shape, c.steps, reflect.TypeFor[A]().Elem(), timed, false, false)
-	l.timers = true
-	return l
+// zeroInit returns the ActorSpec.Init of a struct that begins as its zero value.
+func zeroInit(state reflect.Type) func() unsafe.Pointer {
+	zero := reflect.New(state).UnsafePointer()
+	return func() unsafe.Pointer { return zero }
 }
 
 // copyState copies a state from one place to another.
@@ -58,13 +57,12 @@ func copyState(l *layout, to, from unsafe.Pointer) {
 
 // resetOf returns the function that sets a loaded state's parameters anew, nil if
 // it has none.
-func resetOf[A any](init func() A) func(state unsafe.Pointer) {
+func resetOf(t reflect.Type, init func() unsafe.Pointer) func(state unsafe.Pointer) {
 	type param struct {
 		off uintptr
 		typ reflect.Type
 	}
 	var params []param
-	t := reflect.TypeFor[A]().Elem()
 	for i := range t.NumField() {
 		if f := t.Field(i); isParam(f) {
 			params = append(params, param{f.Offset, f.Type})
@@ -74,8 +72,7 @@ func resetOf[A any](init func() A) func(state unsafe.Pointer) {
 		return nil
 	}
 	return func(state unsafe.Pointer) {
-		a := init()
-		from := *(*unsafe.Pointer)(unsafe.Pointer(&a))
+		from := init()
 		for _, f := range params {
 			reflect.NewAt(f.typ, unsafe.Add(state, f.off)).Elem().Set(reflect.NewAt(f.typ, unsafe.Add(from, f.off)).Elem())
 		}

@@ -56,7 +56,7 @@ type suite[E any] struct {
 
 // actorGen returns a generator of events.
 func actorGen[K comparable](s *suite[event[K]], keys int, key func(int) K, ops []string) func() (event[K], uint32, int64) {
-	hash, err := HasherOf[K]()
+	hash, err := hasherOf[K]()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -92,14 +92,14 @@ func TestActorsAgainstModel(t *testing.T) {
 
 func newTestRunner[K comparable, A testActor[K]](init func() A) (func() (spi.Runner, error), []spi.StateType) {
 	return func() (spi.Runner, error) {
-		return NewActors(ActorSpec[K, A, string]{
+		return actorsOf(typedActors[A, string]{
 			Init:  init,
-			Timer: func(a A, r *Run[string], name string, at int64) { a.onTimer(r, name, at) },
-			Inputs: []ActorInput[K, A, string]{NewActorInput(
+			Timer: func(a A, r *Run, name string, at int64) { a.onTimer(r, name, at) },
+			Inputs: []ActorInput{inputOf(
 				func(e event[K]) K { return e.Key },
-				func(a A, r *Run[string], e *event[K]) { a.receive(r, e) })},
+				func(a A, r *Run, e *event[K]) { a.receive(r, e) })},
 		}, new(Sides))
-	}, ActorStates[A](true)
+	}, actorStatesOf[A](true)
 }
 
 func runSuite[K comparable](t *testing.T, seed uint64, name string, key func(int) K, mk func() (spi.Runner, error), states []spi.StateType) {

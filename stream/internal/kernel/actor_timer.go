@@ -9,7 +9,7 @@ import (
 
 // popTimer looks at the entry that the queue names and fires its earliest timer
 // if that is due. fired is false for stale elements.
-func (x *actors[K, A, Out]) popTimer() (fired bool) {
+func (x *actors) popTimer() (fired bool) {
 	it := x.timer.pop()
 	t := &x.table
 	if t.stale(it) || !t.groups.owns(t.head(it.id).hash) {
@@ -26,7 +26,7 @@ func (x *actors[K, A, Out]) popTimer() (fired bool) {
 }
 
 // fire fires the earliest timer of an entry.
-func (x *actors[K, A, Out]) fire(id uint32) {
+func (x *actors) fire(id uint32) {
 	t := &x.table
 	p := t.at(id)
 	h, tm := (*head)(p), t.timersOf(p)
@@ -46,7 +46,7 @@ func (x *actors[K, A, Out]) fire(id uint32) {
 
 // Overtake implements spi.Overtaker. A row of rules is for all keys, and what is due of them
 // comes before it.
-func (x *actors[K, A, Out]) Overtake(wm int64) bool {
+func (x *actors) Overtake(wm int64) bool {
 	if slices.ContainsFunc(x.handles, func(b boundHandle) bool { _, shared := b.impl.(interface{ extra() []byte }); return shared }) {
 		return false
 	}
@@ -55,7 +55,7 @@ func (x *actors[K, A, Out]) Overtake(wm int64) bool {
 }
 
 // overdue returns the watermark up to which timers may be due before the rows in hand.
-func (x *actors[K, A, Out]) overdue() int64 {
+func (x *actors) overdue() int64 {
 	if x.queue == nil || x.passed <= x.host.Watermark() {
 		return dataflow.MinTime
 	}
@@ -64,7 +64,7 @@ func (x *actors[K, A, Out]) overdue() int64 {
 
 // fireFirst fires what is due by wm of the keys of the next n rows, and returns how many of the
 // rows are next.
-func (x *actors[K, A, Out]) fireFirst(n int, wm int64) int {
+func (x *actors) fireFirst(n int, wm int64) int {
 	x.reach(wm)
 	for j, id := range x.ids[:n] {
 		if x.table.timersOf(x.table.at(id)).queued <= wm && !x.fireOwn(id, wm) {
@@ -77,7 +77,7 @@ func (x *actors[K, A, Out]) fireFirst(n int, wm int64) int {
 	}
 	x.reached()
 	if x.spec.Bundle != nil {
-		n = min(n, (x.room()-len(x.rows.Values)+1)/2)
+		n = min(n, (x.room()-x.out.len()+1)/2)
 	}
 	return n
 }
@@ -87,7 +87,7 @@ func (x *actors[K, A, Out]) fireFirst(n int, wm int64) int {
 const firedForRow = 64
 
 // fireOwn fires what is due of an entry by wm. It reports whether that was all.
-func (x *actors[K, A, Out]) fireOwn(id uint32, wm int64) bool {
+func (x *actors) fireOwn(id uint32, wm int64) bool {
 	for range firedForRow {
 		if tm := x.table.timersOf(x.table.at(id)); tm.at > wm {
 			tm.queued = noTimer // its element is stale: what the row sets is not due
@@ -95,7 +95,7 @@ func (x *actors[K, A, Out]) fireOwn(id uint32, wm int64) bool {
 			return true
 		}
 		x.fire(id)
-		if x.next != nil || x.err != nil || x.room() <= len(x.rows.Values) {
+		if x.next != nil || x.err != nil || x.room() <= x.out.len() {
 			return false
 		}
 	}
@@ -114,7 +114,7 @@ type dueKey struct {
 
 // popStored brings the keys whose index row is due at wm into the cache. more is
 // true when it should be called again.
-func (x *actors[K, A, Out]) popStored(wm int64) (more bool, err error) {
+func (x *actors) popStored(wm int64) (more bool, err error) {
 	due := wm >> bucketBits
 	x.index.floor = max(x.index.floor, due)
 	if x.index.earliest() > due {
@@ -145,37 +145,37 @@ func (x *actors[K, A, Out]) popStored(wm int64) (more bool, err error) {
 
 // recall makes sure that the keys found in the timer index are in the cache and
 // queued, and will have an index row again if their timers are later.
-func (x *actors[K, A, Out]) recall(found []dueKey) error {
+func (x *actors) recall(found []dueKey) error {
 	t := &x.table
 	x.miss.reset()
 	var absent []int
-	var keys []K
+	keys := t.lay.key.alloc(len(found))
 	for i, d := range found {
 		if !t.groups.owns(d.hash) {
 			continue // the reminder of a key that has moved
 		}
-		k, ok := t.coder.decode(d.key)
-		if !ok {
-			return fmt.Errorf("stream: the timer index has key %x, which is not a %T", d.key, k)
+		k := keys.at(i)
+		if !decodeKey(d.key, k, t.lay.key.steps) {
+			return fmt.Errorf("stream: the timer index has key %x, which is not a %v", d.key, t.lay.key.typ)
 		}
-		id := t.find(d.hash, &k)
+		id := t.find(d.hash, k)
 		if id == 0 {
 			if !t.groups.known(d.hash) {
-				absent, keys = append(absent, i), append(keys, k)
-				x.miss.add(&t.table, d.hash, d.key)
+				absent = append(absent, i)
+				x.miss.add(t, d.hash, d.key)
 			}
 			continue
 		}
 		x.recheck(id, d.bucket)
 	}
 	return x.miss.load(x.host, func(j int, row []byte) error {
-		d := found[absent[j]]
-		id := t.find(d.hash, &keys[j]) // two buckets may name one key
+		d, k := found[absent[j]], keys.at(absent[j])
+		id := t.find(d.hash, k) // two buckets may name one key
 		if row == nil {
 			return nil
 		}
 		if id == 0 {
-			id = t.add(d.hash, &keys[j])
+			id = t.add(d.hash, k)
 			if err := t.load(t.at(id), row); err != nil {
 				return err
 			}
@@ -185,7 +185,7 @@ func (x *actors[K, A, Out]) recall(found []dueKey) error {
 	})
 }
 
-func (x *actors[K, A, Out]) recheck(id uint32, bucket int64) {
+func (x *actors) recheck(id uint32, bucket int64) {
 	p := x.table.at(id)
 	tm := x.table.timersOf(p)
 	tm.push &^= reminded

@@ -1,6 +1,7 @@
 package kernel
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"unsafe"
@@ -22,18 +23,52 @@ type Rows[T any] struct {
 	pointers bool
 }
 
-var _ spi.Batch = (*Rows[int])(nil)
+// A RowType makes batches of one type of rows.
+type RowType interface {
+	Elem() reflect.Type
+	New(capacity int) spi.Batch
+}
+
+// RowsOf returns the RowType of T.
+func RowsOf[T any]() RowType { return (*Rows[T])(nil) }
+
+// A growable is a Rows of any type.
+type growable interface{ Grow(n int) int }
+
+// An array addresses consecutive values of one type.
+type array struct {
+	base unsafe.Pointer
+	size uintptr
+}
+
+// at returns the address of value i, which must exist.
+func (a array) at(i int) unsafe.Pointer { return unsafe.Add(a.base, uintptr(i)*a.size) }
+
+// from returns the values from i on. Value i must exist.
+func (a array) from(i int) array { return array{a.at(i), a.size} }
+
+// A rowView reads a batch without knowing its type. It is valid until the batch changes.
+type rowView struct {
+	array
+	*spi.Head
+}
+
+// viewOf panics unless b has rows of type t.
+func viewOf(b spi.Batch, t RowType) rowView {
+	elem := b.Elem()
+	if elem != t.Elem() {
+		panic(fmt.Sprintf("stream: an operator for rows of %v is given rows of %v", t.Elem(), elem))
+	}
+	return rowView{array{b.Base(), elem.Size()}, b.Head()}
+}
+
+func (v rowView) len() int { return len(v.Times) }
+
+// hashed reports whether the rows come with the hashes of their keys.
+func (v rowView) hashed() bool { return len(v.Hashes) == len(v.Times) }
 
 // NewRows returns an empty batch with room for capacity rows.
-func NewRows[T any](capacity int) *Rows[T] {
-	r := &Rows[T]{pointers: hasPointers(reflect.TypeFor[T]())}
-	r.Meta.Watermark = dataflow.MinTime
-	if capacity > 0 {
-		r.Values = make([]T, 0, capacity)
-		r.Meta.Times = make([]int64, 0, capacity)
-	}
-	return r
-}
+func NewRows[T any](capacity int) *Rows[T] { return RowsOf[T]().New(capacity).(*Rows[T]) }
 
 // Len implements spi.Batch.
 func (r *Rows[T]) Len() int { return len(r.Values) }
@@ -53,24 +88,22 @@ func (r *Rows[T]) Add(v T, time int64) {
 	r.Meta.Times = append(r.Meta.Times, time)
 }
 
-// mark says of the rows from first on what they do to the row of their key.
-func (r *Rows[T]) mark(first int, k dataflow.ChangeKind) {
-	if k == dataflow.Insert {
-		return
-	}
-	for i := first; i < len(r.Values); i++ {
-		r.Meta.SetChange(i, k)
-	}
-}
-
 // Grow appends n rows and times, whose content is undefined, and returns the
 // index of the first of them: the caller sets them all. Hashes are dropped.
 func (r *Rows[T]) Grow(n int) int {
 	at := len(r.Values)
-	r.Values = slices.Grow(r.Values, n)[:at+n]
-	r.Meta.Times = slices.Grow(r.Meta.Times, n)[:at+n]
-	r.Meta.Hashes = r.Meta.Hashes[:0]
+	if missing := at + n - cap(r.Values); missing > 0 {
+		r.Values = append(r.Values[:cap(r.Values)], make([]T, missing)...)
+	}
+	r.Values = r.Values[:at+n]
+	growHead(&r.Meta, n)
 	return at
+}
+
+//go:noinline
+func growHead(h *spi.Head, n int) {
+	h.Times = slices.Grow(h.Times, n)[:len(h.Times)+n]
+	h.Hashes = h.Hashes[:0]
 }
 
 // Extend implements spi.Batch.
@@ -87,14 +120,18 @@ func (r *Rows[T]) Extend(n int) unsafe.Pointer {
 // Append implements spi.Batch. It panics if src holds rows of another type.
 func (r *Rows[T]) Append(src spi.Batch, from, to int) {
 	s := src.(*Rows[T])
-	if len(s.Meta.Hashes) == len(s.Values) && len(r.Meta.Hashes) == len(r.Values) {
-		r.Meta.Hashes = append(r.Meta.Hashes, s.Meta.Hashes[from:to]...)
-	} else {
-		r.Meta.Hashes = r.Meta.Hashes[:0]
-	}
-	r.Meta.CopyChanges(len(r.Values), &s.Meta, from, to-from)
+	appendHead(&r.Meta, &s.Meta, from, to)
 	r.Values = append(r.Values, s.Values[from:to]...)
-	r.Meta.Times = append(r.Meta.Times, s.Meta.Times[from:to]...)
+}
+
+func appendHead(h, src *spi.Head, from, to int) {
+	if len(src.Hashes) == len(src.Times) && len(h.Hashes) == len(h.Times) {
+		h.Hashes = append(h.Hashes, src.Hashes[from:to]...)
+	} else {
+		h.Hashes = h.Hashes[:0]
+	}
+	h.CopyChanges(len(h.Times), src, from, to-from)
+	h.Times = append(h.Times, src.Times[from:to]...)
 }
 
 // Truncate implements spi.Batch.
@@ -102,15 +139,16 @@ func (r *Rows[T]) Truncate(n int) {
 	if r.pointers {
 		clear(r.Values[n:])
 	}
-	r.poison(n)
+	poison(r, n, r.pointers)
 	r.Values = r.Values[:n]
-	r.Meta.Times = r.Meta.Times[:n]
-	if len(r.Meta.Hashes) > n {
-		r.Meta.Hashes = r.Meta.Hashes[:n]
-	}
-	if len(r.Meta.Changes) > n {
-		r.Meta.Changes = r.Meta.Changes[:n]
-	}
+	truncateHead(&r.Meta, n)
+}
+
+//go:noinline
+func truncateHead(h *spi.Head, n int) {
+	h.Times = h.Times[:n]
+	h.Hashes = h.Hashes[:min(n, len(h.Hashes))]
+	h.Changes = h.Changes[:min(n, len(h.Changes))]
 }
 
 // Reset implements spi.Batch.
@@ -120,7 +158,15 @@ func (r *Rows[T]) Reset() {
 }
 
 // New implements spi.Batch.
-func (r *Rows[T]) New(capacity int) spi.Batch { return NewRows[T](capacity) }
+func (r *Rows[T]) New(capacity int) spi.Batch {
+	b := &Rows[T]{pointers: hasPointers(r.Elem())}
+	b.Meta.Watermark = dataflow.MinTime
+	if capacity > 0 {
+		b.Values = make([]T, 0, capacity)
+		b.Meta.Times = make([]int64, 0, capacity)
+	}
+	return b
+}
 
 // hasPointers reports whether the collector has to look into values of t.
 func hasPointers(t reflect.Type) bool {

@@ -1,7 +1,9 @@
 package kernel
 
 import (
+	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -11,65 +13,61 @@ import (
 const HoldMicros = 200_000
 
 // A BlockSpec says what an operator is that processes blocks of keyed rows. Its functions belong to one subtask.
-type BlockSpec[K comparable, In, Out any] struct {
-	Keys    []func(In) K // of each input port
-	Process func(r *Run[Out], b *Block, port int, rows []In) error
-	Full    func() bool                       // the keys that are held must be released now
-	Release func(r *Run[Out], b *Block) error // b has the held keys, in the order in which they were held
-	Expire  func(r *Run[Out], b *Block)       // b has one key; nil: keys do not expire
-	Barrier func()                            // nil: nothing happens at a barrier
+type BlockSpec struct {
+	State   reflect.Type // of a key
+	Out     RowType
+	Keys    []*KeyFunc // of each input port
+	Process func(r *Run, b *Block, port int, rows spi.Batch) error
+	Full    func() bool                  // the keys that are held must be released now
+	Release func(r *Run, b *Block) error // b has the held keys, in the order in which they were held
+	Expire  func(r *Run, b *Block)       // b has one key; nil: keys do not expire
+	Barrier func()                       // nil: nothing happens at a barrier
 	States  []Handle
 }
 
 // blocks is the runner of such an operator. It is an actor operator whose timers follow the clock, and each of whose
 // calls runs in portions.
-type blocks[K comparable, S, In, Out any] struct {
-	*actors[K, *S, Out]
-	of     BlockSpec[K, In, Out]
-	ports  []*actorInput[K, *S, Out, In]
+type blocks struct {
+	*actors
+	of     BlockSpec
 	block  Block
-	input  []In  // the rows of the call, which may outlast their Step
-	latest int64 // event time of the latest row, which all results get
+	input  spi.Batch // the rows of the call, which may outlast their Step
+	latest int64     // event time of the latest row, which all results get
 }
 
-// NewBlocks makes the runner of one subtask, whose keys have states of type S.
-func NewBlocks[S any, K comparable, In, Out any](of BlockSpec[K, In, Out], sides *Sides) (spi.Runner, error) {
-	x := &blocks[K, S, In, Out]{of: of, latest: dataflow.MinTime}
-	spec := ActorSpec[K, *S, Out]{Init: func() *S { return new(S) }, States: of.States}
-	for _, key := range of.Keys {
-		port := &actorInput[K, *S, Out, In]{key: key}
-		x.ports, spec.Inputs = append(x.ports, port), append(spec.Inputs, port)
+// NewBlocks makes the runner of one subtask.
+func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
+	x := &blocks{of: of, input: of.Keys[0].rows.New(0), latest: dataflow.MinTime}
+	spec := ActorSpec{State: of.State, Out: of.Out, Init: zeroInit(of.State), States: of.States}
+	for _, keys := range of.Keys {
+		spec.Inputs = append(spec.Inputs, ActorInput{Keys: keys})
 	}
 	if of.Expire != nil {
 		spec.Timer = x.expire
 	}
-	inner, err := NewActors(spec, sides)
-	if err != nil {
-		return nil, err
-	}
-	x.actors = inner.(*actors[K, *S, Out])
+	x.actors = newActors(spec, sides)
 	x.block.core = &x.Core
-	return x, nil
+	return x
 }
 
 // Step implements spi.Runner.
-func (x *blocks[K, S, In, Out]) Step(port int, batch spi.Batch, from int) (int, error) {
+func (x *blocks) Step(port int, batch spi.Batch, from int) (int, error) {
 	if !x.resume() {
 		return 0, x.err
 	}
-	in, i := batch.(*Rows[In]), from
+	in, i := viewOf(batch, x.input), from
 	if x.owed {
 		x.owed = false
 		x.settle(1)
 		i++
 	}
-	for i < len(in.Values) && x.err == nil && x.room() > len(x.rows.Values) {
-		n := min(len(in.Values)-i, outputRows)
-		if err := x.ports[port].resolve(x.actors, in, i, n); err != nil {
+	for i < in.len() && x.err == nil && x.room() > x.out.len() {
+		n := min(in.len()-i, outputRows)
+		if err := x.resolve(&x.spec.Inputs[port], in, i, n); err != nil {
 			return i - from, err
 		}
-		x.input = append(x.input[:0], in.Values[i:i+n]...)
-		x.latest = max(x.latest, slices.Max(in.Meta.Times[i:i+n]))
+		x.input.Append(batch, i, i+n)
+		x.latest = max(x.latest, slices.Max(in.Times[i:i+n]))
 		if !x.call(func() error { return x.process(port) }) {
 			x.owed = true // the last row stands for the call
 			return i + n - 1 - from, x.err
@@ -82,7 +80,7 @@ func (x *blocks[K, S, In, Out]) Step(port int, batch spi.Batch, from int) (int, 
 }
 
 // call runs f as far as there is room for what it emits, and reports whether it has returned.
-func (x *blocks[K, S, In, Out]) call(f func() error) bool {
+func (x *blocks) call(f func() error) bool {
 	x.Now, x.Sides.At = x.latest, x.latest
 	x.InPortions(func() {
 		if err := f(); err != nil {
@@ -93,22 +91,22 @@ func (x *blocks[K, S, In, Out]) call(f func() error) bool {
 }
 
 // over returns the block with other keys, the first of which is the current one.
-func (x *blocks[K, S, In, Out]) over(ids []uint32) *Block {
+func (x *blocks) over(ids []uint32) *Block {
 	x.block.ids = ids
 	x.block.choose(0)
 	return &x.block
 }
 
-func (x *blocks[K, S, In, Out]) process(port int) error {
+func (x *blocks) process(port int) error {
 	err := x.of.Process(&x.Run, x.over(x.ids), port, x.input)
-	clear(x.input)
+	x.input.Reset()
 	if err == nil && x.Holding() && x.of.Full() {
 		return x.release()
 	}
 	return err
 }
 
-func (x *blocks[K, S, In, Out]) release() error {
+func (x *blocks) release() error {
 	held := x.block.held
 	for _, id := range held {
 		x.table.head(id).ref = 1
@@ -123,7 +121,7 @@ func (x *blocks[K, S, In, Out]) release() error {
 }
 
 // expire is the timer function. A key that is held expires after its release.
-func (x *blocks[K, S, In, Out]) expire(*S, *Run[Out], string, int64) {
+func (x *blocks) expire(unsafe.Pointer, *Run, string, int64) {
 	if (*head)(x.entry).ref == pinned {
 		x.SetTimer(expiryTimer, x.host.Now()+HoldMicros)
 		return
@@ -133,10 +131,10 @@ func (x *blocks[K, S, In, Out]) expire(*S, *Run[Out], string, int64) {
 }
 
 // Holding implements spi.Releaser.
-func (x *blocks[K, S, In, Out]) Holding() bool { return len(x.block.held) > 0 }
+func (x *blocks) Holding() bool { return len(x.block.held) > 0 }
 
 // Release implements spi.Releaser.
-func (x *blocks[K, S, In, Out]) Release() (done bool, err error) {
+func (x *blocks) Release() (done bool, err error) {
 	defer x.flush()
 	if !x.resume() || x.Holding() && !x.call(x.release) {
 		return false, x.err
@@ -146,7 +144,7 @@ func (x *blocks[K, S, In, Out]) Release() (done bool, err error) {
 }
 
 // releaseAt returns when the held keys are due.
-func (x *blocks[K, S, In, Out]) releaseAt() int64 {
+func (x *blocks) releaseAt() int64 {
 	if !x.Holding() {
 		return dataflow.MaxTime
 	}
@@ -154,10 +152,10 @@ func (x *blocks[K, S, In, Out]) releaseAt() int64 {
 }
 
 // NextTick implements spi.Ticker.
-func (x *blocks[K, S, In, Out]) NextTick() int64 { return min(x.releaseAt(), x.actors.NextTimer()) }
+func (x *blocks) NextTick() int64 { return min(x.releaseAt(), x.actors.NextTimer()) }
 
 // Tick implements spi.Ticker.
-func (x *blocks[K, S, In, Out]) Tick(budget int) (done bool, err error) {
+func (x *blocks) Tick(budget int) (done bool, err error) {
 	if x.Paused() || x.releaseAt() <= x.host.Now() {
 		if done, err := x.Release(); !done || err != nil {
 			return false, err
@@ -167,7 +165,7 @@ func (x *blocks[K, S, In, Out]) Tick(budget int) (done bool, err error) {
 }
 
 // Extra implements spi.Runner.
-func (x *blocks[K, S, In, Out]) Extra() []byte {
+func (x *blocks) Extra() []byte {
 	if x.of.Barrier != nil {
 		x.of.Barrier()
 	}
@@ -175,13 +173,13 @@ func (x *blocks[K, S, In, Out]) Extra() []byte {
 }
 
 // End implements spi.Runner.
-func (x *blocks[K, S, In, Out]) End() (done bool, err error) { return x.Release() }
+func (x *blocks) End() (done bool, err error) { return x.Release() }
 
 // Advance implements spi.Runner: nothing waits for event time.
-func (*blocks[K, S, In, Out]) Advance(int64, int) (done bool, err error) { return true, nil }
+func (*blocks) Advance(int64, int) (done bool, err error) { return true, nil }
 
 // NextTimer implements spi.Runner.
-func (*blocks[K, S, In, Out]) NextTimer() int64 { return dataflow.MaxTime }
+func (*blocks) NextTimer() int64 { return dataflow.MaxTime }
 
 // Overtake implements spi.Overtaker: no timer is ever due before a row.
-func (*blocks[K, S, In, Out]) Overtake(int64) bool { return false }
+func (*blocks) Overtake(int64) bool { return false }

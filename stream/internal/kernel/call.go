@@ -31,7 +31,7 @@ type calls[In, Out any] struct {
 	Stateless
 	spec  CallSpec[In, Out]
 	row   spi.Codec
-	out   *Port[Out]
+	out   *Port
 	under []*call[In, Out] // in the order of their rows; the first has not left
 	back  []*call[In, Out] // answered and not left, in the order of answers; unordered only
 	open  int              // calls whose answer has not left
@@ -56,7 +56,7 @@ type call[In, Out any] struct {
 
 // NewCalls returns the operator.
 func NewCalls[In, Out any](spec CallSpec[In, Out]) spi.Runner {
-	return &calls[In, Out]{spec: spec, out: NewPort[Out](0)}
+	return &calls[In, Out]{spec: spec, out: NewPort(0, RowsOf[Out]())}
 }
 
 // Open implements spi.Runner.
@@ -141,9 +141,8 @@ func (c *calls[In, Out]) Returned() (done bool, err error) {
 			break
 		}
 		room--
-		out := c.out.Batch()
-		out.Add(x.answer, x.time)
-		out.mark(len(out.Values)-1, x.change)
+		c.out.rows.(*Rows[Out]).Add(x.answer, x.time)
+		c.out.mark(c.out.len()-1, x.change)
 		c.leave(x)
 	}
 	c.out.Flush(c.H)

@@ -37,9 +37,8 @@ func (c *knownCalls[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error
 		}
 		if ok && (!c.spec.Ordered || len(c.under) == 0) {
 			room--
-			out := c.out.Batch()
-			out.Add(answer, x.time)
-			out.mark(len(out.Values)-1, x.change)
+			c.out.rows.(*Rows[Out]).Add(answer, x.time)
+			c.out.mark(c.out.len()-1, x.change)
 			continue
 		}
 		waits := x

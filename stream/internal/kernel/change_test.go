@@ -4,6 +4,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"testing"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -39,14 +40,15 @@ func TestChangesStayWithTheirRows(t *testing.T) {
 	twice := func(v int) iter.Seq[int] { return func(yield func(int) bool) { _ = yield(v) && yield(v+4) } }
 	side := new(int)
 	operators := map[string]func() spi.Runner{
-		"map":     func() spi.Runner { return NewMap(func(v int) int { return v + 8 }) },
-		"filter":  func() spi.Runner { return NewFilter(func(v int) bool { return v%3 != 0 }) },
+		"map":     func() spi.Runner { return mapOf(func(v int) int { return v + 8 }) },
+		"filter":  func() spi.Runner { return filterOf(func(v int) bool { return v%3 != 0 }) },
 		"flatmap": func() spi.Runner { return NewFlatMap(twice) },
 		"process": func() spi.Runner {
 			sides := new(Sides)
-			sides.Add(side, NewPort[int](1))
-			return NewProcess(func(e *Emission[int], v int) {
-				e.Main.Batch().Add(v, e.Sides.At)
+			sides.Add(side, NewPort(1, RowsOf[int]()))
+			return NewProcess(RowsOf[int](), RowsOf[int](), func(e *Emission, row unsafe.Pointer) {
+				v := *(*int)(row)
+				e.Main.Rows().(*Rows[int]).Add(v, e.Sides.At)
 				EmitSide(e.Sides, side, "side", v+12)
 			}, sides)
 		},
@@ -70,8 +72,8 @@ func TestChangesStayWithTheirRows(t *testing.T) {
 	}
 	owner := []int32{0, 1, 2, 1}
 	routers := map[string]spi.Router{
-		"hash":      NewHashRouter(func(v int) int { return v }, func(k int) uint32 { return uint32(k) * 2654435761 }),
-		"rebalance": NewRebalance[int](), "broadcast": NewBroadcast[int](),
+		"hash":      NewHashRouter(keyFuncOf(func(v int) int { return v })),
+		"rebalance": NewRebalance(RowsOf[int]()), "broadcast": NewBroadcast(RowsOf[int]()),
 	}
 	for name, router := range routers {
 		for range 100 {

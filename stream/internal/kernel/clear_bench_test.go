@@ -133,26 +133,26 @@ func openRunner(b testing.TB, r spi.Runner, err error, states []spi.StateType) *
 
 // openClearing opens an actor operator that clears a key by a row of 0.
 func openClearing(b testing.TB) *epochs {
-	r, err := NewActors(ActorSpec[int64, *benchFlat, int64]{
+	r, err := actorsOf(typedActors[*benchFlat, int64]{
 		Init: func() *benchFlat { return new(benchFlat) },
-		Inputs: []ActorInput[int64, *benchFlat, int64]{NewActorInput(
+		Inputs: []ActorInput{inputOf(
 			func(e benchEvent[int64]) int64 { return e.Key },
-			func(a *benchFlat, r *Run[int64], e *benchEvent[int64]) {
+			func(a *benchFlat, r *Run, e *benchEvent[int64]) {
 				if a.N += e.N; e.N == 0 {
 					r.Clear()
 				}
 			})},
 	}, new(Sides))
-	e := openRunner(b, r, err, ActorStates[*benchFlat](false))
-	r.(*actors[int64, *benchFlat, int64]).table.lay.codec = fixedCodec{16}
+	e := openRunner(b, r, err, actorStatesOf[*benchFlat](false))
+	r.(*actors).table.lay.codec = fixedCodec{16}
 	return e
 }
 
 func openSessions(b testing.TB) *epochs {
-	r, err := NewSessions(WindowSpec[int64, benchEvent[int64], benchFlat, int64]{
+	r, err := windowsOf(typedWindows[int64, benchEvent[int64], benchFlat, int64]{
 		Key: func(e benchEvent[int64]) int64 { return e.Key }, Gap: 1000,
 		Add:    func(a *benchFlat, e benchEvent[int64]) { a.N += e.N },
 		Result: func(k int64, start, end int64, _ bool, a *benchFlat) int64 { return a.N },
 	}, new(Sides))
-	return openRunner(b, r, err, SessionStates[benchFlat]())
+	return openRunner(b, r, err, actorStatesOf[*Sessions[benchFlat]](true))
 }

@@ -37,7 +37,7 @@ func TestWavesAgainstModel(t *testing.T) {
 
 // waves makes every other run of events clear all keys, one after the other.
 func waves[K comparable](s *suite[event[K]], keys int, key func(int) K, gen func() (event[K], uint32, int64)) func() (event[K], uint32, int64) {
-	hash, err := HasherOf[K]()
+	hash, err := hasherOf[K]()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func TestClearedKeysLeaveInSlices(t *testing.T) {
 		e := openClearing(t)
 		e.feed(keys, 1, 0)
 		e.cut(nil)
-		return e, &e.r.(*actors[int64, *benchFlat, int64]).table.table
+		return e, &e.r.(*actors).table
 	}
 
 	e, tab := open()
@@ -108,7 +108,7 @@ func TestClearedKeysLeaveInSlices(t *testing.T) {
 func TestRevivedKeysAreLeftToTheWriter(t *testing.T) {
 	const keys = 4 * reapSlice
 	e := openClearing(t)
-	tab := &e.r.(*actors[int64, *benchFlat, int64]).table.table
+	tab := &e.r.(*actors).table
 	e.feed(keys, 1, 0)
 	e.cut(nil)
 	e.feed(keys-1, 0, 0)

@@ -24,88 +24,90 @@ type Sum[Acc any] struct {
 	Rows int64
 }
 
-// rows returns how many rows a part stands for.
-func (p *Part[In, Acc]) rows() int64 {
-	if p.Sum == nil {
-		return 1
-	}
-	return p.Sum.Rows
+// A partLayout finds the fields of a Part and its Sum. Row and Acc have the addresses of their structs.
+type partLayout struct{ sum, rows uintptr }
+
+func partLayoutOf(parts RowType) partLayout {
+	sum, _ := parts.Elem().FieldByName("Sum")
+	return partLayout{sum.Offset, offsetOf(sum.Type.Elem(), "Rows")}
 }
 
-func (s *share[K, In, Acc]) rows() int64 { return rowsOf(s.row) }
+func (l partLayout) sumOf(part unsafe.Pointer) *unsafe.Pointer {
+	return (*unsafe.Pointer)(unsafe.Add(part, l.sum))
+}
 
-// rowsOf returns how many rows of the job e stands for.
-func rowsOf[In any](e *In) int64 {
-	if p, ok := any(e).(interface{ rows() int64 }); ok {
-		return p.rows()
+func (l partLayout) rowsOf(sum unsafe.Pointer) *int64 { return (*int64)(unsafe.Add(sum, l.rows)) }
+
+// weight returns how many rows a part stands for.
+func (l partLayout) weight(part unsafe.Pointer) int64 {
+	if sum := *l.sumOf(part); sum != nil {
+		return *l.rowsOf(sum)
 	}
 	return 1
 }
 
 // NewCombined makes the runner of one subtask of a window operator that receives parts. Its state is
 // that of the operator that receives rows.
-func NewCombined[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	own := func(acc Acc) Acc { return acc }
-	parts := WindowSpec[K, Part[In, Acc], Acc, Out]{
-		Key:  func(p Part[In, Acc]) K { return spec.Key(p.Row) },
-		Size: spec.Size, Slide: spec.Slide, Offset: spec.Offset, Cut: spec.Cut, Step: spec.Step, Late: spec.Late, Early: spec.Early,
-		Merge: spec.Merge, Result: spec.Result,
-		Add: func(a *Acc, p Part[In, Acc]) {
-			switch {
-			case p.Sum == nil:
-				spec.Add(a, p.Row)
-			case isZero(a): // as it begins, which merge need not know
-				*a = own(p.Sum.Acc)
-			default:
-				spec.Merge(a, own(p.Sum.Acc))
-			}
-		},
+func NewCombined(spec WindowSpec, sides *Sides) spi.Runner {
+	own := func(acc unsafe.Pointer) unsafe.Pointer { return acc }
+	lay, size, add := partLayoutOf(spec.parts), spec.acc.Size(), spec.add
+	spec.Keys = &KeyFunc{key: spec.Keys.key, rows: spec.parts, extract: spec.Keys.extract}
+	spec.weight = lay.weight
+	spec.add = func(acc, part unsafe.Pointer) {
+		switch sum := *lay.sumOf(part); {
+		case sum == nil:
+			add(acc, part)
+		case isZero(acc, size): // as it begins, which merge need not know
+			spec.assign(acc, own(sum))
+		default:
+			spec.merge(acc, own(sum))
+		}
 	}
-	switch {
-	case spec.Step > 0:
-		return NewCumulative(parts, sides)
-	case spec.Slide == spec.Size:
-		return NewWindows(parts, sides)
+	r := NewWindowed(spec, sides)
+	if s, ok := r.(*sliding); ok {
+		own = s.own // for several windows may get it
 	}
-	r, err := NewSliding(parts, sides)
-	if err != nil {
-		return nil, err
-	}
-	own = r.(*sliding[K, Part[In, Acc], Acc, Out]).own // for several windows may get it
-	return r, nil
+	return r
 }
 
-// isZero reports whether all memory of v is zero.
-func isZero[T any](v *T) bool {
-	return !slices.ContainsFunc(unsafe.Slice((*byte)(unsafe.Pointer(v)), unsafe.Sizeof(*v)), func(b byte) bool { return b != 0 })
+// isZero reports whether size bytes at p are zero.
+func isZero(p unsafe.Pointer, size uintptr) bool {
+	return !slices.ContainsFunc(unsafe.Slice((*byte)(p), size), func(b byte) bool { return b != 0 })
 }
+
+// combineRows is how many keys a combiner takes at a time. It takes them again if room runs out before their rows.
+const combineRows = 64
 
 // hints is how many places of rows a combiner remembers, a power of two.
 const hints = 4096
 
 // A combiner is the hashRouter of a window operator that receives parts.
-type combiner[K comparable, In, Acc any] struct {
-	key  func(In) K
-	hash func(K) uint32
-	add  func(*Acc, In)
-	cut  func(t int64) (from, to int64) // the longest time around t in which no window begins or ends
+type combiner struct {
+	Aggregator
+	lay   partLayout
+	keys  *KeyFunc
+	block keyBlock
+	other unsafe.Pointer                 // scratch: the key of a part
+	cut   func(t int64) (from, to int64) // the longest time around t in which no window begins or ends
 
 	from, to int64  // slice of the last row
 	salt     uint32 // sets its places apart from those of others
 	// places has for a hash and slice where a row of them was put last, in the open batch of its receiver. That may
 	// have been sent since, so what is there now tells whether it is one of the key.
 	places [hints]int32
-	dests  []combinerDest[In, Acc]
+	dests  []combinerDest
 }
 
-type combinerDest[In, Acc any] struct {
-	rows *Rows[Part[In, Acc]]
-	most int // rows that it may have
+type combinerDest struct {
+	rowView
+	batch spi.Batch
+	most  int // rows that it may have
 }
 
 // NewCombiner returns the router of the edge to an operator that NewCombined runs.
-func NewCombiner[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], hash func(K) uint32) spi.Router {
-	c := &combiner[K, In, Acc]{key: spec.Key, hash: hash, add: spec.Add, cut: spec.Cut}
+func NewCombiner(spec WindowSpec) spi.Router {
+	c := &combiner{Aggregator: spec.Aggregator, lay: partLayoutOf(spec.parts), keys: spec.Keys, cut: spec.Cut}
+	c.other = spec.Keys.key.new()
 	switch {
 	case spec.Step > 0:
 		c.cut = func(t int64) (from, to int64) {
@@ -119,54 +121,58 @@ func NewCombiner[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out
 }
 
 // NewBatch implements spi.Router.
-func (*combiner[K, In, Acc]) NewBatch(capacity int) spi.Batch {
-	return NewRows[Part[In, Acc]](capacity)
-}
+func (c *combiner) NewBatch(capacity int) spi.Batch { return c.parts.New(capacity) }
+
+// Key implements spi.Keyer.
+func (c *combiner) Key(b spi.Batch, i int) string { return c.keys.text(viewOf(b, c.parts).from(i)) }
 
 // Route implements spi.Router.
-func (c *combiner[K, In, Acc]) Route(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
-	in := batch.(*Rows[In])
+func (c *combiner) Route(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
+	in := viewOf(batch, c.keys.rows)
 	c.dests = c.dests[:0]
 	for i, o := range out {
-		c.dests = append(c.dests, combinerDest[In, Acc]{o.(*Rows[Part[In, Acc]]), o.Len() + room[i]})
+		c.dests = append(c.dests, combinerDest{viewOf(o, c.parts), o, o.Len() + room[i]})
 	}
 	defer clear(c.dests)
-	for i := from; i < len(in.Values); i++ {
-		row, at := &in.Values[i], in.Meta.Times[i]
+	for i := from; i < in.len(); i += combineRows {
+		times := in.Times[i:min(i+combineRows, in.len())]
+		if n := c.route(in.from(i), times, owner); n < len(times) {
+			return i + n - from
+		}
+	}
+	return in.len() - from
+}
+
+// route is Route for one block of rows.
+func (c *combiner) route(rows array, times []int64, owner []int32) int {
+	hashes := c.block.hashes[:len(times)]
+	c.block.hash(c.keys, rows, hashes)
+	for i, at := range times {
 		if at < c.from || at >= c.to {
 			c.from, c.to = c.cut(at)
 			c.salt = uint32(uint64(c.from) * 0x9e3779b97f4a7c15 >> 32)
 		}
-		k := c.key(*row)
-		h := c.hash(k)
+		h := hashes[i]
 		d, place := &c.dests[owner[dataflow.GroupOf(h, len(owner))]], &c.places[(h^c.salt)%hints]
-		if p := c.find(d.rows, int(*place), h, k); p != nil {
-			if p.Sum == nil {
-				p.Sum = &Sum[Acc]{Rows: 1}
-				c.add(&p.Sum.Acc, p.Row)
+		if j := int(*place); j < d.len() && d.Hashes[j] == h && c.from <= d.Times[j] && d.Times[j] < c.to {
+			c.keys.extract(c.other, d.from(j), 1)
+			if c.keys.key.equal(c.other, c.block.at(i)) {
+				sum := c.lay.sumOf(d.at(j))
+				if *sum == nil {
+					*sum = c.newSum()
+					c.add(*sum, d.at(j))
+				}
+				c.add(*sum, rows.at(i))
+				*c.lay.rowsOf(*sum)++
+				continue
 			}
-			c.add(&p.Sum.Acc, *row)
-			p.Sum.Rows++
-			continue
 		}
-		n := len(d.rows.Values)
-		if n >= d.most {
-			return i - from
+		if d.len() >= d.most {
+			return i
 		}
-		*place = int32(n)
-		d.rows.Add(Part[In, Acc]{Row: *row}, at)
-		d.rows.Meta.Hashes = append(d.rows.Meta.Hashes, h)
+		*place = int32(d.len())
+		d.base = c.appendPart(d.batch, rows.at(i), at)
+		d.Hashes = append(d.Hashes, h)
 	}
-	return len(in.Values) - from
-}
-
-// find returns row i of b if it is there and of key k, with hash h, and of the slice in hand.
-func (c *combiner[K, In, Acc]) find(b *Rows[Part[In, Acc]], i int, h uint32, k K) *Part[In, Acc] {
-	if i >= len(b.Values) || b.Meta.Hashes[i] != h {
-		return nil
-	}
-	if t := b.Meta.Times[i]; t < c.from || t >= c.to || c.key(b.Values[i].Row) != k {
-		return nil
-	}
-	return &b.Values[i]
+	return len(times)
 }

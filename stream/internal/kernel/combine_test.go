@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
@@ -20,7 +21,7 @@ func TestCombiner(t *testing.T) {
 		slice int64
 	}
 	const groups, slide = 16, 100
-	hash, err := HasherOf[string]()
+	hash, err := hasherOf[string]()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,10 +32,10 @@ func TestCombiner(t *testing.T) {
 		for g := range owner {
 			owner[g] = int32(dataflow.OwnerOf(g, groups, receivers))
 		}
-		r := NewCombiner(WindowSpec[string, sale, []int64, string]{
+		r := NewCombiner(typedWindows[string, sale, []int64, string]{
 			Key: func(e sale) string { return e.Key }, Size: 3 * slide, Slide: slide,
 			Add: func(all *[]int64, e sale) { *all = append(*all, e.N) },
-		}, hash)
+		}.spec())
 		got, want, parts := map[what]int64{}, map[what]int64{}, 0
 		out, room := make([]spi.Batch, receivers), make([]int, receivers)
 		send := func(i int) {
@@ -42,8 +43,8 @@ func TestCombiner(t *testing.T) {
 			for k, p := range b.Values {
 				ns := []int64{p.Row.N}
 				if p.Sum != nil {
-					if ns = p.Sum.Acc; p.rows() != int64(len(ns)) {
-						t.Fatalf("seed %d: a part of %d rows counts %d", seed, len(ns), p.rows())
+					if ns = p.Sum.Acc; p.Sum.Rows != int64(len(ns)) {
+						t.Fatalf("seed %d: a part of %d rows counts %d", seed, len(ns), p.Sum.Rows)
 					}
 				}
 				if h := hash(p.Row.Key); b.Meta.Hashes[k] != h {
@@ -99,29 +100,24 @@ func TestCombiner(t *testing.T) {
 // What a row costs from the sender to its window, as it is and added up first: of keys that hardly
 // repeat in a batch, and of few.
 func BenchmarkCombineFirst(b *testing.B) {
-	hash, err := HasherOf[int64]()
-	if err != nil {
-		b.Fatal(err)
-	}
 	for _, keys := range []int64{1 << 17, 1000, 16} {
-		spec := WindowSpec[int64, int64, int64, int64]{
+		spec := typedWindows[int64, int64, int64, int64]{
 			Key: func(n int64) int64 { return n * 7919 % keys }, Size: 1 << 20, Slide: 1 << 20,
 			Add: func(a *int64, _ int64) { *a++ }, Merge: func(a *int64, n int64) { *a += n },
 			Result: func(_, _, _ int64, _ bool, a *int64) int64 { return *a },
 		}
 		for how, make := range map[string]func() (spi.Router, spi.Runner, error){
 			"plain": func() (spi.Router, spi.Runner, error) {
-				x, err := NewWindows(spec, new(Sides))
-				return NewHashRouter(spec.Key, hash), x, err
+				x, err := panesOf(spec, new(Sides))
+				return NewHashRouter(keyFuncOf(spec.Key)), x, err
 			},
 			"first": func() (spi.Router, spi.Runner, error) {
-				x, err := NewCombined(spec, new(Sides))
-				return NewCombiner(spec, hash), x, err
+				return NewCombiner(spec.spec()), NewCombined(spec.spec(), new(Sides)), nil
 			},
 		} {
 			b.Run(fmt.Sprintf("%d/%s", keys, how), func(b *testing.B) {
 				r, x, err := make()
-				h := &memHost{states: WindowStates[int64](), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 60}
+				h := &memHost{states: windowStates(reflect.TypeFor[int64]()), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 60}
 				if err == nil {
 					err = x.Open(h, nil)
 				}

@@ -15,17 +15,17 @@ import (
 // when room is gone: its cost is per batch and not per row. The coroutine ends
 // with the batch, so that one is left behind only by an attempt that failed while
 // it was suspended; the clean-up of the outer struct then ends it.
-type flatMap[In, Out any] struct {
-	Stateless
-	run *flatRun[In, Out]
+type flatMap struct {
+	unary
+	run *flatRun
 }
 
 // A flatRun is the part of a flatMap that its coroutine refers to.
-type flatRun[In, Out any] struct {
-	f    func(In) iter.Seq[Out]
+type flatRun struct {
+	rows func(yield func(struct{}) bool) // the coroutine
 	h    spi.Host
-	out  *Port[Out]
-	in   *Rows[In]
+	out  *Port
+	in   spi.Batch
 	room int // rows the output still takes
 	at   int // next row of in to start
 
@@ -35,9 +35,14 @@ type flatRun[In, Out any] struct {
 
 // NewFlatMap returns the operator that replaces each row by the rows of f.
 func NewFlatMap[In, Out any](f func(In) iter.Seq[Out]) spi.Runner {
-	run := &flatRun[In, Out]{f: f, out: NewPort[Out](0)}
-	m := &flatMap[In, Out]{run: run}
-	runtime.AddCleanup(m, func(r *flatRun[In, Out]) {
+	run := &flatRun{out: NewPort(0, RowsOf[Out]())}
+	run.rows = func(yield func(struct{}) bool) { flatten(run, f, yield) }
+	return newFlatMap(RowsOf[In](), run)
+}
+
+func newFlatMap(in RowType, run *flatRun) spi.Runner {
+	m := &flatMap{unary{in: in}, run}
+	runtime.AddCleanup(m, func(r *flatRun) {
 		if r.next != nil {
 			r.stop()
 		}
@@ -45,18 +50,15 @@ func NewFlatMap[In, Out any](f func(In) iter.Seq[Out]) spi.Runner {
 	return m
 }
 
-// NewBatch implements spi.Runner.
-func (*flatMap[In, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In](capacity) }
-
 // Step implements spi.Runner. A row that is suspended counts as not consumed.
-func (m *flatMap[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
+func (m *flatMap) Step(_ int, batch spi.Batch, from int) (int, error) {
 	r := m.run
 	r.h = m.H
 	r.room = r.out.Room(r.h)
 	if r.room == 0 {
 		return 0, nil
 	}
-	r.in, r.at = batch.(*Rows[In]), from
+	r.in, r.at = batch, from
 	if r.next == nil {
 		r.next, r.stop = coroutine(r.rows)
 	}
@@ -69,9 +71,9 @@ func (m *flatMap[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
 	return r.at - from, nil
 }
 
-// rows is the coroutine: it yields when room is gone in the middle of a row and
+// flatten is the coroutine: it yields when room is gone in the middle of a row and
 // returns when it is gone between two, or when the batch is done.
-func (r *flatRun[In, Out]) rows(yield func(struct{}) bool) {
+func flatten[In, Out any](r *flatRun, f func(In) iter.Seq[Out], yield func(struct{}) bool) {
 	var time int64
 	change := dataflow.Insert
 	stopped := false
@@ -80,7 +82,7 @@ func (r *flatRun[In, Out]) rows(yield func(struct{}) bool) {
 			stopped = true
 			return false
 		}
-		out := r.out.Batch()
+		out := r.out.rows.(*Rows[Out])
 		if change != dataflow.Insert {
 			out.Meta.SetChange(len(out.Values), change)
 		}
@@ -88,9 +90,13 @@ func (r *flatRun[In, Out]) rows(yield func(struct{}) bool) {
 		r.room--
 		return true
 	}
-	for r.at < len(r.in.Values) && r.room > 0 {
-		time, change = r.in.Meta.Times[r.at], r.in.Meta.Change(r.at)
-		r.f(r.in.Values[r.at])(emit)
+	for r.room > 0 {
+		in := r.in.(*Rows[In]) // a Step that resumes the coroutine may bring a copy of the batch
+		if r.at >= len(in.Values) {
+			return
+		}
+		time, change = in.Meta.Times[r.at], in.Meta.Change(r.at)
+		f(in.Values[r.at])(emit)
 		if stopped {
 			return
 		}

@@ -7,7 +7,7 @@ import (
 
 // A key that decodes, and that some key encodes to, comes back the same.
 func FuzzKey(f *testing.F) {
-	coder, err := newKeyCoder[pairKey]()
+	coder, err := coderOf[pairKey]()
 	if err != nil {
 		f.Fatal(err)
 	}

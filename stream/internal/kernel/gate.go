@@ -8,20 +8,20 @@ import (
 )
 
 // gate is the operator that takes no row before something is ready, and then passes all on.
-type gate[T any] struct {
-	mapper[T, T]
+type gate struct {
+	looper
 	prepare func(context.Context) error
 	back    bool
 	err     error
 }
 
 // NewGate returns the operator that calls prepare in the background when it is opened.
-func NewGate[T any](prepare func(context.Context) error) spi.Runner {
-	return &gate[T]{mapper: mapper[T, T]{f: func(row T) T { return row }, out: NewPort[T](0)}, prepare: prepare}
+func NewGate(rows RowType, prepare func(context.Context) error) spi.Runner {
+	return &gate{looper: looper{unary{in: rows}, pass, NewPort(0, rows)}, prepare: prepare}
 }
 
 // Open implements spi.Runner.
-func (g *gate[T]) Open(h spi.Host, _ []byte) error {
+func (g *gate) Open(h spi.Host, _ []byte) error {
 	g.H = h
 	var err error
 	h.Go(func(ctx context.Context) { err = g.prepare(ctx) }, func() { g.back, g.err = true, err })
@@ -29,15 +29,15 @@ func (g *gate[T]) Open(h spi.Host, _ []byte) error {
 }
 
 // Step implements spi.Runner.
-func (g *gate[T]) Step(input int, batch spi.Batch, from int) (int, error) {
+func (g *gate) Step(input int, batch spi.Batch, from int) (int, error) {
 	if g.Room() == 0 {
 		return 0, nil
 	}
-	return g.mapper.Step(input, batch, from)
+	return g.looper.Step(input, batch, from)
 }
 
 // Room implements spi.Waiter. An open gate leaves it to its output to limit the rows.
-func (g *gate[T]) Room() int {
+func (g *gate) Room() int {
 	if !g.back || g.err != nil {
 		return 0
 	}
@@ -45,13 +45,13 @@ func (g *gate[T]) Room() int {
 }
 
 // Returned implements spi.Waiter.
-func (g *gate[T]) Returned() (done bool, err error) { return true, g.err }
+func (g *gate) Returned() (done bool, err error) { return true, g.err }
 
 // Holds implements spi.Waiter: rows wait in front of a gate, and never in it.
-func (*gate[T]) Holds() int64 { return dataflow.MaxTime }
+func (*gate) Holds() int64 { return dataflow.MaxTime }
 
 // Loose implements spi.Waiter.
-func (*gate[T]) Loose() ([][]byte, error) { return nil, nil }
+func (*gate) Loose() ([][]byte, error) { return nil, nil }
 
 // Resume implements spi.Waiter.
-func (*gate[T]) Resume([][]byte) error { return nil }
+func (*gate) Resume([][]byte) error { return nil }

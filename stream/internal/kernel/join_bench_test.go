@@ -85,7 +85,7 @@ func bidBatches(n int) []*Rows[bid] {
 // Last bid per bidder and auction: nearly every row is a new key.
 func BenchmarkLastBid(b *testing.B) {
 	batches := bidBatches(512)
-	hash, _ := HasherOf[bidPair]()
+	hash, _ := hasherOf[bidPair]()
 	for _, in := range batches {
 		for _, v := range in.Values {
 			in.Meta.Hashes = append(in.Meta.Hashes, hash(bidPair{v.Bidder, v.Auction}))
@@ -94,18 +94,18 @@ func BenchmarkLastBid(b *testing.B) {
 	var step, write int64
 	rows := 0
 	for b.Loop() {
-		r, _ := NewActors(ActorSpec[bidPair, *lastOf, bid]{
+		r, _ := actorsOf(typedActors[*lastOf, bid]{
 			Init: func() *lastOf { return new(lastOf) },
-			Inputs: []ActorInput[bidPair, *lastOf, bid]{NewActorInput(
+			Inputs: []ActorInput{inputOf(
 				func(v bid) bidPair { return bidPair{v.Bidder, v.Auction} },
-				func(a *lastOf, r *Run[bid], v *bid) {
+				func(a *lastOf, r *Run, v *bid) {
 					if v.At >= a.Bid.At {
 						a.Bid = *v
-						r.Emit(*v)
+						Emit(r, *v)
 					}
 				})},
 		}, new(Sides))
-		h := bidHost{&memHost{states: ActorStates[*lastOf](false), owned: dataflow.KeyGroups{To: 128}, total: 128}}
+		h := bidHost{&memHost{states: actorStatesOf[*lastOf](false), owned: dataflow.KeyGroups{To: 128}, total: 128}}
 		r.Open(h, nil)
 		for _, in := range batches {
 			h.room = 1 << 20
@@ -129,7 +129,7 @@ type bidsOf struct{ N int64 }
 // A list per auction that every bid is appended to.
 func BenchmarkListAppend(b *testing.B) {
 	batches := bidBatches(512)
-	hash, _ := HasherOf[int64]()
+	hash, _ := hasherOf[int64]()
 	for _, in := range batches {
 		for _, v := range in.Values {
 			in.Meta.Hashes = append(in.Meta.Hashes, hash(v.Auction))
@@ -139,17 +139,17 @@ func BenchmarkListAppend(b *testing.B) {
 	var step, write int64
 	rows := 0
 	for b.Loop() {
-		r, _ := NewActors(ActorSpec[int64, *bidsOf, bid]{
+		r, _ := actorsOf(typedActors[*bidsOf, bid]{
 			Init: func() *bidsOf { return new(bidsOf) },
-			Inputs: []ActorInput[int64, *bidsOf, bid]{NewActorInput(
+			Inputs: []ActorInput{inputOf(
 				func(v bid) int64 { return v.Auction },
-				func(a *bidsOf, r *Run[bid], v *bid) { list.Append(&r.Core, *v) })},
+				func(a *bidsOf, r *Run, v *bid) { list.Append(&r.Core, *v) })},
 			States: []Handle{list},
 		}, new(Sides))
-		states := append(ActorStates[*bidsOf](false), spi.StateType{Name: "bids", Kind: dataflow.ListState, Value: reflect.TypeFor[bid]()})
+		states := append(actorStatesOf[*bidsOf](false), spi.StateType{Name: "bids", Kind: dataflow.ListState, Value: reflect.TypeFor[bid]()})
 		h := bidHost{&memHost{states: states, owned: dataflow.KeyGroups{To: 128}, total: 128}}
 		r.Open(h, nil)
-		r.(*actors[int64, *bidsOf, bid]).table.lay.codec = fixedCodec{8}
+		r.(*actors).table.lay.codec = fixedCodec{8}
 		for _, in := range batches {
 			h.room = 1 << 20
 			t := cpuTime()

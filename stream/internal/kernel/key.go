@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"math/bits"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -22,38 +23,18 @@ import (
 // The hash of a key is CRC32C over its encoding, then a mixer. Both are part of
 // the format of checkpoints: changing them loses state.
 
-// HasherOf returns the hash function of keys of type K. It refuses, naming the
-// part that is to blame, types whose equality is not that of their encoding:
+// CheckKey refuses, naming the part that is to blame, types whose equality is not that of their encoding:
 // pointers, interfaces, floats, channels and time.Time.
-//
-// The function is stable across processes and versions and safe for concurrent
-// use.
-func HasherOf[K comparable]() (func(k K) uint32, error) {
-	c, err := coderOf[K]()
-	if err != nil {
-		return nil, err
-	}
-	steps := c.steps
-	switch c.shape {
-	case shapeString:
-		return func(k K) uint32 { return hashString(*(*string)(unsafe.Pointer(&k))) }, nil
-	case shapeWord:
-		switch c.steps[0].size {
-		case 8:
-			return func(k K) uint32 { return hashWord(*(*uint64)(unsafe.Pointer(&k))) }, nil
-		case 4:
-			return func(k K) uint32 { return hashWord4(*(*uint32)(unsafe.Pointer(&k))) }, nil
-		}
-	}
-	return func(k K) uint32 { return hashKey(unsafe.Pointer(&k), steps) }, nil
+func CheckKey(t reflect.Type) error {
+	_, err := newKeyType(t)
+	return err
 }
 
 // keyShape says how keys of a type are kept in a table.
 type keyShape uint8
 
 const (
-	shapeWord    keyShape = iota // one integer or bool: by value
-	shapeFlat                    // no strings: by value
+	shapeFlat    keyShape = iota // no strings: by value
 	shapeString                  // a string: bytes in the arena
 	shapeEncoded                 // holds strings: encoding in the arena
 )
@@ -65,28 +46,24 @@ type keyStep struct {
 	last bool  // the whole key is this string: no length
 }
 
-// A keyCoder encodes keys of type K.
-type keyCoder[K comparable] struct {
+// A keyType encodes, hashes and compares the keys of one type, which are passed by address. It is immutable.
+type keyType struct {
+	typ   reflect.Type
+	size  uintptr
 	steps []keyStep
 	shape keyShape
-	hash  func(K) uint32
+	word  bool // a key is one integer of eight bytes
 }
 
-func coderOf[K comparable]() (keyCoder[K], error) {
-	t := reflect.TypeFor[K]()
-	var c keyCoder[K]
-	var err error
-	if c.steps, err = keySteps(nil, t, 0, t.String()); err != nil {
-		return c, err
+func newKeyType(t reflect.Type) (*keyType, error) {
+	steps, err := keySteps(nil, t, 0, t.String())
+	if err != nil {
+		return nil, err
 	}
-	c.shape = shapeFlat
-	if len(c.steps) == 1 && t.Kind() != reflect.Struct && t.Kind() != reflect.Array {
-		c.shape = shapeWord
-	}
-	for _, s := range c.steps {
-		if s.size == 0 {
-			c.shape = shapeEncoded
-		}
+	c := &keyType{typ: t, size: t.Size(), steps: steps, shape: shapeFlat}
+	c.word = len(steps) == 1 && steps[0] == keyStep{size: 8}
+	if slices.ContainsFunc(steps, func(s keyStep) bool { return s.size == 0 }) {
+		c.shape = shapeEncoded
 	}
 	if t.Kind() == reflect.String {
 		c.shape = shapeString
@@ -95,14 +72,85 @@ func coderOf[K comparable]() (keyCoder[K], error) {
 	return c, nil
 }
 
-// newKeyCoder returns the coder of K with its hash function.
-func newKeyCoder[K comparable]() (keyCoder[K], error) {
-	c, err := coderOf[K]()
-	if err != nil {
-		return c, err
+// alloc returns room for n keys.
+func (c *keyType) alloc(n int) array {
+	return array{reflect.MakeSlice(reflect.SliceOf(c.typ), n, n).UnsafePointer(), c.size}
+}
+
+// new returns a zero key.
+func (c *keyType) new() unsafe.Pointer { return reflect.New(c.typ).UnsafePointer() }
+
+// value returns a copy of the key at p, for messages.
+func (c *keyType) value(p unsafe.Pointer) any { return reflect.NewAt(c.typ, p).Elem().Interface() }
+
+// hash sets hashes to those of as many keys. They are stable across processes and versions.
+func (c *keyType) hash(hashes []uint32, keys array) {
+	switch {
+	case c.word:
+		for i := range hashes {
+			hashes[i] = hashWord(*(*uint64)(keys.at(i)))
+		}
+	case c.shape == shapeString:
+		for i := range hashes {
+			hashes[i] = hashString(*(*string)(keys.at(i)))
+		}
+	case len(c.steps) == 1 && c.steps[0] == keyStep{size: 4}:
+		for i := range hashes {
+			hashes[i] = hashWord4(*(*uint32)(keys.at(i)))
+		}
+	default:
+		for i := range hashes {
+			hashes[i] = hashKey(keys.at(i), c.steps)
+		}
 	}
-	c.hash, err = HasherOf[K]()
-	return c, err
+}
+
+func (c *keyType) equal(a, b unsafe.Pointer) bool {
+	if c.word {
+		return *(*uint64)(a) == *(*uint64)(b)
+	}
+	return c.equalSteps(a, b)
+}
+
+func (c *keyType) equalSteps(a, b unsafe.Pointer) bool {
+	for _, s := range c.steps {
+		p, q := unsafe.Add(a, s.off), unsafe.Add(b, s.off)
+		var same bool
+		switch s.size {
+		case 8:
+			same = *(*uint64)(p) == *(*uint64)(q)
+		case 4:
+			same = *(*uint32)(p) == *(*uint32)(q)
+		case 2:
+			same = *(*uint16)(p) == *(*uint16)(q)
+		case 1:
+			same = *(*byte)(p) == *(*byte)(q)
+		default:
+			same = *(*string)(p) == *(*string)(q)
+		}
+		if !same {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *keyType) copy(to, from unsafe.Pointer) {
+	for _, s := range c.steps {
+		p, q := unsafe.Add(to, s.off), unsafe.Add(from, s.off)
+		switch s.size {
+		case 8:
+			*(*uint64)(p) = *(*uint64)(q)
+		case 4:
+			*(*uint32)(p) = *(*uint32)(q)
+		case 2:
+			*(*uint16)(p) = *(*uint16)(q)
+		case 1:
+			*(*byte)(p) = *(*byte)(q)
+		default:
+			*(*string)(p) = *(*string)(q)
+		}
+	}
 }
 
 const maxKeySteps = 4096
@@ -154,11 +202,6 @@ func keySteps(steps []keyStep, t reflect.Type, off uintptr, path string) ([]keyS
 		return refuse("an interface has no fixed type", "use a concrete type")
 	}
 	return refuse("its kind is not supported", "use integers, strings, bools, and arrays and structs of them")
-}
-
-// append appends the encoding of k.
-func (c *keyCoder[K]) append(dst []byte, k K) []byte {
-	return appendKey(dst, unsafe.Pointer(&k), c.steps)
 }
 
 // appendKey appends the encoding of the key at p.
@@ -214,13 +257,7 @@ func isKey(b []byte, p unsafe.Pointer, steps []keyStep) bool {
 	return true
 }
 
-// decode is the inverse of append; strings are copied.
-func (c *keyCoder[K]) decode(b []byte) (k K, ok bool) {
-	ok = decodeKey(b, unsafe.Pointer(&k), c.steps)
-	return k, ok
-}
-
-// decodeKey sets the key at p from b.
+// decodeKey sets the key at p from b. Strings are copied.
 func decodeKey(b []byte, p unsafe.Pointer, steps []keyStep) bool {
 	for i := range steps {
 		s := &steps[i]

@@ -28,6 +28,20 @@ func NormalizerOf[K comparable]() func(K) K {
 	}
 }
 
+// normalizerOfMany is NormalizerOf for n keys, which it changes in place.
+func normalizerOfMany[K comparable]() func(keys unsafe.Pointer, n int) {
+	normalize := NormalizerOf[K]()
+	if normalize == nil {
+		return nil
+	}
+	return func(keys unsafe.Pointer, n int) {
+		all := unsafe.Slice((*K)(keys), n)
+		for i, k := range all {
+			all[i] = normalize(k)
+		}
+	}
+}
+
 // Normalizes reports whether NormalizerOf returns a function for keys of type t.
 func Normalizes(t reflect.Type) bool {
 	_, ok := normalizedKeyMethod(t)
@@ -74,13 +88,15 @@ func shortest(d dataflow.Decimal) dataflow.Decimal {
 
 // EncoderOf returns the function that appends the encoding of a normalized key.
 func EncoderOf[K comparable]() (func(dst []byte, k K) []byte, error) {
-	c, err := coderOf[K]()
+	c, err := newKeyType(reflect.TypeFor[K]())
 	if err != nil {
 		return nil, err
 	}
 	normalize := NormalizerOf[K]()
-	if normalize == nil {
-		return c.append, nil
-	}
-	return func(dst []byte, k K) []byte { return c.append(dst, normalize(k)) }, nil
+	return func(dst []byte, k K) []byte {
+		if normalize != nil {
+			k = normalize(k)
+		}
+		return appendKey(dst, unsafe.Pointer(&k), c.steps)
+	}, nil
 }

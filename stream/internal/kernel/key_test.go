@@ -63,7 +63,7 @@ func TestIsKey(t *testing.T) {
 
 func checkKey[K comparable](t *testing.T, k K) {
 	t.Helper()
-	c, err := newKeyCoder[K]()
+	c, err := coderOf[K]()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,9 +83,9 @@ func checkKey[K comparable](t *testing.T, k K) {
 
 // Hashes are part of the format: these never change.
 func TestHashIsStable(t *testing.T) {
-	i, _ := HasherOf[int64]()
-	s, _ := HasherOf[string]()
-	f, _ := HasherOf[flatKey]()
+	i, _ := hasherOf[int64]()
+	s, _ := hasherOf[string]()
+	f, _ := hasherOf[flatKey]()
 	got := []uint32{i(42), s("weir"), s(""), f(flatKey{1, 2})}
 	want := []uint32{0xf8f7333e, 0x46707efb, 0x0, 0xe23f435a}
 	if !reflect.DeepEqual(got, want) {
@@ -95,10 +95,10 @@ func TestHashIsStable(t *testing.T) {
 
 func TestKeyRefusals(t *testing.T) {
 	type in struct{ Price float64 }
-	_, e1 := HasherOf[struct{ X in }]()
-	_, e2 := HasherOf[*int]()
-	_, e3 := HasherOf[struct{ At time.Time }]()
-	_, e4 := HasherOf[[2]any]()
+	_, e1 := hasherOf[struct{ X in }]()
+	_, e2 := hasherOf[*int]()
+	_, e3 := hasherOf[struct{ At time.Time }]()
+	_, e4 := hasherOf[[2]any]()
 	for i, e := range []error{e1, e2, e3, e4} {
 		want := []string{"X.Price (float64)", "pointer", "UnixMicro", "interface"}[i]
 		if e == nil || !strings.Contains(e.Error(), want) {
@@ -108,9 +108,9 @@ func TestKeyRefusals(t *testing.T) {
 }
 
 func BenchmarkHash(b *testing.B) {
-	i, _ := HasherOf[int64]()
-	s, _ := HasherOf[string]()
-	f, _ := HasherOf[pairKey]()
+	i, _ := hasherOf[int64]()
+	s, _ := hasherOf[string]()
+	f, _ := hasherOf[pairKey]()
 	long := strings.Repeat("k", 80)
 	var sink uint32
 	b.Run("int64", func(b *testing.B) {

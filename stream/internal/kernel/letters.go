@@ -3,15 +3,16 @@ package kernel
 import (
 	"context"
 	"errors"
+	"reflect"
 	"runtime/debug"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// An operator that has opted in to dead letters runs each user call so that a failure can be undone. Every job
-// compiles the generic code in this file, so it only wraps functions. The work is done by types without
-// parameters: isolated for stateless operators, and transaction for actors.
+// An operator that has opted in to dead letters runs each user call so that a failure can be undone. The work is
+// done by isolated for stateless operators, and transaction for actors.
 //
 // No row is sent during a call that may be undone. A send runs the chained operators, whose panics must still
 // fail the job.
@@ -84,48 +85,37 @@ func stops(err error) bool { return errors.Is(err, spi.ErrStop) }
 // ignorePanic must be deferred directly.
 func ignorePanic() { _ = recover() }
 
-func orZero[T, K any](key func(T) K) func(T) K {
-	return func(row T) (k K) {
-		defer ignorePanic()
-		return key(row)
-	}
-}
+func (r *hashRouter) guardKeys() { r.keys = r.keys.orZero() }
 
-func (r *hashRouter[T, K]) guardKeys() { r.key = orZero(r.key) }
-
-func (x *actors[K, A, Out]) guard(l *Letters) {
-	t := &transaction{core: &x.Core, portions: &x.portions, letters: l}
-	t.main = func() spi.Batch { return x.rows }
-	t.key = func() any { return x.currentKey() }
+func (x *actors) guard(l *Letters) {
+	t := &transaction{core: &x.Core, portions: &x.portions, letters: l, main: x.out}
 	x.transaction = t
-	inputs := make([]ActorInput[K, A, Out], len(x.spec.Inputs))
+	inputs := make([]ActorInput, len(x.spec.Inputs))
 	for i, in := range x.spec.Inputs {
-		inputs[i] = in.(guardable[K, A, Out]).guarded(t, i)
+		inputs[i] = in.guarded(t, i)
 	}
 	x.spec.Inputs, x.spec.Timer = inputs, guardTimer(t, x.spec.Timer)
 }
 
-func (x *clocked[K, A, Out]) guard(l *Letters) {
+func (x *clocked) guard(l *Letters) {
 	x.actors.guard(l)
 	x.call = guardTimer(x.transaction, x.call)
 }
 
-func guardTimer[A, Out any](t *transaction, call func(A, *Run[Out], string, int64)) func(A, *Run[Out], string, int64) {
+func guardTimer(t *transaction, call TimerCall) TimerCall {
 	if call == nil {
 		return nil
 	}
-	return func(a A, r *Run[Out], name string, at int64) {
+	return func(a unsafe.Pointer, r *Run, name string, at int64) {
 		t.run(Failure{Timer: name}, func() {}, func() { call(a, r, name, at) })
 	}
 }
 
-type guardable[K comparable, A, Out any] interface {
-	guarded(t *transaction, port int) ActorInput[K, A, Out]
-}
-
-func (p *actorInput[K, A, Out, In]) guarded(t *transaction, port int) ActorInput[K, A, Out] {
-	return &actorInput[K, A, Out, In]{orZero(p.key), func(a A, r *Run[Out], e *In) {
-		t.run(Failure{Row: e, Input: port}, func() { p.key(*e) }, func() { p.call(a, r, e) })
+func (p ActorInput) guarded(t *transaction, port int) ActorInput {
+	key, elem := p.Keys.key.new(), p.Keys.rows.Elem()
+	return ActorInput{Keys: p.Keys.orZero(), Call: func(a unsafe.Pointer, r *Run, row unsafe.Pointer) {
+		failure := Failure{Row: reflect.NewAt(elem, row).Interface(), Input: port}
+		t.run(failure, func() { p.Keys.extract(key, array{base: row}, 1) }, func() { p.Call(a, r, row) })
 	}}
 }
 

@@ -17,8 +17,7 @@ type transaction struct {
 	core     *Core
 	portions *portions
 	letters  *Letters
-	main     func() spi.Batch // the rows collected for the main output
-	key      func() any
+	main     *Port
 
 	open    bool // a call runs
 	saved   []savedEntry
@@ -66,7 +65,7 @@ func (t *transaction) run(f Failure, checkKey, call func()) {
 	default:
 		t.rollBack(created)
 		if keyed {
-			f.Key = t.key()
+			f.Key = c.tab.keyValue(c.id)
 		}
 		t.letters.add(c.host, f)
 	}
@@ -92,9 +91,9 @@ func (t *transaction) begin() {
 // output returns the rows collected for the main output, or for side output p-1.
 func (t *transaction) output(p int) spi.Batch {
 	if p == 0 {
-		return t.main()
+		return t.main.rows
 	}
-	return t.core.Sides.ports[p-1].collected()
+	return t.core.Sides.ports[p-1].rows
 }
 
 // runRest runs what the call has left to InPortions, without suspending it, and reports whether there was any.

@@ -38,11 +38,11 @@ func isHeader(key []byte) bool {
 	return uint64(len(key)-w) == n
 }
 
-type listImpl[V any] struct {
+type listImpl struct {
 	*cells
 	codec spi.Codec
 	pool  *blockPool
-	val   V // scratch: a value in hand, for what is passed to a codec escapes
+	val   unsafe.Pointer // scratch: a value in hand, for what is passed to a codec escapes
 	enc   []byte
 }
 
@@ -51,7 +51,7 @@ func (l *ListHandle[V]) open(c *Core, owner ownerTable) (handleImpl, error) {
 	if err != nil {
 		return nil, err
 	}
-	impl := &listImpl[V]{cells: x}
+	impl := &listImpl{cells: x, val: unsafe.Pointer(new(V))}
 	impl.codec = x.lay.codec.(spi.Codec)
 	impl.pool = new(blockPool)
 	x.lay.codec = cellCodec{impl.pool}
@@ -59,25 +59,30 @@ func (l *ListHandle[V]) open(c *Core, owner ownerTable) (handleImpl, error) {
 	return impl, nil
 }
 
-func (l *ListHandle[V]) impl(c *Core) *listImpl[V] { return implOf[*listImpl[V]](c, l, l.Name) }
+func (l *ListHandle[V]) impl(c *Core) *listImpl { return implOf[*listImpl](c, l, l.Name) }
 
 // header returns the header of the current key, nil if the list is empty. It sets
 // the key in hand to that of the header.
-func (x *listImpl[V]) header() *listCell {
+func (x *listImpl) header() *listCell {
 	x.prefixKey()
 	return (*listCell)(x.peek())
 }
 
 // segment sets the key in hand from that of the header to that of segment n.
-func (x *listImpl[V]) segment(n uint32) { x.key = binary.BigEndian.AppendUint32(x.key, n) }
+func (x *listImpl) segment(n uint32) { x.key = binary.BigEndian.AppendUint32(x.key, n) }
 
 // Append adds v at the end.
 func (l *ListHandle[V]) Append(c *Core, v V) {
 	x := l.impl(c)
-	x.val = v
+	*(*V)(x.val) = v
+	x.append()
+}
+
+// append adds the value in hand.
+func (x *listImpl) append() {
 	var err error
-	if x.enc, err = x.codec.Append(x.enc[:0], unsafe.Pointer(&x.val)); err != nil {
-		c.fail(err)
+	if x.enc, err = x.codec.Append(x.enc[:0], x.val); err != nil {
+		x.core.fail(err)
 		return
 	}
 	x.prefixKey()
@@ -100,7 +105,7 @@ func (l *ListHandle[V]) Append(c *Core, v V) {
 }
 
 // seal moves what the header h, whose key is in hand, holds to a segment.
-func (x *listImpl[V]) seal(h *listCell) {
+func (x *listImpl) seal(h *listCell) {
 	x.segment(h.Segments)
 	p, _ := x.cells.open(true)
 	*(*listCell)(p) = listCell{Full: true, Data: h.Data}
@@ -134,16 +139,16 @@ func (l *ListHandle[V]) All(c *Core) iter.Seq[V] {
 			x.prefixKey()
 			x.segment(n)
 			s := (*listCell)(x.peek())
-			if s == nil || !x.values(s.Data, yield) {
+			if s == nil || !listValues(x, s.Data, yield) {
 				return // no segment: cleared meanwhile
 			}
 		}
-		x.values(tail, yield)
+		listValues(x, tail, yield)
 	}
 }
 
-// values yields the values in data; more is false when it should stop.
-func (x *listImpl[V]) values(data []byte, yield func(V) bool) (more bool) {
+// listValues yields the values in data; more is false when it should stop.
+func listValues[V any](x *listImpl, data []byte, yield func(V) bool) (more bool) {
 	for len(data) > 0 {
 		size, w := binary.Uvarint(data)
 		if w <= 0 || size > uint64(len(data)-w) {
@@ -166,7 +171,7 @@ func (x *listImpl[V]) values(data []byte, yield func(V) bool) (more bool) {
 // Clear drops all values of the current key.
 func (l *ListHandle[V]) Clear(c *Core) { l.impl(c).clear() }
 
-func (x *listImpl[V]) clear() {
+func (x *listImpl) clear() {
 	h := x.header()
 	if h == nil {
 		return

@@ -2,78 +2,81 @@ package kernel
 
 import "github.com/weirstream/weir/stream/spi"
 
-// mapper is the operator that turns each row into one row.
-type mapper[In, Out any] struct {
-	Stateless
-	f   func(In) Out
-	out *Port[Out]
+// A Loop appends at most room rows to out, for the rows of in from index from on. It returns how many it consumed.
+type Loop func(in, out spi.Batch, from, room int) int
+
+// looper is the operator that runs a Loop.
+type looper struct {
+	unary
+	loop Loop
+	out  *Port
 }
 
-// NewMap returns the operator that applies f to each row.
-func NewMap[In, Out any](f func(In) Out) spi.Runner {
-	return &mapper[In, Out]{f: f, out: NewPort[Out](0)}
+// NewLoop returns the operator that runs loop while there is room.
+func NewLoop(in, out RowType, loop Loop) spi.Runner {
+	return &looper{unary{in: in}, loop, NewPort(0, out)}
 }
-
-// NewBatch implements spi.Runner.
-func (*mapper[In, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In](capacity) }
 
 // Step implements spi.Runner.
-func (m *mapper[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[In])
-	n := min(len(in.Values)-from, m.out.Room(m.H))
-	if n == 0 {
-		return 0, nil
-	}
-	out := m.out.Batch()
-	at := out.Grow(n)
-	copy(out.Meta.Times[at:], in.Meta.Times[from:from+n])
-	out.Meta.CopyChanges(at, &in.Meta, from, n)
-	dst, src := out.Values[at:at+n], in.Values[from:from+n]
-	for i := range dst {
-		dst[i] = m.f(src[i])
-	}
-	m.out.Flush(m.H)
-	return n, nil
-}
-
-// filter is the operator that keeps some rows.
-type filter[T any] struct {
-	Stateless
-	keep func(T) bool
-	out  *Port[T]
-}
-
-// NewFilter returns the operator that keeps the rows for which keep is true.
-func NewFilter[T any](keep func(T) bool) spi.Runner {
-	return &filter[T]{keep: keep, out: NewPort[T](0)}
-}
-
-// NewBatch implements spi.Runner.
-func (*filter[T]) NewBatch(_, capacity int) spi.Batch { return NewRows[T](capacity) }
-
-// Step implements spi.Runner.
-func (f *filter[T]) Step(_ int, batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[T])
-	room := f.out.Room(f.H)
+func (l *looper) Step(_ int, batch spi.Batch, from int) (int, error) {
+	room := l.out.Room(l.H)
 	if room == 0 {
 		return 0, nil
 	}
-	out := f.out.Batch()
-	n := 0
-	for i := range in.Values[from:] {
-		v := in.Values[from+i]
-		n++
-		if !f.keep(v) {
-			continue
-		}
-		if from+i < len(in.Meta.Changes) {
-			out.Meta.SetChange(len(out.Values), in.Meta.Changes[from+i])
-		}
-		out.Add(v, in.Meta.Times[from+i])
-		if room--; room == 0 {
-			break
-		}
-	}
-	f.out.Flush(f.H)
+	n := l.loop(batch, l.out.rows, from, room)
+	l.out.Flush(l.H)
 	return n, nil
+}
+
+// Map returns the loop that applies f to each row.
+//
+//go:noinline
+func Map[In, Out any](f func(In) Out) Loop {
+	return func(in, out spi.Batch, from, room int) int {
+		at, n := growLike(in, out, from, room)
+		dst, src := out.(*Rows[Out]).Values[at:at+n], in.(*Rows[In]).Values[from:from+n]
+		for i := range dst {
+			dst[i] = f(src[i])
+		}
+		return n
+	}
+}
+
+// growLike appends n rows at index at of out, with the times and changes of those of in. The caller sets their values.
+func growLike(in, out spi.Batch, from, room int) (at, n int) {
+	n = min(in.Len()-from, room)
+	at = out.(growable).Grow(n)
+	src, dst := in.Head(), out.Head()
+	copy(dst.Times[at:], src.Times[from:from+n])
+	dst.CopyChanges(at, src, from, n)
+	return at, n
+}
+
+// pass is the loop that passes all rows on, without their hashes.
+func pass(in, out spi.Batch, from, room int) int {
+	n := min(in.Len()-from, room)
+	out.Append(in, from, from+n)
+	out.Head().Hashes = out.Head().Hashes[:0]
+	return n
+}
+
+// Filter returns the loop that keeps the rows for which keep is true.
+//
+//go:noinline
+func Filter[T any](keep func(T) bool) Loop {
+	return func(src, dst spi.Batch, from, room int) int {
+		in, out := src.(*Rows[T]), dst.(*Rows[T])
+		i := from
+		for ; i < len(in.Values) && room > 0; i++ {
+			if !keep(in.Values[i]) {
+				continue
+			}
+			if i < len(in.Meta.Changes) {
+				out.Meta.SetChange(len(out.Values), in.Meta.Changes[i])
+			}
+			out.Add(in.Values[i], in.Meta.Times[i])
+			room--
+		}
+		return i - from
+	}
 }

@@ -19,7 +19,7 @@ import (
 // with the same hash are linked, so that a key's entries are found without a scan
 // while its group is complete.
 type cells struct {
-	Table[string]
+	table
 	core   *Core
 	owner  ownerTable
 	key    []byte // scratch: the key of the entry in hand
@@ -35,7 +35,8 @@ func openCells(c *Core, owner ownerTable, name string, kind dataflow.StateKind, 
 	if err != nil {
 		return nil, nil, err
 	}
-	lay := newLayout(nil, shapeString, nil, state, false, ttl > 0, kind == dataflow.MapState)
+	text, _ := newKeyType(reflect.TypeFor[string]()) // a string is a valid key
+	lay := newLayout(text, state, false, ttl > 0, kind == dataflow.MapState)
 	lay.multi, lay.headed = kind != dataflow.ValueState, kind == dataflow.ListState
 	lay.timers = kind == dataflow.ValueState && ttl == 0
 	lay.codec = value
@@ -85,7 +86,7 @@ func (x *cells) lookup() (id uint32, err error) {
 	h := x.hash()
 	k := unsafe.String(unsafe.SliceData(x.key), len(x.key))
 	ih := x.indexHash(h)
-	if id = x.find(ih, &k); id != 0 {
+	if id = x.find(ih, unsafe.Pointer(&k)); id != 0 {
 		x.head(id).ref = 1
 		return id, nil
 	}
@@ -150,7 +151,7 @@ func (x *cells) open(blind bool) (s unsafe.Pointer, fresh bool) {
 	if blind {
 		k := unsafe.String(unsafe.SliceData(x.key), len(x.key))
 		ih := x.indexHash(h)
-		if id = x.find(ih, &k); id == 0 {
+		if id = x.find(ih, unsafe.Pointer(&k)); id == 0 {
 			id = x.put(ih, h)
 			if !x.known(h) {
 				x.head(id).flags |= flagStored
@@ -195,7 +196,7 @@ func (x *cells) drop() {
 	h := x.hash()
 	k := unsafe.String(unsafe.SliceData(x.key), len(x.key))
 	ih := x.indexHash(h)
-	id := x.find(ih, &k)
+	id := x.find(ih, unsafe.Pointer(&k))
 	if id == 0 {
 		if x.known(h) {
 			return
@@ -282,7 +283,7 @@ func (x *cells) page(from, to, prefix []byte, seen map[uint32]struct{}, ids *[]u
 		x.key = append(x.key[:0], k[head:]...)
 		key := unsafe.String(unsafe.SliceData(x.key), len(x.key))
 		ih := x.indexHash(h)
-		id := x.find(ih, &key)
+		id := x.find(ih, unsafe.Pointer(&key))
 		if id == 0 {
 			id = x.put(ih, h)
 			if err := x.load(x.at(id), row); err != nil {
@@ -417,7 +418,7 @@ func (x *cells) buryStored(rows [][]byte, now int64) {
 		x.key = append(x.key[:0], k.Key...)
 		key := unsafe.String(unsafe.SliceData(x.key), len(x.key))
 		ih := x.indexHash(k.Hash)
-		id := x.find(ih, &key)
+		id := x.find(ih, unsafe.Pointer(&key))
 		if id == 0 {
 			id = x.put(ih, k.Hash)
 			x.head(id).flags |= flagStored

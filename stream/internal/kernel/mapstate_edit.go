@@ -19,7 +19,7 @@ func (m *MapHandle[K, V]) Peek(c *Core, k K) (V, bool) {
 	x := m.impl(c)
 	setEntry(x, k)
 	h, key := x.hash(), unsafe.String(unsafe.SliceData(x.key), len(x.key))
-	if x.ttl > 0 || x.known(h) || x.find(x.indexHash(h), &key) != 0 {
+	if x.ttl > 0 || x.known(h) || x.find(x.indexHash(h), unsafe.Pointer(&key)) != 0 {
 		return m.Get(c, k)
 	}
 	var v V

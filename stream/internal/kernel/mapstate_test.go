@@ -164,7 +164,7 @@ func handleStates() []spi.StateType {
 	}
 }
 
-func useHandles(r *Run[string], e *event[string]) bool {
+func useHandles(r *Run, e *event[string]) bool {
 	c := &r.Core
 	word := fmt.Sprintf("%s-%d", e.Name, e.N)
 	var got any
@@ -221,7 +221,7 @@ func useHandles(r *Run[string], e *event[string]) bool {
 	default:
 		return false
 	}
-	r.Emit(fmt.Sprintf("%v %s %v", e.Key, e.Op, got))
+	Emit(r, fmt.Sprintf("%v %s %v", e.Key, e.Op, got))
 	return true
 }
 
@@ -230,12 +230,12 @@ var handleOps = append(append([]string{"vset", "vget", "vclear", "mput", "mput",
 
 // newHandleRunner makes an actor operator with every kind of state.
 func newHandleRunner() (spi.Runner, error) {
-	return NewActors(ActorSpec[string, *deepActor[string], string]{
+	return actorsOf(typedActors[*deepActor[string], string]{
 		Init:  func() *deepActor[string] { return &deepActor[string]{Param: 42} },
-		Timer: func(a *deepActor[string], r *Run[string], name string, at int64) { a.onTimer(r, name, at) },
-		Inputs: []ActorInput[string, *deepActor[string], string]{NewActorInput(
+		Timer: func(a *deepActor[string], r *Run, name string, at int64) { a.onTimer(r, name, at) },
+		Inputs: []ActorInput{inputOf(
 			func(e event[string]) string { return e.Key },
-			func(a *deepActor[string], r *Run[string], e *event[string]) {
+			func(a *deepActor[string], r *Run, e *event[string]) {
 				if !useHandles(r, e) {
 					a.receive(r, e)
 				}

@@ -83,13 +83,13 @@ func regrouped[T any](was []T, from int, owned dataflow.KeyGroups, fresh func(gr
 func always[T any](v T) func(int) T { return func(int) T { return v } }
 
 // Movable implements spi.Mover.
-func (x *actors[K, A, Out]) Movable() bool { return !slices.ContainsFunc(x.tables(), sheds) }
+func (x *actors) Movable() bool { return !slices.ContainsFunc(x.tables(), sheds) }
 
 // Move implements spi.Mover.
-func (x *actors[K, A, Out]) Move(h spi.Host) { x.host, x.moving = h, true }
+func (x *actors) Move(h spi.Host) { x.host, x.moving = h, true }
 
 // Regroup implements spi.Mover.
-func (x *actors[K, A, Out]) Regroup() error {
+func (x *actors) Regroup() error {
 	owned, _ := x.host.Groups()
 	for _, t := range x.tables() {
 		t.regroup(owned, func(g int) bool { return x.host.Empty(t.id, g) })
@@ -106,7 +106,7 @@ func (x *actors[K, A, Out]) Regroup() error {
 }
 
 // Shed implements spi.Mover.
-func (x *actors[K, A, Out]) Shed() (done bool) { return shed(x.tables()) }
+func (x *actors) Shed() (done bool) { return shed(x.tables()) }
 
 // celled is a handleImpl that has rows.
 type celled interface{ all() *cells }
@@ -114,8 +114,8 @@ type celled interface{ all() *cells }
 func (x *cells) all() *cells { return x }
 
 // tables returns that of the actors, and those of their handles.
-func (x *actors[K, A, Out]) tables() []*table {
-	all := []*table{&x.table.table}
+func (x *actors) tables() []*table {
+	all := []*table{&x.table}
 	for _, b := range x.handles {
 		if c, ok := b.impl.(celled); ok {
 			all = append(all, &c.all().table)
@@ -125,14 +125,14 @@ func (x *actors[K, A, Out]) tables() []*table {
 }
 
 // Movable implements spi.Mover.
-func (x *windows[K, In, Acc, Out]) Movable() bool { return !slices.ContainsFunc(x.tables(), sheds) }
+func (x *windows) Movable() bool { return !slices.ContainsFunc(x.tables(), sheds) }
 
 // Move implements spi.Mover.
-func (x *windows[K, In, Acc, Out]) Move(h spi.Host) { x.host = h }
+func (x *windows) Move(h spi.Host) { x.host = h }
 
 // Regroup implements spi.Mover. A pane that is half fired goes on behind the entries that are gone: the
 // store has none of them, nor what was emitted out of it. Where entries stay, their marks tell.
-func (x *windows[K, In, Acc, Out]) Regroup() error {
+func (x *windows) Regroup() error {
 	had := x.owned
 	x.owned, _ = x.host.Groups()
 	x.firing, x.telling = nil, false
@@ -146,9 +146,9 @@ func (x *windows[K, In, Acc, Out]) Regroup() error {
 }
 
 // Shed implements spi.Mover.
-func (x *windows[K, In, Acc, Out]) Shed() (done bool) { return shed(x.tables()) }
+func (x *windows) Shed() (done bool) { return shed(x.tables()) }
 
-func (x *windows[K, In, Acc, Out]) tables() (all []*table) {
+func (x *windows) tables() (all []*table) {
 	for _, p := range x.panes {
 		all = append(all, &p.table)
 	}
@@ -156,7 +156,7 @@ func (x *windows[K, In, Acc, Out]) tables() (all []*table) {
 }
 
 // restart removes the entries of a pane that are gone, so that it can take others again.
-func (p *pane[K]) restart() {
+func (p *pane) restart() {
 	for id := uint32(1); id <= p.gone; id++ {
 		if p.head(id).flags&flagUsed != 0 {
 			p.remove(id)
@@ -166,20 +166,20 @@ func (p *pane[K]) restart() {
 }
 
 // Movable implements spi.Mover. Slices that were spread would be again.
-func (x *sliding[K, In, Acc, Out]) Movable() bool {
+func (x *sliding) Movable() bool {
 	return (!x.direct || len(x.slices.panes) == 0) && x.whole.Movable() && x.slices.Movable()
 }
 
 // Move implements spi.Mover.
-func (x *sliding[K, In, Acc, Out]) Move(h spi.Host) {
+func (x *sliding) Move(h spi.Host) {
 	x.host = h
 	x.whole.Move(h)
 	x.slices.Move(sliceHost{h})
 }
 
 // Regroup implements spi.Mover.
-func (x *sliding[K, In, Acc, Out]) Regroup() error {
-	x.due, x.passage = due[K, Acc]{}, passage{}
+func (x *sliding) Regroup() error {
+	x.due, x.passage = due{}, passage{}
 	if err := errors.Join(x.whole.Regroup(), x.slices.Regroup()); err != nil {
 		return err
 	}
@@ -187,6 +187,6 @@ func (x *sliding[K, In, Acc, Out]) Regroup() error {
 }
 
 // Shed implements spi.Mover.
-func (x *sliding[K, In, Acc, Out]) Shed() (done bool) {
+func (x *sliding) Shed() (done bool) {
 	return shed(slices.Concat(x.whole.tables(), x.slices.tables()))
 }

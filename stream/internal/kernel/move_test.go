@@ -115,6 +115,7 @@ func (s *suite[E]) heirs(parallelism int, wm int64) (heirs []*heir[E]) {
 			continue
 		}
 		h.was, h.r, h.h.store, h.h.wm = left[k], left[k].r, left[k].h.store, left[k].h.wm
+		h.h.sorted = nil
 		left = slices.Delete(left, k, k+1)
 		h.r.(spi.Mover).Move(h.h)
 		h.passes = h.h.wm == wm || h.r.(spi.Overtaker).Overtake(wm)
@@ -179,7 +180,7 @@ func (s *suite[E]) arrive(h *heir[E], wm int64) {
 func TestMovedRunnerKeepsItsMemory(t *testing.T) {
 	const keys = 10_000
 	mk, states := newTestRunner[int64](func() *flatActor[int64] { return &flatActor[int64]{Param: 42} })
-	hash, _ := HasherOf[int64]()
+	hash, _ := hasherOf[int64]()
 	r, err := mk()
 	was := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 30}
 	next := &memHost{states: states, owned: dataflow.KeyGroups{To: testGroups / 2}, total: testGroups, room: 1 << 30}
@@ -233,7 +234,7 @@ func (s *suite[E]) write(sub *subject) {
 
 // That a key had no entries in a map is not known any more when its group comes back.
 func TestGroupComesBackWithOtherRows(t *testing.T) {
-	hash, _ := HasherOf[string]()
+	hash, _ := hasherOf[string]()
 	g := dataflow.GroupOf(hash("k"), testGroups)
 	all, without := dataflow.KeyGroups{To: testGroups}, dataflow.KeyGroups{To: g}
 	s := &suite[event[string]]{t: t, rnd: rand.New(rand.NewPCG(1, 1)), make: newHandleRunner, state: handleStates()}

@@ -36,17 +36,23 @@ func (*Stateless) Memory() (total, dirty int64) { return 0, 0 }
 // Evict implements spi.Runner.
 func (*Stateless) Evict(int64) int64 { return 0 }
 
-// discard drops and counts all rows.
-type discard[T any] struct{ Stateless }
-
-// NewDiscard returns an operator without outputs that drops every row.
-func NewDiscard[T any]() spi.Runner { return new(discard[T]) }
+// unary is a Stateless with one input.
+type unary struct {
+	Stateless
+	in RowType
+}
 
 // NewBatch implements spi.Runner.
-func (*discard[T]) NewBatch(_, capacity int) spi.Batch { return NewRows[T](capacity) }
+func (u *unary) NewBatch(_, capacity int) spi.Batch { return u.in.New(capacity) }
+
+// discard drops and counts all rows.
+type discard struct{ unary }
+
+// NewDiscard returns an operator without outputs that drops every row.
+func NewDiscard(in RowType) spi.Runner { return &discard{unary{in: in}} }
 
 // Step implements spi.Runner.
-func (d *discard[T]) Step(_ int, in spi.Batch, from int) (int, error) {
+func (d *discard) Step(_ int, in spi.Batch, from int) (int, error) {
 	n := in.Len() - from
 	d.H.Count("records_discarded_total", int64(n))
 	return n, nil

@@ -100,8 +100,8 @@ func TestStepsAreResumable(t *testing.T) {
 				t.Fatalf("seed %d: %s gave %v, want %v", seed, name, got, want)
 			}
 		}
-		check("map", NewMap(func(v int) int { return v * 2 }), mapped)
-		check("filter", NewFilter(func(v int) bool { return v%2 == 0 }), kept)
+		check("map", mapOf(func(v int) int { return v * 2 }), mapped)
+		check("filter", filterOf(func(v int) bool { return v%2 == 0 }), kept)
 		check("flatmap", NewFlatMap(func(v int) iter.Seq[int] {
 			return func(yield func(int) bool) {
 				for k := range v {
@@ -176,7 +176,7 @@ func TestRows(t *testing.T) {
 }
 
 func BenchmarkMap(b *testing.B) {
-	benchRunner(b, NewMap(func(v int) int { return v + 1 }))
+	benchRunner(b, mapOf(func(v int) int { return v + 1 }))
 }
 
 func BenchmarkFlatMap(b *testing.B) {

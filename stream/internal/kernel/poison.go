@@ -6,20 +6,21 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // poison overwrites rows and times that were dropped, so that code which goes on
 // using them is found out. Rows with pointers are zeroed already.
-func (r *Rows[T]) poison(from int) {
-	for i := from; i < len(r.Meta.Times); i++ {
-		r.Meta.Times[i] = dataflow.MinTime + 0xdead
+func poison(b spi.Batch, from int, pointers bool) {
+	rows := viewOf(b, b)
+	for i := from; i < rows.len(); i++ {
+		rows.Times[i] = dataflow.MinTime + 0xdead
 	}
-	if r.pointers || from == len(r.Values) {
+	if pointers || from == b.Len() {
 		return
 	}
-	size := int(unsafe.Sizeof(r.Values[0])) * (len(r.Values) - from)
-	b := unsafe.Slice((*byte)(unsafe.Pointer(&r.Values[from])), size)
-	for i := range b {
-		b[i] = 0xdb
+	dropped := unsafe.Slice((*byte)(rows.at(from)), int(rows.size)*(b.Len()-from))
+	for i := range dropped {
+		dropped[i] = 0xdb
 	}
 }

@@ -2,5 +2,7 @@
 
 package kernel
 
+import "github.com/weirstream/weir/stream/spi"
+
 // poison does nothing: see the build with tag invariants.
-func (*Rows[T]) poison(int) {}
+func poison(spi.Batch, int, bool) {}

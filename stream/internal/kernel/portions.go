@@ -47,7 +47,7 @@ func coroutine(f func(yield func(struct{}) bool)) (next func() (struct{}, bool),
 }
 
 // InPortions runs f when the call has returned, as the rest of it: see stream.Context.
-func (r *Run[Out]) InPortions(f func()) {
+func (r *Run) InPortions(f func()) {
 	if r.wait != nil {
 		f()
 		return
@@ -56,7 +56,7 @@ func (r *Run[Out]) InPortions(f func()) {
 }
 
 // goOn runs the rest of the call as far as there is room, and reports whether it is through.
-func (r *Run[Out]) goOn() bool {
+func (r *Run) goOn() bool {
 	if r.next == nil {
 		r.next, r.stop = coroutine(func(yield func(struct{}) bool) {
 			r.wait, r.most, r.Sides.wait = yield, 0, r.portion
@@ -75,8 +75,8 @@ func (r *Run[Out]) goOn() bool {
 
 // portion makes sure that there is room for a row: it sends what was emitted, and suspends the
 // call until there is.
-func (r *Run[Out]) portion() {
-	if r.most = r.room(); r.most > len(r.rows.Values) {
+func (r *Run) portion() {
+	if r.most = r.room(); r.most > r.out.len() {
 		return
 	}
 	r.flush()
@@ -91,7 +91,7 @@ func (r *Run[Out]) portion() {
 }
 
 // resume goes on with a call that is suspended, and reports whether none is any more.
-func (x *actors[K, A, Out]) resume() bool {
+func (x *actors) resume() bool {
 	if x.next == nil {
 		return true
 	}
@@ -115,10 +115,10 @@ func (x *actors[K, A, Out]) resume() bool {
 }
 
 // Paused implements spi.Pauser.
-func (x *actors[K, A, Out]) Paused() bool { return x.next != nil }
+func (x *actors) Paused() bool { return x.next != nil }
 
 // GiveUp implements spi.Pauser.
-func (x *actors[K, A, Out]) GiveUp() {
+func (x *actors) GiveUp() {
 	defer func() { _ = recover() }() // what it defers may panic
 	if x.next != nil {
 		x.stop()

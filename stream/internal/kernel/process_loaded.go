@@ -14,13 +14,12 @@ const ReloadsFailed = "reloads_failed_total"
 
 // processLoaded is a processMany whose function needs a value that is loaded in the background. It takes no row
 // before the value is there, so it never holds one.
-type processLoaded[In, Out, T any] struct {
-	processMany[In, Out]
-	load    func(context.Context) (T, error)
+type processLoaded struct {
+	processMany
+	load    func(context.Context) (ManyFunc, error)
 	refresh int64 // microseconds; 0: never
 	maxAge  int64 // microseconds after a load from which rows wait for the next; 0: they never do
 
-	value  T
 	loaded bool
 	next   int64 // the processing time from which a row starts the next load
 	err    error // of the first load
@@ -30,32 +29,32 @@ type processLoaded[In, Out, T any] struct {
 	awaited bool  // rows have waited for this value, so they get it however small maxAge is
 }
 
-// NewProcessLoaded returns that operator.
-func NewProcessLoaded[In, Out, T any](load func(context.Context) (T, error), refresh, maxAge int64, f func(e *Emission[Out], value T, rows []In) error, sides *Sides) spi.Runner {
-	p := &processLoaded[In, Out, T]{load: load, refresh: refresh, maxAge: maxAge}
-	p.out = Emission[Out]{Sides: sides, Main: NewPort[Out](0)}
-	p.f = func(e *Emission[Out], rows []In) error { return f(e, p.value, rows) }
+// NewProcessLoaded returns that operator. load returns the function for the value that it has loaded.
+func NewProcessLoaded(in, out RowType, load func(context.Context) (ManyFunc, error), refresh, maxAge int64,
+	sides *Sides) spi.Runner {
+	p := &processLoaded{load: load, refresh: refresh, maxAge: maxAge}
+	p.in, p.out = in, Emission{Sides: sides, Main: NewPort(0, out)}
 	return p
 }
 
 // Open implements spi.Runner.
-func (p *processLoaded[In, Out, T]) Open(h spi.Host, _ []byte) error {
+func (p *processLoaded) Open(h spi.Host, _ []byte) error {
 	p.H = h
 	p.start()
 	return nil
 }
 
-func (p *processLoaded[In, Out, T]) start() {
-	var value T
+func (p *processLoaded) start() {
+	var f ManyFunc
 	var err error
 	p.next = math.MaxInt64
 	p.H.Go(func(ctx context.Context) {
-		value, err = p.load(ctx)
+		f, err = p.load(ctx)
 		spi.Requests(ctx).Report("the lookup table", err)
 	}, func() {
 		switch {
 		case err == nil:
-			p.value, p.loaded = value, true
+			p.f, p.loaded = f, true
 		case p.loaded:
 			p.H.Count(ReloadsFailed, 1)
 		default:
@@ -69,7 +68,7 @@ func (p *processLoaded[In, Out, T]) start() {
 }
 
 // Step implements spi.Runner.
-func (p *processLoaded[In, Out, T]) Step(port int, batch spi.Batch, from int) (int, error) {
+func (p *processLoaded) Step(port int, batch spi.Batch, from int) (int, error) {
 	if !p.loaded {
 		return 0, nil
 	}
@@ -85,7 +84,7 @@ func (p *processLoaded[In, Out, T]) Step(port int, batch spi.Batch, from int) (i
 }
 
 // Room implements spi.Waiter.
-func (p *processLoaded[In, Out, T]) Room() int {
+func (p *processLoaded) Room() int {
 	if !p.loaded || p.expired {
 		return 0
 	}
@@ -93,15 +92,15 @@ func (p *processLoaded[In, Out, T]) Room() int {
 }
 
 // Returned implements spi.Waiter.
-func (p *processLoaded[In, Out, T]) Returned() (bool, error) { return true, p.err }
+func (p *processLoaded) Returned() (bool, error) { return true, p.err }
 
 // Holds implements spi.Waiter.
-func (*processLoaded[In, Out, T]) Holds() int64 { return dataflow.MaxTime }
+func (*processLoaded) Holds() int64 { return dataflow.MaxTime }
 
 // Loose implements spi.Waiter.
-func (*processLoaded[In, Out, T]) Loose() ([][]byte, error) { return nil, nil }
+func (*processLoaded) Loose() ([][]byte, error) { return nil, nil }
 
 // Resume implements spi.Waiter.
-func (*processLoaded[In, Out, T]) Resume([][]byte) error {
+func (*processLoaded) Resume([][]byte) error {
 	return errors.New("the checkpoint has rows whose calls were under way, and the operator no longer makes calls: drain the job before it is changed like that")
 }

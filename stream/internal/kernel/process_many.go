@@ -5,32 +5,31 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// A ManyFunc handles rows [from, to) of a batch.
+type ManyFunc func(e *Emission, in spi.Batch, from, to int) error
+
 // processMany is the operator that gives a function all rows at hand.
-type processMany[In, Out any] struct {
-	Stateless
-	f   func(e *Emission[Out], rows []In) error
-	out Emission[Out]
+type processMany struct {
+	unary
+	f   ManyFunc
+	out Emission
 }
 
 // NewProcessMany returns the operator that calls f for the rows there is room for.
-func NewProcessMany[In, Out any](f func(e *Emission[Out], rows []In) error, sides *Sides) spi.Runner {
-	return &processMany[In, Out]{f: f, out: Emission[Out]{Sides: sides, Main: NewPort[Out](0)}}
+func NewProcessMany(in, out RowType, f ManyFunc, sides *Sides) spi.Runner {
+	return &processMany{unary{in: in}, f, Emission{Sides: sides, Main: NewPort(0, out)}}
 }
 
-// NewBatch implements spi.Runner.
-func (*processMany[In, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In](capacity) }
-
 // Step implements spi.Runner.
-func (p *processMany[In, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[In])
-	n := min(len(in.Values)-from, p.out.Main.Room(p.H))
+func (p *processMany) Step(_ int, in spi.Batch, from int) (int, error) {
+	n := min(in.Len()-from, p.out.Main.Room(p.H))
 	if n = p.out.Sides.Room(p.H, n); n == 0 {
 		return 0, nil
 	}
-	p.out.rows, p.out.from, p.out.since = &in.Meta, from, len(p.out.Main.Batch().Values)
+	p.out.rows, p.out.from, p.out.since = in.Head(), from, p.out.Main.len()
 	p.out.Host = p.H
 	p.out.For(0)
-	err := p.f(&p.out, in.Values[from:from+n])
+	err := p.f(&p.out, in, from, from+n)
 	p.out.For(0)
 	p.out.rows, p.out.Sides.Change = nil, dataflow.Insert
 	if err != nil {
@@ -42,27 +41,28 @@ func (p *processMany[In, Out]) Step(_ int, batch spi.Batch, from int) (int, erro
 }
 
 // For makes row i, of those that the function was given, the one that rows are emitted for.
-func (e *Emission[Out]) For(i int) {
+func (e *Emission) For(i int) {
 	if e.rows == nil {
 		return
 	}
-	out := e.Main.Batch()
+	out := e.Main
 	out.mark(e.since, e.Sides.Change)
-	e.since = len(out.Values)
+	e.since = out.len()
 	e.Sides.At, e.Sides.Change = e.rows.Times[e.from+i], e.rows.Change(e.from+i)
 }
 
-// Extend emits a zero row for each of n rows from i on, of those that the function was given, and returns them.
-func (e *Emission[Out]) Extend(i, n int) []Out {
+// Extend emits a zero row for each of n rows from i on, of those that the function was given. It returns
+// the index in Main of the first.
+func (e *Emission) Extend(i, n int) int {
 	if e.rows == nil {
 		panic("stream: Extend outside of ProcessMany")
 	}
 	e.For(i)
-	out := e.Main.Batch()
-	at := len(out.Values)
-	out.Extend(n)
-	copy(out.Meta.Times[at:], e.rows.Times[e.from+i:][:n])
-	out.Meta.CopyChanges(at, e.rows, e.from+i, n)
+	out := e.Main
+	at := out.len()
+	out.rows.Extend(n)
+	copy(out.head.Times[at:], e.rows.Times[e.from+i:][:n])
+	out.head.CopyChanges(at, e.rows, e.from+i, n)
 	e.since = at + n
-	return out.Values[at:]
+	return at
 }

@@ -94,7 +94,7 @@ func (t *table) readGroup(h spi.Host, n int, enter func(hash uint32, key []byte)
 }
 
 // readAhead is that of the actors' table.
-func (x *actors[K, A, Out]) readAhead() {
+func (x *actors) readAhead() {
 	t := &x.table
 	if x.full || x.moving || t.recall.over {
 		return
@@ -105,14 +105,14 @@ func (x *actors[K, A, Out]) readAhead() {
 			x.timer.enqueue(t.timersOf(t.at(fresh)), fresh)
 		}
 	}
+	k := t.lay.key.new()
 	err := t.readAhead(x.host, func(hash uint32, key []byte) (uint32, error) {
 		queue()
-		k, ok := t.coder.decode(key)
-		if !ok {
-			return 0, fmt.Errorf("stream: the store has key %x, which is not a %T", key, k)
+		if !decodeKey(key, k, t.lay.key.steps) {
+			return 0, fmt.Errorf("stream: the store has key %x, which is not a %v", key, t.lay.key.typ)
 		}
-		if fresh = 0; t.find(hash, &k) == 0 {
-			fresh = t.add(hash, &k)
+		if fresh = 0; t.find(hash, k) == 0 {
+			fresh = t.add(hash, k)
 		}
 		return fresh, nil
 	})
@@ -129,7 +129,7 @@ func (x *cells) readAhead() {
 	err := x.table.readAhead(x.core.host, func(hash uint32, key []byte) (uint32, error) {
 		x.key = append(x.key[:0], key...)
 		ih := x.indexHash(hash)
-		if s := unsafe.String(unsafe.SliceData(x.key), len(x.key)); x.find(ih, &s) != 0 {
+		if s := unsafe.String(unsafe.SliceData(x.key), len(x.key)); x.find(ih, unsafe.Pointer(&s)) != 0 {
 			return 0, nil
 		}
 		return x.put(ih, hash), nil

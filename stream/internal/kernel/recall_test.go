@@ -18,7 +18,7 @@ func TestSlicesAtEase(t *testing.T) {
 	const keys, asked = 10_000, 200
 	mk, states := newTestRunner[int64](func() *flatActor[int64] { return &flatActor[int64]{Param: 42} })
 	store := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 20}
-	run := func(easy bool, n int64) *actors[int64, *flatActor[int64], string] {
+	run := func(easy bool, n int64) *actors {
 		r, _ := mk()
 		in := NewRows[event[int64]](0)
 		for k := range n {
@@ -30,7 +30,7 @@ func TestSlicesAtEase(t *testing.T) {
 		if _, err := r.Step(0, in, 0); err != nil {
 			t.Fatal(err)
 		}
-		return r.(*actors[int64, *flatActor[int64], string])
+		return r.(*actors)
 	}
 	f, _ := run(false, keys).Freeze()
 	w, err := writeFrozen(f)
@@ -50,7 +50,7 @@ func TestSliceAfterALongWait(t *testing.T) {
 	const keys, asked = 30_000, 20_000
 	mk, states := newTestRunner[int64](func() *flatActor[int64] { return &flatActor[int64]{Param: 42} })
 	h := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 20, away: true}
-	var x *actors[int64, *flatActor[int64], string]
+	var x *actors
 	step := func(n int64) {
 		in := NewRows[event[int64]](0)
 		for k := range n {
@@ -62,7 +62,7 @@ func TestSliceAfterALongWait(t *testing.T) {
 	}
 	for _, n := range []int64{keys, asked} {
 		r, _ := mk()
-		if x = r.(*actors[int64, *flatActor[int64], string]); x.Open(h, nil) != nil {
+		if x = r.(*actors); x.Open(h, nil) != nil {
 			t.Fatal("it does not open")
 		}
 		step(n)

@@ -15,13 +15,13 @@ import (
 type assigner[T any] struct {
 	Stateless
 	source *source[T]
-	out    *Port[T]
+	out    *Port
 	supply [1]spi.Supply
 }
 
 // NewAssigner returns the operator that assigns event time in mid-stream.
 func NewAssigner[T any](o SourceOptions[T]) spi.Runner {
-	return &assigner[T]{source: NewSource(o).(*source[T]), out: NewPort[T](0)}
+	return &assigner[T]{source: NewSource(o).(*source[T]), out: NewPort(0, RowsOf[T]())}
 }
 
 // Unbounded is as for a source.
@@ -43,10 +43,8 @@ func (a *assigner[T]) Step(_ int, in spi.Batch, from int) (int, error) {
 	if n == 0 {
 		return 0, nil
 	}
-	out := a.out.Batch()
-	out.Append(in, from, from+n)
-	out.Meta.Hashes = out.Meta.Hashes[:0]
-	if err := a.source.Stamp(0, out, 0, a.H.Now()); err != nil {
+	pass(in, a.out.rows, from, n)
+	if err := a.source.Stamp(0, a.out.rows, 0, a.H.Now()); err != nil {
 		return 0, err
 	}
 	if aside := a.source.aside; aside != nil { // they leave now, since a barrier may come before Retime
@@ -65,11 +63,12 @@ func (a *assigner[T]) Retime(_ spi.EventTime, supply spi.Supply) spi.EventTime {
 
 // excluder passes on the rows of port 0 and the watermark of its input, except for a watermark that a row
 // of port 1 may have caused. In its place it passes on the watermark that the rows of port 0 justify.
-type excluder[T, R any] struct {
+type excluder struct {
 	Stateless
+	in        [2]RowType
 	lag       int64
 	most      int64 // how far ahead of the clock a row may be that justifies a watermark
-	out       *Port[T]
+	out       *Port
 	justified int64     // by the rows of port 0
 	low       int64     // last returned
 	suspects  []suspect // sorted and disjoint
@@ -82,17 +81,17 @@ type suspect struct{ from, to int64 }
 const mostSuspects = 1024
 
 // NewExcluder returns that operator, for sources whose watermarks trail their rows by at most lag.
-func NewExcluder[T, R any](lag int64) spi.Runner {
-	return &excluder[T, R]{lag: lag, most: defaultAhead, out: NewPort[T](0)}
+func NewExcluder(rows, excluded RowType, lag int64) spi.Runner {
+	return &excluder{in: [2]RowType{rows, excluded}, lag: lag, most: defaultAhead, out: NewPort(0, rows)}
 }
 
 // Unbounded is as for a source.
-func (x *excluder[T, R]) Unbounded() { x.most = math.MaxInt64 }
+func (x *excluder) Unbounded() { x.most = math.MaxInt64 }
 
 var errSuspects = errors.New("stream: the stored times of rows that are excluded from the watermark are damaged")
 
 // Open implements spi.Runner.
-func (x *excluder[T, R]) Open(h spi.Host, extra []byte) error {
+func (x *excluder) Open(h spi.Host, extra []byte) error {
 	x.H, x.low, x.justified = h, h.Watermark(), h.Watermark()
 	if len(extra)%16 != 0 {
 		return errSuspects
@@ -104,7 +103,7 @@ func (x *excluder[T, R]) Open(h spi.Host, extra []byte) error {
 }
 
 // Extra implements spi.Runner: both ends of each range (docs/format/manifest.md).
-func (x *excluder[T, R]) Extra() (b []byte) {
+func (x *excluder) Extra() (b []byte) {
 	for _, s := range x.suspects {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(s.from)), uint64(s.to))
 	}
@@ -112,15 +111,10 @@ func (x *excluder[T, R]) Extra() (b []byte) {
 }
 
 // NewBatch implements spi.Runner.
-func (*excluder[T, R]) NewBatch(p, capacity int) spi.Batch {
-	if p == 1 {
-		return NewRows[R](capacity)
-	}
-	return NewRows[T](capacity)
-}
+func (x *excluder) NewBatch(p, capacity int) spi.Batch { return x.in[p].New(capacity) }
 
 // Step implements spi.Runner.
-func (x *excluder[T, R]) Step(p int, in spi.Batch, from int) (int, error) {
+func (x *excluder) Step(p int, in spi.Batch, from int) (int, error) {
 	times := in.Head().Times[from:]
 	if p == 1 {
 		for _, t := range times {
@@ -138,18 +132,16 @@ func (x *excluder[T, R]) Step(p int, in spi.Batch, from int) (int, error) {
 			x.justified = max(x.justified, x.behind(t))
 		}
 	}
-	out := x.out.Batch()
-	out.Append(in, from, from+n)
-	out.Meta.Hashes = out.Meta.Hashes[:0]
+	pass(in, x.out.rows, from, n)
 	x.out.Flush(x.H)
 	return n, nil
 }
 
 // behind returns the least watermark that a row of time t causes.
-func (x *excluder[T, R]) behind(t int64) int64 { return max(t, dataflow.MinTime+x.lag+1) - x.lag - 1 }
+func (x *excluder) behind(t int64) int64 { return max(t, dataflow.MinTime+x.lag+1) - x.lag - 1 }
 
 // add joins s with the ranges that it overlaps.
-func (x *excluder[T, R]) add(s suspect) {
+func (x *excluder) add(s suspect) {
 	i := x.find(s.from)
 	end := i
 	for ; end < len(x.suspects) && x.suspects[end].from <= s.to; end++ {
@@ -163,13 +155,13 @@ func (x *excluder[T, R]) add(s suspect) {
 }
 
 // find returns the index of the first range that does not end before t.
-func (x *excluder[T, R]) find(t int64) int {
+func (x *excluder) find(t int64) int {
 	i, _ := slices.BinarySearchFunc(x.suspects, t, func(s suspect, t int64) int { return cmp.Compare(s.to, t) })
 	return i
 }
 
 // Retime implements spi.Retimer.
-func (x *excluder[T, R]) Retime(in spi.EventTime, _ spi.Supply) spi.EventTime {
+func (x *excluder) Retime(in spi.EventTime, _ spi.Supply) spi.EventTime {
 	wm := in.Low
 	x.suspects = slices.Delete(x.suspects, 0, x.find(wm))
 	if len(x.suspects) > 0 && x.suspects[0].from <= wm {

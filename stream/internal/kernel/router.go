@@ -3,6 +3,7 @@ package kernel
 import (
 	"fmt"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -10,45 +11,50 @@ import (
 
 // A hashRouter sends each row to the owner of its key's group. Hashes are taken
 // once per row, also when a batch takes several calls.
-type hashRouter[T any, K comparable] struct {
-	key  func(T) K
-	hash func(K) uint32
+type hashRouter struct {
+	keys  *KeyFunc
+	block keyBlock
 
 	// hashes[i] and to[i] are the hash and the receiver of row first+i of in, as of
 	// the last Route, which stopped at row next.
-	in     *Rows[T]
+	in     *spi.Head
 	first  int
 	next   int
 	hashes []uint32
 	to     []int32
-	dests  []dest[T]
+	dests  []dest
 }
 
 // A dest is what one receiver gets of one Route.
-type dest[T any] struct {
+type dest struct {
 	room   int // left
 	n      int // rows it gets
-	values []T
+	values array
 	times  []int64
 	hashes []uint32
 }
 
 // NewHashRouter returns the router of a keyed edge.
-func NewHashRouter[T any, K comparable](key func(T) K, hash func(K) uint32) spi.Router {
-	return &hashRouter[T, K]{key: key, hash: hash}
+func NewHashRouter(keys *KeyFunc) spi.Router {
+	return &hashRouter{keys: keys}
 }
 
 // NewBatch implements spi.Router.
-func (*hashRouter[T, K]) NewBatch(capacity int) spi.Batch { return NewRows[T](capacity) }
+func (r *hashRouter) NewBatch(capacity int) spi.Batch { return r.keys.rows.New(capacity) }
+
+// Key implements spi.Keyer.
+func (r *hashRouter) Key(b spi.Batch, i int) string {
+	return r.keys.text(viewOf(b, r.keys.rows).from(i))
+}
 
 // Route implements spi.Router.
-func (r *hashRouter[T, K]) Route(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
-	in := batch.(*Rows[T])
+func (r *hashRouter) Route(batch spi.Batch, from int, owner []int32, room []int, out []spi.Batch) int {
+	in := viewOf(batch, r.keys.rows)
 	r.resolve(in, from, owner)
 	hashes, to := r.hashes[from-r.first:], r.to[from-r.first:]
 	dests := slices.Grow(r.dests[:0], len(out))[:len(out)]
 	for i := range dests {
-		dests[i] = dest[T]{room: room[i]}
+		dests[i] = dest{room: room[i]}
 	}
 	n := 0
 	for _, t := range to {
@@ -60,39 +66,32 @@ func (r *hashRouter[T, K]) Route(batch spi.Batch, from int, owner []int32, room 
 		n++
 	}
 	hashes, to = hashes[:n], to[:n]
-	values, times := in.Values[from:from+n], in.Meta.Times[from:from+n]
-	for i := range dests {
-		d := &dests[i]
-		if d.n == 0 {
-			continue
+	switch {
+	case n == 0:
+	case dests[to[0]].n == n:
+		o := out[to[0]]
+		had := hashesOf(o.Head())
+		o.Append(batch, from, from+n)
+		o.Head().Hashes = append(had, hashes...)
+	default:
+		for i := range dests {
+			if dests[i].n > 0 {
+				dests[i].open(out[i], r.keys.rows)
+			}
 		}
-		all := d.n == n
-		d.open(out[i].(*Rows[T]))
-		if all {
-			copy(d.values, values)
-			copy(d.times, times)
-			copy(d.hashes, hashes)
-			to = nil
-			break
-		}
+		r.keys.scatter(dests, in.at(from), in.Times[from:from+n], hashes, to)
 	}
-	for i, t := range to {
-		d := &dests[t]
-		at := d.n
-		d.values[at], d.times[at], d.hashes[at] = values[i], times[i], hashes[i]
-		d.n = at + 1
-	}
-	if len(in.Meta.Changes) > from {
+	if len(in.Changes) > from {
 		r.changes(in, from, n, out)
 	}
 	clear(dests)
-	r.dests, r.in, r.next = dests, in, from+n
+	r.dests, r.in, r.next = dests, in.Head, from+n
 	return n
 }
 
 // changes gives the n rows of a Route, which are the last of each receiver, their kinds
 // of change.
-func (r *hashRouter[T, K]) changes(in *Rows[T], from, n int, out []spi.Batch) {
+func (r *hashRouter) changes(in rowView, from, n int, out []spi.Batch) {
 	to := r.to[from-r.first:][:n]
 	at := make([]int, len(out))
 	for i := range out {
@@ -102,36 +101,41 @@ func (r *hashRouter[T, K]) changes(in *Rows[T], from, n int, out []spi.Batch) {
 		at[t]--
 	}
 	for i, t := range to {
-		out[t].Head().SetChange(at[t], in.Meta.Change(from+i))
+		out[t].Head().SetChange(at[t], in.Change(from+i))
 		at[t]++
 	}
 }
 
 // open makes room for d.n rows at the end of o and leaves d.n at 0.
-func (d *dest[T]) open(o *Rows[T]) {
-	hashes := o.Meta.Hashes
-	at := o.Grow(d.n)
-	if len(hashes) != at {
-		hashes = slices.Grow(hashes[:0], at)[:at] // rows of a sender that did not hash: not of this router
-		clear(hashes)
-	}
-	o.Meta.Hashes = slices.Grow(hashes, d.n)[:at+d.n]
-	d.values, d.times, d.hashes = o.Values[at:], o.Meta.Times[at:], o.Meta.Hashes[at:]
+func (d *dest) open(o spi.Batch, t RowType) {
+	hashes := hashesOf(o.Head())
+	at := o.(growable).Grow(d.n)
+	rows := viewOf(o, t)
+	rows.Hashes = slices.Grow(hashes, d.n)[:at+d.n]
+	d.values, d.times, d.hashes = rows.from(at), rows.Times[at:], rows.Hashes[at:]
 	d.n = 0
+}
+
+// hashesOf returns a hash for each row. They are zero for the rows of a sender that did not hash.
+func hashesOf(h *spi.Head) []uint32 {
+	if len(h.Hashes) == len(h.Times) {
+		return h.Hashes
+	}
+	return append(h.Hashes[:0], make([]uint32, len(h.Times))...)
 }
 
 // resolve makes hashes and receivers of rows [from, Len) of in, unless the last
 // Route, which stopped there, left them.
-func (r *hashRouter[T, K]) resolve(in *Rows[T], from int, owner []int32) {
-	if len(r.to) > 0 && r.in == in && r.next == from && r.first+len(r.to) == len(in.Values) {
+func (r *hashRouter) resolve(in rowView, from int, owner []int32) {
+	if len(r.to) > 0 && r.in == in.Head && r.next == from && r.first+len(r.to) == in.len() {
 		return
 	}
-	n := len(in.Values) - from
+	n := in.len() - from
 	r.first = from
 	r.hashes = slices.Grow(r.hashes[:0], n)[:n]
 	r.to = slices.Grow(r.to[:0], n)[:n]
-	for i := range r.hashes {
-		r.hashes[i] = r.hash(r.key(in.Values[from+i]))
+	for i := 0; i < n; i += blockRows {
+		r.block.hash(r.keys, in.from(from+i), r.hashes[i:min(i+blockRows, n)])
 	}
 	groups := len(owner)
 	for i, h := range r.hashes {
@@ -140,19 +144,20 @@ func (r *hashRouter[T, K]) resolve(in *Rows[T], from int, owner []int32) {
 }
 
 // A rebalance deals rows evenly, in runs; full receivers are passed over.
-type rebalance[T any] struct {
+type rebalance struct {
+	rows  RowType
 	turn  int   // whose turn it is
 	given []int // scratch: rows given per receiver in this Route
 }
 
 // NewRebalance returns the router of an edge that any receiver may serve.
-func NewRebalance[T any]() spi.Router { return new(rebalance[T]) }
+func NewRebalance(rows RowType) spi.Router { return &rebalance{rows: rows} }
 
 // NewBatch implements spi.Router.
-func (*rebalance[T]) NewBatch(capacity int) spi.Batch { return NewRows[T](capacity) }
+func (r *rebalance) NewBatch(capacity int) spi.Batch { return r.rows.New(capacity) }
 
 // Route implements spi.Router.
-func (r *rebalance[T]) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
+func (r *rebalance) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
 	n := batch.Len() - from
 	run := (n + len(out) - 1) / len(out)
 	r.given = append(r.given[:0], make([]int, len(out))...)
@@ -174,22 +179,26 @@ func (r *rebalance[T]) Route(batch spi.Batch, from int, _ []int32, room []int, o
 }
 
 // A partitioner gives each row to the receiver that the job says.
-type partitioner[T any] struct {
-	to func(row T, n int) int
-	at []int // scratch: rows given per receiver in this Route
+type partitioner struct {
+	rows RowType
+	to   func(row unsafe.Pointer, n int) int
+	at   []int // scratch: rows given per receiver in this Route
 }
 
 // NewPartitioner returns the router of an edge whose receivers to numbers.
-func NewPartitioner[T any](to func(row T, n int) int) spi.Router { return &partitioner[T]{to: to} }
+func NewPartitioner(rows RowType, to func(row unsafe.Pointer, n int) int) spi.Router {
+	return &partitioner{rows: rows, to: to}
+}
 
 // NewBatch implements spi.Router.
-func (*partitioner[T]) NewBatch(capacity int) spi.Batch { return NewRows[T](capacity) }
+func (r *partitioner) NewBatch(capacity int) spi.Batch { return r.rows.New(capacity) }
 
 // Route implements spi.Router.
-func (r *partitioner[T]) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
+func (r *partitioner) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
 	r.at = append(r.at[:0], make([]int, len(out))...)
-	for i, row := range batch.(*Rows[T]).Values[from:] {
-		to := r.to(row, len(out))
+	in := viewOf(batch, r.rows)
+	for i := range in.len() - from {
+		to := r.to(in.at(from+i), len(out))
 		if to < 0 || to >= len(out) {
 			panic(fmt.Sprintf("stream: the function of Partition returned %d for %d subtasks: return 0 to %d", to, len(out), len(out)-1))
 		}
@@ -203,19 +212,19 @@ func (r *partitioner[T]) Route(batch spi.Batch, from int, _ []int32, room []int,
 }
 
 // ChoosesReceivers tells the engine that it must not send these rows to whichever receiver has room.
-func (*partitioner[T]) ChoosesReceivers() {}
+func (*partitioner) ChoosesReceivers() {}
 
 // A broadcast gives every row to every receiver.
-type broadcast[T any] struct{}
+type broadcast struct{ rows RowType }
 
 // NewBroadcast returns the router of an edge that all receivers serve.
-func NewBroadcast[T any]() spi.Router { return broadcast[T]{} }
+func NewBroadcast(rows RowType) spi.Router { return broadcast{rows} }
 
 // NewBatch implements spi.Router.
-func (broadcast[T]) NewBatch(capacity int) spi.Batch { return NewRows[T](capacity) }
+func (r broadcast) NewBatch(capacity int) spi.Batch { return r.rows.New(capacity) }
 
 // Route implements spi.Router.
-func (broadcast[T]) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
+func (broadcast) Route(batch spi.Batch, from int, _ []int32, room []int, out []spi.Batch) int {
 	n := max(0, min(batch.Len()-from, slices.Min(room)))
 	for _, o := range out {
 		o.Append(batch, from, from+n)

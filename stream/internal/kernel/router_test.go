@@ -18,7 +18,7 @@ type routed struct {
 // A router gives every row, in order, to its receiver and stops only where one is
 // full.
 func TestRouters(t *testing.T) {
-	hash, err := HasherOf[string]()
+	hash, err := hasherOf[string]()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,9 +30,9 @@ func TestRouters(t *testing.T) {
 			owner[g] = int32(dataflow.OwnerOf(g, groups, receivers))
 		}
 		routers := map[string]spi.Router{
-			"hash":      NewHashRouter(func(r routed) string { return r.Key }, hash),
-			"rebalance": NewRebalance[routed](),
-			"broadcast": NewBroadcast[routed](),
+			"hash":      NewHashRouter(keyFuncOf(func(r routed) string { return r.Key })),
+			"rebalance": NewRebalance(RowsOf[routed]()),
+			"broadcast": NewBroadcast(RowsOf[routed]()),
 		}
 		for kind, r := range routers {
 			in := NewRows[routed](0)
@@ -124,17 +124,15 @@ func checkRouted(t *testing.T, kind string, out []spi.Batch, owner []int32, n in
 func BenchmarkHashRouter(b *testing.B) {
 	for _, receivers := range []int{1, 4, 16} {
 		b.Run(fmt.Sprint("int/", receivers), func(b *testing.B) {
-			hash, _ := HasherOf[int64]()
-			benchRouter(b, NewHashRouter(func(r routed) int64 { return r.N }, hash), receivers)
+			benchRouter(b, NewHashRouter(keyFuncOf(func(r routed) int64 { return r.N })), receivers)
 		})
 		b.Run(fmt.Sprint("string/", receivers), func(b *testing.B) {
-			hash, _ := HasherOf[string]()
-			benchRouter(b, NewHashRouter(func(r routed) string { return r.Key }, hash), receivers)
+			benchRouter(b, NewHashRouter(keyFuncOf(func(r routed) string { return r.Key })), receivers)
 		})
 	}
 }
 
-func BenchmarkRebalance(b *testing.B) { benchRouter(b, NewRebalance[routed](), 4) }
+func BenchmarkRebalance(b *testing.B) { benchRouter(b, NewRebalance(RowsOf[routed]()), 4) }
 
 func benchRouter(b *testing.B, r spi.Router, receivers int) {
 	in := NewRows[routed](1024)
@@ -167,11 +165,11 @@ func benchRouter(b *testing.B, r spi.Router, receivers int) {
 // another one in the same container anew.
 func TestBlockedBatchIsHashedOnce(t *testing.T) {
 	hashed := 0
-	hash, err := HasherOf[string]()
+	hash, err := hasherOf[string]()
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := NewHashRouter(func(r routed) string { return r.Key }, func(k string) uint32 { hashed++; return hash(k) })
+	r := NewHashRouter(keyFuncOf(func(r routed) string { hashed++; return r.Key }))
 	in, out := NewRows[routed](0), []spi.Batch{r.NewBatch(0)}
 	owner := make([]int32, 16)
 	for round := range 3 {

@@ -236,19 +236,17 @@ func (h *RulesHandle[K, V]) Each(c *Core, f func(v V, version uint64, made *any)
 	}
 }
 
-// rulesInput is the input port of a RulesHandle.
-type rulesInput[K comparable, A, Out any, RK comparable, R any] struct{ h *RulesHandle[RK, R] }
-
-// NewRulesInput returns the input port whose rows h keeps. They emit nothing.
-func NewRulesInput[K comparable, A, Out any, RK comparable, R any](h *RulesHandle[RK, R]) ActorInput[K, A, Out] {
-	return rulesInput[K, A, Out, RK, R]{h}
+// A RulesInput is a RulesHandle as the input port whose rows it keeps. They emit nothing.
+type RulesInput interface {
+	rows() RowType
+	step(c *Core, batch spi.Batch, from int) (int, error)
 }
 
-func (rulesInput[K, A, Out, RK, R]) newBatch(capacity int) spi.Batch { return NewRows[R](capacity) }
+func (*RulesHandle[K, V]) rows() RowType { return RowsOf[V]() }
 
-func (p rulesInput[K, A, Out, RK, R]) step(x *actors[K, A, Out], batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[R])
-	to := implOf[*rules[RK, R]](&x.Core, p.h, p.h.Name)
+func (h *RulesHandle[K, V]) step(c *Core, batch spi.Batch, from int) (int, error) {
+	in := batch.(*Rows[V])
+	to := implOf[*rules[K, V]](c, h, h.Name)
 	for i := from; i < len(in.Values); i++ {
 		if err := to.put(in.Values[i], in.Meta.Times[i]); err != nil {
 			return i - from, err
@@ -256,5 +254,3 @@ func (p rulesInput[K, A, Out, RK, R]) step(x *actors[K, A, Out], batch spi.Batch
 	}
 	return len(in.Values) - from, nil
 }
-
-func (rulesInput[K, A, Out, RK, R]) foresee(*actors[K, A, Out], spi.Batch) {}

@@ -46,9 +46,10 @@ type table struct {
 	inner  int64  // bytes that a state is taken to hold behind pointers
 	inners int    // entries there were when inner was measured
 	sample []byte
-	again  int  // frozen entries that are dirty again
-	swept  bool // the last eviction took all it could find
-	loaded int  // entries loaded since
+	probe  []byte // scratch: the encoding of a key that is added
+	again  int    // frozen entries that are dirty again
+	swept  bool   // the last eviction took all it could find
+	loaded int    // entries loaded since
 	spare  []dirtyRef
 	warmed uint32 // keeps the reads of warm alive
 	recall recall
@@ -98,15 +99,15 @@ type layout struct {
 	deep   bool    // what is stored of them lies, in part, behind pointers
 	sized  bool    // they say how much that is
 	steady bool    // states are unchanged when their bytes are
-	shape  keyShape
-	steps  []keyStep
-	timed  bool // rows begin with a timers section, and entries hold timers
-	timers bool // rows begin with a timers section
-	marked bool // rows begin with a mark, and entries hold it in head.name
-	expiry bool // rows begin with an expiry, and entries hold it in timers.at
-	linked bool // entries of one owner are chained
-	multi  bool // an owner has several entries: the index hash covers the key
-	headed bool // but not that of a list's header, which warm finds by the hash of a row
+	key    keyType
+	found  unsafe.Pointer // scratch: the key that keyAt has decoded
+	timed  bool           // rows begin with a timers section, and entries hold timers
+	timers bool           // rows begin with a timers section
+	marked bool           // rows begin with a mark, and entries hold it in head.name
+	expiry bool           // rows begin with an expiry, and entries hold it in timers.at
+	linked bool           // entries of one owner are chained
+	multi  bool           // an owner has several entries: the index hash covers the key
+	headed bool           // but not that of a list's header, which warm finds by the hash of a row
 	codec  valueCodec
 	strs   []uintptr // where states hold pointers to bytes
 	tails  []tail    // and slices of other things
@@ -121,9 +122,10 @@ type valueCodec interface {
 	Decode(src []byte, p unsafe.Pointer, a *spi.Arena) error
 }
 
-// newLayout places key (of type k for shapes by value) and state in a record.
-func newLayout(k reflect.Type, shape keyShape, steps []keyStep, state reflect.Type, timed, expiry, linked bool) *layout {
-	if shape >= shapeString {
+// newLayout places key and state in a record.
+func newLayout(key *keyType, state reflect.Type, timed, expiry, linked bool) *layout {
+	k := key.typ
+	if key.shape >= shapeString {
 		k = reflect.TypeFor[keyRef]()
 	}
 	fields := []reflect.StructField{{Name: "H", Type: reflect.TypeFor[head]()}}
@@ -141,7 +143,8 @@ func newLayout(k reflect.Type, shape keyShape, steps []keyStep, state reflect.Ty
 	}
 	return &layout{
 		elem: elem, size: elem.Size(), offT: off("T"), offL: off("L"), offK: off("K"), offS: off("S"),
-		state: state, bytes: state.Size(), ptrs: hasPointers(state), deep: isDeep(state), steady: isSteady(state), shape: shape, steps: steps,
+		state: state, bytes: state.Size(), ptrs: hasPointers(state), deep: isDeep(state), steady: isSteady(state),
+		key: *key, found: key.new(),
 		sized: reflect.PointerTo(state).Implements(reflect.TypeFor[sized]()),
 		timed: timed, expiry: expiry, linked: linked, multi: linked, strs: bytePointers(nil, state, 0), tails: tailsOf(nil, state, 0),
 	}
@@ -203,10 +206,10 @@ func (v *view) linksOf(p unsafe.Pointer) *links { return (*links)(unsafe.Add(p, 
 // appendKey appends the encoding of the key of the entry at p.
 func (v *view) appendKey(dst []byte, p unsafe.Pointer) []byte {
 	k := unsafe.Add(p, v.lay.offK)
-	if v.lay.shape >= shapeString {
+	if v.lay.key.shape >= shapeString {
 		return append(dst, arenaGet(v.keys, *(*keyRef)(k))...)
 	}
-	return appendKey(dst, k, v.lay.steps)
+	return appendKey(dst, k, v.lay.key.steps)
 }
 
 // appendValue appends the row of the entry at p; it must be there.
@@ -311,7 +314,7 @@ func (t *table) remove(id uint32) {
 		t.unlink(id, h.hash, t.linksOf(p))
 	}
 	t.index.remove(ih, id)
-	if t.lay.shape >= shapeString {
+	if t.lay.key.shape >= shapeString {
 		t.arena.drop(*(*keyRef)(unsafe.Add(p, t.lay.offK)))
 	}
 	if t.lay.timed {
@@ -402,19 +405,12 @@ func (t *table) load(p unsafe.Pointer, row []byte) error {
 // live returns the number of entries.
 func (t *table) live() int { return int(t.n) - len(t.free) }
 
-// A Table is a table of typed keys.
-type Table[K comparable] struct {
-	table
-	coder keyCoder[K]
-	probe []byte // scratch: the encoding of a key that is added
-}
-
 // find returns the id of a key, or 0.
-func (t *Table[K]) find(h uint32, k *K) uint32 {
+func (t *table) find(h uint32, k unsafe.Pointer) uint32 {
 	s := &t.index.shards[h&t.index.mask]
 	slots := s.slots
 	m := uint32(len(slots) - 1)
-	shape := t.lay.shape
+	shape := t.lay.key.shape
 	for i := h >> shardBits & m; ; i = (i + 1) & m {
 		w := slots[i]
 		if w == 0 {
@@ -427,11 +423,11 @@ func (t *Table[K]) find(h uint32, k *K) uint32 {
 		var same bool
 		switch shape {
 		case shapeString:
-			same = string(t.arena.get(*(*keyRef)(p))) == *(*string)(unsafe.Pointer(k))
+			same = string(t.arena.get(*(*keyRef)(p))) == *(*string)(k)
 		case shapeEncoded:
-			same = isKey(t.arena.get(*(*keyRef)(p)), unsafe.Pointer(k), t.lay.steps)
+			same = isKey(t.arena.get(*(*keyRef)(p)), k, t.lay.key.steps)
 		default:
-			same = *(*K)(p) == *k
+			same = t.lay.key.equal(p, k)
 		}
 		if same {
 			return uint32(w)
@@ -440,30 +436,33 @@ func (t *Table[K]) find(h uint32, k *K) uint32 {
 }
 
 // add inserts an absent entry for a key that find did not find.
-func (t *Table[K]) add(h uint32, k *K) uint32 {
+func (t *table) add(h uint32, k unsafe.Pointer) uint32 {
 	id := t.insert(h, h)
-	switch t.lay.shape {
+	switch t.lay.key.shape {
 	case shapeString:
-		t.setKey(id, *(*string)(unsafe.Pointer(k)))
+		t.setKey(id, *(*string)(k))
 	case shapeEncoded:
-		t.probe = t.coder.append(t.probe[:0], *k)
+		t.probe = appendKey(t.probe[:0], k, t.lay.key.steps)
 		t.setKey(id, unsafe.String(unsafe.SliceData(t.probe), len(t.probe)))
 	default:
-		*(*K)(unsafe.Add(t.at(id), t.lay.offK)) = *k
+		t.lay.key.copy(unsafe.Add(t.at(id), t.lay.offK), k)
 	}
 	return id
 }
 
-// key returns the key of an entry; strings are copied.
-func (t *Table[K]) key(id uint32) (k K) {
+// keyAt returns the key of an entry, which is valid until the next call on a table of this layout. Strings are copied.
+func (t *table) keyAt(id uint32) unsafe.Pointer {
 	p := t.at(id)
-	switch t.lay.shape {
+	switch t.lay.key.shape {
 	case shapeString:
-		*(*string)(unsafe.Pointer(&k)) = string(t.keyBytes(p))
+		*(*string)(t.lay.found) = string(t.keyBytes(p))
 	case shapeEncoded:
-		decodeKey(t.keyBytes(p), unsafe.Pointer(&k), t.lay.steps)
+		decodeKey(t.keyBytes(p), t.lay.found, t.lay.key.steps)
 	default:
-		k = *(*K)(unsafe.Add(p, t.lay.offK))
+		return unsafe.Add(p, t.lay.offK)
 	}
-	return k
+	return t.lay.found
 }
+
+// keyValue returns the key of an entry, for messages.
+func (t *table) keyValue(id uint32) any { return t.lay.key.value(t.keyAt(id)) }

@@ -62,7 +62,7 @@ func (t *table) warm(hashes []uint32) {
 	for _, p := range at[:n] {
 		sum += t.lay.warm(p)
 	}
-	if t.lay.shape >= shapeString || len(t.lay.tails) > 0 {
+	if t.lay.key.shape >= shapeString || len(t.lay.tails) > 0 {
 		for _, p := range at[:n] {
 			sum += t.warmBehind(p)
 		}
@@ -81,7 +81,7 @@ func (l *layout) warm(p unsafe.Pointer) uint32 {
 
 // warmBehind reads what the entry at p points to.
 func (t *table) warmBehind(p unsafe.Pointer) (sum uint32) {
-	if t.lay.shape >= shapeString {
+	if t.lay.key.shape >= shapeString {
 		if key := t.keyBytes(p); len(key) > 0 {
 			sum += uint32(key[0])
 		}

@@ -28,16 +28,16 @@ func TestWarmTables(t *testing.T) {
 	const keys, rounds = warmFrom + 100, 3
 	type actor struct{ Rounds []int64 }
 	list := &ListHandle[int64]{Name: "list"}
-	r, _ := NewActors(ActorSpec[string, *actor, bool]{
+	r, _ := actorsOf(typedActors[*actor, bool]{
 		Init: func() *actor { return new(actor) }, States: []Handle{list},
-		Inputs: []ActorInput[string, *actor, bool]{NewActorInput(func(e event[string]) string { return e.Key },
-			func(a *actor, r *Run[bool], e *event[string]) {
+		Inputs: []ActorInput{inputOf(func(e event[string]) string { return e.Key },
+			func(a *actor, r *Run, e *event[string]) {
 				a.Rounds = append(a.Rounds, e.N)
 				list.Append(&r.Core, e.N)
-				r.Emit(len(a.Rounds) == int(e.N)+1 && slices.Equal(slices.Collect(list.All(&r.Core)), a.Rounds))
+				Emit(r, len(a.Rounds) == int(e.N)+1 && slices.Equal(slices.Collect(list.All(&r.Core)), a.Rounds))
 			})},
 	}, new(Sides))
-	states := append(ActorStates[*actor](false), spi.StateType{Name: list.Name, Kind: dataflow.ListState, Value: reflect.TypeFor[int64]()})
+	states := append(actorStatesOf[*actor](false), spi.StateType{Name: list.Name, Kind: dataflow.ListState, Value: reflect.TypeFor[int64]()})
 	h := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 30}
 	h.sent = func(_ int, b spi.Batch) {
 		if slices.Contains(b.(*Rows[bool]).Values, false) {

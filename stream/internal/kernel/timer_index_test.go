@@ -39,11 +39,11 @@ func TestStoredTimersAreReadInSlices(t *testing.T) {
 	fired := 0
 	h.sent = func(_ int, b spi.Batch) { fired += b.Len() }
 	for done := false; !done; {
-		was := r.(*actors[int64, *flatActor[int64], string]).table.live()
+		was := r.(*actors).table.live()
 		if done, err = r.Advance(keys, 256); err != nil {
 			t.Fatal(err)
 		}
-		if n := r.(*actors[int64, *flatActor[int64], string]).table.live() - was; n > popBatch {
+		if n := r.(*actors).table.live() - was; n > popBatch {
 			t.Fatalf("one call read %d keys, want at most %d", n, popBatch)
 		}
 	}

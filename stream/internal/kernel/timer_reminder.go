@@ -62,7 +62,7 @@ func (r *reminders) memory() int64 {
 }
 
 // stays is asked before the entry at p is evicted, and leaves a reminder where one is needed.
-func (x *actors[K, A, Out]) stays(p unsafe.Pointer) bool {
+func (x *actors) stays(p unsafe.Pointer) bool {
 	switch tm := x.table.timersOf(p); {
 	case tm.at == noTimer || bucketOf(tm.at) > max(x.index.floor, bucketOf(x.passed)):
 	case tm.at <= x.asleep.woken, tm.queued > tm.at: // only the queue knows that it waits for the next watermark
@@ -74,4 +74,4 @@ func (x *actors[K, A, Out]) stays(p unsafe.Pointer) bool {
 }
 
 // pending returns a time before which no timer is left, but for those of buckets to be popped.
-func (x *actors[K, A, Out]) pending() int64 { return min(x.timer.pending(), x.asleep.queue.next()) }
+func (x *actors) pending() int64 { return min(x.timer.pending(), x.asleep.queue.next()) }

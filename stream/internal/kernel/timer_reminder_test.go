@@ -24,10 +24,10 @@ func TestRemindersStandForKeys(t *testing.T) {
 		}
 	}
 	h := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 30, away: true}
-	var x *actors[int64, *flatActor[int64], string]
+	var x *actors
 	open := func() {
 		r, _ := mk()
-		x = r.(*actors[int64, *flatActor[int64], string])
+		x = r.(*actors)
 		must(nil, x.Open(h, nil))
 	}
 	spill := func() {
@@ -72,7 +72,7 @@ func TestRemindersStandForKeys(t *testing.T) {
 		if !slices.Equal(got, want) || x.asleep.memory() != 0 {
 			t.Fatalf("%s: %d of %d timers fired, or not in order; reminders hold %d bytes", run, len(got), keys, x.asleep.memory())
 		}
-		h.store = stored
+		h.store, h.sorted = stored, nil
 		open()
 	}
 }

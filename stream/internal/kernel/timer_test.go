@@ -8,7 +8,7 @@ import (
 
 // timerRows is a subtask whose rows tell their key which timers to set.
 type timerRows struct {
-	x *actors[int64, *benchFlat, int64]
+	x *actors
 	h *memHost
 }
 
@@ -20,12 +20,12 @@ type timerRow struct {
 }
 
 func newTimerRows(t testing.TB) *timerRows {
-	r, err := NewActors(ActorSpec[int64, *benchFlat, int64]{
+	r, err := actorsOf(typedActors[*benchFlat, int64]{
 		Init:  func() *benchFlat { return new(benchFlat) },
-		Timer: func(*benchFlat, *Run[int64], string, int64) {},
-		Inputs: []ActorInput[int64, *benchFlat, int64]{NewActorInput(
+		Timer: func(*benchFlat, *Run, string, int64) {},
+		Inputs: []ActorInput{inputOf(
 			func(e timerRow) int64 { return e.Key },
-			func(_ *benchFlat, r *Run[int64], e *timerRow) {
+			func(_ *benchFlat, r *Run, e *timerRow) {
 				if e.Near != 0 {
 					r.SetTimer("near", e.Near)
 				}
@@ -40,11 +40,11 @@ func newTimerRows(t testing.TB) *timerRows {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &memHost{store: map[string][]byte{}, states: ActorStates[*benchFlat](true), owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 30}
+	h := &memHost{store: map[string][]byte{}, states: actorStatesOf[*benchFlat](true), owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, room: 1 << 30}
 	if err := r.Open(h, nil); err != nil {
 		t.Fatal(err)
 	}
-	return &timerRows{r.(*actors[int64, *benchFlat, int64]), h}
+	return &timerRows{r.(*actors), h}
 }
 
 // all gives every key up to keys the row that row returns.

@@ -12,22 +12,22 @@ type ValueHandle[V any] struct {
 	TTL  int64 // microseconds after the last write; 0: none
 }
 
-type valueImpl[V any] struct{ *cells }
+type valueImpl struct{ *cells }
 
 func (s *ValueHandle[V]) open(c *Core, owner ownerTable) (handleImpl, error) {
 	x, _, err := openCells(c, owner, s.Name, dataflow.ValueState, reflect.TypeFor[V](), s.TTL)
 	if err != nil {
 		return nil, err
 	}
-	return &valueImpl[V]{x}, nil
+	return &valueImpl{x}, nil
 }
 
-func (x *valueImpl[V]) clear() {
+func (x *valueImpl) clear() {
 	x.plainKey()
 	x.drop()
 }
 
-func (s *ValueHandle[V]) impl(c *Core) *valueImpl[V] { return implOf[*valueImpl[V]](c, s, s.Name) }
+func (s *ValueHandle[V]) impl(c *Core) *valueImpl { return implOf[*valueImpl](c, s, s.Name) }
 
 // Get returns the value of the current key.
 func (s *ValueHandle[V]) Get(c *Core) (v V, ok bool) {

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -22,24 +23,72 @@ const LateJoined = "late_records_joined_total"
 
 // A WindowSpec says what an operator of event-time windows is. Times are
 // microseconds.
-type WindowSpec[K comparable, In, Acc, Out any] struct {
-	Key     func(In) K
-	Size    int64
-	Slide   int64 // Size for tumbling windows
-	Offset  int64
-	Cut     func(t int64) (start, end int64) // of windows that touch and differ in length, which have no Size, Slide and Offset
-	Gap     int64                            // of session windows, which have no Size, Slide and Offset
-	Step    int64                            // of cumulative windows, between their results
-	Rows    int                              // of windows of so many rows, which have none of these
-	Late    int64                            // how long a window stays open for late rows after it fired
-	Early   int64                            // how much event time lies between early results; 0: they do not come by time
-	News    int                              // how many new rows make an early result; 0: they do not come by rows
-	Add     func(a *Acc, e In)
-	Merge   func(a *Acc, b Acc)
-	Result  func(k K, start, end int64, early bool, a *Acc) Out
-	TooLate func(s *Sides, e *In) // nil: dropped and counted
+type WindowSpec struct {
+	Aggregator
+	Keys   *KeyFunc
+	Out    RowType
+	Global bool // the only window is all time
+	Size   int64
+	Slide  int64 // Size for tumbling windows
+	Offset int64
+	Cut    func(t int64) (start, end int64) // of windows that touch and differ in length, which have no Size, Slide and Offset
+	Gap    int64                            // of session windows, which have no Size, Slide and Offset
+	Step   int64                            // of cumulative windows, between their results
+	Rows   int                              // of windows of so many rows, which have none of these
+	Late   int64                            // how long a window stays open for late rows after it fired
+	Early  int64                            // how much event time lies between early results; 0: they do not come by time
+	News   int                              // how many new rows make an early result; 0: they do not come by rows
+	// Result appends the result of a window to out, with event time at.
+	Result  func(out spi.Batch, key, acc unsafe.Pointer, start, end, at int64, early bool)
+	TooLate func(s *Sides, e unsafe.Pointer) // nil: dropped and counted
 	// CountLate counts late rows although TooLate gets them.
 	CountLate bool
+
+	weight func(row unsafe.Pointer) int64 // how many rows of the job a row stands for; nil: one
+}
+
+// keyed reports whether the windows are kept in a list for each key, and not in panes.
+func (s *WindowSpec) keyed() bool { return s.Gap > 0 || s.Step > 0 || s.Rows > 0 }
+
+// States lists the states of the operator.
+func (s *WindowSpec) States() []spi.StateType {
+	switch {
+	case s.Global:
+		return ActorStates(s.global, true)
+	case s.keyed():
+		return ActorStates(s.sessions, true)
+	case s.Slide < s.Size:
+		return slidingStates(s.acc)
+	}
+	return windowStates(s.acc)
+}
+
+// NewWindowed makes the runner of one subtask of a window operator.
+func NewWindowed(spec WindowSpec, sides *Sides) spi.Runner {
+	switch {
+	case spec.Global:
+		return newGlobal(spec, sides)
+	case spec.keyed():
+		return newKeyedWindows(spec, sides)
+	case spec.Slide < spec.Size:
+		return newSliding(spec, sides)
+	}
+	return newWindows(spec, sides)
+}
+
+// tooLate handles a row whose windows had closed at watermark wm.
+func (s *WindowSpec) tooLate(h spi.Host, sides *Sides, row unsafe.Pointer, wm int64) {
+	if s.TooLate != nil {
+		sides.Watermark = wm
+		s.TooLate(sides, row)
+	}
+	switch {
+	case s.TooLate != nil && !s.CountLate:
+	case s.weight != nil:
+		h.Count(LateDropped, s.weight(row))
+	default:
+		h.Count(LateDropped, 1)
+	}
 }
 
 // A pane is one window's table: a value per key. Firing walks it; then it is
@@ -52,8 +101,8 @@ type WindowSpec[K comparable, In, Acc, Out any] struct {
 // meets it half fired needs no list of what was emitted: the writer deletes the
 // stored rows of the entries up to the cursor, and a range per group covers what
 // was emitted out of the store.
-type pane[K comparable] struct {
-	Table[K]
+type pane struct {
+	table
 	end    int64
 	fired  bool   // every entry was emitted
 	cursor uint32 // entries up to it were emitted, while firing
@@ -80,57 +129,52 @@ const (
 const MostNews = math.MaxUint16 - told
 
 // windows is the runner of a window operator.
-type windows[K comparable, In, Acc, Out any] struct {
-	spec    WindowSpec[K, In, Acc, Out]
+type windows struct {
+	spec    WindowSpec
 	host    spi.Host
 	sides   *Sides
-	rows    *Rows[Out]
-	coder   keyCoder[K]
+	out     *Port
+	lookup  keyBlock
 	lay     *layout
 	id      dataflow.StateID
 	owned   dataflow.KeyGroups
 	total   int
-	panes   []*pane[K] // by start
-	recent  *pane[K]
-	firing  *pane[K]
-	passed  int64      // watermark that rows are behind, although not all windows by it have fired
-	telling bool       // early results, and firing stays
-	ahead   bool       // rows are all ahead of time, so that nothing comes of them yet
-	frozen  []*pane[K] // panes with a part in the open freeze
-	dying   []*pane[K] // dropped, but for what the store has of them
-	buried  []*pane[K] // dying ones whose ranges the open freeze drops
-	hits    []hit[K]
+	panes   []*pane // by start
+	recent  *pane
+	firing  *pane
+	passed  int64   // watermark that rows are behind, although not all windows by it have fired
+	telling bool    // early results, and firing stays
+	ahead   bool    // rows are all ahead of time, so that nothing comes of them yet
+	frozen  []*pane // panes with a part in the open freeze
+	dying   []*pane // dropped, but for what the store has of them
+	buried  []*pane // dying ones whose ranges the open freeze drops
+	hits    []hit
 	miss    misses
-	missed  []hit[K]
-	acc     Acc   // of a stored row that is emitted
-	from    int64 // of the last window that Cut returned
+	missed  []hit
+	acc     unsafe.Pointer // of a stored row that is emitted
+	from    int64          // [from, to) is the time that cut found last
 	to      int64
 }
 
 // A hit is one row's place in one pane.
-type hit[K comparable] struct {
-	p   *pane[K]
+type hit struct {
+	p   *pane
 	id  uint32
 	row int32
 }
 
-// WindowStates lists the states of a window operator with accumulators of type
-// Acc.
-func WindowStates[Acc any]() []spi.StateType {
-	return []spi.StateType{{Name: WindowState, Kind: dataflow.PaneState, Panes: true, Value: reflect.TypeFor[Acc]()}}
+// windowStates lists the states of a window operator with accumulators of type acc.
+func windowStates(acc reflect.Type) []spi.StateType {
+	return []spi.StateType{{Name: WindowState, Kind: dataflow.PaneState, Panes: true, Value: acc}}
 }
 
-// NewWindows makes the runner of one subtask.
-func NewWindows[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	coder, err := newKeyCoder[K]()
-	if err != nil {
-		return nil, err
-	}
-	return &windows[K, In, Acc, Out]{spec: spec, sides: sides, coder: coder, rows: NewRows[Out](0), passed: dataflow.MinTime}, nil
+func newWindows(spec WindowSpec, sides *Sides) *windows {
+	acc := reflect.New(spec.acc).UnsafePointer()
+	return &windows{spec: spec, sides: sides, out: NewPort(0, spec.Out), acc: acc, passed: dataflow.MinTime}
 }
 
 // Open implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
+func (x *windows) Open(h spi.Host, _ []byte) error {
 	x.host = h
 	id, _, codec, err := h.State(WindowState)
 	if err != nil {
@@ -138,13 +182,13 @@ func (x *windows[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
 	}
 	x.id = id
 	x.owned, x.total = h.Groups()
-	x.lay = newLayout(reflect.TypeFor[K](), x.coder.shape, x.coder.steps, reflect.TypeFor[Acc](), false, false, false)
+	x.lay = newLayout(x.spec.Keys.key, x.spec.acc, false, false, false)
 	x.lay.marked, x.lay.codec = true, codec
 	return x.findNew(dataflow.KeyGroups{})
 }
 
 // findNew makes the panes that the store has rows of in other groups than those that it had.
-func (x *windows[K, In, Acc, Out]) findNew(had dataflow.KeyGroups) error {
+func (x *windows) findNew(had dataflow.KeyGroups) error {
 	for g := x.owned.From; g < x.owned.To; g++ {
 		if had.Contains(g) {
 			continue
@@ -157,7 +201,7 @@ func (x *windows[K, In, Acc, Out]) findNew(had dataflow.KeyGroups) error {
 }
 
 // findPanes makes the panes that the store has rows of in group g.
-func (x *windows[K, In, Acc, Out]) findPanes(g int) error {
+func (x *windows) findPanes(g int) error {
 	if x.host.Empty(x.id, g) {
 		return nil
 	}
@@ -188,11 +232,11 @@ func (x *windows[K, In, Acc, Out]) findPanes(g int) error {
 }
 
 // pane returns the pane that starts at start, making it if needed.
-func (x *windows[K, In, Acc, Out]) pane(start int64) *pane[K] {
+func (x *windows) pane(start int64) *pane {
 	if x.recent != nil && x.recent.table.pane == start {
 		return x.recent
 	}
-	i, ok := slices.BinarySearchFunc(x.panes, start, func(p *pane[K], s int64) int {
+	i, ok := slices.BinarySearchFunc(x.panes, start, func(p *pane, s int64) int {
 		switch {
 		case p.table.pane < s:
 			return -1
@@ -203,8 +247,7 @@ func (x *windows[K, In, Acc, Out]) pane(start int64) *pane[K] {
 	})
 	if !ok {
 		n := x.owned.Len()
-		p := &pane[K]{end: x.endOf(start), stored: make([]bool, n)}
-		p.coder = x.coder
+		p := &pane{end: x.endOf(start), stored: make([]bool, n)}
 		groups := groupSet{from: x.owned.From, total: x.total, complete: make([]bool, n)}
 		for i := range groups.complete {
 			groups.complete[i] = true
@@ -218,34 +261,23 @@ func (x *windows[K, In, Acc, Out]) pane(start int64) *pane[K] {
 }
 
 // NewBatch implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In](capacity) }
+func (x *windows) NewBatch(_, capacity int) spi.Batch { return x.spec.Keys.rows.New(capacity) }
 
 // room is as for actors.
-func (x *windows[K, In, Acc, Out]) room() int {
-	if len(x.rows.Values) >= outputRows {
-		x.flush()
-	}
-	limit := min(x.host.Room(0), outputRows)
-	if limit > len(x.rows.Values) {
-		return x.sides.Room(x.host, limit-len(x.rows.Values)) + len(x.rows.Values)
-	}
-	return limit
-}
+func (x *windows) room() int { return x.out.limit(x.host, x.sides) }
 
-func (x *windows[K, In, Acc, Out]) flush() {
-	if len(x.rows.Values) > 0 {
-		x.rows = x.host.Send(0, x.rows).(*Rows[Out])
-	}
+func (x *windows) flush() {
+	x.out.Flush(x.host)
 	x.sides.Flush(x.host)
 }
 
 // Step implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
-	return x.stepTo(batch.(*Rows[In]), from, batch.Len())
+func (x *windows) Step(_ int, batch spi.Batch, from int) (int, error) {
+	return x.stepTo(viewOf(batch, x.spec.Keys.rows), from, batch.Len())
 }
 
 // Overtake implements spi.Overtaker.
-func (x *windows[K, In, Acc, Out]) Overtake(wm int64) bool {
+func (x *windows) Overtake(wm int64) bool {
 	x.passed = max(x.passed, wm)
 	return x.overtakes()
 }
@@ -253,16 +285,16 @@ func (x *windows[K, In, Acc, Out]) Overtake(wm int64) bool {
 // overtakes reports whether rows need not wait for the windows that are due. None belongs to
 // them, unless they take late ones; nor does it tell more than that it is late, unless there
 // are early results.
-func (x *windows[K, In, Acc, Out]) overtakes() bool {
+func (x *windows) overtakes() bool {
 	return x.spec.Late == 0 && x.spec.Early == 0 && x.spec.News == 0
 }
 
 // stepTo is Step for the rows before to.
-func (x *windows[K, In, Acc, Out]) stepTo(in *Rows[In], from, to int) (int, error) {
+func (x *windows) stepTo(in rowView, from, to int) (int, error) {
 	wm := max(x.host.Watermark(), x.passed)
 	i := from
 	for i < to {
-		if x.emits() && x.room() <= len(x.rows.Values) {
+		if x.emits() && x.room() <= x.out.len() {
 			break
 		}
 		n := blockRows
@@ -284,16 +316,18 @@ func (x *windows[K, In, Acc, Out]) stepTo(in *Rows[In], from, to int) (int, erro
 }
 
 // emits reports whether rows may be emitted before the watermark moves.
-func (x *windows[K, In, Acc, Out]) emits() bool {
+func (x *windows) emits() bool {
 	return !x.ahead && (x.spec.Late > 0 || x.spec.News > 0 || len(x.sides.ports) > 0)
 }
 
 // block handles rows [i, i+n).
-func (x *windows[K, In, Acc, Out]) block(in *Rows[In], i, n int, wm int64) (int, error) {
+func (x *windows) block(in rowView, i, n int, wm int64) (int, error) {
 	x.hits, x.missed = x.hits[:0], x.missed[:0]
 	x.miss.reset()
-	for j := range n {
-		x.assign(in, i+j, wm)
+	for first := i; first < i+n; first += blockRows {
+		for j, h := range x.lookup.read(x.spec.Keys, in, first, min(blockRows, i+n-first)) {
+			x.assign(first+j, in.Times[first+j], h, x.lookup.at(j), wm)
+		}
 	}
 	err := x.miss.load(x.host, func(j int, row []byte) error {
 		if row == nil {
@@ -307,78 +341,63 @@ func (x *windows[K, In, Acc, Out]) block(in *Rows[In], i, n int, wm int64) (int,
 	}
 	at := 0
 	for j := range n {
-		if x.emits() && x.room() <= len(x.rows.Values) {
+		if x.emits() && x.room() <= x.out.len() {
 			return j, nil
 		}
-		x.sides.At = in.Meta.Times[i+j]
+		x.sides.At = in.Times[i+j]
 		if at == len(x.hits) || x.hits[at].row != int32(i+j) {
-			x.tooLate(&in.Values[i+j], wm)
+			x.spec.tooLate(x.host, x.sides, in.at(i+j), wm)
 			continue
 		}
 		for ; at < len(x.hits) && x.hits[at].row == int32(i+j); at++ {
-			x.add(x.hits[at], &in.Values[i+j], wm)
+			x.add(x.hits[at], in.at(i+j), wm)
 		}
 	}
 	return n, nil
 }
 
-func (x *windows[K, In, Acc, Out]) tooLate(e *In, wm int64) {
-	if x.spec.TooLate != nil {
-		x.sides.Watermark = wm
-		x.spec.TooLate(x.sides, e)
+// assign appends to x.hits the places of a row with time t, hash h and key k.
+func (x *windows) assign(row int, t int64, h uint32, k unsafe.Pointer, wm int64) {
+	x.cut(t)
+	size, slide := x.spec.Size, x.to-x.from
+	if x.spec.Cut != nil {
+		size = slide
 	}
-	if x.spec.TooLate == nil || x.spec.CountLate {
-		x.host.Count(LateDropped, rowsOf(e))
-	}
-}
-
-// assign appends the places of a row to x.hits.
-func (x *windows[K, In, Acc, Out]) assign(in *Rows[In], row int, wm int64) {
-	t := in.Meta.Times[row]
-	start, size, slide := int64(0), x.spec.Size, x.spec.Slide
-	if x.spec.Cut == nil {
-		start = floorTo(t-x.spec.Offset, slide) + x.spec.Offset
-	} else {
-		x.cut(t)
-		start, size, slide = x.from, x.to-x.from, x.to-x.from
-	}
-	var k K
-	var h uint32
-	for first := true; start > t-size; start -= slide {
+	for start := x.from; start > t-size; start -= slide {
 		if x.spec.plusLate(start+size) <= wm {
 			return // and so are those before it
 		}
-		if first {
-			first = false
-			k = x.spec.Key(in.Values[row])
-			if len(in.Meta.Hashes) == len(in.Values) {
-				h = in.Meta.Hashes[row]
-			} else {
-				h = x.coder.hash(k)
-			}
-		}
 		p := x.pane(start)
-		id := p.find(h, &k)
+		id := p.find(h, k)
 		if id == 0 {
-			id = p.Table.add(h, &k)
+			id = p.add(h, k)
 			if !p.groups.known(h) {
 				x.miss.add(&p.table, h, x.miss.key(&p.table, id))
-				x.missed = append(x.missed, hit[K]{p, id, int32(row)})
+				x.missed = append(x.missed, hit{p, id, int32(row)})
 			}
 		}
-		x.hits = append(x.hits, hit[K]{p, id, int32(row)})
+		x.hits = append(x.hits, hit{p, id, int32(row)})
 	}
 }
 
-// cut finds the window of t, which tends to be that of the row before.
-func (x *windows[K, In, Acc, Out]) cut(t int64) {
+// cut finds the starts of the last window that covers t and of the next. They tend to be those of the row before.
+func (x *windows) cut(t int64) {
 	if t < x.from || t >= x.to {
-		x.from, x.to = x.spec.Cut(t)
+		x.recut(t)
 	}
+}
+
+func (x *windows) recut(t int64) {
+	if x.spec.Cut != nil {
+		x.from, x.to = x.spec.Cut(t)
+		return
+	}
+	x.from = floorTo(t-x.spec.Offset, x.spec.Slide) + x.spec.Offset
+	x.to = x.from + x.spec.Slide
 }
 
 // endOf returns the end of the window that begins at start.
-func (x *windows[K, In, Acc, Out]) endOf(start int64) int64 {
+func (x *windows) endOf(start int64) int64 {
 	if x.spec.Cut == nil {
 		return start + x.spec.Size
 	}
@@ -396,17 +415,17 @@ func floorTo(t, step int64) int64 {
 }
 
 // add adds a row to one pane; if that has fired, the new result goes out at once.
-func (x *windows[K, In, Acc, Out]) add(h hit[K], e *In, wm int64) {
+func (x *windows) add(h hit, e unsafe.Pointer, wm int64) {
 	p := h.p.at(h.id)
 	h.p.touch(p, h.id)
 	hd := (*head)(p)
 	h.p.revive(hd)
 	hd.ref = 1
-	acc := (*Acc)(h.p.stateOf(p))
-	x.spec.Add(acc, *e)
+	acc := h.p.stateOf(p)
+	x.spec.add(acc, e)
 	if h.p.end <= wm {
 		hd.name = fired
-		x.emit(h.p, h.p.key(h.id), false, acc)
+		x.emit(h.p, h.p.keyAt(h.id), false, acc)
 		return
 	}
 	h.p.fired = false
@@ -415,13 +434,12 @@ func (x *windows[K, In, Acc, Out]) add(h hit[K], e *In, wm int64) {
 	}
 }
 
-func (x *windows[K, In, Acc, Out]) emit(p *pane[K], k K, early bool, acc *Acc) {
-	x.rows.Values = append(x.rows.Values, x.spec.Result(k, p.table.pane, p.end, early, acc))
-	x.rows.Meta.Times = append(x.rows.Meta.Times, p.end-1)
+func (x *windows) emit(p *pane, k unsafe.Pointer, early bool, acc unsafe.Pointer) {
+	x.spec.Result(x.out.rows, k, acc, p.table.pane, p.end, p.end-1, early)
 }
 
 // NextTimer implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) NextTimer() int64 {
+func (x *windows) NextTimer() int64 {
 	for _, p := range x.panes {
 		if !p.fired {
 			return min(p.end, x.nextEarly())
@@ -431,16 +449,16 @@ func (x *windows[K, In, Acc, Out]) NextTimer() int64 {
 }
 
 // End implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) End() (done bool, err error) {
+func (x *windows) End() (done bool, err error) {
 	x.flush()
 	return true, nil
 }
 
 // Extra implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Extra() []byte { return nil }
+func (x *windows) Extra() []byte { return nil }
 
 // Memory implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Memory() (total, dirty int64) {
+func (x *windows) Memory() (total, dirty int64) {
 	for _, p := range x.panes {
 		t, d := p.table.memory()
 		total, dirty = total+t, dirty+d
@@ -449,7 +467,7 @@ func (x *windows[K, In, Acc, Out]) Memory() (total, dirty int64) {
 }
 
 // Evict implements spi.Runner. The panes that fire last go first.
-func (x *windows[K, In, Acc, Out]) Evict(n int64) (freed int64) {
+func (x *windows) Evict(n int64) (freed int64) {
 	for _, p := range slices.Backward(x.panes) {
 		if freed >= n {
 			break

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
 	"runtime"
 	"slices"
 	"sort"
@@ -43,10 +44,10 @@ func (h *sortedHost) Empty(id dataflow.StateID, group int) bool {
 // halfPane is a window operator with one pane of keys entries that lie where where
 // says: fresh (never written), stored (written, and all in memory) or restored
 // (only in the store).
-func halfPane(b testing.TB, keys int, where string, late int64) (*windows[int64, benchEvent[int64], benchFlat, int64], *sortedHost) {
-	h := &sortedHost{memHost: memHost{states: WindowStates[benchFlat](), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 40}}
-	open := func() *windows[int64, benchEvent[int64], benchFlat, int64] {
-		r, err := NewWindows(WindowSpec[int64, benchEvent[int64], benchFlat, int64]{
+func halfPane(b testing.TB, keys int, where string, late int64) (*windows, *sortedHost) {
+	h := &sortedHost{memHost: memHost{states: windowStates(reflect.TypeFor[benchFlat]()), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 40}}
+	open := func() *windows {
+		r, err := panesOf(typedWindows[int64, benchEvent[int64], benchFlat, int64]{
 			Key: func(e benchEvent[int64]) int64 { return e.Key }, Size: 1000, Slide: 1000, Late: late,
 			Add:    func(a *benchFlat, e benchEvent[int64]) { a.N += e.N },
 			Result: func(k int64, start, end int64, _ bool, a *benchFlat) int64 { return a.N },
@@ -54,7 +55,7 @@ func halfPane(b testing.TB, keys int, where string, late int64) (*windows[int64,
 		if err != nil {
 			b.Fatal(err)
 		}
-		x := r.(*windows[int64, benchEvent[int64], benchFlat, int64])
+		x := r.(*windows)
 		if err := x.Open(h, nil); err != nil {
 			b.Fatal(err)
 		}

@@ -1,11 +1,8 @@
 package kernel
 
 import (
-	"cmp"
 	"math"
-	"slices"
-
-	"github.com/weirstream/weir/stream/spi"
+	"unsafe"
 )
 
 // Cumulative windows keep, like sessions, a list for each key. Of each window of length Size
@@ -14,36 +11,26 @@ import (
 // that of the step over and is emitted again: so a row is one update however many steps
 // there are.
 
-// NewCumulative makes the runner of one subtask of an operator of cumulative windows.
-func NewCumulative[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	return newKeyedWindows(&spec, addToStep[K, In, Acc, Out], fireSteps[K, In, Acc, Out], sides)
-}
-
 // addToStep adds a row to its step or, if that is over, to the first that is not. Once the
 // last one is over, its result is emitted anew.
-func addToStep[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], e *In) {
+func (x *keyedWindows) addToStep(s *sessionList, r *Run, e unsafe.Pointer) {
 	wm := r.Watermark()
-	w := SessionWindow[Acc]{Start: floorTo(r.Now-spec.Offset, spec.Size) + spec.Offset}
-	if spec.plusLate(w.Start+spec.Size) <= wm {
-		lateForAll(spec, s, r, e)
+	w := session{Start: floorTo(r.Now-x.Offset, x.Size) + x.Offset}
+	if x.plusLate(w.Start+x.Size) <= wm {
+		x.lateForAll(s, r, e)
 		return
 	}
-	w.End = min(w.Start+spec.Size, nextTelling(w.Start, spec.Step, max(r.Now, wm)))
-	at, found := slices.BinarySearchFunc(s.Open, w, func(a, b SessionWindow[Acc]) int {
-		return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.End, b.End))
-	})
-	if !found {
-		s.Open = slices.Insert(s.Open, at, w)
-	}
-	spec.Add(&s.Open[at].Acc, *e)
+	w.End = min(w.Start+x.Size, nextTelling(w.Start, x.Step, max(r.Now, wm)))
+	at := x.open(s, w)
+	x.add(x.accOf(x.at(s, at)), e)
 	if w.End <= wm {
-		emitSession(spec, &s.Open[at], r, false)
+		x.emitSession(x.at(s, at), r, false)
 	}
-	setStepTimer(spec, s, r)
+	x.setStepTimer(s, r)
 }
 
 // stepDue returns when a window has something to do: to emit or, behind its last step, to go.
-func (s *WindowSpec[K, In, Acc, Out]) stepDue(start, end int64, fired bool) (at int64, gone bool) {
+func (s *WindowSpec) stepDue(start, end int64, fired bool) (at int64, gone bool) {
 	switch {
 	case !fired:
 		return end, false
@@ -53,42 +40,42 @@ func (s *WindowSpec[K, In, Acc, Out]) stepDue(start, end int64, fired bool) (at 
 	return s.plusLate(end), true
 }
 
-func fireSteps[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], at int64) {
+func (x *keyedWindows) fireSteps(s *sessionList, r *Run, at int64) {
 	if r.Ending() {
 		at = math.MaxInt64 // no row comes any more, and the timer is not set again
 	}
-	for i := 0; i < len(s.Open); {
-		w := &s.Open[i]
-		due, gone := spec.stepDue(w.Start, w.End, w.Fired)
+	for i := 0; i < s.len; {
+		w := x.at(s, i)
+		due, gone := x.stepDue(w.Start, w.End, w.Fired)
 		switch {
 		case due > at:
 			i++
-			for i < len(s.Open) && s.Open[i].Start == s.Open[i-1].Start {
+			for i < s.len && x.at(s, i).Start == x.at(s, i-1).Start {
 				i++ // later steps
 			}
 			continue
 		case gone:
-			s.Open = slices.Delete(s.Open, i, i+1)
+			x.deleteSessions(s, i, i+1)
 			continue
 		}
-		if next := i + 1; w.Fired && next < len(s.Open) && s.Open[next].Start == w.Start && s.Open[next].End == due {
-			spec.Merge(&w.Acc, s.Open[next].Acc)
-			s.Open = slices.Delete(s.Open, next, next+1)
+		if next := i + 1; w.Fired && next < s.len && x.at(s, next).Start == w.Start && x.at(s, next).End == due {
+			x.merge(x.accOf(w), x.accOf(x.at(s, next)))
+			x.deleteSessions(s, next, next+1)
 		}
 		w.End = due
-		emitSession(spec, w, r, false)
+		x.emitSession(w, r, false)
 	}
-	if len(s.Open) == 0 {
+	if s.len == 0 {
 		r.Clear()
 		return
 	}
-	setStepTimer(spec, s, r)
+	x.setStepTimer(s, r)
 }
 
-func setStepTimer[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out]) {
+func (x *keyedWindows) setStepTimer(s *sessionList, r *Run) {
 	at := int64(math.MaxInt64)
-	for i := range s.Open {
-		due, _ := spec.stepDue(s.Open[i].Start, s.Open[i].End, s.Open[i].Fired)
+	for i := range s.len {
+		due, _ := x.stepDue(x.at(s, i).Start, x.at(s, i).End, x.at(s, i).Fired)
 		at = min(at, due)
 	}
 	r.SetTimer(sessionTimer, at)

@@ -3,6 +3,7 @@ package kernel
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
@@ -10,16 +11,16 @@ import (
 
 // due is a window that ends and is put together from the panes that have parts of it: slices, and its own
 // one. That goes by the hashes of keys, so that a number tells how far it has got.
-type due[K comparable, Acc any] struct {
+type due struct {
 	on     bool
 	end    int64
-	from   []*pane[K]
+	from   []*pane
 	at     []int  // of each pane's order, what is next
 	group  int    // next to be read, of those owned
 	done   uint64 // results of keys whose hashes are lower are out
 	parts  []part
-	loose  []keyed[K, Acc] // parts that were read from the store and are not kept
-	words  []uint64        // hash and place in parts, sorted
+	loose  []keyed  // parts that were read from the store and are not kept
+	words  []uint64 // hash and place in parts, sorted
 	next   int
 	spare  []uint64
 	warmed byte // has no meaning
@@ -31,9 +32,15 @@ type part struct {
 	id   uint32
 }
 
-type keyed[K comparable, Acc any] struct {
-	key K
-	acc Acc
+// keyed is a key and its accumulator outside of any pane.
+type keyed struct{ key, acc unsafe.Pointer }
+
+// detach copies what scan has read.
+func (x *windows) detach(key, acc unsafe.Pointer) keyed {
+	c := keyed{x.lay.key.new(), reflect.New(x.spec.acc).UnsafePointer()}
+	x.lay.key.copy(c.key, key)
+	x.spec.assign(c.acc, acc)
+	return c
 }
 
 // dueParts is how many parts are looked at in one call of Advance, or a little more than a key group has.
@@ -43,11 +50,11 @@ const dueParts = 4096
 func hashOf(group, total int) uint64 { return (uint64(group)<<32 + uint64(total) - 1) / uint64(total) }
 
 // begin begins with the window that ends at end.
-func (x *sliding[K, In, Acc, Out]) begin(end int64) {
+func (x *sliding) begin(end int64) {
 	d, start := &x.due, end-x.whole.spec.Size
 	d.on, d.end, d.group, d.done = true, end, 0, 0
 	d.from, d.at, d.words, d.next = d.from[:0], d.at[:0], d.words[:0], 0
-	for _, panes := range [2][]*pane[K]{x.slices.panes, x.whole.panes} {
+	for _, panes := range [2][]*pane{x.slices.panes, x.whole.panes} {
 		for _, p := range panes {
 			if p.table.pane >= start && p.end <= end {
 				d.from, d.at = append(d.from, p), append(d.at, 0)
@@ -59,7 +66,7 @@ func (x *sliding[K, In, Acc, Out]) begin(end int64) {
 }
 
 // sort lists what p has in memory by hash. Of a slice, which takes no more rows, that is done once.
-func (x *sliding[K, In, Acc, Out]) sort(p *pane[K]) {
+func (x *sliding) sort(p *pane) {
 	if p.order != nil || p.n == 0 {
 		return
 	}
@@ -78,7 +85,7 @@ func (x *sliding[K, In, Acc, Out]) sort(p *pane[K]) {
 }
 
 // fire emits results of the window that is due, from where it stopped.
-func (x *sliding[K, In, Acc, Out]) fire(budget *int) (done bool, err error) {
+func (x *sliding) fire(budget *int) (done bool, err error) {
 	d, w := &x.due, x.whole
 	if d.next == len(d.words) {
 		if err := x.gather(); err != nil {
@@ -86,8 +93,8 @@ func (x *sliding[K, In, Acc, Out]) fire(budget *int) (done bool, err error) {
 		}
 	}
 	for limit := w.room(); d.next < len(d.words); {
-		if len(w.rows.Values) >= limit {
-			if limit = w.room(); len(w.rows.Values) >= limit {
+		if w.out.len() >= limit {
+			if limit = w.room(); w.out.len() >= limit {
 				return false, nil
 			}
 		}
@@ -111,24 +118,23 @@ func (x *sliding[K, In, Acc, Out]) fire(budget *int) (done bool, err error) {
 }
 
 // join emits the results of the keys of one hash, which is nearly always one key, from all their parts.
-func (x *sliding[K, In, Acc, Out]) join(hash uint32, words []uint64) (sent int) {
+func (x *sliding) join(hash uint32, words []uint64) (sent int) {
 	d, w := &x.due, x.whole
 	for ; len(words) > 0; sent++ {
 		first := d.parts[uint32(words[0])]
-		w.acc = x.own(*x.accOf(first))
+		w.spec.assign(w.acc, x.own(x.accOf(first)))
 		others := words[:0]
 		for _, word := range words[1:] {
 			if p := d.parts[uint32(word)]; x.same(first, p) {
-				x.add(&w.acc, x.own(*x.accOf(p)))
+				w.spec.merge(w.acc, x.own(x.accOf(p)))
 			} else {
 				others = append(others, word)
 			}
 		}
 		k, start := x.keyOf(first), d.end-w.spec.Size
-		w.rows.Values = append(w.rows.Values, w.spec.Result(k, start, d.end, false, &w.acc))
-		w.rows.Meta.Times = append(w.rows.Meta.Times, d.end-1)
+		w.spec.Result(w.out.rows, k, w.acc, start, d.end, d.end-1, false)
 		if w.spec.Late > 0 {
-			x.keep(start, hash, &k, w.acc)
+			x.keep(start, hash, k, w.acc)
 		}
 		words = others
 	}
@@ -136,11 +142,11 @@ func (x *sliding[K, In, Acc, Out]) join(hash uint32, words []uint64) (sent int) 
 }
 
 // keep keeps a result that late rows may change.
-func (x *sliding[K, In, Acc, Out]) keep(start int64, hash uint32, k *K, acc Acc) {
+func (x *sliding) keep(start int64, hash uint32, k, acc unsafe.Pointer) {
 	p := x.whole.pane(start)
 	id := p.find(hash, k)
 	if id == 0 {
-		id = p.Table.add(hash, k)
+		id = p.add(hash, k)
 		if !p.groups.known(hash) {
 			p.head(id).flags |= flagStored
 		}
@@ -150,35 +156,35 @@ func (x *sliding[K, In, Acc, Out]) keep(start int64, hash uint32, k *K, acc Acc)
 	h := (*head)(e)
 	p.revive(h)
 	h.name = fired
-	*(*Acc)(p.stateOf(e)) = acc
+	x.whole.spec.assign(p.stateOf(e), acc)
 }
 
-func (x *sliding[K, In, Acc, Out]) accOf(p part) *Acc {
+func (x *sliding) accOf(p part) unsafe.Pointer {
 	if p.pane < 0 {
-		return &x.due.loose[p.id].acc
+		return x.due.loose[p.id].acc
 	}
 	t := x.due.from[p.pane]
-	return (*Acc)(t.stateOf(t.at(p.id)))
+	return t.stateOf(t.at(p.id))
 }
 
-func (x *sliding[K, In, Acc, Out]) keyOf(p part) K {
+func (x *sliding) keyOf(p part) unsafe.Pointer {
 	if p.pane < 0 {
 		return x.due.loose[p.id].key
 	}
-	return x.due.from[p.pane].key(p.id)
+	return x.due.from[p.pane].keyAt(p.id)
 }
 
 // same reports whether two parts are of one key.
-func (x *sliding[K, In, Acc, Out]) same(a, b part) bool {
-	if a.pane < 0 || b.pane < 0 || x.whole.lay.shape < shapeString {
-		return x.keyOf(a) == x.keyOf(b)
+func (x *sliding) same(a, b part) bool {
+	if a.pane < 0 || b.pane < 0 || x.whole.lay.key.shape < shapeString {
+		return x.whole.lay.key.equal(x.keyOf(a), x.keyOf(b))
 	}
 	t, u := x.due.from[a.pane], x.due.from[b.pane]
 	return bytes.Equal(t.keyBytes(t.at(a.id)), u.keyBytes(u.at(b.id)))
 }
 
 // gather reads the parts of the next key groups.
-func (x *sliding[K, In, Acc, Out]) gather() error {
+func (x *sliding) gather() error {
 	d, w := &x.due, x.whole
 	clear(d.loose)
 	d.parts, d.loose, d.words, d.next = d.parts[:0], d.loose[:0], d.words[:0], 0
@@ -211,33 +217,33 @@ func (x *sliding[K, In, Acc, Out]) gather() error {
 	return nil
 }
 
-func (d *due[K, Acc]) add(hash uint32, p part) {
+func (d *due) add(hash uint32, p part) {
 	d.words = append(d.words, uint64(hash)<<32|uint64(len(d.parts)))
 	d.parts = append(d.parts, p)
 }
 
 // gatherStored reads what the i-th pane has of the group in the store alone. A slice keeps it, for the
 // next windows read it too, unless memory is short.
-func (x *sliding[K, In, Acc, Out]) gatherStored(i int, p *pane[K]) error {
+func (x *sliding) gatherStored(i int, p *pane) error {
 	d := &x.due
 	if !p.stored[d.group] || p.groups.complete[d.group] {
 		return nil
 	}
 	keeps := !x.tight && p.table.id == x.slices.id
-	err := x.whole.scan(p, d.group, func(hash uint32, k *K, mark uint16, acc *Acc) {
+	err := x.whole.scan(p, d.group, func(hash uint32, k unsafe.Pointer, mark uint16, acc unsafe.Pointer) {
 		switch {
 		case mark == fired:
 		case keeps:
-			id := p.Table.add(hash, k)
+			id := p.add(hash, k)
 			e := p.at(id)
 			h := (*head)(e)
 			p.revive(h)
 			h.flags |= flagStored
-			*(*Acc)(p.stateOf(e)) = *acc
+			x.whole.spec.assign(p.stateOf(e), acc)
 			d.add(hash, part{int32(i), id})
 		default:
 			d.add(hash, part{-1, uint32(len(d.loose))})
-			d.loose = append(d.loose, keyed[K, Acc]{*k, *acc})
+			d.loose = append(d.loose, x.whole.detach(k, acc))
 		}
 	})
 	if keeps && err == nil {
@@ -246,36 +252,37 @@ func (x *sliding[K, In, Acc, Out]) gatherStored(i int, p *pane[K]) error {
 	return err
 }
 
-// scan gives f the rows that the store has of the i-th owned group of p and the cache has not.
-func (x *windows[K, In, Acc, Out]) scan(p *pane[K], i int, f func(hash uint32, k *K, mark uint16, acc *Acc)) error {
+// scan gives f the rows that the store has of the i-th owned group of p and the cache has not. The key and the
+// accumulator are valid during the call.
+func (x *windows) scan(p *pane, i int, f func(hash uint32, k unsafe.Pointer, mark uint16, acc unsafe.Pointer)) error {
 	if !p.stored[i] || p.groups.complete[i] {
 		return nil
 	}
 	from := dataflow.AppendPane(dataflow.AppendRowPrefix(nil, x.owned.From+i, p.table.id), p.table.pane)
+	k, acc := x.lay.key.new(), reflect.New(x.spec.acc).UnsafePointer()
 	for row, value := range x.host.Scan(from, after(from)) {
 		rk, _ := dataflow.ParseRowKey(row, true)
-		k, ok := p.coder.decode(rk.Key)
-		if !ok {
-			return fmt.Errorf("stream: pane row %x has a key that is not a %T", row, k)
+		if !decodeKey(rk.Key, k, x.lay.key.steps) {
+			return fmt.Errorf("stream: pane row %x has a key that is not a %v", row, x.lay.key.typ)
 		}
-		if p.find(rk.Hash, &k) != 0 {
+		if p.find(rk.Hash, k) != 0 {
 			continue
 		}
 		mark, body, err := cutMark(value)
 		if err != nil {
 			return err
 		}
-		var acc Acc
-		if err := p.lay.codec.Decode(body, unsafe.Pointer(&acc), &p.strs); err != nil {
+		x.lay.zero(acc)
+		if err := p.lay.codec.Decode(body, acc, &p.strs); err != nil {
 			return err
 		}
-		f(rk.Hash, &k, mark, &acc)
+		f(rk.Hash, k, mark, acc)
 	}
 	return x.host.ScanErr()
 }
 
 // finish ends the window that was due, and what only it needed.
-func (x *sliding[K, In, Acc, Out]) finish() {
+func (x *sliding) finish() {
 	d := &x.due
 	for _, p := range d.from {
 		p.used = false
@@ -296,7 +303,7 @@ func (x *sliding[K, In, Acc, Out]) finish() {
 }
 
 // forget drops the slices that no window needs any more.
-func (x *sliding[K, In, Acc, Out]) forget() {
+func (x *sliding) forget() {
 	n := 0
 	for _, p := range x.slices.panes {
 		if last := x.whole.spec.last(p.table.pane); last > x.reached && x.reached < x.until {

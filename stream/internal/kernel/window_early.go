@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"math"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 )
@@ -22,13 +23,13 @@ func nextTelling(start, every, wm int64) int64 {
 }
 
 // hear counts a row of an entry whose window is open.
-func (x *windows[K, In, Acc, Out]) hear(h hit[K], hd *head, acc *Acc) {
+func (x *windows) hear(h hit, hd *head, acc unsafe.Pointer) {
 	hd.name = max(hd.name, told)
 	if hd.name < math.MaxUint16 {
 		hd.name++
 	}
 	if x.spec.News > 0 && int(hd.name-told) >= x.spec.News {
-		x.emit(h.p, h.p.key(h.id), true, acc)
+		x.emit(h.p, h.p.keyAt(h.id), true, acc)
 		hd.name = told
 		return
 	}
@@ -36,7 +37,7 @@ func (x *windows[K, In, Acc, Out]) hear(h hit[K], hd *head, acc *Acc) {
 }
 
 // nextEarly returns the next time at which there may be an early result.
-func (x *windows[K, In, Acc, Out]) nextEarly() int64 {
+func (x *windows) nextEarly() int64 {
 	at := int64(dataflow.MaxTime)
 	if x.spec.Early == 0 {
 		return at
@@ -51,7 +52,7 @@ func (x *windows[K, In, Acc, Out]) nextEarly() int64 {
 }
 
 // tell emits the early results that are due when event time reaches wm.
-func (x *windows[K, In, Acc, Out]) tell(wm int64, budget *int) (done bool, err error) {
+func (x *windows) tell(wm int64, budget *int) (done bool, err error) {
 	reached := x.host.Watermark()
 	for _, p := range x.panes {
 		if !p.news || p.end <= wm || nextTelling(p.table.pane, x.spec.Early, reached) > wm {
@@ -68,7 +69,7 @@ func (x *windows[K, In, Acc, Out]) tell(wm int64, budget *int) (done bool, err e
 }
 
 // told ends the telling of a pane.
-func (x *windows[K, In, Acc, Out]) told() {
+func (x *windows) told() {
 	p := x.firing
 	p.cursor, p.page, p.from = 0, 0, nil
 	x.firing, x.telling = nil, false

@@ -15,7 +15,7 @@ import (
 const lookedRows = 4096
 
 // Advance implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Advance(wm int64, budget int) (done bool, err error) {
+func (x *windows) Advance(wm int64, budget int) (done bool, err error) {
 	defer x.flush()
 	// Also when the next pane is not done: a freeze must not meet one that is over.
 	defer x.drop(wm)
@@ -44,7 +44,7 @@ func (x *windows[K, In, Acc, Out]) Advance(wm int64, budget int) (done bool, err
 }
 
 // fire emits what p holds, from where it stopped.
-func (x *windows[K, In, Acc, Out]) fire(p *pane[K], budget *int) (done bool, err error) {
+func (x *windows) fire(p *pane, budget *int) (done bool, err error) {
 	p.reap()
 	limit, telling := x.room(), x.telling
 	keeps := telling || x.spec.Late > 0
@@ -52,8 +52,8 @@ func (x *windows[K, In, Acc, Out]) fire(p *pane[K], budget *int) (done bool, err
 		if looked == lookedRows {
 			return false, nil
 		}
-		if len(x.rows.Values) >= limit {
-			if limit = x.room(); len(x.rows.Values) >= limit {
+		if x.out.len() >= limit {
+			if limit = x.room(); x.out.len() >= limit {
 				return false, nil
 			}
 		}
@@ -67,7 +67,7 @@ func (x *windows[K, In, Acc, Out]) fire(p *pane[K], budget *int) (done bool, err
 			continue
 		}
 		*budget--
-		x.emit(p, p.key(p.cursor), telling, (*Acc)(p.stateOf(e)))
+		x.emit(p, p.keyAt(p.cursor), telling, p.stateOf(e))
 		if keeps {
 			p.touch(e, p.cursor)
 			h.name = x.emitted()
@@ -80,12 +80,12 @@ func (x *windows[K, In, Acc, Out]) fire(p *pane[K], budget *int) (done bool, err
 }
 
 // due reports whether an entry with this mark has a result to emit.
-func (x *windows[K, In, Acc, Out]) due(mark uint16) bool {
+func (x *windows) due(mark uint16) bool {
 	return mark != fired && !(x.telling && mark == told)
 }
 
 // emitted is the mark of an entry whose result was emitted.
-func (x *windows[K, In, Acc, Out]) emitted() uint16 {
+func (x *windows) emitted() uint16 {
 	if x.telling {
 		return told
 	}
@@ -94,13 +94,13 @@ func (x *windows[K, In, Acc, Out]) emitted() uint16 {
 
 // fireStored emits the stored rows of p that are not cached, group by group. They
 // are few: what was spilled and evicted, or not read since a restore.
-func (x *windows[K, In, Acc, Out]) fireStored(p *pane[K], budget *int) (done bool, err error) {
+func (x *windows) fireStored(p *pane, budget *int) (done bool, err error) {
 	for p.page < len(p.stored) {
 		if p.groups.complete[p.page] || !p.stored[p.page] {
 			p.page++
 			continue
 		}
-		if x.room() <= len(x.rows.Values) || *budget <= 0 {
+		if x.room() <= x.out.len() || *budget <= 0 {
 			return false, nil
 		}
 		if err := x.fireGroup(p, budget); err != nil {
@@ -112,14 +112,15 @@ func (x *windows[K, In, Acc, Out]) fireStored(p *pane[K], budget *int) (done boo
 
 // fireGroup emits stored rows of group p.page from p.from on, as far as there is
 // room. Those of a pane that is kept for late rows come into the cache.
-func (x *windows[K, In, Acc, Out]) fireGroup(p *pane[K], budget *int) error {
+func (x *windows) fireGroup(p *pane, budget *int) error {
 	const before = 16 // group, state, pane, hash
 	from, to := p.from, after(x.prefix(p, p.page))
 	if from == nil {
 		from = x.prefix(p, p.page)
 	}
-	room := min(x.room()-len(x.rows.Values), *budget, pageRows)
+	room := min(x.room()-x.out.len(), *budget, pageRows)
 	n, looked := 0, 0
+	k := x.lay.key.new()
 	for row, value := range x.host.Scan(from, to) {
 		if n == room || looked == lookedRows {
 			p.from = append([]byte(nil), row...)
@@ -127,14 +128,13 @@ func (x *windows[K, In, Acc, Out]) fireGroup(p *pane[K], budget *int) error {
 		}
 		looked++
 		rk, _ := dataflow.ParseRowKey(row, true)
-		k, ok := p.coder.decode(row[before:])
-		if !ok {
-			return fmt.Errorf("stream: pane row %x has a key that is not a %T", row, k)
+		if !decodeKey(row[before:], k, x.lay.key.steps) {
+			return fmt.Errorf("stream: pane row %x has a key that is not a %v", row, x.lay.key.typ)
 		}
-		if p.find(rk.Hash, &k) != 0 {
+		if p.find(rk.Hash, k) != 0 {
 			continue // emitted already, or dead
 		}
-		sent, err := x.fireRow(p, rk.Hash, &k, value)
+		sent, err := x.fireRow(p, rk.Hash, k, value)
 		if err != nil {
 			return err
 		}
@@ -148,33 +148,32 @@ func (x *windows[K, In, Acc, Out]) fireGroup(p *pane[K], budget *int) error {
 }
 
 // fireRow emits a stored row unless that was done before.
-func (x *windows[K, In, Acc, Out]) fireRow(p *pane[K], h uint32, k *K, row []byte) (sent bool, err error) {
+func (x *windows) fireRow(p *pane, h uint32, k unsafe.Pointer, row []byte) (sent bool, err error) {
 	mark, body, err := cutMark(row)
 	if err != nil || !x.due(mark) && (x.telling || x.spec.Late == 0) {
 		return false, err
 	}
 	if x.spec.Late > 0 || x.telling {
-		id := p.Table.add(h, k)
+		id := p.add(h, k)
 		e := p.at(id)
 		if err := p.load(e, row); err != nil || !x.due(mark) {
 			return false, err
 		}
-		x.emit(p, *k, x.telling, (*Acc)(p.stateOf(e)))
+		x.emit(p, k, x.telling, p.stateOf(e))
 		p.touch(e, id)
 		(*head)(e).name = x.emitted()
 		return true, nil
 	}
-	var zero Acc
-	x.acc = zero
-	if err := p.lay.codec.Decode(body, unsafe.Pointer(&x.acc), &p.strs); err != nil {
+	x.lay.zero(x.acc)
+	if err := p.lay.codec.Decode(body, x.acc, &p.strs); err != nil {
 		return false, err
 	}
-	x.emit(p, *k, false, &x.acc)
+	x.emit(p, k, false, x.acc)
 	return true, nil
 }
 
 // drop drops the panes that have fired and take no more rows.
-func (x *windows[K, In, Acc, Out]) drop(wm int64) {
+func (x *windows) drop(wm int64) {
 	n := 0
 	for n < len(x.panes) && x.panes[n].fired && x.spec.plusLate(x.panes[n].end) <= wm {
 		n++
@@ -183,7 +182,7 @@ func (x *windows[K, In, Acc, Out]) drop(wm int64) {
 }
 
 // forget drops the first n panes.
-func (x *windows[K, In, Acc, Out]) forget(n int) {
+func (x *windows) forget(n int) {
 	for _, p := range x.panes[:n] {
 		if x.recent == p {
 			x.recent = nil
@@ -196,7 +195,7 @@ func (x *windows[K, In, Acc, Out]) forget(n int) {
 }
 
 // Freeze implements spi.Runner.
-func (x *windows[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
+func (x *windows) Freeze() (spi.Frozen, error) {
 	f := &frozenRows{done: x.thaw}
 	for _, p := range x.panes {
 		p.over = p.gone
@@ -221,8 +220,8 @@ func (x *windows[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
 
 // spansDying returns the ranges of what the store has of the dying panes. Each range costs the store, so those
 // of a group that lie before all living panes are one.
-func (x *windows[K, In, Acc, Out]) spansDying() (spans []spi.Span) {
-	var old []*pane[K]
+func (x *windows) spansDying() (spans []spi.Span) {
+	var old []*pane
 	for _, p := range x.dying {
 		if len(x.panes) == 0 || p.table.pane < x.panes[0].table.pane {
 			old = append(old, p)
@@ -230,9 +229,9 @@ func (x *windows[K, In, Acc, Out]) spansDying() (spans []spi.Span) {
 			spans = append(spans, x.spansUpTo(p, len(p.stored))...)
 		}
 	}
-	slices.SortFunc(old, func(p, q *pane[K]) int { return cmp.Compare(p.table.pane, q.table.pane) })
+	slices.SortFunc(old, func(p, q *pane) int { return cmp.Compare(p.table.pane, q.table.pane) })
 	for i := range x.owned.Len() {
-		var first, last *pane[K]
+		var first, last *pane
 		for _, p := range old {
 			if p.stored[i] {
 				first, last = cmp.Or(first, p), p
@@ -246,7 +245,7 @@ func (x *windows[K, In, Acc, Out]) spansDying() (spans []spi.Span) {
 }
 
 // spansEmitted returns the ranges that were emitted out of the store.
-func (x *windows[K, In, Acc, Out]) spansEmitted(p *pane[K]) []spi.Span {
+func (x *windows) spansEmitted(p *pane) []spi.Span {
 	spans := x.spansUpTo(p, p.page)
 	if p.from != nil {
 		spans = append(spans, spi.Span{From: x.prefix(p, p.page), To: p.from})
@@ -255,7 +254,7 @@ func (x *windows[K, In, Acc, Out]) spansEmitted(p *pane[K]) []spi.Span {
 }
 
 // spansUpTo returns the ranges of what the store has of the first n groups of p.
-func (x *windows[K, In, Acc, Out]) spansUpTo(p *pane[K], n int) (spans []spi.Span) {
+func (x *windows) spansUpTo(p *pane, n int) (spans []spi.Span) {
 	for i, s := range p.stored[:n] {
 		if s {
 			from := x.prefix(p, i)
@@ -266,11 +265,11 @@ func (x *windows[K, In, Acc, Out]) spansUpTo(p *pane[K], n int) (spans []spi.Spa
 }
 
 // prefix returns what the rows of the i-th owned group of a pane begin with.
-func (x *windows[K, In, Acc, Out]) prefix(p *pane[K], i int) []byte {
+func (x *windows) prefix(p *pane, i int) []byte {
 	return dataflow.AppendPane(dataflow.AppendRowPrefix(nil, x.owned.From+i, x.id), p.table.pane)
 }
 
-func (x *windows[K, In, Acc, Out]) thaw(err error) {
+func (x *windows) thaw(err error) {
 	if err != nil {
 		x.dying = append(x.buried, x.dying...)
 	}

@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"reflect"
+	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -20,50 +21,54 @@ const (
 	afterAll    = int64(1) << 62 // a time that only the end of the input reaches
 )
 
-// GlobalStates lists the states of such an operator.
-func GlobalStates[Acc any]() []spi.StateType {
-	return []spi.StateType{
-		{Name: ActorState, Kind: dataflow.ValueState, Value: reflect.TypeFor[Global[Acc]]()},
-		{Name: ActorTimers, Kind: dataflow.TimerIndex, Panes: true},
-	}
+// global has the layout of a Global up to its accumulator.
+type global struct {
+	Latest int64
+	News   int
+	Due    int64
 }
 
-// NewGlobal makes the runner of one subtask of it. The timer of a key stands at its next early
+// newGlobal makes the runner of one subtask of such an operator. The timer of a key stands at its next early
 // result, or else at the end of the input.
-func NewGlobal[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	type global = Global[Acc]
-	tell := func(g *global, r *Run[Out], early bool) {
-		k, _ := CurrentKey[K](&r.Core)
-		r.Emit(spec.Result(k, 0, 0, early, &g.Acc))
+func newGlobal(spec WindowSpec, sides *Sides) spi.Runner {
+	offset := offsetOf(spec.global, "Acc")
+	initial := reflect.New(spec.global).UnsafePointer()
+	(*global)(initial).Latest = dataflow.MinTime
+	emit := func(g *global, r *Run, early bool) {
+		spec.Result(r.out.rows, r.tab.keyAt(r.id), unsafe.Add(unsafe.Pointer(g), offset), 0, 0, r.Now, early)
+	}
+	tell := func(g *global, r *Run) {
+		emit(g, r, true)
 		g.News = 0
 		r.SetTimer(globalTimer, afterAll)
 	}
-	add := func(g *global, r *Run[Out], e *In) {
-		spec.Add(&g.Acc, *e)
+	add := func(state unsafe.Pointer, r *Run, e unsafe.Pointer) {
+		g := (*global)(state)
+		spec.add(unsafe.Add(state, offset), e)
 		g.Latest = max(g.Latest, r.Now)
 		due := afterAll
 		if spec.Early > 0 {
 			due = floorTo(max(r.Now, r.Watermark()), spec.Early) + spec.Early
 		}
 		if g.News++; spec.News > 0 && g.News >= spec.News {
-			tell(g, r, true)
+			tell(g, r)
 		} else if g.News == 1 || due < g.Due {
 			g.Due = due
 			r.SetTimer(globalTimer, due)
 		}
 	}
-	return NewActors(ActorSpec[K, *global, Out]{
-		Init:   func() *global { return &global{Latest: dataflow.MinTime} },
-		Inputs: []ActorInput[K, *global, Out]{NewActorInput(spec.Key, add)},
-		Timer: func(g *global, r *Run[Out], _ string, at int64) {
+	return NewActors(ActorSpec{
+		State: spec.global, Out: spec.Out, Inputs: []ActorInput{{Keys: spec.Keys, Call: add}},
+		Init: func() unsafe.Pointer { return initial },
+		Timer: func(state unsafe.Pointer, r *Run, _ string, at int64) {
+			g := (*global)(state)
 			if !r.Ending() {
 				r.Now = at - 1
-				tell(g, r, true)
+				tell(g, r)
 				return
 			}
-			k, _ := CurrentKey[K](&r.Core)
 			r.Now = max(g.Latest, r.host.Watermark()) // so that it is not late for whatever reads it
-			r.Emit(spec.Result(k, 0, 0, false, &g.Acc))
+			emit(g, r, false)
 			r.Clear()
 		},
 	}, sides)

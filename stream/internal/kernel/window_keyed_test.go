@@ -95,7 +95,7 @@ func TestCumulativeAgainstModel(t *testing.T) {
 	for seed := range uint64(9) {
 		late := []int64{0, 0, 1500}[seed%3]
 		t.Run(fmt.Sprintf("%d late %d", seed, late), func(t *testing.T) {
-			s := keyedSuite(t, seed, NewCumulative, WindowSpec[string, sale, int64, string]{Size: 1200, Slide: 1200, Step: 300, Late: late}, 1200)
+			s := keyedSuite(t, seed, typedWindows[string, sale, int64, string]{Size: 1200, Slide: 1200, Step: 300, Late: late}, 1200)
 			s.model = &stepModel{size: 1200, step: 300, late: late, wm: dataflow.MinTime}
 			for s.total < 4000 {
 				s.turn()
@@ -140,7 +140,7 @@ func TestRowWindowsAgainstModel(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			n := 1 + int(seed)
-			s := keyedSuite(t, seed, NewRowWindows, WindowSpec[string, sale, int64, string]{Rows: n}, 2000)
+			s := keyedSuite(t, seed, typedWindows[string, sale, int64, string]{Rows: n}, 2000)
 			s.model = &rowsModel{n, map[string][]stepRow{}}
 			for s.total < 4000 {
 				s.turn()
@@ -150,7 +150,7 @@ func TestRowWindowsAgainstModel(t *testing.T) {
 }
 
 // keyedSuite makes a suite of windows that are kept by key, without its model.
-func keyedSuite(t *testing.T, seed uint64, windows func(WindowSpec[string, sale, int64, string], *Sides) (spi.Runner, error), spec WindowSpec[string, sale, int64, string], spread int64) *suite[sale] {
+func keyedSuite(t *testing.T, seed uint64, spec typedWindows[string, sale, int64, string], spread int64) *suite[sale] {
 	spec.Key = func(e sale) string { return e.Key }
 	spec.Add = func(a *int64, e sale) { *a += e.N }
 	spec.Merge = func(a *int64, b int64) { *a += b }
@@ -158,12 +158,12 @@ func keyedSuite(t *testing.T, seed uint64, windows func(WindowSpec[string, sale,
 		return fmt.Sprintf("%s [%d,%d) %d", k, start, end, *a)
 	}
 	spec.TooLate = func(s *Sides, e *sale) { EmitSide(s, lateTag, "late", fmt.Sprintf("late %s %d", e.Key, e.N)) }
-	hash, _ := HasherOf[string]()
-	s := &suite[sale]{t: t, rnd: rand.New(rand.NewPCG(seed, 7)), state: SessionStates[int64](), step: 100, wm: dataflow.MinTime}
+	hash, _ := hasherOf[string]()
+	s := &suite[sale]{t: t, rnd: rand.New(rand.NewPCG(seed, 7)), state: actorStatesOf[*Sessions[int64]](true), step: 100, wm: dataflow.MinTime}
 	s.make = func() (spi.Runner, error) {
 		sides := new(Sides)
-		sides.Add(lateTag, NewPort[string](1))
-		return windows(spec, sides)
+		sides.Add(lateTag, NewPort(1, RowsOf[string]()))
+		return windowsOf(spec, sides)
 	}
 	keys := []int{3, 60, 400}[seed/2%3]
 	s.gen = func() (sale, uint32, int64) {

@@ -77,7 +77,7 @@ func (x *passage) over(hash uint32, end int64) bool {
 }
 
 // progress returns how far the i-th group is; the zero progress where nothing has to be known.
-func (x *sliding[K, In, Acc, Out]) progress(i int) progress {
+func (x *sliding) progress(i int) progress {
 	if !x.due.on && len(x.slices.panes) == 0 {
 		return progress{}
 	}

@@ -3,10 +3,9 @@ package kernel
 import (
 	"cmp"
 	"math"
-	"reflect"
-	"slices"
+	"sort"
+	"unsafe"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -28,35 +27,71 @@ type SessionWindow[Acc any] struct {
 
 const sessionTimer = "session"
 
-// SessionStates lists the states of a session-window operator.
-func SessionStates[Acc any]() []spi.StateType {
-	return []spi.StateType{
-		{Name: ActorState, Kind: dataflow.ValueState, Value: reflect.TypeFor[Sessions[Acc]]()},
-		{Name: ActorTimers, Kind: dataflow.TimerIndex, Panes: true},
+// A sessionList has the layout of a Sessions. Only the functions of accType change it.
+type sessionList struct {
+	base   unsafe.Pointer
+	len, _ int
+}
+
+// A session has the layout of a SessionWindow up to its accumulator.
+type session struct {
+	Start, End int64
+	Fired      bool
+	News       int
+}
+
+// keyedWindows is the code of the actors whose state is a Sessions.
+type keyedWindows struct {
+	WindowSpec
+	size, offset uintptr // of a SessionWindow, and of the accumulator in it
+}
+
+// newKeyedWindows makes the runner of session windows, cumulative windows or windows of rows.
+func newKeyedWindows(spec WindowSpec, sides *Sides) spi.Runner {
+	window := spec.sessions.Field(0).Type.Elem()
+	x := &keyedWindows{spec, window.Size(), offsetOf(window, "Acc")}
+	add, fire := (*keyedWindows).addToSession, (*keyedWindows).fireSessions
+	switch {
+	case spec.Step > 0:
+		add, fire = (*keyedWindows).addToStep, (*keyedWindows).fireSteps
+	case spec.Rows > 0:
+		add, fire = (*keyedWindows).addToRows, (*keyedWindows).fireRest
 	}
-}
-
-// NewSessions makes the runner of one subtask of a session-window operator.
-func NewSessions[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	return newKeyedWindows(&spec, addToSession[K, In, Acc, Out], fireSessions[K, In, Acc, Out], sides)
-}
-
-// newKeyedWindows makes a runner that keeps the open windows of a key as its state: add puts
-// a row into them, and fire does what is due at a time.
-func newKeyedWindows[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out],
-	add func(*WindowSpec[K, In, Acc, Out], *Sessions[Acc], *Run[Out], *In),
-	fire func(*WindowSpec[K, In, Acc, Out], *Sessions[Acc], *Run[Out], int64), sides *Sides) (spi.Runner, error) {
-	type sessions = Sessions[Acc]
-	return NewActors(ActorSpec[K, *sessions, Out]{
-		Init:   func() *sessions { return new(sessions) },
-		Inputs: []ActorInput[K, *sessions, Out]{NewActorInput(spec.Key, func(s *sessions, r *Run[Out], e *In) { add(spec, s, r, e) })},
-		Timer:  func(s *sessions, r *Run[Out], _ string, at int64) { fire(spec, s, r, at) },
+	call := func(s unsafe.Pointer, r *Run, e unsafe.Pointer) { add(x, (*sessionList)(s), r, e) }
+	return NewActors(ActorSpec{
+		State: spec.sessions, Out: spec.Out, Init: zeroInit(spec.sessions),
+		Inputs: []ActorInput{{Keys: spec.Keys, Call: call}},
+		Timer:  func(s unsafe.Pointer, r *Run, _ string, at int64) { fire(x, (*sessionList)(s), r, at) },
 	}, sides)
+}
+
+func (x *keyedWindows) at(s *sessionList, i int) *session {
+	if uint(i) >= uint(s.len) {
+		panic("stream: the index of a session window is out of range")
+	}
+	return (*session)(array{s.base, x.size}.at(i))
+}
+
+func (x *keyedWindows) accOf(w *session) unsafe.Pointer {
+	return unsafe.Add(unsafe.Pointer(w), x.offset)
+}
+
+// open returns the index of the window with the times of w. It inserts w if there is none.
+func (x *keyedWindows) open(s *sessionList, w session) int {
+	i, found := sort.Find(s.len, func(i int) int {
+		o := x.at(s, i)
+		return cmp.Or(cmp.Compare(w.Start, o.Start), cmp.Compare(w.End, o.End))
+	})
+	if !found {
+		x.insertSession(s, i)
+		*x.at(s, i) = w
+	}
+	return i
 }
 
 // plusLate returns the watermark at which a window that ends at t takes no more
 // rows.
-func (s *WindowSpec[K, In, Acc, Out]) plusLate(t int64) int64 {
+func (s *WindowSpec) plusLate(t int64) int64 {
 	if t > math.MaxInt64-s.Late {
 		return math.MaxInt64
 	}
@@ -64,113 +99,109 @@ func (s *WindowSpec[K, In, Acc, Out]) plusLate(t int64) int64 {
 }
 
 // addToSession adds a row to the sessions of its key, merging those that it joins.
-func addToSession[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], e *In) {
+func (x *keyedWindows) addToSession(s *sessionList, r *Run, e unsafe.Pointer) {
 	wm := r.Watermark()
-	w := SessionWindow[Acc]{Start: r.Now, End: r.Now + spec.Gap}
-	from := len(s.Open)
-	for i := range s.Open {
-		if o := &s.Open[i]; o.Start <= w.End && w.Start <= o.End {
+	w := session{Start: r.Now, End: r.Now + x.Gap}
+	from := s.len
+	for i := range s.len {
+		if o := x.at(s, i); o.Start <= w.End && w.Start <= o.End {
 			from = i
 			break
 		}
 	}
 	to := from
-	for to < len(s.Open) && s.Open[to].Start <= w.End && w.Start <= s.Open[to].End {
+	for to < s.len && x.at(s, to).Start <= w.End && w.Start <= x.at(s, to).End {
 		to++
 	}
 	if from < to {
-		w.Start, w.End = min(w.Start, s.Open[from].Start), max(w.End, s.Open[to-1].End)
+		w.Start, w.End = min(w.Start, x.at(s, from).Start), max(w.End, x.at(s, to-1).End)
 	}
-	if spec.plusLate(w.End) <= wm {
-		lateForAll(spec, s, r, e)
+	if x.plusLate(w.End) <= wm {
+		x.lateForAll(s, r, e)
 		return
 	}
 	if from < to {
-		w.Acc, w.News = s.Open[from].Acc, s.Open[from].News
+		first := x.at(s, from)
+		first.Start, first.End, first.Fired = w.Start, w.End, false
 		for i := from + 1; i < to; i++ {
-			spec.Merge(&w.Acc, s.Open[i].Acc)
-			w.News += s.Open[i].News
+			x.merge(x.accOf(first), x.accOf(x.at(s, i)))
+			first.News += x.at(s, i).News
 		}
-		s.Open = slices.Replace(s.Open, from, to, w)
+		if from+1 < to {
+			x.deleteSessions(s, from+1, to)
+		}
 	} else {
-		from, _ = slices.BinarySearchFunc(s.Open, w.Start, func(o SessionWindow[Acc], t int64) int { return cmp.Compare(o.Start, t) })
-		s.Open = slices.Insert(s.Open, from, w)
+		from = x.open(s, w)
 	}
-	spec.Add(&s.Open[from].Acc, *e)
-	if spec.Early > 0 || spec.News > 0 {
-		s.Open[from].News++
+	x.add(x.accOf(x.at(s, from)), e)
+	if x.Early > 0 || x.News > 0 {
+		x.at(s, from).News++
 	}
-	if w.End <= wm || spec.News > 0 && s.Open[from].News >= spec.News {
-		emitSession(spec, &s.Open[from], r, w.End > wm)
+	if w.End <= wm || x.News > 0 && x.at(s, from).News >= x.News {
+		x.emitSession(x.at(s, from), r, w.End > wm)
 	}
-	setSessionTimer(spec, s, r)
+	x.setSessionTimer(s, r)
 }
 
 // lateForAll handles a row that came after its window had closed.
-func lateForAll[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], e *In) {
-	if spec.TooLate != nil {
-		r.Sides.Watermark = r.Watermark()
-		spec.TooLate(r.Sides, e)
-	}
-	if spec.TooLate == nil || spec.CountLate {
-		r.host.Count(LateDropped, rowsOf(e))
-	}
-	if len(s.Open) == 0 {
+func (x *keyedWindows) lateForAll(s *sessionList, r *Run, e unsafe.Pointer) {
+	x.tooLate(r.host, r.Sides, e, r.Watermark())
+	if s.len == 0 {
 		r.Clear() // the key was made for this row
 	}
 }
 
-func emitSession[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], w *SessionWindow[Acc], r *Run[Out], early bool) {
-	emitSessionAt(spec, w, r, early, w.End-1)
+func (x *keyedWindows) emitSession(w *session, r *Run, early bool) {
+	x.emitSessionAt(w, r, early, w.End-1)
 }
 
-func emitSessionAt[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], w *SessionWindow[Acc], r *Run[Out], early bool, at int64) {
+func (x *keyedWindows) emitSessionAt(w *session, r *Run, early bool, at int64) {
 	w.Fired, w.News = !early, 0
-	k, _ := CurrentKey[K](&r.Core)
-	now := r.Now
-	r.Now = at
-	r.Emit(spec.Result(k, w.Start, w.End, early, &w.Acc))
-	r.Now = now
+	x.Result(r.out.rows, r.tab.keyAt(r.id), x.accOf(w), w.Start, w.End, at, early)
 }
 
 // fireSessions emits the sessions that end by at and drops those that take no more
 // rows.
-func fireSessions[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out], at int64) {
+func (x *keyedWindows) fireSessions(s *sessionList, r *Run, at int64) {
 	if r.Ending() {
 		at = math.MaxInt64 // no row comes any more, and the timer is not set again
 	}
-	for i := range s.Open {
-		switch w := &s.Open[i]; {
+	for i := range s.len {
+		switch w := x.at(s, i); {
 		case w.Fired:
 		case w.End <= at:
-			emitSession(spec, w, r, false)
-		case w.End > r.Watermark() && spec.tellsBy(w, at-1) <= r.Watermark():
-			emitSession(spec, w, r, true)
+			x.emitSession(w, r, false)
+		case w.End > r.Watermark() && x.tellsBy(w, at-1) <= r.Watermark():
+			x.emitSession(w, r, true)
 		}
 	}
-	s.Open = slices.DeleteFunc(s.Open, func(w SessionWindow[Acc]) bool { return spec.plusLate(w.End) <= at })
-	if len(s.Open) == 0 {
+	closed := 0 // sessions do not overlap, so they close in order
+	for closed < s.len && x.plusLate(x.at(s, closed).End) <= at {
+		closed++
+	}
+	x.deleteSessions(s, 0, closed)
+	if s.len == 0 {
 		r.Clear()
 		return
 	}
-	setSessionTimer(spec, s, r)
+	x.setSessionTimer(s, r)
 }
 
 // tellsBy returns the next time after wm at which a session tells early what it has.
-func (s *WindowSpec[K, In, Acc, Out]) tellsBy(w *SessionWindow[Acc], wm int64) int64 {
+func (s *WindowSpec) tellsBy(w *session, wm int64) int64 {
 	if s.Early == 0 || w.News == 0 {
 		return math.MaxInt64
 	}
 	return nextTelling(w.Start, s.Early, wm)
 }
 
-func setSessionTimer[K comparable, In, Acc, Out any](spec *WindowSpec[K, In, Acc, Out], s *Sessions[Acc], r *Run[Out]) {
+func (x *keyedWindows) setSessionTimer(s *sessionList, r *Run) {
 	at := int64(math.MaxInt64)
-	for i := range s.Open {
-		if w := &s.Open[i]; w.Fired {
-			at = min(at, spec.plusLate(w.End))
+	for i := range s.len {
+		if w := x.at(s, i); w.Fired {
+			at = min(at, x.plusLate(w.End))
 		} else {
-			at = min(at, w.End, spec.tellsBy(w, r.Watermark()))
+			at = min(at, w.End, x.tellsBy(w, r.Watermark()))
 		}
 	}
 	r.SetTimer(sessionTimer, at)

@@ -19,71 +19,39 @@ import (
 // SliceState is the state of a sliding-window operator that has its slices: a row per slice and key.
 const SliceState = "slices"
 
-// SlidingStates lists the states of an operator of sliding windows with accumulators of type Acc.
-func SlidingStates[Acc any]() []spi.StateType {
-	states := append(WindowStates[Acc](), WindowStates[Acc]()...)
+// slidingStates lists the states of an operator of sliding windows with accumulators of type acc.
+func slidingStates(acc reflect.Type) []spi.StateType {
+	states := append(windowStates(acc), windowStates(acc)...)
 	states[1].Name = SliceState
 	return append(states, spi.StateType{Name: ProgressState, Kind: dataflow.GroupState, Value: reflect.TypeFor[progress]()})
 }
 
 // sliding is the runner of a sliding-window operator.
-type sliding[K comparable, In, Acc, Out any] struct {
+type sliding struct {
 	host   spi.Host
-	slices *windows[K, In, Acc, struct{}]
-	whole  *windows[K, share[K, In, Acc], Acc, Out]
-	add    func(a *Acc, b Acc)
-	single *Rows[share[K, In, Acc]] // rows that no slice takes
-	direct bool                     // none takes any
-	shares bool                     // accumulators may share memory
-	err    error                    // of copying accumulators
+	slices *windows
+	whole  *windows
+	direct bool  // no slice takes rows
+	shares bool  // accumulators may share memory
+	err    error // of copying accumulators
 
-	due     due[K, Acc]
+	due     due
 	reached int64 // windows that end by it are done
 	until   int64 // those that end behind it have all their rows without slices
 	tight   bool  // memory is short: what is read of slices is not kept
 	passage
 }
 
-// A share is what a window gets at once: a slice or a row.
-type share[K comparable, In, Acc any] struct {
-	key K
-	acc Acc
-	row *In // nil: acc is a slice
-}
-
-// NewSliding makes the runner of one subtask.
-func NewSliding[K comparable, In, Acc, Out any](spec WindowSpec[K, In, Acc, Out], sides *Sides) (spi.Runner, error) {
-	coder, err := newKeyCoder[K]()
-	if err != nil {
-		return nil, err
-	}
-	x := &sliding[K, In, Acc, Out]{single: NewRows[share[K, In, Acc]](0), add: spec.Merge, until: math.MaxInt64}
-	x.shares = hasPointers(reflect.TypeFor[Acc]())
+func newSliding(spec WindowSpec, sides *Sides) *sliding {
+	x := &sliding{whole: newWindows(spec, sides), shares: hasPointers(spec.acc), until: math.MaxInt64}
 	x.direct = x.shares || spec.Early > 0 || spec.News > 0
-	x.slices = &windows[K, In, Acc, struct{}]{
-		passed: dataflow.MinTime, coder: coder, rows: NewRows[struct{}](0), sides: new(Sides),
-		spec: WindowSpec[K, In, Acc, struct{}]{Key: spec.Key, Add: spec.Add, Cut: spec.slice},
-	}
-	x.whole = &windows[K, share[K, In, Acc], Acc, Out]{passed: dataflow.MinTime, coder: coder, rows: NewRows[Out](0), sides: sides, spec: WindowSpec[K, share[K, In, Acc], Acc, Out]{
-		Key:  func(s share[K, In, Acc]) K { return s.key },
-		Size: spec.Size, Slide: spec.Slide, Offset: spec.Offset, Late: spec.Late, Early: spec.Early, News: spec.News, Result: spec.Result,
-		Add: func(a *Acc, s share[K, In, Acc]) {
-			if s.row != nil {
-				spec.Add(a, *s.row)
-			} else {
-				spec.Merge(a, x.own(s.acc))
-			}
-		},
-	}}
-	if spec.TooLate != nil {
-		x.whole.spec.TooLate = func(sides *Sides, s *share[K, In, Acc]) { spec.TooLate(sides, s.row) }
-		x.whole.spec.CountLate = spec.CountLate
-	}
-	return x, nil
+	sliced := WindowSpec{Aggregator: spec.Aggregator, Keys: spec.Keys, Out: spec.Out, Cut: spec.slice, weight: spec.weight}
+	x.slices = newWindows(sliced, new(Sides))
+	return x
 }
 
 // slice returns the longest time around t in which no window begins or ends.
-func (s *WindowSpec[K, In, Acc, Out]) slice(t int64) (start, end int64) {
+func (s *WindowSpec) slice(t int64) (start, end int64) {
 	start = floorTo(t-s.Offset, s.Slide) + s.Offset
 	cut := start + s.Size%s.Slide
 	switch {
@@ -96,23 +64,24 @@ func (s *WindowSpec[K, In, Acc, Out]) slice(t int64) (start, end int64) {
 }
 
 // last returns when the last window ends that covers the slice that begins at start.
-func (s *WindowSpec[K, In, Acc, Out]) last(start int64) int64 {
+func (s *WindowSpec) last(start int64) int64 {
 	return floorTo(start-s.Offset, s.Slide) + s.Offset + s.Size
 }
 
-// own returns an accumulator that shares no memory with acc, which several windows get.
-func (x *sliding[K, In, Acc, Out]) own(acc Acc) Acc {
+// own returns an accumulator whose value can be given to one of the several windows that get acc.
+func (x *sliding) own(acc unsafe.Pointer) unsafe.Pointer {
 	if !x.shares {
 		return acc
 	}
 	return x.copyOf(acc)
 }
 
-// copyOf is apart from own, for both of its accumulators are on the heap.
-func (x *sliding[K, In, Acc, Out]) copyOf(acc Acc) (own Acc) {
-	b, err := x.whole.lay.codec.Append(nil, unsafe.Pointer(&acc))
+// copyOf returns a deep copy of an accumulator.
+func (x *sliding) copyOf(acc unsafe.Pointer) unsafe.Pointer {
+	own := reflect.New(x.whole.spec.acc).UnsafePointer()
+	b, err := x.whole.lay.codec.Append(nil, acc)
 	if err == nil {
-		err = x.whole.lay.codec.Decode(b, unsafe.Pointer(&own), nil)
+		err = x.whole.lay.codec.Decode(b, own, nil)
 	}
 	x.err = errors.Join(x.err, err)
 	return own
@@ -127,7 +96,7 @@ func (h sliceHost) State(string) (dataflow.StateID, spi.Codec, spi.Codec, error)
 func (h sliceHost) Room(int) int { return math.MaxInt32 }
 
 // Open implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
+func (x *sliding) Open(h spi.Host, _ []byte) error {
 	x.host = h
 	if err := errors.Join(x.whole.Open(h, nil), x.slices.Open(sliceHost{h}, nil)); err != nil {
 		return err
@@ -136,7 +105,7 @@ func (x *sliding[K, In, Acc, Out]) Open(h spi.Host, _ []byte) error {
 }
 
 // goOn finds out how far the windows have got whose panes it has.
-func (x *sliding[K, In, Acc, Out]) goOn() error {
+func (x *sliding) goOn() error {
 	x.reached = x.host.Watermark()
 	if err := x.passage.open(x.host); err != nil || !x.direct {
 		return err
@@ -146,43 +115,56 @@ func (x *sliding[K, In, Acc, Out]) goOn() error {
 
 // spread gives windows that are to have all their rows themselves what slices hold, which were made when
 // the operator had other options. Windows that may be half done still take theirs from the slices.
-func (x *sliding[K, In, Acc, Out]) spread() error {
+func (x *sliding) spread() error {
 	x.until = max(x.reached, x.furthest())
 	for _, p := range x.whole.panes {
 		if len(x.slices.panes) > 0 || x.begun != nil { // of key groups that have come
 			p.restart()
 		}
 	}
-	late := x.whole.spec.Late
-	x.whole.passed, x.whole.ahead, x.whole.spec.Late = x.until, true, 0
+	spec := x.whole.spec
+	x.whole.passed, x.whole.ahead, x.whole.spec = x.until, true, x.merging(spec)
 	for _, p := range x.slices.panes {
 		if x.whole.spec.last(p.table.pane) <= x.until {
 			continue
 		}
-		rows := NewRows[share[K, In, Acc]](0)
+		rows := NewRows[keyed](0)
 		for i := range p.stored {
-			err := x.slices.scan(p, i, func(_ uint32, k *K, _ uint16, acc *Acc) {
-				rows.Add(share[K, In, Acc]{key: *k, acc: *acc}, p.table.pane)
+			err := x.slices.scan(p, i, func(_ uint32, k unsafe.Pointer, _ uint16, acc unsafe.Pointer) {
+				rows.Add(x.slices.detach(k, acc), p.table.pane)
 			})
 			if err != nil {
 				return err
 			}
 		}
-		if _, err := x.whole.stepTo(rows, 0, rows.Len()); err != nil {
+		if _, err := x.whole.Step(0, rows, 0); err != nil {
 			return err
 		}
 	}
-	x.whole.passed, x.whole.ahead, x.whole.spec.Late = dataflow.MinTime, false, late
+	x.whole.passed, x.whole.ahead, x.whole.spec = dataflow.MinTime, false, spec
 	x.forget()
 	return x.err
 }
 
+// merging returns the spec of the same windows without lateness, whose rows are the accumulators of slices.
+func (x *sliding) merging(spec WindowSpec) WindowSpec {
+	key := spec.Keys.key
+	spec.Late, spec.TooLate, spec.weight = 0, nil, nil
+	spec.Keys = &KeyFunc{key: key, rows: RowsOf[keyed](), extract: func(keys unsafe.Pointer, rows array, n int) {
+		for i := range n {
+			key.copy(array{keys, key.size}.at(i), (*keyed)(rows.at(i)).key)
+		}
+	}}
+	spec.add = func(acc, row unsafe.Pointer) { spec.merge(acc, x.own((*keyed)(row).acc)) }
+	return spec
+}
+
 // NewBatch implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) NewBatch(_, capacity int) spi.Batch { return NewRows[In](capacity) }
+func (x *sliding) NewBatch(_, capacity int) spi.Batch { return x.whole.NewBatch(0, capacity) }
 
 // Step implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Step(_ int, batch spi.Batch, from int) (int, error) {
-	in := batch.(*Rows[In])
+func (x *sliding) Step(_ int, batch spi.Batch, from int) (int, error) {
+	in := viewOf(batch, x.whole.spec.Keys.rows)
 	open := int64(math.MaxInt64) // when the first slice begins that takes rows
 	if wm := max(x.host.Watermark(), x.slices.passed); !x.direct && wm > math.MinInt64/2 {
 		open, _ = x.slices.spec.Cut(wm)
@@ -190,9 +172,9 @@ func (x *sliding[K, In, Acc, Out]) Step(_ int, batch spi.Batch, from int) (int, 
 		open = math.MinInt64
 	}
 	i := from
-	for i < len(in.Values) {
-		to, sliced := i+1, in.Meta.Times[i] >= open
-		for to < len(in.Values) && in.Meta.Times[to] >= open == sliced {
+	for i < in.len() {
+		to, sliced := i+1, in.Times[i] >= open
+		for to < in.len() && in.Times[to] >= open == sliced {
 			to++
 		}
 		step := x.stepSingle
@@ -208,24 +190,20 @@ func (x *sliding[K, In, Acc, Out]) Step(_ int, batch spi.Batch, from int) (int, 
 }
 
 // Overtake implements spi.Overtaker.
-func (x *sliding[K, In, Acc, Out]) Overtake(wm int64) bool {
+func (x *sliding) Overtake(wm int64) bool {
 	return x.whole.overtakes() && x.slices.Overtake(wm)
 }
 
 // stepSingle gives the windows the rows from from to to. Slices may belong to windows that are over for
 // these rows.
-func (x *sliding[K, In, Acc, Out]) stepSingle(in *Rows[In], from, to int) (int, error) {
+func (x *sliding) stepSingle(in rowView, from, to int) (int, error) {
 	x.whole.passed = x.slices.passed
 	defer func() { x.whole.passed = dataflow.MinTime }()
-	x.single.Reset()
-	for i := from; i < to; i++ {
-		x.single.Add(share[K, In, Acc]{key: x.slices.spec.Key(in.Values[i]), row: &in.Values[i]}, in.Meta.Times[i])
-	}
-	return x.whole.Step(0, x.single, 0)
+	return x.whole.stepTo(in, from, to)
 }
 
 // Advance implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Advance(wm int64, budget int) (done bool, err error) {
+func (x *sliding) Advance(wm int64, budget int) (done bool, err error) {
 	defer x.whole.flush()
 	for {
 		if !x.due.on {
@@ -256,7 +234,7 @@ func (x *sliding[K, In, Acc, Out]) Advance(wm int64, budget int) (done bool, err
 }
 
 // next returns when the first window ends that is to be put together, dataflow.MaxTime if there is none.
-func (x *sliding[K, In, Acc, Out]) next() int64 {
+func (x *sliding) next() int64 {
 	if x.due.on {
 		return x.due.end
 	}
@@ -280,7 +258,7 @@ func (x *sliding[K, In, Acc, Out]) next() int64 {
 }
 
 // NextTimer implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) NextTimer() int64 {
+func (x *sliding) NextTimer() int64 {
 	if x.direct {
 		return min(x.next(), x.whole.NextTimer())
 	}
@@ -288,10 +266,10 @@ func (x *sliding[K, In, Acc, Out]) NextTimer() int64 {
 }
 
 // End implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) End() (done bool, err error) { return x.whole.End() }
+func (x *sliding) End() (done bool, err error) { return x.whole.End() }
 
 // Freeze implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
+func (x *sliding) Freeze() (spi.Frozen, error) {
 	both := &frozenRows{}
 	for _, freeze := range []func() (spi.Frozen, error){x.slices.Freeze, x.whole.Freeze} {
 		f, err := freeze()
@@ -312,17 +290,17 @@ func (x *sliding[K, In, Acc, Out]) Freeze() (spi.Frozen, error) {
 }
 
 // Extra implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Extra() []byte { return nil }
+func (x *sliding) Extra() []byte { return nil }
 
 // Memory implements spi.Runner.
-func (x *sliding[K, In, Acc, Out]) Memory() (total, dirty int64) {
+func (x *sliding) Memory() (total, dirty int64) {
 	total, dirty = x.slices.Memory()
 	t, d := x.whole.Memory()
 	return total + t, dirty + d
 }
 
 // Evict implements spi.Runner. What the window that is due is made of stays.
-func (x *sliding[K, In, Acc, Out]) Evict(n int64) (freed int64) {
+func (x *sliding) Evict(n int64) (freed int64) {
 	x.tight = true
 	freed = x.whole.Evict(n)
 	if freed < n {

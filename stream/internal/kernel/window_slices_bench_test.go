@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"fmt"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
@@ -15,16 +16,16 @@ func BenchmarkSliding(b *testing.B) {
 	for _, overlap := range []int64{2, 5, 60} {
 		for _, how := range []string{"each", "slices"} {
 			b.Run(fmt.Sprintf("%d/%s", overlap, how), func(b *testing.B) {
-				make := NewWindows[int64, int64, int64, int64]
+				make := panesOf[int64, int64, int64, int64]
 				if how == "slices" {
-					make = NewSliding[int64, int64, int64, int64]
+					make = windowsOf[int64, int64, int64, int64]
 				}
-				x, err := make(WindowSpec[int64, int64, int64, int64]{
+				x, err := make(typedWindows[int64, int64, int64, int64]{
 					Key: func(n int64) int64 { return n % keys }, Size: overlap * slide, Slide: slide,
 					Add: func(a *int64, _ int64) { *a++ }, Merge: func(a *int64, n int64) { *a += n },
 					Result: func(_, _, _ int64, _ bool, a *int64) int64 { return *a },
 				}, new(Sides))
-				h := &memHost{states: SlidingStates[int64](), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 60}
+				h := &memHost{states: slidingStates(reflect.TypeFor[int64]()), owned: dataflow.KeyGroups{To: 128}, total: 128, wm: dataflow.MinTime, room: 1 << 60}
 				if err == nil {
 					err = x.Open(h, nil)
 				}

@@ -3,6 +3,7 @@ package kernel
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
@@ -13,12 +14,12 @@ import (
 // What a checkpoint has of windows that overlap does not grow with how many they are.
 func TestSlicesAreStoredOnce(t *testing.T) {
 	const keys, overlap, slide = 100, 50, 1000
-	x, err := NewSliding(WindowSpec[int64, int64, int64, int64]{
+	x, err := windowsOf(typedWindows[int64, int64, int64, int64]{
 		Key: func(n int64) int64 { return n % keys }, Size: overlap * slide, Slide: slide,
 		Add: func(a *int64, _ int64) { *a++ }, Merge: func(a *int64, n int64) { *a += n },
 		Result: func(_, _, _ int64, _ bool, a *int64) int64 { return *a },
 	}, new(Sides))
-	h := &memHost{store: map[string][]byte{}, states: SlidingStates[int64](), owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, wm: dataflow.MinTime, room: 1 << 30}
+	h := &memHost{store: map[string][]byte{}, states: slidingStates(reflect.TypeFor[int64]()), owned: dataflow.KeyGroups{To: testGroups}, total: testGroups, wm: dataflow.MinTime, room: 1 << 30}
 	if err == nil {
 		err = x.Open(h, nil)
 	}
@@ -30,7 +31,7 @@ func TestSlicesAreStoredOnce(t *testing.T) {
 		in.Add(i, i)
 	}
 	for from := int64(0); from < int64(in.Len()); from += slide {
-		if _, err := x.(*sliding[int64, int64, int64, int64]).slices.stepTo(in, int(from), int(from+slide)); err != nil {
+		if _, err := x.(*sliding).slices.stepTo(viewOf(in, in), int(from), int(from+slide)); err != nil {
 			t.Fatal(err)
 		}
 		h.wm = from + slide
@@ -71,13 +72,13 @@ func TestSlicesAreStoredOnce(t *testing.T) {
 // version kept, which had no slices, and from those of an operator that had early results or will have
 // them: those go without slices.
 func TestSlicesAgainstModel(t *testing.T) {
-	hash, _ := HasherOf[string]()
+	hash, _ := hasherOf[string]()
 	for seed := range testenv.Seeds(30) {
 		size, slide, late := int64(1000), []int64{250, 400}[seed%2], []int64{0, 1500}[seed/2%2]
 		old := int(seed / 4 % 3) // restores until the version is new
 		t.Run(fmt.Sprintf("%d slide %d late %d old %d", seed, slide, late, old), func(t *testing.T) {
 			type sums struct{ Sum, Count int64 }
-			spec := WindowSpec[string, sale, sums, string]{
+			spec := typedWindows[string, sale, sums, string]{
 				Key: func(e sale) string { return e.Key }, Size: size, Slide: slide, Late: late,
 				Add:   func(a *sums, e sale) { a.Sum, a.Count = a.Sum+e.N, a.Count+1 },
 				Merge: func(a *sums, b sums) { a.Sum, a.Count = a.Sum+b.Sum, a.Count+b.Count },
@@ -89,9 +90,9 @@ func TestSlicesAgainstModel(t *testing.T) {
 			made, sliced := 0, false
 			mk := func() (spi.Runner, error) {
 				sides := new(Sides)
-				sides.Add(lateTag, NewPort[string](1))
+				sides.Add(lateTag, NewPort(1, RowsOf[string]()))
 				if made++; made <= old {
-					r, err := NewWindows(spec, sides)
+					r, err := panesOf(spec, sides)
 					return struct{ spi.Overtaker }{r.(spi.Overtaker)}, err // no runner moves to another version
 				}
 				sliced = true
@@ -99,11 +100,11 @@ func TestSlicesAgainstModel(t *testing.T) {
 				if seed%5 == 4 && made%2 == 0 {
 					spec.Early = 1 << 50 // none comes
 				}
-				return NewSliding(spec, sides)
+				return windowsOf(spec, sides)
 			}
 			keys := []int{3, 60, 1500}[seed/8%3]
 			s := &suite[sale]{
-				t: t, rnd: rand.New(rand.NewPCG(seed, 6)), make: mk, state: SlidingStates[sums](), step: 200, wm: dataflow.MinTime,
+				t: t, rnd: rand.New(rand.NewPCG(seed, 6)), make: mk, state: slidingStates(reflect.TypeFor[sums]()), step: 200, wm: dataflow.MinTime,
 				model: &windowModel{size: size, slide: slide, late: late, wm: dataflow.MinTime, panes: map[windowKey]*revenue{}, fired: map[windowKey]bool{}, heard: map[windowKey]int64{}},
 			}
 			s.gen = func() (sale, uint32, int64) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/dataflow"
@@ -125,7 +126,7 @@ var lateTag = new(int)
 // Windows do what a map from key and start does, late rows, freezes, undos,
 // evictions and restores included.
 func TestWindowsAgainstModel(t *testing.T) {
-	hash, _ := HasherOf[string]()
+	hash, _ := hasherOf[string]()
 	for seed := range testenv.Seeds(27) {
 		size := int64(1000)
 		slide := []int64{1000, 250, 400}[seed%3]
@@ -134,8 +135,8 @@ func TestWindowsAgainstModel(t *testing.T) {
 		t.Run(fmt.Sprintf("%d slide %d late %d early %d news %d", seed, slide, late, early, news), func(t *testing.T) {
 			mk := func() (spi.Runner, error) {
 				sides := new(Sides)
-				sides.Add(lateTag, NewPort[string](1))
-				return NewWindows(WindowSpec[string, sale, revenue, string]{
+				sides.Add(lateTag, NewPort(1, RowsOf[string]()))
+				return panesOf(typedWindows[string, sale, revenue, string]{
 					Key: func(e sale) string { return e.Key }, Size: size, Slide: slide, Late: late, Early: early, News: int(news),
 					Add: func(a *revenue, e sale) { a.Sum += e.N; a.Count++; a.Words = append(a.Words, e.Key)[:1] },
 					Result: func(k string, start, end int64, early bool, a *revenue) string {
@@ -149,7 +150,7 @@ func TestWindowsAgainstModel(t *testing.T) {
 			}
 			keys := []int{3, 60, 1500}[seed/2%3]
 			s := &suite[sale]{
-				t: t, rnd: rand.New(rand.NewPCG(seed, 5)), make: mk, state: WindowStates[revenue](), step: 200, wm: dataflow.MinTime, early: early > 0,
+				t: t, rnd: rand.New(rand.NewPCG(seed, 5)), make: mk, state: windowStates(reflect.TypeFor[revenue]()), step: 200, wm: dataflow.MinTime, early: early > 0,
 				model: &windowModel{size: size, slide: slide, late: late, early: early, news: news, wm: dataflow.MinTime,
 					panes: map[windowKey]*revenue{}, fired: map[windowKey]bool{}, heard: map[windowKey]int64{}},
 			}
@@ -244,15 +245,15 @@ func (m *sessionModel) next() int64 {
 
 // Sessions merge as a search over all of a key's sessions would merge them.
 func TestSessionsAgainstModel(t *testing.T) {
-	hash, _ := HasherOf[string]()
+	hash, _ := hasherOf[string]()
 	for seed := range testenv.Seeds(18) {
 		late := []int64{0, 900}[seed%2]
 		early, news := []int64{0, 70, 0}[seed/6], []int64{0, 0, 2}[seed/6]
 		t.Run(fmt.Sprintf("%d late %d early %d news %d", seed, late, early, news), func(t *testing.T) {
 			mk := func() (spi.Runner, error) {
 				sides := new(Sides)
-				sides.Add(lateTag, NewPort[string](1))
-				return NewSessions(WindowSpec[string, sale, int64, string]{
+				sides.Add(lateTag, NewPort(1, RowsOf[string]()))
+				return windowsOf(typedWindows[string, sale, int64, string]{
 					Key: func(e sale) string { return e.Key }, Gap: 300, Late: late, Early: early, News: int(news),
 					Add:   func(a *int64, e sale) { *a += e.N },
 					Merge: func(a *int64, b int64) { *a += b },
@@ -264,7 +265,7 @@ func TestSessionsAgainstModel(t *testing.T) {
 			}
 			keys := []int{3, 60, 900}[seed/2%3]
 			s := &suite[sale]{
-				t: t, rnd: rand.New(rand.NewPCG(seed, 6)), make: mk, state: SessionStates[int64](), step: 100, wm: dataflow.MinTime, early: early > 0,
+				t: t, rnd: rand.New(rand.NewPCG(seed, 6)), make: mk, state: actorStatesOf[*Sessions[int64]](true), step: 100, wm: dataflow.MinTime, early: early > 0,
 				model: &sessionModel{gap: 300, late: late, early: early, news: news, wm: dataflow.MinTime, open: map[string][]SessionWindow[int64]{}},
 			}
 			s.gen = func() (sale, uint32, int64) {
