@@ -48,8 +48,8 @@ test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, wit
 CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
-	./internal/inbox/... ./sql/rangecache ./api ./web/...
-RACE_FLAGS := -race -tags invariants,pebblegozstd -short
+	./internal/inbox/... ./sql/rangecache ./api ./web/... ./internal/memtune ./internal/child ./project/browse
+RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
 	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)

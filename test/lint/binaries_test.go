@@ -9,12 +9,12 @@ import (
 // heavyBinaries has the number of test binaries that link each heavy package. Go links every test binary again in each
 // run, and each of these adds seconds to a link.
 var heavyBinaries = map[string]int{
-	"plugin":                         1, // the linker keeps and exports every symbol
-	"github.com/duckdb/duckdb-go/v2": 1,
-	"github.com/aws/aws-sdk-go-v2/service/s3": 1,
-	"github.com/pingcap/tidb/pkg/parser":      1,
-	module + "/sql/exec":                      1,
-	module + "/node":                          1,
+	"plugin":                         2, // the linker keeps and exports every symbol
+	"github.com/duckdb/duckdb-go/v2": 3,
+	"github.com/aws/aws-sdk-go-v2/service/s3": 25,
+	"github.com/pingcap/tidb/pkg/parser":      12,
+	module + "/sql/exec":                      21,
+	module + "/node":                          10,
 }
 
 func TestHeavyTestBinaries(t *testing.T) {

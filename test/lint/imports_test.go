@@ -163,7 +163,7 @@ func TestImportFaults(t *testing.T) {
 		{"deltalake/internal/parquet", module + "/deltalake/expr", ""},
 		{"internal/objstore/s3", module + "/internal/objstore", ""},
 		{"internal/objstore/objstoretest", module + "/internal/objstore", ""},
-		{"deltalake", module + "/internal/clock", "never"},
+		{"deltalake", module + "/internal/objstore", "never"},
 		{"node", module + "/cmd/weir", "higher layer programs"},
 		{"util", "fmt", "in no layer"},
 		{"internal/x", module + "/state", "higher layer engine"},

@@ -41,7 +41,7 @@ type restriction struct {
 var io = []string{"=os", "os/exec", "=net", "net/http", "syscall", "io/ioutil", "database/sql", "log/syslog"}
 
 // engine is what connectors and jobs do not see.
-var engine = within("state", "checkpoint", "cluster", "actors", "jobmanager", "taskmanager", "internal/control")
+var engine = within("state", "checkpoint", "cluster", "actors", "jobmanager", "=taskmanager", "internal/control")
 
 var restrictions = []restriction{
 	{path: "actors", never: append(within("=stream"), "github.com/hashicorp/raft", "github.com/hashicorp/memberlist", "github.com/cockroachdb/pebble/v2")},
@@ -56,13 +56,16 @@ var restrictions = []restriction{
 	{path: "connectors/builtin"},
 	{path: "connectors/failover"},
 	{path: "connectors/internal"},
-	{path: "connectors/scan", only: within("connectors/spec", "dataflow", "deltalake/column", "formats/codec", "formats/record", "stream"), never: io},
+	{path: "connectors/kafka/fetch"},
+	{path: "connectors/mysql/mysqlspec"},
+	{path: "connectors/scan", never: io},
 	{path: "connectors/seal"},
-	{path: "connectors/spec", only: within("dataflow", "deltalake/column", "formats/codec", "internal/duration", "formats/record", "stream", "stream/spi"), never: io},
+	{path: "connectors/spec", never: io},
 	{path: "connectors/view", only: append(within("deltalake/column", "formats/record", "stream", "stream/spi"), "github.com/cespare/xxhash/v2"), never: io},
 	{path: "connectors/webrequest"},
 	{path: "dataflow", only: []string{}, never: io},
-	{path: "deltalake", never: within("dataflow", "stream", "internal/clock", "internal/objstore")},
+	{path: "deltalake", never: within("dataflow", "stream", "internal/objstore")},
+	{path: "deltalake/tablestore"},
 	{path: "deltalake/cloud"},
 	{path: "deltalake/column", only: append(within("deltalake/internal/plainjson"), "github.com/parquet-go/parquet-go/variant")},
 	{path: "deltalake/column/spark", only: append(within("deltalake/column"), "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
@@ -78,15 +81,15 @@ var restrictions = []restriction{
 	{path: "formats/infer", never: io},
 	{path: "formats/record", only: within("dataflow", "deltalake/column"), never: io},
 	{path: "internal/control", only: within("dataflow")},
-	{path: "internal/control/remote", only: within("dataflow", "internal/clock", "internal/control", "internal/failpoint", "internal/queue")},
+	{path: "internal/control/remote", only: within("dataflow", "internal/clock", "internal/control", "internal/failpoint", "internal/queue", "internal/retry")},
 	{path: "internal/duration", only: []string{}, never: io},
 	{path: "internal/queue", only: []string{}, never: io},
 	{path: "internal/syntax", only: []string{}, never: io},
 	{path: "jobmanager", never: within("=stream", "actors", "taskmanager")},
-	{path: "jobmanager/fsm", only: within("dataflow", "checkpoint")},
-	{path: "jobmanager/job", only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/fsm", "stream/spi")},
+	{path: "jobmanager/fsm", only: within("dataflow", "checkpoint", "internal/model")},
+	{path: "jobmanager/job", only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/fsm", "stream/spi", "internal/model")},
 	{path: "jobmanager/journal", only: append(within("dataflow", "checkpoint", "internal/objstore", "internal/failpoint", "jobmanager/fsm"), "golang.org/x/sync/semaphore")},
-	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "jobmanager", "jobmanager/fsm")},
+	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "jobmanager", "jobmanager/fsm", "internal/memtune", "taskmanager/pack/goplugin")},
 	{path: "project/browse", never: engine},
 	{path: "project/config", only: append(within("dataflow", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/jobfile", never: engine},

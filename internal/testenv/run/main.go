@@ -119,6 +119,9 @@ func noteNotRun(lines string, out io.Writer) error {
 }
 
 func goTest(args []string, out io.Writer, env ...string) (*report, error) {
+	if tags := os.Getenv("WEIR_TEST_TAGS"); tags != "" { // not in GOFLAGS, which the builds that tests start inherit
+		args = append([]string{"-tags=" + tags}, args...)
+	}
 	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off"}, args...)...) // make lint runs vet
 	// The compiler, the linker and the tests allocate much on small heaps. The caller's GOGC comes later, so it wins.
 	cmd.Env = slices.Concat([]string{"GOGC=400"}, os.Environ(), env)

@@ -70,7 +70,8 @@ func notRun(tests []test, makefile string) (lost []string) {
 	for _, t := range tests {
 		for _, part := range t.parts {
 			recipe := regexp.MustCompile(`(?m)^test-` + regexp.QuoteMeta(part) + `:.*(\n\t.*)*`).FindString(makefile)
-			runs := strings.Contains(recipe, "$(PART)") || regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
+			runs := strings.Contains(recipe, "$(PART)") || strings.Contains(recipe, "'^"+t.name+"$$' ./"+t.dir) ||
+				regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
 			if !runs || !slices.Contains(parts, part) {
 				lost = append(lost, t.name+" in "+part)
 			}
