@@ -10,8 +10,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/parquet-go/parquet-go"
-
 	"github.com/weirstream/weir/stream"
 )
 
@@ -21,17 +19,17 @@ func DumpEvents(g *Generator, n int64, folder string) (err error) {
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
 	}
-	persons, err := create[Person](filepath.Join(folder, "person.parquet"))
+	persons, err := create(filepath.Join(folder, "person.parquet"), reflect.TypeFor[Person]())
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, persons.close()) }()
-	auctions, err := create[Auction](filepath.Join(folder, "auction.parquet"))
+	auctions, err := create(filepath.Join(folder, "auction.parquet"), reflect.TypeFor[Auction]())
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, auctions.close()) }()
-	bids, err := create[Bid](filepath.Join(folder, "bid.parquet"))
+	bids, err := create(filepath.Join(folder, "bid.parquet"), reflect.TypeFor[Bid]())
 	if err != nil {
 		return err
 	}
@@ -52,47 +50,6 @@ func DumpEvents(g *Generator, n int64, folder string) (err error) {
 		}
 	}
 	return nil
-}
-
-// A table is a Parquet file being written.
-type table[T any] struct {
-	file *os.File
-	w    *parquet.GenericWriter[T]
-	rows []T
-	n    int64
-}
-
-func create[T any](path string, options ...parquet.WriterOption) (*table[T], error) {
-	f, err := os.Create(path)
-	if err != nil {
-		return nil, err
-	}
-	options = append(options, parquet.Compression(&parquet.Snappy))
-	return &table[T]{file: f, w: parquet.NewGenericWriter[T](f, options...)}, nil
-}
-
-func (t *table[T]) add(row T) error {
-	t.rows = append(t.rows, row)
-	if len(t.rows) < 1024 {
-		return nil
-	}
-	return t.flush()
-}
-
-func (t *table[T]) flush() error {
-	n, err := t.w.Write(t.rows)
-	t.n += int64(n)
-	t.rows = t.rows[:0]
-	return err
-}
-
-func (t *table[T]) close() error {
-	return errors.Join(t.flush(), t.w.Close(), t.file.Close())
-}
-
-// createAnswer creates a table of rows of type elem. A typed writer would be compiled once for each query.
-func createAnswer(path string, elem reflect.Type) (*table[any], error) {
-	return create[any](path, parquet.SchemaOf(reflect.New(elem).Interface()))
 }
 
 // eachRow calls f with the rows of an answer. The files of one subtask come in the
@@ -147,7 +104,7 @@ func mapRows[T, Out any](f func(T) (Out, error)) func(folder, file string) (int6
 }
 
 func convertAll(folder, file string, from, to reflect.Type, f func(any) (any, error)) (rows int64, err error) {
-	t, err := createAnswer(file, to)
+	t, err := create(file, to)
 	if err != nil {
 		return 0, err
 	}
@@ -169,7 +126,7 @@ func lastRows[T any](key func(T) any) func(folder, file string) (int64, error) {
 }
 
 func convertLast(folder, file string, elem reflect.Type, key func(any) any) (rows int64, err error) {
-	t, err := createAnswer(file, elem)
+	t, err := create(file, elem)
 	if err != nil {
 		return 0, err
 	}

@@ -36,7 +36,7 @@ func sumByBidder(folder, file string) (rows int64, err error) {
 	if err := eachRow(folder, reflect.TypeFor[Q11Row](), add); err != nil {
 		return 0, err
 	}
-	t, err := createAnswer(file, reflect.TypeFor[sum]())
+	t, err := create(file, reflect.TypeFor[sum]())
 	if err != nil {
 		return 0, err
 	}
