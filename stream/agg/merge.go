@@ -20,11 +20,13 @@ func Merge[Acc any](a *Acc, b Acc) {
 
 // A merger merges one field of a struct.
 type merger struct {
-	field  []int
-	method int
+	field []int
+	// method is the Merge of the field, with the receiver as its first argument. A call of reflect.Value.Method
+	// would make the linker keep every exported method in the program.
+	method reflect.Value
 }
 
-func (m merger) call(a, b reflect.Value) { a.Method(m.method).Call([]reflect.Value{b}) }
+func (m merger) call(a, b reflect.Value) { m.method.Call([]reflect.Value{a, b}) }
 
 var mergers sync.Map // []merger by reflect.Type
 
@@ -51,7 +53,7 @@ func appendMergers(ms []merger, in, t reflect.Type, at []int) []merger {
 		m, ok := reflect.PointerTo(f.Type).MethodByName("Merge")
 		switch {
 		case ok && f.IsExported() && m.Type.NumIn() == 2 && m.Type.In(1) == f.Type:
-			ms = append(ms, merger{field, m.Index})
+			ms = append(ms, merger{field, m.Func})
 		case f.IsExported() && f.Type.Kind() == reflect.Struct && f.Type.NumField() > 0 && f.Type.Field(0).IsExported():
 			ms = appendMergers(ms, in, f.Type, field)
 		default:
