@@ -9,6 +9,7 @@
 package duckscan
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -60,6 +61,10 @@ type Options struct {
 	Reaches func(path string) bool // whether DuckDB may open a local file
 	Cache   *rangecache.Cache
 	Warn    func(text string) // is told before the first whole download; may be nil
+
+	// LazyWorks, if not nil, is shared by the scanners of one file system. It is set when one of them has found that
+	// lazy files work, so that later ones need not check.
+	LazyWorks *atomic.Bool
 }
 
 // A Scanner serves one DuckDB database.
@@ -90,7 +95,10 @@ func New(ctx context.Context, conn *sql.Conn, o Options) (s *Scanner, err error)
 	if _, err := conn.ExecContext(ctx, "SET parquet_prefetch_column_gap = 1024"); err != nil {
 		return nil, err
 	}
-	s.notLazy = s.checkLazyFiles(ctx)
+	if works := cmp.Or(o.LazyWorks, new(atomic.Bool)); !works.Load() {
+		s.notLazy = s.checkLazyFiles(ctx)
+		works.Store(s.notLazy == nil)
+	}
 	s.vectors, err = newVectors(conn, s.context)
 	return s, err
 }

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/duckdb/duckdb-go/v2"
@@ -56,6 +58,9 @@ type DB struct {
 const noExtensions = "?autoinstall_known_extensions=false&autoload_known_extensions=false" +
 	"&allow_community_extensions=false"
 
+// lazyWorks has a duckscan.Options.LazyWorks for each temporary folder of the process.
+var lazyWorks sync.Map
+
 // Connect starts DuckDB. The caller must call Close, also after an error.
 func (db *DB) Connect(ctx context.Context, o Options) (err error) {
 	if db.folder, err = child.NewFolder(o.Temp, "weir-sql-"); err != nil {
@@ -80,8 +85,10 @@ func (db *DB) Connect(ctx context.Context, o Options) (err error) {
 		return err
 	}
 	db.Callbacks = callback.NewRegistry(db.Conn)
+	works, _ := lazyWorks.LoadOrStore(filepath.Dir(db.Temp), new(atomic.Bool))
 	db.Scanner, err = duckscan.New(ctx, db.Conn, duckscan.Options{
 		Dir: filepath.Join(db.Temp, "files"), Reaches: db.Reaches, Cache: cmp.Or(o.Cache, db.cache), Warn: o.Warn,
+		LazyWorks: works.(*atomic.Bool),
 	})
 	return err
 }
