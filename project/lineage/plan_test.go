@@ -203,7 +203,7 @@ b (view) <- topic:o
   total long: topic:o.price topic:o.qty`)
 }
 
-// An operator is a type of package rel with the method derive.
+// An operator is a type of package plan with the method derive.
 func TestEveryOperatorHasACase(t *testing.T) {
 	cases, err := os.ReadFile("operators.go")
 	if err != nil {
@@ -222,8 +222,8 @@ func TestEveryOperatorHasACase(t *testing.T) {
 		for _, d := range f.Decls {
 			if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv != nil && fn.Name.Name == "derive" {
 				found++
-				if name := fmt.Sprint(fn.Recv.List[0].Type); !regexp.MustCompile(`case [^:]*\brel\.` + name + `[,:]`).Match(cases) {
-					t.Errorf("tracer.compute has no case for rel.%s", name)
+				if name := fmt.Sprint(fn.Recv.List[0].Type); !regexp.MustCompile(`case [^:]*\bplan\.` + name + `[,:]`).Match(cases) {
+					t.Errorf("tracer.compute has no case for plan.%s", name)
 				}
 			}
 		}
