@@ -1,26 +1,38 @@
-package people
+package main
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/clock"
 )
 
-// log applies entries at once, as a single voter does.
-type log struct{ book *token.Book }
+// tokenLog applies entries at once, as a single voter does.
+type tokenLog struct{ book *token.Book }
 
-func (l log) Append(entry []byte) (any, error) {
+func (l tokenLog) Append(entry []byte) (any, error) {
 	return l.book.Apply(entry[len(cluster.Entry(token.Machine, nil)):]), nil
 }
+
+// A skippingClock is ahead of another clock.
+type skippingClock struct {
+	clock.Clock
+	skipped time.Duration
+}
+
+func (c *skippingClock) Monotonic() time.Duration { return c.Clock.Monotonic() + c.skipped }
 
 // serveMe answers GET /me as a job manager does.
 func serveMe(k *token.Keeper) *httptest.Server {
@@ -38,7 +50,7 @@ func serveMe(k *token.Keeper) *httptest.Server {
 // A job manager says who a token is of. What it said counts while none answers, and no longer.
 func TestWho(t *testing.T) {
 	k := &token.Keeper{Book: new(token.Book), Secret: "the secret of the cluster"}
-	k.Log = log{k.Book}
+	k.Log = tokenLog{k.Book}
 	anna, err := k.Create("anna", token.Viewer, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +60,8 @@ func TestWho(t *testing.T) {
 		api.Errorf(api.Unavailable, "no job manager leads").Write(w)
 	}))
 	defer electing.Close()
-	c := &Cluster{target: &target.Target{Cluster: target.Cluster{Address: electing.URL + ", " + server.URL}}}
+	now := &skippingClock{Clock: clock.Wall()}
+	c := people.New(&target.Target{Cluster: target.Cluster{Address: electing.URL + ", " + server.URL}}, now)
 	for _, tt := range []struct {
 		token string
 		want  catalog.Person
@@ -69,11 +82,13 @@ func TestWho(t *testing.T) {
 		}
 	}
 	server.Close()
-	c.known[anna] = known{c.known[anna].who, -2 * counts}
+	now.skipped = time.Hour // the answer has expired
 	if got, err := c.Who(t.Context(), anna); err != nil || got.Name != "anna" {
 		t.Errorf("without a job manager: %v, %v", got, err)
 	}
-	if _, err := c.Who(t.Context(), "weir_y"); !silent(err) || !strings.Contains(err.Error(), "no job manager leads") {
+	_, err = c.Who(t.Context(), "weir_y")
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok || e.Status != 0 && e.Code != api.Unavailable || !strings.Contains(err.Error(), "no job manager leads") {
 		t.Errorf("a stranger without a job manager: %v", err)
 	}
 }

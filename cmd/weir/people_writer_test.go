@@ -1,20 +1,23 @@
-package people
+package main
 
 import (
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A command that writes is bound by the role of its token, and needs no cluster without one.
 func TestWriter(t *testing.T) {
 	k := &token.Keeper{Book: new(token.Book), Secret: "the secret of the cluster"}
-	k.Log = log{k.Book}
+	k.Log = tokenLog{k.Book}
 	server := serveMe(k)
 	writer := func(token string) (catalog.Person, error) {
-		return (&Cluster{target: &target.Target{Cluster: target.Cluster{Address: server.URL, Token: token}}}).Writer(t.Context())
+		at := &target.Target{Cluster: target.Cluster{Address: server.URL, Token: token}}
+		return people.New(at, clock.Wall()).Writer(t.Context())
 	}
 	for _, role := range []token.Role{token.Viewer, token.Operator} {
 		said, err := k.Create(string(role), role, 0)

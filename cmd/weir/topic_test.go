@@ -1,4 +1,4 @@
-package topic
+package main
 
 import (
 	"bytes"
@@ -16,16 +16,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
+	"github.com/weirstream/weir/cmd/weir/topic"
 )
 
-// world is a broker, and a cluster that names it.
-type world struct {
+// topicBroker is a broker, and a cluster that names it.
+type topicBroker struct {
 	t    *testing.T
 	addr string
 }
 
-func newWorld(t *testing.T) *world {
+func newTopicBroker(t *testing.T) *topicBroker {
 	t.Helper()
 	b, err := broker.Start(broker.Options{})
 	if err != nil {
@@ -42,12 +44,12 @@ func newWorld(t *testing.T) *world {
 	}))
 	t.Cleanup(cluster.Close)
 	t.Setenv("WEIR_JOB_MANAGER", cluster.URL)
-	return &world{t, b.Addr()}
+	return &topicBroker{t, b.Addr()}
 }
 
 // run is weir topic.
-func (w *world) run(ctx context.Context, in string, out io.Writer, args ...string) error {
-	cmd := Command()
+func (w *topicBroker) run(ctx context.Context, in string, out io.Writer, args ...string) error {
+	cmd := topic.Command()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
 	cmd.SetIn(strings.NewReader(in))
 	cmd.SetOut(out)
@@ -56,7 +58,7 @@ func (w *world) run(ctx context.Context, in string, out io.Writer, args ...strin
 	return cmd.ExecuteContext(ctx)
 }
 
-func (w *world) must(in string, args ...string) string {
+func (w *topicBroker) must(in string, args ...string) string {
 	w.t.Helper()
 	var out bytes.Buffer
 	if err := w.run(w.t.Context(), in, &out, args...); err != nil {
@@ -65,7 +67,7 @@ func (w *world) must(in string, args ...string) string {
 	return out.String()
 }
 
-func (w *world) client(opts ...kgo.Opt) *kgo.Client {
+func (w *topicBroker) client(opts ...kgo.Opt) *kgo.Client {
 	w.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(w.addr), kgo.DisableClientMetrics(), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
@@ -83,7 +85,7 @@ func sorted(lines string) []string {
 
 // What is written is read, with key, partition and time where they are asked for.
 func TestWriteAndRead(t *testing.T) {
-	w := newWorld(t)
+	w := newTopicBroker(t)
 	w.must("", "create", "orders", "--partitions", "3", "--config", "max.message.bytes=2000000")
 	w.must("", "create", "big", "--config", "max.message.bytes=2000000")
 	before := time.Now().Add(-time.Second)
@@ -98,7 +100,7 @@ func TestWriteAndRead(t *testing.T) {
 	keys := map[string]string{}
 	for _, l := range sorted(w.must("", "read", "orders", "--long")) {
 		f := strings.Split(l, "\t")
-		at, err := time.Parse(stamp, f[2])
+		at, err := time.Parse("2006-01-02T15:04:05.000Z07:00", f[2])
 		if len(f) != 5 || err != nil || at.Before(before) {
 			t.Fatalf("line %q: %v", l, err)
 		}
@@ -108,7 +110,12 @@ func TestWriteAndRead(t *testing.T) {
 		t.Errorf("keys %v, want %v", keys, want)
 	}
 	for _, l := range sorted(w.must("", "read", "orders", "-o", "json", "-n", "2")) {
-		if err := json.Unmarshal([]byte(l), new(line)); err != nil {
+		var record struct {
+			Partition, Offset int64
+			Time              time.Time
+			Key, Value        *string
+		}
+		if err := json.Unmarshal([]byte(l), &record); err != nil {
 			t.Error(err)
 		}
 	}
@@ -120,7 +127,7 @@ func TestWriteAndRead(t *testing.T) {
 	if got := w.must("", "list"); got != "TOPIC   PARTITIONS\nbig     4\norders  3\n" {
 		t.Error(got)
 	}
-	var d description
+	var d api.Topic
 	if err := json.Unmarshal([]byte(w.must("", "describe", "orders", "-o", "json")), &d); err != nil || len(d.Partitions) != 3 || d.Config["max.message.bytes"] != "2000000" {
 		t.Errorf("%+v, %v", d, err)
 	}
@@ -133,7 +140,7 @@ func TestWriteAndRead(t *testing.T) {
 // Reading ends where committed records end, though records that are not shown stand
 // there: aborted ones with another transaction open behind them.
 func TestReadEnds(t *testing.T) {
-	w := newWorld(t)
+	w := newTopicBroker(t)
 	w.must("", "create", "orders", "--partitions", "1")
 	w.must("a\n", "write", "orders")
 	ctx := t.Context()
@@ -155,8 +162,8 @@ func TestReadEnds(t *testing.T) {
 }
 
 // A reader that follows sees what comes, in partitions that come as well.
-func TestFollow(t *testing.T) {
-	w := newWorld(t)
+func TestTopicFollow(t *testing.T) {
+	w := newTopicBroker(t)
 	w.must("", "create", "orders", "--partitions", "2")
 	w.must("old\n", "write", "orders")
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
@@ -182,7 +189,7 @@ func TestFollow(t *testing.T) {
 
 // Mistakes are told in one sentence with the cure.
 func TestRefusals(t *testing.T) {
-	w := newWorld(t)
+	w := newTopicBroker(t)
 	w.must("", "create", "orders")
 	for _, tt := range []struct{ in, args, want string }{
 		{"", "read nothing", `topic "nothing" does not exist on ` + w.addr + ": create it with weir topic create"},
@@ -216,13 +223,13 @@ func TestWriteGivesUp(t *testing.T) {
 	}
 	t.Setenv("WEIR_JOB_MANAGER", "")
 	t.Setenv("WEIR_KAFKA", b.Addr())
-	w := &world{t, b.Addr()}
+	w := &topicBroker{t, b.Addr()}
 	w.must("", "create", "orders")
-	was := patience
-	defer func() { patience = was }()
-	patience = 100 * time.Millisecond
+	o := topic.WriteOptions{Topic: "orders", MaxBytes: 16 << 20, Patience: 100 * time.Millisecond}
 	cl := w.client()
-	if n, err := write(t.Context(), cl, "orders", "", maxLine, io.MultiReader(strings.NewReader("a\n"), closing{b}, strings.NewReader("b\n"))); n > 1 || err == nil || err.Error() != "no broker took a record for 100ms" {
+	lines := io.MultiReader(strings.NewReader("a\n"), closing{b}, strings.NewReader("b\n"))
+	n, err := topic.Write(t.Context(), cl, lines, o)
+	if n > 1 || err == nil || err.Error() != "no broker took a record for 100ms" {
 		t.Errorf("%d records are written, and it says %v", n, err)
 	}
 }

@@ -21,6 +21,7 @@ import (
 // A Cluster is asked through its job managers' REST API.
 type Cluster struct {
 	target *target.Target
+	clock  clock.Clock
 
 	mu     sync.Mutex
 	client *api.Client      // nil before the first request
@@ -40,7 +41,10 @@ const (
 )
 
 // Of returns the cluster of a command that has the flags of target.AddFlags.
-func Of(cmd *cobra.Command) *Cluster { return &Cluster{target: target.Find(cmd, ".")} }
+func Of(cmd *cobra.Command) *Cluster { return New(target.Find(cmd, "."), clock.Wall()) }
+
+// New returns the cluster of a target. The clock tells when an answer has expired.
+func New(t *target.Target, c clock.Clock) *Cluster { return &Cluster{target: t, clock: c} }
 
 // Me returns who runs the command.
 func (c *Cluster) Me(ctx context.Context) (catalog.Person, error) {
@@ -86,7 +90,7 @@ func (c *Cluster) Known(ctx context.Context, token, name string) (bool, error) {
 func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock() // one question at a time
-	now := clock.Wall().Monotonic()
+	now := c.clock.Monotonic()
 	before, ok := c.known[token]
 	if ok && now-before.when < counts {
 		return before.who, nil

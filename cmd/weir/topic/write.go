@@ -19,11 +19,16 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 )
 
-// maxLine is the longest line that write takes.
+// maxLine is the longest line that Write takes.
 const maxLine = 16 << 20
 
-// patience is how long write waits for a broker that takes nothing.
-var patience = time.Minute
+// WriteOptions configures Write.
+type WriteOptions struct {
+	Topic     string
+	Separator string        // between the key and the value of a line; empty if lines have no key
+	MaxBytes  int           // of a record
+	Patience  time.Duration // how long to wait for a broker that takes no record
+}
 
 func writeCommand(w *where) *cobra.Command {
 	var separator string
@@ -48,7 +53,10 @@ written.`,
 				return err
 			}
 			defer cl.Close()
-			n, err := write(cmd.Context(), cl, args[0], strings.ReplaceAll(separator, `\t`, "\t"), most, cmd.InOrStdin())
+			n, err := Write(cmd.Context(), cl, cmd.InOrStdin(), WriteOptions{
+				Topic: args[0], Separator: strings.ReplaceAll(separator, `\t`, "\t"),
+				MaxBytes: most, Patience: time.Minute,
+			})
 			if err != nil {
 				return fmt.Errorf("topic %q: %w; %d records are written", args[0], err, n)
 			}
@@ -74,25 +82,25 @@ func largest(ctx context.Context, cl *kgo.Client, topic string) (int, error) {
 	return 1 << 20, err // as Kafka does where it is not told
 }
 
-// write returns how many lines of r the broker has. It takes at most so many bytes at once.
-func write(ctx context.Context, cl *kgo.Client, topic, separator string, most int, r io.Reader) (int, error) {
+// Write writes each line of r as a record, and returns how many the broker has acknowledged.
+func Write(ctx context.Context, cl *kgo.Client, r io.Reader, o WriteOptions) (int, error) {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	var mu sync.Mutex
 	var sent, written int
 	var failed error // the first failure
-	idle := time.AfterFunc(patience, func() {
+	idle := time.AfterFunc(o.Patience, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		if sent > written {
-			giveUp(fmt.Errorf("no broker took a record for %v", patience))
+			giveUp(fmt.Errorf("no broker took a record for %v", o.Patience))
 		}
 	})
 	defer idle.Stop()
 	done := func(_ *kgo.Record, err error) {
 		mu.Lock()
 		defer mu.Unlock()
-		idle.Reset(patience)
+		idle.Reset(o.Patience)
 		if err == nil {
 			written++
 		} else if failed == nil {
@@ -109,21 +117,21 @@ func write(ctx context.Context, cl *kgo.Client, topic, separator string, most in
 	var err error
 	for n := 1; lines.Scan() && !stopped(); n++ {
 		const around = 100 // bytes of a batch besides its only record
-		if size := len(lines.Bytes()); size+around > most {
-			err = fmt.Errorf("line %d has %d bytes, more than the topic takes: its setting max.message.bytes is %d", n, size, most)
+		if size := len(lines.Bytes()); size+around > o.MaxBytes {
+			err = fmt.Errorf("line %d has %d bytes, more than the topic takes: its setting max.message.bytes is %d", n, size, o.MaxBytes)
 			break
 		}
-		rec := &kgo.Record{Topic: topic, Value: bytes.Clone(lines.Bytes())}
-		if separator != "" {
+		rec := &kgo.Record{Topic: o.Topic, Value: bytes.Clone(lines.Bytes())}
+		if o.Separator != "" {
 			var ok bool
-			if rec.Key, rec.Value, ok = bytes.Cut(rec.Value, []byte(separator)); !ok {
-				err = fmt.Errorf("line %d has no %q after a key", n, separator)
+			if rec.Key, rec.Value, ok = bytes.Cut(rec.Value, []byte(o.Separator)); !ok {
+				err = fmt.Errorf("line %d has no %q after a key", n, o.Separator)
 				break
 			}
 		}
 		mu.Lock()
 		if sent++; sent == written+1 {
-			idle.Reset(patience)
+			idle.Reset(o.Patience)
 		}
 		mu.Unlock()
 		cl.Produce(ctx, rec, done)
