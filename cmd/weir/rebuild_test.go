@@ -85,6 +85,7 @@ func copyFlow(name, n, sink string) string {
 
 func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	const sinks = "sink: {delta: {table: bronze.rows, commit_interval: 50ms}}\nerrors: {delta: bad.rows}"
 	r.produce("no JSON")
@@ -131,6 +132,7 @@ func TestRebuildReplacesATableAndItsDependents(t *testing.T) {
 // A rebuild continues through a restart of the cluster and an upgrade, and also starts from a stopped job.
 func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	const sink = "sink: {delta: {table: newest, key: k, newest_by: id}}"
 	r.run("newest.yaml", copyFlow("newest", "n", sink), "newest", 5)
@@ -154,6 +156,7 @@ func TestRebuildOfATableOutlivesItsJob(t *testing.T) {
 
 func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	r.submit("shop", fsm.Restart{})
 	r.holds("by_go", 20)
@@ -172,6 +175,7 @@ func TestRebuildOfAGoJobAndOfAnInsert(t *testing.T) {
 
 func TestRebuildRefusals(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	r.refuses("the cluster has no project", "rebuild", "a")
 	r.run("a.yaml", copyFlow("a", "n", "sink: {delta: a}"), "a", 20)
@@ -194,6 +198,7 @@ func TestRebuildRefusals(t *testing.T) {
 
 func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	rows := r.write("rows.jsonl", strings.Repeat(`{"n": 1}`+"\n", 3))
 	r.run("once.yaml", fmt.Sprintf("flow: once\nsource: {files: {path: %q, format: json, fields: {n: long}}}\nsteps: [{select: [n]}]\nsink: {delta: once}", rows), "once", 3)
@@ -209,6 +214,7 @@ func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 
 func TestRebuildRunsTasksAgain(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	log := r.path("ran")
 	task := fmt.Sprintf(`shell: "echo $WEIR_TASK $WEIR_RUN_DAY >>%s"`, log)
@@ -238,6 +244,7 @@ func TestRebuildRunsTasksAgain(t *testing.T) {
 // A later start changes no row by itself, but the next rebuild loses those before it.
 func TestLosingHistoryNeedsConsent(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	source := func(options string) string {
 		return "CREATE TABLE src (n BIGINT) WITH ('connector' = 'kafka', 'topic' = 'in'" + options + ");"
@@ -278,6 +285,7 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 
 func TestACompactedTopicIsNoHistory(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
 	defer cl.Close()

@@ -79,6 +79,7 @@ func (r *cliRig) view(name string) (v viewState) {
 
 func TestSQLJobIsKilledAndResumed(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	file := r.write("revenue.sql", checkoutsTable+revenueView+totalView)
 	for _, closed := range []int{3, 6} { // each kill leaves a window open
@@ -119,6 +120,7 @@ const (
 // A reader sees the old view and then the new one, each with all rows, although the cluster is killed in between.
 func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	file := r.write("shop.sql", checkoutsTable+countsView+totalView)
 	kill := r.dev(file, "--checkpoint-interval", "-1s") // so the rebuild goes on only when the test asks
@@ -175,6 +177,7 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 
 func TestSQLJobCommands(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
 	r.checkouts(30)
@@ -244,6 +247,7 @@ func TestSQLJobCommands(t *testing.T) {
 // An upgrade gives a windowed view a dead-letter queue and keeps its open windows. It also changes scheduled views.
 func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
 	r.checkouts(100)
@@ -267,6 +271,7 @@ func TestUpgradeAddsAQueueAndChangesSchedules(t *testing.T) {
 
 func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	r.start()
 	job := func(typ string) string {
@@ -290,6 +295,7 @@ func TestDeadLettersOfAnInsertAreReplayed(t *testing.T) {
 
 func TestFollow(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newKafkaRig(t)
 	cmd := exec.Command(testenv.Weir(t), "sql", "--follow", "--kafka", r.broker.Addr, "-f", r.write("tables.sql", checkoutsTable), "SELECT category, count(*) FROM checkouts WHERE category = 'c0' GROUP BY 1")
 	cmd.Env, cmd.Stderr = []string{"PATH="}, os.Stderr

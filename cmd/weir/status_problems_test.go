@@ -39,6 +39,7 @@ func (r *rebuildRig) recovers() {
 
 func TestStatusShowsRefusedRequests(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	var down atomic.Bool
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -73,6 +74,7 @@ func TestStatusShowsRefusedRequests(t *testing.T) {
 
 func TestStatusShowsRejectedRecords(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	r.run("copy.yaml", copyFlow("copy", "n", "sink: {delta: copy}\nerrors: drop"), "copy", 20)
 	r.own("copy")
@@ -87,6 +89,7 @@ func TestStatusShowsRejectedRecords(t *testing.T) {
 
 func TestDroppedRetractionsOutliveARestart(t *testing.T) {
 	testenv.Part(t, "readers")
+	t.Parallel()
 	r := newRebuildRig(t)
 	const sums = "CREATE MATERIALIZED VIEW sums AS SELECT id, sum(n) AS n FROM copy GROUP BY id;"
 	r.run("copy.yaml", copyFlow("copy", "n", "sink: {delta: copy}"), "copy", 20)
