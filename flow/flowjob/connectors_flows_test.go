@@ -1,4 +1,4 @@
-package builtin_test
+package flowjob_test
 
 import (
 	"fmt"
@@ -81,7 +81,7 @@ func TestNewConnector(t *testing.T) {
 	check(t, err)
 	contains(t, "the JSON Schema", string(schema), `"tally"`, `"up_to"`, "The text before each row.")
 
-	pages := reference(t, b.connectors)
+	pages := referencePages(t, b.connectors)
 	contains(t, "its page", pages["connectors/tally.md"], "| `up_to` | integer | required | The last number. |", "| `field` | text | `n` |", "| `prefix` |")
 	contains(t, "the index", pages["connectors/README.md"], "| [`tally`](tally.md) | yes | yes | |")
 	contains(t, "the flow reference", pages["reference/flows.md"], "[`tally`](../connectors/tally.md)")

@@ -1,4 +1,4 @@
-package builtin_test
+package flowjob_test
 
 import (
 	"fmt"

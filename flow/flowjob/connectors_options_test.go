@@ -1,4 +1,4 @@
-package builtin_test
+package flowjob_test
 
 import (
 	"go/ast"
@@ -19,13 +19,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // allOptions returns options and those within their blocks.
 func allOptions(options []spec.Option) (all []spec.Option) {
@@ -58,9 +51,9 @@ func optionsByFolder() map[string][]spec.Option {
 
 // inspect calls visit for each function of the declaration package and the driver of a connector, except its Spec.
 func inspect(t *testing.T, folder string, visit func(file string, f *ast.FuncDecl)) {
-	declarations, err := filepath.Glob("../" + folder + "/*.go")
+	declarations, err := filepath.Glob("../../connectors/" + folder + "/*.go")
 	check(t, err)
-	drivers, err := filepath.Glob("../" + folder + "/driver/*.go")
+	drivers, err := filepath.Glob("../../connectors/" + folder + "/driver/*.go")
 	check(t, err)
 	for _, file := range append(declarations, drivers...) {
 		if strings.HasSuffix(file, "_test.go") || filepath.Base(file) == "spec.go" {

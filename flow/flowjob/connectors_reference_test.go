@@ -1,8 +1,7 @@
-package builtin_test
+package flowjob_test
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"os"
 	"regexp"
@@ -14,15 +13,14 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 )
 
-const rewriteReference = "go test ./connectors/builtin -run Reference -rewrite"
+const rewriteReference = "go test ./flow/flowjob -run Reference -rewrite"
 
 // rewriting reports whether the flag -rewrite is set.
-var rewriting = flag.Bool("rewrite", false, "write the generated parts of the manual")
 
 // The parts of the manual that come from the Specs are up to date.
 func TestReference(t *testing.T) {
-	for page, want := range reference(t, builtin.Connectors()) {
-		if *rewriting {
+	for page, want := range referencePages(t, builtin.Connectors()) {
+		if rewriting() {
 			check(t, os.WriteFile("../../docs/"+page, []byte(want), 0o644))
 		} else if readPage(t, page) != want {
 			t.Errorf("docs/%s is stale: rewrite it with: %s", page, rewriteReference)
@@ -39,8 +37,8 @@ func readPage(t *testing.T, page string) string {
 	return string(text)
 }
 
-// reference returns the pages that have generated parts. A connector without a page gets one.
-func reference(t *testing.T, connectors *spec.Registry) map[string]string {
+// referencePages returns the pages that have generated parts. A connector without a page gets one.
+func referencePages(t *testing.T, connectors *spec.Registry) map[string]string {
 	pages := map[string]string{}
 	put := func(page, part, heading, text string) {
 		old := cmp.Or(pages[page], readPage(t, page), "# "+strings.TrimSuffix(strings.TrimPrefix(page, "connectors/"), ".md")+"\n")

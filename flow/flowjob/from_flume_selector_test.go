@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"bytes"
@@ -94,7 +94,7 @@ func (f fileFlow) records(files ...string) (all []string) {
 const getFiles = `From GetFile {"Input Directory":"/DIR/in"}`
 
 func TestSameFilesAsNiFi(t *testing.T) {
-	text, err := os.ReadFile("recordings/nifi-1.28.1-records.jsonl")
+	text, err := os.ReadFile("../from/recordings/nifi-1.28.1-records.jsonl")
 	fileFlow{T: t}.check(err)
 	for line := range bytes.Lines(text) {
 		var r recording

@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 )
 
 func TestSameCopiesAsNiFi(t *testing.T) {
-	text, err := os.ReadFile("recordings/nifi-graph.jsonl")
+	text, err := os.ReadFile("../from/recordings/nifi-graph.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestSameCopiesAsNiFi(t *testing.T) {
 
 // Each line has a random expression, and the 1st and the 100th time after the start of 2026 that Quartz found for it.
 func TestSameTimesAsQuartz(t *testing.T) {
-	text, err := os.ReadFile("recordings/quartz-2.3.2.txt")
+	text, err := os.ReadFile("../from/recordings/quartz-2.3.2.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"bytes"
@@ -26,7 +26,7 @@ type recording struct {
 }
 
 func TestSameRecordsAsNiFi(t *testing.T) {
-	text, err := os.ReadFile("recordings/nifi-1.28.1.jsonl")
+	text, err := os.ReadFile("../from/recordings/nifi-1.28.1.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}

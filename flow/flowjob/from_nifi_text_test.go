@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 )
 
 func TestSameTextAsNiFi(t *testing.T) {
-	text, err := os.ReadFile("recordings/nifi-1.28.1-text.jsonl")
+	text, err := os.ReadFile("../from/recordings/nifi-1.28.1-text.jsonl")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package from_test
+package flowjob_test
 
 import (
 	"bytes"
@@ -21,7 +21,7 @@ import (
 func TestFrom(t *testing.T) {
 	t.Setenv("TOPIC", "logs")
 	t.Setenv("TZ", "Europe/Berlin")
-	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+	datadriven.Walk(t, "../from/testdata", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			agent := ""
 			d.MaybeScanArgs(t, "agent", &agent)

@@ -31,14 +31,14 @@ sinks: {many: console, few: console}
 errors: drop
 `
 
-type sale struct {
+type soldItem struct {
 	id, cents int64
 	shop      string
 	at        time.Time
 }
 
 // naive does what the flow above does, row by row and with nothing but maps.
-func naive(sales []sale) (many, few []string) {
+func naive(sales []soldItem) (many, few []string) {
 	until, minutes := map[string]time.Time{}, map[string][]int64{}
 	for _, s := range sales {
 		if s.cents%7 == 0 && s.shop != "" {
@@ -82,12 +82,12 @@ func TestStepsAgainstReference(t *testing.T) {
 	}
 	for seed := range uint64(12) {
 		r := rand.New(rand.NewPCG(seed, 4))
-		var sales []sale
+		var sales []soldItem
 		var records [][]byte
 		at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 		for range 200 {
 			at = at.Add(time.Duration(r.IntN(20)) * time.Second)
-			s := sale{int64(r.IntN(30)), int64(r.IntN(500)), []string{"", "n", "s"}[r.IntN(3)], at}
+			s := soldItem{int64(r.IntN(30)), int64(r.IntN(500)), []string{"", "n", "s"}[r.IntN(3)], at}
 			sales = append(sales, s)
 			shop := fmt.Sprintf(`"shop":%q,`, s.shop)
 			if s.shop == "" {

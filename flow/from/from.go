@@ -5,6 +5,8 @@
 // and those that Flume itself ignores, are notes.
 //
 // Concurrency: all functions may be called at once. Durability: none.
+//
+// Its tests are the files from_*_test.go of flow/flowjob, with which it shares a test binary.
 package from
 
 import (
