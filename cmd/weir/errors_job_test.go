@@ -110,6 +110,7 @@ func saleRow(user string, cents int) string {
 // the cluster restarts during the replay.
 func TestErrorsOfAGoJob(t *testing.T) {
 	testenv.Part(t, "scenarios")
+	t.Parallel()
 	for name, queue := range map[string]func(*cliRig) stream.Sink{
 		"files": func(r *cliRig) stream.Sink { return files.Sink(r.path("letters"), "json") },
 		"kafka": func(*cliRig) stream.Sink { return kafka.To("letters") },
@@ -198,6 +199,7 @@ func replayGoJob(r *cliRig, queue func(*cliRig) stream.Sink) {
 // commands that its failures print.
 func TestSkipInKafka(t *testing.T) {
 	testenv.Part(t, "scenarios")
+	t.Parallel()
 	r := newKafkaRig(t)
 	r.linkShop(func(g *stream.Graph) error {
 		stream.Discard(stream.Read(g, "numbers", gen.Sequence(1, saleOf)), "nowhere")

@@ -70,6 +70,7 @@ func TestStateCommands(t *testing.T) {
 // Tables do not make a job start from scratch when only the store knows its checkpoints.
 func TestStateKeepsPositionsOfAnotherCluster(t *testing.T) {
 	testenv.Part(t, "scenarios")
+	t.Parallel()
 	f, store, totals := newIDFlow(t), t.TempDir(), t.TempDir()
 	c := startGuarded(t, node.Options{Checkpoints: store})
 	c.ok("run", f.file, "-d")
