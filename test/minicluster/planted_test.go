@@ -13,13 +13,17 @@ var planted = []struct {
 	guard failpoint.Guard
 	aim   Options
 	rare  bool // not with -short
+
+	// skip is the number of seeds of a range that are tried last, because the seed after them is known to find the
+	// bug. If it no longer does, the search only takes longer.
+	skip uint64
 }{
 	{guard: failpoint.TxnCheck},
 	{guard: failpoint.Alignment},
 	{guard: failpoint.AckChain},
 	{guard: failpoint.Handover, aim: Options{Unrest: 5}},
 	{aim: Options{Without: TriggerTellsComplete, Loss: 150}},
-	{aim: Options{Without: TriggerStarts, Loss: 150}},
+	{aim: Options{Without: TriggerStarts, Loss: 150}, skip: 23},
 	{aim: Options{Without: StartOnce, Loss: 150}},
 	{aim: Options{Without: FailedAgain, Loss: 300, Peace: true}},
 	{aim: Options{Without: EndedAgain, Loss: 150}},
@@ -28,24 +32,24 @@ var planted = []struct {
 	{aim: Options{Without: CancelGoesOn, User: true, Hurry: 3}, rare: true},
 	{aim: Options{Without: ResumedStays, User: true, Fickle: true}},
 	{aim: Options{Without: SavepointsStay, User: true}},
-	{aim: Options{Without: OwnNumbers, User: true}},
-	{aim: Options{Without: OwnIDs, Unrest: 1, Drowsy: true}},
-	{aim: Options{Without: LostGoes, Unrest: 2}},
+	{aim: Options{Without: OwnNumbers, User: true}, skip: 13},
+	{aim: Options{Without: OwnIDs, Unrest: 1, Drowsy: true}, skip: 17},
+	{aim: Options{Without: LostGoes, Unrest: 2}, skip: 10},
 	{aim: Options{Without: LeaseEnds, User: true, Hurry: 8, Unrest: 3, Long: 30}, rare: true},
 	{aim: Options{Without: OneLease, Unrest: 3, Long: 10}},
 	{aim: Options{Without: TermFence, Unrest: 5}},
 	{aim: Options{Without: HandoverWaits, User: true, Hurry: 3}},
-	{aim: Options{Without: MovedWaits, Restless: true, Peace: true, Unrest: 1}},
+	{aim: Options{Without: MovedWaits, Restless: true, Peace: true, Unrest: 1}, skip: 33},
 	{aim: Options{Without: MovedWaits, Moving: true, Peace: true, Unrest: 1}},
-	{aim: Options{Without: SinksWait, Restless: true}},
+	{aim: Options{Without: SinksWait, Restless: true}, skip: 33},
 	{aim: Options{Without: WholeRegion, Brittle: true}},
-	{aim: Options{Without: RegionWaits, Brittle: true}},
-	{aim: Options{Without: RegionTells, Brittle: true, Loss: 150}},
+	{aim: Options{Without: RegionWaits, Brittle: true}, skip: 10},
+	{aim: Options{Without: RegionTells, Brittle: true, Loss: 150}, skip: 22},
 	{guard: failpoint.Journal, aim: Options{Disasters: true}},
 	{aim: Options{Without: CommitWaits, Disasters: true}},
 	{aim: Options{Without: FinishWaits, Disasters: true}},
 	{aim: Options{Without: DeployWaits, Disasters: true}},
-	{aim: Options{Without: StartWaits, Disasters: true}},
+	{aim: Options{Without: StartWaits, Disasters: true}, skip: 93},
 	{aim: Options{Without: SweepWaits, User: true, Fickle: true}},
 	{aim: Options{Without: EpochsSkipped, Disasters: true}},
 	{aim: Options{Without: OwnerFenced, Disasters: true}},
@@ -72,7 +76,7 @@ func TestSimulationFindsPlantedBugs(t *testing.T) {
 			for k := range ranges {
 				for i := range seeds {
 					ran++
-					p.aim.Seed = 1 + k*seeds + i
+					p.aim.Seed = 1 + k*seeds + (p.skip+i)%seeds
 					if _, err := Run(p.aim); err != nil {
 						found, last = found+1, err
 						break
