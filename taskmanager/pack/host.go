@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // A plugin loads only in the very executable that it was built for, its host. The cluster
@@ -24,9 +25,21 @@ const (
 // been replaced since.
 const ownExecutable = "/proc/self/exe"
 
+var ownSum = sync.OnceValues(func() (string, error) { return sumOf(ownExecutable) })
+
+// sumOfProgram is sumOf, but reads the executable of this process only once. It is large, and cannot change.
+func sumOfProgram(path string) (string, error) {
+	file, err := os.Stat(path)
+	own, ownErr := os.Stat(ownExecutable)
+	if err == nil && ownErr == nil && os.SameFile(file, own) {
+		return ownSum()
+	}
+	return sumOf(path)
+}
+
 // self returns the checksum of this process's executable.
 func (l *Loader) self() (string, error) {
-	l.once.Do(func() { l.sum, l.sumErr = sumOf(ownExecutable) })
+	l.once.Do(func() { l.sum, l.sumErr = ownSum() })
 	return l.sum, l.sumErr
 }
 
@@ -159,7 +172,7 @@ func (l *Loader) KeepHost(path string) error {
 // KeepWeir keeps an executable of weir in dir, the Dir of a Loader, for the plugins that
 // were built for it.
 func KeepWeir(dir, exe string) error {
-	sum, err := sumOf(exe)
+	sum, err := sumOfProgram(exe)
 	if err != nil {
 		return fmt.Errorf("weir to keep: %w", err)
 	}
