@@ -121,6 +121,9 @@ func commandFaults(t *testing.T, reference map[string]*usage, p *page) (faults [
 		return faults
 	}
 	for _, l := range p.prose {
+		if !strings.Contains(l.text, "`weir ") {
+			continue
+		}
 		for _, span := range codeSpan.FindAllString(l.text, -1) {
 			if strings.HasPrefix(span, "`weir ") {
 				check(l.number, strings.Trim(span, "`"))

@@ -50,7 +50,10 @@ func parsePage(path, text string) *page {
 	var open *block
 	var indent, ticks string
 	for i, s := range strings.Split(text, "\n") {
-		m := fence.FindStringSubmatch(s)
+		var m []string
+		if strings.Contains(s, "```") {
+			m = fence.FindStringSubmatch(s)
+		}
 		switch {
 		case open == nil && m == nil:
 			p.prose = append(p.prose, line{i + 1, s})

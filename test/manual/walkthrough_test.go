@@ -114,7 +114,7 @@ func (r *reader) step(script, want string) error {
 	if slices.ContainsFunc(commands, func(c command) bool { return !r.repeats(c) }) {
 		return once()
 	}
-	return r.repeat(500*time.Millisecond, once)
+	return r.repeat(time.Second, once)
 }
 
 // is reports whether c runs the weir command that the words name.
