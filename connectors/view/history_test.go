@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // A history makes random changes of a result.
@@ -91,7 +90,7 @@ func play(l *lake, h *history, epochs int) error {
 		if err != nil {
 			return fmt.Errorf("epoch %d: %w", i, err)
 		}
-		if got, want := cluster.Rows(l.t, l.newest()), linesOf(h.rows); !slices.Equal(got, want) {
+		if got, want := tableLines(l.t, l.newest()), linesOf(h.rows); !slices.Equal(got, want) {
 			return fmt.Errorf("epoch %d: the view has\n%v\nwant\n%v", i, got, want)
 		}
 	}

@@ -25,7 +25,6 @@ import (
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
-	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 func check(t testing.TB, err error) {
@@ -89,6 +88,19 @@ func linesOf(facts []fact) (lines []string) {
 	return lines
 }
 
+// tableLines returns the rows of a version, sorted.
+func tableLines(t testing.TB, s *deltalake.Snapshot) (lines []string) {
+	t.Helper()
+	for b, err := range s.Scan(t.Context(), deltalake.ScanOptions{}) {
+		check(t, err)
+		for _, r := range record.All(b) {
+			lines = append(lines, r.String())
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
 // A lake is the folder of one view, and a clock.
 type lake struct {
 	t      testing.TB
@@ -118,7 +130,7 @@ func (l *lake) newest() *deltalake.Snapshot { return l.table().Latest() }
 
 func (l *lake) has(want ...fact) {
 	l.t.Helper()
-	if got := cluster.Rows(l.t, l.newest()); !slices.Equal(got, linesOf(want)) {
+	if got := tableLines(l.t, l.newest()); !slices.Equal(got, linesOf(want)) {
 		l.t.Fatalf("the view has\n%.2000v\nwant\n%.2000v", got, linesOf(want))
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	stored "github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 var a, b, c = fact{K: 1, V: "a"}, fact{K: 2, V: "b"}, fact{K: 3, V: "c"}
@@ -184,7 +183,7 @@ func TestARebuildReplacesTheViewInOneCommit(t *testing.T) {
 	j.source.CaughtUp = true
 	j.step()
 	s := l.newest()
-	if got := cluster.Rows(t, s); s.Version() != before+1 || s.Metadata().ID != id || fmt.Sprint(got, l.info().Fingerprint) != `[{"k": 3, "p": null, "w": "c"}]new` {
+	if got := tableLines(t, s); s.Version() != before+1 || s.Metadata().ID != id || fmt.Sprint(got, l.info().Fingerprint) != `[{"k": 3, "p": null, "w": "c"}]new` {
 		t.Fatalf("version %d after %d has %v and %v", s.Version(), before, got, l.info())
 	}
 	refused(t, old.try(a), "a rebuild has replaced")

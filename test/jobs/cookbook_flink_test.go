@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/test/rig"
 )
 
 var (
@@ -38,7 +39,7 @@ func (r *recipe) compare(t *testing.T, judge *flink.Process, results map[string]
 	compared := 0
 	for _, query := range slices.Sorted(maps.Keys(results)) {
 		want, err := judge.Run(r.onFlink(query))
-		check(t, err)
+		rig.Check(t, err)
 		if want.Error != "" {
 			t.Fatalf("Flink fails at %s: %s", query, want.Error)
 		}
@@ -89,7 +90,7 @@ func parseChange(line string, columns int) flink.Change {
 
 func (r *recipe) finalRows(t *testing.T, result flink.Result) (lines []string) {
 	rows, err := result.Final()
-	check(t, err)
+	rig.Check(t, err)
 	for _, row := range rows {
 		var values []string
 		for i, c := range result.Columns {

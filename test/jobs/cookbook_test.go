@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The recipes of the Flink SQL Cookbook run with only their connectors changed. Each query and each INSERT is a job.
@@ -29,14 +30,14 @@ func TestCookbook(t *testing.T) {
 		testenv.NotApplicable(t, "WEIR_FLINK_COOKBOOK names no checkout of github.com/ververica/flink-sql-cookbook")
 	}
 	pages, err := fs.Glob(os.DirFS(root), "*/*/*.md")
-	check(t, err)
+	rig.Check(t, err)
 	judge := flinktest.Start(t)
 	run, refused, foreign := 0, 0, 0
 	for _, page := range pages {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			path := filepath.Join(root, page)
 			text, err := os.ReadFile(path)
-			check(t, err)
+			rig.Check(t, err)
 			r := readRecipe(t, path, string(text))
 			if r.foreign {
 				foreign++
@@ -47,7 +48,7 @@ func TestCookbook(t *testing.T) {
 			if seeded := withSeededInput(string(text)); err == nil && seeded != string(text) {
 				r = readRecipe(t, path, seeded)
 				results, err = r.run(t)
-				check(t, err)
+				rig.Check(t, err)
 			}
 			switch {
 			case errors.As(err, new(*streaming.Mistakes)):
@@ -174,8 +175,8 @@ func (r *recipe) run(t *testing.T) (map[string]string, error) {
 // printedBy runs a job, and returns its standard output.
 func printedBy(b *bench, script string) (string, error) {
 	printed, err := os.Create(filepath.Join(b.dir, "printed"))
-	check(b.t, err)
-	defer func(was *os.File) { os.Stdout = was; check(b.t, printed.Close()) }(os.Stdout)
+	rig.Check(b.t, err)
+	defer func(was *os.File) { os.Stdout = was; rig.Check(b.t, printed.Close()) }(os.Stdout)
 	os.Stdout = printed
 	if err := b.try(script); err != nil {
 		return "", err
@@ -251,7 +252,7 @@ func fakeRows(t *testing.T, s *syntax.DeclareTable, columns []*syntax.ColumnDef)
 			values = append(values, row[c.Name.Name])
 		}
 		line, err := json.Marshal(row)
-		check(t, err)
+		rig.Check(t, err)
 		lines, rows = append(lines, string(line)), append(rows, values)
 	}
 	return lines, rows

@@ -2,10 +2,10 @@
 // they share one test binary. The name of a file begins with its subject:
 //
 //	sql, cookbook  the statements of SQL jobs with Weir's own connectors, and the Flink SQL Cookbook
-//	views          materialized views against DuckDB: random queries and histories, Nexmark and TPC-H
+//	views          materialized views under kills, against DuckDB and outside readers, with Nexmark and TPC-H
 //	formats        Avro, Protobuf, JSON Schema, Debezium, and tables that get their columns from the records
 //	python         Python functions in SQL jobs, flows and batch SQL
-//	examples       examples/flows, examples/sql and examples/medallion
+//	examples       examples/flows, examples/sql, examples/feed and examples/medallion
 //	projects       the commands for projects, with the built weir
 //	airflow        the states of tasks and runs against those of real Airflow, on seeded random DAGs
 //

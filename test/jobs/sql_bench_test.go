@@ -26,13 +26,6 @@ import (
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // A bench runs SQL files one after the other. ${dir} in them is its folder.
 type bench struct {
 	t       *testing.T
@@ -91,9 +84,9 @@ func (b *bench) request(text string, bounded bool) (node.RunRequest, error) {
 		return node.RunRequest{}, err
 	}
 	stored, err := job.Plan.Encode()
-	check(b.t, err)
+	rig.Check(b.t, err)
 	plan, err := plan.Decode(stored, functions.SQL)
-	check(b.t, err)
+	rig.Check(b.t, err)
 	name := fmt.Sprint("job", len(b.plans))
 	b.plans = append(b.plans, plan)
 	return node.RunRequest{Pack: name, KeyGroups: 4, Parallelism: 2, Bounded: bounded}, nil
@@ -110,7 +103,7 @@ func (b *bench) try(text string) error {
 
 func (b *bench) run(text string) {
 	b.t.Helper()
-	check(b.t, b.try(text))
+	rig.Check(b.t, b.try(text))
 }
 
 func (b *bench) write(name string, lines ...string) {
@@ -142,7 +135,7 @@ func (b *bench) remaining(folder string) (all []string) {
 	counts := map[string]int{}
 	for _, line := range b.lines(folder) {
 		var change struct{ Before, After json.RawMessage }
-		check(b.t, json.Unmarshal([]byte(line), &change))
+		rig.Check(b.t, json.Unmarshal([]byte(line), &change))
 		counts[string(change.Before)]--
 		counts[string(change.After)]++
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
+	"github.com/weirstream/weir/test/rig"
 )
 
 func compile(text string) (*streaming.Job, error) {
@@ -97,7 +98,7 @@ CREATE TABLE t (a INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '1' MINUT
   'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:42;partition:1,offset:3', 'max_record_bytes' = '1MiB',
   'properties.sasl.password' = '${secret:kafka}', 'properties.acks' = 'all', 'scan.topic-partition-discovery.interval' = '10 s', 'sink.parallelism' = '2');
 SELECT /*+ BROADCAST(t) */ a FROM t`, streaming.Options{Connectors: builtin.Connectors(), Params: map[string]string{"topic": "orders"}})
-	check(t, err)
+	rig.Check(t, err)
 	scan := opsOf[plan.Scan](job.Plan)[0]
 	want := map[string][]string{
 		"topic": {"orders"}, "start": {"specific"}, "start_offsets": {"orders/0=42", "orders/1=3"}, "max_record_bytes": {"1MiB"},
@@ -162,7 +163,7 @@ EXPLAIN SELECT count(*) FROM u;
 CREATE TEMPORARY VIEW chain AS WITH RECURSIVE r AS (SELECT 1 AS i UNION ALL SELECT i + 1 FROM r) SELECT * FROM r;
 CREATE TEMPORARY VIEW longer AS SELECT * FROM chain;
 CREATE MATERIALIZED VIEW c SCHEDULE EVERY 1 HOUR AS SELECT * FROM longer`)
-	check(t, err)
+	rig.Check(t, err)
 	if len(opsOf[plan.Scan](job.Plan)) != 1 || len(opsOf[plan.Aggregate](job.Plan)) != 1 || len(job.Inserts) != 1 || len(job.Explained) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
@@ -174,7 +175,7 @@ CREATE MATERIALIZED VIEW c SCHEDULE EVERY 1 HOUR AS SELECT * FROM longer`)
 func TestOutputModeIsThatOfEachView(t *testing.T) {
 	const query = " AS SELECT window_end, count(*) AS n FROM TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR) GROUP BY window_start, window_end;"
 	job, err := compile(declared + "CREATE MATERIALIZED VIEW closed" + query + "CREATE MATERIALIZED VIEW open WITH ('output.mode' = 'update')" + query)
-	check(t, err)
+	rig.Check(t, err)
 	if job.Views[0].Node.Mode != plan.Append || job.Views[1].Node.Mode != plan.Retract || len(opsOf[plan.Scan](job.Plan)) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
@@ -183,7 +184,7 @@ func TestOutputModeIsThatOfEachView(t *testing.T) {
 func TestWatermarkAfterTable(t *testing.T) {
 	job, err := compile(`CREATE TABLE t (ts TIMESTAMP) WITH ('connector' = 'kafka', 'topic' = 't');
 CREATE STREAMING TABLE s AS SELECT window.start, count(*) AS n FROM STREAM t WATERMARK ts DELAY OF INTERVAL 10 SECONDS GROUP BY window(ts, '1 minute')`)
-	check(t, err)
+	rig.Check(t, err)
 	if job.Views[0].Node.Mode != plan.Append || opsOf[plan.Scan](job.Plan)[0].Time.Lag != 10*time.Second {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
@@ -192,7 +193,7 @@ CREATE STREAMING TABLE s AS SELECT window.start, count(*) AS n FROM STREAM t WAT
 func TestLookupByProctimeOfTheTable(t *testing.T) {
 	job, err := compile(declared + `CREATE TABLE d (k STRING, p AS PROCTIME()) WITH ('connector' = 'filesystem', 'path' = 'd');
 SELECT t.n FROM t JOIN d FOR SYSTEM_TIME AS OF p ON t.k = d.k`)
-	check(t, err)
+	rig.Check(t, err)
 	if len(opsOf[plan.LookupJoin](job.Plan)) != 1 {
 		t.Errorf("the plan is\n%s", job.Plan.Explain())
 	}
@@ -205,10 +206,10 @@ CREATE TABLE x LIKE base;
 CREATE TABLE web (a INT) WITH ('connector' = 'http', 'url' = 'https://ann:hunter2@localhost/a', 'headers.X-Own' = 'hunter2', 'every' = '1 h');
 CREATE VIEW two AS SELECT a FROM x /*+ OPTIONS('properties.sasl.password' = 'hunter2') */ UNION ALL SELECT a FROM web;
 CREATE MATERIALIZED VIEW v AS SELECT a / 2 AS half FROM two`)
-	check(t, err)
+	rig.Check(t, err)
 	script := job.Views[0].Definition
 	again, err := compile(script)
-	check(t, err)
+	rig.Check(t, err)
 	if strings.Contains(script, "hunter2") || !strings.Contains(script, "'ann'") || len(again.Tables) != 2 || again.Views[0].Definition != script {
 		t.Errorf("the definition is\n%s\nand then\n%s", script, again.Views[0].Definition)
 	}
@@ -217,7 +218,7 @@ CREATE MATERIALIZED VIEW v AS SELECT a / 2 AS half FROM two`)
 func TestExpectationsAreCounted(t *testing.T) {
 	job, err := compile(declared + `CREATE STREAMING TABLE s (CONSTRAINT small EXPECT (n < 10), CONSTRAINT named EXPECT (k <> '') ON VIOLATION DROP ROW)
 AS SELECT k, n FROM STREAM t`)
-	check(t, err)
+	rig.Check(t, err)
 	h := streamtest.New(t, func(g *stream.Graph) error {
 		_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors(), Test: true})
 		return err

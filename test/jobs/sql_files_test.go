@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/test/rig"
 )
 
 func TestPartitionedFiles(t *testing.T) {
@@ -16,7 +18,7 @@ func TestPartitionedFiles(t *testing.T) {
 	same(t, b.lines("csv/city=a%2Fb"), "1,x")
 	same(t, b.lines("csv/city=__HIVE_DEFAULT_PARTITION__"), "2,y")
 	_, err := os.Stat(b.dir + "/parquet/city=Rome/_SUCCESS")
-	check(t, err)
+	rig.Check(t, err)
 	b.run(inFlink + "CREATE TABLE i (id INT, name STRING) " + files("parquet/city=Oslo", "parquet") + "; CREATE TABLE o " + files("out", "json") + " AS SELECT * FROM i")
 	same(t, b.lines("out"), `{"id":3,"name":"z"}`)
 	if err := b.try(tables + "INSERT INTO c SELECT * FROM p"); err == nil || !strings.Contains(err.Error(), "cannot read them") {

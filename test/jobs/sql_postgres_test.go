@@ -12,22 +12,23 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // The deletes and updates of a table without REPLICA IDENTITY FULL have only its key.
 func TestTotalsOfChangingTable(t *testing.T) {
 	testenv.Part(t, "postgres")
 	server, err := url.Parse(testenv.Server(t, "postgres", "WEIR_POSTGRES"))
-	check(t, err)
+	rig.Check(t, err)
 	connect := func() *pgx.Conn {
 		conn, err := pgx.Connect(t.Context(), server.String())
-		check(t, err)
-		t.Cleanup(func() { check(t, conn.Close(context.Background())) })
+		rig.Check(t, err)
+		t.Cleanup(func() { rig.Check(t, conn.Close(context.Background())) })
 		return conn
 	}
 	exec := func(conn *pgx.Conn, statement string) {
 		_, err := conn.Exec(context.Background(), statement)
-		check(t, err)
+		rig.Check(t, err)
 	}
 	admin, database := connect(), "sql_"+strings.ToLower(rand.Text()[:10])
 	exec(admin, "CREATE DATABASE "+database)
@@ -47,15 +48,15 @@ func TestTotalsOfChangingTable(t *testing.T) {
 		CREATE TABLE orders (id INT PRIMARY KEY NOT ENFORCED, city STRING, n INT) WITH ('connector' = 'postgres', 'table' = 'orders', 'slot' = '`+database+`');
 		CREATE TABLE totals (city STRING PRIMARY KEY NOT ENFORCED, total BIGINT) WITH ('connector' = 'postgres', 'table' = 'totals');
 		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city`, false)
-	check(t, err)
+	rig.Check(t, err)
 	b.cluster.Submit(request)
 	await := func(want ...string) {
 		t.Helper()
 		testenv.Within(t, testenv.Patience, fmt.Sprint("the totals ", want), func() error {
 			rows, err := db.Query(t.Context(), "SELECT city || total FROM totals ORDER BY 1")
-			check(t, err)
+			rig.Check(t, err)
 			got, err := pgx.CollectRows(rows, pgx.RowTo[string])
-			check(t, err)
+			rig.Check(t, err)
 			if !slices.Equal(got, want) {
 				return fmt.Errorf("got %v", got)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/test/rig"
 )
 
 const inFlink = "SET 'sql.dialect' = 'flink';\n"
@@ -166,7 +167,7 @@ func TestReplayOfNarrowedRecords(t *testing.T) {
 	}
 	for _, line := range b.lines("errors") {
 		var letter exec.DeadLetter
-		check(t, json.Unmarshal([]byte(line), &letter))
+		rig.Check(t, json.Unmarshal([]byte(line), &letter))
 		b.replay = append(b.replay, letter)
 	}
 	b.run(job("n DOUBLE, s STRING", "n, s"))
@@ -209,7 +210,7 @@ func TestDatagen(t *testing.T) {
 			L     []bool
 			M     map[string]float64
 		}
-		check(t, json.Unmarshal([]byte(line), &row))
+		rig.Check(t, json.Unmarshal([]byte(line), &row))
 		ids[row.ID], numbers[row.N], lengths[len(row.S)] = true, true, true
 		if row.ID < 5 || row.ID > 204 || row.N*row.N > 1 || len(row.L) != 3 || len(row.M) != 1 || row.TS < "2025-12-31 23" || row.TS > "2026-01-01 00:01" {
 			t.Errorf("%s is out of bounds", line)

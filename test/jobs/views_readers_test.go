@@ -1,7 +1,6 @@
-package view_test
+package jobs
 
 import (
-	"cmp"
 	"encoding/json"
 	"math/rand/v2"
 	"os/exec"
@@ -10,16 +9,17 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // readBy lets another engine read views, which must have the rows of bronze, and try to write them.
 func (c *copyCluster) readBy(python []string, reader string, views ...string) {
 	c.t.Helper()
-	args := slices.Concat(python[1:], []string{"testdata/read.py", reader})
+	args := slices.Concat(python[1:], []string{"testdata/read_views.py", reader})
 	for _, name := range views {
 		args = append(args, filepath.Join(c.lake, name))
 	}
@@ -34,12 +34,17 @@ func (c *copyCluster) readBy(python []string, reader string, views ...string) {
 		Rows    []fact
 		Refusal string
 	}
-	check(c.t, json.Unmarshal(out[strings.LastIndex(string(out), "\n[")+1:], &results))
+	rig.Check(c.t, json.Unmarshal(out[strings.LastIndex(string(out), "\n[")+1:], &results))
 	if len(results) != len(views) {
 		c.t.Fatalf("%s printed %.500s", reader, out)
 	}
 	for i, r := range results {
-		if want := cluster.Rows(c.t, c.bronze.Latest()); !slices.Equal(linesOf(r.Rows), want) {
+		var got []string
+		for _, row := range record.All(batchOf(r.Rows...)) {
+			got = append(got, row.String())
+		}
+		slices.Sort(got)
+		if want := cluster.Rows(c.t, c.bronze.Latest()); !slices.Equal(got, want) {
 			c.t.Errorf("%s reads %d rows of %s that are not the %d of bronze", reader, len(r.Rows), views[i], len(want))
 		}
 		if !strings.Contains(r.Refusal, deltalake.ViewFeature) {
@@ -54,24 +59,19 @@ func TestSparkReadsViews(t *testing.T) {
 	c.run("silver", false)
 	c.run("gold", false)
 	odd, err := deltalake.ParseExpr("k % 7 = 1")
-	check(t, err)
+	rig.Check(t, err)
 	c.append(rand.New(rand.NewPCG(1, 4)), 100)
 	c.awaitCopy("gold")
 	_, err = c.bronze.Delete(t.Context(), odd) // the newest versions get deletion vectors
-	check(t, err)
+	rig.Check(t, err)
 	c.awaitCopy("gold")
 	c.cancel("silver", "gold")
 
-	l, unnamed := newLake(t), deltalake.NewSchema(slices.Clone(factSchema.Fields)...)
-	l.store, unnamed.Fields[2].Name = c.store("unnamed"), "concat(a, b)" // Spark would not create such a column
-	var facts []fact
-	for f, err := range deltalake.Read[struct {
-		K, P *int64
-		V    string
-	}](t.Context(), c.bronze.Latest(), deltalake.ScanOptions{}) {
-		check(t, err)
-		facts = append(facts, fact{K: *f.K, P: *cmp.Or(f.P, new(int64)), V: f.V})
-	}
-	l.run(view.Declaration{Schema: unnamed}).step(facts...)
+	c.run("unnamed", false)
+	c.Eventually("the view unnamed", func() bool {
+		s := c.Table("unnamed")
+		return s != nil && len(cluster.Rows(t, s)) > 0 // its first snapshot appears in one commit
+	})
+	c.cancel("unnamed")
 	c.readBy([]string{filepath.Join(testenv.Root(t), "deploy/real/spark.sh"), "run"}, "spark", "silver", "gold", "unnamed")
 }

@@ -1,6 +1,6 @@
 """Reads views with another engine, and tries to append to them.
 
-usage: read.py delta-rs|pyarrow|spark FOLDER...
+usage: read_views.py delta-rs|pyarrow|spark FOLDER...
 
 The last line of the output is a JSON array with the rows of each view and the error of the append.
 """

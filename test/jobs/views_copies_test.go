@@ -1,4 +1,4 @@
-package view_test
+package jobs
 
 import (
 	"encoding/json"
@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/testenv"
@@ -24,8 +25,34 @@ import (
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
 )
+
+var factSchema = column.NewSchema(column.Col("k", column.Of(column.KindLong)),
+	column.Col("p", column.Of(column.KindLong)), column.Col("v", column.Of(column.KindString)))
+
+// A fact is a row of factSchema. A K or P of 0 is null.
+type fact struct {
+	K, P int64
+	V    string
+}
+
+func batchOf(facts ...fact) *column.Batch {
+	b := column.NewBatch(factSchema)
+	for _, f := range facts {
+		for i, x := range []int64{f.K, f.P} {
+			if x == 0 {
+				b.Columns[i].AppendNull()
+			} else {
+				b.Columns[i].AppendLong(x)
+			}
+		}
+		b.Columns[2].AppendString(f.V)
+		b.Len++
+	}
+	return b
+}
 
 // A copyCluster runs jobs that copy the table bronze to views, and those to further ones.
 type copyCluster struct {
@@ -46,13 +73,18 @@ func (c *copyCluster) copyJob(from, to string, follow plan.Follow, key []string)
 			source.Options["max_files"] = []string{"1"}
 		}
 		scan, err := p.Add("in", plan.Scan{Source: source, Columns: factSchema, Follow: follow})
-		if err == nil && key == nil {
+		if err == nil && key == nil && to != "unnamed" {
 			_, err = p.Add("out", plan.Materialize{Table: to, PartitionBy: []string{"p"}}, scan)
 		}
 		if err != nil {
 			return err
 		}
 		rows, err := exec.Build(g, &p, exec.Options{Connectors: builtin.Connectors()})
+		if err == nil && to == "unnamed" {
+			schema := column.NewSchema(slices.Clone(factSchema.Fields)...)
+			schema.Fields[2].Name = "concat(a, b)" // Spark would not create such a column
+			view.Write(rows[scan], "out", to, view.Declaration{Schema: schema})
+		}
 		if err == nil && key != nil {
 			view.Write(stream.Map(stream.Rebalance(rows[scan]), "crash", func(r record.Row) record.Row {
 				if c.crash.Add(-1) == 0 {
@@ -70,11 +102,12 @@ func newCopyCluster(t *testing.T, properties map[string]string) *copyCluster {
 	c := &copyCluster{t: t, lake: filepath.Join(dir, "lake")}
 	var err error
 	c.bronze, err = deltalake.Create(t.Context(), c.store("bronze"), deltalake.CreateOptions{Schema: factSchema, Properties: properties})
-	check(t, err)
+	rig.Check(t, err)
 	c.Cluster = cluster.Start(t, node.Options{Dir: dir, Slots: 12, CheckpointInterval: 30 * time.Millisecond, Jobs: map[string]node.Build{
 		"silver":  c.copyJob("bronze", "silver", plan.FollowChanges, []string{"k"}),
 		"gold":    c.copyJob("silver", "gold", plan.FollowChanges, nil),
 		"slow":    c.copyJob("bronze", "slow", plan.FollowAppends, nil),
+		"unnamed": c.copyJob("bronze", "unnamed", plan.FollowAppends, nil),
 		"appends": c.copyJob("bronze", "appends", plan.FollowAppends, nil),
 	}})
 	return c
@@ -110,14 +143,14 @@ func (c *copyCluster) newRows(rng *rand.Rand, n int) *deltalake.Batch {
 
 func (c *copyCluster) append(rng *rand.Rand, n int) {
 	_, err := c.bronze.Append(c.t.Context(), deltalake.Batches(c.newRows(rng, n)), deltalake.WriteOptions{})
-	check(c.t, err)
+	rig.Check(c.t, err)
 }
 
 // change makes a random commit to bronze.
 func (c *copyCluster) change(rng *rand.Rand) {
 	ctx := c.t.Context()
 	some, err := deltalake.ParseExpr(fmt.Sprintf("k %% %d = %d", 2+rng.IntN(30), rng.IntN(2)))
-	check(c.t, err)
+	rig.Check(c.t, err)
 	switch rng.IntN(12) {
 	case 0:
 		_, err = c.bronze.Overwrite(ctx, deltalake.Batches(c.newRows(rng, 500)), deltalake.OverwriteOptions{})
@@ -129,30 +162,30 @@ func (c *copyCluster) change(rng *rand.Rand) {
 		_, err = c.bronze.Delete(ctx, some)
 	case 6, 7, 8:
 		value, parseErr := deltalake.ParseExpr(fmt.Sprint(rng.IntN(3) + 1))
-		check(c.t, parseErr)
+		rig.Check(c.t, parseErr)
 		_, err = c.bronze.Update(ctx, map[string]*deltalake.Expr{"p": value}, some)
 	default:
 		c.append(rng, 1<<rng.IntN(12))
 	}
-	check(c.t, err)
+	rig.Check(c.t, err)
 }
 
 // wrongVersions compares each version of a view with the version of its input that it names, plus shift.
 func (c *copyCluster) wrongVersions(name, input string, shift int64) (wrong, all int) {
 	ctx := c.t.Context()
 	table, err := deltalake.Open(ctx, c.store(name), deltalake.TableOptions{})
-	check(c.t, err)
+	rig.Check(c.t, err)
 	for v := int64(1); v <= table.Latest().Version(); v++ {
 		s, err := table.At(ctx, v)
-		check(c.t, err)
+		rig.Check(c.t, err)
 		r, err := stored.RecordOf(s)
-		check(c.t, err)
+		rig.Check(c.t, err)
 		inputs, err := r.ReadInputs(ctx, table.Store())
-		check(c.t, err)
+		rig.Check(c.t, err)
 		var at struct{ Version int64 }
-		check(c.t, json.Unmarshal(inputs[0].Splits[0].Position, &at))
+		rig.Check(c.t, json.Unmarshal(inputs[0].Splits[0].Position, &at))
 		from, err := deltalake.ReadVersion(ctx, c.store(input), max(0, at.Version-1+shift), deltalake.TableOptions{})
-		check(c.t, err)
+		rig.Check(c.t, err)
 		if all++; !slices.Equal(cluster.Rows(c.t, s), cluster.Rows(c.t, from)) {
 			wrong++
 		}
@@ -193,7 +226,7 @@ func churn(t *testing.T, seed uint64) *copyCluster {
 
 func (c *copyCluster) cancel(jobs ...dataflow.Pipeline) {
 	for _, name := range jobs {
-		check(c.t, c.Jobs.Cancel(c.t.Context(), c.Jobs.Live(name).ID))
+		rig.Check(c.t, c.Jobs.Cancel(c.t.Context(), c.Jobs.Live(name).ID))
 		c.Eventually("the cancellation", func() bool { return c.Jobs.Live(name) == nil })
 	}
 }
@@ -231,7 +264,7 @@ func TestAQueryOfAppendsStopsAtADelete(t *testing.T) {
 	_, err := c.bronze.Delete(t.Context(), nil)
 	c.Eventually("the failure", func() bool { return c.Jobs.Live("appends") == nil })
 	job, jobErr := c.Jobs.Job(string(id))
-	if check(t, errors.Join(err, jobErr)); !strings.Contains(job.Reason, "version 14 updates or deletes rows") {
+	if rig.Check(t, errors.Join(err, jobErr)); !strings.Contains(job.Reason, "version 14 updates or deletes rows") {
 		t.Errorf("the job is %s: %s", job.Phase, job.Reason)
 	}
 }
@@ -246,10 +279,10 @@ func TestViewIsNeverHalfBuilt(t *testing.T) {
 	c.run("slow", false)
 	c.awaitCopy("slow")
 	table, err := deltalake.Open(t.Context(), c.store("slow"), deltalake.TableOptions{})
-	check(t, err)
+	rig.Check(t, err)
 	for version := range table.Latest().Version() {
 		s, err := table.At(t.Context(), version)
-		check(t, err)
+		rig.Check(t, err)
 		if n := len(cluster.Rows(t, s)); n != 0 && n != 60 {
 			t.Errorf("version %d has %d of 60 rows", version, n)
 		}

@@ -1,4 +1,4 @@
-package view_test
+package jobs
 
 import (
 	"fmt"
@@ -16,13 +16,14 @@ import (
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // runSQL runs a job to its end, from empty state, on a cluster in a folder.
 func runSQL(t testing.TB, dir, text string, parallelism int) {
 	job, err := streaming.Compile("job.sql", text, streaming.Options{Connectors: builtin.Connectors()})
-	check(t, err)
+	rig.Check(t, err)
 	build := func(g *stream.Graph) error {
 		_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors()})
 		return err
@@ -38,7 +39,7 @@ func TestViewsOfAJobThatEnds(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "sales.jsonl")
-	check(t, os.WriteFile(file, []byte(`{"shop":"a","n":1,"tags":["x"]}`+"\n"+`{"n":2}`+"\n"+`{"shop":"a","n":4}`+"\n"), 0o644))
+	rig.Check(t, os.WriteFile(file, []byte(`{"shop":"a","n":1,"tags":["x"]}`+"\n"+`{"n":2}`+"\n"+`{"shop":"a","n":4}`+"\n"), 0o644))
 	for query, want := range map[string]string{
 		"SELECT shop, sum(n) AS n FROM sales GROUP BY shop":   `[{"shop": "a", "n": 5} {"shop": null, "n": 2}]`,
 		"SELECT count(*) AS n FROM sales WHERE n > 9":         `[{"n": 0}]`,
@@ -48,14 +49,14 @@ func TestViewsOfAJobThatEnds(t *testing.T) {
 		runSQL(t, dir, fmt.Sprintf(`CREATE TABLE sales (shop STRING, n BIGINT, tags ARRAY<STRING>) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');
 			CREATE MATERIALIZED VIEW gold.v AS %s`, file, query), 2)
 		table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(filepath.Join(dir, "lake/gold/v")), deltalake.TableOptions{})
-		check(t, err)
+		rig.Check(t, err)
 		if got := fmt.Sprint(cluster.Rows(t, table.Latest())); got != want {
 			t.Errorf("%s gives %s", query, got)
 		}
 		r, err := stored.RecordOf(table.Latest())
-		check(t, err)
+		rig.Check(t, err)
 		inputs, err := r.ReadInputs(t.Context(), table.Store())
-		check(t, err)
+		rig.Check(t, err)
 		if r.Watermark == nil || *r.Watermark != math.MaxInt64 || !inputs[0].Ended || inputs[0].Splits[0].Name != file {
 			t.Errorf("%s records the watermark %v and %s", query, r.Watermark, r.Inputs)
 		}
