@@ -27,8 +27,9 @@ const ownExecutable = "/proc/self/exe"
 
 var ownSum = sync.OnceValues(func() (string, error) { return sumOf(ownExecutable) })
 
-// sumOfProgram is sumOf, but reads the executable of this process only once. It is large, and cannot change.
-func sumOfProgram(path string) (string, error) {
+// SumOfProgram returns the SHA-256 of an executable, in hex. It reads that of this process only once, because the file
+// is large and cannot change.
+func SumOfProgram(path string) (string, error) {
 	file, err := os.Stat(path)
 	own, ownErr := os.Stat(ownExecutable)
 	if err == nil && ownErr == nil && os.SameFile(file, own) {
@@ -172,7 +173,7 @@ func (l *Loader) KeepHost(path string) error {
 // KeepWeir keeps an executable of weir in dir, the Dir of a Loader, for the plugins that
 // were built for it.
 func KeepWeir(dir, exe string) error {
-	sum, err := sumOfProgram(exe)
+	sum, err := SumOfProgram(exe)
 	if err != nil {
 		return fmt.Errorf("weir to keep: %w", err)
 	}
