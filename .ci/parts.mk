@@ -31,8 +31,13 @@ test-changed: ## the parts that the changes since BASE=COMMIT concern, and those
 test-count: ## the number of tests in make test and in each part
 	@$(TEST) -count
 
+# .ci/run runs these parts as one, so that their test binaries are linked once and their waits overlap.
+TOGETHER := plugins+readers+views+projects+python
+test-$(TOGETHER): build packs
+	WEIR_NO_SKIP=1 $(PART) -p 3 -parallel 4
+
 ci-parts:
-	@echo $(CI_PARTS)
+	@echo $(TOGETHER) $(filter-out $(subst +, ,$(TOGETHER)),$(CI_PARTS))
 
 all-parts:
 	@echo $(ALL_PARTS)
@@ -43,7 +48,7 @@ test-plugins: packs ## Go jobs are built as plugins, from this module and from o
 	$(PART)
 
 test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, with their negative controls
-	$(PART) -parallel 3
+	$(PART) -parallel 4
 
 CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
@@ -52,7 +57,7 @@ CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/str
 RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
-	$(RACE) -p $(TEST_PACKAGES) $(CONCURRENT)
+	$(RACE) -p $(TEST_PACKAGES) -parallel 3 $(CONCURRENT)
 	$(PART) $(RACE_FLAGS)
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake
 

@@ -85,15 +85,12 @@ func TestJobClosure(t *testing.T) {
 		if dir != "stream" && dir != "stream/pattern" && (h.path != "connectors/*" || dir != folder) {
 			continue
 		}
-		deps, err := goList("-deps", "./"+dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, d := range deps {
-			if d.Standard || d.ImportPath == p.ImportPath || matches(exactly(base), d.ImportPath) || matches(within("connectors/internal"), d.ImportPath) {
+		for _, d := range p.Deps {
+			standard := !strings.Contains(topFolder(d), ".")
+			if standard || matches(exactly(base), d) || matches(within("connectors/internal"), d) {
 				continue
 			}
-			bad = append(bad, fmt.Sprintf("%s depends on %s", dir, short(d.ImportPath)))
+			bad = append(bad, fmt.Sprintf("%s depends on %s", dir, short(d)))
 		}
 	}
 	report(t, "a job's closure is std, "+names(base)+" and declarations. Cure: move what needs more into connectors/X/driver, or out of stream", bad)

@@ -83,7 +83,7 @@ func goList(args ...string) ([]*pkg, error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command("go", append([]string{"list", "-e", "-json=ImportPath,Dir,Name,Standard,Export,Imports,Deps,GoFiles,CgoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles,Incomplete"}, args...)...)
+	cmd := exec.Command("go", append([]string{"list", "-e", "-buildvcs=false", "-json=ImportPath,Dir,Name,Standard,Export,Imports,Deps,GoFiles,CgoFiles,IgnoredGoFiles,TestGoFiles,XTestGoFiles,Incomplete"}, args...)...)
 	cmd.Dir = dir
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

@@ -46,7 +46,7 @@ func findTests(tree fs.FS) (tests []test, err error) {
 func outsideModule(tree fs.FS, dir string) bool {
 	name := path.Base(dir)
 	_, err := fs.Stat(tree, path.Join(dir, "go.mod"))
-	return err == nil || name == "testdata" || name[0] == '.' || name[0] == '_'
+	return err == nil || name == "testdata" || name == "node_modules" || name[0] == '.' || name[0] == '_'
 }
 
 // testsIn returns the tests of a file. A call of testenv.Part that it cannot assign to a

@@ -2,7 +2,7 @@
 //
 //	run [GO TEST FLAGS] PACKAGES          go test, with that report
 //	run -cached [GO TEST FLAGS] PACKAGES  the same, but Go may reuse the results of hermetic packages
-//	run -part NAME [GO TEST FLAGS]        the tests that call testenv.Part with NAME
+//	run -part NAME+... [GO TEST FLAGS]    the tests that call testenv.Part with one of the names
 //	run -count                            the number of tests in make test and in each part
 //	run -changed COMMIT                   the parts that the changes since COMMIT concern
 //
@@ -24,7 +24,7 @@ import (
 )
 
 func main() {
-	if err := run(os.Args[1:], os.Stdout); err != nil {
+	if err := errors.Join(bypassPythonShim(), run(os.Args[1:], os.Stdout)); err != nil {
 		fmt.Fprintln(os.Stderr, "tests:", err)
 		os.Exit(1)
 	}
@@ -79,13 +79,14 @@ func count(out io.Writer) error {
 	return nil
 }
 
-// runPart runs the tests of a part, and fails if one of them did not start.
+// runPart runs the tests of a part, or of several joined by +, and fails if one of them did not start.
 func runPart(part string, flags []string, out io.Writer) error {
 	all, err := findTests(os.DirFS("."))
 	if err != nil {
 		return err
 	}
-	tests := slices.DeleteFunc(all, func(t test) bool { return !slices.Contains(t.parts, part) })
+	wanted := func(name string) bool { return slices.Contains(strings.Split(part, "+"), name) }
+	tests := slices.DeleteFunc(all, func(t test) bool { return !slices.ContainsFunc(t.parts, wanted) })
 	if len(tests) == 0 {
 		return fmt.Errorf("no test calls testenv.Part with %q", part)
 	}
@@ -119,12 +120,12 @@ func noteNotRun(lines string, out io.Writer) error {
 }
 
 func goTest(args []string, out io.Writer, env ...string) (*report, error) {
-	if tags := os.Getenv("WEIR_TEST_TAGS"); tags != "" { // not in GOFLAGS, which the builds that tests start inherit
-		args = append([]string{"-tags=" + tags}, args...)
+	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-vet=off"}, linkFlags(), args)...) // make lint runs vet
+	defaults := []string{"GOGC=400"} // the compiler, the linker and the tests allocate much on small heaps
+	if dir := tempDirInMemory(); dir != "" && slices.Contains(args, "-short") {
+		defaults = append(defaults, "TMPDIR="+dir)
 	}
-	cmd := exec.Command("go", append([]string{"test", "-json", "-vet=off"}, args...)...) // make lint runs vet
-	// The compiler, the linker and the tests allocate much on small heaps. The caller's GOGC comes later, so it wins.
-	cmd.Env = slices.Concat([]string{"GOGC=400"}, os.Environ(), env)
+	cmd.Env = slices.Concat(defaults, os.Environ(), env)
 	cmd.Stderr = os.Stderr
 	start := clock.Wall().Now()
 	events, err := cmd.StdoutPipe()
