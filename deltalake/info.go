@@ -3,8 +3,11 @@ package deltalake
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
+	"iter"
 
+	"github.com/weirstream/weir/deltalake/internal/parquet"
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
 )
 
@@ -59,6 +62,28 @@ func (s *Snapshot) Export(ctx context.Context, w io.Writer, o ScanOptions) (int6
 		return 0, err
 	}
 	return WriteParquet(w, sc.out, s.Scan(ctx, o))
+}
+
+// WriteParquet writes batches of a schema as one Parquet file, as Snapshot.Export does, and returns the rows written.
+func WriteParquet(w io.Writer, of *Schema, source iter.Seq2[*Batch, error]) (int64, error) {
+	comp, err := parquet.NewCompressor(Snappy)
+	if err != nil {
+		return 0, err
+	}
+	schema := parquet.NewSchema(of.Fields, func(f *Field) (string, int32) { return f.Name, 0 })
+	pq := parquet.NewWriter(w, schema, comp, 0)
+	for b, err := range source {
+		if err == nil {
+			err = pq.Write(b.Columns, b.Len)
+		}
+		if err != nil {
+			return pq.Rows, err
+		}
+	}
+	if _, err := pq.Close(); err != nil {
+		return pq.Rows, fmt.Errorf("deltalake: export: %w", err)
+	}
+	return pq.Rows, nil
 }
 
 // Diff lists what changed between two snapshots of a table.

@@ -15,11 +15,30 @@ type Writer struct{ file *parquet.Writer }
 
 // NewWriter starts a file whose row groups have about groupBytes. compression is "snappy", "zstd" or "none".
 func NewWriter(to io.Writer, schema *column.Schema, compression string, groupBytes int64) (*Writer, error) {
+	return Annotations(nil).NewWriter(to, schema, compression, groupBytes)
+}
+
+// An Annotation is a logical type of Parquet that Delta lacks.
+type Annotation = parquet.Annotation
+
+// The annotations, with the kind of the vectors that hold their values.
+const (
+	Null       = parquet.AlwaysNull // KindInteger
+	TimeMicros = parquet.TimeMicros // KindLong
+	TimeNanos  = parquet.TimeNanos  // KindLong
+)
+
+// Annotations apply to the columns and fields that have one of the keys, the same pointer, as their type.
+type Annotations map[*column.Type]Annotation
+
+// NewWriter is the function NewWriter, for a file with annotations.
+func (a Annotations) NewWriter(to io.Writer, schema *column.Schema, compression string, groupBytes int64) (*Writer, error) {
 	compressor, err := parquet.NewCompressor(parquet.Compression(compression))
 	if err != nil {
 		return nil, err
 	}
 	columns := parquet.NewSchema(schema.Fields, func(f *column.Field) (string, int32) { return f.Name, 0 })
+	columns.Annotate(a)
 	return &Writer{parquet.NewWriter(to, columns, compressor, groupBytes)}, nil
 }
 

@@ -7,27 +7,26 @@ import (
 
 	"github.com/apache/arrow-go/v18/arrow"
 
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/parquetfile"
 	"github.com/weirstream/weir/sql/internal/arrowcol"
 )
 
 // A parquetFile writes Spark's answer as Parquet.
 type parquetFile struct {
-	writer      *deltalake.ParquetWriter
+	writer      *parquetfile.Writer
 	schema      *column.Schema
-	annotations map[*column.Type]deltalake.ParquetAnnotation
+	annotations parquetfile.Annotations
 }
 
 func newParquetFile(w io.Writer, schema *arrow.Schema) (*parquetFile, error) {
-	p := &parquetFile{annotations: map[*column.Type]deltalake.ParquetAnnotation{}}
+	p := &parquetFile{annotations: parquetfile.Annotations{}}
 	fields, err := p.fields(schema.Fields()...)
 	if err != nil {
 		return nil, err
 	}
 	p.schema = column.NewSchema(fields...)
-	o := deltalake.ParquetOptions{Compression: deltalake.Zstd, Annotations: p.annotations}
-	p.writer, err = deltalake.NewParquetWriter(w, p.schema, o)
+	p.writer, err = p.annotations.NewWriter(w, p.schema, "zstd", 0)
 	return p, err
 }
 
@@ -66,12 +65,12 @@ func (p *parquetFile) typeOf(t arrow.DataType) (*column.Type, error) {
 	}
 	switch t := t.(type) {
 	case *arrow.NullType:
-		return p.annotated(column.KindInteger, deltalake.ParquetNull), nil
+		return p.annotated(column.KindInteger, parquetfile.Null), nil
 	case *arrow.Time64Type:
 		if t.Unit == arrow.Nanosecond {
-			return p.annotated(column.KindLong, deltalake.ParquetTimeNanos), nil
+			return p.annotated(column.KindLong, parquetfile.TimeNanos), nil
 		}
-		return p.annotated(column.KindLong, deltalake.ParquetTimeMicros), nil
+		return p.annotated(column.KindLong, parquetfile.TimeMicros), nil
 	case *arrow.Decimal128Type:
 		return column.DecimalOf(int(t.Precision), int(t.Scale)), nil
 	case *arrow.TimestampType:
@@ -99,7 +98,7 @@ func (p *parquetFile) typeOf(t arrow.DataType) (*column.Type, error) {
 	return nil, fmt.Errorf("the type %s cannot be written as Parquet: cast it to another", t)
 }
 
-func (p *parquetFile) annotated(kind column.Kind, as deltalake.ParquetAnnotation) *column.Type {
+func (p *parquetFile) annotated(kind column.Kind, as parquetfile.Annotation) *column.Type {
 	t := &column.Type{Kind: kind}
 	p.annotations[t] = as
 	return t
