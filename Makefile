@@ -99,7 +99,7 @@ soak: tools bin/weir ## a steady stream for SOAK (default 2h): memory, files and
 
 examples: packs ## the examples' own tests, each job as a plugin, and what a job links (1 min after the build)
 	$(GO) test ./examples/...
-	$(GO) test ./test/jobs -run 'Examples$$|^Test(Bronze|DailyParquet|DailyFilesWithoutSchema|IncrementalAPI|PaidOrders|Registry|CountsAddUp)$$'
+	$(GO) test ./test/jobs -run 'Examples$$|^Test(Bronze|DailyParquet|DailyFilesWithoutSchema|IncrementalAPI|PaidOrders|Registry|CountsAddUp|Feed.*)$$'
 	@for j in $(JOBS); do bin/weir inspect pack bin/$$j.wj | head -1; done
 	@echo "what the baskets job links besides std:"
 	@$(GO) list -deps -f '{{if not .Standard}}{{.ImportPath}}{{end}}' ./examples/retail/baskets

@@ -53,13 +53,14 @@ test-faults-quick: $(BIN)/faults.wj ## the main fault tests at a small size, wit
 CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/streamtest ./actors ./actors/channel ./actors/frame \
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
-	./internal/inbox/... ./sql/rangecache ./api ./web/... ./internal/memtune ./internal/child ./project/browse
+	./internal/inbox/... ./sql/rangecache ./api ./web/... ./internal/memtune ./internal/child ./project/browse \
+	./deltalake/cloud ./flow/flowjob
 RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
 	$(RACE) -p $(TEST_PACKAGES) -parallel 3 $(CONCURRENT)
 	$(PART) $(RACE_FLAGS)
-	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes' ./deltalake
+	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes|ViewIsNeverHalfBuilt' ./deltalake ./test/jobs
 
 test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
 	@export WEIR_GO=$$(command -v $(GO)) WEIR_GOFLAGS=$$GOFLAGS; for check in ../shared/compat/*/check.sh; do \

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/local"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -41,7 +42,7 @@ func Start(t testing.TB, o node.Options) *Cluster {
 
 func (c *Cluster) start() {
 	c.t.Helper()
-	started, err := node.Start(c.t.Context(), c.Options)
+	started, err := local.Start(c.t.Context(), c.Options)
 	rig.Check(c.t, err)
 	c.Cluster, c.close = started, sync.OnceValue(started.Close)
 }
