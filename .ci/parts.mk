@@ -63,7 +63,7 @@ test-race: ## the concurrent packages under the race detector, with the checks o
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes|ViewIsNeverHalfBuilt' ./deltalake ./test/jobs
 
 test-compat: build ## programs and stored data of released versions still work, where ../shared/compat has the checks
-	@export WEIR_GO=$$(command -v $(GO)) WEIR_GOFLAGS=$$GOFLAGS; for check in ../shared/compat/*/check.sh; do \
+	@export REAL_GO=$$(command -v $(GO)) TODAYS_GOFLAGS=$$GOFLAGS; for check in ../shared/compat/*/check.sh; do \
 		if [ -e "$$check" ]; then PATH=$$PWD/.ci/same-flags:$$PATH bash "$$check" . || exit; \
 		else echo "NOT RUN: ../shared/compat has no checks" | tee -a "$${WEIR_NOT_RUN:-/dev/null}"; fi; \
 	done
