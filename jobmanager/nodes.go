@@ -60,7 +60,7 @@ func (m *Manager) Refused(name, reason string) {
 	if reason == "" {
 		return
 	}
-	m.mu.refused = append(m.mu.refused, Refusal{name, reason, m.opts.Clock.Now().UTC()})
+	m.mu.refused = append(m.mu.refused, Refusal{Name: name, Reason: reason, At: m.opts.Clock.Now().UTC()})
 	m.mu.refused = m.mu.refused[max(0, len(m.mu.refused)-20):]
 }
 

@@ -270,7 +270,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
 		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
 	for _, f := range j.Failures {
-		i.Failures = append(i.Failures, Failure{time.UnixMicro(f.Since).UTC(), time.UnixMicro(f.Last).UTC(), f.Times, f.Reason})
+		i.Failures = append(i.Failures, Failure{Since: time.UnixMicro(f.Since).UTC(), Last: time.UnixMicro(f.Last).UTC(), Times: f.Times, Reason: f.Reason})
 	}
 	if p := m.machine.pipeline(j.Pipeline); p != nil {
 		i.Epochs = slices.DeleteFunc(p.Epochs, func(e fsm.EpochRecord) bool { return j.Ended > 0 && e.Epoch > j.Last })

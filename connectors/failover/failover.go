@@ -24,7 +24,6 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-
 // KindPrefix begins the connector kind of a failover sink.
 const KindPrefix = dataflow.FailoverKindPrefix
 

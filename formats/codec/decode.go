@@ -381,7 +381,7 @@ func (o *decOp) slice(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 			if base == nil {
 				base = shape.NewSlice(o.sh, 0)
 			}
-			*(*shape.SliceHeader)(f) = shape.SliceHeader{base, total, total}
+			*(*shape.SliceHeader)(f) = shape.SliceHeader{Data: base, Len: total, Cap: total}
 			return i, nil
 		}
 		if o.sub.min == 0 && total+n > maxEmptyItems {
@@ -389,8 +389,8 @@ func (o *decOp) slice(src []byte, i int, f unsafe.Pointer, a *spi.Arena, depth i
 		}
 		grown := shape.NewSlice(o.sh, total+n)
 		if total > 0 {
-			reflect.Copy(reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{grown, total, total})).Elem(),
-				reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{base, total, total})).Elem())
+			reflect.Copy(reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{Data: grown, Len: total, Cap: total})).Elem(),
+				reflect.NewAt(o.sh.Type, unsafe.Pointer(&shape.SliceHeader{Data: base, Len: total, Cap: total})).Elem())
 		}
 		base = grown
 		for range n {

@@ -277,7 +277,7 @@ func (r *jsonReader) slice(n *jsonNode, i int, p unsafe.Pointer) int {
 // growSlice doubles a slice of shape s.
 func growSlice(s *shape.Shape, h shape.SliceHeader) shape.SliceHeader {
 	n := max(4, 2*h.Cap)
-	grown := shape.SliceHeader{shape.NewSlice(s, n), h.Len, n}
+	grown := shape.SliceHeader{Data: shape.NewSlice(s, n), Len: h.Len, Cap: n}
 	if h.Len > 0 {
 		reflect.Copy(reflect.NewAt(s.Type, unsafe.Pointer(&grown)).Elem(), reflect.NewAt(s.Type, unsafe.Pointer(&h)).Elem())
 	}

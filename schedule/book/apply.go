@@ -500,7 +500,7 @@ func (s *State) ended(c *End, at int64) error {
 }
 
 func (t *Task) endTry(at int64, reason string) {
-	t.Tries = append(t.Tries, Try{t.Try, t.First, at, t.Node, reason})
+	t.Tries = append(t.Tries, Try{Try: t.Try, Began: t.First, Ended: at, Node: t.Node, Reason: reason})
 	t.Tries = t.Tries[max(0, len(t.Tries)-keptTries):]
 }
 

@@ -121,7 +121,7 @@ func noteNotRun(lines string, out io.Writer) error {
 
 func goTest(args []string, out io.Writer, env ...string) (*report, error) {
 	cmd := exec.Command("go", slices.Concat([]string{"test", "-json", "-vet=off"}, linkFlags(), args)...) // make lint runs vet
-	defaults := []string{"GOGC=400"} // the compiler, the linker and the tests allocate much on small heaps
+	defaults := []string{"GOGC=400"}                                                                      // the compiler, the linker and the tests allocate much on small heaps
 	if dir := tempDirInMemory(); dir != "" && slices.Contains(args, "-short") {
 		defaults = append(defaults, "TMPDIR="+dir)
 	}
