@@ -9,16 +9,16 @@ import (
 // heavyBinaries has the number of test binaries that link each heavy package. Go links every test binary again in each
 // run, and each of these adds seconds to a link.
 var heavyBinaries = map[string]int{
-	"plugin":                         2, // the linker keeps and exports every symbol
+	"plugin":                         0, // the linker keeps and exports every symbol
 	"github.com/duckdb/duckdb-go/v2": 3,
-	"github.com/aws/aws-sdk-go-v2/service/s3": 25,
-	"github.com/pingcap/tidb/pkg/parser":      12,
-	module + "/sql/exec":                      21,
-	module + "/node":                          10,
+	"github.com/aws/aws-sdk-go-v2/service/s3": 19,
+	"github.com/pingcap/tidb/pkg/parser":      8,
+	module + "/sql/exec":                      17,
+	module + "/node":                          6,
 }
 
 func TestHeavyTestBinaries(t *testing.T) {
-	all, err := goList("-test", "./...")
+	all, err := goList("-tags=weir_noplugin", "-test", "./...")
 	if err != nil {
 		t.Fatal(err)
 	}
