@@ -26,7 +26,7 @@ test-all: ## everything that .ci/run does not run for each commit (hours); run i
 	@.ci/parts --resume $(ALL_PARTS)
 
 test-changed: ## the parts that the changes since BASE=COMMIT concern, and those that failed before; LIST=1 only names them
-	@parts=$$($(TEST) -changed "$$BASE") && $(if $(LIST),echo,.ci/parts --and-failed) $$parts
+	@parts=$$($(TEST) -changed "$$BASE") && $(if $(LIST),echo $(notdir $(wildcard bin/parts/failed/*)),.ci/parts --and-failed) $$parts
 
 test-count: ## the number of tests in make test and in each part
 	@$(TEST) -count
@@ -191,7 +191,7 @@ test-hdfs: $(BIN)/faults.wj ## checkpoints and tables on HDFS, with Kerberos, fa
 	$(SPARK) $(WITH) hdfs -- $(PART) -v
 
 test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real servers
-	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . \
+	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . -skip '^Test(S3|FTP|HDFS|OthersReadTheFiles)$$' \
 		./connectors/redis/driver ./connectors/mqtt/driver ./connectors/http/driver ./connectors/files/driver
 
 test-databases: build ## MySQL and MariaDB connectors, and change data capture from all three databases under kills

@@ -51,7 +51,7 @@ var packages = sync.OnceValues(func() ([]*pkg, error) {
 	}
 	all, err := goList("./...")
 	all = slices.DeleteFunc(all, func(p *pkg) bool {
-		return slices.Contains(ignored, p.dir()) || len(p.GoFiles)+len(p.CgoFiles)+len(p.TestGoFiles)+len(p.XTestGoFiles) == 0
+		return len(p.GoFiles)+len(p.CgoFiles)+len(p.TestGoFiles)+len(p.XTestGoFiles) == 0
 	})
 	return all, err
 })

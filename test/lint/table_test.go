@@ -125,9 +125,6 @@ var restrictions = []restriction{
 	{path: "web/provision", never: within("=web", "node")},
 }
 
-// ignored are folders without code of the product.
-var ignored = []string{"internal/deps"}
-
 // tier1 are the packages that simulation runs a million times from a seed: no
 // goroutine, clock, randomness or I/O, and no output in the order of a map.
 var tier1 = []string{"stream/internal/kernel", "checkpoint", "actors/subtask", "actors/channel", "jobmanager/fsm", "jobmanager/job", "taskmanager/attempt", "cluster/lease"}

@@ -105,7 +105,7 @@ func runPart(part string, flags []string, out io.Writer) error {
 			err = errors.Join(err, fmt.Errorf("%s in %s belongs to part %s, but did not run", t.name, t.dir, part))
 		}
 	}
-	return errors.Join(err, noteNotRun(r.notRun(), out))
+	return err
 }
 
 // noteNotRun prints the lines about skipped tests, and adds them to the file from which .ci/parts takes a part's result.
@@ -138,5 +138,8 @@ func goTest(args []string, out io.Writer, env ...string) (*report, error) {
 	r := newReport(out, slices.Contains(args, "-v"))
 	err = errors.Join(r.read(events), cmd.Wait())
 	r.summarize(clock.Wall().Now().Sub(start), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+	if slices.Contains(args, "-run") { // without it, the tests of all parts skip
+		err = errors.Join(err, noteNotRun(r.notRun(), out))
+	}
 	return r, err
 }

@@ -74,6 +74,7 @@ func TestPartsScript(t *testing.T) {
 		{"--resume a b", "b", "ok .* test-a", false},
 		{"--and-failed a", "a b", "FAIL .* test-b", false},
 		{"--and-failed fix", "fix b", "ok .* test-b", true},
+		{"typo", "typo", "FAIL .* test-typo", false},
 		{"--and-failed", "", "No part", true},
 		{"--resume a b", "b", "ok .* test-b", true},
 		{"--resume a b", "a b", "ok .* test-b", true},
