@@ -6,9 +6,9 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 
 # make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
-	upgrades releases install sim fuzz interop tables speed spark spark-expressions spark-statements sql-clients \
-	flink cookbook airflow airflow-tasks airflow-states deploy kubernetes kafka databases cdc stores servers hdfs \
-	real-kills edge metastore api lineage console
+	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
+	interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
+	airflow airflow-tasks airflow-states deploy kubernetes api console
 
 FUZZTIME ?= 10s
 STORM    ?= 100,30,15
@@ -58,7 +58,7 @@ CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/str
 RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
-	$(RACE) -p $(TEST_PACKAGES) -parallel 3 $(CONCURRENT)
+	$(RACE) -p 3 $(CONCURRENT)
 	$(PART) $(RACE_FLAGS)
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes|ViewIsNeverHalfBuilt' ./deltalake ./test/jobs
 

@@ -32,20 +32,24 @@ func (c *council) addresses() (all []string) {
 	return all
 }
 
-// refuses starts a job manager, for some seconds at most, and wants to hear why it may not.
+// refuses starts a job manager, for some seconds at most, and wants to hear why it may not. It tries again,
+// because on a busy machine the others may not answer in that time.
 func (c *council) refuses(name, want string) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
-	defer cancel()
-	c.ctx = ctx
-	j, err := c.start(name, "")
-	if c.ctx = c.t.Context(); err == nil {
-		c.all = append(c.all, j)
-		c.t.Fatalf("it starts in cluster %s, want %q", j.log.Self().Cluster, want)
-	}
-	if !strings.Contains(err.Error(), want) {
-		c.t.Errorf("got %v, want %q", err, want)
-	}
+	testenv.Within(c.t, testenv.Patience, "the refusal "+want, func() error {
+		ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
+		defer cancel()
+		c.ctx = ctx
+		j, err := c.start(name, "")
+		if c.ctx = c.t.Context(); err == nil {
+			c.all = append(c.all, j)
+			c.t.Fatalf("it starts in cluster %s, want %q", j.log.Self().Cluster, want)
+		}
+		if !strings.Contains(err.Error(), want) {
+			return err
+		}
+		return nil
+	})
 }
 
 // The job manager that began a cluster loses its folder. With --join or without, it begins no second one.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -95,7 +95,14 @@ func TestRealS3(t *testing.T) {
 	s := newStage(t)
 	e := env[purchase](s, 0, 1, "partition_by", "day")
 	e.Settings["lake.root"] = "s3://" + bucket + "/lake?endpoint=" + os.Getenv("WEIR_S3_ENDPOINT") + "&region=us-east-1"
-	sink := Sink{Store: cloud.Open}
+	sink := Sink{Store: func(ctx context.Context, uri string) (deltalake.Store, error) {
+		store, err := stores.Openers().Open(ctx, uri)
+		if err != nil {
+			return nil, err
+		}
+		t.Cleanup(func() { store.Close() }) // its idle connections would outlive the test
+		return tablestore.Adapt(store, objstore.Backoff{}), nil
+	}}
 	w, err := sink.OpenWriter(context.Background(), e, nil)
 	if err != nil {
 		t.Fatal(err)
