@@ -197,7 +197,8 @@ func playHistory(t *testing.T, seed uint64) (*history, []*sender, map[int32][]st
 			stop()
 			readers.Wait()
 			return h, senders, followed
-		case <-time.After(time.Duration(rng.IntN(60)) * time.Millisecond):
+		// After 200 kills the pauses grow, or the writers would hardly advance on a slow machine.
+		case <-time.After(time.Duration(rng.IntN(60+4*max(0, kills-200))) * time.Millisecond):
 			h.srv.kill()
 			h.srv.start()
 		}

@@ -107,7 +107,7 @@ func (c *council) leader() (int, *Cluster) {
 // A job goes on while task managers are drained, it is rescaled and the job manager that
 // leads leaves; every job manager answers users, and every row counts once.
 func TestJobManagers(t *testing.T) {
-	const n = 60_000 // all steps must end before the job does, so the test is not parallel
+	const n = 60_000                                                              // all steps must end before the job does, so the test is not parallel
 	c := newCouncil(t, 3, map[string]Build{"count": func(g *stream.Graph) error { // for some seconds
 		return counts(stream.Read(g, "events", gen.Sequence(n, func(i int64) event { return event{User: string(rune('a' + i%8)), Price: i} }, gen.Rate(6000), gen.Splits(4))))
 	}})
