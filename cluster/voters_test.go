@@ -71,6 +71,12 @@ func openVoters(t *testing.T, n int, disk func(logStore) logStore) (all []voter)
 		}
 		all = append(all, v)
 	}
+	// A promotion is committed before every follower has it. One that lacks it refuses the new voter its vote.
+	for _, v := range all {
+		testenv.Eventually(t, "all to know all voters", func() bool {
+			return slices.Equal(v.raft.GetConfiguration().Configuration().Servers, all[0].raft.GetConfiguration().Configuration().Servers)
+		})
+	}
 	return all
 }
 
