@@ -12,10 +12,10 @@ import (
 	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// edges are columns with the names that the test data of deltalake/functions and sql/dialect use. ~ is null.
+// edges are columns with the names that the test data of deltalake/functions and deltalake/dialect use. ~ is null.
 var edges = [][3]string{
 	{"b", "boolean", "false|true|true|~|false|true"},
 	{"y", "tinyint", "-1|3|-128|0|127|~"},

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// SQL has All and the further functions that package sql/dialect binds SQL to. That package checks the types of their
+// SQL has All and the further functions that package deltalake/dialect binds SQL to. That package checks the types of their
 // arguments, and declares the result type of those that have none. Some replace a function of All that takes variants
 // with one that takes typed values.
 //

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/dialect"
 )
 
 func callOf(at syntax.Node, name string, args ...syntax.Expr) *syntax.Call {

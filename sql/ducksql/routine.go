@@ -2,8 +2,8 @@ package ducksql
 
 import (
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/dialect"
 )
 
 // A Routine is an SQL function. The caller makes it known to DuckDB.

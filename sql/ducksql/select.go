@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/dialect"
 )
 
 // A block is one SELECT while it is printed. With GROUP BY it becomes two: one computes the keys and the aggregates,

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
 )

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/sql/dialect"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/streamtest"

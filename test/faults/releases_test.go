@@ -31,7 +31,7 @@ var goldenReaders = map[string]map[string]string{
 		"flow/nifi/el":      "SameResultsAsNiFi",
 		"schedule/calendar": "YearIsThatOfCroniter",
 		"sql":               "RecordedStatements|RecordedCases",
-		"sql/dialect":       "Spark|Flink",
+		"deltalake/dialect": "Spark|Flink",
 		"sql/ducksql":       "RecordedAnswersOfSpark",
 		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
 	},
@@ -47,8 +47,8 @@ var movedPackages = map[string]string{
 
 // movedData has the symbolic links that a release's tree needs before the tests of one of its packages find their data.
 var movedData = map[string]struct{ link, target string }{
-	"sql/dialect": {"deltalake/functions", "../flow/functions"},
-	"sql/ducksql": {"sql/ducksql/testdata/spark", "."},
+	"deltalake/dialect": {"deltalake/functions", "../flow/functions"},
+	"sql/ducksql":       {"sql/ducksql/testdata/spark", "."},
 }
 
 func currentPackage(released string) string { return cmp.Or(movedPackages[released], released) }

@@ -101,7 +101,7 @@ var restrictions = []restriction{
 	{path: "project/sqljob", never: engine},
 	{path: "schedule", never: engine},
 	{path: "sql", never: engine},
-	{path: "sql/dialect", never: append(within("=sql"), io...)},
+	{path: "deltalake/dialect", never: append(within("=sql"), io...)},
 	{path: "sql/ducksql", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql/callback", never: within("=sql")},
 	{path: "sql/optimize", never: append(within("stream"), io...)},

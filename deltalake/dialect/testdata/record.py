@@ -1,6 +1,6 @@
 """Writes spark.jsonl: what Spark answers to expressions.txt over rows.json, one line for each expression.
 
-    deploy/real/spark.sh run sql/dialect/testdata/record.py
+    deploy/real/spark.sh run deltalake/dialect/testdata/record.py
 
 An answer has the type and the value for each row, in the form of internal/flink; a failure is "!".
 An expression that Spark refuses has neither.

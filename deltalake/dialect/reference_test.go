@@ -14,7 +14,7 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the generated parts of the ma
 
 const (
 	referencePath = "../../docs/reference/streaming-sql/functions.md"
-	generatedFrom = "<!-- Generated up to the next heading; run: go test ./sql/dialect -run Reference -rewrite -->\n"
+	generatedFrom = "<!-- Generated up to the next heading; run: go test ./deltalake/dialect -run Reference -rewrite -->\n"
 )
 
 var parameterNames = map[rune]string{
