@@ -7,12 +7,20 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
-// An Aggregation is a call of an aggregate function, as calls that rel has.
+// A BasicCall is a call of an aggregate function of package expr.
+type BasicCall struct {
+	Function string
+	Argument *expr.Expr // nil for count(*)
+	Distinct bool
+	Filter   *expr.Expr // nil if all rows count
+	Wide     bool       // a sum of decimals has 38 digits
+}
+
+// An Aggregation is a call of an aggregate function, as basic calls.
 type Aggregation struct {
-	Calls []plan.Call // without names
+	Calls []BasicCall
 	// Result computes the value from the results of the calls. If it is nil, that of the only call is the value.
 	Result func(calls []*expr.Expr) *expr.Expr
 }
@@ -133,10 +141,10 @@ func (c *aggregateCall) sortKey(o *syntax.Order) value {
 }
 
 // add appends a call of a function of package expr, and returns it until the next add.
-func (c *aggregateCall) add(function string, argument value) *plan.Call {
-	added := plan.Call{Function: function, Argument: plan.Formatted(argument.e), Distinct: c.x.Distinct}
+func (c *aggregateCall) add(function string, argument value) *BasicCall {
+	added := BasicCall{Function: function, Argument: formatted(argument.e), Distinct: c.x.Distinct}
 	if c.x.Filter != nil {
-		added.Filter = plan.Formatted(c.argument("FILTER", c.bind(c.x.Filter), 'B').e)
+		added.Filter = formatted(c.argument("FILTER", c.bind(c.x.Filter), 'B').e)
 	}
 	c.result.Calls, c.types = append(c.result.Calls, added), append(c.types, c.resultType(added, argument.t))
 	return &c.result.Calls[len(c.result.Calls)-1]
@@ -149,7 +157,7 @@ func (c *aggregateCall) finish(compute func(results []value) value) {
 		for i, e := range calls {
 			results[i] = value{e: e, t: c.types[i], size: 1, varies: true}
 		}
-		return plan.Formatted(compute(results).e)
+		return formatted(compute(results).e)
 	}
 }
 

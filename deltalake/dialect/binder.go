@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A binder turns syntax into values. It stops at a mistake by a panic with a *syntax.Error.
@@ -146,7 +145,7 @@ func (b *binder) convert(x syntax.Expr) value {
 func (b *binder) leaf(x syntax.Expr) value {
 	e, err := functions.SQL.Bind(x)
 	b.check(x, expr.BadLiteral, err)
-	_, err = plan.Compile(e, b.in)
+	_, err = compile(e, b.in)
 	b.check(x, expr.BadLiteral, err)
 	return value{e: e, t: e.Type(), size: 1}
 }
@@ -207,8 +206,8 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 
 // column binds a column, or fields within it. What a variant lacks is null.
 func (b *binder) column(at syntax.Node, names []string) value {
-	e := plan.Col(names...)
-	p, err := plan.Compile(e, b.in)
+	e := &expr.Expr{Op: "col", Name: names, Text: strings.Join(names, ".")}
+	p, err := compile(e, b.in)
 	if last := len(names) - 1; err != nil && last > 0 {
 		if of := b.column(at, names[:last]); of.t.Kind == column.KindList {
 			return b.field(at, of, names[last])
@@ -231,7 +230,7 @@ func (b *binder) field(at syntax.Node, of value, name string) value {
 
 // member reads an element, a map's value or a field. If orNull is set, what is not there is null.
 func (b *binder) member(at syntax.Node, of, key value, orNull bool) value {
-	probe, err := plan.Compile(expr.Binary("index", stub(of), stub(key)), b.in)
+	probe, err := compile(expr.Binary("index", stub(of), stub(key)), b.in)
 	b.check(at, TypeMismatch, err)
 	v := operation("index", probe.Type(), of, key)
 	v.e.Maybe = orNull
@@ -369,12 +368,12 @@ func stub(v value) *expr.Expr {
 	if v.e.Op == "lit" {
 		return v.e
 	}
-	return plan.Null(v.t)
+	return formatted(expr.CastTo(literal(column.Scalar{}).e, v.t))
 }
 
 // evaluate computes a value that does not vary.
 func (v value) evaluate() (column.Scalar, error) {
-	p, err := plan.Compile(v.e, new(column.Schema))
+	p, err := compile(v.e, new(column.Schema))
 	if err != nil {
 		return column.Scalar{}, err
 	}
@@ -404,3 +403,14 @@ func (v value) mayBeNull() bool {
 func notNegative(x column.Scalar) bool { return x.Float() >= 0 }
 func positive(x column.Scalar) bool    { return x.Float() > 0 }
 func notEmpty(x column.Scalar) bool    { return x.Str != "" }
+
+func compile(e *expr.Expr, in *column.Schema) (*expr.Program, error) { return e.Compile(in, expr.ANSI) }
+
+// formatted returns the expression with the Text of its tree.
+func formatted(e *expr.Expr) *expr.Expr {
+	c := *e
+	c.Text = e.Format()
+	return &c
+}
+
+func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String()) }

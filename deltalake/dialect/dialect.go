@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Dialect decides what literals, operators and functions mean.
@@ -47,7 +46,7 @@ func (s Scope) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (conv
 	if s.Dialect == Either {
 		s.Dialect = Spark
 	}
-	return plan.Formatted(s.binder(new(column.Schema)).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
+	return formatted(s.binder(new(column.Schema)).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
 }
 
 // catch ends the panic by which the binder stops at a mistake.

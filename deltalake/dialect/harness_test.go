@@ -168,7 +168,8 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 	out := &column.Batch{Schema: new(column.Schema), Len: 1}
 	var results []*expr.Expr
 	for k, c := range a.Calls {
-		f, err := c.Bind(&plan.Node{Schema: in.batch.Schema})
+		call := plan.Call{Function: c.Function, Argument: c.Argument, Distinct: c.Distinct, Wide: c.Wide}
+		f, err := call.Bind(&plan.Node{Schema: in.batch.Schema})
 		must(t, err)
 		values, kept := in.column(t, c.Argument), in.column(t, c.Filter)
 		var slot expr.Slot

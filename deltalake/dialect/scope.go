@@ -8,12 +8,12 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A Scope is a dialect with the functions that users have declared.
 type Scope struct {
 	Dialect
+	Settings
 	// Functions has each external function under its name and under its ID, by which the expressions call it.
 	Functions expr.Functions
 	// Batch is for a query that runs once. In Spark's dialect it gets all implicit casts and the aggregate functions of
@@ -25,7 +25,7 @@ type Scope struct {
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
 func (s Scope) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
 	defer catch(&err)
-	return plan.Formatted(s.binder(in).bind(x).e), nil
+	return formatted(s.binder(in).bind(x).e), nil
 }
 
 func (s Scope) binder(in *column.Schema) *binder {
@@ -45,7 +45,7 @@ func (b *binder) declaredFunction(name string) *function {
 		}
 		probe, err := b.declared.Call(name, stubs...)
 		if err == nil {
-			_, err = plan.Compile(probe, b.in)
+			_, err = compile(probe, b.in)
 		}
 		b.check(c.x, TypeMismatch, err)
 		e, err := b.declared.Call(f.External().ID, exprsOf(c.args)...)

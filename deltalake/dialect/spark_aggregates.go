@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // BatchAggregateType returns the result type of an aggregate function that only a Batch scope calls, or nil for one of
@@ -166,7 +165,7 @@ func (c *aggregateCall) overIntervals() {
 }
 
 // resultType checks the call of a basic aggregate function.
-func (c *aggregateCall) resultType(call plan.Call, argument *column.Type) *column.Type {
+func (c *aggregateCall) resultType(call BasicCall, argument *column.Type) *column.Type {
 	if t := BatchAggregateType(call.Function, argument); t != nil {
 		if !c.batch {
 			c.fail(c.x, expr.Unsupported, "%s is only for batch queries in the dialect spark", c.name)

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // query returns the columns of a query, and makes all tables that it reads inputs of the statement.
@@ -232,7 +232,7 @@ func (s *session) tableFunction(call *syntax.Call, alias syntax.Alias, sc *scope
 		return s.readChanges(call, name != "table_changes").aliased(alias, nil)
 	case len(call.Name) > 1:
 		s.cannotFollow("the query in the function " + name + " is not followed")
-	case dialect.IsWindowTable(call):
+	case resolve.IsWindowTable(call):
 		return s.windowTable(call, sc).aliased(alias, nil)
 	case name == "query" || name == "query_table":
 		s.cannotFollow("the function " + name + " takes its tables from a text")

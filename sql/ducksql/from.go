@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 func (p *printer) tables(tables []syntax.Table, outer *scope) (r relation) {
@@ -66,7 +66,7 @@ func (p *printer) tableFunction(t *syntax.TableFunc, outer *scope) relation {
 		return r
 	case t.Ordinality:
 		p.unsupported(t, "WITH ORDINALITY is only for UNNEST")
-	case dialect.IsWindowTable(t.Call):
+	case resolve.IsWindowTable(t.Call):
 		return p.windowTable(t, outer)
 	case p.routine(t.Call) != nil:
 		return p.routineTable(t.Call, outer)

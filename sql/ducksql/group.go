@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // groups is the inner query of a block with GROUP BY or aggregates.
@@ -225,7 +226,7 @@ func (g *groups) aggregate(above *scope, x *syntax.Call) value {
 		above.unsupported(x, "%s reads only columns of an outer query: compute it there, in a subquery of FROM", x.Name)
 	}
 	var results []value
-	for _, c := range a.Calls {
+	for _, c := range resolve.PlanCalls(a.Calls) {
 		results = append(results, g.output(below.aggregateCall(x, in, c, "")))
 	}
 	return above.combine(x, a, results)

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // over prints a call of a window function.
@@ -57,7 +58,7 @@ func (s *scope) over(x *syntax.Call) value {
 	}
 	in, a := args.aggregation(x)
 	var results []value
-	for _, c := range a.Calls {
+	for _, c := range resolve.PlanCalls(a.Calls) {
 		results = append(results, args.aggregateCall(x, in, c, over))
 	}
 	return s.combine(x, a, results)

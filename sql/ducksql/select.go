@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A block is one SELECT while it is printed. With GROUP BY it becomes two: one computes the keys and the aggregates,
@@ -121,7 +122,7 @@ func (s *scope) listItems() {
 		case *syntax.Field:
 			name = cmp.Or(name, x.Name.Name)
 		case *syntax.Call:
-			if _, property := dialect.GroupWindow(x); property == "STRUCT" {
+			if _, property := resolve.GroupWindow(x); property == "STRUCT" {
 				name = cmp.Or(name, nameOf(x))
 			}
 		}

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // assignWindows repeats each row that meets some conditions for each window that it is in. It returns the columns of r as
@@ -73,7 +73,7 @@ func timeAt(micros string, like value) value {
 
 // windowTable prints TUMBLE, HOP, CUMULATE and SESSION in FROM.
 func (p *printer) windowTable(t *syntax.TableFunc, outer *scope) relation {
-	c, err := p.Dialect.WindowTable(t)
+	c, err := resolve.WindowTable(p.Dialect, t)
 	p.must(t, err)
 	s := p.scope(p.table(c.Table.Table, outer), outer)
 	var partition []value
@@ -90,7 +90,7 @@ func (p *printer) windowTable(t *syntax.TableFunc, outer *scope) relation {
 func isGroupWindow(n syntax.Node) bool {
 	x, ok := n.(*syntax.Call)
 	if ok {
-		function, _ := dialect.GroupWindow(x)
+		function, _ := resolve.GroupWindow(x)
 		ok = function != ""
 	}
 	return ok
@@ -103,10 +103,10 @@ type groupWindow struct {
 }
 
 // identify returns what is the same for all calls that mean one window.
-func (s *scope) identify(x *syntax.Call) (dialect.WindowCall, string) {
-	c, err := s.Dialect.GroupWindowCall(x)
+func (s *scope) identify(x *syntax.Call) (resolve.WindowCall, string) {
+	c, err := resolve.GroupWindowCall(s.Dialect, x)
 	s.must(x, err)
-	function, _ := dialect.GroupWindow(x)
+	function, _ := resolve.GroupWindow(x)
 	return c, fmt.Sprint(function, c.Window, strings.ToLower(syntax.Print(c.Time, syntax.Spark)))
 }
 
@@ -174,7 +174,7 @@ func (s *scope) windowProperty(x *syntax.Call) value {
 	if !ok {
 		s.invalid(x, "%s is not in GROUP BY: add it there", x.Name)
 	}
-	switch _, property := dialect.GroupWindow(x); property {
+	switch _, property := resolve.GroupWindow(x); property {
 	case "START":
 		return field(bounds, 0)
 	case "END":

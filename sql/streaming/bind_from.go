@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // from binds the FROM clause of a SELECT.
@@ -43,7 +43,7 @@ func (b *binder) tableRef(t syntax.Table, outer *block) *relation {
 }
 
 func (b *binder) tableFunction(t *syntax.TableFunc, outer *block) *relation {
-	if dialect.IsWindowTable(t.Call) {
+	if resolve.IsWindowTable(t.Call) {
 		return b.windowTable(t, outer)
 	}
 	if !isGenerator(t.Call) {

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // MaxGroupingSets bounds the sets of ROLLUP, CUBE and GROUPING SETS, each of which gets a copy of every row.
@@ -200,7 +201,7 @@ func (s *block) group() {
 	taken := slices.Concat(s.node.Names(), op.Keys)
 	for i, a := range bound {
 		var values []*expr.Expr
-		for _, c := range a.Calls {
+		for _, c := range resolve.PlanCalls(a.Calls) {
 			text := plan.Fingerprint(plan.Aggregate{Calls: []plan.Call{c}})
 			if names[text] == "" {
 				c.Name = plan.NewName(c.Signature(), taken)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // matchValues binds the expressions of MEASURES, or of one variable in DEFINE. It collects the values that they read
@@ -164,7 +165,7 @@ func (m *matchValues) aggregate(x *syntax.Call, final bool) string {
 	plain, variables := m.ofOneRow(x)
 	a := m.aggregation(plain.(*syntax.Call))
 	var parts []*expr.Expr
-	for _, c := range a.Calls {
+	for _, c := range resolve.PlanCalls(a.Calls) {
 		parts = append(parts, plan.Col(m.include(x, plan.MatchValue{Call: c, Variables: variables, Final: final})))
 	}
 	if a.Result == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // An overGroup is the window functions of a block that have the same partition and order.
@@ -124,7 +125,7 @@ func (s *block) windowFunction(x *syntax.Call, w syntax.Window) ([]plan.OverCall
 	}
 	a := s.aggregation(listedIn(w.OrderBy, x))
 	all := make([]plan.OverCall, len(a.Calls))
-	for i, c := range a.Calls {
+	for i, c := range resolve.PlanCalls(a.Calls) {
 		all[i] = plan.OverCall{Call: c, Frame: frame}
 	}
 	return all, a.Result

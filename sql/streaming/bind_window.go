@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String()) }
@@ -16,7 +16,7 @@ func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String(
 // windowTable binds the table functions TUMBLE, HOP, CUMULATE and SESSION.
 func (b *binder) windowTable(t *syntax.TableFunc, outer *block) *relation {
 	x := t.Call
-	c, err := b.dialect.WindowTable(t)
+	c, err := resolve.WindowTable(b.dialect, t)
 	b.check(t, err)
 	data, w := c.Table, c.Window
 	s := &block{binder: b, Select: &syntax.Select{Span: x.Span}, outer: outer, relation: *b.tableRef(data.Table, outer)}
@@ -56,13 +56,13 @@ type groupWindow struct {
 }
 
 func isWindowCall(x *syntax.Call) bool {
-	function, _ := dialect.GroupWindow(x)
+	function, _ := resolve.GroupWindow(x)
 	return function != ""
 }
 
 // parseWindow returns the time and the lengths of a window call.
 func (s *block) parseWindow(x *syntax.Call) (*expr.Expr, plan.Window) {
-	c, err := s.dialect.GroupWindowCall(x)
+	c, err := resolve.GroupWindowCall(s.dialect, x)
 	s.check(x, err)
 	at := s.expr(c.Time)
 	if s.typeOf(x, at, s.node.Schema).Kind == column.KindStruct { // a window of windows
@@ -92,7 +92,7 @@ func (s *block) windowIn(x syntax.Expr) *syntax.Call {
 		x = it.x
 	}
 	if call, ok := x.(*syntax.Call); ok && isWindowCall(call) {
-		if _, property := dialect.GroupWindow(call); property == "" || property == "STRUCT" {
+		if _, property := resolve.GroupWindow(call); property == "" || property == "STRUCT" {
 			return call
 		}
 	}
@@ -121,8 +121,8 @@ func (s *block) findGroupWindow() {
 	at, w := s.parseWindow(call)
 	g := &groupWindow{call: call, window: w, time: at.Format(), values: map[*syntax.Call]string{}}
 	for _, x := range uses {
-		function, property := dialect.GroupWindow(x)
-		own, _ := dialect.GroupWindow(call)
+		function, property := resolve.GroupWindow(x)
+		own, _ := resolve.GroupWindow(call)
 		if other, lengths := s.parseWindow(x); function != own || other.Format() != g.time || lengths != w || property == "" {
 			s.fail(x, Invalid, "%s must repeat the arguments of the one window of this SELECT, %s", x.Name, syntax.Print(call, syntax.Spark))
 		}

@@ -1,4 +1,4 @@
-package dialect
+package resolve
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
@@ -54,7 +55,7 @@ func wrongWindow(at syntax.Node, format string, args ...any) error {
 }
 
 // WindowTable reads a call for which IsWindowTable holds.
-func (d Dialect) WindowTable(t *syntax.TableFunc) (c WindowCall, err error) {
+func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowCall, err error) {
 	x := t.Call
 	lengths := windowLengths[functionName(x)]
 	args, err := windowArguments(x, append([]string{"DATA", "TIMECOL"}, lengths...))
@@ -69,7 +70,7 @@ func (d Dialect) WindowTable(t *syntax.TableFunc) (c WindowCall, err error) {
 	if !isCall || functionName(descriptor) != "DESCRIPTOR" || len(descriptor.Args) != 1 {
 		return c, wrongWindow(args[1], "the second argument of %s names one time column: write DESCRIPTOR(column)", x.Name)
 	}
-	w, err := d.windowOf(lengths, args[2:])
+	w, err := windowOf(d, lengths, args[2:])
 	if err == nil && (data.OrderBy != nil || data.PartitionBy != nil && w.Gap == 0 || t.Ordinality) {
 		err = wrongWindow(t, "window functions take no ORDER BY or WITH ORDINALITY, and only SESSION takes PARTITION BY")
 	}
@@ -77,7 +78,7 @@ func (d Dialect) WindowTable(t *syntax.TableFunc) (c WindowCall, err error) {
 }
 
 // GroupWindowCall reads a call for which GroupWindow returns a function.
-func (d Dialect) GroupWindowCall(x *syntax.Call) (c WindowCall, err error) {
+func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowCall, err error) {
 	function, _ := GroupWindow(x)
 	lengths := windowLengths[strings.TrimSuffix(function, "_WINDOW")]
 	if function == "WINDOW" {
@@ -87,7 +88,7 @@ func (d Dialect) GroupWindowCall(x *syntax.Call) (c WindowCall, err error) {
 	if err != nil {
 		return c, err
 	}
-	w, err := d.windowOf(lengths, args[1:])
+	w, err := windowOf(d, lengths, args[1:])
 	if err == nil && function == "WINDOW" && (w.Slide > w.Size || w.Offset.Abs() >= w.Size || w.Slide != 0 && w.Offset.Abs() >= w.Slide) {
 		err = wrongWindow(x, "the slide of window() must be at most its size, and its start time less than the slide")
 	}
@@ -118,7 +119,7 @@ func windowArguments(x *syntax.Call, parameters []string) ([]syntax.Expr, error)
 }
 
 // windowOf returns the windows with the given lengths. Arguments may be nil.
-func (d Dialect) windowOf(parameters []string, args []syntax.Expr) (w plan.Window, err error) {
+func windowOf(d dialect.Dialect, parameters []string, args []syntax.Expr) (w plan.Window, err error) {
 	fields := map[string]*time.Duration{"SIZE": &w.Size, "SLIDE": &w.Slide, "STEP": &w.Step, "GAP": &w.Gap, "OFFSET": &w.Offset}
 	for i, x := range args {
 		if x == nil {
