@@ -1,5 +1,13 @@
 package dialect
 
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column/spark"
+)
+
 // Settings are the settings of a session or a job that change what an expression means. The zero value is ANSI mode in
 // UTC. The binder writes their effect into the expression, so nothing after it needs them.
 type Settings struct {
@@ -7,4 +15,58 @@ type Settings struct {
 	NonANSI bool
 	// Zone is the session time zone: a name such as Europe/Oslo, an offset such as +05:30, or empty for UTC.
 	Zone string
+}
+
+// The keys by which SET changes Settings. SET TIME ZONE stands for ZoneKey.
+const (
+	ANSIKey      = "spark.sql.ansi.enabled"
+	ZoneKey      = "spark.sql.session.timeZone"
+	FlinkZoneKey = "table.local-time-zone"
+)
+
+// Set applies SET key = value, and reports whether the key is one of its own. An error changes nothing.
+func (s *Settings) Set(key, value string) (known bool, err error) {
+	switch key {
+	case ANSIKey:
+		word := strings.ToLower(strings.TrimSpace(value))
+		if word != "true" && word != "false" {
+			return true, fmt.Errorf("%s must be true or false, not %q", key, value)
+		}
+		s.NonANSI = word == "false"
+	case ZoneKey, FlinkZoneKey:
+		zone, err := ParseZone(value)
+		if err != nil {
+			return true, err
+		}
+		s.Zone = zone
+	default:
+		return false, nil
+	}
+	return true, nil
+}
+
+// ParseZone checks a time zone as Spark spells it, and returns the value for Settings.Zone.
+func ParseZone(name string) (string, error) {
+	if strings.EqualFold(name, "UTC") {
+		return "", nil
+	}
+	if strings.EqualFold(name, "local") || name == "default" {
+		return "", fmt.Errorf("the time zone %q would depend on the machine: name one, such as Europe/Berlin", name)
+	}
+	if _, err := spark.Zone(name); err != nil {
+		return "", err
+	}
+	return name, nil
+}
+
+// ZoneName returns the name of the time zone, also if that is UTC.
+func (s Settings) ZoneName() string { return cmp.Or(s.Zone, "UTC") }
+
+// InUTC reports whether local time is UTC at all times, as it also is in GMT and +00:00.
+func (s Settings) InUTC() bool {
+	if s.Zone == "" {
+		return true
+	}
+	z, err := spark.Zone(s.Zone)
+	return err == nil && spark.IsUTC(z)
 }

@@ -84,3 +84,9 @@ func OffsetAt(z *time.Location, unix int64) int64 {
 	_, seconds := time.Unix(unix, 0).In(z).Zone()
 	return int64(seconds)
 }
+
+// IsUTC reports whether a zone never differs from UTC.
+func IsUTC(z *time.Location) bool {
+	from, to := time.Unix(0, 0).In(z).ZoneBounds()
+	return from.IsZero() && to.IsZero() && OffsetAt(z, 0) == 0
+}
