@@ -55,6 +55,10 @@ func (r *reader) outdated(f *split) bool {
 	return err != nil || samefile.Number(info) != f.listed || samefile.Of(f.path).Born != 0
 }
 
+// searches is how often a file is looked for before it counts as removed. A listing is not atomic, so it can miss a
+// file that is renamed meanwhile.
+const searches = 5
+
 var errRenamed = errors.New("the file was renamed before it was opened")
 
 // openSame opens v.path. It returns errRenamed if the split's file was renamed since find,
@@ -69,7 +73,11 @@ func (v *visit) openSame() (textfile.File, error) {
 	if id.Born == 0 || !other && !errors.Is(err, fs.ErrNotExist) {
 		return file, err
 	}
-	if v.find(v.split) == v.path && samefile.Of(v.path) != id {
+	missing := true
+	for range searches {
+		missing = missing && v.find(v.split) == v.path && samefile.Of(v.path) != id
+	}
+	if missing {
 		return file, err // it was replaced or removed
 	}
 	if other {
@@ -190,13 +198,15 @@ func (r *reader) follow(found []*split) {
 
 // whereIs returns the name that a file has now, "" without.
 func (r *reader) whereIs(id samefile.ID) string {
-	files, err := r.disk.Find(r.path)
-	if err != nil {
-		return "" // whoever opens the file tells it
-	}
-	for _, f := range files {
-		if r.wanted(f) && samefile.Of(f.name) == id {
-			return f.name
+	for range searches {
+		files, err := r.disk.Find(r.path)
+		if err != nil {
+			return "" // whoever opens the file tells it
+		}
+		for _, f := range files {
+			if samefile.Number(f.info) == id.Number && r.wanted(f) && samefile.Of(f.name) == id {
+				return f.name
+			}
 		}
 	}
 	return ""

@@ -156,3 +156,29 @@ func TestRenamedBeforeOpening(t *testing.T) {
 		t.Errorf("the file is %s, want %s", got, want)
 	}
 }
+
+// A rotated file that is renamed once more while it is looked for does not count as removed.
+func TestRenamedDuringSearch(t *testing.T) {
+	s, dir := newStage(t), t.TempDir()
+	put(t, filepath.Join(dir, "a.log"), "the old file\n")
+	r := s.open(s.env(0, 1, "path", dir+"/*.log", "watch_interval", "1h"), nil).(*reader)
+	s.drain(r, 1, nil)
+	v := &visit{reader: r, split: r.splits[0], path: filepath.Join(dir, "a.log")}
+	if v.split.id.Born == 0 {
+		testenv.NotApplicable(t, "this file system does not tell when a file was made")
+	}
+	renameWhenListed := func(from, to string) {
+		r.named = func(path string) bool {
+			return filepath.Base(path) != from || os.Rename(path, filepath.Join(dir, to)) == nil
+		}
+	}
+	rotate(t, dir)
+	renameWhenListed("b.log", "c.log")
+	if _, _, err := v.open(); !errors.Is(err, errRenamed) {
+		t.Errorf("error %v, want %v", err, errRenamed)
+	}
+	renameWhenListed("c.log", "d.log")
+	if got, want := r.whereIs(v.split.id), filepath.Join(dir, "d.log"); got != want {
+		t.Errorf("the file is %q, want %q", got, want)
+	}
+}
