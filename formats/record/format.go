@@ -17,6 +17,9 @@ type Format struct {
 	Fields []column.Field `plan:"Fields"` // in their order in the record
 	Prefix string         `plan:"Prefix"` // which the names of the columns have and those in the record lack
 
+	// Zone is the time zone in which a timestamp column takes a time that has none. It is empty for UTC.
+	Zone string `plan:"Zone"`
+
 	// A field that cannot be read is null, and a record that cannot be read is skipped.
 	IgnoreErrors bool `plan:"IgnoreErrors"`
 	// JSON: timestamps are written with a T, not a blank, before the time of day.
