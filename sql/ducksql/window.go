@@ -103,7 +103,7 @@ type groupWindow struct {
 }
 
 // identify returns what is the same for all calls that mean one window.
-func (s *scope) identify(x *syntax.Call) (resolve.WindowCall, string) {
+func (s *scope) identify(x *syntax.Call) (resolve.WindowArguments, string) {
 	c, err := resolve.GroupWindowCall(s.Dialect, x)
 	s.must(x, err)
 	function, _ := resolve.GroupWindow(x)

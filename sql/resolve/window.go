@@ -43,8 +43,8 @@ func GroupWindow(x *syntax.Call) (function, property string) {
 	return "", ""
 }
 
-// A WindowCall is the arguments of a window function.
-type WindowCall struct {
+// A WindowArguments is the arguments of a window function.
+type WindowArguments struct {
 	Table  *syntax.TableArg // nil for a group window
 	Time   syntax.Expr
 	Window plan.Window // only its lengths
@@ -55,7 +55,7 @@ func wrongWindow(at syntax.Node, format string, args ...any) error {
 }
 
 // WindowTable reads a call for which IsWindowTable holds.
-func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowCall, err error) {
+func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowArguments, err error) {
 	x := t.Call
 	lengths := windowLengths[functionName(x)]
 	args, err := windowArguments(x, append([]string{"DATA", "TIMECOL"}, lengths...))
@@ -74,11 +74,11 @@ func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowCall, err erro
 	if err == nil && (data.OrderBy != nil || data.PartitionBy != nil && w.Gap == 0 || t.Ordinality) {
 		err = wrongWindow(t, "window functions take no ORDER BY or WITH ORDINALITY, and only SESSION takes PARTITION BY")
 	}
-	return WindowCall{data, descriptor.Args[0], w}, err
+	return WindowArguments{data, descriptor.Args[0], w}, err
 }
 
 // GroupWindowCall reads a call for which GroupWindow returns a function.
-func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowCall, err error) {
+func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowArguments, err error) {
 	function, _ := GroupWindow(x)
 	lengths := windowLengths[strings.TrimSuffix(function, "_WINDOW")]
 	if function == "WINDOW" {
@@ -92,7 +92,7 @@ func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowCall, err error
 	if err == nil && function == "WINDOW" && (w.Slide > w.Size || w.Offset.Abs() >= w.Size || w.Slide != 0 && w.Offset.Abs() >= w.Slide) {
 		err = wrongWindow(x, "the slide of window() must be at most its size, and its start time less than the slide")
 	}
-	return WindowCall{Time: args[0], Window: w}, err
+	return WindowArguments{Time: args[0], Window: w}, err
 }
 
 // windowArguments returns the arguments of a call in the order of its parameters, given by position or by name. Only
