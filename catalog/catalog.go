@@ -89,6 +89,17 @@ type View struct {
 	// Dialect is spark for a view that was created in that dialect. Its query is then Spark, and SQL only raises an
 	// error in older versions of Weir, which would give the query DuckDB's meaning.
 	Dialect string `json:"dialect,omitempty"`
+	// Settings are the time zone and the ANSI mode that the query keeps, under Spark's keys.
+	Settings map[string]string `json:"settings,omitempty"`
+}
+
+// SparkDialect returns the Dialect of a view or a function in Spark's dialect. With settings it has another name, so
+// that versions of Weir which would ignore them refuse it.
+func SparkDialect(settings map[string]string) string {
+	if len(settings) > 0 {
+		return "spark with settings"
+	}
+	return "spark"
 }
 
 // Text returns the query of the view as its author wrote it.

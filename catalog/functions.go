@@ -19,6 +19,8 @@ type Function struct {
 	Dialect string          `json:"dialect"`          // of SQL: duckdb or spark
 	Within  string          `json:"within,omitempty"` // database of the names in it that have none; default
 	Result  json.RawMessage `json:"result"`           // a Delta schema, with one column for a scalar function
+
+	Settings map[string]string `json:"settings,omitempty"` // as in View
 }
 
 func functionPath(database, name string) string {

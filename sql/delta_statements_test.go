@@ -234,7 +234,7 @@ func TestStoredTextsKeepTheirDialect(t *testing.T) {
 func TestSparkSession(t *testing.T) {
 	duck, spark := bothDialects(t)
 	play(t, spark, `set spark.sql.shuffle.partitions = 8; set time zone 'UTC'; use catalog spark_catalog
-		set spark.sql.ansi.enabled = false !! can only be true
+		set spark.sql.caseSensitive = true !! can only be false
 		set spark.sql.unheard.of = 1 !! not supported
 		set spark.databricks.delta.properties.defaults.enableChangeDataFeed = true
 		create table t partitioned by (day) as select 1 as id, parse_json('{"a": 1}') as v, date '2026-01-31' as day

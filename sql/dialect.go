@@ -73,6 +73,8 @@ func (t *translator) dispatch(ctx context.Context, f *stmt.Fragment, statement s
 			return f.ErrorAt(n.Span, "EXPLAIN takes only a query: give it that of the statement")
 		}
 		return t.answer(ctx, f, f.Src[:n.Query.From], n.Query, out)
+	case *syntax.Set, *syntax.Reset:
+		return t.s.dispatch(ctx, f, n, out)
 	case *syntax.CreateFunction:
 		return t.s.python.declare(ctx, f, n, out)
 	case *syntax.DeclareTable:
@@ -180,6 +182,9 @@ func (t *translator) answer(ctx context.Context, f *stmt.Fragment, prefix string
 
 // preparePrinted shows the tables of a printed query, and makes its callbacks the session's.
 func (s *Session) preparePrinted(ctx context.Context, printed *ducksql.Query) (duck.Query, error) {
+	if err := s.semantics.setDuckZone(ctx, "UTC"); err != nil { // until the next statement
+		return duck.Query{}, err
+	}
 	if err := s.db.CheckUTC(); err != nil {
 		return duck.Query{}, err
 	}
@@ -211,7 +216,7 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		if external.IsFileSource(r.Path) && x.AsOf == nil {
 			return s.external.Named(ctx, r.Path)
 		}
-		from := syntax.Print(&syntax.TableName{Name: syntax.NewName(x.Name.Parts()...), AsOf: x.AsOf}, syntax.DuckDB)
+		from := syntax.Print(&syntax.TableName{Name: syntax.NewName(x.Name.Parts()...), AsOf: r.AsOf()}, syntax.DuckDB)
 		table, snap, err := s.lake.Snapshot(ctx, r)
 		if v, ok := errors.AsType[*lake.ViewError](err); ok && x.AsOf == nil {
 			return s.printableView(ctx, f, r, v.View, from)

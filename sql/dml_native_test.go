@@ -172,7 +172,7 @@ func compareWithNative(t *testing.T, s *Session, seed uint64, layout string, sta
 		ours, theirs := m.statement()
 		want, refusal := native(theirs)
 		var got Statement
-		if err := s.Run(t.Context(), inLake.Replace(ours), &counted{&record{}, &got}); err != nil || refusal != nil {
+		if err := s.Run(t.Context(), inLake.Replace(ours), &counted{Output: &record{}, of: &got}); err != nil || refusal != nil {
 			t.Fatalf("seed %d: %s\nWeir: %v\nDuckDB: %v", seed, ours, err, refusal)
 		}
 		if n := differing(t, s, "a.t", "nt"); n != "0" || got.Rows != want {

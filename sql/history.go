@@ -8,9 +8,11 @@ import (
 	"os"
 	"os/user"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/journal"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
@@ -31,7 +33,7 @@ func (s *Session) noted(ctx context.Context, text string, out Output, run func(c
 		if err := errors.Join(s.renewed(ctx), s.db.DropTemporaries(ctx)); err != nil {
 			return err
 		}
-		return run(ctx, &counted{out, st})
+		return run(ctx, &counted{Output: out, of: st, zone: s.TimeZone()})
 	})
 	if why, ok := errors.AsType[*StoppedError](context.Cause(ctx)); ok && err != nil {
 		err = why
@@ -41,14 +43,24 @@ func (s *Session) noted(ctx context.Context, text string, out Output, run func(c
 	return err
 }
 
-// counted is an Output that counts rows.
+// counted is an Output that counts rows, and gives their instants the session's time zone.
 type counted struct {
 	Output
-	of *Statement
+	of       *Statement
+	zone     *time.Location
+	localize func(values []any) // may be nil
+}
+
+func (c *counted) Columns(cols []Column) error {
+	c.localize = result.InZone(cols, c.zone)
+	return c.Output.Columns(cols)
 }
 
 func (c *counted) Row(values []any) error {
 	c.of.Rows++
+	if c.localize != nil {
+		c.localize(values)
+	}
 	return c.Output.Row(values)
 }
 

@@ -171,7 +171,7 @@ func (m *macro) sparkBody(ctx context.Context) (string, error) {
 	if len(m.result) != len(q.Columns) {
 		return "", fmt.Errorf("its query has %d columns, and it returns %d", len(q.Columns), len(m.result))
 	}
-	if q, err = p.Project(q, m.result, func(i int) int { return i }); err != nil {
+	if q, err = p.Project(m.text.Settings, q, m.result, func(i int) int { return i }); err != nil {
 		return "", err
 	}
 	return q.Text, nil

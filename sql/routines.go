@@ -126,13 +126,17 @@ func (r *routines) load(ctx context.Context, at stmt.Ref) (*routine, error) {
 
 // parseRoutine reads a definition. The result is nil unless that declares it.
 func parseRoutine(stored *catalog.Function) (*routine, error) {
-	grammar, known := map[string]syntax.Dialect{"duckdb": syntax.DuckDB, "spark": syntax.Spark}[stored.Dialect]
+	grammars := map[string]syntax.Dialect{"duckdb": syntax.DuckDB, catalog.SparkDialect(stored.Settings): syntax.Spark}
+	grammar, known := grammars[stored.Dialect]
 	statement, err := syntax.Parse(stored.SQL, grammar)
 	n, ok := statement.(*syntax.CreateSQLFunction)
 	if !ok || !known {
 		return nil, cmp.Or(err, errors.New("it is no SQL function of a known dialect"))
 	}
 	fn := &routine{CreateSQLFunction: n, text: stmt.New(stored.SQL, stored.Within).In(grammar)}
+	if fn.text.Settings, err = dialect.SettingsOf(stored.Settings); err != nil {
+		return nil, err
+	}
 	var parameters []*syntax.ColumnDef
 	for i, p := range n.Parameters {
 		switch {
@@ -172,14 +176,17 @@ func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.
 
 // create is CREATE FUNCTION .. RETURN.
 func (r *routines) create(ctx context.Context, f *stmt.Fragment, n *syntax.CreateSQLFunction, out Output) error {
-	at, stored := routineRef(f, n.Name, n.Temporary), catalog.Function{SQL: f.Src, Dialect: "spark", Within: f.Within}
+	at, stored := routineRef(f, n.Name, n.Temporary), catalog.Function{SQL: f.Src, Dialect: "duckdb", Within: f.Within}
+	if f.Spark {
+		stored.Settings = f.Settings.Values()
+		stored.Dialect = catalog.SparkDialect(stored.Settings)
+	}
 	names, err := r.names(ctx, at.Path[0])
 	if err == nil && !n.Temporary {
 		_, err = r.s.lake.CatalogToChange(ctx, at.Path)
 	}
 	builtin := dialect.IsBuiltin(at.Path[1])
 	if err == nil && !f.Spark {
-		stored.Dialect = "duckdb"
 		builtin, err = r.isDuckDBs(ctx, at.Path[1])
 	}
 	switch exists := slices.Contains(names, at.Path[1]); {

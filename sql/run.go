@@ -30,7 +30,7 @@ func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
 		text := strings.ToLower(n.Text)
 		s.wide = s.wide || strings.Contains(text, "zone") || strings.Contains(text, "collation")
 	}
-	if s.db.Zone = ""; s.wide {
+	if s.wide {
 		if err := s.db.Conn.QueryRowContext(ctx, "SELECT current_setting('TimeZone')").Scan(&s.db.Zone); err != nil {
 			return err
 		}
@@ -106,9 +106,9 @@ func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement synt
 func (s *Session) dispatchSession(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
 	switch n := statement.(type) {
 	case *syntax.Set:
-		return s.settings.Set(f, n.Option, out)
+		return s.semantics.set(ctx, f, n.Option, out)
 	case *syntax.Reset:
-		return s.settings.Reset(n, out)
+		return s.semantics.reset(n, out)
 	case *syntax.Use:
 		return s.use(ctx, n.Database.Name, out)
 	case *syntax.Grant:

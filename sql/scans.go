@@ -18,7 +18,7 @@ import (
 
 // predicate returns what is understood of a table's filter over some columns, or nil if that is nothing.
 func (s *Session) predicate(of *prune.Filter, schema *deltalake.Schema) (e *deltalake.Expr, key string, err error) {
-	if of == nil || s.wide {
+	if of == nil || s.wide || s.db.Zone != "" {
 		return nil, "", nil
 	}
 	return of.Predicate(schema, s.args)

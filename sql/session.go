@@ -28,7 +28,6 @@ import (
 	"github.com/weirstream/weir/sql/internal/remote"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sparksql"
-	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/internal/verify"
 	"github.com/weirstream/weir/sql/internal/write"
@@ -47,6 +46,10 @@ type Options struct {
 	Cache *rangecache.Cache
 	// Dialect is one of Dialects.
 	Dialect string
+	// TimeZone is the session time zone, such as Europe/Oslo or +05:30; UTC, or with Spark that of the server.
+	TimeZone string
+	// NonANSI is spark.sql.ansi.enabled = false, for the statements in Spark's dialect.
+	NonANSI bool
 	// External is for the tables with a connector, for topics, and for materialized views.
 	External External
 	// Functions are the Python functions of a project or a task, and PythonLog gets what functions print. Both may be nil.
@@ -116,6 +119,7 @@ type Session struct {
 	printer    *sparksql.Printer
 	scope      *sparkScope
 	settings   sparksql.Settings
+	semantics  *semantics
 	translator *translator // nil for DuckDB's dialect
 
 	sent bool // the rows of a query went to Options.Parquet
@@ -142,6 +146,9 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
 	}
+	if s.semantics, err = newSemantics(s); err != nil {
+		return nil, err
+	}
 	if s.lake, err = lake.Open(o.Lake, o.Confined); err != nil {
 		return nil, err
 	}
@@ -154,6 +161,11 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 		if s.remote, err = remote.Dial(o.Spark, o.Params, o.Parquet); err != nil {
 			s.journal.Close()
 			return nil, err
+		}
+		for _, text := range s.semantics.statements() {
+			if err := s.remote.Configure(ctx, text); err != nil {
+				return nil, errors.Join(err, s.Close())
+			}
 		}
 		return s, nil
 	}
@@ -239,6 +251,9 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 
 // statement runs one statement of a script in the session's dialect.
 func (s *Session) statement(ctx context.Context, script string, span syntax.Span, out Output) error {
+	if err := s.semantics.change(ctx, s.semantics.current); err != nil {
+		return err
+	}
 	script, err := s.lake.WithoutCatalog(ctx, script, span, s.grammar())
 	if err != nil {
 		return err
@@ -266,18 +281,6 @@ func (s *Session) SetDialect(name string) (_ syntax.Dialect, err error) {
 	}
 	s.translator, s.translators[name] = t, t
 	return s.grammar(), nil
-}
-
-// SetTimeZone sets the zone in which a Confined session computes dates and times.
-func (s *Session) SetTimeZone(ctx context.Context, name string) error {
-	if err := s.db.SetAll(ctx, "SET TimeZone = "+sqltext.Literal(name)); err != nil {
-		return err
-	}
-	s.db.Zone, s.wide = "", name != "UTC"
-	if s.wide {
-		s.db.Zone = name
-	}
-	return nil
 }
 
 // grammar returns how the session's statements are written.
@@ -323,7 +326,8 @@ func (s *Session) Declare(ctx context.Context, text string) error {
 
 // fragment returns a span of a script, with the session's database and parameters.
 func (s *Session) fragment(script string, span syntax.Span) *stmt.Fragment {
-	return (&stmt.Fragment{Src: script, Script: script, Within: s.within, Args: s.args}).Part(span)
+	whole := &stmt.Fragment{Src: script, Script: script, Within: s.within, Args: s.args, Settings: s.semantics.current}
+	return whole.Part(span)
 }
 
 // SetTimeout ends statements from now on that take longer; 0: none but those that

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -49,11 +50,18 @@ func (t *translator) withConstants(
 
 // literal computes an expression, and returns its value as a string or as NULL.
 func (t *translator) literal(ctx context.Context, f *stmt.Fragment, x syntax.Expr) (syntax.Expr, error) {
-	row, err := t.evaluate(ctx, f, selectValues(sqltext.CastNode(x, "string")))
+	row, err := t.evaluate(ctx, f, selectValues(sqltext.CastNode(x, "string"), x))
 	if err != nil {
 		return x, err
 	}
 	value := row[0].X.(*syntax.Literal)
+	if row[1].Type.Name == "timestamp" && value.Kind == syntax.String {
+		instant, zone := row[1].X.(*syntax.Literal), spark.NewLocalTime(f.Settings.Location())
+		at, err := sqltext.ParseTime(instant.Value)
+		if err == nil && zone.Instant(zone.Local(at.UnixMicro())) != at.UnixMicro() {
+			value = instant // The local time is repeated, and would be read as its first occurrence.
+		}
+	}
 	value.Span = x.Pos()
 	return value, nil
 }
@@ -86,7 +94,7 @@ func parameterValue(f *stmt.Fragment, p *syntax.Param) (syntax.Expr, error) {
 	case []byte:
 		x, as.Name = bytesNode(v), "binary"
 	case time.Time:
-		x, as.Name = sqltext.StringNode(v.UTC().Format("2006-01-02 15:04:05.999999")), "timestamp"
+		x, as.Name = sqltext.InstantNode(v), "timestamp"
 	case List:
 		return listParameter(p, v)
 	default:

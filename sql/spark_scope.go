@@ -34,7 +34,7 @@ func (p *sparkScope) options(ctx context.Context, f *stmt.Fragment) ducksql.Opti
 		user = user[:at]
 	}
 	return ducksql.Options{
-		Dialect: dialect.Spark, PadChars: true,
+		Dialect: dialect.Spark, Settings: f.Settings, PadChars: true,
 		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},
 		Table:   func(x syntax.Table) (*ducksql.Table, error) { return p.s.printable(ctx, f, x) },
 		Routine: func(name syntax.Name) (*ducksql.Routine, error) { return p.s.routines.signature(ctx, f, name) },
@@ -62,7 +62,7 @@ func (p *sparkScope) view(ctx context.Context, t stmt.Ref, v *catalog.View) (*du
 	switch {
 	case known, v.Dialect == "" && v.SQL != "":
 		return printed, nil
-	case v.Dialect != "" && v.Dialect != "spark":
+	case v.Dialect != "" && v.Dialect != catalog.SparkDialect(v.Settings):
 		return nil, fmt.Errorf("view %s has the dialect %s: read it with a newer Weir", t, v.Dialect)
 	}
 	leave, err := p.s.entering("view", t)
@@ -85,6 +85,9 @@ func (p *sparkScope) printView(ctx context.Context, t stmt.Ref, v *catalog.View)
 	if err != nil {
 		return nil, err
 	}
+	if f.Settings, err = dialect.SettingsOf(v.Settings); err != nil {
+		return nil, err
+	}
 	printed, err := p.s.printer.Query(q, p.options(ctx, f))
 	if err != nil || v.Schema == nil {
 		return printed, f.LocatedOnce(err)
@@ -97,7 +100,7 @@ func (p *sparkScope) printView(ctx context.Context, t stmt.Ref, v *catalog.View)
 		for i := range fields {
 			fields[i].Type = printed.Columns[i].Type
 		}
-		return p.s.printer.Project(printed, fields, func(i int) int { return i })
+		return p.s.printer.Project(f.Settings, printed, fields, func(i int) int { return i })
 	}
 	from := func(i int) int { return column.FieldIndex(printed.Columns, fields[i].Name) }
 	for i := range fields {
@@ -105,5 +108,5 @@ func (p *sparkScope) printView(ctx context.Context, t stmt.Ref, v *catalog.View)
 			return nil, fmt.Errorf("its query no longer has the column %s: CREATE OR REPLACE VIEW gives it the new columns", fields[i].Name)
 		}
 	}
-	return p.s.printer.Project(printed, fields, from)
+	return p.s.printer.Project(f.Settings, printed, fields, from)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
@@ -147,6 +148,8 @@ func constantAt(v *column.Vector, i int) *syntax.Cast {
 		typed.X = &syntax.Literal{}
 	case t.Kind == column.KindBinary:
 		typed.X = bytesNode(v.Bytes(i))
+	case t.Kind == column.KindTimestamp:
+		typed.X = sqltext.InstantNode(time.UnixMicro(v.Longs[i]))
 	case t.Primitive():
 		typed.X = sqltext.StringNode(column.ScalarAt(v, i).Text())
 	case t.IsVariant():

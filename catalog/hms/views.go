@@ -17,6 +17,7 @@ const (
 	viewType               = "VIRTUAL_VIEW"
 	viewText, viewExpanded = 10, 11
 	viewWithin, viewCols   = "view.catalogAndNamespace.", "view.query.out."
+	viewSetting            = "view.sqlConfig."
 )
 
 // viewTable describes a view as Spark does one of its own.
@@ -28,6 +29,9 @@ func viewTable(e *catalog.Entry) (Struct, error) {
 	params := map[string]string{
 		viewWithin + "numParts": "2", viewWithin + "part.0": "spark_catalog", viewWithin + "part.1": cmp.Or(e.View.Within, catalog.Default),
 		viewCols + "numCols": strconv.Itoa(len(schema.Fields)), sparkSchema: string(e.View.Schema), "spark.sql.create.version": "4.2.0",
+	}
+	for key, value := range e.View.Settings {
+		params[viewSetting+key] = value
 	}
 	cols := structs()
 	for i, f := range schema.Fields {
@@ -71,6 +75,12 @@ func viewOf(t Struct) *catalog.View {
 	v := &catalog.View{Spark: t.text(viewText), Within: params[viewWithin+"part.1"]}
 	if text := t.text(viewExpanded); text != "" {
 		v.Spark = text
+	}
+	v.Settings = map[string]string{}
+	for _, key := range []string{"spark.sql.ansi.enabled", "spark.sql.session.timeZone"} {
+		if value := params[viewSetting+key]; value != "" {
+			v.Settings[key] = value
+		}
 	}
 	schema := sparkSchemaOf(params)
 	if json.Valid([]byte(schema)) {

@@ -68,7 +68,7 @@ func command() *cobra.Command {
 	var listen, remote, cache string
 	var clients int
 	var kafka connections
-	var escapeFormulas bool
+	var escapeFormulas, ansi bool
 	door := new(people.Door)
 	format, on := format("table"), engine("duckdb")
 	cmd := &cobra.Command{
@@ -97,6 +97,10 @@ weir sql --follow --help lists the flags of that.`,
 			}
 			if o.Dialect != sql.Dialects[0] && o.Spark != "" {
 				return errors.New("--dialect is for statements that run in this process: leave it out with --engine spark")
+			}
+			o.NonANSI = !ansi
+			if o.NonANSI && o.Dialect != "spark" && o.Spark == "" && listen == "" {
+				return errors.New("only Spark's dialect has a mode without ANSI: add --dialect spark")
 			}
 			if escapeFormulas && (format != "csv" || listen != "") {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
@@ -159,6 +163,8 @@ weir sql --follow --help lists the flags of that.`,
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
 	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
 	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect: duckdb, spark or flink; with --listen, that of connections which set no other")
+	f.StringVar(&o.TimeZone, "time-zone", "", "session time zone, such as Europe/Oslo or +05:30 (default UTC)")
+	f.BoolVar(&ansi, "ansi", true, "Spark's ANSI mode; with --ansi=false, integers wrap around and invalid casts are null")
 	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
 	f.StringVar(&o.Memory, "memory", "", "memory that queries may use before they spill to disk (default 1GiB)")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/column/spark"
 )
@@ -69,4 +70,35 @@ func (s Settings) InUTC() bool {
 	}
 	z, err := spark.Zone(s.Zone)
 	return err == nil && spark.IsUTC(z)
+}
+
+// Location returns the time zone. It is time.UTC if InUTC holds, and for a name that ParseZone refuses.
+func (s Settings) Location() *time.Location {
+	z, err := spark.Zone(s.ZoneName())
+	if err != nil || spark.IsUTC(z) {
+		return time.UTC
+	}
+	return z
+}
+
+// Values returns the settings that differ from the defaults, by their keys. It is the form in which they are stored.
+func (s Settings) Values() map[string]string {
+	values := map[string]string{}
+	if s.NonANSI {
+		values[ANSIKey] = "false"
+	}
+	if s.Zone != "" {
+		values[ZoneKey] = s.Zone
+	}
+	return values
+}
+
+// SettingsOf is the inverse of Settings.Values.
+func SettingsOf(values map[string]string) (s Settings, err error) {
+	for key, value := range values {
+		if known, err := s.Set(key, value); err != nil || !known {
+			return s, cmp.Or(err, fmt.Errorf("the setting %s needs a newer Weir", key))
+		}
+	}
+	return s, nil
 }

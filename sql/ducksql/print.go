@@ -20,7 +20,8 @@ const Invalid syntax.Code = "invalid"
 
 // Options say what the names of a query mean.
 type Options struct {
-	Dialect dialect.Dialect
+	Dialect  dialect.Dialect
+	Settings dialect.Settings
 	// Functions are those that users have declared, as in dialect.Scope.
 	Functions expr.Functions
 	// Table finds a *syntax.TableName that is no common table expression, a *syntax.TableFile, or a *syntax.TableFunc
@@ -141,7 +142,7 @@ func (p *printer) must(at syntax.Node, err error) {
 }
 
 func (p *printer) bound() dialect.Scope {
-	return dialect.Scope{Dialect: p.Dialect, Functions: p.Functions, Batch: !p.AsJob}
+	return dialect.Scope{Dialect: p.Dialect, Settings: p.Settings, Functions: p.Functions, Batch: !p.AsJob}
 }
 
 func (p *printer) isSparkBatch() bool { return p.Dialect == dialect.Spark && !p.AsJob }

@@ -62,9 +62,9 @@ func (st *statement) stillFits(told, now sql.Column) bool {
 func (a *answer) encode(i int, v any) ([]byte, error) {
 	m, col, format := a.c.types, a.cols[i], formatOf(a.formats, i)
 	if v == nil || a.of.cols == nil || a.of.cols[i].Type == col.Type || oidOf(a.of.cols[i].Type) == oidOf(col.Type) {
-		return encode(m, a.c.settings.zone, col, format, v)
+		return encode(m, a.c.settings.sql.TimeZone(), col, format, v)
 	}
-	text, err := encode(m, a.c.settings.zone, col, pgtype.TextFormatCode, v)
+	text, err := encode(m, a.c.settings.sql.TimeZone(), col, pgtype.TextFormatCode, v)
 	if err != nil {
 		return nil, err
 	}

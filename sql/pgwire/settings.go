@@ -76,12 +76,12 @@ type settings struct {
 
 	user, serverDialect string
 	grammar             syntax.Dialect
-	zone                *time.Location
+	serverZone          string
 }
 
 func newSettings(s *sql.Session, user, dialect string) *settings {
 	return &settings{
-		sql: s, user: user, serverDialect: cmp.Or(dialect, sql.Dialects[0]), zone: time.UTC,
+		sql: s, user: user, serverDialect: cmp.Or(dialect, sql.Dialects[0]), serverZone: s.TimeZone().String(),
 		initial: map[string]string{}, values: map[string]string{}, outside: map[string]string{}, heard: map[string]string{},
 	}
 }
@@ -124,6 +124,8 @@ func (s *settings) get(name string) (value string, ok bool) {
 		return s.sql.Within(), true
 	case "dialect":
 		return s.dialect(), true
+	case "timezone":
+		return s.sql.TimeZone().String(), true
 	case "session_authorization":
 		return s.user, true
 	}
@@ -146,17 +148,18 @@ func (s *settings) modes() sql.Modes {
 // setZone changes the time zone, and returns its name. Offsets are refused, because PostgreSQL and DuckDB read their
 // signs differently.
 func (s *settings) setZone(ctx context.Context, name string) (string, error) {
+	if name == "" || strings.EqualFold(name, "default") || strings.EqualFold(name, "local") {
+		return "", s.sql.SetTimeZone(ctx, s.serverZone)
+	}
 	if utc.MatchString(strings.ToLower(name)) {
 		name = "UTC"
 	}
-	zone, err := time.LoadLocation(name)
-	if err != nil {
+	if _, err := time.LoadLocation(name); err != nil {
 		return "", faultf("22023", "%s is not a time zone that this server knows: use a name such as 'Europe/Oslo'", name)
 	}
 	if err := s.sql.SetTimeZone(ctx, name); err != nil {
 		return "", fault("22023", err)
 	}
-	s.zone = zone
 	return name, nil
 }
 
@@ -348,8 +351,10 @@ func (s *settings) start(ctx context.Context, parameters map[string]string) (war
 			given[folded(name)] = value
 		}
 	}
-	if zone := given["timezone"]; !utc.MatchString(strings.ToLower(zone)) {
-		warnings = append(warnings, fmt.Errorf("the time zone is UTC, not the client's %[1]s: SET TIME ZONE '%[1]s' changes it", zone))
+	zone := cmp.Or(given["timezone"], s.serverZone)
+	if zone != s.serverZone && (s.serverZone != "UTC" || !utc.MatchString(strings.ToLower(zone))) {
+		warnings = append(warnings,
+			fmt.Errorf("the time zone is %s, not the client's %s: SET TIME ZONE '%[2]s' changes it", s.serverZone, zone))
 	}
 	delete(given, "timezone")
 	for _, m := range commandOption.FindAllStringSubmatch(parameters["options"], -1) {

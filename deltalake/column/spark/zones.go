@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"strconv"
 	"sync"
 	"time"
 	_ "time/tzdata" // nodes have the same zones, also those that have none of their own
@@ -14,7 +13,7 @@ import (
 
 var (
 	zones  sync.Map // of *time.Location, by their names
-	offset = regexp.MustCompile(`^(?:UTC|GMT|UT)?([+-])(\d{1,2})(?::?(\d\d))?$`)
+	offset = regexp.MustCompile(`^(?:UTC|GMT|UT)?([+-])(?:(\d\d?)(?::(\d\d?)|:(\d\d):(\d\d))?|(\d\d?)(\d\d)(\d\d)?)$`)
 )
 
 // shortZones are the abbreviations that Java takes for zones.
@@ -33,13 +32,12 @@ func Zone(name string) (*time.Location, error) {
 	}
 	var z *time.Location
 	if m := offset.FindStringSubmatch(name); m != nil {
-		h, _ := strconv.Atoi(m[2])       //nolint:errcheck // digits
-		minutes, _ := strconv.Atoi(m[3]) //nolint:errcheck // digits or nothing
-		seconds := h*3600 + minutes*60
+		minutes, rest := DigitsValue(m[3]+m[4]+m[7]), DigitsValue(m[5]+m[8])
+		seconds := DigitsValue(m[2]+m[6])*3600 + minutes*60 + rest
 		if m[1] == "-" {
 			seconds = -seconds
 		}
-		if seconds > 18*3600 || seconds < -18*3600 || minutes > 59 {
+		if seconds > 18*3600 || seconds < -18*3600 || max(minutes, rest) > 59 {
 			return nil, fmt.Errorf("there is no time zone %q", name)
 		}
 		z = time.FixedZone(name, seconds)

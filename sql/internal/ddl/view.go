@@ -67,7 +67,9 @@ func (x *Executor) CreateView(ctx context.Context, f *stmt.Fragment, n *syntax.C
 			sqltext.ColumnsAs(v.Spark, fields, sqltext.Backticks)
 	}
 	if f.Spark {
-		v.Dialect, v.SQL = "spark", `SELECT error('this view has the dialect spark: read it with a newer Weir')`
+		v.Settings = f.Settings.Values()
+		v.Dialect = catalog.SparkDialect(v.Settings)
+		v.SQL = `SELECT error('this view has the dialect spark: read it with a newer Weir')`
 	}
 	if v.Schema, err = json.Marshal(deltalake.NewSchema(fields...)); err != nil {
 		return err

@@ -98,5 +98,9 @@ func (e *Reader) PrintableFeed(ctx context.Context, f *stmt.Fragment, x *syntax.
 	if err != nil {
 		return nil, err
 	}
-	return &ducksql.Table{From: sqltext.Print(x), Columns: feed.columns()}, nil
+	fixed := &syntax.Call{Name: x.Name, Args: []syntax.Expr{x.Args[0]}} // with times that need no zone
+	for _, bound := range strings.Fields(strings.TrimPrefix(r.Version, stmt.FeedPrefix)) {
+		fixed.Args = append(fixed.Args, stmt.Ref{Version: bound}.AsOf().Value)
+	}
+	return &ducksql.Table{From: sqltext.Print(fixed), Columns: feed.columns()}, nil
 }

@@ -35,6 +35,12 @@ func Dial(address string, params map[string]string, parquet io.Writer) (*Engine,
 // Close ends the session.
 func (e *Engine) Close() error { return e.client.Close() }
 
+// Configure runs a statement that changes a setting, and drops its answer.
+func (e *Engine) Configure(ctx context.Context, statement string) error {
+	_, err := e.client.Run(ctx, statement, func(arrow.RecordBatch) error { return nil })
+	return err
+}
+
 // Run runs a statement in Spark's SQL and with its rights.
 func (e *Engine) Run(ctx context.Context, statement string, out result.Output) error {
 	src, err := e.filled(statement)

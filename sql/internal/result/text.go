@@ -94,7 +94,10 @@ func timeText(t time.Time, of string) string {
 	switch {
 	case of == "DATE":
 		return t.Format("2006-01-02")
-	case strings.HasPrefix(of, "TIMESTAMPTZ"):
+	case strings.HasPrefix(of, "TIMESTAMPTZ"), of == "" && t.Location() != time.UTC:
+		if _, offset := t.Zone(); offset%60 != 0 { // a local mean time
+			return t.Format(time.RFC3339Nano + ":00")
+		}
 		return t.Format(time.RFC3339Nano)
 	case of == "TIME":
 		return t.Format("15:04:05.999999999")

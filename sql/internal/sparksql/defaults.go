@@ -23,7 +23,7 @@ func (p *Printer) DefaultOf(c deltalake.Field) (x syntax.Expr, text string, err 
 	x, err = syntax.ParseExpr(cmp.Or(coldef.Metadata(c, coldef.DefaultKey), "NULL"), syntax.Spark)
 	if err == nil {
 		noTable := func(syntax.Table) (*ducksql.Table, error) { return nil, errors.New("it cannot read a table") }
-		text, err = p.Assign(ducksql.Assignment{Value: x, Column: c}, ducksql.Options{Table: noTable})
+		text, err = p.Assign(ducksql.Assignment{Value: x, Column: c}, ducksql.Options{Settings: p.Settings, Table: noTable})
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("the default of column %s: %s", c.Name, sqltext.WithoutPosition(err))

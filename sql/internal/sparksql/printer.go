@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -13,8 +14,9 @@ import (
 // A Printer prints all that one statement has in Spark's or Flink's dialect, and gives DuckDB the callbacks. A
 // statement in DuckDB's dialect needs it too, for stored views, functions and column defaults.
 type Printer struct {
-	db    *duck.DB
-	Texts ducksql.Statement // whoever prints with it directly calls Register afterwards
+	db       *duck.DB
+	Texts    ducksql.Statement // whoever prints with it directly calls Register afterwards
+	Settings dialect.Settings  // of the session
 }
 
 // NewPrinter returns the printer of a database.
@@ -48,9 +50,13 @@ func (p *Printer) Assign(a ducksql.Assignment, o ducksql.Options) (string, error
 
 // Store returns DuckDB's SQL that converts a value to the type of a column, as Spark does.
 func (p *Printer) Store(value string, from, to deltalake.Field, m ducksql.Matching) (string, error) {
+	return p.store(p.Settings, value, from, to, m)
+}
+
+func (p *Printer) store(in dialect.Settings, value string, from, to deltalake.Field, m ducksql.Matching) (string, error) {
 	row := ducksql.Row{Columns: []deltalake.Field{deltalake.Col(to.Name, from.Type)}, SQL: func(string) string { return value }}
 	a := ducksql.Assignment{Value: &syntax.Column{Name: syntax.NewName(to.Name)}, Column: to, Matching: m}
-	text, err := p.Assign(a, ducksql.Options{Rows: []ducksql.Row{row}})
+	text, err := p.Assign(a, ducksql.Options{Settings: in, Rows: []ducksql.Row{row}})
 	if err != nil {
 		return "", fmt.Errorf("column %s: %s", to.Name, sqltext.WithoutPosition(err))
 	}
@@ -58,10 +64,12 @@ func (p *Printer) Store(value string, from, to deltalake.Field, m ducksql.Matchi
 }
 
 // Project returns a query with the given columns. The i-th of them has the values of column from[i] of q.
-func (p *Printer) Project(q *ducksql.Query, columns []deltalake.Field, from func(i int) int) (*ducksql.Query, error) {
+func (p *Printer) Project(
+	in dialect.Settings, q *ducksql.Query, columns []deltalake.Field, from func(i int) int,
+) (*ducksql.Query, error) {
 	items := make([]string, len(columns))
 	for i, to := range columns {
-		value, err := p.Store("q."+sqltext.PositionName(from(i)), q.Columns[from(i)], to, ducksql.ByPosition)
+		value, err := p.store(in, "q."+sqltext.PositionName(from(i)), q.Columns[from(i)], to, ducksql.ByPosition)
 		if err != nil {
 			return nil, err
 		}

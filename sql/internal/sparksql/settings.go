@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -47,10 +48,13 @@ var sparkSettingValues = map[string][]string{
 	UserMetadataSetting: nil, appIDSetting: nil, appVersionSetting: nil, appResetSetting: sqltext.TrueOrFalse,
 	substituteSetting: sqltext.TrueOrFalse,
 
+	// The session applies these itself. They are here for suggestions.
+	dialect.ANSIKey: nil, dialect.ZoneKey: nil,
+
 	// These can only confirm what the dialect does.
-	"spark.sql.ansi.enabled": {"true"}, "spark.sql.storeAssignmentPolicy": {"ANSI"}, "spark.sql.caseSensitive": {"false"},
-	"spark.sql.session.timeZone": {"UTC", "Etc/UTC", "GMT", "+00:00"}, "spark.sql.legacy.timeParserPolicy": {"CORRECTED"},
-	"spark.sql.sources.default": {"delta"}, "spark.sql.crossJoin.enabled": {"true"},
+	"spark.sql.storeAssignmentPolicy": {"ANSI"}, "spark.sql.caseSensitive": {"false"},
+	"spark.sql.legacy.timeParserPolicy": {"CORRECTED"},
+	"spark.sql.sources.default":         {"delta"}, "spark.sql.crossJoin.enabled": {"true"},
 	"hive.exec.dynamic.partition": {"true"}, "hive.exec.dynamic.partition.mode": {"nonstrict"},
 }
 

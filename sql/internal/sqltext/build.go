@@ -3,6 +3,7 @@ package sqltext
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
@@ -78,4 +79,9 @@ func SelectAll(table syntax.Table) *syntax.Query {
 func IsDefault(x syntax.Expr) bool {
 	word, ok := x.(*syntax.Keyword)
 	return ok && word.Word == "DEFAULT"
+}
+
+// InstantNode returns a string that means an instant in every time zone.
+func InstantNode(t time.Time) *syntax.Literal {
+	return StringNode(t.UTC().Format("2006-01-02T15:04:05.999999Z"))
 }

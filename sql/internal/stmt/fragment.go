@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
@@ -22,6 +23,7 @@ type Fragment struct {
 	Verb   string // of the statement, such as INSERT; set by Parse
 
 	Within   string            // the database of tables that name none; "" for default
+	Settings dialect.Settings  // of the session, or those that a stored text was written with
 	Args     map[string]any    // values of parameters
 	Literals map[string]string // parameters that are written out
 	NoTables bool              // it is known to name none, so DuckDB need not parse it to find them
@@ -58,7 +60,7 @@ func (f *Fragment) Grammar() syntax.Dialect {
 // With returns a text in DuckDB's dialect, with the fragment's database and parameters.
 func (f *Fragment) With(text string) *Fragment {
 	other := New(text, f.Within)
-	other.Args = f.Args
+	other.Args, other.Settings = f.Args, f.Settings
 	return other
 }
 

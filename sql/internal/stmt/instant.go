@@ -2,13 +2,26 @@ package stmt
 
 import (
 	"regexp"
+	"strings"
+	"time"
 
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // offset finds what stands behind the time of a text: a zone, or its distance from UTC.
 var offset = regexp.MustCompile(`\d:\d\d.*[-+A-Za-z]`)
+
+// Instant reads a date with an optional time. Without an offset it is in the fragment's time zone.
+func (f *Fragment) Instant(text string) (at time.Time, ok bool) {
+	x, ok := spark.ReadText(text, column.Of(column.KindTimestamp))
+	if !offset.MatchString(text) {
+		x.Int = spark.NewLocalTime(f.Settings.Location()).Instant(x.Int)
+	}
+	return time.UnixMicro(x.Int), ok && strings.Count(text, "-") >= 2
+}
 
 // instant returns what stands in a query for the TIMESTAMP that is the i-th token, with the text or the
 // parenthesis that follows. Of a text such as 12:00+01:00 that of DuckDB drops the offset, and TIMESTAMPTZ

@@ -2,7 +2,9 @@ package stmt
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
@@ -50,6 +52,18 @@ func (r Ref) View() string {
 		schema += fmt.Sprintf(" (%d)", r.Twin+1)
 	}
 	return sqltext.Ident(schema) + "." + sqltext.Ident(table)
+}
+
+// AsOf returns the clause that names the ref's version or time in every time zone, or nil for the newest version.
+func (r Ref) AsOf() *syntax.AsOf {
+	if r.Version == "" {
+		return nil
+	}
+	if number, ok := strings.CutPrefix(r.Version, "v"); ok {
+		return &syntax.AsOf{Kind: "VERSION", Value: &syntax.Literal{Kind: syntax.Number, Value: number}}
+	}
+	micros, _ := strconv.ParseInt(r.Version[1:], 10, 64) // Fragment.Version has written it
+	return &syntax.AsOf{Kind: "TIMESTAMP", Value: sqltext.InstantNode(time.UnixMicro(micros))}
 }
 
 // PerStatement reports whether the ref is a function or a change feed, which DuckDB knows only for one statement.

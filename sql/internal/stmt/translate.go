@@ -224,8 +224,8 @@ func (f *Fragment) Version(asOf *syntax.AsOf) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	when, err := sqltext.ParseTime(text)
-	if err != nil {
+	when, ok := f.Instant(text)
+	if !ok {
 		return "", f.Expected(what, asOf.Value)
 	}
 	return "t" + strconv.FormatInt(when.UnixMicro(), 10), nil

@@ -187,6 +187,10 @@ func (to *target) partition(f *stmt.Fragment, clause []*syntax.Assignment) error
 		if err != nil {
 			return err
 		}
+		isInstant := to.fields[column.FieldIndex(to.fields, name)].Type.Kind == column.KindTimestamp
+		if at, ok := f.Instant(value); ok && isInstant && !f.Settings.InUTC() {
+			value = sqltext.InstantNode(at).Value
+		}
 		to.fixed = append(to.fixed, [2]string{name, sqltext.Literal(value)})
 		e := expr.Binary("=", &expr.Expr{Op: "col", Name: []string{name}}, &expr.Expr{Op: "lit", Val: column.TextOf(value)})
 		e.Text = name + " = " + sqltext.Literal(value) // for the table's history alone
