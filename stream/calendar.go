@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"math"
 	"time"
 )
@@ -25,6 +26,25 @@ func Weeks(zone *time.Location) Window { return Window{unit: unitWeek, zone: zon
 
 // Months cuts event time at midnight before the first in a zone.
 func Months(zone *time.Location) Window { return Window{unit: unitMonth, zone: zone} }
+
+// A Calendar gives the bounds of windows whose lengths vary. Times are microseconds since 1970. Its methods always give
+// the same answers, and are called concurrently. Its type must be comparable, as a pointer is.
+type Calendar interface {
+	// Starts returns the last start of a window that is not after a time, and the next one.
+	Starts(at int64) (last, next int64)
+	// End returns the end of the window with a start. It is not before the next start, or before an earlier end.
+	End(start int64) int64
+	// Slice returns the step that contains a time. Only cumulative windows call it.
+	Slice(at int64) (from, to int64)
+	// String names the calendar. State is restored only under the same name.
+	String() string
+}
+
+// On lets a calendar set the bounds of Tumbling, Sliding or Cumulative windows, whose lengths and offset then only
+// describe them. Only Windowed takes such windows, without CombineFirst.
+func (w Window) On(c Calendar) Window { w.calendar = c; return w }
+
+var errCalendar = errors.New("only Windowed without CombineFirst takes a calendar: use Days, Weeks or Months")
 
 // Times beyond these have no calendar; all of them share a window.
 var (

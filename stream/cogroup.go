@@ -78,6 +78,8 @@ func (w Window) checkMeeting() error {
 	switch {
 	case w.always:
 		return errors.New("AllTime never ends, so that no result would come: use JoinAll, which tells results as they change")
+	case w.calendar != nil:
+		return errCalendar
 	case w.rows != 0 || w.step != 0:
 		return fmt.Errorf("two streams cannot meet in windows of %v: take Tumbling, Sliding, Session, Days, Weeks or Months", w)
 	case w.early != 0 || w.earlyRows != 0:

@@ -30,6 +30,8 @@ func (combineUse) use(g *Graph, o *opSpec) {
 // combines returns why the rows of such windows cannot be added up before they are sent.
 func (w Window) combines(lateTo bool) error {
 	switch {
+	case w.calendar != nil:
+		return errCalendar
 	case w.gap != 0:
 		return errors.New("only the owner of a key knows which rows its sessions have: drop CombineFirst")
 	case w.always:

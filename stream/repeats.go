@@ -54,7 +54,7 @@ func (w Window) closesWith(first Window) bool {
 	switch {
 	case w.late != 0 || w.always || w.rows != 0 || w.gap != 0 || w.step != 0 || w.size != w.slide || first.gap != 0:
 		return false
-	case w.unit != 0 || first.unit != 0:
+	case w.unit != 0 || first.unit != 0 || w.calendar != nil || first.calendar != nil:
 		return w.kept() == first.kept()
 	}
 	return w.size > 0 && first.slide%w.size == 0 && (first.size+first.offset-w.offset)%w.size == 0

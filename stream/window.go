@@ -27,6 +27,7 @@ type Window struct {
 	earlyRows        int
 	unit             calendarUnit
 	zone             *time.Location
+	calendar         Calendar
 	always           bool
 }
 
@@ -121,6 +122,8 @@ func (w Window) check() error {
 		return err
 	}
 	switch {
+	case w.calendar != nil && (w.size == 0 || w.early != 0):
+		return errors.New("a calendar needs Tumbling, Sliding or Cumulative windows without Early: drop On")
 	case w == AllTime():
 		return errors.New("AllTime never ends, so that no result would come: give it Early or EarlyRows, or use Aggregate, which tells results as they change")
 	case w.always && (w.late != 0 || w.offset != 0):
@@ -167,6 +170,8 @@ func (w Window) checkFixed() error {
 	switch {
 	case w == AllTime():
 		return nil
+	case w.calendar != nil:
+		return errCalendar
 	case w.always:
 		return errors.New("AllTime never ends, so it has no lateness, offset or early results: drop them")
 	case w.gap != 0 || w.rows != 0 || w.step != 0:
@@ -180,6 +185,8 @@ func (w Window) checkFixed() error {
 // String describes the window for people.
 func (w Window) String() string {
 	switch {
+	case w.calendar != nil:
+		return fmt.Sprintf("%v in %v", w.On(nil), w.calendar)
 	case w.always:
 		return "all time"
 	case w.unit != 0:
@@ -321,6 +328,9 @@ func (g *Graph) addWindowed(in *edge, name string, w Window, spec kernel.WindowS
 	spec.Late, spec.Early = w.late.Microseconds(), w.early.Microseconds()
 	if w.unit != 0 {
 		spec.Cut = w.cut
+	}
+	if c := w.calendar; c != nil {
+		spec.Size, spec.Slide, spec.Cut, spec.WindowEnd, spec.CutStep = 0, 0, c.Starts, c.End, c.Slice
 	}
 	combined := false
 	for _, u := range uses {

@@ -14,8 +14,9 @@ func (b *builder) contenders(n *plan.Node, op plan.Contenders, rows Rows) (Rows,
 	keys, err := n.Indexes(op.Keys)
 	values, order := n.Schema.Index(op.Column), column.Order{Descending: !op.Least, NullsLast: true}
 	times := -1
+	var cutter plan.Cutter
 	if op.Window != nil {
-		times = n.Schema.Index(op.Window.Time)
+		times, cutter = n.Schema.Index(op.Window.Time), op.Window.Cutter()
 	}
 	return b.keep(rows, n.Name, nil, func(run record.Run) (kept []int32, _ error) {
 		columns, groups := run.Batch.Columns, map[string]*[]byte{}
@@ -26,7 +27,7 @@ func (b *builder) contenders(n *plan.Node, op plan.Contenders, rows Rows) (Rows,
 			if key = appendKey(key[:0], columns, keys, int(at)); times >= 0 {
 				t := columns[times].Longs[at]
 				if t < start || t >= end {
-					for start, end = range op.Window.Covering(t) {
+					for start, end = range cutter.Covering(t) {
 					}
 				}
 				if min(t-start, end-t) <= op.Margin.Microseconds() || columns[times].Null(int(at)) {

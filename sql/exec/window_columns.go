@@ -13,7 +13,7 @@ import (
 
 // windowColumns adds the operators of a plan.Windows.
 func (b *builder) windowColumns(n *plan.Node, op plan.Windows, rows Rows) (Rows, error) {
-	in, w := n.Inputs[0], &op.Window
+	in, w := n.Inputs[0], op.Window.Cutter()
 	if w.Gap != 0 {
 		return b.sessionRows(n, op, rows)
 	}
@@ -53,7 +53,7 @@ func (c *windowCopies) take(s *column.Schema, from *column.Batch) *column.Batch 
 }
 
 // repeatRuns is windowColumns for rows with a few windows each.
-func repeatRuns(n *plan.Node, w *plan.Window, at int, rows Rows) Rows {
+func repeatRuns(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			var copies windowCopies
@@ -83,7 +83,7 @@ func repeatRuns(n *plan.Node, w *plan.Window, at int, rows Rows) Rows {
 
 // repeatLazily is windowColumns for rows with any number of windows. It copies a row only as fast as the copies are
 // consumed.
-func repeatLazily(n *plan.Node, w *plan.Window, at int, rows Rows) Rows {
+func repeatLazily(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.FlatMap(rows, n.Name, func(r Row) iter.Seq[Row] {
 		return func(yield func(Row) bool) {
 			times := r.Batch.Columns[at]
@@ -128,7 +128,7 @@ func clockColumn(rows Rows, name string, in *plan.Node, timeColumn string) Rows 
 }
 
 // tumble is windowColumns for rows with one window each.
-func tumble(n *plan.Node, w *plan.Window, at int, rows Rows) Rows {
+func tumble(n *plan.Node, w plan.Cutter, at int, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			in := run.Pick(nil)

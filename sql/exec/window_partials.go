@@ -68,6 +68,9 @@ func (w windows) sliceOf(at int64) (from, to int64) {
 	if w.of.Assigned || w.of.Gap != 0 {
 		return at, at + 1
 	}
+	if w.local != nil {
+		return w.local.Slice(at)
+	}
 	length := w.of.Size.Microseconds()
 	for rest := cmp.Or(w.of.Step, w.of.Slide).Microseconds(); rest != 0; {
 		length, rest = rest, length%rest

@@ -81,7 +81,9 @@ func (g *openGroup) endingAt(end int64) (int, bool) {
 }
 
 func (g *openGroup) window(start, end int64) *openWindow {
-	i, found := g.endingAt(end)
+	i, found := slices.BinarySearchFunc(g.Windows, end, func(w openWindow, end int64) int {
+		return cmp.Or(cmp.Compare(w.End, end), cmp.Compare(w.Start, start)) // in local time, two may share an end
+	})
 	if !found {
 		g.Windows = slices.Insert(g.Windows, i, openWindow{Start: start, End: end})
 	}

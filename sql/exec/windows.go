@@ -15,7 +15,8 @@ import (
 // windows are a plan.Window for rows whose event times are its time column plus a shift.
 type windows struct {
 	stream.Window
-	of      *plan.Window
+	of      plan.Cutter
+	local   *plan.LocalWindows // on the scale of the event times; nil without a zone
 	shift   int64
 	byClock bool
 }
@@ -34,7 +35,11 @@ func windowsOf(in *plan.Node, w *plan.Window) windows {
 	case w.Step != 0:
 		cut = stream.Cumulative(w.Size, w.Step).Offset(w.Offset + shift)
 	}
-	return windows{cut, w, shift.Microseconds(), in.TimeOf(w.Time) == plan.ProcessingTime}
+	local := w.Local(shift)
+	if local != nil {
+		cut = cut.On(local)
+	}
+	return windows{cut, w.Cutter(), local, shift.Microseconds(), in.TimeOf(w.Time) == plan.ProcessingTime}
 }
 
 // readsColumn reports whether the windows are cut by the values of a column, and not by the event times that rows have.

@@ -120,7 +120,8 @@ func ownWindow(join *plan.Node, side int, aggregation *plan.Node, w *plan.Window
 	if side == 1 {
 		row, window = window, row
 	}
-	if !ok || !w.Tumbles() || row == nil || window == nil || row.Time != window.Column || row.Column != window.Time ||
+	if !ok || !w.Tumbles() || w.Zone != "" || row == nil || window == nil ||
+		row.Time != window.Column || row.Column != window.Time ||
 		!isColumn(join.Inputs[side], row.Column, aggregation.Inputs[0], plan.Col(w.Time)) {
 		return nil, 0
 	}

@@ -53,9 +53,10 @@ func liftResidual(op *plan.Join) (conditions []*expr.Expr) {
 type precedence struct {
 	early, late string
 	offset      time.Duration
+	loose       bool // the comparison says more, so it must still be tested
 }
 
-// precedences returns what a comparison says about two columns, if it says nothing else.
+// precedences returns what a comparison says about two columns.
 func precedences(e *expr.Expr) []precedence {
 	if !slices.Contains([]string{"=", "<", "<=", ">", ">="}, e.Op) {
 		return nil
@@ -70,19 +71,20 @@ func precedences(e *expr.Expr) []precedence {
 	} else if d, ok := plan.Duration(a); ok && b.Op == "-" { // d <= x - y
 		a, b, offset = b.Args[1], b.Args[0], -d
 	}
-	early, before := plan.Shifted(a)
-	late, after := plan.Shifted(b)
+	early, before, mostBefore := plan.Shifted(a)
+	late, leastAfter, after := plan.Shifted(b)
 	if early == nil || late == nil || len(early.Name) > 1 || len(late.Name) > 1 {
 		return nil
 	}
-	p := precedence{early.Name[0], late.Name[0], offset + after - before}
+	slack := mostBefore - before + after - leastAfter
+	p := precedence{early.Name[0], late.Name[0], offset + after - before, slack != 0}
 	switch {
 	case p.offset.Abs() > plan.MaxDuration:
 		return nil
 	case op == "<":
 		p.offset -= time.Microsecond
 	case op == "=":
-		return []precedence{p, {p.late, p.early, -p.offset}}
+		return []precedence{p, {p.late, p.early, slack - p.offset, p.loose}}
 	}
 	return []precedence{p}
 }
@@ -120,7 +122,7 @@ func intervalJoin(n *plan.Node, op plan.Join) *plan.Node {
 	_, residual := split(plan.Operands("and", op.Residual), func(e *expr.Expr) bool {
 		all := precedences(e)
 		used, _ := split(all, use)
-		return all != nil && len(used) == len(all)
+		return all != nil && len(used) == len(all) && !all[0].loose
 	})
 	left, right := expiries[0], expiries[1]
 	padsLeft, padsRight := op.Kind.Pads()

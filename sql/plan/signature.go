@@ -88,6 +88,9 @@ func (w *Window) Signature() string {
 	if w.Offset != 0 {
 		text += fmt.Sprintf(", offset by %v,", w.Offset)
 	}
+	if w.Zone != "" {
+		text += " in the time zone " + w.Zone
+	}
 	if w.Time != "" {
 		text += " by " + w.Time
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -66,15 +67,18 @@ func (n *Node) TimeAttributeOf(e *expr.Expr) TimeAttribute {
 	if e.Op == "fn:proctime" {
 		return TimeAttribute{Kind: ProcessingTime}
 	}
-	col, by := Shifted(e)
+	col, by, most := Shifted(e)
 	if col == nil {
 		return TimeAttribute{}
 	}
 	t := n.times[strings.ToLower(col.Name[0])]
-	if !strings.EqualFold(strings.Join(col.Name[1:], "."), t.field) || t.Kind == versionTime || t.Kind == ProcessingTime && by != 0 {
+	if !strings.EqualFold(strings.Join(col.Name[1:], "."), t.field) || t.Kind == versionTime || t.Kind == ProcessingTime && by|most != 0 {
 		return TimeAttribute{}
 	}
 	t.Lag, t.before, t.field = t.Lag-by, t.before-by, ""
+	if most != by {
+		t.windows = nil
+	}
 	return t
 }
 
@@ -88,26 +92,54 @@ func (n *Node) EventTime() string {
 	return ""
 }
 
-// Shifted returns the column to which an expression adds a constant length of time, and that length. For any other
-// expression it returns nil.
-func Shifted(e *expr.Expr) (col *expr.Expr, by time.Duration) {
+// Shifted returns the column that an expression moves in time, and the least and the most by which it does. The two
+// differ only for arithmetic in local time, where a day can have 23 or 25 hours. For any other expression it returns nil.
+func Shifted(e *expr.Expr) (col *expr.Expr, least, most time.Duration) {
+	var moved *expr.Expr
+	var ok bool
 	switch e.Op {
 	case "col":
-		return e, 0
+		return e, 0, 0
 	case "+", "-":
-		moved, length := e.Args[0], e.Args[1]
+		length := e.Args[1]
+		moved = e.Args[0]
 		if e.Op == "+" && len(Reads(moved)) == 0 {
 			moved, length = length, moved
 		}
-		d, ok := Duration(length)
+		least, ok = Duration(length)
 		if e.Op == "-" {
-			d = -d
+			least = -least
 		}
-		if col, by = Shifted(moved); ok && col != nil && (by+d).Abs() <= MaxDuration {
-			return col, by + d
-		}
+		most = least
+	case "fn:local_time":
+		moved = e.Args[0]
+		least, most, ok = zoneOffsets(e)
+	case "fn:local_instant":
+		least, most, ok = zoneOffsets(e)
+		moved, least, most = e.Args[0], -most, -least
+	case "fn:local_add":
+		by, constant := Duration(e.Args[1])
+		low, high, known := zoneOffsets(e)
+		moved, least, most, ok = e.Args[0], by+low-high, by+high-low, constant && known
 	}
-	return nil, 0
+	if !ok {
+		return nil, 0, 0
+	}
+	col, low, high := Shifted(moved)
+	if col == nil || (least+low).Abs() > MaxDuration {
+		return nil, 0, 0
+	}
+	return col, least + low, most + high
+}
+
+// zoneOffsets returns the range of the offsets of the time zone that is the last argument of a call.
+func zoneOffsets(call *expr.Expr) (least, most time.Duration, ok bool) {
+	zone, err := spark.LocalTimeOf(call.Args[len(call.Args)-1].Val.Str)
+	if err != nil {
+		return 0, 0, false
+	}
+	all := zone.Offsets()
+	return time.Duration(slices.Min(all)) * time.Microsecond, time.Duration(slices.Max(all)) * time.Microsecond, true
 }
 
 // MaxDuration is the longest window or bound in time: about a hundred years.

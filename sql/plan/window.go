@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
 // A Window says how time is cut into windows. Fixed windows are aligned to 1970-01-01 00:00 UTC plus Offset.
@@ -20,6 +21,8 @@ type Window struct {
 	Step   time.Duration `plan:"Step"`
 	Gap    time.Duration `plan:"Gap"` // if not 0, windows are sessions, which end that long after their last row
 	Offset time.Duration `plan:"Offset"`
+	// If Zone is not empty, the lengths and the offset count in its local time. In sets it.
+	Zone string `plan:"Zone"`
 
 	// Assigned says that each row has its window already. Time is the window's end and is one of the operator's keys.
 	// There are no lengths, and the operator adds no columns.
@@ -41,9 +44,22 @@ func (w *Window) Tumbles() bool { return w.Gap+w.Step == 0 && (w.Slide == 0 || w
 
 func (w *Window) String() string { return w.Signature() }
 
+// A Cutter assigns times to the fixed windows of a Window.
+type Cutter struct {
+	*Window
+	local *LocalWindows
+}
+
+// Cutter returns the Cutter of a checked Window.
+func (w *Window) Cutter() Cutter { return Cutter{w, w.Local(0)} }
+
 // Covering yields the start and the end of the fixed windows that contain a time, in microseconds.
-func (w *Window) Covering(at int64) iter.Seq2[int64, int64] {
+func (w Cutter) Covering(at int64) iter.Seq2[int64, int64] {
 	return func(yield func(start, end int64) bool) {
+		if w.local != nil {
+			w.local.covering(at, yield)
+			return
+		}
 		size, slide, step := w.Size.Microseconds(), cmp.Or(w.Slide, w.Size).Microseconds(), w.Step.Microseconds()
 		last := floorTo(at-w.Offset.Microseconds(), slide) + w.Offset.Microseconds()
 		if step != 0 {
@@ -82,6 +98,9 @@ func (w *Window) CheckLengths() error {
 
 // bounds checks the window against its input, and returns the columns that it adds.
 func (w *Window) bounds(in *Node) ([]column.Field, error) {
+	if _, err := spark.Zone(cmp.Or(w.Zone, "UTC")); err != nil {
+		return nil, err
+	}
 	t := column.Of(column.KindTimestamp)
 	if w.Time != "" {
 		f, err := timeField(in, w.Time)
@@ -158,6 +177,9 @@ func (o Windows) derive(n *Node) error {
 		n.Mode = Retract
 	case w.Gap == 0 && !w.Tumbles() && n.Key != nil:
 		n.Key = append(append([]string{}, n.Key...), added[1].Name)
+		if w.Zone != "" && w.Step == 0 { // windows that end within a gap share their end
+			n.Key = append(n.Key, added[0].Name)
+		}
 	}
 	return nil
 }

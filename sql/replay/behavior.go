@@ -139,12 +139,16 @@ func (b *Behavior) lengths(n *plan.Node, w *plan.Window) {
 		return t != nil && (strings.EqualFold(t.Field, w.Time) || t.Value != nil && slices.Contains(n.Inputs[0].Inputs, scan))
 	}
 	b.irregular = b.irregular || !slices.ContainsFunc(b.Scans, ofSource) // the time may be shifted
-	for _, length := range []time.Duration{w.Size, w.Slide, w.Step, w.Offset.Abs()} {
+	lengths, longest := []time.Duration{w.Size, w.Slide, w.Step, w.Offset.Abs()}, w.Size
+	if w.Zone != "" { // Clocks change at quarters of an hour, and by at most a day.
+		lengths, longest = append(lengths, 15*time.Minute), longest+24*time.Hour
+	}
+	for _, length := range lengths {
 		for length != 0 {
 			b.Step, length = length, b.Step%length
 		}
 	}
-	b.Span = max(b.Span, w.Size)
+	b.Span = max(b.Span, longest)
 }
 
 func (b *Behavior) intervalJoin(n *plan.Node, op plan.IntervalJoin) {

@@ -44,6 +44,10 @@ type WindowSpec struct {
 	// CountLate counts late rows although TooLate gets them.
 	CountLate bool
 
+	// Windows with Cut may have these. They then start where Cut says, and overlap or grow in steps.
+	WindowEnd func(start int64) int64
+	CutStep   func(t int64) (from, to int64)
+
 	weight func(row unsafe.Pointer) int64 // how many rows of the job a row stands for; nil: one
 }
 
@@ -154,6 +158,7 @@ type windows struct {
 	acc     unsafe.Pointer // of a stored row that is emitted
 	from    int64          // [from, to) is the time that cut found last
 	to      int64
+	covers  [][2]int64 // with WindowEnd: starts and lengths of windows, back to the first that ends by from
 }
 
 // A hit is one row's place in one pane.
@@ -363,8 +368,11 @@ func (x *windows) assign(row int, t int64, h uint32, k unsafe.Pointer, wm int64)
 	if x.spec.Cut != nil {
 		size = slide
 	}
-	for start := x.from; start > t-size; start -= slide {
-		if x.spec.plusLate(start+size) <= wm {
+	for i, start := 0, x.from; ; i, start = i+1, start-slide {
+		if x.covers != nil {
+			start, size = x.covers[i][0], x.covers[i][1]
+		}
+		if start <= t-size || x.spec.plusLate(start+size) <= wm {
 			return // and so are those before it
 		}
 		p := x.pane(start)
@@ -390,6 +398,11 @@ func (x *windows) cut(t int64) {
 func (x *windows) recut(t int64) {
 	if x.spec.Cut != nil {
 		x.from, x.to = x.spec.Cut(t)
+		x.covers = x.covers[:0]
+		for start, end := x.from, x.to; x.spec.WindowEnd != nil && end > x.from; start, _ = x.spec.Cut(start - 1) {
+			end = x.spec.WindowEnd(start)
+			x.covers = append(x.covers, [2]int64{start, end - start})
+		}
 		return
 	}
 	x.from = floorTo(t-x.spec.Offset, x.spec.Slide) + x.spec.Offset
@@ -398,11 +411,19 @@ func (x *windows) recut(t int64) {
 
 // endOf returns the end of the window that begins at start.
 func (x *windows) endOf(start int64) int64 {
-	if x.spec.Cut == nil {
-		return start + x.spec.Size
+	if x.spec.Cut == nil || x.spec.WindowEnd != nil {
+		return x.spec.windowEnd(start)
 	}
 	x.cut(start)
 	return x.to
+}
+
+// windowEnd is endOf for windows that have a Size or a WindowEnd.
+func (s *WindowSpec) windowEnd(start int64) int64 {
+	if s.WindowEnd != nil {
+		return s.WindowEnd(start)
+	}
+	return start + s.Size
 }
 
 // floorTo returns the largest multiple of step that is at most t.

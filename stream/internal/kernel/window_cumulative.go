@@ -15,12 +15,18 @@ import (
 // last one is over, its result is emitted anew.
 func (x *keyedWindows) addToStep(s *sessionList, r *Run, e unsafe.Pointer) {
 	wm := r.Watermark()
-	w := session{Start: floorTo(r.Now-x.Offset, x.Size) + x.Offset}
-	if x.plusLate(w.Start+x.Size) <= wm {
+	var w session
+	if x.Cut != nil {
+		w.Start, w.End = x.Cut(r.Now)
+	} else {
+		w.Start = floorTo(r.Now-x.Offset, x.Size) + x.Offset
+		w.End = w.Start + x.Size
+	}
+	if x.plusLate(w.End) <= wm {
 		x.lateForAll(s, r, e)
 		return
 	}
-	w.End = min(w.Start+x.Size, nextTelling(w.Start, x.Step, max(r.Now, wm)))
+	w.End = min(w.End, x.stepEnd(w.Start, max(r.Now, wm)))
 	at := x.open(s, w)
 	x.add(x.accOf(x.at(s, at)), e)
 	if w.End <= wm {
@@ -29,13 +35,22 @@ func (x *keyedWindows) addToStep(s *sessionList, r *Run, e unsafe.Pointer) {
 	x.setStepTimer(s, r)
 }
 
+// stepEnd returns the end of the step that contains t, in the window that begins at start.
+func (s *WindowSpec) stepEnd(start, t int64) int64 {
+	if s.CutStep == nil {
+		return nextTelling(start, s.Step, t)
+	}
+	_, to := s.CutStep(t)
+	return to
+}
+
 // stepDue returns when a window has something to do: to emit or, behind its last step, to go.
 func (s *WindowSpec) stepDue(start, end int64, fired bool) (at int64, gone bool) {
 	switch {
 	case !fired:
 		return end, false
-	case end < start+s.Size:
-		return end + s.Step, false
+	case end < s.windowEnd(start):
+		return s.stepEnd(start, end), false
 	}
 	return s.plusLate(end), true
 }
