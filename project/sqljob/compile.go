@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/flow/flowjob"
@@ -32,6 +33,7 @@ type Options struct {
 	Tables  streaming.Lake
 	Params  map[string]string // may have more than the file has
 	Dialect string            // for a file that sets none; may be empty
+	Session dialect.Settings  // the mode and the time zone for a file that does not set them
 	Library *udf.Library      // the Python functions of the project; may be nil
 }
 
@@ -43,7 +45,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if o.Tables == nil {
 		o.Tables = TablesOf(ctx, o.Connectors.LakeStores(), o.Lake)
 	}
-	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Lake: o.Tables, Params: o.Params, Library: o.Library})
+	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Session: o.Session, Lake: o.Tables, Params: o.Params, Library: o.Library})
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
 	}

@@ -26,6 +26,7 @@ const MaxNodes = 20_000
 // A binder turns queries into logical nodes. Its methods stop at the first mistake by a panic, which try recovers.
 type binder struct {
 	dialect dialect.Dialect
+	session dialect.Settings
 	// functions are those that users have declared.
 	functions expr.Functions
 	// table returns the table or view of a name that is no common table expression, or nil.
@@ -136,7 +137,7 @@ func (b *binder) add(at syntax.Node, op plan.Op, inputs ...*plan.Node) *plan.Nod
 }
 
 func (b *binder) bound() dialect.Scope {
-	return dialect.Scope{Dialect: b.dialect, Functions: b.functions}
+	return dialect.Scope{Dialect: b.dialect, Settings: b.session, Functions: b.functions}
 }
 
 // scalar binds an expression whose names are those of the columns of a schema.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/udf"
@@ -21,6 +22,12 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 		if o.Value != "" {
 			write(&syntax.Set{Option: c.resolved(o)})
 		}
+	}
+	if c.session.NonANSI {
+		write(&syntax.Set{Option: &syntax.Option{Key: dialect.ANSIKey, Value: "false"}})
+	}
+	if c.session.Zone != "" {
+		write(&syntax.Set{Option: &syntax.Option{Key: dialect.ZoneKey, Value: c.session.Zone}})
 	}
 	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result
 		write(&syntax.Set{Option: &syntax.Option{Key: errorsSetting, Value: "drop"}})

@@ -18,6 +18,8 @@ type Options struct {
 	// Dialect is "spark" or "flink" for a file that sets none. If it is empty, such a file is read as Spark's, or as
 	// dialect.Either if it has syntax of Flink's.
 	Dialect string
+	// Session has the mode and the time zone for a file that does not set them.
+	Session dialect.Settings
 	Lake    Lake              // nil if there is none
 	Params  map[string]string // the values of ${name} in options
 
@@ -42,6 +44,7 @@ type LakeTable struct {
 type Job struct {
 	Name    string // from SET 'pipeline.name'; empty if the file has none
 	Dialect dialect.Dialect
+	Session dialect.Settings // the mode and the time zone
 	// Plan computes all outputs, except the views with a Schedule. It has no nodes if there are no others. The nodes that
 	// read and write a table have its name, with a suffix if two would have the same.
 	Plan *plan.Plan

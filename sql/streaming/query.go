@@ -22,7 +22,7 @@ func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o o
 	if err != nil {
 		return nil, err
 	}
-	b := &binder{dialect: scope.Dialect, functions: scope.Functions, output: q.Span, table: func(t *syntax.TableName) *relation {
+	b := &binder{dialect: scope.Dialect, session: scope.Settings, functions: scope.Functions, output: q.Span, table: func(t *syntax.TableName) *relation {
 		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
 			return relationOf(n)
 		}

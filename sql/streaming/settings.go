@@ -32,6 +32,7 @@ const (
 type settings struct {
 	lexing    syntax.Dialect
 	dialect   string // as it was named, or empty
+	namesZone bool
 	errors    plan.Errors
 	ttl, idle time.Duration
 	defaults  map[string]string // of parameters
@@ -111,11 +112,8 @@ var tuning = map[string]string{
 	"execution.checkpointing.": ": checkpoints are configured when the job is started",
 }
 
-// fixed are the settings of which only one value is supported.
-var fixed = map[string]string{"execution.runtime-mode": "streaming", "table.local-time-zone": "UTC", "spark.sql.session.timeZone": "UTC", "spark.sql.ansi.enabled": "true"}
-
 func (c *compiler) readSettings(statements []syntax.Statement) {
-	c.settings.defaults = map[string]string{}
+	c.settings.defaults, c.session = map[string]string{}, c.Session
 	var all []*syntax.Option
 	for _, statement := range statements {
 		s, ok := statement.(*syntax.Set)
@@ -143,12 +141,20 @@ func (c *compiler) readSettings(statements []syntax.Statement) {
 			}
 		})
 	}
+	c.job.Session = c.session
 	c.readErrorPolicy(policy)
 }
 
 func (c *compiler) setting(o *syntax.Option) {
-	var err error
-	switch only, isFixed := fixed[o.Key]; {
+	zone := c.session.Zone
+	ofSession, err := c.session.Set(o.Key, o.Value)
+	switch {
+	case ofSession && o.Key != dialect.ANSIKey:
+		if c.settings.namesZone && c.session.Zone != zone {
+			c.fail(o, syntax.Duplicate, "the file sets two time zones, and a setting holds for the whole file: keep one")
+		}
+		c.settings.namesZone = true
+	case ofSession:
 	case o.Key == dialectSetting:
 		if !strings.EqualFold(o.Value, c.settings.dialect) {
 			c.fail(o, BadOption, "the dialect decides how the file is read: set it before all statements other than SET")
@@ -159,9 +165,9 @@ func (c *compiler) setting(o *syntax.Option) {
 		c.settings.ttl, err = parseDuration(o.Value)
 	case o.Key == idleSetting:
 		c.settings.idle, err = parseDuration(o.Value)
-	case isFixed:
-		if !strings.EqualFold(o.Value, only) {
-			err = fmt.Errorf("only '%s' is supported", only)
+	case o.Key == "execution.runtime-mode":
+		if !strings.EqualFold(o.Value, "streaming") {
+			err = errors.New("only 'streaming' is supported")
 		}
 	default:
 		for prefix, advice := range tuning {
@@ -170,7 +176,10 @@ func (c *compiler) setting(o *syntax.Option) {
 				return
 			}
 		}
-		known := []string{dialectSetting, nameSetting, ttlSetting, idleSetting, errorsSetting}
+		known := []string{
+			dialectSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
+			nameSetting, ttlSetting, idleSetting, errorsSetting,
+		}
 		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))
 	}
 	if err != nil {
