@@ -1,10 +1,22 @@
 package syntax
 
-import "strings"
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+)
 
 // batchStatement reads one of Delta's or Spark's batch statements. It returns nil, and takes nothing, if none comes next.
 func (p *parser) batchStatement() Statement {
 	switch {
+	case p.dialect != DuckDB && p.at("SET TIME ZONE"):
+		return p.setTimeZone()
+	case p.at("RESET spark ."), p.dialect != DuckDB && p.at("RESET"):
+		if p.take(); p.atEnd() {
+			return &Reset{}
+		}
+		return &Reset{Key: p.optionText("the name of a setting")}
 	case p.dialect == Flink:
 		return nil
 	case p.at("CREATE"):
@@ -37,11 +49,6 @@ func (p *parser) batchStatement() Statement {
 		return &Drop{Kind: "TEMPORARY FUNCTION", IfExists: p.accept("IF EXISTS"), Name: p.tableName()}
 	case p.at("SET spark ."):
 		return p.setting()
-	case p.at("RESET spark ."), p.dialect == Spark && p.at("RESET"):
-		if p.take(); p.atEnd() {
-			return &Reset{}
-		}
-		return &Reset{Key: p.optionText("the name of a setting")}
 	case p.dialect == Spark:
 		return p.sessionStatement()
 	}
@@ -50,7 +57,7 @@ func (p *parser) batchStatement() Statement {
 
 // sessionStatement is batchStatement for the statements about the state of a Spark session.
 func (p *parser) sessionStatement() Statement {
-	switch from := p.pos(); {
+	switch {
 	case p.accept("DECLARE"):
 		s := &DeclareVariable{Replace: p.accept("OR REPLACE")}
 		p.oneOf("VARIABLE", "VAR")
@@ -66,8 +73,6 @@ func (p *parser) sessionStatement() Statement {
 		return p.setVariables()
 	case p.oneOf("DROP TEMPORARY VARIABLE", "DROP TEMPORARY VAR") != "":
 		return &Drop{Kind: "TEMPORARY VARIABLE", IfExists: p.accept("IF EXISTS"), Name: p.name("the name of a variable")}
-	case p.accept("SET TIME ZONE"):
-		return &Set{Option: finish(p, from, &Option{Key: "spark.sql.session.timeZone", ValueAt: p.pos(), Value: p.optionText("a time zone")})}
 	case p.oneOf("CACHE TABLE", "CACHE LAZY TABLE") != "":
 		s := &Cache{Verb: "CACHE TABLE", Table: p.tableName()}
 		if p.accept("OPTIONS") { // the storage level
@@ -86,6 +91,27 @@ func (p *parser) sessionStatement() Statement {
 	}
 	return nil
 }
+
+// setTimeZone reads SET TIME ZONE as the setting that it changes. An interval becomes an offset such as +05:30.
+func (p *parser) setTimeZone() Statement {
+	from := p.pos()
+	p.expect("SET TIME ZONE")
+	o := &Option{Key: "spark.sql.session.timeZone", ValueAt: p.pos()}
+	if !p.accept("INTERVAL") {
+		o.Value = p.optionText("a time zone")
+		return &Set{Option: finish(p, from, o)}
+	}
+	amount := zoneOffset.FindStringSubmatch(p.oneOf("-", "+") + p.take().Text)
+	unit := p.oneOf("HOUR TO MINUTE", "HOUR TO SECOND", "HOURS", "HOUR")
+	if amount == nil || unit == "" || strings.Contains(unit, "TO") != (amount[3] != "") {
+		p.fail(Unexpected, o.ValueAt, "expected an offset such as INTERVAL '+05:30' HOUR TO MINUTE or INTERVAL 2 HOURS")
+		return &Set{Option: o}
+	}
+	o.Value = fmt.Sprintf("%s%02s%s", cmp.Or(amount[1], "+"), amount[2], cmp.Or(amount[3], ":00"))
+	return &Set{Option: finish(p, from, o)}
+}
+
+var zoneOffset = regexp.MustCompile(`^([+-]?)(\d\d?)(:\d\d)?(?::00)?$`)
 
 // setting reads SET key = value, where the value is a string or else the rest of the statement.
 func (p *parser) setting() Statement {

@@ -1,10 +1,15 @@
 package syntax
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
 var (
 	afterOperand  = wordSet("union except intersect minus order limit offset fetch")
 	duckdbQueries = wordSet("from table pivot unpivot pivot_wider pivot_longer describe summarize show")
+	// beforeTableQuery are the words after which (TABLE t) is a query, and not the argument of a table function.
+	beforeTableQuery = wordSet("from join in exists")
 )
 
 // startsQuery reports whether a query starts at the i-th token. It looks at the token after the keyword too, because
@@ -18,6 +23,8 @@ func (p *parser) startsQuery(i int) bool {
 		return b.query && (after.Is(")") || afterOperand.has(after))
 	case t.Is("SELECT"):
 		return p.dialect == DuckDB || p.startsValue(i+1) || next.Is("*") || next.Is("-") || next.Is("+") || next.Is("~") || next.Is("?") || next.Is("NOT")
+	case t.Is("TABLE") && p.dialect == Spark:
+		return next.IsName() && p.token(i+2).Is(")") && beforeTableQuery.has(p.token(max(i-2, 0)))
 	case t.Is("VALUES"):
 		return next.Is("(") || p.dialect != DuckDB && next.Is("ROW") || p.atBareValues(i)
 	}
@@ -83,10 +90,12 @@ func (p *parser) with() *With {
 
 func (p *parser) cte() *CTE {
 	c := &CTE{Name: p.ident("the name of a common table expression")}
-	if p.at("(") {
+	if p.at("(") && !p.atSubquery() {
 		c.Columns = parenList(p, p.columnName)
 	}
-	p.expect("AS")
+	if p.dialect != Spark || !p.at("(") {
+		p.expect("AS")
+	}
 	c.Hint = p.oneOf("MATERIALIZED", "NOT MATERIALIZED")
 	c.Query = p.subquery()
 	return finish(p, c.Name.From, c)
@@ -166,6 +175,9 @@ func (p *parser) selectBody() *Select {
 	if s.From == nil {
 		s.From = p.tablesAfter("FROM")
 	}
+	for from := p.pos(); p.dialect == Spark && len(s.From) < 2 && p.accept("LATERAL VIEW"); {
+		s.From = p.addLateralView(from, s.From)
+	}
 	s.Where = p.exprAfter("WHERE")
 	if p.accept("GROUP BY") {
 		from := p.pos()
@@ -182,6 +194,10 @@ func (p *parser) selectBody() *Select {
 		s.Windows = commaList(p, func() *NamedWindow {
 			name := p.ident("the name of a window")
 			p.expect("AS")
+			if p.dialect == Spark && !p.at("(") {
+				other := finish(p, p.pos(), &Window{Base: p.ident("a window")})
+				return finish(p, name.From, &NamedWindow{Name: name, Window: other})
+			}
 			return finish(p, name.From, &NamedWindow{Name: name, Window: p.window()})
 		})
 	}
@@ -315,6 +331,21 @@ func (p *parser) lateralView(left Table) *LateralView {
 	return v
 }
 
+// addLateralView reads a LATERAL VIEW that follows no FROM. The first is read as a table function.
+func (p *parser) addLateralView(from int, before []Table) []Table {
+	if before != nil {
+		return []Table{finish(p, from, p.lateralView(before[0]))}
+	}
+	v := p.lateralView(nil)
+	if name := &v.Call.Name[0]; v.Outer {
+		name.Name = strings.TrimSuffix(strings.ToLower(name.Name), "_outer") + "_outer"
+	}
+	if v.Alias.Name.Name == "" {
+		v.Alias.Name = Ident{Span: v.Call.Span, Name: "lateral_view"}
+	}
+	return []Table{finish(p, from, &TableFunc{Call: v.Call, Alias: v.Alias})}
+}
+
 // table reads an item of FROM without joins, unless they are in parentheses.
 func (p *parser) table() Table {
 	from := p.pos()
@@ -359,16 +390,38 @@ func (p *parser) asOf() *AsOf {
 	case p.oneOf("VERSION AS OF", "FOR VERSION AS OF") != "":
 		return finish(p, from, &AsOf{Kind: "VERSION", Value: p.primary()})
 	case p.oneOf("TIMESTAMP AS OF", "FOR TIMESTAMP AS OF") != "":
+		if p.dialect == Spark {
+			return finish(p, from, &AsOf{Kind: "TIMESTAMP", Value: p.exprFrom(precAdd)})
+		}
 		return finish(p, from, &AsOf{Kind: "TIMESTAMP", Value: p.primary()})
 	case p.dialect != DuckDB && p.accept("FOR SYSTEM_TIME AS OF"):
 		return finish(p, from, &AsOf{Kind: "SYSTEM_TIME", Value: p.primary()})
 	case p.adjacent() && p.accept("@"):
 		t := p.peek()
-		digits, ok := strings.CutPrefix(strings.ToLower(t.Text), "v")
-		if t.Kind != WordToken || !ok || digits == "" || strings.Trim(digits, "0123456789") != "" {
+		asOf := VersionSuffix(t.Of(p.src), t.Span)
+		if asOf == nil {
 			p.expected("a version such as v12")
+			return nil
 		}
-		return finish(p, from, &AsOf{Kind: "VERSION", Value: &Literal{Span: p.take().Span, Kind: Number, Value: digits}})
+		p.take()
+		return finish(p, from, asOf)
+	}
+	return nil
+}
+
+// VersionSuffix reads what follows the @ after a Delta table or its path: a version such as v12, or a time in the form
+// yyyyMMddHHmmssSSS. It returns nil for any other text.
+func VersionSuffix(text string, at Span) *AsOf {
+	digits, isVersion := strings.CutPrefix(strings.ToLower(text), "v")
+	switch {
+	case digits == "" || strings.Trim(digits, "0123456789") != "":
+	case isVersion:
+		return &AsOf{Span: at, Kind: "VERSION", Value: &Literal{Span: at, Kind: Number, Value: digits}}
+	case len(digits) == len("yyyyMMddHHmmssSSS"):
+		if t, err := time.Parse("20060102150405", digits[:14]); err == nil {
+			value := &Literal{Span: at, Kind: String, Value: t.Format(time.DateTime) + "." + digits[14:]}
+			return &AsOf{Span: at, Kind: "TIMESTAMP", Value: value}
+		}
 	}
 	return nil
 }

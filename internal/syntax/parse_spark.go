@@ -156,6 +156,7 @@ func (p *parser) distribution() (keys []Expr, order []*Order) {
 func (p *parser) atBareValues(i int) bool {
 	next, after := p.token(i+1), p.token(i+2)
 	return p.dialect == Spark && p.token(i).Is("VALUES") && (next.Kind == NumberToken || next.Kind == StringToken ||
+		p.inQuery && next.Is("-") && after.Kind == NumberToken ||
 		next.Is("NULL") || next.Is("TRUE") || next.Is("FALSE") || (plainName(next) || next.Is("ARRAY") || next.Is("CAST")) && (after.Is("(") || after.Kind == StringToken))
 }
 
