@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// edges are columns with the names that the test data of deltalake/functions and deltalake/dialect use. ~ is null.
+// edges are columns with the names that the test data of deltalake/dialect use. ~ is null.
 var edges = [][3]string{
 	{"b", "boolean", "false|true|true|~|false|true"},
 	{"y", "tinyint", "-1|3|-128|0|127|~"},
@@ -162,7 +162,7 @@ func (d *differential) check(text string, meaning dialect.Dialect) bool {
 	if err != nil {
 		return false
 	}
-	e, err := dialect.Scope{Dialect: meaning, Batch: true}.Expr(x, d.rows.Schema)
+	e, err := dialect.Scope{Dialect: meaning}.Expr(x, d.rows.Schema)
 	if err != nil || e.Volatile() {
 		return false
 	}
@@ -204,7 +204,7 @@ func recorded(t *testing.T, name string) (lines [][]string) {
 
 func TestPrintedExpressionsEqualTheEvaluators(t *testing.T) {
 	testenv.Part(t, "full-size")
-	d, lines, typed, all := newDifferential(t), recorded(t, "../deltalake/functions/testdata/golden.tsv"), 0, 0
+	d, lines, typed, all := newDifferential(t), recorded(t, "../deltalake/dialect/testdata/golden.tsv"), 0, 0
 	lines = append(lines, recorded(t, "dialect/testdata/expressions.txt")...)
 	for i := range testenv.Seeds(len(lines)) {
 		if all++; d.check(strings.TrimPrefix(strings.TrimPrefix(lines[i][0], "spark: "), "flink: "), []dialect.Dialect{dialect.Spark, dialect.Flink}[i%2]) {
@@ -249,7 +249,7 @@ func TestPrintedRandomExpressions(t *testing.T) {
 // The strings and numbers of Spark's recorded expressions become columns, so that they are not folded.
 func TestPrintedExpressionsEqualSparks(t *testing.T) {
 	t.Parallel()
-	d, lines, differ := newDifferential(t), recorded(t, "../deltalake/functions/testdata/spark.tsv"), []string{}
+	d, lines, differ := newDifferential(t), recorded(t, "../deltalake/dialect/testdata/spark.tsv"), []string{}
 	for i := range testenv.Seeds(len(lines)) {
 		x, err := syntax.ParseExpr(lines[i][0], syntax.Spark)
 		d.must(err)

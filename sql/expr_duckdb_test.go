@@ -16,8 +16,8 @@ import (
 	_ "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -95,7 +95,7 @@ func orders(t *testing.T, rows int) (*column.Batch, *sql.DB) {
 
 func compileExpr(t *testing.T, text string, b *column.Batch) *expr.Program {
 	t.Helper()
-	e, err := functions.All.Parse(text)
+	e, err := dialect.FlowKernels().Parse(text)
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}

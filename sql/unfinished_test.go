@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
@@ -139,8 +139,8 @@ func (*panicking) Row([]any) error { panic("here") }
 // A fault of our own ends the statement that meets it, and no other.
 func TestBroken(t *testing.T) {
 	t.Parallel()
-	functions.All["breaks"] = &expr.Function{Least: 1, Most: 1, Type: column.Of(column.KindBoolean), Row: func([]column.Scalar, expr.Mode) (column.Scalar, error) { panic("here") }}
-	t.Cleanup(func() { delete(functions.All, "breaks") })
+	dialect.FlowKernels()["breaks"] = &expr.Function{Least: 1, Most: 1, Type: column.Of(column.KindBoolean), Row: func([]column.Scalar, expr.Mode) (column.Scalar, error) { panic("here") }}
+	t.Cleanup(func() { delete(dialect.FlowKernels(), "breaks") })
 	s := begin(t, Options{Lake: t.TempDir()})
 	ask(t, s, "create table t.c as select 1 as id")
 	for _, text := range []string{"delete from t.c where breaks(id)", "update t.c set id = 2 where breaks(id)", "merge into t.c using t.c s on breaks(s.id) when matched then delete"} {

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -8,6 +9,128 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
+
+func aggregateFunctions() []*function {
+	return []*function{{
+		names: "count", args: "[x any...]", returns: bigint, nulls: neverNull,
+		doc:       "Counts the rows in which no argument is null, or with * all rows.",
+		aggregate: (*aggregateCall).count,
+	}, {
+		names: "count_if", args: "condition boolean", returns: bigint, nulls: neverNull,
+		doc: "Counts the rows in which a condition is true.",
+		aggregate: func(c *aggregateCall) {
+			c.add("count", operation("case", boolean, c.args[0], literal(column.BoolOf(true)), null(boolean)))
+		},
+	}, {
+		names: "approx_count_distinct", args: "x any, [relativeSD number]", returns: bigint, nulls: neverNull,
+		doc:       "Counts the distinct values exactly.",
+		aggregate: func(c *aggregateCall) { c.add("count", c.args[0]).Distinct = true },
+	}, {
+		names: "sum", args: "x quantity", result: "bigint, double, decimal or interval",
+		doc:       "Returns the sum.",
+		aggregate: (*aggregateCall).sum,
+	}, {
+		names: "try_sum", args: "x number", result: "bigint, double or decimal",
+		doc: "Returns the sum, or null if integers overflow.",
+		aggregate: func(c *aggregateCall) {
+			if !isInteger(c.args[0].t) {
+				c.sum()
+				return
+			}
+			c.add("sum", c.asDecimal(cast(c.args[0], bigint)))
+			c.finish(func(r []value) value { return c.cast(r[0], bigint, true) })
+		},
+	}, {
+		names: "avg mean", args: "x quantity", result: "double, decimal or interval",
+		doc:       "Returns the mean.",
+		aggregate: (*aggregateCall).average,
+	}, {
+		names: "try_avg", args: "x number", result: "double or decimal",
+		doc:       "Returns the mean.",
+		aggregate: (*aggregateCall).average,
+	}, {
+		names: "min", args: "x any", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the smallest value.",
+		aggregate: basic("min"),
+	}, {
+		names: "max", args: "x any", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the largest value.",
+		aggregate: basic("max"),
+	}, {
+		names: "min_by", args: "x any, key any", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the value of the row with the smallest key.",
+		aggregate: (*aggregateCall).byKey,
+	}, {
+		names: "max_by", args: "x any, key any", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the value of the row with the largest key.",
+		aggregate: (*aggregateCall).byKey,
+	}, {
+		names: "first first_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the first value.",
+		ordered:   true,
+		aggregate: (*aggregateCall).firstOrLast,
+	}, {
+		names: "last last_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		doc:       "Returns the last value.",
+		ordered:   true,
+		aggregate: (*aggregateCall).firstOrLast,
+	}, {
+		names: "any_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		doc: "Returns one of the values.",
+		aggregate: func(c *aggregateCall) {
+			if !c.anyValueIsMin || !c.args[0].t.Ordered() {
+				c.name = "first"
+				c.firstOrLast()
+			} else {
+				c.add("min", c.args[0])
+			}
+		},
+	}, {
+		names: "bool_and every", args: "condition boolean", returns: boolean,
+		doc:       "Tests whether all values are true.",
+		aggregate: basic("min"),
+	}, {
+		names: "bool_or some any", args: "condition boolean", returns: boolean,
+		doc:       "Tests whether some value is true.",
+		aggregate: basic("max"),
+	}, {
+		names: "bit_and bit_or bit_xor", args: "x integral", result: "type of x",
+		doc:       "Combines the bits of all values.",
+		aggregate: func(c *aggregateCall) { c.add(c.name, c.args[0]) },
+	}, {
+		names: "listagg string_agg", args: "x string, [separator string = NULL]", returns: text,
+		doc:       "Joins the values.",
+		ordered:   true,
+		aggregate: (*aggregateCall).listagg,
+		kernels: kernels{
+			// order_key(struct(x), descending, nulls last) is the sort key of x, which may be null.
+			"order_key": perRow("xii", binary, func(c *expr.Call) error {
+				v, row := c.Nested(0)
+				c.Out = v.Children[0].AppendSortKey(c.Out, row, column.Order{Descending: c.Int(1) != 0, NullsLast: c.Int(2) != 0})
+				return c.SetText(nil)
+			}).takingNested(),
+		},
+	}, {
+		names: "collect_list array_agg", args: "x any", result: "array", nulls: nullsOfCollected,
+		doc:       "Returns the values that are not null.",
+		ordered:   true,
+		aggregate: (*aggregateCall).collectArray,
+	}, {
+		names: "collect_set", args: "x any", result: "array", nulls: nullsOfCollected,
+		doc:       "Returns the distinct values that are not null.",
+		ordered:   true,
+		aggregate: (*aggregateCall).collectArray,
+	}, {
+		names: "collect", args: "x any", result: "map",
+		doc:       "Returns each value with its count.",
+		aggregate: func(c *aggregateCall) { c.add(c.name, c.entry(true, c.args[0])) },
+	}}
+}
+
+// basic binds an aggregate as one of package expr.
+func basic(function string) func(*aggregateCall) {
+	return func(c *aggregateCall) { c.add(function, c.args[0]) }
+}
 
 // A BasicCall is a call of an aggregate function of package expr.
 type BasicCall struct {
@@ -23,85 +146,29 @@ type Aggregation struct {
 	Calls []BasicCall
 	// Result computes the value from the results of the calls. If it is nil, that of the only call is the value.
 	Result func(calls []*expr.Expr) *expr.Expr
+	// Field describes the value, as the result of Scope.Bind does.
+	Field column.Field
 }
 
 // An aggregateCall is a call of an aggregate function that is being bound.
 type aggregateCall struct {
 	call
-	order  []value // the sort keys
-	result Aggregation
-	types  []*column.Type // of the results of result.Calls
+	order    []value // the sort keys
+	result   Aggregation
+	types    []*column.Type // of the results of result.Calls
+	finished *column.Type   // of the value, if result.Result computes it
 }
-
-type aggregateFunction struct {
-	takes    string // as that of a function
-	ordered  bool   // it takes ORDER BY
-	bind     func(c *aggregateCall)
-	reserved bool // as a function is
-}
-
-var aggregateFunctions = func() map[string]aggregateFunction {
-	all, reserved := map[string]aggregateFunction{}, true
-	add := func(names, takes string, ordered bool, bind func(*aggregateCall)) {
-		for _, name := range strings.Fields(names) {
-			all[name] = aggregateFunction{takes, ordered, bind, reserved}
-		}
-	}
-	as := func(function string) func(*aggregateCall) {
-		return func(c *aggregateCall) { c.add(function, c.args[0]) }
-	}
-	add("count", "?x+", false, (*aggregateCall).count)
-	add("approx_count_distinct", "x?n", false, func(c *aggregateCall) { c.add("count", c.args[0]).Distinct = true })
-	add("count_if", "B", false, func(c *aggregateCall) {
-		c.add("count", operation("case", boolean, c.args[0], literal(column.BoolOf(true)), null(boolean)))
-	})
-	add("sum", "N", false, (*aggregateCall).sum)
-	add("avg mean", "N", false, (*aggregateCall).average)
-	add("min", "x", false, as("min"))
-	add("any_value", "x?B", false, func(c *aggregateCall) {
-		if c.batch {
-			c.name = "first"
-			c.firstOrLast()
-		} else {
-			c.add("min", c.args[0])
-		}
-	})
-	add("max", "x", false, as("max"))
-	add("bool_and every", "B", false, as("min"))
-	add("bool_or some any", "B", false, as("max"))
-	add("stddev std stddev_samp stddev_pop variance var_samp var_pop", "n", false, (*aggregateCall).variance)
-	add("min_by max_by", "xx", false, func(c *aggregateCall) {
-		if c.batch {
-			c.comparedAs(c.x, c.args[1], c.args[1])
-			c.name = "at_" + c.name[:3]
-		}
-		c.add(c.name, nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0])))
-	})
-	add("first first_value last last_value", "x?B", true, (*aggregateCall).firstOrLast)
-	add("listagg string_agg", "c?s", true, (*aggregateCall).listagg)
-	add("collect_list collect_set array_agg", "x", true, (*aggregateCall).collectArray)
-	add("collect", "x", false, func(c *aggregateCall) { c.add(c.name, c.entry(true, c.args[0])) })
-	reserved = false
-	sparkAggregates(add)
-	return all
-}()
 
 // IsAggregate reports whether a name is that of an aggregate function.
 func (d Dialect) IsAggregate(name syntax.Name) bool { return Scope{Dialect: d}.IsAggregate(name) }
-
-// IsAggregate is false for the name of a declared function.
-func (s Scope) IsAggregate(name syntax.Name) bool {
-	key := strings.ToLower(name.String())
-	return aggregateFunctions[key].bind != nil && s.Functions[key] == nil
-}
 
 // Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
 func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
 	defer catch(&err)
 	c := &aggregateCall{call: call{binder: s.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
-	f, orders, args := aggregateFunctions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
+	f, orders, args := catalog().functions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
 	switch {
-	case f.bind == nil:
+	case f == nil || f.kind != Aggregate:
 		c.fail(x, expr.UnknownFunction, "there is no aggregate function %s", c.name)
 	case orders != nil && !f.ordered:
 		c.fail(orders[0], expr.WrongArguments, "%s does not depend on the order of rows: remove its ORDER BY", c.name)
@@ -113,20 +180,24 @@ func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 			args = []syntax.Expr{&syntax.Literal{Span: star.Span, Kind: syntax.Bool, Value: "TRUE"}}
 		}
 	}
-	c.bindArguments(args, f.takes, "")
+	c.f = f
+	c.bindArguments(args)
+	given := slices.Clone(c.args)
 	for i, v := range c.args {
-		if v.t.IsVoid() && !c.batch {
+		if v.t.IsVoid() && c.nullAggregatesText {
 			c.args[i] = cast(v, text)
 		}
 	}
 	for _, o := range orders {
 		c.order = append(c.order, c.sortKey(o))
 	}
-	if f.takes == "N" && c.args[0].t.IsInterval() {
+	if f.params[0].letter == 'N' && c.args[0].t.IsInterval() {
 		c.overIntervals()
 	} else {
-		f.bind(c)
+		f.aggregate(c)
 	}
+	t := cmp.Or(c.finished, c.types[0])
+	c.result.Field = c.resultNulls(given, t).field(t)
 	return c.result, nil
 }
 
@@ -137,7 +208,8 @@ func (c *aggregateCall) sortKey(o *syntax.Order) value {
 		c.fail(o, expr.WrongArguments, "with DISTINCT, %s can be ordered only by its own argument", c.name)
 	}
 	flag := func(set bool) value { return cast(literal(column.BoolOf(set)), integer) }
-	return apply("order_key", binary, c.tuple(o, key), flag(descending), flag(o.Nulls == "LAST" || o.Nulls == "" && descending))
+	return apply("order_key", binary, c.tuple(o, key), flag(descending),
+		flag(o.Nulls == "LAST" || o.Nulls == "" && descending))
 }
 
 // add appends a call of a function of package expr, and returns it until the next add.
@@ -152,13 +224,19 @@ func (c *aggregateCall) add(function string, argument value) *BasicCall {
 
 // finish says how the value is computed from the results of the calls.
 func (c *aggregateCall) finish(compute func(results []value) value) {
-	c.result.Result = func(calls []*expr.Expr) *expr.Expr {
+	over := func(calls []*expr.Expr) value {
 		results := make([]value, len(calls))
 		for i, e := range calls {
 			results[i] = value{e: e, t: c.types[i], size: 1, varies: true}
 		}
-		return formatted(compute(results).e)
+		return compute(results)
 	}
+	var stubs []*expr.Expr
+	for _, t := range c.types {
+		stubs = append(stubs, null(t).e)
+	}
+	c.finished = over(stubs).t
+	c.result.Result = func(calls []*expr.Expr) *expr.Expr { return formatted(over(calls).e) }
 }
 
 func (c *aggregateCall) castResult(t *column.Type) {
@@ -188,8 +266,11 @@ func (c *aggregateCall) count() {
 // sum has the type of its argument in Flink, and 38 digits for a decimal.
 func (c *aggregateCall) sum() {
 	t := c.args[0].t
-	c.add("sum", c.args[0]).Wide = c.dialect == Flink && isDecimal(t)
-	if c.dialect == Flink && !isDecimal(t) {
+	c.add("sum", c.args[0]).Wide = c.flinkTypes && isDecimal(t)
+	switch {
+	case c.flinkTypes && isDecimal(t):
+		c.types[0] = column.DecimalOf(column.MaxPrecision, t.Scale)
+	case c.flinkTypes:
 		c.castResult(t)
 	}
 }
@@ -201,13 +282,13 @@ func (c *aggregateCall) average() {
 		c.add("sum", v)
 		c.add("count", v)
 		c.finish(func(r []value) value { return cast(apply("div", bigint, r...), v.t) })
-	case c.dialect == Flink && isDecimal(v.t):
+	case c.flinkTypes && isDecimal(v.t):
 		c.add("sum", v).Wide = true
 		c.add("count", v)
 		c.finish(func(r []value) value { return operation("/", nil, r...).as(flinkAverageType(v.t)) })
 	default:
 		c.add("avg", v)
-		if c.dialect == Flink {
+		if c.flinkTypes {
 			c.castResult(v.t)
 		}
 	}
@@ -231,7 +312,7 @@ func (c *aggregateCall) variance() {
 		name += "_samp"
 	}
 	c.add(name, cast(v, double))
-	if c.dialect == Flink || v.integerInFlink() && c.asFlink(c.x, integerAverage) {
+	if c.flinkTypes || v.integerInFlink() && c.asFlink(c.x, integerAverage) {
 		c.castResult(flinkAverageType(v.t))
 	}
 }
@@ -254,7 +335,7 @@ func (c *aggregateCall) firstOrLast() {
 	case !skipNull && hasSuffix:
 		skipNull = c.asFlink(c.x, firstNulls)
 	}
-	if c.batch && c.order == nil {
+	if !c.usesEntries() && c.order == nil {
 		c.add(map[string]string{"first": "earliest", "last": "latest"}[name], c.entry(skipNull, c.args[0]))
 		c.finish(func(r []value) value { return c.member(c.x, r[0], textLiteral("_1"), false) })
 		return
@@ -280,7 +361,7 @@ func (c *aggregateCall) listagg() {
 
 func (c *aggregateCall) collectArray() {
 	flink, set := c.name == "array_agg" && c.asFlink(c.x, collectedNulls), c.name == "collect_set" || c.x.Distinct
-	if c.batch && c.order == nil {
+	if !c.usesEntries() && c.order == nil {
 		c.add(map[bool]string{false: "values", true: "sorted_values"}[set], c.args[0]).Distinct = set
 		return
 	}
@@ -298,3 +379,63 @@ func (c *aggregateCall) collectArray() {
 		})
 	}
 }
+
+// BatchAggregateType returns the result type of an aggregate function that package expr lacks, or nil for one that
+// it has. All of them ignore null arguments.
+//
+//	values, sorted_values     the array of the arguments, which may be empty
+//	earliest, latest          the argument that arrives first or last
+//	at_min, at_max            the field _2 of the struct with the smallest or largest field _1
+//	covariance                of the fields _1 and _2, as of a population
+//	bit_and, bit_or, bit_xor  of integers
+func BatchAggregateType(function string, argument *column.Type) *column.Type {
+	switch function {
+	case "values", "sorted_values":
+		return column.ListOf(argument)
+	case "earliest", "latest", "bit_and", "bit_or", "bit_xor":
+		return argument
+	case "at_min", "at_max":
+		return argument.Fields[1].Type
+	case "covariance":
+		return double
+	}
+	return nil
+}
+
+// overIntervals binds sum and avg of intervals, which it counts in months or seconds.
+func (c *aggregateCall) overIntervals() {
+	v, unit := c.args[0], column.IntervalOf(column.Seconds, column.Seconds)
+	if v.t.CountsMonths() {
+		unit = column.IntervalOf(column.Months, column.Months)
+	}
+	c.add("sum", sparkCast(cast(v, unit), column.DecimalOf(20, 6), false))
+	c.add("count", v)
+	c.finish(func(r []value) value {
+		sum := cast(sparkCast(r[0], unit, false), v.t)
+		if c.name == "sum" {
+			return sum
+		}
+		return c.timeArithmetic(c.x, "/", sum, r[1])
+	})
+}
+
+// resultType checks the call of a basic aggregate function.
+func (c *aggregateCall) resultType(call BasicCall, argument *column.Type) *column.Type {
+	if t := BatchAggregateType(call.Function, argument); t != nil {
+		return t
+	}
+	f, err := expr.NewAggregate(expr.AggregateCall{Function: call.Function, Argument: argument, Distinct: call.Distinct})
+	c.check(c.x, TypeMismatch, err)
+	return f.Type
+}
+
+func (c *aggregateCall) byKey() {
+	if !c.usesEntries() {
+		c.comparedAs(c.x, c.args[1], c.args[1])
+		c.name = "at_" + c.name[:3]
+	}
+	c.add(c.name, nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0])))
+}
+
+// usesEntries reports whether the rule entryAggregates applies. Entries cannot hold maps and variants.
+func (c *aggregateCall) usesEntries() bool { return c.entryAggregates && c.args[0].t.Ordered() }

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -9,9 +10,74 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 )
 
+func arithmeticFunctions() []*function {
+	return []*function{{
+		names: "mod", args: "x number, y number", result: "common type",
+		doc: "Returns the remainder, as the operator % does.", example: "mod(7, 3)",
+		bind: func(c *call) value { return c.arithmetic(c.x, "%", c.args[0], c.args[1]) },
+	}, {
+		names: "pmod", args: "x number, y number", result: "common type",
+		doc: "Returns the remainder that is not negative.", example: "pmod(-7, 3)",
+		bind: func(c *call) value {
+			spark, divisor := c.spark(), c.repeatable(c.args[1])
+			rest := spark.arithmetic(c.x, "%", c.repeatable(c.args[0]), divisor)
+			moved := cast(spark.arithmetic(c.x, "%", spark.arithmetic(c.x, "+", rest, divisor), divisor), rest.t)
+			return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})
+		},
+	}, {
+		names: "positive", args: "x number", result: "type of x", nulls: nullIfAny,
+		doc: "Returns its argument.", example: "positive(1)",
+		bind: func(c *call) value { return c.args[0] },
+	}, {
+		names: "negative", args: "x number", result: "type of x", nulls: nullIfAny,
+		doc: "Changes the sign.", example: "negative(1)",
+		bind: func(c *call) value { return c.negated(c.args[0]) },
+		kernels: kernels{
+			"round_significant": ofCells("xx", func(out *column.Vector, a []cell) error {
+				x := a[0].scalar()
+				excess := len(x.Decimal.Abs().Text(0)) - int(a[1].int())
+				return putScalar(out,
+					column.TextOf(roundRational(rationalOf(x), x.Scale-excess, big.ToNearestEven).FloatString(x.Scale)))
+			}),
+		},
+	}, {
+		names: "try_add", args: "x any, y any", result: "type of x + y",
+		doc: "Returns x + y, or null on overflow.", example: "try_add(2147483647, 1)",
+		bind: tryOperator("+"),
+	}, {
+		names: "try_subtract", args: "x any, y any", result: "type of x - y",
+		doc: "Returns x - y, or null on overflow.", example: "try_subtract(2, 1)",
+		bind: tryOperator("-"),
+	}, {
+		names: "try_multiply", args: "x any, y any", result: "type of x * y",
+		doc: "Returns x * y, or null on overflow.", example: "try_multiply(2, 3)",
+		bind: tryOperator("*"),
+	}, {
+		names: "try_divide", args: "x any, y any", result: "type of x / y",
+		doc: "Returns x / y, or null if y is zero.", example: "try_divide(1, 0)",
+		bind: tryOperator("/"),
+	}, {
+		names: "try_mod", args: "x any, y any", result: "type of x % y",
+		doc: "Returns x % y, or null if y is zero.", example: "try_mod(1, 0)",
+		bind: tryOperator("%"),
+	}}
+}
+
+// tryOperator binds try_add and the like.
+func tryOperator(op string) func(*call) value {
+	return func(c *call) value {
+		compute := func(a []value) value { return c.spark().arithmetic(c.x, op, a[0], a[1]) }
+		divisor := c.args[1]
+		if op == "/" && isNumber(c.args[0].t) && isNumber(divisor.t) && !divisor.random && isFloating(compute(c.args).t) {
+			return nullWhere(isZero(divisor), compute(c.args))
+		}
+		return c.orNull(compute, c.args...)
+	}
+}
+
 func (b *binder) unary(x *syntax.Unary) value {
 	if n, ok := x.X.(*syntax.Literal); ok && n.Kind == syntax.Number && x.Op == "-" {
-		if parenthesized := n.To-n.From >= len(n.Value)+2; !parenthesized || !b.batch {
+		if parenthesized := n.To-n.From >= len(n.Value)+2; !parenthesized || b.plainNegation {
 			return b.number(n, "-")
 		}
 	}
@@ -30,7 +96,7 @@ func (b *binder) unary(x *syntax.Unary) value {
 	switch {
 	case x.Op == "+":
 		return v
-	case v.t.CountsMonths() && b.batch: // which checks the range
+	case v.t.CountsMonths() && !b.plainNegation: // which checks the range
 		return operation("-", v.t, literal(v.t.Interval(0)), v)
 	case v.t.IsInterval():
 		return operation("neg", v.t, v)
@@ -42,7 +108,7 @@ func (b *binder) unary(x *syntax.Unary) value {
 const negatedDigits = 34
 
 func (b *binder) roundsNegated(v value) bool {
-	return b.batch && v.t.Precision > negatedDigits && !v.random
+	return !b.plainNegation && v.t.Precision > negatedDigits && !v.random
 }
 
 func (b *binder) negated(v value) value {
@@ -56,8 +122,9 @@ func (b *binder) negated(v value) value {
 }
 
 var (
-	comparisons = map[string]string{"=": "=", "<>": "!=", "<": "<", "<=": "<=", ">": ">", ">=": ">=", "IS NOT DISTINCT FROM": "<=>", "IS DISTINCT FROM": "<=>"}
-	bitwise     = map[string]string{"&": "bitwise_and", "|": "bitwise_or", "^": "bitwise_xor"}
+	comparisons = map[string]string{"=": "=", "<>": "!=", "<": "<", "<=": "<=", ">": ">", ">=": ">=",
+		"IS NOT DISTINCT FROM": "<=>", "IS DISTINCT FROM": "<=>"}
+	bitwise = map[string]string{"&": "bitwise_and", "|": "bitwise_or", "^": "bitwise_xor"}
 )
 
 func (b *binder) binary(x *syntax.Binary) value {
@@ -91,13 +158,12 @@ func (b *binder) binary(x *syntax.Binary) value {
 	}
 }
 
-func shift(name string, v, by value) value { return apply(name, Spark.CommonType(v.t, integer), v, by) }
-
 func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value {
 	if isMoment(left.t) || isMoment(right.t) || left.t.IsInterval() || right.t.IsInterval() {
 		return b.timeArithmetic(at, op, left, right)
 	}
-	if b.batch {
+	if b.castsString(left) || b.castsString(right) {
+		b = b.using(Spark)
 		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
 	switch {
@@ -111,14 +177,14 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 	switch {
 	case op == "/" && left.integerInFlink() && right.integerInFlink() && b.asFlink(at, integerDivision):
 		return cast(apply("div", bigint, left, right), t)
-	case op == "%" && b.dialect == Flink && !isFloating(t) && left.t.Scale == 0 && right.t.Scale == 0:
+	case op == "%" && b.flinkTypes && !isFloating(t) && left.t.Scale == 0 && right.t.Scale == 0:
 		if isDecimal(t) {
 			return cast(operation(op, nil, left, right).as(t), right.t)
 		}
 		t = right.t
 	case isDecimal(t):
 		t = decimalResult(op, b.decimalOperand(left), b.decimalOperand(right))
-	case op == "/" && b.dialect == Flink:
+	case op == "/" && b.flinkValues:
 		return cast(apply("flink_divide", double, cast(left, t), cast(right, t)), t)
 	case op == "/":
 		t = double
@@ -134,12 +200,12 @@ func (v value) integerInFlink() bool { return isInteger(v.t) != v.retyped }
 // decimalOperand returns the type of an operand beside a decimal. Spark gives an integer literal no spare digits.
 func (b *binder) decimalOperand(v value) *column.Type {
 	_, wasCast := v.at.(*syntax.Cast)
-	if b.batch {
+	if !b.narrowConstants {
 		_, isCall := v.at.(*syntax.Call)
 		wasCast = wasCast || isCall || v.t.Kind == column.KindByte
 		v.e = v.uncast()
 	}
-	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && b.dialect != Flink {
+	if v.e.Op == "lit" && !wasCast && isInteger(v.t) && !b.flinkTypes {
 		return column.DecimalOf(len(strings.TrimPrefix(strconv.FormatInt(v.e.Val.Int, 10), "-")), 0)
 	}
 	return b.dialect.asDecimal(v.t)
@@ -162,9 +228,7 @@ func decimalResult(op string, a, b *column.Type) *column.Type {
 }
 
 func (b *binder) div(left, right value) value {
-	if b.batch {
-		left, right = b.beside(left, right.t), b.beside(right, left.t)
-	}
+	left, right = b.beside(left, right.t), b.beside(right, left.t)
 	operands, t := b.unify("DIV", b.argument("DIV", left, 'n'), b.argument("DIV", right, 'n'))
 	if isFloating(t) {
 		b.fail(left.at, TypeMismatch, "DIV takes integers and decimals, not a %s: cast it", typeName(t))
@@ -181,21 +245,22 @@ func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) va
 		left, right = right, left
 	}
 	switch {
-	case !b.batch:
+	case b.folds(left):
+		left = b.readAs(left, timestamp)
 	case isText(left.t) && right.t.IsInterval() && !right.t.CountsMonths() && (op == "+" || op == "-"):
 		return b.to(b.timeArithmetic(at, op, b.to(left, timestamp), right), text)
 	case op == "-" && (isMoment(right.t) || isTimestamp(left.t)):
 		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
-	if isText(left.t) && !left.varies && !b.batch {
-		left = b.readAs(left, timestamp)
-	}
 	t := expr.Binary(op, stub(left), stub(right)).Type()
 	moves := (op == "+" || op == "-") && (isMoment(left.t) && right.t.IsInterval() || isDate(left.t) && isInteger(right.t))
-	spans := op == "-" && isMoment(left.t) && isMoment(right.t) || (op == "+" || op == "-") && left.t.IsInterval() && right.t.IsInterval()
-	scales := (op == "*" || op == "/") && left.t.IsInterval() && isNumber(right.t) || op == "*" && isNumber(left.t) && right.t.IsInterval()
+	spans := op == "-" && isMoment(left.t) && isMoment(right.t) ||
+		(op == "+" || op == "-") && left.t.IsInterval() && right.t.IsInterval()
+	scales := (op == "*" || op == "/") && left.t.IsInterval() && isNumber(right.t) ||
+		op == "*" && isNumber(left.t) && right.t.IsInterval()
 	if t == nil || !moves && !spans && !scales {
-		b.fail(at, TypeMismatch, "%s %s %s has no meaning: cast an operand, or use an interval such as INTERVAL '1' DAY", typeName(left.t), op, typeName(right.t))
+		b.fail(at, TypeMismatch, "%s %s %s has no meaning: cast an operand, or use an interval such as INTERVAL '1' DAY",
+			typeName(left.t), op, typeName(right.t))
 	}
 	if isDate(left.t) && isTimestamp(t) && b.asFlink(at, dateInterval) {
 		micros := apply("unix_micros", bigint, operation("+", timestamp, epoch, right))

@@ -8,28 +8,32 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A binder turns syntax into values. It stops at a mistake by a panic with a *syntax.Error.
 type binder struct {
-	dialect   Dialect
-	in        *column.Schema
-	functions functionTable
-	declared  expr.Functions // by users
-	batch     bool           // see Scope.Batch
+	dialect Dialect
+	*Rules
+	Settings
+	in       *column.Schema
+	declared expr.Functions // by users
+	operands *[]value       // that have been bound for the nodes which are not yet complete
 
 	variables  []variable // of the enclosing lambdas, innermost last
 	parameters int        // that those have in package expr
 }
 
 // spark returns the binder for a part of an expression that has Spark's meaning in every dialect.
-func (b *binder) spark() *binder {
-	spark := *b
-	spark.dialect = Spark
-	return &spark
+func (b *binder) spark() *binder { return b.using(b.sparkParts) }
+
+// using returns the binder with the rules of another dialect.
+func (b *binder) using(d Dialect) *binder {
+	other := *b
+	other.dialect, other.Rules = d, d.Rules()
+	return &other
 }
 
 // A value is an expression with what is known of it. The type of the literal NULL is void.
@@ -38,8 +42,9 @@ type value struct {
 	t  *column.Type
 	at syntax.Node // for errors; nil if the binder made the value
 
-	size    int  // operations, with repetitions
-	varies  bool // from row to row
+	nulls   nulls // of a value that bind returns
+	size    int   // operations, with repetitions
+	varies  bool  // from row to row
 	random  bool
 	precise bool // it is a timestamp whose type in Flink is known to have so many digits
 	digits  int
@@ -73,13 +78,16 @@ func (b *binder) check(at syntax.Node, code syntax.Code, err error) {
 }
 
 func (b *binder) bind(x syntax.Expr) value {
+	first := len(*b.operands)
 	v := b.convert(x)
 	if v.size > maxOperations {
-		b.fail(x, syntax.TooDeep, "IN, BETWEEN and CASE repeat their operands into more than %d operations: split the expression", maxOperations)
+		b.fail(x, syntax.TooDeep,
+			"IN, BETWEEN and CASE repeat their operands into more than %d operations: split the expression", maxOperations)
 	}
 	e := *v.e
 	e.Pos = x.Pos().From
-	v.e, v.at = &e, x
+	v.e, v.at, v.nulls = &e, x, b.nullability(x, v, (*b.operands)[first:])
+	*b.operands = append((*b.operands)[:first], v)
 	return v
 }
 
@@ -143,22 +151,27 @@ func (b *binder) convert(x syntax.Expr) value {
 
 // leaf binds what has the same meaning in a flow.
 func (b *binder) leaf(x syntax.Expr) value {
-	e, err := functions.SQL.Bind(x)
+	e, err := Kernels().Bind(x)
 	b.check(x, expr.BadLiteral, err)
 	_, err = compile(e, b.in)
 	b.check(x, expr.BadLiteral, err)
 	return value{e: e, t: e.Type(), size: 1}
 }
 
+func isLeaf(x syntax.Expr) bool {
+	_, err := Kernels().Bind(x)
+	return err == nil
+}
+
 func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
-	if t, err := b.dialect.Type(x.Type); b.batch && err == nil && isMoment(t) {
-		read, ok := functions.ReadSparkText(x.Value, t)
+	if t, err := b.dialect.Type(x.Type); err == nil && isMoment(t) && !(b.plainCasts && isLeaf(x)) {
+		read, ok := spark.ReadText(x.Value, t)
 		if !ok {
 			b.fail(x, expr.BadLiteral, "%q is not a %s", x.Value, typeName(t))
 		}
 		return cast(literal(read), t)
 	}
-	if x.Type.Name == "x" && len(x.Value)%2 == 1 && b.dialect == Spark {
+	if x.Type.Name == "x" && len(x.Value)%2 == 1 {
 		x = &syntax.TypedLiteral{Span: x.Span, Type: x.Type, Value: "0" + x.Value}
 	}
 	v := b.leaf(x)
@@ -172,13 +185,14 @@ func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
 	return v.withDigits(len(fraction))
 }
 
-var numberSuffixes = map[string]*column.Type{"L": bigint, "S": column.Of(column.KindShort), "Y": column.Of(column.KindByte), "F": float, "D": double}
+var numberSuffixes = map[string]*column.Type{"L": bigint, "S": column.Of(column.KindShort),
+	"Y": column.Of(column.KindByte), "F": float, "D": double}
 
 // number binds a number with its sign, so that -2147483648 is an INT.
 func (b *binder) number(x *syntax.Literal, sign string) value {
 	digits := strings.TrimRight(x.Value, "LlSsYyDdFfBb")
 	suffix := strings.ToUpper(x.Value[len(digits):])
-	if b.dialect == Flink {
+	if b.flinkTypes {
 		digits = strings.TrimSuffix(digits, ".")
 	}
 	n, ok := column.NumberOf(sign + digits)
@@ -187,7 +201,8 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 	}
 	switch t := numberSuffixes[suffix]; {
 	case t != nil:
-		if read, ok := n.Cast(t); !ok || b.batch && math.IsInf(read.Real, 0) || isInteger(t) && n.Kind != column.IntScalar {
+		if read, ok := n.Cast(t); !ok || !b.lenientChecks && math.IsInf(read.Real, 0) ||
+			isInteger(t) && n.Kind != column.IntScalar {
 			b.fail(x, expr.BadLiteral, "%s is not a %s", x.Value, typeName(t))
 		}
 		return cast(literal(n), t)
@@ -198,10 +213,11 @@ func (b *binder) number(x *syntax.Literal, sign string) value {
 	}
 	d, scale := n.Exact()
 	precision := max(len(d.Abs().Text(0)), scale)
-	if b.dialect == Flink {
+	if b.flinkTypes {
 		precision = min(max(precision, scale+1), column.MaxPrecision)
 	}
-	return literal(column.Scalar{Kind: column.DecimalScalar, Decimal: d, Scale: scale}).as(column.DecimalOf(precision, scale))
+	return literal(column.Scalar{Kind: column.DecimalScalar, Decimal: d, Scale: scale}).as(column.DecimalOf(precision,
+		scale))
 }
 
 // column binds a column, or fields within it. What a variant lacks is null.
@@ -310,9 +326,9 @@ func negateIf(not bool, v value) value {
 // nullWhere returns CASE WHEN test THEN NULL ELSE v END.
 func nullWhere(test, v value) value { return operation("case", nil, test, null(v.t), v).as(v.t) }
 
-// apply calls a function of functions.SQL, and declares the type of its result.
+// apply calls a kernel, and declares the type of its result.
 func apply(name string, t *column.Type, args ...value) value {
-	e, err := functions.SQL.Call(name, exprsOf(args)...)
+	e, err := Kernels().Call(name, exprsOf(args)...)
 	if located, ok := errors.AsType[*syntax.Error](err); ok {
 		panic(located)
 	}

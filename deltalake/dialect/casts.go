@@ -18,7 +18,8 @@ func (b *binder) explicitCast(x *syntax.Cast) value {
 	b.check(x.Type, expr.UnknownType, err)
 	v := b.bind(x.X)
 	v.at = x
-	if x.Try && isInteger(t) && (isText(v.t) || isNumber(v.t) && !holds(t, v.t)) && b.asFlink(x, tryInteger) && !isText(v.t) {
+	if x.Try && isInteger(t) && (isText(v.t) || isNumber(v.t) && !holds(t, v.t)) && b.asFlink(x, tryInteger) &&
+		!isText(v.t) {
 		return cast(v, t) // It fails where Flink wraps around.
 	}
 	v = b.cast(v, t, x.Try)
@@ -48,7 +49,8 @@ func (b *binder) explicitCast(x *syntax.Cast) value {
 
 // holds reports whether an integer type holds the whole part of every number of another type.
 func holds(t, from *column.Type) bool {
-	return isInteger(from) && from.Kind <= t.Kind || isDecimal(from) && from.Precision-from.Scale < Flink.asDecimal(t).Precision
+	return isInteger(from) && from.Kind <= t.Kind ||
+		isDecimal(from) && from.Precision-from.Scale < Flink.asDecimal(t).Precision
 }
 
 // cast converts a value as CAST does, or with try as TRY_CAST does. It refuses types that have no conversion.
@@ -62,7 +64,7 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 	switch from := v.t; {
 	case from.Equal(t), from.IsVoid(), from.IsVariant(), t.IsVariant():
 		return plain(v)
-	case b.batch && castDiffers(from, t) && sparkCasts(from, t):
+	case !b.plainCasts && castDiffers(from, t) && sparkCasts(from, t):
 		return sparkCast(v, t, try)
 	case !from.Primitive() || !t.Primitive():
 		if common := b.dialect.CommonType(t, from); castsNested(from, t) && (!try || common != nil && common.Equal(t)) {
@@ -82,9 +84,11 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 	case isInteger(from) && isTimestamp(t):
 		return apply("timestamp_seconds", t, v)
 	case isTimestamp(from) && isNumber(t):
-		return plain(operation("/", nil, apply("unix_micros", bigint, v), integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(20, 6)))
+		return plain(operation("/", nil, apply("unix_micros", bigint, v),
+			integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(20, 6)))
 	}
-	if b.dialect == Spark && sparkCasts(v.t, t) {
+	// Flink writes arrays, maps and rows in its own way.
+	if sparkCasts(v.t, t) && !(isText(t) && (b.flinkValues || b.refuseDifferences)) {
 		return sparkCast(v, t, try)
 	}
 	b.fail(v.at, TypeMismatch, "there is no cast from %s to %s", typeName(v.t), typeName(t))
@@ -98,9 +102,11 @@ func castsNested(from, to *column.Type) bool {
 		return true
 	case from.Primitive():
 		exact := isInteger(from) || isDecimal(from)
-		return isNumber(from) && isNumber(to) || isMoment(from) && isMoment(to) || isText(to) && (exact || isDate(from)) || isText(from) && isNumber(to)
+		return isNumber(from) && isNumber(to) || isMoment(from) && isMoment(to) || isText(to) && (exact || isDate(from)) ||
+			isText(from) && isNumber(to)
 	}
-	return from.Kind == to.Kind && !from.IsVariant() && !to.IsVariant() && slices.EqualFunc(partsOf(from), partsOf(to), castsNested)
+	return from.Kind == to.Kind && !from.IsVariant() && !to.IsVariant() &&
+		slices.EqualFunc(partsOf(from), partsOf(to), castsNested)
 }
 
 func (b *binder) toText(v value) value {
@@ -111,8 +117,9 @@ func (b *binder) toText(v value) value {
 		return apply("upper", text, cast(v, text))
 	case isTimestamp(v.t) && !(v.precise && v.digits == 0) && b.asFlink(v.at, timestampText):
 		if !v.precise {
-			b.fail(v.at, expr.Unsupported, "Flink prints as many digits as the type of a timestamp declares, which Weir does not keep: "+
-				"write CAST(CAST(x AS TIMESTAMP(3)) AS STRING), or use DATE_FORMAT")
+			b.fail(v.at, expr.Unsupported,
+				"Flink prints as many digits as the type of a timestamp declares, which Weir does not keep: "+
+					"write CAST(CAST(x AS TIMESTAMP(3)) AS STRING), or use DATE_FORMAT")
 		}
 		return apply("date_format", text, v, textLiteral("yyyy-MM-dd HH:mm:ss."+strings.Repeat("S", min(v.digits, 9))))
 	}
@@ -132,7 +139,7 @@ func (b *binder) fromText(v value, t *column.Type, try bool) value {
 		return read
 	case isMoment(t):
 		return apply("time_input", text, v)
-	case isInteger(t) && b.dialect == Flink:
+	case isInteger(t) && b.flinkValues:
 		return apply("flink_integer_input", text, v)
 	case isDecimal(t):
 		return apply("trim", text, v)

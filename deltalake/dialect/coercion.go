@@ -6,7 +6,13 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// This file has Spark's implicit casts in ANSI mode. Only batch queries get them; see Scope.Batch.
+// This file has Spark's implicit casts in ANSI mode.
+
+// folds reports whether a value is a string that is read while it is bound; see foldStrings.
+func (b *binder) folds(v value) bool { return b.foldStrings && isText(v.t) && !v.varies }
+
+// castsString reports whether a value is a string that gets Spark's implicit casts.
+func (b *binder) castsString(v value) bool { return isText(v.t) && !b.folds(v) }
 
 // promoted returns the type to which a string is cast beside a value of another type, or nil.
 func promoted(other *column.Type) *column.Type {
@@ -26,7 +32,7 @@ func (s Scope) CommonType(a, b *column.Type) *column.Type { return s.binder(nil)
 
 func (b *binder) commonType(x, y *column.Type) *column.Type {
 	switch t := b.dialect.CommonType(x, y); {
-	case t != nil || !b.batch:
+	case t != nil:
 		return t
 	case isText(x):
 		return promoted(y)
@@ -38,8 +44,8 @@ func (b *binder) commonType(x, y *column.Type) *column.Type {
 
 // coerced casts an argument to the type of a parameter, if Spark does.
 func (b *binder) coerced(v value, letter byte) value {
-	switch p := parameters[letter]; {
-	case !b.batch || p.accepts(v.t) || !v.t.Primitive() || !p.null.Primitive():
+	switch p := parameterTypes[letter]; {
+	case p.accepts(v.t) || !v.t.Primitive() || !p.null.Primitive():
 		return v
 	case isText(v.t) && isInteger(p.null):
 		return b.cast(v, bigint, false)
@@ -77,7 +83,8 @@ func sparkCasts(from, to *column.Type) bool {
 
 // castDiffers reports whether the CAST of package expr differs from Spark's for unusual values of two types.
 func castDiffers(from, to *column.Type) bool {
-	return !from.Primitive() || isText(from) && (isFloating(to) || isDecimal(to) || isMoment(to)) || isMoment(from) && isText(to) || isFloating(from) && isDecimal(to)
+	return !from.Primitive() || isText(from) && (isFloating(to) || isDecimal(to) || isMoment(to)) ||
+		isMoment(from) && isText(to) || isFloating(from) && isDecimal(to)
 }
 
 func sparkCast(v value, t *column.Type, try bool) value {
@@ -85,4 +92,16 @@ func sparkCast(v value, t *column.Type, try bool) value {
 		return apply("spark_try_cast", t, v)
 	}
 	return apply("spark_cast", t, v)
+}
+
+// asDecimal is the implicit cast of a number to a parameter of any decimal type.
+func (b *binder) asDecimal(v value) value {
+	switch v.t.Kind {
+	case column.KindFloat:
+		return b.to(v, column.DecimalOf(14, 7))
+	case column.KindDouble:
+		return b.to(v, column.DecimalOf(30, 15))
+	default:
+		return cast(v, Spark.asDecimal(v.t))
+	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/flink/flinktest"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // sparkAnswers returns the answers to testdata/expressions.txt, without the expressions that Spark refuses.
@@ -65,7 +64,7 @@ func checkAll(t *testing.T, in *table, d Dialect, answers []answer, stricter []s
 // The exceptions of these tests are in the manual, under the differences from Spark and from Flink.
 
 func TestSpark(t *testing.T) {
-	checkAll(t, loadTable(t), Spark, sparkAnswers(t), []string{"date_format(ts, 'YYYYww')"})
+	checkAll(t, loadTable(t), SparkV1, sparkAnswers(t), []string{"date_format(ts, 'YYYYww')"})
 }
 
 func TestFlink(t *testing.T) {
@@ -110,7 +109,7 @@ func TestDifferencesFromFlink(t *testing.T) {
 
 // The answers that were recorded for flows hold too, where SQL has the expression.
 func TestSparkAnswersOfFlows(t *testing.T) {
-	data, err := os.ReadFile("../../deltalake/functions/testdata/spark.tsv")
+	data, err := os.ReadFile("testdata/spark.tsv")
 	must(t, err)
 	all, refused := 0, 0
 	for _, line := range strings.Split(strings.TrimSpace(string(data)), "\n")[1:] {
@@ -118,7 +117,7 @@ func TestSparkAnswersOfFlows(t *testing.T) {
 		x, err := parse(Spark, text)
 		must(t, err)
 		all++
-		e, err := Spark.Expr(x, new(column.Schema))
+		e, err := SparkV1.Expr(x, new(column.Schema))
 		if err != nil {
 			if !strings.HasPrefix(want, "!") {
 				t.Logf("%s: %v", text, err)
@@ -126,7 +125,7 @@ func TestSparkAnswersOfFlows(t *testing.T) {
 			}
 			continue
 		}
-		p, err := plan.Compile(e, new(column.Schema))
+		p, err := compile(e, new(column.Schema))
 		must(t, err)
 		value, err := p.Value()
 		if got := strings.NewReplacer("\r", "", "\n", `\n`).Replace(value.Text()); err == nil && got != want {
@@ -145,7 +144,8 @@ func TestEither(t *testing.T) {
 		"(i, j) <> (7, 3)", "least(i, d)", "substring(s, -3, 2)", "ascii(s)", "s LIKE p", "s LIKE '%' || substring(s, 6)",
 		"s LIKE substring(s, 5)", "timestampdiff(YEAR, ts, tu)", "avg(l)", "first_value(e)",
 	}
-	// These differ only in their types or in an unspecified order, or are refused for values that their arguments cannot have.
+	// These differ only in their types or in an unspecified order, or are refused for values that their arguments
+	// cannot have.
 	exceptions := []string{
 		"timestampadd(WEEK, 1, dt)", "timestampadd(QUARTER, j, dt)", "map_keys(m)", "map_values(m)",
 		"array_join(split('a,b', ','), '+')", "first_value(b) FILTER (WHERE j > 2)", "last_value(i) FILTER (WHERE j = 1)",
@@ -160,7 +160,9 @@ func TestEither(t *testing.T) {
 		if a.Type == "STRING" {
 			tolerance = 0
 		}
-		differs := !slices.EqualFunc(inSpark[i].Values, a.Values, func(s, f any) bool { return s == failed || same(s, f, tolerance) })
+		differs := !slices.EqualFunc(inSpark[i].Values, a.Values, func(s, f any) bool {
+			return s == failed || same(s, f, tolerance)
+		})
 		_, _, err := in.compute(t, Either, a.Expression)
 		located, ok := errors.AsType[*syntax.Error](err)
 		want := differs || slices.Contains(differsInOtherRows, a.Expression)

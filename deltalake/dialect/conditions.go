@@ -1,160 +1,118 @@
 package dialect
 
 import (
-	"slices"
-	"strings"
+	"errors"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// comparedAs returns the common type of two values, and refuses those that cannot be compared.
-func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
-	t := b.commonType(left.t, right.t)
-	switch {
-	case t == nil:
-		b.fail(at, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(left.t), typeName(right.t))
-	case !t.Ordered():
-		b.fail(at, TypeMismatch, "values of type %s cannot be compared: cast them, or compare their parts", typeName(t))
-	}
-	return t
+func conditionalFunctions() []*function {
+	return []*function{{
+		names: "coalesce", args: "value any...", result: "common type", nulls: nullIfAll,
+		doc: "Returns the first argument that is not null.", example: "coalesce(null, 5)",
+		bind: (*call).coalesce,
+	}, {
+		names: "ifnull nvl", args: "a any, b any", result: "common type", nulls: nullIfAll,
+		doc: "Returns a unless it is null, and otherwise b.", example: "ifnull(null, 5)",
+		bind: (*call).coalesce,
+	}, {
+		names: "if", args: "condition boolean, a any, b any", result: "common type", nulls: nullsOfBranches,
+		doc: "Returns a if the condition is true, and otherwise b.", example: "if(1 > 2, 'a', 'b')",
+		bind: func(c *call) value { return c.choose(c.name, c.args[:1], c.args[1:]) },
+	}, {
+		names: "nvl2", args: "x any, a any, b any", result: "common type", nulls: nullsOfBranches,
+		doc: "Returns a if x is not null, and otherwise b.", example: "nvl2(null, 'a', 'b')",
+		bind: func(c *call) value {
+			return c.choose(c.name, []value{condition("not", isNull(c.args[0]))}, c.args[1:])
+		},
+	}, {
+		names: "isnull", args: "x any", returns: boolean, nulls: neverNull,
+		doc: "Tests whether a value is null.", example: "isnull(null)",
+		bind: func(c *call) value { return isNull(c.args[0]) },
+	}, {
+		names: "isnotnull", args: "x any", returns: boolean, nulls: neverNull,
+		doc: "Tests whether a value is not null.", example: "isnotnull(1)",
+		bind: func(c *call) value { return condition("not", isNull(c.args[0])) },
+	}, {
+		names: "nullif", args: "a any, b any", result: "type of a",
+		doc: "Returns null if the arguments are equal, and otherwise a.", example: "nullif('-', '-')",
+		bind: func(c *call) value {
+			return nullWhere(c.compare(c.x, "=", c.repeatable(c.args[0]), c.args[1]), c.args[0])
+		},
+	}, {
+		names: "nullifzero", args: "x any", result: "type of x",
+		doc: "Returns null for zero, and otherwise x.", example: "nullifzero(0)",
+		bind: func(c *call) value { return c.as("nullif", c.args[0], integerLiteral(0)) },
+	}, {
+		names: "zeroifnull", args: "x any", result: "type of x", nulls: neverNull,
+		doc: "Returns zero for null, and otherwise x.", example: "zeroifnull(null)",
+		bind: func(c *call) value { return c.as("coalesce", c.args[0], integerLiteral(0)) },
+	}, {
+		names: "equal_null", args: "a any, b any", returns: boolean, nulls: neverNull,
+		doc: "Tests whether two values are equal or both null.", example: "equal_null(null, null)",
+		bind: func(c *call) value { return c.compare(c.x, "<=>", c.args[0], c.args[1]) },
+	}, {
+		names: "greatest", args: "a any, b any...", result: "common type", nulls: nullIfAll,
+		doc: "Returns the largest argument that is not null.", example: "greatest(1, null, 3)",
+		bind:   (*call).extreme,
+		kernel: extremeKernel(1),
+	}, {
+		names: "least", args: "a any, b any...", result: "common type", nulls: nullIfAll,
+		doc: "Returns the smallest argument that is not null.", example: "least(1, null, 3)",
+		bind:   (*call).extreme,
+		kernel: extremeKernel(-1),
+	}, {
+		names: "isnan", args: "x number", returns: boolean, nulls: neverNull,
+		doc: "Tests whether a number is NaN.", example: "isnan(double('NaN'))",
+		bind: func(c *call) value { return isNaN(c.args[0]) },
+	}, {
+		names: "nanvl", args: "x number, y number", result: "float or double", nulls: nullIfAny,
+		doc: "Returns x unless it is NaN, and otherwise y.", example: "nanvl(double('NaN'), 0)",
+		bind: func(c *call) value {
+			if c.args[0].t.Kind != column.KindFloat {
+				c.args[0] = cast(c.args[0], double)
+			}
+			return c.choose(c.name, []value{isNaN(c.repeatable(c.args[0]))}, []value{c.args[1], c.args[0]})
+		},
+	}, {
+		names: "typeof", args: "x any", returns: text, nulls: neverNull,
+		doc: "Returns the name of the type.", example: "typeof(1.5)",
+		bind: func(c *call) value { return textLiteral(sparkTypeName(c.args[0].t)) },
+	}, {
+		names: "raise_error", args: "message string", result: "void",
+		doc: "Fails with a message.", example: "if(true, 1, raise_error('no'))",
+		bind:   func(c *call) value { return apply(c.name, column.VoidType(), c.args...) },
+		kernel: ofCells("o", func(_ *column.Vector, a []cell) error { return errors.New(string(appendDisplay(nil, a[0]))) }),
+	}, {
+		names: "assert_true", args: "condition boolean, [message string]", result: "void",
+		doc: "Returns null if the condition is true, and otherwise fails.", example: "assert_true(1 < 2, 'order')",
+		bind: func(c *call) value {
+			c.orElse(1, textLiteral(syntax.Print(c.x.Args[0], syntax.Spark)+" is not true"))
+			return nullWhere(c.args[0], c.as("raise_error", c.args[1]))
+		},
+		flow: withNulls(2, 2, boolean, assertTrue),
+	}, {
+		names: "boolean tinyint smallint int bigint float double decimal string binary timestamp", args: "x any",
+		result: "that type", nulls: nullsOfCast,
+		doc: "Casts to the type of this name.", example: "int('7')",
+		bind: func(c *call) value {
+			t, err := Spark.Type(&syntax.Type{Name: c.name})
+			c.check(c.x, expr.UnknownType, err)
+			return c.to(c.args[0], t)
+		},
+	}}
 }
 
-// beside returns a constant string as a value of the type that it is compared with, and any other value as it is. A
-// batch query casts every string.
-func (b *binder) beside(v value, other *column.Type) value {
-	switch {
-	case b.batch && isText(v.t) && promoted(other) != nil:
-		return b.cast(v, promoted(other), false)
-	case !isText(v.t) || v.varies || isText(other) || other.IsVoid():
-		return v
-	case isInteger(other):
-		other = bigint
-	case isNumber(other):
-		other = double
-	}
-	return b.readAs(v, other)
+func (c *call) coalesce() value {
+	args, t := c.unify(c.name, c.args...)
+	return apply("coalesce", t, args...)
 }
 
-// compare binds a comparison. Primitive operands get no casts, which would hide their columns from the optimizer.
-func (b *binder) compare(at syntax.Node, op string, left, right value) value {
-	left, right = b.beside(left, right.t), b.beside(right, left.t)
-	t := b.comparedAs(at, left, right)
-	if b.batch && isDecimal(t) && t.Scale < max(left.t.Scale, right.t.Scale) && (isDecimal(left.t) || left.varies) && (isDecimal(right.t) || right.varies) {
-		left, right = cast(left, t), cast(right, t) // beyond 38 digits, Spark rounds
-	}
-	if t.Primitive() {
-		return condition(op, left, right)
-	}
-	lefts, rights := left.fields, right.fields
-	if (op == "=" || op == "!=") && lefts != nil && rights != nil && b.asFlink(at, rowEquality) {
-		equal := b.compare(at, "=", lefts[0], rights[0])
-		for i := 1; i < len(lefts); i++ {
-			equal = condition("and", equal, b.compare(at, "=", lefts[i], rights[i]))
-		}
-		if op == "!=" {
-			return condition("not", condition("<=>", equal, literal(column.BoolOf(true))))
-		}
-		return equal
-	}
-	return condition(op, apply("sort_key", binary, b.cast(left, t, false)), apply("sort_key", binary, b.cast(right, t, false)))
-}
-
-func (b *binder) oneOf(x *syntax.In) value {
-	if len(x.List) == 0 {
-		return b.unsupported(x)
-	}
-	v := b.bind(x.X)
-	if len(x.List) > 1 {
-		b.repeatable(v)
-	}
-	all := append([]value{v}, b.all(x.List...)...)
-	if b.batch && slices.ContainsFunc(all, func(v value) bool { return isText(v.t) || isFloating(v.t) }) {
-		all, _ = b.unify("IN", all...)
-	}
-	found := b.compare(x.List[0], "=", all[0], all[1])
-	for i, item := range x.List[1:] {
-		found = condition("or", found, b.compare(item, "=", all[0], all[i+2]))
-	}
-	return found
-}
-
-// jsonStarts has the first characters of the texts for which IS JSON holds.
-var jsonStarts = map[string]string{"JSON": `^.`, "JSON SCALAR": `^[^\[{]`, "JSON ARRAY": `^\[`, "JSON OBJECT": `^\{`}
-
-func (b *binder) is(x *syntax.Is) value {
-	v, truth := b.bind(x.X), literal(column.BoolOf(x.What != "FALSE"))
-	switch x.What {
-	case "NULL":
-		return isNull(v)
-	case "UNKNOWN":
-		return isNull(b.argument("IS UNKNOWN", v, 'B'))
-	case "TRUE", "FALSE":
-		return condition("<=>", b.argument("IS "+x.What, v, 'B'), truth)
-	}
-	if jsonStarts[x.What] == "" {
-		return b.unsupported(x)
-	}
-	start := apply("json_start", text, b.argument("IS JSON", v, 's'))
-	return condition("<=>", apply("regexp_like", boolean, start, textLiteral(jsonStarts[x.What])), truth)
-}
-
-func (b *binder) like(x *syntax.Like) value {
-	v, patterns, op := b.argument(x.Op, b.bind(x.X), 's'), []syntax.Expr{x.Pattern}, ""
-	if q, ok := x.Pattern.(*syntax.Quantified); ok {
-		v, patterns[0], op = b.repeatable(v), q.X, map[string]string{"ANY": "or", "ALL": "and"}[q.Quantifier]
-		if row, ok := q.X.(*syntax.Row); ok {
-			patterns = row.Items
-		}
-	}
-	test := func(pattern syntax.Expr) value {
-		return negateIf(x.Not, b.matches(x, v, b.argument(x.Op, b.bind(pattern), 's')))
-	}
-	result := test(patterns[0])
-	for _, pattern := range patterns[1:] {
-		result = condition(op, result, test(pattern))
-	}
-	return result
-}
-
-func (b *binder) matches(x *syntax.Like, v, pattern value) value {
-	escape := textLiteral("")
-	if x.Escape != nil {
-		escape = b.argument("ESCAPE", b.bind(x.Escape), 's')
-	}
-	switch {
-	case x.Op == "RLIKE" && x.Escape == nil:
-		return apply("regexp_like", boolean, v, b.argument(x.Op, pattern, 'r'))
-	case x.Op == "SIMILAR TO":
-		return apply("regexp_like", boolean, v, b.argument(x.Op, b.folded(apply("similar_pattern", text, pattern, escape)), 'r'))
-	case x.Op != "LIKE" && x.Op != "ILIKE":
-		return b.unsupported(x)
-	case x.Escape != nil || !pattern.isConstant(lacks(`\`)):
-		if x.Escape == nil && (x.Op == "ILIKE" || !b.asFlink(x, likeEscape)) {
-			escape = textLiteral(`\`)
-		}
-		pattern = b.folded(apply("like_pattern", text, pattern, escape))
-	}
-	if x.Op == "ILIKE" {
-		v, pattern = apply("lower", text, v), apply("lower", text, pattern)
-	}
-	return condition("like", v, pattern)
-}
-
-func lacks(characters string) func(column.Scalar) bool {
-	return func(x column.Scalar) bool { return !strings.ContainsAny(x.Str, characters) }
-}
-
-// folded replaces a constant string by its literal, and stops if that has an error.
-func (b *binder) folded(v value) value {
-	if v.varies {
-		return v
-	}
-	x, err := v.evaluate()
-	b.check(v.at, InvalidConstant, err)
-	v.e = cast(literal(x), text).e
-	return v
+func extremeKernel(order int) kernel {
+	row := func(a []column.Scalar) (column.Scalar, error) { return most(a, order) }
+	return withNulls(2, 64, nil, row).specialized(expr.Choice(extreme(order)))
 }
 
 func (b *binder) caseWhen(x *syntax.Case) value {
@@ -187,35 +145,70 @@ func (b *binder) choose(what string, tests, results []value) value {
 	return operation("case", nil, append(args, results[len(tests)])...).as(t)
 }
 
-func conditionalFunctions(f functionTable) {
-	coalesce := func(c *call) value {
-		args, t := c.unify(c.name, c.args...)
-		return apply("coalesce", t, args...)
+func isZero(v value) value { return condition("=", v, integerLiteral(0)) }
+
+func isNaN(v value) value { return condition("<=>", cast(v, double), cast(textLiteral("NaN"), double)) }
+
+// assertTrue is assert_true. As in Spark, it returns null, and a condition that is null fails.
+func assertTrue(a []column.Scalar) (column.Scalar, error) {
+	if a[0] == column.BoolOf(true) {
+		return column.Scalar{}, nil
 	}
-	f.add("coalesce", "x+", coalesce)
-	f.add("ifnull nvl", "xx", coalesce)
-	f.add("if", "Bxx", func(c *call) value { return c.choose(c.name, c.args[:1], c.args[1:]) })
-	f.add("nvl2", "xxx", func(c *call) value {
-		return c.choose(c.name, []value{condition("not", isNull(c.args[0]))}, c.args[1:])
-	})
-	f.add("isnull isnotnull", "x", func(c *call) value { return negateIf(c.name == "isnotnull", isNull(c.args[0])) })
-	f.add("nullif", "xx", func(c *call) value {
-		return nullWhere(c.compare(c.x, "=", c.repeatable(c.args[0]), c.args[1]), c.args[0])
-	})
-	f.add("greatest least", "xx+", func(c *call) value {
-		args, t := c.unify(c.name, c.args...)
-		if !t.Primitive() && t.Ordered() && c.dialect == Spark {
-			return c.as(map[string]string{"greatest": "array_max", "least": "array_min"}[c.name], c.as("array", args...))
-		}
-		if !t.Primitive() {
-			c.fail(c.x, expr.Unsupported, "%s does not take values of type %s", c.name, typeName(t))
-		}
-		v := apply(c.name, t, args...)
-		for _, a := range args {
-			if a.mayBeNull() && c.asFlink(c.x, extremeNulls) {
-				v = nullWhere(isNull(a), v)
+	message, err := argument(a[1], 's')
+	if err != nil {
+		return column.Scalar{}, err
+	}
+	return column.Scalar{}, errors.New(message.Str)
+}
+
+// extreme is the kernel of greatest, whose order is 1, and of least.
+func extreme(order int) func(*expr.Call) error {
+	return func(c *expr.Call) error {
+		found := 0
+		for k := 1; k < c.Len(); k++ {
+			if !c.Null(k) && (c.Null(found) || c.Compare(k, found) == order) {
+				found = k
 			}
 		}
-		return v
-	})
+		return c.SetArgument(found)
+	}
+}
+
+// most returns the value that is before all others in the order, or behind them.
+func most(a []column.Scalar, order int) (column.Scalar, error) {
+	var found column.Scalar
+	for _, x := range a {
+		if x.Kind == column.NullScalar {
+			continue
+		}
+		if found.Kind == column.NullScalar {
+			found = x
+			continue
+		}
+		c, ok := x.Compare(found)
+		if !ok {
+			return x, errors.New(x.Text() + " and " + found.Text() + " have no order")
+		}
+		if c == order {
+			found = x
+		}
+	}
+	return found, nil
+}
+
+func (c *call) extreme() value {
+	args, t := c.unify(c.name, c.args...)
+	if !t.Primitive() && !t.Ordered() {
+		c.fail(c.x, expr.Unsupported, "%s does not take values of type %s", c.name, typeName(t))
+	}
+	v := apply(c.name, t, args...)
+	if !t.Primitive() {
+		v = c.as(map[string]string{"greatest": "array_max", "least": "array_min"}[c.name], c.as("array", args...))
+	}
+	for _, a := range args {
+		if a.mayBeNull() && c.asFlink(c.x, extremeNulls) {
+			v = nullWhere(isNull(a), v)
+		}
+	}
+	return v
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A mistake is found before any row is read. § marks its position.
@@ -20,13 +19,13 @@ func TestMistakes(t *testing.T) {
 		code    syntax.Code
 		texts   []string
 	}{
-		{Spark, TypeMismatch, []string{
-			"§s = i", "§b < 1", "§dt = l", "§m = m", "§a = i", "i IN (1, §s)", "§s + 1", "1 + §b", "§ts + ts", "§ts * 2", "§ts - 1",
-			"CASE WHEN b THEN i ELSE §s END", "CASE WHEN §i THEN 1 END", "coalesce(dt, §1)", "NOT §i", "b AND §s", "upper(§i)",
-			"§i LIKE 'a'", "a[§s]", "§m[1]", "§CAST(dt AS INT)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
-			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§s)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)", "§collect_list(m)",
+		{SparkV1, TypeMismatch, []string{
+			"§b < 1", "§dt = l", "§m = m", "§a = i", "i IN (1, §dt)", "1 + §b", "§ts + ts", "§ts * 2", "§ts - 1",
+			"CASE WHEN b THEN i ELSE §dt END", "CASE WHEN §i THEN 1 END", "coalesce(dt, §1)", "NOT §i", "b AND §dt", "upper(§a)",
+			"§a LIKE 'a'", "a[§b]", "§m[a]", "§CAST(dt AS INT)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
+			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§b)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)", "§collect_list(m)",
 		}},
-		{Spark, InvalidConstant, []string{
+		{SparkV1, InvalidConstant, []string{
 			"i = §'seven'", "dt < §'soon'", "regexp_like(s, §'(a')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'bb')",
 			"json_value(js, §'$..a')", "from_utc_timestamp(ts, §'Mars')", "s LIKE §'a!b' ESCAPE '!'", "date_trunc(§'eon', ts)",
 		}},
@@ -100,12 +99,14 @@ func TestVolatileFunctionsAreNotFolded(t *testing.T) {
 func TestFunctionsTakeOrRefuseAnyArgument(t *testing.T) {
 	in := loadTable(t)
 	arguments := []string{"NULL", "i", "d", "f", "s", "'day'", "dt", "ts", "b", "a", "m", "parse_json(js)", "INTERVAL '1' DAY"}
-	for name, f := range scalarFunctions {
-		must, _, _ := strings.Cut(f.takes, "?")
+	for name, f := range catalog().functions {
+		if f.kind != Scalar {
+			continue
+		}
 		for _, d := range []Dialect{Spark, Flink} {
 			for _, first := range arguments {
 				for _, rest := range []string{"NULL", "j", "p"} {
-					text := name + "(" + first + strings.Repeat(", "+rest, max(len(strings.TrimSuffix(must, "+"))-1, 0)) + ")"
+					text := name + "(" + first + strings.Repeat(", "+rest, max(f.least-1, 0)) + ")"
 					if _, _, err := in.compute(t, d, text); err != nil && !errors.As(err, new(*syntax.Error)) {
 						t.Errorf("%s: %v", text, err)
 					}
@@ -137,7 +138,7 @@ func BenchmarkNexmark(b *testing.B) {
 			must(b, err)
 			e, err := Flink.Expr(x, batch.Schema)
 			must(b, err)
-			p, err := plan.Compile(e, batch.Schema)
+			p, err := compile(e, batch.Schema)
 			must(b, err)
 			for b.Loop() {
 				_, err = p.Column(batch, p.Type(), "")

@@ -57,27 +57,29 @@ var (
 )
 
 func (d *difference) at(pos int) *syntax.Error {
-	return &syntax.Error{Code: DialectsDiffer, Pos: pos, Message: fmt.Sprintf("%s %s in Spark and %s in Flink, and this file uses Flink's syntax: "+
-		"start it with SET 'sql.dialect' = 'flink'; or SET 'sql.dialect' = 'spark';", d.what, d.spark, d.flink)}
+	return &syntax.Error{Code: DialectsDiffer, Pos: pos,
+		Message: fmt.Sprintf("%s %s in Spark and %s in Flink, and this file uses Flink's syntax: "+
+			"start it with SET 'sql.dialect' = 'flink'; or SET 'sql.dialect' = 'spark';", d.what, d.spark, d.flink)}
 }
 
 // asFlink reports whether an expression that the dialects read differently has Flink's meaning.
 func (b *binder) asFlink(at syntax.Node, d *difference) bool {
-	if b.dialect == Either {
+	if b.refuseDifferences {
 		panic(d.at(at.Pos().From))
 	}
-	return b.dialect == Flink
+	return b.flinkValues
 }
 
 // CheckStrings refuses the strings of a text that Spark and Flink read differently, if the dialect is Either. Such a
 // text is parsed as Spark's, and its tree does not show how a string was written.
 func (d Dialect) CheckStrings(text string) (refused []*syntax.Error) {
-	if d != Either {
+	if !d.Rules().refuseDifferences {
 		return nil
 	}
 	for t := range syntax.Tokens(text, syntax.Spark) {
 		written := t.Of(text)
-		if t.Kind == syntax.StringToken && written[0] == '\'' && t.Text != strings.ReplaceAll(written[1:len(written)-1], "''", "'") {
+		if t.Kind == syntax.StringToken && written[0] == '\'' &&
+			t.Text != strings.ReplaceAll(written[1:len(written)-1], "''", "'") {
 			refused = append(refused, backslashes.at(t.From))
 		}
 	}

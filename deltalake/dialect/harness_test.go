@@ -14,10 +14,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A table is the input of expressions, for Weir and for Flink.
@@ -134,9 +132,9 @@ func (in *table) compute(t testing.TB, d Dialect, text string) (*column.Type, []
 	if err != nil {
 		return nil, nil, err
 	}
-	e, err = functions.SQL.FromTree(e.Tree()) // as a stored plan does
+	e, err = Kernels().FromTree(e.Tree()) // as a stored plan does
 	must(t, err)
-	p, err := plan.Compile(e, batch.Schema)
+	p, err := compile(e, batch.Schema)
 	if err != nil {
 		t.Fatalf("%s is bound to %s: %v", text, e.Format(), err)
 	}
@@ -168,10 +166,14 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 	out := &column.Batch{Schema: new(column.Schema), Len: 1}
 	var results []*expr.Expr
 	for k, c := range a.Calls {
-		call := plan.Call{Function: c.Function, Argument: c.Argument, Distinct: c.Distinct, Wide: c.Wide}
-		f, err := call.Bind(&plan.Node{Schema: in.batch.Schema})
-		must(t, err)
 		values, kept := in.column(t, c.Argument), in.column(t, c.Filter)
+		f, err := expr.NewAggregate(expr.AggregateCall{Function: c.Function, Argument: values.Type, Distinct: c.Distinct})
+		if err != nil {
+			return nil, nil, err
+		}
+		if c.Wide {
+			f.Type = column.DecimalOf(column.MaxPrecision, f.Type.Scale)
+		}
 		var slot expr.Slot
 		var tail expr.Tail
 		for i := range values.Len {
@@ -183,7 +185,7 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 		must(t, f.Result(result, &slot, &tail))
 		name := fmt.Sprint("call", k)
 		out.Schema.Fields, out.Columns = append(out.Schema.Fields, column.Col(name, f.Type)), append(out.Columns, result)
-		results = append(results, plan.Col(name))
+		results = append(results, &expr.Expr{Op: "col", Name: []string{name}})
 	}
 	if a.Result == nil {
 		return results[0], out, nil
@@ -194,9 +196,9 @@ func (in *table) aggregate(t testing.TB, d Dialect, x *syntax.Call) (*expr.Expr,
 // column computes an expression; nil is TRUE.
 func (in *table) column(t testing.TB, e *expr.Expr) *column.Vector {
 	if e == nil {
-		e = plan.Bool(true)
+		e = literal(column.BoolOf(true)).e
 	}
-	p, err := plan.Compile(e, in.batch.Schema)
+	p, err := compile(e, in.batch.Schema)
 	must(t, err)
 	v, err := p.Column(in.batch, p.Type(), "")
 	must(t, err)

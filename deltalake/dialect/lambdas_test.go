@@ -5,9 +5,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // A stored lambda reads the right row and the right variable, also across chunks and under a condition.
@@ -20,9 +18,9 @@ func TestStoredLambdas(t *testing.T) {
 	must(t, err)
 	e, err := Spark.Expr(x, batch.Schema)
 	must(t, err)
-	e, err = functions.SQL.FromTree(e.Tree())
+	e, err = Kernels().FromTree(e.Tree())
 	must(t, err)
-	p, err := plan.Compile(e, batch.Schema)
+	p, err := compile(e, batch.Schema)
 	must(t, err)
 	got, err := p.Column(batch, bigint, "v")
 	must(t, err)

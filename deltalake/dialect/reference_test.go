@@ -3,96 +3,104 @@ package dialect
 import (
 	"flag"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 var rewrite = flag.Bool("rewrite", false, "rewrite the generated parts of the manual")
 
 const (
-	referencePath = "../../docs/reference/streaming-sql/functions.md"
-	generatedFrom = "<!-- Generated up to the next heading; run: go test ./deltalake/dialect -run Reference -rewrite -->\n"
+	rewriteReference = "go test ./deltalake/dialect -run Reference -rewrite"
+	generatedFrom    = "<!-- Generated up to the next heading; run: " + rewriteReference + " -->\n"
 )
 
-var parameterNames = map[rune]string{
-	'x': "value", 'B': "boolean", 'i': "integer", 'n': "number", 's': "string", 'c': "value", 'b': "string", 'd': "date", 't': "time",
-	'a': "array", 'm': "map", 'l': "array or map", 'r': "regexp", 'f': "format", 'z': "zone", 'p': "path", 'I': "integer", 'N': "number", 'L': "lambda",
-}
-
-// signatures returns a table of the functions, with one row for those that take the same arguments.
-func signatures(takes map[string]string) string {
-	names := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(takes)) {
-		var words []string
-		optional := false
-		for _, letter := range takes[name] {
-			switch {
-			case letter == '?':
-				optional = true
-			case letter == '+':
-				words = append(words, "...")
-			case optional:
-				words = append(words, "["+parameterNames[letter]+"]")
-			default:
-				words = append(words, parameterNames[letter])
-			}
-		}
-		arguments := "(" + strings.Join(words, ", ") + ")"
-		names[arguments] = append(names[arguments], name)
-	}
-	table := "| Functions | Arguments |\n|---|---|\n"
-	for _, arguments := range slices.Sorted(maps.Keys(names)) {
-		line := func(row []string) string {
-			return fmt.Sprintf("| `%s` | `%s` |\n", strings.Join(row, "`, `"), arguments)
-		}
-		for rest := names[arguments]; len(rest) > 0; {
-			n := min(len(rest), 6)
-			for n > 1 && len(line(rest[:n])) > 120 {
-				n--
-			}
-			table, rest = table+line(rest[:n]), rest[n:]
-		}
-	}
-	return table
-}
-
-// The manual lists the differences between the dialects, and every function.
-func TestReference(t *testing.T) {
-	parts := []string{"| Expression | Spark | Flink |\n|---|---|---|\n"}
-	for _, d := range differences {
-		parts[0] += fmt.Sprintf("| %s | %s | %s |\n", d.what, d.spark, d.flink)
-	}
-	for _, add := range functionGroups() {
-		group, takes := functionTable{}, map[string]string{}
-		add(group)
-		for name, f := range group {
-			takes[name] = f.takes
-		}
-		parts = append(parts, signatures(takes))
-	}
-	takes := map[string]string{}
-	for name, f := range aggregateFunctions {
-		takes[name] = f.takes
-	}
-	parts = append(parts, signatures(takes))
-
-	page, err := os.ReadFile(referencePath)
+// checkPage compares the generated part of each section of a page with the table for the section's title.
+func checkPage(t *testing.T, name string, tables map[string]string) {
+	path := "../../docs/reference/" + name
+	page, err := os.ReadFile(path)
 	must(t, err)
-	sections := strings.SplitAfter(string(page), generatedFrom)
-	if len(sections) != len(parts)+1 {
-		t.Fatalf("%s has %d generated parts, want %d", referencePath, len(sections)-1, len(parts))
+	sections := strings.Split(string(page), "\n## ")
+	for i, section := range sections {
+		title, _, _ := strings.Cut(section, "\n")
+		if written, _, ok := strings.Cut(section, generatedFrom); ok {
+			sections[i] = written + generatedFrom + "\n" + tables[title]
+			delete(tables, title)
+		}
 	}
-	want := sections[0]
-	for i, part := range parts {
-		_, rest, _ := strings.Cut(sections[i+1], "\n#")
-		want += "\n" + part + "\n#" + rest
+	for title := range tables {
+		t.Errorf("%s needs a section %q that ends with %s", name, title, generatedFrom)
 	}
-	if *rewrite {
-		must(t, os.WriteFile(referencePath, []byte(want), 0o644))
+	if want := strings.Join(sections, "\n## "); *rewrite {
+		must(t, os.WriteFile(path, []byte(want), 0o644))
 	} else if want != string(page) {
-		t.Errorf("%s is stale: %s", referencePath, generatedFrom)
+		t.Errorf("%s is stale: run %s", name, rewriteReference)
 	}
+}
+
+// exampleResult returns the value of a function's example as a string, and checks the type that the entry declares.
+func exampleResult(t *testing.T, f *function) string {
+	x, err := parse(Spark, f.example)
+	must(t, err)
+	e, result, err := Scope{}.Bind(x, new(column.Schema))
+	if err != nil {
+		t.Errorf("%s: %v", f.example, err)
+		return ""
+	}
+	call, ok := x.(*syntax.Call)
+	if ok && f.returns != nil && strings.HasPrefix(f.names, call.Name.String()) && !result.Type.Equal(f.returns) {
+		t.Errorf("%s has the type %s, and its entry says %s", f.example, result.Type, f.returns)
+	}
+	v := (&table{batch: &column.Batch{Schema: new(column.Schema), Len: 1}}).column(t, e)
+	if v.Type.IsVariant() && !v.Null(0) {
+		found, _, err := v.VariantAt(0)
+		must(t, err)
+		return found.String()
+	}
+	return string(appendDisplay(nil, cell{v: v}))
+}
+
+func referenceRow(t *testing.T, f *function) string {
+	names, result := strings.Fields(f.names), f.result
+	if f.returns != nil {
+		result = sparkTypeName(f.returns)
+	}
+	if result == "" || !strings.HasSuffix(f.doc, ".") {
+		t.Errorf("%s needs a result type and a description", f.names)
+	}
+	names[0] += "(" + f.args + ")"
+	cells := []string{"`" + strings.Join(names, "`, `") + "`", result, f.doc}
+	if catalog().functions[strings.Fields(f.names)[0]].kind == Scalar {
+		cells = append(cells, "`"+f.example+"` is `"+exampleResult(t, f)+"`")
+	}
+	for i := range cells {
+		cells[i] = strings.ReplaceAll(cells[i], "|", `\|`)
+	}
+	cells[1] = strings.ReplaceAll(cells[1], "<", `\<`)
+	return "| " + strings.Join(cells, " | ") + " |\n"
+}
+
+// The manual has every function with the result of its example, and the differences between the dialects.
+func TestReference(t *testing.T) {
+	tables := map[string]string{}
+	for _, family := range families() {
+		table := "| Function | Result | Description |\n|---|---|---|\n"
+		if family.kind == Scalar {
+			table = "| Function | Result | Description | Example |\n|---|---|---|---|\n"
+		}
+		for _, f := range family.functions {
+			table += referenceRow(t, f)
+		}
+		tables[family.title] = table
+	}
+	checkPage(t, "functions.md", tables)
+
+	table := "| Expression | Spark | Flink |\n|---|---|---|\n"
+	for _, d := range differences {
+		table += fmt.Sprintf("| %s | %s | %s |\n", d.what, d.spark, d.flink)
+	}
+	checkPage(t, "dialects.md", map[string]string{"Choosing a dialect": table})
 }

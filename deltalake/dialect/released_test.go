@@ -111,10 +111,10 @@ func TestReleasedTrees(t *testing.T) {
 		accepted, err := strconv.ParseUint(fields[1], 16, 64)
 		must(t, err)
 		for _, text := range pinnedSamples(fields[0], n) {
-			for _, d := range []Dialect{Spark, Flink, Either} {
+			for _, d := range []Dialect{SparkV1, Flink, Either} {
 				if accepted&1 == 1 {
 					if err := writeBound(trees, Scope{Dialect: d}, text, in); err != nil {
-						t.Errorf("%v no longer accepts %s: %v", d, text, err)
+						t.Errorf("%s no longer accepts %s: %v", d.Name(), text, err)
 					}
 				}
 				accepted >>= 1

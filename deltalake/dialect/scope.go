@@ -2,34 +2,75 @@ package dialect
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// A Scope is a dialect with the functions that users have declared.
+// A Scope is all that decides the meaning of a text.
 type Scope struct {
 	Dialect
 	Settings
 	// Functions has each external function under its name and under its ID, by which the expressions call it.
 	Functions expr.Functions
-	// Batch is for a query that runs once. In Spark's dialect it gets all implicit casts and the aggregate functions of
-	// BatchAggregateType. A job is checked more strictly, and what it binds an expression to must not change, because
-	// that identifies its state.
-	Batch bool
 }
 
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
-func (s Scope) Expr(x syntax.Expr, in *column.Schema) (e *expr.Expr, err error) {
+func (s Scope) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
+	e, _, err := s.Bind(x, in)
+	return e, err
+}
+
+// Bind is Expr that also describes the result, as a field without a name. The field and the parts of its type are
+// nullable where they are in Spark, given those of the schema. The types within the expression do not depend on that.
+func (s Scope) Bind(x syntax.Expr, in *column.Schema) (e *expr.Expr, result column.Field, err error) {
 	defer catch(&err)
-	return formatted(s.binder(in).bind(x).e), nil
+	v := s.binder(in).bind(x)
+	return formatted(v.e), v.nulls.field(v.t), nil
 }
 
 func (s Scope) binder(in *column.Schema) *binder {
-	return &binder{dialect: s.Dialect, in: in, functions: scalarFunctions, declared: s.Functions, batch: s.Batch && s.Dialect == Spark}
+	return &binder{
+		dialect: s.Dialect, Rules: s.Rules(), Settings: s.Settings, in: in, declared: s.Functions, operands: new([]value),
+	}
+}
+
+// The codes of errors, beside those of packages syntax and expr.
+const (
+	TypeMismatch    syntax.Code = "type_mismatch"
+	DialectsDiffer  syntax.Code = "dialects_differ"
+	InvalidConstant syntax.Code = "invalid_constant"
+)
+
+// Expr is Scope.Expr without declared functions.
+func (d Dialect) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
+	return Scope{Dialect: d}.Expr(x, in)
+}
+
+// Convert returns CAST(e AS t) for an expression of the type from. Fields of structs match by position.
+func (d Dialect) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (*expr.Expr, error) {
+	return Scope{Dialect: d}.Convert(at, e, from, t)
+}
+
+// Convert is Dialect.Convert with the casts of the scope.
+func (s Scope) Convert(at syntax.Node, e *expr.Expr, from, t *column.Type) (converted *expr.Expr, err error) {
+	defer catch(&err)
+	if s.Rules().refuseDifferences {
+		s.Dialect = s.Rules().sparkParts
+	}
+	return formatted(s.binder(new(column.Schema)).cast(value{e: e, t: from, at: at, varies: true}, t, false).e), nil
+}
+
+// catch ends the panic by which the binder stops at a mistake.
+func catch(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case *syntax.Error:
+		*err = p
+	default:
+		panic(p)
+	}
 }
 
 // declaredFunction returns the function that a user has declared under a name, or nil.
@@ -38,7 +79,8 @@ func (b *binder) declaredFunction(name string) *function {
 	if f == nil {
 		return nil
 	}
-	return &function{takes: strings.Repeat("x", f.Least), bind: func(c *call) value {
+	takes := signature{params: slices.Repeat([]param{{letter: 'x'}}, f.Least), least: f.Least}
+	return &function{signature: takes, bind: func(c *call) value {
 		stubs := make([]*expr.Expr, len(c.args))
 		for i, a := range c.args {
 			stubs[i] = stub(a)
@@ -54,15 +96,4 @@ func (b *binder) declaredFunction(name string) *function {
 		v.varies = true
 		return v
 	}}
-}
-
-// otherBuiltins are the names of calls that are in no table of functions.
-var otherBuiltins = strings.Fields(`if nvl2 isnull isnotnull cast try_cast extract row grouping grouping_id rollup cube
-	row_number rank dense_rank percent_rank cume_dist ntile lag lead nth_value first_value last_value prev next
-	tumble hop cumulate session window session_window descriptor explode posexplode unnest proctime current_watermark`)
-
-// IsBuiltin reports whether SQL jobs or flows have a function of a name that users cannot take for their own.
-func IsBuiltin(name string) bool {
-	name = strings.ToLower(name)
-	return scalarFunctions[name] != nil && scalarFunctions[name].reserved || aggregateFunctions[name].reserved || functions.All[name] != nil || slices.Contains(otherBuiltins, name)
 }

@@ -10,10 +10,13 @@ import (
 )
 
 var (
-	boolean, integer, bigint      = column.Of(column.KindBoolean), column.Of(column.KindInteger), column.Of(column.KindLong)
+	boolean, integer, bigint = column.Of(column.KindBoolean), column.Of(column.KindInteger),
+		column.Of(column.KindLong)
 	float, double                 = column.Of(column.KindFloat), column.Of(column.KindDouble)
 	text, binary                  = column.Of(column.KindString), column.Of(column.KindBinary)
-	date, timestamp, timestampNTZ = column.Of(column.KindDate), column.Of(column.KindTimestamp), column.Of(column.KindTimestampNTZ)
+	date, timestamp, timestampNTZ = column.Of(column.KindDate), column.Of(column.KindTimestamp),
+		column.Of(column.KindTimestampNTZ)
+	tinyint, texts, variant = column.Of(column.KindByte), column.ListOf(text), column.VariantType()
 )
 
 // Type returns the type that a definition or a cast names. Lengths and the precision of timestamps are not part of it.
@@ -70,10 +73,11 @@ func (d Dialect) asDecimal(t *column.Type) *column.Type {
 	switch {
 	case isDecimal(t):
 		return t
-	case t.Kind == column.KindLong && d == Flink:
+	case t.Kind == column.KindLong && d.Rules().flinkTypes:
 		return column.DecimalOf(19, 0)
 	}
-	return column.DecimalOf([...]int{column.KindByte: 3, column.KindShort: 5, column.KindInteger: 10, column.KindLong: 20}[t.Kind], 0)
+	return column.DecimalOf([...]int{column.KindByte: 3, column.KindShort: 5, column.KindInteger: 10,
+		column.KindLong: 20}[t.Kind], 0)
 }
 
 // CommonType returns the type of a result that has values of both types, as in CASE and UNION. It returns nil if the
@@ -140,7 +144,8 @@ func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
 		a, b = b, a
 	}
 	switch {
-	case isInteger(b), a.Kind == column.KindFloat && b.Kind == column.KindFloat, d == Flink && isInteger(a) && b.Kind == column.KindFloat:
+	case isInteger(b), a.Kind == column.KindFloat && b.Kind == column.KindFloat, d.Rules().flinkTypes && isInteger(a) &&
+		b.Kind == column.KindFloat:
 		return b
 	case isFloating(a) || isFloating(b):
 		return double
@@ -155,7 +160,7 @@ func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
 func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
 	t, literals := column.VoidType(), false
 	for _, v := range values {
-		if isText(v.t) && !v.varies && !b.batch {
+		if b.folds(v) {
 			literals = true
 			continue
 		}
@@ -170,7 +175,7 @@ func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
 	}
 	unified := make([]value, len(values))
 	for i, v := range values {
-		if isText(v.t) && !isText(t) && !b.batch {
+		if b.folds(v) && !isText(t) {
 			v = b.readAs(v, t)
 		}
 		unified[i] = b.cast(v, t, false)
@@ -193,3 +198,24 @@ func (b *binder) readAs(v value, t *column.Type) value {
 	read.at = v.at
 	return read
 }
+
+// sparkTypeName returns the name of a type as typeof has it.
+func sparkTypeName(t *column.Type) string {
+	switch {
+	case t.IsVoid():
+		return "void"
+	case t.Primitive() || t.IsVariant():
+		return strings.ToLower(typeName(t))
+	}
+	var parts []string
+	for i, part := range partsOf(t) {
+		parts = append(parts, sparkTypeName(part))
+		if t.Fields != nil {
+			parts[i] = t.Fields[i].Name + ":" + parts[i]
+		}
+	}
+	return map[column.Kind]string{column.KindList: "array<", column.KindMap: "map<",
+		column.KindStruct: "struct<"}[t.Kind] + strings.Join(parts, ",") + ">"
+}
+
+func isBytes(t *column.Type) bool { return t.Kind == column.KindString || t.Kind == column.KindBinary }

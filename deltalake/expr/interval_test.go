@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// The values of intervals are compared with Spark's in deltalake/functions.
+// The values of intervals are compared with Spark's in deltalake/dialect.
 
 func TestIntervalMistakes(t *testing.T) {
 	for text, want := range map[string]string{

@@ -5,15 +5,15 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
 
 // flowFunctions has the functions of all flows.
-var flowFunctions = nifi.With(functions.All)
+var flowFunctions = nifi.With(dialect.FlowKernels())
 
 // readsRecord reports whether an expression is the call that returns the whole row as JSON.
 func readsRecord(e *expr.Expr) bool { return e.Op == "fn:"+nifi.Record && len(e.Args) == 0 }

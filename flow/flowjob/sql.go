@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -172,9 +171,9 @@ func (q *query) planOver(s *step, tables map[string]*plan.Node) (*plan.Plan, err
 	}
 	f, name := s.flow, "plan-"+optimize.Hash(identity...)+".json"
 	if stored, ok := f.files[name]; ok {
-		return plan.Decode(stored, f.used.Bind(functions.SQL, f.python))
+		return plan.Decode(stored, f.used.Bind(dialect.Kernels(), f.python))
 	}
-	plan, err := streaming.QueryIn(dialect.Scope{Functions: f.used.Bind(nil, f.python)}, q.text.Value, inputs, optimize.Options{})
+	plan, err := streaming.QueryIn(dialect.Scope{Dialect: dialect.SparkV1, Functions: f.used.Bind(nil, f.python)}, q.text.Value, inputs, optimize.Options{})
 	if err != nil || f.parsed {
 		return plan, err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/dialect"
 )
 
 // absentFunctions are functions that other SQL dialects have and flows lack, with what to use instead.
@@ -29,7 +29,7 @@ func unknownFunction(name string) string {
 			return f.instead
 		}
 	}
-	if meant := dataflow.Misspelled(name, slices.Sorted(maps.Keys(functions.All))); meant != "" {
+	if meant := dataflow.Misspelled(name, slices.Sorted(maps.Keys(dialect.FlowKernels()))); meant != "" {
 		return fmt.Sprintf("did you mean %q?", meant)
 	}
 	return "docs/reference/functions.md lists the functions"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/dialect"
 )
 
 // An unknown function gets a suggestion only if it is a likely typo.
@@ -31,7 +31,7 @@ func TestUnknownFunction(t *testing.T) {
 	}
 	for _, f := range absentFunctions {
 		for _, name := range strings.Fields(f.names) {
-			if functions.All[name] != nil {
+			if dialect.FlowKernels()[name] != nil {
 				t.Errorf("%s exists: remove it from absentFunctions", name)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // coreAttributes are those that NiFi itself may set.
@@ -22,7 +22,7 @@ var processorAttribute = regexp.MustCompile(`^(kafka|mqtt|http|invokehttp|restli
 // update translates UpdateAttribute.
 func (n *nifi) update(p *processor, w *way) {
 	const deletes = "Delete Attributes Expression"
-	deleted, err := functions.CompileJava(`\A(?:` + p.word(deletes) + `)\z`)
+	deleted, err := regex.CompileJava(`\A(?:` + p.word(deletes) + `)\z`)
 	before := w.fork()
 	n.setAttributes(p, w)
 	n.applyRules(p, before, w)

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/functions"
 	nififunctions "github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/flow/nifi/el"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // wholeText lists NiFi's default patterns, old and new, which match all of a text once.
@@ -29,7 +29,7 @@ func (p *processor) javaGroups(name, pattern string) []string {
 		p.word(name) // refuses it
 		return nil
 	}
-	r, err := functions.CompileJava(pattern)
+	r, err := regex.CompileJava(pattern)
 	if err != nil {
 		p.fault(name, "%v", err)
 		return nil
@@ -78,7 +78,7 @@ var breakSyntax = regexp.MustCompile(`[\r\n]|\\[sWDRvnrzpPxuHc0]|\\t-|\[\^|\(\?[
 
 // mayMatchBreak reports whether a pattern may match the line break at the end of a line, or the empty text after it.
 func mayMatchBreak(pattern string) bool {
-	r, err := functions.CompileJava(pattern)
+	r, err := regex.CompileJava(pattern)
 	if err != nil || breakSyntax.MatchString(pattern) {
 		return true
 	}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/el"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // Volatile ends the name of the variant of a function that may read the clock and make random values.
@@ -102,7 +102,7 @@ func objectOf(members map[string]string) column.Scalar {
 	return column.Nest(names, values)
 }
 
-var parseTemplate = functions.Cached(el.Parse)
+var parseTemplate = regex.Cached(el.Parse)
 
 // expand evaluates a template, and passes the result of each expression through escape.
 func (c call) expand(text string, escape func(string) string) (string, error) {

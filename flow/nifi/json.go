@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/el"
 	"github.com/weirstream/weir/flow/nifi/jolt"
 	"github.com/weirstream/weir/flow/nifi/jsondoc"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 func read(document any, text string) (any, error) {
@@ -86,7 +86,7 @@ func splitJSON(c call) (column.Scalar, error) {
 	return column.Nest(nil, items), nil
 }
 
-var compileJolt = functions.Cached(jolt.Compile)
+var compileJolt = regex.Cached(jolt.Compile)
 
 func transform(c call) (column.Scalar, error) {
 	document, invalid := jsondoc.Parse(c.args[0])

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/el"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // Scopes are the parts of a text that ReplaceText can change: the text as a whole, or each of some lines.
@@ -69,7 +69,7 @@ func replaceLines(c call) (column.Scalar, error) {
 
 // replaceMatches does the work of ReplaceText for Regex Replace.
 func replaceMatches(c call) (column.Scalar, error) {
-	search, err := functions.CompileJava(c.args[2])
+	search, err := regex.CompileJava(c.args[2])
 	if err != nil {
 		return column.Scalar{}, err
 	}
@@ -129,7 +129,7 @@ func extract(c call) (column.Scalar, error) {
 		count = -1
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.pairs)) {
-		search, err := functions.CompileJava(c.pairs[name])
+		search, err := regex.CompileJava(c.pairs[name])
 		if err != nil {
 			return column.Scalar{}, err
 		}

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
@@ -80,7 +80,7 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 		return nil, fmt.Errorf("the stored SQL job cannot be opened: %w; if a newer weir built it, upgrade this one", err)
 	}
 	j := &Job{header: s.header, stored: text, connectors: connectors, python: new(udf.Runtime)}
-	callable := j.allFunctions().Bind(functions.SQL, j.python)
+	callable := j.allFunctions().Bind(dialect.Kernels(), j.python)
 	if j.plan, err = plan.Decode(s.Plan, callable); err == nil && s.Target != nil {
 		j.target, err = plan.Decode(s.Target, callable)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -236,21 +237,42 @@ func (n native) nested(args []value) (value, bool) {
 	return value{}, false
 }
 
-// Functions that DuckDB has with the same meaning, for strings and for dates or timestamps.
-var (
-	ofStrings = map[string]string{"fn:length": "length", "fn:char_length": "length", "fn:startswith": "starts_with", "fn:endswith": "ends_with", "fn:contains": "contains", "fn:md5": "md5"}
-	ofMoments = map[string]string{"fn:year": "year", "fn:month": "month", "fn:day": "day", "fn:hour": "hour", "fn:minute": "minute", "fn:second": "second"}
-)
+// spelled prints a call in one of the forms of dialect.DuckDB.
+func (n native) spelled(form string, args []value) (value, bool) {
+	var text, beyondASCII string
+	for _, a := range args {
+		before, rest, _ := strings.Cut(form, "{")
+		placeholder, after, _ := strings.Cut(rest, "}")
+		fits := false
+		switch placeholder {
+		case "string":
+			fits = a.typ.Kind == column.KindString
+		case "ascii":
+			fits = a.typ.Kind == column.KindString && len(a.text) <= maxRepeated && !a.has(isRandom|fails)
+			beyondASCII = fmt.Sprintf("strlen(%[1]s) > length(%[1]s)", a.text)
+		case "positive":
+			fits = a.constant != nil && a.constant.Kind == column.IntScalar && a.constant.Int > 0 && a.constant.Int <= 1<<30
+		case "date":
+			fits = a.typ.Kind == column.KindDate
+		case "time":
+			fits, a.text = isMoment(a.typ), "make_timestamp("+micros(a.text)+")"
+		}
+		if !fits {
+			return value{}, false
+		}
+		text, form = text+before+a.text, after
+	}
+	v := derived(castText(text+form, n.e.Type()), n.e.Type(), args...)
+	if beyondASCII != "" {
+		v.text = fmt.Sprintf("CASE WHEN %s THEN %s ELSE %s END", beyondASCII, n.in.evaluated(n.e).text, text+form)
+	}
+	return v, !strings.Contains(form, "{")
+}
 
+// function prints the functions that work as operators do, and those for which the catalog has a spelling.
 func (n native) function(args []value) (value, bool) {
 	op, t := n.e.Op, n.e.Type()
 	notString := func(v value) bool { return v.typ.Kind != column.KindString }
-	notPositive := func(v value) bool {
-		return v.constant == nil || v.constant.Kind != column.IntScalar || v.constant.Int < 1 || v.constant.Int > 1<<30
-	}
-	call := func(name, arguments string) (value, bool) {
-		return derived(castText(name+"("+arguments+")", t), t, args...), true
-	}
 	switch strs := !slices.ContainsFunc(args, notString); {
 	case op == "fn:coalesce" || op == "fn:nvl" || op == "fn:ifnull":
 		all, ok := convertAll(t, args...)
@@ -260,23 +282,13 @@ func (n native) function(args []value) (value, bool) {
 	case strs && op == "like":
 		pattern := args[1].constant
 		return derived("("+joinValues(args, " LIKE ")+")", t, args...), pattern != nil && !strings.Contains(pattern.Str, `\`)
-	case strs && ofStrings[op] != "":
-		return call(ofStrings[op], joinValues(args, ", "))
-	case ofMoments[op] != "" && isMoment(args[0].typ):
-		return call(ofMoments[op], "make_timestamp("+micros(args[0].text)+")")
-	case (op == "fn:substring" || op == "fn:substr") && !notString(args[0]) && !slices.ContainsFunc(args[1:], notPositive):
-		return call("substring", joinValues(args, ", "))
-	case strs && (op == "fn:trim" || op == "fn:ltrim" || op == "fn:rtrim"):
-		return call(op[len("fn:"):], args[0].text+", ' '")
-	case strs && op == "fn:replace" && len(args) == 3:
-		return call("replace", joinValues(args, ", "))
-	case strs && (op == "fn:upper" || op == "fn:lower") && len(args[0].text) <= maxRepeated && !args[0].has(isRandom|fails): // of ASCII
-		return derived(fmt.Sprintf("CASE WHEN strlen(%[1]s) > length(%[1]s) THEN %[2]s ELSE %[3]s(%[1]s) END", args[0].text, n.in.evaluated(n.e).text, op[len("fn:"):]), t, args...), true
-	case op == "fn:datediff" && args[0].typ.Kind == column.KindDate && args[1].typ.Kind == column.KindDate:
-		return call("", joinValues(args, " - "))
 	case op == "fn:abs" && isNumber(t) && t.Equal(args[0].typ):
 		return overflowing("abs("+args[0].text+")", t, args...), true
-	default:
-		return value{}, false
 	}
+	for _, form := range dialect.DuckDB(strings.TrimPrefix(op, "fn:")) {
+		if v, ok := n.spelled(form, args); ok {
+			return v, true
+		}
+	}
+	return value{}, false
 }

@@ -39,8 +39,6 @@ type Options struct {
 	Replay   Replay
 	// Session has the results of functions such as current_database, by their names.
 	Session map[string]string
-	// AsJob gives the query exactly the types and the meaning that it has in a job; see dialect.Scope.Batch.
-	AsJob bool
 }
 
 // A Table is either a View or rows that DuckDB can read.
@@ -142,10 +140,10 @@ func (p *printer) must(at syntax.Node, err error) {
 }
 
 func (p *printer) bound() dialect.Scope {
-	return dialect.Scope{Dialect: p.Dialect, Settings: p.Settings, Functions: p.Functions, Batch: !p.AsJob}
+	return dialect.Scope{Dialect: p.Dialect, Settings: p.Settings, Functions: p.Functions}
 }
 
-func (p *printer) isSparkBatch() bool { return p.Dialect == dialect.Spark && !p.AsJob }
+func (p *printer) isSparkBatch() bool { return p.Dialect == dialect.Spark }
 
 // alias returns a new name for an item of FROM.
 func (p *printer) alias() string {

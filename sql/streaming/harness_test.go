@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
@@ -107,7 +106,7 @@ func planQuery(t testing.TB, text string, tables map[string]testTable) (*plan.Pl
 	for name, tt := range tables {
 		nodes[name] = tt.node(t, name)
 	}
-	return Query(text, nodes, dialect.Spark, optimize.Options{})
+	return Query(text, nodes, dialect.SparkV1, optimize.Options{})
 }
 
 // startQuery starts a query. Its changes leave the operator "result".
@@ -124,7 +123,7 @@ func startPlan(t testing.TB, p *plan.Plan, tables map[string]testTable, options 
 	t.Helper()
 	stored, err := p.Encode() // a job runs its stored plan
 	if err == nil {
-		p, err = plan.Decode(stored, functions.SQL)
+		p, err = plan.Decode(stored, dialect.Kernels())
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -49,6 +49,7 @@ func (c *compiler) parse(text string) []syntax.Statement {
 		}
 		toks = toks[end+1:]
 	}
+	c.dialect = dialect.SparkV1
 	switch c.settings.dialect = strings.ToLower(named.Value); c.settings.dialect {
 	case "flink":
 		c.dialect, c.settings.lexing = dialect.Flink, syntax.Flink

@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
@@ -211,7 +210,7 @@ func (c *compiler) columnType(def *syntax.ColumnDef) *column.Type {
 // recordType returns the type by which a format writes a column. Flink's TIMESTAMP has no zone there.
 func (c *compiler) recordType(declared *syntax.Type) *column.Type {
 	t, err := c.dialect.Type(syntax.Rewrite(declared, func(n syntax.Node) syntax.Node {
-		if t, ok := n.(*syntax.Type); ok && t.Name == "timestamp" && c.dialect != dialect.Spark {
+		if t, ok := n.(*syntax.Type); ok && t.Name == "timestamp" && c.dialect.Rules().ZonelessRecords {
 			t.Name = "timestamp_ntz"
 		}
 		return n

@@ -31,7 +31,7 @@ var goldenReaders = map[string]map[string]string{
 		"flow/nifi/el":      "SameResultsAsNiFi",
 		"schedule/calendar": "YearIsThatOfCroniter",
 		"sql":               "RecordedStatements|RecordedCases",
-		"deltalake/dialect": "Spark|Flink",
+		"sql/dialect":       "Spark|Flink",
 		"sql/ducksql":       "RecordedAnswersOfSpark",
 		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
 	},
@@ -40,15 +40,15 @@ var goldenReaders = map[string]map[string]string{
 // movedPackages has today's folder for the packages of goldenReaders whose tests have moved.
 var movedPackages = map[string]string{
 	"flow/flowtest":     "flow/flowjob",
-	"flow/functions":    "deltalake/functions",
+	"flow/functions":    "deltalake/dialect",
+	"sql/dialect":       "deltalake/dialect",
 	"schedule/calendar": "internal/calendar",
 	"sql/ducksql":       "sql",
 }
 
 // movedData has the symbolic links that a release's tree needs before the tests of one of its packages find their data.
 var movedData = map[string]struct{ link, target string }{
-	"deltalake/dialect": {"deltalake/functions", "../flow/functions"},
-	"sql/ducksql":       {"sql/ducksql/testdata/spark", "."},
+	"sql/ducksql": {"sql/ducksql/testdata/spark", "."},
 }
 
 func currentPackage(released string) string { return cmp.Or(movedPackages[released], released) }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/exec"
@@ -85,7 +85,7 @@ func (b *bench) request(text string, bounded bool) (node.RunRequest, error) {
 	}
 	stored, err := job.Plan.Encode()
 	rig.Check(b.t, err)
-	plan, err := plan.Decode(stored, functions.SQL)
+	plan, err := plan.Decode(stored, dialect.Kernels())
 	rig.Check(b.t, err)
 	name := fmt.Sprint("job", len(b.plans))
 	b.plans = append(b.plans, plan)

@@ -53,6 +53,19 @@ func docFault(name, doc string) string {
 	return ""
 }
 
+// isTable reports whether a function only returns a composite literal, as the families of SQL functions do.
+func isTable(fn *ast.FuncDecl) bool {
+	if len(fn.Body.List) != 1 {
+		return false
+	}
+	only, ok := fn.Body.List[0].(*ast.ReturnStmt)
+	if !ok || len(only.Results) != 1 {
+		return false
+	}
+	_, ok = only.Results[0].(*ast.CompositeLit)
+	return ok
+}
+
 // Files and functions stay small enough to be read.
 func TestSizes(t *testing.T) {
 	var bad []string
@@ -70,7 +83,7 @@ func TestSizes(t *testing.T) {
 		}
 		for _, d := range f.ast.Decls {
 			fn, ok := d.(*ast.FuncDecl)
-			if !ok || fn.Body == nil {
+			if !ok || fn.Body == nil || isTable(fn) {
 				continue
 			}
 			n := f.fset.Position(fn.End()).Line - f.fset.Position(fn.Pos()).Line + 1

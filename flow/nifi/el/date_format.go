@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/column/spark"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // A dateField is a repeated letter of a pattern of Java's SimpleDateFormat, or else a fixed text.
@@ -31,7 +32,7 @@ var (
 	errDateRange = errors.New("the year must be from 1583 to 9999, and after 1900 in a time zone other than UTC")
 )
 
-var datePattern = functions.Cached(func(pattern string) (fields []dateField, err error) {
+var datePattern = regex.Cached(func(pattern string) (fields []dateField, err error) {
 	for rest := pattern; rest != ""; {
 		if text := fixedInPattern.FindString(rest); text != "" {
 			rest = rest[len(text):]
@@ -68,7 +69,7 @@ func dateArguments(a values, parses bool) ([]dateField, *time.Location, error) {
 	case !parses && has("z") && id != "UTC" && id != "GMT":
 		return nil, nil, fmt.Errorf("the name of the time zone %s cannot be formatted: use Z or X in place of z", id)
 	}
-	zone, err := functions.JavaZone(id)
+	zone, err := spark.Zone(id)
 	return fields, zone, err
 }
 

@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/flow/nifi/jsondoc"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // JSONPath is jsondoc.ParsePath with a cache.
-var JSONPath = functions.Cached(jsondoc.ParsePath)
+var JSONPath = regex.Cached(jsondoc.ParsePath)
 
 // JSONDocument parses the document of a JsonPath, which must not be null.
 func JSONDocument(text string) (any, error) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/internal/regex"
 )
 
 // length counts UTF-16 units, as all lengths and positions of the language do.
@@ -124,8 +124,8 @@ func repeat(a values) (any, error) {
 }
 
 func search(format string) *function {
-	return &function{takes: "sS", ifNull: false, check: compiles(functions.CompileJava), run: func(a values) (any, error) {
-		r, err := functions.CompileJava(fmt.Sprintf(format, a.text(1)))
+	return &function{takes: "sS", ifNull: false, check: compiles(regex.CompileJava), run: func(a values) (any, error) {
+		r, err := regex.CompileJava(fmt.Sprintf(format, a.text(1)))
 		if err != nil || a[1] == nil {
 			return false, err
 		}
@@ -135,8 +135,8 @@ func search(format string) *function {
 }
 
 func replaceMatches(count int) *function {
-	return &function{takes: "ssS", check: compiles(functions.CompileJava), run: func(a values) (any, error) {
-		r, err := functions.CompileJava(a.text(1))
+	return &function{takes: "ssS", check: compiles(regex.CompileJava), run: func(a values) (any, error) {
+		r, err := regex.CompileJava(a.text(1))
 		if err != nil {
 			return nil, err
 		}

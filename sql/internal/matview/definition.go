@@ -24,7 +24,7 @@ func (d *Definition) dropsBadRows() bool { return d.Plan.Errors.Action != plan.F
 func (d *Definition) Print(
 	q *syntax.Query, replay ducksql.Replay, table func(syntax.Table) (*ducksql.Table, error),
 ) (*ducksql.Query, error) {
-	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.Functions, Replay: replay, AsJob: true,
+	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.Functions, Replay: replay,
 		Table: func(x syntax.Table) (*ducksql.Table, error) {
 			for _, v := range slices.Backward(d.TemporaryViews) {
 				if NamesTable(x, v.View.String()) {

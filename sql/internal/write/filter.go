@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -222,7 +222,7 @@ func (b *filterBuilder) constant(e syntax.Expr, source *relation) bool {
 			is = is && (len(n.Name) > 1 && source.named(first) && source.has(n.Name[1].Name) || source.has(first) && !b.d.target.named(first))
 		case *syntax.Call:
 			name := strings.ToLower(n.Name.String())
-			is = is && (functions.All[strings.TrimPrefix(name, sparkPrefix)] != nil || name == "strptime" || name == "strftime")
+			is = is && (dialect.FlowKernels()[strings.TrimPrefix(name, sparkPrefix)] != nil || name == "strptime" || name == "strftime")
 		default:
 			is = false
 		}

@@ -315,7 +315,7 @@ func (d *dml) compareReleases(ctx context.Context) {
 }
 
 func (e *legacyExpr) inSpark() (string, error) {
-	meaning, err := dialect.Scope{Dialect: dialect.Spark, Batch: true}.Expr(e.tree, e.schema)
+	meaning, err := dialect.Scope{Dialect: dialect.Spark}.Expr(e.tree, e.schema)
 	if err != nil {
 		return "", err
 	}

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
@@ -24,7 +24,7 @@ import (
 type rowFunc = func(a []column.Scalar, m expr.Mode) (column.Scalar, error)
 
 var legacyFunctions = func() expr.Functions {
-	f := maps.Clone(functions.All)
+	f := maps.Clone(dialect.FlowKernels())
 	for name, adapt := range map[string]func(rowFunc) rowFunc{
 		"concat": skipNulls, "substr": legacySubstr, "substring": legacySubstr, "left": countFromEnd, "right": countFromEnd,
 		"ln": totalLogarithm, "log2": totalLogarithm, "log10": totalLogarithm, "split": splitAtText,

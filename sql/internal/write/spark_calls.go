@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/functions"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -231,7 +231,7 @@ func (r *callRewriter) operator(ctx context.Context, b *syntax.Binary) syntax.Ex
 func (r *callRewriter) call(ctx context.Context, c *syntax.Call) (syntax.Expr, error) {
 	name := strings.ToLower(c.Name.String())
 	plain := !c.Distinct && c.OrderBy == nil && c.Filter == nil && c.Over == nil && c.WithinGroup == nil && len(c.Args) > 0
-	if !plain || functions.All[name] == nil && name != "isodow" && sparkForms[fmt.Sprint(name, "/", len(c.Args))] == "" {
+	if !plain || dialect.FlowKernels()[name] == nil && name != "isodow" && sparkForms[fmt.Sprint(name, "/", len(c.Args))] == "" {
 		return c, nil
 	}
 	if !(name == "element_at" && r.maps[c.Args[0]]) && r.accepts(ctx, c) {

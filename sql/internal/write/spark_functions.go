@@ -10,8 +10,8 @@ import (
 	"github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/deltalake/functions"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/result"
 )
@@ -33,7 +33,7 @@ var resultTypes = map[column.Kind]duckdb.Type{
 // arguments and
 // has a result of a fixed, primitive type.
 func (w *Writer) registerFunction(name string, arguments int) (ok bool, err error) {
-	fn := functions.All[name]
+	fn := dialect.FlowKernels()[name]
 	if fn == nil || arguments < fn.Least || arguments > fn.Most || fn.Type == nil || slices.Contains(notRegistered, name) {
 		return false, nil
 	}

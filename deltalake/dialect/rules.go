@@ -1,0 +1,90 @@
+package dialect
+
+import "slices"
+
+// A Dialect is a row of Rules, which decide what literals, operators and functions mean. Every dialect has all
+// functions. Store its name and not its number.
+type Dialect uint8
+
+// The dialects.
+const (
+	// Spark is Spark 4.
+	Spark Dialect = iota
+	// Flink is Flink 2.
+	Flink
+	// Either is for a file that uses Flink's syntax and names no dialect. It is SparkV1, but refuses an expression for
+	// which Spark and Flink can return different values.
+	Either
+	// SparkV1 is what released SQL jobs and the sql step of released flows took for Spark.
+	SparkV1
+)
+
+// Rules say how a dialect departs from Spark, so Spark's are all false. The binder tests rules, and never which
+// dialect it has. Rules for the layers above it are exported.
+type Rules struct {
+	name string // as it is stored
+	// sparkParts binds the parts of an expression that have Spark's meaning in every dialect.
+	sparkParts Dialect
+
+	flinkValues       bool // each of the differences has Flink's meaning
+	flinkTypes        bool // results have Flink's types, such as BIGINT for year and INT for a sum of INTs
+	refuseDifferences bool // each of the differences is an error
+
+	// ZonelessRecords says that formats write a column that is declared as TIMESTAMP without a zone.
+	ZonelessRecords bool
+
+	jobRules
+}
+
+// jobRules keep the trees of released jobs.
+type jobRules struct {
+	foldStrings        bool // a constant string becomes a literal of the type that is needed, and an operand a DOUBLE
+	plainCasts         bool // casts and time literals are those of package expr, wherever it has them
+	plainNegation      bool // -(1) is a literal, and negation neither rounds to 34 digits nor checks months
+	narrowConstants    bool // beside a decimal, int(5) has one digit and 5S has five
+	exactComparisons   bool // decimals are compared exactly beyond 38 digits
+	pairwiseIn         bool // IN compares with each item in a type of its own
+	binaryAsText       bool // concat, lpad and rpad return a string for binary values
+	lenientChecks      bool // some arguments that Spark refuses are accepted
+	unhexFails         bool // unhex fails for other characters than hexadecimal digits
+	emptyMatches       bool // regexp_substr returns an empty match
+	datesViaTimestamps bool // year, to_date and unix_timestamp read a string as a cast to TIMESTAMP does
+	numbersAreEpochs   bool // to_timestamp ignores the pattern for a number, and to_timestamp_ltz keeps milliseconds
+	zonedLocalTime     bool // localtimestamp is a TIMESTAMP
+	numberedFields     bool // struct(f(x).a) names its field col1
+	nullAggregatesText bool // an aggregate takes the literal NULL as a string
+	anyValueIsMin      bool // any_value is min
+	entryAggregates    bool // first, min_by, collect_list and percentiles aggregate structs of keys and values
+}
+
+var releasedJobs = jobRules{
+	foldStrings: true, plainCasts: true, plainNegation: true, narrowConstants: true, exactComparisons: true,
+	pairwiseIn: true, binaryAsText: true, lenientChecks: true, unhexFails: true, emptyMatches: true,
+	datesViaTimestamps: true, numbersAreEpochs: true, zonedLocalTime: true, numberedFields: true,
+	nullAggregatesText: true, anyValueIsMin: true, entryAggregates: true,
+}
+
+var dialects = [...]Rules{
+	Spark: {name: "spark"},
+	Flink: {
+		name: "flink", sparkParts: SparkV1, jobRules: releasedJobs,
+		flinkValues: true, flinkTypes: true, ZonelessRecords: true,
+	},
+	Either: {
+		name: "either", sparkParts: SparkV1, jobRules: releasedJobs,
+		refuseDifferences: true, ZonelessRecords: true,
+	},
+	SparkV1: {name: "spark-v1", sparkParts: SparkV1, jobRules: releasedJobs},
+}
+
+// Rules returns the rules of the dialect, which the caller must not change.
+func (d Dialect) Rules() *Rules { return &dialects[d] }
+
+// Name returns the name under which the dialect is stored. It never changes.
+func (d Dialect) Name() string { return d.Rules().name }
+
+// Named is the inverse of Dialect.Name.
+func Named(name string) (d Dialect, ok bool) {
+	at := slices.IndexFunc(dialects[:], func(r Rules) bool { return r.name == name })
+	return Dialect(max(at, 0)), at >= 0
+}

@@ -1,0 +1,116 @@
+package dialect
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/regex"
+)
+
+// A signature has the parameters of a function.
+type signature struct {
+	params  []param
+	least   int  // arguments
+	repeats bool // the last parameter does
+}
+
+type param struct {
+	name      string
+	letter    byte   // of parameterTypes
+	byDefault string // SQL, or empty
+}
+
+// parseSignature reads function.args.
+func parseSignature(args string) (s signature) {
+	if args == "" {
+		return s
+	}
+	for written := range strings.SplitSeq(args, ", ") {
+		if written[0] != '[' {
+			s.least++
+		}
+		written, byDefault, _ := strings.Cut(strings.Trim(written, "[]"), " = ")
+		written, s.repeats = strings.CutSuffix(written, "...")
+		name, word, _ := strings.Cut(written, " ")
+		letter := slices.IndexFunc(parameterTypes[:], func(p parameterType) bool { return p.word == word })
+		s.params = append(s.params, param{name, byte(letter), byDefault})
+	}
+	return s
+}
+
+// A parameterType says which values an argument or an operand may have.
+type parameterType struct {
+	word    string // in signatures
+	name    string // in messages
+	accepts func(*column.Type) bool
+	null    *column.Type // that the literal NULL gets, and that a value of another type is cast to
+}
+
+// parameterTypes has them by the letters that the binder uses.
+var parameterTypes = [...]parameterType{
+	'x': {"any", "any value", func(*column.Type) bool { return true }, column.VoidType()},
+	'B': {"boolean", "a BOOLEAN", isBoolean, boolean},
+	'i': {"int", "an integer", isInteger, integer}, // other numbers are cast
+	'I': {"integral", "an integer", isInteger, integer},
+	'n': {"number", "a number", isNumber, double},
+	'N': {"quantity", "a number", func(t *column.Type) bool { return isNumber(t) || t.IsInterval() }, double},
+	's': {"string", "a STRING", isText, text},
+	'b': {"bytes", "a STRING or BINARY", isBytes, text},
+	'd': {"date", "a DATE", isMoment, date},
+	't': {"timestamp", "a TIMESTAMP", isMoment, timestamp},
+	'a': {"array", "an ARRAY", isKind(column.KindList), texts},
+	'm': {"map", "a MAP", isKind(column.KindMap), column.MapOf(text, text)},
+	'l': {"collection", "an ARRAY or a MAP", isKind(column.KindList, column.KindMap), texts},
+	'r': {"regexp", "a STRING", isText, text},
+	'f': {"format", "a STRING", isText, text},
+	'z': {"zone", "a STRING", isText, text},
+	'p': {"path", "a STRING", isText, text},
+	'L': {word: "lambda"},
+}
+
+// argument checks a value against a letter of parameterTypes, and casts it where Spark does.
+func (b *binder) argument(of string, v value, letter byte) value {
+	p := parameterTypes[letter]
+	switch {
+	case v.t.IsVoid():
+		return cast(v, p.null)
+	case b.folds(v) && (isNumber(p.null) || isMoment(p.null)):
+		return b.readAs(v, p.null)
+	}
+	v = b.coerced(v, letter)
+	if !p.accepts(v.t) {
+		b.fail(v.at, TypeMismatch, "%s needs %s here, not a value of type %s: cast it", of, p.name, typeName(v.t))
+	}
+	switch letter { // An invalid constant is found before any row is read.
+	case 'r':
+		if !b.lenientChecks && v.isConstant(func(x column.Scalar) bool { return posixClass().MatchString(x.Str) }) {
+			b.fail(v.at, InvalidConstant, `Spark reads a class such as [:alpha:] as a list of characters: write \p{Alpha}`)
+		}
+		b.tryConstant(v, apply("regexp_like", boolean, textLiteral(""), v))
+	case 'f':
+		b.tryConstant(v, apply("date_format", text, epoch, v))
+	case 'z':
+		b.tryConstant(v, apply("from_utc_timestamp", timestamp, epoch, v))
+	case 'p':
+		b.tryConstant(v, apply("json_exists", boolean, textLiteral(""), v))
+	}
+	return v
+}
+
+func isKind(kinds ...column.Kind) func(*column.Type) bool {
+	return func(t *column.Type) bool { return slices.Contains(kinds, t.Kind) && !t.IsVariant() }
+}
+
+var posixClass = regex.Lazy(`\[:[a-z]+:\]`)
+
+// tryConstant stops at an argument if a call with it, and with constants for all others, has an error.
+func (b *binder) tryConstant(argument, call value) {
+	if call.varies {
+		return
+	}
+	if _, err := call.evaluate(); err != nil {
+		_, reason, _ := strings.Cut(err.Error(), ": ") // after the name of the function, which the user has not written
+		b.fail(argument.at, InvalidConstant, "%s", reason)
+	}
+}
