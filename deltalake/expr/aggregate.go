@@ -78,12 +78,16 @@ type Tail struct {
 
 // NewAggregate checks a call and returns its function. Beside AggregateNames it knows these:
 //
-//   - var_pop, var_samp, stddev_pop and stddev_samp take a double.
+//   - var_pop, var_samp, stddev_pop and stddev_samp take a double, and covariance a struct of two.
+//   - bit_and, bit_or and bit_xor take an integer.
+//   - earliest and latest return the argument that arrived first or last.
+//   - values returns the array of the arguments in the order of arrival, and sorted_values in their own order.
 //   - The others take a struct whose last field is the value. They ignore a null struct, but not a null value.
-//   - min_by and max_by return the value of the smallest or largest struct.
-//   - first and last return the value that arrived first or last, and cannot retract.
+//   - min_by and max_by return the value of the smallest or largest struct. So do at_min and at_max, but they
+//     promise nothing about structs with equal first fields.
+//   - first and last return the value that arrived first or last.
 //   - collect_list returns an array. listagg joins strings, each after the separator in the field before it. Both take
-//     the values in the order of arrival, and cannot retract.
+//     the values in the order of arrival.
 //   - sorted_list and sorted_listagg take them in the order of the structs instead.
 //   - collect returns a map from each value to its count.
 func NewAggregate(c AggregateCall) (*Aggregate, error) {

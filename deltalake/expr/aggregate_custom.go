@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// ErrArrivalOrder is returned for a function that depends on the order in which values arrive, if they can be retracted.
+// ErrArrivalOrder was returned for a function that could not retract its values.
+//
+// Deprecated: every function can.
 var ErrArrivalOrder = errors.New("depends on the order in which rows arrive, and its input has updates or deletes")
 
 // A folder computes an aggregate function whose state has a form of its own. Its values are never null.
@@ -21,50 +24,110 @@ type folder interface {
 }
 
 func newCustomAggregate(c AggregateCall) (*Aggregate, error) {
-	a := &Aggregate{AggregateCall: c}
-	value, fields := column.VoidType(), c.Argument.Fields
-	if len(fields) > 0 {
-		value = fields[len(fields)-1].Type
-	}
-	fits, byArrival, distinct := len(fields) > 0, false, true
-	joins := len(fields) > 1 && holdsBytes(value) && holdsBytes(fields[len(fields)-2].Type)
+	a, t, fits := &Aggregate{AggregateCall: c}, c.Argument, true
 	switch c.Function {
 	case "var_pop", "var_samp", "stddev_pop", "stddev_samp":
-		fits, distinct = c.Argument.Kind == column.KindDouble, false
-		a.Type, a.custom = double, variance{sample: c.Function[len(c.Function)-4:] == "samp", root: c.Function[0] == 's'}
-	case "min_by", "max_by":
-		extreme, err := NewAggregate(AggregateCall{Function: c.Function[:3], Argument: c.Argument, Retracts: c.Retracts})
-		if err != nil {
-			return nil, err
+		f := variance{sample: strings.HasSuffix(c.Function, "samp"), root: c.Function[0] == 's'}
+		a.Type, a.custom, fits = double, c.onceEach(f), t.Kind == column.KindDouble
+	case "covariance":
+		a.Type, a.custom = double, c.onceEach(covariance{})
+		fits = len(t.Fields) == 2 && t.Fields[0].Type.Equal(double) && t.Fields[1].Type.Equal(double)
+	case "bit_and", "bit_or", "bit_xor":
+		a.Type, a.custom = t, bitwise{and: c.Function == "bit_and", retracts: c.Retracts}
+		if c.Function == "bit_xor" {
+			a.custom = c.onceEach(bitwise{xor: true})
 		}
+		fits = t.Kind >= column.KindByte && t.Kind <= column.KindLong
+	case "earliest", "latest":
+		a.Type, a.custom = t, newArrivals(c, appendOnly)
+	case "values":
+		a.Type, a.custom = column.ListOf(t), newArrivals(c, appendList)
+	case "sorted_values":
+		a.Type, a.custom = column.ListOf(t), sortedCollection{c, appendList}
+	default:
+		fits = a.foldEntries()
+	}
+	switch {
+	case a.custom == nil:
+		return nil, fmt.Errorf("%q is no aggregate function: %w", c.Function, ErrNoAggregate)
+	case !fits:
+		return nil, fmt.Errorf("%s does not take a %s", c.Function, t)
+	}
+	return a, nil
+}
+
+// foldEntries sets up a function of structs whose last field is the value, and reports whether the argument fits. Only
+// the other fields need an order.
+func (a *Aggregate) foldEntries() (fits bool) {
+	c, value, keys := a.AggregateCall, column.VoidType(), a.Argument.Fields
+	if last := len(keys) - 1; last >= 0 {
+		value, keys = keys[last].Type, keys[:last]
+		fits = column.StructOf(keys...).Ordered() && (value.Ordered() || !c.Distinct)
+	}
+	joins := fits && len(keys) > 0 && holdsBytes(value) && holdsBytes(keys[len(keys)-1].Type)
+	byArrival := func(added folder, finish finisher) folder {
+		if c.Retracts {
+			return newArrivals(c, finish)
+		}
+		return added
+	}
+	switch list := ofLastField(appendList); c.Function {
+	case "min_by", "max_by", "at_min", "at_max":
+		largest := strings.Contains(c.Function, "max")
+		extreme := &Aggregate{AggregateCall: c, method: textExtreme, largest: largest, counted: c.Retracts}
 		a.Type, a.custom = value, extremeBy{extreme}
 	case "first", "last":
-		a.Type, a.custom, byArrival, distinct = value, arrived{c.Argument, c.Function == "last"}, true, false
+		a.Type, a.custom = value, byArrival(arrived{c.Argument, c.Function == "last"}, ofLastField(appendOnly))
 	case "collect_list":
-		a.Type, a.custom, byArrival = column.ListOf(value), arrivalCollection{c, appendList}, true
+		a.Type, a.custom = column.ListOf(value), byArrival(arrivalCollection{c, list}, list)
 	case "sorted_list":
-		a.Type, a.custom = column.ListOf(value), sortedCollection{c, appendList}
+		a.Type, a.custom = column.ListOf(value), sortedCollection{c, list}
 	case "listagg":
-		a.Type, a.custom, byArrival, fits = text, arrivalCollection{c, appendJoined}, true, joins
+		a.Type, a.custom, fits = text, byArrival(arrivalCollection{c, appendJoined}, appendJoined), joins
 	case "sorted_listagg":
 		a.Type, a.custom, fits = text, sortedCollection{c, appendJoined}, joins
 	case "collect":
 		a.Type, a.custom = column.MapOf(value, column.Of(column.KindInteger)), sortedCollection{c, appendCounts}
-		fits = len(fields) == 1
-	default:
-		return nil, fmt.Errorf("%q is no aggregate function: %w", c.Function, ErrNoAggregate)
+		fits = fits && len(keys) == 0 && value.Ordered()
 	}
-	switch {
-	case !fits:
-		return nil, fmt.Errorf("%s does not take a %s", c.Function, c.Argument)
-	case !c.Argument.Ordered():
-		return nil, fmt.Errorf("%s cannot keep a value of type %s: cast it to a type without maps and variants", c.Function, value)
-	case c.Distinct && !distinct:
-		return nil, fmt.Errorf("%s does not take DISTINCT", c.Function)
-	case byArrival && c.Retracts:
-		return nil, fmt.Errorf("%s %w: give it an ORDER BY", c.Function, ErrArrivalOrder)
+	return fits
+}
+
+// onceEach applies the call's DISTINCT, if it has one, to a folder that does not use Tail.Values.
+func (c AggregateCall) onceEach(f folder) folder {
+	if c.Distinct {
+		return distinctValues{f, c.Argument}
 	}
-	return a, nil
+	return f
+}
+
+// distinctValues counts the key of each value in Tail.Values, and folds a value when it appears or vanishes.
+type distinctValues struct {
+	folder
+	of *column.Type
+}
+
+func (d distinctValues) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64) error {
+	if t.count(structKey(v, i), sign) {
+		return d.folder.update(s, t, v, i, sign)
+	}
+	return nil
+}
+
+func (d distinctValues) merge(s *Slot, t *Tail, _ *Slot, otherTail *Tail) error {
+	added := column.NewVector(d.of)
+	for key, n := range otherTail.Values {
+		if !t.count(key, n) {
+			continue
+		}
+		if _, err := added.AppendFromKey(key); err != nil {
+			return err
+		}
+		if err := d.folder.update(s, t, added, added.Len-1, 1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func lastField(structs *column.Vector) *column.Vector {
@@ -163,7 +226,7 @@ func (c sortedCollection) result(to *column.Vector, _ *Slot, t *Tail) error {
 		if c.Distinct {
 			n = 1
 		}
-		if err := appendStored(structs, key); err != nil {
+		if _, err := structs.AppendFromKey(key); err != nil {
 			return err
 		}
 		counts = append(counts, n)
@@ -221,10 +284,14 @@ func (c arrivalCollection) result(to *column.Vector, _ *Slot, t *Tail) error {
 	return nil
 }
 
-func appendList(to, structs *column.Vector, counts []int64) {
+func ofLastField(finish finisher) finisher {
+	return func(to, structs *column.Vector, counts []int64) { finish(to, lastField(structs), counts) }
+}
+
+func appendList(to, values *column.Vector, counts []int64) {
 	for i, n := range counts {
 		for range n {
-			to.Children[0].AppendFrom(lastField(structs), i)
+			to.Children[0].AppendFrom(values, i)
 		}
 	}
 	to.AppendElements()

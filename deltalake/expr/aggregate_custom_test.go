@@ -3,6 +3,7 @@ package expr
 import (
 	"math"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -28,19 +29,23 @@ func TestCustomAggregatesMergeAndRetract(t *testing.T) {
 			entries.Children[2].AppendString("abc"[r.IntN(3):])
 			entries.AppendElements()
 		}
-		for _, name := range []string{"var_pop", "stddev_samp", "min_by", "max_by", "first", "last", "collect_list", "sorted_list", "listagg", "sorted_listagg", "collect"} {
-			call, values := AggregateCall{Function: name, Argument: entry, Distinct: seed%2 == 0, Retracts: true}, entries
+		for name := range strings.FieldsSeq(`var_pop stddev_samp covariance bit_and bit_or bit_xor min_by max_by at_min first
+			last earliest latest values sorted_values collect_list sorted_list listagg sorted_listagg collect`) {
+			call, values := AggregateCall{Function: name, Distinct: seed%2 == 0, Retracts: seed%4 < 2}, entries
 			switch name {
 			case "var_pop", "stddev_samp":
-				call.Argument, call.Distinct, values = double, false, numbers
+				values = numbers
+			case "covariance":
+				pair := column.StructOf(column.Col("x", double), column.Col("y", double))
+				values = &column.Vector{Type: pair, Len: all, Children: []*column.Vector{numbers, numbers}}
+			case "bit_and", "bit_or", "bit_xor":
+				values = entries.Children[0]
+			case "latest", "values", "sorted_values":
+				values = entries.Children[2]
 			case "collect":
-				call.Argument = column.StructOf(entry.Fields[2])
-				values = &column.Vector{Type: call.Argument, Len: all, Children: entries.Children[2:]}
-			case "first", "last":
-				call.Distinct, call.Retracts = false, false
-			case "collect_list", "listagg":
-				call.Retracts = false
+				values = &column.Vector{Type: column.StructOf(entry.Fields[2]), Len: all, Children: entries.Children[2:]}
 			}
+			call.Argument = values.Type
 			a, err := NewAggregate(call)
 			check := func(err error) {
 				if err != nil {

@@ -35,6 +35,9 @@ func (e expansion) plus(x float64) expansion {
 	return kept
 }
 
+// largestFactor bounds the values, so that no sum of their products overflows.
+const largestFactor = 1e140
+
 // exactBits is enough for the square of any sum of doubles.
 const exactBits = 4400
 
@@ -68,12 +71,11 @@ func storeSums(s *Slot, t *Tail, sum, squares expansion) {
 }
 
 func (variance) update(s *Slot, t *Tail, v *column.Vector, i int, sign int64) error {
-	const largest = 1e140 // so that no sum of squares overflows
 	switch x, by := v.Doubles[i], float64(sign); {
 	case math.IsNaN(x) || math.IsInf(x, 0):
 		s.Carry += sign
-	case math.Abs(x) > largest:
-		return fmt.Errorf("%w: the variance of values beyond %g, such as %g, cannot be computed: scale them down", ErrOverflow, largest, x)
+	case math.Abs(x) > largestFactor:
+		return fmt.Errorf("%w: the variance of values beyond %g, such as %g, cannot be computed: scale them down", ErrOverflow, largestFactor, x)
 	default:
 		sum, squares := loadSums(s, t)
 		square := float64(x * x)

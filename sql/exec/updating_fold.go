@@ -22,14 +22,14 @@ const noSet = -1
 
 func (u *updating) addFold(k int) (err error) {
 	plain := u.calls[k].AggregateCall
-	extreme := slices.Contains([]string{"min", "max", "min_by", "max_by"}, plain.Function)
+	extreme := slices.Contains([]string{"min", "max", "min_by", "max_by", "at_min", "at_max"}, plain.Function)
 	f := fold{set: noSet, distinct: plain.Distinct && !extreme, extreme: extreme && u.retracts}
 	plain.Distinct = false
 	if f.Aggregate, err = expr.NewAggregate(plain); err != nil {
 		return err
 	}
 	f.linear = f.Linear()
-	if f.distinct || u.retracts && !f.linear && plain.Argument.Ordered() {
+	if f.distinct || u.retracts && !f.linear {
 		u.joinSet(k, &f)
 	}
 	u.folds, u.tails = append(u.folds, f), u.tails || !f.extreme && !f.Fixed()

@@ -100,7 +100,7 @@ func (g *rowGrouper) count(entry []byte, f *fold, sign int64) bool {
 
 // extreme adds the minimum or maximum of the current group to a column.
 func (s *valueSet) extreme(forest *forest, values *tree, f *fold, to *column.Vector) error {
-	largest := strings.HasPrefix(f.Function, "max")
+	largest := strings.Contains(f.Function, "max")
 	for _, leaf := range forest.leaves(values, largest) {
 		for i := range leaf.len() {
 			if largest {
@@ -115,9 +115,9 @@ func (s *valueSet) extreme(forest *forest, values *tree, f *fold, to *column.Vec
 	return nil
 }
 
-// appendExtreme adds the value of a key to a column. Of min_by and max_by that is the last field of the argument.
+// appendExtreme adds the value of a key to a column. Of min_by and its like that is the last field of the argument.
 func (f *fold) appendExtreme(to *column.Vector, key string) error {
-	if !strings.HasSuffix(f.Function, "_by") {
+	if f.Function == "min" || f.Function == "max" {
 		_, err := to.AppendFromKey(key)
 		return err
 	}

@@ -1,12 +1,9 @@
 package streaming
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -17,6 +14,7 @@ func TestAggregateFunctionsRetract(t *testing.T) {
 	}}}
 	for call, want := range map[string]string{
 		"var_samp(x), stddev_pop(x) < 2":                              "4.0,true",
+		"first(s), last(s, true), listagg(s, '+')":                    "b,a,b+a+a",
 		"min_by(s, n), max_by(s, n), last(s ORDER BY n DESC)":         "a,b,null",
 		"listagg(s, '+') WITHIN GROUP (ORDER BY x DESC)":              "a+a+b",
 		"array_join(collect_set(s), '+'), collect(s)['a']":            "a+b,2",
@@ -26,12 +24,6 @@ func TestAggregateFunctionsRetract(t *testing.T) {
 	} {
 		if got := strings.Join(runQuery(t, "SELECT "+call+" FROM t GROUP BY k", tables), " "); got != want {
 			t.Errorf("%s is %s, want %s", call, got, want)
-		}
-	}
-	for _, call := range []string{"first(s)", "last_value(s)", "listagg(s, ',')", "collect_list(s)"} {
-		_, err := planQuery(t, "SELECT "+call+" FROM t", tables)
-		if located, ok := errors.AsType[*syntax.Error](err); !ok || located.Column != 8 || !strings.Contains(located.Message, expr.ErrArrivalOrder.Error()) {
-			t.Errorf("%s over deletes: %v", call, err)
 		}
 	}
 }
