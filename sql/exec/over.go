@@ -2,6 +2,7 @@ package exec
 
 import (
 	"fmt"
+	"math"
 	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -259,6 +260,10 @@ func (p *overPartition) evaluate(w *overBench, i int) []byte {
 	w.out.Reset()
 	for k := range p.of.calls {
 		c, to := &p.of.calls[k], w.out.Columns[k]
+		if c.Frame.Exclude != "" {
+			p.evaluateExcluding(w, k, i)
+			continue
+		}
 		if c.aggregate != nil {
 			p.aggregate(w, k, c.frame.from(&p.orderedRows, i), c.frame.to(&p.orderedRows, i))
 			continue
@@ -283,6 +288,44 @@ func (p *overPartition) evaluate(w *overBench, i int) []byte {
 	return w.buf
 }
 
+// evaluateExcluding adds the result of call k for row i to its column, if its frame has EXCLUDE.
+func (p *overPartition) evaluateExcluding(w *overBench, k, i int) {
+	c, l, out := &p.of.calls[k], &p.orderedRows, w.out.Columns[k]
+	from, to, hole := c.frame.from(l, i), c.frame.to(l, i), rowSpan{i, i + 1}
+	if c.Frame.Exclude != "CURRENT ROW" {
+		hole = rowSpan{peers.from(l, i), peers.to(l, i)}
+	}
+	excluded := func(j int) bool { return j >= hole.from && j < hole.to && (j != i || c.Frame.Exclude != "TIES") }
+	if c.aggregate != nil {
+		foldHole := func(sign int) {
+			for j := max(from, hole.from); j < min(to, hole.to); j++ {
+				if excluded(j) {
+					p.fold(w, k, j, sign)
+				}
+			}
+		}
+		p.move(w, k, from, max(from, to))
+		foldHole(-1)
+		c.check(c.aggregate.Result(out, &p.Frames[k].Slot, &p.Frames[k].Tail))
+		foldHole(1)
+		return
+	}
+	j, step := from, 1
+	if c.fromEnd {
+		j, step = to-1, -1
+	}
+	for seen := 0; j >= from && j < to; j += step {
+		if !excluded(j) && p.offers(w, k, p.at(j)) {
+			seen++
+		}
+		if seen == c.nth {
+			out.AppendFrom(w.column(p.at(j).Args, c.argument), 0)
+			return
+		}
+	}
+	out.AppendNull()
+}
+
 // peers is the frame of the rows that tie with the current one.
 var peers = frame{start: edge{kind: atPeers}, end: edge{kind: atPeers}}
 
@@ -291,9 +334,9 @@ func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
 	l, size := &p.orderedRows, p.end()
 	switch c.Function {
 	case "row_number":
-		to.AppendLong(int64(i + 1))
+		appendRank(to, int64(i+1))
 	case "rank":
-		to.AppendLong(int64(peers.from(l, i) + 1))
+		appendRank(to, int64(peers.from(l, i)+1))
 	case "dense_rank":
 		r := p.at(i)
 		r.Dense = 1
@@ -302,7 +345,7 @@ func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
 				r.Dense++
 			}
 		}
-		to.AppendLong(r.Dense)
+		appendRank(to, r.Dense)
 	case "percent_rank":
 		to.AppendDouble(float64(peers.from(l, i)) / float64(max(size-1, 1)))
 	case "cume_dist":
@@ -310,11 +353,23 @@ func (p *overPartition) number(c *overCall, i int, to *column.Vector) {
 	case "ntile":
 		small, larger := size/c.N, size%c.N // the first buckets have one row more
 		if inLarger := larger * (small + 1); i >= inLarger {
-			to.AppendLong(int64(larger + (i-inLarger)/small + 1))
+			appendRank(to, int64(larger+(i-inLarger)/small+1))
 		} else {
-			to.AppendLong(int64(i/(small+1) + 1))
+			appendRank(to, int64(i/(small+1)+1))
 		}
 	default:
 		must(fmt.Errorf("this weir has no window function %s", c.Function))
+	}
+}
+
+// appendRank adds a rank or a row number to a column of integers or longs.
+func appendRank(to *column.Vector, n int64) {
+	switch {
+	case to.Type.Kind == column.KindLong:
+		to.AppendLong(n)
+	case n > math.MaxInt32:
+		must(fmt.Errorf("the row number %d does not fit an INT: use count(*) with OVER, which is a BIGINT", n))
+	default:
+		to.AppendInt(int32(n))
 	}
 }

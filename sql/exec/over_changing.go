@@ -128,7 +128,9 @@ func (p *changingOver) invalidate(w *overBench, i int) {
 		c := &p.of.calls[k]
 		start, end := c.frame.start.rows, c.frame.end.rows
 		p.note(rowSpan{i - max(start, end, 0), i + 1 - min(start, end, 0)}) // an edge of theirs is counted across row i
-		if !c.wholeAggregate() && p.offers(w, k, p.at(i)) {
+		if c.frame.irregular {
+			p.note(rowSpan{0, p.end()})
+		} else if !c.wholeAggregate() && p.offers(w, k, p.at(i)) {
 			p.note(p.seeing(k, i))
 		}
 	}
@@ -136,7 +138,7 @@ func (p *changingOver) invalidate(w *overBench, i int) {
 
 // wholeAggregate reports whether the call is an aggregate with one result for all rows. Many changes leave that as it is.
 func (c *overCall) wholeAggregate() bool {
-	return c.aggregate != nil && c.frame.start.kind == atEnd && c.frame.end.kind == atEnd
+	return c.aggregate != nil && c.frame.start.kind == atEnd && c.frame.end.kind == atEnd && !c.frame.irregular
 }
 
 // seeing returns the rows whose frames of call k contain row i. Of a function that picks, it leaves out those that

@@ -59,6 +59,9 @@ func (a *axis) shift(place column.Decimal, e *edge) column.Decimal {
 	if isNullPlace(place) {
 		return place
 	}
+	if e.Months {
+		return a.shiftMonths(place, e.span())
+	}
 	if a.of.Kind != column.KindDouble && a.of.Kind != column.KindFloat {
 		if sum, ok := place.Add(e.Exact); ok {
 			return sum
@@ -73,6 +76,23 @@ func (a *axis) shift(place column.Decimal, e *edge) column.Decimal {
 		return ordinalOf(float64(float32(x) + float32(e.Real)))
 	}
 	return ordinalOf(x + e.Real)
+}
+
+// shiftMonths is shift for a number of calendar months.
+func (a *axis) shiftMonths(place column.Decimal, months int64) column.Decimal {
+	sign := int64(1)
+	if a.Descending {
+		sign = -1
+	}
+	micros := sign * int64(place.Lo)
+	day := micros / plan.MicrosPerDay
+	if micros%plan.MicrosPerDay < 0 {
+		day--
+	}
+	days := column.DecimalFromInt64(sign * (column.AddMonths(day, sign*months) - day))
+	distance, _ := days.Mul(column.DecimalFromInt64(plan.MicrosPerDay), 0) // 128 bits hold any product of two longs
+	place, _ = place.Add(distance)
+	return place
 }
 
 // An edge is a plan.Bound that is compiled. Its distances are negative before the current row.
@@ -91,10 +111,11 @@ const (
 	byDistance                 // in the first sort key
 )
 
-// A frame is a plan.Frame that is compiled. Neither of its edges moves back from one row to the next.
+// A frame is a plan.Frame that is compiled. Unless it is irregular, no edge moves back from one row to the next.
 type frame struct {
 	start, end edge
 	axis       *axis // of edges byDistance
+	irregular  bool
 }
 
 func (o *ordering) compileFrame(f plan.Frame) (compiled frame, err error) {
@@ -102,7 +123,7 @@ func (o *ordering) compileFrame(f plan.Frame) (compiled frame, err error) {
 		return compiled, err
 	}
 	compiled.end, err = o.compileEdge(f, f.End)
-	compiled.axis = o.axis
+	compiled.axis, compiled.irregular = o.axis, f.Irregular()
 	return compiled, err
 }
 

@@ -114,7 +114,7 @@ type place struct {
 func (k *ranking) fill(to []*column.Vector, places []place) error {
 	if k.Number != "" {
 		for _, p := range places {
-			to[len(to)-1].AppendLong(p.Number)
+			appendRank(to[len(to)-1], p.Number)
 		}
 		to = to[:len(to)-1]
 	}

@@ -155,7 +155,7 @@ func narrow(n *plan.Node, wanted names) (plan.Op, names) {
 		return op, wanted.joining(op)
 	case plan.TopN:
 		if !wanted.has(op.Number) {
-			op.Number = ""
+			op.Number, op.Integer = "", false
 		}
 		return op, wanted.with(op.Partition...).sorting(op.Order)
 	case plan.Match:

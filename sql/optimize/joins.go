@@ -13,7 +13,8 @@ func (p *pusher) join(n *plan.Node, op plan.Join, above []*expr.Expr) *plan.Node
 	left, right := n.Inputs[0], n.Inputs[1]
 	on := conjuncts(op.Residual)
 	if slices.ContainsFunc(on, (*expr.Expr).Volatile) {
-		refuse(n, "the condition of a join must give the same result each time: compute the value in a view of one side")
+		refuse(n, "a join tests its condition again when a row changes, so that must give the same result each time: "+
+			"compute the value in a view of one side")
 	}
 	if op.Kind < plan.SemiJoin {
 		keepsLeft := (op.Kind == plan.LeftJoin || op.Kind == plan.FullJoin) && !rejectsNulls(right, above)

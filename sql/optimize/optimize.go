@@ -15,6 +15,9 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
+// NotStreamable is the code of the error for a valid query that cannot run on a stream. Its message says why.
+const NotStreamable syntax.Code = "streaming"
+
 // Options change the choice of operators.
 type Options struct {
 	// Update applies OpenWindows to all roots.
@@ -123,7 +126,7 @@ func recoverRefusal(err *error) {
 }
 
 func refuse(n *plan.Node, format string, args ...any) {
-	panic(refusal{&syntax.Error{Code: expr.Unsupported, Pos: n.Pos, Message: fmt.Sprintf(format, args...)}})
+	panic(refusal{&syntax.Error{Code: NotStreamable, Pos: n.Pos, Message: fmt.Sprintf(format, args...)}})
 }
 
 func check(at *plan.Node, n *plan.Node, err error) *plan.Node {
@@ -131,7 +134,7 @@ func check(at *plan.Node, n *plan.Node, err error) *plan.Node {
 		panic(refusal{located})
 	}
 	if err != nil {
-		refuse(at, "%v", err)
+		panic(refusal{&syntax.Error{Code: expr.Unsupported, Pos: at.Pos, Message: err.Error()}})
 	}
 	return n
 }

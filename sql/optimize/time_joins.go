@@ -236,7 +236,7 @@ func versionsOf(n *plan.Node, taken []string) *plan.Node {
 		if op.N != 1 || op.Rank || op.Window != nil || len(op.Order) > 1 || !op.Order[0].Descending || in.Mode != plan.Append || in.EventTime() != op.Order[0].Column {
 			return nil
 		}
-		return numbered(add(n, plan.Versions{Key: op.Partition}, in), op.Number)
+		return numbered(add(n, plan.Versions{Key: op.Partition}, in), op)
 	case plan.Normalize:
 		return add(n, plan.Versions(op), n.Inputs[0])
 	}

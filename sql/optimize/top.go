@@ -36,7 +36,7 @@ func limited(n *plan.Node, name string, limit int) *plan.Node {
 	switch op := n.Op.(type) {
 	case plan.Project:
 		e := op.Value(name)
-		if e.Op == "cast" && n.Schema.Fields[n.Schema.Index(name)].Type.Kind == column.KindInteger { // Spark's type
+		if e.Op == "cast" && n.Schema.Fields[n.Schema.Index(name)].Type.Kind == column.KindInteger {
 			e = e.Args[0]
 		}
 		if e.Op != "col" || len(e.Name) != 1 {
@@ -49,6 +49,7 @@ func limited(n *plan.Node, name string, limit int) *plan.Node {
 		c := op.Calls[0]
 		if len(op.Calls) == 1 && c.Name == name && op.Order != nil && (c.Function == "row_number" || c.Function == "rank") {
 			top := plan.TopN{Partition: op.Partition, Order: op.Order, N: limit, Rank: c.Function == "rank", Number: name}
+			top.Integer = c.Integer
 			return with(n, top, n.Inputs[0])
 		}
 	}

@@ -42,7 +42,9 @@ func useTime(_ *graph, n *plan.Node) *plan.Node {
 	case plan.LookupJoin:
 		return lookupJoin(n, op)
 	case plan.Match:
-		return check(n, n, op.CheckInput(n.Inputs[0]))
+		if err := op.CheckInput(n.Inputs[0]); err != nil {
+			refuse(n, "%v", err)
+		}
 	}
 	return n
 }
@@ -203,13 +205,14 @@ func timedTopN(n *plan.Node, op plan.TopN) *plan.Node {
 	if op.N != 1 || op.Rank || !first.Fits(in) {
 		return n
 	}
-	return numbered(with(n, first, in), op.Number)
+	return numbered(with(n, first, in), op)
 }
 
-// numbered adds the number of a first row to a node, unless its name is empty.
-func numbered(n *plan.Node, name string) *plan.Node {
-	if name == "" {
+// numbered adds the number of a first row to a node, if the top-n that it replaces has one.
+func numbered(n *plan.Node, top plan.TopN) *plan.Node {
+	if top.Number == "" {
 		return n
 	}
-	return add(n, plan.Pick(n.Names(), plan.Column{Name: name, Value: plan.Formatted(expr.CastTo(plan.Long(1), column.Of(column.KindLong)))}), n)
+	one := plan.Formatted(expr.CastTo(plan.Long(1), top.NumberType()))
+	return add(n, plan.Pick(n.Names(), plan.Column{Name: top.Number, Value: one}), n)
 }

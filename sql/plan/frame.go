@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -15,6 +15,24 @@ type Frame struct {
 	Rows  bool  `plan:"Rows"`
 	Start Bound `plan:"Start"`
 	End   Bound `plan:"End"`
+	// Exclude leaves out the CURRENT ROW, the GROUP of rows that tie with it, or those TIES without itself.
+	Exclude string `plan:"Exclude"`
+}
+
+// Irregular reports whether a row may leave the frames of later rows and return to them. That happens with Exclude,
+// and with a distance in months: a month before March 30, 23:00 is later than a month before March 31, 01:00.
+func (f Frame) Irregular() bool {
+	return f.Exclude != "" || slices.ContainsFunc([]Bound{f.Start, f.End}, func(b Bound) bool {
+		if b.Offset == nil {
+			return false
+		}
+		x, err := Constant(b.Offset)
+		return err == nil && countsMonths(x)
+	})
+}
+
+func countsMonths(x column.Scalar) bool {
+	return x.Kind == column.IntervalScalar && x.IntervalType().CountsMonths()
 }
 
 // A Bound is one end of a frame. The zero Bound is the current row.
@@ -80,8 +98,9 @@ func (b Bound) Rows() (int, error) {
 
 // A Distance is the offset of a bound of RANGE. It is negative before the current row.
 type Distance struct {
-	Exact column.Decimal // unscaled as the sort key is; microseconds if that is a date or a time
-	Real  float64        // if the sort key is a floating-point number
+	Exact  column.Decimal // unscaled as the sort key is; microseconds if that is a date or a time
+	Real   float64        // if the sort key is a floating-point number
+	Months bool           // Exact counts calendar months from a date or a time
 }
 
 // Distance returns the offset of a bound of RANGE over a sort key of a type.
@@ -92,10 +111,10 @@ func (b Bound) Distance(key *column.Type) (d Distance, err error) {
 	}
 	exact := x.Kind == column.IntScalar || x.Kind == column.DecimalScalar
 	switch timed := key.IsInterval() || key.Kind >= column.KindDate && key.Kind <= column.KindTimestampNTZ; {
-	case key.CountsMonths() || x.Kind == column.IntervalScalar && x.IntervalType().CountsMonths():
-		return d, errors.New("RANGE cannot count months or years, which differ in length: give the offset in days")
+	case key.IsInterval() && key.CountsMonths() != countsMonths(x):
+		return d, fmt.Errorf("the offset of RANGE is %s, and must be an interval with the units of a %s", b.Offset, key)
 	case timed && x.Kind == column.IntervalScalar:
-		d.Exact = column.DecimalFromInt64(x.Int)
+		d.Exact, d.Months = column.DecimalFromInt64(x.Int), countsMonths(x) && !key.IsInterval()
 	case key.Kind == column.KindDate && x.Kind == column.IntScalar:
 		d.Exact, _ = column.DecimalFromInt64(x.Int).Mul(column.DecimalFromInt64(MicrosPerDay), 0)
 	case timed:
@@ -115,7 +134,7 @@ func (b Bound) Distance(key *column.Type) (d Distance, err error) {
 		return d, fmt.Errorf("the offset of RANGE is %s, and must be finite and not negative", b.Offset)
 	}
 	if !b.Following {
-		d = Distance{d.Exact.Neg(), -d.Real}
+		d.Exact, d.Real = d.Exact.Neg(), -d.Real
 	}
 	return d, nil
 }

@@ -30,6 +30,7 @@ type OverCall struct {
 	N           int        `plan:"N"`
 	Default     *expr.Expr `plan:"Default"`     // of lag and lead, with the type of the argument; nil: null
 	IgnoreNulls bool       `plan:"IgnoreNulls"` // of a function that picks
+	Integer     bool       `plan:"Integer"`     // a rank or a row number is an integer, as in Spark, and not a long
 }
 
 // Numbers reports whether the function has no argument, and depends only on the position of the row.
@@ -93,7 +94,8 @@ func timeOfOrder(in *Node, order []SortKey) TimeKind {
 
 // Time returns the kind of time whose progress completes the frames, or NotTime if nothing does.
 func (o Over) Time(in *Node) TimeKind {
-	if slices.ContainsFunc(o.Calls, func(c OverCall) bool { return c.Sees().End.Unbounded && !c.shifts() }) {
+	incomplete := func(c OverCall) bool { return c.Sees().End.Unbounded && !c.shifts() || c.Frame.Irregular() }
+	if slices.ContainsFunc(o.Calls, incomplete) {
 		return NotTime
 	}
 	return timeOfOrder(in, o.Order)
@@ -203,7 +205,7 @@ func (o Over) typeOf(c OverCall, in *Node) (*column.Type, error) {
 	case c.Function == "percent_rank" || c.Function == "cume_dist":
 		return column.Of(column.KindDouble), nil
 	case c.Numbers():
-		return column.Of(column.KindLong), nil
+		return rankType(c.Integer), nil
 	case c.Picks():
 		return TypeOf(c.Argument, in.Schema)
 	}

@@ -209,10 +209,14 @@ func (c OverCall) Signature() string {
 
 // Signature implements Signed.
 func (f Frame) Signature() string {
-	if f.Rows {
-		return fmt.Sprint("ROWS ", f.Start.Signature(), " to ", f.End.Signature())
+	text := f.Start.Signature() + " to " + f.End.Signature()
+	if f.Exclude != "" {
+		text += " EXCLUDE " + f.Exclude
 	}
-	return fmt.Sprint("RANGE ", f.Start.Signature(), " to ", f.End.Signature())
+	if f.Rows {
+		return "ROWS " + text
+	}
+	return "RANGE " + text
 }
 
 // Signature implements Signed.

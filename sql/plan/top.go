@@ -19,6 +19,17 @@ type TopN struct {
 	Rank      bool      `plan:"Rank"`   // tied rows share a number, as by rank(), so that there may be more than N
 	Number    string    `plan:"Number"` // the name of the column with the number; "": there is none
 	Window    *Window   `plan:"Window"`
+	Integer   bool      `plan:"Integer"` // the number is an integer, as in Spark, and not a long
+}
+
+// NumberType returns the type of the column Number.
+func (o TopN) NumberType() *column.Type { return rankType(o.Integer) }
+
+func rankType(integer bool) *column.Type {
+	if integer {
+		return column.Of(column.KindInteger)
+	}
+	return column.Of(column.KindLong)
 }
 
 // A SortKey is a column with its order.
@@ -47,7 +58,7 @@ func (o TopN) derive(n *Node) error {
 			return err
 		}
 	}
-	added := []column.Field{column.Col(o.Number, column.Of(column.KindLong))}
+	added := []column.Field{column.Col(o.Number, o.NumberType())}
 	n.Schema, n.Key, n.Mode = &column.Schema{Fields: slices.Clone(in.Schema.Fields)}, o.key(in), Retract
 	if w := o.Window; w != nil {
 		if (w.Start == "") != (w.End == "") {

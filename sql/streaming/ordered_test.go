@@ -213,7 +213,6 @@ func TestOrderedRefusals(t *testing.T) {
 		{over, "ntile(¶0) OVER (ORDER BY ts)", "from 1 to"},
 		{over, "count(*) OVER (ORDER BY w), ¶sum(v) OVER (ORDER BY w ROWS BETWEEN 1 FOLLOWING AND CURRENT ROW)", "cannot start at 1 FOLLOWING"},
 		{over, "¶sum(v) OVER (ORDER BY ts RANGE 5 PRECEDING)", "must be an interval"},
-		{over, "¶sum(v) OVER (ORDER BY ts RANGE INTERVAL '1' MONTH PRECEDING)", "months"},
 		{over, "¶sum(v) OVER (ORDER BY w RANGE 0.5 PRECEDING)", "cannot hold"},
 		{over, "¶sum(v) OVER (ORDER BY w, v RANGE 1 PRECEDING)", "exactly one column"},
 		{over, "sum(v) OVER ¶(ORDER BY w GROUPS 1 PRECEDING)", "GROUPS"},
