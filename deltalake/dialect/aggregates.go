@@ -335,7 +335,7 @@ func (c *aggregateCall) firstOrLast() {
 	case !skipNull && hasSuffix:
 		skipNull = c.asFlink(c.x, firstNulls)
 	}
-	if !c.usesEntries() && c.order == nil {
+	if !c.entryAggregates && c.order == nil {
 		c.add(map[string]string{"first": "earliest", "last": "latest"}[name], c.entry(skipNull, c.args[0]))
 		c.finish(func(r []value) value { return c.member(c.x, r[0], textLiteral("_1"), false) })
 		return
@@ -361,7 +361,10 @@ func (c *aggregateCall) listagg() {
 
 func (c *aggregateCall) collectArray() {
 	flink, set := c.name == "array_agg" && c.asFlink(c.x, collectedNulls), c.name == "collect_set" || c.x.Distinct
-	if !c.usesEntries() && c.order == nil {
+	if set {
+		c.comparedAs(c.x, c.args[0], c.args[0])
+	}
+	if !c.entryAggregates && c.order == nil {
 		c.add(map[bool]string{false: "values", true: "sorted_values"}[set], c.args[0]).Distinct = set
 		return
 	}
@@ -378,28 +381,6 @@ func (c *aggregateCall) collectArray() {
 			return nullWhere(condition("=", apply("size", integer, r[0]), integerLiteral(0)), r[0])
 		})
 	}
-}
-
-// BatchAggregateType returns the result type of an aggregate function that package expr lacks, or nil for one that
-// it has. All of them ignore null arguments.
-//
-//	values, sorted_values     the array of the arguments, which may be empty
-//	earliest, latest          the argument that arrives first or last
-//	at_min, at_max            the field _2 of the struct with the smallest or largest field _1
-//	covariance                of the fields _1 and _2, as of a population
-//	bit_and, bit_or, bit_xor  of integers
-func BatchAggregateType(function string, argument *column.Type) *column.Type {
-	switch function {
-	case "values", "sorted_values":
-		return column.ListOf(argument)
-	case "earliest", "latest", "bit_and", "bit_or", "bit_xor":
-		return argument
-	case "at_min", "at_max":
-		return argument.Fields[1].Type
-	case "covariance":
-		return double
-	}
-	return nil
 }
 
 // overIntervals binds sum and avg of intervals, which it counts in months or seconds.
@@ -421,21 +402,15 @@ func (c *aggregateCall) overIntervals() {
 
 // resultType checks the call of a basic aggregate function.
 func (c *aggregateCall) resultType(call BasicCall, argument *column.Type) *column.Type {
-	if t := BatchAggregateType(call.Function, argument); t != nil {
-		return t
-	}
 	f, err := expr.NewAggregate(expr.AggregateCall{Function: call.Function, Argument: argument, Distinct: call.Distinct})
 	c.check(c.x, TypeMismatch, err)
 	return f.Type
 }
 
 func (c *aggregateCall) byKey() {
-	if !c.usesEntries() {
-		c.comparedAs(c.x, c.args[1], c.args[1])
+	c.comparedAs(c.x, c.args[1], c.args[1])
+	if !c.entryAggregates {
 		c.name = "at_" + c.name[:3]
 	}
 	c.add(c.name, nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0])))
 }
-
-// usesEntries reports whether the rule entryAggregates applies. Entries cannot hold maps and variants.
-func (c *aggregateCall) usesEntries() bool { return c.entryAggregates && c.args[0].t.Ordered() }

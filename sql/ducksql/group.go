@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
@@ -293,8 +294,11 @@ func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c plan.Call, over str
 		}
 		conditions = append(conditions, condition)
 	}
-	if t := dialect.BatchAggregateType(c.Function, argument.typ); t != nil {
-		return value{text: castText(s.batchAggregate(at, c, argument, conditions, over), t), typ: t}
+	switch c.Function {
+	case "values", "sorted_values", "earliest", "latest", "bit_and", "bit_or", "bit_xor", "at_min", "at_max", "covariance":
+		f, err := expr.NewAggregate(expr.AggregateCall{Function: c.Function, Argument: argument.typ})
+		s.must(at, err)
+		return value{text: castText(s.batchAggregate(at, c, argument, conditions, over), f.Type), typ: f.Type}
 	}
 	over = filterText(conditions) + over
 	f, err := c.Bind(&plan.Node{Schema: &in.schema})
@@ -333,7 +337,7 @@ func filterText(conditions []string) string {
 	return clause(" FILTER (WHERE ", conditions, " AND ") + ")"
 }
 
-// batchAggregate prints one of the functions of dialect.BatchAggregateType.
+// batchAggregate prints a function that DuckDB has in another form.
 func (s *scope) batchAggregate(at *syntax.Call, c plan.Call, v value, conditions []string, over string) string {
 	tail, argument := filterText(append(conditions, v.text+" IS NOT NULL"))+over, v.text
 	if c.Distinct {
