@@ -38,6 +38,8 @@ type Rules struct {
 
 // jobRules keep the trees of released jobs.
 type jobRules struct {
+	queryRules
+
 	foldStrings        bool // a constant string becomes a literal of the type that is needed, and an operand a DOUBLE
 	plainCasts         bool // casts and time literals are those of package expr, wherever it has them
 	plainNegation      bool // -(1) is a literal, and negation neither rounds to 34 digits nor checks months
@@ -57,7 +59,26 @@ type jobRules struct {
 	entryAggregates    bool // first, min_by, collect_list and percentiles aggregate structs of keys and values
 }
 
+// queryRules are the jobRules that sql/resolve reads.
+type queryRules struct {
+	OuterBeforeAlias        bool // a column of an outer query hides an alias of the SELECT list
+	OrderByPrefersInput     bool // within an expression of ORDER BY, a column of FROM hides an item of the SELECT list
+	NamesAreText            bool // the column of a cast or a variant path is named by its text
+	PlainFieldNames         bool // struct and arrays_zip name their fields as a row does
+	SemiJoinKeepsOrder      bool // the columns of USING do not come first after a semi or anti join
+	TotalOfNoRows           bool // ROLLUP, CUBE and GROUPING SETS have a grand total even without rows
+	GroupAllSkipsSubqueries bool // GROUP BY ALL leaves out the items that have a subquery
+	BigintRanks             bool // row_number, rank, dense_rank, ntile and grouping are BIGINT
+	NullWindowsText         bool // lag and the other functions that pick a value take the literal NULL as a string
+	ScalarJSONTuple         bool // json_tuple with one key is a scalar function
+}
+
 var releasedJobs = jobRules{
+	queryRules: queryRules{
+		OuterBeforeAlias: true, OrderByPrefersInput: true, NamesAreText: true, PlainFieldNames: true,
+		SemiJoinKeepsOrder: true, TotalOfNoRows: true, GroupAllSkipsSubqueries: true, BigintRanks: true,
+		NullWindowsText: true, ScalarJSONTuple: true,
+	},
 	foldStrings: true, plainCasts: true, plainNegation: true, narrowConstants: true, exactComparisons: true,
 	pairwiseIn: true, binaryAsText: true, lenientChecks: true, unhexFails: true, emptyMatches: true,
 	datesViaTimestamps: true, numbersAreEpochs: true, zonedLocalTime: true, numberedFields: true,

@@ -31,17 +31,23 @@ type Options struct {
 	Rows []Row
 	// PadChars compares columns of the type CHAR(n) as Spark does, and sets Column.Width.
 	PadChars bool
+	// SparkNames names a computed column without an alias as Spark does. Otherwise its name is its text, as in all
+	// releases. An outer query can read it by Spark's name in either case.
+	SparkNames bool
 
-	// Partial, if it is not nil, makes the resolver follow only names, as lineage needs it. It then accepts DuckDB's
-	// dialect, unknown functions and tables with unknown columns, and calls Partial for each part that it cannot
-	// follow. Of the tree, only the Name, From, Scan, Open and Member of columns are valid.
-	Partial func(*syntax.Error)
+	// Partial, if it is not nil, makes the resolver follow only names, as lineage needs it. It then accepts unknown
+	// functions and tables with unknown columns, and calls Partial for each part that is not parsed. Of the tree, only
+	// the Items of the query are valid, and of columns only ID, Name, From, Scan, Open and a Def that is a *Member.
+	Partial func(*syntax.Raw)
+	// DuckDB, with Partial, applies DuckDB's rules for the names and the order of columns.
+	DuckDB bool
 }
 
 // A Table is either a view or rows that the back end can read.
 type Table struct {
-	View  *syntax.Query
-	Names []syntax.Ident // of the view's columns, if it renames them
+	View     *syntax.Query
+	Names    []syntax.Ident    // of the view's columns, if it renames them
+	Settings *dialect.Settings // with which the view was created; nil for those of its reader
 
 	Columns []column.Field // may be void, and may repeat a name; with Options.Partial, the name OpenName is Open
 	Handle  any            // for the back end
@@ -66,5 +72,6 @@ type Routine struct {
 
 	// Body, if it is not nil, replaces each call. Otherwise the back end calls the function by its Handle.
 	Body   *syntax.CreateSQLFunction
+	Scope  *dialect.Scope // of Body; nil for that of the caller
 	Handle any
 }

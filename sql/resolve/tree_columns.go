@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -32,7 +33,18 @@ type Column struct {
 	Scan *Scan // that reads the column, or nil
 	Open bool  // with Options.Partial: it stands for any number of columns with unknown names
 
-	depth int // the number of blocks around it
+	depth    int          // the number of blocks around it
+	inline   *Expr        // that replaces the column wherever it is read
+	twin     *Column      // an earlier column of the same result that selects the same column
+	windowed bool         // it is computed from a window function of its block
+	marked   *column.Type // Type with Spark's nullability in its parts; nil if that is Type itself
+	unnamed  syntax.Expr  // of the item without an alias that it comes from, for the name that Spark gives it
+}
+
+// Field describes the column as Spark does, also in the nullability of the parts of its type. Type does not have
+// that, because plans and tables store it.
+func (c *Column) Field() column.Field {
+	return column.Field{Name: c.Name, Type: cmp.Or(c.marked, c.Type), Nullable: c.Nullable}
 }
 
 // A Definition is an *Expr, *Key, *Aggregate, *Grouping, *WindowCall, *Subquery, *CurrentWatermark, *RoutineCall,
@@ -64,6 +76,13 @@ type Expr struct {
 	Column   *Column // if the expression is just this column, also a void one
 	Type     *column.Type
 	Nullable bool
+
+	size   int          // the operations of Bound
+	marked *column.Type // as that of a Column
+}
+
+func (e *Expr) field() column.Field {
+	return column.Field{Type: cmp.Or(e.marked, e.Type), Nullable: e.Nullable}
 }
 
 // A Conjunct is one operand of the ANDs of a condition. Its type is boolean, void or variant.
@@ -112,8 +131,7 @@ type WindowCall struct {
 // A Frame is the frame of a window. Its offsets are constants as written, without casts.
 type Frame struct {
 	plan.Frame
-	Groups  bool   // the bounds count groups of tied rows
-	Exclude string // CURRENT ROW, GROUP, TIES or empty
+	Groups bool // the bounds count groups of tied rows
 }
 
 // A SubqueryKind says what a subquery computes.

@@ -88,6 +88,11 @@ func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowArguments, err 
 	if err != nil {
 		return c, err
 	}
+	for i := 1; i < len(args) && function == "WINDOW"; i++ {
+		if n, ok := args[i].(*syntax.Literal); ok && n.Kind == syntax.Number {
+			args[i] = stringOf(n, strings.TrimRight(n.Value, "Ll")+" microseconds")
+		}
+	}
 	w, err := windowOf(d, lengths, args[1:])
 	if err == nil && function == "WINDOW" && (w.Slide > w.Size || w.Offset.Abs() >= w.Size || w.Slide != 0 && w.Offset.Abs() >= w.Slide) {
 		err = wrongWindow(x, "the slide of window() must be at most its size, and its start time less than the slide")
