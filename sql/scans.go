@@ -75,7 +75,9 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 			return "", fmt.Errorf("table %s: %w", full, err)
 		}
 	}
-	s.lake.NoteRead(tbl, snap, e)
+	if snap == s.lake.Pinned(tbl) {
+		s.lake.NoteRead(tbl, snap, e)
+	}
 	s.scan(full, snap, files)
 	return text + full.View(), s.declare(ctx, full, view, shownAt{})
 }

@@ -23,6 +23,14 @@ func (t *translator) withConstants(
 			*x, err = t.literal(ctx, f, *x)
 		}
 	}
+	partition := func(values []*syntax.Assignment) {
+		for _, a := range values {
+			if number, ok := a.Value.(*syntax.Literal); ok && number.Kind == syntax.Number { // 01 is the partition 1
+				a.Value = &syntax.Cast{Span: number.Span, X: number, Type: &syntax.Type{Name: "string"}}
+			}
+			compute(&a.Value)
+		}
+	}
 	statement = syntax.Rewrite(statement, func(n syntax.Node) syntax.Node {
 		switch n := n.(type) {
 		case *syntax.Param:
@@ -35,9 +43,9 @@ func (t *translator) withConstants(
 				compute(&n.Value)
 			}
 		case *syntax.Insert:
-			for _, p := range n.Partition {
-				compute(&p.Value)
-			}
+			partition(n.Partition)
+		case *syntax.PartitionSpec:
+			partition(n.Values)
 		case *syntax.TableFunc:
 			for i := 0; stmt.IsFeedFunction(n.Call.Name.String()) && i < len(n.Call.Args); i++ {
 				compute(&n.Call.Args[i])

@@ -242,7 +242,7 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 	}
 	s.scans, s.read = append(s.scans, prune.Scan{Table: t.String(), Files: snap.NumFiles(), Of: snap.NumFiles(),
 		Bytes: snap.SizeBytes(), Whole: snap.SizeBytes(), Partitions: false}), s.read+snap.SizeBytes()
-	if t.Version == "" {
+	if t.Version == "" && snap == s.lake.Pinned(tbl) { // A path may name an earlier version.
 		s.lake.NoteRead(tbl, snap, t.Within)
 	}
 	at := shownAt{tbl, snap.Version()}

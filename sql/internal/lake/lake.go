@@ -267,7 +267,14 @@ func (l *Lake) Reach(place string) (uri string, inside bool) {
 
 // Snapshot returns the version of a table that a statement asks for.
 func (l *Lake) Snapshot(ctx context.Context, r stmt.Ref) (t *deltalake.Table, s *deltalake.Snapshot, err error) {
-	if t, err = l.Open(ctx, r.Path); err != nil {
+	t, err = l.Open(ctx, r.Path)
+	if earlier, ok := r.SplitVersion(); ok && errors.Is(err, deltalake.ErrNotFound) { // a folder of that name comes first
+		if err := l.May(ctx, earlier.Path, catalog.Select); err != nil {
+			return nil, nil, err
+		}
+		return l.Snapshot(ctx, earlier)
+	}
+	if err != nil {
 		return nil, nil, err
 	}
 	if r.Version == "" {

@@ -66,6 +66,20 @@ func (r Ref) AsOf() *syntax.AsOf {
 	return &syntax.AsOf{Kind: "TIMESTAMP", Value: sqltext.InstantNode(time.UnixMicro(micros))}
 }
 
+// SplitVersion returns the ref that delta.`PATH@v12` or delta.`PATH@yyyyMMddHHmmssSSS` may stand for.
+func (r Ref) SplitVersion() (_ Ref, ok bool) {
+	if len(r.Path) != 2 || !strings.EqualFold(r.Path[0], "delta") || r.Version != "" {
+		return r, false
+	}
+	at := strings.LastIndexByte(r.Path[1], '@')
+	version, err := New("", "").Version(syntax.VersionSuffix(r.Path[1][at+1:], syntax.Span{}))
+	if at <= 0 || version == "" || err != nil {
+		return r, false
+	}
+	r.Path, r.Version = []string{r.Path[0], r.Path[1][:at]}, version
+	return r, true
+}
+
 // PerStatement reports whether the ref is a function or a change feed, which DuckDB knows only for one statement.
 func (r Ref) PerStatement() bool {
 	return r.Version == RoutineVersion || strings.HasPrefix(r.Version, FeedPrefix)
