@@ -57,7 +57,7 @@ func askSpark(t *testing.T, queries []string) (answers []answer) {
 		for _, name := range []string{"sun.nio.ch", "java.nio", "sun.util.calendar", "java.lang.invoke"} {
 			args = append(args, "--add-opens=java.base/"+name+"=ALL-UNNAMED")
 		}
-		cmd := exec.CommandContext(t.Context(), testenv.Program(t, "java"), append(args, filepath.Join(testenv.Root(t), "sql/testdata/spark/Oracle.java"))...)
+		cmd := exec.CommandContext(t.Context(), testenv.Program(t, "java"), append(args, filepath.Join(testenv.Root(t), "test/logic/testdata/Oracle.java"))...)
 		cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
 		cmd.Stdin = strings.NewReader("CREATE TEMPORARY VIEW edges AS " + edgesQuery(t) + "\n" + strings.Join(missing, "\n"))
 		more, err := cmd.Output()
