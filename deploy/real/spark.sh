@@ -5,6 +5,7 @@
 #	deploy/real/spark.sh            make it if it is absent or of other versions
 #	deploy/real/spark.sh run FILE ARGS...   make it, and run a Python file in it
 #	deploy/real/spark.sh tpcds      fetch Spark's texts of the TPC-DS queries, and print their folder
+#	deploy/real/spark.sh pysail     fetch the pysail package for its .feature files, and print its folder
 #
 # A Python file finds the jars to give Spark in WEIR_SPARK_JARS.
 set -euo pipefail
@@ -12,6 +13,7 @@ set -euo pipefail
 PINS="pyspark==4.2.0 delta-spark==4.4.0"
 ARTIFACT=delta-spark_4.2_2.13
 ARTIFACT_VERSION=4.4.0
+PYSAIL_VERSION=0.7.2
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 real=$root/.real
@@ -62,6 +64,13 @@ tpcds)
 	fi
 	echo "$texts/tpcds"
 	;;
+pysail)
+	make
+	package=$real/pysail-$PYSAIL_VERSION
+	[ -d "$package/pysail" ] || "$home/venv/bin/pip" install -q --disable-pip-version-check --no-input --no-deps \
+		--no-compile --only-binary :all: --target "$package" "pysail==$PYSAIL_VERSION" >&2
+	echo "$package"
+	;;
 run)
 	make
 	exec 9>&-
@@ -70,5 +79,5 @@ run)
 	export WEIR_SPARK_JARS=${WEIR_SPARK_JARS%,}
 	exec "$home/venv/bin/python3" "$@"
 	;;
-*) die "unknown command '$1': want make, run or tpcds" ;;
+*) die "unknown command '$1': want make, run, tpcds or pysail" ;;
 esac

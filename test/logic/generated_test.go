@@ -1,0 +1,77 @@
+package logic
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/logic/suite"
+)
+
+var (
+	product = flag.Bool("product", false, "run each generated case in both modes and all three zones")
+	save    = flag.String("save", "", "keep generated cases and those of pysail in this folder, as logic files")
+)
+
+func recordAndSave(t *testing.T, files []*suite.File) {
+	must(t, suite.Record(judges(t), files...))
+	if *save == "" {
+		return
+	}
+	must(t, os.MkdirAll(*save, 0o755))
+	for _, f := range files {
+		must(t, os.WriteFile(filepath.Join(*save, f.Path), []byte(f.String()), 0o644))
+	}
+}
+
+func numberFromEnv(t *testing.T, name string, otherwise int) int {
+	if os.Getenv(name) == "" {
+		return otherwise
+	}
+	n, err := strconv.Atoi(os.Getenv(name))
+	must(t, err)
+	return n
+}
+
+// Generated expressions and queries have real Spark's answer in every place. The portable queries have it in plain
+// DuckDB too.
+func TestGenerated(t *testing.T) {
+	testenv.Part(t, "spark-expressions")
+	g := suite.Generator{Folder: "testdata", Seed: uint64(numberFromEnv(t, "WEIR_SPARK_SEED", 1)), Product: *product}
+	queries := numberFromEnv(t, "WEIR_LOGIC_QUERIES", 1000)
+	portable := g.Portable(t, queries/3, "spark")
+	files := []*suite.File{
+		g.Expressions(t, numberFromEnv(t, "WEIR_LOGIC_EXPRESSIONS", 5000)), g.Queries(t, queries-queries/3), portable,
+	}
+	recordAndSave(t, files)
+	var r suite.Report
+	for _, f := range files {
+		invalid := 0
+		for _, c := range f.Cases {
+			if c.Want.Phase == suite.Analysis {
+				invalid++
+			}
+		}
+		t.Logf("%s has %d cases of seed %d, of which Spark refuses %d", f.Path, len(f.Cases), g.Seed, invalid)
+		if invalid > 1+len(f.Cases)/20 {
+			t.Error("the grammar makes too many invalid cases")
+		}
+		runEverywhere(t, &r, f.Cases)
+	}
+	r.Run(plainDuckDB(t), portable.Cases)
+	flags.Check(t, &r)
+}
+
+// Portable queries have plain DuckDB's answer in every place. This needs no Spark.
+func TestPortableQueries(t *testing.T) {
+	t.Parallel()
+	g := suite.Generator{Folder: "testdata", Seed: uint64(numberFromEnv(t, "WEIR_SPARK_SEED", 2))}
+	f := g.Portable(t, numberFromEnv(t, "WEIR_LOGIC_QUERIES", testenv.Size(18, 300)), "duckdb")
+	recordAndSave(t, []*suite.File{f})
+	var r suite.Report
+	runEverywhere(t, &r, f.Cases)
+	flags.Check(t, &r)
+}
