@@ -60,12 +60,19 @@ func Cast(x column.Scalar, t *column.Type) (column.Scalar, bool) {
 	return x, true
 }
 
-// ReadText is Spark's cast of a string to a primitive type.
-func ReadText(s string, t *column.Type) (x column.Scalar, ok bool) {
+func trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f })
+}
+
+// ReadText is Spark's cast of a string to a primitive type, in UTC.
+func ReadText(s string, t *column.Type) (x column.Scalar, ok bool) { return UTC.ReadText(s, t) }
+
+// ReadText is Spark's cast of a string to a primitive type. A timestamp that names no zone is in this one.
+func (z *LocalTime) ReadText(s string, t *column.Type) (x column.Scalar, ok bool) {
 	if t.Kind == column.KindString || t.Kind == column.KindBinary {
 		return column.TextOf(s), true
 	}
-	s = strings.TrimFunc(s, func(r rune) bool { return r <= ' ' || r == 0x7f })
+	s = trim(s)
 	switch t.Kind {
 	case column.KindBoolean:
 		switch strings.ToLower(s) {
@@ -78,6 +85,9 @@ func ReadText(s string, t *column.Type) (x column.Scalar, ok bool) {
 		if n := len(s) - 1; n > 0 && strings.IndexByte("dDfF", s[n]) >= 0 && s[n-1] <= '9' {
 			s = s[:n]
 		}
+		if s == "-NaN" || s == "+NaN" {
+			s = s[1:]
+		}
 		f, err := strconv.ParseFloat(s, FloatBits(t))
 		return ofFloat(f), (err == nil || errors.Is(err, strconv.ErrRange)) && !strings.Contains(s, "_")
 	case column.KindDecimal:
@@ -85,7 +95,7 @@ func ReadText(s string, t *column.Type) (x column.Scalar, ok bool) {
 			return x, false
 		}
 	case column.KindDate, column.KindTimestamp, column.KindTimestampNTZ:
-		return readMoment(s, t.Kind)
+		return z.readMoment(s, t.Kind)
 	}
 	if t.IsInterval() {
 		return readInterval(s, t)
@@ -132,7 +142,7 @@ func DigitsValue(digits string) (n int) {
 
 // readMoment reads [+-]yyyy[-m[-d[ h[:m[:s[.fraction][zone]]]]]]. A date ignores what follows the day, and a timestamp
 // without a time zone ignores the zone.
-func readMoment(s string, kind column.Kind) (x column.Scalar, ok bool) {
+func (z *LocalTime) readMoment(s string, kind column.Kind) (x column.Scalar, ok bool) {
 	s, negative := strings.CutPrefix(s, "-")
 	if !negative {
 		s = strings.TrimPrefix(s, "+")
@@ -167,14 +177,16 @@ func readMoment(s string, kind column.Kind) (x column.Scalar, ok bool) {
 		parts[6] = 1000 * DigitsValue((digits + "000000")[:6])
 	}
 	x, ok = ofTime(parts.Time().UnixMicro()), parts.Valid()
-	if s == "" {
-		return x, ok
+	if s != "" {
+		var err error
+		if z, err = LocalTimeOf(strings.TrimSpace(s)); err != nil {
+			return x, false
+		}
 	}
-	utc, err := ConvertZone(x, strings.TrimSpace(s), "UTC")
 	if kind == column.KindTimestamp {
-		x = utc
+		x.Int = z.Instant(x.Int)
 	}
-	return x, ok && err == nil
+	return x, ok
 }
 
 // TimeParts are a year, month, day, hour, minute, second and nanosecond.

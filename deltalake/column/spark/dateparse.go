@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
@@ -31,11 +32,16 @@ func CheckParsePattern(pattern string) error {
 	return err
 }
 
-const onlyWritten = "EFGQqO"
+const onlyWritten = "EFQq"
 
 // ParseTimeWith returns a time with the offset that the text has.
-func ParseTimeWith(text, pattern string, signs Pattern) (t time.Time, err error) {
-	r := timeReader{rest: text, zone: time.UTC, fields: map[byte]int{}}
+func ParseTimeWith(text, pattern string, signs Pattern) (time.Time, error) {
+	return UTC.ParseTime(text, pattern, signs)
+}
+
+// ParseTime is ParseTimeWith for a text that is in this zone unless it names one.
+func (z *LocalTime) ParseTime(text, pattern string, signs Pattern) (t time.Time, err error) {
+	r := timeReader{rest: text, zone: z, fields: map[byte]int{}}
 	err = r.read(signs)
 	if err == nil {
 		t, err = r.time()
@@ -50,7 +56,7 @@ func ParseTimeWith(text, pattern string, signs Pattern) (t time.Time, err error)
 type timeReader struct {
 	rest   string
 	fields map[byte]int
-	zone   *time.Location
+	zone   *LocalTime
 }
 
 func (r *timeReader) read(signs Pattern) error {
@@ -81,7 +87,13 @@ func (r *timeReader) accept(word string) bool {
 
 var (
 	zoneName    = regexp.MustCompile(`^(?:(?:UTC|GMT)?[+-]\d\d:\d\d|[A-Za-z_/]+)`)
-	offsetForms = [...]*regexp.Regexp{regexp.MustCompile(`^[+-]\d\d(?:\d\d)?`), regexp.MustCompile(`^[+-]\d{4}`), regexp.MustCompile(`^[+-]\d\d:\d\d`)}
+	offsetForms = [...]*regexp.Regexp{
+		regexp.MustCompile(`^[+-]\d\d(?:\d\d)?`), regexp.MustCompile(`^[+-]\d{4}`), regexp.MustCompile(`^[+-]\d\d:\d\d`),
+		regexp.MustCompile(`^[+-]\d{4}(?:\d\d)?`), regexp.MustCompile(`^[+-]\d\d(?::\d\d){1,2}`),
+	}
+	gmtForms = [...]*regexp.Regexp{
+		regexp.MustCompile(`^GMT(?:[+-]\d\d?(?::\d\d){0,2})?`), regexp.MustCompile(`^GMT(?:[+-]\d\d(?::\d\d){1,2})?`),
+	}
 )
 
 func (r *timeReader) field(s sign, following Pattern) bool {
@@ -107,15 +119,22 @@ func (r *timeReader) field(s sign, following Pattern) bool {
 			}
 		}
 		return false
+	case s.letter == 'G':
+		era := slices.IndexFunc(eras[s.n/4][:], r.accept)
+		return era >= 0 && r.set('G', era)
 	case s.letter == 'X' && r.accept("Z"):
+		r.zone = UTC
 		return true
 	}
 	form := zoneName
-	if s.letter == 'X' || s.letter == 'x' {
+	switch s.letter {
+	case 'X', 'x':
 		form = offsetForms[s.n-1]
+	case 'O':
+		form = gmtForms[s.n/4]
 	}
 	name := form.FindString(r.rest)
-	z, err := Zone(name)
+	z, err := LocalTimeOf(name)
 	r.zone, r.rest = z, r.rest[len(name):]
 	return err == nil
 }
@@ -169,6 +188,9 @@ func (r *timeReader) time() (time.Time, error) {
 			parts[i] = n
 		}
 	}
+	if era, ok := r.fields['G']; ok && era == 0 {
+		parts[0] = 1 - parts[0]
+	}
 	if h, ok := r.fields['h']; ok {
 		if h < 1 || h > 12 {
 			return time.Time{}, fmt.Errorf("there is no hour %d of 12", h)
@@ -188,6 +210,7 @@ func (r *timeReader) time() (time.Time, error) {
 	if half, ok := r.fields['a']; !valid || !parts.Valid() || ok && parts[3]/12 != half/12 {
 		return time.Time{}, errors.New("there is no such day or time")
 	}
-	offset := LocalOffset(r.zone, parts.Time().Unix())
+	local := parts.Time().UnixMicro()
+	offset := (local - r.zone.Instant(local)) / second
 	return parts.Time().Add(-time.Duration(offset) * time.Second).In(time.FixedZone("", int(offset))), nil
 }

@@ -1,6 +1,7 @@
 package spark
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,14 +20,29 @@ type sign struct {
 type Pattern []sign
 
 // HasFraction reports whether the pattern shows parts of a second.
-func (p Pattern) HasFraction() bool {
-	return slices.ContainsFunc(p, func(s sign) bool { return s.letter == 'S' })
+func (p Pattern) HasFraction() bool { return p.has('S') }
+
+func (p Pattern) has(letter byte) bool {
+	return slices.ContainsFunc(p, func(s sign) bool { return s.letter == letter })
+}
+
+// CheckZone refuses a pattern by which Spark does not write a zone, or writes a name that is not known here.
+func (p Pattern) CheckZone(zone *time.Location) error {
+	for _, s := range p {
+		switch {
+		case s.letter == 'V' && s.n == 1:
+			return errors.New("the pattern letter V must be doubled: write VV")
+		case s.letter == 'z' && zoneText(time.Unix(0, 0).In(zone), s.n == 4) == "":
+			return fmt.Errorf("the pattern letter z has no name for the zone %s: write VV or XXX", zone)
+		}
+	}
+	return nil
 }
 
 // signLengths are the letters that patterns know, with the most of each.
 var signLengths = map[byte]int{
-	'y': 6, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 3, 'D': 3, 'Q': 4,
-	'L': 4, 'q': 4, 'k': 2, 'K': 2, 'F': 1, 'G': 3, 'x': 3, 'Z': 3, 'z': 3, 'V': 2, 'O': 1,
+	'y': 6, 'M': 4, 'd': 2, 'H': 2, 'h': 2, 'm': 2, 's': 2, 'S': 9, 'a': 1, 'E': 4, 'X': 5, 'D': 3, 'Q': 4,
+	'L': 4, 'q': 4, 'k': 2, 'K': 2, 'F': 1, 'G': 4, 'x': 5, 'Z': 5, 'z': 4, 'V': 2, 'O': 4,
 }
 
 func (s sign) isNumber() bool {
@@ -76,7 +92,7 @@ func ParsePatternWith(p, more string) (signs Pattern, err error) {
 			for i+n < len(p) && p[i+n] == c {
 				n++
 			}
-			if n > signLengths[c] && strings.IndexByte(more, c) < 0 {
+			if n > signLengths[c] && strings.IndexByte(more, c) < 0 || c == 'O' && n != 1 && n != 4 {
 				return nil, fmt.Errorf("date pattern %q: %s is not known; text stands in quotes, 'T'", p, p[i:i+n])
 			}
 			s := sign{letter: c, n: n}
@@ -84,7 +100,7 @@ func ParsePatternWith(p, more string) (signs Pattern, err error) {
 			case 'L':
 				s.letter = 'M'
 			case 'Z':
-				s = sign{letter: 'x', n: 2}
+				s = [...]sign{3: {letter: 'x', n: 2}, 4: {letter: 'O', n: 4}, 5: {letter: 'X', n: 5}}[max(n, 3)]
 			}
 			signs = append(signs, s)
 			i += n
@@ -96,7 +112,7 @@ func ParsePatternWith(p, more string) (signs Pattern, err error) {
 	return signs, nil
 }
 
-// AppendTime writes a time by a pattern.
+// AppendTime writes a time by a pattern, in its own zone.
 func AppendTime(b []byte, t time.Time, signs Pattern) []byte {
 	year, month, day := t.Date()
 	for _, s := range signs {
@@ -104,6 +120,9 @@ func AppendTime(b []byte, t time.Time, signs Pattern) []byte {
 		case 0:
 			b = append(b, s.text...)
 		case 'y':
+			if year < 1 && signs.has('G') {
+				year = 1 - year
+			}
 			switch {
 			case s.n == 2:
 				b = appendPadded(b, max(year, -year)%100, s.n)
@@ -157,8 +176,9 @@ func AppendTime(b []byte, t time.Time, signs Pattern) []byte {
 	return b
 }
 
-// appendRareField writes the fields that AppendTime leaves out. Times are in UTC.
+// appendRareField writes the fields that AppendTime leaves out.
 func appendRareField(b []byte, t time.Time, s sign) []byte {
+	_, offset := t.Zone()
 	switch s.letter {
 	case 'Q', 'q':
 		quarter := (int(t.Month()) + 2) / 3
@@ -176,20 +196,71 @@ func appendRareField(b []byte, t time.Time, s sign) []byte {
 	case 'F':
 		return appendPadded(b, (t.Day()-1)%7+1, s.n)
 	case 'G':
-		if t.Year() < 1 {
-			return append(b, "BC"...)
+		return append(b, eras[s.n/4][min(max(t.Year(), 0), 1)]...)
+	case 'X', 'x':
+		if offset == 0 && s.letter == 'X' {
+			return append(b, 'Z')
 		}
-		return append(b, "AD"...)
-	case 'X':
-		return append(b, 'Z')
-	case 'x':
-		return append(b, [...]string{"+00", "+0000", "+00:00"}[s.n-1]...)
-	case 'z', 'V':
-		return append(b, "UTC"...)
+		return appendOffset(b, offset, s.n)
+	case 'V':
+		return append(b, t.Location().String()...)
+	case 'z':
+		return append(b, zoneText(t, s.n == 4)...)
 	case 'O':
-		return append(b, "GMT"...)
+		text := string(appendOffset(nil, offset, 5))
+		switch {
+		case offset == 0:
+			text = ""
+		case s.n == 1:
+			text = text[:1] + strings.TrimPrefix(strings.TrimSuffix(text[1:], ":00"), "0")
+		}
+		return append(append(b, "GMT"...), text...)
 	}
 	return b // a bracket
+}
+
+// eras has the short and the long names of the time before year 1, and of the time since.
+var eras = [2][2]string{{"BC", "AD"}, {"Before Christ", "Anno Domini"}}
+
+// appendOffset writes seconds as so many letters x do: +01[30], +0130, +01:30, +0130[15] or +01:30[:15].
+func appendOffset(b []byte, offset, letters int) []byte {
+	sign, separator := byte('+'), ""
+	if offset < 0 {
+		sign, offset = '-', -offset
+	}
+	if letters == 3 || letters == 5 {
+		separator = ":"
+	}
+	b = appendPadded(append(b, sign), offset/3600, 2)
+	if letters > 1 || offset/60%60 != 0 {
+		b = appendPadded(append(b, separator...), offset/60%60, 2)
+	}
+	if letters > 3 && offset%60 != 0 {
+		b = appendPadded(append(b, separator...), offset%60, 2)
+	}
+	return b
+}
+
+// zoneText returns the name of a time's zone, or nothing if the zone data lacks it. Like Java, it uses the present
+// names for all times.
+func zoneText(t time.Time, long bool) string {
+	present := time.Date(2025, time.January, 15, 0, 0, 0, 0, t.Location())
+	if present.IsDST() != t.IsDST() {
+		present = present.AddDate(0, 6, 0)
+	}
+	if present.IsDST() != t.IsDST() {
+		present = t
+	}
+	name, _ := present.Zone()
+	switch {
+	case name == "Z" || strings.Contains(name, ":"): // an offset
+		return name
+	case long:
+		return map[string]string{"UTC": "Coordinated Universal Time"}[name]
+	case strings.ContainsAny(name, "+-"):
+		return ""
+	}
+	return name
 }
 
 // appendPadded writes a number with leading zeros, so that it has at least width characters.

@@ -2,6 +2,7 @@ package spark
 
 import (
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,7 +28,7 @@ const (
 	tableEnd   = tableStart + buckets<<bucketBits
 )
 
-var localTimes sync.Map // of *LocalTime, by the names of the zones that have several periods
+var localTimes sync.Map // of *LocalTime, by the names of their zones
 
 // UTC is the LocalTime that changes nothing.
 var UTC = NewLocalTime(time.UTC)
@@ -58,11 +59,16 @@ func NewLocalTime(zone *time.Location) *LocalTime {
 
 // LocalTimeOf is NewLocalTime for a name that Zone knows.
 func LocalTimeOf(name string) (*LocalTime, error) {
+	if z, ok := localTimes.Load(name); ok {
+		return z.(*LocalTime), nil //nolint:forcetypeassert // it holds nothing else
+	}
 	zone, err := Zone(name)
 	if err != nil {
 		return nil, err
 	}
-	return NewLocalTime(zone), nil
+	z := NewLocalTime(zone)
+	localTimes.Store(strings.Clone(name), z)
+	return z, nil
 }
 
 // Location returns the zone.
@@ -152,7 +158,9 @@ func (z *LocalTime) Latest(instant int64) int64 {
 }
 
 // Date returns the local date of an instant.
-func (z *LocalTime) Date(instant int64) int64 { return column.FloorDiv(z.Local(instant), day) }
+func (z *LocalTime) Date(instant int64) int64 {
+	return instant/day + column.FloorDiv(instant%day+z.Offset(instant), day)
+}
 
 // Offsets returns the offsets that the zone has had since 1970, with repetitions.
 func (z *LocalTime) Offsets() (offsets []int64) {
@@ -162,4 +170,30 @@ func (z *LocalTime) Offsets() (offsets []int64) {
 		}
 	}
 	return offsets
+}
+
+// Add moves an instant by months and then by days of the local calendar, and then by elapsed microseconds.
+func (z *LocalTime) Add(instant, months, days, micros int64) (moved int64, ok bool) {
+	ok = true
+	plus := func(a, b int64) int64 {
+		ok = ok && (a+b > a) == (b > 0)
+		return a + b
+	}
+	byDays := func(n int64) {
+		ok = ok && max(n, -n) <= math.MaxInt64/day
+		instant = z.InstantLike(plus(z.Local(instant), n*day), instant)
+	}
+	if date := z.Date(instant); months != 0 {
+		byDays(column.AddMonths(date, months) - date)
+	}
+	if days != 0 {
+		byDays(days)
+	}
+	moved = plus(instant, micros)
+	return moved, ok
+}
+
+// wallClock returns the time in UTC that has the fields of an instant's local time.
+func (z *LocalTime) wallClock(instant int64) time.Time {
+	return time.UnixMicro(instant).UTC().Add(time.Duration(z.Offset(instant)) * time.Microsecond)
 }

@@ -38,6 +38,9 @@ func FloatDigits(x float64, bits int) string {
 	if bits == 32 {
 		spare = exponent - 24
 	}
+	if size := math.Abs(x); size > 0 && (size < 1e-323 || bits == 32 && size < 1e-43) { // Java writes two digits.
+		return strconv.FormatFloat(x, 'e', 1, 64)
+	}
 	if spare <= 0 || exponent > 63 {
 		return strconv.FormatFloat(x, 'e', -1, bits)
 	}
@@ -50,42 +53,50 @@ func FloatDigits(x float64, bits int) string {
 // lastDay is the last date whose year has no sign.
 var lastDay = column.DateOf(9999, 12, 31)
 
-// AppendText writes row i of a vector as Spark's cast to a string does.
-func AppendText(b []byte, v *column.Vector, i int) []byte {
+// AppendText writes row i of a vector as Spark's cast to a string does, in UTC.
+func AppendText(b []byte, v *column.Vector, i int) []byte { return UTC.AppendText(b, v, i) }
+
+// AppendText writes row i of a vector as Spark's cast to a string does in this zone.
+func (z *LocalTime) AppendText(b []byte, v *column.Vector, i int) []byte {
 	if v == nil || v.Null(i) {
 		return append(b, "null"...)
 	}
 	switch t, x := v.Type, column.ScalarAt(v, i); {
 	case x.Kind == column.FloatScalar:
 		return AppendFloat(b, x.Real, FloatBits(t))
+	case t.Kind == column.KindTimestamp && z != UTC:
+		if z.Date(x.Int) > lastDay {
+			b = append(b, '+')
+		}
+		return z.wallClock(x.Int).AppendFormat(b, "2006-01-02 15:04:05.999999")
 	case x.Kind == column.DateScalar && x.Int > lastDay, x.Kind == column.TimeScalar && x.Int/day > lastDay:
 		return x.AppendText(append(b, '+'))
 	case t.Primitive():
 		return x.AppendText(b)
 	case t.Kind == column.KindList:
-		return append(appendElements(append(b, '['), v, i), ']')
+		return append(z.appendElements(append(b, '['), v, i), ']')
 	case t.Kind == column.KindMap:
-		return append(appendElements(append(b, '{'), v, i), '}')
+		return append(z.appendElements(append(b, '{'), v, i), '}')
 	}
 	b = append(b, '{')
 	for k, field := range v.Children {
 		if k > 0 {
 			b = append(b, ", "...)
 		}
-		b = AppendText(b, field, i)
+		b = z.AppendText(b, field, i)
 	}
 	return append(b, '}')
 }
 
 // appendElements writes the elements of an array or the entries of a map.
-func appendElements(b []byte, v *column.Vector, i int) []byte {
+func (z *LocalTime) appendElements(b []byte, v *column.Vector, i int) []byte {
 	for k := v.Offsets[i]; k < v.Offsets[i+1]; k++ {
 		if k > v.Offsets[i] {
 			b = append(b, ", "...)
 		}
-		b = AppendText(b, v.Children[0], int(k))
+		b = z.AppendText(b, v.Children[0], int(k))
 		if v.Type.Kind == column.KindMap {
-			b = AppendText(append(b, " -> "...), v.Children[1], int(k))
+			b = z.AppendText(append(b, " -> "...), v.Children[1], int(k))
 		}
 	}
 	return b

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"strings"
 	"sync"
 	"time"
 	_ "time/tzdata" // nodes have the same zones, also those that have none of their own
@@ -18,7 +19,8 @@ var (
 
 // shortZones are the abbreviations that Java takes for zones.
 var shortZones = map[string]string{
-	"Z": "UTC", "UT": "UTC", "ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
+	"Z": "+0", "UT": "UT+0", "EST": "-5", "MST": "-7", "HST": "-10",
+	"ACT": "Australia/Darwin", "AET": "Australia/Sydney", "AGT": "America/Argentina/Buenos_Aires", "ART": "Africa/Cairo",
 	"AST": "America/Anchorage", "BET": "America/Sao_Paulo", "BST": "Asia/Dhaka", "CAT": "Africa/Harare", "CNT": "America/St_Johns",
 	"CST": "America/Chicago", "CTT": "Asia/Shanghai", "EAT": "Africa/Addis_Ababa", "ECT": "Europe/Paris", "IET": "America/Indiana/Indianapolis",
 	"IST": "Asia/Kolkata", "JST": "Asia/Tokyo", "MIT": "Pacific/Apia", "NET": "Asia/Yerevan", "NST": "Pacific/Auckland", "PLT": "Asia/Karachi",
@@ -31,7 +33,7 @@ func Zone(name string) (*time.Location, error) {
 		return z.(*time.Location), nil //nolint:forcetypeassert // it holds nothing else
 	}
 	var z *time.Location
-	if m := offset.FindStringSubmatch(name); m != nil {
+	if m := offset.FindStringSubmatch(cmp.Or(shortZones[name], name)); m != nil {
 		minutes, rest := DigitsValue(m[3]+m[4]+m[7]), DigitsValue(m[5]+m[8])
 		seconds := DigitsValue(m[2]+m[6])*3600 + minutes*60 + rest
 		if m[1] == "-" {
@@ -40,7 +42,11 @@ func Zone(name string) (*time.Location, error) {
 		if seconds > 18*3600 || seconds < -18*3600 || max(minutes, rest) > 59 {
 			return nil, fmt.Errorf("there is no time zone %q", name)
 		}
-		z = time.FixedZone(name, seconds)
+		id := []byte(m[0][:strings.IndexAny(m[0], "+-")])
+		if seconds != 0 {
+			id = appendOffset(id, seconds, 5)
+		}
+		z = time.FixedZone(cmp.Or(string(id), "Z"), seconds)
 	} else {
 		var err error
 		if z, err = time.LoadLocation(cmp.Or(shortZones[name], name)); err != nil || name == "" || name == "Local" {
@@ -53,17 +59,15 @@ func Zone(name string) (*time.Location, error) {
 
 // ConvertZone returns what clocks in one zone show when those in another show t.
 func ConvertZone(t column.Scalar, from, to string) (column.Scalar, error) {
-	a, err := Zone(from)
+	a, err := LocalTimeOf(from)
 	if err != nil {
 		return t, err
 	}
-	b, err := Zone(to)
+	b, err := LocalTimeOf(to)
 	if err != nil {
 		return t, err
 	}
-	utc := t.Int - second*LocalOffset(a, column.FloorDiv(t.Int, second))
-	_, there := time.UnixMicro(utc).In(b).Zone()
-	return ofTime(utc + second*int64(there)), nil
+	return ofTime(b.Local(a.Instant(t.Int))), nil
 }
 
 // LocalOffset is how far clocks that show a time are before UTC. Where they are set back and show

@@ -16,10 +16,7 @@ var offset = regexp.MustCompile(`\d:\d\d.*[-+A-Za-z]`)
 
 // Instant reads a date with an optional time. Without an offset it is in the fragment's time zone.
 func (f *Fragment) Instant(text string) (at time.Time, ok bool) {
-	x, ok := spark.ReadText(text, column.Of(column.KindTimestamp))
-	if !offset.MatchString(text) {
-		x.Int = spark.NewLocalTime(f.Settings.Location()).Instant(x.Int)
-	}
+	x, ok := spark.NewLocalTime(f.Settings.Location()).ReadText(text, column.Of(column.KindTimestamp))
 	return time.UnixMicro(x.Int), ok && strings.Count(text, "-") >= 2
 }
 
