@@ -337,7 +337,7 @@ func TestLoadsKeepTheirValues(t *testing.T) {
 			select o, cast(d as string), m['k'], ´it's´, p from t => {"z":1,"a":"x"}|1.123456789012345678|v|5|007
 			select o.z, p from json.´DIR/in´ => 1|7
 			copy into t from 'DIR/bad' fileformat = json !! 1.9
-			select * from csv.´DIR/c´ !! escapes nothing`)
+			select * from csv.´DIR/c´ => C:\tmp`)
 	})
 }
 

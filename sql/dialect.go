@@ -239,6 +239,13 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		if stmt.IsFeedFunction(name) {
 			return s.external.PrintableFeed(ctx, f, x.Call)
 		}
+		if name == stmt.FilesFunction {
+			r, err := f.Files(x.Call)
+			if err != nil {
+				return nil, err
+			}
+			return s.external.ReadFiles(ctx, r)
+		}
 		if name == topicFunction {
 			name, err := s.declared.call(f, x.Call)
 			if err != nil {

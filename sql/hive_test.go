@@ -100,13 +100,12 @@ func TestHiveFilesThatDoNotFitAreRefused(t *testing.T) {
 	s := begin(t, Options{Lake: t.TempDir()})
 	const header = "n,s,d\n"
 	for want, files := range map[string]map[string]string{
-		"unterminated quote": {"a": header + "1,\"x,\n2,y,\n"},
-		"doubles its quotes": {"a": header + `1,"say ""hi""",`},
-		"different headers":  {"a": header + "1,2,\n", "b": "s,n,d\n2,1,\n"},
-		"escapes nothing":    {"a": header + `1,"C:\data",`},
-		"the value 1.7":      {"a": header + "1.7,x,\n"},
-		"the value 01/02/26": {"a": header + "1,x,01/02/26\n"},
-		"use gzip":           {"a.csv.bz2": "BZh"},
+		"quote is not closed":  {"a": header + "1,\"x,\n2,y,\n"},
+		"option escape":        {"a": header + `1,"say ""hi\"",`},
+		"different headers":    {"a": header + "1,2,\n", "b": "s,n,d\n2,1,\n"},
+		`"1.7" is not a whole`: {"a": header + "1.7,x,\n"},
+		"year of two digits":   {"a": header + "1,x,01/02/26\n"},
+		"use gzip":             {"a.csv.lz4": "1"},
 	} {
 		dir := t.TempDir()
 		putFiles(t, dir, files)

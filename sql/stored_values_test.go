@@ -52,9 +52,9 @@ func TestCopyIntoChangesNoValueSilently(t *testing.T) {
 	t.Parallel()
 	s, dir := begin(t, Options{Lake: t.TempDir()}), t.TempDir()
 	for i, c := range []struct{ format, kind, value, outcome, want string }{
-		{"csv", "date", "'07-08-09'", "refused", "full year"},
-		{"csv", "date", "'epoch'", "refused", "full year"},
-		{"csv", "timestamp", "'7/8/09 10:00:00'", "refused", "full year"},
+		{"csv", "date", "'07-08-09'", "refused", "year of two digits"},
+		{"csv", "date", "'epoch'", "refused", "is no time"},
+		{"csv", "timestamp", "'7/8/09 10:00:00'", "refused", "year of two digits"},
 		{"csv", "int", "'2.5'", "refused", "whole number"},
 		{"csv", "bigint", "'25e-1'", "refused", "whole number"},
 		{"csv", "float", "'1e-60'", "refused", "range"},
@@ -246,11 +246,12 @@ func TestOverwrittenObjectIsReadAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		info.Modified = time.Unix(1, 0)
-		paths, err := s.external.Paths(ctx,
-			&external.FileList{Store: store, Root: "s3://b", Files: []deltalake.ObjectInfo{info}, Skipped: nil}, false)
+		src, _ := external.NewFileSource("text", "s3://b", nil)
+		rows, err := s.external.ReadList(ctx, src,
+			&external.FileList{Store: store, Root: "s3://b", Files: []deltalake.ObjectInfo{info}, Skipped: nil})
 		got := &record{}
 		if err == nil {
-			err = s.answer(ctx, duck.Query{Text: "FROM read_csv(" + sqltext.Literals(paths) + ", header = false)"}, got)
+			err = s.answer(ctx, duck.Query{Text: "FROM " + rows.From}, got)
 		}
 		if !slices.Equal(got.lines, []string{text}) {
 			t.Errorf("read %q, want %q: %v", got.lines, text, err)

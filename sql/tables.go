@@ -192,6 +192,12 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 			return err
 		}
 		return s.declare(ctx, t, text, shownAt{})
+	case t.IsFiles():
+		rows, err := s.external.ReadFiles(ctx, t)
+		if err != nil {
+			return err
+		}
+		return s.declare(ctx, t, "SELECT * FROM "+rows.From, shownAt{})
 	case t.Version == "" && external.IsFileSource(t.Path):
 		rows, err := s.external.Named(ctx, t.Path)
 		if err != nil {

@@ -29,6 +29,7 @@ const (
 type CSV struct {
 	Delimiter, Quote, Escape string
 	Null                     *string // nil: no text is null
+	Encoding                 string  // "" for UTF-8
 	HeaderLines              int
 }
 
@@ -141,7 +142,7 @@ func sparkCSV(options map[string]string) (*CSV, error) {
 			allowed = []string{"false", "true"}
 			c.HeaderLines = slices.Index(allowed, strings.ToLower(value))
 		case "encoding", "charset":
-			allowed = []string{"utf-8", "utf8"}
+			c.Encoding = value
 		case "mode": // a malformed line fails in either
 			allowed = []string{"failfast", "permissive"}
 		case "path", "serialization.format", "inferschema", "multiline", "compression", "codec", "quoteall":

@@ -33,6 +33,7 @@ type Scan struct {
 	// Format is that of the values of records, if the Input does not decide it. KeyFormat, unless it is nil, is that of
 	// their keys. A key is read only for the fields that the value lacks, and in a tombstone.
 	Format, KeyFormat *record.Format
+	Zone              string // of times that name none, unless there is a Format; "" for UTC
 
 	Time *EventTime // nil if the rows have no event time
 
@@ -83,7 +84,7 @@ func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
 	switch {
 	case s.Test:
 		return read(s, g, name, testForm)
-	case s.Input.Encoding == spec.ColumnBatches:
+	case s.Input.Encoding == spec.ColumnBatches, s.driverReadsCSV():
 		return read(s, g, name, columnForm)
 	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.Format != nil):
 		return read(s, g, name, func(s *Scan) form[spec.Record] { return recordForm(s, located) })
@@ -100,6 +101,10 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		if s.Changes {
 			source.Hooks[0].Name = spec.ChangesHook
 		}
+	}
+	if s.Input.Source.Decodes {
+		hook, err := s.decoding().Hook(reflect.TypeFor[T]())
+		source.Hooks, source.Err = append(source.Hooks, hook), err
 	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {

@@ -26,6 +26,7 @@ type Source struct {
 	Keyed      bool // records have a key
 	Deletes    bool // records can say that a row was deleted
 	Columnar   bool // an Input can have the encoding ColumnBatches
+	Decodes    bool // the driver takes a Decoding
 	Versioned  bool // it reads a table that has versions, and knows FollowOption and ColumnsOption
 	RecordTime bool // the driver gives each record an event time
 	Ticks      bool // Record.Time is the time of a poll or of arrival, and belongs to the record's provenance

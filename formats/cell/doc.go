@@ -1,6 +1,6 @@
 // Package cell reads the text of a table's cell as a number, a time or a truth
 // value, in the spellings that people, databases and spreadsheets use, and finds
-// out from a column's cells which of them it uses.
+// out from a column's cells which of them it uses. A Parser appends such values to columns.
 //
 // What can be read in two ways (1,234 or 03/04/2026) is read by what the column or
 // an option tells, and refused where neither does: nothing is guessed.

@@ -54,6 +54,21 @@ func (e *Evidence) Date(text []byte) {
 	e.month = e.month || second > 12 && first <= 12
 }
 
+// PointByDefault returns how the column spells its numbers where 1.234 has a decimal point unless the column's own
+// cells contradict that.
+func (e *Evidence) PointByDefault() Numbers {
+	switch {
+	case e.point && e.comma:
+	case e.point:
+		return Point
+	case e.commaProof:
+		return Comma
+	case e.comma:
+		return Unclear
+	}
+	return Plain
+}
+
 // Styles returns the style of each column of a file. local says that the file is one
 // that spreadsheets save where numbers have decimal commas.
 //

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
 )
 
 // Names finds fields by their names: as they are, else in another letter case or with
@@ -34,6 +36,15 @@ func NewNames(names []string) *Names {
 		x.initials |= 1 << (folded[0] & 63)
 	}
 	return x
+}
+
+// NamesOf makes the index of the names of fields.
+func NamesOf(fields []column.Field) *Names {
+	names := make([]string, len(fields))
+	for i, f := range fields {
+		names[i] = f.Name
+	}
+	return NewNames(names)
 }
 
 // Find returns the field of a name, -1 if there is none. own tells that the name is

@@ -3,6 +3,7 @@ package cell
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -272,4 +273,75 @@ func Clip(b []byte) string {
 		cut--
 	}
 	return string(b[:cut]) + "..."
+}
+
+// short reads the commonest numbers: up to 18 digits, perhaps with a minus and a decimal sign. Their value is
+// unscaled / 10^scale.
+func (n Numbers) short(text []byte) (unscaled int64, scale int, ok bool) {
+	minus := len(text) > 1 && text[0] == '-'
+	if minus {
+		text = text[1:]
+	}
+	if len(text) == 0 || len(text) > 18 {
+		return 0, 0, false
+	}
+	for i, c := range text {
+		switch {
+		case c-'0' <= 9:
+			unscaled = unscaled*10 + int64(c-'0')
+		case scale == 0 && i < len(text)-1 && (c == '.' && n <= Point || c == ',' && n == Comma):
+			scale = len(text) - 1 - i
+		default:
+			return 0, 0, false
+		}
+	}
+	if minus {
+		unscaled = -unscaled
+	}
+	return unscaled, scale, true
+}
+
+// IsDigits reports whether text is digits, perhaps after a minus.
+func IsDigits(text []byte) bool {
+	text = bytes.TrimPrefix(text, []byte("-"))
+	return len(text) > 0 && !slices.ContainsFunc(text, func(c byte) bool { return c-'0' > 9 })
+}
+
+// Int reads a whole number. An error names the type t.
+func (n Numbers) Int(text []byte, t fmt.Stringer) (int64, error) {
+	if value, scale, ok := n.short(text); ok && scale == 0 {
+		return value, nil
+	}
+	whole, err := n.Whole(nil, text)
+	if err != nil {
+		return 0, err
+	}
+	value, err := strconv.ParseInt(string(whole), 10, 64)
+	if err != nil {
+		return 0, doesNotFit(text, t)
+	}
+	return value, nil
+}
+
+// Float reads the nearest floating-point number of 32 or 64 bits. An error names the type t.
+func (n Numbers) Float(text []byte, bits int, t fmt.Stringer) (f float64, err error) {
+	value, scale, ok := n.short(text)
+	if ok && bits == 64 && value != 0 && max(value, -value) < 1<<53 {
+		return float64(value) / math.Pow10(scale), nil // both are exact, so the result is rounded once
+	}
+	number := text
+	if special := Special(text); special != "" {
+		number = []byte(special)
+	} else if n > Point || len(bytes.TrimLeft(text, "0123456789.-+eE")) > 0 {
+		if number, err = n.Number(nil, text); err != nil {
+			return 0, err
+		}
+	}
+	switch f, err = strconv.ParseFloat(string(number), bits); {
+	case err == nil:
+		return f, nil
+	case math.IsInf(f, 0):
+		return 0, fmt.Errorf("%w: it is out of range", doesNotFit(text, t))
+	}
+	return 0, fmt.Errorf("%q is not a number", Clip(text))
 }

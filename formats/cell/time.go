@@ -33,15 +33,26 @@ func ParseDates(name string) (Dates, error) {
 
 // A Moment is what a text says of a time.
 type Moment struct {
-	time.Time      // in UTC
-	Clock     bool // there is a time of day
-	Zone      bool // there is a zone
+	time.Time               // in UTC
+	Clock     bool          // there is a time of day
+	Zone      bool          // there is a zone
+	Offset    time.Duration // by which that is ahead of UTC
 }
 
 // Time reads a date, with or without a time of day. Without a zone it is UTC.
 func (d Dates) Time(text []byte) (Moment, error) {
 	if t, ok := ParseTime(text); ok {
-		return Moment{Time: t, Clock: true, Zone: bytes.ContainsAny(text[19:], "Z+-")}, nil
+		m := Moment{Time: t, Clock: true, Zone: text[len(text)-1] == 'Z'}
+		if end := (cursor{text[len(text)-len("+01:00"):]}); end.b[0] == '+' || end.b[0] == '-' {
+			m.Offset, m.Zone, _ = end.zone(false)
+		}
+		return m, nil
+	}
+	if len(text) == len(time.DateOnly) && text[4] == '-' {
+		var room [len(time.DateTime)]byte
+		if t, ok := ParseTime(append(append(room[:0], text...), " 00:00:00"...)); ok {
+			return Moment{Time: t}, nil
+		}
 	}
 	c := cursor{b: Trim(text)}
 	c.weekday()
@@ -52,7 +63,7 @@ func (d Dates) Time(text []byte) (Moment, error) {
 	var m Moment
 	var clock time.Duration
 	if fault == "" && len(c.b) > 0 {
-		if clock, m.Zone, fault = c.clock(); fault == "" && len(c.b) > 0 {
+		if clock, fault = c.clock(&m); fault == "" && len(c.b) > 0 {
 			fault = "has more behind its time"
 		}
 		m.Clock = true
@@ -218,30 +229,30 @@ func (d Dates) order(first, second int, mark byte) (month, day int, fault string
 	return 0, 0, "has the day or the month first: set dates to day-first or month-first"
 }
 
-// clock takes a time of day and its zone, to the end.
-func (c *cursor) clock() (since time.Duration, zone bool, fault string) {
+// clock takes a time of day to the end, and notes its zone in m.
+func (c *cursor) clock(m *Moment) (since time.Duration, fault string) {
 	const noClock = "has no time of day that is known"
 	c.next(',')
 	if !c.next('T') && !c.next('t') && !c.spaces() {
-		return 0, false, noClock
+		return 0, noClock
 	}
 	c.spaces()
 	hour, n := c.digits(2)
 	if n == 0 || !c.next(':') {
-		return 0, false, noClock
+		return 0, noClock
 	}
 	minute, n := c.digits(2)
 	if n != 2 {
-		return 0, false, noClock
+		return 0, noClock
 	}
 	second, nanos := 0, 0
 	if c.next(':') {
 		if second, n = c.digits(2); n != 2 {
-			return 0, false, noClock
+			return 0, noClock
 		}
 		if c.next('.') || c.next(',') {
 			if nanos, n = c.digits(9); n == 0 {
-				return 0, false, noClock
+				return 0, noClock
 			}
 			nanos *= nanosPer[n]
 			for n > 0 { // finer than a nanosecond
@@ -252,19 +263,21 @@ func (c *cursor) clock() (since time.Duration, zone bool, fault string) {
 	space := c.spaces()
 	if half := halfOfDay(c.b); half != 0 {
 		if c.b = c.b[2:]; hour < 1 || hour > 12 {
-			return 0, false, noClock
+			return 0, noClock
 		}
 		hour = hour%12 + half - 1
 		space = c.spaces()
 	}
 	if hour > 23 || minute > 59 || second > 59 {
-		return 0, false, noClock
+		return 0, noClock
 	}
 	offset, zone, ok := c.zone(space)
 	if !ok {
-		return 0, false, "has a zone that is not known: write it as +01:00"
+		return 0, "has a zone that is not known: write it as +01:00"
 	}
-	return time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second + time.Duration(nanos) - offset, zone, ""
+	m.Offset, m.Zone = offset, zone
+	since = time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute + time.Duration(second)*time.Second
+	return since + time.Duration(nanos) - offset, ""
 }
 
 // halfOfDay returns 1 for AM and 13 for PM at the beginning of b, else 0.

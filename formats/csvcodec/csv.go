@@ -20,9 +20,8 @@ import (
 // null for pointers and the zero value for others. For reads the records of files
 // as they are.
 type Codec struct {
-	elem    reflect.Type
-	cols    []rowtype.Column
-	objects *objects // nil: rows are what the cells are read into
+	elem reflect.Type
+	cols []rowtype.Column
 
 	Style // of Append
 }

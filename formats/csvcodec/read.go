@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"strconv"
 	"time"
@@ -25,9 +24,6 @@ func (c *Codec) Wanted() []textfile.Column {
 	out := make([]textfile.Column, len(c.cols))
 	for i := range c.cols {
 		out[i] = textfile.Column{Name: c.cols[i].Name, Optional: c.cols[i].Pointer || c.cols[i].Omit}
-		if c.objects != nil {
-			out[i].Optional = !c.objects.must[i]
-		}
 	}
 	return out
 }
@@ -40,20 +36,12 @@ type Reader struct {
 	csv     *Codec
 	form    *textfile.Form
 	scratch []byte
-	number  []byte
 	mixed   bool // the record holds a line end of another kind than its own
 }
 
 // Decode sets the zero row at p from a record without its line end. empty tells that
 // the record has no value at all.
 func (r *Reader) Decode(record []byte, p unsafe.Pointer, a *spi.Arena) (empty bool, err error) {
-	if o := r.csv.objects; o != nil {
-		return o.decode(r, record, p, a)
-	}
-	return r.cells(record, p, a)
-}
-
-func (r *Reader) cells(record []byte, p unsafe.Pointer, a *spi.Arena) (empty bool, err error) {
 	f, cols := r.form, r.csv.cols
 	if f.Empty(record) {
 		return true, nil
@@ -95,7 +83,7 @@ func (r *Reader) cells(record []byte, p unsafe.Pointer, a *spi.Arena) (empty boo
 	case i < width:
 		return false, r.missing(i, width)
 	case !known:
-		return false, errors.New("none of its known columns has a value")
+		return false, errNoValue
 	}
 	return false, nil
 }
@@ -104,9 +92,6 @@ func (r *Reader) cells(record []byte, p unsafe.Pointer, a *spi.Arena) (empty boo
 func (r *Reader) rule() string {
 	if r.form.Index != nil {
 		return "the header"
-	}
-	if r.csv.objects != nil {
-		return "the declared fields"
 	}
 	return r.csv.elem.String()
 }
@@ -152,7 +137,7 @@ func (r *Reader) set(col *rowtype.Column, i int, p unsafe.Pointer, text []byte, 
 			return errors.New(cell.NotUTF8(text))
 		}
 		if r.mixed && !quoted && bytes.ContainsAny(text, "\r\n") {
-			return errors.New("a line end of another kind stands in the line: the file mixes them")
+			return errLineEnds
 		}
 		*(*string)(v) = a.String(text) // of a named type, too
 		return nil
@@ -167,8 +152,14 @@ func (r *Reader) set(col *rowtype.Column, i int, p unsafe.Pointer, text []byte, 
 		*(*bool)(v) = b
 	case rowtype.ColInt, rowtype.ColLong:
 		return r.whole(col, v, text, style)
-	case rowtype.ColFloat, rowtype.ColDouble:
-		return r.float(col, v, text, style)
+	case rowtype.ColFloat:
+		f, err := style.Numbers.Float(text, 32, col.Go)
+		*(*float32)(v) = float32(f)
+		return err
+	case rowtype.ColDouble:
+		f, err := style.Numbers.Float(text, 64, col.Go)
+		*(*float64)(v) = f
+		return err
 	case rowtype.ColTimestamp:
 		t, err := r.time(col, text, style)
 		*(*time.Time)(v) = t
@@ -177,7 +168,7 @@ func (r *Reader) set(col *rowtype.Column, i int, p unsafe.Pointer, text []byte, 
 		if col.Kind != reflect.Struct { // uint64, which tables hold as a decimal
 			return r.whole(col, v, text, style)
 		}
-		exact, err := style.Numbers.Exact(r.number[:0], text)
+		exact, err := style.Numbers.Exact(nil, text)
 		if err != nil {
 			return err
 		}
@@ -188,23 +179,19 @@ func (r *Reader) set(col *rowtype.Column, i int, p unsafe.Pointer, text []byte, 
 }
 
 func (r *Reader) whole(col *rowtype.Column, v unsafe.Pointer, text []byte, style cell.Style) error {
-	n, ok := short(text)
-	if !ok {
-		var err error
-		if text, err = style.Numbers.Whole(r.number[:0], text); err != nil {
+	if col.Type == rowtype.ColDecimal { // uint64
+		digits, err := style.Numbers.Whole(nil, text)
+		if err != nil {
 			return err
 		}
-		if col.Type == rowtype.ColDecimal { // uint64
-			*(*uint64)(v), err = strconv.ParseUint(string(text), 10, 64)
-		} else {
-			n, err = strconv.ParseInt(string(text), 10, 64)
-		}
-		if err != nil {
+		if *(*uint64)(v), err = strconv.ParseUint(string(digits), 10, 64); err != nil {
 			return fmt.Errorf("%q does not fit %v", cell.Clip(text), col.Go)
 		}
-		if col.Type == rowtype.ColDecimal {
-			return nil
-		}
+		return nil
+	}
+	n, err := style.Numbers.Int(text, col.Go)
+	if err != nil {
+		return err
 	}
 	fits := true
 	switch col.Kind {
@@ -231,94 +218,15 @@ func (r *Reader) whole(col *rowtype.Column, v unsafe.Pointer, text []byte, style
 	return nil
 }
 
-// short reads a whole number of up to 18 digits and perhaps a minus.
-func short(text []byte) (n int64, ok bool) {
-	minus := len(text) > 1 && text[0] == '-'
-	if minus {
-		text = text[1:]
-	}
-	if len(text) == 0 || len(text) > 18 {
-		return 0, false
-	}
-	for _, c := range text {
-		if c-'0' > 9 {
-			return 0, false
-		}
-		n = n*10 + int64(c-'0')
-	}
-	if minus {
-		n = -n
-	}
-	return n, true
-}
-
-// digits reports whether text is digits, perhaps behind a minus.
-func digits(text []byte) bool {
-	if len(text) > 1 && text[0] == '-' {
-		text = text[1:]
-	}
-	for _, c := range text {
-		if c-'0' > 9 {
-			return false
-		}
-	}
-	return len(text) > 0
-}
-
-func (r *Reader) float(col *rowtype.Column, v unsafe.Pointer, text []byte, style cell.Style) error {
-	if special := cell.Special(text); special != "" {
-		text = []byte(special)
-	} else if style.Numbers > cell.Point || !plain(text) {
-		var err error
-		if text, err = style.Numbers.Number(r.number[:0], text); err != nil {
-			return err
-		}
-	}
-	bits := 64
-	if col.Type == rowtype.ColFloat {
-		bits = 32
-	}
-	f, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(text), len(text)), bits)
-	if err != nil {
-		if math.IsInf(f, 0) {
-			return fmt.Errorf("%q does not fit %v", cell.Clip(text), col.Go)
-		}
-		return fmt.Errorf("%q is not a number", cell.Clip(text))
-	}
-	if bits == 32 {
-		*(*float32)(v) = float32(f)
-	} else {
-		*(*float64)(v) = f
-	}
-	return nil
-}
-
-// plain reports whether text is a number as programs write it, if it is one.
-func plain(text []byte) bool {
-	for _, c := range text {
-		if c-'0' > 9 && c != '.' && c != '-' && c != 'e' && c != 'E' && c != '+' {
-			return false
-		}
-	}
-	return true
-}
-
-// Whole microseconds since 1970 were always taken as times. From 1973 on, and up to the
-// year 9999, they cannot be seconds, milliseconds or nanoseconds of our days.
-const minMicros, maxMicros = 1e14, 253402300799999999
-
 func (r *Reader) time(col *rowtype.Column, text []byte, style cell.Style) (time.Time, error) {
 	if t, ok := cell.ParseTime(text); ok {
 		return t, nil
 	}
-	if number := cell.Trim(text); digits(number) {
+	if number := cell.Trim(text); cell.IsDigits(number) {
 		n, err := strconv.ParseInt(string(number), 10, 64)
 		unit := col.Epoch
-		if unit == shape.EpochNone && n >= minMicros && n <= maxMicros {
+		if unit == shape.EpochNone && cell.IsMicros(n) {
 			unit = shape.EpochMicros
-		}
-		if (err != nil || unit == shape.EpochNone) && r.csv.objects != nil {
-			return time.Time{}, fmt.Errorf("%q may be a time in several ways: write it as 2026-01-31, or declare it as long and make a time of it in a step, such as timestamp_seconds(%s)", cell.Clip(number), col.Name)
 		}
 		if err != nil || unit == shape.EpochNone {
 			return time.Time{}, fmt.Errorf("%q may be a time in several ways: give its field the tag seconds, millis or micros, or write it as 2026-01-31T12:00:00Z", cell.Clip(number))

@@ -54,7 +54,7 @@ func (c Rows) Append(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
 
 // Decode refuses: files are read with the form that they turn out to have.
 func (Rows) Decode([]byte, unsafe.Pointer, *spi.Arena) error {
-	return errors.New("codec: CSV lines become rows with columns by NewCSVObjects")
+	return errors.New("codec: CSV lines become rows with columns by a Decoder")
 }
 
 // Header returns the line that names columns, without its end.

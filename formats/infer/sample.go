@@ -2,17 +2,21 @@ package infer
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
-// MaxSampleFields limits the top-level fields of a Sample, and likewise the nested ones.
+// MaxSampleFields limits the top-level fields of a Proposal, and likewise the nested ones.
 const MaxSampleFields = 1000
 
-// A Sample proposes the fields of some JSON objects. Its zero value is ready.
+// A Sample proposes the fields of some records. Its zero value is ready.
 type Sample struct {
-	Flat bool // objects and arrays are variants
+	Dialect Dialect
+	Flat    bool // objects and arrays are variants
 
 	grower  grower
 	schemas schemaCache
@@ -24,8 +28,9 @@ type Sample struct {
 type sampled struct {
 	name   string
 	node   *node
-	values int // objects in which it is not null
-	last   int // the last of these
+	text   *Text // if it has had cells of CSV
+	values int   // objects in which it is not null
+	last   int   // the last of these
 }
 
 // Add adds an object. types is as record.Envelope.Types, and may be nil.
@@ -36,9 +41,6 @@ func (s *Sample) Add(object, types []byte) error {
 	schema, err := s.schemas.get(types)
 	if err != nil {
 		return err
-	}
-	if s.byName == nil {
-		s.byName, s.grower = map[string]*sampled{}, grower{room: MaxSampleFields, proposes: true}
 	}
 	s.objects++
 	depth := 0
@@ -66,9 +68,36 @@ func (s *Sample) Add(object, types []byte) error {
 	return err
 }
 
+// AddCells adds rows of CSV, as columns of strings. style says how each column is written. Columns without a name are
+// left out. The dialect must not be Proposal.
+func (s *Sample) AddCells(b *column.Batch, style func(column int) cell.Style) {
+	s.objects += b.Len
+	for i, v := range b.Columns {
+		if b.Schema.Fields[i].Name == "" {
+			continue
+		}
+		f := s.field(b.Schema.Fields[i].Name)
+		if f.text == nil {
+			f.text = &Text{Dialect: s.Dialect}
+		}
+		for row := range b.Len {
+			if !v.Null(row) {
+				f.text.Add(v.Bytes(row), style(i))
+				f.values += min(len(cell.Trim(v.Bytes(row))), 1)
+			}
+		}
+	}
+}
+
+// AddColumn adds a column whose type is known.
+func (s *Sample) AddColumn(c column.Field) { s.field(c.Name).node = &node{leaf: c.Type, settled: true} }
+
 func (s *Sample) field(name string) *sampled {
+	if s.byName == nil {
+		s.byName, s.grower = map[string]*sampled{}, grower{room: MaxSampleFields, proposes: true, dialect: s.Dialect}
+	}
 	key := fold(name) // as flows compare names
-	if s.byName[key] == nil && len(s.fields) < MaxSampleFields {
+	if s.byName[key] == nil && (len(s.fields) < MaxSampleFields || s.Dialect != Proposal) {
 		s.byName[key] = &sampled{name: name}
 		s.fields = append(s.fields, s.byName[key])
 	}
@@ -79,10 +108,38 @@ func (s *Sample) field(name string) *sampled {
 func (s *Sample) Fields() (fields []column.Field) {
 	for _, f := range s.fields {
 		t := column.VariantType()
-		if f.node != nil {
-			t = f.node.columnType()
+		n := f.node
+		switch {
+		case f.text != nil && (n == nil || n == untyped):
+			n = &node{leaf: f.text.Type()}
+		case f.text != nil && f.text.seen && !n.settled:
+			n = s.grower.observeLeaf(n, f.text.Type())
+		}
+		if n != nil {
+			t = n.columnType()
 		}
 		fields = append(fields, column.Field{Name: f.name, Type: t, Nullable: f.values < s.objects})
 	}
+	if s.Dialect == Spark && fields != nil {
+		return asInSpark(column.StructOf(fields...)).Fields
+	}
 	return fields
+}
+
+// asInSpark sorts the fields of structs, and replaces variants and empty structs with strings.
+func asInSpark(t *column.Type) *column.Type {
+	switch {
+	case t.IsVariant(), t.Kind == column.KindStruct && len(t.Fields) == 0:
+		return column.Of(column.KindString)
+	case t.Kind == column.KindList:
+		return column.ListOf(asInSpark(t.Elem))
+	case t.Kind != column.KindStruct:
+		return t
+	}
+	var fields []column.Field
+	for _, f := range t.Fields {
+		fields = append(fields, column.Col(f.Name, asInSpark(f.Type)))
+	}
+	slices.SortFunc(fields, func(a, b column.Field) int { return strings.Compare(a.Name, b.Name) })
+	return column.StructOf(fields...)
 }

@@ -1,4 +1,5 @@
-// Package infer finds column types for the fields of JSON objects, and reads objects into such columns without loss.
+// Package infer finds column types for CSV cells and the fields of JSON objects, and reads objects into such columns
+// without loss.
 //
 // Concurrency: its types are not safe for concurrent use. Durability: none.
 package infer
@@ -11,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/jsoncodec"
 )
 
@@ -116,6 +118,18 @@ type grower struct {
 	// proposes says that a person reviews the types. Strings may then be timestamps, and values of different types, or
 	// objects with more members than there is room for, make a variant. Otherwise the first type stays.
 	proposes bool
+	dialect  Dialect // with proposes
+}
+
+// untyped stands for the nil node in the dialects that have a column for every field.
+var untyped = &node{leaf: column.Of(column.KindString)}
+
+// orUntyped returns n, or what the dialect has in place of nil.
+func (g *grower) orUntyped(n *node) *node {
+	if n == nil && g.dialect != Proposal {
+		return untyped
+	}
+	return n
 }
 
 // member applies grow to a member of a struct. It returns false if the member is new and cannot be added.
@@ -124,7 +138,7 @@ func (g *grower) member(n *node, name string, grow func(*node) *node) bool {
 		n.members[i] = grow(m)
 		return true
 	}
-	if g.room <= 0 || !storable(name) {
+	if g.dialect == Proposal && (g.room <= 0 || !storable(name)) {
 		return false
 	}
 	g.room--
@@ -167,17 +181,21 @@ func (g *grower) declare(n, from *node) *node {
 
 // observe returns n extended for a valid JSON value.
 func (g *grower) observe(n *node, value []byte, depth int) *node {
+	if n == untyped {
+		n = nil
+	}
 	switch first := value[0]; {
 	case first == 'n', n != nil && n.settled:
-		return n
+		return g.orUntyped(n)
 	case first != '{' && first != '[':
-		return g.observeLeaf(n, value)
-	case depth >= maxDepth:
+		return g.observeLeaf(n, g.leafOf(value))
+	case depth >= maxDepth && g.dialect == Proposal:
 	case first == '[' && (n == nil || n.isList()):
 		if n == nil {
 			n = new(node)
 		}
 		_ = jsoncodec.EachElement(value, func(e []byte) { n.elem = g.observe(n.elem, e, depth+1) })
+		n.elem = g.orUntyped(n.elem)
 		if n.elem == nil {
 			return nil
 		}
@@ -199,7 +217,7 @@ func (g *grower) observeObject(n *node, object []byte, depth int) *node {
 	_ = jsoncodec.EachMember(object, func(name string, value []byte) {
 		complete = g.member(n, name, func(m *node) *node { return g.observe(m, value, depth+1) }) && complete
 	})
-	if n.names == nil {
+	if n.names == nil && g.dialect == Proposal {
 		n = nil
 	}
 	if !complete {
@@ -218,8 +236,7 @@ func (g *grower) conflict(n *node) *node {
 	return nodeOf(column.VariantType())
 }
 
-func (g *grower) observeLeaf(n *node, value []byte) *node {
-	t := g.leafOf(value)
+func (g *grower) observeLeaf(n *node, t *column.Type) *node {
 	if n == nil {
 		return &node{leaf: t}
 	}
@@ -228,10 +245,25 @@ func (g *grower) observeLeaf(n *node, value []byte) *node {
 		return g.conflict(n)
 	case holds(t.Kind, n.leaf.Kind):
 		n.leaf = t
-	case !holds(n.leaf.Kind, t.Kind):
+	case holds(n.leaf.Kind, t.Kind):
+	case g.dialect != Proposal && common(t.Kind) == common(n.leaf.Kind):
+		n.leaf = column.Of(common(t.Kind))
+	default:
 		return g.conflict(n)
 	}
 	return n
+}
+
+// common returns the kind that takes every value with the same JSON type as those of a kind.
+func common(kind column.Kind) column.Kind {
+	switch kind {
+	case column.KindDate, column.KindTimestamp:
+		return column.KindString
+	case column.KindDecimal:
+		return column.KindDouble
+	default:
+		return kind
+	}
 }
 
 // holds reports whether a column of the kind wide is the one for values of both kinds.
@@ -245,7 +277,15 @@ func (g *grower) leafOf(value []byte) *column.Type {
 	case 't', 'f':
 		return column.Of(column.KindBoolean)
 	case '"':
-		if !g.proposes {
+		if !g.proposes || g.dialect == Spark {
+			return column.Of(column.KindString)
+		}
+		if text := value[1 : len(value)-1]; g.dialect == Table {
+			if at, ok := cell.ParseTime(text); ok && !at.IsZero() {
+				return column.Of(column.KindTimestamp)
+			} else if sparkKinds(text)&asDate != 0 {
+				return column.Of(column.KindDate)
+			}
 			return column.Of(column.KindString)
 		}
 		if _, err := time.Parse(`"`+time.RFC3339+`"`, string(value)); err == nil {

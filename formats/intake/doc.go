@@ -1,6 +1,5 @@
-// Package intake reads files as rows of a Delta table: Parquet, CSV and JSON Lines,
-// told apart by what they hold. Package textfile finds out how text is written, and
-// package cell reads its values; what is ambiguous is an error with file and line.
+// Package intake reads whole files as batches. A Source has the rows of Parquet, CSV and JSON files for a Delta table,
+// and tells the formats apart by their content. Decode and the sampling functions also serve batch SQL and weir infer.
 //
 // Concurrency: a Source is read by one goroutine at a time. Durability: none; an error
 // ends the rows, and the caller commits none of them.

@@ -2,25 +2,25 @@ package intake
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
-)
-
-const (
-	maxRecord  = 256 << 20
-	batchRows  = 4096
-	batchBytes = 4 << 20 // of text
 )
 
 // Options say how text is written, and what happens to columns that the table lacks.
@@ -53,15 +53,67 @@ func Open(ctx context.Context, files []string, table *deltalake.Schema, o Option
 	if !s.o.Add {
 		return s, nil
 	}
-	g := newGuess(s.Schema)
+	sample, typed := &infer.Sample{Dialect: infer.Table}, map[string]bool{}
 	for _, file := range files {
-		if err := s.guess(ctx, g, file); err != nil {
+		if err := s.sample(ctx, file, sample, typed); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 	}
-	var err error
-	s.Schema, err = g.schema(s.Schema)
-	return s, err
+	fields, known := slices.Clone(s.Schema.Fields), cell.NamesOf(s.Schema.Fields)
+	for _, f := range sample.Fields() {
+		if i, _ := known.Find([]byte(f.Name)); i >= 0 || f.Name == "" {
+			continue
+		}
+		if err := checkInferred(f.Name, f.Type); err != nil && !typed[f.Name] {
+			return nil, err
+		}
+		fields = append(fields, deltalake.Col(f.Name, f.Type))
+	}
+	if len(fields) == 0 {
+		return nil, errors.New("the files hold no rows that could name columns: use --columns")
+	}
+	s.Schema = deltalake.NewSchema(fields...)
+	return s, nil
+}
+
+// checkInferred refuses a type that the values have left open.
+func checkInferred(name string, t *deltalake.Type) (err error) {
+	switch {
+	case t.IsVariant():
+		return fmt.Errorf("%s holds values of several types: name one with --columns", name)
+	case t.Kind == deltalake.KindStruct && len(t.Fields) == 0:
+		return fmt.Errorf("%s holds empty objects only: name its type with --columns", name)
+	case t.Elem != nil:
+		return checkInferred(name, t.Elem)
+	}
+	for _, f := range t.Fields {
+		err = cmp.Or(err, checkInferred(f.Name, f.Type))
+	}
+	return err
+}
+
+// sample adds all values of a file to a sample. It notes the columns whose types the file declares.
+func (s *Source) sample(ctx context.Context, file string, to *infer.Sample, typed map[string]bool) error {
+	k, err := kindOf(file, s.o.Text.Encoding)
+	if err != nil {
+		return err
+	}
+	if k == parquetFile {
+		for b, err := range parquet(ctx, file) {
+			for i := 0; err == nil && i < len(b.Columns); i++ {
+				to.AddColumn(b.Schema.Fields[i])
+				typed[b.Schema.Fields[i].Name] = true
+			}
+			return err
+		}
+		return nil
+	}
+	return textfile.ScanFile(file, s.textOptions(k), func(scan *textfile.Scanner) error {
+		if k == jsonFile {
+			return SampleJSON(ctx, scan, to)
+		}
+		return SampleCSV(ctx, scan, csvcodec.FlowRules(), scan.Form.Header, math.MaxInt, to)
+	})
 }
 
 // A kind is what a file holds.
@@ -91,21 +143,11 @@ func kindOf(file, encoding string) (kind, error) {
 		return 0, err
 	}
 	defer t.Close()
-	if t.Workbook() {
-		return csvFile, nil
+	isJSON, err := t.IsJSON()
+	if isJSON {
+		return jsonFile, err
 	}
-	head := make([]byte, 4<<10)
-	n, err := io.ReadFull(t, head)
-	if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.Is(err, io.EOF) {
-		return 0, err
-	}
-	switch begin := bytes.TrimSpace(bytes.TrimPrefix(head[:n], []byte("\ufeff"))); {
-	case len(begin) > 0 && begin[0] == '{':
-		return jsonFile, nil
-	case len(begin) > 0 && begin[0] == '[':
-		return 0, errors.New("it is one JSON array: write an object per line, as jq -c '.[]' does")
-	}
-	return csvFile, nil
+	return csvFile, err
 }
 
 // Rows returns the rows. A batch lacks the columns that its file lacks.
@@ -138,43 +180,70 @@ func (s *Source) file(ctx context.Context, file string) iter.Seq2[*deltalake.Bat
 		return parquet(ctx, file)
 	}
 	return func(yield func(*deltalake.Batch, error) bool) {
-		var f filler
-		err := s.records(ctx, file, k, func(form *textfile.Form) error {
-			if k == jsonFile {
-				f = &objects{schema: s.Schema, drop: s.o.Drop, zone: s.o.Zone}
-			} else {
-				f = newTable(s.Schema, form, s.o.Zone)
-			}
-			return f.reset()
-		}, func(record []byte) error {
-			full, err := f.add(record)
-			if err != nil || !full {
-				return err
-			}
-			if !yield(f.batch(), nil) {
-				return errStop
-			}
-			return f.reset()
-		})
-		if err == nil && f != nil {
-			if b := f.batch(); b.Len > 0 {
-				yield(b, nil)
-			}
-			return
+		o, read := s.textOptions(k), s.readCSV
+		o.Only = !s.o.Drop
+		if k == jsonFile {
+			read = s.readJSON
 		}
-		if err != nil && !errors.Is(err, errStop) {
+		err := textfile.ScanFile(file, o, func(scan *textfile.Scanner) error {
+			return read(ctx, scan, func(b *deltalake.Batch) bool { return yield(b, nil) })
+		})
+		if errors.As(err, new(*textfile.ExtraError)) {
+			err = fmt.Errorf("%w%s", err, extraCure)
+		}
+		if err != nil {
 			yield(nil, err)
 		}
 	}
 }
 
-var errStop = errors.New("no more rows are wanted")
+func (s *Source) parser() cell.Parser { return cell.Parser{Zone: s.o.Zone, Loss: cell.Refuse} }
 
-// A filler gathers records as the rows of a batch.
-type filler interface {
-	reset() error
-	add(record []byte) (full bool, err error)
-	batch() *deltalake.Batch
+func (s *Source) readCSV(ctx context.Context, scan *textfile.Scanner, yield func(*deltalake.Batch) bool) error {
+	schema, index := deltalake.NewSchema(slices.Clone(s.Schema.Fields)...), slices.Clone(scan.Form.Index)
+	if index != nil {
+		schema.Fields = nil
+	}
+	for i, at := range index {
+		if at >= 0 {
+			index[i], schema.Fields = len(schema.Fields), append(schema.Fields, s.Schema.Fields[at])
+		}
+	}
+	rules := csvcodec.FlowRules()
+	rules.Parser = s.parser()
+	return Decode(ctx, scan, deltalake.NewBatch(schema), csvcodec.NewDecoder(scan.Form, rules, schema, index).Read, yield)
+}
+
+func (s *Source) readJSON(ctx context.Context, scan *textfile.Scanner, yield func(*deltalake.Batch) bool) error {
+	schema := deltalake.NewSchema(slices.Clone(s.Schema.Fields)...)
+	for i := range schema.Fields {
+		schema.Fields[i].Nullable = true // the table checks that, after it has filled its own columns
+	}
+	reader := jsoncodec.NewRowReader(schema, slices.Repeat([]bool{true}, len(schema.Fields)))
+	reader.Values = s.parser()
+	reader.Unknown = func(name string, fields []deltalake.Field) error {
+		if s.o.Drop || cell.NamesOf(fields).Like([]byte(name)) >= 0 { // a column's own name wins over another spelling
+			return nil
+		}
+		return fmt.Errorf("%w%s", cell.NamesOf(fields).Lacks("the table", []string{name}), extraCure)
+	}
+	read := func(object []byte, to *deltalake.Batch) error {
+		if err := reader.Read(object, to); err != nil || reader.Matched() {
+			return err
+		}
+		var others []string
+		err := jsoncodec.EachMember(object, func(name string, _ []byte) { others = append(others, name) })
+		return cmp.Or(err, cell.NamesOf(schema.Fields).Lacks("the table", others))
+	}
+	return Decode(ctx, scan, deltalake.NewBatch(schema), read, func(b *deltalake.Batch) bool {
+		given := new(deltalake.Schema)
+		for i, f := range s.Schema.Fields {
+			if valid := b.Columns[i].Valid; !derived(&f) || valid == nil || slices.Contains(valid, true) {
+				given.Fields = append(given.Fields, f)
+			}
+		}
+		return yield(b.Project(given))
+	})
 }
 
 func parquet(ctx context.Context, file string) iter.Seq2[*deltalake.Batch, error] {
@@ -185,61 +254,18 @@ func parquet(ctx context.Context, file string) iter.Seq2[*deltalake.Batch, error
 	return deltalake.ReadParquet(ctx, deltalake.NewFolderStore(filepath.Dir(abs)), filepath.Base(abs))
 }
 
-// records calls each with the records of a text file, after begin with its form.
-func (s *Source) records(ctx context.Context, file string, k kind, begin func(*textfile.Form) error, each func([]byte) error) error {
-	t, err := textfile.Open(file, s.o.Text.Encoding, false)
-	if err != nil {
-		return err
-	}
-	defer t.Close()
+func (s *Source) textOptions(k kind) textfile.Options {
 	o := s.o.Text
-	o.Cells = k == csvFile
-	o.Of, o.Only = "the table", !s.o.Drop
+	o.EncodingCure = "name the file's encoding, as in --encoding windows-1252"
+	if k == jsonFile {
+		o.JSON, o.Header = textfile.BySample, textfile.Absent
+		return o
+	}
+	o.Cells, o.Of, o.Header = true, "the table", cmp.Or(o.Header, textfile.Present)
 	for _, f := range s.Schema.Fields {
 		o.Columns = append(o.Columns, textfile.Column{Name: f.Name, Optional: f.Nullable || derived(&f)})
 	}
-	if k == jsonFile {
-		o.Header = textfile.Absent
-	}
-	if o.Header == textfile.Maybe {
-		o.Header = textfile.Present
-	}
-	scan, err := t.Scan(o, maxRecord)
-	if extra := new(textfile.ExtraError); errors.As(err, &extra) {
-		return fmt.Errorf("%w%s", err, extraCure)
-	}
-	if err != nil {
-		return err
-	}
-	if err := begin(scan.Form); err != nil {
-		return err
-	}
-	for {
-		record, line, err := scan.Next()
-		if errors.Is(err, io.EOF) {
-			return ctx.Err()
-		}
-		if err != nil {
-			return err
-		}
-		if len(bytes.TrimSpace(record)) == 0 {
-			continue
-		}
-		if t.Told() && bytes.Contains(record, []byte("\ufffd")) {
-			err = fmt.Errorf("the text is not in the encoding %s", o.Encoding)
-		} else {
-			err = each(record)
-		}
-		if errors.Is(err, errStop) {
-			return err
-		}
-		if err != nil {
-			return fmt.Errorf("line %d: %w", line, err)
-		}
-		if line%1024 == 0 && ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
+	return o
 }
 
 const extraCure = ": --merge-schema adds such columns, --ignore-extra leaves them out"

@@ -59,7 +59,7 @@ func TestNewTable(t *testing.T) {
 			"id long, at timestamp, tags array<string>, pos struct<y:long,x:double>, n string, more boolean, day date"},
 		{"a first row that is longer than what is looked at", "a,b\n1," + strings.Repeat("x", 1<<20) + "\n", "a long, b string"},
 		{"several types", `{"id":1}` + "\n" + `{"id":"a"}`, "id holds values of several types: name one with --columns"},
-		{"an array", "[{\"id\":1}]", "it is one JSON array: write an object per line, as jq -c '.[]' does"},
+		{"an array", "[{\"id\":1}]", "id long"},
 		{"nothing", "", "it is empty: no line names its columns"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestIntoTable(t *testing.T) {
 		{"left out", "id,more\n1,2\n", Options{Drop: true}, "id=1 \n"},
 		{"added", "id,more\n1,2\n", Options{Add: true}, "id=1 more=2 \n"},
 		{"a name more", `{"id":1,"more":2}`, Options{}, "line 1: the table lacks more: it has id, price, day, local, pos, m: --merge-schema adds such columns, --ignore-extra leaves them out"},
-		{"a name more within", `{"id":1,"pos":{"z":2}}`, Options{}, "line 1: pos: the table lacks z: it has x"},
+		{"a name more within", `{"id":1,"pos":{"z":2}}`, Options{}, "line 1: field pos: the table lacks z: it has x"},
 		{"no known name", `{"a":1}`, Options{Drop: true}, "line 1: the table lacks a: it has id, price, day, local, pos, m"},
 		{"a column less", "price\n1\n", Options{}, "line 1 names the columns and lacks id: it has price"},
 		{"too many digits", "id,price\n1,1.234\n", Options{}, `line 2: column price: "1.234" does not fit decimal(8,2)`},
@@ -131,8 +131,8 @@ func TestIntoTable(t *testing.T) {
 		{"a zone", "id,local\n1,2026-01-31T12:00:00Z\n", Options{}, `line 2: column local: "2026-01-31T12:00:00Z" has a zone, the column has none`},
 		{"which day", "id,day\n1,2026-01-31\n2,03/04/2026\n", Options{Text: textfile.Options{Dates: cell.DayFirst}}, "id=1 day=\"2026-01-31T00:00:00Z\" \nid=2 day=\"2026-04-03T00:00:00Z\" \n"},
 		{"a code page", "id,m\xfc\n1,2\n", Options{Drop: true}, "id=1 \n"},
-		{"two names for one", `{"Id":1,"ID":2}`, Options{}, `line 1: "ID" and "Id" are both the column id`},
-		{"half an object", "{\"id\":1}\n{\"id\":", Options{}, "line 2: the object does not end in its line"},
+		{"two names for one", `{"Id":1,"ID":2}`, Options{}, `"Id" and "ID" are both the field id`},
+		{"half an object", "{\"id\":1}\n{\"id\":", Options{}, "line 2: field id: want a value, found the end"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := rows(t, table, tt.o, put(t, tt.text))

@@ -30,6 +30,16 @@ func (x *RowReader) structure(i int, v *column.Vector) int {
 	fields := v.Type.Fields
 	end := x.json.members(i, func(name []byte, _, i int) int {
 		k := column.FieldIndex(fields, view(name))
+		if k < 0 && x.Unknown != nil {
+			folded := cell.Fold(string(name))
+			k = slices.IndexFunc(fields, func(f column.Field) bool { return cell.Fold(f.Name) == folded })
+			if k < 0 || v.Children[k].Len > v.Len {
+				if err := x.Unknown(string(name), fields); err != nil {
+					return x.json.fault(i, err.Error())
+				}
+				k = -1
+			}
+		}
 		if k < 0 {
 			return x.json.skip(i)
 		}
@@ -61,7 +71,7 @@ func (x *RowReader) entries(i int, v *column.Vector) int {
 			return x.json.fault(at, fmt.Sprintf("the key %q comes twice, and a map holds each key once", cell.Clip(text)))
 		}
 		seen[name] = true
-		if err := appendText(keys, v.Type.Key, text, true); err != nil {
+		if err := x.appendText(keys, text, true); err != nil {
 			return x.json.fault(at, err.Error())
 		}
 		if i = x.value(i, &column.Field{Type: v.Type.Elem, Nullable: true}, values); i < 0 {

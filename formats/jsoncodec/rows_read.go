@@ -1,11 +1,14 @@
 package jsoncodec
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -23,6 +26,12 @@ import (
 type RowReader struct {
 	// ObjectsAsText lets a string column take an object or an array, as its JSON text.
 	ObjectsAsText bool
+	// Values has the rules for times, and for values that do not fit exactly. With cell.Cast, a number is a timestamp
+	// in seconds, as in Spark.
+	Values cell.Parser
+	// Unknown, if set, is asked about each member that is none of some fields, at any depth. Its error rejects the object.
+	// The names of nested fields may then be spelled in other ways too.
+	Unknown func(name string, fields []column.Field) error
 
 	fields []jsonField
 	schema *column.Schema
@@ -52,8 +61,13 @@ func NewRowReader(schema *column.Schema, spare []bool) *RowReader {
 			x.rest = i
 		}
 	}
-	x.whole = x.rest >= 0 && len(schema.Fields) == 1 && schema.Fields[x.rest].Type.IsVariant()
+	x.whole = TakesAnyValue(schema)
 	return x
+}
+
+// TakesAnyValue reports whether a schema holds a whole record as a variant, so that the record need not be an object.
+func TakesAnyValue(s *column.Schema) bool {
+	return len(s.Fields) == 1 && s.Fields[0].Name == record.Rest && s.Fields[0].Type.IsVariant()
 }
 
 // NewBatch returns an empty batch with room for n rows as large as those that Filled has last seen.
@@ -106,6 +120,13 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 		if i = x.object(i, b); i >= 0 && len(x.odd) > 0 && !x.all() {
 			i = x.spelt(i, b)
 		}
+		for k := 0; x.Unknown != nil && i >= 0 && k < len(x.odd); k++ {
+			name, _ := r.stringBytes(x.odd[k].name, "")
+			if err := x.Unknown(string(name), x.schema.Fields); err != nil {
+				x.undo(b)
+				return err
+			}
+		}
 	}
 	if i >= 0 {
 		if i = skipSpace(src, i); i == len(src) {
@@ -127,6 +148,9 @@ func (x *RowReader) Read(src []byte, b *column.Batch) error {
 	return fmt.Errorf("no JSON record, at byte %d: %s", r.off, r.msg)
 }
 
+// Matched reports whether the last object that was read had a member for some column.
+func (x *RowReader) Matched() bool { return slices.Contains(x.seen, true) }
+
 // all tells whether the object had all columns by their own names.
 func (x *RowReader) all() bool {
 	for i, seen := range x.seen {
@@ -141,11 +165,7 @@ func (x *RowReader) all() bool {
 // written, and returns end, where the object does.
 func (x *RowReader) spelt(end int, b *column.Batch) int {
 	if x.names == nil {
-		var names []string
-		for i := range x.fields {
-			names = append(names, x.fields[i].name)
-		}
-		x.names = cell.NewNames(names)
+		x.names = cell.NamesOf(x.schema.Fields)
 	}
 	r, taken, kept := &x.json, map[int]string(nil), x.odd[:0]
 	for _, m := range x.odd {
@@ -326,7 +346,7 @@ func (x *RowReader) value(i int, f *column.Field, v *column.Vector) int {
 			v.AppendBytes(s)
 		}
 		return next
-	case src[i] == '"' && isTimestamp(f.Type):
+	case src[i] == '"' && isTimestamp(f.Type) && x.Values.Zone == nil && x.Values.Loss == cell.Truncate:
 		s, next := r.stringBytes(i, "a string")
 		if at, ok := cell.ParseTime(s); ok {
 			v.AppendLong(at.UnixMicro())
@@ -429,14 +449,40 @@ func (x *RowReader) rare(i int, t *column.Type, v *column.Vector) int {
 	if next < 0 {
 		return -1
 	}
-	if err := appendText(v, t, text, src[i] == '"'); err != nil {
+	if x.Values.Loss == cell.Cast && (src[i] == '{' || src[i] == '[') {
+		var compact bytes.Buffer
+		if json.Compact(&compact, text) == nil {
+			text = compact.Bytes()
+		}
+	}
+	if err := x.appendText(v, text, src[i] == '"'); err != nil {
 		return r.fault(i, err.Error())
 	}
 	return next
 }
 
-// appendText reads a value of type t from a text, which stood in quotes or not.
-func appendText(v *column.Vector, t *column.Type, text []byte, quoted bool) error {
+// appendText reads a value from a text, which stood in quotes or not.
+func (x *RowReader) appendText(v *column.Vector, text []byte, quoted bool) error {
+	switch t, casts := v.Type, x.Values.Loss == cell.Cast; {
+	case casts && !quoted && t.Kind == column.KindTimestamp:
+		seconds, err := cell.Plain.Int(text, t)
+		if err != nil || max(seconds, -seconds) > math.MaxInt64/column.MicrosPerSecond {
+			return fmt.Errorf("%s is no timestamp in whole seconds", cell.Clip(text))
+		}
+		v.AppendLong(seconds * column.MicrosPerSecond)
+		return nil
+	case casts && t.Kind == column.KindDecimal:
+		return x.Values.Append(v, text, cell.Style{Numbers: cell.Point})
+	case casts && t.Kind != column.KindBinary:
+		return x.Values.Append(v, text, cell.Style{})
+	case quoted && (t.Kind == column.KindDate || isTimestamp(t)):
+		return x.Values.AppendTime(v, text, cell.Unordered)
+	}
+	return appendLiteral(v, v.Type, text, quoted)
+}
+
+// appendLiteral is appendText for the spellings of JSON itself.
+func appendLiteral(v *column.Vector, t *column.Type, text []byte, quoted bool) error {
 	no := func() error { return fmt.Errorf("%q is no %s", cell.Clip(text), t) }
 	s := column.TextOf(string(text))
 	if appendFloat(v, s.Str) {
@@ -451,14 +497,7 @@ func appendText(v *column.Vector, t *column.Type, text []byte, quoted bool) erro
 		}
 		s.Str = string(raw)
 	case column.KindDate, column.KindTimestamp, column.KindTimestampNTZ:
-		if !quoted {
-			return fmt.Errorf("%s is a number, and a %s stands in a string: declare the field long, and compute the time with timestamp_seconds or timestamp_millis", text, t)
-		}
-		at, err := cell.Unordered.Time(text)
-		if err != nil {
-			return err
-		}
-		s = column.Scalar{Kind: column.TimeScalar, Int: at.UnixMicro()}
+		return fmt.Errorf("%s is a number, and a %s stands in a string: declare the field long, and compute the time with timestamp_seconds or timestamp_millis", text, t)
 	case column.KindBoolean:
 		b, ok := cell.Bool(text)
 		if !ok || !quoted && text[0] != 't' && text[0] != 'f' {

@@ -1,7 +1,6 @@
 package sqlformat
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -30,7 +29,7 @@ func ObjectOf(f *record.Format, data []byte) ([]byte, error) {
 		}
 		return data, nil
 	case record.CSV:
-		return csvObject(f, data)
+		return CSVObject(f, messageForm(f), data)
 	case record.Raw:
 		return rawObject(f.Fields[0], data)
 	default:
@@ -89,65 +88,6 @@ func rawObject(f column.Field, data []byte) ([]byte, error) {
 		out = fmt.Append(out, int64(bits<<unused)>>unused)
 	}
 	return append(out, '}'), nil
-}
-
-func csvObject(f *record.Format, line []byte) ([]byte, error) {
-	if f.Comments && bytes.HasPrefix(line, []byte("#")) {
-		return nil, ErrComment
-	}
-	if !utf8.Valid(line) {
-		return nil, errors.New(cell.NotUTF8(line))
-	}
-	out, rest, n := []byte{'{'}, strings.TrimRight(view(line), "\r\n"), 0
-	for more := true; more; n++ {
-		text, quoted, err := cutCSVField(f, &rest)
-		if err != nil {
-			return nil, fmt.Errorf("field %d of the line: %w", n+1, err)
-		}
-		rest, more = strings.CutPrefix(rest, f.Delimiter)
-		if n >= len(f.Fields) {
-			continue
-		}
-		field := f.Fields[n]
-		if field.Type.Kind != column.KindString {
-			text = strings.TrimSpace(text)
-		}
-		out = jsoncodec.AppendName(out, field.Name)
-		if f.Null != nil && !quoted && text == *f.Null || text == "" && field.Type.Kind != column.KindString {
-			out = append(out, "null"...)
-		} else {
-			out = jsoncodec.AppendString(out, text)
-		}
-	}
-	if n != len(f.Fields) && !f.IgnoreErrors {
-		return nil, fmt.Errorf("the line has %d fields, and the table has %d", n, len(f.Fields))
-	}
-	return append(out, '}'), nil
-}
-
-// cutCSVField takes the first field of a line, up to its delimiter.
-func cutCSVField(f *record.Format, line *string) (text string, quoted bool, err error) {
-	rest, quoted := strings.CutPrefix(*line, f.Quote)
-	if !quoted || f.Quote == "" {
-		text, _, _ = strings.Cut(*line, f.Delimiter)
-		*line = (*line)[len(text):]
-		return text, false, nil
-	}
-	var all strings.Builder
-	for doubled := true; doubled; {
-		part, after, closed := strings.Cut(rest, f.Quote)
-		if !closed {
-			return "", true, errors.New("its quote is not closed")
-		}
-		all.WriteString(part)
-		if rest, doubled = strings.CutPrefix(after, f.Quote); doubled {
-			all.WriteString(f.Quote)
-		}
-	}
-	if *line = rest; rest != "" && !strings.HasPrefix(rest, f.Delimiter) {
-		return "", true, errors.New("text follows its closing quote")
-	}
-	return all.String(), true, nil
 }
 
 // Append appends a row in a format. Its columns are the format's fields.

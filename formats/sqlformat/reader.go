@@ -15,13 +15,18 @@ type Reader interface {
 // NewReader returns the reader of a format. The schema may lack fields of the format, and may have other columns.
 // optional says by column whether a record may lack it, and is nil if none may.
 func NewReader(f *record.Format, schema *column.Schema, optional []bool) Reader {
+	if f.Name == record.CSV {
+		return csvReader{NewCSVDecoder(f, messageForm(f), schema)}
+	}
 	return objectReader{f, NewObjectReader(f, schema, optional)}
 }
 
 // NewObjectReader is NewReader for the JSON objects that ObjectOf returns. The format is nil for those of a flow.
 func NewObjectReader(f *record.Format, schema *column.Schema, optional []bool) *jsoncodec.RowReader {
 	x := jsoncodec.NewRowReader(schema, optional)
-	x.ObjectsAsText = f != nil
+	if f != nil {
+		x.ObjectsAsText, x.Values.Zone = true, Zone(f.Zone)
+	}
 	return x
 }
 

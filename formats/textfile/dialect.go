@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -13,6 +14,69 @@ type Dialect struct {
 	Separator byte // of cells; 0: a record is a line, and quotes are text
 	Spaced    bool // a space follows each separator
 	Quoted    bool // every cell is quoted, so that an empty one holds nothing
+	Syntax
+}
+
+// A Syntax is the part of a Dialect that options name. Its zero value is RFC 4180 as people write it.
+type Syntax struct {
+	SeparatorRest string // the bytes of the separator after the first
+	Quote         byte   // 0 for "
+	Escape        byte   // within quotes, it makes text of a quote or of itself; 0 if there is none
+	NoQuotes      bool
+	StrictQuotes  bool // a quote after spaces is text
+	Comments      bool // a line that starts with # holds no record
+	Literal       bool // \N is text
+}
+
+// NewDialect returns the dialect that the options of a SQL format name. An empty quote or escape means none.
+func NewDialect(separator, quote, escape string) (Dialect, error) {
+	d := Dialect{End: '\n', Syntax: Syntax{NoQuotes: quote == "", Literal: true}}
+	separator = strings.ReplaceAll(separator, `\t`, "\t")
+	switch {
+	case separator == "" || separator == quote:
+		return d, fmt.Errorf("the separator is %q: name one that differs from the quote, such as ;", separator)
+	case len(quote) > 1 || len(escape) > 1:
+		return d, fmt.Errorf("the quote is %q and the escape is %q: each can only be one ASCII character", quote, escape)
+	}
+	d.Separator, d.SeparatorRest = separator[0], separator[1:]
+	if quote != "" {
+		d.Quote = quote[0]
+	}
+	if escape != "" && escape != quote {
+		d.Escape = escape[0]
+	}
+	return d, nil
+}
+
+func (s *Syntax) quote() byte {
+	if s.Quote == 0 {
+		return '"'
+	}
+	return s.Quote
+}
+
+// IsComment reports whether a record is a comment.
+func (s *Syntax) IsComment(record []byte) bool {
+	return s.Comments && len(record) > 0 && record[0] == '#'
+}
+
+// hasQuote reports whether data may have a quoted cell.
+func (d *Dialect) hasQuote(data []byte) bool {
+	return d.Separator != 0 && !d.NoQuotes && bytes.IndexByte(data, d.quote()) >= 0
+}
+
+// separates reports whether data, which is not empty, starts with the separator.
+func (d *Dialect) separates(data []byte) bool {
+	n := len(d.SeparatorRest)
+	return data[0] == d.Separator && (n == 0 || len(data) > n && string(data[1:1+n]) == d.SeparatorRest)
+}
+
+// afterSpaces skips the spaces after a closing quote.
+func (d *Dialect) afterSpaces(data []byte) []byte {
+	for len(data) > 0 && data[0] == ' ' && !d.separates(data) {
+		data = data[1:]
+	}
+	return data
 }
 
 // ParseSeparator returns the separator that a user named: one character, or \t for a
@@ -49,26 +113,26 @@ func (d *Dialect) Record(data []byte, last bool) int {
 			line = len(data)
 		}
 	}
-	if d.Separator == 0 || bytes.IndexByte(first, '"') < 0 {
+	if !d.hasQuote(first) || d.IsComment(first) {
 		return line
 	}
 	for rest := data; ; {
 		quote := d.opening(rest)
 		if quote < 0 { // up to the next separator or line end
 			i := 0
-			for i < len(rest) && rest[i] != d.Separator && rest[i] != d.End {
+			for i < len(rest) && rest[i] != d.End && (rest[i] != d.Separator || !d.separates(rest[i:])) {
 				i++
 			}
 			rest = rest[i:]
 		} else {
-			end, whole := closing(rest[quote+1:])
+			end, whole := d.closing(rest[quote+1:])
 			if !whole && !last {
 				return 0
 			}
 			if !whole {
 				return line
 			}
-			rest = bytes.TrimLeft(rest[quote+1+end:], " ")
+			rest = d.afterSpaces(rest[quote+1+end:])
 			if d.End == '\n' && len(rest) > 1 && rest[0] == '\r' && rest[1] == '\n' {
 				rest = rest[1:]
 			}
@@ -81,10 +145,12 @@ func (d *Dialect) Record(data []byte, last bool) int {
 			return 0
 		case rest[0] == d.End:
 			return len(data) - len(rest) + 1
-		case rest[0] != d.Separator:
+		case !last && len(rest) <= len(d.SeparatorRest):
+			return 0
+		case !d.separates(rest):
 			return line // a quote inside the text
 		}
-		rest = rest[1:]
+		rest = rest[1+len(d.SeparatorRest):]
 	}
 }
 
@@ -92,10 +158,10 @@ func (d *Dialect) Record(data []byte, last bool) int {
 // one. Only spaces may stand before it.
 func (d *Dialect) opening(rest []byte) int {
 	for i, c := range rest {
-		if c == '"' {
+		if c == d.quote() && !d.NoQuotes {
 			return i
 		}
-		if c != ' ' {
+		if c != ' ' || d.StrictQuotes || d.Separator == ' ' {
 			break
 		}
 	}
@@ -104,23 +170,31 @@ func (d *Dialect) opening(rest []byte) int {
 
 // closing returns the length of a quoted text with its closing quote, from behind the
 // opening one.
-func closing(b []byte) (n int, ok bool) {
-	for {
-		i := bytes.IndexByte(b[n:], '"')
+func (d *Dialect) closing(b []byte) (n int, ok bool) {
+	for quote := d.quote(); ; {
+		i := bytes.IndexByte(b[n:], quote)
 		if i < 0 {
 			return len(b), false
 		}
-		if n += i + 1; n == len(b) || b[n] != '"' {
-			return n, true
+		escapes := 0
+		for d.Escape != 0 && escapes < i && b[n+i-1-escapes] == d.Escape {
+			escapes++
 		}
-		n++
+		n += i + 1
+		switch {
+		case escapes%2 == 1:
+		case n == len(b) || b[n] != quote:
+			return n, true
+		default:
+			n++
+		}
 	}
 }
 
 // Whole returns the length of the whole records that data begin with, and whether
 // quotes are among them.
 func (d *Dialect) Whole(data []byte, last bool) (n int, quotes bool) {
-	if d.Separator == 0 || bytes.IndexByte(data, '"') < 0 {
+	if !d.hasQuote(data) {
 		if last {
 			return len(data), false
 		}
@@ -163,7 +237,7 @@ func (d *Dialect) Trim(record []byte) []byte {
 // quoted that an empty text is one.
 // A text in which quotes are doubled is written to scratch.
 func (d *Dialect) Cell(record []byte, scratch *[]byte) (text []byte, quoted bool, rest []byte, more bool, err error) {
-	if len(record) > 0 && (record[0] == '"' || record[0] == ' ') {
+	if len(record) > 0 && (record[0] == d.quote() || record[0] == ' ') {
 		if quote := d.opening(record); quote >= 0 {
 			text, rest, more, err = d.quoted(record[quote+1:], scratch)
 			return text, len(text) > 0 || !d.Quoted, rest, more, err
@@ -173,16 +247,16 @@ func (d *Dialect) Cell(record []byte, scratch *[]byte) (text []byte, quoted bool
 		}
 	}
 	for i, c := range record {
-		if c == d.Separator {
-			return value(record[:i]), false, record[i+1:], true, nil
+		if c == d.Separator && d.separates(record[i:]) {
+			return d.value(record[:i]), false, record[i+1+len(d.SeparatorRest):], true, nil
 		}
 	}
-	return value(record), false, nil, false, nil
+	return d.value(record), false, nil, false, nil
 }
 
 // value is the text of a cell without quotes: databases write \N for no value.
-func value(text []byte) []byte {
-	if len(text) == 2 && text[0] == '\\' && text[1] == 'N' {
+func (d *Dialect) value(text []byte) []byte {
+	if len(text) == 2 && text[0] == '\\' && text[1] == 'N' && !d.Literal {
 		return text[:0]
 	}
 	return text
@@ -190,28 +264,61 @@ func value(text []byte) []byte {
 
 // quoted takes a quoted cell, from behind its opening quote.
 func (d *Dialect) quoted(record []byte, scratch *[]byte) (text, rest []byte, more bool, err error) {
-	n, ok := closing(record)
+	n, ok := d.closing(record)
 	if !ok {
-		return nil, nil, false, errOpen
+		return nil, nil, false, d.quoteError(errOpen, record)
 	}
-	text, rest = record[:n-1], bytes.TrimLeft(record[n:], " ")
-	if len(rest) > 0 && rest[0] != d.Separator {
-		return nil, nil, false, errInner
+	text, rest = record[:n-1], d.afterSpaces(record[n:])
+	if len(rest) > 0 && !d.separates(rest) {
+		return nil, nil, false, d.quoteError(errInner, record)
 	}
-	if bytes.IndexByte(text, '"') >= 0 {
-		start := len(*scratch)
+	if quote := d.quote(); bytes.IndexByte(text, quote) >= 0 || d.hasEscape(text) {
+		start, doubled, escaped := len(*scratch), false, false
 		for i := 0; i < len(text); i++ {
-			*scratch = append(*scratch, text[i])
-			if text[i] == '"' {
-				i++
+			if c := text[i]; c == quote {
+				i, doubled = i+1, true
+			} else if c == d.Escape && c != 0 && i+1 < len(text) && (text[i+1] == quote || text[i+1] == c) {
+				i, escaped = i+1, true
 			}
+			*scratch = append(*scratch, text[i])
+		}
+		if doubled && escaped {
+			return nil, nil, false, d.quoteError(errors.New("it has both doubled quotes and escapes"), text)
 		}
 		text = (*scratch)[start:]
 	}
 	if len(rest) == 0 {
 		return text, nil, false, nil
 	}
-	return text, rest[1:], true, nil
+	return text, rest[1+len(d.SeparatorRest):], true, nil
+}
+
+func (s *Syntax) hasEscape(text []byte) bool {
+	return s.Escape != 0 && bytes.IndexByte(text, s.Escape) >= 0
+}
+
+func (s *Syntax) quoteError(err error, text []byte) error {
+	if !s.hasEscape(text) {
+		return err
+	}
+	return fmt.Errorf("%w: if %c is ordinary text in this file, set the option escape to '%c'", err, s.Escape, s.quote())
+}
+
+// eachCell visits the cells of the whole records in a text. It returns the first error, and goes on with the next record.
+func (d *Dialect) eachCell(data []byte, last bool, visit func(index int, text []byte, quoted bool)) (first error) {
+	var scratch []byte
+	for n := d.Record(data, last); n > 0; n = d.Record(data, last) {
+		record := d.Trim(data[:n])
+		data, scratch = data[n:], scratch[:0]
+		for i, more := 0, !d.IsComment(record); more; i++ {
+			text, quoted, rest, next, err := d.Cell(record, &scratch)
+			if err == nil {
+				visit(i, text, quoted)
+			}
+			record, more, first = rest, next, cmp.Or(first, err)
+		}
+	}
+	return first
 }
 
 // Blank reports whether a record has nothing but separators and spaces, or the mark

@@ -2,11 +2,14 @@ package textfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
 )
 
@@ -15,9 +18,12 @@ const sampleBytes = 256 << 10
 
 // Options say what is known of a file. What a zero field leaves open is found out.
 type Options struct {
-	Encoding string // what the text is in, where no byte-order mark says so; UTF-8
-	AnyBytes bool   // the records are bytes, not text
-	Cells    bool   // records are cells with separators between them
+	Encoding     string  // what the text is in, where no byte-order mark says so; UTF-8
+	EncodingCure string  // says in messages how an encoding is named, if not by the option encoding
+	AnyBytes     bool    // the records are bytes, not text
+	Cells        bool    // records are cells with separators between them
+	JSON         Framing // of records that are JSON objects
+	SkipLines    int     // at the start of the text
 
 	// The rest is for cells, Header also for lines, of which it is the first.
 	Separator byte
@@ -29,12 +35,41 @@ type Options struct {
 	Decimal   byte     // '.' or ','
 	Sheet     string   // of a workbook; "": the only one with cells
 	Dates     cell.Dates
+	Syntax    Syntax
+	// Defaults says that the options are those of a dialect with defaults: commas, decimal points, and spaces that count.
+	// Other forms are detected only in a file that contradicts these.
+	Defaults bool
+}
+
+func (o *Options) withEncodingCure(err error) error {
+	return fmt.Errorf("%w: %s", err, cmp.Or(o.EncodingCure, "set the option encoding to the file's, such as windows-1252"))
+}
+
+// SetStyle sets Decimal and Dates from the options of those names, which may be empty.
+func (o *Options) SetStyle(decimal, dates string) (err error) {
+	switch decimal {
+	case "":
+	case ".", ",":
+		o.Decimal = decimal[0]
+	default:
+		return fmt.Errorf("decimal is %q: want . or ,", decimal)
+	}
+	o.Dates, err = cell.ParseDates(dates)
+	return err
 }
 
 // A Column is one that is looked for in a header.
 type Column struct {
 	Name     string
 	Optional bool // the file may lack it
+}
+
+// ColumnsOf returns the columns for some fields. Those that are nullable are optional.
+func ColumnsOf(fields []column.Field) (columns []Column) {
+	for _, f := range fields {
+		columns = append(columns, Column{Name: f.Name, Optional: f.Nullable})
+	}
+	return columns
 }
 
 // Header says whether a file begins with the names of its columns.
@@ -45,6 +80,7 @@ const (
 	Maybe   Header = iota // it has one if the columns that are looked for are there
 	Present               // it has one, perhaps below titles
 	Absent
+	First // it has one with any names; Columns only help to find it, and the Form has no Index
 )
 
 // An ExtraError names columns that were not looked for, where only others may be.
@@ -66,6 +102,10 @@ type Form struct {
 	Header []string     // names of the file's columns; nil: it has no header
 	Index  []int        // by column of the file: the one looked for, -1 for none; nil: all, in order
 	Styles []cell.Style // by column of the file
+	Width  int          // the number of cells in the header, or else in the first row
+
+	Untrimmed  []string // Header with the spaces around its names
+	Unfinished bool     // the text ends within the line of the header
 
 	header []byte     // as it is written
 	unseen cell.Style // of columns that the beginning of the file does not show
@@ -82,7 +122,12 @@ func (f *Form) Style(i int) cell.Style {
 // Empty reports whether a record holds no row: it is blank, or the header once more,
 // as in files that were joined.
 func (f *Form) Empty(record []byte) bool {
-	return f.Blank(record) || len(f.header) > 0 && len(record)-len(f.header) <= len(mark) && bytes.Equal(bytes.TrimPrefix(record, mark), f.header)
+	return f.Blank(record) || f.IsHeader(record)
+}
+
+// IsHeader reports whether a record repeats the header.
+func (f *Form) IsHeader(record []byte) bool {
+	return len(f.header) > 0 && bytes.Equal(bytes.TrimPrefix(record, mark), f.header)
 }
 
 var mark = []byte("\ufeff")
@@ -94,7 +139,7 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 		if !o.Cells {
 			return nil, true, fmt.Errorf("%w but a workbook or a ZIP archive, which has cells or files: read it as CSV, or unpack it", ErrKind)
 		}
-		o.Separator, o.Decimal = ',', '.' // whatever cells look like
+		o.Separator, o.Decimal, o.Syntax = ',', '.', Syntax{} // whatever cells look like
 	}
 	var sample []byte
 	n := 0
@@ -112,6 +157,11 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 			return nil, errors.Is(err, ErrCut), err
 		}
 	}
+	if t.convert == nil && o.JSON.isDocument(sample[:n], whole) {
+		t.release()
+		t.Convert(jsonConversion(true))
+		return t.Form(o)
+	}
 	if f, err = Find(sample[:n], whole, o); err != nil {
 		return nil, whole, err
 	}
@@ -120,12 +170,18 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 
 // Find finds the form of a text by its first bytes; whole says that these are all.
 func Find(sample []byte, whole bool, o Options) (*Form, error) {
-	f := &Form{Dialect: Dialect{End: '\n'}}
+	f := &Form{Dialect: Dialect{End: '\n', Syntax: o.Syntax}}
 	if !o.AnyBytes && bytes.HasPrefix(sample, mark) {
 		f.Body = 3
 	}
 	if !o.AnyBytes {
 		f.End = lineEnd(sample[f.Body:], o.Cells)
+	}
+	if o.Defaults && f.End == '\r' && mostlyLineFeeds(sample) {
+		f.End = '\n'
+	}
+	for range o.SkipLines {
+		f.pass(sample, f.Record(sample[f.Body:], whole))
 	}
 	if !o.Cells {
 		if o.Header == Present {
@@ -133,6 +189,7 @@ func Find(sample []byte, whole bool, o Options) (*Form, error) {
 		}
 		return f, nil
 	}
+	usual := cmp.Or(o.Separator, ',')
 	if o.Separator == 0 {
 		o.Separator = separatorLine(f, sample, whole)
 	}
@@ -141,17 +198,36 @@ func Find(sample []byte, whole bool, o Options) (*Form, error) {
 		return nil, err
 	}
 	f.Separator = t.separator
+	if f.hasEscape(sample) && f.contradictsEscape(sample[f.Body:], whole) {
+		f.Escape = 0
+	}
+	if len(t.rows) > 0 {
+		f.Width = len(t.rows[max(t.header, 0)].cells)
+	}
+	if o.Header == First && t.header < 0 && !whole {
+		return nil, faultf("its header has more than %d KiB, or a quote that is not closed", sampleBytes>>10)
+	}
 	if t.header >= 0 {
 		h := &t.rows[t.header]
+		if o.Header == First && !utf8.Valid(h.text) {
+			h.err = o.withEncodingCure(errors.New(cell.NotUTF8(h.text)))
+		}
+		if o.Header == First && h.err != nil {
+			return nil, faultf("line %d, the header: %w", h.line, h.err)
+		}
+		f.Untrimmed, f.Unfinished = h.cells, sample[h.end-1] != f.End
 		f.Header, f.header = h.names(), bytes.Clone(h.text)
-		if len(o.Columns) > 0 {
+		if len(o.Columns) > 0 && o.Header != First {
 			if err := f.match(o, h.line); err != nil {
 				return nil, err
 			}
 		}
 		f.pass(sample, int(h.end-f.Body))
 	}
-	f.Spaced, f.Quoted = t.spaced(), t.quoted()
+	o.Defaults = o.Defaults && f.Separator == usual
+	if !o.Defaults && o.Header != First {
+		f.Spaced, f.Quoted = t.spaced(), t.quoted()
+	}
 	f.style(sample[f.Body:], whole, o)
 	return f, nil
 }
@@ -172,6 +248,7 @@ func lineEnd(sample []byte, cells bool) byte {
 			inQuotes = !inQuotes
 		case c == '\n' && !inQuotes:
 			return '\n'
+		case c == '\r' && bytes.HasPrefix(sample[i:], []byte("\r\r\n")): // CRLF that was converted once more
 		case c == '\r' && !inQuotes && i+1 < len(sample) && sample[i+1] != '\n':
 			if cells || bytes.IndexByte(sample, '\n') < 0 {
 				return '\r'
@@ -245,33 +322,23 @@ func (f *Form) match(o Options, line int64) error {
 // style finds how numbers and dates are written.
 func (f *Form) style(body []byte, whole bool, o Options) {
 	var columns []cell.Evidence
-	var scratch []byte
-	for len(body) > 0 {
-		n := f.Record(body, whole)
-		if n == 0 {
-			break
+	_ = f.eachCell(body, whole, func(i int, text []byte, _ bool) { // the reader of the records reports errors
+		if i == len(columns) {
+			columns = append(columns, cell.Evidence{})
 		}
-		record := f.Trim(body[:n])
-		body = body[n:]
-		for i, more := 0, true; more; i++ {
-			var text []byte
-			var err error
-			scratch = scratch[:0]
-			if text, _, record, more, err = f.Cell(record, &scratch); err != nil {
-				break
-			}
-			if i == len(columns) {
-				columns = append(columns, cell.Evidence{})
-			}
-			columns[i].Number(text)
-			columns[i].Date(text)
-		}
-	}
+		columns[i].Number(text)
+		columns[i].Date(text)
+	})
+	seen := len(columns)
+	columns = append(columns, cell.Evidence{})
 	// Where commas separate cells, decimals have points; where a comma is the decimal
 	// sign, spreadsheets separate cells with semicolons.
-	f.Styles = cell.Styles(append(columns, cell.Evidence{}), f.Separator == ';')
+	f.Styles = cell.Styles(columns, f.Separator == ';')
 	for i := range f.Styles {
 		s := &f.Styles[i]
+		if o.Defaults {
+			s.Numbers = columns[i].PointByDefault()
+		}
 		switch o.Decimal {
 		case '.':
 			s.Numbers = cell.Point
@@ -282,6 +349,6 @@ func (f *Form) style(body []byte, whole bool, o Options) {
 			s.Dates = o.Dates
 		}
 	}
-	f.unseen = f.Styles[len(columns)]
-	f.Styles = f.Styles[:len(columns)]
+	f.unseen = f.Styles[seen]
+	f.Styles = f.Styles[:seen]
 }

@@ -23,7 +23,8 @@ type leader struct {
 	quoted []bool
 	end    int64 // offset behind it
 	line   int64
-	filled int // cells that are not empty
+	filled int   // cells that are not empty
+	err    error // of the cell after the last one
 }
 
 // names returns the row as names of columns.
@@ -64,7 +65,7 @@ func (f *Form) leading(sample []byte, whole bool, o Options) *layouts {
 
 func (f *Form) rows(sample []byte, whole bool, sep byte) layout {
 	out := layout{separator: sep, header: -1}
-	d := Dialect{End: f.End, Separator: sep}
+	d := Dialect{End: f.End, Separator: sep, Syntax: f.Syntax}
 	line := f.Lines
 	for at := f.Body; len(out.rows) < leadingRows; {
 		n := d.Record(sample[at:], whole)
@@ -76,7 +77,7 @@ func (f *Form) rows(sample []byte, whole bool, sep byte) layout {
 		line++
 		row := leader{end: at, line: line}
 		line += int64(bytes.Count(d.Trim(record), []byte{f.End}))
-		if record = d.Trim(record); d.Blank(record) {
+		if record = d.Trim(record); d.Blank(record) || d.IsComment(record) {
 			continue
 		}
 		row.text = record
@@ -84,8 +85,7 @@ func (f *Form) rows(sample []byte, whole bool, sep byte) layout {
 		for more := true; more; {
 			var text []byte
 			var quoted bool
-			var err error
-			if text, quoted, record, more, err = d.Cell(record, &scratch); err != nil {
+			if text, quoted, record, more, row.err = d.Cell(record, &scratch); row.err != nil {
 				break
 			}
 			if len(bytes.TrimSpace(text)) > 0 {
@@ -103,16 +103,38 @@ func (t *layouts) choose(o Options) error {
 	t.layout = t.all[0]
 	switch {
 	case o.Header == Absent:
-		t.byWidth(len(o.Columns))
+		t.byPosition(o)
+		return nil
+	case o.Header == First:
+		t.firstLine(o)
 		return nil
 	case len(o.Columns) == 0:
 		return t.byShape()
 	}
-	names := make([]string, len(o.Columns))
-	for i, c := range o.Columns {
+	index := namesOf(o.Columns)
+	t.byNames(index)
+	switch {
+	case o.Header == Maybe && !t.complete(o, index),
+		o.Header == Maybe && o.Defaults && (t.matched < len(o.Columns) || t.checkTitles() != nil):
+		t.byPosition(o)
+		return nil
+	case t.header < 0:
+		t.fullest()
+		return nil
+	}
+	return t.checkTitles()
+}
+
+func namesOf(columns []Column) *cell.Names {
+	names := make([]string, len(columns))
+	for i, c := range columns {
 		names[i] = c.Name
 	}
-	index := cell.NewNames(names)
+	return cell.NewNames(names)
+}
+
+// byNames chooses the separator and the row with the most wanted names.
+func (t *layouts) byNames(index *cell.Names) {
 	for _, l := range t.all {
 		for i := range l.rows {
 			if n := known(&l.rows[i], index); n > l.matched {
@@ -123,15 +145,10 @@ func (t *layouts) choose(o Options) error {
 			t.layout = l
 		}
 	}
-	if o.Header == Maybe && !t.complete(o, index) {
-		t.layout = t.all[0]
-		t.byWidth(len(o.Columns))
-		return nil
-	}
-	if t.header < 0 {
-		t.fullest()
-		return nil
-	}
+}
+
+// checkTitles refuses rows above the header that may be data.
+func (t *layouts) checkTitles() error {
 	for i := range t.rows[:t.header] {
 		if above := &t.rows[i]; above.filled >= t.rows[t.header].filled {
 			return faultf("line %d has the columns' names, but line %d above it has as many values: remove what stands above the header", t.rows[t.header].line, above.line)

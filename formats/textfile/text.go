@@ -66,6 +66,16 @@ func Open(path, encoding string, anyBytes bool) (*Text, error) {
 	return New(f, encoding, anyBytes)
 }
 
+// FromBytes is New for the content of a file.
+func FromBytes(content []byte, encoding string) (*Text, error) {
+	return New(memoryFile{bytes.NewReader(content)}, encoding, false)
+}
+
+type memoryFile struct{ *bytes.Reader }
+
+func (memoryFile) Close() error               { return nil }
+func (memoryFile) Stat() (fs.FileInfo, error) { return nil, errors.ErrUnsupported }
+
 // New returns the text of a file, which it closes, also where it fails. encoding names what its text is in
 // where no byte-order mark says so, "" for UTF-8. With anyBytes the text is not decoded and may be anything.
 func New(file File, encoding string, anyBytes bool) (*Text, error) {
@@ -205,6 +215,16 @@ func (t *Text) encodingOf(head []byte) (e encoding.Encoding, mark int) {
 		return big, 0
 	}
 	return nil, 0
+}
+
+// IsJSON reports whether the text starts as a JSON object or array does.
+func (t *Text) IsJSON() (bool, error) {
+	if t.Workbook() {
+		return false, nil
+	}
+	head, err := io.ReadAll(io.LimitReader(t, 4<<10))
+	head = bytes.TrimSpace(bytes.TrimPrefix(head, mark))
+	return len(head) > 0 && (head[0] == '{' || head[0] == '['), err
 }
 
 // Told reports whether the user named the encoding that the text is decoded from.

@@ -14,7 +14,7 @@ import (
 // downloadChunk is the size of the requests that download a whole file.
 const downloadChunk = 16 << 20
 
-// checkLazyFiles has DuckDB read a lazy file of each format, because it reads text in sequence and Parquet by position.
+// checkLazyFiles has DuckDB read a lazy file.
 func (s *Scanner) checkLazyFiles(ctx context.Context) error {
 	var empty bytes.Buffer
 	schema := deltalake.NewSchema(deltalake.Col("n", deltalake.Of(deltalake.KindLong)))
@@ -24,18 +24,11 @@ func (s *Scanner) checkLazyFiles(ctx context.Context) error {
 	if err := os.MkdirAll(s.opts.Dir, 0o700); err != nil {
 		return err
 	}
-	check := func(name string, content []byte, query string) error { // the query fails on a file of zeros
-		path := filepath.Join(s.opts.Dir, name)
-		return lazyfile.Check(path, content, func() error {
-			_, err := s.conn.ExecContext(ctx, query, path)
-			return err
-		})
-	}
-	if err := check("check.parquet", empty.Bytes(), "FROM read_parquet(?, hive_partitioning = false)"); err != nil {
+	path := filepath.Join(s.opts.Dir, "check.parquet")
+	return lazyfile.Check(path, empty.Bytes(), func() error { // the query fails on a file of zeros
+		_, err := s.conn.ExecContext(ctx, "FROM read_parquet(?, hive_partitioning = false)", path)
 		return err
-	}
-	return check("check.csv", []byte("1\n"),
-		"FROM read_csv(?, columns = {'n': 'BIGINT'}, auto_detect = false, hive_partitioning = false)")
+	})
 }
 
 // download copies a whole file to a path, in place of a lazy file.

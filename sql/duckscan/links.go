@@ -125,27 +125,27 @@ func (s *Scanner) linkPaths(ctx context.Context, t *Table, files []File) (paths 
 		if err != nil {
 			return nil, err
 		}
-		link := filepath.Join(dir, key+url.QueryEscape(path.Ext(f.Path))) // the extension names the compression of text
+		link := filepath.Join(dir, key+url.QueryEscape(path.Ext(f.Path)))
 		paths = append(paths, link)
 		if _, ok := s.links[link]; !ok {
 			fresh[link] = &object{File: f, key: key}
 		}
 	}
-	return paths, s.linkAll(ctx, fresh, t.CSV == nil)
+	return paths, s.linkAll(ctx, fresh)
 }
 
 // Mirror returns a link for each file of a table, whose path ends like the file's own.
-func (s *Scanner) Mirror(ctx context.Context, t *Table, parquet bool) (paths []string, err error) {
+func (s *Scanner) Mirror(ctx context.Context, t *Table) (paths []string, err error) {
 	fresh := map[string]*object{}
 	for _, f := range t.Files {
 		o := &object{File: f, key: t.key(f)}
-		link := filepath.Join(s.opts.Dir, fmt.Sprint(o.key, parquet), filepath.Clean("/"+f.Path))
+		link := filepath.Join(s.opts.Dir, o.key, filepath.Clean("/"+f.Path))
 		paths = append(paths, link)
 		if _, ok := s.links[link]; !ok {
 			fresh[link] = o
 		}
 	}
-	return paths, s.linkAll(ctx, fresh, parquet)
+	return paths, s.linkAll(ctx, fresh)
 }
 
 // key identifies the bytes of a file.
@@ -155,14 +155,14 @@ func (t *Table) key(f File) string {
 }
 
 // linkAll makes new links. It fetches the footers of objects together, which DuckDB would ask for in turn.
-func (s *Scanner) linkAll(ctx context.Context, fresh map[string]*object, parquet bool) error {
+func (s *Scanner) linkAll(ctx context.Context, fresh map[string]*object) error {
 	footers, ctx := errgroup.WithContext(ctx)
 	footers.SetLimit(footersAtOnce)
 	for _, o := range fresh {
 		if Folder(o.Store) == "" {
 			o.cache = s.opts.Cache
 		}
-		if o.cache != nil && parquet && s.notLazy == nil {
+		if o.cache != nil && s.notLazy == nil {
 			footers.Go(func() error { return o.findFooter(ctx) })
 		}
 	}

@@ -1,7 +1,6 @@
 package duckscan
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -83,7 +82,7 @@ func (s *Scanner) selectFiles(ctx context.Context, t *Table, files []File) (quer
 		where = fmt.Sprintf(" WHERE %s(%s, %s)", ident(liveFunction), ident(vectorColumn), rowColumn)
 	}
 	inFiles := t.storedFields(slices.DeleteFunc(slices.Clone(t.Fields), func(f deltalake.Field) bool { return column.FieldIndex(t.Partition, f.Name) >= 0 }))
-	from := t.reader(list, inFiles, inPaths)
+	from := reader(list, inPaths)
 	found, err := s.columnTypes(ctx, from)
 	if err != nil {
 		return "", err
@@ -91,7 +90,7 @@ func (s *Scanner) selectFiles(ctx context.Context, t *Table, files []File) (quer
 	if where != "" && found[rowColumn] != "" {
 		return "", fmt.Errorf("%w: a column is named %s", ErrUnsupported, rowColumn)
 	}
-	if err := cmp.Or(s.checkMapping(ctx, t, list), s.checkText(ctx, t, list)); err != nil {
+	if err := s.checkMapping(ctx, t, list); err != nil {
 		return "", err
 	}
 	from += where
@@ -113,15 +112,12 @@ func (s *Scanner) selectFiles(ctx context.Context, t *Table, files []File) (quer
 }
 
 // reader returns the call of DuckDB's table function for a list of paths.
-func (t *Table) reader(list string, inFiles, inPaths []deltalake.Field) string {
+func reader(list string, inPaths []deltalake.Field) string {
 	hive := "hive_partitioning = false"
 	if len(inPaths) > 0 {
 		hive = "hive_partitioning = true, hive_types = " + types(inPaths)
 	}
-	if t.CSV == nil {
-		return fmt.Sprintf("read_parquet(%s, union_by_name = true, %s)", list, hive)
-	}
-	return fmt.Sprintf("read_csv(%s, %s, %s)", list, t.CSV.options(inFiles), hive)
+	return fmt.Sprintf("read_parquet(%s, union_by_name = true, %s)", list, hive)
 }
 
 func compact(typeName string) string { return strings.ReplaceAll(typeName, ", ", ",") }

@@ -31,7 +31,6 @@ type Table struct {
 	Fields    []deltalake.Field // all columns
 	Partition []deltalake.Field // those that are constant in each file
 	Mapping   string            // Delta's column mapping: "", "name" or "id"
-	CSV       *CSV              // nil for Parquet
 	Untyped   bool              // the files may have wider types than Fields, as no writer was checked
 	Files     []File
 }
@@ -73,9 +72,8 @@ type Scanner struct {
 	conn    *sql.Conn
 	links   map[string]target // by path
 	vectors *vectors
-	checked map[string]bool // see checkText
-	notLazy error           // why lazy files do not work; nil if they do
-	warned  bool            // of notLazy
+	notLazy error // why lazy files do not work; nil if they do
+	warned  bool  // of notLazy
 
 	statement atomic.Pointer[context.Context]
 	failure   atomic.Pointer[error] // the first of a fetch
@@ -89,7 +87,7 @@ type target struct {
 
 // New returns the scanner of a database, which is not in a transaction.
 func New(ctx context.Context, conn *sql.Conn, o Options) (s *Scanner, err error) {
-	s = &Scanner{opts: o, conn: conn, links: map[string]target{}, checked: map[string]bool{}}
+	s = &Scanner{opts: o, conn: conn, links: map[string]target{}}
 	s.Begin(ctx)
 	// Otherwise DuckDB also reads the columns between those that it needs, the more the slower a store answers.
 	if _, err := conn.ExecContext(ctx, "SET parquet_prefetch_column_gap = 1024"); err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // SkippedMetric counts the records that a source skips because its format says so.
-const SkippedMetric = "unparsed_records_total"
+const SkippedMetric = spec.SkippedMetric
 
 // A source is a plan.Scan whose connector is opened.
 type source struct {

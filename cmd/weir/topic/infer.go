@@ -2,6 +2,7 @@ package topic
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -9,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -17,16 +17,19 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/intake"
 	"github.com/weirstream/weir/formats/textfile"
 )
 
-// maxSampleBytes is how much of a file weir infer reads.
+// maxSampleBytes is how much of its standard input weir infer reads.
 const maxSampleBytes = 256 << 20
 
 // An inference is a run of weir infer.
 type inference struct {
 	topic, registry string
+	encoding        string
 	limit           int
 	sql             bool
 	format          cli.Format
@@ -44,7 +47,7 @@ func InferCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "infer [FILE]", Short: "Propose fields from a sample of records", Args: cobra.MaximumNArgs(1),
 		Long: `Prints the fields of some records with their types, for the source of a flow or for CREATE TABLE.
-It reads the first records of a file or of standard input, as JSON objects or one array of them,
+It reads the first records of a file or of standard input, as CSV, JSON objects or an array of them,
 or the newest records of a topic. Values in Avro, Protobuf and JSON Schema get the types of their
 schemas in the registry. A field that was ever missing or null is optional.`,
 		Example: `  weir infer orders.jsonl
@@ -70,6 +73,7 @@ schemas in the registry. A field that was ever missing or null is optional.`,
 	f.StringVar(&x.topic, "topic", "", "read this topic in place of a file")
 	f.StringVar(&x.registry, "registry", "", "URL of the topic's schema registry, which may contain USER:PASSWORD@")
 	f.BoolVar(&x.sampler.Debezium, "debezium", false, "propose the fields of the rows within Debezium's change events")
+	f.StringVar(&x.encoding, "encoding", "", "encoding of a file without a byte-order mark, such as windows-1252")
 	f.IntVarP(&x.limit, "limit", "n", 1000, "how many records to read")
 	f.BoolVar(&x.sql, "sql", false, "print the column list of CREATE TABLE")
 	f.String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
@@ -89,42 +93,66 @@ func (x *inference) read(cmd *cobra.Command, args []string) error {
 		return x.readTopic(cmd.Context(), &where{target: target.Find(cmd, ".")})
 	case x.registry != "":
 		return errors.New("--registry needs --topic")
-	case len(args) == 0 || args[0] == "-":
-		return x.readJSON(cmd.InOrStdin())
 	}
-	file, err := textfile.Open(args[0], "", false)
+	text, err := x.open(cmd.InOrStdin(), args)
 	if err != nil {
 		return err
 	}
-	return errors.Join(x.readJSON(file), file.Close())
+	return errors.Join(x.readText(cmd.Context(), text), text.Close())
 }
 
-func (x *inference) readJSON(from io.Reader) error {
-	limited := &io.LimitedReader{R: from, N: maxSampleBytes}
-	in := bufio.NewReader(limited)
-	first := ' '
-	for strings.ContainsRune(" \t\r\n\ufeff", first) {
-		first, _, _ = in.ReadRune() // the decoder meets an error again
+func (x *inference) open(stdin io.Reader, args []string) (*textfile.Text, error) {
+	if len(args) > 0 && args[0] != "-" {
+		return textfile.Open(args[0], x.encoding, false)
 	}
-	_ = in.UnreadRune()
-	d := json.NewDecoder(in)
-	if first == '[' {
-		_, _ = d.Token()
+	head, err := readHead(stdin, x.limit)
+	if err != nil {
+		return nil, err
 	}
-	for x.records < x.limit && (first != '[' || d.More()) {
-		var value json.RawMessage
-		switch err := d.Decode(&value); {
-		case err == nil:
-			x.add(fmt.Sprint("record ", x.records+1), value)
-		case limited.N == 0:
-			return fmt.Errorf("the sample has more than %d MiB: lower --limit", maxSampleBytes>>20)
-		case errors.Is(err, io.EOF):
-			return nil
-		default:
-			return fmt.Errorf("record %d is not JSON: %w", x.records+1, err)
+	return textfile.FromBytes(head, x.encoding)
+}
+
+// readHead reads a stream, which need not end, until it has had some lines that are JSON objects.
+func readHead(from io.Reader, objects int) (head []byte, err error) {
+	in := bufio.NewReader(io.LimitReader(from, maxSampleBytes))
+	for objects > 0 && err == nil {
+		var line []byte
+		line, err = in.ReadBytes('\n')
+		head = append(head, line...)
+		if bytes.HasPrefix(line, []byte("{")) && head[0] == '{' && json.Valid(line) || string(line) == "}\n" {
+			objects--
 		}
 	}
-	return nil
+	if errors.Is(err, io.EOF) {
+		err = nil
+	}
+	return head, err
+}
+
+func (x *inference) readText(ctx context.Context, text *textfile.Text) error {
+	isJSON, err := text.IsJSON()
+	if err != nil {
+		return err
+	}
+	o := textfile.Options{Encoding: x.encoding, Cells: !isJSON}
+	if isJSON {
+		o.JSON = textfile.BySample
+	}
+	scan, err := text.Scan(o)
+	if err != nil {
+		return err
+	}
+	if !isJSON {
+		x.sampler.Format, x.sample.Dialect = "csv", infer.Table
+		return intake.SampleCSV(ctx, scan, csvcodec.FlowRules(), scan.Form.Header, x.limit, &x.sample)
+	}
+	return scan.Each(ctx, func(value []byte) error {
+		x.add(fmt.Sprint("record ", x.records+1), value)
+		if x.records == x.limit {
+			return textfile.ErrStop
+		}
+		return nil
+	})
 }
 
 func (x *inference) readTopic(ctx context.Context, w *where) error {

@@ -210,6 +210,9 @@ func (v *visit) run() error {
 	}
 	options := v.form
 	options.AnyBytes = options.AnyBytes && !v.split.decoded
+	if options.AnyBytes { // an older release may have begun to read its lines
+		options.JSON = textfile.Lines
+	}
 	text, err := textfile.New(file, options.Encoding, options.AnyBytes)
 	if errors.Is(err, textfile.ErrKind) {
 		return v.fault(err, true)
@@ -230,10 +233,8 @@ func (v *visit) run() error {
 	}
 	form, whole, err := text.Form(options)
 	var cells cellReader
-	if err == nil && v.csv != nil {
-		cells = v.csv.For(form)
-	} else if err == nil && v.content == csvObjects {
-		cells, err = v.readHeader(form)
+	if err == nil {
+		cells, err = v.cellReader(form)
 	}
 	if errors.Is(err, errNoHeader) {
 		return v.leave(v.size, !v.final)

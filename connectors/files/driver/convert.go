@@ -15,11 +15,13 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+const jsonArray = "json_array"
+
 // converter returns what makes lines of JSON of a file that has none, nil for one that is text.
 func (v *visit) converter() textfile.Conversion {
 	switch v.content {
 	case jsonArray:
-		return func(in io.Reader) (io.Reader, func(), error) { return &arrayLines{in: in}, func() {}, nil }
+		return textfile.JSONArray()
 	case "xml":
 		return func(in io.Reader) (io.Reader, func(), error) {
 			text, free := xmlrows.Lines(in, v.element, v.lists, v.form.Encoding != "")

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -112,6 +113,11 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	}
 	records := min(most, bytes.Count(h.data, []byte{form.End})+1)
 	base, size := b.Extend(records), b.Elem().Size()
+	locate := r.shape.Locate
+	if r.columns != nil {
+		r.columns.begin(records)
+		locate = r.columns.locate
+	}
 	data, line := h.data, h.line
 	skipping := r.env.Skips.Any()
 	for n < records && len(data) > 0 {
@@ -132,7 +138,7 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 				break
 			}
 		} else if !empty {
-			r.shape.Locate(p, h.path, line+1)
+			locate(p, h.path, line+1)
 			n++
 		}
 		switch {
@@ -186,7 +192,7 @@ func (r *reader) row(rows *rows, record []byte, p unsafe.Pointer) (empty bool, e
 // reject treats a record by the policy; its error fails the attempt.
 func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi.Rejected) error {
 	path := h.path
-	if h.fault == nil && !utf8.Valid(record) && r.form.Encoding == "" && !r.form.AnyBytes {
+	if h.fault == nil && !utf8.Valid(record) && r.form.Encoding == "" && (!r.form.AnyBytes || r.form.Cells) {
 		why = fmt.Errorf("%w: set the option encoding to the file's, such as windows-1252", why)
 	}
 	if h.rows != nil && h.rows.cells == nil && !r.shape.Located && len(record) > 0 && bytes.IndexByte([]byte("[]"), record[0]) >= 0 {
@@ -209,11 +215,14 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 	case spi.BadRoute:
 		r.env.Count("bad_records_total", 1)
 		rejected := spi.Rejected{Source: path, Split: path, Offset: at, Error: where + ": " + why.Error(), Value: bytes.Clone(record)}
+		if h.fault == nil {
+			rejected.Value = h.rows.letterText(rejected.Value)
+		}
 		if line > 0 && option.Untyped(r.env.Elem) { // the offsets of a flow's records are lines
 			rejected.Offset, rejected.Error = line, why.Error()
 		}
-		if exact, ok := errors.AsType[*offsetError](why); ok {
-			rejected.Offset, rejected.Error = exact.offset, why.Error()
+		if exact, ok := errors.AsType[*textfile.OffsetError](why); ok {
+			rejected.Offset, rejected.Error = exact.Offset, why.Error()
 		} else if h.rows == nil && r.content == avroFormat {
 			rejected.Error = why.Error() // it counts records
 		}

@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -78,20 +79,21 @@ func rowsOf[T any](s *stage, r spi.Reader, want int) (out []string, err error) {
 	return out, nil
 }
 
-// asFlow reads sales as flows do: as JSON objects of columns that only the options tell.
+// asFlow reads sales as flows do: as rows with columns that only the options tell.
 func (s *stage) asFlow(options []string) (out []string) {
 	schema, err := (&column.Schema{Fields: []column.Field{
 		column.Col("id", column.Of(column.KindLong)), column.Col("city", column.Of(column.KindString)), column.Col("price", column.Of(column.KindDouble)),
 		column.Col("at", column.Of(column.KindTimestamp)), column.Col("note", column.Of(column.KindString)),
 	}}).MarshalJSON()
 	env := s.sales("csv", append(options, "columns", string(schema))...)
-	env.Elem = reflect.TypeFor[[]byte]()
+	env.Elem = typeRow
 	r := s.open(env, nil)
 	for err == nil && !r.Ended() {
-		var b batchtest.Batch[[]byte]
+		var b batchtest.Batch[record.Row]
 		var n int
 		_, n, err = r.Poll(&b, 50, nil)
-		for _, text := range b.Values {
+		for _, made := range b.Values {
+			text := must(jsoncodec.ForRows().Append(nil, spi.Pointer(&made)))
 			var row sale
 			err = errors.Join(err, json.Unmarshal(text, &row))
 			out = append(out, fmt.Sprint(row))

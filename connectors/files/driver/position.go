@@ -90,7 +90,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.stamp = stamp{p.Size, p.Listed, p.Tag}
 		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
-		if s.undecoded && !done {
+		if s.undecoded && !done && r.form.Encoding != "" {
 			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
 		}
 		if again {

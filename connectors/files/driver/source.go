@@ -19,8 +19,6 @@ import (
 	"github.com/weirstream/weir/connectors/internal/samefile"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/formats/jsoncodec"
@@ -91,11 +89,8 @@ func formOptions(o option.Set) (f textfile.Options, err error) {
 	if f.Separator, err = textfile.ParseSeparator(o.Text("separator")); err != nil {
 		return f, fmt.Errorf("%s: option \"separator\": %w", sourceWho, err)
 	}
-	if f.Dates, err = cell.ParseDates(o.Text("dates")); err != nil {
-		return f, fmt.Errorf("%s: option \"dates\": %w", sourceWho, err)
-	}
-	if decimal := o.Text("decimal"); decimal != "" {
-		f.Decimal = decimal[0]
+	if err := f.SetStyle(o.Text("decimal"), o.Text("dates")); err != nil {
+		return f, fmt.Errorf("%s: %w", sourceWho, err)
 	}
 	f.Only, f.Sheet = o.Text("extra_columns") == "refuse", o.Text("sheet")
 	switch o.Text("header") {
@@ -206,19 +201,15 @@ func (r *reader) codec(columns string) (err error) {
 		r.rowJSON = jsoncodec.ForRows()
 		return nil
 	}
+	decoding, err := spec.DecodingOf(r.env)
+	if err != nil {
+		return err
+	}
+	if decoding.CSV != nil || columns != "" && r.env.Connector.Format == "csv" {
+		return r.readColumns(decoding, columns)
+	}
 	switch r.env.Connector.Format {
 	case "csv":
-		if columns != "" {
-			s := new(column.Schema)
-			if err = json.Unmarshal([]byte(columns), s); err == nil {
-				r.csv, err = csvcodec.NewObjects(s)
-			}
-			if err != nil {
-				return fmt.Errorf("%s: option \"columns\": %w", sourceWho, err)
-			}
-			r.form.Cells, r.form.Columns, r.form.Of = true, r.csv.Wanted(), "the record"
-			return nil
-		}
 		if r.csv, err = csvcodec.New(r.shape.Elem); err != nil {
 			return fmt.Errorf("%s: %w", sourceWho, err)
 		}
@@ -232,12 +223,15 @@ func (r *reader) codec(columns string) (err error) {
 		return errors.New("files source: no format is set for the lines: use json, csv or raw")
 	}
 	if r.content == csvObjects {
-		r.form.Cells, r.form.Header = true, textfile.Absent // readHeader takes it
+		r.form.Cells, r.form.Header = true, textfile.First
 		return nil
 	}
 	r.form.AnyBytes = columnar(r.content) || r.shape.Elem.Kind() == reflect.Slice && r.content != "xml"
 	named, _ := textfile.Encoding(r.form.Encoding) // formOptions has checked it
-	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && named != nil
+	r.decodes = r.form.AnyBytes && (r.content == "text" || r.content == jsonArray) && (named != nil || decoding.JSON)
+	if r.content == "text" && decoding.Objects {
+		r.form.JSON, r.spaces = textfile.ByFirstValue, !r.exact
+	}
 	r.shares = r.env.Elem == spec.RecordType && r.env.Connector.Format == "raw" && !r.form.Only
 	if r.form.Only {
 		r.env.Value, err = jsoncodec.Only(r.env.Value)
@@ -303,11 +297,13 @@ type reader struct {
 	bad      spi.BadRecords
 	form     textfile.Options
 	shape    located.Shape
-	csv      *csvcodec.Codec // nil: records are read by env.Value
+	csv      *csvcodec.Codec // for the structs of a Go job
+	asJSON   structJSON      // if it gets them as JSON
+	columns  *csvColumns     // for record.Rows; without either, records are read by env.Value
 	rowJSON  spi.Codec       // not nil: the rows are record.Rows, with the columns of Parquet files
 	spaces   bool            // a line of spaces holds nothing
 	shares   bool            // records point into their chunk, which is safe because no state keeps a spec.Record
-	decodes  bool            // rows are bytes, and the option encoding names what they are converted from
+	decodes  bool            // the text is converted to UTF-8, although older releases read its bytes
 	maxLine  int
 	after    string // what becomes of files that were read
 	moveTo   string

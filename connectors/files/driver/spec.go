@@ -27,7 +27,7 @@ func Spec(stores objstore.Openers) spec.Spec {
 				ExactlyOnce: true, Guarantee: "checkpoints hold the position in each file",
 			},
 			Driver: Source{Stores: stores}, Declare: declareSource,
-			Bounded: true, Replayable: true, Columnar: true, Records: true,
+			Bounded: true, Replayable: true, Columnar: true, Decodes: true, Records: true,
 			Preview: &spec.Preview{Doc: "the first records of the files", Adapt: adaptForPreview},
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
@@ -178,7 +178,7 @@ func declareCells(in *spec.Input) {
 		}
 		return
 	}
-	in.Format = "csv"
+	in.Format, in.Encoding = "csv", spec.ColumnBatches
 	text, err := (&column.Schema{Fields: in.Fields}).MarshalJSON()
 	in.Check("format", err)
 	in.Options["columns"] = string(text)

@@ -2,19 +2,22 @@ package driver
 
 import (
 	"bytes"
-	"encoding/csv"
+	"context"
 	"encoding/json"
 	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/webrequest"
+	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/formats/xmlrows"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // listFormats has the Accept header of each format whose responses are lists of records.
@@ -49,18 +52,20 @@ func (f *config) checkFormat() error {
 }
 
 // parseList finds the records of a response in one of the listFormats.
-func (f *config) parseList(got *page) error {
+func (f *config) parseList(got *page, env spi.Env) error {
 	start := strings.ToLower(fmt.Sprintf("%.14s", bytes.TrimSpace(got.body)))
 	if strings.HasPrefix(start, "<html") || start == "<!doctype html" || f.format() == "csv" && start[0] == '{' && json.Valid(got.body) {
 		return &errorPage{"the response is not in the format " + f.format(), got.body}
 	}
-	switch f.format() {
-	case "ndjson":
-		got.items = nonBlankLines(got.body)
-	case "csv":
-		got.items, got.fault = csvRecords(got.body, []rune(f.Text("delimiter"))[0])
-	default:
+	if f.format() == "xml" {
 		return f.parseXML(got)
+	}
+	decoding, err := spec.DecodingOf(env)
+	if err != nil {
+		return err
+	}
+	if got.items, err = f.textRecords(got.body, decoding); err != nil {
+		got.items, got.fault = nil, fmt.Errorf("the response cannot be read as %s: %w", f.format(), err)
 	}
 	return nil
 }
@@ -74,52 +79,61 @@ func nonBlankLines(text []byte) (lines [][]byte) {
 	return lines
 }
 
-// maxCSVBytes limits the records of one CSV response, each of which repeats the header's names.
-const maxCSVBytes = 1 << 30
+// maxRecordsBytes limits the records of one response, which may be compressed, or repeat the names of a CSV header.
+const maxRecordsBytes = 1 << 30
 
-// csvRecords returns the rows as JSON objects, in which an empty cell is null.
-func csvRecords(body []byte, delimiter rune) (records [][]byte, err error) {
-	if !utf8.Valid(body) {
-		return nil, errors.New("the response is not valid UTF-8, and Content-Type names no other charset")
-	}
-	r := csv.NewReader(bytes.NewReader(body))
-	r.Comma = delimiter
-	names, err := r.Read()
+// textRecords reads a body as a file of CSV or JSON. The records are JSON, because checkpoints and cursors hold that.
+func (f *config) textRecords(body []byte, d spec.Decoding) (records [][]byte, err error) {
+	text, err := textfile.FromBytes(body, "")
 	if err != nil {
-		return nil, fmt.Errorf("the response is not CSV: %w", err)
+		return nil, err
 	}
-	if len(slices.Compact(slices.Sorted(slices.Values(names)))) < len(names) {
-		return nil, errors.New("the CSV header has a name twice")
+	defer text.Close()
+	scan, err := text.Scan(f.textOptions(d))
+	if err != nil {
+		return nil, err
 	}
-	for size := 0; size <= maxCSVBytes; {
-		cells, err := r.Read()
-		if errors.Is(err, io.EOF) {
-			return records, nil
-		}
+	convert := func(dst, line []byte) ([]byte, error) { return append(dst, bytes.TrimSpace(line)...), nil }
+	if f.format() == "csv" {
+		rules, names := csvcodec.UntypedRules(), scan.Form.Untrimmed
+		rules.Zone = sqlformat.Zone(d.Zone)
+		names = names[:min(len(names), len(csvcodec.WithoutPadding(names))+1)] // one column may have the empty name
+		untyped, err := csvcodec.NewUntyped(scan.Form, rules, names)
 		if err != nil {
-			return nil, fmt.Errorf("the response is not CSV: %w", err)
+			return nil, err
 		}
-		record := []byte{'{'}
-		for i, cell := range cells {
-			record = append(appendQuoted(record, names[i]), ':')
-			if cell == "" {
-				record = append(record, "null,"...)
-			} else {
-				record = append(appendQuoted(record, cell), ',')
-			}
-		}
-		record[len(record)-1] = '}'
-		records, size = append(records, record), size+len(record)
+		untyped.Declare(d.Fields)
+		convert = untyped.Append
 	}
-	return nil, errors.New("the rows of the response take more than 1 GiB as records: ask for smaller pages")
+	size := 0
+	err = scan.Each(context.Background(), func(line []byte) error {
+		record, err := convert(nil, line)
+		if len(line) > 0 && len(record) > 0 {
+			records = append(records, record)
+		}
+		size += max(len(record), len(line)+1)
+		if size > maxRecordsBytes {
+			return errors.New("the rows of the response take more than 1 GiB as records: ask for smaller pages")
+		}
+		return err
+	})
+	return records, err
 }
 
-func appendQuoted(to []byte, text string) []byte {
-	quoted, err := json.Marshal(text)
-	if err != nil {
-		panic(err) // every string can be encoded
+func (f *config) textOptions(d spec.Decoding) (o textfile.Options) {
+	o.EncodingCure = "the server must name the charset in Content-Type"
+	if f.format() != "csv" {
+		if d.Objects {
+			o.JSON = textfile.ByFirstValue
+		}
+		return o
 	}
-	return append(to, quoted...)
+	o.Cells, o.Defaults, o.Header, o.Columns = true, true, textfile.First, textfile.ColumnsOf(d.Fields)
+	o.Syntax.Literal = true
+	if delimiter := f.Text("delimiter"); delimiter != "," {
+		o.Separator, o.Syntax.SeparatorRest = delimiter[0], delimiter[1:]
+	}
+	return o
 }
 
 // parseXML finds the records, and makes the root element the document in which paths are looked up.

@@ -142,7 +142,7 @@ func (p *poller) parse(got *page) (err error) {
 		return nil
 	}
 	if listFormats[p.format()] != "" {
-		return p.parseList(got)
+		return p.parseList(got, p.env)
 	}
 	if p.env.Connector.Format == "json" || p.more != nil || p.config.next != nil || p.items != nil {
 		got.doc, err = decodeJSON(got.body)

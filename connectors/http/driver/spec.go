@@ -30,7 +30,7 @@ func Spec(stores objstore.Openers) spec.Spec {
 				Doc: "the responses of an HTTP API, by polling", Options: sourceOptions, BadRecords: true, Codec: taken.Codec,
 				ExactlyOnce: true, Guarantee: "checkpoints hold the part of a response that is not yet emitted; data that exists only between two polls is not seen",
 			},
-			Driver: Source{}, Declare: declareSource, Reread: reread, Bounded: true, Ticks: true, Records: true,
+			Driver: Source{}, Declare: declareSource, Reread: reread, Decodes: true, Bounded: true, Ticks: true, Records: true,
 			Preview: &spec.Preview{Doc: "the first records of one poll", Adapt: adaptForPreview},
 			Metadata: []spec.Metadata{
 				spec.SplitMetadata("url", "The URL of the page."),

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
@@ -16,8 +18,11 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hms"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/internal/landing"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/sql/duckscan"
@@ -30,7 +35,7 @@ import (
 func (e *Reader) Begin() error {
 	folder := e.folder
 	e.folder, e.copies = "", map[string]string{}
-	return os.RemoveAll(folder)
+	return errors.Join(os.RemoveAll(folder), e.dropUnusedTexts())
 }
 
 // copyOf returns a file that DuckDB may read, whose path ends with name. It is written once for each key.
@@ -44,18 +49,22 @@ func (e *Reader) copyOf(key, name string, write func(io.Writer) error) (_ string
 		}
 	}
 	file := filepath.Join(e.folder, strconv.Itoa(len(e.copies)), filepath.Clean("/"+name))
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return "", err
-	}
-	w, err := os.Create(file)
-	if err != nil {
-		return "", err
-	}
-	if err := errors.Join(write(w), w.Close()); err != nil {
+	if err := writeFile(file, write); err != nil {
 		return "", err
 	}
 	e.copies[key] = file
 	return file, nil
+}
+
+func writeFile(name string, write func(io.Writer) error) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	w, err := os.Create(name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(write(w), w.Close())
 }
 
 // A FileList is data files below a folder.
@@ -72,7 +81,7 @@ func (l *FileList) location(file deltalake.ObjectInfo) string {
 }
 
 // mayCopy reports whether the user has named the files of the current text, and may read them wherever they are. The
-// files of a server or of a stored view are read only by DuckDB, within its limits.
+// files of a server or of a stored view are read only within DuckDB's limits.
 func (e *Reader) mayCopy() bool {
 	return !e.db.Confined && (!e.session.InStoredText() || !e.db.Limited)
 }
@@ -194,20 +203,17 @@ func (l *FileList) Keep(pattern string) error {
 
 var globEscaper = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
 
-// Paths returns the files as DuckDB can open them.
-func (e *Reader) Paths(ctx context.Context, l *FileList, parquet bool) (paths []string, err error) {
+// paths returns Parquet files as DuckDB can open them.
+func (e *Reader) paths(ctx context.Context, l *FileList) (paths []string, err error) {
 	t, direct := &duckscan.Table{ID: l.Root}, true
 	for _, file := range l.Files {
 		at := l.location(file)
-		if err := duckscan.CheckCompression(at); err != nil && !parquet {
-			return nil, err
-		}
 		paths, direct = append(paths, at), direct && at[0] == '/' && e.db.Reaches(at)
 		t.Files = append(t.Files, duckscan.ListedFile(l.Store, file, nil))
 	}
 	if !direct && e.mayCopy() {
 		e.db.Scanner.Begin(ctx)
-		paths, err = e.db.Scanner.Mirror(ctx, t, parquet)
+		paths, err = e.db.Scanner.Mirror(ctx, t)
 	}
 	for i, at := range paths {
 		paths[i] = globEscaper.Replace(at)
@@ -217,24 +223,39 @@ func (e *Reader) Paths(ctx context.Context, l *FileList, parquet bool) (paths []
 
 // Partitions returns the columns that folders such as day=2026-01-31 stand for.
 func (l *FileList) Partitions() (fields []deltalake.Field) {
-	var names []string
-	values := map[string][]string{}
+	types := map[string]*infer.Text{}
 	for _, file := range l.Files {
-		for folder := range strings.SplitSeq(path.Dir(file.Path), "/") {
-			name, value, ok := strings.Cut(folder, "=")
-			if ok && !slices.Contains(names, name) {
-				names = append(names, name)
+		for name, value := range partitionOf(file) {
+			if types[name] == nil {
+				types[name], fields = &infer.Text{Dialect: infer.Spark}, append(fields, deltalake.Col(name, stringType))
 			}
-			if ok && value != "" && value != "__HIVE_DEFAULT_PARTITION__" {
-				values[name] = append(values[name], strings.NewReplacer("%3A", ":", "%20", " ").Replace(value))
+			if value != nil {
+				types[name].Add([]byte(*value), cell.Style{})
 			}
 		}
 	}
-	for _, name := range names {
-		i := slices.IndexFunc(textTypes, func(t textType) bool {
-			return t.kind != deltalake.KindBoolean && !slices.ContainsFunc(values[name], func(v string) bool { return !t.holds(v) })
-		})
-		fields = append(fields, deltalake.Col(name, deltalake.Of(textTypes[i].kind)))
+	for i, f := range fields {
+		if t := types[f.Name].Type(); t.Kind != deltalake.KindBoolean {
+			fields[i].Type = t
+		}
 	}
 	return fields
+}
+
+// partitionOf yields the names and values in the folders of a file. A null is nil.
+func partitionOf(file deltalake.ObjectInfo) iter.Seq2[string, *string] {
+	return func(yield func(string, *string) bool) {
+		for folder := range strings.SplitSeq(path.Dir(file.Path), "/") {
+			name, text, ok := strings.Cut(folder, "=")
+			value := &text
+			if text == "" || text == hms.NullPartition {
+				value = nil
+			} else if plain, err := url.PathUnescape(text); err == nil {
+				value = &plain
+			}
+			if ok && !yield(name, value) {
+				return
+			}
+		}
+	}
 }

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
+	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -27,17 +27,23 @@ type FileSource struct {
 	options      map[string]string // by their names in lower case, with the defaults
 	Columns      []deltalake.Field // nil: those of the files
 	Target       []deltalake.Field // of the table that is loaded, whose types replace inferred ones
-	Uninferred   int               // so many CSV columns are loaded by position, and stay strings until then
+	ByPosition   bool              // the columns of the files are those of Target in their order
+	Evolves      bool              // the target gets the columns that it lacks
+	detects      bool              // the defaults are those of flows, and not Spark's
 	Warnings     []string          // of the casts to the types of target
 }
 
 // fileOptions has the options of each format with their defaults.
 var fileOptions = map[string]map[string]string{
 	"parquet": {"mergeschema": "true"},
-	"text":    {},
-	"json":    {"mergeschema": "true", "inferschema": "true", "multiline": "false", "mode": "failfast", "encoding": "utf-8"},
-	"csv": {"mergeschema": "true", "inferschema": "false", "multiline": "false", "mode": "failfast", "encoding": "utf-8",
-		"header": "false", "sep": ",", "quote": `"`, "escape": `\`, "nullvalue": ""},
+	"text":    {"encoding": ""},
+	"json": {
+		"mergeschema": "true", "inferschema": "true", "multiline": "false", "mode": "", "encoding": "", "timezone": "",
+	},
+	"csv": {
+		"mergeschema": "true", "inferschema": "false", "multiline": "false", "mode": "", "encoding": "", "timezone": "",
+		"header": "false", "sep": "", "quote": `"`, "escape": `\`, "nullvalue": "", "decimal": "", "dates": "",
+	},
 }
 
 // IsFileSource reports whether a name is format.`path`.
@@ -59,8 +65,8 @@ func NewFileSource(format, path string, options []syntax.Property) (*FileSource,
 			src.Path = o.Value
 		case !known:
 			return nil, fmt.Errorf("the option %s is not supported for %s, which has these: %s", o.Key, format, strings.Join(slices.Sorted(maps.Keys(defaults)), ", "))
-		case (key == "mode" || key == "encoding") && !strings.EqualFold(o.Value, usual):
-			return nil, fmt.Errorf("the option %s can only be %s here, not %q", o.Key, usual, o.Value)
+		case key == "mode" && !strings.EqualFold(o.Value, "failfast"):
+			return nil, fmt.Errorf("the option %s can only be failfast here, not %q", o.Key, o.Value)
 		case slices.Contains(sqltext.TrueOrFalse, usual) && !column.ContainsFold(sqltext.TrueOrFalse, o.Value):
 			return nil, fmt.Errorf("the option %s is true or false, not %q", o.Key, o.Value)
 		default:
@@ -88,6 +94,11 @@ func (src *FileSource) retyped(fields []deltalake.Field) []deltalake.Field {
 // Positional reports whether the files have no names for their columns.
 func (src *FileSource) Positional() bool { return src.format == "csv" && !src.has("header") }
 
+// matchesByPosition reports whether the order of CSV columns counts, and not their names.
+func (src *FileSource) matchesByPosition() bool {
+	return src.format == "csv" && (src.ByPosition || src.Positional() || src.Columns != nil && !src.detects)
+}
+
 // Named returns the rows of format.`path`.
 func (e *Reader) Named(ctx context.Context, path []string) (*ducksql.Table, error) {
 	src, err := NewFileSource(path[0], path[1], nil)
@@ -99,146 +110,114 @@ func (e *Reader) Named(ctx context.Context, path []string) (*ducksql.Table, erro
 
 // Read returns the rows of a source. It fails if no file matches.
 func (e *Reader) Read(ctx context.Context, src *FileSource) (*ducksql.Table, error) {
-	l, err := e.List(ctx, src.Path)
+	l, err := e.listSome(ctx, src.Path)
 	if err != nil {
 		return nil, err
-	}
-	if len(l.Files) == 0 {
-		return nil, fmt.Errorf("no data file in %s matches: check the path", l.Root)
 	}
 	return e.ReadList(ctx, src, l)
 }
 
+func (e *Reader) listSome(ctx context.Context, at string) (*FileList, error) {
+	l, err := e.List(ctx, at)
+	if err == nil && len(l.Files) == 0 {
+		return nil, fmt.Errorf("no data file in %s matches: check the path", l.Root)
+	}
+	return l, err
+}
+
 // ReadList returns the rows of some files, of which there is at least one.
 func (e *Reader) ReadList(ctx context.Context, src *FileSource, l *FileList) (*ducksql.Table, error) {
-	paths, err := e.Paths(ctx, l, src.format == "parquet")
-	if err != nil {
-		return nil, err
-	}
-	wanted, partitions := src.Columns, src.retyped(l.Partitions())
-	call, end, err := e.reader(ctx, src, sqltext.Literals(paths), partitions)
-	if err != nil {
-		return nil, err
-	}
-	from := call + ", hive_partitioning = false" + end
-	found, err := e.db.FieldsOf(ctx, duck.Query{Text: "FROM " + from})
-	if err != nil {
-		return nil, err
-	}
-	found = slices.DeleteFunc(found, func(f deltalake.Field) bool { return column.FieldIndex(partitions, f.Name) >= 0 })
-	if wanted == nil {
-		if wanted, err = e.inferred(ctx, src, from, found); err != nil {
-			return nil, err
-		}
-	}
+	partitions := src.retyped(l.Partitions())
+	var inPaths []deltalake.Field
 	for _, p := range partitions {
-		from = call + ", hive_partitioning = true, hive_types_autocast = false" + end
-		found = append(found, deltalake.Col(p.Name, deltalake.Of(deltalake.KindString)))
-		if column.FieldIndex(wanted, p.Name) < 0 {
-			wanted = append(slices.Clip(wanted), p)
-		}
+		inPaths = append(inPaths, deltalake.Col(p.Name, stringType))
 	}
-	if src.format == "csv" && len(found) != len(wanted) {
+	read := e.readText
+	if src.format == "parquet" {
+		read = e.readParquet
+	}
+	from, found, err := read(ctx, src, l, inPaths)
+	if err != nil {
+		return nil, err
+	}
+	found = without(found, partitions)
+	wanted := src.Columns
+	if wanted == nil {
+		wanted = found
+	}
+	wanted, found = slices.Concat(wanted, without(partitions, wanted)), slices.Concat(found, inPaths)
+	if src.matchesByPosition() && len(found) != len(wanted) {
 		return nil, fmt.Errorf("the files in %s have %d columns, and %d are declared: check the option sep",
 			l.Root, len(found), len(wanted))
 	}
 	items, next := make([]string, len(wanted)), 0
-	stored := slices.Clone(found)
 	for i, to := range wanted {
 		value, at := sqltext.Cast("NULL", to.Type), column.FieldIndex(found, to.Name)
-		if src.format == "csv" && column.FieldIndex(partitions, to.Name) < 0 {
+		if src.matchesByPosition() && column.FieldIndex(partitions, to.Name) < 0 {
 			at, next = next, next+1
 		}
 		if at >= 0 {
-			stored[at] = to
-			if value, err = e.printer.Store(sqltext.Cast("f."+sqltext.Ident(found[at].Name), found[at].Type), found[at], to,
-				ducksql.Projecting); err != nil {
+			value = sqltext.Cast("f."+sqltext.Ident(found[at].Name), found[at].Type)
+			if value, err = e.printer.Store(value, found[at], to, ducksql.Projecting); err != nil {
 				return nil, err
 			}
 		}
 		items[i] = value + " AS " + sqltext.Ident(to.Name)
 	}
-	if src.Target != nil && src.format == "csv" && src.has("inferschema") {
-		texts := duck.Query{Text: "SELECT " + sqltext.Casts(found) + " FROM " + from}
-		src.Warnings, err = LoadCheck{Db: e.db}.Run(ctx, texts, found, stored)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", l.Root, err)
-		}
-	}
 	return &ducksql.Table{From: "(SELECT " + strings.Join(items, ", ") + " FROM " + from + " AS f)", Columns: wanted}, nil
 }
 
-// reader returns the item of FROM for the files, in two parts. Further options of DuckDB's function go between them.
-func (e *Reader) reader(
-	ctx context.Context, src *FileSource, paths string, partitions []deltalake.Field,
-) (before, after string, err error) {
-	switch o := src.options; src.format {
-	case "parquet":
-		return "read_parquet(" + paths + ", union_by_name = true", ")", nil
-	case "text":
-		return "read_csv(" + paths + ", columns = {'value': 'VARCHAR'}, force_not_null = ['value'], auto_detect = false, header = false, delim = chr(0), quote = '', escape = ''", ")", nil
-	case "csv":
-		if err := e.db.Scanner.CheckCSV(ctx, paths,
-			&duckscan.CSV{Delimiter: o["sep"], Quote: o["quote"], Escape: o["escape"]}); err != nil {
-			return "", "", duck.WithoutLine(e.db.Explain(err))
-		}
-		return fmt.Sprintf("read_csv(%s, all_varchar = true, union_by_name = true, skip = 0, header = %t, delim = %s, quote = %s, escape = %s, comment = '', nullstr = %s",
-			paths, src.has("header"), sqltext.Literal(o["sep"]), sqltext.Literal(o["quote"]), sqltext.Literal(o["escape"]),
-			sqltext.Literals([]string{"", o["nullvalue"]})), ")", nil
+// readParquet returns an item of FROM with the rows of the files and their partition values, and the files' columns.
+func (e *Reader) readParquet(
+	ctx context.Context, _ *FileSource, l *FileList, partitions []deltalake.Field,
+) (from string, found []deltalake.Field, err error) {
+	paths, err := e.paths(ctx, l)
+	if err != nil {
+		return "", nil, err
 	}
-	return e.jsonReader(ctx, src, paths, partitions)
+	call := "read_parquet(" + sqltext.Literals(paths) + ", union_by_name = true, hive_partitioning = "
+	found, err = e.db.FieldsOf(ctx, duck.Query{Text: "FROM " + call + "false)"})
+	if partitions == nil {
+		return call + "false)", found, err
+	}
+	return call + "true, hive_types_autocast = false)", found, err
 }
 
-// A textType is a type that Spark infers for a CSV column or a partition column whose values all have some form.
-type textType struct {
-	kind deltalake.Kind
-	form *regexp.Regexp
-	bits int // of an integer
-}
-
-// textTypes are tried in order.
-var textTypes = []textType{
-	{deltalake.KindInteger, regexp.MustCompile(`^[+-]?\d+$`), 32},
-	{deltalake.KindLong, regexp.MustCompile(`^[+-]?\d+$`), 64},
-	{deltalake.KindDouble, regexp.MustCompile(`^[+-]?(\d{1,18}|\d+\.\d*|\.\d+)([eE][+-]?\d+)?$`), 0},
-	{deltalake.KindDate, regexp.MustCompile(`^\d{4}-\d\d-\d\d$`), 0},
-	{deltalake.KindTimestamp, regexp.MustCompile(`^\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$`), 0},
-	{deltalake.KindBoolean, regexp.MustCompile(`^(?i:true|false)$`), 0},
-	{deltalake.KindString, regexp.MustCompile(``), 0},
-}
-
-func (t textType) holds(text string) bool {
-	_, err := strconv.ParseInt(text, 10, t.bits)
-	return t.form.MatchString(text) && (t.bits == 0 || err == nil)
-}
-
-// inferred returns the columns of files with the names and types that Spark gives them.
-func (e *Reader) inferred(
-	ctx context.Context, src *FileSource, from string, found []deltalake.Field,
-) ([]deltalake.Field, error) {
-	fields, choices := slices.Clone(found), make([]string, len(found))
-	for i, f := range found {
-		if src.Positional() {
-			fields[i].Name = fmt.Sprint("_c", i)
-		}
-		for k, t := range textTypes {
-			choices[i] += fmt.Sprintf(" WHEN bool_and(regexp_matches(%[1]s, %[2]s)) AND count(TRY_CAST(%[1]s AS %[3]s)) = count(%[1]s) THEN %[4]d",
-				sqltext.Ident(f.Name), sqltext.Literal(t.form.String()), ducksql.TypeName(deltalake.Of(t.kind)), k)
-		}
-		choices[i] = "CASE" + choices[i] + " END"
+// readText is readParquet for CSV, JSON and text.
+func (e *Reader) readText(
+	ctx context.Context, src *FileSource, l *FileList, partitions []deltalake.Field,
+) (from string, found []deltalake.Field, err error) {
+	if !e.mayCopy() && !path.IsAbs(l.Root) {
+		return "", nil, result.Refused("%s is in an object store, whose files only a statement of weir sql can name", l.Root)
 	}
-	if src.format != "csv" || !src.has("inferschema") {
-		return fields, nil
-	}
-	answer := &result.OneRow{}
-	if err := e.db.Stream(ctx, duck.Query{Text: "SELECT " + strings.Join(choices, ", ") + " FROM " + from},
-		answer); err != nil {
-		return nil, duck.WithoutLine(err)
-	}
-	for i, choice := range answer.Values {
-		if k, ok := choice.(int32); ok && i >= src.Uninferred {
-			fields[i].Type = deltalake.Of(textTypes[k].kind)
+	p := &textPlan{loads: src.Target != nil}
+	p.options.Encoding, p.rules.Parser = src.options["encoding"], e.sparkValues()
+	if name := src.options["timezone"]; name != "" {
+		if p.rules.Zone, err = spark.Zone(name); err != nil {
+			return "", nil, err
 		}
 	}
-	return src.retyped(fields), nil
+	var files []textFile
+	for _, file := range l.Files {
+		values := make([]*string, len(partitions))
+		for name, value := range partitionOf(file) {
+			values[column.FieldIndex(partitions, name)] = value
+		}
+		files = append(files, textFile{File: duckscan.ListedFile(l.Store, file, values), location: l.location(file)})
+	}
+	d, err := e.decode(ctx, files, partitions, []any{src, src.format, src.options, src.detects}, func() (*textPlan, error) {
+		switch src.format {
+		case "csv":
+			return p, src.planCSV(ctx, p, files, partitions)
+		case "json":
+			return p, src.planJSON(ctx, p, files, partitions)
+		}
+		planLines(p)
+		return p, nil
+	})
+	if err != nil {
+		return "", nil, err
+	}
+	src.Warnings = slices.Sorted(maps.Values(d.warnings))
+	return "(" + d.query() + ")", d.fields, nil
 }

@@ -195,20 +195,36 @@ func (h *hiveTable) prune(all []catalog.Partition, where Predicate) (some []cata
 	return some, err
 }
 
+// A hiveScan is the files of a table that have one format.
+type hiveScan struct {
+	duckscan.Table
+	CSV   *hms.CSV   // nil for Parquet
+	texts []textFile // Files, if they are CSV
+}
+
+func (h *hiveTable) query(ctx context.Context, scan *hiveScan) (string, error) {
+	if scan.texts != nil {
+		return h.csvQuery(ctx, scan.CSV, scan.texts)
+	}
+	text, err := h.e.db.Scanner.Query(ctx, &scan.Table)
+	return text, h.e.db.Explain(err)
+}
+
 // scanOf returns the scan, without files, for the format of a partition.
-func (h *hiveTable) scanOf(ctx context.Context, p catalog.Partition) (*duckscan.Table, error) {
+func (h *hiveTable) scanOf(ctx context.Context, p catalog.Partition) (*hiveScan, error) {
 	csv, err := h.Format(ctx, p)
 	for _, f := range h.fields[:len(h.fields)-len(h.keys)] {
 		if csv != nil && (!f.Type.Primitive() || f.Type.Kind == column.KindBinary) {
 			return nil, fmt.Errorf("weir sql does not read the column %s of type %s from text files: store the table as Parquet", f.Name, f.Type)
 		}
 	}
-	return &duckscan.Table{ID: h.Location, Fields: h.fields, Partition: h.keys, CSV: (*duckscan.CSV)(csv), Untyped: true}, err
+	table := duckscan.Table{ID: h.Location, Fields: h.fields, Partition: h.keys, Untyped: true}
+	return &hiveScan{Table: table, CSV: csv}, err
 }
 
 // scans lists the files of some partitions, and groups them by their format.
-func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (_ map[string]*duckscan.Table, err error) {
-	byFormat := map[string]*duckscan.Table{}
+func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (_ map[string]*hiveScan, err error) {
+	byFormat := map[string]*hiveScan{}
 	folders, files := make([]folder, len(partitions)), make([][]deltalake.ObjectInfo, len(partitions))
 	for i, p := range partitions {
 		if byFormat[string(p.Format)] == nil {
@@ -235,7 +251,11 @@ func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (
 			if name := strings.TrimPrefix(file.Path, f.prefix); strings.Contains(name, "/") {
 				return nil, fmt.Errorf("%s has files in the subfolder %s: declare the table with PARTITIONED BY, or move them up", f.location, path.Dir(name))
 			}
-			t.Files = append(t.Files, duckscan.ListedFile(f.store, file, nullable(p)))
+			listed := duckscan.ListedFile(f.store, file, nullable(p))
+			t.Files = append(t.Files, listed)
+			if t.CSV != nil {
+				t.texts = append(t.texts, textFile{File: listed, location: f.location + "/" + path.Base(file.Path)})
+			}
 		}
 	}
 	return byFormat, err
@@ -270,8 +290,8 @@ func (e *Reader) HiveQuery(
 	var parts []string
 	read = prune.Scan{Files: len(some), Of: len(all), Partitions: true}
 	for _, format := range slices.Sorted(maps.Keys(scans)) {
-		text, queryErr := e.db.Scanner.Query(ctx, scans[format])
-		parts, err = append(parts, text), cmp.Or(err, e.db.Explain(queryErr))
+		text, queryErr := h.query(ctx, scans[format])
+		parts, err = append(parts, text), cmp.Or(err, queryErr)
 		for _, f := range scans[format].Files {
 			read.Bytes += f.Size
 		}

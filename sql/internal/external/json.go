@@ -3,47 +3,60 @@ package external
 import (
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/ducksql"
-	"github.com/weirstream/weir/sql/internal/duck"
-	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/infer"
+	"github.com/weirstream/weir/formats/intake"
+	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/textfile"
+	"github.com/weirstream/weir/sql/internal/coldef"
 )
 
-// jsonReader is reader for JSON. DuckDB only splits the files into records, because it would read each fraction as a
-// double. Spark's from_json parses them.
-func (e *Reader) jsonReader(
-	ctx context.Context, src *FileSource, paths string, partitions []deltalake.Field,
-) (before, after string, err error) {
-	call := "read_json_objects(" + paths + ", format = 'auto'"
-	var structure any
-	if err := e.db.Conn.QueryRowContext(ctx,
-		"SELECT json_group_structure(json) FROM "+call+", hive_partitioning = false)").Scan(&structure); err != nil {
-		return "", "", duck.WithoutLine(e.db.Explain(err))
+// planJSON finds the fields of JSON files.
+func (src *FileSource) planJSON(ctx context.Context, p *textPlan, files []textFile, partitions []deltalake.Field) error {
+	p.options.JSON = textfile.BySample
+	sample := &infer.Sample{Dialect: infer.Spark}
+	for i := range files {
+		err := files[i].scan(p.options, func(scan *textfile.Scanner) error { return intake.SampleJSON(ctx, scan, sample) })
+		if err != nil {
+			return err
+		}
 	}
-	record := jsonType(structure)
-	record.Fields = slices.DeleteFunc(record.Fields, func(f deltalake.Field) bool { return column.FieldIndex(partitions, f.Name) >= 0 })
-	if len(record.Fields) == 0 {
-		return "", "", errors.New("the JSON files must hold objects: read others with the format text")
+	found, known := without(sample.Fields(), partitions), src.Columns
+	if src.Target != nil && !src.ByPosition {
+		known = src.Target
 	}
-	record = parsedAs(record, deltalake.StructOf(slices.Concat(src.Columns, src.Target)...))
-	function := func(name string, args ...syntax.Expr) syntax.Expr {
-		return &syntax.Call{Name: syntax.NewName(name), Args: args}
+	for i, f := range found {
+		if (src.detects || src.Target != nil && !src.Evolves) && column.FieldIndex(known, f.Name) < 0 {
+			found[i].Name = spelledAsIn(known, f.Name, coldef.Names(found))
+		}
 	}
-	parse := function("from_json", &syntax.Column{Name: syntax.NewName("json")},
-		sqltext.StringNode(sqltext.TypeName(record)),
-		function("map", sqltext.StringNode("mode"), sqltext.StringNode("FAILFAST")))
-	row := ducksql.Row{Columns: []deltalake.Field{deltalake.Col("json", deltalake.Of(deltalake.KindString))}, SQL: func(string) string { return `CAST("json" AS VARCHAR)` }}
-	value, err := e.printer.Assign(ducksql.Assignment{Value: parse, Column: deltalake.Col("record", record)},
-		ducksql.Options{Rows: []ducksql.Row{row}})
-	return `(SELECT "json".*, * EXCLUDE ("json") FROM (SELECT * REPLACE (` + value + ` AS "json") FROM ` + call, ")))", err
+	p.fields = parsedAs(deltalake.StructOf(found...), deltalake.StructOf(known...)).Fields
+	if len(found) == 0 {
+		p.fields = without(known, partitions)
+	}
+	if len(p.fields) == 0 {
+		return errors.New("the JSON files have no object with a field: declare the columns")
+	}
+	p.reader = func(int, *textfile.Form, csvcodec.Rules) intake.ReadFunc {
+		x := jsoncodec.NewRowReader(deltalake.NewSchema(p.fields...), slices.Repeat([]bool{true}, len(p.fields)))
+		x.ObjectsAsText, x.Values = true, p.rules.Parser
+		x.Unknown = func(name string, fields []deltalake.Field) error {
+			if at := column.FieldIndex(fields, name); at >= 0 && src.Columns == nil {
+				return fmt.Errorf("the names %q and %q differ only in letter case: rename one", fields[at].Name, name)
+			}
+			return nil
+		}
+		return x.Read
+	}
+	return nil
 }
 
-// parsedAs returns the type in which JSON values lose nothing on their way to a column. Strings are cast afterwards.
+// parsedAs returns the type in which JSON values lose nothing on their way to a column.
 func parsedAs(found, wanted *deltalake.Type) *deltalake.Type {
 	switch {
 	case found.Kind == deltalake.KindList && wanted.Kind == found.Kind:
@@ -56,32 +69,8 @@ func parsedAs(found, wanted *deltalake.Type) *deltalake.Type {
 			}
 		}
 		return deltalake.StructOf(fields...)
-	case found.Kind == deltalake.KindString && wanted.Primitive() && wanted.Kind != deltalake.KindDecimal && wanted.Kind != deltalake.KindBinary:
+	case found.Kind == deltalake.KindString && wanted.IsInterval():
 		return found
 	}
 	return wanted
-}
-
-// jsonType returns the type that Spark infers for what json_structure describes. Strings stay strings, whatever they
-// look like, and fields are in the order of their names.
-func jsonType(structure any) *deltalake.Type {
-	switch s := structure.(type) {
-	case []any:
-		return deltalake.ListOf(jsonType(s[0]))
-	case map[string]any:
-		t := deltalake.StructOf()
-		for _, name := range slices.Sorted(maps.Keys(s)) {
-			t.Fields = append(t.Fields, deltalake.Col(name, jsonType(s[name])))
-		}
-		return t
-	}
-	switch structure {
-	case "BIGINT", "UBIGINT", "HUGEINT":
-		return deltalake.Of(deltalake.KindLong)
-	case "DOUBLE":
-		return deltalake.Of(deltalake.KindDouble)
-	case "BOOLEAN":
-		return deltalake.Of(deltalake.KindBoolean)
-	}
-	return deltalake.Of(deltalake.KindString)
 }

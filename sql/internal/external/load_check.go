@@ -53,8 +53,7 @@ func (c LoadCheck) Run(
 		if example == nil {
 			continue
 		}
-		text := fmt.Sprintf("column %s is %s, and the value %.100q %s",
-			columns[i].Name, sqltext.TypeName(columns[i].Type), example, losses[i].what)
+		text := lossMessage(columns[i], example, losses[i].what)
 		if losses[i].fatal {
 			text += ": correct the data, or convert the column in a SELECT"
 			return nil, &duckdb.Error{Type: duckdb.ErrorTypeConversion, Msg: text}
@@ -62,6 +61,10 @@ func (c LoadCheck) Run(
 		warnings = append(warnings, text)
 	}
 	return warnings, nil
+}
+
+func lossMessage(f deltalake.Field, value any, what string) string {
+	return fmt.Sprintf("column %s is %s, and the value %.100q %s", f.Name, sqltext.TypeName(f.Type), value, what)
 }
 
 // losses returns those of the cast of a value from one type to another.

@@ -27,13 +27,16 @@ type Reader struct {
 	printer  *sparksql.Printer
 	settings sparksql.Settings
 
-	folder string            // of the copies; "" until there is one
-	copies map[string]string // their paths, by what they are copies of
+	folder string                  // of the copies; "" until there is one
+	copies map[string]string       // their paths, by what they are copies of
+	texts  map[string]*decodedText // by their files and options
 }
 
 // NewReader returns the Reader of a session.
 func NewReader(
 	session Session, l *lake.Lake, db *duck.DB, printer *sparksql.Printer, settings sparksql.Settings,
 ) *Reader {
-	return &Reader{session: session, lake: l, db: db, printer: printer, settings: settings}
+	return &Reader{
+		session: session, lake: l, db: db, printer: printer, settings: settings, texts: map[string]*decodedText{},
+	}
 }

@@ -82,7 +82,7 @@ func (r Ref) SplitVersion() (_ Ref, ok bool) {
 
 // PerStatement reports whether the ref is a function or a change feed, which DuckDB knows only for one statement.
 func (r Ref) PerStatement() bool {
-	return r.Version == RoutineVersion || strings.HasPrefix(r.Version, FeedPrefix)
+	return r.Version == RoutineVersion || r.IsFiles() || strings.HasPrefix(r.Version, FeedPrefix)
 }
 
 func (r Ref) String() string { return strings.Join(r.Path, ".") }

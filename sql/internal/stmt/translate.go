@@ -121,12 +121,19 @@ func (t *translation) call(first int) (int, error) {
 	if t.routine == nil || !t.Token(open).Is("(") || slices.ContainsFunc(beforeDefinition, t.Token(first-1).Is) {
 		return 0, nil
 	}
-	if name := syntax.NewName(path...); !IsFeedFunction(name.String()) {
+	name, read := syntax.NewName(path...), (*Fragment).Feed
+	if !IsFeedFunction(name.String()) {
 		r, err := t.routine(name)
-		if r == nil || t.Token(t.afterParentheses(open)).Is("as") && t.Token(t.afterParentheses(open)+1).Is("(") { // of WITH
+		if err != nil || r == nil && !strings.EqualFold(name.String(), FilesFunction) {
 			return 0, err
 		}
-		return t.replace(first, open, t.ask(*r)), nil
+		if next := t.afterParentheses(open); t.Token(next).Is("as") && t.Token(next+1).Is("(") { // of WITH
+			return 0, nil
+		}
+		if r != nil {
+			return t.replace(first, open, t.ask(*r)), nil
+		}
+		read = (*Fragment).Files
 	}
 	next := t.afterParentheses(open)
 	text := t.Part(syntax.Span{From: t.Toks[first].From, To: t.Toks[next-1].To})
@@ -135,7 +142,7 @@ func (t *translation) call(first int) (int, error) {
 	if !ok {
 		return 0, text.Located(err)
 	}
-	r, err := text.Feed(call)
+	r, err := read(text, call)
 	if err != nil {
 		return 0, err
 	}

@@ -67,14 +67,11 @@ func (l *fileLoad) run(ctx context.Context, out result.Output) error {
 		text := fmt.Sprintf("%s stays at version %d: there are no new files", name, w.lake.Pinned(t).Version())
 		return out.Done(list.WithSkipped(text), 0)
 	}
-	if l.n.Items == nil && l.n.Columns == nil {
-		l.source.Target = w.lake.Pinned(t).Schema().Fields
-	}
 	into := newTarget(t, &syntax.Insert{Columns: l.n.Columns, ByName: l.n.Columns == nil &&
 		(l.n.Items != nil || !l.source.Positional())})
 	into.evolves, into.matching = l.evolves, ducksql.Evolving
-	if l.n.Items == nil && !into.byName {
-		l.source.Uninferred = len(into.columns)
+	if err := l.setTarget(into); err != nil {
+		return err
 	}
 	rows, err := l.rows(ctx, list)
 	if err != nil {
@@ -97,6 +94,28 @@ func (l *fileLoad) run(ctx context.Context, out result.Output) error {
 	}
 	text := fmt.Sprintf("%s is at version %d, %d rows inserted from %d files", name, res.Version, r.N, len(list.Files))
 	return out.Done(result.WithWarnings(list.WithSkipped(text), append(warnings, l.source.Warnings...)), r.N)
+}
+
+// setTarget tells the source the columns that take its values, unless a SELECT list stands between them.
+func (l *fileLoad) setTarget(into *target) error {
+	if l.n.Items != nil {
+		return nil
+	}
+	l.source.ByPosition, l.source.Evolves = !into.byName, l.evolves
+	if into.byName {
+		l.source.Target = into.fields
+		return nil
+	}
+	for _, name := range into.columns {
+		c, err := coldef.Find(into.fields, name)
+		if err != nil && !l.evolves {
+			return err
+		} else if err != nil {
+			c = deltalake.Col(name, deltalake.Of(deltalake.KindString))
+		}
+		l.source.Target = append(l.source.Target, c)
+	}
+	return nil
 }
 
 // check looks for values that the casts to the table's types have changed.

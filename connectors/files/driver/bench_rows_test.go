@@ -1,0 +1,94 @@
+package driver
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"testing"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A countingHost stands for the subtask of the operator that makes rows.
+type countingHost struct {
+	spi.Host
+	rows int
+}
+
+func (*countingHost) Subtask() (index, parallelism int) { return 0, 1 }
+func (*countingHost) Room(int) int                      { return 1024 }
+func (*countingHost) Now() int64                        { return 0 }
+func (*countingHost) Watermark() int64                  { return 0 }
+
+func (h *countingHost) Send(_ int, b spi.Batch) spi.Batch {
+	h.rows += b.Len()
+	b.Reset()
+	return b
+}
+
+// BenchmarkCSVRows measures the whole way from a CSV file to the rows of a flow or a SQL table.
+func BenchmarkCSVRows(b *testing.B) {
+	const lines = 200_000
+	var text []byte
+	for i := range lines {
+		city := []string{"Rome", "Köln", "Oslo", `"Paris, TX"`}[i%4]
+		text = fmt.Appendf(text, "%d,%s,%d.%02d,%d.5,2026-01-31 12:%02d:00,a note of some length\n", i, city, i%999, i%97, i%50, i%60)
+	}
+	path := b.TempDir() + "/a.csv"
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		b.Fatal(err)
+	}
+	schema := must(deltalake.ParseColumns("id long", "city string", "price decimal(8,2)", "kg double", "at timestamp", "note string"))
+	connectors := spec.NewRegistry(Spec(nil))
+	for _, name := range []string{"flow", "filesystem"} {
+		s, values := &scan.Scan{Schema: schema}, spec.Values{"path": {path}, "format": {"csv"}}
+		if name == "filesystem" {
+			s.Format = &record.Format{Name: record.CSV, Fields: schema.Fields, Delimiter: ",", Quote: `"`}
+			delete(values, "format")
+		}
+		s.Input = must(connectors.Source("files").Open(values, schema.Fields))
+		job := must(stream.Build(nil, func(g *stream.Graph) error {
+			stream.Write(s.Read(g, "in"), "out", stream.Sink{Kind: "none"})
+			return nil
+		}))
+		b.Run(name, func(b *testing.B) {
+			start := used(b)
+			for b.Loop() {
+				if got := countRows(b, job, connectors); got != lines {
+					b.Fatalf("%d rows of %d", got, lines)
+				}
+			}
+			b.ReportMetric(float64(used(b)-start)/float64(b.N)/lines, "cpu-ns/row")
+		})
+	}
+}
+
+func countRows(b *testing.B, job spi.Job, connectors *spec.Registry) int {
+	op, woken, host := job.Graph().Operators[0], make(chan struct{}, 1000), new(countingHost)
+	env := spi.Env{
+		Parallelism: 1, Connector: *op.Connector, Elem: job.Elem("in", 0), Hooks: job.Hooks("in"),
+		Log: slog.New(slog.DiscardHandler), Wake: func() { woken <- struct{}{} },
+	}
+	env.Value = must(connectors.ValueCodec(op, env.Elem))
+	r, fields := must(Source{}.Open(b.Context(), env, nil, nil)), must(job.NewRunner("in fields"))
+	defer r.Close()
+	records, err := must(job.NewSource("in")).NewBatch(0), fields.Open(host, nil)
+	for n := 0; !r.Ended() && err == nil; records.Reset() {
+		_, n, err = r.Poll(records, 1024, nil)
+		for from := 0; from < n; {
+			from += must(fields.Step(0, records, from))
+		}
+		if n == 0 && err == nil && !r.Ended() {
+			<-woken
+		}
+	}
+	if err != nil {
+		b.Fatal(err)
+	}
+	return host.rows
+}
