@@ -4,7 +4,6 @@ import (
 	"database/sql/driver"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -21,9 +20,10 @@ import (
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/test/logic/suite"
 )
 
-// edges are columns with the names that the test data of deltalake/dialect use. ~ is null.
+// edges are columns with the names that the logic tests use. ~ is null.
 var edges = [][3]string{
 	{"b", "boolean", "false|true|true|~|false|true"},
 	{"y", "tinyint", "-1|3|-128|0|127|~"},
@@ -146,11 +146,7 @@ func (o *vectorOutput) Row(values []any) error { return callback.Append(o.v, val
 
 func (d *differential) cells(v *column.Vector) (cells []string) {
 	for i := range v.Len {
-		x, err := v.NestedAt(i)
-		d.must(err)
-		if cells = append(cells, x.Text()); x.Kind == column.NullScalar {
-			cells[i] = "NULL"
-		}
+		cells = append(cells, suite.Cell(v, i))
 	}
 	return cells
 }
@@ -188,26 +184,21 @@ func (d *differential) check(text string, meaning dialect.Dialect) bool {
 	return true
 }
 
-// recorded returns the cells of the lines of a file of test data.
-func recorded(t *testing.T, name string) (lines [][]string) {
-	text, err := os.ReadFile(name)
+// logicCases returns the cases of a file of the logic tests.
+func logicCases(t *testing.T, name string) []*suite.Case {
+	f, err := suite.Load("../test/logic/testdata/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(string(text)) {
-		if !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "builtin ") {
-			lines = append(lines, strings.Split(strings.TrimSuffix(line, "\n"), "\t"))
-		}
-	}
-	return lines
+	return f.Cases
 }
 
 func TestPrintedExpressionsEqualTheEvaluators(t *testing.T) {
 	testenv.Part(t, "full-size")
-	d, lines, typed, all := newDifferential(t), recorded(t, "../deltalake/dialect/testdata/golden.tsv"), 0, 0
-	lines = append(lines, recorded(t, "dialect/testdata/expressions.txt")...)
-	for i := range testenv.Seeds(len(lines)) {
-		if all++; d.check(strings.TrimPrefix(strings.TrimPrefix(lines[i][0], "spark: "), "flink: "), []dialect.Dialect{dialect.Spark, dialect.Flink}[i%2]) {
+	d, typed, all := newDifferential(t), 0, 0
+	cases := slices.Concat(logicCases(t, "released_flow.logic"), logicCases(t, "spark_functions.logic"))
+	for i, c := range testenv.Sample(cases) {
+		if all++; d.check(c.Text, []dialect.Dialect{dialect.Spark, dialect.Flink}[i%2]) {
 			typed++
 		}
 	}
@@ -249,9 +240,9 @@ func TestPrintedRandomExpressions(t *testing.T) {
 // The strings and numbers of Spark's recorded expressions become columns, so that they are not folded.
 func TestPrintedExpressionsEqualSparks(t *testing.T) {
 	t.Parallel()
-	d, lines, differ := newDifferential(t), recorded(t, "../deltalake/dialect/testdata/spark.tsv"), []string{}
-	for i := range testenv.Seeds(len(lines)) {
-		x, err := syntax.ParseExpr(lines[i][0], syntax.Spark)
+	d, differ := newDifferential(t), []string{}
+	for _, c := range testenv.Sample(logicCases(t, "spark_constants.logic")) {
+		x, err := syntax.ParseExpr(c.Text, syntax.Spark)
 		d.must(err)
 		values := []string{"0"}
 		lifted := syntax.Replace(x, func(n syntax.Node) syntax.Node {
@@ -259,7 +250,7 @@ func TestPrintedExpressionsEqualSparks(t *testing.T) {
 			case *syntax.Interval:
 				return n
 			case *syntax.Literal:
-				if n.Kind == syntax.String || n.Kind == syntax.Number && !strings.Contains(lines[i][0], ".") && !strings.Contains(lines[i][0], "decimal") { // literals decide the scale of a decimal
+				if n.Kind == syntax.String || n.Kind == syntax.Number && !strings.Contains(c.Text, ".") && !strings.Contains(c.Text, "decimal") { // literals decide the scale of a decimal
 					values = append(values, syntax.Print(n, syntax.Spark))
 					return &syntax.Column{Name: syntax.NewName(fmt.Sprint("col", len(values)))}
 				}
@@ -268,12 +259,15 @@ func TestPrintedExpressionsEqualSparks(t *testing.T) {
 		})
 		got, err := d.duck("SELECT "+syntax.Print(lifted, syntax.Spark)+" FROM VALUES ("+strings.Join(values, ", ")+")", dialect.Spark)
 		if err != nil { // an argument may have to be a literal
-			got, err = d.duck("SELECT "+lines[i][0], dialect.Spark)
+			got, err = d.duck("SELECT "+c.Text, dialect.Spark)
 		}
-		want := lines[i][1]
-		if fails := strings.HasPrefix(want, "!"); fails != (err != nil) || !fails && strings.NewReplacer("\r", "", "\n", `\n`).Replace(got[0]) != want {
-			differ = append(differ, fmt.Sprintf("%s is %q (%v), and Spark has %s", lines[i][0], got, err, want))
-			d.check(lines[i][0], dialect.Spark) // the dialect, and not the printer, must be the cause
+		want := "!"
+		if c.Want.Error == "" {
+			want = c.Want.Rows[0][0]
+		}
+		if fails := strings.HasPrefix(want, "!"); fails != (err != nil) || !fails && got[0] != want {
+			differ = append(differ, fmt.Sprintf("%s is %q (%v), and Spark has %s", c.Text, got, err, want))
+			d.check(c.Text, dialect.Spark) // the dialect, and not the printer, must be the cause
 		}
 	}
 	if len(differ) > 12 {

@@ -1,7 +1,7 @@
 package sql
 
 import (
-	"fmt"
+	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,13 +10,14 @@ import (
 	"testing"
 )
 
+var rewrite = flag.Bool("rewrite", false, "record the answers in testdata again, for the tests that -run selects")
+
 // TestGolden runs each file of testdata/golden in a lake of its own. A line of such a file is one of these:
 //
 //	# text         a comment
 //	STATEMENT      runs; ↵ stands for a line break
 //	? STATEMENT    runs, and only its success is recorded, because its answer differs from run to run
 //	@ QUERY        runs after each following statement, and its rows are recorded when they change; @ alone ends that
-//	= EXPRESSION   is assigned to a string column of the table f by an UPDATE
 //	    ANSWER     belongs to the line above; -rewrite writes it
 //
 // The wording of a refusal is not recorded. A file with the name of a dialect runs in that dialect.
@@ -27,8 +28,8 @@ func TestGolden(t *testing.T) {
 		t.Fatalf("found %d files: %v", len(files), err)
 	}
 	for _, file := range files {
-		if testing.Short() && !*rewrite && slices.Contains([]string{"features.txt", "functions.txt"}, filepath.Base(file)) {
-			continue // they take as long as all the others
+		if testing.Short() && !*rewrite && filepath.Base(file) == "features.txt" {
+			continue // it is the slowest
 		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			t.Parallel()
@@ -85,15 +86,8 @@ type goldenRun struct {
 
 func (g *goldenRun) file(text string) {
 	var watch, seen string
-	var expressions []string
 	for _, entry := range goldenEntries(text) {
 		line, _, _ := strings.Cut(entry, "\n")
-		if e, ok := strings.CutPrefix(line, "= "); ok {
-			expressions = append(expressions, e)
-			continue
-		}
-		g.values(expressions)
-		expressions = nil
 		g.out = append(g.out, line)
 		switch {
 		case line == "" || line[0] == '#':
@@ -115,33 +109,6 @@ func (g *goldenRun) file(text string) {
 				seen = now
 			}
 		}
-	}
-}
-
-// values assigns expressions, as many in one UPDATE as succeed together.
-func (g *goldenRun) values(expressions []string) {
-	const columns = 24 // r0 to r23
-	if len(expressions) == 0 {
-		return
-	}
-	var sets, shown []string
-	for i, e := range expressions {
-		sets = append(sets, fmt.Sprintf("r%d = %s", i, e))
-		shown = append(shown, fmt.Sprintf("string_agg(coalesce(r%d, 'NULL'), '; ' order by id)", i))
-	}
-	var lines []string
-	ok := len(expressions) <= columns
-	if ok {
-		lines, ok = g.run("update f set " + strings.Join(sets, ", ") + "; select concat_ws('¦', " + strings.Join(shown, ", ") + ") from f")
-	}
-	if !ok && len(expressions) > 1 {
-		g.values(expressions[:len(expressions)/2])
-		g.values(expressions[len(expressions)/2:])
-		return
-	}
-	for i, value := range strings.Split(lines[len(lines)-1], "¦") {
-		g.out = append(g.out, "= "+expressions[i])
-		g.answer(value)
 	}
 }
 

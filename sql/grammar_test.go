@@ -122,12 +122,14 @@ func TestGrammarOnGoldenCorpus(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.SplitSeq(string(data), "\n") {
-			if value, ok := strings.CutPrefix(line, "= "); ok && value[0] != '!' { // which only Spark reads as NOT
-				line = "select " + value
-			}
 			if agrees(t, s, strings.ReplaceAll(strings.TrimLeft(line, "?@"), "↵", "\n")) {
 				compared++
 			}
+		}
+	}
+	for _, c := range logicCases(t, "released_update.logic") {
+		if c.Text[0] != '!' && agrees(t, s, "select "+c.Text) { // Only Spark reads ! as NOT.
+			compared++
 		}
 	}
 	if compared < 200 {

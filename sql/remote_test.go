@@ -234,3 +234,17 @@ func TestAnswerOfSparkAsParquet(t *testing.T) {
 		}
 	}
 }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newSession(t *testing.T, lake, dialect string) *sql.Session {
+	s, err := sql.New(t.Context(), sql.Options{Lake: lake, Dialect: dialect, Threads: 1})
+	must(t, err)
+	t.Cleanup(func() { must(t, s.Close()) })
+	return s
+}

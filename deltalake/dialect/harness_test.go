@@ -4,33 +4,27 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"math"
 	"os"
-	"slices"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
-	"github.com/weirstream/weir/internal/flink"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// A table is the input of expressions, for Weir and for Flink.
+// A table is the input of expressions.
 type table struct {
 	Columns string
 	Rows    [][]any
 	batch   *column.Batch
 }
 
-func loadTable(t testing.TB, more ...[]any) *table {
+func loadTable(t testing.TB) *table {
 	data, err := os.ReadFile("testdata/rows.json")
 	must(t, err)
 	in := new(table)
 	must(t, json.Unmarshal(data, in))
-	in.Rows = append(in.Rows, more...)
 	defs, err := syntax.ParseColumns(in.Columns, syntax.Flink)
 	must(t, err)
 	schema := new(column.Schema)
@@ -61,44 +55,8 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// script returns the job in which Flink computes expressions.
-func (in *table) script(expressions []string) flink.Script {
-	s := flink.Script{Statements: []string{
-		"CREATE TABLE t (" + in.Columns + ") WITH ('connector' = 'rows')",
-		"SELECT " + strings.Join(expressions, ", ") + " FROM t",
-	}}
-	for _, row := range in.Rows {
-		s.Rows = append(s.Rows, flink.Row{Table: "t", Values: row})
-	}
-	return s
-}
-
-// An answer has a value for each row, or one for an aggregate function, in the form of flink.Change.
-type answer struct {
-	Expression string
-	Type       string
-	Values     []any
-}
-
 // failed is the value of a row for which an expression has an error.
 const failed = "!"
-
-func flinkAnswers(t testing.TB, expressions []string, r flink.Result) []answer {
-	if r.Error != "" {
-		t.Errorf("Flink fails with %s for %q", r.Error, expressions)
-		return nil
-	}
-	rows, err := r.Final()
-	must(t, err)
-	answers := make([]answer, len(expressions))
-	for k, text := range expressions {
-		answers[k] = answer{Expression: text, Type: strings.ReplaceAll(r.Columns[k].Type, " NOT NULL", "")}
-		for _, row := range rows {
-			answers[k].Values = append(answers[k].Values, row[k])
-		}
-	}
-	return answers
-}
 
 func parse(d Dialect, text string) (syntax.Expr, error) {
 	if refused := d.CheckStrings(text); refused != nil {
@@ -109,11 +67,6 @@ func parse(d Dialect, text string) (syntax.Expr, error) {
 		lexicon = syntax.Flink
 	}
 	return syntax.ParseExpr(text, lexicon)
-}
-
-func isAggregate(text string) bool {
-	name, _, called := strings.Cut(text, "(")
-	return called && Spark.IsAggregate(syntax.NewName(name))
 }
 
 // compute returns the type and the values of an expression, or why it is refused.
@@ -205,7 +158,7 @@ func (in *table) column(t testing.TB, e *expr.Expr) *column.Vector {
 	return v
 }
 
-// plain returns a value in the form of flink.Change.
+// plain returns a value as nil, a bool, a string, a slice or a map.
 func plain(v *column.Vector, i int) any {
 	if v.Null(i) {
 		return nil
@@ -238,43 +191,4 @@ func plain(v *column.Vector, i int) any {
 		return x.Text()
 	}
 	return parts
-}
-
-// same compares two values. With a tolerance, texts that are numbers may differ by that share.
-func same(a, b any, tolerance float64) bool {
-	if as, ok := a.([]any); ok {
-		bs, ok := b.([]any)
-		return ok && slices.EqualFunc(as, bs, func(a, b any) bool { return same(a, b, tolerance) })
-	}
-	x, xErr := strconv.ParseFloat(fmt.Sprint(a), 64)
-	y, yErr := strconv.ParseFloat(fmt.Sprint(b), 64)
-	if tolerance > 0 && xErr == nil && yErr == nil {
-		return x == y || math.IsNaN(x) && math.IsNaN(y) || math.Abs(x-y) <= tolerance*min(math.Abs(x), math.Abs(y))
-	}
-	return fmt.Sprintf("%#v", a) == fmt.Sprintf("%#v", b)
-}
-
-// check compares Weir's answer with that of Spark or Flink. It reports whether Weir fails where the other has a value.
-func (in *table) check(t testing.TB, d Dialect, want answer) (stricter bool) {
-	t.Helper()
-	typ, got, err := in.compute(t, d, want.Expression)
-	if err != nil {
-		return true
-	}
-	def, err := syntax.ParseColumns("c "+want.Type, syntax.Flink)
-	must(t, err)
-	wantType, err := d.Type(def[0].Type)
-	if err != nil || !typ.Equal(wantType) {
-		t.Errorf("%s has the type %s, want %s", want.Expression, typ, want.Type)
-	}
-	tolerance := map[column.Kind]float64{column.KindFloat: 3e-7, column.KindDouble: 1e-13}[typ.Kind]
-	for i, x := range got {
-		switch {
-		case x == failed:
-			stricter = stricter || want.Values[i] != failed
-		case !same(x, want.Values[i], tolerance):
-			t.Errorf("%s is %#v in row %d, want %#v", want.Expression, x, i, want.Values[i])
-		}
-	}
-	return stricter
 }

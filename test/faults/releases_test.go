@@ -16,23 +16,19 @@ import (
 )
 
 // goldenReaders has, for each release, today's tests that read its golden files, by the release's package. Those of
-// messages, help and plans are left out.
+// messages, help and plans are left out. The answers of expressions are in test/logic, which guards them by a digest.
 var goldenReaders = map[string]map[string]string{
 	"ac35262": {
 		"deltalake":         "Golden",
 		"flow/flowtest":     "Flows",
-		"flow/functions":    "FunctionsAgainstSpark",
 		"schedule/calendar": "YearIsThatOfCroniter",
 	},
 	"c49e4537": {
 		"deltalake":         "Golden",
 		"flow/flowtest":     "Flows|Steps|GoldenExamples|GoldenSteps|GoldenTables|ReleasedStateResumes",
-		"flow/functions":    "FunctionsAgainstSpark|Golden",
 		"flow/nifi/el":      "SameResultsAsNiFi",
 		"schedule/calendar": "YearIsThatOfCroniter",
 		"sql":               "RecordedStatements|RecordedCases",
-		"sql/dialect":       "Spark|Flink",
-		"sql/ducksql":       "RecordedAnswersOfSpark",
 		"sql/streaming":     "TimeAgainstRecordedFlink|OverAgainstFlink|MatchRecognizeAgainstFlink",
 	},
 }
@@ -40,15 +36,7 @@ var goldenReaders = map[string]map[string]string{
 // movedPackages has today's folder for the packages of goldenReaders whose tests have moved.
 var movedPackages = map[string]string{
 	"flow/flowtest":     "flow/flowjob",
-	"flow/functions":    "deltalake/dialect",
-	"sql/dialect":       "deltalake/dialect",
 	"schedule/calendar": "internal/calendar",
-	"sql/ducksql":       "sql",
-}
-
-// movedData has the symbolic links that a release's tree needs before the tests of one of its packages find their data.
-var movedData = map[string]struct{ link, target string }{
-	"sql/ducksql": {"sql/ducksql/testdata/spark", "."},
 }
 
 func currentPackage(released string) string { return cmp.Or(movedPackages[released], released) }
@@ -82,11 +70,6 @@ func TestReleasedGoldenFiles(t *testing.T) {
 	forReleases(t, func(t *testing.T, release string) {
 		tree := testenv.OlderTree(t, release)
 		for pkg, tests := range goldenReaders[release] {
-			if data, moved := movedData[pkg]; moved {
-				if err := os.Symlink(data.target, filepath.Join(tree, data.link)); !os.IsExist(err) {
-					rig.Check(t, err)
-				}
-			}
 			inTree := "env -C " + strconv.Quote(filepath.Join(tree, pkg))
 			out, err := command(testenv.Root(t), "go", "test", "-v", "-vet=off", "-exec", inTree,
 				"-run", "^Test("+tests+")$", "./"+currentPackage(pkg))

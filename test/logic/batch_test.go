@@ -33,6 +33,12 @@ func (b *batch) close() {
 	}
 }
 
+func newSession(t *testing.T, lake, dialect string) *sql.Session {
+	s, err := sql.New(t.Context(), sql.Options{Lake: lake, Dialect: dialect, Threads: 1})
+	must(t, err)
+	return s
+}
+
 // run runs statements, and returns the result of the last query among them.
 func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	ctx := b.t.Context()
@@ -44,9 +50,7 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	b.tables = nil
 	if s.Dialect != b.settings.Dialect {
 		b.close()
-		session, err := sql.New(ctx, sql.Options{Lake: b.lake, Dialect: s.Dialect, Threads: 1})
-		must(b.t, err)
-		b.session, b.settings = session, suite.Settings{Dialect: s.Dialect, Zone: "UTC"}
+		b.session, b.settings = newSession(b.t, b.lake, s.Dialect), suite.Settings{Dialect: s.Dialect, Zone: "UTC"}
 	}
 	if s != b.settings {
 		b.settings.Zone = "" // It is unknown if only one of the statements succeeds.

@@ -1,22 +1,17 @@
 package dialect_test
 
 import (
-	"flag"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-const goldenPath = "testdata/golden.tsv"
-
-// edgeColumns are the columns of the golden file. Values are separated by |, and ~ is null.
+// edgeColumns have edge values of each type. Values are separated by |, and ~ is null.
 var edgeColumns = []struct{ name, typ, values string }{
 	{"b", "boolean", "true|false|~|true|false|true|false|true"},
 	{"y", "byte", "1|0|~|127|-128|-3|~|12"},
@@ -129,43 +124,4 @@ func outcome(t *testing.T, e *expr.Expr, b *column.Batch, mode expr.Mode) (typ, 
 		typ = p.Type().String()
 	}
 	return typ, strings.Join(rows, "|")
-}
-
-// Each line of the golden file has an expression, its type, its values in ANSI mode and, where they differ, its
-// values by the rules of tables. An expression that starts with "builtin " calls the functions of package expr.
-// To add one, append it as a line and run the test with -rewrite.
-func TestGolden(t *testing.T) {
-	file, err := os.ReadFile(goldenPath)
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := edgeBatch(t)
-	rewrite := flag.Lookup("rewrite").Value.String() == "true"
-	var lines []string
-	for _, want := range strings.Split(strings.TrimSpace(string(file)), "\n") {
-		name, _, _ := strings.Cut(want, "\t")
-		known := dialect.FlowKernels()
-		text, builtin := strings.CutPrefix(name, "builtin ")
-		if builtin {
-			known = expr.Builtin()
-		}
-		e, err := known.Parse(text)
-		if err != nil {
-			t.Fatalf("%s: %v", text, err)
-		}
-		typ, ansi := outcome(t, e, b, expr.ANSI)
-		got := name + "\t" + typ + "\t" + ansi
-		if _, table := outcome(t, e, b, expr.TableRules); table != ansi {
-			got += "\t" + table
-		}
-		if got != want && !rewrite {
-			t.Errorf("\n got %s\nwant %s", got, want)
-		}
-		lines = append(lines, got)
-	}
-	if rewrite {
-		if err := os.WriteFile(goldenPath, []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 }

@@ -1,4 +1,4 @@
-package sql_test
+package logic
 
 import (
 	"database/sql"
@@ -30,11 +30,13 @@ func TestTPCDSFromSparksTexts(t *testing.T) {
 	plainRows(t, db, "ALTER TABLE customer RENAME c_last_review_date_sk TO c_last_review_date") // as in version 1.4 of TPC-DS
 	lake, parquet := t.TempDir(), t.TempDir()
 	loader := newSession(t, lake, "duckdb")
+	defer loader.Close()
 	for _, table := range plainRows(t, db, "SHOW TABLES") {
 		plainRows(t, db, fmt.Sprintf("COPY %s TO '%s/%[1]s.parquet'", table[0], parquet))
 		must(t, loader.Run(t.Context(), fmt.Sprintf("CREATE TABLE %s AS FROM '%s/%[1]s.parquet'", table[0], parquet), new(result)))
 	}
 	s, empty := newSession(t, lake, "spark"), 0
+	defer s.Close()
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)
@@ -61,22 +63,11 @@ func TestTPCDSFromSparksTexts(t *testing.T) {
 // forDuckDB quotes names as DuckDB needs them, and avoids its concat, which skips nulls.
 var forDuckDB = strings.NewReplacer("`", `"`, ") at,", `) "at",`, "concat(c_last_name, ', ', c_first_name)", "c_last_name || ', ' || c_first_name")
 
-func plainRows(t *testing.T, db *sql.DB, query string) (all [][]any) {
+func plainRows(t *testing.T, db *sql.DB, query string) [][]any {
 	rows, err := db.QueryContext(t.Context(), query)
 	must(t, err)
 	defer rows.Close()
-	columns, err := rows.Columns()
-	must(t, err)
-	for rows.Next() {
-		row, into := make([]any, len(columns)), make([]any, len(columns))
-		for i := range row {
-			into[i] = &row[i]
-		}
-		must(t, rows.Scan(into...))
-		all = append(all, row)
-	}
-	must(t, rows.Err())
-	return all
+	return readRows(t, rows).rows
 }
 
 // sameRows ignores the order of rows, which ties leave open. DuckDB divides decimals as doubles, where Spark rounds to
