@@ -15,6 +15,8 @@ import (
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sparksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
@@ -148,7 +150,8 @@ func (t *translator) dispatchSpark(
 // options are those for a statement of the session.
 func (t *translator) options(ctx context.Context, f *stmt.Fragment) ducksql.Options {
 	o := t.s.scope.options(ctx, f)
-	o.Dialect, o.PadChars, o.Functions, o.Variable = t.meaning, f.Spark, t.s.python.bound(), t.variables.find
+	o.Scope.Dialect, o.Scope.Functions, o.PadChars, o.Variable = t.meaning, t.s.python.bound(), f.Spark, t.variables.find
+	o.SparkNames = t.s.settings.Is(sparksql.ColumnNamesSetting, "spark")
 	o.Table = func(x syntax.Table) (*ducksql.Table, error) { return t.table(ctx, f, x) }
 	return o
 }
@@ -161,7 +164,7 @@ func (t *translator) selection(
 		return nil, f.LocatedOnce(err)
 	}
 	prepared, err := t.s.prepare(ctx, stmt.New(printed.Text, f.Within))
-	return &duck.Selection{Query: prepared, Columns: printed.Columns}, err
+	return &duck.Selection{Query: prepared, Columns: printed.Columns, Result: printed.Result}, err
 }
 
 // answer runs a query, or with a prefix explains it.
@@ -176,6 +179,9 @@ func (t *translator) answer(ctx context.Context, f *stmt.Fragment, prefix string
 		return t.s.answer(ctx, duck.Query{Text: prefix + rows.Text, Args: rows.Args}, &explained{out, t.s})
 	case t.s.opts.Parquet != nil:
 		return t.s.sendParquet(ctx, rows.Query, out)
+	}
+	if described, ok := out.(result.Described); ok {
+		described.Fields(rows.Result)
 	}
 	return t.s.answer(ctx, rows.Query, out)
 }
@@ -260,10 +266,14 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		if len(sqltext.ParamNames(sqltext.Lex(from))) > 0 {
 			return nil, f.ErrorAt(x.Span, "the arguments of %s must be literals in this dialect", x.Call.Name)
 		}
-		if name == "range" {
-			from += " AS r(id)"
+		if name != "range" {
+			return s.described(ctx, f, from)
 		}
-		return s.described(ctx, f, from)
+		numbers, err := s.described(ctx, f, from+" AS r(id)")
+		if err == nil {
+			numbers.Columns[0].Nullable = false
+		}
+		return numbers, err
 	}
 	return nil, f.Expected("a table", x)
 }

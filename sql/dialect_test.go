@@ -120,7 +120,7 @@ func (d *differential) must(err error) {
 func (d *differential) duck(text string, meaning dialect.Dialect, rows ...string) (cells []string, err error) {
 	q, err := syntax.ParseQuery(text, syntax.Spark)
 	d.must(err)
-	printed, err := ducksql.Print(q, ducksql.Options{Dialect: meaning, Table: func(syntax.Table) (*ducksql.Table, error) {
+	printed, err := ducksql.Print(q, ducksql.Options{Scope: dialect.Scope{Dialect: meaning}, Table: func(syntax.Table) (*ducksql.Table, error) {
 		return &ducksql.Table{From: "(FROM edges WHERE rowid IN (" + strings.Join(rows, ", ") + "))", Columns: d.rows.Schema.Fields}, nil
 	}})
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // routines are the SQL functions that a session can call. A function keeps the dialect that it was created in. It
@@ -161,7 +161,7 @@ func parseRoutine(stored *catalog.Function) (*routine, error) {
 }
 
 // signature is ducksql.Options.Routine.
-func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*ducksql.Routine, error) {
+func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*resolve.Routine, error) {
 	at, err := r.find(ctx, f, name)
 	if at == nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.
 	if err != nil {
 		return nil, err
 	}
-	return &ducksql.Routine{SQL: sqltext.Ident(at.Path[0]) + "." + sqltext.Ident(at.Path[1]), Parameters: fn.parameters,
+	return &resolve.Routine{Handle: sqltext.Ident(at.Path[0]) + "." + sqltext.Ident(at.Path[1]), Parameters: fn.parameters,
 		Required: fn.required, Result: fn.result, Table: fn.Query != nil}, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A sparkScope resolves the tables, stored views and functions that a text in Spark's or Flink's dialect names.
@@ -34,10 +35,10 @@ func (p *sparkScope) options(ctx context.Context, f *stmt.Fragment) ducksql.Opti
 		user = user[:at]
 	}
 	return ducksql.Options{
-		Dialect: dialect.Spark, Settings: f.Settings, PadChars: true,
+		Scope: dialect.Scope{Dialect: dialect.Spark, Settings: f.Settings}, PadChars: true,
 		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},
 		Table:   func(x syntax.Table) (*ducksql.Table, error) { return p.s.printable(ctx, f, x) },
-		Routine: func(name syntax.Name) (*ducksql.Routine, error) { return p.s.routines.signature(ctx, f, name) },
+		Routine: func(name syntax.Name) (*resolve.Routine, error) { return p.s.routines.signature(ctx, f, name) },
 	}
 }
 

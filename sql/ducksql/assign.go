@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A Matching says how the fields of a struct find those of the struct that it is stored in.
@@ -31,12 +32,13 @@ type Assignment struct {
 // Assign prints the value of an assignment in the type of its column.
 func (st *Statement) Assign(a Assignment, o Options) (text string, err error) {
 	err = st.run(o, func(p *printer) {
-		s := p.rows()
 		var old *value
 		if a.Old != nil {
-			old = new(s.value(a.Old))
+			old = new(p.value(a.Old))
 		}
-		text = p.padTo(assigner{p, a}.convert(s.value(a.Value), a.Column.Type, old), declaredWidth(a.Column))
+		v := p.value(a.Value)
+		p.Scope.NonANSI = false
+		text = p.padTo(assigner{p, a}.convert(v, a.Column.Type, old), resolve.CharWidth(a.Column))
 	})
 	return text, err
 }

@@ -1,9 +1,8 @@
 package ducksql
 
 import (
-	"errors"
+	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
@@ -11,273 +10,169 @@ import (
 	"github.com/weirstream/weir/sql/resolve"
 )
 
-func (p *printer) tables(tables []syntax.Table, outer *scope) (r relation) {
-	for i, t := range tables {
-		if i == 0 {
-			r = p.table(t, outer)
-		} else {
-			r = p.join(r, &syntax.Join{Span: t.Pos(), Right: t, Kind: "CROSS"}, outer)
+// relation prints an item of FROM, and adds its columns to the scope. x may be nil.
+func (s *scope) relation(x resolve.Relation) (r relation) {
+	switch x := x.(type) {
+	case nil:
+	case *resolve.Scan:
+		return s.scan(x)
+	case *resolve.Derived:
+		return s.derivedTable(x.At, x.Query, x.Columns)
+	case *resolve.CTERef:
+		if q, ok := x.CTE.Body.(*resolve.Select); ok && s.versions != nil {
+			return s.derivedTable(x.Syntax, q, x.Columns)
 		}
+		return s.relationOver(s.ctes[x.CTE].name, s.ctes[x.CTE].selection, idsOf(x.Columns))
+	case *resolve.SetOperation:
+		return s.relationOver("("+s.setOperation(x)+")", shapeOf(x), idsOf(x.Columns))
+	case *resolve.Values:
+		return s.inlineTable(x)
+	case *resolve.Join:
+		return s.join(x)
+	case *resolve.Generator:
+		if x.Outer {
+			return s.attach(relation{}, x, true)
+		}
+		return s.unnest(x)
+	case *resolve.Windowed:
+		r = s.assignWindows(s.relation(x.Input), nil, x.Window)
+		s.include(&r, x.Last)
+	case *resolve.Watermarked: // The watermark itself means nothing in batch.
+		r = s.relation(x.Input)
+		if x.Time.Name != "" {
+			s.add(&r, x.Time.ID, s.column(x.Time))
+		}
+	case *resolve.Match:
+		s.unsupported(x.Syntax, "MATCH_RECOGNIZE is not supported in batch queries: run it in a streaming job")
+	default:
+		panic(fmt.Sprintf("ducksql: unhandled relation %T", x))
 	}
 	return r
 }
 
-// table prints an item of FROM. It may read the columns of outer.
-func (p *printer) table(t syntax.Table, outer *scope) relation {
-	switch t := t.(type) {
-	case *syntax.TableName:
-		if t.AsOf != nil && t.AsOf.Kind == "SYSTEM_TIME" {
-			p.invalid(t.AsOf, "FOR SYSTEM_TIME AS OF is only for the right side of a join")
+// include adds columns to a relation that the resolver computes from its others, by expressions that cannot fail.
+func (s *scope) include(r *relation, columns ...*resolve.Column) {
+	for _, c := range columns {
+		v := s.column(c)
+		v.traits &^= overflows
+		s.add(r, c.ID, v)
+	}
+}
+
+func (s *scope) derivedTable(at syntax.Node, query *resolve.Select, columns []*resolve.Column) relation {
+	q := s.query(query)
+	q.columns = append(q.columns, q.versions...)
+	return s.subselect(at, q, append(idsOf(columns), versionColumns...))
+}
+
+// scan prints a table that the caller knows, or a call of an SQL table function.
+func (s *scope) scan(x *resolve.Scan) relation {
+	t, isTable := x.Handle.(*Table)
+	if !isTable {
+		t = &Table{From: s.callRoutine(x.Handle, x.Arguments).text}
+		for _, c := range x.Columns {
+			t.Columns = append(t.Columns, c.Field())
 		}
-		return p.as(t, p.namedTable(t), t.Alias, t.Name.Parts())
-	case *syntax.TableFile:
-		return p.as(t, p.lookup(t), t.Alias, nil)
-	case *syntax.DerivedTable:
-		return p.as(t, p.subselect(t, p.query(t.Query, outer)), t.Alias, nil)
-	case *syntax.Join:
-		return p.join(p.table(t.Left, outer), t, outer)
-	case *syntax.LateralView:
-		left := p.table(t.Left, outer)
-		return p.attach(left, p.as(t, p.scope(left, outer).generate(t.Call, len(t.Alias.Columns), false), t.Alias, nil), t.Outer || keepsEmpty(t.Call))
-	case *syntax.TableFunc:
-		return p.as(t, p.tableFunction(t, outer), t.Alias, nil)
-	case *syntax.Pivot:
-		return p.as(t, p.pivot(t, outer), t.Alias, nil)
-	case *syntax.Unpivot:
-		return p.as(t, p.unpivot(t, outer), t.Alias, nil)
-	case *syntax.Sample:
-		return p.sample(t, outer)
-	case *syntax.Watermarked:
-		return p.watermarked(t, outer)
-	case *syntax.MatchRecognize:
-		p.unsupported(t, "MATCH_RECOGNIZE is not supported in batch queries: run it in a streaming job")
 	}
-	p.unsupported(t, "%.60s is not supported in FROM", syntax.Print(t, syntax.Spark))
-	return relation{}
-}
-
-func (p *printer) tableFunction(t *syntax.TableFunc, outer *scope) relation {
-	switch {
-	case isGenerator(t.Call):
-		r := p.scope(relation{}, outer).generate(t.Call, len(t.Alias.Columns), t.Ordinality)
-		if keepsEmpty(t.Call) {
-			return p.attach(relation{}, r, true)
-		}
-		return r
-	case t.Ordinality:
-		p.unsupported(t, "WITH ORDINALITY is only for UNNEST")
-	case resolve.IsWindowTable(t.Call):
-		return p.windowTable(t, outer)
-	case p.routine(t.Call) != nil:
-		return p.routineTable(t.Call, outer)
+	from, fields, passed := t.From, t.Columns, 0
+	if s.versions != nil && t.Versions != "" && t.Time != "" {
+		from, passed = t.Versions, len(versionColumns)
+		fields = append(slices.Clip(fields), column.Col(SequenceColumn, long), column.Col(DeletedColumn, boolean))
 	}
-	return p.lookup(t)
-}
-
-// watermarked adds the column that Spark's WATERMARK may compute. The watermark itself means nothing in batch.
-func (p *printer) watermarked(t *syntax.Watermarked, outer *scope) relation {
-	r := p.table(t.Table, outer)
-	v := p.scope(r, outer).value(t.X)
-	if t.As.Name != "" {
-		r.columns = append(slices.Clip(r.columns), named{value: v, name: t.As.Name, table: r.columns[0].table})
-	}
-	return r
-}
-
-// as gives a relation an alias, or else the name that it has.
-func (p *printer) as(at syntax.Node, r relation, alias syntax.Alias, name []string) relation {
-	if alias.Name.Name != "" {
-		name = []string{alias.Name.Name}
-	}
-	r.columns = p.renamed(at, r.columns, alias.Columns)
-	for i := range r.columns {
-		r.columns[i].table, r.columns[i].qualified = name, false
-	}
-	return r
-}
-
-func (p *printer) namedTable(t *syntax.TableName) relation {
-	for _, c := range slices.Backward(p.ctes) {
-		if len(t.Name) > 1 || !strings.EqualFold(c.Name.Name, t.Name[0].Name) {
-			continue
-		}
-		if t.AsOf != nil {
-			p.invalid(t.AsOf, "%s is a query and has no versions", t.Name)
-		}
-		if p.versions != nil {
-			return p.view(t, c.Query, c.Columns, c.scope)
-		}
-		r := p.relationOver(c.text, c.columns)
-		r.ranked = c.ranked
-		return r
-	}
-	return p.lookup(t)
-}
-
-// view prints a query in the place of its name.
-func (p *printer) view(at syntax.Node, q *syntax.Query, names []syntax.Ident, ctes []*cte) relation {
-	if p.depth++; p.depth > maxDepth {
-		p.stop(syntax.TooDeep, at, "views are nested more than %d deep, or one reads itself", []any{maxDepth})
-	}
-	defer func(before []*cte) { p.ctes, p.depth = before, p.depth-1 }(p.ctes)
-	p.ctes = ctes
-	s := p.query(q, nil)
-	s.columns = p.renamed(at, s.columns, names)
-	return p.subselect(at, s)
-}
-
-// lookup prints a table that the caller knows.
-func (p *printer) lookup(x syntax.Table) relation {
-	t, err := p.Table(x)
-	if err != nil {
-		panic(stopped{err})
-	}
-	defer p.blame(x)
-	if t.View != nil {
-		return p.view(x, t.View, t.Names, nil)
-	}
-	from, fields := t.From, t.Columns
-	versioned := p.versions != nil && t.Versions != "" && t.Time != ""
-	if versioned {
-		from, fields = t.Versions, append(slices.Clip(fields), column.Col(SequenceColumn, long), column.Col(DeletedColumn, boolean))
-	}
-	alias := p.alias()
+	alias, in := s.alias(), s.inputs()
 	r := relation{from: from + " " + alias}
 	for _, f := range fields {
-		r.columns = append(r.columns, named{name: f.Name, value: p.stored(alias+"."+quote(f.Name), f)})
+		in.add(f.Name, s.stored(alias+"."+quote(f.Name), f))
 	}
 	for _, op := range t.Projections {
-		r = p.project(x, r, op, len(fields)-len(t.Columns))
+		r.from, in = s.project(x.Syntax, r.from, in, op, passed)
 	}
-	if versioned {
-		p.versions.declare(r, t)
+	ids := append(idsOf(x.Columns), versionColumns...)
+	for i, v := range in.values {
+		s.add(&r, ids[i], v)
+	}
+	if passed > 0 {
+		s.versions.declare(in, t)
 	}
 	return r
 }
 
 // project computes the columns of a table, and passes on the last few as they are.
-func (p *printer) project(at syntax.Node, r relation, op plan.Project, passed int) relation {
+func (p *printer) project(at syntax.Node, from string, in *inputs, op plan.Project, passed int) (string, *inputs) {
 	defer func(before string) { p.volatile = before }(p.volatile) // the query may not use the column
-	var guards []string
-	s := &scope{printer: p, guards: &guards}
-	out := r.all()
-	out.columns = nil
-	for _, c := range op.Columns {
-		in := p.inputs()
-		for _, from := range r.columns {
-			in.add(from.name, from.value)
-		}
-		out.columns = append(out.columns, named{name: c.Name, value: s.finish(at, in, c.Value)})
+	s := p.scope(nil)
+	s.guards = new([]string)
+	columns, r := slices.Concat(op.Columns, plan.Pick(in.names[len(in.names)-passed:]).Columns), relation{from: from}
+	for _, c := range columns {
+		s.add(&r, p.newID(), s.finish(at, in, c.Value))
 	}
-	out.columns = append(out.columns, r.columns[len(r.columns)-passed:]...)
-	out.tail += clause(" WHERE ", guards, " AND ")
-	return p.subselect(at, out)
+	r = s.wrap(at, r, clause(" WHERE ", *s.guards, " AND "))
+	out := p.inputs()
+	for i, v := range s.valuesOf(r.columns) {
+		out.add(columns[i].Name, v)
+	}
+	return r.from, out
 }
 
-// blame moves the position of a mistake in a table's definition, which is another text, to the table's name.
-func (p *printer) blame(x syntax.Table) {
-	stop := recover()
-	if s, ok := stop.(stopped); ok {
-		if mistake, ok := errors.AsType[*syntax.Error](s.err); ok && mistake.Line == 0 {
-			mistake.Pos = x.Pos().From
-		}
+// stored returns the value of a table's column. Spark pads that of a CHAR(n) column when it reads it.
+func (p *printer) stored(text string, f column.Field) value {
+	v := value{text: text, typ: f.Type, origin: &origin{name: f.Name}}
+	if p.PadChars {
+		v.text = p.padTo(v, resolve.CharWidth(f))
 	}
-	if stop != nil {
-		panic(stop)
-	}
+	return v
 }
 
-// attach joins a relation that reads the columns of left. With keep, a row of left without a partner stays.
-func (p *printer) attach(left, right relation, keep bool) relation {
-	if left.from == "" {
-		left.from = "(SELECT 1) " + p.alias()
-	}
-	r := relation{from: left.from + " CROSS JOIN " + right.operand(), columns: slices.Concat(left.columns, right.columns), joined: true}
-	if keep {
-		r.from = left.from + " LEFT JOIN " + right.operand() + " ON true"
-	}
-	return r
-}
-
-func (r relation) operand() string {
-	if r.joined {
-		return "(" + r.from + ")"
-	}
-	return r.from
-}
-
-func isLateral(t syntax.Table) bool {
-	function, _ := t.(*syntax.TableFunc)
-	derived, _ := t.(*syntax.DerivedTable)
-	return function != nil && isGenerator(function.Call) || derived != nil && derived.Lateral
-}
-
-// join prints a join whose left side is printed already. DuckDB finds out by itself that a side is lateral.
-func (p *printer) join(left relation, x *syntax.Join, outer *scope) relation {
-	if x.Method == "ASOF" || x.Kind == "POSITIONAL" {
-		p.unsupported(x, "%s JOIN is DuckDB's: use FOR SYSTEM_TIME AS OF, or the dialect duckdb", strings.TrimSuffix(x.Method+x.Kind, "INNER"))
-	}
-	var right relation
-	if t, ok := x.Right.(*syntax.TableName); ok && t.AsOf != nil && t.AsOf.Kind == "SYSTEM_TIME" {
-		current := *t
-		current.AsOf = nil
-		if at := p.scope(left, outer).value(t.AsOf.Value); !at.has(readsClock) {
-			return p.temporalJoin(left, at, &current, x, outer)
-		}
-		right = p.table(&current, outer)
-	} else if isLateral(x.Right) {
-		right = p.table(x.Right, p.scope(left, outer))
-	} else {
-		right = p.table(x.Right, outer)
-	}
-	r := relation{columns: slices.Concat(left.columns, right.columns), joined: true}
-	on, shared := p.using(x, r.columns[:len(left.columns)], r.columns[len(left.columns):])
-	on = append(on, filter(p.scope(r, outer).conjuncts(x.On))...)
+// padTo appends blanks to a string that is shorter than width.
+func (p *printer) padTo(v value, width int) string {
 	switch {
-	case on == nil && (x.Kind == "CROSS" || x.Kind == "INNER"):
-		r.from = left.from + " CROSS JOIN " + right.operand()
-	case on == nil:
-		on = []string{"true"}
-		fallthrough
-	default:
-		r.from = left.from + " " + strings.Replace(x.Kind, "CROSS", "INNER", 1) + " JOIN " + right.operand() + clause(" ON ", on, " AND ")
+	case width == 0:
+		return v.text
+	case v.has(isRandom | hasSubquery):
+		once := p.alias()
+		return fmt.Sprintf("list_transform([%s], lambda %s: %s)[1]", v.text, once, p.padTo(value{text: once}, width))
 	}
-	p.count(x, r.from[len(left.from):])
-	r.columns = append(shared, r.columns...)
-	if x.Kind == "SEMI" || x.Kind == "ANTI" {
-		r.columns = left.columns
+	return fmt.Sprintf("(%s || repeat(' ', %d - length(%[1]s)))", v.text, width)
+}
+
+var joinWords = map[plan.JoinKind]string{
+	plan.InnerJoin: " INNER JOIN ", plan.LeftJoin: " LEFT JOIN ", plan.RightJoin: " RIGHT JOIN ",
+	plan.FullJoin: " FULL JOIN ", plan.SemiJoin: " SEMI JOIN ", plan.AntiJoin: " ANTI JOIN ",
+}
+
+// join prints a join. DuckDB finds out by itself that a side is lateral.
+func (s *scope) join(x *resolve.Join) relation {
+	left := s.relation(x.Left)
+	if g, ok := x.Right.(*resolve.Generator); ok && x.On == nil && x.Kind <= plan.LeftJoin {
+		return s.attach(left, g, g.Outer || x.Kind == plan.LeftJoin)
 	}
+	if x.AsOf != nil && !x.AsOfRight {
+		if at := s.expr(x.AsOf); !at.has(readsClock) {
+			return s.temporalJoin(left, at, x)
+		}
+	}
+	right := s.relation(x.Right)
+	if x.AsOfRight && !s.expr(x.AsOf).has(readsClock) {
+		s.invalid(x.AsOf.Syntax, "FOR SYSTEM_TIME AS OF needs a time of the left side of the join")
+	}
+	r := joinOn(left, x.Kind, right, filter(s.conjuncts(x.On)))
+	s.count(x.Syntax, r.from[len(left.from):])
+	s.include(&r, x.Merged...)
 	return r
 }
 
-// using returns the conditions of USING or NATURAL and the columns that both sides share. It hides those of the sides.
-func (p *printer) using(x *syntax.Join, left, right []named) (on []string, shared []named) {
-	find := func(side []named, name syntax.Ident) *named {
-		c, _ := p.scope(relation{columns: side}, nil).find(&syntax.Column{Span: name.Span, Name: syntax.Name{name}})
-		return c
+func joinOn(left relation, kind plan.JoinKind, right relation, on []string) relation {
+	r := relation{from: left.from + joinWords[kind] + right.operand(), columns: left.columns, joined: true}
+	switch {
+	case on != nil:
+		r.from += clause(" ON ", on, " AND ")
+	case kind == plan.InnerJoin:
+		r.from = left.from + " CROSS JOIN " + right.operand()
+	default:
+		r.from += " ON true"
 	}
-	names := x.Using
-	for _, c := range left {
-		if name := (syntax.Ident{Span: x.Span, Name: c.name}); x.Method == "NATURAL" && !c.qualified && find(right, name) != nil {
-			names = append(names, name)
-		}
+	if kind != plan.SemiJoin && kind != plan.AntiJoin {
+		r.columns = slices.Concat(left.columns, right.columns)
 	}
-	for _, name := range names {
-		l, r := find(left, name), find(right, name)
-		if l == nil || r == nil {
-			p.invalid(&name, "each side of the join needs a column %s", name.Name)
-		}
-		on = append(on, p.compare(&name, l.value, "=", r.value).text)
-		c := named{name: l.name, value: l.value}
-		switch x.Kind {
-		case "RIGHT":
-			c.value = r.value
-		case "FULL":
-			in := p.inputs()
-			either := &syntax.Call{Span: x.Span, Name: syntax.NewName("coalesce"), Args: []syntax.Expr{in.ref(x, "left", l.value), in.ref(x, "right", r.value)}}
-			c.value = in.print(in.bind(x, in.parse(either)), 0)
-		}
-		l.qualified, r.qualified, shared = true, true, append(shared, c)
-	}
-	return on, shared
+	return r
 }

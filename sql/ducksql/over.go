@@ -3,181 +3,140 @@ package ducksql
 import (
 	"cmp"
 	"fmt"
-	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
 
-// over prints a call of a window function.
-func (s *scope) over(x *syntax.Call) value {
-	args := *s
-	args.windows = false
-	w := s.inherited(x.Over, 0)
+// over prints a call of a window function, whose result has the type t.
+func (b *block) over(x *resolve.WindowCall, t *column.Type) value {
 	var partition []value
-	for _, key := range w.PartitionBy {
-		partition = append(partition, s.comparable(key, args.value(key)))
+	for _, key := range x.Partition {
+		partition = append(partition, b.windowKey(key))
 	}
 	var order []sortKey
-	for _, o := range w.OrderBy {
-		order = append(order, sortKey{value: s.sortable(o, args.value(o.X)), order: o})
+	for _, key := range x.OrderBy {
+		order = append(order, sortKey{value: b.sortable(b.windowKey(key.Value)), Order: key.Order})
 	}
-	name := windowFunction(x)
-	if name == "row_number" && s.versions.takes(partition, order) {
-		one, _ := literal(column.Scalar{Kind: column.IntScalar, Int: 1}, long)
+	if x.Function == "row_number" && b.versions.takes(partition, order) {
+		one, _ := literal(column.Scalar{Kind: column.IntScalar, Int: 1}, t)
 		return one
 	}
-	s.block.overs++
-	if t := rankingTypes[name]; t != nil {
-		for _, arg := range x.Args { // Spark checks those of the ranks, and ignores them.
-			args.value(arg)
+	b.overs++
+	v := value{traits: readsRows}
+	switch x.Function {
+	case "row_number":
+		v = b.rank(partition, order)
+	case "rank", "dense_rank", "percent_rank", "cume_dist":
+		v.text = x.Function + "() OVER (" + windowText(partition, order) + ")"
+	default:
+		frame := b.frame(x, order)
+		if x.Frame != nil && x.Frame.Rows || x.Frame == nil && x.Aggregate == nil {
+			frame = b.breakTies(b.identifying(), order) + frame
 		}
-		if len(x.Args) > 0 && !(s.isSparkBatch() && strings.HasSuffix(name, "rank")) || x.Filter != nil || x.IgnoreNulls {
-			s.invalid(x, "%s takes no arguments", name)
+		over := " OVER (" + windowText(partition, order) + frame + ")"
+		if x.Aggregate != nil {
+			return b.combine(x.Aggregate, b.basicCalls(x.Aggregate, over))
 		}
-		v := value{text: name + "() OVER (" + windowText(partition, order) + ")", typ: t, traits: readsRows}
-		if name == "row_number" {
-			v = s.rank(partition, order)
-		}
-		if s.isSparkBatch() && t == long {
-			v.text, v.typ = castText(v.text, integer), integer
-		}
-		return v
+		v.text = b.positionalCall(x) + over
 	}
-	frame := s.frame(w, order)
-	if w.Unit == "ROWS" || w.Unit == "" && positional[name] != [2]int{} {
-		frame = s.breakTies(order) + frame
+	if t.Kind != column.KindLong {
+		v.text = castText(v.text, t)
 	}
-	over := " OVER (" + windowText(partition, order) + frame + ")"
-	if !s.bound().IsAggregate(x.Name) || positional[name] != [2]int{} {
-		return args.positionalCall(x, over)
-	}
-	in, a := args.aggregation(x)
-	var results []value
-	for _, c := range resolve.PlanCalls(a.Calls) {
-		results = append(results, args.aggregateCall(x, in, c, over))
-	}
-	return s.combine(x, a, results)
+	v.typ = t
+	return v
 }
 
-var (
-	rankingTypes = map[string]*column.Type{"row_number": long, "rank": long, "dense_rank": long, "percent_rank": double, "cume_dist": double}
-	// positional are the functions that read another row, with the least and the most arguments that they take.
-	positional = map[string][2]int{"lag": {1, 3}, "lead": {1, 3}, "first_value": {1, 2}, "last_value": {1, 2}, "nth_value": {2, 2}, "ntile": {1, 1}}
-)
-
-func windowFunction(x *syntax.Call) string {
-	name := nameOf(x)
-	if name == "first" || name == "last" {
-		name += "_value"
+func (b *block) windowKey(e *resolve.Expr) value {
+	if id, ok := b.drawn[e]; ok {
+		return b.values[id]
 	}
-	return name
+	return b.expr(e)
 }
 
-func (s *scope) positionalCall(x *syntax.Call, over string) value {
-	name := windowFunction(x)
-	arity, ok := positional[name]
-	if !ok || len(x.Args) < arity[0] || len(x.Args) > arity[1] || x.Distinct || x.Filter != nil || x.OrderBy != nil || x.WithinGroup != nil {
-		s.stop(expr.UnknownFunction, x, "there is no window function %s with these arguments", []any{name})
+func (b *block) positionalCall(x *resolve.WindowCall) string {
+	var args []string
+	if x.Argument != nil {
+		args = append(args, b.expr(x.Argument).text)
 	}
-	edge := name == "first_value" || name == "last_value"
-	ignoreNulls := x.IgnoreNulls || edge && s.Dialect == dialect.Flink && name == nameOf(x)
-	var args []value
-	for i, arg := range x.Args {
-		switch v := s.value(arg); {
-		case i == 1 && edge:
-			if v.constant == nil || v.constant.Kind != column.BoolScalar {
-				s.invalid(arg, "%s needs TRUE or FALSE here", name)
-			}
-			ignoreNulls = v.constant.Int == 1
-		case (i == 1 || name == "ntile") && (v.constant == nil || v.constant.Kind != column.IntScalar):
-			s.invalid(arg, "%s needs a constant whole number here", name)
-		case i == 2:
-			args = append(args, s.cast(arg, v, args[0].typ))
-		default:
-			args = append(args, v)
-		}
+	if x.Function != "first_value" && x.Function != "last_value" {
+		args = append(args, strconv.Itoa(x.N))
 	}
-	nulls := ""
-	if ignoreNulls {
-		nulls = " IGNORE NULLS"
+	if x.Default != nil {
+		args = append(args, b.expr(x.Default).text)
 	}
-	return value{text: castText(name+"("+joinValues(args, ", ")+nulls+")"+over, args[0].typ), typ: args[0].typ, traits: readsRows}
+	if x.IgnoreNulls {
+		args[len(args)-1] += " IGNORE NULLS"
+	}
+	return x.Function + "(" + strings.Join(args, ", ") + ")"
 }
 
 func windowText(partition []value, order []sortKey) string {
-	text := clause(" ORDER BY ", sortTexts(order), ", ")
-	if partition != nil {
-		text = "PARTITION BY " + joinValues(partition, ", ") + text
-	}
-	return text
+	return clause("PARTITION BY ", texts(partition), ", ") + clause(" ORDER BY ", sortTexts(order), ", ")
 }
 
-// inherited returns a window with what it takes from the WINDOW clause.
-func (s *scope) inherited(w *syntax.Window, depth int) syntax.Window {
-	out, all := *w, s.block.Windows
-	if w.Base.Name == "" {
-		return out
-	}
-	at := slices.IndexFunc(all, func(n *syntax.NamedWindow) bool { return strings.EqualFold(n.Name.Name, w.Base.Name) })
-	if at < 0 || depth > len(all) {
-		s.invalid(w, "the WINDOW clause does not define %s, or defines it by itself", w.Base.Name)
-	}
-	base := s.inherited(all[at].Window, depth+1)
-	if w.PartitionBy != nil || len(w.OrderBy)*len(base.OrderBy) > 0 || len(w.Unit)*len(base.Unit) > 0 {
-		s.invalid(w, "a window cannot replace a part of %s", w.Base.Name)
-	}
-	if w.Unit == "" {
-		out = base
-	}
-	out.PartitionBy, out.OrderBy = base.PartitionBy, slices.Concat(base.OrderBy, w.OrderBy)
-	return out
-}
-
-// frame prints the frame of a window. If it is a range of time, the sort key becomes microseconds.
-func (s *scope) frame(w syntax.Window, order []sortKey) string {
-	if w.Unit == "" {
+// frame prints the frame of a window. For a RANGE with offsets it changes the sort key to one that they can be added to.
+func (b *block) frame(x *resolve.WindowCall, order []sortKey) string {
+	f, unit := x.Frame, "RANGE"
+	switch {
+	case f == nil:
 		return ""
+	case f.Rows:
+		unit = "ROWS"
+	case f.Groups:
+		unit = "GROUPS"
 	}
-	var key value
-	if len(order) == 1 {
-		key = order[0].value
+	bounds, offsets := []plan.Bound{f.Start, f.End}, make([]value, 2)
+	for i, bound := range bounds {
+		if bound.Offset != nil {
+			offsets[i] = b.finish(x.Syntax, b.inputs(), bound.Offset)
+		}
 	}
-	var first *column.Type // of the offsets
-	bound := func(b *syntax.Bound) string {
-		if b.Offset == nil {
-			return b.Kind
-		}
-		offset := s.constant(b.Offset)
-		first = cmp.Or(first, offset.typ)
-		if s.Dialect.CommonType(first, offset.typ) == nil {
-			s.invalid(b, "both bounds of a frame must be numbers, months, or days to seconds")
-		}
-		switch {
-		case w.Unit != "RANGE" && isInteger(offset.typ):
-		case w.Unit != "RANGE" || key.typ == nil:
-			s.invalid(b, "ROWS and GROUPS take whole numbers, and a RANGE with a distance needs exactly one sort key")
-		case isMoment(key.typ) && isDuration(offset.typ):
-			order[0].text = micros(key.text)
-		case key.typ.Kind == column.KindDate && isInteger(offset.typ):
-			order[0].text = "(" + key.text + " - DATE '1970-01-01')"
-		case isMoment(key.typ) && offset.typ.CountsMonths():
-			order[0].text, offset.text = "make_timestamp("+micros(key.text)+")", fmt.Sprintf("to_months(%d)", offset.constant.Int)
-		case isNumber(key.typ) && isNumber(offset.typ):
-			t := s.commonType(b, key.typ, offset.typ)
-			order[0].value, offset = s.cast(b, order[0].value, t), s.cast(b, offset, t)
-		default:
-			s.unsupported(b, "a RANGE of %s around a %s is not supported: use numbers, or an interval around a time", offset.typ, key.typ)
-		}
-		return offset.text + " " + b.Kind
+	if unit == "RANGE" && cmp.Or(f.Start.Offset, f.End.Offset) != nil {
+		order[0].value = b.alignRange(x.Syntax, order[0].value, offsets)
 	}
-	text := " " + w.Unit + " BETWEEN " + bound(w.Start) + " AND " + bound(cmp.Or(w.End, &syntax.Bound{Kind: "CURRENT ROW"}))
-	if w.Exclude != "" {
-		text += " EXCLUDE " + w.Exclude
+	text := " " + unit + " BETWEEN " + boundText(f.Start, offsets[0]) + " AND " + boundText(f.End, offsets[1])
+	if f.Exclude != "" {
+		text += " EXCLUDE " + f.Exclude
 	}
 	return text
+}
+
+func boundText(b plan.Bound, offset value) string {
+	switch {
+	case b.Offset == nil && !b.Unbounded:
+		return "CURRENT ROW"
+	case b.Following:
+		return cmp.Or(offset.text, "UNBOUNDED") + " FOLLOWING"
+	}
+	return cmp.Or(offset.text, "UNBOUNDED") + " PRECEDING"
+}
+
+// alignRange converts the offsets of a RANGE, of which one may be missing, and returns the sort key that fits them.
+func (p *printer) alignRange(at syntax.Node, key value, offsets []value) value {
+	common, aligned := key.typ, key
+	for _, offset := range offsets {
+		if offset.typ != nil && isNumber(common) {
+			common = p.Scope.CommonType(common, offset.typ)
+		}
+	}
+	for i, offset := range offsets {
+		switch {
+		case offset.typ == nil || key.typ.IsInterval():
+		case isNumber(key.typ):
+			aligned, offsets[i] = p.cast(at, key, common), p.cast(at, offset, common)
+		case offset.typ.CountsMonths():
+			aligned.text = "make_timestamp(" + micros(key.text) + ")"
+			offsets[i].text = "to_months(" + castText(offset.text, integer) + ")"
+		case isInteger(offset.typ):
+			aligned.text, offsets[i].text = micros(key.text), fmt.Sprint("(", offset.text, " * ", plan.MicrosPerDay, ")")
+		default:
+			aligned.text = micros(key.text)
+		}
+	}
+	return aligned
 }

@@ -1,50 +1,64 @@
 package ducksql
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // MaxText bounds the bytes of a printed query. Views and aliases are repeated wherever they are used.
 const MaxText = 16 << 20
 
-// Invalid is the code of an error in a query that has no meaning. Other errors have the codes of package expr.
-const Invalid syntax.Code = "invalid"
-
-// Options say what the names of a query mean.
+// Options say what the names of a query mean. The fields that resolve.Options has too mean the same.
 type Options struct {
-	Dialect  dialect.Dialect
-	Settings dialect.Settings
-	// Functions are those that users have declared, as in dialect.Scope.
-	Functions expr.Functions
-	// Table finds a *syntax.TableName that is no common table expression, a *syntax.TableFile, or a *syntax.TableFunc
-	// that the printer does not know. Print returns its error as it is.
+	Scope dialect.Scope
 	Table func(syntax.Table) (*Table, error)
-	// Variable returns the constant that a name means if no column has it, and Routine the SQL function that a name
-	// means. Both return nil for other names, and may be nil.
-	Variable func(syntax.Name) syntax.Expr
-	Routine  func(syntax.Name) (*Routine, error)
-	Rows     []Row
-	PadChars bool // columns of the type CHAR(n) are read and compared as in Spark
+	// Routine finds an SQL function. The Handle of one without a body is the name under which DuckDB knows it.
+	Routine    func(syntax.Name) (*resolve.Routine, error)
+	Variable   func(syntax.Name) syntax.Expr
+	Parameter  func(name string) syntax.Expr
+	Session    map[string]string
+	Rows       []Row
+	PadChars   bool
+	SparkNames bool
 
 	// Readable turns the result's variants into JSON and its intervals into text.
 	Readable bool
 	Replay   Replay
-	// Session has the results of functions such as current_database, by their names.
-	Session map[string]string
+}
+
+// names returns the options of the resolver.
+func (o Options) names() resolve.Options {
+	names := resolve.Options{
+		Scope: o.Scope, Routine: o.Routine, Variable: o.Variable, Parameter: o.Parameter, Session: o.Session,
+		PadChars: o.PadChars, SparkNames: o.SparkNames,
+	}
+	for _, row := range o.Rows {
+		names.Rows = append(names.Rows, resolve.Row{Name: row.Name, Columns: row.Columns})
+	}
+	if o.Table != nil {
+		names.Table = func(x syntax.Table) (*resolve.Table, error) {
+			t, err := o.Table(x)
+			if t == nil || err != nil {
+				return nil, err
+			}
+			columns, err := t.projected()
+			return &resolve.Table{View: t.View, Names: t.Names, Settings: t.Settings, Columns: columns, Handle: t}, err
+		}
+	}
+	return names
 }
 
 // A Table is either a View or rows that DuckDB can read.
 type Table struct {
-	View  *syntax.Query
-	Names []syntax.Ident // of the view's columns, if it renames them
+	View     *syntax.Query
+	Names    []syntax.Ident    // of the view's columns, if it renames them
+	Settings *dialect.Settings // with which the view was created; nil for those of its reader
 
 	From    string         // an item of FROM, without an alias
 	Columns []column.Field // that it has
@@ -58,6 +72,23 @@ type Table struct {
 	Versions string
 }
 
+// projected returns the columns after the projections.
+func (t *Table) projected() ([]column.Field, error) {
+	fields := t.Columns
+	for _, op := range t.Projections {
+		in := &column.Schema{Fields: fields}
+		fields = nil
+		for _, c := range op.Columns {
+			of, err := plan.TypeOf(c.Value, in)
+			if err != nil {
+				return nil, err
+			}
+			fields = append(fields, column.Col(c.Name, of))
+		}
+	}
+	return fields, nil
+}
+
 // The further columns of Table.Versions.
 const (
 	SequenceColumn = "weir: sequence" // BIGINT, which grows with each change of a row
@@ -67,8 +98,9 @@ const (
 // A Query is a query for DuckDB.
 type Query struct {
 	Text      string
-	Columns   []column.Field
-	Callbacks []*Callback // that Text calls, by their position
+	Columns   []column.Field // of Text, as a table gets them: all are nullable
+	Result    []column.Field // as Spark describes them, with its nullability and whatever Readable does
+	Callbacks []*Callback    // that Text calls, by their position
 
 	Volatile string // a function of the query whose result differs from run to run, if there is one
 	Ranking  Ranking
@@ -80,17 +112,19 @@ type Query struct {
 func Print(q *syntax.Query, o Options) (*Query, error) { return new(Statement).Print(q, o) }
 
 func (p *printer) result(q *syntax.Query) *Query {
-	s := p.query(q, p.rows())
+	tree := resolved(resolve.Query(q, p.names()))
+	s := p.rows().query(tree)
 	out := &Query{Ranking: p.ranking(s)}
 	names := make([]string, len(s.columns))
 	for i, c := range s.columns {
 		if p.Readable && (c.typ.IsVariant() || c.typ.IsInterval()) {
-			s.columns[i].value = p.readable(c.value)
+			s.columns[i] = p.readable(c)
 		} else if p.Readable {
-			s.columns[i].value = p.cast(q, c.value, intervalsAsText(c.typ))
+			s.columns[i] = p.cast(q, c, intervalsAsText(c.typ))
 		}
-		names[i], out.Aggregated = c.name, append(out.Aggregated, c.has(readsRows|readsRank))
-		out.Columns = append(out.Columns, column.Col(c.name, s.columns[i].typ))
+		names[i], out.Aggregated = tree.Items[i].Name, append(out.Aggregated, c.has(readsRows|readsRank))
+		out.Columns = append(out.Columns, column.Col(names[i], s.columns[i].typ))
+		out.Result = append(out.Result, tree.Items[i].Field())
 	}
 	out.Text, out.Callbacks, out.Volatile = s.text(names), p.callbacks, p.volatile
 	return out
@@ -99,10 +133,10 @@ func (p *printer) result(q *syntax.Query) *Query {
 // A printer prints one statement. Its methods stop at the first mistake by a panic, which Statement.run recovers.
 type printer struct {
 	Options
-	ctes    []*cte // innermost last
+	ctes    map[*resolve.CTE]cte
 	aliases int
-	depth   int // of views within views
-	printed int // bytes of all values and tables so far
+	ids     resolve.ColumnID // the number of columns that the printer has added
+	printed int              // bytes of all values and tables so far
 
 	callbacks []*Callback
 	known     map[string]int // the positions of the callbacks, by what they compute
@@ -120,7 +154,7 @@ func (p *printer) stop(code syntax.Code, at syntax.Node, format string, args []a
 
 // invalid stops at SQL that has no meaning.
 func (p *printer) invalid(at syntax.Node, format string, args ...any) {
-	p.stop(Invalid, at, format, args)
+	p.stop(resolve.Invalid, at, format, args)
 }
 
 // unsupported stops at valid SQL that cannot be printed.
@@ -130,20 +164,24 @@ func (p *printer) unsupported(at syntax.Node, format string, args ...any) {
 
 // must stops at an error of the binder.
 func (p *printer) must(at syntax.Node, err error) {
-	if located, ok := errors.AsType[*syntax.Error](err); ok && located.Pos > 0 {
-		panic(stopped{located})
-	} else if ok {
-		p.stop(located.Code, at, "%s", []any{located.Message})
-	} else if err != nil {
-		p.invalid(at, "%s", strings.TrimPrefix(err.Error(), "deltalake: "))
+	if err != nil {
+		panic(stopped{resolve.Locate(at, err)})
 	}
 }
 
-func (p *printer) bound() dialect.Scope {
-	return dialect.Scope{Dialect: p.Dialect, Settings: p.Settings, Functions: p.Functions}
+// resolved stops at an error of the resolver.
+func resolved[T any](tree T, err error) T {
+	if err != nil {
+		panic(stopped{err})
+	}
+	return tree
 }
 
-func (p *printer) isSparkBatch() bool { return p.Dialect == dialect.Spark }
+// newID returns an id for a column that the tree does not have.
+func (p *printer) newID() resolve.ColumnID {
+	p.ids++
+	return deletedID - p.ids
+}
 
 // alias returns a new name for an item of FROM.
 func (p *printer) alias() string {
@@ -167,4 +205,6 @@ type Replay struct {
 	// ClosedAt, if it is not nil, leaves out the windows that end after this time, in microseconds.
 	ClosedAt *int64
 	Ties     Ties
+	// TiesByValue makes min_by and max_by take the least or the greatest of the values whose keys tie.
+	TiesByValue bool
 }

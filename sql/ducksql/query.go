@@ -5,18 +5,20 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A selection is a printed query whose columns have no names yet.
 type selection struct {
 	head    string // up to the first column
-	columns []named
+	columns []value
 	tail    string // after the last
 
 	// ranked says that the rows are those of one ranking, of which only the lowest numbers were kept.
 	ranked bool
+	// versions has the values of versionColumns, if the rows still have them.
+	versions []value
 }
 
 // text returns the query. Without names, its columns are c1, c2 and so on.
@@ -34,232 +36,150 @@ func (s selection) text(names []string) string {
 
 func columnName(i int) string { return fmt.Sprint("c", i+1) }
 
-// relationOver returns the relation of an item of FROM whose columns are c1, c2 and so on.
-func (p *printer) relationOver(item string, columns []named) relation {
-	alias := p.alias()
-	r := relation{from: item + " " + alias}
-	for i, c := range columns {
-		c.value = value{text: alias + "." + columnName(i), typ: c.typ, traits: c.traits & ofColumn, origin: c.origin}
+// A relation is a printed item of FROM. Its scope has the values of its columns.
+type relation struct {
+	from    string // empty for the one row of a SELECT without FROM
+	columns []resolve.ColumnID
+	joined  bool // from needs parentheses on the right of a join
+	ranked  bool // see selection
+}
+
+func (r relation) clause() string {
+	if r.from == "" {
+		return ""
+	}
+	return " FROM " + r.from
+}
+
+func (r relation) operand() string {
+	if r.joined {
+		return "(" + r.from + ")"
+	}
+	return r.from
+}
+
+func idsOf(columns []*resolve.Column) (ids []resolve.ColumnID) {
+	for _, c := range columns {
+		ids = append(ids, c.ID)
+	}
+	return ids
+}
+
+func (s *scope) valuesOf(ids []resolve.ColumnID) (values []value) {
+	for _, id := range ids {
+		values = append(values, s.values[id])
+	}
+	return values
+}
+
+// add gives a relation a further column.
+func (s *scope) add(r *relation, id resolve.ColumnID, v value) {
+	r.columns, s.values[id] = append(r.columns, id), v
+}
+
+// relationOver returns the relation of an item of FROM that has the columns of a selection as c1, c2 and so on.
+func (s *scope) relationOver(item string, of selection, ids []resolve.ColumnID) relation {
+	alias := s.alias()
+	r := relation{from: item + " " + alias, ranked: of.ranked}
+	for i, c := range of.columns {
 		if c.origin == nil {
-			c.origin = &origin{name: c.name}
+			c.origin = new(origin)
 		}
-		r.columns = append(r.columns, c)
+		s.add(&r, ids[i], value{text: alias + "." + columnName(i), typ: c.typ, traits: c.traits & ofColumn, origin: c.origin})
 	}
 	return r
 }
 
 // subselect returns a query as an item of FROM.
-func (p *printer) subselect(at syntax.Node, s selection) relation {
-	r := p.relationOver("("+s.text(nil)+")", s.columns)
-	p.count(at, r.from)
-	r.ranked = s.ranked
+func (s *scope) subselect(at syntax.Node, q selection, ids []resolve.ColumnID) relation {
+	r := s.relationOver("("+q.text(nil)+")", q, ids)
+	s.count(at, r.from)
 	return r
 }
 
 // all returns the query that selects the columns of a relation.
-func (r relation) all() selection {
-	return selection{head: "SELECT ", columns: slices.Clone(r.columns), tail: " FROM " + r.from, ranked: r.ranked}
+func (s *scope) all(r relation) selection {
+	return selection{head: "SELECT ", columns: s.valuesOf(r.columns), tail: r.clause(), ranked: r.ranked}
 }
 
-func (p *printer) query(q *syntax.Query, outer *scope) selection {
-	defer func(before []*cte) { p.ctes = before }(p.ctes)
-	with := p.with(q.With, outer)
-	var s selection
-	if body, ok := q.Body.(*syntax.Select); ok {
-		s = p.selectBlock(body, q, p.tables(body.From, outer), outer)
-	} else {
-		star := &syntax.Select{Span: q.Span, Items: []*syntax.SelectItem{{Span: q.Span, X: &syntax.Star{Span: q.Span}}}}
-		s = p.selectBlock(star, q, p.body(q.Body, outer), outer)
-	}
-	s.head = with + s.head
-	return s
+// wrap moves a relation into a subquery with further clauses, which computes its columns. Earlier texts over them
+// become invalid.
+func (s *scope) wrap(at syntax.Node, r relation, clauses string) relation {
+	q := s.all(r)
+	q.tail, q.ranked = q.tail+clauses, false
+	clear(s.computed)
+	return s.subselect(at, q, r.columns)
 }
 
-func (p *printer) body(x syntax.QueryBody, outer *scope) relation {
-	switch x := x.(type) {
-	case *syntax.Query:
-		return p.subselect(x, p.query(x, outer))
-	case *syntax.Values:
-		return p.values(x, outer)
-	case *syntax.SetOp:
-		return p.setOperation(x, outer)
-	default:
-		p.unsupported(x, "%.60s is not supported as a query", syntax.Print(x, syntax.Spark))
-		return relation{}
-	}
-}
-
-// A cte is a common table expression.
+// A cte is a printed common table expression.
 type cte struct {
-	*syntax.CTE
-	text    string // its name for DuckDB
-	columns []named
-	ranked  bool
-	scope   []*cte // those that it sees
+	name string
+	selection
 }
 
-func (p *printer) with(w *syntax.With, outer *scope) string {
-	if w == nil {
-		return ""
-	}
+func (s *scope) with(ctes []*resolve.CTE) string {
 	var all []string
 	keyword := "WITH "
-	for i, x := range w.CTEs {
-		if slices.ContainsFunc(w.CTEs[:i], func(other *syntax.CTE) bool { return strings.EqualFold(other.Name.Name, x.Name.Name) }) {
-			p.invalid(x, "WITH defines %s twice: rename one", x.Name.Name)
-		}
-		c := &cte{CTE: x, text: p.alias(), scope: p.ctes}
-		var text string
-		if w.Recursive && readsItself(x) {
-			text, keyword = p.recursive(c, outer), "WITH RECURSIVE "
+	for _, c := range ctes {
+		name := s.alias()
+		if c.Recursive {
+			s.ctes[c], keyword = cte{name, shapeOf(c.Body)}, "WITH RECURSIVE "
+			all = append(all, name+" AS ("+s.setOperation(c.Body.(*resolve.SetOperation))+") ")
 		} else {
-			s := p.query(x.Query, outer)
-			text, c.columns, c.ranked = s.text(nil), p.renamed(x, s.columns, x.Columns), s.ranked
+			s.ctes[c] = cte{name, s.body(c.Body)}
+			all = append(all, name+" AS ("+s.ctes[c].text(nil)+") ")
 		}
-		all = append(all, c.text+" AS ("+text+")")
-		p.ctes = append(slices.Clip(c.scope), c)
 	}
-	return clause(keyword, all, ", ") + " "
+	return clause(keyword, all, ", ")
 }
 
-func readsItself(x *syntax.CTE) (found bool) {
-	syntax.Walk(x.Query, func(n syntax.Node) bool {
-		t, ok := n.(*syntax.TableName)
-		found = found || ok && len(t.Name) == 1 && strings.EqualFold(t.Name[0].Name, x.Name.Name)
-		return !found
-	})
-	return found
+// shapeOf returns a selection that has only the types of its columns.
+func shapeOf(b resolve.Body) (shape selection) {
+	for _, c := range b.Result() {
+		shape.columns = append(shape.columns, value{typ: c.Type})
+	}
+	return shape
 }
 
-// recursive prints a common table expression that reads itself. Its types widen until they hold the values of a step.
-func (p *printer) recursive(c *cte, outer *scope) string {
-	q := c.Query
-	union, ok := q.Body.(*syntax.SetOp)
-	if !ok || union.Op != "UNION" || union.ByName || q.With != nil || q.OrderBy != nil || q.Limit != nil || q.Offset != nil {
-		p.unsupported(q, "a recursive query must have the form: first rows UNION ALL next rows")
+func (s *scope) body(b resolve.Body) selection {
+	if q, ok := b.(*resolve.Select); ok {
+		return s.query(q)
 	}
-	first := p.operand(union.Left, outer)
-	p.ctes = append(slices.Clip(c.scope), c)
-	c.columns = p.renamed(c, first.columns, c.Columns)
-	for range 4 {
-		sides := []selection{first, p.operand(union.Right, outer)}
-		stable := true
-		for i, t := range p.align(union, sides) {
-			stable, c.columns[i].typ = stable && t.Equal(c.columns[i].typ), t
-		}
-		if stable {
-			return setText(union, sides)
-		}
-	}
-	p.invalid(q, "the types of %s grow with each step: cast its columns", c.Name.Name)
-	return ""
+	return s.all(s.relation(b))
 }
 
-// renamed returns columns under the names of an alias, if it has any.
-func (p *printer) renamed(at syntax.Node, columns []named, names []syntax.Ident) []named {
-	if names != nil && len(names) != len(columns) {
-		p.invalid(at, "the alias names %d columns, but there are %d", len(names), len(columns))
-	}
-	columns = slices.Clone(columns)
-	for i, name := range names {
-		columns[i].name = name.Name
-	}
-	return columns
-}
-
-func (p *printer) operand(x syntax.QueryBody, outer *scope) selection {
-	q, ok := x.(*syntax.Query)
-	if !ok {
-		q = &syntax.Query{Span: x.Pos(), Body: x}
-	}
-	return p.query(q, outer)
-}
-
-func (p *printer) setOperation(x *syntax.SetOp, outer *scope) relation {
-	var sides []selection
-	for link := x; ; { // a long chain is printed without nesting
-		if link.ByName {
-			p.unsupported(link, "%s BY NAME is not supported: list the columns in the same order", x.Op)
-		}
-		sides = append(sides, p.operand(link.Right, outer))
-		next, ok := link.Left.(*syntax.SetOp)
-		if !ok || next.Op != x.Op || next.All != x.All {
-			sides = append(sides, p.operand(link.Left, outer))
-			break
-		}
-		link = next
-	}
-	slices.Reverse(sides)
-	var columns []named
-	for i, t := range p.align(x, sides) {
-		columns = append(columns, named{name: sides[0].columns[i].name, value: value{typ: t}})
-		if !x.All || x.Op != "UNION" {
-			p.comparable(x, columns[i].value)
-		}
-	}
-	return p.relationOver("("+setText(x, sides)+")", columns)
-}
-
-func setText(x *syntax.SetOp, sides []selection) string {
-	texts := make([]string, len(sides))
-	for i, s := range sides {
-		texts[i] = "(" + s.text(nil) + ")"
-	}
-	if x.All {
-		return strings.Join(texts, " "+x.Op+" ALL ")
-	}
-	return strings.Join(texts, " "+x.Op+" ")
-}
-
-// align casts the columns of queries to their common types, and returns those.
-func (p *printer) align(at syntax.Node, sides []selection) []*column.Type {
-	types := slices.Repeat([]*column.Type{column.VoidType()}, len(sides[0].columns))
-	for _, s := range sides {
-		if len(s.columns) != len(types) {
-			p.invalid(at, "one side has %d columns and the other %d", len(types), len(s.columns))
-		}
-		for i, c := range s.columns {
-			if _, inline := at.(*syntax.Values); inline && !types[i].IsVoid() && !c.typ.IsVoid() && types[i].Equal(varchar) != c.typ.Equal(varchar) {
-				p.invalid(at, "a column of VALUES cannot hold both %s and %s: cast one of them", types[i], c.typ) // unlike one of a UNION
-			}
-			types[i] = p.commonType(at, types[i], c.typ)
-		}
-	}
-	for k, s := range sides {
-		if slices.EqualFunc(s.columns, types, func(c named, t *column.Type) bool { return c.typ.Equal(t) }) {
+func (s *scope) setOperation(x *resolve.SetOperation) string {
+	sides := make([]string, len(x.Inputs))
+	for i, in := range x.Inputs {
+		unchanged := slices.EqualFunc(x.Casts[i], in.Result(),
+			func(e *resolve.Expr, c *resolve.Column) bool { return e.Column == c })
+		if link, ok := in.(*resolve.SetOperation); ok && i == 0 && unchanged && link.Syntax.Op == x.Syntax.Op {
+			sides[i] = s.setOperation(link) // a long chain is printed without nesting
 			continue
 		}
-		if s.tail != "" { // it may sort or deduplicate by the values as they are
-			s = p.subselect(at, s).all()
+		q := s.body(in)
+		if !unchanged {
+			own := s.scope(s)
+			q = own.all(own.subselect(x.Syntax, q, idsOf(in.Result())))
+			q.columns = own.exprs(x.Casts[i])
 		}
-		s.columns = slices.Clone(s.columns)
-		for i, t := range types {
-			s.columns[i].value = p.cast(at, s.columns[i].value, t)
-		}
-		sides[k] = s
+		sides[i] = "(" + q.text(nil) + ")"
 	}
-	return types
+	if x.Syntax.All {
+		return strings.Join(sides, " "+x.Syntax.Op+" ALL ")
+	}
+	return strings.Join(sides, " "+x.Syntax.Op+" ")
 }
 
-func (p *printer) values(x *syntax.Values, outer *scope) relation {
-	s := p.scope(relation{}, outer)
-	rows := make([]selection, len(x.Rows))
-	for i, row := range x.Rows {
-		rows[i] = s.row(row.Items)
+func (s *scope) inlineTable(x *resolve.Values) relation {
+	var names, rows []string
+	for i := range x.Columns {
+		names = append(names, columnName(i))
 	}
-	var columns []named
-	var names, texts []string
-	for i, t := range p.align(x, rows) {
-		columns, names = append(columns, named{name: fmt.Sprint("col", i+1), value: value{typ: t}}), append(names, columnName(i))
+	for _, row := range x.Rows {
+		rows = append(rows, "("+joinValues(s.exprs(row), ", ")+")")
 	}
-	for _, row := range rows {
-		cells := make([]string, len(row.columns))
-		for i, c := range row.columns {
-			cells[i] = c.text
-		}
-		texts = append(texts, "("+strings.Join(cells, ", ")+")")
-	}
-	r := p.relationOver("(VALUES "+strings.Join(texts, ", ")+")", columns)
+	r := s.relationOver("(VALUES "+strings.Join(rows, ", ")+")", shapeOf(x), idsOf(x.Columns))
 	r.from += "(" + strings.Join(names, ", ") + ")"
 	return r
 }

@@ -1,6 +1,7 @@
 package ducksql
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,48 +11,26 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// inputs are the values that one expression reads: columns, aggregates and subqueries. The dialect sees them as the
+// inputs are the values that one expression reads: columns, aggregates and subqueries. The evaluator sees them as the
 // columns of a schema.
 type inputs struct {
 	*printer
 	schema column.Schema
 	values []value
 	names  []string
-	byText map[string]string
 }
 
-func (p *printer) inputs() *inputs { return &inputs{printer: p, byText: map[string]string{}} }
-
-// name returns the name of the column that stands for a value. hint is for messages.
-func (in *inputs) name(hint string, v value) string {
-	key := v.text + v.typ.String()
-	if in.byText[key] == "" || v.has(isRandom) {
-		in.byText[key] = plan.NewName(hint, in.names)
-		in.add(in.byText[key], v)
-	}
-	return in.byText[key]
-}
+func (p *printer) inputs() *inputs { return &inputs{printer: p} }
 
 func (in *inputs) add(name string, v value) {
 	in.names, in.values, in.schema.Fields = append(in.names, name), append(in.values, v), append(in.schema.Fields, column.Col(name, v.typ))
 }
 
-// ref returns the syntax that reads a value, and fields within it.
-func (in *inputs) ref(at syntax.Node, hint string, v value, within ...syntax.Ident) syntax.Expr {
-	if v.typ.IsVoid() && !v.has(fails) {
-		return &syntax.Literal{Span: at.Pos()}
-	}
-	return &syntax.Column{Span: at.Pos(), Name: append(syntax.NewName(in.name(hint, v)), within...)}
-}
-
-// col is ref for an expression that is not parsed.
-func (in *inputs) col(v value) *expr.Expr { return plan.Col(in.name("value", v)) }
-
-// parse gives syntax over the inputs the dialect's meaning.
-func (in *inputs) parse(x syntax.Expr) *expr.Expr {
-	e, err := in.bound().Expr(x, &in.schema)
-	in.must(x, err)
-	return e
+// col returns the expression that reads a value.
+func (in *inputs) col(v value) *expr.Expr {
+	name := fmt.Sprint("weir: value ", len(in.names))
+	in.add(name, v)
+	return plan.Col(name)
 }
 
 // bind resolves the columns of an expression and infers its types.
@@ -170,44 +149,21 @@ func (p *printer) apply(at syntax.Node, operation func(operands []*expr.Expr) *e
 
 // cast returns a value as one of another type.
 func (p *printer) cast(at syntax.Node, v value, t *column.Type) value {
-	if converted, ok := convert(v, t); ok {
+	zoned := p.Scope.Zone != "" && !v.typ.Equal(t) && (isMoment(v.typ) || isMoment(t))
+	if converted, ok := convert(v, t); ok && !zoned {
 		return converted
 	}
 	return p.apply(at, func(x []*expr.Expr) *expr.Expr {
-		e, err := p.bound().Convert(at, x[0], v.typ, t)
+		e, err := p.Scope.Convert(at, x[0], v.typ, t)
 		p.must(at, err)
 		return e
 	}, v)
 }
 
-// compare prints a comparison with an operator of the syntax.
-func (p *printer) compare(at syntax.Node, a value, op string, b value) value {
-	in := p.inputs()
-	x := &syntax.Binary{Span: at.Pos(), Op: op, Left: in.ref(at, "left", a), Right: in.ref(at, "right", b)}
-	return in.print(in.bind(at, in.parse(x)), 0)
-}
-
-// commonType returns the type of a column that holds values of two types.
-func (p *printer) commonType(at syntax.Node, a, b *column.Type) *column.Type {
-	t := p.bound().CommonType(a, b)
-	if t == nil {
-		p.invalid(at, "a column cannot hold both %s and %s: cast one of them", a, b)
-	}
-	return t
-}
-
-// comparable stops at a value that cannot be sorted or grouped by.
-func (p *printer) comparable(at syntax.Node, v value) value {
-	if !v.typ.Ordered() {
-		p.invalid(at, "values of type %s cannot be compared: cast them", v.typ)
-	}
-	return v
-}
-
 // sortable returns a value that DuckDB orders as the dialect orders v. Within an array or a struct, DuckDB takes null as
 // the largest value and the dialect as the smallest.
-func (p *printer) sortable(at syntax.Node, v value) value {
-	if p.comparable(at, v).typ.Primitive() {
+func (p *printer) sortable(v value) value {
+	if v.typ.Primitive() {
 		return v
 	}
 	return p.call("sort key", column.Of(column.KindBinary), []value{v}, func(b *column.Batch) (*column.Vector, error) {

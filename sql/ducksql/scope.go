@@ -1,221 +1,95 @@
 package ducksql
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
-// A named is a column as a query sees it.
-type named struct {
-	value
-	table     []string // the qualifier, of which the last parts suffice
-	name      string
-	qualified bool // only a qualified name or star finds it, as after USING
-}
-
-func (c named) within(table []string) bool {
-	skipped := len(c.table) - len(table)
-	return skipped >= 0 && (len(table) > 0 || !c.qualified) && slices.EqualFunc(c.table[skipped:], table, strings.EqualFold)
-}
-
-// A relation is a printed item of FROM.
-type relation struct {
-	from    string // empty for the one row of a SELECT without FROM
-	columns []named
-	joined  bool // from needs parentheses on the right of a join
-	ranked  bool // see selection
-}
-
-// A scope resolves the names of the expressions of one clause.
+// A scope has the texts by which one query reads columns.
 type scope struct {
 	*printer
-	relation
-	outer *scope
+	outer  *scope
+	values map[resolve.ColumnID]value // of the columns that rows have
+	// computed has the values of the columns that are printed where they are read. They are texts over values.
+	computed map[*resolve.Column]value
 
-	block  *block // nil outside of a SELECT's own clauses
-	groups *groups
-	items  []*item // whose aliases are visible
-
-	aliasesFirst bool      // they hide the columns of FROM, as in ORDER BY
-	windows      bool      // window functions are allowed
-	guards       *[]string // gets the conditions for Replay.SkipBadRows; may be nil
-	reads        int       // how often a name was found here
+	block  *block    // nil outside of a SELECT
+	guards *[]string // gets the conditions for Replay.SkipBadRows; may be nil
 }
 
-func (p *printer) scope(r relation, outer *scope) *scope {
-	return &scope{printer: p, relation: r, outer: outer}
+func (p *printer) scope(outer *scope) *scope {
+	return &scope{printer: p, outer: outer, values: map[resolve.ColumnID]value{}, computed: map[*resolve.Column]value{}}
 }
 
-// find returns the column that the first parts of a name stand for, and the fields that follow.
-func (s *scope) find(x *syntax.Column) (found *named, fields []syntax.Ident) {
-	if s.block != nil && s.block.starred[x] != nil {
-		return s.block.starred[x], x.Name[1:]
+// supplied returns the value of a column that the rows of this query or an outer one have.
+func (s *scope) supplied(id resolve.ColumnID) (v value, ok bool) {
+	for at := s; at != nil && !ok; at = at.outer {
+		v, ok = at.values[id]
 	}
-	parts := x.Name.Parts()
-	for n := len(parts); n > 0; n-- {
-		for i, c := range s.columns {
-			if !strings.EqualFold(c.name, parts[n-1]) || !c.within(parts[:n-1]) {
-				continue
-			}
-			if found != nil {
-				s.invalid(x, "several columns are named %s: put the name of its table before it", x.Name[:n])
-			}
-			found = &s.columns[i]
-		}
-		if found != nil {
-			return found, x.Name[n:]
-		}
-	}
-	return nil, nil
+	return v, ok
 }
 
-// aliased returns the visible item that a name stands for, or nil.
-func (s *scope) aliased(x *syntax.Column) (found *item) {
-	for _, it := range s.items {
-		if it.aliased && len(x.Name) == 1 && strings.EqualFold(it.name, x.Name[0].Name) {
-			if found != nil {
-				s.invalid(x, "several columns of the SELECT list are named %s: rename one", it.name)
-			}
-			found = it
-		}
+// column returns the value of a column.
+func (s *scope) column(c *resolve.Column) value {
+	v, ok := s.supplied(c.ID)
+	if !ok {
+		v, ok = s.computed[c]
 	}
-	return found
-}
-
-// column resolves a name: to a column of FROM, else to an alias, else to a column of an outer query.
-func (s *scope) column(in *inputs, x *syntax.Column) syntax.Expr {
-	if s.aliasesFirst {
-		if it := s.aliased(x); it != nil {
-			return in.ref(x, it.name, s.repeat(x, it))
-		}
+	if ok {
+		return v
 	}
-	for at := s; at != nil; at = at.outer {
-		c, fields := at.find(x)
-		if c != nil {
-			if v, ok := at.groups.grouped(c.value); ok {
-				at.reads++
-				return in.ref(x, c.name, v, fields...)
-			}
-			for n := len(x.Name); n > len(x.Name)-len(fields); n-- { // the key may be a field of the column
-				if v, ok := at.groups.key(&syntax.Column{Span: x.Span, Name: x.Name[:n]}); ok {
-					at.reads++
-					return in.ref(x, x.Name[n-1].Name, v, x.Name[n:]...)
-				}
-			}
-		}
-		if it := at.aliased(x); it != nil && at == s {
-			return in.ref(x, it.name, s.repeat(x, it))
-		}
-		if c != nil {
-			s.invalid(x, "%s is not in GROUP BY: add it there, or put it into an aggregate function", x.Name)
-		}
+	switch def := c.Def.(type) {
+	case *resolve.Expr:
+		v = s.expr(def)
+	case *resolve.Subquery:
+		v = s.subquery(def)
+	case *resolve.WindowCall:
+		v = s.block.over(def, c.Type)
+	case *resolve.RoutineCall:
+		v = s.callRoutine(def.Handle, def.Arguments)
+		v.typ = c.Type
+	case *resolve.CurrentWatermark:
+		s.unsupported(def.Syntax, "a batch query has no watermark: use CURRENT_WATERMARK in a streaming job")
+	default:
+		panic(fmt.Sprintf("ducksql: column %s (%s) is not in scope", c.ID, c.Name))
 	}
-	if it := s.aliased(&syntax.Column{Span: x.Span, Name: x.Name[:1]}); it != nil {
-		return in.ref(x, it.name, s.repeat(x, it), x.Name[1:]...)
-	}
-	if word := x.Name[0]; len(x.Name) == 1 && !word.Quoted && column.ContainsFold(bareFunctions, word.Name) {
-		return s.resolve(in, &syntax.Call{Span: x.Span, Name: x.Name}, nil)
-	}
-	if s.Variable != nil && s.Variable(x.Name) != nil {
-		return s.Variable(x.Name)
-	}
-	var names []string
-	for _, c := range s.columns {
-		names = append(names, c.name)
-	}
-	cure := "check the tables in FROM"
-	if near := dataflow.Nearest(x.Name[len(x.Name)-1].Name, names); near != "" {
-		cure = "did you mean " + near + "?"
-	}
-	s.stop(expr.UnknownColumn, x, "there is no column %s here: %s", []any{x.Name, cure})
-	return nil
-}
-
-// bareFunctions are called without parentheses.
-var bareFunctions = []string{"current_date", "current_timestamp", "localtimestamp", "current_time", "localtime", "current_user", "session_user"}
-
-// repeat returns the value of an item for another place than its own.
-func (s *scope) repeat(at syntax.Node, it *item) value {
-	v := s.block.valueOf(it, s)
-	if v.has(isRandom) {
-		s.unsupported(at, "%s is random, and would be drawn again here: compute it in a subquery", it.name)
-	}
+	s.computed[c] = v
 	return v
 }
 
-// resolve returns syntax that reads only inputs. It does not look at the node root, only at its parts.
-func (s *scope) resolve(in *inputs, x syntax.Expr, root syntax.Node) syntax.Expr {
-	return syntax.Replace(x, func(n syntax.Node) syntax.Node {
-		x, ok := n.(syntax.Expr)
-		if !ok || n == root {
-			return nil
-		}
-		if name, ok := x.(*syntax.Column); ok {
-			return s.column(in, name)
-		}
-		if param, ok := x.(*syntax.Param); ok {
-			s.stop(expr.MissingParameter, x, "parameter :%s has no value here: write the value", []any{param.Name})
-		}
-		if v, ok := s.computed(x); ok {
-			return in.ref(x, syntax.Print(x, syntax.Spark), v)
-		}
-		if padded := s.padded(x); padded != nil {
-			return s.resolve(in, padded, nil)
-		}
-		if call, ok := x.(*syntax.Call); ok {
-			if full := s.spelledOut(call); full != nil {
-				return s.resolve(in, full, full)
-			}
-		}
-		return nil
-	})
-}
-
-// computed returns the value of what no scalar expression computes: a group's key, an aggregate, a window function or
-// a subquery.
-func (s *scope) computed(x syntax.Expr) (value, bool) {
-	if v, ok := s.groups.key(x); ok {
-		return v, true
-	}
-	call, ok := x.(*syntax.Call)
-	switch {
-	case !ok:
-		return s.subquery(x)
-	case s.routine(call) != nil:
-		return s.callRoutine(call, false), true
-	case isGroupWindow(call):
-		return s.windowProperty(call), true
-	case nameOf(call) == "window_time" && len(call.Args) == 1:
-		return s.lastInstant(call, s.value(call.Args[0]), 1), true
-	case call.Args == nil && call.Over == nil && s.Session[nameOf(call)] != "":
-		return literal(column.TextOf(s.Session[nameOf(call)]), varchar)
-	case nameOf(call) == "monotonically_increasing_id" && call.Args == nil && s.windows:
-		s.block.overs++
-		return value{text: "(row_number() OVER () - 1)", typ: long, traits: readsRows}, true
-	case call.Over != nil && !s.windows:
-		s.invalid(x, "a window function is not allowed here: compute it in the SELECT list of a subquery")
-	case call.Over != nil:
-		return s.over(call), true
-	case s.isAggregate(call) && s.groups == nil:
-		s.invalid(x, "the aggregate function %s is not allowed here: use it in the SELECT list or in HAVING", call.Name)
-	case s.isAggregate(call):
-		return s.groups.aggregate(s, call), true
-	case isGenerator(call):
-		s.unsupported(x, "%s must be a whole column of a SELECT: use it in FROM", call.Name)
-	}
-	return value{}, false
-}
-
-// value prints an expression.
-func (s *scope) value(x syntax.Expr) value {
+// read returns the values of the columns of an expression.
+func (s *scope) read(at syntax.Node, columns resolve.Reads) *inputs {
 	in := s.inputs()
-	return s.finish(x, in, in.parse(s.resolve(in, x, nil)))
+	for _, c := range columns {
+		v := s.column(c)
+		if _, isAlias := c.Def.(*resolve.Expr); isAlias && v.has(isRandom) {
+			s.unsupported(at, "%s is random, and would be drawn again here: compute it in a subquery", c.Name)
+		}
+		in.add(c.ID.String(), v)
+	}
+	return in
+}
+
+// expr prints an expression.
+func (s *scope) expr(e *resolve.Expr) value {
+	in := s.read(e.Syntax, e.Reads)
+	if e.Column != nil {
+		return in.values[0]
+	}
+	return s.finish(e.Syntax, in, e.Bound)
+}
+
+func (s *scope) exprs(all []*resolve.Expr) (values []value) {
+	for _, e := range all {
+		values = append(values, s.expr(e))
+	}
+	return values
 }
 
 // finish prints an expression over inputs.
@@ -233,39 +107,33 @@ func (s *scope) finish(at syntax.Node, in *inputs, e *expr.Expr) value {
 	return v
 }
 
-// constant returns the value of an expression without columns.
-func (p *printer) constant(x syntax.Expr) value {
-	v := p.scope(relation{}, nil).value(x)
-	if v.constant == nil {
-		p.invalid(x, "a constant is needed here")
+// callRoutine prints a call of an SQL function, without a type.
+func (s *scope) callRoutine(name any, arguments []*resolve.Expr) value {
+	args := s.exprs(arguments)
+	if i := slices.IndexFunc(args, func(v value) bool { return v.has(isRandom) }); i >= 0 {
+		s.unsupported(arguments[i].Syntax,
+			"this argument is random, and the function would draw it at each use: compute it in a subquery")
 	}
+	v := derived(fmt.Sprintf("%s(%s)", name, joinValues(args, ", ")), nil, args...)
+	v.traits |= fails
 	return v
 }
 
 // A conjunct is one operand of the ANDs of a condition.
 type conjunct struct {
 	value
-	x syntax.Expr
+	*resolve.Conjunct
 }
 
-func (s *scope) conjuncts(x syntax.Expr) (all []conjunct) {
-	for todo := []syntax.Expr{x}; x != nil && len(todo) > 0; {
-		next := todo[len(todo)-1]
-		todo = todo[:len(todo)-1]
-		if and, ok := next.(*syntax.Binary); ok && and.Op == "AND" {
-			todo = append(todo, and.Right, and.Left)
-			continue
-		}
-		v := s.value(next)
+func (s *scope) conjuncts(all []*resolve.Conjunct) (printed []conjunct) {
+	for _, c := range all {
+		v := s.expr(c.Expr)
 		if v.typ.IsVariant() {
-			v = s.apply(next, func(x []*expr.Expr) *expr.Expr { return plan.Apply("and", x[0], plan.Bool(true)) }, v)
+			v = s.apply(c.Syntax, func(x []*expr.Expr) *expr.Expr { return plan.Apply("and", x[0], plan.Bool(true)) }, v)
 		}
-		if v.typ.Kind != column.KindBoolean {
-			s.invalid(next, "a condition is needed here, and this is a %s: compare it with a value", v.typ)
-		}
-		all = append(all, conjunct{v, next})
+		printed = append(printed, conjunct{v, c})
 	}
-	return all
+	return printed
 }
 
 // filter prints the conjuncts of WHERE, ON or HAVING, which DuckDB may reorder and use as the keys of joins. Those
@@ -274,11 +142,11 @@ func filter(all []conjunct) (texts []string) {
 	var ordered []string
 	guarded := 0
 	for _, c := range all {
-		movable := c.has(hasSubquery | isRandom)
+		movable, mayJoin := c.has(hasSubquery|isRandom), c.Left != nil && c.Left.Reads != nil && c.Right.Reads != nil
 		if !movable {
 			ordered = append(ordered, "WHEN "+c.text+" IS NOT TRUE THEN false")
 		}
-		if movable || !c.has(fails) || len(ordered) == 1 || mayJoin(c.x) {
+		if movable || !c.has(fails) || len(ordered) == 1 || mayJoin {
 			texts = append(texts, c.text)
 		} else {
 			guarded = len(ordered)
@@ -288,21 +156,4 @@ func filter(all []conjunct) (texts []string) {
 		texts = append(texts, "CASE "+strings.Join(ordered[:guarded], " ")+" ELSE true END")
 	}
 	return texts
-}
-
-// mayJoin reports whether a condition equates two expressions over columns.
-func mayJoin(x syntax.Expr) bool {
-	equality, ok := x.(*syntax.Binary)
-	isColumn := func(n syntax.Node) bool { _, ok := n.(*syntax.Column); return ok }
-	return ok && equality.Op == "=" && contains(equality.Left, isColumn) && contains(equality.Right, isColumn)
-}
-
-// contains reports whether a node or one within it matches. It does not look into subqueries.
-func contains(n syntax.Node, match func(syntax.Node) bool) (found bool) {
-	syntax.Walk(n, func(n syntax.Node) bool {
-		_, isQuery := n.(*syntax.Query)
-		found = found || match(n)
-		return !found && !isQuery
-	})
-	return found
 }

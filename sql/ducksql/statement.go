@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A Statement prints texts that may meet in one query of DuckDB's, such as the expressions of a MERGE, or a query and
@@ -31,6 +32,7 @@ func (st *Statement) run(o Options, print func(p *printer)) (err error) {
 		outer.known = map[string]int{}
 	}
 	*p = printer{Options: o, known: outer.known, callbacks: outer.callbacks, aliases: outer.aliases}
+	p.ctes = map[*resolve.CTE]cte{}
 	defer func() {
 		outer.callbacks, outer.aliases = p.callbacks, p.aliases
 		*p = outer
@@ -62,25 +64,32 @@ type Row struct {
 
 // rows returns the scope of Options.Rows.
 func (p *printer) rows() *scope {
-	var r relation
+	s := p.scope(nil)
 	for _, row := range p.Rows {
 		for _, f := range row.Columns {
-			r.columns = append(r.columns, named{table: row.Name, name: f.Name, value: p.stored(row.SQL(f.Name), f)})
+			s.values[resolve.ColumnID(len(s.values)+1)] = p.stored(row.SQL(f.Name), f)
 		}
 	}
-	return p.scope(r, nil)
+	return s
+}
+
+// value prints an expression over Options.Rows.
+func (p *printer) value(x syntax.Expr) value {
+	return p.rows().expr(resolved(resolve.Value(x, p.names())))
 }
 
 // Condition prints an expression as WHERE evaluates it: the text is true exactly where the expression is.
 func (st *Statement) Condition(x syntax.Expr, o Options) (text string, err error) {
-	err = st.run(o, func(p *printer) { text = strings.Join(filter(p.rows().conjuncts(x)), " AND ") })
+	err = st.run(o, func(p *printer) {
+		text = strings.Join(filter(p.rows().conjuncts(resolved(resolve.Condition(x, p.names())))), " AND ")
+	})
 	return text, err
 }
 
 // Value prints an expression, and returns its type too.
 func (st *Statement) Value(x syntax.Expr, o Options) (text string, t *column.Type, err error) {
 	err = st.run(o, func(p *printer) {
-		v := p.rows().value(x)
+		v := p.value(x)
 		text, t = v.text, v.typ
 	})
 	return text, t, err

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A versioning identifies the columns by which the right side of a temporal join keeps the versions of its rows.
@@ -14,11 +15,14 @@ type versioning struct {
 	time *origin
 }
 
+// The ids of SequenceColumn and DeletedColumn, which the tree does not have. Queries pass them on where they can.
+const sequenceID, deletedID resolve.ColumnID = -1, -2
+
+var versionColumns = []resolve.ColumnID{sequenceID, deletedID}
+
 // declare takes the key and the time of a table.
-func (v *versioning) declare(r relation, t *Table) {
-	originOf := func(name string) *origin {
-		return r.columns[slices.IndexFunc(r.columns, func(c named) bool { return strings.EqualFold(c.name, name) })].origin
-	}
+func (v *versioning) declare(columns *inputs, t *Table) {
+	originOf := func(name string) *origin { return columns.values[columns.schema.Index(name)].origin }
 	v.key, v.time = nil, originOf(t.Time)
 	for _, name := range t.Key {
 		v.key = append(v.key, originOf(name))
@@ -28,7 +32,7 @@ func (v *versioning) declare(r relation, t *Table) {
 // takes reports whether a ROW_NUMBER keeps the latest row of each key, so that each row was the first at its time. v
 // may be nil.
 func (v *versioning) takes(partition []value, order []sortKey) bool {
-	if v == nil || len(order) != 1 || order[0].order.Direction != "DESC" || order[0].origin == nil || !isTimestamp(order[0].typ) {
+	if v == nil || len(order) != 1 || !order[0].Descending || order[0].origin == nil || !isTimestamp(order[0].typ) {
 		return false
 	}
 	v.key, v.time = nil, order[0].origin
@@ -39,89 +43,87 @@ func (v *versioning) takes(partition []value, order []sortKey) bool {
 }
 
 // temporalJoin joins each row with the version of its key that was valid at a time.
-func (p *printer) temporalJoin(left relation, at value, t *syntax.TableName, x *syntax.Join, outer *scope) relation {
-	if x.Kind != "INNER" && x.Kind != "LEFT" || x.On == nil || !isTimestamp(at.typ) {
-		p.invalid(x.Right, "a temporal join must be an INNER or LEFT JOIN with ON, as of a timestamp")
+func (s *scope) temporalJoin(left relation, at value, x *resolve.Join) relation {
+	if x.Kind > plan.LeftJoin || x.On == nil || !isTimestamp(at.typ) {
+		s.invalid(x.Syntax.Right, "a temporal join must be an INNER or LEFT JOIN with ON, as of a timestamp")
 	}
-	before, v := p.versions, new(versioning)
-	p.versions = v
-	right := p.table(t, outer)
-	p.versions = before
-	find := func(r relation, match func(named) bool) (found value) {
-		if i := slices.IndexFunc(r.columns, match); i >= 0 {
-			found = r.columns[i].value
-		}
-		return found
+	right, v := s.versionsOf(x)
+	keys, rest := s.splitKeys(x, right, v.key)
+	if slices.Contains(right.columns, deletedID) {
+		rest = append(rest, "(NOT "+s.values[deletedID].text+")")
 	}
-	// Of the versions of one time, the last counts.
-	var version []value
-	for _, o := range append(slices.Clip(v.key), v.time) {
-		version = append(version, find(right, func(c named) bool { return o != nil && c.origin == o }))
-		if version[len(version)-1].typ == nil {
-			p.invalid(t, "%s has no versions: it needs a primary key and a watermark, or must keep the latest row of each key, and have those columns", t.Name)
-		}
-	}
-	latest := right.all()
-	if sequence := find(right, func(c named) bool { return c.name == SequenceColumn }); sequence.typ != nil {
-		latest.tail += " QUALIFY row_number() OVER (PARTITION BY " + joinValues(version, ", ") + " ORDER BY " + sequence.text + " DESC) = 1"
-	} else {
-		tied := p.scope(right, nil).breakTies(nil)
-		latest.tail += " QUALIFY row_number() OVER (PARTITION BY " + joinValues(version, ", ") + tied + ") = 1"
-	}
-	right = p.subselect(t, latest)
-
-	both := p.scope(relation{columns: slices.Concat(left.columns, right.columns)}, outer)
-	keys, rest := both.splitKeys(x, right, v.key)
-	if deleted := find(right, func(c named) bool { return c.name == DeletedColumn }); deleted.typ != nil {
-		rest = append(rest, "(NOT "+deleted.text+")")
-	}
-	keys = append(keys, micros(at.text)+" >= "+micros(find(right, func(c named) bool { return c.origin == v.time }).text))
-	r := relation{from: left.from + " ASOF " + x.Kind + " JOIN " + right.from + clause(" ON ", keys, " AND "), columns: slices.Clip(left.columns), joined: true}
+	keys = append(keys, micros(at.text)+" >= "+micros(s.withOrigin(x, right, v.time).text))
+	r := relation{columns: left.columns, joined: true}
+	r.from = left.from + " ASOF" + joinWords[x.Kind] + right.from + clause(" ON ", keys, " AND ")
 	holds := strings.Join(rest, " AND ")
-	if x.Kind == "INNER" {
-		r.from += " JOIN (SELECT 1) " + p.alias() + " ON " + cmp.Or(holds, "true")
+	if x.Kind == plan.InnerJoin {
+		r.from += " JOIN (SELECT 1) " + s.alias() + " ON " + cmp.Or(holds, "true")
 	}
-	for _, c := range right.columns {
-		if x.Kind == "LEFT" && holds != "" {
+	for _, id := range right.columns {
+		c := s.values[id]
+		if x.Kind == plan.LeftJoin && holds != "" {
 			c.text = "CASE WHEN " + holds + " THEN " + c.text + " END"
 		}
-		if c.name != SequenceColumn && c.name != DeletedColumn {
-			r.columns = append(r.columns, c)
+		if !slices.Contains(versionColumns, id) {
+			s.add(&r, id, c)
 		}
 	}
 	return r
 }
 
+// versionsOf prints all versions of the right side of a temporal join. Of those of one time, the last counts.
+func (s *scope) versionsOf(x *resolve.Join) (relation, *versioning) {
+	before, v := s.versions, new(versioning)
+	s.versions = v
+	right := s.relation(x.Right)
+	s.versions = before
+	var version []value
+	for _, o := range append(slices.Clip(v.key), v.time) {
+		version = append(version, s.withOrigin(x, right, o))
+	}
+	window := windowText(version, nil)
+	if slices.Contains(right.columns, sequenceID) {
+		window += " ORDER BY " + s.values[sequenceID].text + " DESC"
+	} else {
+		window += s.breakTies(s.valuesOf(right.columns), nil)
+	}
+	return s.wrap(x.Syntax, right, " QUALIFY row_number() OVER ("+window+") = 1"), v
+}
+
+// withOrigin returns the column of the right side that holds a part of its key, or its time.
+func (s *scope) withOrigin(x *resolve.Join, right relation, o *origin) value {
+	columns := s.valuesOf(right.columns)
+	i := slices.IndexFunc(columns, func(c value) bool { return o != nil && c.origin == o })
+	if i < 0 {
+		s.invalid(x.Syntax.Right, "this table has no versions: it needs a primary key and a watermark, "+
+			"or must keep the latest row of each key, and have those columns")
+	}
+	return columns[i]
+}
+
 // splitKeys returns an equality of ON for each column of the key, which select a version, and the other conditions,
 // which that version must meet.
-func (s *scope) splitKeys(x *syntax.Join, right relation, key []*origin) (keys, rest []string) {
+func (s *scope) splitKeys(x *resolve.Join, right relation, key []*origin) (keys, rest []string) {
 	missing := slices.Clone(key)
-	ofRight := func(n syntax.Node) *named {
-		if name, ok := n.(*syntax.Column); ok {
-			if c, fields := s.scope(right, nil).find(name); len(fields) == 0 {
-				return c
-			}
+	ofRight := func(c *resolve.Column) bool { return c != nil && slices.Contains(right.columns, c.ID) }
+	equates := func(a, b *resolve.Expr) bool {
+		before := len(missing)
+		if ofRight(a.Column) && !slices.ContainsFunc(b.Reads, ofRight) {
+			missing = slices.DeleteFunc(missing, func(o *origin) bool { return o == s.values[a.Column.ID].origin })
 		}
-		return nil
-	}
-	equates := func(a, b syntax.Expr) bool {
-		c := ofRight(a)
-		if c == nil || !slices.Contains(missing, c.origin) || contains(b, func(n syntax.Node) bool { return ofRight(n) != nil }) {
-			return false
-		}
-		missing = slices.DeleteFunc(missing, func(o *origin) bool { return o == c.origin })
-		return true
+		return len(missing) < before
 	}
 	var others []conjunct
 	for _, c := range s.conjuncts(x.On) {
-		if e, ok := c.x.(*syntax.Binary); ok && e.Op == "=" && (equates(e.Left, e.Right) || equates(e.Right, e.Left)) {
+		if c.Left != nil && (equates(c.Left, c.Right) || equates(c.Right, c.Left)) {
 			keys = append(keys, c.text)
 		} else {
 			others = append(others, c)
 		}
 	}
 	if len(missing) > 0 {
-		s.invalid(x.On, "a temporal join must equate each column of the key, and %s is missing", missing[0].name)
+		s.invalid(x.Condition.Syntax, "a temporal join must equate each column of the key, and %s is missing",
+			cmp.Or(missing[0].name, "one"))
 	}
 	return keys, filter(others)
 }

@@ -2,8 +2,10 @@ package ducksql
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // Ties says how rows are numbered that ORDER BY does not tell apart. If a query has the same result with TiesFirst and
@@ -39,30 +41,31 @@ func (p *printer) ranking(s selection) Ranking {
 }
 
 // rank returns the number of a row in its partition.
-func (s *scope) rank(partition []value, order []sortKey) value {
-	b := s.block
+func (b *block) rank(partition []value, order []sortKey) value {
 	fixed := texts(partition)
 	order = slices.Clone(order)
 	for i := range order {
 		fixed, order[i].position = append(fixed, order[i].text), 0
 	}
 	if !b.ranking || !slices.Equal(fixed, b.fixed) {
-		s.rankings++
+		b.rankings++
 	}
 	b.ranking, b.fixed = true, fixed
-	function := [...]string{AnyOrder: "row_number()", TiesFirst: "rank()", TiesLast: "count(*)"}[s.Replay.Ties]
+	function := [...]string{AnyOrder: "row_number()", TiesFirst: "rank()", TiesLast: "count(*)"}[b.Replay.Ties]
 	return value{text: function + " OVER (" + windowText(partition, order) + ")", typ: long, traits: readsRank}
 }
 
-// breakTies notes something else that sees the order of rows. It returns what follows its sort keys.
-func (s *scope) breakTies(order []sortKey) string {
-	s.rankings += 2 // so that the query is no simple top-n
-	var all []value
-	for _, c := range s.columns {
-		if v, ok := s.groups.grouped(c.value); ok {
-			all = append(all, v)
-		}
+// identifying returns the values that tell the rows of a block apart.
+func (b *block) identifying() []value {
+	if b.Group != nil {
+		return b.valuesOf(idsOf(b.Group.Keys))
 	}
+	return b.valuesOf(b.rows.columns)
+}
+
+// breakTies notes something else that sees the order of rows. It returns what follows its sort keys.
+func (s *scope) breakTies(all []value, order []sortKey) string {
+	s.rankings += 2 // so that the query is no simple top-n
 	if s.Replay.Ties == AnyOrder || all == nil {
 		return ""
 	}
@@ -75,14 +78,13 @@ func (s *scope) breakTies(order []sortKey) string {
 
 // markTies notes whether a block gives the rows of a top-n, and which of its columns depend on ties. A simple block
 // has no join, groups or DISTINCT.
-func (s *scope) markTies(out *selection, simple bool, where, qualify []conjunct) {
-	b := s.block
+func (b *block) markTies(out *selection, simple bool, where, qualify []conjunct) {
 	if !b.ranking {
-		out.ranked = s.ranked && simple && b.overs == 0 && !slices.ContainsFunc(where, spoilsTopN)
+		out.ranked = b.rows.ranked && simple && b.overs == 0 && !slices.ContainsFunc(where, spoilsTopN)
 		return
 	}
 	for i, c := range out.columns {
-		isNumber := c.has(readsRank) && isRowNumber(b.items[i].x)
+		isNumber := c.has(readsRank) && isRowNumber(b.Items[i].Def.(*resolve.Expr).Syntax)
 		out.columns[i].traits |= when(!isNumber && c.constant == nil && !slices.Contains(b.fixed, c.text), readsTied)
 	}
 	out.ranked = !slices.ContainsFunc(qualify, func(c conjunct) bool { return !c.has(readsRank) || spoilsTopN(c) })
@@ -90,7 +92,7 @@ func (s *scope) markTies(out *selection, simple bool, where, qualify []conjunct)
 
 func isRowNumber(x syntax.Expr) bool {
 	call, ok := x.(*syntax.Call)
-	return ok && nameOf(call) == "row_number"
+	return ok && strings.EqualFold(call.Name.String(), "row_number")
 }
 
 // spoilsTopN reports whether a condition may keep some of several tied rows for another reason than a low number.
@@ -100,7 +102,7 @@ func spoilsTopN(c conjunct) bool {
 	}
 	var number, limit syntax.Expr
 	isOne := func(x syntax.Expr) bool { one, ok := x.(*syntax.Literal); return ok && one.Value == "1" }
-	switch x := c.x.(type) {
+	switch x := c.Syntax.(type) {
 	case *syntax.Between:
 		if !x.Not && isOne(x.Low) {
 			number, limit = x.X, x.High

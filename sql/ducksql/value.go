@@ -17,10 +17,7 @@ type value struct {
 }
 
 // An origin identifies a column through the queries that select it.
-type origin struct {
-	name  string
-	width int // of a CHAR(n) column
-}
+type origin struct{ name string }
 
 // traits say what an expression contains.
 type traits uint8

@@ -31,6 +31,7 @@ func (q Query) withoutRows() Query {
 type Selection struct {
 	Query
 	Columns []deltalake.Field
+	Result  []deltalake.Field // see ducksql.Query; nil in DuckDB's dialect
 }
 
 // Exec runs a text that has no result of interest.

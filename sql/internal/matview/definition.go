@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -24,7 +25,9 @@ func (d *Definition) dropsBadRows() bool { return d.Plan.Errors.Action != plan.F
 func (d *Definition) Print(
 	q *syntax.Query, replay ducksql.Replay, table func(syntax.Table) (*ducksql.Table, error),
 ) (*ducksql.Query, error) {
-	return ducksql.Print(q, ducksql.Options{Dialect: d.Dialect, Functions: d.Functions, Replay: replay,
+	scope := dialect.Scope{Dialect: d.Dialect, Settings: d.Session, Functions: d.Functions}
+	replay.TiesByValue = true
+	return ducksql.Print(q, ducksql.Options{Scope: scope, Replay: replay,
 		Table: func(x syntax.Table) (*ducksql.Table, error) {
 			for _, v := range slices.Backward(d.TemporaryViews) {
 				if NamesTable(x, v.View.String()) {

@@ -21,6 +21,12 @@ type Output interface {
 	Done(text string, rows int64) error
 }
 
+// A Described is an Output that also takes the types and the nullability that Spark infers for a result.
+type Described interface {
+	// Fields is called before Columns, for a query in Spark's or Flink's dialect.
+	Fields(fields []deltalake.Field)
+}
+
 // A Column of a result.
 type Column struct{ Name, Type string }
 

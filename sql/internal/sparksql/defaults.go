@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/coldef"
@@ -23,7 +24,8 @@ func (p *Printer) DefaultOf(c deltalake.Field) (x syntax.Expr, text string, err 
 	x, err = syntax.ParseExpr(cmp.Or(coldef.Metadata(c, coldef.DefaultKey), "NULL"), syntax.Spark)
 	if err == nil {
 		noTable := func(syntax.Table) (*ducksql.Table, error) { return nil, errors.New("it cannot read a table") }
-		text, err = p.Assign(ducksql.Assignment{Value: x, Column: c}, ducksql.Options{Settings: p.Settings, Table: noTable})
+		o := ducksql.Options{Scope: dialect.Scope{Settings: p.Settings}, Table: noTable}
+		text, err = p.Assign(ducksql.Assignment{Value: x, Column: c}, o)
 	}
 	if err != nil {
 		return nil, "", fmt.Errorf("the default of column %s: %s", c.Name, sqltext.WithoutPosition(err))

@@ -56,7 +56,7 @@ func (p *Printer) Store(value string, from, to deltalake.Field, m ducksql.Matchi
 func (p *Printer) store(in dialect.Settings, value string, from, to deltalake.Field, m ducksql.Matching) (string, error) {
 	row := ducksql.Row{Columns: []deltalake.Field{deltalake.Col(to.Name, from.Type)}, SQL: func(string) string { return value }}
 	a := ducksql.Assignment{Value: &syntax.Column{Name: syntax.NewName(to.Name)}, Column: to, Matching: m}
-	text, err := p.Assign(a, ducksql.Options{Settings: in, Rows: []ducksql.Row{row}})
+	text, err := p.Assign(a, ducksql.Options{Scope: dialect.Scope{Settings: in}, Rows: []ducksql.Row{row}})
 	if err != nil {
 		return "", fmt.Errorf("column %s: %s", to.Name, sqltext.WithoutPosition(err))
 	}

@@ -26,6 +26,7 @@ type Settings map[string]string
 const (
 	deltaSetting          = "spark.databricks.delta."
 	OverwriteModeSetting  = "spark.sql.sources.partitionOverwriteMode"
+	ColumnNamesSetting    = "spark.weir.columnNames"
 	substituteSetting     = "spark.sql.variable.substitute"
 	AutoMergeSetting      = deltaSetting + "schema.autoMerge.enabled"
 	RetentionCheckSetting = deltaSetting + "retentionDurationCheck.enabled"
@@ -46,7 +47,7 @@ var sparkSettingValues = map[string][]string{
 	ReplaceCheckSetting:   sqltext.TrueOrFalse, ReplaceColumnsSetting: sqltext.TrueOrFalse,
 	LateFeedSetting:     sqltext.TrueOrFalse,
 	UserMetadataSetting: nil, appIDSetting: nil, appVersionSetting: nil, appResetSetting: sqltext.TrueOrFalse,
-	substituteSetting: sqltext.TrueOrFalse,
+	substituteSetting: sqltext.TrueOrFalse, ColumnNamesSetting: {"text", "spark"},
 
 	// The session applies these itself. They are here for suggestions.
 	dialect.ANSIKey: nil, dialect.ZoneKey: nil,
