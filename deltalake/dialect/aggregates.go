@@ -30,8 +30,8 @@ func aggregateFunctions() []*function {
 		doc:       "Returns the sum.",
 		aggregate: (*aggregateCall).sum,
 	}, {
-		names: "try_sum", args: "x number", result: "bigint, double or decimal",
-		doc: "Returns the sum, or null if integers overflow.",
+		names: "try_sum", args: "x quantity", result: "bigint, double, decimal or interval",
+		doc: "Returns the sum, or null on overflow.",
 		aggregate: func(c *aggregateCall) {
 			if !isInteger(c.args[0].t) {
 				c.sum()
@@ -45,8 +45,8 @@ func aggregateFunctions() []*function {
 		doc:       "Returns the mean.",
 		aggregate: (*aggregateCall).average,
 	}, {
-		names: "try_avg", args: "x number", result: "double or decimal",
-		doc:       "Returns the mean.",
+		names: "try_avg", args: "x quantity", result: "double, decimal or interval",
+		doc:       "Returns the mean, or null on overflow.",
 		aggregate: (*aggregateCall).average,
 	}, {
 		names: "min", args: "x any", result: "type of x", nulls: nullableFirst,
@@ -266,6 +266,15 @@ func (c *aggregateCall) count() {
 // sum has the type of its argument in Flink, and 38 digits for a decimal.
 func (c *aggregateCall) sum() {
 	t := c.args[0].t
+	switch {
+	case c.nullOnOverflow():
+		c.finish(c.sumOrNull(c.args[0]))
+		return
+	case c.NonANSI && t.Kind == column.KindLong:
+		c.add("sum", c.asDecimal(c.args[0]))
+		c.finish(func(r []value) value { return c.to(r[0], bigint) })
+		return
+	}
 	c.add("sum", c.args[0]).Wide = c.flinkTypes && isDecimal(t)
 	switch {
 	case c.flinkTypes && isDecimal(t):
@@ -278,6 +287,8 @@ func (c *aggregateCall) sum() {
 func (c *aggregateCall) average() {
 	v := c.args[0]
 	switch {
+	case c.nullOnOverflow():
+		c.averageOrNull(v)
 	case v.integerInFlink() && c.asFlink(c.x, integerAverage):
 		c.add("sum", v)
 		c.add("count", v)
@@ -385,15 +396,13 @@ func (c *aggregateCall) collectArray() {
 
 // overIntervals binds sum and avg of intervals, which it counts in months or seconds.
 func (c *aggregateCall) overIntervals() {
-	v, unit := c.args[0], column.IntervalOf(column.Seconds, column.Seconds)
-	if v.t.CountsMonths() {
-		unit = column.IntervalOf(column.Months, column.Months)
-	}
-	c.add("sum", sparkCast(cast(v, unit), column.DecimalOf(20, 6), false))
+	v := c.args[0]
+	name, try := strings.CutPrefix(c.name, "try_")
+	c.add("sum", intervalLength(v))
 	c.add("count", v)
 	c.finish(func(r []value) value {
-		sum := cast(sparkCast(r[0], unit, false), v.t)
-		if c.name == "sum" {
+		sum := cast(sparkCast(r[0], lengthUnit(v.t), try), v.t)
+		if name == "sum" {
 			return sum
 		}
 		return c.timeArithmetic(c.x, "/", sum, r[1])

@@ -12,24 +12,19 @@ import (
 
 func arithmeticFunctions() []*function {
 	return []*function{{
-		names: "mod", args: "x number, y number", result: "common type",
+		names: "mod", args: "x any, y any", result: "common type",
 		doc: "Returns the remainder, as the operator % does.", example: "mod(7, 3)",
-		bind: func(c *call) value { return c.arithmetic(c.x, "%", c.args[0], c.args[1]) },
+		bind: func(c *call) value { return c.remainder(c.binder) },
 	}, {
-		names: "pmod", args: "x number, y number", result: "common type",
+		names: "pmod", args: "x any, y any", result: "common type",
 		doc: "Returns the remainder that is not negative.", example: "pmod(-7, 3)",
-		bind: func(c *call) value {
-			spark, divisor := c.spark(), c.repeatable(c.args[1])
-			rest := spark.arithmetic(c.x, "%", c.repeatable(c.args[0]), divisor)
-			moved := cast(spark.arithmetic(c.x, "%", spark.arithmetic(c.x, "+", rest, divisor), divisor), rest.t)
-			return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})
-		},
+		bind: (*call).positiveRemainder,
 	}, {
-		names: "positive", args: "x number", result: "type of x", nulls: nullIfAny,
+		names: "positive", args: "x quantity", result: "type of x", nulls: nullIfAny,
 		doc: "Returns its argument.", example: "positive(1)",
 		bind: func(c *call) value { return c.args[0] },
 	}, {
-		names: "negative", args: "x number", result: "type of x", nulls: nullIfAny,
+		names: "negative", args: "x quantity", result: "type of x", nulls: nullIfAny,
 		doc: "Changes the sign.", example: "negative(1)",
 		bind: func(c *call) value { return c.negated(c.args[0]) },
 		kernels: kernels{
@@ -63,10 +58,35 @@ func arithmeticFunctions() []*function {
 	}}
 }
 
+// remainder binds the operator % for the arguments, and leaves them as numbers.
+func (c *call) remainder(b *binder) value {
+	if b.foldStrings {
+		c.args[0], c.args[1] = c.argument(c.name, c.args[0], 'n'), c.argument(c.name, c.args[1], 'n')
+	}
+	c.args[0], c.args[1] = b.numbers(c.name, c.args[0], c.args[1])
+	return b.arithmetic(c.x, "%", c.args[0], c.args[1])
+}
+
+func (c *call) positiveRemainder() value {
+	b := c.spark()
+	rest, divisor := c.repeatable(c.remainder(b)), c.args[1]
+	sum := b.arithmetic(c.x, "+", rest, divisor)
+	if isInteger(rest.t) && !c.plainNegation && !divisor.isConstant(positive) { // Spark never checks this sum.
+		sum = apply("wrapping_add", Spark.CommonType(rest.t, integer), rest, divisor)
+	}
+	moved := cast(b.arithmetic(c.x, "%", sum, divisor), rest.t)
+	return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})
+}
+
 // tryOperator binds try_add and the like.
 func tryOperator(op string) func(*call) value {
 	return func(c *call) value {
-		compute := func(a []value) value { return c.spark().arithmetic(c.x, op, a[0], a[1]) }
+		compute := func(a []value) value {
+			if isInteger(a[0].t) && isInteger(a[1].t) {
+				return c.spark().ansi().arithmetic(c.x, op, a[0], a[1])
+			}
+			return c.spark().arithmetic(c.x, op, a[0], a[1])
+		}
 		divisor := c.args[1]
 		if op == "/" && isNumber(c.args[0].t) && isNumber(divisor.t) && !divisor.random && isFloating(compute(c.args).t) {
 			return nullWhere(isZero(divisor), compute(c.args))
@@ -93,13 +113,8 @@ func (b *binder) unary(x *syntax.Unary) value {
 	case !v.t.IsInterval():
 		v = b.argument(x.Op, v, 'n')
 	}
-	switch {
-	case x.Op == "+":
+	if x.Op == "+" {
 		return v
-	case v.t.CountsMonths() && !b.plainNegation: // which checks the range
-		return operation("-", v.t, literal(v.t.Interval(0)), v)
-	case v.t.IsInterval():
-		return operation("neg", v.t, v)
 	}
 	return b.negated(v)
 }
@@ -112,6 +127,14 @@ func (b *binder) roundsNegated(v value) bool {
 }
 
 func (b *binder) negated(v value) value {
+	switch {
+	case v.t.CountsMonths() && !b.plainNegation: // which checks the range
+		return operation("-", v.t, literal(v.t.Interval(0)), v)
+	case v.t.IsInterval():
+		return operation("neg", v.t, v)
+	case b.NonANSI && isInteger(v.t):
+		return b.legacyArithmetic("-", v.t, integerLiteral(0), v)
+	}
 	exact := operation("neg", nil, v).as(v.t)
 	if !b.roundsNegated(v) {
 		return exact
@@ -164,16 +187,9 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 	}
 	if b.castsString(left) || b.castsString(right) {
 		b = b.using(Spark)
-		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
-	switch {
-	case left.t.IsVoid() && isNumber(right.t):
-		left = cast(left, right.t)
-	case right.t.IsVoid() && isNumber(left.t):
-		right = cast(right, left.t)
-	}
-	left, right = b.argument(op, left, 'n'), b.argument(op, right, 'n')
-	t := b.dialect.CommonType(left.t, right.t)
+	left, right = b.numbers(op, left, right)
+	t := b.widerType(left.t, right.t)
 	switch {
 	case op == "/" && left.integerInFlink() && right.integerInFlink() && b.asFlink(at, integerDivision):
 		return cast(apply("div", bigint, left, right), t)
@@ -191,7 +207,24 @@ func (b *binder) arithmetic(at syntax.Node, op string, left, right value) value 
 	case t.Kind == column.KindFloat:
 		left, right = cast(left, t), cast(right, t)
 	}
+	if b.NonANSI {
+		return b.legacyArithmetic(op, t, left, right)
+	}
 	return operation(op, nil, left, right).as(t)
+}
+
+// numbers returns the operands of arithmetic as numbers. Without ANSI mode, a string is always a DOUBLE.
+func (b *binder) numbers(op string, left, right value) (value, value) {
+	if !b.NonANSI && (b.castsString(left) || b.castsString(right)) {
+		left, right = b.beside(left, right.t), b.beside(right, left.t)
+	}
+	switch {
+	case left.t.IsVoid() && isNumber(right.t):
+		left = cast(left, right.t)
+	case right.t.IsVoid() && isNumber(left.t):
+		right = cast(right, left.t)
+	}
+	return b.argument(op, left, 'n'), b.argument(op, right, 'n')
 }
 
 // integerInFlink reports whether the value is an integer by Flink's rules.
@@ -228,10 +261,19 @@ func decimalResult(op string, a, b *column.Type) *column.Type {
 }
 
 func (b *binder) div(left, right value) value {
-	left, right = b.beside(left, right.t), b.beside(right, left.t)
-	operands, t := b.unify("DIV", b.argument("DIV", left, 'n'), b.argument("DIV", right, 'n'))
+	if left.t.IsInterval() && right.t.IsInterval() && left.t.CountsMonths() == right.t.CountsMonths() {
+		left, right = intervalLength(left), intervalLength(right)
+	}
+	if !b.NonANSI {
+		left, right = b.beside(left, right.t), b.beside(right, left.t)
+	}
+	left, right = b.numbers("DIV", left, right)
+	operands, t := b.unify("DIV", left, right)
 	if isFloating(t) {
 		b.fail(left.at, TypeMismatch, "DIV takes integers and decimals, not a %s: cast it", typeName(t))
+	}
+	if b.NonANSI {
+		return apply("wrapping_div", bigint, left, right)
 	}
 	return apply("div", bigint, operands...)
 }
@@ -241,15 +283,16 @@ func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) va
 	if right.t.IsVoid() && left.t.IsInterval() && (op == "+" || op == "-") {
 		return null(left.t)
 	}
+	left, right = b.timeOperand(op, left, right.t), b.timeOperand(op, right, left.t)
 	if op == "+" && !isMoment(left.t) && !(left.t.IsInterval() && right.t.IsInterval()) && !isText(left.t) {
 		left, right = right, left
 	}
 	switch {
 	case b.folds(left):
-		left = b.readAs(left, timestamp)
+		left = b.readAs(left, b.scope().plainTimestamp())
 	case isText(left.t) && right.t.IsInterval() && !right.t.CountsMonths() && (op == "+" || op == "-"):
 		return b.to(b.timeArithmetic(at, op, b.to(left, timestamp), right), text)
-	case op == "-" && (isMoment(right.t) || isTimestamp(left.t)):
+	case op == "-" && (isDate(right.t) || !b.NonANSI && (isMoment(right.t) || isMoment(left.t))):
 		left, right = b.beside(left, right.t), b.beside(right, left.t)
 	}
 	t := expr.Binary(op, stub(left), stub(right)).Type()
@@ -266,7 +309,22 @@ func (b *binder) timeArithmetic(at syntax.Node, op string, left, right value) va
 		micros := apply("unix_micros", bigint, operation("+", timestamp, epoch, right))
 		return operation(op, date, left, apply("div", bigint, micros, integerLiteral(column.MicrosPerDay)))
 	}
-	v := operation(op, t, left, right)
-	v.precise, v.digits = left.precise && moves, left.digits
-	return v
+	if moves {
+		return b.moved(op, t, left, right).withDigitsOf(left)
+	}
+	left, right = b.spanned(left, right)
+	return operation(op, t, left, right)
+}
+
+// timeOperand gives a type to NULL beside a time or an interval, and to a string that scales an interval.
+func (b *binder) timeOperand(op string, v value, other *column.Type) value {
+	switch {
+	case other.IsInterval() && (op == "*" || op == "/") && (v.t.IsVoid() || isText(v.t)):
+		return b.argument(op, v, 'n')
+	case !v.t.IsVoid():
+		return v
+	case op == "+" && isMoment(other):
+		return null(column.IntervalOf(column.Days, column.Seconds))
+	}
+	return null(other)
 }

@@ -27,8 +27,10 @@ func arrayFunctions() []*function {
 		},
 		flow: withNulls(0, 64, variant, func(a []column.Scalar) (column.Scalar, error) { return arrayOf(a), nil }),
 	}, {
-		names: "size cardinality", args: "x collection", returns: integer, nulls: nullIfAny,
-		doc: "Counts the elements of an array or the entries of a map.", example: "size(array(1, 2))",
+		names: "size cardinality", args: "x collection", returns: integer,
+		nulls: func(c *call, _ *column.Type) nulls { return nulls{never: c.NonANSI || noneNull(c.args)} },
+		bind:  (*call).size,
+		doc:   "Counts the elements of an array or the entries of a map.", example: "size(array(1, 2))",
 		kernel: ofScalars("j", bigint, func(a []column.Scalar) (column.Scalar, error) {
 			_, all, err := a[0].Parts()
 			return ofInt(int64(len(all))), err
@@ -227,8 +229,10 @@ func arrayFunctions() []*function {
 	}, {
 		names: "sequence", args: "start any, stop any, [step any]", result: "array", nulls: withoutNullElements,
 		doc: "Returns the integers, dates or timestamps from start to stop.", example: "sequence(1, 5, 2)",
-		bind:   (*call).sequence,
-		kernel: ofCells("xx?x", makeSequence),
+		bind:    (*call).sequence,
+		kernel:  ofCells("xx?x", makeSequence),
+		kernels: kernels{"time_sequence": ofCells("xxx?xxx", makeTimeSequence)},
+		rewrite: withoutCalendarStep,
 	}}
 }
 
@@ -243,7 +247,7 @@ func (c *call) comparingElements() value {
 // sought returns the second argument, which is compared with values of a type.
 func (c *call) sought(among *column.Type) value {
 	v := c.beside(c.args[1], among)
-	if c.dialect.CommonType(among, v.t) == nil {
+	if c.widerType(among, v.t) == nil {
 		c.fail(c.x, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(among), typeName(v.t))
 	}
 	if c.name != "array_append" && c.name != "array_prepend" {
@@ -255,7 +259,7 @@ func (c *call) sought(among *column.Type) value {
 // withElement calls a function that makes an array of an array and an element.
 func (c *call) withElement(name string) value {
 	v := c.sought(c.args[0].t.Elem)
-	t := c.dialect.CommonType(c.args[0].t.Elem, v.t)
+	t := c.widerType(c.args[0].t.Elem, v.t)
 	return apply(name, column.ListOf(t), c.cast(c.args[0], column.ListOf(t), false), c.cast(v, t, false))
 }
 
@@ -276,20 +280,22 @@ func (c *call) zip(names []string) value {
 func (c *call) sequence() value {
 	bounds, t := c.unify(c.name, c.args[:2]...)
 	switch step := c.args[2:]; {
-	case isInteger(t) && (len(step) == 0 || isInteger(step[0].t)):
+	case isInteger(t) && len(c.x.Args) == len(c.args) && (len(step) == 0 || isInteger(step[0].t)):
 		args, t := c.unify(c.name, c.args...)
 		return apply(c.name, column.ListOf(t), args...)
 	case !isMoment(t) || len(step) == 1 && !step[0].t.IsInterval():
 		c.fail(c.x, TypeMismatch, "sequence takes integers, or dates or timestamps with an interval")
 	}
-	c.args[0], c.args[1] = asTimestamp(bounds[0]), asTimestamp(bounds[1])
-	return apply(c.name, column.ListOf(t), c.args...)
+	return c.timeSequence(bounds)
 }
 
 func (c *call) elementAt() value {
 	t := c.args[0].t
 	if t.Kind == column.KindMap {
 		return c.member(c.x, c.args[0], c.cast(c.sought(t.Key), t.Key, true), false)
+	}
+	if c.NonANSI {
+		c.name = "try_element_at"
 	}
 	return apply(c.name, t.Elem, c.args[0], c.argument(c.name, c.args[1], 'i'))
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -164,12 +163,16 @@ func isLeaf(x syntax.Expr) bool {
 }
 
 func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
-	if t, err := b.dialect.Type(x.Type); err == nil && isMoment(t) && !(b.plainCasts && isLeaf(x)) {
-		read, ok := spark.ReadText(x.Value, t)
+	_, fraction, _ := strings.Cut(x.Value, ".")
+	if t, err := b.scope().Type(x.Type); err == nil && isMoment(t) && !(b.plainCasts && b.InUTC() && isLeaf(x)) {
+		if v, ok := b.relativeTime(x.Value, t); ok {
+			return v
+		}
+		read, ok := b.localTime().ReadText(x.Value, t)
 		if !ok {
 			b.fail(x, expr.BadLiteral, "%q is not a %s", x.Value, typeName(t))
 		}
-		return cast(literal(read), t)
+		return cast(literal(read), t).withDigits(len(fraction))
 	}
 	if x.Type.Name == "x" && len(x.Value)%2 == 1 {
 		x = &syntax.TypedLiteral{Span: x.Span, Type: x.Type, Value: "0" + x.Value}
@@ -181,7 +184,6 @@ func (b *binder) typedLiteral(x *syntax.TypedLiteral) value {
 	case "timestamp_ntz":
 		return cast(v, timestampNTZ)
 	}
-	_, fraction, _ := strings.Cut(x.Value, ".")
 	return v.withDigits(len(fraction))
 }
 
@@ -270,7 +272,7 @@ func (b *binder) index(x *syntax.Index) value {
 	}
 	key = b.argument("an array index", key, 'I')
 	if !b.asFlink(x, arrayIndex) {
-		return b.member(x, of, key, false)
+		return b.member(x, of, key, b.NonANSI)
 	}
 	if n, ok := key.constant(); ok && n.Kind == column.IntScalar && n.Int < 1 {
 		b.fail(x.Index, InvalidConstant, "array indexes count from 1 in the dialect flink, so there is no element %d", n.Int)
@@ -357,6 +359,11 @@ func (v value) uncast() *expr.Expr {
 
 func (v value) withDigits(n int) value {
 	v.precise, v.digits = true, n
+	return v
+}
+
+func (v value) withDigitsOf(other value) value {
+	v.precise, v.digits = other.precise, other.digits
 	return v
 }
 

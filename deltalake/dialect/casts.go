@@ -11,7 +11,7 @@ import (
 )
 
 func (b *binder) explicitCast(x *syntax.Cast) value {
-	t, err := b.dialect.Type(x.Type)
+	t, err := b.scope().Type(x.Type)
 	if interval := intervalType(x.Type.Name); interval != nil {
 		t, err = interval, nil
 	}
@@ -55,6 +55,25 @@ func holds(t, from *column.Type) bool {
 
 // cast converts a value as CAST does, or with try as TRY_CAST does. It refuses types that have no conversion.
 func (b *binder) cast(v value, t *column.Type, try bool) value {
+	if isText(v.t) && isMoment(t) && !b.plainCasts {
+		x, _ := v.constant()
+		if relative, ok := b.relativeTime(x.Str, t); ok {
+			return relative
+		}
+	}
+	if b.NonANSI && !try {
+		if converted, ok := b.legacyCast(v, t); ok {
+			return converted
+		}
+	}
+	if converted, ok := b.zonedCast(v, t, try); ok {
+		return converted
+	}
+	return b.castInUTC(v, t, try)
+}
+
+// castInUTC is cast in ANSI mode and UTC.
+func (b *binder) castInUTC(v value, t *column.Type, try bool) value {
 	plain := func(v value) value {
 		if !try || v.t.Equal(t) {
 			return cast(v, t)

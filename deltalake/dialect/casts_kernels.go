@@ -15,8 +15,9 @@ import (
 // string to a form which that CAST reads.
 func castKernels() kernels {
 	return kernels{
-		"spark_cast":          ofCells("x", func(out *column.Vector, a []cell) error { return putCast(out, a[0], false) }),
-		"spark_try_cast":      ofCells("x", func(out *column.Vector, a []cell) error { return putCast(out, a[0], true) }),
+		"spark_cast":          caster{}.kernel(),
+		"spark_try_cast":      caster{try: true}.kernel(),
+		"legacy_cast":         caster{legacy: true}.kernel(),
 		"float_text":          byTypes(1, 1, floatTextRow),
 		"boolean_input":       perRow("s", text, booleanInputRow),
 		"time_input":          perRow("s", text, timeInputRow),
@@ -25,36 +26,81 @@ func castKernels() kernels {
 	}
 }
 
-// putCast appends a value as one of the vector's type. With try, each part that has no such value is null.
-func putCast(out *column.Vector, c cell, try bool) error {
+// A caster is Spark's CAST for values of any type.
+type caster struct {
+	try    bool // each part that has no value of its new type is null
+	legacy bool // without ANSI mode
+	zone   *spark.LocalTime
+}
+
+// kernel takes a value and optionally a constant time zone.
+func (k caster) kernel() kernel {
+	return ofColumns(1, 2, func(c *expr.ColumnCall) (err error) {
+		in := caster{k.try, k.legacy, spark.UTC}
+		if len(c.Args) == 2 && c.Len > 0 {
+			in.zone, err = spark.LocalTimeOf(c.Args[1].StringAt(0))
+		}
+		for i := 0; i < c.Len && err == nil; i++ {
+			err = in.put(c.Out, cell{c.Args[0], i})
+		}
+		return err
+	})
+}
+
+// put appends a value as one of the vector's type.
+func (k caster) put(out *column.Vector, c cell) error {
 	switch t := out.Type; {
 	case c.null() || c.v.Type.Equal(t):
 		return putCell(out, c)
+	case t.Kind == column.KindBinary && isInteger(c.v.Type):
+		var digits []byte
+		for shift := spark.IntegerBits(c.v.Type) - 8; shift >= 0; shift -= 8 {
+			digits = append(digits, byte(c.int()>>shift))
+		}
+		out.AppendBytes(digits)
+		return nil
 	case isBytes(t):
-		out.AppendBytes(appendDisplay(nil, c))
+		out.AppendBytes(k.zone.AppendText(nil, c.v, c.i))
 		return nil
 	case t.Primitive():
-		x, ok := spark.Cast(c.scalar(), t)
-		switch {
+		k.legacy = k.legacy && !t.IsInterval() && !c.v.Type.IsInterval()
+		switch x, ok := k.primitive(c.scalar(), c.v.Type, t); {
 		case ok && out.AppendScalar(x):
 			return nil
-		case try:
+		case k.try || k.legacy:
 			return putNull(out)
 		}
 		return fmt.Errorf("%q is no %s", c.scalar().Text(), t)
 	}
-	for k, child := range out.Children {
-		parts := []cell{c.field(k)}
+	for i, child := range out.Children {
+		parts, inner := []cell{c.field(i)}, k
 		if out.Type.Kind != column.KindStruct {
-			parts = c.slots(k)
+			parts = c.slots(i)
 		}
+		inner.try = k.try && (out.Type.Kind != column.KindMap || i == 1)
 		for _, part := range parts {
-			if err := putCast(child, part, try && (out.Type.Kind != column.KindMap || k == 1)); err != nil {
+			if err := inner.put(child, part); err != nil {
 				return err
 			}
 		}
 	}
 	return putBuilt(out)
+}
+
+func (k caster) primitive(x column.Scalar, from, to *column.Type) (column.Scalar, bool) {
+	switch {
+	case isInstant(to) && isText(from):
+		return k.zone.ReadText(x.Str, to)
+	case isInstant(to) && isDate(from):
+		return ofTime(k.zone.Reaches(x.Int * day)), true
+	case isInstant(to) && from.Kind == column.KindTimestampNTZ:
+		return ofTime(k.zone.Instant(x.Int)), true
+	case isInstant(from) && isMoment(to) && !isInstant(to):
+		return ofTime(k.zone.Local(x.Int)), true
+	case k.legacy:
+		return spark.LegacyCast(x, to)
+	}
+	return spark.Cast(x, to)
 }
 
 func isFinite(x float64) bool { return !math.IsNaN(x) && !math.IsInf(x, 0) }

@@ -117,6 +117,8 @@ func (x *index) build() {
 	*x = index{map[string]*function{}, expr.Builtin(), expr.Functions{}, map[string]bool{}}
 	x.addKernels(operatorKernels())
 	x.addKernels(castKernels())
+	x.addKernels(zoneKernels())
+	x.addKernels(legacyKernels())
 	for _, family := range families() {
 		for _, f := range family.functions {
 			f.kind, f.signature = family.kind, parseSignature(f.args)

@@ -6,17 +6,19 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// This file has Spark's implicit casts in ANSI mode.
+// This file has Spark's implicit casts.
 
 // folds reports whether a value is a string that is read while it is bound; see foldStrings.
-func (b *binder) folds(v value) bool { return b.foldStrings && isText(v.t) && !v.varies }
+func (b *binder) folds(v value) bool { return b.foldStrings && !b.NonANSI && isText(v.t) && !v.varies }
 
 // castsString reports whether a value is a string that gets Spark's implicit casts.
 func (b *binder) castsString(v value) bool { return isText(v.t) && !b.folds(v) }
 
 // promoted returns the type to which a string is cast beside a value of another type, or nil.
-func promoted(other *column.Type) *column.Type {
+func (b *binder) promoted(other *column.Type) *column.Type {
 	switch {
+	case b.NonANSI && (isNumber(other) && !isDecimal(other) || other.IsInterval()):
+		return other
 	case isInteger(other):
 		return bigint
 	case isNumber(other):
@@ -31,27 +33,49 @@ func promoted(other *column.Type) *column.Type {
 func (s Scope) CommonType(a, b *column.Type) *column.Type { return s.binder(nil).commonType(a, b) }
 
 func (b *binder) commonType(x, y *column.Type) *column.Type {
-	switch t := b.dialect.CommonType(x, y); {
-	case t != nil:
+	if t := b.widerType(x, y); t != nil {
 		return t
-	case isText(x):
-		return promoted(y)
-	case isText(y):
-		return promoted(x)
 	}
-	return commonNested(x, y, b.commonType)
+	if isText(y) {
+		x, y = y, x
+	}
+	switch {
+	case !isText(x):
+		return commonNested(x, y, b.commonType)
+	case !b.NonANSI:
+		return b.promoted(y)
+	case y.Primitive() && !isBoolean(y) && y.Kind != column.KindBinary:
+		return text
+	}
+	return nil
+}
+
+// widerType is commonType without the casts of strings. Without ANSI mode, a FLOAT is wider than every integer.
+func (b *binder) widerType(x, y *column.Type) *column.Type {
+	switch {
+	case !b.NonANSI:
+	case isInteger(x) && y.Kind == column.KindFloat, isInteger(y) && x.Kind == column.KindFloat:
+		return float
+	case !x.Primitive() && !y.Primitive() && !x.Equal(y):
+		return commonNested(x, y, b.widerType)
+	}
+	return b.dialect.CommonType(x, y)
 }
 
 // coerced casts an argument to the type of a parameter, if Spark does.
 func (b *binder) coerced(v value, letter byte) value {
-	switch p := parameterTypes[letter]; {
+	switch p := b.parameter(letter); {
+	case letter == 'd' && isInstant(v.t):
+		return b.local(v)
+	case letter == 'i' && b.NonANSI && (isText(v.t) || isNumber(v.t) && !holds(integer, v.t)):
+		return b.cast(v, integer, false)
 	case p.accepts(v.t) || !v.t.Primitive() || !p.null.Primitive():
 		return v
 	case isText(v.t) && isInteger(p.null):
 		return b.cast(v, bigint, false)
 	case isText(v.t) || isText(p.null):
 		return b.cast(v, p.null, false)
-	case isNumber(v.t) && letter == 'i':
+	case isNumber(v.t) && (letter == 'i' || letter == 'g'):
 		return b.cast(v, bigint, false)
 	}
 	return v
@@ -87,11 +111,13 @@ func castDiffers(from, to *column.Type) bool {
 		isMoment(from) && isText(to) || isFloating(from) && isDecimal(to)
 }
 
-func sparkCast(v value, t *column.Type, try bool) value {
+func sparkCast(v value, t *column.Type, try bool) value { return apply(castKernelName(try), t, v) }
+
+func castKernelName(try bool) string {
 	if try {
-		return apply("spark_try_cast", t, v)
+		return "spark_try_cast"
 	}
-	return apply("spark_cast", t, v)
+	return "spark_cast"
 }
 
 // asDecimal is the implicit cast of a number to a parameter of any decimal type.

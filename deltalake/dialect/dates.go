@@ -15,25 +15,29 @@ func dateFunctions() []*function {
 	return []*function{{
 		names: "current_date curdate", returns: date, nulls: neverNull,
 		doc: "Returns today's date.", example: "typeof(current_date())",
-		bind:   func(*call) value { return changing(apply("current_date", date)) },
+		bind:   func(c *call) value { return c.today() },
 		kernel: perRow("", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) }).volatile(),
 	}, {
-		names: "to_date date", args: "x any, [format format]", returns: date,
+		names: "to_date date", args: "x any, [format any]", returns: date,
 		doc: "Converts to a date, by a pattern if there is one.", example: "to_date('30.07.2009', 'dd.MM.yyyy')",
 		bind: func(c *call) value {
+			if c.name == "to_date" && !c.datesViaTimestamps {
+				c.args[0] = c.timeOrText(c.args[0])
+			}
 			if !c.datesViaTimestamps && len(c.args) == 1 {
 				return c.to(c.args[0], date)
 			}
-			return cast(c.readTime(), date)
+			return cast(c.local(c.readTime()), date)
 		},
 		kernel: ofScalars("x?s", date, toDateRow).specialized(withoutPattern("d", 1)),
 	}, {
-		names: "try_to_date", args: "x any, [format format]", returns: date,
+		names: "try_to_date", args: "x any, [format any]", returns: date,
 		doc: "Is to_date, but null where that fails.", example: "try_to_date('soon')",
-		bind: (*call).tried,
+		bind: (*call).triedTime,
 	}, {
 		names: "make_date", args: "year int, month int, day int", returns: date, nulls: nullOnError,
 		doc: "Builds a date.", example: "make_date(2026, 3, 1)",
+		bind:   (*call).lenient,
 		kernel: perRow("iii", date, makeDateRow),
 	}, {
 		names: "year", args: "t any", returns: integer, nulls: nullIfAny,
@@ -119,9 +123,13 @@ func dateFunctions() []*function {
 		example: "months_between('2026-03-01', '2026-01-01')",
 		bind: func(c *call) value {
 			c.orElse(2, integerLiteral(1))
-			return apply(c.name, double, c.args[0], c.args[1], cast(c.args[2], integer))
+			rounds := cast(c.args[2], integer)
+			if !c.InUTC() {
+				return c.zoned("local_months_between", double, c.instant(c.args[0]), c.instant(c.args[1]), rounds)
+			}
+			return apply(c.name, double, c.args[0], c.args[1], rounds)
 		},
-		kernel: perRow("tti", double, monthsBetween),
+		kernel: perRow("tti", double, func(c *expr.Call) error { return monthsBetween(c, spark.UTC) }),
 	}, {
 		names: "last_day", args: "d date", returns: date, nulls: nullIfAny,
 		doc: "Returns the last day of the month.", example: "last_day(date '2026-02-01')",
@@ -132,6 +140,7 @@ func dateFunctions() []*function {
 	}, {
 		names: "next_day", args: "d date, weekday string", returns: date,
 		doc: "Returns the first later date that is the given weekday.", example: "next_day(date '2026-03-01', 'TU')",
+		bind:   (*call).lenient,
 		kernel: perRow("ds", date, nextDayRow),
 	}, {
 		names: "trunc", args: "d date, unit string", returns: date,
@@ -180,6 +189,7 @@ func flowMoveDate(by func(days, n int64) int64) kernel {
 }
 
 func weekdayOf(name string) (time.Weekday, error) {
+	name = strings.ToUpper(name)
 	for d := time.Sunday; d <= time.Saturday; d++ {
 		if full := d.String(); strings.EqualFold(name, full) || strings.EqualFold(name, full[:2]) ||
 			strings.EqualFold(name, full[:3]) {
@@ -190,11 +200,11 @@ func weekdayOf(name string) (time.Weekday, error) {
 }
 
 // monthsBetween is whole for equal days of the month and for two last days. Otherwise a month has 31 days.
-func monthsBetween(c *expr.Call) error {
+func monthsBetween(c *expr.Call, z *spark.LocalTime) error {
 	position := func(micros int64) (months, dayOfMonth, seconds int64, last bool) {
-		days := column.FloorDiv(micros, day)
+		days := z.Date(micros)
 		y, m, d := column.CivilDate(days)
-		return 12*y + m, d, (micros - (days-d)*day) / second, days == column.DateOf(y, m+1, 0)
+		return 12*y + m, d, (micros - z.Reaches(days*day) + d*day) / second, days == column.DateOf(y, m+1, 0)
 	}
 	aMonths, aDay, aSeconds, aLast := position(c.Int(0))
 	bMonths, bDay, bSeconds, bLast := position(c.Int(1))

@@ -116,6 +116,7 @@ func encodingFunctions() []*function {
 	}, {
 		names: "parse_url", args: "url string, part string, [key string]", returns: text,
 		doc: "Returns a part of a URL, such as HOST, PATH or QUERY.", example: "parse_url('/p?q=1', 'QUERY', 'q')",
+		bind:   (*call).lenient,
 		kernel: perRow("ss?s", text, parseURL),
 	}, {
 		names: "try_parse_url", args: "url string, part string, [key string]", returns: text,

@@ -56,7 +56,7 @@ func formatFunctions() []*function {
 		doc: "Is to_number, but null where that fails.", example: "try_to_number('x', '99')",
 		bind: (*call).tried,
 	}, {
-		names: "bin", args: "n int", returns: text, nulls: nullIfAny,
+		names: "bin", args: "n bigint", returns: text, nulls: nullIfAny,
 		doc: "Returns the binary digits.", example: "bin(13)",
 		kernel: perRow("i", text, func(c *expr.Call) error {
 			return c.SetText(strconv.AppendUint(nil, uint64(c.Int(0)), 2))
@@ -64,7 +64,14 @@ func formatFunctions() []*function {
 	}, {
 		names: "conv", args: "digits string, from_base int, to_base int", returns: text,
 		doc: "Converts a number from one base to another.", example: "conv('ff', 16, 10)",
-		kernel: perRow("sii", text, convertBase),
+		bind: func(c *call) value {
+			if c.NonANSI {
+				return apply("legacy_conv", text, c.args...)
+			}
+			return apply(c.name, text, c.args...)
+		},
+		kernel:  perRow("sii", text, func(c *expr.Call) error { return convertBase(c, false) }),
+		kernels: kernels{"legacy_conv": perRow("sii", text, func(c *expr.Call) error { return convertBase(c, true) })},
 	}}
 }
 
@@ -352,7 +359,7 @@ func (f *numberFormat) write(x column.Scalar) string {
 }
 
 // convertBase reads digits up to the first invalid one. The result is unsigned, unless its base is negative.
-func convertBase(c *expr.Call) error {
+func convertBase(c *expr.Call, saturate bool) error {
 	text, from, to := strings.Trim(string(c.Text(0)), " "), c.Int(1), max(c.Int(2), -c.Int(2))
 	if text == "" || min(from, to) < 2 || max(from, to) > 36 {
 		return c.SetNull()
@@ -361,7 +368,7 @@ func convertBase(c *expr.Call) error {
 	invalid := strings.TrimLeft(text, "0123456789abcdefghijklmnopqrstuvwxyz"[:from])
 	n, err := strconv.ParseUint("0"+text[:len(text)-len(invalid)], int(from), 64)
 	switch signed := c.Int(2) < 0; {
-	case err != nil:
+	case err != nil && !saturate:
 		return fmt.Errorf("%s overflows 64 bits", text)
 	case signed && n > math.MaxInt64:
 		c.Out, n = append(c.Out, '-'), -n

@@ -43,26 +43,66 @@ func intervalOf(amounts []value, units ...string) value {
 	return sum
 }
 
-// calendarArithmetic binds time ± make_interval(..), whose interval has both months and days, and so has no type here.
+// intervalLength returns the months or the seconds of an interval.
+func intervalLength(v value) value {
+	return sparkCast(cast(v, lengthUnit(v.t)), column.DecimalOf(20, 6), false)
+}
+
+func lengthUnit(t *column.Type) *column.Type {
+	if t.CountsMonths() {
+		return column.IntervalOf(column.Months, column.Months)
+	}
+	return column.IntervalOf(column.Seconds, column.Seconds)
+}
+
+func isMakeInterval(x syntax.Expr) bool {
+	call, ok := x.(*syntax.Call)
+	return ok && functionName(call) == "MAKE_INTERVAL"
+}
+
+// calendarAmounts binds all seven arguments of make_interval. Its result has both months and days, and so has no type.
+func (b *binder) calendarAmounts(x syntax.Expr) []value {
+	written, _ := x.(*syntax.Call)
+	c := &call{binder: b, f: catalog().functions["make_interval"], x: written, name: "make_interval"}
+	c.bindArguments(written.Args)
+	c.orElse(0, slices.Repeat([]value{integerLiteral(0)}, 7)...)
+	return c.args
+}
+
+// calendarParts returns the months, the days and the time of such amounts, as intervals.
+func calendarParts(amounts []value) []value {
+	return []value{
+		intervalOf(amounts[:2], "year", "month"), intervalOf(amounts[2:4], "week", "day"),
+		intervalOf(amounts[4:], "hour", "minute", "second"),
+	}
+}
+
+// calendarArithmetic binds time ± make_interval(..).
 func (b *binder) calendarArithmetic(x *syntax.Binary) (v value, ok bool) {
-	interval, ok := x.Right.(*syntax.Call)
-	if !ok || functionName(interval) != "MAKE_INTERVAL" || b.declared["make_interval"] != nil ||
-		x.Op != "+" && x.Op != "-" {
+	from, by := x.Left, x.Right
+	if x.Op == "+" && isMakeInterval(from) {
+		from, by = by, from
+	}
+	if !isMakeInterval(by) || b.declared["make_interval"] != nil || x.Op != "+" && x.Op != "-" {
 		return v, false
 	}
-	c := &call{binder: b, f: catalog().functions["make_interval"], x: interval, name: "make_interval"}
-	c.bindArguments(interval.Args)
-	c.orElse(0, slices.Repeat([]value{integerLiteral(0)}, 7)...)
-	v = b.bind(x.Left)
-	hasTime := slices.ContainsFunc(c.args[4:], func(a value) bool {
+	amounts := b.calendarAmounts(by)
+	v = b.bind(from)
+	hasTime := slices.ContainsFunc(amounts[4:], func(a value) bool {
 		return !a.isConstant(func(x column.Scalar) bool { return x.Float() == 0 })
 	})
-	if !isMoment(v.t) || isDate(v.t) && hasTime {
+	if !isMoment(v.t) || isDate(v.t) && hasTime && !b.NonANSI {
 		b.fail(x, TypeMismatch, "this interval cannot move a value of type %s: cast it to TIMESTAMP", typeName(v.t))
 	}
-	moved := asTimestamp(operation(x.Op, v.t, v, intervalOf(c.args[:2], "year", "month")))
-	return cast(operation(x.Op, moved.t, moved, intervalOf(c.args[2:], "week", "day", "hour", "minute", "second")), v.t),
-		true
+	part := func(i int) value {
+		return b.nullOnFailure(func(amounts []value) value { return calendarParts(amounts)[i] }, amounts...)
+	}
+	moved := b.asTimestamp(b.moved(x.Op, v.t, v, part(0)))
+	if b.InUTC() && !b.NonANSI {
+		rest := intervalOf(amounts[2:], "week", "day", "hour", "minute", "second")
+		return cast(operation(x.Op, moved.t, moved, rest), v.t), true
+	}
+	return b.to(operation(x.Op, moved.t, b.spark().moved(x.Op, moved.t, moved, part(1)), part(2)), v.t), true
 }
 
 // intervalPart binds EXTRACT of an interval.

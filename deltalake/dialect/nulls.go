@@ -196,8 +196,10 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 		return nulls{never: noneNull(operands)}
 	case *syntax.Unary, *syntax.Extract:
 		return nulls{never: noneNull(operands) && countTexts(operands) == 0}
-	case *syntax.Between, *syntax.In:
-		return comparisonNulls(operands)
+	case *syntax.Between:
+		return b.ansi().comparisonNulls(operands)
+	case *syntax.In:
+		return b.comparisonNulls(operands)
 	case *syntax.Binary:
 		return b.binaryNulls(x.Op, v.t, operands)
 	}
@@ -214,10 +216,10 @@ func countTexts(values []value) (n int) {
 }
 
 // comparisonNulls takes the casts to a common type into account.
-func comparisonNulls(operands []value) nulls {
+func (b *binder) comparisonNulls(operands []value) nulls {
 	t := operands[0].t
 	for _, v := range operands[1:] {
-		t = cmp.Or(Scope{}.CommonType(t, v.t), t)
+		t = cmp.Or(b.commonType(t, v.t), t)
 	}
 	return nulls{never: oneOf(t, operands).never}
 }
@@ -227,7 +229,7 @@ func (b *binder) binaryNulls(op string, t *column.Type, operands []value) nulls 
 	case strings.HasSuffix(op, "DISTINCT FROM"):
 		return nulls{never: true}
 	case comparisons[op] != "":
-		return comparisonNulls(operands)
+		return b.ansi().comparisonNulls(operands)
 	case op == "||":
 		return oneOf(t, operands)
 	case op == "/" && !t.IsInterval(), op == "%", op == "DIV", isDecimal(t) && b.NonANSI:

@@ -16,15 +16,21 @@ func numberFunctions() []*function {
 			if !v.t.IsInterval() {
 				v = c.argument(c.name, v, 'n')
 			}
+			if c.NonANSI && isInteger(v.t) {
+				return apply("wrapping_abs", v.t, v)
+			}
 			if c.roundsNegated(v) {
 				return c.choose(c.name, []value{condition("<", v, integerLiteral(0))}, []value{c.negated(v), v})
 			}
 			return apply(c.name, v.t, v)
 		},
 	}, {
-		names: "sign signum", args: "x number", returns: double,
+		names: "sign signum", args: "x quantity", returns: double,
 		doc: "Returns -1, 0 or 1.", example: "sign(-2.5)",
 		bind: func(c *call) value {
+			if c.args[0].t.IsInterval() {
+				return apply("sign", double, intervalLength(c.args[0]))
+			}
 			v := apply("sign", double, c.args...)
 			if t := c.args[0].t; c.flinkTypes && (!isDecimal(t) || t.Precision > t.Scale) {
 				return cast(v, t)
@@ -181,7 +187,7 @@ func numberFunctions() []*function {
 			return c.SetInt(new(big.Int).MulRange(1, c.Int(0)).Int64())
 		}),
 	}, {
-		names: "width_bucket", args: "x number, low number, high number, buckets int", returns: bigint,
+		names: "width_bucket", args: "x number, low number, high number, buckets bigint", returns: bigint,
 		doc: "Returns the number of the bucket in a histogram of equal widths.", example: "width_bucket(5, 0, 10, 4)",
 		kernel: perRow("nnni", bigint, widthBucket),
 	}}

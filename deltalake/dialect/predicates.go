@@ -11,6 +11,9 @@ import (
 // comparedAs returns the common type of two values, and refuses those that cannot be compared.
 func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
 	t := b.commonType(left.t, right.t)
+	if b.NonANSI {
+		t = b.widerType(left.t, right.t)
+	}
 	switch {
 	case t == nil:
 		b.fail(at, TypeMismatch, "%s and %s cannot be compared: cast one of them", typeName(left.t), typeName(right.t))
@@ -23,8 +26,8 @@ func (b *binder) comparedAs(at syntax.Node, left, right value) *column.Type {
 // beside returns a string as a value of the type that it is compared with, and any other value as it is.
 func (b *binder) beside(v value, other *column.Type) value {
 	switch {
-	case b.castsString(v) && promoted(other) != nil:
-		return b.using(Spark).cast(v, promoted(other), false)
+	case b.castsString(v) && b.promoted(other) != nil:
+		return b.using(Spark).cast(v, b.promoted(other), false)
 	case !isText(v.t) || v.varies || isText(other) || other.IsVoid():
 		return v
 	case isInteger(other):
@@ -38,7 +41,11 @@ func (b *binder) beside(v value, other *column.Type) value {
 // compare binds a comparison. Primitive operands get no casts, which would hide their columns from the optimizer.
 func (b *binder) compare(at syntax.Node, op string, left, right value) value {
 	left, right = b.beside(left, right.t), b.beside(right, left.t)
+	if b.NonANSI {
+		left, right = b.legacyOperands(op, left, right)
+	}
 	t := b.comparedAs(at, left, right)
+	left, right = b.comparedTimes(left, right)
 	if !b.exactComparisons && isDecimal(t) && t.Scale < max(left.t.Scale, right.t.Scale) &&
 		(isDecimal(left.t) || left.varies) && (isDecimal(right.t) || right.varies) {
 		left, right = cast(left, t), cast(right, t) // beyond 38 digits, Spark rounds
@@ -70,7 +77,8 @@ func (b *binder) oneOf(x *syntax.In) value {
 		b.repeatable(v)
 	}
 	all := append([]value{v}, b.all(x.List...)...)
-	if !b.pairwiseIn && slices.ContainsFunc(all, func(v value) bool { return isText(v.t) || isFloating(v.t) }) {
+	needsCasts := func(v value) bool { return isText(v.t) || isFloating(v.t) || b.NonANSI && !isNumber(v.t) }
+	if !b.pairwiseIn && slices.ContainsFunc(all, needsCasts) {
 		all, _ = b.unify("IN", all...)
 	}
 	found := b.compare(x.List[0], "=", all[0], all[1])

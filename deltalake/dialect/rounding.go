@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -31,6 +32,7 @@ func roundingFunctions() []*function {
 			"floor_at":      roundingKernel(big.ToNegativeInf),
 			"floor_decimal": cutDecimal(-1),
 			"floor_double":  ofDouble(math.Floor),
+			"saturate":      perRow("n", bigint, func(c *expr.Call) error { return c.SetInt(spark.Saturate(c.Float(0))) }),
 		},
 	}, {
 		names: "ceil ceiling", args: "x any, [digits_or_unit any]", result: "bigint, decimal or time",
@@ -113,6 +115,12 @@ func roundingKernel(mode big.RoundingMode) kernel {
 func (c *call) roundToWhole() value {
 	name := strings.TrimSuffix(c.name, "ing")
 	if len(c.args) == 2 && isInteger(c.args[1].t) {
+		if !c.lenientChecks && (c.args[1].t.Kind != column.KindInteger || c.args[1].mayBeNull()) {
+			c.fail(c.args[1].at, TypeMismatch, "the digits of %s must be a constant of type INT", c.name)
+		}
+		if c.args[0].t.IsVoid() && !c.lenientChecks {
+			c.args[0] = null(column.DecimalOf(column.MaxPrecision, 18))
+		}
 		return c.roundAt(name+"_at", c.asDecimal(c.argument(c.name, c.args[0], 'n')))
 	}
 	if len(c.args) == 2 {
@@ -128,6 +136,8 @@ func (c *call) roundToWhole() value {
 		return apply(name+"_decimal", column.DecimalOf(t.Precision-t.Scale+1, 0), v)
 	case c.flinkTypes:
 		return apply(name+"_double", t, v)
+	case isFloating(t) && !c.checkedRounding:
+		return apply("saturate", bigint, apply(name+"_double", double, v))
 	}
 	whole := apply(name, bigint, v)
 	whole.retyped = !v.integerInFlink()
@@ -137,6 +147,9 @@ func (c *call) roundToWhole() value {
 // places returns the constant number of digits to which a call rounds.
 func (c *call) places() int {
 	c.orElse(1, integerLiteral(0))
+	if knownNull(c.args[1]) {
+		return 0
+	}
 	x, ok := c.args[1].constant()
 	if !ok {
 		c.fail(c.args[1].at, expr.WrongArguments,
@@ -159,6 +172,8 @@ func (c *call) roundedType(t *column.Type, places int) *column.Type {
 
 func (c *call) round() value {
 	switch t := c.args[0].t; {
+	case c.NonANSI && isInteger(t), knownNull(c.args[1:]...) && (isDecimal(t) || !c.lenientChecks):
+		return c.roundAt("round", c.args[0])
 	case isDecimal(t):
 		places := c.places()
 		return apply("round", c.roundedType(t, places), c.args[0], integerLiteral(int64(places)))
@@ -172,6 +187,8 @@ func (c *call) round() value {
 func (c *call) truncate() value {
 	v, places := c.args[0], c.places()
 	switch {
+	case knownNull(c.args[1]):
+		return null(v.t)
 	case places < 0 || isFloating(v.t) && places > 18:
 		c.fail(c.args[1].at, expr.Unsupported, "truncate takes 0 to 18 digits, not %d", places)
 	case isFloating(v.t):
@@ -188,6 +205,12 @@ func (c *call) roundAt(name string, v value) value {
 	t, places := v.t, c.places()
 	if isDecimal(t) {
 		t = c.roundedType(t, places)
+	}
+	switch {
+	case knownNull(c.args[1]):
+		return null(t)
+	case c.NonANSI && isInteger(t): // which may wrap around
+		return c.to(c.roundAt(name, c.asDecimal(v)), t)
 	}
 	return apply(name, t, v, integerLiteral(int64(places)))
 }

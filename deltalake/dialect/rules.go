@@ -53,6 +53,7 @@ type jobRules struct {
 	datesViaTimestamps bool // year, to_date and unix_timestamp read a string as a cast to TIMESTAMP does
 	numbersAreEpochs   bool // to_timestamp ignores the pattern for a number, and to_timestamp_ltz keeps milliseconds
 	zonedLocalTime     bool // localtimestamp is a TIMESTAMP
+	checkedRounding    bool // floor and ceil fail beyond the range of BIGINT
 	numberedFields     bool // struct(f(x).a) names its field col1
 	nullAggregatesText bool // an aggregate takes the literal NULL as a string
 	anyValueIsMin      bool // any_value is min
@@ -82,7 +83,7 @@ var releasedJobs = jobRules{
 	foldStrings: true, plainCasts: true, plainNegation: true, narrowConstants: true, exactComparisons: true,
 	pairwiseIn: true, binaryAsText: true, lenientChecks: true, unhexFails: true, emptyMatches: true,
 	datesViaTimestamps: true, numbersAreEpochs: true, zonedLocalTime: true, numberedFields: true,
-	nullAggregatesText: true, anyValueIsMin: true, entryAggregates: true,
+	nullAggregatesText: true, anyValueIsMin: true, entryAggregates: true, checkedRounding: true,
 }
 
 var dialects = [...]Rules{

@@ -26,7 +26,9 @@ func (s Scope) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
 // nullable where they are in Spark, given those of the schema. The types within the expression do not depend on that.
 func (s Scope) Bind(x syntax.Expr, in *column.Schema) (e *expr.Expr, result column.Field, err error) {
 	defer catch(&err)
-	v := s.binder(in).bind(x)
+	b := s.binder(in)
+	b.check(x, DialectsDiffer, s.Check())
+	v := b.bind(x)
 	return formatted(v.e), v.nulls.field(v.t), nil
 }
 

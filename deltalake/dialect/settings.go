@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -101,4 +102,16 @@ func SettingsOf(values map[string]string) (s Settings, err error) {
 		}
 	}
 	return s, nil
+}
+
+// Check refuses settings that have no meaning in the scope's dialect.
+func (s Scope) Check() error {
+	switch r := s.Rules(); {
+	case r.flinkValues && s.NonANSI:
+		return fmt.Errorf("the dialect flink has no mode without ANSI: SET '%s' = 'true'", ANSIKey)
+	case r.refuseDifferences && (s.NonANSI || !s.InUTC()):
+		return errors.New("a time zone and ANSI mode mean different things in Spark and Flink, and this file uses " +
+			"Flink's syntax: start it with SET 'sql.dialect' = 'flink'; or SET 'sql.dialect' = 'spark';")
+	}
+	return nil
 }

@@ -51,7 +51,8 @@ type parameterType struct {
 var parameterTypes = [...]parameterType{
 	'x': {"any", "any value", func(*column.Type) bool { return true }, column.VoidType()},
 	'B': {"boolean", "a BOOLEAN", isBoolean, boolean},
-	'i': {"int", "an integer", isInteger, integer}, // other numbers are cast
+	'i': {"int", "an integer", isInteger, integer},    // other numbers are cast
+	'g': {"bigint", "an integer", isInteger, integer}, // likewise, and without ANSI mode to 64 bits
 	'I': {"integral", "an integer", isInteger, integer},
 	'n': {"number", "a number", isNumber, double},
 	'N': {"quantity", "a number", func(t *column.Type) bool { return isNumber(t) || t.IsInterval() }, double},
@@ -69,9 +70,17 @@ var parameterTypes = [...]parameterType{
 	'L': {word: "lambda"},
 }
 
+func (b *binder) parameter(letter byte) parameterType {
+	p := parameterTypes[letter]
+	if letter == 't' {
+		p.null = b.scope().plainTimestamp()
+	}
+	return p
+}
+
 // argument checks a value against a letter of parameterTypes, and casts it where Spark does.
 func (b *binder) argument(of string, v value, letter byte) value {
-	p := parameterTypes[letter]
+	p := b.parameter(letter)
 	switch {
 	case v.t.IsVoid():
 		return cast(v, p.null)

@@ -241,7 +241,8 @@ func textFunctions() []*function {
 		names: "elt", args: "n int, str string...", returns: text,
 		doc: "Returns the nth of the strings.", example: "elt(2, 'a', 'b')",
 		bind: func(c *call) value {
-			return c.member(c.x, c.as("array", c.args[1:]...), operation("-", bigint, c.args[0], integerLiteral(1)), false)
+			at := operation("-", bigint, c.args[0], integerLiteral(1))
+			return c.member(c.x, c.as("array", c.args[1:]...), at, c.NonANSI)
 		},
 	}, {
 		names: "ascii", args: "str string", returns: integer, nulls: nullIfAny,
@@ -264,7 +265,7 @@ func textFunctions() []*function {
 			}),
 		},
 	}, {
-		names: "chr char", args: "n int", returns: text, nulls: nullIfAny,
+		names: "chr char", args: "n bigint", returns: text, nulls: nullIfAny,
 		doc: "Returns the character of a code, modulo 256.", example: "chr(65)",
 		bind: callKernel("chr"),
 		kernel: perRow("i", text, func(c *expr.Call) error {

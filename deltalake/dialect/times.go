@@ -3,8 +3,6 @@ package dialect
 import (
 	"fmt"
 	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -30,7 +28,7 @@ func timeFunctions() []*function {
 	}, {
 		names: "current_timezone", returns: text, nulls: neverNull,
 		doc: "Returns the session time zone.", example: "current_timezone()",
-		bind: func(*call) value { return textLiteral("UTC") },
+		bind: func(c *call) value { return textLiteral(c.ZoneName()) },
 	}, {
 		names: "hour", args: "t timestamp", returns: integer, nulls: nullIfAny,
 		doc: "Returns the hour.", example: "hour('2026-03-01 14:05:09')",
@@ -63,21 +61,14 @@ func timeFunctions() []*function {
 	}, {
 		names: "date_trunc", args: "unit string, t timestamp", returns: timestamp,
 		doc: "Truncates a timestamp to a unit.", example: "date_trunc('hour', '2026-03-01 14:05')",
-		bind: func(c *call) value {
-			unit, _ := c.args[0].constant()
-			if u := timeUnits[strings.ToLower(unit.Str)]; u.micros > 0 && u.micros < column.MicrosPerSecond {
-				return apply("truncate_time", timestamp, c.args[1], integerLiteral(u.micros))
-			}
-			c.tryConstant(c.args[0], apply(c.name, timestamp, c.args[0], epoch))
-			return apply(c.name, timestamp, c.args...)
-		},
+		bind: (*call).truncateTime,
 		kernels: kernels{
 			"truncate_time": perRow("ti", timestamp, func(c *expr.Call) error {
 				return c.SetInt(column.FloorDiv(c.Int(0), c.Int(1)) * c.Int(1))
 			}),
 		},
 	}, {
-		names: "timestampadd", args: "unit string, n int, t timestamp", returns: timestamp, nulls: nullIfAny,
+		names: "timestampadd", args: "unit string, n bigint, t timestamp", returns: timestamp, nulls: nullIfAny,
 		doc: "Adds a number of units.", example: "timestampadd(HOUR, 2, '2026-03-01')",
 		bind: (*call).timestampAdd,
 	}, {
@@ -95,14 +86,7 @@ func timeFunctions() []*function {
 	}, {
 		names: "date_format", args: "t timestamp, format string", returns: text, nulls: nullIfAny,
 		doc: "Formats a date or a timestamp.", example: "date_format('2026-03-01', 'd MMM yyyy')",
-		bind: func(c *call) value {
-			name := c.name
-			if c.flinkValues && !c.args[1].isConstant(lacks("Yw")) {
-				name = "flink_date_format"
-			}
-			c.tryConstant(c.args[1], apply(name, text, epoch, c.args[1]))
-			return apply(name, text, c.args...)
-		},
+		bind:   (*call).dateFormat,
 		kernel: perRow("ts", text, func(c *expr.Call) error { return format(c, time.UnixMicro(c.Int(0)), "") }),
 		kernels: kernels{
 			"flink_date_format": perRow("ts", text, func(c *expr.Call) error {
@@ -110,7 +94,7 @@ func timeFunctions() []*function {
 			}),
 		},
 	}, {
-		names: "to_timestamp", args: "x any, [format format]", returns: timestamp,
+		names: "to_timestamp", args: "x any, [format any]", returns: timestamp,
 		doc: "Converts to a timestamp, by a pattern if there is one.", example: "to_timestamp('30.07.2009', 'dd.MM.yyyy')",
 		bind:    (*call).readTime,
 		kernel:  parseTimeKernel(false),
@@ -119,22 +103,17 @@ func timeFunctions() []*function {
 			return readTime(a)
 		}).specialized(withoutPattern("t", 1)),
 	}, {
-		names: "try_to_timestamp", args: "x any, [format format]", returns: timestamp,
+		names: "try_to_timestamp", args: "x any, [format any]", returns: timestamp,
 		doc: "Is to_timestamp, but null where that fails.", example: "try_to_timestamp('soon')",
-		bind: (*call).tried,
+		bind: (*call).triedTime,
 	}, {
 		names: "to_timestamp_ltz", args: "x any, [format_or_precision any]", returns: timestamp,
 		doc: "Converts a string, or a time since 1970, to a timestamp.", example: "to_timestamp_ltz(60)",
 		bind: (*call).toTimestampLTZ,
 	}, {
-		names: "to_timestamp_ntz", args: "x any, [format format]", returns: timestampNTZ,
+		names: "to_timestamp_ntz", args: "x any, [format any]", returns: timestampNTZ,
 		doc: "Converts to a timestamp without a zone.", example: "to_timestamp_ntz('2026-03-01')",
-		bind: func(c *call) value {
-			if len(c.args) == 2 && isText(c.args[0].t) {
-				return c.parseTime("to_local_timestamp", timestampNTZ)
-			}
-			return c.to(c.args[0], timestampNTZ)
-		},
+		bind:    (*call).toTimestampNTZ,
 		kernels: kernels{"to_local_timestamp": parseTimeKernel(true)},
 	}, {
 		names: "make_timestamp make_timestamp_ltz",
@@ -147,7 +126,7 @@ func timeFunctions() []*function {
 		names: "make_timestamp_ntz", args: "year int, month int, day int, hour int, min int, sec number",
 		returns: timestampNTZ, nulls: nullOnError,
 		doc: "Builds a timestamp without a zone.", example: "make_timestamp_ntz(2026, 3, 1, 14, 5, 0)",
-		bind: func(c *call) value { return cast(c.makeTimestamp(), timestampNTZ) },
+		bind: (*call).makeTimestamp,
 	}, {
 		names: "try_make_timestamp try_make_timestamp_ltz",
 		args:  "year int, month int, day int, hour int, min int, sec number, [timezone zone]", returns: timestamp,
@@ -159,7 +138,7 @@ func timeFunctions() []*function {
 		doc:     "Is make_timestamp_ntz, but null where that fails.", example: "try_make_timestamp_ntz(2026, 13, 1, 0, 0, 0)",
 		bind: (*call).tried,
 	}, {
-		names: "unix_timestamp", args: "[x any], [format format = 'yyyy-MM-dd HH:mm:ss']", returns: bigint,
+		names: "unix_timestamp", args: "[x any], [format any = 'yyyy-MM-dd HH:mm:ss']", returns: bigint,
 		nulls:   nullOnError,
 		doc:     "Returns the seconds since 1970 of a time, or of the current time.",
 		example: "unix_timestamp('1970-01-01 00:01:00')",
@@ -175,13 +154,14 @@ func timeFunctions() []*function {
 			return ofInt(t.Int / second), err // towards 1970, other than unix_seconds
 		}).specialized(withoutPattern("t", second)),
 	}, {
-		names: "to_unix_timestamp", args: "x any, [format format = 'yyyy-MM-dd HH:mm:ss']", returns: bigint,
+		names: "to_unix_timestamp", args: "x any, [format any = 'yyyy-MM-dd HH:mm:ss']", returns: bigint,
 		nulls: nullOnError,
 		doc:   "Returns the seconds since 1970.", example: "to_unix_timestamp('1971', 'yyyy')",
 		bind: sameAs("unix_timestamp"),
 	}, {
-		names: "from_unixtime", args: "seconds int, [format format = 'yyyy-MM-dd HH:mm:ss']", returns: text,
+		names: "from_unixtime", args: "seconds bigint, [format format = 'yyyy-MM-dd HH:mm:ss']", returns: text,
 		doc: "Formats seconds since 1970.", example: "from_unixtime(60)",
+		bind: (*call).fromUnixTime,
 		kernel: perRow("i?s", text, func(c *expr.Call) error {
 			if n := c.Int(0); n > math.MaxInt64/second || n < math.MinInt64/second {
 				return fmt.Errorf("%d is no time", n)
@@ -191,14 +171,17 @@ func timeFunctions() []*function {
 	}, {
 		names: "unix_seconds", args: "t timestamp", returns: bigint, nulls: nullIfAny,
 		doc: "Returns the seconds since 1970.", example: "unix_seconds(timestamp '1970-01-02')",
+		bind:   (*call).sinceEpoch,
 		kernel: toEpoch(second),
 	}, {
 		names: "unix_millis", args: "t timestamp", returns: bigint, nulls: nullIfAny,
 		doc: "Returns the milliseconds since 1970.", example: "unix_millis(timestamp '1970-01-02')",
+		bind:   (*call).sinceEpoch,
 		kernel: toEpoch(1000),
 	}, {
 		names: "unix_micros", args: "t timestamp", returns: bigint, nulls: nullIfAny,
 		doc: "Returns the microseconds since 1970.", example: "unix_micros(timestamp '1970-01-02')",
+		bind:   (*call).sinceEpoch,
 		kernel: toEpoch(1),
 	}, {
 		names: "timestamp_seconds", args: "n any", returns: timestamp, nulls: nullIfAny,
@@ -208,7 +191,7 @@ func timeFunctions() []*function {
 				c.fail(c.x, TypeMismatch, "timestamp_seconds takes at most 6 digits after the point: round the decimal")
 			}
 			if isNumber(c.args[0].t) {
-				return c.to(c.args[0], timestamp)
+				return c.ansi().to(c.args[0], timestamp)
 			}
 			return apply(c.name, timestamp, c.argument(c.name, c.args[0], 'I'))
 		},
@@ -222,28 +205,21 @@ func timeFunctions() []*function {
 		doc: "Converts microseconds since 1970 to a timestamp.", example: "timestamp_micros(0)",
 		kernel: fromEpoch(1),
 	}, {
-		names: "from_utc_timestamp", args: "t timestamp, zone zone", returns: timestamp, nulls: nullIfAny,
+		names: "from_utc_timestamp", args: "t timestamp, zone string", returns: timestamp, nulls: nullIfAny,
 		doc: "Converts a UTC time to the local time of a zone.", example: "from_utc_timestamp('2026-07-01', 'Asia/Seoul')",
-		kernel: ofScalars("ts", timestamp, func(a []column.Scalar) (column.Scalar, error) {
-			return spark.ConvertZone(a[0], "UTC", a[1].Str)
-		}),
+		kernel: convertTime((*spark.LocalTime).Local),
+		bind:   (*call).shiftByZone,
 	}, {
-		names: "to_utc_timestamp", args: "t timestamp, zone zone", returns: timestamp, nulls: nullIfAny,
+		names: "to_utc_timestamp", args: "t timestamp, zone string", returns: timestamp, nulls: nullIfAny,
 		doc: "Converts the local time of a zone to UTC.", example: "to_utc_timestamp('2026-07-01', 'Asia/Seoul')",
-		kernel: ofScalars("ts", timestamp, func(a []column.Scalar) (column.Scalar, error) {
-			return spark.ConvertZone(a[0], a[1].Str, "UTC")
-		}),
+		kernel: convertTime((*spark.LocalTime).Instant),
+		bind:   (*call).shiftByZone,
 	}, {
-		names: "convert_timezone", args: "from zone, to any, [t any]", returns: timestampNTZ, nulls: nullIfAny,
+		names: "convert_timezone", args: "from string, to any, [t any]", returns: timestampNTZ, nulls: nullIfAny,
 		doc:     "Converts a local time between zones, of which the first may be left out.",
 		example: "convert_timezone('UTC', '+02:00', '2026-07-01')",
-		bind: func(c *call) value {
-			if len(c.args) == 2 {
-				c.args = slices.Insert(c.args, 0, textLiteral("UTC"))
-			}
-			return apply(c.name, timestampNTZ, c.args[0], c.argument(c.name, c.args[1], 'z'), c.argument(c.name, c.args[2], 't'))
-		},
-		kernel: ofScalars("sx?t", timestamp, convertTimezoneRow),
+		bind:    (*call).convertTimezone,
+		kernel:  ofScalars("sx?t", timestamp, convertTimezoneRow),
 	}, {
 		names: "convert_tz", args: "str string, from zone, to zone", returns: text,
 		doc:     "Converts the text of a local time between zones.",
@@ -254,5 +230,8 @@ func timeFunctions() []*function {
 }
 
 func (c *call) clockPart() value {
+	if !c.InUTC() { // Clocks may skip midnight.
+		c.args[0] = c.asTimestamp(c.args[0])
+	}
 	return c.timePart(c.name, c.args[0])
 }

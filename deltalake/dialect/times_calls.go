@@ -2,19 +2,21 @@ package dialect
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/regex"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
 func currentTime(kernel string) value { return changing(apply(kernel, timestamp)).withDigits(3) }
 
 func (c *call) localTimestamp() value {
-	if c.zonedLocalTime {
-		return currentTime("current_timestamp")
+	if c.zonedLocalTime || !c.InUTC() {
+		return c.local(currentTime("current_timestamp"))
 	}
 	return changing(apply("current_timestamp", timestampNTZ))
 }
@@ -47,6 +49,9 @@ func withoutFraction(args []syntax.Expr) []syntax.Expr {
 }
 
 func (b *binder) timePart(function string, v value) value {
+	if function != "unix_seconds" {
+		v = b.local(v)
+	}
 	if b.flinkTypes || function == "unix_seconds" {
 		return apply(function, bigint, v)
 	}
@@ -62,8 +67,16 @@ func (b *binder) extract(at syntax.Node, part string, v value) value {
 		b.fail(at, expr.Unsupported,
 			"%s is not a part of a time: use YEAR, QUARTER, MONTH, WEEK, DAY, DOW, DOY, HOUR, MINUTE, SECOND or EPOCH", part)
 	}
+	ofClock := slices.Contains([]string{"hour", "minute", "second", "unix_seconds"}, function)
+	if !ofClock && !b.datesViaTimestamps {
+		v = b.argument("EXTRACT", v, 'd')
+	}
 	v = b.argument("EXTRACT", v, 't')
+	if ofClock && !b.InUTC() {
+		v = b.asTimestamp(v)
+	}
 	if function == "second" && !b.asFlink(at, secondPart) {
+		v = b.local(v)
 		micros := operation("-", bigint, apply("unix_micros", bigint, v),
 			apply("unix_micros", bigint, apply("date_trunc", timestamp, textLiteral("minute"), v)))
 		return operation("/", nil, micros, integerLiteral(column.MicrosPerSecond)).as(column.DecimalOf(8, 6))
@@ -104,19 +117,15 @@ func (u timeUnit) interval() value {
 }
 
 // asTimestamp returns a date as its midnight.
-func asTimestamp(v value) value {
+func (b *binder) asTimestamp(v value) value {
 	if isDate(v.t) {
-		return cast(v, timestamp).withDigits(6)
+		return b.to(v, b.scope().plainTimestamp()).withDigits(6)
 	}
 	return v
 }
 
-// like gives a timestamp that is computed from another value the type of that, or its digits.
-func (v value) like(other value) value {
-	v = cast(v, other.t)
-	v.precise, v.digits = other.precise, other.digits
-	return v
-}
+// typedLike gives a timestamp that is computed from another value the type of that, or its digits.
+func (b *binder) typedLike(v, other value) value { return b.to(v, other.t).withDigitsOf(other) }
 
 func (c *call) timestampAdd() value {
 	u, from := c.unit(c.word(0)), c.args[2]
@@ -125,16 +134,24 @@ func (c *call) timestampAdd() value {
 		by = literal(x)
 	}
 	if !c.flinkTypes || !u.wholeDays() {
-		from = asTimestamp(from)
+		from = c.asTimestamp(from)
 	}
-	return operation("+", asTimestamp(from).t, asTimestamp(from), by).like(from)
+	start := c.asTimestamp(from)
+	if u.wholeDays() {
+		return c.typedLike(c.moved("+", start.t, start, by), from)
+	}
+	return c.typedLike(operation("+", start.t, start, by), from)
 }
 
 func (c *call) timestampDiff() value {
 	u, from, to := c.unit(c.word(0)), c.args[1], c.args[2]
+	if !c.flinkTypes {
+		from, to = c.instant(from), c.instant(to)
+	}
+	from, to = c.spanned(from, to)
 	span := operation("-", bigint, apply("unix_micros", bigint, to), apply("unix_micros", bigint, from))
 	if u.months > 0 {
-		c.args = c.args[1:]
+		c.args = []value{from, to}
 		span = c.byDialect("months_until", bigint, monthCount, false)
 	}
 	v := apply("div", bigint, span, integerLiteral(u.months+u.micros))
@@ -147,7 +164,7 @@ func (c *call) timestampDiff() value {
 // roundTime binds FLOOR(t TO unit) and CEIL(t TO unit), which only Flink has. Its weeks start on Sunday, and for units
 // beyond a day it looks only at the date.
 func (c *call) roundTime(v value, unit string, up bool) value {
-	u, t := c.unit(unit), asTimestamp(v)
+	u, t := c.unit(unit), c.local(c.asTimestamp(v))
 	move := func(t value, by timeUnit) value { return operation("+", t.t, t, by.interval()) }
 	truncate := func(t value, micros int64) value { return apply("truncate_time", t.t, t, integerLiteral(micros)) }
 	if up && (u.months > 0 || u.micros > column.MicrosPerDay) {
@@ -168,39 +185,95 @@ func (c *call) roundTime(v value, unit string, up bool) value {
 	if up {
 		t = move(t, u)
 	}
-	return t.like(v)
+	return c.typedLike(t, v)
 }
 
 // readTime returns the first argument as a timestamp, by the pattern in the second if there is one. In Flink's
 // to_timestamp, a string of another form is null.
 func (c *call) readTime() value {
 	v, toTimestamp := c.args[0], strings.HasPrefix(c.name, "to_timestamp")
+	if len(c.args) == 2 {
+		c.args[1] = c.pattern(v, c.args[1])
+	}
 	differs := len(c.args) == 1 && (v.e.Op != "fn:from_unixtime" || len(v.e.Args) > 1) && !v.isConstant(lacks("TZ+"))
 	switch {
 	case isText(v.t) && toTimestamp && (c.flinkValues || differs && c.asFlink(c.x, isoTime)):
-		return apply("truncate_time", timestamp, apply("flink_to_timestamp", timestamp, c.args...),
-			integerLiteral(1000)).withDigits(3)
+		t := c.scope().plainTimestamp()
+		if c.name == "to_timestamp_ltz" { // which reads UTC
+			t = timestamp
+		}
+		return apply("truncate_time", t, apply("flink_to_timestamp", timestamp, c.args...), integerLiteral(1000)).withDigits(3)
 	case len(c.args) == 2 && (isText(v.t) || isNumber(v.t) && !(toTimestamp && c.numbersAreEpochs)):
 		return c.parseTime("to_timestamp", timestamp)
 	case isNumber(v.t) && toTimestamp:
 		return c.to(v, timestamp)
+	case len(c.args) == 2 && isTimestamp(v.t): // With a pattern, Spark takes a TIMESTAMP_NTZ to be in UTC.
+		return cast(v, timestamp)
 	}
-	return cast(c.argument(c.name, v, 't'), timestamp)
+	return c.to(c.argument(c.name, v, 't'), timestamp)
+}
+
+// pattern checks the pattern by which a value is read. A date or a timestamp ignores it.
+func (c *call) pattern(of, pattern value) value {
+	if c.name == "unix_timestamp" && !c.lenientChecks && isNumber(pattern.t) {
+		c.fail(pattern.at, TypeMismatch, "the pattern of %s must be a STRING", c.name)
+	}
+	if isMoment(of.t) || knownNull(of) {
+		return c.argument(c.name, pattern, 's')
+	}
+	return c.argument(c.name, pattern, 'f')
 }
 
 func (c *call) parseTime(function string, t *column.Type) value {
-	if pattern, ok := c.args[1].constant(); ok {
-		c.check(c.x, InvalidConstant, spark.CheckParsePattern(pattern.Str))
+	v, pattern := c.to(c.args[0], text), c.args[1]
+	if x, ok := pattern.constant(); ok && !knownNull(v) {
+		c.check(c.x, InvalidConstant, spark.CheckParsePattern(x.Str))
 	}
-	return apply(function, t, c.to(c.args[0], text), c.args[1])
+	switch {
+	case isInstant(t) && c.NonANSI:
+		return c.zoned("try_local_parse", t, v, pattern)
+	case isInstant(t) && !c.InUTC():
+		return c.zoned("local_parse", t, v, pattern)
+	}
+	return c.nullOnFailure(func(args []value) value { return apply(function, t, args...) }, v, pattern)
+}
+
+// timeOrText casts a value that is no date or timestamp to a string.
+func (c *call) timeOrText(v value) value {
+	if isMoment(v.t) || v.t.IsVoid() || v.t.IsVariant() {
+		return v
+	}
+	return c.argument(c.name, v, 's')
+}
+
+func (c *call) toTimestampNTZ() value {
+	if !c.numbersAreEpochs {
+		c.args[0] = c.timeOrText(c.args[0])
+	}
+	v := c.args[0]
+	if len(c.args) == 2 {
+		c.args[1] = c.pattern(v, c.args[1])
+	}
+	switch {
+	case len(c.args) == 2 && isText(v.t):
+		return c.parseTime("to_local_timestamp", timestampNTZ)
+	case len(c.args) == 2 && (isInstant(v.t) || isDate(v.t)): // With a pattern, Spark returns the time in UTC.
+		return cast(c.instant(v), timestampNTZ)
+	}
+	return c.to(v, timestampNTZ)
+}
+
+// triedTime is tried for the functions that read a time.
+func (c *call) triedTime() value {
+	if knownNull(c.args[0]) && !c.lenientChecks {
+		return null(c.f.returns)
+	}
+	return c.tried()
 }
 
 func (c *call) toTimestampLTZ() value {
 	v := c.args[0]
 	if !isNumber(v.t) || !c.numbersAreEpochs && len(c.args) == 1 {
-		if len(c.args) == 2 {
-			c.args[1] = c.argument(c.name, c.args[1], 'f')
-		}
 		return c.readTime()
 	}
 	digits := "0"
@@ -229,13 +302,122 @@ var unitVariants = map[string]string{
 }
 
 func (c *call) makeTimestamp() value {
-	micros := c.arithmetic(c.x, "*", c.to(c.args[5], column.DecimalOf(16, 6)), integerLiteral(column.MicrosPerSecond))
-	v := apply("make_timestamp", timestamp, apply("make_date", date, c.args[:3]...), c.args[3], c.args[4],
-		cast(micros, bigint))
-	if len(c.args) == 7 {
+	v := c.nullOnFailure(func(a []value) value {
+		micros := c.arithmetic(c.x, "*", c.to(a[5], column.DecimalOf(16, 6)), integerLiteral(column.MicrosPerSecond))
+		return apply("make_timestamp", timestamp, apply("make_date", date, a[:3]...), a[3], a[4], cast(micros, bigint))
+	}, c.args[:6]...)
+	switch {
+	case len(c.args) == 7:
 		return apply("to_utc_timestamp", timestamp, v, c.args[6])
+	case c.InUTC():
+		return cast(v, c.f.returns)
 	}
-	return v
+	return c.to(cast(v, timestampNTZ), c.f.returns)
+}
+
+func (b *binder) today() value {
+	if b.InUTC() {
+		return changing(apply("current_date", date))
+	}
+	return b.to(currentTime("current_timestamp"), date)
+}
+
+var timeOfDay = regex.Lazy(`^(?:T\d\d?$|T?\d\d?:)[\d:.]*(.*)$`)
+
+// relativeTime binds the constant strings that Spark reads by the clock: now, today, yesterday, tomorrow, and a time
+// without a date. It also knows epoch.
+func (b *binder) relativeTime(written string, t *column.Type) (_ value, ok bool) {
+	word := strings.ToLower(strings.TrimSpace(written))
+	if n, ok := map[string]int64{"yesterday": -1, "today": 0, "tomorrow": 1}[word]; ok {
+		return b.to(operation("+", date, b.today(), integerLiteral(n)), t), true
+	}
+	switch word {
+	case "epoch":
+		return cast(epoch, t), true
+	case "now":
+		return b.to(currentTime("current_timestamp"), t), true
+	}
+	m := timeOfDay().FindStringSubmatch(strings.TrimSpace(written))
+	if m == nil || !isInstant(t) || m[0][0] == 'T' && written[0] != 'T' {
+		return value{}, false
+	}
+	rest, there := " "+strings.TrimPrefix(m[0], "T"), *b
+	if _, ok := spark.ReadText("2000-01-01"+rest, t); !ok {
+		return value{}, false
+	}
+	there.Zone = cmp.Or(strings.TrimSpace(m[1]), b.Zone)
+	return b.to(operation("||", text, b.to(there.today(), text), textLiteral(rest)), t), true
+}
+
+func (c *call) truncateTime() value {
+	unit, _ := c.args[0].constant()
+	v := c.instant(c.args[1])
+	_, unknown := column.Truncation(unit.Str)
+	switch u := timeUnits[strings.ToLower(unit.Str)]; {
+	case u.micros > 0 && u.micros < column.MicrosPerSecond:
+		return apply("truncate_time", timestamp, v, integerLiteral(u.micros))
+	case !c.InUTC() || unknown != nil && !c.lenientChecks:
+		return c.zoned("local_trunc", timestamp, c.args[0], v)
+	}
+	c.tryConstant(c.args[0], apply(c.name, timestamp, c.args[0], epoch))
+	return apply(c.name, timestamp, c.args...)
+}
+
+func (c *call) dateFormat() value {
+	v, pattern := c.args[0], c.args[1]
+	format := func(v value) value { return apply("date_format", text, v, pattern) }
+	switch {
+	case c.flinkValues && !pattern.isConstant(lacks("Yw")):
+		format = func(v value) value { return apply("flink_date_format", text, c.local(v), pattern) }
+	case c.flinkValues && !isInstant(v.t):
+	case !c.InUTC() || !c.lenientChecks && !pattern.isConstant(lacks("Vz")):
+		format = func(v value) value { return c.zoned("local_format", text, c.instant(v), pattern) }
+	}
+	c.tryConstant(pattern, format(epoch))
+	return format(v)
+}
+
+func (c *call) fromUnixTime() value {
+	if c.InUTC() {
+		return apply(c.name, text, c.args...)
+	}
+	c.orElse(1, textLiteral("yyyy-MM-dd HH:mm:ss"))
+	c.args[0] = apply("timestamp_seconds", timestamp, c.args[0])
+	return c.dateFormat()
+}
+
+func (c *call) sinceEpoch() value { return apply(c.name, bigint, c.instant(c.args[0])) }
+
+// knownNull reports whether one of some values is null in all rows. Spark then computes none of the others.
+func knownNull(values ...value) bool {
+	return slices.ContainsFunc(values, func(v value) bool {
+		if v.varies || v.size > maxOperations {
+			return false
+		}
+		x, err := v.evaluate()
+		return err == nil && x.Kind == column.NullScalar
+	})
+}
+
+func (c *call) shiftByZone() value {
+	if knownNull(c.args...) && !c.lenientChecks {
+		return null(timestamp)
+	}
+	return apply(c.name, timestamp, c.instant(c.args[0]), c.argument(c.name, c.args[1], 'z'))
+}
+
+func (c *call) convertTimezone() value {
+	if knownNull(c.args...) && !c.lenientChecks {
+		return null(timestampNTZ)
+	}
+	if len(c.args) == 2 {
+		c.args = slices.Insert(c.args, 0, textLiteral(c.ZoneName()))
+	}
+	from, to, v := c.argument(c.name, c.args[0], 'z'), c.argument(c.name, c.args[1], 'z'), c.args[2]
+	if isText(v.t) && !c.plainCasts {
+		v = c.to(v, timestampNTZ)
+	}
+	return apply(c.name, timestampNTZ, from, to, c.local(c.argument(c.name, v, 't')))
 }
 
 var partAbbreviations = map[string]string{

@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -20,12 +21,18 @@ var (
 )
 
 // Type returns the type that a definition or a cast names. Lengths and the precision of timestamps are not part of it.
-// The time zone of a job is UTC, so Flink's TIMESTAMP and TIMESTAMP_LTZ have the same values and are one type.
-func (Dialect) Type(t *syntax.Type) (*column.Type, error) {
+func (d Dialect) Type(t *syntax.Type) (*column.Type, error) { return Scope{Dialect: d}.Type(t) }
+
+// Type is Dialect.Type in the scope's time zone. In UTC, Flink's TIMESTAMP and TIMESTAMP_LTZ have the same values and
+// are one type.
+func (s Scope) Type(t *syntax.Type) (*column.Type, error) {
 	return expr.TypeOf(syntax.Rewrite(t, func(n syntax.Node) syntax.Node {
 		t, ok := n.(*syntax.Type)
 		if !ok {
 			return n
+		}
+		if t.Name == "timestamp" && s.plainTimestamp() == timestampNTZ {
+			t.Name = "timestamp_ntz"
 		}
 		switch {
 		case t.Name == "multiset":
@@ -159,6 +166,9 @@ func (d Dialect) commonNumber(a, b *column.Type) *column.Type {
 // unify casts values to their common type. A constant string among values of another type is read as one of those.
 func (b *binder) unify(what string, values ...value) ([]value, *column.Type) {
 	t, literals := column.VoidType(), false
+	if b.NonANSI && slices.ContainsFunc(values, func(v value) bool { return isText(v.t) }) {
+		t = text // also for two other types that have nothing in common
+	}
 	for _, v := range values {
 		if b.folds(v) {
 			literals = true
@@ -195,6 +205,9 @@ func (b *binder) readAs(v value, t *column.Type) value {
 		return read
 	}
 	read = literal(x)
+	if !b.InUTC() && isMoment(t) {
+		read = cast(read, t)
+	}
 	read.at = v.at
 	return read
 }

@@ -275,3 +275,11 @@ func appendPadded(b []byte, x, width int) []byte {
 	}
 	return strconv.AppendInt(b, int64(x), 10)
 }
+
+// AppendTime writes an instant by a pattern, in this zone.
+func (z *LocalTime) AppendTime(b []byte, instant int64, signs Pattern) []byte {
+	if slices.ContainsFunc(signs, func(s sign) bool { return strings.IndexByte("XxVzO", s.letter) >= 0 }) {
+		return AppendTime(b, time.UnixMicro(instant).In(z.zone), signs)
+	}
+	return AppendTime(b, z.wallClock(instant), signs)
+}
