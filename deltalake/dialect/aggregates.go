@@ -57,12 +57,12 @@ func aggregateFunctions() []*function {
 		doc:       "Returns the largest value.",
 		aggregate: basic("max"),
 	}, {
-		names: "min_by", args: "x any, key any", result: "type of x", nulls: nullableFirst,
-		doc:       "Returns the value of the row with the smallest key.",
+		names: "min_by", args: "x any, key any, [k int]", result: "type of x or array", nulls: nullsByKey,
+		doc:       "Returns the value of the row with the smallest key, or the values of k such rows.",
 		aggregate: (*aggregateCall).byKey,
 	}, {
-		names: "max_by", args: "x any, key any", result: "type of x", nulls: nullableFirst,
-		doc:       "Returns the value of the row with the largest key.",
+		names: "max_by", args: "x any, key any, [k int]", result: "type of x or array", nulls: nullsByKey,
+		doc:       "Returns the value of the row with the largest key, or the values of k such rows.",
 		aggregate: (*aggregateCall).byKey,
 	}, {
 		names: "first first_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
@@ -76,7 +76,8 @@ func aggregateFunctions() []*function {
 		aggregate: (*aggregateCall).firstOrLast,
 	}, {
 		names: "any_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
-		doc: "Returns one of the values.",
+		doc:     "Returns one of the values.",
+		kernels: keyKernels(),
 		aggregate: func(c *aggregateCall) {
 			if !c.anyValueIsMin || !c.args[0].t.Ordered() {
 				c.name = "first"
@@ -363,6 +364,9 @@ func (c *aggregateCall) listagg() {
 		c.orElse(1, textLiteral(","))
 	}
 	c.orElse(1, textLiteral(""))
+	if !c.args[1].varies && c.args[1].mayBeNull() {
+		c.args[1] = textLiteral("")
+	}
 	name := "listagg"
 	if c.order != nil {
 		name = "sorted_listagg"
@@ -418,8 +422,36 @@ func (c *aggregateCall) resultType(call BasicCall, argument *column.Type) *colum
 
 func (c *aggregateCall) byKey() {
 	c.comparedAs(c.x, c.args[1], c.args[1])
+	entry := nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0]))
+	if len(c.args) == 3 {
+		c.severalByKey(entry)
+		return
+	}
 	if !c.entryAggregates {
 		c.name = "at_" + c.name[:3]
 	}
-	c.add(c.name, nullWhere(isNull(c.args[1]), c.tuple(c.x, c.args[1], c.args[0])))
+	c.add(c.name, entry)
+}
+
+func nullsByKey(c *call, t *column.Type) nulls {
+	if len(c.args) == 3 {
+		return nulls{}
+	}
+	return nullableFirst(c, t)
+}
+
+// severalByKey binds min_by and max_by with a number of rows.
+func (c *aggregateCall) severalByKey(entry value) {
+	const most = 100_000
+	if !c.args[2].isConstant(func(k column.Scalar) bool { return k.Int >= 1 && k.Int <= most }) {
+		c.fail(c.x, InvalidConstant, "the number of rows of %s must be a constant from 1 to %d", c.name, most)
+	}
+	c.add("sorted_list", entry)
+	c.finish(func(r []value) value {
+		all := r[0]
+		if c.name == "max_by" {
+			all = apply("array_reverse", all.t, all)
+		}
+		return nullWhere(isZero(apply("size", integer, r[0])), c.as("slice", all, integerLiteral(1), c.args[2]))
+	})
 }

@@ -72,13 +72,15 @@ type queryRules struct {
 	BigintRanks             bool // row_number, rank, dense_rank, ntile and grouping are BIGINT
 	NullWindowsText         bool // lag and the other functions that pick a value take the literal NULL as a string
 	ScalarJSONTuple         bool // json_tuple with one key is a scalar function
+	OuterByName             bool // a subquery is planned as correlated if it has the name of an outer column anywhere
+	ReleasedPlans           bool // sql/streaming makes the nodes that earlier releases made, which name their state
 }
 
 var releasedJobs = jobRules{
 	queryRules: queryRules{
 		OuterBeforeAlias: true, OrderByPrefersInput: true, NamesAreText: true, PlainFieldNames: true,
 		SemiJoinKeepsOrder: true, TotalOfNoRows: true, GroupAllSkipsSubqueries: true, BigintRanks: true,
-		NullWindowsText: true, ScalarJSONTuple: true,
+		NullWindowsText: true, ScalarJSONTuple: true, OuterByName: true, ReleasedPlans: true,
 	},
 	foldStrings: true, plainCasts: true, plainNegation: true, narrowConstants: true, exactComparisons: true,
 	pairwiseIn: true, binaryAsText: true, lenientChecks: true, unhexFails: true, emptyMatches: true,

@@ -36,9 +36,9 @@ func statisticalFunctions() []*function {
 		doc:       "Returns the excess kurtosis.",
 		aggregate: (*aggregateCall).shape,
 	}, {
-		names: "median", args: "x number", returns: double,
+		names: "median", args: "x any", result: "double or interval",
 		doc:       "Returns the median.",
-		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", cast(c.args[0], double), doubleLiteral(0.5)) },
+		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", c.measured(c.args[0]), doubleLiteral(0.5)) },
 	}, {
 		names: "mode", args: "[x any], [deterministic boolean]", result: "type of x",
 		doc:     "Returns the most frequent value.",
@@ -53,9 +53,11 @@ func statisticalFunctions() []*function {
 		},
 		kernel: ofSorted("x", modeRow),
 	}, {
-		names: "percentile", args: "x number, fractions any", result: "double or array", nulls: nullsOfPercentiles,
+		names: "percentile", args: "x any, fractions any, [frequency integral = 1]", result: "double, interval or array",
+		nulls:     nullsOfPercentiles,
 		doc:       "Returns interpolated percentiles.",
-		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", cast(c.args[0], double), c.args[1]) },
+		aggregate: (*aggregateCall).weightedPercentile,
+		kernels:   kernels{"weighted_percentile": percentileKernel(weightedPercentileRow)},
 	}, {
 		names: "percentile_approx approx_percentile", args: "x any, fractions any, [accuracy int = 10000]",
 		result: "type of x or array", nulls: nullsOfPercentiles,
@@ -67,13 +69,15 @@ func statisticalFunctions() []*function {
 			c.percentile("percentile_disc", c.args[0], c.args[1])
 		},
 	}, {
-		names: "percentile_cont", args: "fraction number", returns: double,
+		names: "percentile_cont", args: "fractions any", result: "double, interval or array",
+		nulls:     nullsOfPercentiles,
 		doc:       "Returns an interpolated percentile of the values in WITHIN GROUP.",
 		ordered:   true,
 		aggregate: (*aggregateCall).percentileWithinGroup,
 		kernel:    percentileKernel(percentileContRow),
 	}, {
-		names: "percentile_disc", args: "fraction number", returns: double,
+		names: "percentile_disc", args: "fractions any", result: "double, interval or array",
+		nulls:     nullsOfPercentiles,
 		doc:       "Returns the value of WITHIN GROUP at a percentile.",
 		ordered:   true,
 		aggregate: (*aggregateCall).percentileWithinGroup,
@@ -118,11 +122,14 @@ func ofSorted(takes string, row func(out *column.Vector, sorted, a []cell) error
 	})
 }
 
-// percentileKernel takes a fraction from 0 to 1, or an array of them.
+// percentileKernel takes a fraction from 0 to 1, or an array of them. As in Spark, a null among those is 0.
 func percentileKernel(at func(sorted []cell, fraction float64) column.Scalar) kernel {
 	return ofSorted("xx", func(out *column.Vector, sorted, a []cell) error {
 		if out.Type.Primitive() {
 			return putScalar(out, at(sorted, a[1].scalar().Real))
+		}
+		if len(a[1].elements()) == 0 {
+			return putNull(out)
 		}
 		for _, fraction := range a[1].elements() {
 			out.Children[0].AppendScalar(at(sorted, fraction.scalar().Real))
@@ -155,8 +162,14 @@ func (c *aggregateCall) overSorted(v value, compute func(sorted value) value) {
 }
 
 func (c *aggregateCall) percentile(function string, v, fractions value) {
-	t, all := v.t, fractions
-	if fractions.t.Kind == column.KindList {
+	t, fractions := c.fractions(v.t, fractions)
+	c.overSorted(v, func(sorted value) value { return apply(function, t, sorted, fractions) })
+}
+
+// fractions checks those of the percentiles of values of type t. It returns the type of the result, and them as doubles.
+func (c *aggregateCall) fractions(t *column.Type, fractions value) (*column.Type, value) {
+	all, several := fractions, fractions.t.Kind == column.KindList
+	if several {
 		t, fractions = column.ListOf(t), c.to(fractions, column.ListOf(double))
 	} else {
 		fractions = cast(c.argument(c.name, fractions, 'n'), double)
@@ -165,13 +178,13 @@ func (c *aggregateCall) percentile(function string, v, fractions value) {
 	valid := func(list column.Scalar) bool {
 		_, parts, err := list.Parts()
 		return err == nil && !slices.ContainsFunc(parts, func(x column.Scalar) bool {
-			return x.Kind != column.FloatScalar || !(x.Real >= 0 && x.Real <= 1)
+			return x.Kind != column.FloatScalar && !several || !(x.Real >= 0 && x.Real <= 1)
 		})
 	}
 	if !c.to(all, column.ListOf(double)).isConstant(valid) {
 		c.fail(c.x, InvalidConstant, "%s needs a constant from 0 to 1, or an array of them", c.name)
 	}
-	c.overSorted(v, func(sorted value) value { return apply(function, t, sorted, fractions) })
+	return t, fractions
 }
 
 // regression binds the functions of pairs (y, x), of which they ignore those with a null.
@@ -247,14 +260,65 @@ func modeRow(out *column.Vector, sorted, _ []cell) error {
 }
 
 func (c *aggregateCall) percentileWithinGroup() {
-	c.percentile(c.name, cast(c.argument(c.name, c.withinGroup(), 'n'), double), c.args[0])
+	c.percentile(c.name, c.measured(c.withinGroup()), c.args[0])
+}
+
+// measured returns a value as percentiles interpolate it: as a double, or as an interval with all units.
+func (c *aggregateCall) measured(v value) value {
+	switch {
+	case v.t.CountsMonths():
+		return cast(v, column.IntervalOf(column.Years, column.Months))
+	case v.t.IsInterval():
+		return cast(v, column.IntervalOf(column.Days, column.Seconds))
+	}
+	return cast(c.argument(c.name, v, 'n'), double)
+}
+
+// weightedPercentile binds percentile, whose values may have a frequency.
+func (c *aggregateCall) weightedPercentile() {
+	v := c.measured(c.args[0])
+	if len(c.args) < 3 {
+		c.percentile("percentile_cont", v, c.args[1])
+		return
+	}
+	t, fractions := c.fractions(v.t, c.args[1])
+	frequency := cast(c.args[2], bigint)
+	skipped := condition("or", isNull(v), condition("or", isNull(frequency), isZero(frequency)))
+	negative := condition("<", frequency, integerLiteral(0))
+	failure := cast(c.as("raise_error", textLiteral("a frequency of percentile is negative")), bigint)
+	entry := nullWhere(skipped, c.tuple(c.x, v, operation("case", bigint, negative, failure, frequency)))
+	c.overSorted(entry, func(sorted value) value { return apply("weighted_percentile", t, sorted, fractions) })
 }
 
 func percentileContRow(sorted []cell, fraction float64) column.Scalar {
-	at := fraction * float64(len(sorted)-1)
-	low, high := sorted[int(at)].scalar().Float(), sorted[int(math.Ceil(at))].scalar().Float()
-	if low == high {
-		return ofFloat(low)
+	return interpolate(fraction*float64(len(sorted)-1), func(i int64) cell { return sorted[i] })
+}
+
+// weightedPercentileRow takes structs of a value and its frequency.
+func weightedPercentileRow(sorted []cell, fraction float64) column.Scalar {
+	ends, total := make([]int64, len(sorted)), int64(0)
+	for i, entry := range sorted {
+		total += entry.field(1).int()
+		ends[i] = total
 	}
-	return ofFloat(float64((math.Ceil(at)-at)*low) + float64((at-math.Floor(at))*high))
+	return interpolate(fraction*float64(total-1), func(i int64) cell {
+		k, _ := slices.BinarySearch(ends, i+1)
+		return sorted[min(k, len(sorted)-1)].field(0)
+	})
+}
+
+// interpolate returns the value at a position between two of some sorted values.
+func interpolate(at float64, valueAt func(int64) cell) column.Scalar {
+	low, high := valueAt(int64(at)).scalar(), valueAt(int64(math.Ceil(at))).scalar()
+	between := func(low, high float64) float64 {
+		return float64((math.Ceil(at)-at)*low) + float64((at-math.Floor(at))*high)
+	}
+	switch {
+	case low == high:
+	case low.Kind == column.IntervalScalar:
+		low.Int = int64(between(float64(low.Int), float64(high.Int)))
+	default:
+		low.Real = between(low.Real, high.Real)
+	}
+	return low
 }
