@@ -34,15 +34,14 @@ type declaration struct {
 	rows *ducksql.Table // once the statement has read it
 }
 
-// compile compiles a script of streaming SQL.
-func (s *Session) compile(tables streaming.Lake, name, script, dialect string) (*streaming.Job, error) {
+// compile compiles a script of streaming SQL. It adds the session's connectors, parameters and functions to o.
+func (s *Session) compile(name, script string, o streaming.Options) (*streaming.Job, error) {
 	if s.opts.External.Connectors == nil {
 		return nil, errors.New("this session has no connectors")
 	}
-	job, err := streaming.Compile(name, script, streaming.Options{
-		Connectors: s.opts.External.Connectors, Dialect: dialect, Lake: tables, Params: s.opts.Params,
-		Library: s.opts.Functions, Runtime: s.python.forJobs(),
-	})
+	o.Connectors, o.Params = s.opts.External.Connectors, s.opts.Params
+	o.Library, o.Runtime = s.opts.Functions, s.python.forJobs()
+	job, err := streaming.Compile(name, script, o)
 	if err == nil && s.opts.Confined && job.Functions != nil {
 		return nil, errNoPython
 	}
@@ -75,7 +74,12 @@ func (d *declarations) declare(
 	if _, err := d.s.lake.Open(ctx, stmt.InLake(n.Table.Parts())); err == nil || errors.As(err, new(*lake.ViewError)) {
 		return f.ErrorAt(n.Table[0].Span, "the lake has a table or view %s: give this one another name", n.Table)
 	}
-	job, err := d.s.compile(d.s.lake.ForJobs(ctx), "", f.Src, dialect)
+	o := streaming.Options{Dialect: dialect, Session: f.Settings, Lake: d.s.lake.ForJobs(ctx)}
+	job, err := d.s.compile("", f.Src, o)
+	if err != nil { // earlier releases have accepted what version 1 does
+		o.Version = streaming.Version1
+		job, err = d.s.compile("", f.Src, o)
+	}
 	if err != nil {
 		return f.Located(err)
 	}
@@ -216,7 +220,8 @@ func (s *Session) definition(tables streaming.Lake, name, script string) (*matvi
 	} else if err != nil {
 		return nil, err
 	}
-	job, err := s.compile(tables, "the definition of "+name, script, "")
+	o := streaming.Options{Version: streaming.VersionOf(script), Lake: tables}
+	job, err := s.compile("the definition of "+name, script, o)
 	if err != nil {
 		return nil, err
 	}

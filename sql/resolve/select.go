@@ -52,9 +52,14 @@ func (s *scope) clauses() {
 		unsupported(x.DistinctOn[0],
 			"DISTINCT ON is not supported: filter on ROW_NUMBER() OVER (PARTITION BY .. ORDER BY ..) = 1")
 	}
-	b.Where = s.conjuncts(x.Where)
+	for _, part := range splitAnd(x.Where) {
+		outer := s.watchOuter(part)
+		c := s.conjuncts(part)[0]
+		c.Outer, b.Where = outer(), append(b.Where, c)
+	}
 	s.aliases = b.items
 	later := b.afterGroupBy()
+	outer := s.watchOuter(append(slices.Clip(later), &syntax.Row{Items: x.GroupBy})...)
 	aggregates := search(s.isAggregate, later...)
 	if x.GroupBy == nil && x.Having == nil && aggregates == nil {
 		s.extractGenerators()
@@ -73,6 +78,7 @@ func (s *scope) clauses() {
 	s.row(b.Query.DistributeBy) // There is one partition, so they are only checked.
 	s.orderBy()
 	s.limit()
+	b.OuterAfterWhere = outer()
 	if len(b.Windows) > 1 {
 		written := search(isWindowFunction, later...)
 		place := func(c *Column) int { return slices.Index(written, syntax.Node(c.Def.(*WindowCall).Syntax)) }

@@ -25,6 +25,8 @@ type Select struct {
 	Syntax *syntax.Select
 	// Outer has the columns of enclosing blocks that this one reads at any depth, each once.
 	Outer []*Column
+	// OuterAfterWhere has those of the clauses after WHERE. Under the rule OuterByName it may have more.
+	OuterAfterWhere []*Column
 
 	With  []*CTE
 	From  Relation // nil for one row without columns; a list with commas is a chain of joins

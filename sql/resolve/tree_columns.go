@@ -88,7 +88,8 @@ func (e *Expr) field() column.Field {
 // A Conjunct is one operand of the ANDs of a condition. Its type is boolean, void or variant.
 type Conjunct struct {
 	*Expr
-	Left, Right *Expr // of a = b, each bound alone and so without implicit casts; otherwise nil
+	Left, Right *Expr     // of a = b, each bound alone and so without implicit casts; otherwise nil
+	Outer       []*Column // in WHERE, as Select.OuterAfterWhere is for the later clauses
 }
 
 // A Key is an expression of GROUP BY. Its column is null in the grouping sets that lack it.

@@ -38,7 +38,7 @@ func (c *compiler) scannedBy(n *plan.Node) (*table, *scanned) {
 	return nil, nil
 }
 
-// tableAsOf is binder.asOf. It replaces the scan below the filters and projections of a table where a join needs that.
+// tableAsOf is builder.asOf. It replaces the scan below the filters and projections of a table where a join needs that.
 func (c *compiler) tableAsOf(at syntax.Node, n *plan.Node, lookup bool) *plan.Node {
 	switch op := n.Op.(type) {
 	case plan.Project, plan.Filter:

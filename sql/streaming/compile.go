@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -26,7 +27,7 @@ const (
 
 // A compiler binds the statements of one file, in their order.
 type compiler struct {
-	binder
+	builder
 	Options
 	job      *Job
 	settings settings
@@ -205,7 +206,7 @@ func (c *compiler) lookup(name syntax.Name) *object {
 	return c.objects[key]
 }
 
-// relationNamed is binder.table.
+// relationNamed is builder.table.
 func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 	o := c.lookup(name.Name)
 	if o == nil {
@@ -220,7 +221,7 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 			o.table = t
 			return c.read(t, name)
 		}
-		c.fail(name, UnknownTable, "%s is refreshed on a schedule, and can be read once it has been refreshed: move this statement to another file", o.name)
+		c.fail(name, resolve.UnknownTable, "%s is refreshed on a schedule, and can be read once it has been refreshed: move this statement to another file", o.name)
 	}
 	switch {
 	case o.broken():
@@ -369,7 +370,7 @@ func (c *compiler) optimized(roots []*plan.Node) *plan.Plan {
 	}
 	located, ok := errors.AsType[*syntax.Error](err)
 	if !ok {
-		located = errorAt(roots[0].Pos, Invalid, "%v", err)
+		located = errorAt(roots[0].Pos, resolve.Invalid, "%v", err)
 	}
 	c.report(located)
 	p = new(plan.Plan)

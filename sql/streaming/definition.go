@@ -16,21 +16,24 @@ import (
 func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 	var script strings.Builder
 	write := func(s syntax.Statement) { script.WriteString(syntax.Print(s, c.settings.lexing) + ";\n") }
-	for _, o := range []*syntax.Option{
-		{Key: dialectSetting, Value: c.settings.dialect}, {Key: ttlSetting, Value: c.job.Settings[ttlSetting]},
-	} {
-		if o.Value != "" {
-			write(&syntax.Set{Option: c.resolved(o)})
+	set := func(key, value string) {
+		if value != "" {
+			write(&syntax.Set{Option: c.resolved(&syntax.Option{Key: key, Value: value})})
 		}
 	}
-	if c.session.NonANSI {
-		write(&syntax.Set{Option: &syntax.Option{Key: dialect.ANSIKey, Value: "false"}})
+	if c.scope.Dialect == dialect.Spark {
+		set(dialectSetting, "spark")
+		set(VersionSetting, "2") // a definition that names none has version 1
+	} else {
+		set(dialectSetting, c.settings.dialect)
 	}
-	if c.session.Zone != "" {
-		write(&syntax.Set{Option: &syntax.Option{Key: dialect.ZoneKey, Value: c.session.Zone}})
+	if c.scope.NonANSI {
+		set(dialect.ANSIKey, "false")
 	}
+	set(dialect.ZoneKey, c.scope.Zone)
+	set(ttlSetting, c.job.Settings[ttlSetting])
 	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result
-		write(&syntax.Set{Option: &syntax.Option{Key: errorsSetting, Value: "drop"}})
+		set(errorsSetting, "drop")
 	}
 	settings := script.String()
 	script.Reset()

@@ -2,9 +2,9 @@
 //
 // Compile reads a file: its settings, its tables with their connectors, its views and its INSERT statements.
 //
-// The binder resolves names and builds logical nodes of package rel, which mean what the query means in batch. Package
-// optimize then chooses the streaming operators. Columns of nodes are named after what they hold, never after
-// aliases, so that renaming does not change a plan. Errors are of type *syntax.Error.
+// Package resolve gives each query its meaning. The files lower*.go turn its typed tree into logical nodes of package
+// plan, and package optimize then chooses the streaming operators. Columns of nodes are named after what they hold,
+// never after aliases, so that renaming does not change a plan. Errors are of type *syntax.Error.
 //
 // The package does no I/O and needs no cgo. Calls share nothing.
 package streaming

@@ -33,7 +33,7 @@ func (c *compiler) readFunctions(at udf.Source, statements []syntax.Statement) {
 		}
 	}
 	c.job.Functions = c.python.scope.NamedIn(at.Text, c.settings.lexing)
-	c.functions = c.job.Functions.Bind(nil, c.Runtime)
+	c.scope.Functions = c.job.Functions.Bind(nil, c.Runtime)
 }
 
 const versionComment = "-- Python function: "

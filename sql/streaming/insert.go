@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A sink is a table with the rows that all statements insert into it, or the console with the rows of a query.
@@ -32,7 +33,7 @@ type sink struct {
 // openSink checks that a table can be written, and returns it without rows.
 func (c *compiler) openSink(t *table, hints []*syntax.Option) *sink {
 	if t.sink == nil {
-		c.fail(t.at, Invalid, "%s cannot be written, because the connector %s only reads", t.Name, t.connector)
+		c.fail(t.at, resolve.Invalid, "%s cannot be written, because the connector %s only reads", t.Name, t.connector)
 	}
 	e := c.endpoint(t, hints, true)
 	s := &sink{table: t, hints: reading{hints: hints}.String(), schema: new(column.Schema), retractions: t.sink.Retractions}
@@ -131,11 +132,11 @@ func (c *compiler) insert(s *syntax.Insert) {
 	o := c.lookup(s.Table)
 	switch {
 	case o == nil:
-		c.fail(&s.Table[0], UnknownTable, "there is no table %s: declare it with CREATE TABLE before this statement", s.Table)
+		c.fail(&s.Table[0], resolve.UnknownTable, "there is no table %s: declare it with CREATE TABLE before this statement", s.Table)
 	case o.broken():
 		c.stop(o.mistakes...)
 	case o.table == nil, o.scheduled(), o.table.lake != nil && o.table.lake.View:
-		c.fail(&s.Table[0], Invalid, "%s is a view, which only its own query writes: insert into a table", s.Table)
+		c.fail(&s.Table[0], resolve.Invalid, "%s is a view, which only its own query writes: insert into a table", s.Table)
 	}
 	o.used = true
 	c.insertRows(s, o.table, rows)
@@ -154,7 +155,7 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 		if i := slices.Index(targets, f.Name); i >= 0 {
 			value = c.assigned(s, rows, rows.columns[i], f)
 		} else if !f.Nullable {
-			c.fail(s, Invalid, "the column %s of %s is NOT NULL, and gets no value: add it to the list of columns", f.Name, t.Name)
+			c.fail(s, resolve.Invalid, "the column %s of %s is NOT NULL, and gets no value: add it to the list of columns", f.Name, t.Name)
 		}
 		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
 	}
@@ -187,17 +188,17 @@ func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation) (targets 
 		}
 	}
 	if len(targets) != len(rows.columns) {
-		c.fail(s, Invalid, "the query has %d columns, and %s takes %d: %s", len(rows.columns), to.table.Name, len(targets), strings.Join(targets, ", "))
+		c.fail(s, resolve.Invalid, "the query has %d columns, and %s takes %d: %s", len(rows.columns), to.table.Name, len(targets), strings.Join(targets, ", "))
 	}
 	return targets
 }
 
 // assigned returns a column of a query as a value of the column that stores it.
 func (c *compiler) assigned(at syntax.Node, rows *relation, from namedColumn, to column.Field) *expr.Expr {
-	if t := rows.typeOfField(from.field); !from.untyped && !assignable(t, to.Type) {
-		c.fail(at, Invalid, "the column %s is a %s, and the query's column %s is a %s: change the order of the columns, or add a CAST", to.Name, to.Type, from.name, t)
+	if t := fieldType(rows.node, from.field); !from.untyped && !assignable(t, to.Type) {
+		c.fail(at, resolve.Invalid, "the column %s is a %s, and the query's column %s is a %s: change the order of the columns, or add a CAST", to.Name, to.Type, from.name, t)
 	}
-	return c.cast(at, rows, from, to.Type)
+	return c.cast(at, rows.node, from, to.Type)
 }
 
 // assignable reports whether values of one type are stored in a column of another without a CAST, as in standard SQL.
@@ -233,8 +234,8 @@ func (c *compiler) print(q *syntax.Query) {
 	for _, col := range rows.columns {
 		names = append(names, plan.NewName(col.name, names))
 		value := plan.Col(col.field)
-		if rows.typeOfField(col.field).IsInterval() {
-			value = c.cast(q, rows, col, column.Of(column.KindString))
+		if fieldType(rows.node, col.field).IsInterval() {
+			value = c.cast(q, rows.node, col, column.Of(column.KindString))
 		}
 		p.Columns = append(p.Columns, plan.Column{Name: names[len(names)-1], Value: value})
 	}

@@ -18,6 +18,8 @@ type Options struct {
 	// Dialect is "spark" or "flink" for a file that sets none. If it is empty, such a file is read as Spark's, or as
 	// dialect.Either if it has syntax of Flink's.
 	Dialect string
+	// Version is that of the dialect spark for a file that names none. 0 is the newest.
+	Version Version
 	// Session has the mode and the time zone for a file that does not set them.
 	Session dialect.Settings
 	Lake    Lake              // nil if there is none
@@ -36,8 +38,9 @@ type Lake interface {
 // A LakeTable is a Delta table.
 type LakeTable struct {
 	Schema     *column.Schema
-	View       bool // it is a materialized view
-	AppendOnly bool // its rows are never updated or deleted
+	View       bool   // it is a materialized view
+	Definition string // of that view, if it exists already
+	AppendOnly bool   // its rows are never updated or deleted
 }
 
 // A Job is a compiled file.

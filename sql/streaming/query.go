@@ -16,13 +16,13 @@ func Query(text string, tables map[string]*plan.Node, d dialect.Dialect, o optim
 	return QueryIn(dialect.Scope{Dialect: d}, text, tables, o)
 }
 
-// QueryIn is Query for one that may call declared functions.
+// QueryIn is Query for one with a mode, a time zone or declared functions.
 func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o optimize.Options) (*plan.Plan, error) {
 	q, err := syntax.ParseQuery(text, syntax.Spark)
 	if err != nil {
 		return nil, err
 	}
-	b := &binder{dialect: scope.Dialect, session: scope.Settings, functions: scope.Functions, output: q.Span, table: func(t *syntax.TableName) *relation {
+	b := &builder{scope: scope, output: q.Span, table: func(t *syntax.TableName) *relation {
 		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
 			return relationOf(n)
 		}

@@ -1,6 +1,7 @@
 package streaming
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -40,19 +41,13 @@ type settings struct {
 
 // parse reads the statements of the file in its dialect.
 func (c *compiler) parse(text string) []syntax.Statement {
-	named := &syntax.Option{Value: c.Options.Dialect}
-	for toks := syntax.Lex(text, syntax.Flink); len(toks) > 1 && (toks[0].Is("SET") || toks[0].Is(";")); {
-		end := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Is(";") || t.Kind == syntax.EndToken })
-		s, _ := syntax.Parse(text[toks[0].From:toks[end].From], syntax.Flink) // ParseScript reports the mistakes
-		if set, ok := s.(*syntax.Set); ok && set.Option.Key == dialectSetting {
-			named = &syntax.Option{Value: set.Option.Value, ValueAt: toks[0].From + set.Option.ValueAt}
-		}
-		toks = toks[end+1:]
+	named := cmp.Or(leadingSettings(text)[dialectSetting], &syntax.Option{Value: c.Options.Dialect})
+	if c.Version == Version1 {
+		c.scope.Dialect = dialect.SparkV1
 	}
-	c.dialect = dialect.SparkV1
 	switch c.settings.dialect = strings.ToLower(named.Value); c.settings.dialect {
 	case "flink":
-		c.dialect, c.settings.lexing = dialect.Flink, syntax.Flink
+		c.scope.Dialect, c.settings.lexing = dialect.Flink, syntax.Flink
 	case "spark", "":
 	default:
 		c.report(errorAt(named.ValueAt, BadOption, "the dialect of a job is spark or flink, not %q", named.Value))
@@ -63,10 +58,9 @@ func (c *compiler) parse(text string) []syntax.Statement {
 		c.defineBroken(text, e.Pos)
 	}
 	if c.settings.dialect == "" && slices.ContainsFunc(statements, hasFlinkSyntax) {
-		c.dialect = dialect.Either
-		c.report(c.dialect.CheckStrings(text)...)
+		c.scope.Dialect = dialect.Either
+		c.report(c.scope.CheckStrings(text)...)
 	}
-	c.job.Dialect = c.dialect
 	return statements
 }
 
@@ -114,7 +108,7 @@ var tuning = map[string]string{
 }
 
 func (c *compiler) readSettings(statements []syntax.Statement) {
-	c.settings.defaults, c.session = map[string]string{}, c.Session
+	c.settings.defaults, c.scope.Settings = map[string]string{}, c.Session
 	var all []*syntax.Option
 	for _, statement := range statements {
 		s, ok := statement.(*syntax.Set)
@@ -142,16 +136,16 @@ func (c *compiler) readSettings(statements []syntax.Statement) {
 			}
 		})
 	}
-	c.job.Session = c.session
+	c.job.Dialect, c.job.Session = c.scope.Dialect, c.scope.Settings
 	c.readErrorPolicy(policy)
 }
 
 func (c *compiler) setting(o *syntax.Option) {
-	zone := c.session.Zone
-	ofSession, err := c.session.Set(o.Key, o.Value)
+	zone := c.scope.Zone
+	ofSession, err := c.scope.Set(o.Key, o.Value)
 	switch {
 	case ofSession && o.Key != dialect.ANSIKey:
-		if c.settings.namesZone && c.session.Zone != zone {
+		if c.settings.namesZone && c.scope.Zone != zone {
 			c.fail(o, syntax.Duplicate, "the file sets two time zones, and a setting holds for the whole file: keep one")
 		}
 		c.settings.namesZone = true
@@ -160,6 +154,8 @@ func (c *compiler) setting(o *syntax.Option) {
 		if !strings.EqualFold(o.Value, c.settings.dialect) {
 			c.fail(o, BadOption, "the dialect decides how the file is read: set it before all statements other than SET")
 		}
+	case o.Key == VersionSetting:
+		err = c.setVersion(o.Value)
 	case o.Key == nameSetting:
 		c.job.Name = o.Value
 	case o.Key == ttlSetting:
@@ -178,7 +174,7 @@ func (c *compiler) setting(o *syntax.Option) {
 			}
 		}
 		known := []string{
-			dialectSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
+			dialectSetting, VersionSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
 			nameSetting, ttlSetting, idleSetting, errorsSetting,
 		}
 		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A reading is one way in which a query reads a table. Queries that read it in the same way share one scan.
@@ -71,12 +72,15 @@ func (c *compiler) read(t *table, name *syntax.TableName) *relation {
 	}
 	how.appends = name.Stream && t.connector == "delta" && !t.appendsOnly()
 	s := c.scan(t, how)
-	if s.scan.Name == "" {
-		s.scan.Name = c.nodeName(t.Name, "again")
-		s.scan.Step = s.scan.Name
+	rows := relationOf(s.rows)
+	rows.onRead = func() {
+		if s.scan.Name == "" {
+			s.scan.Name = c.nodeName(t.Name, "again")
+			s.scan.Step = s.scan.Name
+		}
+		c.checkStream(name, s.rows)
 	}
-	c.checkStream(name, s.rows)
-	return relationOf(s.rows)
+	return rows
 }
 
 // TableOfScan returns the name of the table that a scan reads. A table has a scan for each way in which it is read.
@@ -100,7 +104,7 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		return s
 	}
 	if t.source == nil {
-		c.fail(t.at, Invalid, "%s cannot be read, because the connector %s only writes", t.Name, t.connector)
+		c.fail(t.at, resolve.Invalid, "%s cannot be read, because the connector %s only writes", t.Name, t.connector)
 	}
 	if t.Syntax.PartitionBy != nil && t.flavor.connector == "files" {
 		c.refuse(&t.Syntax.PartitionBy[0], "the connector %s writes partitioned tables and cannot read them: use 'connector' = 'delta'", t.connector)
@@ -206,7 +210,7 @@ func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) p
 			}
 			e.set(e.values, spec.MetadataOption+"."+f.Name, nil, names[i])
 			if own := t.source.Metadata[i].Type; !own.Equal(f.Type) && !(isTimestamp(own) && isTimestamp(f.Type)) {
-				converted, err := c.dialect.Convert(def, value, own, f.Type)
+				converted, err := c.scope.Convert(def, value, own, f.Type)
 				c.check(def, err)
 				value, f.Type = converted, own
 			}
@@ -236,11 +240,11 @@ func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *p
 	case debezium, input.Deletes && input.Encoding == spec.ColumnBatches: // a change feed has whole rows
 		op.Retracts = true
 	case input.Deletes && !t.source.Keyed && t.Key == nil:
-		c.fail(t.at, Invalid, "%s follows the changes of a database table, and needs that table's key: add PRIMARY KEY (..) NOT ENFORCED", t.Name)
+		c.fail(t.at, resolve.Invalid, "%s follows the changes of a database table, and needs that table's key: add PRIMARY KEY (..) NOT ENFORCED", t.Name)
 	case input.Deletes && !t.source.Keyed:
 		op.Changes = true
 	case t.connector == "kafka" && t.Key != nil:
-		c.fail(&t.Syntax.PrimaryKey[0], Invalid, "the connector kafka reads events, which have no primary key: remove it, or use 'upsert-kafka' for a topic of changes by key")
+		c.fail(&t.Syntax.PrimaryKey[0], resolve.Invalid, "the connector kafka reads events, which have no primary key: remove it, or use 'upsert-kafka' for a topic of changes by key")
 	}
 }
 
@@ -273,16 +277,16 @@ func (c *compiler) delay(t *table, w *syntax.Watermarked) *watermark {
 	case isColumn && (len(name.Name) == 1 || t.Schema.Index(name.Name[0].Name) < 0):
 		out.column = name.Name[len(name.Name)-1].Name
 	default:
-		c.fail(w.X, Invalid, "the expression of a watermark needs a name: add AS event_time")
+		c.fail(w.X, resolve.Invalid, "the expression of a watermark needs a name: add AS event_time")
 	}
 	return out
 }
 
 // lag returns the value of an interval by which a watermark trails.
 func (c *compiler) lag(x syntax.Expr) time.Duration {
-	d, ok := plan.Duration(c.scalar(x, new(column.Schema)))
+	d, ok := plan.Duration(c.rowValue(x, new(column.Schema)))
 	if !ok || d < 0 {
-		c.fail(x, Invalid, "a watermark trails by an interval of days, hours, minutes or seconds, from 0 to 100 years, such as INTERVAL '5' SECOND")
+		c.fail(x, resolve.Invalid, "a watermark trails by an interval of days, hours, minutes or seconds, from 0 to 100 years, such as INTERVAL '5' SECOND")
 	}
 	return d
 }
@@ -300,10 +304,10 @@ func (c *compiler) eventTime(t *table, w *watermark, stored plan.Project, op *pl
 		}
 	}
 	if typ := c.typeOf(w.at, value, t.stored); !isTimestamp(typ) {
-		c.fail(w.at, Invalid, "a watermark needs a timestamp, and %s is a %s: add a computed column, such as event_time AS TO_TIMESTAMP_LTZ(%[1]s, 3)", w.column, typ)
+		c.fail(w.at, resolve.Invalid, "a watermark needs a timestamp, and %s is a %s: add a computed column, such as event_time AS TO_TIMESTAMP_LTZ(%[1]s, 3)", w.column, typ)
 	}
 	if value.Op == "fn:proctime" {
-		c.fail(w.at, Invalid, "%s is the processing time, which needs no watermark: remove it", w.column)
+		c.fail(w.at, resolve.Invalid, "%s is the processing time, which needs no watermark: remove it", w.column)
 	}
 	if value = plan.Substitute(value, stored.Value); value == nil {
 		c.refuse(w.at, "the event time cannot be a field of a metadata column")

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // A table is a Table with what its statements need.
@@ -147,11 +147,11 @@ func typeSyntax(at syntax.Span, t *column.Type) *syntax.Type {
 func (c *compiler) inherit(s *syntax.DeclareTable, like *object) {
 	switch {
 	case like == nil:
-		c.fail(&s.Like[0], UnknownTable, "there is no table %s: declare it before this statement", s.Like)
+		c.fail(&s.Like[0], resolve.UnknownTable, "there is no table %s: declare it before this statement", s.Like)
 	case like.broken():
 		c.stop(like.mistakes...)
 	case like.table == nil:
-		c.fail(&s.Like[0], Invalid, "LIKE takes a table, and %s is a view", s.Like)
+		c.fail(&s.Like[0], resolve.Invalid, "LIKE takes a table, and %s is a view", s.Like)
 	}
 	like.table.inherited = true
 	base, actions := like.table.Syntax, map[string]string{"OPTIONS": "OVERWRITING"}
@@ -202,30 +202,21 @@ func (c *compiler) columnType(def *syntax.ColumnDef) *column.Type {
 	if def.Default != nil || def.Generated != nil || def.Identity != nil {
 		c.refuse(def, "DEFAULT, GENERATED and IDENTITY are not supported in a job: compute the column, as in %s AS a + b", def.Name.Name)
 	}
-	t, err := c.dialect.Type(def.Type)
+	t, err := c.scope.Type(def.Type)
 	c.check(def.Type, err)
 	return t
 }
 
 // recordType returns the type by which a format writes a column. Flink's TIMESTAMP has no zone there.
 func (c *compiler) recordType(declared *syntax.Type) *column.Type {
-	t, err := c.dialect.Type(syntax.Rewrite(declared, func(n syntax.Node) syntax.Node {
-		if t, ok := n.(*syntax.Type); ok && t.Name == "timestamp" && c.dialect.Rules().ZonelessRecords {
+	t, err := c.scope.Type(syntax.Rewrite(declared, func(n syntax.Node) syntax.Node {
+		if t, ok := n.(*syntax.Type); ok && t.Name == "timestamp" && c.scope.Rules().ZonelessRecords {
 			t.Name = "timestamp_ntz"
 		}
 		return n
 	}))
 	c.check(declared, err)
 	return t
-}
-
-// rowValue binds an expression of a definition, which reads one row with the columns of a schema.
-func (c *compiler) rowValue(x syntax.Expr, in *column.Schema) *expr.Expr {
-	if hasSubquery(x) {
-		c.refuse(x, "this expression reads one row, and cannot have a subquery: move it into a view")
-	}
-	row := block{binder: &c.binder, Select: &syntax.Select{Span: x.Pos()}, relation: *relationOf(c.add(x, plan.Input{Schema: in}))}
-	return row.expr(x)
 }
 
 // readColumns binds the columns and the primary key of a table.
@@ -254,7 +245,7 @@ func (c *compiler) readColumns(t *table) {
 		c.stop(mistakes...)
 	}
 	if t.physical == nil {
-		c.fail(t.at, Invalid, "the table %s needs at least one column that its records have", t.Name)
+		c.fail(t.at, resolve.Invalid, "the table %s needs at least one column that its records have", t.Name)
 	}
 	for _, def := range s.Columns {
 		if def.Computed == nil {

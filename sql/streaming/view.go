@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // named returns the objects of the file that a query names, as they are defined now.
@@ -28,7 +29,14 @@ func (c *compiler) temporaryView(s *syntax.CreateView) {
 	reads := c.named(s.Query)
 	var rows *relation
 	mistakes := c.capture(func() {
-		rows = c.aliased(s, c.bind(s.Query), syntax.Alias{Name: s.View[len(s.View)-1], Columns: s.Columns})
+		result := c.bind(s.Query)
+		if s.Columns != nil && len(s.Columns) != len(result.columns) {
+			c.fail(s, resolve.Invalid, "the view names %d columns, and its query has %d", len(s.Columns), len(result.columns))
+		}
+		for i, name := range s.Columns {
+			result.columns[i].name = name.Name
+		}
+		rows = result
 	})
 	if o := c.define(s, s.View, s.Replace, s.IfNotExists); o != nil {
 		o.reads, o.rows, o.mistakes = reads, rows, mistakes
@@ -92,7 +100,7 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 		c.warn(&s.PrimaryKey[0], "the PRIMARY KEY of a view is ignored: its key follows from its query")
 	}
 	if s.Schedule != nil && s.Schedule.Cron == nil && s.Schedule.Every < 1 {
-		c.fail(s.Schedule, Invalid, "a schedule is EVERY 1 %s or more", s.Schedule.Unit)
+		c.fail(s.Schedule, resolve.Invalid, "a schedule is EVERY 1 %s or more", s.Schedule.Unit)
 	}
 	var given []*syntax.Option
 	for _, o := range s.Options {
@@ -121,12 +129,12 @@ func (c *compiler) viewColumns(s *syntax.CreateMaterialized, rows *relation) *pl
 		return c.result(s.Query, rows)
 	}
 	if len(s.Columns) != len(rows.columns) {
-		c.fail(s.Columns[0], Invalid, "the view names %d columns, and its query has %d", len(s.Columns), len(rows.columns))
+		c.fail(s.Columns[0], resolve.Invalid, "the view names %d columns, and its query has %d", len(s.Columns), len(rows.columns))
 	}
 	var p plan.Project
 	var fields []column.Field
 	for i, def := range s.Columns {
-		f := column.Field{Name: def.Name.Name, Type: rows.typeOfField(rows.columns[i].field), Nullable: !def.NotNull}
+		f := column.Field{Name: def.Name.Name, Type: fieldType(rows.node, rows.columns[i].field), Nullable: !def.NotNull}
 		if def.Type != nil {
 			f.Type = c.columnType(def)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 var shop = map[string]testTable{
@@ -52,11 +53,11 @@ func TestQueries(t *testing.T) {
 func TestRefusedQueries(t *testing.T) {
 	for text, code := range map[string]syntax.Code{
 		"SELECT ^nam FROM users":                                                                expr.UnknownColumn,
-		"SELECT ^id FROM users, orders":                                                         Ambiguous,
-		"SELECT * FROM ^nowhere":                                                                UnknownTable,
-		"SELECT ^name FROM users GROUP BY id":                                                   Invalid,
-		"SELECT id FROM users WHERE ^count(*) > 1":                                              Invalid,
-		"SELECT id FROM users UNION ^SELECT name FROM users":                                    Invalid,
+		"SELECT ^id FROM users, orders":                                                         resolve.Ambiguous,
+		"SELECT * FROM ^nowhere":                                                                resolve.UnknownTable,
+		"SELECT ^name FROM users GROUP BY id":                                                   resolve.Invalid,
+		"SELECT id FROM users WHERE ^count(*) > 1":                                              resolve.Invalid,
+		"SELECT id FROM users UNION ^SELECT name FROM users":                                    resolve.Invalid,
 		"^SELECT id, id FROM users":                                                             syntax.Duplicate,
 		"SELECT ^(SELECT amount FROM orders) FROM users":                                        expr.Unsupported,
 		"SELECT (SELECT ^max(u.id) FROM orders) FROM users u":                                   expr.Unsupported,
