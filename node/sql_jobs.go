@@ -62,6 +62,16 @@ func (j sqlJobs) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob
 	return j.c.share(ctx, s.Pack)
 }
 
+// start is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
+// version of the dialect.
+func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	if last := j.c.Jobs.Last(s.Pipeline); last != nil {
+		previous, _ := j.open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
+		job = job.InVersionOf(previous)
+	}
+	return j.keep(ctx, s, job)
+}
+
 // startOf returns the checkpoint that a submission would restore, or nil.
 func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore string) (m *checkpoint.Manifest, err error) {
 	if _, external := j.c.restoreKey(restore); external {
@@ -91,7 +101,7 @@ func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore 
 		return nil, err
 	}
 	if s.Fresh {
-		return nil, j.keep(ctx, s, next)
+		return nil, j.start(ctx, s, next)
 	}
 	from, err := j.startOf(ctx, s, restore)
 	if err != nil {
@@ -105,7 +115,7 @@ func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore 
 	case from != nil:
 		sum, graph = from.Pack, from.Plan.Graph
 	default:
-		return nil, j.keep(ctx, s, next)
+		return nil, j.start(ctx, s, next)
 	}
 	previous, err := j.open(ctx, sum)
 	if err != nil && restore == "" && !s.TakeOver && !s.SkipState {

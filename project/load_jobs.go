@@ -69,7 +69,9 @@ func compareBools(a, b bool) int {
 }
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
-	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{Params: l.Params, Tables: tables, Functions: l.functions})
+	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
+		Params: l.Params, Tables: tables, Existing: l.options.Lake, Functions: l.functions,
+	})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -178,6 +179,9 @@ func (j *Job) optionsDigest() string {
 func (j *Job) codeSum() string {
 	if j.Definition == nil {
 		return j.sum
+	}
+	if sql, ok := j.Definition.(*sqljob.Job); ok {
+		return pack.Sum(sql.Identity())
 	}
 	return pack.Sum(j.Definition.Text())
 }

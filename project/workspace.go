@@ -72,7 +72,7 @@ func (w *Workspace) Describe() (d api.Workspace, err error) {
 func (p *Project) CompileOptions(lake streaming.Lake) jobfile.Options {
 	l := *p.loader
 	l.options.Lake = lake
-	return jobfile.Options{Params: p.Params, Functions: l.functions, Tables: knownTables{&l}}
+	return jobfile.Options{Params: p.Params, Functions: l.functions, Tables: knownTables{&l}, Existing: lake}
 }
 
 // knownTables says why the project does not have a table, where Load would wait for a job that writes it.

@@ -7,6 +7,7 @@ package jobfile
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -100,6 +101,7 @@ func Read(
 type Options struct {
 	Params    map[string]string // may have more than the file has
 	Tables    streaming.Lake    // that an SQL job reads without declaring them
+	Existing  streaming.Lake    // as sqljob.Options has it
 	Functions *python.Library   // of the project; may be nil
 
 	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
@@ -114,13 +116,14 @@ func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
 func Compile(ctx context.Context, connectors *spec.Registry, path string, text []byte, o Options) (Definition, error) {
 	if IsSQL(path) {
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
-			Connectors: connectors, Tables: o.Tables, Params: o.Params, Library: o.Functions.Functions(),
+			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params,
+			Library: o.Functions.Functions(),
 		}))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))
 }
 
-// Same reports whether two definitions have the same source text and the same versions of the functions that it uses,
+// Same reports whether two definitions have the same source text, language and versions of the functions that they use,
 // whatever the stored plan of an SQL job has from its past.
 func Same(a, b Definition) bool { return bytes.Equal(version(a), version(b)) }
 
@@ -129,6 +132,9 @@ func version(d Definition) []byte {
 	text := slices.Clip(d.Source())
 	for _, f := range d.Functions() {
 		text = append(text, "\x00"+f.ID()...)
+	}
+	if j, ok := d.(*sqljob.Job); ok && j.Language != (sqljob.Language{}) {
+		text = fmt.Appendf(text, "\x00%s %t %s", j.Dialect, j.NonANSI, j.Zone)
 	}
 	return text
 }

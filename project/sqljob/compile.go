@@ -22,7 +22,8 @@ import (
 	"github.com/weirstream/weir/sql/udf"
 )
 
-// A Lake returns the folder or URL of the lake. It is called only for a file that names a table that it does not declare.
+// A Lake returns the folder or URL of the lake.
+// It is called for the tables that a file does not declare, and for its views if their version must be found.
 type Lake func(ctx context.Context) (root string, err error)
 
 // Options are what compiling a file needs.
@@ -30,11 +31,15 @@ type Options struct {
 	Connectors *spec.Registry
 	Lake       Lake
 	// Tables, unless it is nil, finds the tables of the lake in place of Lake. A project gives those that it has yet to create.
-	Tables  streaming.Lake
-	Params  map[string]string // may have more than the file has
-	Dialect string            // for a file that sets none; may be empty
-	Session dialect.Settings  // the mode and the time zone for a file that does not set them
-	Library *udf.Library      // the Python functions of the project; may be nil
+	Tables streaming.Lake
+	// Existing finds the tables as they are now, if Tables shows them as they will be.
+	Existing streaming.Lake
+	Params   map[string]string // may have more than the file has
+	Dialect  string            // for a file that sets none; may be empty
+	Session  dialect.Settings  // the mode and the time zone for a file that does not set them
+	Library  *udf.Library      // the Python functions of the project; may be nil
+
+	version streaming.Version // for a file that names none; 0 if it is to be found
 }
 
 var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
@@ -45,7 +50,10 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if o.Tables == nil {
 		o.Tables = TablesOf(ctx, o.Connectors.LakeStores(), o.Lake)
 	}
-	compiled, err := streaming.Compile(path, sql, streaming.Options{Connectors: o.Connectors, Dialect: o.Dialect, Session: o.Session, Lake: o.Tables, Params: o.Params, Library: o.Library})
+	if o.Existing == nil {
+		o.Existing = o.Tables
+	}
+	compiled, version1, err := compileVersions(path, sql, o)
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
 	}
@@ -59,7 +67,14 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if h.Name == "" {
 		return nil, fmt.Errorf("the name of %s has no letter or digit for the name of a job: add SET 'pipeline.name' = '..'", path)
 	}
-	j, err := store(o.Connectors, h, compiled.Plan, nil)
+	h.Language = Language{NonANSI: compiled.Session.NonANSI, Zone: compiled.Session.Zone}
+	if compiled.Settings["sql.dialect"] == "" {
+		h.Dialect = o.Dialect
+	}
+	if compiled.Dialect == dialect.Spark {
+		h.DialectVersion = streaming.Version2
+	}
+	j, err := store(o.Connectors, h, compiled.Plan, nil, version1)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
@@ -80,7 +95,14 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
-	return Compile(ctx, j.File, j.Source(), Options{Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library()})
+	o := Options{
+		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library(),
+		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
+	}
+	if j.version1 == nil {
+		o.version = max(j.DialectVersion, streaming.Version1)
+	}
+	return Compile(ctx, j.File, j.Source(), o)
 }
 
 // TablesOf returns what finds the tables that a lake has.
@@ -96,6 +118,9 @@ type lake struct {
 }
 
 func (l lake) Table(name string) (*streaming.LakeTable, error) {
+	if l.root == nil {
+		return nil, nil
+	}
 	root, err := l.root(l.ctx)
 	if err != nil {
 		return nil, err
@@ -117,7 +142,7 @@ func (l lake) Table(name string) (*streaming.LakeTable, error) {
 	}
 	s := t.Latest()
 	info, isView := view.Describe(s.Protocol(), s.Metadata())
-	return &streaming.LakeTable{Schema: s.Schema(), View: isView, AppendOnly: info.AppendOnly}, nil
+	return &streaming.LakeTable{Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly}, nil
 }
 
 // A Kind says what an SQL file is for.

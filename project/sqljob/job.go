@@ -25,7 +25,9 @@ type Job struct {
 	plan *plan.Plan
 	// target is the plan of the text while views are rebuilt, and otherwise nil. plan then also runs the old views.
 	target *plan.Plan
-	stored []byte
+	// version1 is the job in version 1 of the dialect spark, while it is open which version runs. It may be nil.
+	version1 *Job
+	stored   []byte
 
 	connectors *spec.Registry
 	lake       string
@@ -42,6 +44,9 @@ type header struct {
 	Name    string `json:"name"`
 	File    string `json:"file"`
 	SQL     string `json:"text"`
+	Language
+	// DialectVersion is 0 for version 1 of the dialect spark, and for the other dialects.
+	DialectVersion streaming.Version `json:"dialect_version,omitempty"`
 	// Params has the values of the parameters in the plan.
 	Params map[string]string `json:"parameters,omitempty"`
 	// Generation counts the upgrades that read inputs again. The nodes that one adds have its number in their names.
@@ -53,6 +58,13 @@ type header struct {
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
 	Used    udf.Bundle `json:"functions,omitempty"`
 	Retired udf.Bundle `json:"retired_functions,omitempty"`
+}
+
+// A Language is what the text of a job means, as far as a project can decide it.
+type Language struct {
+	Dialect string `json:"dialect,omitempty"` // if the text names none
+	NonANSI bool   `json:"non_ansi,omitempty"`
+	Zone    string `json:"time_zone,omitempty"`
 }
 
 const (
@@ -67,8 +79,9 @@ func IsStored(text []byte) bool { return bytes.HasPrefix(text, []byte(storedPref
 func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	var s struct {
 		header
-		Plan   json.RawMessage `json:"plan"`
-		Target json.RawMessage `json:"target"`
+		Plan     json.RawMessage `json:"plan"`
+		Target   json.RawMessage `json:"target"`
+		Version1 json.RawMessage `json:"version_1_plan"`
 	}
 	r := json.NewDecoder(bytes.NewReader(text))
 	r.DisallowUnknownFields()
@@ -84,23 +97,33 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	if j.plan, err = plan.Decode(s.Plan, callable); err == nil && s.Target != nil {
 		j.target, err = plan.Decode(s.Target, callable)
 	}
+	if err == nil && s.Version1 != nil {
+		var old *plan.Plan
+		if old, err = plan.Decode(s.Version1, callable); err == nil {
+			s.DialectVersion = 0
+			j.version1, err = store(connectors, s.header, old)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
 	}
 	return j, nil
 }
 
-// store returns the job of a header and its plans. It opens their stored form, so that a job never runs a plan other
-// than the one that it would have after a restart.
-func store(connectors *spec.Registry, h header, logical, target *plan.Plan) (*Job, error) {
+// planMembers are the names of the plans of a stored job.
+var planMembers = [...]string{"plan", "target", "version_1_plan"}
+
+// store returns the job of a header and its plans, in the order of planMembers. It opens their stored form, so that a
+// job never runs a plan other than the one that it would have after a restart.
+func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (*Job, error) {
 	h.Version = storedVersion
-	h.forgetFunctions(logical)
+	h.forgetFunctions(plans[0])
 	text, err := json.MarshalIndent(h, "", "")
 	if err != nil {
 		return nil, err
 	}
 	text = bytes.TrimSuffix(text, []byte("\n}"))
-	for i, p := range []*plan.Plan{logical, target} {
+	for i, p := range plans {
 		if p == nil {
 			continue
 		}
@@ -108,7 +131,7 @@ func store(connectors *spec.Registry, h header, logical, target *plan.Plan) (*Jo
 		if err != nil {
 			return nil, err
 		}
-		text = fmt.Appendf(text, ",\n%q: %s", [...]string{"plan", "target"}[i], encoded)
+		text = fmt.Appendf(text, ",\n%q: %s", planMembers[i], encoded)
 	}
 	return Open(connectors, append(text, "\n}\n"...))
 }

@@ -13,6 +13,7 @@ func (j *Job) Rebuild(previous *Job, id string, views []string, force bool) (Upg
 	if previous.RebuildID == id && j.sameText(previous) {
 		return j.After(previous, force)
 	}
+	j = j.InVersionOf(previous)
 	h := j.header
 	h.RebuildID = id
 	p := newPlanner(h, j.ownPlan(), previous, force)

@@ -117,7 +117,7 @@ func (j *Job) Again(all []flowjob.Refusal) ([]byte, error) {
 			}
 		}
 	}
-	replay, err := store(j.connectors, h, only(j.plan, slices.Collect(maps.Keys(reached))...), nil)
+	replay, err := store(j.connectors, h, only(j.plan, slices.Collect(maps.Keys(reached))...))
 	if err != nil {
 		return nil, err
 	}

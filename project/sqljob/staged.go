@@ -9,9 +9,15 @@ import (
 
 // IsStaged reports whether an operator is the sink of a view that is being rebuilt.
 func IsStaged(op *dataflow.Operator) bool {
-	var d view.Declaration
-	return op != nil && op.Connector != nil && op.Connector.Kind == view.Kind &&
-		json.Unmarshal([]byte(op.Connector.Options[view.DeclarationOption]), &d) == nil && d.Staged
+	d, isView := declarationOf(op)
+	return isView && d.Staged
+}
+
+// declarationOf returns the view whose sink an operator is. op may be nil.
+func declarationOf(op *dataflow.Operator) (d view.Declaration, isView bool) {
+	isView = op != nil && op.Connector != nil && op.Connector.Kind == view.Kind &&
+		json.Unmarshal([]byte(op.Connector.Options[view.DeclarationOption]), &d) == nil
+	return d, isView
 }
 
 // Rebuilding returns the views that a job with a graph is rebuilding.

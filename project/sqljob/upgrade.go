@@ -40,15 +40,24 @@ type Reread struct {
 // After returns how the job takes over from a previous version. If the text is the same, the previous plan stays.
 // force accepts that state is lost, and that the state of a changed INSERT starts empty. With an error, the Upgrade
 // still has the fates of the nodes.
-func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
-	if j.sameText(previous) {
-		return Upgrade{Job: previous, Fates: reusedFates(previous.plan)}, nil
+func (j *Job) After(previous *Job, force bool) (u Upgrade, err error) {
+	next := j.InVersionOf(previous)
+	if next.sameText(previous) {
+		u = Upgrade{Job: previous, Fates: reusedFates(previous.plan)}
+	} else {
+		u, err = newPlanner(next.header, next.ownPlan(), previous, force).upgrade()
 	}
-	return newPlanner(j.header, j.ownPlan(), previous, force).upgrade()
+	if next != j {
+		if o := firstDifference(next.plan, j.plan); o != nil {
+			u.Fates = append(u.Fates, Fate{"SQL dialect", Reused, staysOnVersion1(o)})
+		}
+	}
+	return u, err
 }
 
 func (j *Job) sameText(other *Job) bool {
-	return j.SQL == other.SQL && j.Used.Equal(other.Used) && maps.Equal(j.Params, other.Params)
+	return j.SQL == other.SQL && j.Language == other.Language && j.Used.Equal(other.Used) &&
+		maps.Equal(j.Params, other.Params)
 }
 
 // ownPlan returns the plan of the job's text.
@@ -70,6 +79,7 @@ func (j *Job) Published() (*Job, error) {
 // Restoring returns the job with its outputs in the generations that the graph of a checkpoint has them in. It is
 // for a checkpoint whose stored plan is not at hand, so nothing can be rebuilt.
 func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
+	j = j.inVersionOfGraph(g)
 	h := j.header
 	for _, op := range g.Operators {
 		h.Generation = max(h.Generation, optimize.GenerationOf(string(op.Name)))
@@ -92,7 +102,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	return store(j.connectors, h, plan, nil)
+	return store(j.connectors, h, plan)
 }
 
 // placed returns the placement of an output of a new plan in a generation. The sink of an INSERT keeps its name, by

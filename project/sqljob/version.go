@@ -1,0 +1,183 @@
+package sqljob
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/streaming"
+)
+
+// A file in the dialect spark that names no version may be a new job, which gets version 2, or one that an earlier
+// release started, which stays on version 1. Its text does not tell, so it is planned in both.
+//
+// Compile takes version 1 if the file's tables were made with it. Otherwise the job has version 2, and carries the other
+// plan. The job manager takes that one if the previous job or the checkpoint has version 1.
+
+const leaveVersion1 = "SET '" + streaming.VersionSetting + "' = '2' moves it to the SQL of batch queries and " +
+	"rebuilds the views that differ, and '1' keeps it without this note"
+
+// compileVersions returns the compiled file, and its plan in version 1 if it may still need that.
+func compileVersions(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
+	tables := &rememberedTables{lake: o.Tables, known: map[string]foundTable{}}
+	compile := func(v streaming.Version) (*streaming.Job, error) {
+		return streaming.Compile(path, sql, streaming.Options{
+			Connectors: o.Connectors, Dialect: o.Dialect, Version: v, Session: o.Session,
+			Lake: tables, Params: o.Params, Library: o.Library,
+		})
+	}
+	next, err := compile(o.version)
+	if o.version != 0 || err == nil && (next.Dialect != dialect.Spark || next.Settings[streaming.VersionSetting] != "") {
+		return next, nil, err
+	}
+	old, oldErr := compile(streaming.Version1)
+	if oldErr != nil {
+		return next, nil, err
+	}
+	warn := func(j *streaming.Job, pos int, format string, args ...any) {
+		e := syntax.Error{Code: streaming.Ignored, Pos: pos, Message: fmt.Sprintf(format, args...)}
+		j.Warnings = append(j.Warnings, e.In(sql))
+	}
+	found, lakeErr := versionOfTables(o.Existing, old, next)
+	refusal, refused := errors.AsType[*syntax.Error](err)
+	switch {
+	case refused && found != streaming.Version2:
+		warn(old, refusal.Pos, "the job runs in version 1 of the dialect spark, because version 2 refuses this: %s",
+			refusal.Message)
+		return old, nil, nil
+	case err != nil:
+		return nil, nil, err
+	case found == streaming.Version1:
+		if o := firstDifference(old.Plan, next.Plan); o != nil {
+			warn(old, o.Pos, "%s", staysOnVersion1(o))
+		}
+		return old, nil, nil
+	}
+	for _, v := range next.Views {
+		if lakeErr != nil && v.Syntax.Schedule != nil { // no job manager corrects the choice
+			warn(next, v.Syntax.From, "%s is taken for a new view in version 2 of the dialect spark, because the lake "+
+				"cannot be read (%v): SET '%s' to be sure", v.Name, lakeErr, streaming.VersionSetting)
+		}
+	}
+	return next, old.Plan, nil
+}
+
+func staysOnVersion1(o *output) string {
+	return fmt.Sprintf("the job stays on version 1 of the dialect spark, in which %s may have other types or values: %s",
+		o.table, leaveVersion1)
+}
+
+// versionOfTables returns the version in which the existing outputs of a file were made, or 0 if they do not tell. old
+// and next are the file in both versions, and next may be nil.
+func versionOfTables(lake streaming.Lake, old, next *streaming.Job) (streaming.Version, error) {
+	for _, v := range old.Views {
+		switch t, err := lake.Table(v.Name); {
+		case err != nil:
+			return 0, err
+		case t != nil && t.Definition != "":
+			return streaming.VersionOf(t.Definition), nil
+		}
+	}
+	for i, insert := range old.Inserts { // CREATE TABLE AS has the types of its query
+		sink, rows := insert.Node.Op.(plan.Write).Sink, insert.Node.Schema
+		if next == nil || sink.Name != "delta" || hasColumns(next.Inserts[i].Node.Schema, rows) {
+			continue
+		}
+		switch t, err := lake.Table(spec.Values(sink.Options).Text("table")); {
+		case err != nil:
+			return 0, err
+		case t != nil && hasColumns(t.Schema, rows):
+			return streaming.Version1, nil
+		}
+	}
+	return 0, nil
+}
+
+// hasColumns reports whether a schema has all columns of another, with their types.
+func hasColumns(s, of *column.Schema) bool {
+	return !slices.ContainsFunc(of.Fields, func(f column.Field) bool {
+		i := s.Index(f.Name)
+		return i < 0 || !s.Fields[i].Type.Equal(f.Type)
+	})
+}
+
+// firstDifference returns the first output of a plan that another plan of the same file computes differently, or nil.
+func firstDifference(p, other *plan.Plan) *output {
+	meanings, others := optimize.Meanings(slices.Concat(p.Nodes, other.Nodes)), outputsOf(other)
+	for i, o := range outputsOf(p) {
+		if meanings[o.Node].All != meanings[others[i].Node].All {
+			return &o
+		}
+	}
+	return nil
+}
+
+// InVersionOf returns the job in version 1 of the dialect spark if it has that plan and a previous job, which may be
+// nil, has no later version. Otherwise it returns the job itself.
+func (j *Job) InVersionOf(previous *Job) *Job {
+	if j.version1 != nil && previous != nil && previous.DialectVersion == 0 {
+		return j.version1
+	}
+	return j
+}
+
+// Identity returns Text as it is in version 1, if the job has that plan. It does not change when Weir is upgraded.
+func (j *Job) Identity() []byte { return cmp.Or(j.version1, j).stored }
+
+// inVersionOfGraph is InVersionOf for a job of which only the graph is known. The definition of a view has its version.
+// Without views, it is that of the plan whose nodes the graph has.
+func (j *Job) inVersionOfGraph(g *dataflow.Graph) *Job {
+	if j.version1 == nil {
+		return j
+	}
+	names := map[string]bool{}
+	for _, op := range g.Operators {
+		if d, isView := declarationOf(&op); isView && streaming.VersionOf(d.Definition) == streaming.Version2 {
+			return j
+		} else if isView {
+			return j.version1
+		}
+		names[optimize.BaseName(string(op.Name))] = true
+	}
+	found := func(j *Job) (n int) {
+		for _, node := range j.plan.Nodes {
+			if names[node.Name] {
+				n++
+			}
+		}
+		return n
+	}
+	if found(j.version1) > found(j) {
+		return j.version1
+	}
+	return j
+}
+
+// rememberedTables asks a lake once for each table, so that both versions are planned with the same columns.
+type rememberedTables struct {
+	lake  streaming.Lake
+	known map[string]foundTable
+}
+
+type foundTable struct {
+	table *streaming.LakeTable
+	err   error
+}
+
+// Table implements streaming.Lake.
+func (r *rememberedTables) Table(name string) (*streaming.LakeTable, error) {
+	found, ok := r.known[name]
+	if !ok {
+		found.table, found.err = r.lake.Table(name)
+		r.known[name] = found
+	}
+	return found.table, found.err
+}
