@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -71,7 +72,7 @@ func (q *query) plan(s *step, in *shape) *shape {
 		if e.Code == expr.UnknownColumn && (in.open || s.first) {
 			hint = "; a query reads only the fields that the source declares or a step computes"
 		}
-		if e.Code == streaming.UnknownTable && !s.flow.oneSource {
+		if e.Code == resolve.UnknownTable && !s.flow.oneSource {
 			hint = "; a query reads either the table input or, as the first step, the sources by their names"
 		}
 		s.at(placeIn(q.text, e), "%s%s", e.Message, hint)
