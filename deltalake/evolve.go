@@ -73,10 +73,10 @@ func (mg *merger) fields(old, add []Field, prefix string) []Field {
 			continue
 		}
 		typ, widened := mg.types(out[i].Type, f.Type, prefix+out[i].Name)
-		if widened && isIdentity(&out[i]) {
+		if widened != nil && isIdentity(&out[i]) {
 			mg.errs = append(mg.errs, fmt.Errorf("identity column %q is long and stays it", prefix+out[i].Name))
 		}
-		if widened {
+		if widened != nil {
 			meta := map[string]json.RawMessage{}
 			maps.Copy(meta, out[i].Metadata)
 			var changes []map[string]string
@@ -85,7 +85,7 @@ func (mg *merger) fields(old, add []Field, prefix string) []Field {
 					mg.errs = append(mg.errs, fmt.Errorf("column %q has damaged type changes: %w", prefix+f.Name, err))
 				}
 			}
-			changes = append(changes, map[string]string{"fromType": out[i].Type.String(), "toType": typ.String()})
+			changes = append(changes, widened...)
 			meta["delta.typeChanges"] = json.RawMessage(plainjson.Text(changes))
 			out[i].Metadata = meta
 		}
@@ -94,44 +94,45 @@ func (mg *merger) fields(old, add []Field, prefix string) []Field {
 	return out
 }
 
-// types brings two types together; widened is true when a primitive changed.
-func (mg *merger) types(old, add *Type, name string) (t *Type, widened bool) {
+// types brings two types together; widened has the entries for delta.typeChanges of the field that has them.
+func (mg *merger) types(old, add *Type, name string) (t *Type, widened []map[string]string) {
 	switch {
 	case add.IsVoid():
-		return old, false
+		return old, nil
 	case old.Kind == KindStruct && add.Kind == KindStruct && !old.IsVariant() && !add.IsVariant():
 		c := *old
 		c.Fields = mg.fields(old.Fields, add.Fields, name+".")
-		return &c, false
+		return &c, nil
 	case old.Kind == KindList && add.Kind == KindList:
 		c := *old
-		c.Elem = mg.inner(old.Elem, add.Elem, name+".element")
-		return &c, false
+		c.Elem, widened = mg.inner(old.Elem, add.Elem, name, "element", nil)
+		return &c, widened
 	case old.Kind == KindMap && add.Kind == KindMap:
 		c := *old
-		c.Key, c.Elem = mg.inner(old.Key, add.Key, name+".key"), mg.inner(old.Elem, add.Elem, name+".value")
-		return &c, false
+		c.Key, widened = mg.inner(old.Key, add.Key, name, "key", nil)
+		c.Elem, widened = mg.inner(old.Elem, add.Elem, name, "value", widened)
+		return &c, widened
 	case old.Equal(add), old.Primitive() && add.Primitive() && column.Widens(add, old):
-		return old, false // narrower values are cast when written
+		return old, nil // narrower values are cast when written
 	case mg.widen && old.Primitive() && add.Primitive() && column.Widens(old, add):
 		mg.changed = true
-		return add, true
+		return add, []map[string]string{{"fromType": old.String(), "toType": add.String()}}
 	}
 	hint := ""
 	if column.Widens(old, add) {
 		hint = "; set delta.enableTypeWidening to allow it"
 	}
 	mg.errs = append(mg.errs, fmt.Errorf("column %q is %s and cannot become %s%s", name, old, add, hint))
-	return old, false
+	return old, nil
 }
 
-func (mg *merger) inner(old, add *Type, name string) *Type {
-	t, widened := mg.types(old, add, name)
-	if widened {
-		mg.errs = append(mg.errs, fmt.Errorf("%q cannot become wider inside a list or map", name))
-		return old
+// inner is types for a part of a list or a map. It appends to the changes so far.
+func (mg *merger) inner(old, add *Type, name, part string, changes []map[string]string) (*Type, []map[string]string) {
+	t, widened := mg.types(old, add, name+"."+part)
+	for _, change := range widened {
+		change["fieldPath"] = strings.TrimSuffix(part+"."+change["fieldPath"], ".")
 	}
-	return t
+	return t, append(changes, widened...)
 }
 
 // EvolveSchema makes the table accept rows of schema s (see MergeSchema) with a
