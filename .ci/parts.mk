@@ -186,6 +186,7 @@ test-kubernetes: build ## the Helm chart on a real API server, with its pods as 
 test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^TestRealClients$$' ./test/jobs
+	$(TEST) -run '^TestAgainstFastavro$$' ./formats/avro
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)

@@ -4,12 +4,9 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -76,15 +73,6 @@ func valueOrKey(r *spec.Record) []byte {
 		return r.Key
 	}
 	return []byte("{}")
-}
-
-// partialReader returns a reader for deletes, which may lack any field.
-func (s *Scan) partialReader(schema *column.Schema) *jsoncodec.RowReader {
-	fields := slices.Clone(schema.Fields)
-	for i := range fields {
-		fields[i].Nullable = true
-	}
-	return s.rowReader(&column.Schema{Fields: fields}, slices.Repeat([]bool{true}, len(fields)))
 }
 
 // envelopesOf returns the key and the headers of each record.

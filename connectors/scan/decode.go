@@ -16,11 +16,11 @@ import (
 )
 
 // bytesForm is the form of records whose bytes come from the driver.
-func bytesForm[T any](s *Scan, value func(*T) []byte, object objectOf[T], kind kindOf[T]) form[T] {
-	f := jsonForm(s, object, nil, kind)
+func bytesForm[T any](s *Scan, value func(*T) []byte, c codec[T]) form[T] {
+	f, kind := codecForm(s, c), c.kind
 	if s.Input.Encoding != spec.TextLines {
 		if kind == nil && s.KeyFormat == nil {
-			return withEarlyDecoding(s, f, value, object)
+			return withEarlyDecoding(s, f, value, c)
 		}
 		return f
 	}
@@ -42,15 +42,6 @@ func bytesForm[T any](s *Scan, value func(*T) []byte, object objectOf[T], kind k
 // A parser turns a line into a JSON object. The nil parser is for records that are JSON objects already.
 type parser func(line []byte) ([]byte, error)
 
-func (p parser) read(x *jsoncodec.RowReader, text []byte, to *column.Batch) (err error) {
-	if p != nil {
-		if text, err = p(text); err != nil {
-			return err
-		}
-	}
-	return x.Read(text, to)
-}
-
 // lineParser does for lines from a test or from dead letters what the driver does for its own. Such a line may also be
 // the JSON object that the first step would get.
 func lineParser(in *spec.Input) parser {
@@ -71,46 +62,12 @@ func lineParser(in *spec.Input) parser {
 	}
 }
 
-// jsonForm is the form of records that are JSON objects, or that parse turns into such.
-func jsonForm[T any](s *Scan, object objectOf[T], parse parser, kind kindOf[T]) form[T] {
+// codecForm is the form of records that a decoder reads.
+func codecForm[T any](s *Scan, c codec[T]) form[T] {
 	schema, optional := s.decodedSchema()
-	readers := sync.Pool{New: func() any { return s.rowReader(schema, optional) }}
-	partials := sync.Pool{New: func() any { return s.partialReader(schema) }}
-	readPartial := func(text []byte, to *column.Batch) error {
-		x, _ := partials.Get().(*jsoncodec.RowReader)
-		defer partials.Put(x)
-		return x.Read(text, to)
-	}
-	decode := func(records []T) (decoded, error) {
-		x, _ := readers.Get().(*jsoncodec.RowReader)
-		defer readers.Put(x)
-		d := decoded{batch: x.NewBatch(len(records))}
-		defer x.Filled(d.batch)
-		for i := range records {
-			text, err := object(&records[i])
-			switch change := kind.of(&records[i]); {
-			case err != nil:
-				err = s.tolerate(err, text, false, x, d.batch)
-			case change == spec.Truncate:
-				err = errTruncate
-			case change == dataflow.Delete || change == dataflow.UpdateBefore:
-				err = readPartial(text, d.batch)
-			default:
-				if err = parse.read(x, text, d.batch); err != nil {
-					err = s.tolerate(err, text, true, x, d.batch)
-				}
-			}
-			if err != nil {
-				d.rejected = append(d.rejected, rejection{i, string(text), err})
-			}
-		}
-		return d, nil
-	}
-	text := func(rec *T) string {
-		text, _ := object(rec) // with an error it is the record itself
-		return string(text)
-	}
-	return form[T]{decode: decode, kind: kind, text: text, origins: noOrigins[T], time: func(field string) func(T) time.Time { return jsonTime(field, object, parse) }}
+	decoders := newDecoderPool(s, c, schema, optional)
+	timeOf := func(field string) func(T) time.Time { return newDecoderPool(s, c, timeSchema(field), nil).time }
+	return form[T]{decode: decoders.decode, kind: c.kind, text: decoders.text, origins: noOrigins[T], time: timeOf}
 }
 
 func timeSchema(field string) *column.Schema {
@@ -122,28 +79,6 @@ func timeAt(v *column.Vector, row int) time.Time {
 		return NoTime
 	}
 	return time.UnixMicro(v.Longs[row])
-}
-
-// jsonTime reads the time of a record before the rest of it.
-func jsonTime[T any](field string, object objectOf[T], parse parser) func(T) time.Time {
-	type reader struct {
-		json *jsoncodec.RowReader
-		to   *column.Batch
-		rec  T // here, so that a record is not moved to the heap for object
-	}
-	schema := timeSchema(field)
-	readers := sync.Pool{New: func() any { return &reader{json: jsoncodec.NewRowReader(schema, nil), to: column.NewBatch(schema)} }}
-	return func(rec T) time.Time {
-		x, _ := readers.Get().(*reader)
-		defer readers.Put(x)
-		x.to.Reset()
-		x.rec = rec
-		text, err := object(&x.rec)
-		if err != nil || parse.read(x.json, text, x.to) != nil {
-			return NoTime
-		}
-		return timeAt(x.to.Columns[0], 0)
-	}
 }
 
 // decodeLines makes a batch in which each record is the value of spec.LineField.
@@ -203,6 +138,9 @@ func columnForm(s *Scan) form[record.Row] {
 		}
 		return d, err
 	}
+	if s.Time != nil && s.Time.Compute == nil {
+		f.times = columnTimes(s.Time.Field)
+	}
 	f.describe = func(row *record.Row, scratch *spec.Record) *spec.Record {
 		scratch.Split, scratch.Offset = row.From.Split, row.From.Offset
 		return scratch
@@ -222,6 +160,23 @@ func columnForm(s *Scan) form[record.Row] {
 		}
 	}
 	return f
+}
+
+// columnTimes is form.times for batches that have the field as a timestamp column.
+func columnTimes(field string) func([]record.Row, []int64) bool {
+	return func(rows []record.Row, times []int64) bool {
+		var v *column.Vector
+		for i, row := range rows {
+			if i == 0 || row.Batch != rows[i-1].Batch {
+				v = row.Batch.Column(field)
+			}
+			if v == nil || v.Type.Kind != column.KindTimestamp || v.Null(int(row.At)) {
+				return false
+			}
+			times[i] = v.Longs[row.At]
+		}
+		return true
+	}
 }
 
 func columnTime(field string) func(record.Row) time.Time {

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 )
 
-// An earlyDecoder spares JSON records from being parsed twice. The source needs their event times before the next
+// An earlyDecoder spares records from being parsed twice. The source needs their event times before the next
 // operator makes rows of them, so it decodes them whole, and that operator finds the result here.
 //
 // It is only a cache: a record is immutable and is identified by its memory, which an entry keeps from being reused.
@@ -34,7 +34,7 @@ type earlyBatch struct {
 
 // withEarlyDecoding returns the form with the function times, if the time field can be read together with the rows.
 // A row must depend on nothing but the bytes that value returns.
-func withEarlyDecoding[T any](s *Scan, f form[T], value func(*T) []byte, object objectOf[T]) form[T] {
+func withEarlyDecoding[T any](s *Scan, f form[T], value func(*T) []byte, c codec[T]) form[T] {
 	if t := s.Time; t == nil || t.Field == "" || t.Compute != nil {
 		return f
 	}
@@ -49,7 +49,7 @@ func withEarlyDecoding[T any](s *Scan, f form[T], value func(*T) []byte, object 
 		copy(mayLack, optional)
 		mayLack[e.time] = true
 		wider.Schema, wider.Optional = column.NewSchema(slices.Concat(s.Schema.Fields, timeSchema(s.Time.Field).Fields)...), mayLack
-		e.decode = jsonForm(&wider, object, nil, nil).decode
+		e.decode = codecForm(&wider, c).decode
 	} else if kind := schema.Fields[e.time].Type.Kind; kind != column.KindTimestamp && kind != column.KindTimestampNTZ {
 		return f
 	}

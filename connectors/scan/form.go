@@ -33,10 +33,30 @@ type form[T any] struct {
 	envelopes func(records []T) []record.Envelope
 }
 
-// decoded is the result for some records. Each of them is either a row of the batch or rejected.
+// decoded is the result for some records. Each of them either has rows in the batch or is rejected.
 type decoded struct {
 	batch    *column.Batch
 	rejected []rejection // in the order of the records
+
+	changes   []change       // by row, for change events; other records have one row each
+	positions *column.Vector // by row; nil without Scan.Positions
+}
+
+// A change says which record a row comes from, and what it does.
+type change struct {
+	record int
+	kind   dataflow.ChangeKind
+}
+
+// records returns how many records were decoded.
+func (d decoded) records() int {
+	n := d.batch.Len + len(d.rejected)
+	for i := 1; i < len(d.changes); i++ {
+		if d.changes[i].record == d.changes[i-1].record {
+			n--
+		}
+	}
+	return n
 }
 
 type rejection struct {
@@ -53,7 +73,11 @@ func (d decoded) accepted() iter.Seq2[int, int] {
 			for skipped < len(d.rejected) && d.rejected[skipped].record == row+skipped {
 				skipped++
 			}
-			if !yield(row, row+skipped) {
+			i := row + skipped
+			if d.changes != nil {
+				i = d.changes[row].record
+			}
+			if !yield(row, i) {
 				return
 			}
 		}
@@ -111,7 +135,8 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 	if s.Changes {
 		kind = func(r *spec.Record) dataflow.ChangeKind { return r.Change }
 	}
-	f := bytesForm(s, valueOrKey, recordObject(s), kind)
+	self := func(r *spec.Record) *spec.Record { return r }
+	f := bytesForm(s, valueOrKey, codec[spec.Record]{object: recordObject(s), kind: kind, record: self})
 	if s.Envelopes {
 		f.envelopes = envelopesOf
 	}
@@ -137,10 +162,16 @@ func recordForm(s *Scan, located bool) form[spec.Record] {
 	return f
 }
 
+// textForm is the form of records that no driver has made.
+func textForm[T any](s *Scan, value func(*T) []byte) form[T] {
+	c := codec[T]{object: objectOrFormatted(s, value), parse: lineParser(s.Input), kind: kindInText(s, value)}
+	return codecForm(s, c)
+}
+
 // testForm is the form of the records that a test gives.
 func testForm(s *Scan) form[[]byte] {
 	value := func(text *[]byte) []byte { return *text }
-	f := jsonForm(s, objectOrFormatted(s, value), lineParser(s.Input), kindInText(s, value))
+	f := textForm(s, value)
 	if !s.Provenance {
 		return f
 	}
@@ -164,7 +195,7 @@ func letterForm[T any](s *Scan, letter Letter[T]) form[T] {
 		text, _ := letter(l)
 		return []byte(text)
 	}
-	f := jsonForm(s, objectOrFormatted(s, value), lineParser(s.Input), kindInText(s, value))
+	f := textForm(s, value)
 	f.origins = func(letters []T) []record.Origin {
 		origins := make([]record.Origin, len(letters))
 		for i := range letters {

@@ -56,7 +56,7 @@ func recordObject(s *Scan) objectOf[spec.Record] {
 	if s.KeyFormat == nil {
 		return formatted(s, valueOrKey)
 	}
-	keyInValue := column.FieldIndex(s.Format.Fields, s.KeyFormat.Fields[0].Name) >= 0
+	keyInValue := s.keyInValue()
 	return func(r *spec.Record) (value []byte, err error) {
 		value, key := []byte("{}"), []byte("{}")
 		if r.Value != nil || r.Change != dataflow.Delete {
@@ -76,11 +76,9 @@ func recordObject(s *Scan) objectOf[spec.Record] {
 	}
 }
 
-// rowReader returns a reader of the scan's JSON objects.
-func (s *Scan) rowReader(schema *column.Schema, optional []bool) *jsoncodec.RowReader {
-	x := jsoncodec.NewRowReader(schema, optional)
-	x.ObjectsAsText = s.Format != nil
-	return x
+// keyInValue reports whether values have the columns of the scan's KeyFormat too.
+func (s *Scan) keyInValue() bool {
+	return column.FieldIndex(s.Format.Fields, s.KeyFormat.Fields[0].Name) >= 0
 }
 
 // tolerate deals with a record that could not be read. If the Format ignores errors, it appends the record with nulls

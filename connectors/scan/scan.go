@@ -1,5 +1,5 @@
 // Package scan reads any source as rows with a given schema. It hides from its callers whether the connector yields
-// JSON, text or columns, and what the connector needs to report provenance and metadata.
+// JSON, Avro, text or columns, and what the connector needs to report provenance and metadata.
 //
 // A source becomes two operators: one that has the name of the source and runs its driver, and "NAME fields", which
 // makes the rows. Stored graphs contain these names.
@@ -39,6 +39,11 @@ type Scan struct {
 
 	// Changes gives rows their change kind. A delete may then lack any field, and a truncation is rejected.
 	Changes bool
+	// ByKey says that the events of the Format record.Debezium apply by key, so that an update needs no old row. Their
+	// rows always have change kinds.
+	ByKey bool
+	// Positions appends PositionField to the rows of Debezium's events. A truncation is then a delete without values.
+	Positions bool
 	// Envelopes gives rows the key and the headers of their records.
 	Envelopes bool
 
@@ -86,11 +91,14 @@ func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
 		return read(s, g, name, testForm)
 	case s.Input.Encoding == spec.ColumnBatches, s.driverReadsCSV():
 		return read(s, g, name, columnForm)
-	case s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.Format != nil):
+	case s.Input.Avro,
+		s.Input.Source.Records && (located || len(s.Input.Metadata) > 0 || s.Changes || s.Envelopes || s.Format != nil):
 		return read(s, g, name, func(s *Scan) form[spec.Record] { return recordForm(s, located) })
 	}
 	value := func(value *[]byte) []byte { return *value }
-	return read(s, g, name, func(s *Scan) form[[]byte] { return bytesForm(s, value, formatted(s, value), nil) })
+	return read(s, g, name, func(s *Scan) form[[]byte] {
+		return bytesForm(s, value, codec[[]byte]{object: formatted(s, value)})
+	})
 }
 
 func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[T]) stream.Stream[record.Row] {
@@ -106,11 +114,29 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		hook, err := s.decoding().Hook(reflect.TypeFor[T]())
 		source.Hooks, source.Err = append(source.Hooks, hook), err
 	}
+	for _, name := range s.avroMetadata() {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.MetadataHook + name, Elem: reflect.TypeFor[T]()})
+	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))
 	}
 	return rows(s, records, name+" fields", f)
+}
+
+// avroMetadata returns the names for spec.MetadataHook.
+func (s *Scan) avroMetadata() (names []string) {
+	if !s.Input.Avro {
+		return nil
+	}
+	for _, m := range s.Input.Metadata {
+		names = append(names, m.Name)
+	}
+	if s.Positions {
+		names = append(names, "change_source")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // timeOf returns the function that gives the time of one record, or NoTime.
@@ -119,12 +145,16 @@ func timeOf[T any](s *Scan, t *EventTime, formOf func(*Scan) form[T]) func(T) ti
 		return formOf(s).time(t.Field)
 	}
 	narrow := *s
+	narrow.Positions = false
 	narrow.Schema, narrow.Optional = t.Reads, slices.Repeat([]bool{true}, len(t.Reads.Fields))
 	f := formOf(&narrow)
 	return func(rec T) time.Time {
 		d, err := f.convert(&narrow, []T{rec})
 		if err != nil || d.batch.Len == 0 {
 			return NoTime
+		}
+		if d.batch.Len > 1 { // an update has the time of its new row
+			d.batch = d.batch.Slice(d.batch.Len-1, d.batch.Len)
 		}
 		return t.Compute(d.batch)
 	}
@@ -156,7 +186,8 @@ func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.T
 
 // rows adds the operator that makes rows of records.
 func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stream.Stream[record.Row] {
-	tombstones := s.Input.Source != nil && s.Input.Source.Keyed // its deletes are no records
+	tombstones := s.Input.Source != nil && s.Input.Source.Keyed && !s.readsEvents() // its deletes are no records
+	positioned := &column.Schema{Fields: append(slices.Clip(s.Schema.Fields), PositionField)}
 	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
 		var envelopes []record.Envelope
 		if f.envelopes != nil {
@@ -172,6 +203,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			d, err := f.convert(s, records[first:])
 			if err != nil {
 				return err
+			}
+			if d.positions != nil {
+				d.batch.Schema, d.batch.Columns = positioned, append(d.batch.Columns, d.positions)
 			}
 			for _, r := range d.rejected {
 				out.For(first + r.record)
@@ -191,12 +225,17 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 					continue
 				}
 				kind := f.kind.of(&records[first+i])
+				if d.changes != nil {
+					kind = d.changes[row].kind
+				} else if kind == spec.Truncate {
+					kind = dataflow.Delete
+				}
 				out.Emit(record.Row{
 					Batch: d.batch, At: int32(row), Change: kind, Excluded: tombstones && kind == dataflow.Delete,
 					From: at(origins, first+i), Envelope: at(envelopes, first+i),
 				})
 			}
-			first += d.batch.Len + len(d.rejected)
+			first += d.records()
 		}
 		return nil
 	}, s.Uses...)

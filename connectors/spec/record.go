@@ -31,8 +31,22 @@ type Header = record.Header
 // ones of a Record, and are not part of the message. Fields would change the Record's type, which stored graphs contain.
 const SchemaHeader = "\x00schema "
 
-// TypesHeader is the header that holds record.Envelope.Types.
-const TypesHeader = SchemaHeader + "types"
+// The headers that package scan reads.
+const (
+	// TypesHeader holds record.Envelope.Types.
+	TypesHeader = SchemaHeader + "types"
+	// AvroHeader says that the Value is Avro, and holds the result of avro.Type.Describe.
+	AvroHeader = SchemaHeader + "avro"
+	// AvroKeyHeader holds the Avro record of which the Key is the JSON, and AvroKeyTypeHeader describes its type.
+	AvroKeyHeader     = SchemaHeader + "avro key"
+	AvroKeyTypeHeader = SchemaHeader + "avro key type"
+	// ChangeSourceHeader holds the member "source" of Debezium's event, as JSON.
+	ChangeSourceHeader = SchemaHeader + "source"
+)
+
+// MetadataHook, followed by a Metadata.Name, is a hook without a function that says that the job reads that metadata.
+// Only a source with Input.Avro gets such hooks.
+const MetadataHook = "metadata "
 
 // MessageHeaders returns the headers that the message itself has.
 func (r *Record) MessageHeaders() []Header {

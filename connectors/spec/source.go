@@ -113,6 +113,14 @@ type Input struct {
 
 	// Described says that records can have a TypesHeader.
 	Described bool
+	// Avro says that the source is read as Records, which can have an AvroHeader or an AvroKeyHeader.
+	Avro bool
+
+	// Debezium says that the records are the rows of Debezium's change events. Encodings are then as those of a
+	// record.Format, and PrimaryKey has the fields by which a truncation deletes rows, if any.
+	Debezium   bool
+	Encodings  map[string]string
+	PrimaryKey []string
 
 	// Deletes says that the source yields deletes with these options.
 	Deletes bool

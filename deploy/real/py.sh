@@ -18,7 +18,8 @@
 set -euo pipefail
 
 PINS="deltalake==1.6.6 duckdb==1.5.5 duckdb-extension-delta==1.5.5 pyarrow==26.0.1 numpy==2.4.6 pandas==3.1.2"
-READERS="deltalake, duckdb, pyarrow, numpy, pandas"
+PINS+=" fastavro==1.15.0"
+READERS="deltalake, duckdb, pyarrow, numpy, pandas, fastavro"
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 real=$root/.real

@@ -32,6 +32,11 @@ func (c *compiler) chooseChanges(d *demand) {
 			publishes := logged && s.spec.Log && s.passesKind // it writes complete change events
 			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
 			s.ignoresDeletes = deletes && hasKey && !d.windowed && !s.changes
+			keyless := s.spec.Deletes && !s.spec.Log && !hasKey && !d.windowed && !ownWay
+			if keyless && c.anySource(func(in *spec.Input) bool { return in.Debezium }) {
+				c.warn(s.key, "this sink has no key, so it appends Debezium's updates and deletes as rows: "+
+					"give it %s, or set changes: events", s.spec.KeyOption)
+			}
 		case !deletes:
 			s.settings.Fault(option, "no source of this flow yields deletes: leave changes out")
 		case d.windowed:

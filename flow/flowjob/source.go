@@ -186,6 +186,9 @@ func (c *compiler) scanColumns(lead *source, d *demand) (all []scanColumn) {
 func (c *compiler) scan(s *source, all []scanColumn, whole bool) plan.Scan {
 	scan := plan.Scan{Source: s.connector(), Declared: s.input.Fields, Columns: new(column.Schema), Time: s.time}
 	scan.Changes, scan.Identity = s.input.Deletes && (c.appliesChanges() || c.queryKeyed), s.input.Identity
+	if scan.Changes {
+		scan.TruncateKey = s.input.PrimaryKey
+	}
 	scan.Envelopes = s.input.Source.Keyed && c.envelopes
 	if whole {
 		c.checkWhole(s)

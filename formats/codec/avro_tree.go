@@ -4,12 +4,15 @@ package codec
 type AvroType struct {
 	Kind       string         // "null", "int", ..., "record", "fixed", "enum", "array", "map", "union"
 	Name       string         // of a record, fixed or enum, with its namespace
-	Attributes map[string]any // as the schema has them, such as logicalType
+	Attributes map[string]any // as the schema has them, such as logicalType; numbers are json.Numbers
 	Size       int            // of a fixed
 	Symbols    []string       // of an enum
 	Names      []string       // of the fields of a record
 	Children   []*AvroType    // the types of those fields, the branches of a union, or the one type of items or values
 }
+
+// Int returns an attribute that is an integer, or 0.
+func (t *AvroType) Int(name string) int { return intAttr(t.Attributes, name, 0) }
 
 // ParseAvro reads an Avro schema, which may refer to types of the others.
 func ParseAvro(text string, others ...string) (*AvroType, error) {

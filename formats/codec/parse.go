@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -44,7 +45,9 @@ func parseSchema(text string, others ...string) (t *wireType, err error) {
 	p := schemaParser{names: map[string]*wireType{}}
 	for _, text := range append(slices.Clone(others), text) {
 		var v any
-		if err := json.Unmarshal([]byte(text), &v); err != nil {
+		exact := json.NewDecoder(strings.NewReader(text))
+		exact.UseNumber() // a default may have 64 bits
+		if err := cmp.Or(json.Unmarshal([]byte(text), new(json.RawMessage)), exact.Decode(&v)); err != nil {
 			return nil, fmt.Errorf("codec: the Avro schema is not valid JSON: %w", err)
 		}
 		if t, err = p.parse(v, "", 0); err != nil {
@@ -214,8 +217,9 @@ func (t *wireType) has(name string) bool {
 }
 
 func intAttr(v map[string]any, name string, absent int) int {
-	f, ok := v[name].(float64)
-	if !ok || f != float64(int(f)) {
+	number, _ := v[name].(json.Number)
+	f, err := number.Float64()
+	if err != nil || f != float64(int(f)) {
 		return absent
 	}
 	return int(f)

@@ -2,6 +2,7 @@ package jsoncodec
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -162,12 +163,15 @@ func (x *ColumnReader) convert(in *column.Batch, k int) (*column.Vector, error) 
 	}
 	to, same := column.NewVector(f.Type), x.Unchanged(in, k) != nil
 	variant, kind := f.Type.IsVariant(), from.Type.Kind
+	// A float keeps its decimal digits, which only its text has.
+	widens := f.Type.Primitive() && kind != column.KindFloat && column.Widens(from.Type, f.Type)
 	for i := range in.Len {
 		switch present := !from.Null(i); {
 		case present && same:
 			to.AppendFrom(from, i)
 		case present && kind == column.KindInteger && f.Type.Kind == column.KindLong:
 			to.AppendLong(int64(from.Ints[i]))
+		case present && widens && to.AppendScalar(column.ScalarAt(from, i)):
 		case present && variant && kind == column.KindLong:
 			to.AppendVariantInt(from.Longs[i])
 		case present && variant && kind == column.KindString && utf8.Valid(from.Bytes(i)):
@@ -188,19 +192,28 @@ func (x *ColumnReader) cast(from *column.Vector, i int, f column.Field, to *colu
 		return err
 	}
 	x.text = w.b
-	r := &x.rows.json
-	r.src, r.depth, r.path = x.text, 0, ""
-	if x.rows.value(0, &f, to) >= 0 {
+	path, err := x.rows.ReadField(x.text, &f, to)
+	if err == nil {
 		return nil
 	}
-	r.in(f.Name)
 	to.Truncate(i)
 	to.AppendNull()
 	if x.errs == nil {
 		x.errs = make([]error, from.Len)
 	}
-	x.errs[i] = cmp.Or(x.errs[i], fmt.Errorf("field %s: %s", r.path, r.msg))
+	x.errs[i] = cmp.Or(x.errs[i], fmt.Errorf("field %s%s: %w", f.Name, path, err))
 	return nil
+}
+
+// ReadField appends one JSON value to a column. After an error the column must be truncated, and path is the place
+// within the value, such as ".a".
+func (x *RowReader) ReadField(value []byte, f *column.Field, to *column.Vector) (path string, err error) {
+	r := &x.json
+	r.src, r.depth, r.path = value, 0, ""
+	if x.value(0, f, to) < 0 {
+		return r.path, errors.New(r.msg)
+	}
+	return "", nil
 }
 
 // rest returns the column record.Rest: the columns that are not wanted, as members of a JSON object.

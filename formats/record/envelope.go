@@ -17,6 +17,14 @@ type Envelope struct {
 	Types []byte
 }
 
+// AvroMark is a key in the metadata of each field of Envelope.Types that comes from an Avro schema. Its value is
+// AvroBranch if the field is a branch of a union, and otherwise AvroField.
+const (
+	AvroMark   = "avro"
+	AvroField  = `"field"`
+	AvroBranch = `"branch"`
+)
+
 // A Header is a header of a record.
 type Header struct {
 	Key   string

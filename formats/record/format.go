@@ -1,6 +1,8 @@
 package record
 
-import "github.com/weirstream/weir/deltalake/column"
+import (
+	"github.com/weirstream/weir/deltalake/column"
+)
 
 // The names of formats.
 const (
@@ -26,6 +28,11 @@ type Format struct {
 	ISOTimes  bool `plan:"ISOTimes"`
 	OmitNulls bool `plan:"OmitNulls"` // JSON: null columns are not written
 	Wrapped   bool `plan:"Wrapped"`   // Debezium: the change is in the member "payload"
+
+	// Debezium: string and variant columns get the values of its dates, times and decimals, and not their encodings.
+	LogicalTypes bool `plan:"LogicalTypes"`
+	// Debezium: the encodings of some columns, for events without a schema.
+	Encodings map[string]string `plan:"Encodings"`
 
 	Delimiter string `plan:"Delimiter"` // CSV: between fields
 	Quote     string `plan:"Quote"`     // CSV: one byte, or empty if fields are never quoted

@@ -9,7 +9,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/internal/logical"
 )
+
+type object = map[string]any
 
 type jsonDecoder struct{ event *Event }
 
@@ -67,7 +70,7 @@ func (x *jsonTypes) follow(document, ref string) *column.Type {
 	document = cmp.Or(other, document)
 	id := document + "#" + pointer
 	x.followed++
-	if x.open[id] || x.followed > maxTypes {
+	if x.open[id] || x.followed > logical.MaxTypes {
 		return column.VariantType()
 	}
 	if pointer != "" && pointer[0] != '/' { // an anchor

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/weirstream/weir/formats/internal/logical"
 )
 
 type protobufDecoder struct {
@@ -21,7 +23,7 @@ type protobufDecoder struct {
 
 func (d *protobufDecoder) AppendJSON(dst, value []byte) ([]byte, *Event, error) {
 	m := dynamicpb.NewMessage(d.message)
-	if err := (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(value, m); err != nil {
+	if err := (proto.UnmarshalOptions{RecursionLimit: logical.MaxDepth}).Unmarshal(value, m); err != nil {
 		return dst, nil, fmt.Errorf("it is not a %s: %w", d.event.Name, err)
 	}
 	dst, err := appendMessage(dst, m)
@@ -33,15 +35,15 @@ func appendMessage(dst []byte, m protoreflect.Message) (_ []byte, err error) {
 		number, _, _ := protowire.ConsumeTag(unknown)
 		return dst, fmt.Errorf("%s has no field %d of that type, so the value was written with another schema", m.Descriptor().FullName(), number)
 	}
-	if len(dst) > maxOutput {
-		return dst, errLarge
+	if len(dst) > logical.MaxOutput {
+		return dst, logical.ErrLarge
 	}
 	fields := m.Descriptor().Fields()
 	switch wellKnownOf(m.Descriptor()) {
 	case timestampMessage:
-		return appendTime(dst, time.Unix(m.Get(fields.ByNumber(1)).Int(), m.Get(fields.ByNumber(2)).Int()), time.RFC3339Nano), nil
+		return logical.AppendTime(dst, time.Unix(m.Get(fields.ByNumber(1)).Int(), m.Get(fields.ByNumber(2)).Int()), time.RFC3339Nano), nil
 	case decimalMessage:
-		return appendDecimal(dst, m.Get(fields.ByNumber(1)).Bytes(), int(m.Get(fields.ByNumber(3)).Int()), true)
+		return logical.AppendDecimal(dst, m.Get(fields.ByNumber(1)).Bytes(), int(m.Get(fields.ByNumber(3)).Int()), true)
 	case wrapperMessage:
 		return appendField(dst, m, fields.Get(0))
 	case jsonMessage:
@@ -52,7 +54,7 @@ func appendMessage(dst []byte, m protoreflect.Message) (_ []byte, err error) {
 	dst = append(dst, '{')
 	for i := range fields.Len() {
 		f := fields.Get(i)
-		dst, err = appendField(appendName(dst, string(f.Name())), m, f)
+		dst, err = appendField(logical.AppendName(dst, string(f.Name())), m, f)
 		if err != nil {
 			return dst, fmt.Errorf("field %s: %w", f.Name(), err)
 		}
@@ -67,7 +69,7 @@ func appendField(dst []byte, m protoreflect.Message, f protoreflect.FieldDescrip
 	case f.IsList():
 		dst = append(dst, '[')
 		for i, list := 0, m.Get(f).List(); i < list.Len() && err == nil; i++ {
-			dst, err = appendSingle(appendComma(dst), f, list.Get(i))
+			dst, err = appendSingle(logical.AppendComma(dst), f, list.Get(i))
 		}
 		return append(dst, ']'), err
 	case f.HasPresence() && !m.Has(f) && (!f.HasDefault() || f.ContainingOneof() != nil):
@@ -84,7 +86,7 @@ func appendMap(dst []byte, f protoreflect.FieldDescriptor, m protoreflect.Map) (
 	}
 	dst = append(dst, '{')
 	for _, key := range slices.Sorted(maps.Keys(entries)) {
-		dst, err = appendText(appendComma(dst), key)
+		dst, err = logical.AppendText(logical.AppendComma(dst), key)
 		if err == nil {
 			dst, err = appendSingle(append(dst, ':'), f, entries[key])
 		}
@@ -102,18 +104,18 @@ func appendSingle(dst []byte, f protoreflect.FieldDescriptor, v protoreflect.Val
 	case protoreflect.BoolKind:
 		return strconv.AppendBool(dst, v.Bool()), nil
 	case protoreflect.StringKind:
-		return appendText(dst, v.String())
+		return logical.AppendText(dst, v.String())
 	case protoreflect.EnumKind:
 		if known := f.Enum().Values().ByNumber(v.Enum()); known != nil {
-			return appendText(dst, string(known.Name()))
+			return logical.AppendText(dst, string(known.Name()))
 		}
-		return appendText(dst, strconv.Itoa(int(v.Enum())))
+		return logical.AppendText(dst, strconv.Itoa(int(v.Enum())))
 	case protoreflect.BytesKind:
-		return appendBytes(dst, v.Bytes()), nil
+		return logical.AppendBytes(dst, v.Bytes()), nil
 	case protoreflect.FloatKind:
-		return appendFloat(dst, v.Float(), 32), nil
+		return logical.AppendFloat(dst, v.Float(), 32), nil
 	case protoreflect.DoubleKind:
-		return appendFloat(dst, v.Float(), 64), nil
+		return logical.AppendFloat(dst, v.Float(), 64), nil
 	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind, protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
 		return strconv.AppendUint(dst, v.Uint(), 10), nil
 	default:

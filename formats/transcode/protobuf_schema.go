@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/internal/logical"
 )
 
 // implied are files that Confluent's registry lets a schema import without a reference, beside google/protobuf.
@@ -121,7 +122,7 @@ func wellKnownOf(m protoreflect.MessageDescriptor) wellKnown {
 }
 
 type protobufTypes struct {
-	expansion[protoreflect.FullName]
+	logical.Expansion[protoreflect.FullName]
 }
 
 func (x *protobufTypes) message(m protoreflect.MessageDescriptor) *column.Type {
@@ -135,7 +136,7 @@ func (x *protobufTypes) message(m protoreflect.MessageDescriptor) *column.Type {
 	case jsonMessage:
 		return column.VariantType()
 	default:
-		return x.record(m.FullName(), func() (fields []column.Field) {
+		return x.Record(m.FullName(), func() (fields []column.Field) {
 			for i := range m.Fields().Len() {
 				f := m.Fields().Get(i)
 				fields = append(fields, column.Col(string(f.Name()), x.field(f)))

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -54,7 +55,11 @@ func sampleFields(in *spec.Input, records []spec.Record) (fields []api.Column) {
 		return nil
 	}
 	sample := infer.Sample{Flat: true}
+	var types avro.Cache
 	for _, r := range records {
+		if t, err := types.Type(r.Header(spec.AvroHeader)); err == nil {
+			r.Value = avro.Value{Type: t, Data: r.Value}.Text(nil)
+		}
 		_ = sample.Add(r.Value, r.Header(spec.TypesHeader)) // the preview shows such a record as rejected
 	}
 	for _, f := range sample.Fields() {

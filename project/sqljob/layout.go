@@ -82,6 +82,10 @@ func (l *layout) noteScans(o placement, nodes []*plan.Node, options map[*plan.No
 		}
 		if now, ok := options[n]; ok {
 			op.Source, op.Declared, op.Time = now.Source, withFields(op.Declared, now.Declared), now.Time
+			if op.Format != nil && now.Format != nil { // encodings are the cure for a job that cannot read a record
+				op.Format = new(*op.Format)
+				op.Format.Encodings = now.Format.Encodings
+			}
 		}
 		if other, ok := l.scans[o.nameOf(n)]; ok {
 			op = widened(other, op)

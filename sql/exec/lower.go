@@ -109,7 +109,8 @@ type builder struct {
 	shifts       map[string]timeShift // by the name of a node
 	totalColumns map[*plan.Node]totalColumns
 
-	replayed map[string]stream.Stream[DeadLetter] // by the step that they enter
+	replayed map[string]stream.Stream[DeadLetter]  // by the step that they enter
+	wanted   func(split string, offset int64) bool // of Read; nil in a job
 
 	envelopes  bool     // rows have the key and the headers of their records
 	provenance bool     // rows know where they were read

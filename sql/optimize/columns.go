@@ -174,7 +174,7 @@ func narrowScan(op plan.Scan, wanted names) plan.Scan {
 	if op.Time != nil {
 		wanted = wanted.with(op.Time.Field).reading(op)
 	}
-	wanted = wanted.with(op.Identity...)
+	wanted = wanted.with(op.Identity...).with(op.TruncateKey...)
 	columns, optional := op.Columns.Fields, op.Optional
 	op.Columns, op.Optional = new(column.Schema), nil
 	for i, f := range columns {

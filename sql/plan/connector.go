@@ -44,6 +44,10 @@ type Scan struct {
 	Identity  []string `plan:"Identity"`  // with Changes, as Node.Identity
 	Envelopes bool     `plan:"Envelopes"` // rows carry the key and the headers of their records
 
+	// TruncateKey, with Changes, is the primary key of Debezium's events. The scan keeps all keys, and deletes them when
+	// the table is truncated. Without it, a truncation is a bad record.
+	TruncateKey []string `plan:"TruncateKey"`
+
 	Follow Follow `plan:"Follow"` // for a source with spec.Source.Versioned; it excludes Changes
 }
 
@@ -74,6 +78,9 @@ func (Scan) arity() int       { return 0 }
 
 func (o Scan) derive(n *Node) error {
 	n.Schema = o.Columns
+	if _, err := n.Indexes(o.TruncateKey); err != nil {
+		return err
+	}
 	if o.Changes {
 		n.Mode, n.Identity = Upsert, o.Identity
 	}

@@ -27,6 +27,9 @@ func (n *Node) State() State {
 		Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark:
 		return State{}
 	case Scan, Mirror, Values:
+		if scan, _ := op.(Scan); scan.TruncateKey != nil {
+			return State{Keeps: "its position in the input, and each key", Freed: "when the key is deleted", Expires: true}
+		}
 		return State{Keeps: "its position in the input", Freed: never}
 	case Materialize:
 		if n.Mode == Append {

@@ -46,10 +46,15 @@ func Readable(connector string) bool { return connector == "kafka" || connector 
 
 // Read calls each for the rows, in the order of each split, and bad for the records that the job would reject.
 func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason string) error) error {
+	ends, err := endsOf(s.Until)
+	if err != nil {
+		return err
+	}
+	read := func(split string, offset int64) bool { return s.Until == nil || offset < ends[split] }
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
 		named := *s.Scan
 		named.Name, named.Step = "source", "source"
-		rows, rejected, err := exec.Read(g, &named, exec.Options{Connectors: s.Connectors})
+		rows, rejected, err := exec.Read(g, &named, exec.Options{Connectors: s.Connectors}, read)
 		if err != nil {
 			return err
 		}
@@ -61,11 +66,6 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 	if err != nil {
 		return err
 	}
-	ends, err := endsOf(s.Until)
-	if err != nil {
-		return err
-	}
-	read := func(split string, offset int64) bool { return s.Until == nil || offset < ends[split] }
 	op := s.Scan.Op.(plan.Scan)
 	clocks := watermarks{shared: len(op.Source.Options["watch"]) > 0, latest: map[string]int64{}}
 	if op.Time != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/debezium"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/internal/syntax"
@@ -19,6 +20,10 @@ type formats struct {
 	needsFields bool         // a record that lacks a field is a bad one
 
 	kafka, writes bool // what the endpoint is
+
+	// released says that the job's dialect is one that releases had, so Debezium's options default to their behavior.
+	released  bool
+	truncates bool // a table with a key applies Debezium's truncations
 }
 
 // readFormats takes the options that say how rows are written in records.
@@ -36,8 +41,11 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 			prefix, named = "value.", other
 		}
 	}
-	if named != nil && named.Value == "parquet" && t.connector == "filesystem" {
-		e.set(e.values, "format", named, "parquet")
+	if named != nil && (named.Value == "parquet" || named.Value == "avro") && t.connector == "filesystem" {
+		e.set(e.values, "format", named, named.Value)
+		if named.Value == "avro" {
+			e.readReaderSchema("avro.schema")
+		}
 		return
 	}
 	if t.Syntax.PartitionBy != nil { // their values are in the names of the folders
@@ -117,6 +125,8 @@ func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.F
 		e.choice(prefix+"map-null-key.mode", "FAIL")
 		if f.Name == record.Debezium {
 			f.Wrapped = e.flag(prefix + "schema-include")
+			e.readDebezium(prefix, f)
+			e.readEncodings(prefix, f)
 		} else if e.flag(prefix + "fail-on-missing-field") {
 			e.needsFields = true
 		}
@@ -155,5 +165,41 @@ func (e *endpoint) readCSV(prefix string, f *plan.Format, named *syntax.Option) 
 		if !field.Type.Primitive() {
 			e.fail(named, "the column %s is a %s, which has no place in a CSV line: use json", field.Name, field.Type)
 		}
+	}
+}
+
+// readDebezium takes the options that Debezium's events have in JSON and in Avro.
+func (e *endpoint) readDebezium(prefix string, f *plan.Format) {
+	choices := []string{"true", "false"} // the first is the default
+	if e.released {
+		slices.Reverse(choices)
+	}
+	f.LogicalTypes = e.choice(prefix+"logical-types", choices...) == "true" && !e.writes
+	e.truncates = e.choice(prefix+"apply-truncates", choices...) == "true"
+}
+
+func (e *endpoint) readEncodings(prefix string, f *plan.Format) {
+	o := e.take(prefix + "encodings")
+	if o == nil {
+		return
+	}
+	f.Encodings = map[string]string{}
+	for _, entry := range splitList(o.Value) {
+		name, encoding, _ := strings.Cut(entry, "=")
+		name, encoding = strings.TrimSpace(name), strings.TrimSpace(encoding)
+		e.reject(o, debezium.CheckEncoding(f.Fields, name, encoding))
+		f.Encodings[name] = encoding
+	}
+}
+
+// keyChangelog gives the scan of Debezium's events its table's key, or warns that there is none.
+func (c *compiler) keyChangelog(t *table, e *endpoint, op *plan.Scan) {
+	switch {
+	case op.Format == nil || op.Format.Name != record.Debezium:
+	case t.Key == nil:
+		c.warn(t.at, "the changelog %s has no key, so an event that Debezium repeats counts twice, "+
+			"and a TRUNCATE is a bad record: add PRIMARY KEY (..) NOT ENFORCED", t.Name)
+	case e.truncates:
+		op.TruncateKey = t.Key
 	}
 }

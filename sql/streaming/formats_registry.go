@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// schemaFormats has the Kafka connector's name for each format that has a schema. Its source turns such values into JSON.
+// schemaFormats has the Kafka connector's name for each format that has a schema.
 var schemaFormats = map[string]string{
 	"avro-confluent": "avro", "debezium-avro-confluent": "avro", "protobuf-confluent": "protobuf", "json-confluent": "json-schema",
 	"avro": "avro", "protobuf": "protobuf",
@@ -22,7 +22,7 @@ var registryProperties = [][2]string{
 	{"basic-auth.user-info", "basic.auth.user.info"}, {"basic-auth.credentials-source", "basic.auth.credentials.source"},
 }
 
-// readSchemaFormat takes the options of one of schemaFormats, and makes f the format of what the connector yields.
+// readSchemaFormat takes the options of one of schemaFormats, and makes f the format of the records' dead letters.
 func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax.Option) {
 	option := "format"
 	if strings.HasPrefix(prefix, "key.") {
@@ -31,6 +31,7 @@ func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax
 	f.Name = record.JSON
 	if named.Value == "debezium-avro-confluent" {
 		f.Name = record.Debezium
+		e.readDebezium(prefix, f)
 	}
 	var schema *syntax.Option
 	bare := !strings.HasSuffix(named.Value, "-confluent")
@@ -38,6 +39,9 @@ func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax
 		schema = e.take(prefix + "schema")
 	} else {
 		e.readRegistry(prefix)
+	}
+	if !bare && option == "format" && schemaFormats[named.Value] == "avro" {
+		e.readReaderSchema(prefix + "schema")
 	}
 	switch {
 	case !e.kafka:
@@ -72,5 +76,16 @@ func (e *endpoint) readRegistry(prefix string) {
 		case other.Value != o.Value:
 			e.fail(o, "a table has one schema registry: give '%s' the value of '%s'", o.Key, other.Key)
 		}
+	}
+}
+
+// readReaderSchema takes the option with the Avro schema that records are resolved to.
+func (e *endpoint) readReaderSchema(key string) {
+	switch o := e.take(key); {
+	case o == nil:
+	case e.writes:
+		e.fail(o, "a table is written with the schema of its columns: remove '%s'", key)
+	default:
+		e.set(e.values, "reader_schema", o, o.Value)
 	}
 }

@@ -130,6 +130,7 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		op.Datasets = append(op.Datasets, d.Name)
 	}
 	c.chooseChanges(t, how, input, &op)
+	c.keyChangelog(t, e, &op)
 	if how.time != nil {
 		c.eventTime(t, how.time, stored, &op)
 		op.Time.Idle, op.Time.FollowClock, op.Time.MaxAhead = e.clock.idle, e.clock.follow, e.clock.maxAhead

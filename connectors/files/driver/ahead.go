@@ -12,7 +12,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/samefile"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/landing"
@@ -43,7 +45,8 @@ type chunk struct {
 	quotes bool          // cells of data have quotes
 	data   []byte        // of an oversized record only its beginning
 	batch  *column.Batch // in place of data
-	row    int           // of batch: the first that was not handed out
+	values []avro.Value  // likewise
+	row    int           // of batch or values: the first that was not handed out
 	at     int64         // offset of data in the text
 	line   int64         // lines before it; -1: unknown
 	end    int64         // with a fault: offset behind what it is about
@@ -57,7 +60,11 @@ func (c *chunk) size() int {
 	if c.batch != nil {
 		return int(c.batch.Bytes())
 	}
-	return len(c.data)
+	size := len(c.data)
+	for _, v := range c.values {
+		size += len(v.Data) + int(unsafe.Sizeof(v))
+	}
+	return size
 }
 
 // A cellReader decodes the CSV records of one file. empty tells that a record holds no row.
@@ -70,6 +77,8 @@ type rows struct {
 	form  *textfile.Form
 	cells cellReader // nil: records have a codec of their own
 	told  bool       // the text was decoded as the user said
+
+	described map[*avro.Type][]spec.Header // of an Avro file; only the turn uses it
 }
 
 // read reads the files one after the other until the reader closes.
@@ -222,7 +231,7 @@ func (v *visit) run() error {
 	}
 	defer text.Close()
 	v.text = text
-	if convert := v.converter(); convert != nil {
+	if convert := v.converter(); convert != nil && !v.keepsAvro() {
 		text.Convert(convert)
 	}
 	if v.size, err = text.Size(); err != nil {
@@ -230,6 +239,9 @@ func (v *visit) run() error {
 	}
 	if v.watch > 0 && !v.repeats && v.size > v.split.size { // it has grown since it rested
 		v.final = false
+	}
+	if v.keepsAvro() {
+		return v.readByRows(v.size, v.queueAvro)
 	}
 	form, whole, err := text.Form(options)
 	var cells cellReader

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/textfile"
-	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/formats/xmlrows"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -45,7 +45,7 @@ func avroLines(in io.Reader) (io.Reader, func(), error) {
 	go func() {
 		defer close(ended)
 		out := bufio.NewWriterSize(w, 64<<10)
-		w.CloseWithError(errors.Join(transcode.AvroFileToJSON(out, in), out.Flush()))
+		w.CloseWithError(errors.Join(writeAvroLines(out, avro.NewFile(in, "")), out.Flush()))
 	}()
 	return r, func() {
 		r.Close()

@@ -24,6 +24,8 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 	switch {
 	case r.head.batch != nil:
 		n = r.handOut(b, most)
+	case r.head.values != nil:
+		n = r.handOutAvro(b, most)
 	case r.head.fault != nil || len(r.head.data) == 0:
 		err = r.note(bad)
 	default:

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/parquetfile"
-	"github.com/weirstream/weir/formats/transcode"
+	"github.com/weirstream/weir/formats/avro"
 )
 
 const parquetFormat, avroFormat = "parquet", "avro"
@@ -40,7 +40,7 @@ func (f fileFormat) newEncoder(to io.Writer, schema *column.Schema, groupBytes i
 		return parquetfile.NewWriter(to, schema, f.Compression, groupBytes)
 	}
 	if f.Format == avroFormat {
-		return transcode.NewAvroFileWriter(to, schema, f.Compression)
+		return avro.NewFileWriter(to, schema, f.Compression)
 	}
 	if f.Sequence != "" {
 		return newSequenceEncoder(to, sequenceClasses[f.Sequence])

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/stream/spi"
@@ -26,12 +28,17 @@ func (v *visit) batches(file textfile.File) error {
 	if err = errors.Join(err, file.Close()); err != nil {
 		return err
 	}
+	return v.readByRows(info.Size(), v.queueBatches)
+}
+
+// readByRows is the visit of a file whose position counts rows.
+func (v *visit) readByRows(size int64, queue func() error) error {
 	s := v.split
-	v.size, v.at, v.line, v.rows = info.Size(), s.from, s.fromLine, &rows{}
+	v.size, v.at, v.line, v.rows = size, s.from, s.fromLine, &rows{described: map[*avro.Type][]spec.Header{}}
 	if v.line < 0 {
 		return v.fault(errors.New("an older release began to read it, and did not count its rows"), true)
 	}
-	switch err := v.queueBatches(); {
+	switch err := queue(); {
 	case err == nil:
 		return v.leave(v.size, false)
 	case v.ctx.Err() != nil:
@@ -67,19 +74,28 @@ func (v *visit) queueBatches() error {
 			return err
 		}
 	}
-	switch {
-	case skip == 0:
-		return nil
-	case v.after != afterKeep:
-		return errAnew
+	if skip > 0 {
+		return v.shrunk(v.line - skip)
 	}
-	return fmt.Errorf("it has %d rows and had at least %d before: files must not change", v.line-skip, v.line)
+	return nil
 }
 
-// tail returns the end of the file's JSON text after a batch, given its end before. Positions have the checksum of that.
-func (r *reader) tail(before []byte, b *deltalake.Batch) (text []byte) {
-	for i := b.Len - 1; i >= 0 && len(text) < markBytes; i-- {
-		text = slices.Concat(r.rowText(record.Row{Batch: b, At: int32(i)}), []byte{'\n'}, text)
+// shrunk returns the error of a file that has fewer rows than were read of it.
+func (v *visit) shrunk(rows int64) error {
+	if v.after != afterKeep {
+		return errAnew
+	}
+	return fmt.Errorf("it has %d rows and had at least %d before: files must not change", rows, v.line)
+}
+
+func (r *reader) tail(before []byte, b *deltalake.Batch) []byte {
+	return tailOf(before, b.Len, func(i int) []byte { return r.rowText(record.Row{Batch: b, At: int32(i)}) })
+}
+
+// tailOf returns the end of the file's JSON text after some rows, given its end before. Positions have its checksum.
+func tailOf(before []byte, rows int, rowText func(i int) []byte) (text []byte) {
+	for i := rows - 1; i >= 0 && len(text) < markBytes; i-- {
+		text = slices.Concat(rowText(i), []byte{'\n'}, text)
 	}
 	text = slices.Concat(before, text)
 	return text[max(len(text)-markBytes, 0):]
@@ -108,12 +124,18 @@ func (r *reader) handOut(b spi.Batch, most int) (n int) {
 		}
 	}
 	b.Truncate(first + n)
+	r.advance(taken, h.batch.Len)
+	return n
+}
+
+// advance moves the position past some of all rows of the head.
+func (r *reader) advance(taken, all int) {
+	h := &r.head
 	h.row, h.at, h.line = h.row+taken, h.at+int64(taken), h.line+int64(taken)
 	r.mu.Lock()
 	h.split.next, h.split.line, h.split.raw, h.split.ended, h.split.of = h.at, h.line, false, mark{}, h.file
 	r.mu.Unlock()
-	if h.row == h.batch.Len {
+	if h.row == all {
 		r.head = chunk{}
 	}
-	return n
 }

@@ -45,7 +45,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 	for _, st := range states {
 		var p position
 		err := json.Unmarshal(st.Position, &p)
-		if p.Next == withinRows && r.rowJSON != nil {
+		if p.Next == withinRows && r.countsRows() {
 			p.Next = p.Line - 1
 		}
 		if err != nil || p.Next < 0 || p.Next > p.Size && !p.Text {
@@ -109,7 +109,7 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 	out := make([]dataflow.SplitState, 0, len(r.splits))
 	for _, s := range r.splits {
 		if !s.gone && !s.lost {
-			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.rowJSON != nil, r.lastPass)})
+			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.countsRows(), r.lastPass)})
 		}
 	}
 	return out

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -105,7 +105,7 @@ func (r *router) bind(input *column.Schema) error {
 		}
 	}
 	if r.cfg.Format == avroFormat {
-		if _, err := transcode.AvroSchema("Row", r.output.Fields); err != nil {
+		if _, err := avro.SchemaOf("Row", r.output.Fields); err != nil {
 			return err
 		}
 	}

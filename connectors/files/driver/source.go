@@ -138,6 +138,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.over = o.Text("suffix"); r.after == afterRename {
 		r.over = r.suffix
 	}
+	r.readerSchema = o.Text("reader_schema")
 	if r.form, err = formOptions(o); err != nil {
 		return nil, err
 	}
@@ -282,6 +283,8 @@ type split struct {
 
 // A reader is the spi.Reader of one subtask.
 type reader struct {
+	readerSchema string // of Avro files
+
 	outside.State
 
 	mayBeEmpty bool // it resumes, and may have moved or deleted all its files

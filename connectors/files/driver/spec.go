@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/objstore"
@@ -91,6 +92,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
 	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
 	{Name: "lists", Type: spec.List, Doc: "For `xml`: child elements that are always arrays, even when they occur once."},
+	option.ReaderSchema,
 	{Name: "after", Type: spec.Choice, Choices: []string{afterKeep, afterDelete, afterRename, afterMove}, Default: afterKeep, Doc: "What to do with a processed file."},
 	{Name: "move_to", Doc: "The target directory of `after: move`."},
 	{Name: "suffix", Doc: "What `after: rename` appends in place of `.done`. Files with this suffix are skipped."},
@@ -114,7 +116,7 @@ func declareSource(in *spec.Input) {
 	case "parquet":
 		in.Options["content"], in.Encoding = format, spec.ColumnBatches
 	case jsonArray, avroFormat:
-		in.Options["content"] = format
+		in.Options["content"], in.Avro = format, format == avroFormat
 	case "xml":
 		in.Options["content"] = format
 		if v.Text("element") == "" {
@@ -136,6 +138,11 @@ func declareSource(in *spec.Input) {
 		if v.Has(name) && in.Options["content"] != csvObjects {
 			in.Fail(name, "%s belongs to format: csv without fields", name)
 		}
+	}
+	if v.Has("reader_schema") && !in.Avro {
+		in.Fail("reader_schema", "reader_schema needs format: avro")
+	} else if v.Has("reader_schema") {
+		in.Check("reader_schema", avro.Check(v.Text("reader_schema")))
 	}
 	in.Check("repeat", checkRepeat(in.Options))
 	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {

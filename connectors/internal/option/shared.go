@@ -61,3 +61,7 @@ func DeclareLines(in *spec.Input) {
 		in.Options[Match.Name] = spec.WholeLine // so that the line is cast to its declared type
 	}
 }
+
+// ReaderSchema is the option of the sources that read Avro.
+var ReaderSchema = spec.Option{Name: "reader_schema",
+	Doc: "For `avro`: the [schema that records are resolved to](formats.md#avro-schema-changes), with defaults and aliases."}

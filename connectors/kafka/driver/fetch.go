@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -323,9 +324,13 @@ func (r *reader) reject(rec *kgo.Record, why error, bad *[]spi.Rejected) error {
 		return nil
 	case spi.BadRoute:
 		r.env.Count("bad_records_total", 1)
+		value := rec.Value
+		if unresolved, ok := errors.AsType[*avro.UnresolvedError](why); ok {
+			value = unresolved.JSON
+		}
 		*bad = append(*bad, spi.Rejected{
 			Source: rec.Topic, Split: splitID(rec.Topic, rec.Partition), Offset: rec.Offset, Error: why.Error(),
-			Key: append([]byte(nil), rec.Key...), Value: append([]byte(nil), rec.Value...),
+			Key: append([]byte(nil), rec.Key...), Value: append([]byte(nil), value...),
 		})
 		return nil
 	}

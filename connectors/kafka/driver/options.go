@@ -71,6 +71,7 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 		nullKeys:   o.Text("null_keys"),
 		formats:    recordFormats{value: o.Text("value_format"), key: o.Text("key_format"), schema: o.Text("schema"), debezium: o.Has("envelope")},
 	}
+	s.formats.reader = o.Text("reader_schema")
 	if p := o.Text("topic_pattern"); p != "" {
 		if s.pattern, err = regexp.Compile("^(?:" + p + ")$"); err != nil {
 			fault("option \"topic_pattern\" is %q: %w", p, err)

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -136,17 +137,21 @@ func (s *rowShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
 	if s.converter == nil {
 		return s.decode(rec, p, a)
 	}
-	c, err := s.converter.convert(rec.Key, rec.Value)
-	if err != nil {
+	var c spec.Record
+	if err := s.converter.convert(rec.Key, rec.Value, &c, a); err != nil {
 		return err
 	}
 	plain := *rec
-	plain.Key, plain.Value = c.key, c.value
-	err = s.decode(&plain, p, a)
-	if s.records {
-		c.describe((*spec.Record)(p), a)
+	plain.Key, plain.Value = c.Key, c.Value
+	if err := s.decode(&plain, p, a); err != nil || !s.records {
+		return err
 	}
-	return err
+	to := (*spec.Record)(p)
+	if to.Headers != nil {
+		c.Headers = append(to.Headers, c.Headers...)
+	}
+	to.Change, to.Headers = cmp.Or(to.Change, c.Change), c.Headers
+	return nil
 }
 
 func (s *rowShape) decode(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 	untyped "github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/stream/spi"
@@ -35,7 +36,7 @@ func newRowRegistered(columns string, props map[string]string) (*registered, err
 	v := new(rowValues)
 	err := json.Unmarshal([]byte(columns), &v.columns)
 	if err == nil {
-		v.schema, err = transcode.AvroSchema(rowRecordName, v.columns.Fields)
+		v.schema, err = avro.SchemaOf(rowRecordName, v.columns.Fields)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("kafka sink: option %q: %w", avroColumnsOption, err)
@@ -55,7 +56,7 @@ func (v *rowValues) Append(dst []byte, p unsafe.Pointer) (_ []byte, err error) {
 		return dst, err
 	}
 	for k, i := range v.at {
-		dst, err = transcode.AppendAvro(dst, row.Batch.Columns[i], int(row.At))
+		dst, err = avro.AppendField(dst, row.Batch.Columns[i], int(row.At))
 		if err != nil {
 			return dst, fmt.Errorf("column %s: %w", v.columns.Fields[k].Name, err)
 		}

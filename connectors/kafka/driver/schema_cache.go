@@ -46,6 +46,7 @@ type schemaCache[D any] struct {
 	url     string
 	kind    sr.SchemaType
 	compile compiler[D]
+	prepare func(context.Context) error // unless it is nil, it is called before compile, and its error may pass
 
 	mu    sync.RWMutex
 	known map[schemaKey]reading[D]
@@ -164,6 +165,9 @@ func (c *schemaCache[D]) ask(ctx context.Context, key schemaKey) (how reading[D]
 		return reading[D]{err: fmt.Errorf("its schema %d in the registry is of type %v, not %v", id, s.Type, want)}, nil
 	}
 	others, err := c.others(ctx, s.References, map[string]bool{})
+	if err == nil && c.prepare != nil {
+		err = c.prepare(ctx)
+	}
 	if err != nil {
 		return how, err
 	}

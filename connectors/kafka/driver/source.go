@@ -105,7 +105,7 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	row.converter, err = newConverter(cfg.formats, cfg.props)
+	row.converter, err = newConverter(cfg, env)
 	if err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}

@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
+	"github.com/weirstream/weir/formats/debezium"
 	untyped "github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -58,7 +59,12 @@ var sourceOptions = []spec.Option{
 	{Name: "value_format", Type: spec.Choice, Choices: schemaFormats, Internal: true},
 	{Name: "key_format", Type: spec.Choice, Choices: schemaFormats, Doc: "Reads keys with their schemas from the registry, and makes them JSON."},
 	{Name: "schema", Doc: "The text of the schema, for values that were written without a registry."},
+	option.ReaderSchema,
 	{Name: "envelope", Type: spec.Choice, Choices: []string{"debezium"}, Doc: "Reads [change events](formats.md#debezium) as inserts, updates and deletes of their rows."},
+	{Name: "primary_key", Stored: spec.NotStored, Type: spec.List,
+		Doc: "With `envelope`: the declared fields by which a [TRUNCATE](formats.md#truncate) deletes all rows."},
+	{Name: "encodings", Stored: spec.NotStored, Type: spec.Map,
+		Doc: "With `envelope`: the [encodings](formats.md#json-without-a-schema) of fields, such as `{at: time-micros}`."},
 	option.Connection,
 	{Name: "start", Type: spec.Choice, Choices: []string{"earliest", "latest", "committed", "timestamp", "specific"}, Default: "earliest", Doc: "Where a new job starts."},
 	{Name: "start_fallback", Type: spec.Choice, Choices: []string{"earliest", "latest", "fail"}, Default: "earliest", Doc: "For `committed`, where the group has no offset."},
@@ -126,11 +132,38 @@ func declareFormats(in *spec.Input) {
 		_, err := f.compileGiven()
 		in.Check("schema", err)
 	}
-	if !in.Values.Has("envelope") {
+	in.Avro = f.value == "avro" || in.Values.Text("key_format") == "avro"
+	switch reader := in.Values.Text("reader_schema"); {
+	case reader == "":
+	case f.value != "avro":
+		in.Fail("reader_schema", "reader_schema needs format: avro")
+	case reader != latestSchema:
+		in.Check("reader_schema", avro.Check(reader))
+	case f.schema != "" || len(in.Values["topic"]) != 1:
+		in.Check("reader_schema", errLatestSchema)
+	}
+	declareEnvelope(in)
+}
+
+func declareEnvelope(in *spec.Input) {
+	in.Debezium, in.PrimaryKey = in.Values.Has("envelope"), in.Values["primary_key"]
+	in.Encodings = maps.Collect(in.Values.Entries("encodings"))
+	if !in.Debezium {
+		if len(in.PrimaryKey)+len(in.Encodings) > 0 {
+			in.Fail("", "primary_key and encodings need envelope: debezium; in SQL, use PRIMARY KEY and the format's option")
+		}
 		return
 	}
+	for _, name := range in.PrimaryKey {
+		if i := column.FieldIndex(in.Fields, name); i < 0 || !in.Fields[i].Type.Primitive() {
+			in.Fail("primary_key", "primary_key needs the type of %s: declare it, such as fields: {%[1]s: long}", name)
+		}
+	}
+	for name, encoding := range in.Values.Entries("encodings") {
+		in.Check("encodings."+name, debezium.CheckEncoding(in.Fields, name, encoding))
+	}
 	in.Described, in.ChangeFields = true, []string{untyped.KindField}
-	if f.value == "text" || in.Values.Has("tombstones") {
+	if in.Values.Text("format") == "text" || in.Values.Has("tombstones") {
 		in.Fail("envelope", "change events have fields, and their own deletes: leave out format: text and tombstones")
 	}
 }
@@ -153,7 +186,7 @@ var metadata = []spec.Metadata{
 		to.AppendLong(clock.Wall().Now().UnixMicro())
 	}},
 	{Name: "value", Type: column.Of(column.KindString), Doc: "The whole value as text. For a format with a schema, it is JSON.",
-		Append: func(to *column.Vector, r *spec.Record) { appendNullable(to, r.Value) }},
+		Append: appendValue},
 	{Name: "header_map", Type: column.MapOf(column.Of(column.KindString), column.Of(column.KindBinary)),
 		Doc: "The headers with their exact bytes. Of equal names the last one counts.", Append: appendHeaderMap},
 	headerMetadata("schema_name", schemaNameHeader, "The full name of the Avro record or Protobuf message, or the title of the JSON Schema."),
@@ -164,7 +197,7 @@ var metadata = []spec.Metadata{
 			to.AppendNull()
 		}
 	}},
-	headerMetadata("change_source", changeSourceHeader, "With `envelope`: the event's `source` as JSON, which names the table and the log position."),
+	headerMetadata("change_source", spec.ChangeSourceHeader, "With `envelope`: the event's `source` as JSON, which names the table and the log position."),
 }
 
 func headerMetadata(name, header, doc string) spec.Metadata {
@@ -183,6 +216,14 @@ func appendHeaderMap(to *column.Vector, r *spec.Record) {
 		appendNullable(to.Children[1], last[name])
 	}
 	to.AppendElements()
+}
+
+func appendValue(to *column.Vector, r *spec.Record) {
+	if text := r.Header(jsonHeader); text != nil {
+		to.AppendBytes(text)
+	} else {
+		appendNullable(to, r.Value)
+	}
 }
 
 func appendKey(to *column.Vector, r *spec.Record) { appendNullable(to, r.Key) }
@@ -347,7 +388,7 @@ func declareAvroSink(out *spec.Output) {
 			schema.Fields = append(schema.Fields, column.Col(f.Name, f.Type))
 		}
 	}
-	_, err := transcode.AvroSchema(rowRecordName, schema.Fields)
+	_, err := avro.SchemaOf(rowRecordName, schema.Fields)
 	out.Check("format", err)
 	text, err := schema.MarshalJSON()
 	out.Check("format", err)

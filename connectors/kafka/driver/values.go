@@ -61,11 +61,7 @@ type avroValues struct{ *codec.Type }
 func (v avroValues) definition() sr.Schema { return sr.Schema{Schema: v.Schema(), Type: sr.TypeAvro} }
 
 func (v avroValues) reader(s sr.Schema, others []transcode.Reference, _ []byte) (decoder, error) {
-	texts := make([]string, len(others))
-	for i, o := range others {
-		texts[i] = o.Text
-	}
-	dec, err := v.Resolve(s.Schema, texts...)
+	dec, err := v.Resolve(s.Schema, definitionOf(s.Schema, others).References...)
 	if err != nil {
 		return nil, fmt.Errorf("%w (a field that may be null is read into a pointer)", err)
 	}

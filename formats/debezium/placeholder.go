@@ -1,4 +1,4 @@
-package sqlformat
+package debezium
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/avro"
 )
 
 // placeholder is what Debezium sends in place of a large PostgreSQL value that an update has not changed.
@@ -31,8 +32,8 @@ var placeholderForms = []string{
 
 const punctuation = "[]{}\"\\ \t\r\n"
 
-// IsPlaceholder reports whether a text or a JSON value is Debezium's placeholder, alone or as an array or a map.
-func IsPlaceholder(value []byte) bool {
+// isPlaceholder reports whether a text or a JSON value is Debezium's placeholder, alone or as an array or a map.
+func isPlaceholder(value []byte) bool {
 	if len(value) < len(placeholder) || len(value) > 1024 {
 		return false
 	}
@@ -45,13 +46,30 @@ func IsPlaceholder(value []byte) bool {
 	return slices.Contains(placeholderForms, strings.ReplaceAll(strings.Join(parts, ""), ".0", ""))
 }
 
+// Intact reports whether an Avro row can be read as it is, because no field is Debezium's placeholder.
+func Intact(row avro.Value) bool {
+	for _, field := range row.Fields {
+		if len(field.Data) < len(placeholder) || len(field.Data) > 1024 {
+			continue
+		}
+		text, ok := field.Bytes()
+		if !ok {
+			text = field.Text(nil)
+		}
+		if isPlaceholder(text) {
+			return false
+		}
+	}
+	return true
+}
+
 // HasPlaceholder reports whether a value that was read from a change event is Debezium's placeholder.
 func HasPlaceholder(v *column.Vector, row int) bool {
 	switch kind := v.Type.Kind; {
 	case v.Null(row):
 		return false
 	case kind == column.KindString, kind == column.KindBinary:
-		return IsPlaceholder(v.Bytes(row))
+		return isPlaceholder(v.Bytes(row))
 	case v.Type.IsVariant():
 		return slices.ContainsFunc(v.Children, func(part *column.Vector) bool {
 			return bytes.HasSuffix(part.Bytes(row), []byte(placeholder)) && len(part.Bytes(row)) < len(placeholder)+8

@@ -1,4 +1,4 @@
-package transcode
+package avro
 
 import (
 	"encoding/binary"
@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/formats/cell"
 )
 
-var avroName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+var validName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 
 type object = map[string]any
 
-var avroPrimitives = map[column.Kind]any{
+var primitives = map[column.Kind]any{
 	column.KindBoolean: "boolean", column.KindByte: "int", column.KindShort: "int", column.KindInteger: "int", column.KindLong: "long",
 	column.KindFloat: "float", column.KindDouble: "double", column.KindString: "string", column.KindBinary: "bytes",
 	column.KindDate:         object{"type": "int", "logicalType": "date"},
@@ -26,10 +26,10 @@ var avroPrimitives = map[column.Kind]any{
 	column.KindTimestampNTZ: object{"type": "long", "logicalType": "local-timestamp-micros"},
 }
 
-// AvroSchema returns the schema of a record with some fields. All of them are nullable and default to null, so that adding
+// SchemaOf returns the schema of a record with some fields. All of them are nullable and default to null, so that adding
 // or removing one is a compatible change.
-func AvroSchema(name string, fields []column.Field) (string, error) {
-	schema, err := avroSchemaOf(name, column.StructOf(fields...))
+func SchemaOf(name string, fields []column.Field) (string, error) {
+	schema, err := schemaOf(name, column.StructOf(fields...))
 	if err != nil {
 		return "", err
 	}
@@ -37,16 +37,16 @@ func AvroSchema(name string, fields []column.Field) (string, error) {
 	return string(text), err
 }
 
-func avroSchemaOf(name string, t *column.Type) (any, error) {
+func schemaOf(name string, t *column.Type) (any, error) {
 	switch {
 	case t.IsVariant(), t.Key != nil && t.Key.Kind != column.KindString:
 		return nil, fmt.Errorf("a %s cannot be written as Avro: cast it, or use to_json", t)
 	case t.Kind == column.KindDecimal:
 		return object{"type": "bytes", "logicalType": "decimal", "precision": t.Precision, "scale": t.Scale}, nil
 	case t.Primitive():
-		return avroPrimitives[t.Kind], nil
+		return primitives[t.Kind], nil
 	case t.Kind != column.KindStruct:
-		elem, err := avroSchemaOf(name, t.Elem)
+		elem, err := schemaOf(name, t.Elem)
 		if t.Kind == column.KindList {
 			return object{"type": "array", "items": []any{"null", elem}}, err
 		}
@@ -54,10 +54,10 @@ func avroSchemaOf(name string, t *column.Type) (any, error) {
 	}
 	fields := []object{}
 	for _, f := range t.Fields {
-		if !avroName.MatchString(f.Name) {
+		if !validName.MatchString(f.Name) {
 			return nil, fmt.Errorf("%q is not an Avro name: rename it, with only letters, digits and underscores", f.Name)
 		}
-		typ, err := avroSchemaOf(name+"."+f.Name+"_record", f.Type)
+		typ, err := schemaOf(name+"."+f.Name+"_record", f.Type)
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", f.Name, err)
 		}
@@ -66,8 +66,8 @@ func avroSchemaOf(name string, t *column.Type) (any, error) {
 	return object{"type": "record", "name": name, "fields": fields}, nil
 }
 
-// AppendAvro appends row i of a column as a field of AvroSchema.
-func AppendAvro(dst []byte, v *column.Vector, i int) (_ []byte, err error) {
+// AppendField appends row i of a column as a field of SchemaOf.
+func AppendField(dst []byte, v *column.Vector, i int) (_ []byte, err error) {
 	if v.Null(i) {
 		return append(dst, 0), nil
 	}
@@ -81,52 +81,60 @@ func AppendAvro(dst []byte, v *column.Vector, i int) (_ []byte, err error) {
 	case column.KindLong, column.KindTimestamp, column.KindTimestampNTZ:
 		return binary.AppendVarint(dst, v.Longs[i]), nil
 	case column.KindFloat:
-		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(v.Floats[i])), nil
+		return appendFloat(dst, v.Floats[i]), nil
 	case column.KindDouble:
-		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.Doubles[i])), nil
+		return appendDouble(dst, v.Doubles[i]), nil
 	case column.KindString:
-		return appendAvroString(dst, v.Bytes(i))
+		return appendString(dst, v.Bytes(i))
 	case column.KindBinary:
-		return appendAvroBytes(dst, v.Bytes(i)), nil
+		return appendBytes(dst, v.Bytes(i)), nil
 	case column.KindDecimal:
 		n := v.Decimals[i].Big()
 		size := n.BitLen()/8 + 1
 		n.Mod(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size))) // two's complement
-		return appendAvroBytes(dst, n.FillBytes(make([]byte, size))), nil
+		return appendBytes(dst, n.FillBytes(make([]byte, size))), nil
 	case column.KindStruct:
 		for k := 0; k < len(v.Children) && err == nil; k++ {
-			dst, err = AppendAvro(dst, v.Children[k], i)
+			dst, err = AppendField(dst, v.Children[k], i)
 		}
 		return dst, err
 	case column.KindList, column.KindMap:
-		return appendAvroBlock(dst, v, int(v.Offsets[i]), int(v.Offsets[i+1]))
+		return appendBlock(dst, v, int(v.Offsets[i]), int(v.Offsets[i+1]))
 	default:
 		return binary.AppendVarint(dst, int64(v.Ints[i])), nil
 	}
 }
 
-func appendAvroBlock(dst []byte, v *column.Vector, from, to int) (_ []byte, err error) {
+func appendBlock(dst []byte, v *column.Vector, from, to int) (_ []byte, err error) {
 	if to > from {
 		dst = binary.AppendVarint(dst, int64(to-from))
 	}
 	for k := from; k < to && err == nil; k++ {
 		if v.Type.Kind == column.KindMap {
-			dst, err = appendAvroString(dst, v.Children[0].Bytes(k))
+			dst, err = appendString(dst, v.Children[0].Bytes(k))
 		}
 		if err == nil {
-			dst, err = AppendAvro(dst, v.Children[len(v.Children)-1], k)
+			dst, err = AppendField(dst, v.Children[len(v.Children)-1], k)
 		}
 	}
 	return append(dst, 0), err
 }
 
-func appendAvroBytes(dst, b []byte) []byte {
+func appendFloat(dst []byte, f float32) []byte {
+	return binary.LittleEndian.AppendUint32(dst, math.Float32bits(f))
+}
+
+func appendDouble(dst []byte, f float64) []byte {
+	return binary.LittleEndian.AppendUint64(dst, math.Float64bits(f))
+}
+
+func appendBytes(dst, b []byte) []byte {
 	return append(binary.AppendVarint(dst, int64(len(b))), b...)
 }
 
-func appendAvroString(dst, b []byte) ([]byte, error) {
+func appendString(dst, b []byte) ([]byte, error) {
 	if !utf8.Valid(b) {
 		return dst, errors.New(cell.NotUTF8(b))
 	}
-	return appendAvroBytes(dst, b), nil
+	return appendBytes(dst, b), nil
 }

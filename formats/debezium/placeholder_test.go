@@ -1,4 +1,4 @@
-package transcode
+package debezium
 
 import (
 	"errors"
@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/jsoncodec"
-	"github.com/weirstream/weir/formats/sqlformat"
 )
 
 // Flows find the placeholder in the JSON of an event, and SQL jobs in its columns.
@@ -40,13 +39,13 @@ func TestPlaceholderForms(t *testing.T) {
 		if err := jsoncodec.NewRowReader(rows.Schema, nil).Read([]byte(row), rows); err != nil {
 			t.Fatal(err)
 		}
-		_, err := new(Debezium).Read([]byte(`{"op":"u","after":` + row + `}`))
-		if inColumn := sqlformat.HasPlaceholder(rows.Columns[0], 0); inColumn != tt.want || errors.Is(err, sqlformat.ErrPlaceholder) != tt.want {
+		_, err := flatten(`{"op":"u","after":` + row + `}`)
+		if inColumn := HasPlaceholder(rows.Columns[0], 0); inColumn != tt.want || errors.Is(err, ErrPlaceholder) != tt.want {
 			t.Errorf("%s as %s: %v in its column, and %v in an update", tt.value, tt.typ, inColumn, err)
 		}
-		c, err := new(Debezium).Read([]byte(`{"op":"d","before":` + row + `}`))
-		if err != nil || strings.Contains(string(c.Row), `"a":null`) != tt.want {
-			t.Errorf("%s in a delete: %s, %v", tt.value, c.Row, err)
+		c, err := flatten(`{"op":"d","before":` + row + `}`)
+		if err != nil || strings.Contains(c, `"a":null`) != tt.want {
+			t.Errorf("%s in a delete: %s, %v", tt.value, c, err)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package transcode
+package avro
 
 import (
 	"bytes"
@@ -17,16 +17,16 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-const avroBlockBytes = 64 << 10 // of records, at which a block is written
+const blockBytes = 64 << 10 // of records, at which a block is written
 
 var (
-	avroCodecs = map[string]string{"none": "null", "gzip": "deflate", "snappy": "snappy", "zstd": "zstandard"}
+	codecs     = map[string]string{"none": "null", "gzip": "deflate", "snappy": "snappy", "zstd": "zstandard"}
 	sharedZstd = sync.OnceValues(func() (*zstd.Encoder, error) { return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest)) })
 )
 
-// An AvroFileWriter writes batches as a container file with the schema that AvroSchema gives. It is not safe for
+// A FileWriter writes batches as a container file with the schema that SchemaOf gives. It is not safe for
 // concurrent use.
-type AvroFileWriter struct {
+type FileWriter struct {
 	to      io.Writer
 	codec   string
 	sync    [syncBytes]byte
@@ -35,32 +35,32 @@ type AvroFileWriter struct {
 	written int64
 }
 
-// NewAvroFileWriter writes the header. The compression is none, snappy, zstd, or gzip for Avro's codec deflate.
-func NewAvroFileWriter(to io.Writer, schema *column.Schema, compression string) (*AvroFileWriter, error) {
-	w := &AvroFileWriter{to: to, codec: avroCodecs[compression]}
+// NewFileWriter writes the header. The compression is none, snappy, zstd, or gzip for Avro's codec deflate.
+func NewFileWriter(to io.Writer, schema *column.Schema, compression string) (*FileWriter, error) {
+	w := &FileWriter{to: to, codec: codecs[compression]}
 	if w.codec == "" {
 		return nil, fmt.Errorf("the compression of an Avro file cannot be %q", compression)
 	}
-	text, err := AvroSchema("Row", schema.Fields)
+	text, err := SchemaOf("Row", schema.Fields)
 	if err != nil {
 		return nil, err
 	}
 	rand.Read(w.sync[:])
-	header := binary.AppendVarint([]byte(avroMagic), 2)
+	header := binary.AppendVarint([]byte(Magic), 2)
 	for _, part := range []string{"avro.schema", text, "avro.codec", w.codec} {
-		header = appendAvroBytes(header, []byte(part))
+		header = appendBytes(header, []byte(part))
 	}
 	return w, w.writeWithMarker(append(header, 0))
 }
 
 // Write adds the rows of a batch.
-func (w *AvroFileWriter) Write(b *column.Batch) (err error) {
+func (w *FileWriter) Write(b *column.Batch) (err error) {
 	for i := 0; i < b.Len && err == nil; i++ {
 		for k := 0; k < len(b.Columns) && err == nil; k++ {
-			w.block, err = AppendAvro(w.block, b.Columns[k], i)
+			w.block, err = AppendField(w.block, b.Columns[k], i)
 		}
 		w.count++
-		if err == nil && len(w.block) >= avroBlockBytes {
+		if err == nil && len(w.block) >= blockBytes {
 			err = w.flush()
 		}
 	}
@@ -68,12 +68,12 @@ func (w *AvroFileWriter) Write(b *column.Batch) (err error) {
 }
 
 // Size returns the bytes so far, counting the last block uncompressed.
-func (w *AvroFileWriter) Size() int64 { return w.written + int64(len(w.block)) }
+func (w *FileWriter) Size() int64 { return w.written + int64(len(w.block)) }
 
 // Close writes the last block.
-func (w *AvroFileWriter) Close() error { return w.flush() }
+func (w *FileWriter) Close() error { return w.flush() }
 
-func (w *AvroFileWriter) flush() error {
+func (w *FileWriter) flush() error {
 	if w.count == 0 {
 		return nil
 	}
@@ -81,12 +81,12 @@ func (w *AvroFileWriter) flush() error {
 	if err != nil {
 		return err
 	}
-	data = appendAvroBytes(binary.AppendVarint(nil, w.count), data)
+	data = appendBytes(binary.AppendVarint(nil, w.count), data)
 	w.block, w.count = w.block[:0], 0
 	return w.writeWithMarker(data)
 }
 
-func (w *AvroFileWriter) writeWithMarker(data []byte) error {
+func (w *FileWriter) writeWithMarker(data []byte) error {
 	n, err := w.to.Write(append(data, w.sync[:]...))
 	w.written += int64(n)
 	return err

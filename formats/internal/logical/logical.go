@@ -1,24 +1,25 @@
-package transcode
+package logical
 
 import (
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
 
-// A temporal is the meaning of an integer that is a date, a time of day or a timestamp.
-type temporal struct {
-	kind column.Kind // a time of day is a string
-	unit time.Duration
+// A Temporal is the meaning of an integer that is a date, a time of day or a timestamp.
+type Temporal struct {
+	Kind column.Kind // a time of day is a string
+	Unit time.Duration
 }
 
 const day = 24 * time.Hour
 
-// temporals has the logical types of Avro, Kafka Connect and Debezium.
-var temporals = map[string]temporal{
+// Temporals has the logical types of Avro, Kafka Connect and Debezium.
+var Temporals = map[string]Temporal{
 	"date":                   {column.KindDate, day},
 	"time-millis":            {column.KindString, time.Millisecond},
 	"time-micros":            {column.KindString, time.Microsecond},
@@ -42,24 +43,34 @@ var temporals = map[string]temporal{
 	"io.debezium.time.NanoTimestamp":  {column.KindTimestampNTZ, time.Nanosecond},
 }
 
-// zonedTimestamp is Debezium's name for a string that is a timestamp.
-const zonedTimestamp = "io.debezium.time.ZonedTimestamp"
+// ZonedTimestamp is Debezium's name for a string that is a timestamp.
+const ZonedTimestamp = "io.debezium.time.ZonedTimestamp"
 
-// variableDecimal is Debezium's name for a decimal whose scale is part of each value, such as PostgreSQL's plain
+// VariableDecimal is Debezium's name for a decimal whose scale is part of each value, such as PostgreSQL's plain
 // numeric. It is a struct of scale and value, and becomes a string because no decimal column holds all such numbers.
-const variableDecimal = "io.debezium.data.VariableScaleDecimal"
+const VariableDecimal = "io.debezium.data.VariableScaleDecimal"
 
-func (t temporal) append(dst []byte, n int64) []byte {
-	if t.kind == column.KindDate {
-		return appendTime(dst, time.Unix(n*int64(day/time.Second), 0), time.DateOnly)
+// TakesNumber reports whether a column takes a Temporal as the number that encodes it. The type may be nil.
+func TakesNumber(t *column.Type) bool {
+	numbers := []column.Kind{
+		column.KindByte, column.KindShort, column.KindInteger, column.KindLong,
+		column.KindFloat, column.KindDouble, column.KindDecimal,
 	}
-	perSecond := int64(time.Second / t.unit)
-	seconds, nanos := n/perSecond, n%perSecond*int64(t.unit)
-	switch t.kind {
+	return t != nil && slices.Contains(numbers, t.Kind)
+}
+
+// Append appends a value as a JSON string.
+func (t Temporal) Append(dst []byte, n int64) []byte {
+	if t.Kind == column.KindDate {
+		return AppendTime(dst, time.Unix(n*int64(day/time.Second), 0), time.DateOnly)
+	}
+	perSecond := int64(time.Second / t.Unit)
+	seconds, nanos := n/perSecond, n%perSecond*int64(t.Unit)
+	switch t.Kind {
 	case column.KindTimestamp:
-		return appendTime(dst, time.Unix(seconds, nanos), time.RFC3339Nano)
+		return AppendTime(dst, time.Unix(seconds, nanos), time.RFC3339Nano)
 	case column.KindTimestampNTZ:
-		return appendTime(dst, time.Unix(seconds, nanos), "2006-01-02T15:04:05.999999999")
+		return AppendTime(dst, time.Unix(seconds, nanos), "2006-01-02T15:04:05.999999999")
 	default: // MySQL's TIME can be negative, or longer than a day
 		sign := ""
 		if n < 0 {
@@ -69,25 +80,29 @@ func (t temporal) append(dst []byte, n int64) []byte {
 	}
 }
 
-func appendTime(dst []byte, at time.Time, layout string) []byte {
+// AppendTime appends a time in UTC as a JSON string.
+func AppendTime(dst []byte, at time.Time, layout string) []byte {
 	return append(at.UTC().AppendFormat(append(dst, '"'), layout), '"')
 }
 
 // maxDecimal limits the bytes and the scale of a decimal.
 const maxDecimal = 1000
 
-// decimalType returns a string for a decimal that no column can hold.
-func decimalType(precision, scale int) *column.Type {
+// DecimalType returns a string for a decimal that no column can hold.
+func DecimalType(precision, scale int) *column.Type {
 	if precision < 1 || precision > 38 || scale < 0 || scale > precision {
 		return column.Of(column.KindString)
 	}
 	return column.DecimalOf(precision, scale)
 }
 
-// appendDecimal appends a number whose unscaled value is big-endian two's complement.
-func appendDecimal(dst, unscaled []byte, scale int, quoted bool) ([]byte, error) {
+// AppendDecimal appends a number whose unscaled value is big-endian two's complement.
+func AppendDecimal(dst, unscaled []byte, scale int, quoted bool) ([]byte, error) {
 	if len(unscaled) > maxDecimal || scale > maxDecimal || scale < -maxDecimal {
 		return dst, fmt.Errorf("a decimal has %d bytes and the scale %d, and the limit of both is %d", len(unscaled), scale, maxDecimal)
+	}
+	if d, ok := column.DecimalFromBytes(unscaled); ok && !quoted && len(unscaled) < 16 && scale >= 0 && scale <= 38 {
+		return d.AppendText(dst, scale), nil
 	}
 	n, sign := new(big.Int).SetBytes(unscaled), ""
 	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
@@ -102,7 +117,7 @@ func appendDecimal(dst, unscaled []byte, scale int, quoted bool) ([]byte, error)
 		text += strings.Repeat("0", -scale)
 	}
 	if quoted {
-		return appendText(dst, sign+text)
+		return AppendText(dst, sign+text)
 	}
 	return append(append(dst, sign...), text...), nil
 }
