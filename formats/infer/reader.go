@@ -14,6 +14,9 @@ import (
 // A Reader reads the fields of records into the columns that a table has, and notes the columns that it lacks. It
 // converts no value to another JSON type. What does not fit is null, and its whole top-level field is rescued.
 type Reader struct {
+	// Widens lets it want a wider type for a column, where the schema of a record has one.
+	Widens bool
+
 	columns  *node
 	wanted   *node // columns, with the fields that were missing
 	grower   grower
@@ -26,19 +29,21 @@ type Reader struct {
 	row     int
 	schema  *node
 	rescued []byte
+	err     error
 }
 
 // NewReader returns a reader for some columns. It wants at most room more fields, and no column with a reserved name.
 func NewReader(columns []column.Field, reserved []string, room int) *Reader {
 	t := column.StructOf(columns...)
 	r := &Reader{columns: nodeOf(t), wanted: nodeOf(t), grower: grower{room: room}, reserved: map[string]bool{}}
+	r.columns.link(r.wanted, "")
 	for _, name := range reserved {
 		r.reserved[fold(name)] = true
 	}
 	return r
 }
 
-// Wanted returns the columns with the fields that the rows so far would add, or nil if there are none.
+// Wanted returns the columns with the fields that the rows so far would add or widen, or nil if there are none.
 func (r *Reader) Wanted() []column.Field {
 	if !r.grower.added {
 		return nil
@@ -48,7 +53,7 @@ func (r *Reader) Wanted() []column.Field {
 
 // Begin starts a row in vectors of the reader's columns, which have row rows. types is as record.Envelope.Types.
 func (r *Reader) Begin(to []*column.Vector, row int, types []byte) (err error) {
-	r.to, r.row, r.rescued = to, row, r.rescued[:0]
+	r.to, r.row, r.rescued, r.err = to, row, r.rescued[:0], nil
 	r.schema, err = r.schemas.get(types)
 	return err
 }
@@ -120,8 +125,15 @@ func (r *Reader) value(v *column.Vector, n, declared *node, value []byte) (resul
 	case first == 'n':
 		v.AppendNull()
 		return 0
+	case first == '{' && declared != nil && declared.union && !n.isUnionOf(declared):
+		return r.fromUnion(v, n, declared, value)
+	case n.leaf != nil && declared != nil && declared.leaf != nil:
+		return r.described(v, n, declared, value)
 	case n.leaf != nil:
-		return r.leaf(v, declared, value)
+		if result = r.leaf(v, declared, value); v.Null(v.Len - 1) {
+			r.unresolved(n, declared)
+		}
+		return result
 	case first == '{' && n.isStruct():
 		_ = jsoncodec.EachMember(value, func(name string, value []byte) {
 			own, _ := declared.member(name)
@@ -141,8 +153,7 @@ func (r *Reader) value(v *column.Vector, n, declared *node, value []byte) (resul
 			result |= r.value(v.Children[1], n.elem, elem, value)
 		})
 	default:
-		v.AppendNull()
-		return lossy
+		return r.mismatch(v, n, declared, value)
 	}
 	v.AppendElements()
 	return result

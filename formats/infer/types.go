@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/jsoncodec"
+	"github.com/weirstream/weir/formats/record"
 )
 
 const (
@@ -32,6 +33,12 @@ type node struct {
 
 	elem *node        // of a list or a map
 	key  *column.Type // of a map
+
+	avro, union bool // a struct is a record or a union of an Avro schema; it is such a union
+
+	// Of the columns of a Reader:
+	twin *node // among the wanted ones
+	path string
 }
 
 // fold returns the same text for names that a table takes for the same.
@@ -75,6 +82,8 @@ func nodeOf(t *column.Type) *node {
 	n := newStruct()
 	for _, f := range t.Fields {
 		n.add(f.Name, nodeOf(f.Type))
+		mark := string(f.Metadata[record.AvroMark])
+		n.avro, n.union = mark != "", mark == record.AvroBranch
 	}
 	return n
 }

@@ -18,6 +18,8 @@ import (
 // rescuedColumn holds the fields of a row that have no column or do not fit theirs, as a JSON object.
 const rescuedColumn = "_rescued"
 
+const wideningProperty = "delta.enableTypeWidening"
+
 // The values of the option new_fields.
 const (
 	rejectFields = "reject"
@@ -118,12 +120,15 @@ func newExpander(x *expansion, typed []rowtype.Column, snap *deltalake.Snapshot)
 		}
 	}
 	e.reader = infer.NewReader(e.schema.Fields[e.typed:], reserved, x.limit-infer.Count(snap.Schema().Struct()))
+	e.reader.Widens = x.limit > 0 && strings.EqualFold(snap.Metadata().Configuration[wideningProperty], "true")
 	return e
 }
 
-// expand converts a batch. rows has the envelopes of its rows.
+// expand converts a batch. rows has the envelopes of its rows. If the sink adds columns, the result ends before the
+// first row that has an infer.Reader.Err.
 func (e *expander) expand(in *deltalake.Batch, rows []record.Row) (*deltalake.Batch, error) {
 	out := deltalake.NewBatch(e.schema)
+	out.Len = in.Len
 	var holders []int
 	for i, f := range in.Schema.Fields {
 		if e.holdsFields(f.Name) {
@@ -150,8 +155,10 @@ func (e *expander) expand(in *deltalake.Batch, rows []record.Row) (*deltalake.Ba
 		} else {
 			out.Columns[e.typed-1].AppendNull()
 		}
+		if e.limit > 0 && e.reader.Err() != nil {
+			return out.Slice(0, i), nil
+		}
 	}
-	out.Len = in.Len
 	return out, nil
 }
 

@@ -12,16 +12,17 @@ import (
 	"github.com/weirstream/weir/connectors/internal/deletes"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A growingWriter stores the undeclared fields of rows, and adds columns for them while the job runs.
+// A growingWriter stores the undeclared fields of rows, and adds or widens columns for them while the job runs.
 //
-// The table is the only record of which columns exist. A column is committed before any file has it, and only on top of
-// the schema for which it was chosen. Subtasks and restarts therefore agree on its type and on the limit, and checkpoints
-// need nothing new. Rows wait while that commit is made.
+// The table is the only record of which columns exist. A column or its wider type is committed
+// before any file has it, and only on top of the schema for which it was chosen. Subtasks and restarts therefore agree
+// on its type and on the limit, and checkpoints need nothing new. Rows wait while that commit is made.
 type growingWriter struct {
 	reshapable
 	first *writer // of reshapable
@@ -129,13 +130,9 @@ func (w *growingWriter) writeRun(b spi.Batch, from int) (int, error) {
 			rows.at = rows.at[:i]
 			break
 		}
-		if why == nil {
-			continue
+		if why != nil {
+			return w.refuse(b, from, why)
 		}
-		if err := w.env.Refuse(b, from, spi.Refusal{Sink: cfg.path.String(), Err: why}); err != nil {
-			return 0, fmt.Errorf("%s: table %q cannot hold a row: %w", who, cfg.path, err)
-		}
-		return 1, nil
 	}
 	out, err := w.expand(b, from, &rows)
 	if err != nil {
@@ -145,9 +142,26 @@ func (w *growingWriter) writeRun(b spi.Batch, from int) (int, error) {
 		w.evolve(wanted)
 		return 0, nil
 	}
+	if out.Len == 0 {
+		return w.refuse(b, from, w.expander.reader.Err())
+	}
 	n, err := w.reshapable.Write(&w.run, 0)
 	w.countRescued(out.Columns[len(w.typed)-1], n)
 	return n, err
+}
+
+// refuse applies the error policy to a row. One that only needs a wider column is not a bad record: the attempt fails,
+// and the job reads the row again until the table allows that.
+func (w *growingWriter) refuse(b spi.Batch, i int, why error) (int, error) {
+	path := w.first.cfg.path
+	if errors.As(why, new(*infer.NarrowError)) {
+		return 0, fmt.Errorf("%s: table %q: %w: use ALTER TABLE with SET TBLPROPERTIES ('%s' = 'true'), and the job continues",
+			who, path, why, wideningProperty)
+	}
+	if err := w.env.Refuse(b, i, spi.Refusal{Sink: path.String(), Err: why}); err != nil {
+		return 0, fmt.Errorf("%s: table %q cannot hold a row: %w", who, path, err)
+	}
+	return 1, nil
 }
 
 // expand fills w.run, and returns the batch of its rows.
@@ -165,10 +179,14 @@ func (w *growingWriter) expand(b spi.Batch, from int, rows *rowsAt) (*deltalake.
 		copy(r.rows, own[from:])
 	}
 	out, err := w.expander.expand(in, r.rows)
+	if err != nil {
+		return nil, err
+	}
+	r.rows = r.rows[:out.Len]
 	for i := range r.rows {
 		r.rows[i].Batch, r.rows[i].At, r.head.Times = out, int32(i), append(r.head.Times, int64(from+i))
 	}
-	return out, err
+	return out, nil
 }
 
 func (w *growingWriter) countRescued(rescued *deltalake.Vector, rows int) {
@@ -206,7 +224,7 @@ func (w *growingWriter) Close() error {
 	return w.reshapable.Close()
 }
 
-// addColumns returns the newest version of a table. It adds columns only if the table still has the schema of base.
+// addColumns returns the newest version of a table. It adds or widens columns only if it still has the schema of base.
 func addColumns(ctx context.Context, t *deltalake.Table, base *deltalake.Snapshot, wanted []deltalake.Field) (*deltalake.Snapshot, error) {
 	snap, err := t.Refresh(ctx)
 	if err != nil || wanted == nil || !snap.Schema().Struct().Equal(base.Schema().Struct()) {
@@ -224,7 +242,16 @@ func addColumns(ctx context.Context, t *deltalake.Table, base *deltalake.Snapsho
 	if merged == snap.Metadata() {
 		return nil, errors.New("a new field has a name that the table cannot tell from that of a column: remove it with a drop step")
 	}
-	r, err := t.Commit(ctx, deltalake.Commit{Operation: "ADD COLUMNS", Metadata: merged, Base: snap})
+	operation, known := "CHANGE COLUMN", 0
+	for _, f := range snap.Schema().Fields {
+		if schema.Index(f.Name) >= 0 {
+			known += 1 + infer.Count(f.Type)
+		}
+	}
+	if infer.Count(schema.Struct()) > known {
+		operation = "ADD COLUMNS"
+	}
+	r, err := t.Commit(ctx, deltalake.Commit{Operation: operation, Metadata: merged, Base: snap})
 	if errors.As(err, new(*deltalake.ConflictError)) {
 		return t.Refresh(ctx)
 	}

@@ -192,7 +192,7 @@ func (m *mirror) evolve(ctx context.Context, t *deltalake.Table, rows *column.Sc
 			schema.Fields[k].Metadata = map[string]json.RawMessage{sinceMark: json.RawMessage(strconv.FormatUint(uint64(epoch), 10))}
 		}
 		if i >= 0 && !f.Type.Equal(have.Fields[i].Type) && column.Widens(have.Fields[i].Type, f.Type) {
-			if _, err := t.SetProperties(ctx, map[string]*string{"delta.enableTypeWidening": &on}); err != nil {
+			if _, err := t.SetProperties(ctx, map[string]*string{wideningProperty: &on}); err != nil {
 				return err
 			}
 		}

@@ -75,10 +75,13 @@ func (w *keyedWriter) reshape(schema *deltalake.Schema, spec *deltalake.FileSpec
 	return errors.Join(w.writer.reshape(schema, spec), w.second.reshape(schema, spec))
 }
 
-// extended returns the values of v in a type whose structs have further fields at their ends, which are null.
+// extended returns the values of v in a wider type, whose structs may have further fields at their ends.
 func extended(v *deltalake.Vector, t *deltalake.Type) (_ *deltalake.Vector, err error) {
 	if v.Type.Equal(t) {
 		return v, nil
+	}
+	if t.Primitive() && column.Widens(v.Type, t) {
+		return column.Caster{}.Column(v, t, "")
 	}
 	kept := len(v.Type.Fields)
 	sameName := func(a, b deltalake.Field) bool { return a.Name == b.Name }
