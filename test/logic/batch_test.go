@@ -4,6 +4,7 @@ import (
 	"cmp"
 	dbsql "database/sql"
 	"errors"
+	"flag"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -18,6 +19,8 @@ import (
 	"github.com/weirstream/weir/test/logic/suite"
 )
 
+var exactNames = flag.Bool("names", false, "ask batch SQL for Spark's column names, and compare all of them")
+
 // A batch runs cases in sessions on a lake that has their tables as Delta tables.
 type batch struct {
 	t        *testing.T
@@ -25,6 +28,8 @@ type batch struct {
 	tables   map[string]*suite.Table // that are not in the lake yet
 	session  *sql.Session
 	settings suite.Settings
+
+	sparkNames bool // expressions get Spark's column names, and not those of Weir's releases
 }
 
 func (b *batch) close() {
@@ -43,7 +48,8 @@ func newSession(t *testing.T, lake, dialect string) *sql.Session {
 func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	ctx := b.t.Context()
 	for name, t := range b.tables {
-		store, options := deltalake.NewFolderStore(filepath.Join(b.lake, name)), deltalake.CreateOptions{Schema: t.Schema}
+		store := deltalake.NewFolderStore(filepath.Join(b.lake, name))
+		options := deltalake.CreateOptions{Schema: t.Schema}
 		_, err := deltalake.CreateFrom(ctx, store, options, deltalake.Batches(t.Batch), deltalake.WriteOptions{})
 		must(b.t, err)
 	}
@@ -51,6 +57,9 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	if s.Dialect != b.settings.Dialect {
 		b.close()
 		b.session, b.settings = newSession(b.t, b.lake, s.Dialect), suite.Settings{Dialect: s.Dialect, Zone: "UTC"}
+	}
+	if s.Dialect == "spark" && (b.sparkNames || *exactNames) {
+		text = "SET spark.weir.columnNames = spark;\n" + text
 	}
 	if s != b.settings {
 		b.settings.Zone = "" // It is unknown if only one of the statements succeeds.
@@ -67,7 +76,9 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	case err != nil:
 		return suite.Failure(suite.Execution, err)
 	}
-	return r.answer()
+	a := r.answer()
+	a.ExactNames = *exactNames
+	return a
 }
 
 func setStatements(s suite.Settings) string {
@@ -91,7 +102,7 @@ func whereIDs(ids []int32) string {
 	return strings.NewReplacer("[", " WHERE id IN (", " ", ", ", "]", ")").Replace(fmt.Sprint(ids))
 }
 
-// update assigns expressions to string columns by an UPDATE in DuckDB's dialect, where they have a meaning of their own.
+// update assigns expressions to string columns by an UPDATE in DuckDB's dialect, where they have their own meaning.
 func (b *batch) update(group []*suite.Case) suite.Answer {
 	var added, assignments, names []string
 	for k, c := range group {

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/test/logic/suite"
@@ -76,7 +77,7 @@ func compileView(group []*suite.Case, appendOnly bool) (*streaming.Job, error) {
 
 func isStreamingRefusal(err error) bool {
 	located, ok := errors.AsType[*syntax.Error](err)
-	return ok && located.Code == "streaming"
+	return ok && located.Code == optimize.NotStreamable
 }
 
 func (j jobs) view(appendOnly bool) func([]*suite.Case) suite.Answer {
@@ -122,7 +123,8 @@ func (j jobs) flow(c *suite.Case, step object) suite.Answer {
 		for _, f := range t.Schema.Fields {
 			fields = append(fields, fmt.Sprintf(`%q: "%s?"`, f.Name, f.Type))
 		}
-		sources[name] = object{"kafka": object{"topic": name, "fields": json.RawMessage("{" + strings.Join(fields, ",") + "}")}}
+		declared := json.RawMessage("{" + strings.Join(fields, ", ") + "}")
+		sources[name] = object{"kafka": object{"topic": name, "fields": declared}}
 	}
 	file := object{
 		"flow": "logic", "sources": sources, "steps": []object{step, {"name": "last", "select": object{"k": "1"}}},

@@ -96,8 +96,8 @@ func judges(t *testing.T) map[string]suite.Judge {
 	return map[string]suite.Judge{"spark": suite.Spark(t), "flink": suite.Flink(t), "duckdb": plainDuckDB(t).Judge}
 }
 
-// Each case has its recorded answer in every place. With -short, a quarter of the expressions run here, and the tests of
-// package suite run all of them in the evaluator.
+// Each case has its recorded answer in every place. With -short, a quarter of the expressions run here, and the tests
+// of package suite run all of them in the evaluator.
 func TestLogic(t *testing.T) {
 	t.Parallel()
 	var r suite.Report

@@ -22,7 +22,7 @@ func TestPysail(t *testing.T) {
 		all = append(all, files...)
 	}
 	recordAndSave(t, all)
-	b := &batch{t: t, lake: t.TempDir()}
+	b := &batch{t: t, lake: t.TempDir(), sparkNames: true}
 	defer b.close()
 	var differences string
 	for _, group := range []string{suite.PlainGroup, suite.SettingsGroup, suite.SchemaGroup} {

@@ -37,6 +37,7 @@ type Answer struct {
 	Phase, Error string
 
 	HasNullability bool // Column.NotNull is known
+	ExactNames     bool // names count even if they are not identifiers
 	Unordered      bool // the order of the rows means nothing
 	Displayed      bool // variants and intervals are strings, and void is boolean, as the clients of a session see them
 }

@@ -77,6 +77,9 @@ func (a Answer) sameColumn(got, want Column) bool {
 	if a.Displayed {
 		want.Type = strings.ReplaceAll(shownAsText.ReplaceAllString(want.Type, "string$1"), "void", "boolean")
 	}
+	if a.ExactNames && want.Name != "" && got.Name != want.Name {
+		return false
+	}
 	if got.Name != "" && IsPlainName(want.Name) && strings.Trim(got.Name, "'") != want.Name {
 		return false
 	}

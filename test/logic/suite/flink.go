@@ -22,8 +22,8 @@ func Flink(t testing.TB) Judge {
 		const perJob = 40
 		process := flinktest.Start(t)
 		for len(cases) > 0 {
-			n := 1
-			for n < min(len(cases), perJob) && cases[0].Kind == Expr && cases[n].Kind == Expr && cases[n].From == cases[0].From {
+			n, c := 1, cases[0]
+			for n < min(len(cases), perJob) && c.Kind == Expr && cases[n].Kind == Expr && cases[n].From == c.From {
 				n++
 			}
 			result, err := process.Run(flinkScript(cases[:n]))

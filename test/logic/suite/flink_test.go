@@ -127,7 +127,8 @@ func TestRandomExpressionsOnFlink(t *testing.T) {
 	r.Run(Evaluator(), slices.DeleteFunc(f.Cases, func(c *Case) bool { return c.Text == roundedComparison }))
 	differences := r.Differences()
 	t.Log("\n" + differences + r.Summary())
-	if r.Count(Accepted, Different) > 0 || r.Count(Refused) > len(f.Cases)/20 || strings.Contains(differences, Analysis) {
+	if r.Count(Accepted, Different) > 0 || r.Count(Refused) > len(f.Cases)/20 ||
+		strings.Contains(differences, Analysis) {
 		t.Error("an expression differs or is refused, or more than 5 % fail in a row")
 	}
 }

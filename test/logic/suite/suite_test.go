@@ -58,7 +58,8 @@ func TestReleasedAnswersAreKept(t *testing.T) {
 func TestReleasedModesAgree(t *testing.T) {
 	all := load(t, "released_flow.logic")
 	once := slices.DeleteFunc(slices.Clone(all), func(c *Case) bool {
-		return slices.ContainsFunc(all, func(d *Case) bool { return d.NonANSI && d.Text == c.Text && d.Dialect == c.Dialect })
+		repeats := func(d *Case) bool { return d.NonANSI && d.Text == c.Text && d.Dialect == c.Dialect }
+		return slices.ContainsFunc(all, repeats)
 	})
 	for _, c := range once {
 		c.NonANSI = true
@@ -77,7 +78,8 @@ func TestEither(t *testing.T) {
 	// These differ only in their types or in an unspecified order, or are refused for values that they cannot meet.
 	exceptions := []string{
 		"timestampadd(WEEK, 1, dt)", "timestampadd(QUARTER, j, dt)", "map_keys(m)", "map_values(m)",
-		"array_join(split('a,b', ','), '+')", "first_value(b) FILTER (WHERE j > 2)", "last_value(i) FILTER (WHERE j = 1)",
+		"array_join(split('a,b', ','), '+')", "first_value(b) FILTER (WHERE j > 2)",
+		"last_value(i) FILTER (WHERE j = 1)",
 	}
 	inSpark := map[string]Answer{}
 	for _, c := range load(t, "spark_functions.logic") {
@@ -138,7 +140,8 @@ func TestCompare(t *testing.T) {
 		got, err := parseAnswer(tt.kind, strings.Split(tt.got, "\n"))
 		must(t, err)
 		got.HasNullability = true
-		if v := new(Place).compare(&Case{Kind: tt.kind, Text: tt.text, Judge: "spark", Want: want}, got); v != tt.verdict {
+		c := &Case{Kind: tt.kind, Text: tt.text, Judge: "spark", Want: want}
+		if v := new(Place).compare(c, got); v != tt.verdict {
 			t.Errorf("%q beside %q is %s, want %s", tt.got, tt.want, v, tt.verdict)
 		}
 	}
