@@ -69,7 +69,6 @@ func filesLeftOut(t *testing.T, properties string) {
 	}
 	params := map[string]string{"day": "2026-01-20", "n": "40"}
 	all = begin(t, Options{Lake: lake, Params: params})
-	all.wide = true // no file is left out
 	some := begin(t, Options{Lake: lake, Params: params})
 	ask(t, all, "create view a.v as select * from a.t")
 	one := func() string {
@@ -98,8 +97,9 @@ func filesLeftOut(t *testing.T, properties string) {
 			"with t as (select * from a.t x where %s) select * from t x where x.i > 5", "select x.*, (select count(*) from a.t) c from a.t x where %s", "select * from a.v x where %s union all select * from a.t",
 			"select u.*, q.l from a.u u, lateral (select * from a.t x where x.i >= u.i and %s) q", "select count(*) c from a.u u right join a.t x on x.i = u.i where %s and u.i is null",
 		}[r.IntN(12)]
+		want := ask(t, all, fmt.Sprintf(text, "coalesce("+where+", false)")) // which hides the condition
 		text = fmt.Sprintf(text, where)
-		want, got := ask(t, all, text), ask(t, some, text)
+		got := ask(t, some, text)
 		slices.Sort(want)
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
@@ -111,6 +111,40 @@ func filesLeftOut(t *testing.T, properties string) {
 	}
 	if left < queries*5/3 {
 		t.Errorf("only %d files were left out", left)
+	}
+}
+
+// Queries and statements that change rows skip the same files, and no needed one, whatever the session's settings are.
+func TestFilesLeftOutUnderSettings(t *testing.T) {
+	t.Parallel()
+	lake := t.TempDir()
+	ask(t, begin(t, Options{Lake: lake}), `create table t (i int, d decimal(4,1), s string, day date, ts timestamp);
+		insert into t values (2147483647, 1.5, 'a', '2026-03-01', '2026-02-28 20:00:00');
+		insert into t values (1, 7.5, 'Z', '2026-02-01', '2026-02-01 20:00:00')`)
+	const tokyo, sparkTokyo = "set timezone = 'Asia/Tokyo'", "set time zone 'Asia/Tokyo'"
+	for _, c := range []struct {
+		dialect, set, where string
+		files               int
+	}{
+		{"duckdb", tokyo, "ts >= date '2026-02-28' + interval 1 day", 1},
+		{"duckdb", tokyo, "ts between '2026-03-01 05:00:00' and date '2026-03-02'", 1},
+		{"duckdb", tokyo, "not (d not in ('1.5', 2) or i < -3)", 1},
+		{"duckdb", tokyo, "day = timestamptz '2026-02-28 15:00:00Z'", 2},
+		{"duckdb", "set default_collation = 'nocase'", "s = 'A'", 2},
+		{"spark", sparkTokyo, "ts >= '2026-03-01'", 1},
+		{"spark", sparkTokyo, "day = timestamp '2026-03-01 00:00:00'", 2},
+		{"spark", "set spark.sql.ansi.enabled = false", "i = -2147483648 - 1", 1},
+		{"spark", "set spark.sql.ansi.enabled = false", "i + 1 < 0", 2},
+	} {
+		s := begin(t, Options{Lake: lake, Dialect: c.dialect})
+		ask(t, s, c.set)
+		answers(t, s, "select d from t where "+c.where, "1.5")
+		if read := s.scans[len(s.scans)-1].Files; read > c.files {
+			t.Errorf("%s reads %d files, want %d", c.where, read, c.files)
+		}
+		if got := ask(t, s, "update t set i = i where "+c.where)[0]; !strings.Contains(got, ", 1 rows updated") {
+			t.Errorf("%s: %s", c.where, got)
+		}
 	}
 }
 

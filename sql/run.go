@@ -27,10 +27,9 @@ func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
 		return err
 	}
 	if n, ok := statement.(*syntax.Local); ok && n.Kind == "" {
-		text := strings.ToLower(n.Text)
-		s.wide = s.wide || strings.Contains(text, "zone") || strings.Contains(text, "collation")
+		s.zoned = s.zoned || strings.Contains(strings.ToLower(n.Text), "zone")
 	}
-	if s.wide {
+	if s.zoned {
 		if err := s.db.Conn.QueryRowContext(ctx, "SELECT current_setting('TimeZone')").Scan(&s.db.Zone); err != nil {
 			return err
 		}

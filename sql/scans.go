@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,15 +14,22 @@ import (
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-// predicate returns what is understood of a table's filter over some columns, or nil if that is nothing.
-func (s *Session) predicate(of *prune.Filter, schema *deltalake.Schema) (e *deltalake.Expr, key string, err error) {
-	if of == nil || s.wide || s.db.Zone != "" {
-		return nil, "", nil
-	}
-	return of.Predicate(schema, s.args)
+// pruning returns what computes the constants of a query's filters.
+func (s *Session) pruning(ctx context.Context) prune.Session {
+	return prune.Session{InUTC: s.db.Zone == "", Select: func(query string, out *result.OneRow) error {
+		f, named := stmt.New(query, ""), s.named
+		f.NoTables = true
+		q, err := host{s}.Probe(ctx, f)
+		s.named = named
+		if err != nil {
+			return err
+		}
+		return s.db.Stream(ctx, q, out)
+	}}
 }
 
 // narrowed returns the text that replaces t.from to t.to if a query needs only some files of a table, or only its log.
@@ -49,9 +57,9 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 	if isHive {
 		return full.View(), s.showHive(ctx, other.Table, full, t.Filter)
 	}
-	e, key, err := s.predicate(t.Filter, snap.Schema())
-	if err != nil || e == nil && t.Counting == nil {
-		return "", err
+	e := t.Filter.Predicate(snap.Schema(), s.pruning(ctx))
+	if e == nil && t.Counting == nil {
+		return "", nil
 	}
 	var files []*deltalake.AddFile
 	if e == nil {
@@ -71,6 +79,7 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 		t.Within = e
 		return "", nil
 	default:
+		key := fmt.Sprintf("%x", sha256.Sum256([]byte(e.Text)))
 		if view, err = s.db.ViewOf(ctx, tbl, snap, &duck.Part{Files: files, Where: e, Name: key}); err != nil {
 			return "", fmt.Errorf("table %s: %w", full, err)
 		}
@@ -134,10 +143,9 @@ func (s *Session) plan(ctx context.Context, f *stmt.Fragment, n *syntax.Explain,
 }
 
 // showHive makes the partitions of a table that a filter needs a view with the name of t.
-func (s *Session) showHive(ctx context.Context, table *hms.Table, t stmt.Ref, where *prune.Filter) error {
-	text, read, err := s.external.HiveQuery(ctx, table, func(keys *deltalake.Schema) (*deltalake.Expr, error) {
-		e, _, err := s.predicate(where, keys)
-		return e, err
+func (s *Session) showHive(ctx context.Context, table *hms.Table, t stmt.Ref, where *prune.Where) error {
+	text, read, err := s.external.HiveQuery(ctx, table, func(keys *deltalake.Schema) *deltalake.Expr {
+		return where.Predicate(keys, s.pruning(ctx))
 	})
 	if err != nil {
 		return err

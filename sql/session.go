@@ -103,7 +103,7 @@ type Session struct {
 	read   int64                   // bytes of the files that what runs reads
 	scans  []prune.Scan            // of what runs
 	began  time.Time               // what runs
-	wide   bool                    // no file is left out: values compare otherwise than DuckDB's do at first
+	zoned  bool                    // DuckDB's time zone may have been set
 
 	writer    *write.Writer
 	ddl       *ddl.Executor

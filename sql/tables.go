@@ -157,7 +157,7 @@ func refOf(x map[string]any, text string) (t stmt.Ref) {
 	}
 	if where := x["weir_where"]; where != nil {
 		alias, _ := x["alias"].(string)
-		t.Filter = &prune.Filter{Where: where, Alias: cmp.Or(alias, t.Path[len(t.Path)-1])}
+		t.Filter = &prune.Where{Tree: where, Alias: cmp.Or(alias, t.Path[len(t.Path)-1])}
 	}
 	t.Counting, _ = x["weir_counting"].(*prune.Counting)
 	from, _ := x["query_location"].(float64)

@@ -181,9 +181,9 @@ func (h *hiveTable) prune(all []catalog.Partition, where Predicate) (some []cata
 	if err != nil {
 		return nil, err
 	}
-	e, err := where(b.Schema)
+	e := where(b.Schema)
 	if e == nil || len(all) == 0 {
-		return all, err
+		return all, nil
 	}
 	if e, err = e.Bind(b.Schema); err != nil {
 		return all, nil // DuckDB may still accept the comparison
@@ -262,7 +262,7 @@ func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (
 }
 
 // A Predicate returns a condition on some columns that all wanted rows satisfy, or nil if it knows none.
-type Predicate func(*deltalake.Schema) (*deltalake.Expr, error)
+type Predicate func(*deltalake.Schema) *deltalake.Expr
 
 // HiveQuery returns a query for the partitions of a table that a predicate needs, and how much it reads.
 func (e *Reader) HiveQuery(

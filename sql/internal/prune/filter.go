@@ -1,293 +1,381 @@
 package prune
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/ducksql"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// DuckDB opens every file that it is given. Here those are left out before that the table's log
-// shows to hold no row that a query's WHERE lets through. A condition that is not understood
-// leaves out none; so does one on a table whose absent rows would show, as behind a LEFT JOIN.
+// A Session computes the constants of a condition.
+type Session struct {
+	// Select runs a query without tables, which may have the parameters of the statement.
+	Select func(query string, out *result.OneRow) error
+	InUTC  bool // DuckDB's time zone is UTC
+}
 
-// A Filter is a WHERE, as DuckDB's parser tells it, for one of the tables in FROM.
+// A Table is the table whose files a condition chooses.
+type Table struct {
+	Session
+	// Column returns the path and the type of the table's column that a node names, or nil for any other node.
+	Column func(syntax.Node) ([]string, *deltalake.Type)
+	// Deterministic, which may be nil, recognizes further calls whose values depend only on their arguments.
+	Deterministic func(*syntax.Call) bool
+
+	// Source is the FROM item of a MERGE's source, or "". InSource recognizes its columns.
+	Source   string
+	InSource func(*syntax.Column) bool
+}
+
+// A Filter is what deltalake can check of a condition: comparisons of the table's columns with values that DuckDB has
+// computed. It chooses the files to read, and the commits of others that are conflicts.
 type Filter struct {
-	Where any
-	Alias string // what the query calls the table
+	Rows  *deltalake.Expr // true for every row for which the condition is; nil: for all rows
+	Exact bool            // and for no other row
 }
 
-// Spread notes for each table in FROM the WHERE that its rows must pass.
-func Spread(from, where any) {
-	node, _ := from.(map[string]any)
-	switch node["type"] {
-	case "BASE_TABLE":
-		if node["sample"] == nil && len(AnyList(node["column_name_alias"])) == 0 {
-			node["weir_where"] = where
+// Described returns the filter with the text under which the table's history shows it.
+func (f Filter) Described(text string) *deltalake.Expr {
+	if text == "" {
+		return f.Rows
+	}
+	e := *truth(true).Rows
+	if f.Rows != nil {
+		e = *f.Rows
+	}
+	e.Text = text
+	return &e
+}
+
+func truth(is bool) Filter {
+	return Filter{&deltalake.Expr{Op: "lit", Val: column.BoolOf(is)}, true}
+}
+
+// joinFilters combines filters with "and" or "or", in a balanced tree.
+func joinFilters(op string, all []Filter) Filter {
+	switch len(all) {
+	case 0:
+		return truth(op == "and")
+	case 1:
+		return all[0]
+	}
+	a, b := joinFilters(op, all[:len(all)/2]), joinFilters(op, all[len(all)/2:])
+	if op == "or" {
+		return Filter{deltalake.Or(a.Rows, b.Rows), a.Exact && b.Exact}
+	}
+	return Filter{deltalake.And(a.Rows, b.Rows), a.Exact && b.Exact}
+}
+
+// maxValues bounds the columns of the query that computes a filter's values. Further comparisons exclude no file.
+const maxValues = 4000
+
+// A filterBuilder works in two steps. It first collects the values that a condition compares columns with, and
+// returns a function. When one query has computed all values, that function makes the filter.
+type filterBuilder struct {
+	Table
+	items   []string // SQL for the values
+	results result.OneRow
+}
+
+// Filter returns the filter for a bound condition, which may be nil.
+func (t Table) Filter(condition syntax.Expr) Filter {
+	if condition == nil {
+		return Filter{Exact: true}
+	}
+	b := &filterBuilder{Table: t}
+	build := b.condition(condition, false)
+	if b.items != nil {
+		query := "SELECT " + strings.Join(b.items, ", ") + ", current_setting('default_collation')"
+		if t.Select(query, &b.results) != nil {
+			return Filter{} // if a row needs the value that failed, the statement fails then
 		}
-	case "JOIN":
-		left, right := false, false
-		if kind := node["ref_type"]; kind == "REGULAR" || kind == "CROSS" || kind == "NATURAL" {
-			switch node["join_type"] {
-			case "INNER":
-				left, right = true, true
-			case "LEFT", "SEMI", "ANTI":
-				left = true
-			case "RIGHT":
-				right = true
+	}
+	return build()
+}
+
+func anyRow() Filter { return Filter{} }
+
+// For each comparison: deltalake's name for it, for its negation, and for it with the sides swapped.
+var comparators = map[string]struct{ op, not, swapped string }{
+	"=": {"=", "<>", "="}, "<>": {"!=", "=", "<>"}, "<": {"<", ">=", ">"}, "<=": {"<=", ">", ">="}, ">": {">", "<=", "<"}, ">=": {">=", "<", "<="},
+}
+
+// condition handles e, or NOT e. Negations are pushed down to the comparisons, because the negation of a filter that
+// lets too many rows pass would let too few pass.
+func (b *filterBuilder) condition(e syntax.Expr, not bool) func() Filter {
+	if e, ok := e.(*syntax.Binary); ok && (e.Op == "AND" || e.Op == "OR") {
+		return b.chain(e, not)
+	}
+	if at := len(b.items); at < maxValues && b.constant(e, nil) {
+		b.items = append(b.items, "CAST("+sqltext.Print(e)+" AS BOOLEAN)")
+		return func() Filter { return truth(b.results.Values[at] == !not) }
+	}
+	switch e := e.(type) {
+	case *syntax.Column:
+		return b.compare(e, "=", not, []syntax.Expr{&syntax.Literal{Kind: syntax.Bool, Value: "TRUE"}})
+	case *syntax.Unary:
+		if e.Op == "NOT" {
+			return b.condition(e.X, !not)
+		}
+	case *syntax.Is:
+		if path, of := b.Column(e.X); path != nil && of.Primitive() && e.What == "NULL" {
+			test := &deltalake.Expr{Op: "isnull", Args: []*deltalake.Expr{{Op: "col", Name: path}}}
+			if e.Not != not {
+				test = &deltalake.Expr{Op: "not", Args: []*deltalake.Expr{test}}
 			}
+			return func() Filter { return Filter{test, true} }
 		}
-		if left {
-			Spread(node["left"], where)
+	case *syntax.In:
+		if e.List != nil {
+			return b.compare(e.X, "=", e.Not != not, e.List)
 		}
-		if right {
-			Spread(node["right"], where)
+	case *syntax.Between:
+		return b.compare(e.X, "BETWEEN", e.Not != not, []syntax.Expr{e.Low, e.High})
+	case *syntax.Binary:
+		return b.binary(e, not)
+	}
+	return anyRow
+}
+
+// chain handles AND and OR.
+func (b *filterBuilder) chain(e *syntax.Binary, not bool) func() Filter {
+	op := "or"
+	if (e.Op == "AND") != not {
+		op = "and"
+	}
+	var parts []func() Filter
+	for _, x := range operands(e) {
+		parts = append(parts, b.condition(x, not))
+	}
+	return func() Filter {
+		all := make([]Filter, len(parts))
+		for i, part := range parts {
+			all[i] = part()
 		}
+		return joinFilters(op, all)
 	}
 }
 
-// AnyList returns a node of DuckDB's tree as a list, or nil if it is none.
-func AnyList(x any) []any { l, _ := x.([]any); return l }
-
-// comparisons are those of DuckDB's that deltalake knows, and what they are with their sides
-// changed.
-var comparisons = map[any][2]string{
-	"COMPARE_EQUAL": {"=", "="}, "COMPARE_LESSTHAN": {"<", ">"}, "COMPARE_GREATERTHAN": {">", "<"},
-	"COMPARE_LESSTHANOREQUALTO": {"<=", ">="}, "COMPARE_GREATERTHANOREQUALTO": {">=", "<="},
-}
-
-// A condition turns a filter into a predicate for deltalake, with its values as parameters.
-type condition struct {
-	args   map[string]any
-	of     *Filter
-	schema *deltalake.Schema
-	values map[string]column.Scalar
-}
-
-// understood returns a predicate that is true for each row for which an expression of DuckDB's is, or nil.
-func (c *condition) understood(x any) syntax.Expr {
-	node, _ := x.(map[string]any)
-	children := AnyList(node["children"])
-	switch node["class"] {
-	case "CONJUNCTION":
-		parts := make([]syntax.Expr, len(children))
-		for i, child := range children {
-			parts[i] = c.understood(child)
-		}
-		if node["type"] == "CONJUNCTION_OR" {
-			return anyOf(parts...)
-		}
-		return allOf(parts...)
-	case "COMPARISON":
-		op, ok := comparisons[node["type"]]
-		if !ok {
-			return nil
-		}
-		return allOf(c.compare(node["left"], op[0], node["right"]), c.compare(node["right"], op[1], node["left"]))
-	case "BETWEEN":
-		return allOf(c.compare(node["input"], ">=", node["lower"]), c.compare(node["input"], "<=", node["upper"]))
-	case "OPERATOR":
-		if len(children) == 0 {
-			return nil
-		}
-		f := c.field(children[0])
-		if f == nil {
-			return nil
-		}
-		switch node["type"] {
-		case "OPERATOR_IS_NULL", "OPERATOR_IS_NOT_NULL":
-			return &syntax.Is{X: &syntax.Column{Name: syntax.NewName(f.Name)}, Not: node["type"] == "OPERATOR_IS_NOT_NULL", What: "NULL"}
-		case "COMPARE_IN":
-			parts := make([]syntax.Expr, len(children)-1)
-			for i, child := range children[1:] {
-				parts[i] = c.compare(children[0], "=", child)
-			}
-			return anyOf(parts...)
-		}
-	}
-	return nil
-}
-
-// allOf joins predicates with AND. A nil one, which lets all rows through, is left out.
-func allOf(parts ...syntax.Expr) syntax.Expr {
-	return joined("AND", slices.DeleteFunc(parts, func(x syntax.Expr) bool { return x == nil }))
-}
-
-// anyOf joins predicates with OR. It is nil if one of them is.
-func anyOf(parts ...syntax.Expr) syntax.Expr {
-	if slices.Contains(parts, nil) {
-		return nil
-	}
-	return joined("OR", parts)
-}
-
-func joined(op string, parts []syntax.Expr) syntax.Expr {
-	if len(parts) == 0 {
-		return nil
-	}
-	x := parts[0]
-	for _, part := range parts[1:] {
-		x = &syntax.Binary{Op: op, Left: x, Right: part}
-	}
-	return x
-}
-
-// field returns the column that an expression is; nil for all else.
-func (c *condition) field(x any) *deltalake.Field {
-	node, _ := x.(map[string]any)
-	names := AnyList(node["column_names"])
-	if node["class"] != "COLUMN_REF" || len(names) == 0 || len(names) > 2 {
-		return nil
-	}
-	if name, _ := names[0].(string); len(names) == 2 && !strings.EqualFold(name, c.of.Alias) {
-		return nil
-	}
-	name, _ := names[len(names)-1].(string)
-	if i := c.schema.Index(name); i >= 0 {
-		return &c.schema.Fields[i]
-	}
-	return nil
-}
-
-func (c *condition) compare(left any, op string, right any) syntax.Expr {
-	f := c.field(left)
-	if f == nil {
-		return nil
-	}
-	if f.Type.Kind == deltalake.KindDouble || f.Type.Kind == deltalake.KindFloat {
-		return c.near(f, op, right)
-	}
-	v, ok := c.value(right, f.Type.Kind)
+// binary handles a comparison. Where a MERGE equates a column with a value of the source, that gives a range.
+func (b *filterBuilder) binary(e *syntax.Binary, not bool) func() Filter {
+	c, ok := comparators[e.Op]
 	if !ok {
+		return anyRow
+	}
+	if q, ok := e.Right.(*syntax.Quantified); ok {
+		if !b.constant(q.X, nil) {
+			return anyRow
+		}
+		if q.Quantifier == "ALL" { // x <> ALL (list) is NOT x = ANY (list)
+			return b.compareList(e.Left, c.not, !not, listOf(q.X))
+		}
+		return b.compareList(e.Left, e.Op, not, listOf(q.X))
+	}
+	x, op, value := e.Left, e.Op, e.Right
+	if path, _ := b.compared(x); path == nil {
+		x, op, value = e.Right, c.swapped, e.Left
+	}
+	if op == "=" && !not && b.Source != "" && !b.constant(value, nil) && b.constant(value, b.InSource) {
+		keys := b.compareList(x, "BETWEEN", false, func(as string) (string, string) {
+			const bounds = "(SELECT [min(%[1]s), max(%[1]s)] FROM %[2]s)"
+			key, from := sqltext.Print(value), b.Source
+			return fmt.Sprintf(bounds, key, from), fmt.Sprintf(bounds, "TRY_CAST("+key+" AS "+as+")", from)
+		})
+		return func() Filter { return Filter{Rows: keys().Rows} }
+	}
+	return b.compare(x, op, not, []syntax.Expr{value})
+}
+
+// compared returns the column that a side of a comparison reads, and the type in which it is compared. It looks
+// through conversions that keep every value, such as those that Spark's dialect adds.
+func (b *filterBuilder) compared(x syntax.Expr) (path []string, as *deltalake.Type) {
+	argument := func(x syntax.Expr, function string) syntax.Expr {
+		if call, ok := x.(*syntax.Call); ok && len(call.Args) == 1 && sqltext.NameKey(call.Name) == function {
+			return call.Args[0]
+		}
 		return nil
 	}
-	return c.side(f, op, v)
-}
-
-func (c *condition) side(f *deltalake.Field, op string, v column.Scalar) syntax.Expr {
-	name := fmt.Sprintf("v%d", len(c.values))
-	c.values[name] = v
-	return &syntax.Binary{Op: op, Left: &syntax.Column{Name: syntax.NewName(f.Name)}, Right: &syntax.Param{Name: name}}
-}
-
-// near compares a column of floats with a little more than the constant: DuckDB rounds that to the column's
-// type, and statistics are rounded by who wrote them.
-func (c *condition) near(f *deltalake.Field, op string, right any) syntax.Expr {
-	said, as := c.constant(right)
-	x, err := strconv.ParseFloat(said, 64)
-	if err != nil || as == "" || as == "VARCHAR" || math.IsNaN(x) || math.IsInf(x, 0) {
-		return nil
-	}
-	room := math.Abs(x)*1e-6 + 1e-30
-	low, high := column.Scalar{Kind: column.FloatScalar, Real: x - room}, column.Scalar{Kind: column.FloatScalar, Real: x + room}
-	switch op {
-	case "<", "<=":
-		return c.side(f, "<=", high)
-	case ">", ">=":
-		return c.side(f, ">=", low)
-	}
-	return allOf(c.side(f, ">=", low), c.side(f, "<=", high))
-}
-
-// value returns a constant or parameter where DuckDB and deltalake compare it alike with a column.
-func (c *condition) value(x any, with deltalake.Kind) (v column.Scalar, ok bool) {
-	said, as := c.constant(x)
-	whole := as == "INT" || as == "INTEGER" || as == "BIGINT"
-	switch with {
-	case deltalake.KindByte, deltalake.KindShort, deltalake.KindInteger, deltalake.KindLong:
-		if whole && sqltext.IntegerPattern.MatchString(said) {
-			return column.NumberOf(said)
+	if cast, ok := x.(*syntax.Cast); ok {
+		path, of := b.Column(cast.X)
+		to, err := expr.TypeOf(cast.Type)
+		if err != nil || path == nil || to.Kind > column.KindDecimal || !column.Widens(of, to) ||
+			to.Kind == column.KindDecimal && cast.Type.Args == nil { // DuckDB has another default scale
+			return nil, nil
 		}
-	case deltalake.KindDecimal:
-		if whole && sqltext.IntegerPattern.MatchString(said) || as == "DECIMAL" && sqltext.DecimalPattern.MatchString(said) {
-			return column.NumberOf(said)
+		return path, to
+	}
+	if moment := argument(argument(x, "make_timestamptz"), "epoch_us"); moment != nil {
+		path, _ := b.Column(moment)
+		return path, column.Of(column.KindTimestamp)
+	}
+	return b.Column(x)
+}
+
+// operands returns those of a chain of one operator.
+func operands(e *syntax.Binary) (all []syntax.Expr) {
+	for {
+		all = append(all, e.Right)
+		left, ok := e.Left.(*syntax.Binary)
+		if !ok || left.Op != e.Op {
+			return append(all, e.Left)
 		}
+		e = left
+	}
+}
+
+// deterministic has further functions of DuckDB's that the bounds of a time range often call.
+var deterministic = strings.Fields(`strptime strftime make_timestamp to_years to_months to_weeks to_days to_hours
+	to_minutes to_seconds`)
+
+// constant tells whether an expression has the same value each time that it is evaluated. mayRead, which may
+// be nil, allows some columns. Only functions that are known to be deterministic count.
+func (b *filterBuilder) constant(e syntax.Expr, mayRead func(*syntax.Column) bool) bool {
+	is := true
+	syntax.Walk(e, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Literal, *syntax.TypedLiteral, *syntax.Interval, *syntax.Param, *syntax.Unary, *syntax.Binary, *syntax.Is,
+			*syntax.Cast, *syntax.Type, *syntax.Case, *syntax.When, *syntax.List, *syntax.Extract:
+		case *syntax.Column:
+			is = is && mayRead != nil && mayRead(n)
+		case *syntax.Call:
+			name := sqltext.NameKey(n.Name)
+			known := dialect.InReleasedFlows(name) || slices.Contains(deterministic, name)
+			is = is && (known || b.Deterministic != nil && b.Deterministic(n))
+		default:
+			is = false
+		}
+		return is
+	})
+	return is
+}
+
+// A valueList returns SQL for a list of values as they are, and for the same values cast to a type.
+type valueList func(as string) (own, cast string)
+
+func listOf(list syntax.Expr) valueList {
+	return func(as string) (string, string) {
+		return sqltext.Print(list), "TRY_CAST(" + sqltext.Print(list) + " AS " + as + "[])"
+	}
+}
+
+// compare handles x op ANY (values), or x BETWEEN two values. In one list the values get a common type, as they do in
+// IN and BETWEEN.
+func (b *filterBuilder) compare(x syntax.Expr, op string, not bool, values []syntax.Expr) func() Filter {
+	list := &syntax.List{Items: values}
+	if !b.constant(list, nil) {
+		return anyRow
+	}
+	texts := slices.DeleteFunc(slices.Clone(values), func(v syntax.Expr) bool {
+		_, param := v.(*syntax.Param)
+		literal, ok := v.(*syntax.Literal)
+		return !param && (!ok || literal.Kind != syntax.String)
+	})
+	if len(texts) == 0 || len(values) == 1 {
+		return b.compareList(x, op, not, listOf(list))
+	}
+	// The column has a say in the type of a string: in price IN ('1.5', 2), it is no integer.
+	return b.compareList(x, op, not, func(as string) (string, string) {
+		items := append(slices.Clip(values), &syntax.Raw{Text: "CAST(NULL AS " + sqltext.PlainType(as) + ")"})
+		return listOf(&syntax.Raw{Text: sqltext.Print(&syntax.List{Items: items}) + "[:-2]"})(as)
+	})
+}
+
+func (b *filterBuilder) compareList(x syntax.Expr, op string, not bool, list valueList) func() Filter {
+	path, of := b.compared(x)
+	if path == nil || !of.Primitive() || len(b.items) >= maxValues {
+		return anyRow
+	}
+	as := ducksql.TypeName(of)
+	at := len(b.items)
+	own, cast := list(as)
+	b.items = append(b.items, own, cast)
+	return func() Filter {
+		own, isList := b.results.Values[at].([]any)
+		cast, _ := b.results.Values[at+1].([]any)
+		if !isList || len(own) != len(cast) {
+			return Filter{}
+		}
+		all := make([]Filter, len(own))
+		for i := range own {
+			each := op
+			if op == "BETWEEN" {
+				each = []string{">=", "<="}[i]
+			}
+			if not {
+				each = comparators[each].not
+			}
+			if own[i] == nil {
+				all[i] = truth(false)
+			} else if v, ok := b.scalar(own[i], cast[i], strings.TrimSuffix(b.results.Cols[at].Type, "[]"), of); ok {
+				all[i] = comparison(&deltalake.Expr{Op: "col", Name: path}, comparators[each].op, v)
+			}
+		}
+		if (op == "BETWEEN") != not {
+			return joinFilters("and", all)
+		}
+		return joinFilters("or", all)
+	}
+}
+
+// scalar returns a value that deltalake compares with a column as DuckDB compares v, whose type is vType. cast is v
+// in the column's type.
+func (b *filterBuilder) scalar(v, cast any, vType string, of *deltalake.Type) (x column.Scalar, ok bool) {
+	if _, isText := v.(string); isText && of.Kind != deltalake.KindString || isTime[vType] && of.Kind == deltalake.KindTimestamp {
+		v, vType = cast, "TIMESTAMP" // DuckDB converts these for the comparison
+	}
+	x = result.Scalar(v)
+	switch of.Kind {
+	case deltalake.KindByte, deltalake.KindShort, deltalake.KindInteger, deltalake.KindLong, deltalake.KindDecimal:
+		return x, x.Kind == column.IntScalar || x.Kind == column.DecimalScalar || x.Kind == column.FloatScalar
+	case deltalake.KindFloat, deltalake.KindDouble:
+		x, ok = x.Cast(column.Of(column.KindDouble))
+		return x, ok && x.Kind == column.FloatScalar
+	case deltalake.KindBoolean:
+		return x, x.Kind == column.BoolScalar
 	case deltalake.KindString:
-		return column.TextOf(said), as == "VARCHAR"
-	case deltalake.KindDate:
-		_, err := sqltext.ParseTime(said)
-		return column.TextOf(said), (as == "VARCHAR" || as == "DATE") && sqltext.DatePattern.MatchString(said) && err == nil
-	case deltalake.KindTimestamp, deltalake.KindTimestampNTZ:
-		when, err := sqltext.ParseTime(said)
-		layout := "2006-01-02 15:04:05.000000"
-		if with == deltalake.KindTimestamp {
-			layout += "Z"
-		}
-		return column.TextOf(when.Format(layout)), (as == "VARCHAR" || as == "DATE" || strings.HasPrefix(as, "TIMESTAMP")) &&
-			sqltext.TimePattern.MatchString(said) && err == nil
+		return x, vType == "VARCHAR" && b.results.Values[len(b.items)] == ""
+	case deltalake.KindBinary:
+		_, ok = v.([]byte)
+		return x, ok
+	case deltalake.KindDate, deltalake.KindTimestamp, deltalake.KindTimestampNTZ:
+		t, ok := v.(time.Time)
+		return x, ok && t.Year() >= 1 && t.Year() <= 9999 && isTime[vType] && (vType != "TIMESTAMPTZ" || b.InUTC)
+	default:
+		return x, false
 	}
-	return v, false
 }
 
-// constant returns a constant, a parameter or a cast of them as text, with the type that it has.
-func (c *condition) constant(x any) (said, as string) {
-	node, _ := x.(map[string]any)
-	switch node["class"] {
-	case "CONSTANT":
-		literal, _ := node["literal"].(map[string]any)
-		said, _ = literal["text"].(string)
-		as, _ = literal["kind"].(string)
-		return said, map[string]string{"INTEGER": "INTEGER", "NUMERIC": "DECIMAL", "STRING": "VARCHAR"}[as]
-	case "PARAMETER":
-		name, _ := node["identifier"].(string)
-		said, ok := c.args[strings.TrimPrefix(name, "p_")].(string)
-		if !ok {
-			return "", ""
-		}
-		return said, "VARCHAR"
-	case "CAST":
-		to, _ := node["type_expr"].(map[string]any)
-		as, _ = to["type_name"].(string)
-		if said, was := c.constant(node["child"]); was == "VARCHAR" && len(AnyList(to["children"])) == 0 &&
-			keepsValue(said, strings.ToUpper(as)) {
-			return said, strings.ToUpper(as)
-		}
-	}
-	return "", ""
-}
+var isTime = map[string]bool{"DATE": true, "TIMESTAMP": true, "TIMESTAMPTZ": true}
 
-// keepsValue reports whether casting a text to a type is known not to round or cut it. Only
-// then may files be left out by the text.
-func keepsValue(text, as string) bool {
-	switch as {
-	case "VARCHAR", "DOUBLE":
-		return true
-	case "INT", "INTEGER", "BIGINT":
-		return sqltext.IntegerPattern.MatchString(text)
-	case "DATE":
-		return sqltext.DatePattern.MatchString(text)
-	case "TIMESTAMP", "TIMESTAMPTZ", "TIMESTAMP WITH TIME ZONE":
-		return sqltext.TimePattern.MatchString(text)
+// comparison returns the filter for column op v. A float is compared with a margin: DuckDB rounds one side to the
+// other's type, and statistics are rounded by their writer.
+func comparison(col *deltalake.Expr, op string, v column.Scalar) Filter {
+	with := func(op string, v column.Scalar) *deltalake.Expr {
+		return expr.Binary(op, col, &deltalake.Expr{Op: "lit", Val: v})
 	}
-	return false
-}
-
-// A Scan says which files of a table a statement reads.
-type Scan struct {
-	Table        string
-	Files, Of    int
-	Bytes, Whole int64
-	Partitions   bool // files and of count partitions, and whole is not known
-}
-
-// Predicate returns what is understood of a table's filter over some columns, or nil if that is nothing.
-// args are the values of parameters, and key identifies the predicate with those values.
-func (of *Filter) Predicate(schema *deltalake.Schema, args map[string]any) (e *deltalake.Expr, key string, err error) {
-	c := &condition{args: args, of: of, schema: schema, values: map[string]column.Scalar{}}
-	predicate := c.understood(of.Where)
-	if predicate == nil {
-		return nil, "", nil
+	if v.Kind != column.FloatScalar {
+		return Filter{with(op, v), true}
 	}
-	if e, err = (expr.Functions{}).Bind(predicate); err != nil {
-		return nil, "", err
+	if op == "!=" || !(math.Abs(v.Real) < math.MaxFloat32) {
+		return Filter{}
 	}
-	return e.With(c.values), fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, e.Text, c.values))), nil
+	var f Filter
+	margin := math.Abs(v.Real)*1e-6 + 1e-30
+	if op[0] != '<' {
+		f.Rows = with(">=", column.Scalar{Kind: column.FloatScalar, Real: v.Real - margin})
+	}
+	if op[0] != '>' {
+		f.Rows = deltalake.And(f.Rows, with("<=", column.Scalar{Kind: column.FloatScalar, Real: v.Real + margin}))
+	}
+	return f
 }

@@ -15,8 +15,6 @@ var TrueOrFalse = []string{"true", "false"}
 var (
 	DecimalPattern = regexp.MustCompile(`^-?\d{1,12}\.\d{1,6}$`)
 	IntegerPattern = regexp.MustCompile(`^(0|-?[1-9]\d{0,17})$`)
-	DatePattern    = regexp.MustCompile(`^\d{4}-\d{2}-\d{2}$`)
-	TimePattern    = regexp.MustCompile(`^\d{4}-\d{2}-\d{2}( \d{2}:\d{2}:\d{2}(\.\d{1,6})?)?$`)
 )
 
 // ParseTime reads a time; without a zone it is UTC.

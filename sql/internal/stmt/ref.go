@@ -23,7 +23,7 @@ type Ref struct {
 	From, To int             // where a text names it; 0, 0: nobody knows
 	Top      bool            // it says default, or main
 	Guessed  bool            // it may be the name of a column or a function
-	Filter   *prune.Filter   // what its rows must pass; nil: nobody knows
+	Filter   *prune.Where    // what its rows must pass; nil: nobody knows
 	Counting *prune.Counting // nil if the query does more than count its rows
 	Within   *deltalake.Expr // what is understood of Filter; nil: all rows may be read
 }

@@ -7,10 +7,35 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sparksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
+
+// filterFor returns the filter for a bound condition, which may be nil.
+func (d *dml) filterFor(ctx context.Context, condition syntax.Expr) prune.Filter {
+	t := prune.Table{Column: d.targetColumn}
+	t.InUTC = d.w.db.Zone == ""
+	t.Select = func(query string, out *result.OneRow) error {
+		q, err := d.probe(ctx, query)
+		if err != nil {
+			return err
+		}
+		return d.w.db.Stream(ctx, q, out)
+	}
+	t.Deterministic = func(call *syntax.Call) bool { return d.callbacks[call.Name.String()] }
+	if source := d.source; source != nil {
+		t.Source = source.from()
+		t.InSource = func(c *syntax.Column) bool {
+			first := c.Name[0].Name
+			qualified := len(c.Name) > 1 && source.named(first) && source.has(c.Name[1].Name)
+			return qualified || source.has(first) && !d.target.named(first)
+		}
+	}
+	return t.Filter(condition)
+}
 
 // The conditions of OPTIMIZE and of INSERT .. REPLACE WHERE mean what they do in a DELETE.
 
@@ -26,7 +51,7 @@ func (w *Writer) partitionFilter(
 	if other := d.unpartitioned(d.reads); other != "" {
 		return nil, fmt.Errorf("the condition of %s may only name partition columns, and %s is none", statement.Verb, other)
 	}
-	return d.filterFor(ctx, bound).described(predicate(statement, where)), nil
+	return d.filterFor(ctx, bound).Described(predicate(statement, where)), nil
 }
 
 // replaceWhere replaces the rows that satisfy a condition by new ones, which must satisfy it too, and returns the
@@ -51,9 +76,9 @@ func (w *Writer) replaceWhere(
 		}
 	}
 	f := d.filterFor(ctx, where)
-	if f.exact && checked && !into.evolves { // deltalake can then drop whole files unread, and check generated columns
+	if f.Exact && checked && !into.evolves { // deltalake can then drop whole files unread, and check generated columns
 		res, err := t.Overwrite(ctx, r.All,
-			deltalake.OverwriteOptions{Where: f.described(text), WriteOptions: w.lake.WriteOptions(t)})
+			deltalake.OverwriteOptions{Where: f.Described(text), WriteOptions: w.lake.WriteOptions(t)})
 		if err != nil {
 			return 0, err
 		}
@@ -78,7 +103,7 @@ func (w *Writer) replaceWhere(
 	if outside > 0 && checked {
 		return 0, fmt.Errorf("REPLACE WHERE %s is violated by %d of the new rows", text, outside)
 	}
-	if err := d.load(ctx, f.rows); err != nil {
+	if err := d.load(ctx, f.Rows); err != nil {
 		return 0, err
 	}
 	changes := d.branch(d.positions(), d.from(d.target)+whereSQL(where), d.deletion()) + " UNION ALL " + d.branch(insertPositions(added), added.from(), insert)

@@ -49,6 +49,8 @@ type dml struct {
 	tables  bool            // the statement reads others than its target and source
 	temps   []string        // files to delete at the end
 	legacy  legacyRun
+
+	callbacks map[string]bool // the functions by which DuckDB calls what the method callback has made
 }
 
 // A clause is an action on the rows for which a condition is true. UPDATE and DELETE have one.
@@ -97,7 +99,7 @@ func (w *Writer) ChangeRows(ctx context.Context, f *stmt.Fragment, st syntax.Sta
 func (w *Writer) newDML(f *stmt.Fragment, name string, t *deltalake.Table, st syntax.Node) *dml {
 	snap := w.lake.Pinned(t)
 	d := &dml{w: w, f: f, table: t, snap: snap, path: strings.Split(name, "."), aliases: map[string]bool{},
-		reads: map[string]bool{}}
+		reads: map[string]bool{}, callbacks: map[string]bool{}}
 	d.target = &relation{alias: d.path[len(d.path)-1], name: qualifiers(d.path)}
 	d.useSchema(snap.Schema())
 	syntax.Walk(st, func(n syntax.Node) bool {
@@ -133,7 +135,7 @@ func (d *dml) update(ctx context.Context, st *syntax.Update) (*deltalake.Metrics
 	if err != nil {
 		return nil, err
 	}
-	if err := d.load(ctx, d.filterFor(ctx, where).rows); err != nil {
+	if err := d.load(ctx, d.filterFor(ctx, where).Rows); err != nil {
 		return nil, err
 	}
 	m, err := d.commit(ctx, "UPDATE", commitParameters(d.f, st.Where), d.branch(d.positions(), d.from(d.target)+whereSQL(where), c))
@@ -148,11 +150,11 @@ func (d *dml) delete(ctx context.Context, st *syntax.Delete) (*deltalake.Metrics
 	}
 	f := d.filterFor(ctx, where)
 	filtered := map[string]bool{}
-	f.rows.Columns(filtered)
-	if f.exact && d.others == nil && d.unpartitioned(filtered) == "" { // whole files go, and none is read
-		return d.table.Delete(ctx, f.described(predicate(d.f, st.Where)))
+	f.Rows.Columns(filtered)
+	if f.Exact && d.others == nil && d.unpartitioned(filtered) == "" { // whole files go, and none is read
+		return d.table.Delete(ctx, f.Described(predicate(d.f, st.Where)))
 	}
-	if err := d.load(ctx, f.rows); err != nil {
+	if err := d.load(ctx, f.Rows); err != nil {
 		return nil, err
 	}
 	query := d.branch(d.positions(), d.from(d.target)+whereSQL(where), d.deletion())

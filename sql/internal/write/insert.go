@@ -356,5 +356,5 @@ func (w *Writer) TableRows(ctx context.Context, f *stmt.Fragment, q *syntax.Quer
 func PartitionFilter(t *deltalake.Table, f *stmt.Fragment, clause []*syntax.Assignment) (*deltalake.Expr, error) {
 	to := newTarget(t, &syntax.Insert{})
 	err := to.partition(f, clause)
-	return cmp.Or(to.inFixed, truth(true).rows), err
+	return cmp.Or(to.inFixed, &deltalake.Expr{Op: "lit", Val: column.BoolOf(true)}), err
 }

@@ -96,7 +96,7 @@ func (b *legacyBinder) bind(ctx context.Context, condition syntax.Expr) (syntax.
 		return &syntax.Binary{Op: op.Op, Left: left, Right: right}, err
 	}
 	bound, err := b.scope.bind(ctx, condition)
-	if falls && err == nil && (b.from == fallbackInJoin && equatesColumns(bound) || b.d.filterFor(ctx, bound).exact) {
+	if falls && err == nil && (b.from == fallbackInJoin && equatesColumns(bound) || b.d.filterFor(ctx, bound).Exact) {
 		return bound, nil // it still serves as a join key, or skips files
 	}
 	return b.reconcile(ctx, condition, column.Of(column.KindBoolean), bound, err)
@@ -223,8 +223,8 @@ func (b *legacyBinder) legacyExpr(ctx context.Context, written syntax.Expr, to *
 				err = errors.ErrUnsupported
 			}
 		case *syntax.Param:
-			if v, ok := b.d.f.Args[n.Name]; ok && (v == nil || scalarOf(v).Kind != column.NullScalar) {
-				e.params[n.Name] = scalarOf(v)
+			if v, ok := b.d.f.Args[n.Name]; ok && (v == nil || result.Scalar(v).Kind != column.NullScalar) {
+				e.params[n.Name] = result.Scalar(v)
 			}
 		case *syntax.Column:
 			e.arguments = append(e.arguments, n)

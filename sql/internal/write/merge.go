@@ -48,7 +48,7 @@ func (d *dml) merge(ctx context.Context, st *syntax.Merge) (*deltalake.Metrics, 
 	}
 	var filter *deltalake.Expr
 	if clauses[syntax.NotMatchedBySource] == nil {
-		filter = d.filterFor(ctx, on).rows
+		filter = d.filterFor(ctx, on).Rows
 	}
 	if err := d.load(ctx, filter); err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (d *dml) matchedOnce(ctx context.Context, join string) error {
 	if err := d.w.db.Stream(ctx, q, twice); err != nil || twice.Values == nil {
 		return err
 	}
-	return &deltalake.ChangedTwiceError{File: int(scalarOf(twice.Values[0]).Int), Row: scalarOf(twice.Values[1]).Int}
+	return &deltalake.ChangedTwiceError{File: int(result.Scalar(twice.Values[0]).Int), Row: result.Scalar(twice.Values[1]).Int}
 }
 
 // numbered returns a query for the rows of a Parquet file with a relation's columns, and their numbers.
