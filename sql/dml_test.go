@@ -142,14 +142,14 @@ func TestChangesWithOtherTables(t *testing.T) {
 	})
 }
 
-// The substitute for element_at names its list twice, so that it doubles with each level.
+// The substitute for split names its string four times, so that it grows with each level.
 func TestNestedSubstitutesAreBounded(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		testenv.NotApplicable(t, "reaching the limit takes seconds")
 	}
 	s := begin(t, Options{Lake: t.TempDir()})
-	deep := strings.Repeat("element_at(array(", 30) + "n" + strings.Repeat("), 1)", 30)
+	deep := strings.Repeat("split(", 30) + "n::text" + strings.Repeat(", ',', 2)[1]", 30)
 	if err := s.Run(t.Context(), "create table t (n int); update t set n = "+deep, &record{}); !errors.Is(err,
 		write.ErrTooManyProbes) {
 		t.Error(err)

@@ -13,9 +13,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
@@ -139,9 +138,14 @@ func (*panicking) Row([]any) error { panic("here") }
 // A fault of our own ends the statement that meets it, and no other.
 func TestBroken(t *testing.T) {
 	t.Parallel()
-	dialect.FlowKernels()["breaks"] = &expr.Function{Least: 1, Most: 1, Type: column.Of(column.KindBoolean), Row: func([]column.Scalar, expr.Mode) (column.Scalar, error) { panic("here") }}
-	t.Cleanup(func() { delete(dialect.FlowKernels(), "breaks") })
 	s := begin(t, Options{Lake: t.TempDir()})
+	breaks := &ducksql.Callback{
+		Arguments: column.NewSchema(column.Col("n", column.Of(column.KindInteger))), Result: column.Of(column.KindBoolean),
+		Compute: func(*column.Batch) (*column.Vector, error) { panic("here") },
+	}
+	if err := s.db.Callbacks.Register("breaks", breaks, false); err != nil {
+		t.Fatal(err)
+	}
 	ask(t, s, "create table t.c as select 1 as id")
 	for _, text := range []string{"delete from t.c where breaks(id)", "update t.c set id = 2 where breaks(id)", "merge into t.c using t.c s on breaks(s.id) when matched then delete"} {
 		err := s.Run(t.Context(), text, &record{})

@@ -165,6 +165,9 @@ func (d Dialect) IsAggregate(name syntax.Name) bool { return Scope{Dialect: d}.I
 
 // Aggregate binds a call of an aggregate function over the columns of a schema. It does not look at x.Over.
 func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err error) {
+	if a, ok := s.dynamicAggregate(x, in); ok {
+		return a, nil
+	}
 	defer catch(&err)
 	c := &aggregateCall{call: call{binder: s.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
 	f, orders, args := catalog().functions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args

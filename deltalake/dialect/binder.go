@@ -20,6 +20,8 @@ type binder struct {
 	in       *column.Schema
 	declared expr.Functions // by users
 	operands *[]value       // that have been bound for the nodes which are not yet complete
+	records  *Records
+	mixed    *mixed // nil if all operations are static
 
 	variables  []variable // of the enclosing lambdas, innermost last
 	parameters int        // that those have in package expr
@@ -77,6 +79,13 @@ func (b *binder) check(at syntax.Node, code syntax.Code, err error) {
 }
 
 func (b *binder) bind(x syntax.Expr) value {
+	if b.mixed != nil {
+		return b.bindMixed(x)
+	}
+	return b.bindStatic(x)
+}
+
+func (b *binder) bindStatic(x syntax.Expr) value {
 	first := len(*b.operands)
 	v := b.convert(x)
 	if v.size > maxOperations {

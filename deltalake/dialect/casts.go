@@ -55,6 +55,9 @@ func holds(t, from *column.Type) bool {
 
 // cast converts a value as CAST does, or with try as TRY_CAST does. It refuses types that have no conversion.
 func (b *binder) cast(v value, t *column.Type, try bool) value {
+	if b.holdsUntyped(v) || b.records != nil && t.Elem != nil && t.Elem.IsVariant() {
+		return b.castUntyped(v, t, try)
+	}
 	if isText(v.t) && isMoment(t) && !b.plainCasts {
 		x, _ := v.constant()
 		if relative, ok := b.relativeTime(x.Str, t); ok {

@@ -33,6 +33,9 @@ func (b *binder) promoted(other *column.Type) *column.Type {
 func (s Scope) CommonType(a, b *column.Type) *column.Type { return s.binder(nil).commonType(a, b) }
 
 func (b *binder) commonType(x, y *column.Type) *column.Type {
+	if t := b.commonWithUntyped(x, y); t != nil {
+		return t
+	}
 	if t := b.widerType(x, y); t != nil {
 		return t
 	}

@@ -200,6 +200,9 @@ func (b *binder) each(array value, operation func(element value) value) value {
 
 // exactly refuses the result of a lambda unless it has a type, apart from the names of fields.
 func (c *call) exactly(v value, t *column.Type) value {
+	if c.isUntyped(v) {
+		return c.untypedAs(v, t)
+	}
 	var alike func(a, b *column.Type) bool
 	alike = func(a, b *column.Type) bool {
 		return a.Equal(b) || !a.Primitive() && a.Kind == b.Kind && slices.EqualFunc(partsOf(a), partsOf(b), alike)

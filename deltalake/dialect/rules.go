@@ -17,6 +17,12 @@ const (
 	Either
 	// SparkV1 is what released SQL jobs and the sql step of released flows took for Spark.
 	SparkV1
+	// Flow has the values of released flows, and is Spark wherever those had none.
+	Flow
+	// Table is the same for the conditions of package expr. Rule and Condition use it.
+	Table
+	// UpdateV1 has only the values that UPDATE, DELETE and MERGE had in release ac35262.
+	UpdateV1
 )
 
 // Rules say how a dialect departs from Spark, so Spark's are all false. The binder tests rules, and never which
@@ -25,6 +31,8 @@ type Rules struct {
 	name string // as it is stored
 	// sparkParts binds the parts of an expression that have Spark's meaning in every dialect.
 	sparkParts Dialect
+	// dynamic, if it is set, keeps the dynamic trees that call these kernels. See dynamic.go.
+	dynamic kernelSet
 
 	flinkValues       bool // each of the differences has Flink's meaning
 	flinkTypes        bool // results have Flink's types, such as BIGINT for year and INT for a sum of INTs
@@ -98,7 +106,10 @@ var dialects = [...]Rules{
 		name: "either", sparkParts: SparkV1, jobRules: releasedJobs,
 		refuseDifferences: true, ZonelessRecords: true,
 	},
-	SparkV1: {name: "spark-v1", sparkParts: SparkV1, jobRules: releasedJobs},
+	SparkV1:  {name: "spark-v1", sparkParts: SparkV1, jobRules: releasedJobs},
+	Flow:     {name: "flow", dynamic: flowKernels},
+	Table:    {name: "table", dynamic: tableKernels},
+	UpdateV1: {name: "update-v1", dynamic: updateKernels},
 }
 
 // Rules returns the rules of the dialect, which the caller must not change.

@@ -13,7 +13,9 @@ type Scope struct {
 	Dialect
 	Settings
 	// Functions has each external function under its name and under its ID, by which the expressions call it.
+	// With Records it may also have functions that are written in Go.
 	Functions expr.Functions
+	Records   *Records // nil outside of flows
 }
 
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
@@ -25,6 +27,13 @@ func (s Scope) Expr(x syntax.Expr, in *column.Schema) (*expr.Expr, error) {
 // Bind is Expr that also describes the result, as a field without a name. The field and the parts of its type are
 // nullable where they are in Spark, given those of the schema. The types within the expression do not depend on that.
 func (s Scope) Bind(x syntax.Expr, in *column.Schema) (e *expr.Expr, result column.Field, err error) {
+	if s.Rules().dynamic != noKernels {
+		return s.bindDynamic(x, in)
+	}
+	return s.bindStatic(x, in)
+}
+
+func (s Scope) bindStatic(x syntax.Expr, in *column.Schema) (e *expr.Expr, result column.Field, err error) {
 	defer catch(&err)
 	b := s.binder(in)
 	b.check(x, DialectsDiffer, s.Check())
@@ -33,9 +42,13 @@ func (s Scope) Bind(x syntax.Expr, in *column.Schema) (e *expr.Expr, result colu
 }
 
 func (s Scope) binder(in *column.Schema) *binder {
-	return &binder{
+	b := &binder{
 		dialect: s.Dialect, Rules: s.Rules(), Settings: s.Settings, in: in, declared: s.Functions, operands: new([]value),
 	}
+	if s.Records != nil || b.dynamic != noKernels {
+		b.records, b.mixed = s.Records, &mixed{s.dynamicFunctions(), map[boundKey]boundNode{}}
+	}
+	return b
 }
 
 // The codes of errors, beside those of packages syntax and expr.

@@ -81,6 +81,7 @@ func (b *binder) parameter(letter byte) parameterType {
 // argument checks a value against a letter of parameterTypes, and casts it where Spark does.
 func (b *binder) argument(of string, v value, letter byte) value {
 	p := b.parameter(letter)
+	v = b.untypedArgument(v, p)
 	switch {
 	case v.t.IsVoid():
 		return cast(v, p.null)

@@ -3,6 +3,7 @@ package expr
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -48,20 +49,32 @@ func (f Functions) Bind(x syntax.Expr) (*Expr, error) {
 	return e, nil
 }
 
+// BindWith is Bind for a binder with rules of its own. part, which may be nil, is asked for each node before its
+// operands, and returns the node's expression, or nil to have it converted here. The result has no Text.
+func (f Functions) BindWith(x syntax.Expr, part func(syntax.Expr) *Expr) (*Expr, error) {
+	return (&binder{functions: f, part: part}).expr(x)
+}
+
 // maxRepeated bounds the operations that IN, BETWEEN and CASE add by using an operand several times, which grow
 // exponentially when those nest.
 const maxRepeated = 1 << 22
 
 type binder struct {
 	functions Functions
-	portable  bool // the text is stored in a table, so casts must be written as every reader of it knows them
-	rule      bool // see BindRule
-	size      int  // operations so far, with repetitions
+	part      func(syntax.Expr) *Expr // see BindWith
+	portable  bool                    // the text is stored in a table, so casts must be written as every reader of it knows them
+	rule      bool                    // see BindRule
+	size      int                     // operations so far, with repetitions
 	repeated  int
 }
 
 func (b *binder) expr(x syntax.Expr) (*Expr, error) {
 	b.size++
+	if b.part != nil {
+		if e := b.part(x); e != nil {
+			return e, nil
+		}
+	}
 	e, err := b.convert(x)
 	if err != nil {
 		return nil, err
@@ -222,8 +235,8 @@ func (b *binder) member(of, key syntax.Expr, name string) (*Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if args[0].Op == "col" && name != "" {
-		return &Expr{Op: "col", Name: append(args[0].Name, name)}, nil
+	if args[0].Op == "col" && name != "" && !args[0].Maybe {
+		return &Expr{Op: "col", Name: append(slices.Clip(args[0].Name), name)}, nil
 	}
 	return Binary("index", args[0], args[1]), nil
 }

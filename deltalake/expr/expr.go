@@ -134,9 +134,15 @@ func (e *Expr) Bind(schema *column.Schema) (*Expr, error) {
 	return b, nil
 }
 
+// Resolve is Bind without a program: the copy only knows its columns and types.
+func (e *Expr) Resolve(schema *column.Schema, mode Mode) (*Expr, error) { return e.bind(schema, mode) }
+
+// Mode returns the mode in which Bind compiles the expression.
+func (e *Expr) Mode() Mode { return e.mode }
+
 func (e *Expr) bind(schema *column.Schema, mode Mode) (*Expr, error) {
 	c := *e
-	c.known = nil
+	c.known, c.Into = nil, nil
 	c.Args = make([]*Expr, len(e.Args))
 	for i, a := range e.Args {
 		b, err := a.bind(schema, mode)

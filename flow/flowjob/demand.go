@@ -5,8 +5,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A demand is what the steps and sinks of a flow need from its records, beyond the fields that the sources declare.
@@ -86,16 +87,28 @@ func (d *demand) reads(e *expression) {
 	}
 }
 
-func (d *demand) visit(e *expr.Expr, optional bool) {
-	if readsRecord(e) {
-		d.all()
-	}
-	if e.Op == "col" {
-		d.field(e.Name[0], optional)
-	}
-	for _, a := range e.Args {
-		d.visit(a, e.Op == optionalCall)
-	}
+func (d *demand) visit(x syntax.Expr, optional bool) {
+	syntax.Walk(x, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Column:
+			d.field(n.Name[0].Name, optional)
+		case *syntax.Call:
+			switch name := callName(n); {
+			case name == nifi.Record && len(n.Args) == 0:
+				d.all()
+			case name == "optional" && len(n.Args) == 1:
+				d.visit(n.Args[0], true)
+			case name == "nvl2" && len(n.Args) == 3: // the order of the fields shows in the output
+				d.visit(n.Args[0], false)
+				d.visit(n.Args[2], false)
+				d.visit(n.Args[1], false)
+			default:
+				return true
+			}
+			return false
+		}
+		return true
+	})
 }
 
 // all notes that the rows are needed with all their fields.

@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -39,7 +40,7 @@ func readEach(s *step) action {
 	for _, inner := range levels[1:] {
 		level := e.level(s, syntax.Print(&syntax.Column{Name: syntax.NewName(plan.Element)}, syntax.Spark)+inner)
 		if level != nil {
-			level.tree.Text = "[*]" + inner
+			level.text = "[*]" + inner
 		}
 		e.inner = append(e.inner, level)
 	}
@@ -79,8 +80,14 @@ func (e *each) plan(s *step, in *shape) *shape {
 		s.at(e.at, "only the first step can take a record apart that is an array itself")
 		return nil
 	}
+	// The plan checks a path again, with the real type of the element.
+	element := &shape{node: &plan.Node{Schema: column.NewSchema(column.Col(plan.Element, column.VariantType()))}}
 	for _, level := range e.inner {
-		op.Arrays = append(op.Arrays, level.tree)
+		array := s.resolve(level, element)
+		if array == nil {
+			return nil
+		}
+		op.Arrays = append(op.Arrays, array)
 	}
 	if in.has(e.item) {
 		s.at(s.value, "%s is the name of a field already: choose another name for the element, or drop the field first", e.item)

@@ -8,24 +8,47 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// These calls are no functions of values. The compiler replaces them by columns.
+// The compiler replaces these calls by columns.
 const (
-	optionalCall = "fn:optional"
-	originCall   = "fn:origin"
-	tickCall     = "fn:tick"
+	originCall = "origin"
+	tickCall   = "tick"
 )
 
 var provenanceColumns = map[string]string{originCall: plan.OriginColumn, tickCall: plan.TickColumn}
 
-// An expression is one of the file, with the values of its parameters. Its names are not resolved yet.
+// An expression is one of the file. Its names are not resolved yet.
 type expression struct {
 	at   *yaml.Node
-	tree *expr.Expr
+	tree syntax.Expr
+	text string // which names it in messages and in the guards of state
+}
+
+func columnNamed(at *yaml.Node, name string) *expression {
+	return &expression{at, &syntax.Column{Name: syntax.NewName(name)}, plan.Col(name).Text}
+}
+
+// callName returns the function that a node calls, in lower case, or "".
+func callName(n syntax.Node) string {
+	if call, ok := n.(*syntax.Call); ok {
+		return strings.ToLower(call.Name.String())
+	}
+	return ""
+}
+
+// bareCall is callName for a call without arguments or clauses.
+func bareCall(n syntax.Node) string {
+	if call, ok := n.(*syntax.Call); ok && len(call.Args) == 0 && call.Filter == nil && call.Over == nil {
+		return callName(n)
+	}
+	return ""
 }
 
 // syntaxTree parses the text of a scalar. It returns nil after a fault.
@@ -38,7 +61,7 @@ func (c *compiler) syntaxTree(n *yaml.Node) syntax.Expr {
 		c.within(n, i, "an expression names a parameter as :name")
 		return nil
 	}
-	tree, err := syntax.ParseExpr(n.Value, syntax.Spark)
+	tree, err := syntax.ParseExpr(n.Value, c.flow.grammar())
 	if err != nil {
 		c.expressionFault(n, err)
 		return nil
@@ -46,82 +69,125 @@ func (c *compiler) syntaxTree(n *yaml.Node) syntax.Expr {
 	return tree
 }
 
-// bind finds the functions and parameters of a tree that stands at n. It returns nil after a fault, or for a nil tree.
-func (c *compiler) bind(n *yaml.Node, tree syntax.Expr) *expression {
-	if tree == nil {
+// checked returns the expression of a tree that stands at n, if its functions exist. That can be said even where an
+// earlier mistake hides the columns. It returns nil after a fault, or for a nil tree.
+func (c *compiler) checked(n *yaml.Node, tree syntax.Expr) *expression {
+	known := tree != nil
+	syntax.Walk(tree, func(x syntax.Node) bool {
+		if name := callName(x); known && name != "" && !c.scope().HasFunction(name) {
+			known = false
+			c.within(n, x.(*syntax.Call).Name[0].From, "there is no function %q: %s", name, c.unknownFunction(name))
+		}
+		return known
+	})
+	if !known {
 		return nil
 	}
-	e, err := c.flow.callable.Bind(tree)
-	if err != nil {
-		c.expressionFault(n, err)
-		return nil
+	e := &expression{n, tree, syntax.Print(tree, syntax.Spark)}
+	if c.flow.scope.Dialect != dialect.Flow { // where a record may have a field of such a name
+		e.tree = syntax.Replace(tree, clockCall)
 	}
-	return &expression{n, e.With(c.values)}
+	return e
+}
+
+// clockCall returns the call for a word such as CURRENT_DATE, and nil for any other node.
+func clockCall(n syntax.Node) syntax.Node {
+	words := []string{"current_date", "current_timestamp", "localtimestamp"}
+	if x, ok := n.(*syntax.Column); ok && !x.Name[0].Quoted && column.ContainsFold(words, x.Name.String()) {
+		return &syntax.Call{Span: x.Span, Name: x.Name}
+	}
+	return nil
 }
 
 // expression reads the text of a scalar. It returns nil after a fault.
-func (c *compiler) expression(n *yaml.Node) *expression { return c.bind(n, c.syntaxTree(n)) }
+func (c *compiler) expression(n *yaml.Node) *expression { return c.checked(n, c.syntaxTree(n)) }
 
-// calls reports whether an expression has one of the calls that the compiler replaces.
-func calls(e *expr.Expr, call string) bool {
-	return e.Op == call || slices.ContainsFunc(e.Args, func(a *expr.Expr) bool { return calls(a, call) })
+// calls reports whether an expression calls a function without arguments.
+func (e *expression) calls(name string) (found bool) {
+	syntax.Walk(e.tree, func(n syntax.Node) bool {
+		found = found || bareCall(n) == name
+		return !found
+	})
+	return found
+}
+
+// scope returns what the flow's expressions mean with the compiler's parameters.
+func (c *compiler) scope() dialect.Scope {
+	s := c.flow.scope
+	s.Records = &dialect.Records{Parameters: c.values}
+	return s
 }
 
 // resolve returns an expression over the columns of rows. It returns nil after a fault.
-func (c *compiler) resolve(e *expression, in *shape) (out *expr.Expr) {
-	if !c.clean(func() { out = c.resolveTree(e.at, e.tree, in, false) }) {
+func (c *compiler) resolve(e *expression, in *shape) *expr.Expr { return c.bind(c.scope().Expr, e, in) }
+
+// A binding is a method of a dialect.Scope.
+type binding func(syntax.Expr, *column.Schema) (*expr.Expr, error)
+
+func (c *compiler) bind(with binding, e *expression, in *shape) *expr.Expr {
+	var tree syntax.Expr
+	if !c.clean(func() { tree = c.resolveNames(e, in) }) {
 		return nil
 	}
-	out.Text = e.tree.Text
-	if out.Volatile() && in.node.Mode == plan.Retract {
-		c.at(e.at, "the query before this step takes rows back, and a Python function may give them other values then: declare it DETERMINISTIC if it never does, or call it before the query")
-		return nil
-	}
-	if _, err := plan.Compile(out, in.node.Schema); err != nil {
+	out, err := with(tree, in.node.Schema)
+	switch {
+	case err != nil:
 		c.expressionFault(e.at, err)
-		return nil
+	case !out.Volatile() || in.node.Mode != plan.Retract:
+		out.Text = e.text
+		return out
+	case out.Externals() != nil:
+		c.at(e.at, "the query before this step takes rows back, and a Python function may give them other values then: "+
+			"declare it DETERMINISTIC if it never does, or call it before the query")
+	default:
+		c.at(e.at, "the query before this step takes rows back, and the clock or a random value would differ then: "+
+			"compute the value before the query")
 	}
-	return out
+	return nil
 }
 
-func (c *compiler) resolveTree(n *yaml.Node, e *expr.Expr, in *shape, optional bool) *expr.Expr {
-	if e.Op == optionalCall {
-		if e.Args[0].Op != "col" {
-			c.within(n, e.Pos, "optional(...) takes the name of a field")
+// resolveNames returns the tree with the names that the columns have in the plan.
+func (c *compiler) resolveNames(e *expression, in *shape) syntax.Expr {
+	return syntax.Replace(e.tree, func(n syntax.Node) syntax.Node {
+		x, isColumn := n.(*syntax.Column)
+		switch call := bareCall(n); {
+		case call == nifi.Record:
+			return &syntax.Call{Span: n.Pos(), Name: syntax.NewName(call), Args: recordArguments(in)}
+		case provenanceColumns[call] != "":
+			if !in.has(provenanceColumns[call]) {
+				c.within(e.at, n.Pos().From,
+					"%s() is allowed only in select and set, which make a column of it, such as {source: origin()}", call)
+			}
+			return &syntax.Column{Span: n.Pos(), Name: syntax.NewName(provenanceColumns[call])}
+		case !isColumn || in.has(x.Name[0].Name):
+		case in.isValue():
+			return &syntax.Column{Span: x.Span, Name: append(syntax.NewName(plan.Rest), x.Name...)}
+		case clockCall(x) != nil:
+			return clockCall(x)
+		default:
+			c.noColumn(e.at, x.From, x.Name[0].Name, in)
 		}
-		return c.resolveTree(n, e.Args[0], in, true)
-	}
-	if readsRecord(e) {
-		return c.resolveRecord(n, e, in)
-	}
-	if name, ok := provenanceColumns[e.Op]; ok {
-		if !in.has(name) {
-			c.within(n, e.Pos, "%s() is allowed only in select and set, which make a column of it, such as {source: origin()}", strings.TrimPrefix(e.Op, "fn:"))
+		return nil
+	})
+}
+
+// recordArguments returns the names and values of all columns, for the call that returns the whole row as JSON.
+func recordArguments(in *shape) (args []syntax.Expr) {
+	for _, f := range in.node.Schema.Fields {
+		label := f.Name
+		if label == plan.Rest && in.isValue() {
+			label = nifi.WholeValue
+		} else if label != plan.Rest && strings.HasPrefix(label, plan.Rest) {
+			continue // provenance
 		}
-		return plan.Col(name)
+		args = append(args, &syntax.Literal{Kind: syntax.String, Value: label}, &syntax.Column{Name: syntax.NewName(f.Name)})
 	}
-	out := *e
-	out.Args = make([]*expr.Expr, len(e.Args))
-	for i, a := range e.Args {
-		out.Args[i] = c.resolveTree(n, a, in, false)
-	}
-	if e.Op != "col" {
-		return &out
-	}
-	out.Maybe = optional
-	switch {
-	case in.has(e.Name[0]):
-	case in.isValue():
-		out.Name = append([]string{plan.Rest}, e.Name...)
-	default:
-		c.noColumn(n, e.Pos, e.Name[0], in)
-	}
-	return &out
+	return args
 }
 
 // typed resolves an expression whose values form a column. untyped says that they are whatever the JSON had.
 func (c *compiler) typed(e *expression, in *shape) (out *expr.Expr, untyped bool) {
-	if out = c.resolve(e, in); out == nil {
+	if out = c.bind(c.scope().Typed, e, in); out == nil {
 		return nil, false
 	}
 	t, err := plan.TypeOf(out, in.node.Schema)
@@ -134,7 +200,7 @@ func (c *compiler) typed(e *expression, in *shape) (out *expr.Expr, untyped bool
 	case out.Op == "col":
 		return out, in.isUntyped(out.Name[0]) || len(out.Name) > 1
 	}
-	return out, out.Op != "fn:parse_json" // who calls that wants what JSON has
+	return out, !dialect.MakesVariant(out)
 }
 
 // noColumn reports a name that rows do not have, at an offset in the text of n.
@@ -172,8 +238,6 @@ func (c *compiler) expressionFault(n *yaml.Node, err error) {
 	case c.cutShort(n, "()", "[]"):
 	case !located:
 		c.at(n, "%s", strings.TrimPrefix(err.Error(), "deltalake: "))
-	case e.Code == expr.UnknownFunction:
-		c.within(n, e.Pos, "there is no function %q: %s", e.Name, unknownFunction(e.Name))
 	case e.Code == expr.MissingParameter:
 		c.noParameter(n, e.Pos, e.Name)
 	default:

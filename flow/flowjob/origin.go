@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/scan"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/exec"
 )
@@ -47,7 +48,7 @@ func (f *Flow) Marks() (names []string) {
 		for _, kind := range []string{"select", "set"} {
 			columns, _ := find(n, kind)
 			for key, value := range yamlfile.Pairs(columns) {
-				if e, err := f.callable.Parse(value.Value); err == nil && provenanceColumns[e.Op] != "" {
+				if x, err := syntax.ParseExpr(value.Value, f.grammar()); err == nil && provenanceColumns[bareCall(x)] != "" {
 					names = append(names, key.Value)
 				}
 			}

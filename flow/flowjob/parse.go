@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -33,9 +33,9 @@ type Flow struct {
 	files  map[string][]byte // that go with it
 	params *yaml.Node        // names and defaults
 
-	used     udf.Bundle
-	python   *udf.Runtime
-	callable expr.Functions // those of all flows, and used
+	used   udf.Bundle
+	python *udf.Runtime
+	scope  dialect.Scope // of its expressions
 
 	parsed   bool // the text is complete: no further file is attached
 	warnings Faults
@@ -67,7 +67,10 @@ func (f *Flow) Connectors() *spec.Registry { return f.connectors }
 func (f *Flow) Pipeline() string { return f.Name }
 
 // parts are the keys of a file.
-var parts = []string{"flow", "description", "origin", "parameters", "source", "sources", "steps", "sink", "sinks", "errors", "tests"}
+var parts = []string{
+	"flow", "description", "origin", "parameters", "source", "sources", "steps", "sink", "sinks", "errors", "tests",
+	dialectKey, ansiKey, zoneKey,
+}
 
 var flowNames = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
@@ -83,6 +86,10 @@ type Options struct {
 	Functions  *udf.Library // the Python functions of its project; may be nil
 	// ReadFile reads the modules and the records of tests that lie next to the flow. The default is os.ReadFile.
 	ReadFile func(path string) ([]byte, error)
+
+	// Dialect and Session are the defaults of the keys dialect, ansi and time_zone. The flow's Text keeps those it takes.
+	Dialect string
+	Session dialect.Settings
 }
 
 // ParseIn is Parse with options.
@@ -105,6 +112,7 @@ func ParseIn(o Options, file string, text []byte) (*Flow, error) {
 // readParts finds the top-level parts of a file. Even with an error, the flow has those that were found.
 func readParts(o Options, file string, text []byte) (*Flow, error) {
 	f := &Flow{connectors: o.Connectors, read: o.ReadFile, file: file, text: text}
+	f.scope.Dialect = dialect.Flow
 	text, err := f.cutAgain()
 	if err == nil {
 		text, err = f.cutFiles(text)
@@ -115,6 +123,7 @@ func readParts(o Options, file string, text []byte) (*Flow, error) {
 	c := &compiler{faults: faultsOf(file), flow: f}
 	if root := c.Parse(text, "the file holds no flow: it begins with flow: NAME"); root != nil {
 		c.parts(root)
+		c.readDialect(root, o.defaults())
 		c.checkPlaceholders()
 	}
 	return f, c.Result()

@@ -6,6 +6,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -26,7 +27,7 @@ func (f *Flow) findFunctions(l *udf.Library) error {
 		if err := json.Unmarshal(stored, &f.used); err != nil {
 			return fmt.Errorf("%s: its Python functions cannot be opened: %w; if a newer weir built it, upgrade this one", f.file, err)
 		}
-	} else if f.used = namedIn(udf.NewScope(l), f.sources, f.steps, f.sinks); f.used != nil {
+	} else if f.used = namedIn(udf.NewScope(l), f.grammar(), f.sources, f.steps, f.sinks); f.used != nil {
 		text, err := json.Marshal(f.used)
 		if err != nil {
 			return err
@@ -34,17 +35,17 @@ func (f *Flow) findFunctions(l *udf.Library) error {
 		f.attach(functionsFile, text)
 	}
 	f.python = new(udf.Runtime)
-	f.callable = f.used.Bind(flowFunctions, f.python)
+	f.scope.Functions = f.used.Bind(nifi.Functions(), f.python)
 	return nil
 }
 
 // namedIn returns the functions that are called in the values below some nodes.
-func namedIn(scope *udf.Scope, nodes ...*yaml.Node) (named udf.Bundle) {
+func namedIn(scope *udf.Scope, grammar syntax.Dialect, nodes ...*yaml.Node) (named udf.Bundle) {
 	seen := map[*yaml.Node]bool{nil: true}
 	for ; len(nodes) > 0; nodes = nodes[1:] {
 		if n := nodes[0]; !seen[n] {
 			seen[n], nodes = true, append(append(nodes, n.Alias), n.Content...)
-			named = named.With(scope.NamedIn(n.Value, syntax.Spark)...)
+			named = named.With(scope.NamedIn(n.Value, grammar)...)
 		}
 	}
 	return named

@@ -3,6 +3,7 @@ package flowjob
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
 )
@@ -43,6 +44,9 @@ func Schema(connectors *spec.Registry) ([]byte, error) {
 		"properties": object{
 			"flow": object{"type": "string", "description": "name of the pipeline"}, "description": object{"type": "string"},
 			"origin":     object{"const": "full", "description": "keep a sample of what each step makes, for weir origin"},
+			dialectKey:   object{"enum": slices.Sorted(maps.Keys(dialects)), "description": "of expressions and queries"},
+			ansiKey:      object{"type": "boolean", "description": "false makes invalid casts null, as in Spark 3"},
+			zoneKey:      object{"type": "string", "description": "of expressions and windows, such as Europe/Oslo"},
 			"parameters": object{"type": "object", "description": "names with their defaults"},
 			"source":     one(sources), "sources": many(one(sources)), "sink": sink, "sinks": many(sink),
 			"steps":  object{"type": "array", "items": object{"type": "object", "properties": steps, "additionalProperties": false}},

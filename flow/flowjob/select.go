@@ -102,7 +102,7 @@ func readRename(s *step) action {
 	for old, name := range yamlfile.Pairs(s.value) {
 		s.checkFieldName(old, want)
 		s.checkFieldName(name, want)
-		p.add(s, name, &expression{old, plan.Col(old.Value)}, old.Value)
+		p.add(s, name, columnNamed(old, old.Value), old.Value)
 		p.removed = append(p.removed, old)
 	}
 	return p
@@ -199,7 +199,7 @@ func (p *projection) arranged(in *shape) []item {
 			all = append(all, after[i])
 			after = slices.Delete(after, i, i+1)
 		} else if !column.ContainsFold(touched, f.Name) {
-			all = append(all, item{name: f.Name, value: &expression{tree: plan.Col(f.Name)}})
+			all = append(all, item{name: f.Name, value: columnNamed(nil, f.Name)})
 		}
 	}
 	return append(all, after...)
@@ -209,8 +209,8 @@ func (p *projection) arranged(in *shape) []item {
 func (p *projection) withProvenance(s *step, in *shape) *shape {
 	wanted := false
 	for _, x := range p.items {
-		tick := calls(x.value.tree, tickCall)
-		wanted = wanted || tick || calls(x.value.tree, originCall)
+		tick := x.value.calls(tickCall)
+		wanted = wanted || tick || x.value.calls(originCall)
 		if tick && !slices.ContainsFunc(s.sources, func(from *source) bool { return from.input.Source.Ticks }) {
 			s.at(x.value.at, "tick() is the time of a poll or of a record's arrival, and no source of this flow has one: use a field of the records")
 		}

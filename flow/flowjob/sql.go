@@ -23,7 +23,7 @@ import (
 const inputTable = "input"
 
 var sqlSettings = []Setting{
-	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT in Spark's dialect, which reads the rows from the table input; as the first step it can instead read and join the sources by their names"},
+	{Name: "query", Type: Expression, Required: true, Doc: "a SELECT, which reads the rows from the table input; as the first step it can instead read and join the sources by their names"},
 	{Name: "key", Type: List, Doc: "columns that identify a row of the input, which is then replaced or deleted by later ones with its key; SOURCE.COLUMN for sources that are read by name"},
 	{Name: "ttl", Type: Span, Doc: "how long the state of a key is kept after its last change; by default forever"},
 }
@@ -170,11 +170,12 @@ func (q *query) planOver(s *step, tables map[string]*plan.Node) (*plan.Plan, err
 		}
 		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.Signature()), input
 	}
-	f, name := s.flow, "plan-"+optimize.Hash(identity...)+".json"
+	scope, settings := s.flow.queryScope()
+	f, name := s.flow, "plan-"+optimize.Hash(append(identity, settings...)...)+".json"
 	if stored, ok := f.files[name]; ok {
 		return plan.Decode(stored, f.used.Bind(dialect.Kernels(), f.python))
 	}
-	plan, err := streaming.QueryIn(dialect.Scope{Dialect: dialect.SparkV1, Functions: f.used.Bind(nil, f.python)}, q.text.Value, inputs, optimize.Options{})
+	plan, err := streaming.QueryIn(scope, q.text.Value, inputs, optimize.Options{})
 	if err != nil || f.parsed {
 		return plan, err
 	}

@@ -9,8 +9,8 @@ import (
 )
 
 // tableNames returns the names after FROM and JOIN in a query, in lower case. Planning reports a syntax error.
-func tableNames(text string) (names []string) {
-	parsed, err := syntax.ParseQuery(text, syntax.Spark)
+func tableNames(text string, grammar syntax.Dialect) (names []string) {
+	parsed, err := syntax.ParseQuery(text, grammar)
 	if err != nil {
 		return nil
 	}
@@ -25,7 +25,7 @@ func tableNames(text string) (names []string) {
 
 // readsSources reports whether the query of a step takes each source as a table, in place of their union.
 func (q *query) readsSources(s *step) bool {
-	return s.first && !s.flow.oneSource && !slices.Contains(tableNames(q.text.Value), inputTable)
+	return s.first && !s.flow.oneSource && !slices.Contains(tableNames(q.text.Value, s.flow.grammar()), inputTable)
 }
 
 // planTables adds a scan for each source, with only its own columns. It returns the rows of the first.

@@ -12,17 +12,14 @@ import (
 func TestUnknownFunction(t *testing.T) {
 	const list = "docs/reference/functions.md lists"
 	for call, want := range map[string]string{
-		"now()":               "cannot read the clock",
-		"NOW()":               "cannot read the clock",
-		"current_timestamp()": "cannot read the clock",
-		"uuid()":              "cannot generate random values",
-		"max(n)":              "in a window step",
-		"sin(n)":              list, // not sign
-		"len(n)":              list, // not ln
-		"from_json(n)":        list, // not to_json
-		"date_part('day', n)": list, // not date_add
-		"lenght(n)":           `did you mean "length"?`,
-		"regex_replac(n)":     `did you mean "regexp_replace"?`,
+		"getdate()":       "use now()",
+		"NEWID()":         "use uuid()",
+		"max(n)":          "in a window step",
+		"median(n)":       "in a window step",
+		"explode(n)":      "an each step",
+		"wow(n)":          list, // not pow
+		"lenght(n)":       `did you mean "length"?`,
+		"regex_replac(n)": `did you mean "regexp_replace"?`,
 	} {
 		_, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {kafka: {topic: a, fields: {n: long}}}\nsteps:\n  - select: {x: \""+call+"\"}\nsink: {kafka: b}\n"))
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -31,7 +28,7 @@ func TestUnknownFunction(t *testing.T) {
 	}
 	for _, f := range absentFunctions {
 		for _, name := range strings.Fields(f.names) {
-			if dialect.FlowKernels()[name] != nil {
+			if (dialect.Scope{}).HasFunction(name) {
 				t.Errorf("%s exists: remove it from absentFunctions", name)
 			}
 		}

@@ -1,8 +1,7 @@
 package flowjob
 
 import (
-	"errors"
-	"maps"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 var dedupeSettings = []Setting{
@@ -41,7 +41,7 @@ var windowSettings = []Setting{
 	{Name: "every", Type: Span, Required: true, Doc: "how often there is a result, such as 1m"},
 	{Name: "over", Type: Span, Doc: "the time that a result covers; as long as every by default"},
 	{Name: "by", Type: List, Doc: "columns; each of their values has results of its own"},
-	{Name: "select", Type: Fields, Required: true, Doc: "results, which are expressions over count, sum, avg, min and max: {sales: count(), revenue: sum(price)}"},
+	{Name: "select", Type: Fields, Required: true, Doc: "results, which are expressions over aggregates: {sales: count(), revenue: sum(price)}"},
 }
 
 // A window aggregates rows, and computes results from the aggregates.
@@ -54,9 +54,9 @@ type window struct {
 
 // An aggregateCall is an aggregate function within a result.
 type aggregateCall struct {
-	at               *yaml.Node
-	call             plan.Call
-	argument, filter *expression // either may be nil
+	at   *yaml.Node
+	name string // of its column and its state
+	call *syntax.Call
 }
 
 func readWindow(s *step) action {
@@ -73,15 +73,15 @@ func readWindow(s *step) action {
 		}
 		taken = append(taken, name.Value)
 		if tree := s.syntaxTree(n); tree != nil {
-			w.results = append(w.results, item{name: name.Value, value: s.bind(n, w.extractCalls(s, name.Value, n, tree))})
+			w.results = append(w.results, item{name: name.Value, value: s.checked(n, w.extractCalls(s, name.Value, n, tree))})
 		}
 	}
 	return w
 }
 
 // asAggregate returns the call of an aggregate function that a node is, or nil.
-func asAggregate(n syntax.Node) *syntax.Call {
-	if call, ok := n.(*syntax.Call); ok && slices.Contains(expr.AggregateNames, strings.ToLower(call.Name.String())) {
+func (s *step) asAggregate(n syntax.Node) *syntax.Call {
+	if call, ok := n.(*syntax.Call); ok && s.scope().IsAggregate(call.Name) {
 		return call
 	}
 	return nil
@@ -90,13 +90,13 @@ func asAggregate(n syntax.Node) *syntax.Call {
 // extractCalls returns a result with columns in place of its aggregates. State is kept under the names of these columns:
 // that of the result if it is one aggregate, and otherwise that of the result with the text of the aggregate.
 func (w *window) extractCalls(s *step, result string, at *yaml.Node, tree syntax.Expr) syntax.Expr {
-	alone := asAggregate(tree) != nil
+	alone := s.asAggregate(tree) != nil
 	w.computed = w.computed || !alone
 	nested := false
 	syntax.Walk(tree, func(n syntax.Node) bool {
-		outer := asAggregate(n)
+		outer := s.asAggregate(n)
 		syntax.Walk(outer, func(inner syntax.Node) bool {
-			if asAggregate(inner) != nil && inner != n && !nested {
+			if s.asAggregate(inner) != nil && inner != n && !nested {
 				nested = true
 				s.within(at, inner.Pos().From, "an aggregate cannot stand within another: aggregate the results in a second window step")
 			}
@@ -108,7 +108,7 @@ func (w *window) extractCalls(s *step, result string, at *yaml.Node, tree syntax
 		return nil
 	}
 	return syntax.Rewrite(tree, func(n syntax.Node) syntax.Node {
-		call := asAggregate(n)
+		call := s.asAggregate(n)
 		if call == nil {
 			return n
 		}
@@ -116,7 +116,7 @@ func (w *window) extractCalls(s *step, result string, at *yaml.Node, tree syntax
 		if !alone {
 			name += ": " + syntax.Print(call, syntax.Spark)
 		}
-		if !slices.ContainsFunc(w.calls, func(c aggregateCall) bool { return c.call.Name == name }) {
+		if !slices.ContainsFunc(w.calls, func(c aggregateCall) bool { return c.name == name }) {
 			w.calls = append(w.calls, readCall(s, name, at, call))
 		}
 		return &syntax.Column{Span: call.Span, Name: syntax.NewName(name)}
@@ -124,34 +124,37 @@ func (w *window) extractCalls(s *step, result string, at *yaml.Node, tree syntax
 }
 
 func readCall(s *step, name string, at *yaml.Node, call *syntax.Call) aggregateCall {
-	c := aggregateCall{at: at, call: plan.Call{Name: name, Function: strings.ToLower(call.Name.String()), Distinct: call.Distinct, Wide: true}}
-	c.filter = s.bind(at, call.Filter)
-	switch {
-	case call.Over != nil || call.OrderBy != nil || call.WithinGroup != nil || call.IgnoreNulls:
-		s.within(at, call.From, "%s takes only DISTINCT and FILTER here, because the step sets its window", c.call.Function)
-	case len(call.Args) > 1:
-		s.within(at, call.From, "%s takes one argument", c.call.Function)
-	case len(call.Args) == 1:
-		if _, all := call.Args[0].(*syntax.Star); !all {
-			c.argument = s.bind(at, call.Args[0])
+	if call.Over != nil {
+		s.within(at, call.From, "%s takes no OVER here, because the step sets its window", callName(call))
+	}
+	if e := s.checked(at, call.Filter); e != nil {
+		call.Filter = e.tree
+	}
+	for i, argument := range call.Args {
+		if e := s.checked(at, argument); e != nil {
+			call.Args[i] = e.tree
 		}
 	}
-	return c
+	if len(call.Args) == 0 && callName(call) == "count" {
+		call.Args = []syntax.Expr{&syntax.Star{Span: call.Span}}
+	}
+	return aggregateCall{at, name, call}
 }
 
 func (w *window) demand(d *demand) {
 	d.windowed = true
 	d.columns(w.List("by"))
 	for _, c := range w.calls {
-		d.reads(c.argument)
-		d.reads(c.filter)
+		d.visit(c.call, false)
 	}
 	d.closed = true
 }
 
 func (w *window) plan(s *step, in *shape) *shape {
 	every := w.Span("every", time.Minute)
-	op := plan.Aggregate{Keys: w.List("by"), Window: &plan.Window{Size: w.Span("over", every), Slide: every}, TextKeys: true}
+	size := plan.Window{Size: w.Span("over", every), Slide: every}.In(s.flow.scope.Location())
+	op := plan.Aggregate{Keys: w.List("by"), Window: &size, TextKeys: true}
+	var values []plan.Column
 	if !s.clean(func() {
 		w.hasColumns("by", in)
 		for _, name := range op.Keys {
@@ -162,41 +165,64 @@ func (w *window) plan(s *step, in *shape) *shape {
 			}
 		}
 		for _, c := range w.calls {
-			op.Calls = append(op.Calls, c.resolve(s, in))
+			calls, value := c.resolve(s, in)
+			op.Calls, values = append(op.Calls, calls...), append(values, plan.Column{Name: c.name, Value: value})
 		}
 	}) {
 		return nil
 	}
 	n, err := s.plan.Add(s.name, op, in.node)
-	if wrong, ok := errors.AsType[*plan.CallError](err); ok {
-		s.expressionFault(w.calls[wrong.Index].at, wrong.Err)
-	} else if err != nil {
+	if err != nil {
 		w.Fault("by", "%v", err)
-	}
-	switch {
-	case err != nil:
 		return nil
-	case w.computed:
-		return w.planResults(s, &shape{node: n}, len(n.Schema.Fields)-len(op.Calls))
+	}
+	first := len(n.Schema.Fields) - len(op.Calls)
+	if !slices.EqualFunc(op.Calls, values, func(c plan.Call, v plan.Column) bool { return c.Name == v.Name }) {
+		finish, name := plan.Pick(n.Names()[:first]), s.name+" aggregates"
+		finish.Columns = append(finish.Columns, values...)
+		if n = s.add(s.value, name, name, finish, n); n == nil {
+			return nil
+		}
+	}
+	if w.computed {
+		return w.planResults(s, &shape{node: n}, first)
 	}
 	return &shape{node: n}
 }
 
-func (c aggregateCall) resolve(s *step, in *shape) plan.Call {
-	call := c.call
-	if c.filter != nil {
-		call.Filter = s.resolve(c.filter, in)
+// resolve returns the calls that an aggregate needs, and its value from their results.
+func (c aggregateCall) resolve(s *step, in *shape) (calls []plan.Call, value *expr.Expr) {
+	var tree syntax.Expr
+	if !s.clean(func() { tree = s.resolveNames(&expression{at: c.at, tree: c.call}, in) }) {
+		return nil, nil
 	}
-	if c.argument == nil {
-		return call
+	bound, err := s.scope().Aggregate(tree.(*syntax.Call), in.node.Schema)
+	if err != nil {
+		s.expressionFault(c.at, err)
+		return nil, nil
 	}
-	if call.Argument = s.resolve(c.argument, in); call.Argument == nil {
-		return call
+	var results []*expr.Expr
+	for i, call := range resolve.PlanCalls(bound.Calls) {
+		call.Name = c.name
+		if bound.Result != nil {
+			call.Name = fmt.Sprintf("%s: part %d", c.name, i+1)
+		}
+		if call.Argument != nil && len(c.call.Args) == 1 {
+			call.Argument.Text = syntax.Print(c.call.Args[0], syntax.Spark)
+		}
+		if call.Filter != nil && c.call.Filter != nil {
+			call.Filter.Text = syntax.Print(c.call.Filter, syntax.Spark)
+		}
+		if _, err := call.Bind(in.node); err != nil {
+			s.expressionFault(c.at, err)
+			return nil, nil
+		}
+		calls, results = append(calls, call), append(results, plan.Col(call.Name))
 	}
-	if t, err := plan.TypeOf(call.Argument, in.node.Schema); err != nil || t.IsVariant() && call.Function != "count" {
-		s.at(c.at, "the type of %q is not known: declare it at the source, or cast it, %s(cast(%s as double))", call.Argument.String(), call.Function, call.Argument)
+	if bound.Result != nil {
+		return calls, bound.Result(results)
 	}
-	return call
+	return calls, results[0]
 }
 
 // resultsSuffix follows the name of a window in that of the step which computes results from its aggregates.
@@ -206,14 +232,14 @@ const resultsSuffix = " results"
 func (w *window) planResults(s *step, in *shape, first int) *shape {
 	p := &projection{others: -1}
 	for _, f := range in.node.Schema.Fields[:first] {
-		p.items = append(p.items, item{name: f.Name, value: &expression{tree: plan.Col(f.Name)}})
+		p.items = append(p.items, item{name: f.Name, value: columnNamed(nil, f.Name)})
 	}
 	p.items = append(p.items, w.results...)
 	for _, r := range w.results {
-		named := map[string]bool{}
-		r.value.tree.Columns(named)
-		for _, name := range slices.Sorted(maps.Keys(named)) {
-			if !in.has(name) {
+		var named demand
+		named.reads(r.value)
+		for _, field := range named.fields {
+			if name := field.name; !in.has(name) {
 				s.at(r.value.at, "%s must stand within an aggregate, such as max(%s), or be listed under by", name, name)
 				return nil
 			}

@@ -27,9 +27,9 @@ type call struct {
 	volatile bool
 }
 
-// With returns some functions together with those of this package.
-func With(others expr.Functions) expr.Functions {
-	all := maps.Clone(others)
+// Functions returns the functions, which a flow declares in its dialect.Scope beside those written in Python.
+func Functions() expr.Functions {
+	all := expr.Functions{}
 	text, variant := column.Of(column.KindString), column.VariantType()
 	for _, d := range []definition{
 		{name: "nifi_el", args: 1, pairs: true, returns: text, run: evaluate},

@@ -13,7 +13,7 @@ import (
 
 // Package flow/from compares the results with NiFi's. These are the cases that NiFi cannot answer.
 func TestVolatileValuesAndLimits(t *testing.T) {
-	all := nifi.With(expr.Functions{})
+	all := nifi.Functions()
 	shift := func(spec string) string { return `[{"operation":"shift","spec":` + spec + `}]` }
 	for want, call := range map[string][]string{
 		`^\w{8}-\w{4}-4\w{3}-[89ab]\w{3}-\w{12}$`: {"nifi_el_volatile", "UUID()"},

@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -148,7 +147,7 @@ func (b *legacyBinder) reconcile(ctx context.Context, written syntax.Expr, to *c
 		return &syntax.Raw{Text: e.old}, nil
 	}
 	e.current = attemptSQL(sqltext.Cast(sqltext.Print(bound), to))
-	if differs && !e.volatile {
+	if differs {
 		b.d.legacy.comparisons = append(b.d.legacy.comparisons, e)
 	}
 	either := &syntax.Raw{Text: fmt.Sprintf("coalesce(%s, [%s])[1]", e.current, e.old)}
@@ -191,15 +190,11 @@ func (b *legacyBinder) mayDiffer(x syntax.Expr, to *column.Type) (differs bool) 
 
 // A legacyExpr is an expression that ac35262 could compute.
 type legacyExpr struct {
-	b        *legacyBinder
-	written  syntax.Expr
-	to       *column.Type
-	volatile bool
+	b       *legacyBinder
+	written syntax.Expr
+	to      *column.Type
 
-	tree      syntax.Expr // reads the columns of schema
-	schema    *column.Schema
-	arguments []syntax.Expr // the statement's columns, one for each of schema
-	params    map[string]column.Scalar
+	evaluated
 
 	old     string // SQL for its value in ac35262
 	current string // SQL for a list with today's value, which is null if that fails
@@ -211,7 +206,7 @@ func (b *legacyBinder) legacyExpr(ctx context.Context, written syntax.Expr, to *
 	if err != nil || innerSpans(x) != nil {
 		return nil
 	}
-	e := &legacyExpr{b: b, written: written, to: to, schema: &column.Schema{}, params: map[string]column.Scalar{}}
+	e := &legacyExpr{b: b, written: written, to: to, evaluated: evaluated{params: map[string]column.Scalar{}}}
 	zoned := b.d.w.db.Zone != ""
 	e.tree = syntax.Rewrite(x, func(n syntax.Node) syntax.Node {
 		switch n := n.(type) {
@@ -227,69 +222,34 @@ func (b *legacyBinder) legacyExpr(ctx context.Context, written syntax.Expr, to *
 				e.params[n.Name] = result.Scalar(v)
 			}
 		case *syntax.Column:
-			e.arguments = append(e.arguments, n)
-			return &syntax.Column{Name: syntax.NewName("c" + strconv.Itoa(len(e.arguments)))}
+			return e.argument(n)
 		}
 		return n
 	})
-	bound, unknown := bindLegacy(e.tree)
-	if err != nil || unknown != nil {
+	if err != nil {
 		return nil
 	}
 	for i, c := range e.arguments {
-		of := b.columnType(ctx, c)
+		of := b.typeOf(ctx, c)
 		if of == nil || !of.Primitive() || zoned && (of.Kind == column.KindTimestamp || of.Kind == column.KindTimestampNTZ) {
 			return nil
 		}
-		e.schema.Fields = append(e.schema.Fields, column.Col("c"+strconv.Itoa(i+1), of))
+		e.schema.Fields[i].Type = of
 	}
-	e.volatile = bound.Volatile()
-	e.old, err = e.callback(bound)
+	e.old, err = e.valueIn(dialect.UpdateV1)
 	if err != nil {
 		return nil
 	}
 	return e
 }
 
-// columnType returns the type of a column of the target or the source, or nil if there is no such column.
-func (b *legacyBinder) columnType(ctx context.Context, c syntax.Expr) *column.Type {
-	if _, of := b.d.targetColumn(c); of != nil {
-		return of
-	}
-	q, err := b.selecting(ctx, c)
-	if err != nil {
-		return nil
-	}
-	fields, err := b.d.w.db.FieldsOf(ctx, q)
-	if err != nil {
-		return nil
-	}
-	return fields[0].Type
-}
-
-// callback returns SQL that computes a meaning of the expression outside DuckDB, and converts it as an INSERT would.
-func (e *legacyExpr) callback(meaning *expr.Expr) (string, error) {
-	program, err := meaning.With(e.params).Compile(e.schema, expr.ANSI)
+// valueIn returns SQL for the expression's value in a dialect, converted as an INSERT would.
+func (e *legacyExpr) valueIn(meaning dialect.Dialect) (string, error) {
+	call, err := e.b.d.callback(&e.evaluated, meaning, e.to)
 	if err != nil {
 		return "", err
 	}
-	result := program.Type()
-	if result == nil || result.IsVoid() || result.IsVariant() || !e.to.Primitive() {
-		result = e.to
-	}
-	var arguments []string
-	for i, a := range e.arguments {
-		arguments = append(arguments, sqltext.Cast(sqltext.Print(a), e.schema.Fields[i].Type))
-	}
-	if e.volatile { // an unused argument, so that DuckDB does not fold the call into a constant
-		arguments = append(arguments, "random()")
-	}
-	printer := e.b.d.w.printer
-	call := printer.Texts.Call(&ducksql.Callback{Arguments: e.schema, Result: result,
-		Compute: func(rows *column.Batch) (*column.Vector, error) {
-			return program.Column(rows, result, "value")
-		}}, arguments)
-	return sqltext.Cast(call, e.to), printer.Register(nil)
+	return sqltext.Cast(sqltext.Print(call), e.to), nil
 }
 
 // compareReleases adds a warning for each expression whose value differs from ac35262's in one of the first rows.
@@ -301,7 +261,7 @@ func (d *dml) compareReleases(ctx context.Context) {
 			continue
 		}
 		cure := "No dialect gives the old value, so change the expression if you depend on it"
-		if spark, err := e.inSpark(); err == nil {
+		if spark, err := e.valueIn(dialect.Spark); err == nil {
 			if same := e.first(ctx, spark+" IS NOT DISTINCT FROM "+e.old, differs); same != nil && same[0] == true {
 				cure = "The dialect spark gives the old value (--dialect spark)"
 			}
@@ -312,14 +272,6 @@ func (d *dml) compareReleases(ctx context.Context) {
 		d.legacy.warnings = append(d.legacy.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir ac35262 gave %.100s. %s.",
 			sqltext.Print(e.written), shownValue(row[0]), shownValue(row[1]), cure))
 	}
-}
-
-func (e *legacyExpr) inSpark() (string, error) {
-	meaning, err := dialect.Scope{Dialect: dialect.Spark}.Expr(e.tree, e.schema)
-	if err != nil {
-		return "", err
-	}
-	return e.callback(meaning)
 }
 
 // first selects from the first compared row that satisfies a condition. It is nil if there is none, or if the query

@@ -9,6 +9,7 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -122,6 +123,22 @@ func (in *scope) types(ctx context.Context, all ...syntax.Expr) ([]result.Column
 		return nil, errors.New("an expression stands for several columns: write one value for each")
 	}
 	return r.Cols, nil
+}
+
+// typeOf returns the type that a table would give an expression, or nil if DuckDB refuses it.
+func (in *scope) typeOf(ctx context.Context, c syntax.Expr) *column.Type {
+	if _, of := in.d.targetColumn(c); of != nil {
+		return of
+	}
+	q, err := in.selecting(ctx, c)
+	if err != nil {
+		return nil
+	}
+	fields, err := in.d.w.db.FieldsOf(ctx, q)
+	if err != nil {
+		return nil
+	}
+	return fields[0].Type
 }
 
 func (in *scope) accepts(ctx context.Context, e syntax.Expr) bool {

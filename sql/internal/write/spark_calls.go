@@ -8,13 +8,14 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// The conditions and values of statements that change rows also accept Spark's operators and the functions of flows.
+// The conditions and values of statements that change rows also accept Spark's operators and functions.
 // Those never replace a meaning of DuckDB's: they stand in only for what DuckDB would refuse.
 
 // respelled returns an expression with DuckDB's spelling for Spark's &&, <=> and numbers such as 10L, or nil if it has
@@ -92,7 +93,7 @@ func sparkSpelling(e syntax.Expr, args map[string]any) syntax.Expr {
 	return e
 }
 
-// sparkForms are DuckDB's SQL for the functions whose result has the type of an argument, or that take arrays or maps.
+// sparkForms are DuckDB's SQL for calls whose results follow DuckDB's types, texts or time zone, and not the catalog.
 // A key is a name and a number of arguments, and perhaps the kind of the first one. $1 is that argument.
 var sparkForms = map[string]string{
 	"nvl/2":       "coalesce($1, $2)",
@@ -107,31 +108,15 @@ var sparkForms = map[string]string{
 	"round/2/text": "round(CAST($1 AS double), CAST($2 AS integer))",
 	"round/2":      "round($1, CAST($2 AS integer))",
 
-	"size/1/list":       "len($1)",
-	"size/1/map":        "cardinality($1)",
-	"size/1/json":       "CASE json_type($1) WHEN 'OBJECT' THEN len(json_keys($1)) ELSE json_array_length($1) END",
-	"array_size/1/list": "len($1)",
-	"array_size/1/json": "json_array_length($1)",
-	"element_at/2/list": `CASE WHEN $2 = 0 OR abs($2) > len($1) THEN error('element_at: there is no element ' || $2 || '; try_element_at is null there')
-		ELSE $1[$2] END`,
-	"element_at/2/map":      "$1[$2]",
+	"size/1/json":           "CASE json_type($1) WHEN 'OBJECT' THEN len(json_keys($1)) ELSE json_array_length($1) END",
+	"array_size/1/json":     "json_array_length($1)",
 	"element_at/2/json":     jsonElement,
 	"try_element_at/2/list": "$1[$2]",
-	"try_element_at/2/map":  "$1[$2]",
 	"try_element_at/2/json": jsonElement,
 	"array_join/2":          "array_to_string($1, $2)",
 	"array_join/3":          `array_to_string(list_transform($1, lambda "weir: e": coalesce(CAST("weir: e" AS varchar), $3)), $2)`,
-	"array_min/1":           "list_min($1)",
-	"array_max/1":           "list_max($1)",
-	"sort_array/1":          "list_sort($1, 'ASC', 'NULLS FIRST')",
-	"sort_array/2":          "CASE WHEN $2 THEN list_sort($1, 'ASC', 'NULLS FIRST') WHEN NOT $2 THEN list_sort($1, 'DESC', 'NULLS LAST') END",
-	"array_remove/2":        `CASE WHEN $2 IS NOT NULL THEN list_filter($1, lambda "weir: e": "weir: e" IS DISTINCT FROM $2) END`,
-	"array_compact/1":       `list_filter($1, lambda "weir: e": "weir: e" IS NOT NULL)`,
-	"slice/3": `CASE WHEN $2 = 0 OR $3 < 0 THEN error('slice: elements count from 1, or from -1 at the end, and a length is not negative')
-		WHEN -$2 > len($1) THEN $1[1:0] ELSE $1[$2:][1:$3] END`,
 	"split/3": `CASE WHEN $3 > 0 AND len(split($1, $2)) > $3
 		THEN list_append(split($1, $2)[1:$3 - 1], array_to_string(split($1, $2)[$3:], $2)) ELSE split($1, $2) END`,
-	"map_contains_key/2/map":  "map_contains($1, $2)",
 	"map_contains_key/2/json": "list_contains(json_keys($1), $2)",
 	"map_keys/1/json":         "json_keys($1)",
 	"parse_json/1":            "json($1)",
@@ -142,8 +127,8 @@ const jsonElement = `CASE json_type($1) WHEN 'ARRAY' THEN CAST($1 AS json[])[TRY
 // A callRewriter replaces the calls and operators in an expression that DuckDB refuses.
 type callRewriter struct {
 	in   *scope
-	maps map[syntax.Expr]bool // made from Spark's map(key, value, ..), whose element_at is Spark's too
-	left int                  // of maxProbed
+	made map[syntax.Expr]string // the functions that substitutes stand for
+	left int                    // of maxProbed
 }
 
 // maxProbed bounds the nodes that DuckDB is asked about. Each call is asked about with all its arguments, and a form
@@ -154,7 +139,7 @@ const maxProbed = 50_000
 var ErrTooManyProbes = errors.New("the expression is too large to look for Spark's functions and conversions in it: try it in a SELECT, and use what that accepts")
 
 func newCallRewriter(in *scope) *callRewriter {
-	return &callRewriter{in: in, maps: map[syntax.Expr]bool{}, left: maxProbed}
+	return &callRewriter{in: in, made: map[syntax.Expr]string{}, left: maxProbed}
 }
 
 func (r *callRewriter) accepts(ctx context.Context, e syntax.Expr) bool {
@@ -195,8 +180,8 @@ func (r *callRewriter) rewrite(ctx context.Context, e syntax.Expr) (_ syntax.Exp
 				n.X = sqltext.CastNode(n.X, "varchar")
 			}
 		case *syntax.Cast: // DuckDB's cast would write the bytes beyond ASCII as escapes
-			if c, ok := n.X.(*syntax.Call); ok && c.Name.String() == sparkPrefix+"unbase64" && slices.Contains([]string{"string", "varchar", "text"}, n.Type.Name) {
-				return callNode("decode", c)
+			if r.made[n.X] == "unbase64" && slices.Contains([]string{"string", "varchar", "text"}, n.Type.Name) {
+				return callNode("decode", n.X)
 			}
 		}
 		return n
@@ -206,7 +191,7 @@ func (r *callRewriter) rewrite(ctx context.Context, e syntax.Expr) (_ syntax.Exp
 
 // operator converts a string that DuckDB refuses as an operand of arithmetic or of a comparison, as Spark does.
 func (r *callRewriter) operator(ctx context.Context, b *syntax.Binary) syntax.Expr {
-	_, compares := comparators[b.Op]
+	compares := slices.Contains([]string{"=", "<>", "<", "<=", ">", ">="}, b.Op)
 	if !compares && (len(b.Op) > 1 || !strings.Contains("+-*/%", b.Op)) || r.accepts(ctx, b) {
 		return b
 	}
@@ -216,7 +201,7 @@ func (r *callRewriter) operator(ctx context.Context, b *syntax.Binary) syntax.Ex
 	}
 	for i, side := range []*syntax.Expr{&b.Left, &b.Right} {
 		switch of, other := types[i].Type, types[1-i].Type; {
-		case of == "VARCHAR" && compares && (isTime[other] || other == "BOOLEAN"):
+		case of == "VARCHAR" && compares && slices.Contains([]string{"DATE", "TIMESTAMP", "TIMESTAMPTZ", "BOOLEAN"}, other):
 			*side = sqltext.CastNode(*side, other)
 		case other == "DATE" && (of == "BIGINT" || of == "VARCHAR") && !compares: // days
 			*side = sqltext.CastNode(*side, "integer")
@@ -231,24 +216,70 @@ func (r *callRewriter) operator(ctx context.Context, b *syntax.Binary) syntax.Ex
 func (r *callRewriter) call(ctx context.Context, c *syntax.Call) (syntax.Expr, error) {
 	name := strings.ToLower(c.Name.String())
 	plain := !c.Distinct && c.OrderBy == nil && c.Filter == nil && c.Over == nil && c.WithinGroup == nil && len(c.Args) > 0
-	if !plain || dialect.FlowKernels()[name] == nil && name != "isodow" && sparkForms[fmt.Sprint(name, "/", len(c.Args))] == "" {
+	if !plain || !(dialect.Scope{}).HasFunction(name) && name != "isodow" {
 		return c, nil
 	}
-	if !(name == "element_at" && r.maps[c.Args[0]]) && r.accepts(ctx, c) {
+	ofSparkMap := name == "element_at" && r.made[c.Args[0]] == "map" // which is no list, as DuckDB's is
+	if !ofSparkMap && r.accepts(ctx, c) {
 		return c, nil
 	}
 	types, err := r.in.types(ctx, c.Args...)
 	if err != nil {
-		return c, err
+		return c, nil //nolint:nilerr // DuckDB reports it for the whole expression
 	}
 	all, err := r.substitutes(name, c.Args, types)
 	for _, as := range all {
 		if r.accepts(ctx, as) {
-			r.maps[as] = name == "map"
+			r.made[as] = name
 			return as, nil
 		}
 	}
-	return c, err
+	if err != nil || slices.Contains(onlyDuckDB, name) {
+		return c, err
+	}
+	return r.fromCatalog(ctx, name, c)
+}
+
+// onlyDuckDB are the functions whose entries in the catalog would answer otherwise than DuckDB's for most arguments,
+// or would give their arguments another common type.
+var onlyDuckDB = strings.Fields(`dayofweek weekday regexp_replace regexp_extract regexp_extract_all
+	if greatest least mod nullif`)
+
+// fromCatalog returns a call with the meaning that it has in a flow. If it has none, it returns the call.
+func (r *callRewriter) fromCatalog(ctx context.Context, name string, c *syntax.Call) (syntax.Expr, error) {
+	call, d := callNode(name), r.in.d
+	e := &evaluated{tree: call}
+	for _, a := range c.Args {
+		if literal, ok := a.(*syntax.Literal); !ok || literal.DoubleQuoted {
+			a = e.argument(a)
+		}
+		call.Args = append(call.Args, a)
+	}
+	isTimestamp := func(t *column.Type) bool {
+		return t != nil && (t.Kind == column.KindTimestamp || t.Kind == column.KindTimestampNTZ)
+	}
+	timed := false
+	for i, a := range e.arguments {
+		of := r.in.typeOf(ctx, a)
+		if of == nil {
+			return c, nil
+		}
+		e.schema.Fields[i].Type, timed = of, timed || isTimestamp(of)
+	}
+	if zone := d.w.db.Zone; zone != "" {
+		_, value, _ := dialect.Scope{Dialect: dialect.Flow}.Bind(call, &e.schema) //nolint:errcheck // callback finds it
+		if ofParts := strings.Contains(name, "array") || strings.HasSuffix(name, "element_at"); !ofParts &&
+			(timed || isTimestamp(value.Type)) {
+			return c, fmt.Errorf("the time zone of this session is %s, and %s computes in UTC: "+
+				"use DuckDB's functions or the dialect spark, or SET TimeZone = 'UTC' first", zone, name)
+		}
+	}
+	as, err := d.callback(e, dialect.Flow, nil)
+	if err != nil {
+		return c, nil //nolint:nilerr // DuckDB's refusal stands
+	}
+	r.made[as] = name
+	return as, nil
 }
 
 // substitutes returns what may stand for a call whose arguments have some types, the best first.
@@ -288,17 +319,7 @@ func (r *callRewriter) substitutes(
 	case kind == "" && takesText[name]: // DuckDB's own function, with a number or a date for its string
 		all = append(all, callNode(name, slices.Concat(texts[:1], args[1:])...))
 	}
-	registered, err := r.in.d.w.registerFunction(name, len(args))
-	if !registered {
-		return all, err
-	}
-	args = slices.Clone(args)
-	for i, t := range types {
-		if t.Type == "DATE" { // the driver gives dates and timestamps alike
-			args[i] = texts[i]
-		}
-	}
-	return append(all, callNode(sparkPrefix+name, args...)), nil
+	return all, nil
 }
 
 // takesText are functions of strings whose results in DuckDB differ from Spark's for some arguments.

@@ -42,8 +42,6 @@ type Writer struct {
 	printer  *sparksql.Printer
 	settings sparksql.Settings
 	external *external.Reader
-
-	registered map[string]bool // the functions of flows that DuckDB knows
 }
 
 // New returns the Writer of a session.
@@ -53,6 +51,5 @@ func New(
 ) *Writer {
 	return &Writer{
 		session: session, lake: l, db: db, printer: printer, settings: settings, external: files,
-		registered: map[string]bool{},
 	}
 }

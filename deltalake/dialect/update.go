@@ -1,4 +1,4 @@
-package write
+package dialect
 
 import (
 	"errors"
@@ -12,10 +12,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/regex"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // Release ac35262 computed the expressions of UPDATE, DELETE and MERGE with the evaluator of flows, except for the
@@ -23,10 +22,11 @@ import (
 
 type rowFunc = func(a []column.Scalar, m expr.Mode) (column.Scalar, error)
 
-var legacyFunctions = func() expr.Functions {
-	f := maps.Clone(dialect.FlowKernels())
+// updateFunctions returns the kernels of the dialect UpdateV1.
+func updateFunctions() expr.Functions {
+	f := maps.Clone(catalog().flows)
 	for name, adapt := range map[string]func(rowFunc) rowFunc{
-		"concat": skipNulls, "substr": legacySubstr, "substring": legacySubstr, "left": countFromEnd, "right": countFromEnd,
+		"concat": skipNulls, "substr": substrFromZero, "substring": substrFromZero, "left": countFromEnd, "right": countFromEnd,
 		"ln": totalLogarithm, "log2": totalLogarithm, "log10": totalLogarithm, "split": splitAtText,
 		"split_part": splitIntoCharacters, "url_encode": encodeSpace, "url_decode": keepPlus, "weekday": countFromOne,
 		"regexp_replace": replaceAllMatches,
@@ -49,74 +49,74 @@ var legacyFunctions = func() expr.Functions {
 	f[roundForCast] = &expr.Function{Least: 1, Most: 1, Nested: true, Row: roundToInteger}
 	f[escapePattern] = &expr.Function{Least: 2, Most: 2, Type: column.Of(column.KindString), Row: withBackslashEscape}
 	return f
-}()
-
-const roundForCast, escapePattern = sparkPrefix + "round", sparkPrefix + "escape"
-
-// bindLegacy gives an expression the meaning that it had in ac35262.
-func bindLegacy(x syntax.Expr) (*expr.Expr, error) {
-	integers := []column.Kind{column.KindByte, column.KindShort, column.KindInteger, column.KindLong}
-	return legacyFunctions.Bind(syntax.Rewrite(x, func(n syntax.Node) syntax.Node {
-		switch n := n.(type) {
-		case *syntax.Cast:
-			if to, err := expr.TypeOf(n.Type); err == nil && slices.Contains(integers, to.Kind) {
-				n.X = callNode(roundForCast, n.X)
-			} else if err == nil && to.Kind == column.KindString {
-				n.X = branchesAsText(n.X)
-			}
-		case *syntax.Binary:
-			if n.Op == "||" {
-				n.Left, n.Right = branchesAsText(n.Left), branchesAsText(n.Right)
-			}
-		case *syntax.Call:
-			name := strings.ToLower(n.Name.String())
-			for i, argument := range n.Args {
-				if name == "concat" || i == 0 && (takesText[name] || slices.Contains(alsoTakeText, name)) {
-					n.Args[i] = branchesAsText(argument)
-				}
-			}
-		case *syntax.Like:
-			if n.Escape == nil {
-				n.Escape = sqltext.StringNode("")
-			}
-			n.Pattern, n.Escape = callNode(escapePattern, n.Pattern, n.Escape), nil
-		}
-		return n
-	}))
 }
 
-var alsoTakeText = []string{"length", "upper", "lower", "trim", "lpad", "rpad", "replace", "md5"}
+const roundForCast, escapePattern = "weir: round", "weir: escape"
+
+// asInUpdate rewrites the casts and patterns of a node.
+func asInUpdate(n syntax.Node) syntax.Node {
+	callNode := func(name string, args ...syntax.Expr) syntax.Expr {
+		return &syntax.Call{Name: syntax.NewName(name), Args: args}
+	}
+	switch n := n.(type) {
+	case *syntax.Cast:
+		if to, err := expr.TypeOf(n.Type); err == nil && isInteger(to) {
+			n.X = callNode(roundForCast, n.X)
+		} else if err == nil && to.Kind == column.KindString {
+			n.X = branchesAsText(n.X)
+		}
+	case *syntax.Binary:
+		if n.Op == "||" {
+			n.Left, n.Right = branchesAsText(n.Left), branchesAsText(n.Right)
+		}
+	case *syntax.Call:
+		name := strings.ToLower(n.Name.String())
+		for i, argument := range n.Args {
+			if name == "concat" || i == 0 && slices.Contains(updateTakesText, name) {
+				n.Args[i] = branchesAsText(argument)
+			}
+		}
+	case *syntax.Like:
+		if n.Escape == nil {
+			n.Escape = &syntax.Literal{Kind: syntax.String}
+		}
+		n.Pattern, n.Escape = callNode(escapePattern, n.Pattern, n.Escape), nil
+	}
+	return n
+}
+
+var updateTakesText = strings.Fields(`length upper lower trim lpad rpad replace md5 substr substring left right split
+	split_part url_encode url_decode regexp_replace regexp_extract regexp_extract_all`)
 
 // branchesAsText converts each branch of a choice to a string by itself, so that coalesce(price, 0) is 0 and not 0.00.
 // It changes the node.
 func branchesAsText(x syntax.Expr) syntax.Expr {
+	asText := func(x syntax.Expr) syntax.Expr { return &syntax.Cast{X: x, Type: &syntax.Type{Name: "string"}} }
 	switch x := x.(type) {
 	case *syntax.Call:
 		first, ok := map[string]int{"coalesce": 0, "nvl": 0, "ifnull": 0, "if": 1}[strings.ToLower(x.Name.String())]
 		for i := first; ok && i < len(x.Args); i++ {
-			x.Args[i] = sqltext.CastNode(x.Args[i], "string")
+			x.Args[i] = asText(x.Args[i])
 		}
 	case *syntax.Case:
 		for _, when := range x.Whens {
-			when.Then = sqltext.CastNode(when.Then, "string")
+			when.Then = asText(when.Then)
 		}
 		if x.Else != nil {
-			x.Else = sqltext.CastNode(x.Else, "string")
+			x.Else = asText(x.Else)
 		}
 	}
 	return x
 }
 
-func intScalar(n int64) column.Scalar { return column.Scalar{Kind: column.IntScalar, Int: n} }
-
 func skipNulls(concat rowFunc) rowFunc {
 	return func(a []column.Scalar, m expr.Mode) (column.Scalar, error) {
-		return concat(slices.DeleteFunc(slices.Clone(a), func(x column.Scalar) bool { return x.Kind == column.NullScalar }), m)
+		return concat(slices.DeleteFunc(slices.Clone(a), func(x column.Scalar) bool { return x == column.Scalar{} }), m)
 	}
 }
 
-// legacySubstr has position 0 before the first character, and goes backwards for a negative length.
-func legacySubstr(rowFunc) rowFunc {
+// substrFromZero has position 0 before the first character, and goes backwards for a negative length.
+func substrFromZero(rowFunc) rowFunc {
 	return func(a []column.Scalar, _ expr.Mode) (column.Scalar, error) {
 		text, numbers := []rune(a[0].Text()), [2]int{}
 		for i, x := range a[1:] {
@@ -142,7 +142,7 @@ func legacySubstr(rowFunc) rowFunc {
 func countFromEnd(take rowFunc) rowFunc {
 	return func(a []column.Scalar, m expr.Mode) (column.Scalar, error) {
 		if a[1].Kind == column.IntScalar && a[1].Int < 0 {
-			a = []column.Scalar{a[0], intScalar(max(int64(utf8.RuneCountInString(a[0].Text()))+a[1].Int, 0))}
+			a = []column.Scalar{a[0], ofInt(max(int64(utf8.RuneCountInString(a[0].Text()))+a[1].Int, 0))}
 		}
 		return take(a, m)
 	}
@@ -163,7 +163,7 @@ func splitAtText(split rowFunc) rowFunc {
 		case a[0].Kind == column.NullScalar:
 			return a[0], nil
 		case a[1].Kind == column.NullScalar:
-			return split([]column.Scalar{a[0], a[1], intScalar(1)}, m)
+			return split([]column.Scalar{a[0], a[1], ofInt(1)}, m)
 		}
 		return split([]column.Scalar{a[0], column.TextOf(regexp.QuoteMeta(a[1].Text()))}, m)
 	}
@@ -172,7 +172,7 @@ func splitAtText(split rowFunc) rowFunc {
 func splitIntoCharacters(splitPart rowFunc) rowFunc {
 	return func(a []column.Scalar, m expr.Mode) (column.Scalar, error) {
 		if a[1].Text() == "" {
-			return legacySubstr(nil)([]column.Scalar{a[0], a[2], intScalar(1)}, m)
+			return substrFromZero(nil)([]column.Scalar{a[0], a[2], ofInt(1)}, m)
 		}
 		return splitPart(a, m)
 	}
@@ -198,7 +198,7 @@ func countFromOne(weekday rowFunc) rowFunc {
 	}
 }
 
-var replacementSyntax = regexp.MustCompile(`(?s)\\.?|[$0-9]`)
+var replacementSyntax = regex.Lazy(`(?s)\\.?|[$0-9]`)
 
 // replaceAllMatches takes the option 'g', and \1 for a group where Spark has $1.
 func replaceAllMatches(replace rowFunc) rowFunc {
@@ -206,7 +206,7 @@ func replaceAllMatches(replace rowFunc) rowFunc {
 		if a[3].Text() != "g" {
 			return a[0], errors.New("regexp_replace: the fourth argument must be 'g'")
 		}
-		to := replacementSyntax.ReplaceAllStringFunc(a[2].Text(), func(s string) string {
+		to := replacementSyntax().ReplaceAllStringFunc(a[2].Text(), func(s string) string {
 			switch {
 			case len(s) == 1:
 				return `\` + s
