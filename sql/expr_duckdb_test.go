@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -95,7 +96,11 @@ func orders(t *testing.T, rows int) (*column.Batch, *sql.DB) {
 
 func compileExpr(t *testing.T, text string, b *column.Batch) *expr.Program {
 	t.Helper()
-	e, err := dialect.FlowKernels().Parse(text)
+	x, err := syntax.ParseExpr(text, syntax.Spark)
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	e, err := dialect.Flow.Expr(x, b.Schema)
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}

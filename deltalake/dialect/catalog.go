@@ -152,9 +152,6 @@ func (x *index) addKernels(all kernels) {
 // Kernels returns all that bound expressions and stored plans call, by name. The caller must not change the map.
 func Kernels() expr.Functions { return catalog().kernels }
 
-// FlowKernels returns the functions of released flows, which take variants. The caller must not change the map.
-func FlowKernels() expr.Functions { return catalog().flows }
-
 // IsBuiltin reports whether users cannot declare a function of a name. Any other built-in function yields to theirs,
 // so that adding one breaks no job.
 func IsBuiltin(name string) bool { return catalog().reserved[strings.ToLower(name)] }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/regex"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -75,6 +76,8 @@ func ParseRule(source string) (syntax.Expr, error) {
 	return x, err
 }
 
+var flinkConstructor = regex.Lazy(`^[\s(]*\w+\s*\[`) // as in ARRAY[1]
+
 func checkPortable(n syntax.Node, source string) error {
 	refuse := func(code syntax.Code, name, format string, args ...any) error {
 		mistake := &syntax.Error{Code: code, Pos: n.Pos().From, Name: name, Message: fmt.Sprintf(format, args...)}
@@ -92,7 +95,7 @@ func checkPortable(n syntax.Node, source string) error {
 			return refuse(expr.UnknownFunction, name,
 				"function %q is not supported in the rules of a table, which can call only Spark's scalar functions", name)
 		}
-		foreign = n.Over != nil || strings.HasPrefix(strings.TrimSpace(source[n.Name[0].To:]), "[")
+		foreign = n.Over != nil || flinkConstructor().MatchString(n.Of(source))
 	case *syntax.Cast:
 		if n.Shorthand {
 			return refuse(expr.Unsupported, "::", `"::" is not supported here: write CAST(value AS type)`)
@@ -190,6 +193,9 @@ func (b *binder) orReleased(x syntax.Expr, v value) value {
 			other = column.DecimalOf(column.MaxPrecision, 18)
 		}
 		t = cmp.Or(expr.CommonType(t, other), t)
+		if isDecimal(v.t) {
+			t = column.DecimalOf(column.MaxPrecision, v.t.Scale)
+		}
 	}
 	names, read := map[string]bool{}, new(column.Schema)
 	old.Columns(names)

@@ -142,8 +142,6 @@ func (b *binder) chooseForm(x syntax.Expr) value {
 	switch untyped := slices.ContainsFunc(operands, b.holdsUntyped); {
 	case untyped && slices.Contains(takenDynamically, name):
 		forms = []func() value{dynamic, static}
-	case untyped && b.mixed.functions[name] == nil && catalog().functions[name] != nil:
-		forms = append(forms, func() value { b.convertUntyped(operands, text); return static() })
 	case !b.InUTC() && slices.ContainsFunc(operands, func(v value) bool { return isTimestamp(v.t) }):
 	case untyped || b.dynamic != noKernels:
 		forms = append(forms, dynamic)
@@ -233,6 +231,8 @@ func (b *binder) takenAs(name string, operands []value) *column.Type {
 	}
 	switch {
 	case b.declared[name] != nil:
+	case name == "flatten":
+		return column.ListOf(column.ListOf(variant))
 	case slices.Contains(takenAsIntegers, name):
 		return bigint
 	case slices.Contains(takenAsDoubles, name):
