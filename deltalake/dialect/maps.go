@@ -171,6 +171,9 @@ func (b *binder) makeStruct(at syntax.Node, names []string, fields []value) valu
 		seen[strings.ToLower(names[i])] = true
 		t.Fields, args = append(t.Fields, column.Col(names[i], f.t)), append(args, textLiteral(names[i]), f)
 	}
+	if slices.ContainsFunc(fields, b.isUntyped) {
+		return applyUnstored("struct", ofCells("o+", untypedStruct), t, fields...)
+	}
 	return apply("named_struct", t, args...)
 }
 

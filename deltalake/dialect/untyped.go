@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -121,6 +122,7 @@ var (
 	takenDynamically = slices.Concat(nestedVariants, strings.Fields(`= + - * / % [] abs array_contains array_join
 		array_max array_min array_position array_size cardinality ceil ceiling concat_ws element_at floor greatest hex least
 		map_contains_key mod nullif round size to_json try_element_at`))
+	takenAsSets     = strings.Fields("array_union array_intersect array_except arrays_overlap")
 	takenAsIntegers = strings.Fields("div pmod")
 	takenAsDoubles  = strings.Fields("try_add try_subtract try_multiply try_divide try_mod nullifzero")
 	takenAsStrings  = strings.Fields(`|| concat reverse hash xxhash64 split regexp_extract_all format_string printf
@@ -227,6 +229,8 @@ func (b *binder) takenAs(name string, operands []value) *column.Type {
 			return timestamp
 		case v.t.Kind == column.KindList && (name == "||" || name == "concat"):
 			return column.ListOf(variant)
+		case v.t.Kind == column.KindList && isPrimitive(v.t.Elem) && slices.Contains(takenAsSets, name):
+			return column.ListOf(cmp.Or(b.promoted(v.t.Elem), v.t.Elem))
 		}
 	}
 	switch {
@@ -314,6 +318,9 @@ func (b *binder) untypedArgument(v value, p parameterType) value {
 
 // untypedAs is the implicit cast of a field without a declared type. Unlike CAST, it cuts off no fraction.
 func (b *binder) untypedAs(v value, t *column.Type) value {
+	if t.Kind == column.KindList && t.Elem.Primitive() {
+		return b.each(cast(v, column.ListOf(variant)), func(element value) value { return b.untypedAs(element, t.Elem) })
+	}
 	if !t.Primitive() {
 		return cast(v, t)
 	}
@@ -355,6 +362,14 @@ func (b *binder) fieldText(v value) value {
 		}
 		return column.TextOf(a[0].Text()), nil
 	}), text, v)
+}
+
+// untypedStruct is the kernel of a struct that has variants among its fields.
+func untypedStruct(out *column.Vector, fields []cell) error {
+	for k, child := range out.Children {
+		appendCells(child, fields[k])
+	}
+	return putBuilt(out)
 }
 
 // applyUnstored is apply for a kernel that no stored plan can call.

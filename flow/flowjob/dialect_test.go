@@ -18,7 +18,7 @@ func TestProjectDefaults(t *testing.T) {
 	const rest = `
 flow: f
 source: {kafka: {topic: a, fields: {n: int, at: timestamp}}}
-steps: [{set: {m: n + 1}}, {sql: "SELECT m, hour(at) AS h FROM input"}]
+steps: [{set: {m: n + 1}}, {name: q, sql: "SELECT m, hour(at) AS h FROM input"}]
 sink: console`
 	project := flow.Options{Connectors: builtin.Connectors(), Dialect: "spark", Session: dialect.Settings{Zone: "Asia/Tokyo"}}
 	explain := func(text []byte) (out string) {

@@ -18,7 +18,11 @@ func Query(text string, tables map[string]*plan.Node, d dialect.Dialect, o optim
 
 // QueryIn is Query for one with a mode, a time zone or declared functions.
 func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o optimize.Options) (*plan.Plan, error) {
-	q, err := syntax.ParseQuery(text, syntax.Spark)
+	grammar := syntax.Spark
+	if scope.Dialect == dialect.Flink {
+		grammar = syntax.Flink
+	}
+	q, err := syntax.ParseQuery(text, grammar)
 	if err != nil {
 		return nil, err
 	}

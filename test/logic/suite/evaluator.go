@@ -141,7 +141,10 @@ func (s Settings) compile(text string, input *column.Schema) (*expr.Program, Col
 func (s Settings) bind(text string, input *column.Schema) (e *expr.Expr, field column.Field, err error) {
 	switch s.Dialect {
 	case "flow":
-		e, err = dialect.FlowKernels().Parse(text)
+		x, err := syntax.ParseExpr(text, syntax.Spark)
+		if err == nil {
+			e, err = dialect.Scope{Dialect: dialect.Flow, Records: new(dialect.Records)}.Expr(x, input)
+		}
 		return e, field, err
 	case "expr":
 		e, err = expr.Builtin().Parse(text)

@@ -14,6 +14,7 @@ steps:
         earliest: first(s)
         names: array_join(collect_set(s), '+')
         paid: sum(price)
+    name: result
 sink: console
 tests:
   - given:
