@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -159,7 +158,7 @@ func (c *compiler) endpoint(t *table, hints []*syntax.Option, sink bool) *endpoi
 	e.readClock(c.settings.idle)
 	e.readLookup(t)
 	if t.flavor.formatted {
-		e.released = c.dialect != dialect.Spark
+		e.released = c.keepsReleasedPlans()
 		e.readFormats(t, sink)
 	}
 	var own, other []spec.Option
