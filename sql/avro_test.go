@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"bytes"
+	"errors"
 	"math"
 	"math/big"
 	"os"
@@ -63,5 +65,54 @@ func TestAvro(t *testing.T) {
 	}
 	if got, err := once(t, Options{Lake: lake}, "select name from '"+dir+"/*.avro' intersect select * from gold.av"); err != nil || got != `é"` {
 		t.Errorf("a file that is named gives %s, %v", got, err)
+	}
+}
+
+// Files with two versions of a schema resolve to declared columns, to a table's, or to types that hold both.
+func TestAvroSchemaVersions(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for name, file := range map[string]struct {
+		n, s string
+		row  map[string]any
+	}{
+		"a.avro": {`"int"`, `"string"`, map[string]any{"n": 1, "s": "a"}},
+		"b.avro": {`"long"`, `["long","string"]`, map[string]any{"n": 1 << 40, "s": goavro.Union("string", "b")}},
+	} {
+		var data bytes.Buffer
+		schema := `{"type":"record","name":"R","fields":[{"name":"n","type":` + file.n + `},{"name":"s","type":` + file.s + `}]}`
+		w, err := goavro.NewOCFWriter(goavro.OCFConfig{W: &data, Schema: schema})
+		if err == nil {
+			err = errors.Join(w.Append([]any{file.row}), os.WriteFile(filepath.Join(dir, name), data.Bytes(), 0o600))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, "create table t.loaded (n bigint, s string); copy into t.loaded from '"+dir+"' fileformat = avro")
+	for _, query := range []string{
+		"select n, s from t.loaded",
+		"select n, s from read_files('" + dir + "', schema => 'n bigint, s string')",
+		"select n, s.string from read_files('" + dir + "')",
+	} {
+		if got := strings.Join(ask(t, s, query+" order by n"), " "); got != "1|a 1099511627776|b" {
+			t.Errorf("%s: got %s", query, got)
+		}
+	}
+}
+
+// A batch query applies Debezium's truncations as a job does.
+func TestTruncatedChangelog(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "changes.json")
+	events := `{"op":"c","after":{"id":1}}` + "\n" + `{"op":"t"}` + "\n" + `{"op":"c","after":{"id":2}}` + "\n"
+	if err := os.WriteFile(path, []byte(events), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got := ask(t, begin(t, Options{Lake: t.TempDir()}), "create temporary table c (id int primary key) with "+
+		"('connector' = 'filesystem', 'format' = 'debezium-json', 'path' = '"+path+"'); select sum(id)::int from c")
+	if got[len(got)-1] != "2" {
+		t.Errorf("got %s", got)
 	}
 }

@@ -34,6 +34,7 @@ var operatorCounters = []entry{
 	{"standby_rows_total", "rows that went to a failover sink."},
 	{"http_retries_total", "requests that the HTTP source retried."},
 	{"fetch_requests_total produce_requests_total", "fetch and produce requests sent to Kafka."},
+	{"truncated_changes_total", "changes that arrived after Debezium's later `TRUNCATE`."},
 	{"tombstones_total", "Kafka records with a null value that the source dropped."},
 	{"resent_records_total", "records that the Kafka sink sent again in smaller batches, because a batch was too large."},
 	{"rescued_records_total", "rows of which a Delta sink keeps a value in the column `_rescued`, because no column holds it."},

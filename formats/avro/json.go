@@ -13,21 +13,23 @@ import (
 	"github.com/weirstream/weir/formats/internal/logical"
 )
 
-// AppendJSON appends a value in the notation from which a jsoncodec.RowReader reads the declared columns. Other fields,
-// and values that do not resolve to their columns, have the notation of their own types.
+// AppendJSON appends a value in the notation from which a jsoncodec.RowReader reads the declared columns. Other fields
+// have the notation of their own types.
 func (v Value) AppendJSON(dst []byte, declared []column.Field) ([]byte, error) {
-	p := printer{cursor: cursor{src: v.Data, out: dst}, lenient: true}
+	p := printer{cursor: cursor{src: v.Data, out: dst}}
 	p.row(v.Type, declared)
 	return p.out, p.result()
 }
 
-// Text is AppendJSON for a dead letter. It returns the bytes of a value that has no JSON.
+// Text is AppendJSON for a dead letter. A field that does not resolve to its column has the notation of its own type,
+// and a value without any JSON is returned as it is.
 func (v Value) Text(declared []column.Field) []byte {
-	text, err := v.AppendJSON(nil, declared)
-	if err != nil {
+	p := printer{cursor: cursor{src: v.Data}, lenient: true}
+	p.row(v.Type, declared)
+	if p.err != nil {
 		return v.Data
 	}
-	return text
+	return p.out
 }
 
 // A printer converts values to JSON.

@@ -1,13 +1,20 @@
 package jobs
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"math"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/linkedin/goavro/v2"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -150,5 +157,31 @@ func TestWarnsOfChangelogWithoutKey(t *testing.T) {
 		if got := d.Warnings(); len(got) != 1 || !contains(got, "has no key") {
 			t.Errorf("%s: got %v", file, got)
 		}
+	}
+}
+
+// A container file gives the same rows from a folder and over HTTP, and weir infer has its types.
+func TestAvroFileEverywhere(t *testing.T) {
+	t.Parallel()
+	w, dir := newWorld(t), t.TempDir()
+	write := func(name, n, s string, row map[string]any) {
+		var file bytes.Buffer
+		const clock = `{"type":"int","logicalType":"time-millis"}`
+		out, err := goavro.NewOCFWriter(goavro.OCFConfig{W: &file, Schema: avroRecord("R", "n", n, "s", s, "at", clock)})
+		rig.Check(t, err)
+		rig.Check(t, errors.Join(out.Append([]any{row}), os.WriteFile(filepath.Join(dir, name), file.Bytes(), 0o600)))
+	}
+	write("a.avro", `"int"`, `"bytes"`, map[string]any{"n": 1, "s": []byte("Oslo"), "at": time.Second})
+	write("b.avro", `"long"`, `["long","string"]`, map[string]any{"n": 1 << 40, "s": goavro.Union("string", "b"), "at": time.Hour})
+	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	t.Cleanup(server.Close)
+	const rest = ", format: avro, fields: {n: long, s: string, at: string}}}\nsink: {delta: "
+	want := []string{`{"n":1,"s":"Oslo","at":"00:00:01"}`, `{"n":1099511627776,"s":"b","at":"01:00:00"}`}
+	w.StartText("f.yaml", "flow: f\nsource: {files: {path: "+dir+rest+"f}")
+	w.Expect("f", "", want...)
+	w.StartText("h.yaml", "flow: h\nsource: {http: {url: '"+server.URL+"/a.avro'"+rest+"h}")
+	w.Expect("h", "", want[0])
+	if got := weirInfer(t, "", filepath.Join(dir, "a.avro")); !contains(got, "format: avro\nfields:\n  n: integer\n  s: binary") {
+		t.Errorf("weir infer prints %s", got)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/formats/infer"
 	"github.com/weirstream/weir/formats/intake"
@@ -47,7 +48,7 @@ func InferCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "infer [FILE]", Short: "Propose fields from a sample of records", Args: cobra.MaximumNArgs(1),
 		Long: `Prints the fields of some records with their types, for the source of a flow or for CREATE TABLE.
-It reads the first records of a file or of standard input, as CSV, JSON objects or an array of them,
+It reads the first records of a file or of standard input, as Avro, CSV, JSON objects or an array of them,
 or the newest records of a topic. Values in Avro, Protobuf and JSON Schema get the types of their
 schemas in the registry. A field that was ever missing or null is optional.`,
 		Example: `  weir infer orders.jsonl
@@ -94,11 +95,41 @@ func (x *inference) read(cmd *cobra.Command, args []string) error {
 	case x.registry != "":
 		return errors.New("--registry needs --topic")
 	}
-	text, err := x.open(cmd.InOrStdin(), args)
+	stdin := bufio.NewReader(cmd.InOrStdin())
+	if isAvro, err := x.readAvro(stdin, args); isAvro || err != nil {
+		return err
+	}
+	text, err := x.open(stdin, args)
 	if err != nil {
 		return err
 	}
 	return errors.Join(x.readText(cmd.Context(), text), text.Close())
+}
+
+// readAvro samples the input if it is an Avro container file.
+func (x *inference) readAvro(in *bufio.Reader, args []string) (isAvro bool, err error) {
+	if len(args) > 0 && args[0] != "-" {
+		file, err := textfile.Open(args[0], "", true)
+		if err != nil {
+			return false, err
+		}
+		defer file.Close()
+		in = bufio.NewReader(file)
+	}
+	if head, _ := in.Peek(len(avro.Magic)); string(head) != avro.Magic { // the reader of text meets an error again
+		return false, nil
+	}
+	x.sampler.Format = "avro"
+	for value, err := range avro.NewFile(in, "").Values {
+		if err == nil {
+			err = x.sample.Add(value.Text(nil), value.Type.FieldTypes())
+		}
+		x.records++
+		if err != nil || x.records == x.limit {
+			return true, err
+		}
+	}
+	return true, nil
 }
 
 func (x *inference) open(stdin io.Reader, args []string) (*textfile.Text, error) {

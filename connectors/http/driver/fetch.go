@@ -199,6 +199,8 @@ func (p *poller) once(at position) (_ *page, err error) {
 	}
 	if int64(len(body)) > p.limit {
 		got.body, got.fault = body[:min(p.limit, 1<<10)], fmt.Errorf("the answer has more than %d bytes: ask for smaller pages, or set max_bytes", p.limit)
+	} else if p.format() == "avro" {
+		got.body = body
 	} else if got.body, err = webrequest.UTF8(got.header, body); err != nil {
 		got.fault = err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/webrequest"
+	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/csvcodec"
 	"github.com/weirstream/weir/formats/sqlformat"
 	"github.com/weirstream/weir/formats/textfile"
@@ -24,6 +25,7 @@ import (
 var listFormats = map[string]string{
 	"ndjson": "application/x-ndjson, */*;q=0.5",
 	"csv":    "text/csv, */*;q=0.5",
+	"avro":   "application/avro, */*;q=0.5",
 	"xml":    "application/xml, text/xml, */*;q=0.5",
 }
 
@@ -64,7 +66,11 @@ func (f *config) parseList(got *page, env spi.Env) error {
 	if err != nil {
 		return err
 	}
-	if got.items, err = f.textRecords(got.body, decoding); err != nil {
+	read := f.textRecords
+	if f.format() == "avro" {
+		read = avroRecords
+	}
+	if got.items, err = read(got.body, decoding); err != nil {
 		got.items, got.fault = nil, fmt.Errorf("the response cannot be read as %s: %w", f.format(), err)
 	}
 	return nil
@@ -81,6 +87,27 @@ func nonBlankLines(text []byte) (lines [][]byte) {
 
 // maxRecordsBytes limits the records of one response, which may be compressed, or repeat the names of a CSV header.
 const maxRecordsBytes = 1 << 30
+
+var errLargeRecords = errors.New("the rows of the response take more than 1 GiB as records: ask for smaller pages")
+
+// avroRecords is textRecords for an Avro container file.
+func avroRecords(body []byte, d spec.Decoding) (records [][]byte, err error) {
+	size := 0
+	for value, err := range avro.NewFile(bytes.NewReader(body), "").Values {
+		var text []byte
+		if err == nil {
+			text, err = value.AppendJSON(nil, d.Fields)
+		}
+		if err != nil {
+			return nil, err
+		}
+		records, size = append(records, text), size+len(text)
+		if size > maxRecordsBytes {
+			return nil, errLargeRecords
+		}
+	}
+	return records, nil
+}
 
 // textRecords reads a body as a file of CSV or JSON. The records are JSON, because checkpoints and cursors hold that.
 func (f *config) textRecords(body []byte, d spec.Decoding) (records [][]byte, err error) {
@@ -113,7 +140,7 @@ func (f *config) textRecords(body []byte, d spec.Decoding) (records [][]byte, er
 		}
 		size += max(len(record), len(line)+1)
 		if size > maxRecordsBytes {
-			return errors.New("the rows of the response take more than 1 GiB as records: ask for smaller pages")
+			return errLargeRecords
 		}
 		return err
 	})

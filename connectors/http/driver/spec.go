@@ -98,7 +98,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "every", Type: spec.Duration, Doc: "The polling interval, at least `1s`. Without it or `cron`, the source ends after one poll."},
 	cron.Option, cron.Zone,
 	{Name: "missed", Type: spec.Choice, Choices: []string{"newest", "all"}, Default: "newest", Doc: "Which polls to make up for after downtime."},
-	{Name: "format", Stored: "response_format", Type: spec.Choice, Choices: []string{"json", "ndjson", "csv", "xml", "text"}, Default: "json", Doc: "The [format](#formats) of the responses."},
+	{Name: "format", Stored: "response_format", Type: spec.Choice, Choices: []string{"json", "ndjson", "csv", "xml", "avro", "text"}, Default: "json", Doc: "The [format](#formats) of the responses."},
 	{Name: "delimiter", Default: ",", Doc: "For `csv`: the character between cells."},
 	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
 	{Name: "items", Doc: "A JSONPath (RFC 9535) that selects the records. Without it, the response is one record."},

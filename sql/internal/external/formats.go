@@ -36,6 +36,7 @@ type FileSource struct {
 // fileOptions has the options of each format with their defaults.
 var fileOptions = map[string]map[string]string{
 	"parquet": {"mergeschema": "true"},
+	"avro":    {"mergeschema": "true", "avroschema": ""},
 	"text":    {"encoding": ""},
 	"json": {
 		"mergeschema": "true", "inferschema": "true", "multiline": "false", "mode": "", "encoding": "", "timezone": "",
@@ -55,7 +56,7 @@ func IsFileSource(path []string) bool {
 func NewFileSource(format, path string, options []syntax.Property) (*FileSource, error) {
 	defaults := fileOptions[strings.ToLower(format)]
 	if defaults == nil {
-		return nil, fmt.Errorf("the file format %s is not supported: use CSV, JSON, PARQUET or TEXT", format)
+		return nil, fmt.Errorf("the file format %s is not supported: use AVRO, CSV, JSON, PARQUET or TEXT", format)
 	}
 	src := &FileSource{format: strings.ToLower(format), Path: path, options: maps.Clone(defaults)}
 	for _, o := range options {
@@ -183,7 +184,7 @@ func (e *Reader) readParquet(
 	return call + "true, hive_types_autocast = false)", found, err
 }
 
-// readText is readParquet for CSV, JSON and text.
+// readText is readParquet for Avro, CSV, JSON and text.
 func (e *Reader) readText(
 	ctx context.Context, src *FileSource, l *FileList, partitions []deltalake.Field,
 ) (from string, found []deltalake.Field, err error) {
@@ -209,6 +210,8 @@ func (e *Reader) readText(
 		switch src.format {
 		case "csv":
 			return p, src.planCSV(ctx, p, files, partitions)
+		case "avro":
+			return p, src.planAvro(p, files, partitions)
 		case "json":
 			return p, src.planJSON(ctx, p, files, partitions)
 		}

@@ -61,6 +61,8 @@ type textPlan struct {
 	// reader returns what reads the file with an index. It may be called concurrently.
 	reader func(file int, form *textfile.Form, rules csvcodec.Rules) intake.ReadFunc
 	rules  csvcodec.Rules
+	// binary, unless it is nil, reads a file that is not text, in place of reader.
+	binary func(ctx context.Context, path string, yield func(*deltalake.Batch) bool) error
 	// loads says that every value is stored, so a bad one fails at once and an inexact one gets a warning.
 	loads bool
 }
@@ -222,6 +224,12 @@ func (d *decodedText) write(ctx context.Context, files []textFile, partitions []
 func (d *decodedText) read(
 	ctx context.Context, f *textFile, index int, p *textPlan, yield func(*deltalake.Batch) bool,
 ) error {
+	if p.binary != nil {
+		if err := p.binary(ctx, f.local, yield); err != nil {
+			return fmt.Errorf("%s: %w", f.location, err)
+		}
+		return nil
+	}
 	return f.scan(p.options, func(scan *textfile.Scanner) error {
 		b, rules := deltalake.NewBatch(deltalake.NewSchema(p.fields...)), p.rules
 		if p.loads {
