@@ -151,6 +151,9 @@ func (t *translator) dispatchSpark(
 func (t *translator) options(ctx context.Context, f *stmt.Fragment) ducksql.Options {
 	o := t.s.scope.options(ctx, f)
 	o.Scope.Dialect, o.Scope.Functions, o.PadChars, o.Variable = t.meaning, t.s.python.bound(), f.Spark, t.variables.find
+	if warn := t.s.opts.External.Warn; warn != nil {
+		o.Note = func(_ syntax.Node, text string) { warn(text) }
+	}
 	o.SparkNames = t.s.settings.Is(sparksql.ColumnNamesSetting, "spark")
 	o.Table = func(x syntax.Table) (*ducksql.Table, error) { return t.table(ctx, f, x) }
 	return o

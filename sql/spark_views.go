@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/coldef"
@@ -25,9 +26,10 @@ import (
 
 // A temporaryView is a query, or else files.
 type temporaryView struct {
-	query *syntax.Query
-	names []syntax.Ident
-	files *external.FileSource
+	query    *syntax.Query
+	names    []syntax.Ident
+	settings dialect.Settings // that the query was created with
+	files    *external.FileSource
 }
 
 // temporary returns the temporary view of a name, or nil. The translator may be nil.
@@ -51,7 +53,7 @@ func (t *translator) table(ctx context.Context, f *stmt.Fragment, x syntax.Table
 	case v.files != nil:
 		return t.s.external.Read(ctx, v.files)
 	default:
-		return &ducksql.Table{View: v.query, Names: v.names}, nil
+		return &ducksql.Table{View: v.query, Names: v.names, Settings: &v.settings}, nil
 	}
 }
 
@@ -77,7 +79,7 @@ func (t *translator) createView(ctx context.Context, f *stmt.Fragment, n *syntax
 		}
 		return n
 	})
-	return t.keep(f, n.View, n.Replace, &temporaryView{query: q, names: n.Columns}, out)
+	return t.keep(f, n.View, n.Replace, &temporaryView{query: q, names: n.Columns, settings: f.Settings}, out)
 }
 
 func (t *translator) createFileView(ctx context.Context, f *stmt.Fragment, n *syntax.CreateFileView, out Output) error {

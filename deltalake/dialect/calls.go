@@ -139,6 +139,9 @@ func (c *call) bindArgument(x syntax.Expr, letter byte) {
 	given := c.bind(inner)
 	v := c.argument(c.name, given, letter)
 	v.at, v.nulls = x, given.nullsAs(v.t)
+	if letter == 'd' {
+		v.nulls = given.nullsAs(date)
+	}
 	c.args = append(c.args, v)
 }
 

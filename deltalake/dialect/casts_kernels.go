@@ -60,7 +60,7 @@ func (k caster) put(out *column.Vector, c cell) error {
 		out.AppendBytes(digits)
 		return nil
 	case isBytes(t):
-		out.AppendBytes(k.zone.AppendText(nil, c.v, c.i))
+		out.AppendBytes(spark.Display{Zone: k.zone, Legacy: k.legacy}.AppendText(nil, c.v, c.i))
 		return nil
 	case t.Primitive():
 		k.legacy = k.legacy && !t.IsInterval() && !c.v.Type.IsInterval()

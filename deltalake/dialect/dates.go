@@ -18,7 +18,7 @@ func dateFunctions() []*function {
 		bind:   func(c *call) value { return c.today() },
 		kernel: perRow("", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) }).volatile(),
 	}, {
-		names: "to_date date", args: "x any, [format any]", returns: date,
+		names: "to_date date", args: "x any, [format any]", returns: date, nulls: nullsOfConversion,
 		doc: "Converts to a date, by a pattern if there is one.", example: "to_date('30.07.2009', 'dd.MM.yyyy')",
 		bind: func(c *call) value {
 			if c.name == "to_date" && !c.datesViaTimestamps {
@@ -31,7 +31,7 @@ func dateFunctions() []*function {
 		},
 		kernel: ofScalars("x?s", date, toDateRow).specialized(withoutPattern("d", 1)),
 	}, {
-		names: "try_to_date", args: "x any, [format any]", returns: date,
+		names: "try_to_date", args: "x any, [format any]", returns: date, nulls: nullsOfConversion,
 		doc: "Is to_date, but null where that fails.", example: "try_to_date('soon')",
 		bind: (*call).triedTime,
 	}, {
@@ -40,22 +40,22 @@ func dateFunctions() []*function {
 		bind:   (*call).lenient,
 		kernel: perRow("iii", date, makeDateRow),
 	}, {
-		names: "year", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "year", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the year.", example: "year(date '2026-03-01')",
 		duck: "year({time})",
 		bind: (*call).datePart,
 	}, {
-		names: "quarter", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "quarter", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the quarter.", example: "quarter(date '2026-03-01')",
 		bind:   (*call).datePart,
 		kernel: datePartKernel(func(days int64) int64 { _, month, _ := column.CivilDate(days); return (month + 2) / 3 }),
 	}, {
-		names: "month", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "month", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the month.", example: "month(date '2026-03-01')",
 		duck: "month({time})",
 		bind: (*call).datePart,
 	}, {
-		names: "weekofyear", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "weekofyear", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the ISO week.", example: "weekofyear(date '2026-03-01')",
 		bind:   (*call).datePart,
 		kernel: datePartKernel(func(days int64) int64 { _, week := dayOf(days).ISOWeek(); return int64(week) }),
@@ -64,22 +64,22 @@ func dateFunctions() []*function {
 		doc: "Returns the ISO week.", example: "week(date '2026-03-01')",
 		bind: func(c *call) value { return c.timePart("weekofyear", c.args[0]) },
 	}, {
-		names: "day dayofmonth", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "day dayofmonth", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the day of the month.", example: "day(date '2026-03-01')",
 		duck: "day({time})",
 		bind: (*call).datePart,
 	}, {
-		names: "dayofweek", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "dayofweek", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the day of the week, from 1 on Sunday.", example: "dayofweek(date '2026-03-01')",
 		bind:   (*call).datePart,
 		kernel: datePartKernel(func(days int64) int64 { return (days%7+11)%7 + 1 }),
 	}, {
-		names: "weekday", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "weekday", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the day of the week, from 0 on Monday.", example: "weekday(date '2026-03-01')",
 		bind:   (*call).datePart,
 		kernel: datePartKernel(func(days int64) int64 { return (days%7 + 10) % 7 }),
 	}, {
-		names: "dayofyear", args: "t any", returns: integer, nulls: nullIfAny,
+		names: "dayofyear", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the day of the year.", example: "dayofyear(date '2026-03-01')",
 		bind:   (*call).datePart,
 		kernel: datePartKernel(func(days int64) int64 { return int64(dayOf(days).YearDay()) }),

@@ -98,7 +98,7 @@ func ofCells(takes string, row func(out *column.Vector, a []cell) error) kernel 
 			}
 		}
 		return nil
-	})
+	}).changed(func(f *expr.Function) { f.Nulls = strings.Contains(letters, "o") })
 }
 
 // builtin gives a function of package expr further names.

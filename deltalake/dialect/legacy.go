@@ -41,9 +41,9 @@ func (c *call) lenient() value {
 func (b *binder) legacyCast(v value, t *column.Type) (_ value, ok bool) {
 	from := v.t
 	switch {
-	case from.Equal(t), from.IsVoid(), from.IsInterval(), t.IsInterval(), isText(t), !legacyCasts(from, t),
+	case from.Equal(t), from.IsVoid(), from.IsInterval(), t.IsInterval(), !legacyCasts(from, t),
 		isMoment(from) && isMoment(t), isInteger(t) && holds(t, from), isNumber(from) && (isFloating(t) || isBoolean(t)),
-		isDecimal(t) && !castAddsNulls(from, t):
+		isDecimal(t) && !castAddsNulls(from, t), isText(t) && from.Primitive() && from.Scale <= 6:
 		return v, false
 	case t.Key != nil && castAddsNulls(from.Key, t.Key):
 		b.fail(v.at, TypeMismatch, "without ANSI mode, a cast to %s could make a key null: use transform_keys", typeName(t))

@@ -189,7 +189,10 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 	case *syntax.Row:
 		return structOf(operands)
 	case *syntax.Cast:
-		return nulls{never: !x.Try && operands[0].nullsAs(v.t).never}
+		if x.Try {
+			return nulls{never: operands[0].nulls.never && upCasts(operands[0].t, v.t)}
+		}
+		return nulls{never: operands[0].nullsAs(v.t).never}
 	case *syntax.Case:
 		return caseNulls(x, v.t, operands)
 	case *syntax.Like:
@@ -197,7 +200,7 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 	case *syntax.Unary, *syntax.Extract:
 		return nulls{never: noneNull(operands) && countTexts(operands) == 0}
 	case *syntax.Between:
-		return b.ansi().comparisonNulls(operands)
+		return b.ansi().comparisonNulls(operands).onlyIf(!b.narrowsLiteral(operands))
 	case *syntax.In:
 		return b.comparisonNulls(operands)
 	case *syntax.Binary:
@@ -228,7 +231,9 @@ func (b *binder) binaryNulls(op string, t *column.Type, operands []value) nulls 
 	switch {
 	case strings.HasSuffix(op, "DISTINCT FROM"):
 		return nulls{never: true}
-	case comparisons[op] != "":
+	case slices.Contains([]string{"+", "-", "*", "=", "<>"}, op) && b.narrowsLiteral(operands):
+		return nulls{}
+	case comparisons[op] != "", op == "-" && isMoment(operands[0].t) && isMoment(operands[len(operands)-1].t):
 		return b.ansi().comparisonNulls(operands)
 	case op == "||":
 		return oneOf(t, operands)

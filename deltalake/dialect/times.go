@@ -94,7 +94,7 @@ func timeFunctions() []*function {
 			}),
 		},
 	}, {
-		names: "to_timestamp", args: "x any, [format any]", returns: timestamp,
+		names: "to_timestamp", args: "x any, [format any]", returns: timestamp, nulls: nullsOfConversion,
 		doc: "Converts to a timestamp, by a pattern if there is one.", example: "to_timestamp('30.07.2009', 'dd.MM.yyyy')",
 		bind:    (*call).readTime,
 		kernel:  parseTimeKernel(false),
@@ -103,15 +103,15 @@ func timeFunctions() []*function {
 			return readTime(a)
 		}).specialized(withoutPattern("t", 1)),
 	}, {
-		names: "try_to_timestamp", args: "x any, [format any]", returns: timestamp,
+		names: "try_to_timestamp", args: "x any, [format any]", returns: timestamp, nulls: nullsOfConversion,
 		doc: "Is to_timestamp, but null where that fails.", example: "try_to_timestamp('soon')",
 		bind: (*call).triedTime,
 	}, {
-		names: "to_timestamp_ltz", args: "x any, [format_or_precision any]", returns: timestamp,
+		names: "to_timestamp_ltz", args: "x any, [format_or_precision any]", returns: timestamp, nulls: nullsOfConversion,
 		doc: "Converts a string, or a time since 1970, to a timestamp.", example: "to_timestamp_ltz(60)",
 		bind: (*call).toTimestampLTZ,
 	}, {
-		names: "to_timestamp_ntz", args: "x any, [format any]", returns: timestampNTZ,
+		names: "to_timestamp_ntz", args: "x any, [format any]", returns: timestampNTZ, nulls: nullsOfConversion,
 		doc: "Converts to a timestamp without a zone.", example: "to_timestamp_ntz('2026-03-01')",
 		bind:    (*call).toTimestampNTZ,
 		kernels: kernels{"to_local_timestamp": parseTimeKernel(true)},
@@ -184,7 +184,7 @@ func timeFunctions() []*function {
 		bind:   (*call).sinceEpoch,
 		kernel: toEpoch(1),
 	}, {
-		names: "timestamp_seconds", args: "n any", returns: timestamp, nulls: nullIfAny,
+		names: "timestamp_seconds", args: "n any", returns: timestamp, nulls: nullsOfCast,
 		doc: "Converts seconds since 1970 to a timestamp.", example: "timestamp_seconds(60)",
 		bind: func(c *call) value {
 			if c.args[0].t.Scale > 6 {
@@ -215,7 +215,7 @@ func timeFunctions() []*function {
 		kernel: convertTime((*spark.LocalTime).Instant),
 		bind:   (*call).shiftByZone,
 	}, {
-		names: "convert_timezone", args: "from string, to any, [t any]", returns: timestampNTZ, nulls: nullIfAny,
+		names: "convert_timezone", args: "from string, to any, [t any]", returns: timestampNTZ, nulls: nullsOfLocalTime,
 		doc:     "Converts a local time between zones, of which the first may be left out.",
 		example: "convert_timezone('UTC', '+02:00', '2026-07-01')",
 		bind:    (*call).convertTimezone,

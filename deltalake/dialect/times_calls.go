@@ -127,6 +127,16 @@ func (b *binder) asTimestamp(v value) value {
 // typedLike gives a timestamp that is computed from another value the type of that, or its digits.
 func (b *binder) typedLike(v, other value) value { return b.to(v, other.t).withDigitsOf(other) }
 
+// unlessNull returns a value that is not computed, and so cannot fail, where one of some others is null.
+func (b *binder) unlessNull(v value, others ...value) value {
+	for _, other := range others {
+		if !b.lenientChecks && v.e.Op != "col" && v.mayBeNull() && other.mayBeNull() && !other.random {
+			v = nullWhere(isNull(other), v)
+		}
+	}
+	return v
+}
+
 func (c *call) timestampAdd() value {
 	u, from := c.unit(c.word(0)), c.args[2]
 	by := operation("*", u.interval().t, u.interval(), c.args[1])
@@ -136,7 +146,7 @@ func (c *call) timestampAdd() value {
 	if !c.flinkTypes || !u.wholeDays() {
 		from = c.asTimestamp(from)
 	}
-	start := c.asTimestamp(from)
+	start := c.unlessNull(c.asTimestamp(from), c.args[1])
 	if u.wholeDays() {
 		return c.typedLike(c.moved("+", start.t, start, by), from)
 	}
@@ -148,7 +158,7 @@ func (c *call) timestampDiff() value {
 	if !c.flinkTypes {
 		from, to = c.instant(from), c.instant(to)
 	}
-	from, to = c.spanned(from, to)
+	from, to = c.spanned(from, c.unlessNull(to, from))
 	span := operation("-", bigint, apply("unix_micros", bigint, to), apply("unix_micros", bigint, from))
 	if u.months > 0 {
 		c.args = []value{from, to}
@@ -304,7 +314,8 @@ var unitVariants = map[string]string{
 func (c *call) makeTimestamp() value {
 	v := c.nullOnFailure(func(a []value) value {
 		micros := c.arithmetic(c.x, "*", c.to(a[5], column.DecimalOf(16, 6)), integerLiteral(column.MicrosPerSecond))
-		return apply("make_timestamp", timestamp, apply("make_date", date, a[:3]...), a[3], a[4], cast(micros, bigint))
+		on := c.unlessNull(apply("make_date", date, a[:3]...), a[3:]...)
+		return apply("make_timestamp", timestamp, on, a[3], a[4], cast(micros, bigint))
 	}, c.args[:6]...)
 	switch {
 	case len(c.args) == 7:
@@ -399,15 +410,25 @@ func knownNull(values ...value) bool {
 	})
 }
 
+// foldsToNull reports whether Spark's optimizer replaces the call by null. Unless that is written as such, it computes
+// the other constant arguments first.
+func (c *call) foldsToNull() bool {
+	written := func(v value) bool { return v.size <= 2 && knownNull(v) }
+	failing := func(v value) bool { return !v.varies && v.mayBeNull() && !knownNull(v) }
+	return !c.lenientChecks &&
+		(slices.ContainsFunc(c.args, written) || knownNull(c.args...) && !slices.ContainsFunc(c.args, failing))
+}
+
 func (c *call) shiftByZone() value {
-	if knownNull(c.args...) && !c.lenientChecks {
+	if c.foldsToNull() {
 		return null(timestamp)
 	}
 	return apply(c.name, timestamp, c.instant(c.args[0]), c.argument(c.name, c.args[1], 'z'))
 }
 
 func (c *call) convertTimezone() value {
-	if knownNull(c.args...) && !c.lenientChecks {
+	nested := func(v value) bool { return !v.t.Primitive() && !v.t.IsVariant() }
+	if c.foldsToNull() && !slices.ContainsFunc(c.args, nested) {
 		return null(timestampNTZ)
 	}
 	if len(c.args) == 2 {

@@ -9,15 +9,17 @@ import (
 
 // A compiler turns a bound expression into nodes.
 type compiler struct {
-	mode    Mode
-	slots   int
-	scratch frame // in which constants are computed
+	mode      Mode
+	slots     int
+	externals bool  // a call of an external function has been compiled
+	scratch   frame // in which constants are computed
 }
 
 // node returns an operation whose values have type t, or differ by row if t is nil or variant.
 func (c *compiler) node(t *column.Type, args ...*node) *node {
 	n := &node{typ: t, slot: c.slots, args: args, run: operate}
 	c.slots++
+	n.external = c.externals
 	n.kind, _ = kindOf(t)
 	if n.kind == mixed {
 		n.typ = nil
@@ -117,6 +119,7 @@ func (c *compiler) operation(e *Expr, args []*node) *node {
 	case fn == nil:
 		return c.rowwise(e, nil, args)
 	case fn.external != nil:
+		c.externals = true
 		return c.external(fn.external, fn.Type, args)
 	case fn == coalesce || fn == nvl:
 		return c.coalesce(e.Type(), args)

@@ -108,7 +108,7 @@ func (c *compiler) columnCall(e *Expr) *node {
 	for _, a := range operands {
 		n.args = append(n.args, c.compile(a))
 	}
-	n.nulls = true
+	n.nulls, n.strict, n.external = true, !e.fn.Nulls, c.externals
 	n.kernel = func(s *step) (err error) {
 		all := make([]*column.Vector, len(operands))
 		for k, a := range operands {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -22,14 +23,17 @@ type node struct {
 	slot int // of its step in a frame
 	args []*node
 
-	run    func(f *frame, s *step, pick []int32) (*vec, error)
-	casts  []*node // for each argument nil, or the conversion that the kernel needs
-	kernel func(s *step) error
-	row    func(args []column.Scalar) (column.Scalar, error)
-	nulls  bool // the kernel is given null arguments; otherwise they make the result null
+	run     func(f *frame, s *step, pick []int32) (*vec, error)
+	casts   []*node // for each argument nil, or the conversion that the kernel needs
+	kernel  func(s *step) error
+	row     func(args []column.Scalar) (column.Scalar, error)
+	nulls   bool // the kernel is given null arguments; otherwise they make the result null
+	strict  bool // although it is given them, they make the result null
+	divides bool // the second argument counts as computed first
 
-	safe  bool           // it never fails, so it may be computed for rows that do not need it
-	value *column.Scalar // of a constant
+	safe     bool           // it never fails, so it may be computed for rows that do not need it
+	external bool           // it may call an external function, whose failure is final
+	value    *column.Scalar // of a constant
 }
 
 // A frame is the memory of one run of a program.
@@ -115,6 +119,9 @@ func operate(f *frame, s *step, pick []int32) (*vec, error) {
 	var err error
 	for k, a := range s.args {
 		s.raw[k], err = f.eval(a, pick)
+		if err != nil && s.kernel != nil && (!s.nulls || s.strict) {
+			s.raw[k], err = s.whereNeeded(f, k, pick, err)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -136,6 +143,32 @@ func operate(f *frame, s *step, pick []int32) (*vec, error) {
 		}
 	}
 	return s.apply()
+}
+
+// whereNeeded computes an argument that has failed again, without the rows in which an earlier one is null. Spark does
+// not compute it there.
+func (s *step) whereNeeded(f *frame, k int, pick []int32, failure error) (*vec, error) {
+	earlier := s.raw[:k]
+	if s.divides {
+		if k > 0 {
+			return nil, failure
+		}
+		divisor, err := f.eval(s.args[1], pick)
+		if err != nil {
+			return nil, failure
+		}
+		earlier = []*vec{divisor}
+	}
+	again := newStep(s.args[k])
+	rows, needed := again.begin(f, pick), slices.Clone(allTrue[:f.rows(pick)])
+	for _, v := range earlier {
+		and(needed, needed, v.mask(again.n))
+	}
+	if !anyFalse(needed) || s.args[k].external {
+		return nil, failure
+	}
+	_, err := again.fill(f, s.args[k], pick, where(make([]int32, again.n), rows, needed, true))
+	return &again.out, err
 }
 
 // needed returns argument k without the rows in which another one is null, so that its cast cannot fail there.

@@ -185,6 +185,7 @@ func (c *compiler) scanColumns(lead *source, d *demand) (all []scanColumn) {
 // scan returns the operator that reads these columns from a source, which reads its own columns first.
 func (c *compiler) scan(s *source, all []scanColumn, whole bool) plan.Scan {
 	scan := plan.Scan{Source: s.connector(), Declared: s.input.Fields, Columns: new(column.Schema), Time: s.time}
+	scan.Zone = c.flow.scope.Zone
 	scan.Changes, scan.Identity = s.input.Deletes && (c.appliesChanges() || c.queryKeyed), s.input.Identity
 	if scan.Changes {
 		scan.TruncateKey = s.input.PrimaryKey

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
@@ -34,7 +35,7 @@ func (n native) print() (value, bool) {
 	for i, a := range operands {
 		args[i] = n.in.print(a, n.depth)
 	}
-	if n.dropsError(args) {
+	if n.dropsError(args) || n.addsError(args) {
 		return value{}, false
 	}
 	switch op := n.e.Op; op {
@@ -50,7 +51,12 @@ func (n native) print() (value, bool) {
 		return n.arithmetic(args[0], args[1])
 	case "neg":
 		v, ok := convert(args[0], n.e.Type())
-		return overflowing("(-"+v.text+")", v.typ, v), ok && isNumber(args[0].typ)
+		return overflowing("(-"+v.text+")", v.typ, v), ok && isNumber(args[0].typ) && v.constant == nil
+	case "fn:wrapping_add", "fn:wrapping_subtract", "fn:wrapping_multiply":
+		return n.wrapping(args[0], args[1]), true
+	case "fn:null_if_zero":
+		v := derived("nullif("+args[0].text+", "+castText("0", args[0].typ)+")", args[0].typ, args...)
+		return v, len(v.text) <= maxRepeated && !v.has(isRandom)
 	case "cast":
 		return convert(args[0], n.e.Type())
 	case "case":
@@ -74,6 +80,31 @@ func (n native) dropsError(args []value) bool {
 	return slices.ContainsFunc(args[first:], func(v value) bool {
 		return v.constant != nil && (v.constant.Kind == column.NullScalar || (op == "and" || op == "or") && *v.constant == column.BoolOf(op == "or"))
 	})
+}
+
+// addsError reports whether DuckDB would compute an operand that can fail where the evaluator does not, because an
+// earlier one is null. A comparison that may join two tables stays DuckDB's all the same.
+func (n native) addsError(args []value) bool {
+	switch n.e.Op {
+	case "and", "or", "case", "<=>", "fn:coalesce", "fn:make_array", "fn:named_struct":
+		return false
+	case "/", "%":
+		args = []value{args[1], args[0]}
+	}
+	first := slices.IndexFunc(args, func(v value) bool { return v.constant == nil })
+	return first >= 0 && derived("", nil, args[first+1:]...).has(fails) && !(n.in.mayJoin && n.depth == 1)
+}
+
+// wrapping prints integer arithmetic that wraps around. It computes in a wider type, and keeps the low bits.
+func (n native) wrapping(a, b value) value {
+	t, wide := n.e.Type(), "BIGINT"
+	if t.Kind == column.KindLong {
+		wide = "HUGEINT"
+	}
+	op := map[string]string{"fn:wrapping_add": "+", "fn:wrapping_subtract": "-", "fn:wrapping_multiply": "*"}[n.e.Op]
+	half := uint64(1) << (spark.IntegerBits(t) - 1)
+	text := fmt.Sprintf("((CAST(%s AS %s) %s %s + %d) & %d) - %[5]d", a.text, wide, op, b.text, half, 2*half-1)
+	return derived(castText(text, t), t, a, b)
 }
 
 func overflowing(text string, t *column.Type, from ...value) value {

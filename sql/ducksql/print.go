@@ -26,6 +26,7 @@ type Options struct {
 	Rows       []Row
 	PadChars   bool
 	SparkNames bool
+	Note       func(at syntax.Node, text string)
 
 	// Readable turns the result's variants into JSON and its intervals into text.
 	Readable bool
@@ -36,7 +37,7 @@ type Options struct {
 func (o Options) names() resolve.Options {
 	names := resolve.Options{
 		Scope: o.Scope, Routine: o.Routine, Variable: o.Variable, Parameter: o.Parameter, Session: o.Session,
-		PadChars: o.PadChars, SparkNames: o.SparkNames,
+		PadChars: o.PadChars, SparkNames: o.SparkNames, Note: o.Note,
 	}
 	for _, row := range o.Rows {
 		names.Rows = append(names.Rows, resolve.Row{Name: row.Name, Columns: row.Columns})
@@ -143,6 +144,7 @@ type printer struct {
 
 	volatile string
 	rankings int
+	mayJoin  bool        // while a conjunct of several columns is printed
 	versions *versioning // while the right side of a temporal join is printed
 }
 

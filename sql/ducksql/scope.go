@@ -127,7 +127,10 @@ type conjunct struct {
 
 func (s *scope) conjuncts(all []*resolve.Conjunct) (printed []conjunct) {
 	for _, c := range all {
+		outer := s.mayJoin
+		s.mayJoin = len(c.Reads) > 1
 		v := s.expr(c.Expr)
+		s.mayJoin = outer
 		if v.typ.IsVariant() {
 			v = s.apply(c.Syntax, func(x []*expr.Expr) *expr.Expr { return plan.Apply("and", x[0], plan.Bool(true)) }, v)
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
 
@@ -33,6 +35,10 @@ func (s *scope) assignWindows(r relation, where []string, window *resolve.TimeWi
 		session := fmt.Sprintf("(%s) OVER (PARTITION BY %s, %s)", x[0], x[1], x[2])
 		x = step("", "min"+session, fmt.Sprint("max", session, " + ", gap))
 		start, end = x[0], x[1]
+	case w.Zone != "":
+		bounds := s.localBounds(w, value{text: t, typ: long})
+		x := step(present, bounds[0], bounds[1])
+		start, end = x[0], x[1]
 	case w.Step != 0:
 		by := w.Step.Microseconds()
 		x := step(present, last, fmt.Sprintf("unnest(range(%[1]s + (%[2]s - %[1]s) // %[3]d * %[3]d + %[3]d, %[1]s + %[4]d + 1, %[3]d))", last, t, by, size))
@@ -51,6 +57,34 @@ func (s *scope) assignWindows(r relation, where []string, window *resolve.TimeWi
 	s.add(&r, window.Start.ID, timeAt(start, time))
 	s.add(&r, window.End.ID, timeAt(end, time))
 	return r
+}
+
+// localBounds returns the starts and the ends of the windows of a time, for windows that have a zone.
+func (p *printer) localBounds(w plan.Window, at value) (bounds [2]string) {
+	cutter, result := w.Cutter(), column.ListOf(long)
+	if w.Tumbles() {
+		result = long
+	}
+	for side := range bounds {
+		meaning := fmt.Sprint("bound ", side, " ", w.Signature())
+		bounds[side] = p.call(meaning, result, []value{at}, func(b *column.Batch) (*column.Vector, error) {
+			lists := column.NewVector(column.ListOf(long))
+			for _, t := range b.Columns[0].Longs[:b.Len] {
+				for start, end := range cutter.Covering(t) {
+					lists.Children[0].AppendLong([...]int64{start, end}[side])
+				}
+				lists.AppendElements()
+			}
+			if w.Tumbles() {
+				return lists.Children[0], nil
+			}
+			return lists, nil
+		}).text
+		if !w.Tumbles() {
+			bounds[side] = "unnest(" + bounds[side] + ")"
+		}
+	}
+	return bounds
 }
 
 func timeAt(micros string, like value) value {

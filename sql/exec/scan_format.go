@@ -21,6 +21,7 @@ func (b *builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	if s.readsEvents() { // the driver's tombstones are not changes
 		reader.Changes, reader.ByKey = false, s.Changes
 	}
+	reader.Zone = s.Zone
 	reader.Positions = b.appliesTruncates(s)
 	return reader
 }

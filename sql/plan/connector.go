@@ -36,6 +36,8 @@ type Scan struct {
 	// keys, if these hold columns.
 	Format    *Format `plan:"Format"`
 	KeyFormat *Format `plan:"KeyFormat"`
+	// Zone is the time zone of the times that name none, where there is no Format. It is empty for UTC.
+	Zone string `plan:"Zone"`
 
 	Time *EventTime `plan:"Time"` // nil: the rows have no event time
 

@@ -36,6 +36,8 @@ type Options struct {
 	// SparkNames names a computed column without an alias as Spark does. Otherwise its name is its text, as in all
 	// releases. An outer query can read it by Spark's name in either case.
 	SparkNames bool
+	// Note gets advice about a valid text that may not mean what its author wants.
+	Note func(at syntax.Node, text string)
 
 	// Partial, if it is not nil, makes the resolver follow only names, as lineage needs it. It then accepts unknown
 	// functions and tables with unknown columns, and calls Partial for each part that is not parsed. Of the tree, only

@@ -24,8 +24,14 @@ func (r *resolver) newTimeWindow(x *syntax.Call, time *Expr, lengths plan.Window
 		invalid(time.Syntax, "windows need a timestamp, and this is a %s: cast it", time.Type)
 	}
 	check(time.Syntax, lengths.CheckLengths())
-	if time.Type.Kind == column.KindTimestamp && lengths.Gap == 0 && nameOf(x) != "window" { // Spark's are cut in UTC
-		lengths = lengths.In(r.Scope.Location())
+	if time.Type.Kind == column.KindTimestamp && lengths.Gap == 0 && !r.Scope.InUTC() {
+		switch daily := lengths.Size.Microseconds()%column.MicrosPerDay == 0; {
+		case nameOf(x) != "window":
+			lengths = lengths.In(r.Scope.Location())
+		case daily && r.Note != nil:
+			r.Note(x, "as in Spark, window() counts days in UTC and not in "+r.Scope.Zone+
+				": for local days use TUMBLE or HOP, or group by to_date(..)")
+		}
 	}
 	bound := func(name string) *Column {
 		return r.newColumn(Column{Name: name, Type: time.Type, Nullable: true, From: time.Reads})

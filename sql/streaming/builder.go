@@ -20,7 +20,8 @@ const MaxNodes = 20_000
 
 // A builder makes logical nodes. Its methods stop at the first mistake by a panic, which try recovers.
 type builder struct {
-	scope dialect.Scope
+	advise func(at syntax.Node, text string) // may be nil
+	scope  dialect.Scope
 	// table returns the table or view of a name, or nil.
 	table func(t *syntax.TableName) *relation
 	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.

@@ -67,7 +67,7 @@ func (b *builder) overFields(reads resolve.Reads, e *expr.Expr, field func(*reso
 }
 
 func (b *builder) queryWith(q *syntax.Query, fieldNames map[resolve.ColumnID]string) *relation {
-	tree, err := resolve.Query(q, resolve.Options{Scope: b.scope, Table: b.findTable, FieldNames: fieldNames})
+	tree, err := resolve.Query(q, resolve.Options{Scope: b.scope, Table: b.findTable, FieldNames: fieldNames, Note: b.advise})
 	b.check(q, err)
 	b.ctes, b.inStructs = map[*resolve.CTE]*block{}, map[resolve.ColumnID]string{}
 	rows := b.lower(tree, nil)

@@ -137,6 +137,10 @@ func (c *compiler) readSettings(statements []syntax.Statement) {
 		})
 	}
 	c.job.Dialect, c.job.Session = c.scope.Dialect, c.scope.Settings
+	c.advise = func(at syntax.Node, text string) { c.warn(at, "%s", text) }
+	if err := c.scope.Check(); err != nil {
+		c.report(errorAt(0, dialect.DialectsDiffer, "%v", err))
+	}
 	c.readErrorPolicy(policy)
 }
 

@@ -114,6 +114,14 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	}
 	e := c.endpoint(t, how.hints, false)
 	op := plan.Scan{Declared: t.physical, Format: e.value, KeyFormat: e.key, Columns: column.NewSchema(slices.Clone(t.stored.Fields)...)}
+	if op.Format == nil {
+		op.Zone = c.scope.Zone
+	}
+	for _, format := range []*plan.Format{op.Format, op.KeyFormat} {
+		if format != nil {
+			format.Zone = c.scope.Zone
+		}
+	}
 	stored := c.metadataColumns(t, e, op.Columns)
 	op.Source = plan.Connector{Name: t.source.Name, Options: e.Values}
 	input, err := t.source.Open(e.Values, t.physical)

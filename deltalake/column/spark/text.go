@@ -1,6 +1,7 @@
 package spark
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -54,49 +55,60 @@ func FloatDigits(x float64, bits int) string {
 var lastDay = column.DateOf(9999, 12, 31)
 
 // AppendText writes row i of a vector as Spark's cast to a string does, in UTC.
-func AppendText(b []byte, v *column.Vector, i int) []byte { return UTC.AppendText(b, v, i) }
+func AppendText(b []byte, v *column.Vector, i int) []byte {
+	return Display{Zone: UTC}.AppendText(b, v, i)
+}
 
-// AppendText writes row i of a vector as Spark's cast to a string does in this zone.
-func (z *LocalTime) AppendText(b []byte, v *column.Vector, i int) []byte {
+// A Display has the settings on which the text of a value depends.
+type Display struct {
+	Zone   *LocalTime
+	Legacy bool // without ANSI mode, a decimal below 0.000001 has an exponent
+}
+
+// AppendText writes row i of a vector as Spark's cast to a string does.
+func (d Display) AppendText(b []byte, v *column.Vector, i int) []byte {
 	if v == nil || v.Null(i) {
 		return append(b, "null"...)
 	}
 	switch t, x := v.Type, column.ScalarAt(v, i); {
 	case x.Kind == column.FloatScalar:
 		return AppendFloat(b, x.Real, FloatBits(t))
-	case t.Kind == column.KindTimestamp && z != UTC:
-		if z.Date(x.Int) > lastDay {
+	case d.Legacy && t.Scale > 6 && x.Decimal.Fits(t.Scale-6):
+		digits := x.Decimal.Abs().Text(0)
+		return fmt.Appendf(b, "%sE%d", x.Decimal.Text(len(digits)-1), len(digits)-1-t.Scale)
+	case t.Kind == column.KindTimestamp && d.Zone != UTC:
+		if d.Zone.Date(x.Int) > lastDay {
 			b = append(b, '+')
 		}
-		return z.wallClock(x.Int).AppendFormat(b, "2006-01-02 15:04:05.999999")
+		return d.Zone.wallClock(x.Int).AppendFormat(b, "2006-01-02 15:04:05.999999")
 	case x.Kind == column.DateScalar && x.Int > lastDay, x.Kind == column.TimeScalar && x.Int/day > lastDay:
 		return x.AppendText(append(b, '+'))
 	case t.Primitive():
 		return x.AppendText(b)
 	case t.Kind == column.KindList:
-		return append(z.appendElements(append(b, '['), v, i), ']')
+		return append(d.appendElements(append(b, '['), v, i), ']')
 	case t.Kind == column.KindMap:
-		return append(z.appendElements(append(b, '{'), v, i), '}')
+		return append(d.appendElements(append(b, '{'), v, i), '}')
 	}
 	b = append(b, '{')
 	for k, field := range v.Children {
 		if k > 0 {
 			b = append(b, ", "...)
 		}
-		b = z.AppendText(b, field, i)
+		b = d.AppendText(b, field, i)
 	}
 	return append(b, '}')
 }
 
 // appendElements writes the elements of an array or the entries of a map.
-func (z *LocalTime) appendElements(b []byte, v *column.Vector, i int) []byte {
+func (d Display) appendElements(b []byte, v *column.Vector, i int) []byte {
 	for k := v.Offsets[i]; k < v.Offsets[i+1]; k++ {
 		if k > v.Offsets[i] {
 			b = append(b, ", "...)
 		}
-		b = z.AppendText(b, v.Children[0], int(k))
+		b = d.AppendText(b, v.Children[0], int(k))
 		if v.Type.Kind == column.KindMap {
-			b = z.AppendText(append(b, " -> "...), v.Children[1], int(k))
+			b = d.AppendText(append(b, " -> "...), v.Children[1], int(k))
 		}
 	}
 	return b
