@@ -6,11 +6,12 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // AnyColumn stands for columns whose names are not known. As the name of an output's column, it passes such columns on
 // under their own names. As the origin of another column, it means some columns of that dataset.
-const AnyColumn = "*"
+const AnyColumn = resolve.OpenName
 
 // origins are the columns that some values are computed from. They are sorted, each occurs once, and they are immutable.
 type origins []api.ColumnRef

@@ -55,6 +55,11 @@ func TestStatements(t *testing.T) {
 		{"USE gold; DROP TABLE IF EXISTS n; CREATE TABLE n AS SELECT v FROM delta.`s3://k:secret@shop/x`", "gold.n (replace) <- s3://shop/x | v: s3://shop/x.v"},
 		{"COPY (SELECT z FROM b) TO 'out/z.csv'", "files:out/z.csv (replace) <- b | z: b.z"},
 		{"CREATE FUNCTION f(v INT) RETURNS INT LANGUAGE PYTHON AS 'm.f'; INSERT INTO t (p) SELECT f(x) FROM a", "t (append) <- a | p: a.x"},
+		{
+			"INSERT INTO t (p) " + strings.Repeat("WITH RECURSIVE r AS (SELECT x FROM a UNION (", 30) +
+				"FROM r" + strings.Repeat(")) FROM r", 30),
+			"t (append) <- a | p: a.x",
+		},
 		{"OPTIMIZE t; VACUUM t; ALTER TABLE t ADD COLUMN r INT; SELECT * FROM a; SET threads = 1", ""},
 	} {
 		outputs, _, _, unknown := catalog.OfDAG(dagOf(strings.ReplaceAll(c[0], "`", `"`)))
@@ -68,7 +73,7 @@ func TestStatementsThatCannotBeFollowedAreNamed(t *testing.T) {
 	for _, statement := range []string{
 		"INSERT INTO t PIVOT a ON x USING sum(y)", "INSERT INTO", "CREATE MACRO m() AS TABLE SELECT * FROM a",
 		"INSERT INTO t FROM query_table('a')", "CREATE TEMP TABLE m AS PIVOT a ON x", "INSERT INTO t FROM read_kafka(:topic)",
-		strings.Repeat("WITH RECURSIVE r AS (SELECT x FROM a UNION (", 30) + "FROM r" + strings.Repeat(")) FROM r", 30),
+		"INSERT INTO t SELECT sum(x) OVER missing FROM a",
 	} {
 		_, _, _, unknown := OfDAG(dagOf("SELECT 1;\n" + statement))
 		if len(unknown) != 1 || !strings.Contains(unknown[0], "task t") || !strings.Contains(unknown[0], "line 2") {

@@ -55,10 +55,10 @@ func (s *session) declare(n *syntax.DeclareTable) {
 	for _, def := range whole.Columns {
 		t.columns = append(t.columns, field{name: def.Name.Name, from: columnOf(def.Name.Name, datasets...)})
 	}
-	stored := &scope{columns: slices.Clone(t.columns)}
+	stored := slices.Clone(t.columns)
 	for i, def := range whole.Columns {
 		if def.Computed != nil {
-			t.columns[i].from = s.value(def.Computed, stored)
+			t.columns[i].from = s.valueOver(def.Computed, stored)
 		}
 	}
 	s.temporary[temporaryName(n.Table)] = t
@@ -88,11 +88,11 @@ func (s *session) refresh(n *syntax.RefreshView) {
 		case *syntax.CreateTable:
 			s.declare(&syntax.DeclareTable{Table: d.Table, Like: d.Like})
 		case *syntax.CreateView:
-			columns := s.query(d.Query, nil).renamed(syntax.Names(d.Columns))
+			columns := s.query(d.Query).renamed(syntax.Names(d.Columns))
 			s.temporary[temporaryName(d.View)] = &temporary{columns: columns, inputs: s.takeInputs()}
 		case *syntax.CreateMaterialized:
 			if i == len(statements)-1 { // the others are read from their tables
-				s.create(d.View, api.WriteReplace, s.query(d.Query, nil).renamed(definedNames(d.Columns)))
+				s.create(d.View, api.WriteReplace, s.query(d.Query).renamed(definedNames(d.Columns)))
 			}
 		default:
 			s.cannotFollow("the definition of the view has a statement that defines nothing")

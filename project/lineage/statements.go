@@ -17,6 +17,7 @@ import (
 type session struct {
 	*dagReader
 	task, text string
+	grammar    syntax.Dialect
 
 	database  string                // of USE
 	temporary map[string]*temporary // by name in lower case
@@ -27,7 +28,6 @@ type session struct {
 	start    int                  // the offset of the current statement
 	inputs   map[api.Dataset]bool // that it reads
 	reported bool                 // that it cannot be followed
-	rounds   int                  // of its recursive queries
 }
 
 // A temporary is a table or a view that only its session has, or a table that is declared with a connector.
@@ -45,8 +45,9 @@ func newSession(r *dagReader, task, text string) *session {
 }
 
 func (s *session) run(d syntax.Dialect) {
+	s.grammar = d
 	for _, span := range syntax.Split(s.text, d) {
-		s.start, s.inputs, s.reported, s.rounds = span.From, map[api.Dataset]bool{}, false, 0
+		s.start, s.inputs, s.reported = span.From, map[api.Dataset]bool{}, false
 		statement, err := syntax.Parse(span.Of(s.text), d)
 		if err == nil {
 			s.statement(statement)
@@ -81,7 +82,7 @@ func (s *session) cannotParse(err error) {
 func (s *session) statement(statement syntax.Statement) {
 	switch n := statement.(type) {
 	case *syntax.Query:
-		s.query(n, nil)
+		s.query(n)
 	case *syntax.CreateTable:
 		s.createTable(n)
 	case *syntax.CreateView:
@@ -90,16 +91,16 @@ func (s *session) statement(statement syntax.Statement) {
 		if n.Query == nil {
 			s.rename(n.View, n.RenameTo)
 		} else {
-			s.create(n.View, api.WriteReplace, s.query(n.Query, nil))
+			s.create(n.View, api.WriteReplace, s.query(n.Query))
 		}
 	case *syntax.Insert:
 		s.insert(n)
 	case *syntax.Update:
-		sc := s.target(n.With, n.Table, n.Alias, n.From)
+		sc := target(n.With, n.Table, n.Alias, n.From)
 		s.value(n.Where, sc)
 		s.write(n.Table, api.WriteChange, s.assigned(n.Set, sc, n.Table, n.Alias))
 	case *syntax.Delete:
-		s.value(n.Where, s.target(n.With, n.Table, n.Alias, n.Using))
+		s.value(n.Where, target(n.With, n.Table, n.Alias, n.Using))
 		if n.Where == nil && n.Using == nil {
 			s.write(n.Table, api.WriteReplace, nil)
 		} else {
@@ -234,7 +235,7 @@ func (s *session) createTable(n *syntax.CreateTable) {
 func (s *session) tableColumns(n *syntax.CreateTable) (r relation) {
 	switch {
 	case n.Query != nil:
-		return s.query(n.Query, nil).renamed(definedNames(n.Columns))
+		return s.query(n.Query).renamed(definedNames(n.Columns))
 	case n.Like != nil: // no rows come from that table
 		defer clear(s.inputs)
 		for _, name := range s.read(n.Like).names() {
@@ -263,7 +264,7 @@ func (s *session) insert(n *syntax.Insert) {
 	case n.Overwrite:
 		mode = api.WriteReplace
 	}
-	values := s.query(n.Query, s.with(n.With, nil))
+	values := s.query(&syntax.Query{With: n.With, Body: n.Query})
 	if n.ByName {
 		s.write(n.Table, mode, values)
 		return
@@ -286,14 +287,12 @@ func (s *session) targetNames(table syntax.Name) []string {
 }
 
 // target returns the scope of a statement that changes the rows of a table, and may read others.
-func (s *session) target(with *syntax.With, table syntax.Name, alias syntax.Ident, others []syntax.Table) *scope {
-	sc := &scope{outer: s.with(with, nil), columns: s.read(table).aliased(syntax.Alias{Name: alias}, table)}
-	s.from(others, sc)
-	return sc
+func target(with *syntax.With, table syntax.Name, alias syntax.Ident, others []syntax.Table) scope {
+	return scope{with, append([]syntax.Table{&syntax.TableName{Name: table, Alias: syntax.Alias{Name: alias}}}, others...)}
 }
 
 // assigned returns the columns of a table that some assignments give values.
-func (s *session) assigned(all []*syntax.Assignment, sc *scope, table syntax.Name, alias syntax.Ident) (r relation) {
+func (s *session) assigned(all []*syntax.Assignment, sc scope, table syntax.Name, alias syntax.Ident) (r relation) {
 	for _, a := range all {
 		name := a.Column.Parts()
 		for _, prefix := range [][]string{{alias.Name}, table.Parts(), {table[len(table)-1].Name}} {
@@ -308,16 +307,13 @@ func (s *session) assigned(all []*syntax.Assignment, sc *scope, table syntax.Nam
 }
 
 func (s *session) merge(n *syntax.Merge) {
-	both := s.target(n.With, n.Table, n.Alias, nil)
-	target := &scope{outer: both.outer, columns: both.columns}
-	source := &scope{outer: both.outer}
-	s.from([]syntax.Table{n.Source}, source)
-	both.columns = slices.Concat(target.columns, source.columns)
+	both := target(n.With, n.Table, n.Alias, []syntax.Table{n.Source})
+	target, source := scope{n.With, both.from[:1]}, scope{n.With, both.from[1:]}
 	s.value(n.On, both)
 	var columns relation
 	mode := api.WriteAppend
 	for _, c := range n.Clauses {
-		sc := map[syntax.Match]*scope{syntax.Matched: both, syntax.NotMatched: source, syntax.NotMatchedBySource: target}[c.Match]
+		sc := map[syntax.Match]scope{syntax.Matched: both, syntax.NotMatched: source, syntax.NotMatchedBySource: target}[c.Match]
 		s.value(c.If, sc)
 		if c.Action != "INSERT" {
 			mode = api.WriteChange
@@ -327,10 +323,10 @@ func (s *session) merge(n *syntax.Merge) {
 		case c.Set != nil:
 			columns = append(columns, s.assigned(c.Set, sc, n.Table, n.Alias)...)
 		case names == nil || n.EvolveSchema:
-			columns = append(columns, source.columns.visible()...)
+			columns = append(columns, s.query(source.selecting(new(syntax.Star)))...)
 		default:
 			for _, name := range names {
-				columns = append(columns, field{name: name, from: source.resolve([]string{name})})
+				columns = append(columns, field{name: name, from: s.value(&syntax.Column{Name: syntax.NewName(name)}, source)})
 			}
 		}
 	}
@@ -412,15 +408,15 @@ func (s *session) copy(n *syntax.Copy) {
 	}
 	var columns relation
 	if n.Query != nil {
-		columns = s.query(n.Query, nil)
+		columns = s.query(n.Query)
 	} else {
 		columns = s.read(n.Table)
 	}
 	if n.Columns != nil {
-		table := &scope{columns: columns}
+		table := columns
 		columns = nil
 		for _, name := range syntax.Names(n.Columns) {
-			columns = append(columns, field{name: name, from: table.resolve([]string{name})})
+			columns = append(columns, field{name: name, from: s.valueOver(&syntax.Column{Name: syntax.NewName(name)}, table)})
 		}
 	}
 	for _, d := range files {
@@ -446,7 +442,7 @@ func (s *session) local(n *syntax.Local) {
 	case *syntax.CreateTable:
 		t.columns = s.tableColumns(created)
 	case *syntax.CreateView:
-		t.columns = s.query(created.Query, nil).renamed(syntax.Names(created.Columns))
+		t.columns = s.query(created.Query).renamed(syntax.Names(created.Columns))
 	default:
 		other, otherErr := syntax.Parse(text, syntax.Spark)
 		if declared, ok := other.(*syntax.DeclareTable); ok && otherErr == nil && declared.Options != nil {

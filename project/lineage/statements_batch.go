@@ -45,13 +45,13 @@ func (s *session) batchStatement(statement syntax.Statement) {
 		}
 	case *syntax.Cache:
 		if n.Query != nil {
-			s.keep(n.Table, s.query(n.Query, nil))
+			s.keep(n.Table, s.query(n.Query))
 		}
 	case *syntax.CreateSQLFunction, *syntax.DeclareVariable, *syntax.SetVariables:
 		syntax.Walk(n, func(n syntax.Node) bool {
 			q, isQuery := n.(*syntax.Query)
 			if isQuery {
-				s.query(q, nil)
+				s.query(q)
 			}
 			return !isQuery
 		})
@@ -71,7 +71,7 @@ func (s *session) batchStatement(statement syntax.Statement) {
 }
 
 func (s *session) createView(n *syntax.CreateView) {
-	columns := s.query(n.Query, nil).renamed(syntax.Names(n.Columns))
+	columns := s.query(n.Query).renamed(syntax.Names(n.Columns))
 	if n.Temporary {
 		s.keep(n.View, columns)
 	} else {

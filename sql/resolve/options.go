@@ -42,7 +42,7 @@ type Options struct {
 	// Partial, if it is not nil, makes the resolver follow only names, as lineage needs it. It then accepts unknown
 	// functions and tables with unknown columns, and calls Partial for each part that is not parsed. Of the tree, only
 	// the Items of the query are valid, and of columns only ID, Name, From, Scan, Open and a Def that is a *Member.
-	Partial func(*syntax.Raw)
+	Partial func(unparsed *syntax.Raw, isQuery bool)
 	// DuckDB, with Partial, applies DuckDB's rules for the names and the order of columns.
 	DuckDB bool
 }

@@ -21,8 +21,8 @@ func (r *resolver) openColumn(from ...*Column) *Column {
 
 func isOpen(c *Column) bool { return c.Open }
 
-// ColumnsAt returns the column at a position, if there is one. From an Open column on, it may be any of the rest.
-func ColumnsAt(columns []*Column, i int) []*Column {
+// columnsAt returns the column at a position, if there is one. From an Open column on, it may be any of the rest.
+func columnsAt(columns []*Column, i int) []*Column {
 	if open := slices.IndexFunc(columns, isOpen); open >= 0 && open <= i {
 		return slices.Clip(columns[open:])
 	}
@@ -33,7 +33,7 @@ func ColumnsAt(columns []*Column, i int) []*Column {
 func alignOpen(input, header []*Column) (row []*Expr) {
 	open, isFirst := slices.IndexFunc(header, isOpen), slices.Equal(input, header)
 	for i := range header {
-		from := ColumnsAt(input, i)
+		from := columnsAt(input, i)
 		if isFirst {
 			from = input[i : i+1]
 		} else if open >= 0 && i >= open {
@@ -49,7 +49,7 @@ func (r *resolver) renameFirst(all names, alias []syntax.Ident) names {
 	var renamed []*Column
 	columns, replaced := all.columns(), min(len(alias), len(all))
 	for i, name := range alias {
-		renamed = append(renamed, r.compute(name.Name, untyped(nil, ColumnsAt(columns, i)...)))
+		renamed = append(renamed, r.compute(name.Name, untyped(nil, columnsAt(columns, i)...)))
 	}
 	if open := slices.IndexFunc(columns, isOpen); open >= 0 {
 		replaced = min(replaced, open)
@@ -226,7 +226,7 @@ func (s *scope) followCall(x *syntax.Call) (columns []*Column, complete bool) {
 
 // followRaw returns the columns that an unparsed expression names, and all that are Open.
 func (s *scope) followRaw(x *syntax.Raw) (columns []*Column) {
-	s.Partial(x)
+	s.Partial(x, false)
 	words := map[string]bool{}
 	for t := range syntax.Tokens(x.Text, syntax.DuckDB) {
 		if t.IsName() {

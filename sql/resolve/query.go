@@ -44,7 +44,7 @@ func (r *resolver) body(x syntax.QueryBody, outer *scope) Body {
 		return r.setOperation(x, operands, inputs)
 	case *syntax.Raw:
 		if r.Partial != nil {
-			r.Partial(x)
+			r.Partial(x, true)
 			return &Values{Columns: []*Column{r.openColumn()}}
 		}
 	}
