@@ -2,8 +2,8 @@ package plan
 
 import "errors"
 
-// Sort emits rows in an order that begins with their event time, each when the watermark has passed it. The binder
-// adds one for any ORDER BY of an output, and package optimize removes those that do not fit.
+// Sort emits rows in an order that begins with their event time, each when the watermark has passed it. Package
+// streaming adds one for any ORDER BY of an output, and package optimize removes those that do not fit.
 type Sort struct {
 	Order []SortKey `plan:"Order"`
 }

@@ -17,7 +17,8 @@ import (
 // The files lower*.go turn the typed tree of package resolve into logical nodes, clause by clause.
 //
 // The order in which they add nodes and columns is a stored format. A column is named after its expression and the
-// names that are taken, and the name of a node's state has a hash of those names. TestReleasedPlans guards it.
+// names that are taken, and the name of a node's state has a hash of those names. TestReleasedPlans in
+// package sqljob guards it.
 
 // query resolves and lowers a query.
 //

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -39,6 +40,9 @@ func TestQueries(t *testing.T) {
 		{"SELECT id FROM (SELECT *, row_number() OVER (PARTITION BY uid ORDER BY amount DESC) AS n FROM orders) WHERE n = 1", "2 3 4"},
 		{"SELECT id FROM orders ORDER BY amount DESC LIMIT 2 OFFSET 1", "1 4"},
 		{"SELECT id, tag, n FROM orders CROSS JOIN UNNEST(tags) WITH ORDINALITY AS t(tag, n)", "1,a,1 1,b,2 3,c,1"},
+		{"SELECT u.id, o.id AS other FROM users u FULL JOIN orders o ON EXISTS (SELECT 1 FROM orders WHERE id = o.id AND uid = u.id)", "1,1 1,2 2,3 3,null null,4"},
+		{"SELECT id, (SELECT count(*) FROM users l ANTI JOIN orders r ON l.id + r.id IN (SELECT 4 + u.id)) AS n FROM users u", "1,0 2,1 3,2"},
+		{"SELECT id, (uid, amount) IN (SELECT id, 7 FROM users UNION SELECT 1, 10) AS found FROM orders", "1,true 2,false 3,false 4,null"},
 		{"SELECT id, explode_outer(tags) AS tag FROM orders WHERE id > 1", "2,null 3,c 4,null"},
 	} {
 		t.Run("", func(t *testing.T) {
@@ -52,17 +56,15 @@ func TestQueries(t *testing.T) {
 // The mark ^ is the position of the mistake.
 func TestRefusedQueries(t *testing.T) {
 	for text, code := range map[string]syntax.Code{
-		"SELECT ^nam FROM users":                                                                expr.UnknownColumn,
-		"SELECT ^id FROM users, orders":                                                         resolve.Ambiguous,
-		"SELECT * FROM ^nowhere":                                                                resolve.UnknownTable,
-		"SELECT ^name FROM users GROUP BY id":                                                   resolve.Invalid,
-		"SELECT id FROM users WHERE ^count(*) > 1":                                              resolve.Invalid,
-		"SELECT id FROM users UNION ^SELECT name FROM users":                                    resolve.Invalid,
-		"^SELECT id, id FROM users":                                                             syntax.Duplicate,
-		"SELECT ^(SELECT amount FROM orders) FROM users":                                        expr.Unsupported,
-		"SELECT (SELECT ^max(u.id) FROM orders) FROM users u":                                   expr.Unsupported,
-		"^WITH RECURSIVE t AS (SELECT 1) SELECT * FROM t":                                       expr.Unsupported,
-		"SELECT 1 FROM users u WHERE EXISTS (SELECT 1 FROM (SELECT ^u.id FROM orders) AS this)": expr.Unsupported,
+		"SELECT ^nam FROM users":                                                       expr.UnknownColumn,
+		"SELECT ^id FROM users, orders":                                                resolve.Ambiguous,
+		"SELECT * FROM ^nowhere":                                                       resolve.UnknownTable,
+		"SELECT ^name FROM users GROUP BY id":                                          resolve.Invalid,
+		"SELECT id FROM users WHERE ^count(*) > 1":                                     resolve.Invalid,
+		"SELECT id FROM users UNION ^SELECT name FROM users":                           resolve.Invalid,
+		"^SELECT id, id FROM users":                                                    syntax.Duplicate,
+		"SELECT (SELECT ^max(u.id) FROM orders) FROM users u":                          expr.Unsupported,
+		"^WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n FROM t) SELECT * FROM t": optimize.NotStreamable,
 	} {
 		_, err := planQuery(t, strings.Replace(text, "^", "", 1), shop)
 		if got, ok := errors.AsType[*syntax.Error](err); !ok || got.Code != code || got.Column != strings.Index(text, "^")+1 {

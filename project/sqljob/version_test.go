@@ -1,0 +1,177 @@
+package sqljob
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connectors/builtin/registry"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// Each query has the checksums of the stored plans that a release made of it: in the dialect spark, in flink, and
+// without a dialect. A dash stands for a refusal. State is named after those plans, so never change a line.
+func TestReleasedPlans(t *testing.T) {
+	tables := string(read(t, "testdata/released/tables.sql"))
+	o := streaming.Options{Connectors: registry.WithoutMySQLDrivers(nil), Version: streaming.Version1}
+	for line := range strings.Lines(string(read(t, "testdata/released/plans.txt"))) {
+		parts := strings.SplitN(strings.TrimSpace(line), " ", 4)
+		for i, name := range []string{"spark", "flink", ""} {
+			if parts[i] == "-" {
+				continue
+			}
+			o.Dialect = name
+			job, err := streaming.Compile("job.sql", tables+parts[3], o)
+			if err != nil {
+				t.Errorf("%s\nin the dialect %q: %v", parts[3], name, err)
+				continue
+			}
+			if stored, err := job.Plan.Encode(); err != nil || !strings.HasPrefix(pack.Sum(stored), parts[i]) {
+				t.Errorf("%s\nhas another plan in the dialect %q (%v):\n%s", parts[3], name, err, job.Plan.Explain())
+			}
+		}
+	}
+}
+
+type fakeLake map[string]*streaming.LakeTable
+
+func (l fakeLake) Table(name string) (*streaming.LakeTable, error) { return l[name], nil }
+
+// The rank is a BIGINT in version 1, and an INT in version 2.
+const (
+	ranking    = "SELECT id, rank() OVER (ORDER BY amount) AS place FROM orders;"
+	rankedView = "CREATE MATERIALIZED VIEW ranked AS " + ranking
+)
+
+func compileSpark(t *testing.T, text string, o Options) *Job {
+	t.Helper()
+	o.Connectors = registry.WithoutMySQLDrivers(nil)
+	j, err := Compile(t.Context(), "shop.sql", []byte("SET 'sql.dialect' = 'spark';"+tables+text), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+// reopened returns a job as the job manager gets it.
+func reopened(t *testing.T, j *Job) *Job {
+	t.Helper()
+	opened, err := Open(j.connectors, j.Text())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return opened
+}
+
+var asReleased = Options{version: streaming.Version1}
+
+func TestUpgradesKeepTheVersion(t *testing.T) {
+	const days = "CREATE MATERIALIZED VIEW days AS SELECT to_date(timestamp_seconds(id)) AS day FROM orders;"
+	const text = rankedView + counts + days
+	released, current := compileSpark(t, text, asReleased), compileSpark(t, text, Options{})
+	if !bytes.Equal(current.Identity(), released.Text()) || bytes.Contains(released.Text(), []byte("dialect_version")) {
+		t.Errorf("the identity of an unchanged file is not its released pack:\n%s", current.Identity())
+	}
+	for _, c := range []struct {
+		name     string
+		previous *Job
+		text     string
+		zone     string
+		version  streaming.Version
+		replaced string
+	}{
+		{"unchanged", released, text, "", 0, ""},
+		{"a view is added", released, text + totals, "", 0, "totals"},
+		{"a view is added to a new job", current, text + totals, "", 2, "totals"},
+		{"the project names a zone", current, text, "Asia/Tokyo", 2, "days"},
+		{"the file's zone wins", current, text + "SET TIME ZONE 'UTC'", "Asia/Tokyo", 2, ""},
+		{"the file leaves version 1", compileSpark(t, rankedView+counts, asReleased),
+			rankedView + counts + "SET 'sql.dialect.version' = '2'", "", 2, "ranked"},
+	} {
+		next := compileSpark(t, c.text, Options{Session: dialect.Settings{Zone: c.zone}})
+		u, err := reopened(t, next).After(c.previous, false)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if got := strings.Join(u.Replaced, " "); got != c.replaced || u.Job.DialectVersion != c.version {
+			t.Errorf("%s: replaces %q in version %d, want %q in %d", c.name, got, u.Job.DialectVersion, c.replaced, c.version)
+		}
+		if noted := strings.Contains(fmt.Sprint(u.Fates), leaveVersion1); noted != (c.version == 0) {
+			t.Errorf("%s: the fates are %v", c.name, u.Fates)
+		}
+	}
+	if u, err := current.Rebuild(released, "1", []string{"ranked"}, false); err != nil || u.Job.DialectVersion != 0 {
+		t.Errorf("a rebuild leaves version 1: %v", err)
+	}
+}
+
+func TestSavepointWithoutPlanTellsTheVersion(t *testing.T) {
+	for _, text := range []string{rankedView, ranking} {
+		for _, o := range []Options{asReleased, {}} {
+			previous := compileSpark(t, text, o)
+			built, err := previous.Build(nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			g, err := pack.Describe(built)
+			if err != nil {
+				t.Fatal(err)
+			}
+			next, err := reopened(t, compileSpark(t, text, Options{})).Restoring(&g, false)
+			if err != nil || next.DialectVersion != previous.DialectVersion || graphOf(t, next) != graphOf(t, previous) {
+				t.Errorf("%s does not restore version %d: %v", text, previous.DialectVersion, err)
+			}
+		}
+	}
+}
+
+func TestTablesTellTheVersion(t *testing.T) {
+	const scheduled = "CREATE MATERIALIZED VIEW ranked SCHEDULE EVERY 1 HOUR AS " + ranking
+	const created = `CREATE TABLE out WITH ('connector' = 'delta', 'table' = 'ranked') AS
+		SELECT row_number() OVER (ORDER BY proctime()) AS place FROM orders`
+	viewOf := func(o Options) *streaming.LakeTable {
+		return &streaming.LakeTable{Definition: compileSpark(t, rankedView, o).Compiled.Views[0].Definition}
+	}
+	tableOf := func(kind column.Kind) *streaming.LakeTable {
+		return &streaming.LakeTable{Schema: column.NewSchema(column.Col("place", column.Of(kind)))}
+	}
+	for _, c := range []struct {
+		text     string
+		existing *streaming.LakeTable
+		want     dialect.Dialect
+		warns    bool
+	}{
+		{rankedView, nil, dialect.Spark, false},
+		{rankedView, viewOf(Options{}), dialect.Spark, false},
+		{rankedView, viewOf(asReleased), dialect.SparkV1, true},
+		{rankedView + "SET 'sql.dialect.version' = '1'", viewOf(asReleased), dialect.SparkV1, false},
+		{"CREATE MATERIALIZED VIEW ranked AS SELECT id FROM orders", viewOf(asReleased), dialect.SparkV1, false},
+		{scheduled, viewOf(asReleased), dialect.SparkV1, false},
+		{created, tableOf(column.KindLong), dialect.SparkV1, true},
+		{created, tableOf(column.KindInteger), dialect.Spark, false},
+		{"SELECT note RLIKE '[[:alpha:]]' FROM orders", nil, dialect.SparkV1, true},
+	} {
+		j := compileSpark(t, c.text, Options{Tables: fakeLake{"ranked": c.existing}})
+		if j.Compiled.Dialect != c.want || strings.Contains(fmt.Sprint(j.Warnings()), "version 1") != c.warns {
+			t.Errorf("%s\nhas the dialect %s, want %s; it warns: %v", c.text, j.Compiled.Dialect.Name(), c.want.Name(), j.Warnings())
+		}
+	}
+}
+
+func TestLanguageIsStored(t *testing.T) {
+	session := dialect.Settings{NonANSI: true, Zone: "Europe/Oslo"}
+	j := compileSpark(t, rankedView+"SET 'pipeline.name' = '${name}'", Options{Session: session, Params: map[string]string{"name": "a"}})
+	other, err := reopened(t, j).With(t.Context(), map[string]string{"name": "b"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := streaming.Options{Connectors: j.connectors, Version: streaming.Version1}
+	defined, err := streaming.Compile("definition", other.Compiled.Views[0].Definition, o)
+	if err != nil || defined.Dialect != dialect.Spark || defined.Session != session {
+		t.Errorf("the definition has lost the job's language (%v):\n%s", err, other.Compiled.Views[0].Definition)
+	}
+}
