@@ -61,7 +61,7 @@ func TestRefusedQueries(t *testing.T) {
 		"SELECT * FROM ^nowhere":                                                       resolve.UnknownTable,
 		"SELECT ^name FROM users GROUP BY id":                                          resolve.Invalid,
 		"SELECT id FROM users WHERE ^count(*) > 1":                                     resolve.Invalid,
-		"SELECT id FROM users UNION ^SELECT name FROM users":                           resolve.Invalid,
+		"SELECT id FROM users UNION ^SELECT tags FROM orders":                          resolve.Invalid,
 		"^SELECT id, id FROM users":                                                    syntax.Duplicate,
 		"SELECT (SELECT ^max(u.id) FROM orders) FROM users u":                          expr.Unsupported,
 		"^WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n FROM t) SELECT * FROM t": optimize.NotStreamable,

@@ -134,7 +134,7 @@ func TestRefusedTimeQueries(t *testing.T) {
 	const from = "SELECT * FROM TABLE("
 	for text, want := range map[string]string{
 		from + "^TUMBLE(TABLE clicks, DESCRIPTOR(ts)))":                                    "SIZE is missing",
-		from + "TUMBLE(TABLE clicks, DESCRIPTOR(^n), 1s))":                                 "a timestamp is needed",
+		from + "TUMBLE(TABLE clicks, DESCRIPTOR(^n), 1s))":                                 "need a timestamp",
 		from + "TUMBLE(TABLE clicks, ^ts, 1s))":                                            "write DESCRIPTOR",
 		from + "TUMBLE(TABLE clicks, DESCRIPTOR(ts), ^INTERVAL '1' MONTH))":                "date_trunc",
 		from + "TUMBLE(TABLE clicks, DESCRIPTOR(ts), ^0s))":                                "must be positive",
@@ -148,7 +148,7 @@ func TestRefusedTimeQueries(t *testing.T) {
 		"SELECT 1 FROM clicks c JOIN ^names FOR SYSTEM_TIME AS OF ts USING (k)":            "a primary key and a watermark",
 		"SELECT 1 FROM edits e JOIN ^prices FOR SYSTEM_TIME AS OF e.ts USING (k)":          "rows that are only added",
 		"SELECT 1 FROM clicks c JOIN ^prices FOR SYSTEM_TIME AS OF c.ts ON n = price":      "add one for k",
-		"SELECT 1 FROM clicks c FULL JOIN prices ^FOR SYSTEM_TIME AS OF c.ts ON n = price": "INNER or a LEFT",
+		"SELECT 1 FROM clicks c FULL JOIN ^prices FOR SYSTEM_TIME AS OF c.ts ON n = price": "INNER or a LEFT",
 	} {
 		text = withIntervals(text)
 		_, err := planQuery(t, strings.Replace(text, "^", "", 1), clicks)
