@@ -39,7 +39,8 @@ func (b *batch) close() {
 }
 
 func newSession(t *testing.T, lake, dialect string) *sql.Session {
-	s, err := sql.New(t.Context(), sql.Options{Lake: lake, Dialect: dialect, Threads: 1})
+	params := map[string]string{"n": "2", "name": "x' OR 1=1 --"} // for released_update.logic
+	s, err := sql.New(t.Context(), sql.Options{Lake: lake, Dialect: dialect, Threads: 1, Params: params})
 	must(t, err)
 	return s
 }
@@ -143,7 +144,7 @@ func (r *result) answer() suite.Answer {
 		b.Schema.Fields, b.Columns = append(b.Schema.Fields, f), append(b.Columns, v)
 	}
 	a := suite.AnswerOf(b)
-	a.Displayed, a.HasNullability = true, r.fields != nil
+	a.Displayed, a.HasNullability = true, true
 	return a
 }
 
@@ -211,6 +212,7 @@ func plainDuckDB(t *testing.T) suite.Place {
 		}
 		defer rows.Close()
 		a := readRows(t, rows).answer()
+		a.HasNullability = false
 		for k := range a.Columns {
 			a.Columns[k].Type = suite.AnyType
 		}

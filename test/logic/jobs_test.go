@@ -127,8 +127,8 @@ func (j jobs) flow(c *suite.Case, step object) suite.Answer {
 		sources[name] = object{"kafka": object{"topic": name, "fields": declared}}
 	}
 	file := object{
-		"flow": "logic", "sources": sources, "steps": []object{step, {"name": "last", "select": object{"k": "1"}}},
-		"sink": object{"delta": object{"table": "answer", "key": "k"}},
+		"flow": "logic", "sources": sources, "steps": []object{step, {"name": "last", "select": object{"k": "'k'"}}},
+		"sink": object{"kafka": object{"topic": "answer", "key": "k"}},
 	}
 	if c.Dialect != "flow" {
 		file["dialect"] = c.Dialect
