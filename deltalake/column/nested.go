@@ -72,6 +72,11 @@ func (a Scalar) build(b *variant.Builder) error {
 	case IntervalScalar:
 		b.String(a.Text())
 	default:
+		if v, ok := a.nested(); ok && variant.BasicType(v.Value[0]&3) == variant.BasicPrimitive { // see ExactScalar
+			x, err := variant.Decode(variant.Metadata{}, v.Value)
+			x.Write(b)
+			return err
+		}
 		names, values, err := a.Parts()
 		if err != nil {
 			return err

@@ -162,6 +162,19 @@ func (v Variant) Scalar() (Scalar, error) {
 	return TextOf(clipQuotes(scalarJSON(s))), nil
 }
 
+// ExactScalar is Scalar, but returns an OtherScalar for a value that no other kind holds without loss: JSON's null,
+// a float, a binary value, and a timestamp without a zone.
+func (v Variant) ExactScalar() (Scalar, error) {
+	v = v.encoded()
+	if variant.BasicType(v.Value[0]&3) == variant.BasicPrimitive {
+		switch variant.PrimitiveType(v.Value[0] >> 2) {
+		case variant.PrimitiveNull, variant.PrimitiveFloat, variant.PrimitiveBinary, variant.PrimitiveTimestampNTZ:
+			return nestedOf(v), nil
+		}
+	}
+	return v.Scalar()
+}
+
 func clipQuotes(s string) string {
 	if len(s) > 1 && s[0] == '"' {
 		return s[1 : len(s)-1]

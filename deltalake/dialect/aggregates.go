@@ -125,6 +125,14 @@ func aggregateFunctions() []*function {
 		names: "collect", args: "x any", result: "map",
 		doc:       "Returns each value with its count.",
 		aggregate: func(c *aggregateCall) { c.add(c.name, c.entry(true, c.args[0])) },
+	}, {
+		names: "schema_of_variant_agg", args: "v variant", returns: text, nulls: neverNull,
+		doc: "Returns the merged type of the values of variants.",
+		aggregate: func(c *aggregateCall) {
+			c.add("sorted_values", apply("variant_schema", text, c.args...)).Distinct = true
+			c.finish(func(r []value) value { return apply("merge_schemas", text, r...) })
+		},
+		kernels: kernels{"variant_schema": ofVariants("x", variantSchemaRow), "merge_schemas": ofCells("o", mergeSchemasRow)},
 	}}
 }
 

@@ -42,18 +42,18 @@ func arrayFunctions() []*function {
 			return ofInt(int64(len(all))), nil
 		}).direct(sizeKernel, column.KindList),
 	}, {
-		names: "element_at", args: "x collection, index_or_key any", result: "element", nulls: nullsOfElement,
+		names: "element_at", args: "x collection, index_or_key any", result: "element", nulls: nullsOfIndexed,
 		doc:     "Returns the element at a position from 1, or from -1 at the end, or the value of a key.",
 		example: "element_at(array(3, 1), -1)",
 		bind:    (*call).elementAt,
 		kernel:  elementAtKernel(false),
 	}, {
-		names: "try_element_at", args: "x collection, index_or_key any", result: "element", nulls: nullsOfElement,
+		names: "try_element_at", args: "x collection, index_or_key any", result: "element", nulls: nullsOfIndexed,
 		doc: "Is element_at, but null where that fails.", example: "try_element_at(array(3, 1), 5)",
 		bind:   (*call).elementAt,
 		kernel: elementAtKernel(true),
 	}, {
-		names: "get", args: "array array, index int", result: "element", nulls: nullsOfElement,
+		names: "get", args: "array array, index int", result: "element", nulls: nullsOfIndexed,
 		doc: "Returns the element at an index from 0, or null.", example: "get(array(3, 1), 0)",
 		bind: func(c *call) value { return c.member(c.x, c.args[0], c.args[1], true) },
 	}, {
@@ -227,7 +227,7 @@ func arrayFunctions() []*function {
 		},
 		kernel: ofCells("x+", arraysZipRow),
 	}, {
-		names: "sequence", args: "start any, stop any, [step any]", result: "array", nulls: withoutNullElements,
+		names: "sequence", args: "start any, stop any, [step any]", result: "array", nulls: nullsOfSequence,
 		doc: "Returns the integers, dates or timestamps from start to stop.", example: "sequence(1, 5, 2)",
 		bind:    (*call).sequence,
 		kernel:  ofCells("xx?x", makeSequence),
@@ -302,6 +302,9 @@ func (c *call) elementAt() value {
 
 func (c *call) ofTwoArrays() value {
 	args, t := c.unify(c.name, c.ordered(c.args[0]), c.ordered(c.args[1]))
+	if a, b := c.args[0].t, c.args[1].t; c.dialect.CommonType(a, b) == nil {
+		c.fail(c.x, TypeMismatch, "%s cannot compare %s and %s: cast one of them", c.name, typeName(a), typeName(b))
+	}
 	if c.name == "arrays_overlap" {
 		t = boolean
 	}

@@ -20,6 +20,7 @@ type call struct {
 	lambdas  []*syntax.Lambda
 	bodies   []value // of the lambdas that have been bound
 	keywords map[string]*syntax.KeywordArg
+	bareNull bool // an argument is a NULL that got the type of its parameter
 }
 
 func (b *binder) call(x *syntax.Call) value {
@@ -33,16 +34,13 @@ func (b *binder) call(x *syntax.Call) value {
 	}
 	switch {
 	case !c.f.isScalar():
-		advice := "docs/reference/functions.md lists the functions"
-		if meant := misspelled(c.name); meant != "" && c.f == nil {
-			advice = "did you mean " + meant + "?"
-		}
-		message := "there is no scalar function " + c.name + ": " + advice
+		message := "there is no scalar function " + c.name + ": " + adviceFor(c.name)
 		panic(&syntax.Error{Code: expr.UnknownFunction, Pos: x.From, Name: c.name, Message: message})
 	case x.Distinct || x.IgnoreNulls || x.OrderBy != nil || x.WithinGroup != nil || x.Filter != nil || x.Over != nil:
 		b.fail(x, expr.WrongArguments, "%s is a scalar function, and takes no DISTINCT, order, FILTER or OVER", c.name)
 	}
-	args := x.Args
+	args, err := c.f.positional(x)
+	b.check(x, expr.WrongArguments, err)
 	if c.f.rewrite != nil && len(args) > 0 {
 		args = c.f.rewrite(args)
 	}
@@ -126,8 +124,11 @@ func (c *call) bindArguments(written []syntax.Expr) {
 func (c *call) bindArgument(x syntax.Expr, letter byte) {
 	if letter == 'L' {
 		lambda, ok := x.(*syntax.Lambda)
-		if !ok {
-			c.fail(x, expr.WrongArguments, "%s needs a lambda here, such as x -> x + 1", c.name)
+		if !ok { // It stands for a lambda that ignores its parameters.
+			lambda = &syntax.Lambda{Span: x.Pos(), Body: x}
+		}
+		if ok && !c.lenientChecks && c.bareNull {
+			c.fail(c.x, TypeMismatch, "%s cannot find the types of a lambda's parameters in NULL: cast it", c.name)
 		}
 		c.lambdas = append(c.lambdas, lambda)
 		return
@@ -137,7 +138,8 @@ func (c *call) bindArgument(x syntax.Expr, letter byte) {
 		inner = aliased.X
 	}
 	given := c.bind(inner)
-	v := c.argument(c.name, given, letter)
+	c.bareNull = c.bareNull || given.t.IsVoid() && letter != 'x'
+	v := c.argument(c.name, c.exactVariant(given), letter)
 	v.at, v.nulls = x, given.nullsAs(v.t)
 	if letter == 'd' {
 		v.nulls = given.nullsAs(date)
@@ -189,4 +191,9 @@ func (c *call) bytewise() value {
 		c.orElse(2, textLiteral("\x00"))
 	}
 	return apply("encode", binary, c.value(), latin)
+}
+
+// isNullConstant reports whether an argument is null in all rows.
+func (c *call) isNullConstant(i int) bool {
+	return isNull(c.args[i]).isConstant(func(x column.Scalar) bool { return x == column.BoolOf(true) })
 }

@@ -2,8 +2,6 @@ package dialect
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -34,6 +32,7 @@ type function struct {
 	returns *column.Type // in Spark, if it is always the same
 	result  string       // describes the type otherwise
 	nulls   nullRule     // nil if the result and its parts are always nullable
+	label   label        // nil if a column is named like the call
 	doc     string       // one sentence
 	example string       // a constant expression, whose result the manual shows
 
@@ -72,6 +71,7 @@ func families() []family {
 		{"Number formats", Scalar, formatFunctions()},
 		{"Encodings and URLs", Scalar, encodingFunctions()},
 		{"Hashes", Scalar, hashFunctions()},
+		{"Encryption", Scalar, encryptionFunctions()},
 		{"Arithmetic", Scalar, arithmeticFunctions()},
 		{"Rounding", Scalar, roundingFunctions()},
 		{"Mathematics", Scalar, numberFunctions()},
@@ -86,6 +86,8 @@ func families() []family {
 		{"JSON text", Scalar, jsonFunctions()},
 		{"JSON and CSV records", Scalar, recordFunctions()},
 		{"Variants", Scalar, variantFunctions()},
+		{"XML", Scalar, xmlFunctions()},
+		{"Vectors", Scalar, vectorFunctions()},
 		{"Aggregate functions", Aggregate, append(aggregateFunctions(), bitmapAggregates()...)},
 		{"Statistics", Aggregate, statisticalFunctions()},
 		{"Window functions", Window, windowFunctions()},
@@ -184,20 +186,3 @@ func DuckDB(kernel string) []string {
 }
 
 func (f *function) isScalar() bool { return f != nil && (f.kind == Scalar || f.bind != nil) }
-
-// misspelled returns the scalar function of which a name is a likely typo, or nothing. The two begin alike, and differ
-// in one letter, in the order of two, or in two letters if they are long.
-func misspelled(name string) (meant string) {
-	letters, least := []rune(name), int64(3)
-	for _, known := range slices.Sorted(maps.Keys(catalog().functions)) {
-		if len(name) < 4 || known[0] != name[0] || !catalog().functions[known].isScalar() {
-			continue
-		}
-		others := []rune(known)
-		swapped := slices.Equal(slices.Sorted(slices.Values(letters)), slices.Sorted(slices.Values(others)))
-		if d := editDistance(letters, others); d < least && (d == 1 || swapped || len(name) >= 10) {
-			meant, least = known, d
-		}
-	}
-	return meant
-}

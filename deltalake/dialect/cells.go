@@ -133,3 +133,27 @@ func discard(out *column.Vector) {
 }
 
 func hasNull(all []cell) bool { return slices.ContainsFunc(all, cell.null) }
+
+// A member is a field of a struct, or a value of a map with its key as text.
+type member struct {
+	name string
+	cell
+}
+
+func (c cell) members() (all []member) {
+	for k, f := range c.v.Type.Fields {
+		all = append(all, member{f.Name, c.field(k)})
+	}
+	if c.v.Type.Kind != column.KindMap {
+		return all
+	}
+	for _, v := range c.values() {
+		key := cell{c.v.Children[0], v.i}
+		if isMoment(key.v.Type) {
+			all = append(all, member{fmt.Sprint(key.int()), v}) // as Spark stores it
+		} else {
+			all = append(all, member{string(appendDisplay(nil, key)), v})
+		}
+	}
+	return all
+}

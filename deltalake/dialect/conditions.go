@@ -19,7 +19,8 @@ func conditionalFunctions() []*function {
 		bind: (*call).coalesce,
 	}, {
 		names: "if", args: "condition boolean, a any, b any", result: "common type", nulls: nullsOfBranches,
-		doc: "Returns a if the condition is true, and otherwise b.", example: "if(1 > 2, 'a', 'b')",
+		label: template("(IF($1, $2, $3))"),
+		doc:   "Returns a if the condition is true, and otherwise b.", example: "if(1 > 2, 'a', 'b')",
 		bind: func(c *call) value { return c.choose(c.name, c.args[:1], c.args[1:]) },
 	}, {
 		names: "nvl2", args: "x any, a any, b any", result: "common type", nulls: nullsOfBranches,
@@ -28,11 +29,11 @@ func conditionalFunctions() []*function {
 			return c.choose(c.name, []value{condition("not", isNull(c.args[0]))}, c.args[1:])
 		},
 	}, {
-		names: "isnull", args: "x any", returns: boolean, nulls: neverNull,
+		names: "isnull", args: "x any", returns: boolean, nulls: neverNull, label: template("($1 IS NULL)"),
 		doc: "Tests whether a value is null.", example: "isnull(null)",
 		bind: func(c *call) value { return isNull(c.args[0]) },
 	}, {
-		names: "isnotnull", args: "x any", returns: boolean, nulls: neverNull,
+		names: "isnotnull", args: "x any", returns: boolean, nulls: neverNull, label: template("($1 IS NOT NULL)"),
 		doc: "Tests whether a value is not null.", example: "isnotnull(1)",
 		bind: func(c *call) value { return condition("not", isNull(c.args[0])) },
 	}, {
@@ -82,12 +83,14 @@ func conditionalFunctions() []*function {
 		bind: func(c *call) value { return textLiteral(sparkTypeName(c.args[0].t)) },
 	}, {
 		names: "raise_error", args: "message string", result: "void",
-		doc: "Fails with a message.", example: "if(true, 1, raise_error('no'))",
+		label: template("raise_error(USER_RAISED_EXCEPTION, map(errorMessage, $1))"),
+		doc:   "Fails with a message.", example: "if(true, 1, raise_error('no'))",
 		bind:   func(c *call) value { return apply(c.name, column.VoidType(), c.args...) },
 		kernel: ofCells("o", func(_ *column.Vector, a []cell) error { return errors.New(string(appendDisplay(nil, a[0]))) }),
 	}, {
 		names: "assert_true", args: "condition boolean, [message string]", result: "void",
-		doc: "Returns null if the condition is true, and otherwise fails.", example: "assert_true(1 < 2, 'order')",
+		label: completed(1, "'$1' is not true!"),
+		doc:   "Returns null if the condition is true, and otherwise fails.", example: "assert_true(1 < 2, 'order')",
 		bind: func(c *call) value {
 			c.orElse(1, textLiteral(syntax.Print(c.x.Args[0], syntax.Spark)+" is not true"))
 			return nullWhere(c.args[0], c.as("raise_error", c.args[1]))
@@ -95,6 +98,7 @@ func conditionalFunctions() []*function {
 		flow: withNulls(2, 2, boolean, assertTrue),
 	}, {
 		names: "boolean tinyint smallint int bigint float double decimal string binary timestamp", args: "x any",
+		label:  template("$1"),
 		result: "that type", nulls: nullsOfCast,
 		doc: "Casts to the type of this name.", example: "int('7')",
 		bind: func(c *call) value {

@@ -35,6 +35,13 @@ func encodingFunctions() []*function {
 		names: "unbase64", args: "str string", returns: binary, nulls: nullIfAny,
 		doc: "Decodes Base64.", example: "unbase64('U3Bhcms=')",
 		kernel: ofScalars("s", binary, unbase64Row),
+		bind: func(c *call) value {
+			if c.badInputFails {
+				return apply(c.name, binary, c.args...)
+			}
+			return apply("mime_unbase64", binary, c.args...)
+		},
+		kernels: kernels{"mime_unbase64": perRow("s", binary, mimeUnbase64)},
 	}, {
 		names: "from_base64", args: "str string", returns: text, nulls: nullIfAny,
 		doc: "Decodes Base64 to a string.", example: "from_base64('U3Bhcms=')",
@@ -67,10 +74,15 @@ func encodingFunctions() []*function {
 		},
 		kernel: ofScalars("s", binary, unhexRow),
 	}, {
-		names: "to_binary", args: "str string, [format string]", returns: binary,
+		names: "to_binary", args: "str string, [format string]", returns: binary, nulls: func(c *call, _ *column.Type) nulls {
+			return nulls{never: len(c.args) == 2 && noneNull(c.args) && c.binaryEncoding() == "base64"}
+		},
 		doc: "Decodes 'hex', which is the default, 'base64' or 'utf-8'.", example: "to_binary('4142')",
 		bind: func(c *call) value {
 			c.orElse(1, textLiteral("hex"))
+			if c.isNullConstant(1) {
+				return null(binary)
+			}
 			if encoding := c.binaryEncoding(); encoding != "" {
 				return apply(map[string]string{"hex": "unhex", "base64": "checked_unbase64"}[encoding], binary, c.args[0])
 			}
@@ -86,7 +98,7 @@ func encodingFunctions() []*function {
 		doc: "Encodes a string in a character set.", example: "encode('ab', 'US-ASCII')",
 		kernel: perRow("ss", binary, encodeText),
 	}, {
-		names: "decode", args: "x any, charset_or_case any...", result: "string or common type",
+		names: "decode", args: "x any, charset_or_case any...", result: "string or common type", nulls: nullsOfDecoded,
 		doc:     "Decodes bytes in a character set, or with more arguments picks the result that follows the match of x.",
 		example: "decode(2, 1, 'a', 2, 'b')",
 		bind:    (*call).decode,
@@ -95,6 +107,18 @@ func encodingFunctions() []*function {
 		names: "is_valid_utf8", args: "str string", returns: boolean,
 		doc: "Tests whether a string is valid UTF-8.", example: "is_valid_utf8('é')",
 		kernel: perRow("s", boolean, func(c *expr.Call) error { return c.SetBool(utf8.Valid(c.Text(0))) }),
+	}, {
+		names: "make_valid_utf8", args: "str string", returns: text,
+		doc: "Replaces each invalid sequence of UTF-8 by U+FFFD.", example: "hex(make_valid_utf8(X'61FF'))",
+		kernel: perRow("s", text, makeValidUTF8),
+	}, {
+		names: "validate_utf8", args: "str string", returns: text,
+		doc: "Returns a string that is valid UTF-8, and fails for any other.", example: "validate_utf8('é')",
+		bind: func(c *call) value { return apply("decode", text, c.args[0], textLiteral("UTF-8")) },
+	}, {
+		names: "try_validate_utf8", args: "str string", returns: text,
+		doc: "Is validate_utf8, but null where that fails.", example: "try_validate_utf8(X'FF')",
+		bind: (*call).tried,
 	}, {
 		names: "url_encode", args: "str string", returns: text,
 		doc: "Encodes a string for a URL's query.", example: "url_encode('a b&c')",
@@ -140,8 +164,9 @@ func (c *call) decode() value {
 
 // binaryEncoding returns the function that the second argument names, or nothing for UTF-8.
 func (c *call) binaryEncoding() string {
+	name := strings.ToLower(strings.TrimSpace(c.word(1)))
 	function, ok := map[string]string{"hex": "hex", "base64": "base64", "utf-8": "",
-		"utf8": ""}[strings.ToLower(c.word(1))]
+		"utf8": ""}[name]
 	if !ok {
 		c.fail(c.args[1].at, InvalidConstant, "the format of binary values is 'hex', 'base64' or 'utf-8'")
 	}
@@ -311,6 +336,30 @@ func checkedUnbase64Row(c *expr.Call) (err error) {
 	c.Out, err = encoding.AppendDecode(c.Out, text)
 	if err != nil {
 		return err
+	}
+	return c.SetText(nil)
+}
+
+func makeValidUTF8(c *expr.Call) error {
+	for rest := c.Text(0); len(rest) > 0; {
+		r, size := utf8.DecodeRune(rest)
+		for size < len(rest) && !utf8.FullRune(rest[:size+1]) { // the start of a character counts once
+			size++
+		}
+		c.Out, rest = utf8.AppendRune(c.Out, r), rest[size:]
+	}
+	return c.SetText(nil)
+}
+
+// mimeUnbase64 skips the characters that Base64 lacks.
+func mimeUnbase64(c *expr.Call) (err error) {
+	kept := slices.DeleteFunc(slices.Clone(c.Text(0)), func(b byte) bool {
+		return b|0x20-'a' >= 26 && b-'0' > 9 && b != '+' && b != '/' && b != '='
+	})
+	digits := bytes.TrimRight(kept, "=")
+	c.Out, err = base64.RawStdEncoding.AppendDecode(c.Out, digits)
+	if padding := len(kept) - len(digits); err != nil || padding > 0 && padding+len(digits)%4 < 4 {
+		return fmt.Errorf("%.80q is not valid Base64; try_to_binary is null there", c.Text(0))
 	}
 	return c.SetText(nil)
 }

@@ -42,7 +42,7 @@ func formatFunctions() []*function {
 		},
 		kernel: ofCells("xx", formatNumber),
 	}, {
-		names: "to_char to_varchar", args: "x any, format string", returns: text, nulls: nullIfAny,
+		names: "to_char to_varchar", args: "x any, format string", returns: text, nulls: nullsOfFormatted, label: toCharLabel,
 		doc: "Formats a number, a time or a binary value.", example: "to_char(78.1, '$99.99')",
 		bind:   (*call).toChar,
 		kernel: ofCells("xx", toCharRow),
@@ -76,6 +76,9 @@ func formatFunctions() []*function {
 }
 
 func (c *call) numberFormat() *column.Type {
+	if c.isNullConstant(1) {
+		return column.DecimalOf(10, 0)
+	}
 	t, err := numberFormatType(c.word(1))
 	c.check(c.args[1].at, InvalidConstant, err)
 	return t
@@ -268,7 +271,7 @@ var (
 
 func parseNumberFormat(text string) (*numberFormat, error) {
 	m := numberFormatForm().FindStringSubmatch(strings.NewReplacer("G", ",", "D", ".").Replace(strings.ToUpper(text)))
-	if m == nil || m[3]+m[5] == "" || m[1] != "" && m[6] != "" ||
+	if m == nil || m[3]+m[5] == "" || m[1] != "" && m[1] == m[6] ||
 		len(m[3]+m[5])-strings.Count(m[3], ",") > column.MaxPrecision {
 		return nil, fmt.Errorf("the number format %q is not supported: write one such as S$999,990.00 or "+
 			"999MI, with at most 38 digits", text)
@@ -277,7 +280,7 @@ func parseNumberFormat(text string) (*numberFormat, error) {
 	signs := map[string]string{"S": "[+-]?", "MI": "-?", "PR": ">?"}
 	start := signs[f.before]
 	if f.after == "PR" {
-		start = "<?"
+		start = "<?" + start
 	}
 	f.input = regexp.MustCompile(`^` + start + regexp.QuoteMeta(f.dollar) + `([\d,\s]*)(?:(\.)([\d\s]*))?` +
 		signs[f.after] + `$`)
@@ -312,7 +315,7 @@ func (f *numberFormat) read(text string) (number string, ok bool) {
 		}
 	}
 	number = "0" + strings.Join(groups, "") + "." + fraction
-	if strings.ContainsAny(text, "-<") {
+	if (strings.Count(text, "-")+strings.Count(text, "<"))%2 == 1 {
 		number = "-" + number
 	}
 	return number, true
@@ -323,9 +326,7 @@ func (f *numberFormat) write(x column.Scalar) string {
 	text, negative := strings.CutPrefix(x.Text(), "-")
 	whole, fraction, _ := strings.Cut(text, ".")
 	whole, fraction = strings.TrimLeft(whole, "0"), strings.TrimRight(fraction, "0")
-	if whole == "" && f.whole != "" {
-		whole = "0"
-	}
+
 	if len(whole) > f.wholeDigits() || len(fraction) > len(f.fraction) {
 		whole, fraction = strings.Repeat("#", f.wholeDigits()), strings.Repeat("#", len(f.fraction))
 	}
@@ -344,18 +345,26 @@ func (f *numberFormat) write(x column.Scalar) string {
 		number, whole = number+digits, whole[len(group):]
 	}
 	number = f.dollar + number + f.point + fraction + strings.Repeat("0", len(f.fraction)-len(fraction))
-	if f.fraction == "" {
-		number = strings.Replace(number, ".", " ", 1)
-	}
+	return f.signed(number, negative)
+}
+
+// signed puts the signs next to the digits, and leaves the spaces outside of them.
+func (f *numberFormat) signed(number string, negative bool) string {
 	signs := map[string]string{"S": "+", "MI": " ", "PR": "  "}
 	if negative {
 		signs = map[string]string{"S": "-", "MI": "-", "PR": ">"}
 	}
 	start, digits := signs[f.before], strings.TrimLeft(number, " ")
 	if negative && f.after == "PR" {
-		start = "<"
+		start = "<" + start
 	}
-	return number[:len(number)-len(digits)] + start + digits + signs[f.after]
+	number = number[:len(number)-len(digits)] + start + digits
+	number = strings.Replace(number, " .", "0.", 1)
+	if f.fraction == "" {
+		number = strings.Replace(number, ".", " ", 1)
+	}
+	digits = strings.TrimRight(number, " ")
+	return digits + signs[f.after] + number[len(digits):]
 }
 
 // convertBase reads digits up to the first invalid one. The result is unsigned, unless its base is negative.

@@ -9,11 +9,11 @@ func windowFunctions() []*function {
 	return []*function{{
 		names: "row_number", returns: integer, doc: "Numbers the rows of a partition from 1.",
 	}, {
-		names: "rank", returns: integer, doc: "Returns the rank, with gaps after ties.",
+		names: "rank", returns: integer, doc: "Returns the rank, with gaps after ties.", label: upperCase,
 	}, {
-		names: "dense_rank", returns: integer, doc: "Returns the rank, without gaps.",
+		names: "dense_rank", returns: integer, doc: "Returns the rank, without gaps.", label: upperCase,
 	}, {
-		names: "percent_rank", returns: double, doc: "Returns the relative rank, from 0 to 1.",
+		names: "percent_rank", returns: double, doc: "Returns the relative rank, from 0 to 1.", label: upperCase,
 	}, {
 		names: "cume_dist", returns: double, doc: "Returns the share of the rows up to this one and its ties.",
 	}, {

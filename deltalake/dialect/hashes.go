@@ -37,6 +37,13 @@ func hashFunctions() []*function {
 		names: "sha2", args: "data bytes, bits int", returns: text,
 		doc: "Returns the SHA-2 hash of 224, 256, 384 or 512 bits in hexadecimal.", example: "left(sha2('a', 224), 8)",
 		kernel: ofScalars("si", text, sha2),
+		bind: func(c *call) value {
+			compute := func(args []value) value { return apply(c.name, text, args...) }
+			if c.badInputFails || c.args[1].isConstant(func(x column.Scalar) bool { return sha2Sizes[x.Int] != nil }) {
+				return compute(c.args)
+			}
+			return c.orNull(compute, c.args...)
+		},
 	}, {
 		names: "crc32", args: "data bytes", returns: bigint, nulls: nullIfAny,
 		doc: "Returns the CRC-32 checksum.", example: "crc32('Spark')",

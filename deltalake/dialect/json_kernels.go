@@ -35,7 +35,7 @@ func ofMembers(
 	takes string, start byte, row func(out *column.Vector, keys []string, values [][]byte, a []cell) error,
 ) kernel {
 	return ofCells(takes, func(out *column.Vector, a []cell) error {
-		value := lenientJSON([]byte(a[0].text()), true)
+		value := pathSyntax.first([]byte(a[0].text()))
 		if value == nil || value[0] != start {
 			return putNull(out)
 		}
@@ -44,50 +44,7 @@ func ofMembers(
 	})
 }
 
-var (
-	jsonPaths = regex.Cached(parseJSONPath)
-	// looseToken matches the strings and numbers that Spark reads and JSON may lack.
-	looseToken = regex.Lazy(`(?s)"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|NaN|[+-]?Infinity`)
-)
-
-// lenientJSON returns the first value of a text as valid JSON, or nil. Spark takes single quotes. Its functions of
-// paths
-// also take control characters in strings, and the others take NaN.
-func lenientJSON(text []byte, ofPaths bool) []byte {
-	if json.Valid(text) {
-		return bytes.TrimSpace(text)
-	}
-	text = looseToken().ReplaceAllFunc(text, func(token []byte) []byte {
-		if token[0] == '"' || token[0] == '\'' {
-			token = token[1 : len(token)-1]
-		} else if ofPaths {
-			return token
-		}
-		out := []byte{'"'}
-		for i := 0; i < len(token); i++ {
-			switch b := token[i]; {
-			case b == '\\' && token[i+1] == '\'':
-			case b == '\\':
-				i++
-				out = append(out, b, token[i])
-			case b == '"' || b < ' ' && ofPaths:
-				out = fmt.Appendf(out, `\u%04x`, b)
-			default:
-				out = append(out, b)
-			}
-		}
-		return append(out, '"')
-	})
-	var first json.RawMessage
-	if json.NewDecoder(bytes.NewReader(text)).Decode(&first) != nil {
-		return nil
-	}
-	if rest := bytes.TrimSpace(text)[len(first):]; !isContainer(first) && first[0] != '"' && len(rest) > 0 &&
-		rest[0] > ' ' {
-		return nil
-	}
-	return first
-}
+var jsonPaths = regex.Cached(parseJSONPath)
 
 func splitJSON(container []byte) (keys []string, values [][]byte) {
 	for key, value := range jsonMembers(container) {
@@ -355,7 +312,7 @@ func getJSONObjectRow(c *expr.Call) error {
 	if err != nil {
 		return err
 	}
-	value := lenientJSON(c.Text(0), true)
+	value := pathSyntax.first(c.Text(0))
 	if value == nil {
 		return c.SetNull()
 	}

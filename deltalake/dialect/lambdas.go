@@ -51,13 +51,15 @@ func higherOrderFunctions() []*function {
 	}, {
 		names: "exists", args: "array array, f lambda", returns: boolean, nulls: nullsOfQuantifier,
 		doc: "Tests whether f is true for some element.", example: "exists(array(1, 2), x -> x > 1)",
-		bind: (*call).quantify,
+		bind:    (*call).quantify,
+		kernels: kernels{"find_element": ofColumns(3, 3, findElement)},
 	}, {
 		names: "forall", args: "array array, f lambda", returns: boolean, nulls: nullsOfQuantifier,
 		doc: "Tests whether f is true for all elements.", example: "forall(array(1, 2), x -> x > 1)",
 		bind: (*call).quantify,
 	}, {
 		names: "aggregate reduce", args: "array array, start any, merge lambda, [finish lambda]",
+		label:  completed(3, lambdaLabel("#, #")),
 		result: "type of start or finish",
 		doc:    "Merges the elements into one value.", example: "aggregate(array(1, 2), 0, (t, x) -> t + x)",
 		bind:   (*call).reduce,
@@ -85,7 +87,8 @@ func higherOrderFunctions() []*function {
 		},
 	}, {
 		names: "array_sort", args: "array array, [compare lambda]", result: "array", nulls: keepsParts,
-		doc: "Sorts the elements by a comparator, or with nulls last.", example: "array_sort(array(3, null, 1))",
+		label: completed(1, lambdaLabel(defaultComparator)),
+		doc:   "Sorts the elements by a comparator, or with nulls last.", example: "array_sort(array(3, null, 1))",
 		bind: func(c *call) value {
 			t := c.args[0].t
 			if c.lambdas == nil {
@@ -165,7 +168,7 @@ func (b *binder) orNull(operation func(operands []value) value, operands ...valu
 // body binds the body of the k-th lambda of a call, which must name at least some of the values.
 func (c *call) body(k, least int, values ...value) value {
 	x, outer := c.lambdas[k], c.variables
-	if len(x.Params) < least || len(x.Params) > len(values) {
+	if x.Params != nil && len(x.Params) < least || len(x.Params) > len(values) {
 		c.fail(x, expr.WrongArguments, "this lambda of %s takes %d parameters, not %d", c.name, len(values), len(x.Params))
 	}
 	for i, p := range x.Params {
@@ -187,15 +190,6 @@ func (c *call) overElements(result byte) value {
 		p[len(partsOf(t))-1].nulls = c.args[0].element()
 		return c.argument(c.name, c.body(0, len(partsOf(t)), p...), result)
 	})
-}
-
-// each returns the array of what an operation makes of each element.
-func (b *binder) each(array value, operation func(element value) value) value {
-	l := b.lambda(partsOf(array.t), func(p []value) value {
-		p[0].nulls = array.element()
-		return operation(p[0])
-	})
-	return apply("transform", column.ListOf(l.t), array, l)
 }
 
 // exactly refuses the result of a lambda unless it has a type, apart from the names of fields.
@@ -226,8 +220,26 @@ func (c *call) reduce() value {
 	return nullWhere(isNull(array), v)
 }
 
+// quantify binds exists and forall, which look for an element that decides the result.
 func (c *call) quantify() value {
-	results := c.each(c.args[0], func(element value) value { return c.argument(c.name, c.body(0, 1, element), 'B') })
-	return negateIf(c.name == "forall",
-		apply("array_contains", boolean, results, literal(column.BoolOf(c.name == "exists"))))
+	decisive := literal(column.BoolOf(c.name == "exists"))
+	test := func(element value) value { return c.argument(c.name, c.body(0, 1, element), 'B') }
+	if c.eagerQuantifiers {
+		return negateIf(c.name == "forall", apply("array_contains", boolean, c.each(c.args[0], test), decisive))
+	}
+	return negateIf(c.name == "forall", apply("find_element", boolean, c.args[0], decisive, c.ofElement(c.args[0], test)))
+}
+
+// ofElement makes a lambda of an element of an array.
+func (b *binder) ofElement(array value, operation func(element value) value) value {
+	return b.lambda(partsOf(array.t), func(p []value) value {
+		p[0].nulls = array.element()
+		return operation(p[0])
+	})
+}
+
+// each returns the array of what an operation makes of each element.
+func (b *binder) each(array value, operation func(element value) value) value {
+	l := b.ofElement(array, operation)
+	return apply("transform", column.ListOf(l.t), array, l)
 }

@@ -117,3 +117,35 @@ func attempt(c *expr.ColumnCall, rows []int32) {
 		attempt(c, rows[len(rows)/2:])
 	}
 }
+
+// findElement tests whether the lambda returns the second argument for some element. It stops at the first one.
+func findElement(c *expr.ColumnCall) error {
+	of, rows := c.Args[0], slices.Clone(column.AllRows(c.Len))
+	found, unknown := make([]bool, c.Len), make([]bool, c.Len)
+	for k := int32(0); ; k++ {
+		rows = slices.DeleteFunc(rows, func(i int32) bool { return found[i] || of.Offsets[i]+k >= of.Offsets[i+1] })
+		if len(rows) == 0 {
+			break
+		}
+		next := column.NewVector(of.Type.Elem)
+		for _, i := range rows {
+			appendCells(next, cell{of.Children[0], int(of.Offsets[i] + k)})
+		}
+		results, err := c.Apply(0, rows, next)
+		if err != nil {
+			return err
+		}
+		for at, i := range rows {
+			unknown[i] = unknown[i] || results.Null(at)
+			found[i] = !results.Null(at) && results.Bools[at] == c.Args[1].Bools[i]
+		}
+	}
+	for i := range c.Len {
+		if of.Null(i) || unknown[i] && !found[i] {
+			c.Out.AppendNull()
+		} else {
+			c.Out.AppendBool(found[i])
+		}
+	}
+	return nil
+}

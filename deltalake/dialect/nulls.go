@@ -89,6 +89,9 @@ func CommonField(t *column.Type, fields ...column.Field) column.Field {
 
 // nullsAs returns the nulls of a value after an implicit cast.
 func (v value) nullsAs(t *column.Type) nulls {
+	if v.t.Equal(t) {
+		return v.nulls
+	}
 	if v.t.IsVoid() {
 		return noNulls(t).onlyIf(v.nulls.never) // which holds for the elements of array()
 	}
@@ -159,6 +162,7 @@ func (v value) within(names ...string) value {
 			v = value{t: v.t.Fields[i].Type, nulls: v.nulls.part(i).onlyIf(v.nulls.never)}
 		}
 	}
+	v.nulls = v.nulls.onlyIf(!v.t.IsVariant()) // Reading one makes NULL of JSON's null.
 	return v
 }
 
@@ -185,7 +189,7 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 		if name, ok := x.Index.(*syntax.Literal); ok && operands[0].t.Kind == column.KindStruct {
 			return operands[0].within(name.Value).nulls
 		}
-		return operands[0].element().onlyIf(false)
+		return indexedNulls(operands[0], operands[1], false, !b.NonANSI).onlyIf(!b.flinkValues)
 	case *syntax.Row:
 		return structOf(operands)
 	case *syntax.Cast:
@@ -196,7 +200,8 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 	case *syntax.Case:
 		return caseNulls(x, v.t, operands)
 	case *syntax.Like:
-		return nulls{never: noneNull(operands)}
+		_, several := x.Pattern.(*syntax.Quantified)
+		return nulls{never: noneNull(operands) && !several}
 	case *syntax.Unary, *syntax.Extract:
 		return nulls{never: noneNull(operands) && countTexts(operands) == 0}
 	case *syntax.Between:
@@ -273,4 +278,24 @@ func structOf(fields []value) nulls {
 		n.parts = append(n.parts, f.nulls)
 	}
 	return n
+}
+
+// indexedNulls returns the nulls of an element of an array, or of a value of a map. An index may count from 1, and one
+// that is out of range may fail.
+func indexedNulls(of, index value, fromOne, fails bool) nulls {
+	if of.t.Kind != column.KindList || of.t.Elem.IsVariant() || !of.nulls.never || !index.nulls.never {
+		return of.element().onlyIf(false)
+	}
+	at, isConstant := index.constant()
+	x, isCall := of.at.(*syntax.Call)
+	if !isConstant || !isCall || functionName(x) != "ARRAY" || at.Kind != column.IntScalar {
+		return of.element().onlyIf(fails && !isConstant && isInteger(index.t))
+	}
+	switch {
+	case !fromOne:
+		at.Int++
+	case at.Int < 0:
+		at.Int += int64(len(x.Args)) + 1
+	}
+	return nulls{at.Int > 0 && of.nulls.part(int(at.Int)).never, of.element().parts}
 }

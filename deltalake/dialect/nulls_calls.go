@@ -11,7 +11,7 @@ type nullRule func(c *call, t *column.Type) nulls
 
 // resultNulls applies the rule of the function. Flink's functions are null in more cases than Spark's.
 func (c *call) resultNulls(given []value, t *column.Type) nulls {
-	if c.f.nulls == nil || c.flinkValues {
+	if c.f.nulls == nil || c.flinkValues || t.IsVariant() && c.plainVariants {
 		return nulls{}
 	}
 	c.args = given
@@ -70,7 +70,14 @@ func nullsOfCast(c *call, t *column.Type) nulls { return c.args[0].nullsAs(t) }
 
 func nullsOfElement(c *call, _ *column.Type) nulls { return c.args[0].element().onlyIf(false) }
 
-func nullsOfArray(c *call, t *column.Type) nulls { return nulls{true, []nulls{oneOf(t.Elem, c.args)}} }
+// nullsOfArray appends the nulls of each element as further parts, for indexedNulls.
+func nullsOfArray(c *call, t *column.Type) nulls {
+	n := nulls{true, []nulls{oneOf(t.Elem, c.args)}}
+	for _, v := range c.args {
+		n.parts = append(n.parts, v.nullsAs(t.Elem))
+	}
+	return n
+}
 
 func nullsOfMap(c *call, t *column.Type) nulls {
 	return nulls{true, []nulls{{never: true}, oneOf(t.Elem, c.alternate()[1])}}
@@ -126,3 +133,36 @@ func nullsOfCollected(c *call, _ *column.Type) nulls {
 }
 
 func nullsOfPercentiles(_ *call, t *column.Type) nulls { return noNulls(t).onlyIf(false) }
+
+func nullsOfIndexed(c *call, _ *column.Type) nulls {
+	return indexedNulls(c.args[0], c.args[1], c.name != "get", c.name == "element_at" && !c.NonANSI)
+}
+
+// nullIfAnyOrBinary is for a function whose form for binary values is always nullable.
+func nullIfAnyOrBinary(c *call, _ *column.Type) nulls {
+	written := (*c.operands)[len(*c.operands)-len(c.args):]
+	return nulls{never: noneNull(c.args) && slices.ContainsFunc(written, func(v value) bool {
+		return v.t.Kind != column.KindBinary
+	})}
+}
+
+func nullsOfDecoded(c *call, t *column.Type) nulls {
+	if len(c.args) == 2 || len(c.args)%2 == 1 {
+		return nulls{}
+	}
+	results := []value{c.args[len(c.args)-1]}
+	for i := 2; i < len(c.args); i += 2 {
+		results = append(results, c.args[i])
+	}
+	return oneOf(t, results)
+}
+
+// nullsOfFormatted is for to_char, which casts a string or a double to a decimal, and decodes UTF-8.
+func nullsOfFormatted(c *call, _ *column.Type) nulls {
+	t := c.args[0].t
+	return nulls{never: noneNull(c.args) && !isText(t) && !isFloating(t) && (!isBytes(t) || c.binaryEncoding() != "")}
+}
+
+func nullsOfSequence(c *call, t *column.Type) nulls {
+	return noNulls(t).onlyIf(noneNull(c.args) && countTexts(c.args) == 0)
+}

@@ -25,7 +25,7 @@ func numberFunctions() []*function {
 			return apply(c.name, v.t, v)
 		},
 	}, {
-		names: "sign signum", args: "x quantity", returns: double,
+		names: "sign signum", args: "x quantity", returns: double, label: upperCaseOf("signum", 1),
 		doc: "Returns -1, 0 or 1.", example: "sign(-2.5)",
 		bind: func(c *call) value {
 			if c.args[0].t.IsInterval() {
@@ -40,23 +40,23 @@ func numberFunctions() []*function {
 		},
 		kernel: ofDouble(signOf),
 	}, {
-		names: "sqrt", args: "x number", returns: double,
+		names: "sqrt", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the square root.", example: "sqrt(9)",
 		kernel: ofDouble(math.Sqrt),
 	}, {
-		names: "cbrt", args: "x number", returns: double,
+		names: "cbrt", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the cube root.", example: "cbrt(27)",
 		kernel: ofDouble(math.Cbrt),
 	}, {
-		names: "pow power", args: "x number, y number", returns: double, nulls: nullIfAny,
+		names: "pow power", args: "x number, y number", returns: double, nulls: nullIfAny, label: upperCaseOf("power", 2),
 		doc: "Raises x to the power y.", example: "pow(2, 3)",
 		kernel: perRow("nn", double, func(c *expr.Call) error { return c.SetFloat(power(c.Float(0), c.Float(1))) }),
 	}, {
-		names: "exp", args: "x number", returns: double,
+		names: "exp", args: "x number", returns: double, label: upperCase,
 		doc: "Raises e to the power x.", example: "exp(0)",
 		kernel: ofDouble(math.Exp),
 	}, {
-		names: "expm1", args: "x number", returns: double,
+		names: "expm1", args: "x number", returns: double, label: upperCase,
 		doc: "Returns exp(x) - 1.", example: "expm1(0)",
 		kernel: ofDouble(math.Expm1),
 	}, {
@@ -66,19 +66,19 @@ func numberFunctions() []*function {
 		kernel:  logarithmKernel(math.Log),
 		kernels: kernels{"flink_ln": ofDouble(math.Log)},
 	}, {
-		names: "log10", args: "x number", returns: double,
+		names: "log10", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the logarithm to base 10, or null unless x is positive.", example: "log10(100)",
 		bind:    (*call).namedLogarithm,
 		kernel:  logarithmKernel(log10),
 		kernels: kernels{"flink_log10": ofDouble(log10)},
 	}, {
-		names: "log2", args: "x number", returns: double,
+		names: "log2", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the logarithm to base 2, or null unless x is positive.", example: "log2(8)",
 		bind:    (*call).namedLogarithm,
 		kernel:  logarithmKernel(math.Log2),
 		kernels: kernels{"flink_log2": ofDouble(math.Log2)},
 	}, {
-		names: "log", args: "base_or_x number, [x number]", returns: double,
+		names: "log", args: "base_or_x number, [x number]", returns: double, label: logLabel,
 		doc: "Returns the logarithm to a base, or the natural one.", example: "log(2, 4)",
 		bind: func(c *call) value {
 			if len(c.args) == 1 {
@@ -87,94 +87,94 @@ func numberFunctions() []*function {
 			return apply("flink_divide", double, c.logarithm("ln", c.args[1]), c.logarithm("ln", c.args[0]))
 		},
 	}, {
-		names: "log1p", args: "x number", returns: double,
+		names: "log1p", args: "x number", returns: double, label: upperCase,
 		doc: "Returns ln(1 + x).", example: "log1p(0)",
 		bind: func(c *call) value {
 			return nullWhere(condition("<=", c.repeatable(c.args[0]), integerLiteral(-1)), apply(c.name, double, c.args...))
 		},
 		kernel: ofDouble(math.Log1p),
 	}, {
-		names: "sin", args: "x number", returns: double,
+		names: "sin", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the sine.", example: "sin(0)",
 		kernel: ofDouble(math.Sin),
 	}, {
-		names: "cos", args: "x number", returns: double,
+		names: "cos", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the cosine.", example: "cos(0)",
 		kernel: ofDouble(math.Cos),
 	}, {
-		names: "tan", args: "x number", returns: double,
+		names: "tan", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the tangent.", example: "tan(0)",
 		kernel: ofDouble(math.Tan),
 	}, {
-		names: "cot", args: "x number", returns: double,
+		names: "cot", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the cotangent.", example: "cot(0)",
 		bind: reciprocalOf("tan"),
 	}, {
-		names: "sec", args: "x number", returns: double,
+		names: "sec", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the secant.", example: "sec(0)",
 		bind: reciprocalOf("cos"),
 	}, {
-		names: "csc", args: "x number", returns: double,
+		names: "csc", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the cosecant.", example: "csc(0)",
 		bind: reciprocalOf("sin"),
 	}, {
-		names: "asin", args: "x number", returns: double,
+		names: "asin", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse sine.", example: "asin(0)",
 		kernel: ofDouble(math.Asin),
 	}, {
-		names: "acos", args: "x number", returns: double,
+		names: "acos", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse cosine.", example: "acos(1)",
 		kernel: ofDouble(math.Acos),
 	}, {
-		names: "atan", args: "x number", returns: double,
+		names: "atan", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse tangent.", example: "atan(0)",
 		kernel: ofDouble(math.Atan),
 	}, {
-		names: "atan2", args: "y number, x number", returns: double, nulls: nullIfAny,
+		names: "atan2", args: "y number, x number", returns: double, nulls: nullIfAny, label: upperCase,
 		doc: "Returns the angle of a point, in radians.", example: "atan2(0, 1)",
 		kernel: perRow("nn", double, atan2),
 	}, {
-		names: "sinh", args: "x number", returns: double,
+		names: "sinh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the hyperbolic sine.", example: "sinh(0)",
 		kernel: ofDouble(math.Sinh),
 	}, {
-		names: "cosh", args: "x number", returns: double,
+		names: "cosh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the hyperbolic cosine.", example: "cosh(0)",
 		kernel: ofDouble(math.Cosh),
 	}, {
-		names: "tanh", args: "x number", returns: double,
+		names: "tanh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the hyperbolic tangent.", example: "tanh(0)",
 		kernel: ofDouble(math.Tanh),
 	}, {
-		names: "asinh", args: "x number", returns: double,
+		names: "asinh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse hyperbolic sine.", example: "asinh(0)",
 		kernel: ofDouble(math.Asinh),
 	}, {
-		names: "acosh", args: "x number", returns: double,
+		names: "acosh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse hyperbolic cosine.", example: "acosh(1)",
 		kernel: ofDouble(math.Acosh),
 	}, {
-		names: "atanh", args: "x number", returns: double,
+		names: "atanh", args: "x number", returns: double, label: upperCase,
 		doc: "Returns the inverse hyperbolic tangent.", example: "atanh(0)",
 		kernel: ofDouble(math.Atanh),
 	}, {
-		names: "degrees", args: "x number", returns: double,
+		names: "degrees", args: "x number", returns: double, label: upperCase,
 		doc: "Converts radians to degrees.", example: "degrees(pi())",
 		kernel: ofDouble(func(x float64) float64 { return x * (180 / math.Pi) }),
 	}, {
-		names: "radians", args: "x number", returns: double,
+		names: "radians", args: "x number", returns: double, label: upperCase,
 		doc: "Converts degrees to radians.", example: "radians(0)",
 		kernel: ofDouble(func(x float64) float64 { return x * (math.Pi / 180) }),
 	}, {
-		names: "hypot", args: "x number, y number", returns: double, nulls: nullIfAny,
+		names: "hypot", args: "x number, y number", returns: double, nulls: nullIfAny, label: upperCase,
 		doc: "Returns the length of the hypotenuse.", example: "hypot(3, 4)",
 		kernel: perRow("nn", double, func(c *expr.Call) error { return c.SetFloat(math.Hypot(c.Float(0), c.Float(1))) }),
 	}, {
-		names: "pi", returns: double, nulls: neverNull,
+		names: "pi", returns: double, nulls: neverNull, label: upperCase,
 		doc: "Returns π.", example: "pi()",
 		bind: func(*call) value { return doubleLiteral(math.Pi) },
 	}, {
-		names: "e", returns: double, nulls: neverNull,
+		names: "e", returns: double, nulls: neverNull, label: upperCase,
 		doc: "Returns Euler's number.", example: "e()",
 		bind: func(*call) value { return doubleLiteral(math.E) },
 	}, {

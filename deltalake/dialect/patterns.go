@@ -17,7 +17,7 @@ import (
 
 func patternFunctions() []*function {
 	return []*function{{
-		names: "like", args: "str string, pattern string", returns: boolean, nulls: nullIfAny,
+		names: "like", args: "str string, pattern string", returns: boolean, nulls: nullIfAny, label: template("$1 LIKE $2"),
 		doc: "Is the operator LIKE.", example: "like('Spark', '_park')",
 		bind: (*call).likeCall,
 	}, {
@@ -26,12 +26,13 @@ func patternFunctions() []*function {
 		bind: (*call).likeCall,
 	}, {
 		names: "regexp_like regexp rlike", args: "str string, regexp regexp", returns: boolean, nulls: nullIfAny,
-		doc: "Tests whether the pattern matches anywhere.", example: "regexp_like('a17', '[0-9]+')",
+		label: upperCase,
+		doc:   "Tests whether the pattern matches anywhere.", example: "regexp_like('a17', '[0-9]+')",
 		bind:   callKernel("regexp_like"),
 		kernel: ofRegexp("ss", boolean, regexpLike),
 		flow:   perRow("ss", boolean, flowRegexpLike),
 	}, {
-		names: "regexp_count", args: "str string, regexp regexp", returns: integer,
+		names: "regexp_count", args: "str string, regexp regexp", returns: integer, nulls: nullIfAny,
 		doc: "Counts the matches.", example: "regexp_count('a17', '[0-9]')",
 		kernel: ofRegexp("ss", bigint, regexpCountRow),
 		flow: ofRE2("ss", bigint, func(r *regexp.Regexp, a []column.Scalar) (column.Scalar, error) {
@@ -41,6 +42,12 @@ func patternFunctions() []*function {
 		names: "regexp_instr", args: "str string, regexp regexp, [idx int = 0]", returns: integer, nulls: nullIfAny,
 		doc: "Returns the position of the first match, or 0.", example: "regexp_instr('a17', '[0-9]')",
 		kernel: ofRegexp("ss?i", bigint, regexpInstrRow),
+		bind: func(c *call) value {
+			if len(c.args) == 3 && !c.lenientChecks {
+				c.args[2] = c.to(c.args[2], integer)
+			}
+			return apply(c.name, integer, c.args...)
+		},
 	}, {
 		names: "regexp_substr", args: "str string, regexp regexp", returns: text,
 		doc: "Returns the first match, or null.", example: "regexp_substr('a17', '[0-9]+')",

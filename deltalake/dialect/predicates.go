@@ -95,7 +95,7 @@ func (b *binder) is(x *syntax.Is) value {
 	v, truth := b.bind(x.X), literal(column.BoolOf(x.What != "FALSE"))
 	switch x.What {
 	case "NULL":
-		return isNull(v)
+		return isNull(b.exactVariant(v))
 	case "UNKNOWN":
 		return isNull(b.argument("IS UNKNOWN", v, 'B'))
 	case "TRUE", "FALSE":

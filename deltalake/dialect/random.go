@@ -1,29 +1,35 @@
 package dialect
 
 import (
-	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"slices"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
 func randomFunctions() []*function {
 	return []*function{{
-		names: "rand random", returns: double, nulls: neverNull,
+		names: "rand random", returns: double, nulls: neverNull, label: renamed("rand"),
 		doc: "Returns a random number from 0 up to 1.", example: "rand() < 1",
-		bind: func(*call) value { return random(apply("rand", double)) },
+		bind: func(c *call) value { return c.unseeded(0) },
 		kernel: perRow("", double, func(c *expr.Call) error {
-			return c.SetFloat(float64(randomBits()>>11) / (1 << 53))
+			return c.SetFloat(rand.Float64())
 		}).volatile(),
+		args: "[seed integral]",
 	}, {
 		names: "randn", returns: double, nulls: neverNull,
 		doc: "Returns a random number of the standard normal distribution.", example: "randn() < 100",
 		bind: func(c *call) value { // by the Box-Muller transform
+			c.unseeded(0)
 			times := func(a, b value) value { return operation("*", double, a, b) }
 			radius := c.as("sqrt", times(doubleLiteral(-2), c.as("ln", operation("-", double, doubleLiteral(1), c.as("rand")))))
 			return times(radius, c.as("cos", times(doubleLiteral(2*math.Pi), c.as("rand"))))
 		},
+		args: "[seed integral]",
 	}, {
 		names: "rand_integer", args: "bound int", returns: integer, nulls: nullIfAny,
 		doc: "Returns a random integer from 0 up to a bound.", example: "rand_integer(1)",
@@ -35,10 +41,43 @@ func randomFunctions() []*function {
 		doc: "Returns a random UUID.", example: "length(uuid())",
 		bind: func(c *call) value { return random(apply(c.name, text)) },
 		kernel: perRow("", text, func(c *expr.Call) error {
-			a, b := randomBits(), randomBits()
+			a, b := rand.Uint64(), rand.Uint64()
 			c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
 			return c.SetText(nil)
 		}).volatile(),
+	}, {
+		names: "uniform", args: "min any, max any, [seed integral]", result: "common type", nulls: nullIfAny,
+		doc: "Returns a random number between two constants.", example: "uniform(5, 5)",
+		bind: (*call).uniform,
+	}, {
+		names: "randstr", args: "length int, [seed integral]", returns: text, nulls: nullIfAny,
+		doc: "Returns a random string of letters and digits.", example: "length(randstr(8))",
+		bind: func(c *call) value {
+			c.unseeded(1)
+			if !c.args[0].isConstant(func(x column.Scalar) bool { return x.Int >= 0 && x.Int <= maxText }) {
+				c.fail(c.x, InvalidConstant, "randstr needs a constant length from 0 to %d", maxText)
+			}
+			return apply(c.name, text, c.args[0], c.as("uuid"))
+		},
+		kernel: perRow("is", text, func(c *expr.Call) error {
+			const alphabet = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+			r := generator(c.Text(1))
+			for range c.Int(0) {
+				c.Out = append(c.Out, alphabet[r.IntN(len(alphabet))])
+			}
+			return c.SetText(nil)
+		}),
+	}, {
+		names: "shuffle", args: "array array, [seed integral]", result: "array", nulls: keepsParts,
+		doc: "Returns the elements in a random order.", example: "shuffle(array(7, 7))",
+		bind: func(c *call) value {
+			c.unseeded(1)
+			return apply(c.name, c.args[0].t, c.args[0], c.as("uuid"))
+		},
+		kernel: selecting("xx", func(all, a []cell) []cell {
+			generator([]byte(a[1].text())).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+			return all
+		}),
 	}}
 }
 
@@ -47,11 +86,36 @@ func random(v value) value {
 	return v
 }
 
-func randomBits() (x uint64) {
-	var b [8]byte
-	rand.Read(b[:]) //nolint:errcheck // it never fails
-	for _, part := range b {
-		x = x<<8 | uint64(part)
+// generator returns the random numbers that a UUID stands for. Kernels get their randomness as such an argument, so
+// that only rand and uuid are volatile.
+func generator(uuid []byte) *rand.Rand { return rand.New(rand.NewChaCha8(sha256.Sum256(uuid))) }
+
+// unseeded returns rand(), and refuses a call that has a seed at a position.
+func (c *call) unseeded(seed int) value {
+	if len(c.args) > seed {
+		c.fail(c.args[seed].at, expr.Unsupported,
+			"%s takes no seed, because rows have no fixed order: leave it out, or use xxhash64(key, seed) for "+
+				"repeatable values", c.name)
 	}
-	return x
+	return random(apply("rand", double))
+}
+
+func (c *call) uniform() value {
+	drawn, low, high := c.unseeded(2), c.args[0], c.args[1]
+	if slices.ContainsFunc(c.args, func(v value) bool { return v.varies || !isNumber(v.t) && !v.t.IsVoid() }) {
+		c.fail(c.x, TypeMismatch, "the bounds of uniform must be constant numbers")
+	}
+	t := high.t
+	switch a, b := low.t, high.t; {
+	case a.IsVoid() || b.IsVoid():
+		return null(double)
+	case isFloating(a) != isFloating(b):
+		if isFloating(a) {
+			t = a
+		}
+	case a.Kind > b.Kind, isDecimal(a) && a.Precision-a.Scale >= b.Precision-b.Scale && a.Scale >= b.Scale:
+		t = a
+	}
+	low, high = cast(low, double), cast(high, double)
+	return c.to(operation("+", double, low, operation("*", double, operation("-", double, high, low), drawn)), t)
 }

@@ -96,6 +96,16 @@ func TestReference(t *testing.T) {
 		}
 		tables[family.title] = table
 	}
+	options := "| Functions | Options | Value |\n|---|---|---|\n"
+	for _, o := range knownOptions {
+		options += "| `" + o.functions + "` | `" + strings.ReplaceAll(o.names, " ", "`, `") + "` | " + o.takes + " |\n"
+	}
+	tables["Options of JSON, CSV and XML"] = options
+	missing := "| Functions | Instead |\n|---|---|\n"
+	for _, m := range missingFunctions {
+		missing += "| `" + strings.ReplaceAll(m.names, " ", "`, `") + "` | " + m.advice + " |\n"
+	}
+	tables["Functions of Spark that are missing"] = missing
 	checkPage(t, "functions.md", tables)
 
 	table := "| Expression | Spark | Flink |\n|---|---|---|\n"

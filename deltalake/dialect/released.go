@@ -1,5 +1,14 @@
 package dialect
 
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/syntax"
+)
+
 // These names were built in when users could first declare functions, so no user has a function of one. The lists
 // are closed: a function that is added to the catalog yields to a declared one.
 
@@ -30,3 +39,59 @@ const releasedJobNames = `
 	std stddev stddev_pop stddev_samp str_to_map string_agg struct substring_index sum tan tanh timestampadd
 	timestampdiff to_base64 to_timestamp_ltz truncate try_cast tumble unnest uuid var_pop var_samp variance week
 	window`
+
+// plainSchema returns what released jobs got for schema_of_json, if they accepted the call.
+func (c *call) plainSchema() (schema string, ok bool) {
+	if !c.plainSchemas || c.name != "schema_of_json" || len(c.args) > 1 {
+		return "", false
+	}
+	var sample any
+	d := json.NewDecoder(strings.NewReader(c.word(0)))
+	d.UseNumber()
+	ok = d.Decode(&sample) == nil
+	return plainSchemaOf([]any{sample}), ok
+}
+
+func plainSchemaOf(samples []any) string {
+	kinds, fields := map[string]bool{}, map[string][]any{}
+	var elements []any
+	for _, sample := range samples {
+		switch x := sample.(type) {
+		case bool:
+			kinds["BOOLEAN"] = true
+		case string:
+			kinds["STRING"] = true
+		case json.Number:
+			if _, err := x.Int64(); err == nil {
+				kinds["BIGINT"] = true
+			} else {
+				kinds["DOUBLE"] = true
+			}
+		case []any:
+			kinds["ARRAY"], elements = true, append(elements, x...)
+		case map[string]any:
+			kinds["STRUCT"] = true
+			for name, member := range x {
+				fields[name] = append(fields[name], member)
+			}
+		}
+	}
+	switch kind := strings.Join(slices.Sorted(maps.Keys(kinds)), " "); kind {
+	case "BOOLEAN", "BIGINT", "DOUBLE", "BIGINT DOUBLE":
+		return strings.TrimPrefix(kind, "BIGINT ")
+	case "ARRAY":
+		return "ARRAY<" + plainSchemaOf(elements) + ">"
+	case "STRUCT":
+		var parts []string
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			written := name
+			word := syntax.Lex(name, syntax.Spark)[0]
+			if word.Kind != syntax.WordToken || word.Text != name || name[0] >= '0' && name[0] <= '9' {
+				written = syntax.QuoteName(name, syntax.Spark)
+			}
+			parts = append(parts, written+": "+plainSchemaOf(fields[name]))
+		}
+		return "STRUCT<" + strings.Join(parts, ", ") + ">"
+	}
+	return "STRING"
+}

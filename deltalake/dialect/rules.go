@@ -57,6 +57,11 @@ type jobRules struct {
 	binaryAsText       bool // concat, lpad and rpad return a string for binary values
 	lenientChecks      bool // some arguments that Spark refuses are accepted
 	unhexFails         bool // unhex fails for other characters than hexadecimal digits
+	badInputFails      bool // unbase64 fails for other characters, and sha2 for other sizes
+	plainSchemas       bool // schema_of_json infers no decimals, and keeps empty structs
+	plainVariants      bool // JSON's null in a variant is NULL, and variants have the casts of package expr
+	eagerQuantifiers   bool // exists and forall compute their lambda for all elements
+	nullHoldsText      bool // NULL in place of an array or a map is one of strings
 	emptyMatches       bool // regexp_substr returns an empty match
 	datesViaTimestamps bool // year, to_date and unix_timestamp read a string as a cast to TIMESTAMP does
 	numbersAreEpochs   bool // to_timestamp ignores the pattern for a number, and to_timestamp_ltz keeps milliseconds
@@ -94,6 +99,7 @@ var releasedJobs = jobRules{
 	pairwiseIn: true, binaryAsText: true, lenientChecks: true, unhexFails: true, emptyMatches: true,
 	datesViaTimestamps: true, numbersAreEpochs: true, zonedLocalTime: true, numberedFields: true,
 	nullAggregatesText: true, anyValueIsMin: true, entryAggregates: true, checkedRounding: true,
+	badInputFails: true, plainSchemas: true, plainVariants: true, eagerQuantifiers: true, nullHoldsText: true,
 }
 
 var dialects = [...]Rules{

@@ -1,11 +1,13 @@
 package dialect
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/regex"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // A signature has the parameters of a function.
@@ -67,6 +69,9 @@ var parameterTypes = [...]parameterType{
 	'f': {"format", "a STRING", isText, text},
 	'z': {"zone", "a STRING", isText, text},
 	'p': {"path", "a STRING", isText, text},
+	'y': {"binary", "a BINARY", isKind(column.KindBinary), binary},
+	'v': {"variant", "a VARIANT", (*column.Type).IsVariant, variant},
+	'V': {"vector", "an ARRAY<FLOAT>", column.ListOf(float).Equal, column.ListOf(float)},
 	'L': {word: "lambda"},
 }
 
@@ -83,6 +88,11 @@ func (b *binder) argument(of string, v value, letter byte) value {
 	p := b.parameter(letter)
 	v = b.untypedArgument(v, p)
 	switch {
+	case letter == 'V': // not even NULL is cast
+	case v.t.IsVoid() && p.null.Key != nil && !b.nullHoldsText:
+		return cast(v, column.MapOf(v.t, v.t))
+	case v.t.IsVoid() && p.null.Elem != nil && !b.nullHoldsText:
+		return cast(v, column.ListOf(v.t))
 	case v.t.IsVoid():
 		return cast(v, p.null)
 	case b.folds(v) && (isNumber(p.null) || isMoment(p.null)):
@@ -123,4 +133,35 @@ func (b *binder) tryConstant(argument, call value) {
 		_, reason, _ := strings.Cut(err.Error(), ": ") // after the name of the function, which the user has not written
 		b.fail(argument.at, InvalidConstant, "%s", reason)
 	}
+}
+
+// positional returns the arguments of a call with each name => value at the position of its parameter.
+func (s signature) positional(x *syntax.Call) (args []syntax.Expr, err error) {
+	named := false
+	for _, arg := range x.Args {
+		n, ok := arg.(*syntax.NamedArg)
+		switch {
+		case !ok && named:
+			return nil, fmt.Errorf("an argument of %s without a name follows a named one", x.Name)
+		case !ok:
+			args = append(args, arg)
+			continue
+		}
+		at := slices.IndexFunc(s.params, func(p param) bool { return strings.EqualFold(p.name, n.Name.Name) })
+		args, named = append(args, make([]syntax.Expr, max(at+1-len(args), 0))...), true
+		if at < 0 || args[at] != nil {
+			return nil, fmt.Errorf("%s has no parameter %s, or gets it twice", x.Name, n.Name.Name)
+		}
+		args[at] = n.Value
+	}
+	for i, arg := range args {
+		if arg != nil {
+			continue
+		}
+		args[i], err = syntax.ParseExpr(s.params[i].byDefault, syntax.Spark)
+		if err != nil {
+			return nil, fmt.Errorf("%s needs the argument %s", x.Name, s.params[i].name)
+		}
+	}
+	return args, nil
 }

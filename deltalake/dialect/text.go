@@ -94,21 +94,21 @@ func textFunctions() []*function {
 		doc: "Returns the last characters.", example: "right('Spark', 2)",
 		kernel: perRow("si", text, rightRow),
 	}, {
-		names: "lpad", args: "str bytes, len int, [pad bytes = ' ']", returns: text, nulls: nullIfAny,
+		names: "lpad", args: "str bytes, len int, [pad bytes = ' ']", returns: text, nulls: nullIfAny, label: padLabel,
 		doc: "Pads on the left, or cuts, to a length.", example: "lpad('7', 3, '0')",
 		bytewise: true,
 		bind:     (*call).pad,
 		kernel:   perRow("si?s", text, func(c *expr.Call) error { return pad(c, true) }),
 		kernels:  kernels{"flink_lpad": flinkPad(true)},
 	}, {
-		names: "rpad", args: "str bytes, len int, [pad bytes = ' ']", returns: text, nulls: nullIfAny,
+		names: "rpad", args: "str bytes, len int, [pad bytes = ' ']", returns: text, nulls: nullIfAny, label: padLabel,
 		doc: "Pads on the right, or cuts, to a length.", example: "rpad('7', 3, '0')",
 		bytewise: true,
 		bind:     (*call).pad,
 		kernel:   perRow("si?s", text, func(c *expr.Call) error { return pad(c, false) }),
 		kernels:  kernels{"flink_rpad": flinkPad(false)},
 	}, {
-		names: "trim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny,
+		names: "trim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny, label: trimLabel,
 		doc: "Removes spaces, or the given characters, from both ends.", example: "trim('  a ')",
 		keywords: "BOTH,LEADING,TRAILING,FROM", duck: "trim({string}, ' ')",
 		bind: func(c *call) value {
@@ -126,14 +126,14 @@ func textFunctions() []*function {
 		doc: "Removes spaces, or the given characters, from both ends.", example: "btrim('xax', 'x')",
 		bind: func(c *call) value { return trim("both", c.args[0], c.args[1:]) },
 	}, {
-		names: "ltrim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny,
+		names: "ltrim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny, label: trimLabel,
 		doc: "Removes spaces, or the given characters, from the start.", example: "ltrim('  a')",
 		duck:    "ltrim({string}, ' ')",
 		bind:    trimSide("leading"),
 		kernel:  perRow("s", text, func(c *expr.Call) error { return c.SetText(bytes.TrimLeft(c.Text(0), " ")) }),
 		kernels: kernels{"trim_leading": trimKernel(bytes.TrimLeft)},
 	}, {
-		names: "rtrim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny,
+		names: "rtrim", args: "characters_or_str string, [str string]", returns: text, nulls: nullIfAny, label: trimLabel,
 		doc: "Removes spaces, or the given characters, from the end.", example: "rtrim('a  ')",
 		duck:    "rtrim({string}, ' ')",
 		bind:    trimSide("trailing"),
@@ -185,16 +185,16 @@ func textFunctions() []*function {
 		kernel:  perRow("s", text, reverseRow),
 		kernels: kernels{"array_reverse": selecting("x", func(all, _ []cell) []cell { slices.Reverse(all); return all })},
 	}, {
-		names: "contains", args: "str string, part string", returns: boolean, nulls: nullIfAny,
+		names: "contains", args: "str string, part string", returns: boolean, nulls: nullIfAnyOrBinary,
 		doc: "Tests whether a string contains another.", example: "contains('banana', 'nan')",
 		duck:   "contains({string}, {string})",
 		kernel: perRow("ss", boolean, func(c *expr.Call) error { return c.SetBool(bytes.Contains(c.Text(0), c.Text(1))) }),
 	}, {
-		names: "startswith", args: "str string, prefix string", returns: boolean, nulls: nullIfAny,
+		names: "startswith", args: "str string, prefix string", returns: boolean, nulls: nullIfAnyOrBinary,
 		doc: "Tests whether a string starts with another.", example: "startswith('banana', 'ba')",
 		duck: "starts_with({string}, {string})",
 	}, {
-		names: "endswith", args: "str string, suffix string", returns: boolean, nulls: nullIfAny,
+		names: "endswith", args: "str string, suffix string", returns: boolean, nulls: nullIfAnyOrBinary,
 		doc: "Tests whether a string ends with another.", example: "endswith('banana', 'na')",
 		duck:   "ends_with({string}, {string})",
 		kernel: perRow("ss", boolean, func(c *expr.Call) error { return c.SetBool(bytes.HasSuffix(c.Text(0), c.Text(1))) }),
@@ -204,7 +204,8 @@ func textFunctions() []*function {
 		kernel: perRow("ss", bigint, func(c *expr.Call) error { return c.SetInt(find(c.Text(1), c.Text(0), 1)) }),
 	}, {
 		names: "locate position", args: "part string, str string, [start int = 1]", returns: integer, nulls: nullIfFirstTwo,
-		doc: "Returns the position of the first occurrence from start on, or 0.", example: "locate('an', 'banana', 3)",
+		label: locateLabel,
+		doc:   "Returns the position of the first occurrence from start on, or 0.", example: "locate('an', 'banana', 3)",
 		keywords: "IN",
 		bind: func(c *call) value {
 			switch {
@@ -225,7 +226,7 @@ func textFunctions() []*function {
 			return c.SetInt(int64(slices.Index(strings.Split(string(c.Text(1)), ","), string(c.Text(0))) + 1))
 		}),
 	}, {
-		names: "split_part", args: "str string, delimiter string, n int", returns: text, nulls: nullIfAny,
+		names: "split_part", args: "str string, delimiter string, n int", returns: text,
 		doc: "Returns the nth part, where -1 is the last, or an empty string.", example: "split_part('a.b.c', '.', 2)",
 		kernel: perRow("ssi", text, splitPart),
 	}, {

@@ -12,7 +12,7 @@ import (
 func (c *compiler) column(e *Expr) *node {
 	n := c.node(e.Field)
 	if n.kind == mixed {
-		n.run = readVariant(e, c.mode)
+		n.run = readVariant(e, c.mode, column.Variant.Scalar)
 		return n
 	}
 	n.safe = true
@@ -37,7 +37,9 @@ func (c *compiler) column(e *Expr) *node {
 }
 
 // readVariant reads what a variant column holds, or what lies within it. By the rules of tables a variant is opaque.
-func readVariant(e *Expr, mode Mode) func(*frame, *step, []int32) (*vec, error) {
+func readVariant(
+	e *Expr, mode Mode, scalar func(column.Variant) (column.Scalar, error),
+) func(*frame, *step, []int32) (*vec, error) {
 	read := func(src *column.Vector, i int) (column.Scalar, error) {
 		for _, p := range e.Path[1:] {
 			if src.Null(i) {
@@ -57,7 +59,7 @@ func readVariant(e *Expr, mode Mode) func(*frame, *step, []int32) (*vec, error) 
 		case !ok:
 			return column.Scalar{}, nil
 		}
-		return x.Scalar()
+		return scalar(x)
 	}
 	return func(f *frame, s *step, pick []int32) (*vec, error) {
 		s.n = f.rows(pick)

@@ -15,6 +15,10 @@ type Function struct {
 	Nested      bool                            // it takes arrays and objects too; others refuse them
 	Volatile    bool                            // its result may change from call to call, as the time does
 
+	// ExactVariants is for a function of OfColumns. JSON's null stays a value in the columns that it reads and in its
+	// result; see column.Variant.ExactScalar.
+	ExactVariants bool
+
 	// Row computes one row. It keeps nothing. Unless the function is Volatile, it has the same
 	// answer for the same arguments, as it is called only once for arguments that are constant.
 	Row func(args []column.Scalar, mode Mode) (column.Scalar, error)

@@ -106,7 +106,11 @@ func (c *compiler) columnCall(e *Expr) *node {
 	}
 	operands, n := slices.Concat(values, captured), c.node(e.Type())
 	for _, a := range operands {
-		n.args = append(n.args, c.compile(a))
+		operand := c.compile(a)
+		if e.fn.ExactVariants && a.Op == "col" && operand.kind == mixed {
+			operand.run = readVariant(a, ANSI, column.Variant.ExactScalar)
+		}
+		n.args = append(n.args, operand)
 	}
 	n.nulls, n.strict, n.external = true, !e.fn.Nulls, c.externals
 	n.kernel = func(s *step) (err error) {
@@ -121,7 +125,7 @@ func (c *compiler) columnCall(e *Expr) *node {
 		if err := e.fn.columns(call); err != nil {
 			return fmt.Errorf("%s: %w", strings.TrimPrefix(e.Op, "fn:"), err)
 		}
-		return s.setAll(call.Out)
+		return s.setAll(call.Out, e.fn.ExactVariants)
 	}
 	if lambdas != nil || e.fn.Volatile {
 		return n
@@ -147,13 +151,16 @@ func (v *vec) vector(t *column.Type, n int) (*column.Vector, error) {
 }
 
 // setAll takes a column of the node's type as the result.
-func (s *step) setAll(results *column.Vector) error {
+func (s *step) setAll(results *column.Vector, exactVariants bool) error {
 	if s.kind != mixed {
 		s.out.load(results, 0, s.n, nil)
 		return nil
 	}
 	for i := range s.n {
 		x, err := results.NestedAt(i)
+		if exactVariants && !results.Null(i) && x.Kind != column.OtherScalar {
+			x, err = column.Variant{Value: results.Children[0].Bytes(i), Metadata: results.Children[1].Bytes(i)}.ExactScalar()
+		}
 		if err == nil {
 			err = s.set(i, x)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
@@ -27,7 +28,7 @@ func (s *scope) listItems(written []*syntax.SelectItem) (items []*item) {
 }
 
 // resultName returns the name of an item without an alias.
-func (r *resolver) resultName(x syntax.Expr) string {
+func (s *scope) resultName(x syntax.Expr) string {
 	name := ""
 	switch x := x.(type) {
 	case *syntax.Column:
@@ -35,31 +36,40 @@ func (r *resolver) resultName(x syntax.Expr) string {
 	case *syntax.Field:
 		return x.Name.Name
 	case *syntax.Cast:
-		if !r.Scope.Rules().NamesAreText && !r.DuckDB {
+		if !s.Scope.Rules().NamesAreText && !s.DuckDB {
 			name = dialect.FieldName(x.X)
 		}
 	case *syntax.VariantPath:
-		if !r.Scope.Rules().NamesAreText {
+		if !s.Scope.Rules().NamesAreText {
 			name = x.Last
 		}
 	case *syntax.Call:
 		if _, property := GroupWindow(x); property == "STRUCT" {
 			return nameOf(x)
 		}
-		if parts := r.identifier(x); parts != nil {
+		if parts := s.identifier(x); parts != nil {
 			return parts[len(parts)-1].Name
 		}
-		if r.DuckDB && nameOf(x) == "columns" { // it chooses columns by a pattern
+		if s.DuckDB && nameOf(x) == "columns" { // it chooses columns by a pattern
 			return OpenName
 		}
 	}
-	if r.DuckDB {
+	if s.DuckDB {
 		return syntax.Print(x, syntax.DuckDB)
 	}
-	if r.SparkNames && name == "" {
-		return r.Scope.ColumnName(x)
+	if s.SparkNames && name == "" {
+		return s.Scope.ColumnName(x, s.unqualified)
 	}
 	return cmp.Or(name, textOf(x))
+}
+
+// unqualified returns the name of a column without its table, and its type, for dialect.Scope.ColumnName.
+func (s *scope) unqualified(x *syntax.Column) (syntax.Name, *column.Type) {
+	c, fields := s.find(x)
+	if c == nil {
+		return nil, nil
+	}
+	return x.Name[len(x.Name)-len(fields)-1:], c.Type
 }
 
 // expandStar returns the columns or the fields that a star stands for.
