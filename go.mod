@@ -11,7 +11,7 @@ require (
 	github.com/RoaringBitmap/roaring/v2 v2.36.0
 	github.com/andybalholm/brotli v1.2.0
 	github.com/anishathalye/porcupine v1.3.1
-	github.com/antchfx/xpath v1.3.5
+	github.com/antchfx/xpath v1.4.1
 	github.com/apache/arrow-go/v18 v18.5.1
 	github.com/apache/thrift v0.25.0
 	github.com/asynkron/protoactor-go v0.0.0-20240822202345-3c0e61ca19c9

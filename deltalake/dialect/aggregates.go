@@ -23,6 +23,7 @@ func aggregateFunctions() []*function {
 		},
 	}, {
 		names: "approx_count_distinct", args: "x any, [relativeSD number]", returns: bigint, nulls: neverNull,
+		label:     showing(1),
 		doc:       "Counts the distinct values exactly.",
 		aggregate: func(c *aggregateCall) { c.add("count", c.args[0]).Distinct = true },
 	}, {
@@ -66,16 +67,19 @@ func aggregateFunctions() []*function {
 		aggregate: (*aggregateCall).byKey,
 	}, {
 		names: "first first_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		label:     showing(1),
 		doc:       "Returns the first value.",
 		ordered:   true,
 		aggregate: (*aggregateCall).firstOrLast,
 	}, {
 		names: "last last_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		label:     showing(1),
 		doc:       "Returns the last value.",
 		ordered:   true,
 		aggregate: (*aggregateCall).firstOrLast,
 	}, {
 		names: "any_value", args: "x any, [ignoreNulls boolean]", result: "type of x", nulls: nullableFirst,
+		label:   showing(1),
 		doc:     "Returns one of the values.",
 		kernels: keyKernels(),
 		aggregate: func(c *aggregateCall) {
@@ -113,6 +117,7 @@ func aggregateFunctions() []*function {
 		},
 	}, {
 		names: "collect_list array_agg", args: "x any", result: "array", nulls: nullsOfCollected,
+		label:     renamed("collect_list"),
 		doc:       "Returns the values that are not null.",
 		ordered:   true,
 		aggregate: (*aggregateCall).collectArray,

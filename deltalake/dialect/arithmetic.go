@@ -20,7 +20,7 @@ func arithmeticFunctions() []*function {
 		doc: "Returns the remainder that is not negative.", example: "pmod(-7, 3)",
 		bind: (*call).positiveRemainder,
 	}, {
-		names: "positive", args: "x quantity", result: "type of x", nulls: nullIfAny,
+		names: "positive", args: "x quantity", result: "type of x", nulls: nullIfAny, label: template("(+ $1)"),
 		doc: "Returns its argument.", example: "positive(1)",
 		bind: func(c *call) value { return c.args[0] },
 	}, {

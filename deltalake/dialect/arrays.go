@@ -23,7 +23,7 @@ func arrayFunctions() []*function {
 					c.AppendArgument(k, c.Building().Children[0])
 				}
 				return c.SetBuilt()
-			}))).takingNulls(),
+			}))).constructing(),
 		},
 		flow: withNulls(0, 64, variant, func(a []column.Scalar) (column.Scalar, error) { return arrayOf(a), nil }),
 	}, {
@@ -278,6 +278,9 @@ func (c *call) zip(names []string) value {
 }
 
 func (c *call) sequence() value {
+	if c.args[0].t.IsVoid() && c.args[1].t.IsVoid() || len(c.args) == 3 && (c.args[2].t.IsVoid() || isText(c.args[2].t)) {
+		c.args, _ = c.unify(c.name, c.args...)
+	}
 	bounds, t := c.unify(c.name, c.args[:2]...)
 	switch step := c.args[2:]; {
 	case isInteger(t) && len(c.x.Args) == len(c.args) && (len(step) == 0 || isInteger(step[0].t)):
@@ -302,7 +305,7 @@ func (c *call) elementAt() value {
 
 func (c *call) ofTwoArrays() value {
 	args, t := c.unify(c.name, c.ordered(c.args[0]), c.ordered(c.args[1]))
-	if a, b := c.args[0].t, c.args[1].t; c.dialect.CommonType(a, b) == nil {
+	if a, b := c.args[0].t, c.args[1].t; c.records == nil && c.dialect.CommonType(a, b) == nil {
 		c.fail(c.x, TypeMismatch, "%s cannot compare %s and %s: cast one of them", c.name, typeName(a), typeName(b))
 	}
 	if c.name == "arrays_overlap" {

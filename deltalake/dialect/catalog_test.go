@@ -67,3 +67,18 @@ func BenchmarkCatalog(b *testing.B) {
 		new(index).build()
 	}
 }
+
+func TestRefusalsNameTheCure(t *testing.T) {
+	in := loadTable(t)
+	for _, tt := range []struct{ source, want string }{
+		{"hll_sketch_estimate(s)", "count(DISTINCT x)"},
+		{"rand(7)", "xxhash64"},
+		{"from_csv(s, 'a INT', map('seperator', ';'))", "the option seperator"},
+		{"to_json(m, map('pretty', 'yes'))", "true or false"},
+		{"lpad(s, pad => '0')", "needs the argument len"},
+	} {
+		if _, _, err := in.compute(t, Spark, tt.source); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s: got %v, want %q", tt.source, err, tt.want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -202,6 +203,10 @@ func most(a []column.Scalar, order int) (column.Scalar, error) {
 
 func (c *call) extreme() value {
 	args, t := c.unify(c.name, c.args...)
+	isOther := func(v value) bool { return !isText(v.t) && !v.t.IsVoid() && !v.t.IsVariant() }
+	if c.NonANSI && isText(t) && slices.ContainsFunc(c.args, isOther) { // They would be compared as strings.
+		c.fail(c.x, TypeMismatch, "%s cannot compare strings with other values: cast them", c.name)
+	}
 	if !t.Primitive() && !t.Ordered() {
 		c.fail(c.x, expr.Unsupported, "%s does not take values of type %s", c.name, typeName(t))
 	}

@@ -13,7 +13,7 @@ import (
 
 func dateFunctions() []*function {
 	return []*function{{
-		names: "current_date curdate", returns: date, nulls: neverNull,
+		names: "current_date curdate", returns: date, nulls: neverNull, label: renamed("current_date"),
 		doc: "Returns today's date.", example: "typeof(current_date())",
 		bind:   func(c *call) value { return c.today() },
 		kernel: perRow("", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) }).volatile(),
@@ -97,7 +97,7 @@ func dateFunctions() []*function {
 		kernel: moveDate(addDays),
 		flow:   flowMoveDate(addDays),
 	}, {
-		names: "dateadd", args: "d date, days integral", returns: date, nulls: nullIfAny,
+		names: "dateadd", args: "d date, days integral", returns: date, nulls: nullIfAny, label: renamed("date_add"),
 		doc: "Adds days, or with a unit first is timestampadd.", example: "dateadd(date '2026-03-01', 30)",
 		bind: sameAs("date_add"),
 	}, {

@@ -87,6 +87,21 @@ func specialForms() []*function {
 		names: "session_window", args: "time timestamp, gap string", result: "struct",
 		doc: "Groups by sessions.",
 	}, {
+		names: "window_time", args: "window any", returns: timestamp,
+		doc: "Returns the last microsecond of a window.",
+	}, {
+		names: "current_watermark", args: "time timestamp", returns: timestamp,
+		doc: "Returns the watermark of a time column in a job.",
+	}, {
+		names: "monotonically_increasing_id", returns: bigint, doc: "Numbers the rows of a batch query from 0.",
+	}, {
+		names: "current_database current_schema", returns: text, label: renamed("current_schema"),
+		doc: "Returns the session's database.",
+	}, {
+		names: "current_user session_user", returns: text, doc: "Returns the session's user.",
+	}, {
+		names: "identifier", args: "name string", result: "that column or table", doc: "Takes a constant string as a name.",
+	}, {
 		names: "tumble hop cumulate session", args: "table any, time any, interval any...", result: "table",
 		doc: "Adds the bounds of each row's windows to a table.",
 	}, {

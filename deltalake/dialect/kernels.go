@@ -186,3 +186,9 @@ const maxParts = 1 << 16
 func always(k *expr.Kernel) func([]*column.Type, *column.Type) *expr.Kernel {
 	return func([]*column.Type, *column.Type) *expr.Kernel { return k }
 }
+
+// constructing is for a kernel that puts its arguments, also nulls and variants, into a value of the call's declared
+// type. Only a function that has a Type gets to choose a kernel for variants.
+func (k kernel) constructing() kernel {
+	return k.changed(func(f *expr.Function) { f.Nulls, f.Type = true, variant })
+}

@@ -19,10 +19,10 @@ func mapFunctions() []*function {
 		kernels: kernels{
 			"make_map": byTypes(0, maxParts, always(asIs(func(c *expr.Call) error {
 				return makeMap(c, false)
-			}))).takingNulls(),
+			}))).constructing(),
 			"flink_make_map": byTypes(0, maxParts, always(asIs(func(c *expr.Call) error {
 				return makeMap(c, true)
-			}))).takingNulls(),
+			}))).constructing(),
 		},
 		flow: withNulls(0, 64, variant, flowMap),
 	}, {
@@ -106,7 +106,7 @@ func mapFunctions() []*function {
 				c.AppendArgument(2*k+1, field)
 			}
 			return c.SetBuilt()
-		}))).takingNulls(),
+		}))).constructing(),
 	}}
 }
 
@@ -170,9 +170,6 @@ func (b *binder) makeStruct(at syntax.Node, names []string, fields []value) valu
 		}
 		seen[strings.ToLower(names[i])] = true
 		t.Fields, args = append(t.Fields, column.Col(names[i], f.t)), append(args, textLiteral(names[i]), f)
-	}
-	if slices.ContainsFunc(fields, b.isUntyped) {
-		return applyUnstored("struct", ofCells("o+", untypedStruct), t, fields...)
 	}
 	return apply("named_struct", t, args...)
 }

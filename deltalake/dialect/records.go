@@ -233,7 +233,10 @@ func (o recordOptions) or(name, byDefault string) string {
 var localTimes = regex.Cached(spark.LocalTimeOf)
 
 func (o recordOptions) zone() *spark.LocalTime {
-	zone, _ := localTimes(o.or("timezone", "UTC")) //nolint:errcheck // the binder has checked it
+	if o["timezone"] == "" {
+		return spark.UTC
+	}
+	zone, _ := localTimes(o["timezone"]) //nolint:errcheck // the binder has checked it
 	return zone
 }
 
@@ -244,16 +247,16 @@ func (o recordOptions) corruptField(t *column.Type) int {
 }
 
 // finish applies the mode to the record that was appended last.
-func (o recordOptions) finish(out *column.Vector, malformed bool, record cell) error {
+func (o recordOptions) finish(out *column.Vector, malformed bool, record string) error {
 	if malformed && o.is("mode", "FAILFAST") {
-		return fmt.Errorf("%.80q does not have the schema, and the mode is FAILFAST", record.text())
+		return fmt.Errorf("%.80q does not have the schema, and the mode is FAILFAST", record)
 	}
 	if at := o.corruptField(out.Type); at >= 0 {
-		if !malformed {
-			record = cell{}
-		}
 		out.Children[at].Truncate(out.Len - 1)
-		appendCells(out.Children[at], record)
+		if !malformed || record == "" {
+			return putNull(out.Children[at])
+		}
+		out.Children[at].AppendString(record)
 	}
 	return nil
 }
@@ -269,14 +272,19 @@ var (
 
 // parse reads the text of a field.
 func (o recordOptions) parse(text string, t *column.Type) (column.Scalar, bool) {
+	zone := spark.UTC
+	if isInstant(t) {
+		zone = o.zone()
+	}
 	if pattern := o[timeOptions[t.Kind].name]; pattern != "" {
-		at, err := spark.ParseTime(text, pattern)
+		signs, _ := datePatterns(pattern) //nolint:errcheck // the binder has checked it
+		at, err := zone.ParseTime(text, pattern, signs)
 		return ofTime(at.UnixMicro()), err == nil
 	}
 	if t.Kind == column.KindDecimal {
 		text = strings.ReplaceAll(text, ",", "")
 	}
-	x, ok := spark.ReadText(text, t)
+	x, ok := zone.ReadText(text, t)
 	switch x.Kind {
 	case column.BoolScalar:
 		return x, ok && strings.EqualFold(text, x.Text())

@@ -99,7 +99,7 @@ func fromCSV(out *column.Vector, c cell, o recordOptions) error {
 		}
 	}
 	out.AppendElements()
-	return o.finish(out, malformed, c)
+	return o.finish(out, malformed, strings.TrimSuffix(c.text(), "\n"))
 }
 
 func toCSV(out *column.Vector, c cell, o recordOptions) error {

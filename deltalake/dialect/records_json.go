@@ -30,7 +30,7 @@ func fromJSON(out *column.Vector, c cell, o recordOptions) error {
 			out.AppendNull()
 		}
 	}
-	return o.finish(out, r.malformed, c)
+	return o.finish(out, r.malformed, c.text())
 }
 
 // A jsonReader converts JSON to a type. A value of another type makes the nearest field around it null.

@@ -26,7 +26,7 @@ func fromXML(out *column.Vector, c cell, o recordOptions) error {
 	}
 	complete := xmlReader{o}.readStruct(out, element)
 	out.AppendElements()
-	return o.finish(out, err != nil || !complete, c)
+	return o.finish(out, err != nil || !complete, c.text())
 }
 
 type xmlReader struct{ recordOptions }

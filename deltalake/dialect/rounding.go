@@ -24,7 +24,8 @@ func roundingFunctions() []*function {
 		kernel: roundingKernel(big.ToNearestEven),
 	}, {
 		names: "floor", args: "x any, [digits_or_unit any]", result: "bigint, decimal or time",
-		doc: "Rounds down.", example: "floor(-1.5)",
+		label: upperCaseOf("floor", 1),
+		doc:   "Rounds down.", example: "floor(-1.5)",
 		keywords: "TO",
 		bind:     (*call).roundToWhole,
 		kernel:   toWhole(-1, math.Floor),
@@ -36,7 +37,8 @@ func roundingFunctions() []*function {
 		},
 	}, {
 		names: "ceil ceiling", args: "x any, [digits_or_unit any]", result: "bigint, decimal or time",
-		doc: "Rounds up.", example: "ceil(1.2)",
+		label: upperCaseOf("ceil", 1),
+		doc:   "Rounds up.", example: "ceil(1.2)",
 		keywords: "TO",
 		bind:     (*call).roundToWhole,
 		kernel:   toWhole(1, math.Ceil),

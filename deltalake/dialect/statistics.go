@@ -40,7 +40,7 @@ func statisticalFunctions() []*function {
 		doc:       "Returns the median.",
 		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", c.measured(c.args[0]), doubleLiteral(0.5)) },
 	}, {
-		names: "mode", args: "[x any], [deterministic boolean]", result: "type of x",
+		names: "mode", args: "[x any], [deterministic boolean]", result: "type of x", label: withinGroupLabel,
 		doc:     "Returns the most frequent value.",
 		ordered: true,
 		aggregate: func(c *aggregateCall) {
@@ -69,14 +69,14 @@ func statisticalFunctions() []*function {
 			c.percentile("percentile_disc", c.args[0], c.args[1])
 		},
 	}, {
-		names: "percentile_cont", args: "fractions any", result: "double, interval or array",
+		names: "percentile_cont", args: "fractions any", result: "double, interval or array", label: withinGroupLabel,
 		nulls:     nullsOfPercentiles,
 		doc:       "Returns an interpolated percentile of the values in WITHIN GROUP.",
 		ordered:   true,
 		aggregate: (*aggregateCall).percentileWithinGroup,
 		kernel:    percentileKernel(percentileContRow),
 	}, {
-		names: "percentile_disc", args: "fractions any", result: "double, interval or array",
+		names: "percentile_disc", args: "fractions any", result: "double, interval or array", label: withinGroupLabel,
 		nulls:     nullsOfPercentiles,
 		doc:       "Returns the value of WITHIN GROUP at a percentile.",
 		ordered:   true,
@@ -166,7 +166,8 @@ func (c *aggregateCall) percentile(function string, v, fractions value) {
 	c.overSorted(v, func(sorted value) value { return apply(function, t, sorted, fractions) })
 }
 
-// fractions checks those of the percentiles of values of type t. It returns the type of the result, and them as doubles.
+// fractions checks those of the percentiles of values of type t. It returns the type of the result, and them as
+// doubles.
 func (c *aggregateCall) fractions(t *column.Type, fractions value) (*column.Type, value) {
 	all, several := fractions, fractions.t.Kind == column.KindList
 	if several {

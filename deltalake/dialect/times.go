@@ -56,7 +56,8 @@ func timeFunctions() []*function {
 		},
 	}, {
 		names: "datepart", args: "part string, x any", result: "int or decimal", nulls: nullIfAny,
-		doc: "Is Spark's date_part in every dialect.", example: "datepart('year', date '2026-03-01')",
+		label: template("datepart($1 FROM $2)"),
+		doc:   "Is Spark's date_part in every dialect.", example: "datepart('year', date '2026-03-01')",
 		bind: sameAs("date_part"),
 	}, {
 		names: "date_trunc", args: "unit string, t timestamp", returns: timestamp,

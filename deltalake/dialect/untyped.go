@@ -364,14 +364,6 @@ func (b *binder) fieldText(v value) value {
 	}), text, v)
 }
 
-// untypedStruct is the kernel of a struct that has variants among its fields.
-func untypedStruct(out *column.Vector, fields []cell) error {
-	for k, child := range out.Children {
-		appendCells(child, fields[k])
-	}
-	return putBuilt(out)
-}
-
 // applyUnstored is apply for a kernel that no stored plan can call.
 func applyUnstored(name string, k kernel, t *column.Type, args ...value) value {
 	e, err := expr.Functions{name: k(name)}.Call(name, exprsOf(args)...)

@@ -98,7 +98,7 @@ func (b *binder) variantKernel(name string) string {
 
 // exactVariant keeps JSON's null in a column of variants, which the evaluator otherwise reads as NULL.
 func (b *binder) exactVariant(v value) value {
-	if b.plainVariants || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
+	if b.plainVariants || b.records != nil || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
 		return v
 	}
 	return apply("exact_variant", variant, v)

@@ -155,7 +155,7 @@ func putVariantAs(out *column.Vector, v encoded.Value, try bool, zone *spark.Loc
 	case nested && isText(t):
 		return putText(out, string(appendVariantJSON(nil, v, zone)))
 	case !nested && sparkCasts(variantLeaf(v).v.Type, t):
-		return putCast(out, variantLeaf(v), try)
+		return caster{try: try, zone: zone}.put(out, variantLeaf(v))
 	case !nested || t.Primitive() || (names == nil) != (t.Kind == column.KindList):
 		if try {
 			return putNull(out)

@@ -97,7 +97,7 @@ func (s *scope) find(x *syntax.Column) (*named, []syntax.Ident) {
 func (s *scope) withSparkName(table []string, name string) (found []int) {
 	for i, c := range s.names {
 		if c.unnamed != nil && c.name == c.Name && c.within(table) && strings.Contains(name, "(") &&
-			strings.EqualFold(s.Scope.ColumnName(c.unnamed, nil), name) {
+			strings.EqualFold(c.unnamed(), name) {
 			found = append(found, i)
 		}
 	}

@@ -152,7 +152,7 @@ func (m *recognizer) followMeasures() {
 	}
 	s := m.resolver.scope(m.names, m.resolver.scope(variables, m.outer))
 	for _, x := range m.Syntax.PartitionBy {
-		m.output(m.resultName(x), s.value(x))
+		m.output(s.resultName(x), s.value(x))
 	}
 	for _, it := range s.listItems(m.Syntax.Measures) {
 		m.output(it.name, s.value(it.x))

@@ -96,7 +96,7 @@ func (s *scope) selectItems() {
 		switch read := c.Def.(*Expr).Column; {
 		case it.aliased:
 		case !is[*syntax.Column](it.x):
-			c.unnamed = it.x
+			c.unnamed = func() string { return s.Scope.ColumnName(it.x, s.unqualified) }
 		case read != nil:
 			read = cmp.Or(read.twin, read)
 			c.unnamed, c.twin, first[read] = read.unnamed, first[read], cmp.Or(first[read], c)

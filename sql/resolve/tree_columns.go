@@ -33,12 +33,12 @@ type Column struct {
 	Scan *Scan // that reads the column, or nil
 	Open bool  // with Options.Partial: it stands for any number of columns with unknown names
 
-	depth    int          // the number of blocks around it
-	inline   *Expr        // that replaces the column wherever it is read
-	twin     *Column      // an earlier column of the same result that selects the same column
-	windowed bool         // it is computed from a window function of its block
-	marked   *column.Type // Type with Spark's nullability in its parts; nil if that is Type itself
-	unnamed  syntax.Expr  // of the item without an alias that it comes from, for the name that Spark gives it
+	depth    int           // the number of blocks around it
+	inline   *Expr         // that replaces the column wherever it is read
+	twin     *Column       // an earlier column of the same result that selects the same column
+	windowed bool          // it is computed from a window function of its block
+	marked   *column.Type  // Type with Spark's nullability in its parts; nil if that is Type itself
+	unnamed  func() string // returns Spark's name for the item without an alias that it comes from
 }
 
 // Field describes the column as Spark does, also in the nullability of the parts of its type. Type does not have

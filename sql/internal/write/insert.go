@@ -187,7 +187,14 @@ func (to *target) partition(f *stmt.Fragment, clause []*syntax.Assignment) error
 		if err != nil {
 			return err
 		}
-		isInstant := to.fields[column.FieldIndex(to.fields, name)].Type.Kind == column.KindTimestamp
+		kind := to.fields[column.FieldIndex(to.fields, name)].Type.Kind
+		if n, ok := p.Value.(*syntax.Literal); ok && n.Kind == syntax.Number && f.Spark && kind == column.KindString {
+			if x, ok := column.NumberOf(value); ok && x.Text() != value {
+				return fmt.Errorf("%s = %s is the partition '%s' in Spark: put the value that you mean in quotes",
+					name, value, x.Text())
+			}
+		}
+		isInstant := kind == column.KindTimestamp
 		if at, ok := f.Instant(value); ok && isInstant && !f.Settings.InUTC() {
 			value = sqltext.InstantNode(at).Value
 		}
