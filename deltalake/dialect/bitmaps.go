@@ -13,7 +13,7 @@ const bitmapBits = 1 << 15
 
 func bitmapFunctions() []*function {
 	return []*function{{
-		names: "bitmap_bucket_number", args: "n number", returns: bigint,
+		names: "bitmap_bucket_number", args: "n number", returns: bigint, nulls: nullIfAny,
 		doc: "Returns which bitmap has the bit of an integer.", example: "bitmap_bucket_number(40000)",
 		bind: func(c *call) value { return apply(c.name, bigint, c.to(c.args[0], bigint)) },
 		kernel: ofScalars("i", bigint, func(a []column.Scalar) (column.Scalar, error) {
@@ -23,7 +23,7 @@ func bitmapFunctions() []*function {
 			return ofInt(a[0].Int / bitmapBits), nil
 		}),
 	}, {
-		names: "bitmap_bit_position", args: "n number", returns: bigint,
+		names: "bitmap_bit_position", args: "n number", returns: bigint, nulls: nullIfAny,
 		doc: "Returns the bit of an integer within its bitmap.", example: "bitmap_bit_position(40000)",
 		bind: func(c *call) value { return apply(c.name, bigint, c.to(c.args[0], bigint)) },
 		kernel: ofScalars("i", bigint, func(a []column.Scalar) (column.Scalar, error) {
@@ -33,7 +33,7 @@ func bitmapFunctions() []*function {
 			return ofInt(-(a[0].Int % bitmapBits)), nil
 		}),
 	}, {
-		names: "bitmap_count", args: "bitmap any", returns: bigint,
+		names: "bitmap_count", args: "bitmap any", returns: bigint, nulls: nullIfAny,
 		doc: "Counts the set bits of a binary value.", example: "bitmap_count(X'0F01')",
 		bind: func(c *call) value { return apply(c.name, bigint, c.bitmap()) },
 		kernel: ofCells("x", func(out *column.Vector, a []cell) error {

@@ -21,7 +21,7 @@ func encryptionFunctions() []*function {
 	return []*function{{
 		names: "aes_encrypt", args: aesParameters + ", [iv binary = ''], [aad binary = '']", returns: binary,
 		doc:     "Encrypts with AES in the mode GCM, CBC or ECB, and puts the IV first, which is random by default.",
-		example: "length(aes_encrypt('a', repeat('k', 16)))",
+		example: "left(hex(aes_encrypt('a', repeat('k', 16), 'ECB')), 8)",
 		bind: func(c *call) value {
 			c.orElse(2, textLiteral("GCM"), textLiteral("DEFAULT"), textLiteral(""), textLiteral(""))
 			isECB := c.args[2].isConstant(func(x column.Scalar) bool { return strings.EqualFold(x.Str, "ECB") })

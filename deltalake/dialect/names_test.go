@@ -24,9 +24,9 @@ func TestColumnNames(t *testing.T) {
 	}
 	for line := range strings.Lines(string(data)) {
 		source, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		x, err := parse(Spark, source)
+		q, err := syntax.ParseQuery("SELECT "+source, syntax.Spark)
 		must(t, err)
-		if got := (Scope{}).ColumnName(x, resolve); got != want {
+		if got := (Scope{}).ColumnName(q.Body.(*syntax.Select).Items[0].X, resolve); got != want {
 			t.Errorf("%s is named %s, want %s", source, got, want)
 		}
 	}

@@ -308,6 +308,8 @@ func (b *binder) untypedArgument(v value, p parameterType) value {
 	switch {
 	case !b.isUntyped(v) || p.accepts(v.t):
 		return v
+	case p.word == "vector":
+		return b.untypedAs(v, p.null)
 	case p.null.Kind == column.KindList:
 		return cast(v, column.ListOf(variant))
 	case p.null.Kind == column.KindMap:
