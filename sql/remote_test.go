@@ -69,6 +69,9 @@ func (f *fakeSpark) serve(_ any, stream grpc.ServerStream) error {
 	case method != "ExecutePlan":
 		f.asked <- method
 		return answer("")
+	case strings.Contains(raw, "SET "):
+		f.asked <- raw
+		return answer(of(14))
 	case strings.Contains(raw, "FOREVER"):
 		f.asked <- "FOREVER"
 		<-stream.Context().Done()
@@ -160,6 +163,19 @@ func TestStatementsRunOnASpark(t *testing.T) {
 	}
 	if got := []string{<-spark.asked, <-spark.asked}; !slices.Equal(got, []string{"Interrupt", "ReleaseSession"}) {
 		t.Errorf("Spark was told %q", got)
+	}
+}
+
+func TestSettingsReachASpark(t *testing.T) {
+	t.Parallel()
+	spark := newFakeSpark(t, []arrow.Field{{Name: "n", Type: arrow.PrimitiveTypes.Int64}}, `[{"n": 1}]`)
+	s, err := sql.New(t.Context(), sql.Options{Lake: t.TempDir(), Spark: spark.start(t), TimeZone: "UTC", NonANSI: true})
+	must(t, err)
+	defer s.Close()
+	for _, want := range []string{"SET TIME ZONE 'UTC'", "SET spark.sql.ansi.enabled = false"} {
+		if got := <-spark.asked; !strings.Contains(got, want) {
+			t.Errorf("Spark was asked %q, want %s", got, want)
+		}
 	}
 }
 

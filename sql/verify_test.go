@@ -43,6 +43,9 @@ var situations = []situation{
 		columns: "window_end, k, n", rows: []string{"to_timestamp(10), 'a', 1", "to_timestamp(10), 'b', 2"}, wrong: "to_timestamp(20), 'a', 12", allowed: "still open"},
 	{name: "late rows", script: window, lines: []string{"a 1 1", "a 2 12", "a 4 2", "a 8 3"},
 		columns: "window_end, k, n", rows: []string{"to_timestamp(10), 'a', 5", "to_timestamp(20), 'a', 2"}, wrong: "to_timestamp(10), 'a', 12", allowed: "2 rows that may have been late"},
+	{name: "local days", script: "SET TIME ZONE 'Europe/Oslo';" + strings.Replace(window, "'10' SECOND", "'1' DAY", 1) +
+		" HAVING min(ts) < TIMESTAMP '1970-01-01 00:30:00'", lines: []string{"a 1 1", "b 2 9"}, columns: "window_end, k, n",
+		rows: []string{"to_timestamp(82800), 'a', 1", "to_timestamp(82800), 'b', 2"}, wrong: "to_timestamp(86400), 'a', 1"},
 	{name: "rounding", script: "CREATE MATERIALIZED VIEW v AS SELECT k, sum(n / 10) AS n FROM t GROUP BY k", lines: []string{"a 1 1", "a 2 2", "b 1 1", "b 2 1", "b -3 1"},
 		columns: "k, n", rows: []string{"'a', 3e-1", "'b', 0e0"}, wrong: "'a', 3.00001e-1", allowed: "rounding"},
 	{name: "ties", script: "CREATE MATERIALIZED VIEW v AS SELECT k, n, r FROM (SELECT *, row_number() OVER (ORDER BY n DESC) AS r FROM t) WHERE r <= 3",

@@ -126,6 +126,9 @@ weir sql --follow --help lists the flags of that.`,
 			if err != nil {
 				return err
 			}
+			if o.Spark != "" && ansi && cmd.Flags().Changed("ansi") {
+				return errors.New("with --engine spark, ANSI mode is the server's: start with SET spark.sql.ansi.enabled = true")
+			}
 			if o.Once == "" { // a task of a DAG is given all that its run knows
 				for _, name := range sql.Unused(text, o.Params) {
 					fmt.Fprintf(cmd.ErrOrStderr(), "weir sql: --param %[1]s is unused: the statements have no :%[1]s\n", name)

@@ -72,6 +72,10 @@ func (b *binder) cast(v value, t *column.Type, try bool) value {
 	if converted, ok := b.zonedCast(v, t, try); ok {
 		return converted
 	}
+	ofNumber := isNumber(v.t) && t.Equal(timestampNTZ) || v.t.Equal(timestampNTZ) && isNumber(t)
+	if ofNumber && (b.NonANSI || !b.InUTC()) { // Releases have this cast with the default settings.
+		b.fail(v.at, TypeMismatch, "there is no cast from %s to %s: cast to TIMESTAMP_LTZ first", typeName(v.t), typeName(t))
+	}
 	return b.castInUTC(v, t, try)
 }
 

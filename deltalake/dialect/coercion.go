@@ -70,6 +70,8 @@ func (b *binder) coerced(v value, letter byte) value {
 	switch p := b.parameter(letter); {
 	case letter == 'd' && isInstant(v.t):
 		return b.local(v)
+	case b.NonANSI && isText(v.t) && v.varies && (letter == 'I' || letter == 'B'):
+		return v
 	case letter == 'i' && b.NonANSI && (isText(v.t) || isNumber(v.t) && !holds(integer, v.t)):
 		return b.cast(v, integer, false)
 	case p.accepts(v.t) || !v.t.Primitive() || !p.null.Primitive():

@@ -201,6 +201,11 @@ func (c *call) roundTime(v value, unit string, up bool) value {
 // readTime returns the first argument as a timestamp, by the pattern in the second if there is one. In Flink's
 // to_timestamp, a string of another form is null.
 func (c *call) readTime() value {
+	if !isNumber(c.args[0].t) && c.name != "unix_timestamp" {
+		c.args[0] = c.timeOrText(c.args[0])
+	} else if isNumber(c.args[0].t) && c.name == "unix_timestamp" && c.NonANSI {
+		c.fail(c.x, TypeMismatch, "unix_timestamp takes no number: cast it to STRING")
+	}
 	v, toTimestamp := c.args[0], strings.HasPrefix(c.name, "to_timestamp")
 	if len(c.args) == 2 {
 		c.args[1] = c.pattern(v, c.args[1])
@@ -275,8 +280,12 @@ func (c *call) toTimestampNTZ() value {
 
 // triedTime is tried for the functions that read a time.
 func (c *call) triedTime() value {
-	if knownNull(c.args[0]) && !c.lenientChecks {
+	switch v := c.args[0]; {
+	case c.lenientChecks:
+	case knownNull(v):
 		return null(c.f.returns)
+	case isNumber(v.t) && len(c.args) == 1 && isInstant(c.f.returns):
+		return apply("legacy_cast", timestamp, v)
 	}
 	return c.tried()
 }

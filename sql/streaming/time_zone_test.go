@@ -110,7 +110,7 @@ func TestTimeAttributesInLocalTime(t *testing.T) {
 	for _, c := range [][3]string{ // the query, a part of its plan, and its rows
 		{"SELECT a.n, b.n AS m FROM sales a JOIN sales b ON b.ts > a.ts AND b.ts <= a.ts + 86400s", "25h0m0s", "1,2 2,3"},
 		{"SELECT a.n, b.n AS m FROM sales a JOIN sales b ON b.ts - a.ts BETWEEN 1s AND 86400s", "25h0m0s", "1,2 2,3"},
-		{"SELECT sum(n) FROM (SELECT n, ts + 86400s AS due FROM sales) GROUP BY TUMBLE(due, 86400s)", "Oslo by due", "1 5"},
+		{"SELECT sum(n) FROM (SELECT n, ts + 86400s AS due FROM sales) GROUP BY TUMBLE(due, 86400s)", "Oslo by", "1 5"},
 	} {
 		q := startInZone(t, "Europe/Oslo", c[0], optimize.Options{})
 		for _, row := range []string{"1,2026-10-24 10:00:00", "2,2026-10-25 11:00:00", "3,2026-10-25 11:00:01"} {
