@@ -201,7 +201,7 @@ func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 	c.bindArguments(args)
 	given := slices.Clone(c.args)
 	for i, v := range c.args {
-		if v.t.IsVoid() && c.nullAggregatesText {
+		if v.t.IsVoid() && c.nullAggregatesText && c.name != "median" && c.name != "percentile" { // which take numbers
 			c.args[i] = cast(v, text)
 		}
 	}

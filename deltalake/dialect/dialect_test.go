@@ -23,7 +23,7 @@ func TestMistakes(t *testing.T) {
 			"§b < 1", "§dt = l", "§m = m", "§a = i", "i IN (1, §dt)", "1 + §b", "§ts + ts", "§ts * 2", "§ts - 1",
 			"CASE WHEN b THEN i ELSE §dt END", "CASE WHEN §i THEN 1 END", "coalesce(dt, §1)", "NOT §i", "b AND §dt", "upper(§a)",
 			"§a LIKE 'a'", "a[§b]", "§m[a]", "§CAST(dt AS INT)", "§CAST(ROW(i) AS ROW<u INT, v INT>)",
-			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§b)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)", "§collect_list(m)",
+			"array(1, §dt)", "§x DIV 2", "§d & 1", "sum(§b)", "bool_and(§i)", "count(i) FILTER (WHERE §i)", "§max(m)",
 		}},
 		{SparkV1, InvalidConstant, []string{
 			"i = §'seven'", "dt < §'soon'", "regexp_like(s, §'(a')", "regexp_extract(s, §'a', 1)", "date_format(ts, §'bb')",

@@ -258,7 +258,8 @@ func decodeText(c *expr.Call) error {
 var (
 	urlParts = regex.Lazy(`^(?:(?P<PROTOCOL>[a-zA-Z][a-zA-Z0-9+.-]*):)?(?://(?P<AUTHORITY>[^/?#]+)?)?` +
 		`(?P<FILE>(?P<PATH>[^?#\[\]]*)(?:\?(?P<QUERY>[^#]*))?)(?:#(?P<REF>[^#]*))?$`)
-	urlServer = regex.Lazy(`^(?i)(?:(?P<USERINFO>[^@]*)@)?(?P<HOST>\[[0-9a-f:.]+\]|\d{1,3}(?:\.\d{1,3}){3}|[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.?|` +
+	urlServer = regex.Lazy(`^(?i)(?:(?P<USERINFO>[^@]*)@)?(?P<HOST>\[[0-9a-f:.]+\]|\d{1,3}(?:\.\d{1,3}){3}|` +
+		`[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.?|` +
 		`(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+[a-z](?:[a-z0-9-]*[a-z0-9])?\.?)(?::\d*)?$`)
 	urlInvalid = regex.Lazy("[\\p{Cc}\\pZ\"<>\\\\^`{|}]|%[[:xdigit:]]?(?:[^[:xdigit:]]|$)|^[^/?#:]*:(?://)?$")
 )

@@ -25,7 +25,8 @@ func formatFunctions() []*function {
 			for _, v := range c.args {
 				if !isNumber(v.t) && !isText(v.t) && v.t.Kind != column.KindBoolean {
 					c.fail(v.at, expr.Unsupported,
-						"%s does not take a value of type %s, of which Spark prints its internal form: cast it to STRING", c.name, typeName(v.t))
+						"%s does not take a value of type %s, "+
+							"of which Spark prints its internal form: cast it to STRING", c.name, typeName(v.t))
 				}
 			}
 			return apply("format_string", text, c.args...)

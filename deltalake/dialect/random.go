@@ -1,7 +1,9 @@
 package dialect
 
 import (
+	secure "crypto/rand"
 	"crypto/sha256"
+	bin "encoding/binary"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -17,7 +19,7 @@ func randomFunctions() []*function {
 		doc: "Returns a random number from 0 up to 1.", example: "rand() < 1",
 		bind: func(c *call) value { return c.unseeded(0) },
 		kernel: perRow("", double, func(c *expr.Call) error {
-			return c.SetFloat(rand.Float64())
+			return c.SetFloat(float64(randomBits()>>11) / (1 << 53))
 		}).volatile(),
 		args: "[seed integral]",
 	}, {
@@ -41,7 +43,7 @@ func randomFunctions() []*function {
 		doc: "Returns a random UUID.", example: "length(uuid())",
 		bind: func(c *call) value { return random(apply(c.name, text)) },
 		kernel: perRow("", text, func(c *expr.Call) error {
-			a, b := rand.Uint64(), rand.Uint64()
+			a, b := randomBits(), randomBits()
 			c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
 			return c.SetText(nil)
 		}).volatile(),
@@ -118,4 +120,10 @@ func (c *call) uniform() value {
 	}
 	low, high = cast(low, double), cast(high, double)
 	return c.to(operation("+", double, low, operation("*", double, operation("-", double, high, low), drawn)), t)
+}
+
+func randomBits() uint64 {
+	var b [8]byte
+	secure.Read(b[:]) //nolint:errcheck // it never fails
+	return bin.LittleEndian.Uint64(b[:])
 }

@@ -55,7 +55,8 @@ func variantFunctions() []*function {
 		bind: func(c *call) value {
 			if t := c.args[0].t; t.Primitive() || t.IsVariant() || !fitsVariant(t) || anyPart(t, (*column.Type).IsVoid) {
 				c.fail(c.x, TypeMismatch,
-					"%s needs an ARRAY, a STRUCT or a MAP with string keys, without intervals and untyped NULLs, not %s", c.name, typeName(t))
+					"%s needs an ARRAY, a STRUCT or a MAP with string keys, "+
+						"without intervals and untyped NULLs, not %s", c.name, typeName(t))
 			}
 			return apply(c.name, variant, c.args...)
 		},

@@ -70,7 +70,8 @@ func mayBeEmpty(r *resyntax.Regexp) bool {
 }
 
 var (
-	javaToken = Lazy(`(?s)^(?:\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP]\w|\\u[[:xdigit:]]{4}|\\k<\w+>|\\.|\[:\^?[a-z]+:\]|&&|.)`)
+	javaToken = Lazy(`(?s)^(?:\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP]\w|\\u[[:xdigit:]]{4}|` +
+		`\\k<\w+>|\\.|\[:\^?[a-z]+:\]|&&|.)`)
 	// Outside of a class, these come first.
 	javaOperator = Lazy(`^(?:\(\?P?<\w+>|\(\?[a-zA-Z-]*[:)]|\(\?(?:<?[=!]|>)|(?:[*+?]|\{\d+,?\d*\})[?+]?|\[\^?\]?|&)`)
 

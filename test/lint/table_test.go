@@ -71,7 +71,8 @@ var restrictions = []restriction{
 	{path: "deltalake/column/spark", only: append(within("deltalake/column"), "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
 	{path: "deltalake/expr", only: within("deltalake/column", "deltalake/column/spark", "internal/syntax")},
 	{path: "deltalake/dialect", only: append(
-		within("deltalake/column", "deltalake/expr", "internal/clock", "internal/regex", "internal/syntax"),
+		within("deltalake/column", "deltalake/column/spark", "deltalake/expr",
+			"internal/clock", "internal/regex", "internal/syntax"),
 		"github.com/antchfx/xpath", "github.com/parquet-go/parquet-go/variant",
 		"github.com/cespare/xxhash/v2", "golang.org/x/text/cases", "golang.org/x/text/language"), never: io},
 	{path: "deltalake/internal/parquet", never: within("dataflow", "internal")},
