@@ -13,19 +13,28 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// Condition binds a condition on the rows of a table, in the dialect Table.
+// Condition binds a condition on the rows of a table, in the dialect Table. One that package expr accepts may name
+// further columns, such as those of a change feed, and the operation that takes it checks them.
 func Condition(source string, in *column.Schema) (*expr.Expr, error) {
 	x, err := parseText(source)
 	if err != nil {
 		return nil, err
 	}
 	s := Scope{Dialect: Table}
+	b := s.binder(in)
+	old, refusal := b.dynamicTree(x, nil)
 	e, err := s.Expr(x, in)
-	if err != nil {
-		return nil, err
-	}
-	if _, refusal := s.binder(in).dynamicTree(x, nil); refusal != nil {
+	plain, unknown := expr.Parse(source)
+	switch {
+	case unknown == nil && (err != nil || refusal == nil && !b.failsSomewhere(old)):
+		return plain, nil
+	case err != nil:
+		return nil, fmt.Errorf("deltalake: %w", err)
+	case refusal != nil || unknown != nil:
 		e = foldCompared(e).Strict()
+	}
+	if e.Volatile() { // an operation may test a row twice
+		return nil, fmt.Errorf("deltalake: %.80s reads the clock or random values: write the value itself", source)
 	}
 	e.Text = source
 	return e, nil

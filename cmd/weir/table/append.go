@@ -22,7 +22,7 @@ func appendCommand() *cobra.Command {
 		var r *deltalake.CommitResult
 		if overwrite || f.where != "" {
 			o := deltalake.OverwriteOptions{WriteOptions: opts}
-			if o.Where, err = f.condition(); err != nil {
+			if o.Where, err = f.condition(t.Latest().Schema()); err != nil {
 				return nil, "", err
 			}
 			r, err = t.Overwrite(ctx, f.meter.Counted(source), o)

@@ -39,7 +39,7 @@ property delta.enableChangeDataFeed.`,
 					}
 				}
 			}
-			if o.Filter, err = f.condition(); err != nil {
+			if o.Filter, err = f.condition(t.Latest().Schema()); err != nil {
 				return err
 			}
 			if len(f.columns) > 0 {

@@ -16,7 +16,7 @@ func deleteCommand() *cobra.Command {
 		if f.where == "" && !all {
 			return nil, "", errors.New("--where says which rows to delete; --all deletes every row")
 		}
-		e, err := f.condition()
+		e, err := f.condition(t.Latest().Schema())
 		if err != nil {
 			return nil, "", err
 		}

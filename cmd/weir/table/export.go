@@ -28,7 +28,7 @@ func exportCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			o, err := f.scan()
+			o, err := f.scan(s.Schema())
 			if err != nil {
 				return err
 			}

@@ -78,7 +78,7 @@ func readCursor(file string, s *deltalake.Snapshot, from int64) (deltalake.Curso
 }
 
 func (f *flags) follow(ctx context.Context, w io.Writer, t *deltalake.Table, at deltalake.Cursor, o deltalake.FollowOptions, file string, once bool, every time.Duration) error {
-	scan, err := f.scan()
+	scan, err := f.scan(t.Latest().Schema())
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/dialect"
 )
 
 func mergeCommand() *cobra.Command {
@@ -19,19 +20,22 @@ func mergeCommand() *cobra.Command {
 			if on == "" {
 				return nil, "", errors.New("--on says which rows match, as in 'target.id = source.id'")
 			}
-			e, err := deltalake.ParseExpr(on)
+			target := t.Latest().Schema()
+			source, opts, err := from.open(ctx, target, evolve)
 			if err != nil {
 				return nil, "", err
 			}
-			source, opts, err := from.source(ctx, t.Latest().Schema(), evolve)
+			sides := []deltalake.Field{deltalake.Col("target", target.Struct()), deltalake.Col("source", source.Schema.Struct())}
+			e, err := dialect.Condition(on, deltalake.NewSchema(append(sides, source.Schema.Fields...)...))
 			if err != nil {
 				return nil, "", err
 			}
+			rows := f.meter.Counted(source.Rows(ctx))
 			clauses := []deltalake.MergeClause{{Action: deltalake.MatchedUpdate}, {Action: deltalake.NotMatchedInsert}}
 			if del {
 				clauses = append(clauses, deltalake.MergeClause{Action: deltalake.NotMatchedBySourceDelete})
 			}
-			return measured(t.Merge(ctx, deltalake.Merge{Source: f.meter.Counted(source), On: e, EvolveSchema: evolve, Clauses: clauses, Options: opts}))
+			return measured(t.Merge(ctx, deltalake.Merge{Source: rows, On: e, EvolveSchema: evolve, Clauses: clauses, Options: opts}))
 		})
 	from.add(cmd)
 	cmd.Flags().StringVar(&on, "on", "", "condition that matches rows, such as 'target.id = source.id'")

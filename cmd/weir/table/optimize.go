@@ -17,7 +17,7 @@ func optimizeCommand() *cobra.Command {
 	cmd := change("optimize TABLE", "Compact small files", &f, func(ctx context.Context, t *deltalake.Table) (any, string, error) {
 		o := deltalake.OptimizeOptions{TargetBytes: int64(target), ZOrder: zorder, Full: full}
 		var err error
-		if o.Where, err = f.condition(); err != nil {
+		if o.Where, err = f.condition(t.Latest().Schema()); err != nil {
 			return nil, "", err
 		}
 		return measured(t.Optimize(ctx, o))

@@ -14,7 +14,7 @@ import (
 func showCommand() *cobra.Command {
 	var f flags
 	cmd := read("show TABLE", "Show rows of a table", &f, func(cmd *cobra.Command, s *deltalake.Snapshot) error {
-		o, err := f.scan()
+		o, err := f.scan(s.Schema())
 		if err != nil {
 			return err
 		}

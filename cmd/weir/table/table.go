@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/table/meter"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/dialect"
 )
 
 // flags are shared by the subcommands of weir table.
@@ -135,22 +136,22 @@ func parseMoment(text string) (time.Time, error) {
 }
 
 // scan turns the flags into what to read.
-func (f *flags) scan() (deltalake.ScanOptions, error) {
+func (f *flags) scan(schema *deltalake.Schema) (deltalake.ScanOptions, error) {
 	o := deltalake.ScanOptions{RowIDs: f.rowIDs}
 	if len(f.columns) > 0 {
 		o.Columns = f.columns
 	}
 	var err error
-	o.Filter, err = f.condition()
+	o.Filter, err = f.condition(schema)
 	return o, err
 }
 
 // condition is what --where says, nil for all rows.
-func (f *flags) condition() (*deltalake.Expr, error) {
+func (f *flags) condition(schema *deltalake.Schema) (*deltalake.Expr, error) {
 	if f.where == "" {
 		return nil, nil
 	}
-	return deltalake.ParseExpr(f.where)
+	return dialect.Condition(f.where, schema)
 }
 
 // checkFlags refuses what no subcommand has a meaning for: numbers below 0, but for
