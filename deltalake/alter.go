@@ -11,8 +11,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // SetProperties sets table properties, and removes those whose value is nil. The
@@ -72,7 +73,7 @@ func (m *Metadata) setSchema(s *Schema, maxID int32) error {
 
 // AddConstraint adds a CHECK constraint after proving that every row fulfils it.
 func (t *Table) AddConstraint(ctx context.Context, name, condition string) (*Snapshot, error) {
-	if _, err := expr.Parse(condition); err != nil {
+	if _, err := dialect.ParseRule(condition); err != nil {
 		return nil, err
 	}
 	if name == "" || strings.ContainsAny(name, " .`") {
@@ -83,7 +84,7 @@ func (t *Table) AddConstraint(ctx context.Context, name, condition string) (*Sna
 		if _, ok := s.metadata.Configuration[key]; ok {
 			return nil, fmt.Errorf("deltalake: constraint %q exists already", name)
 		}
-		bound, err := expr.BindRule(condition, s.spec.schema, nil)
+		bound, err := dialect.Rule(condition, s.spec.schema, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -120,16 +121,14 @@ func (t *Table) DropConstraint(ctx context.Context, name string) (*Snapshot, err
 // usesColumn names what in the table depends on a column; "" when nothing does.
 func usesColumn(m *Metadata, s *Schema, name string) string {
 	reads := func(text string) bool {
-		e, err := expr.Parse(text)
-		if err != nil {
-			return true
-		}
-		cols := map[string]bool{}
-		e.Columns(cols)
-		return cols[strings.ToLower(name)]
-	}
-	if column.ContainsFold(m.PartitionColumns, name) {
-		return "the partitioning"
+		x, err := syntax.ParseExpr(text, syntax.Spark)
+		found := err != nil
+		syntax.Walk(x, func(n syntax.Node) bool {
+			c, ok := n.(*syntax.Column)
+			found = found || ok && strings.EqualFold(c.Name[0].Name, name)
+			return !found
+		})
+		return found
 	}
 	for k, v := range m.Configuration {
 		if c, ok := strings.CutPrefix(k, "delta.constraints."); ok && reads(v) {
@@ -141,6 +140,9 @@ func usesColumn(m *Metadata, s *Schema, name string) string {
 		if raw, ok := f.Metadata["delta.generationExpression"]; ok && json.Unmarshal(raw, &text) == nil && !strings.EqualFold(f.Name, name) && reads(text) {
 			return "generated column " + f.Name
 		}
+	}
+	if column.ContainsFold(m.PartitionColumns, name) {
+		return "the partitioning"
 	}
 	return ""
 }
@@ -164,6 +166,9 @@ func (t *Table) RenameColumn(ctx context.Context, from, to string) (*Snapshot, e
 		}
 		if use := usesColumn(m, s, from); use != "" && use != "the partitioning" {
 			return nil, fmt.Errorf("deltalake: column %q cannot be renamed: %s uses it", from, use)
+		}
+		if s.Fields[i].Metadata["delta.invariants"] != nil {
+			return nil, fmt.Errorf("deltalake: column %q cannot be renamed: its invariant uses it", from)
 		}
 		s.Fields[i].Name = to
 		return c, c.setSchema(s, 0)

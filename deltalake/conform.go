@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
 )
 
 // conform returns b with the columns of the table: matched by name, cast where the
@@ -123,10 +123,13 @@ func defaultValues(f *Field, n int) (*Vector, error) {
 	err := json.Unmarshal(raw, &text)
 	var e *Expr
 	if err == nil {
-		e, err = expr.BindRule(text, &Schema{}, f.Type)
+		e, err = dialect.Rule(text, &Schema{}, f.Type)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: default of column %q: %w", f.Name, err)
+	}
+	if !f.Type.Primitive() && e.Type() != nil && !e.Type().Primitive() {
+		return e.Program().Column(&Batch{Len: n}, f.Type, f.Name)
 	}
 	x, err := e.Program().Value()
 	if err != nil {
@@ -156,7 +159,7 @@ func (s *FileSpec) generation(column int) (*Expr, error) {
 	if err := json.Unmarshal(f.Metadata["delta.generationExpression"], &text); err != nil {
 		return nil, fmt.Errorf("deltalake: generation expression of column %q: %w", f.Name, err)
 	}
-	e, err := expr.BindRule(text, s.schema, f.Type)
+	e, err := dialect.Rule(text, s.schema, f.Type)
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: column %q is generated: %w", f.Name, err)
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
@@ -30,13 +31,14 @@ type ruleText struct {
 
 func (s *FileSpec) bindRule(r ruleText) (*Expr, error) {
 	if r.generated == "" {
-		return expr.BindRule(r.text, s.schema, nil)
+		return dialect.Rule(r.text, s.schema, nil)
 	}
-	value, err := s.generation(s.schema.Index(r.generated))
+	at := s.schema.Index(r.generated)
+	value, err := s.generation(at)
 	if err != nil {
 		return nil, err
 	}
-	return expr.Binary("<=>", &Expr{Op: "col", Name: []string{r.generated}}, value).Bind(s.schema)
+	return dialect.Generated(s.schema.Fields[at], value).Bind(s.schema)
 }
 
 // constraints parses the rules of a table.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -102,7 +103,7 @@ func annotate(f *Field, def *syntax.ColumnDef, text string) error {
 			continue
 		}
 		notes[formula.key] = syntax.WithoutComments(formula.x.Pos().Of(text), syntax.DuckDB)
-		if _, err := expr.Parse(notes[formula.key]); err != nil {
+		if _, err := dialect.ParseRule(notes[formula.key]); err != nil {
 			return columnError(def, formula.x, err)
 		}
 	}

@@ -134,6 +134,32 @@ func TestGeneratedColumnsAgreeWithSelect(t *testing.T) {
 	}
 }
 
+// Rules call all of Spark's functions, keep their columns from being renamed, and ignore the session's zone.
+func TestRulesWithSparkFunctions(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir(), Dialect: "spark", TimeZone: "Asia/Tokyo"})
+	ask(t, s, `create table t (s string, w int, since timestamp default '2026-01-01 20:00:00',
+			words array<string> generated always as (transform(split(s, ' '), w -> initcap(w))),
+			day date generated always as (cast(since as date)))
+		partitioned by (s, day) tblproperties ('delta.columnMapping.mode' = 'name');
+		alter table t add constraint letters check (s rlike '^(?!x)');
+		insert into t (s) values ('a b'); insert into t (s, since) values ('c d', default);
+		alter table t rename column w to n`)
+	answers(t, s, "select words[1], day, hour(since) from t where since >= '2026-01-02' order by 1",
+		"B|2026-01-01|5", "D|2026-01-01|5")
+	for statement, want := range map[string]string{
+		"insert into t (s) values ('x')":                        "letters",
+		"insert into t (s, words) values ('a', array('a'))":     "words",
+		"alter table t rename column s to u":                    "uses it",
+		"alter table t add constraint c check (sha256(s) > '')": "only Spark's",
+		"alter table t add constraint c check (since < now())":  "does not determine",
+	} {
+		if err := s.Run(t.Context(), statement, &record{}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %q", statement, err, want)
+		}
+	}
+}
+
 func TestGeneratedColumnReadsQuotedName(t *testing.T) {
 	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})

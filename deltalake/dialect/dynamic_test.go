@@ -168,3 +168,17 @@ func TestFunctionsTakeUntypedFields(t *testing.T) {
 		}
 	}
 }
+
+// A condition with Spark's forms still compares columns with literals, by which files are skipped.
+func TestCondition(t *testing.T) {
+	in := loadTable(t).batch
+	e, err := Condition("dt >= '2026-01-31' AND i div 1 = 7", in.Schema)
+	must(t, err)
+	e, err = e.Bind(in.Schema)
+	must(t, err)
+	rows, err := e.Matches(in)
+	possible, _ := e.Possible(func(*expr.Expr) expr.Bounds { return expr.Bounds{Hi: ofDate(0)} })
+	if possible || !slices.Equal(rows, []int32{0}) {
+		t.Errorf("it matches the rows %v (%v), and a file of 1970: %v", rows, err, possible)
+	}
+}

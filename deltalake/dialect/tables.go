@@ -176,6 +176,24 @@ func Rule(source string, in *column.Schema, to *column.Type) (*expr.Expr, error)
 	return e.Bind(in)
 }
 
+// Generated returns the condition that a generated column has the value of its rule.
+func Generated(f column.Field, rule *expr.Expr) *expr.Expr {
+	stored := value{e: &expr.Expr{Op: "col", Name: []string{f.Name}}, t: f.Type}
+	computed := value{e: rule, t: cmp.Or(rule.Type(), variant)}
+	switch {
+	case f.Type.Primitive():
+	case f.Type.Ordered():
+		stored, computed = apply("sort_key", binary, stored), apply("sort_key", binary, cast(computed, f.Type))
+	default:
+		stored, computed = cast(stored, text), cast(cast(computed, f.Type), text)
+	}
+	same := expr.Binary("<=>", stored.e, computed.e)
+	if rule.Mode() == expr.ANSI {
+		return same.Strict()
+	}
+	return same
+}
+
 func readsVariant(e *expr.Expr) bool {
 	return e.Op == "col" && e.Field.IsVariant() || slices.ContainsFunc(e.Args, readsVariant)
 }

@@ -63,7 +63,6 @@ type binder struct {
 	functions Functions
 	part      func(syntax.Expr) *Expr // see BindWith
 	portable  bool                    // the text is stored in a table, so casts must be written as every reader of it knows them
-	rule      bool                    // see BindRule
 	size      int                     // operations so far, with repetitions
 	repeated  int
 }
@@ -78,9 +77,6 @@ func (b *binder) expr(x syntax.Expr) (*Expr, error) {
 	e, err := b.convert(x)
 	if err != nil {
 		return nil, err
-	}
-	if b.rule {
-		e = withLiteralType(x, e)
 	}
 	e.Pos = x.Pos().From
 	return e, nil

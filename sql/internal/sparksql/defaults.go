@@ -22,6 +22,9 @@ import (
 // DefaultOf returns the default of a column in Spark's dialect, and as DuckDB's SQL.
 func (p *Printer) DefaultOf(c deltalake.Field) (x syntax.Expr, text string, err error) {
 	x, err = syntax.ParseExpr(cmp.Or(coldef.Metadata(c, coldef.DefaultKey), "NULL"), syntax.Spark)
+	if err == nil && p.Settings != (dialect.Settings{}) {
+		x, err = fixedDefault(c, x)
+	}
 	if err == nil {
 		noTable := func(syntax.Table) (*ducksql.Table, error) { return nil, errors.New("it cannot read a table") }
 		o := ducksql.Options{Scope: dialect.Scope{Settings: p.Settings}, Table: noTable}
@@ -31,6 +34,24 @@ func (p *Printer) DefaultOf(c deltalake.Field) (x syntax.Expr, text string, err 
 		return nil, "", fmt.Errorf("the default of column %s: %s", c.Name, sqltext.WithoutPosition(err))
 	}
 	return x, text, nil
+}
+
+// fixedDefault returns the value that the table gives a column, in a form that means the same in every mode and zone.
+// A default that is nested or reads the clock stays as it is written.
+func fixedDefault(c deltalake.Field, written syntax.Expr) (syntax.Expr, error) {
+	rule, refusal := dialect.Rule(coldef.Metadata(c, coldef.DefaultKey), new(column.Schema), c.Type)
+	if refusal != nil || !c.Type.Primitive() || c.Type.Kind == column.KindBinary {
+		return written, nil //nolint:nilerr // the statement computes it
+	}
+	value, err := rule.Program().Column(&column.Batch{Len: 1}, c.Type, c.Name)
+	if err != nil || value.Null(0) {
+		return &syntax.Literal{}, err
+	}
+	text := column.ScalarAt(value, 0).Text()
+	if c.Type.Kind == column.KindTimestamp {
+		text += "Z"
+	}
+	return &syntax.Cast{X: sqltext.StringNode(text), Type: sqltext.TypeNode(c.Type)}, nil
 }
 
 // DefaultIn returns what the word DEFAULT stands for in the dialect of a statement.

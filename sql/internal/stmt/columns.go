@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -73,7 +73,7 @@ func (f *Fragment) declaredField(def syntax.ColumnDef, all []*syntax.ColumnDef) 
 	}
 	text, err := f.StoredText(formula)
 	if err == nil && key == coldef.GeneratedKey {
-		if _, err := expr.Parse(text); err != nil { // every writer of the table must be able to compute it
+		if _, err := dialect.ParseRule(text); err != nil { // every writer of the table must be able to compute it
 			return field, f.ErrorAt(formula.Pos(), "column %s cannot be generated: %s",
 				def.Name.Name, sqltext.WithoutPosition(err))
 		}

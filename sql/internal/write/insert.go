@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -338,7 +339,7 @@ func omitted(f *stmt.Fragment, columns []deltalake.Field, given []string) []delt
 		if !coldef.HasDefault(c) || column.ContainsFold(given, c.Name) {
 			return true
 		}
-		_, err := expr.Parse(coldef.Metadata(c, coldef.DefaultKey))
+		_, err := dialect.Rule(coldef.Metadata(c, coldef.DefaultKey), new(column.Schema), c.Type)
 		return !f.Spark && c.Type.Primitive() && err == nil
 	})
 }
