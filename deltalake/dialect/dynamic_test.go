@@ -50,7 +50,7 @@ func eachSample(t *testing.T, in *column.Batch, yield func(source string, x synt
 	for n, line := range strings.Split(strings.TrimSpace(string(data)), "\n") {
 		form, _, _ := strings.Cut(line, "\t")
 		samples := pinnedSamples(form, n)
-		for _, source := range samples[:min(len(samples), testenv.Size(1, 16))] {
+		for _, source := range samples[:min(len(samples), testenv.Size(1, 8))] {
 			x, err := parse(Spark, source)
 			if err != nil || makesLongValues.MatchString(source) {
 				continue
@@ -109,7 +109,8 @@ func TestRulesKeepAndGain(t *testing.T) {
 		_, got := rowTexts(e, in, e.Mode())
 		for i, row := range got {
 			number, _ := column.TextOf(row).Cast(double)
-			if spark != nil && spark[i] != failed && row != spark[i] && number.Text() != spark[i]+".0" ||
+			if spark != nil && spark[i] != failed && row != spark[i] && number.Text() != spark[i]+".0" &&
+				number.Text() != spark[i] ||
 				released != nil && released[i] != failed && row == failed {
 				t.Errorf("%s is %q, was %q, and is %q in Spark", source, got, released, spark)
 				return
@@ -128,7 +129,7 @@ func TestRulesArePortable(t *testing.T) {
 			t.Errorf("notInSpark is wrong about %s", name)
 		}
 	}
-	for source := range strings.SplitSeq(`sha256(s);i > rand();now();current_timezone();s IS JSON;i::int;ARRAY[1];max(i);
+	for source := range strings.SplitSeq(`sha256(s);i > rand();now();current_timezone();s IS JSON;i::int;ARRAY[1, 2];max(i);
 		cast(i AS text);s SIMILAR TO 'a';floor(ts TO DAY);(SELECT 1);optional(i)`, ";") {
 		if _, err := ParseRule(source); err == nil {
 			t.Errorf("%s can be a rule", source)

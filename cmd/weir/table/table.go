@@ -43,9 +43,8 @@ func Command() *cobra.Command {
 		Long: `Works on a table of the lake, such as gold.carts, or on the Delta table at a path or a URI (file://,
 s3://, gs://, az://, abfss:// or hdfs://). It needs no cluster.
 
-Conditions (--where, --on) are Spark SQL expressions. They support comparisons, arithmetic, and, or,
-not, in, between, like, is null, is distinct from, case, cast, and functions such as coalesce,
-upper, substring and year. Write strings and times in single quotes, names with spaces or dots in
+Conditions (--where, --on) are Spark SQL expressions. They cannot read the clock or random
+values. Write strings and times in single quotes, names with spaces or dots in
 backticks, and binary values as X'00FF'.`,
 		Example: `  weir table create lake/orders --columns 'id long not null, day date' --partition-by day
   weir table append lake/orders --from rows.parquet
