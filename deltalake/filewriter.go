@@ -335,8 +335,8 @@ func (w *FileWriter) check(b *Batch) error {
 			}
 		}
 		if f.Type.Kind == KindDecimal {
-			for _, d := range c.Decimals {
-				if !d.Fits(f.Type.Precision) {
+			for row, d := range c.Decimals {
+				if !d.Fits(f.Type.Precision) && !c.Null(row) {
 					return fmt.Errorf("deltalake: column %q: %s does not fit %s", f.Name, d.Text(f.Type.Scale), f.Type)
 				}
 			}

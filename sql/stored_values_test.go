@@ -141,11 +141,12 @@ func TestRulesWithSparkFunctions(t *testing.T) {
 	ask(t, s, `create table t (s string, w int, since timestamp default '2026-01-01 20:00:00',
 			words array<string> generated always as (transform(split(s, ' '), w -> initcap(w))),
 			day date generated always as (cast(since as date)))
-		partitioned by (s, day) tblproperties ('delta.columnMapping.mode' = 'name');
+		partitioned by (s, day)
+		tblproperties ('delta.columnMapping.mode' = 'name', 'delta.feature.allowColumnDefaults' = 'supported');
 		alter table t add constraint letters check (s rlike '^(?!x)');
 		insert into t (s) values ('a b'); insert into t (s, since) values ('c d', default);
 		alter table t rename column w to n`)
-	answers(t, s, "select words[1], day, hour(since) from t where since >= '2026-01-02' order by 1",
+	answers(t, s, "select words[1], string(day), hour(since) from t where since >= '2026-01-02' order by 1",
 		"B|2026-01-01|5", "D|2026-01-01|5")
 	for statement, want := range map[string]string{
 		"insert into t (s) values ('x')":                        "letters",

@@ -71,7 +71,7 @@ func (p *parser) aliasedExpr() Expr {
 // adjacentStrings reads a string, which Spark joins with those that follow it.
 func (p *parser) adjacentStrings() string {
 	parts := []string{p.take().Text}
-	for p.dialect == Spark && p.inQuery && p.peek().Kind == StringToken {
+	for p.dialect == Spark && p.peek().Kind == StringToken {
 		parts = append(parts, p.take().Text)
 	}
 	return strings.Join(parts, "")
