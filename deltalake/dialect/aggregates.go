@@ -224,9 +224,13 @@ func (c *aggregateCall) sortKey(o *syntax.Order) value {
 	if c.x.Distinct && key.e.Format() != c.args[0].e.Format() {
 		c.fail(o, expr.WrongArguments, "with DISTINCT, %s can be ordered only by its own argument", c.name)
 	}
+	nullsLast := o.Nulls == "LAST" || o.Nulls == "" && descending
+	return c.orderKey(key, column.Order{Descending: descending, NullsLast: nullsLast})
+}
+
+func (b *binder) orderKey(key value, o column.Order) value {
 	flag := func(set bool) value { return cast(literal(column.BoolOf(set)), integer) }
-	return apply("order_key", binary, c.tuple(o, key), flag(descending),
-		flag(o.Nulls == "LAST" || o.Nulls == "" && descending))
+	return apply("order_key", binary, b.tuple(key.at, key), flag(o.Descending), flag(o.NullsLast))
 }
 
 // add appends a call of a function of package expr, and returns it until the next add.

@@ -26,3 +26,36 @@ func KeyOf(e *expr.Expr) *expr.Expr { return formatted(apply("value_key", binary
 func FromKey(key *expr.Expr, t *column.Type) *expr.Expr {
 	return formatted(apply("from_value_key", t, value{e: key}).e)
 }
+
+// A SortColumn is a column with its order.
+type SortColumn struct {
+	column.Field
+	column.Order
+}
+
+// sortedForms has, for each basic function that sees the order of arrival, the one that takes sort keys instead.
+var sortedForms = map[string]string{
+	"earliest": "min_by", "latest": "max_by", "values": "sorted_list", "listagg": "sorted_listagg",
+}
+
+// InOrder returns a call whose result is that of c if the rows arrive sorted. t is the type of c's argument.
+func (c BasicCall) InOrder(t *column.Type, order []SortColumn) BasicCall {
+	if len(order) == 0 || c.Distinct || sortedForms[c.Function] == "" {
+		return c
+	}
+	b, argument := Scope{}.binder(new(column.Schema)), value{e: c.Argument, t: t, varies: true}
+	var fields []value
+	for _, k := range order {
+		key := value{e: &expr.Expr{Op: "col", Name: []string{k.Name}}, t: k.Type, varies: true}
+		fields = append(fields, b.orderKey(key, k.Order))
+	}
+	if c.Function == "listagg" {
+		for _, f := range t.Fields {
+			fields = append(fields, b.member(nil, argument, textLiteral(f.Name), true))
+		}
+	} else {
+		fields = append(fields, argument)
+	}
+	c.Function, c.Argument = sortedForms[c.Function], formatted(nullWhere(isNull(argument), b.tuple(nil, fields...)).e)
+	return c
+}

@@ -124,7 +124,7 @@ type block struct {
 	at     syntax.Node
 	node   *plan.Node
 	fields map[*resolve.Column]string // the column of the node that holds each column of the tree
-	order  []plan.SortKey             // of an ORDER BY below, which a LIMIT without its own follows
+	order  []plan.SortKey             // of an ORDER BY below, which LIMIT, first and their like follow
 
 	// carried are the columns that tie a row of a subquery to the outer rows. Groups, partitions and limits are per
 	// value of them. With a domain they are its keys, or nil until the block is joined with it.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
@@ -45,7 +46,7 @@ func (s *selection) group() {
 	calls := make([][]plan.Call, len(aggregates))
 	for i, c := range aggregates {
 		if a, ok := c.Def.(*resolve.Aggregate); ok {
-			calls[i] = s.calls(a)
+			calls[i] = s.calls(a, s.order)
 		}
 	}
 	op := plan.Aggregate{Keys: g.expand()}
@@ -73,6 +74,7 @@ func (s *selection) group() {
 	}
 	s.push(at, op)
 	clear(s.fields)
+	s.order = nil
 	for i, field := range s.extend(at, results...) {
 		s.fields[aggregates[i]] = field
 	}
@@ -81,15 +83,20 @@ func (s *selection) group() {
 	}
 }
 
-// calls returns the basic calls of an aggregate function over the block's node, without names.
-func (s *block) calls(a *resolve.Aggregate) []plan.Call {
-	return mapped(resolve.PlanCalls(a.Calls), func(c plan.Call) plan.Call {
-		c.Argument, c.Filter = s.overFields(a.Reads, c.Argument, s.field), s.overFields(a.Reads, c.Filter, s.field)
-		if c.Argument != nil {
-			c.Argument = s.typed(a.Syntax, c.Argument)
-		}
-		return c
+// calls returns the basic calls of an aggregate function over the block's node, without names. Those that see the
+// order of their rows get an order, unless that is nil.
+func (s *block) calls(a *resolve.Aggregate, order []plan.SortKey) []plan.Call {
+	sorted := mapped(order, func(k plan.SortKey) dialect.SortColumn {
+		return dialect.SortColumn{Field: column.Col(k.Column, fieldType(s.node, k.Column)), Order: k.Order}
 	})
+	return resolve.PlanCalls(mapped(a.Calls, func(c dialect.BasicCall) dialect.BasicCall {
+		c.Argument, c.Filter = s.overFields(a.Reads, c.Argument, s.field), s.overFields(a.Reads, c.Filter, s.field)
+		if c.Argument == nil {
+			return c
+		}
+		c.Argument = s.typed(a.Syntax, c.Argument)
+		return c.InOrder(s.typeOf(a.Syntax, c.Argument, s.node.Schema), sorted)
+	}))
 }
 
 // resultOf returns the value of an aggregate function, given the columns of its basic calls. a is nil for a window

@@ -93,7 +93,7 @@ func (m *matchValues) value(c *resolve.Column) *expr.Expr {
 	calls := []plan.Call{{Function: def.Function}}
 	switch {
 	case def.Aggregate != nil:
-		calls = m.input.calls(def.Aggregate)
+		calls = m.input.calls(def.Aggregate, nil)
 	case def.Argument != nil:
 		calls[0].Argument = m.input.typed(def.At, m.input.expr(def.Argument))
 	}

@@ -73,9 +73,18 @@ func (s *block) over(c *resolve.Column, keys map[string]string) plan.Over {
 	for _, k := range w.OrderBy {
 		op.Order = append(op.Order, plan.SortKey{Column: key(k.Value), Order: k.Order})
 	}
+	order := op.Order
+	if order == nil {
+		order = s.order
+	}
 	if a := cmp.Or(w.Sorted, w.Aggregate); a != nil {
 		frame := s.frame(w, &op)
-		op.Calls = mapped(s.calls(a), func(c plan.Call) plan.OverCall { return plan.OverCall{Call: c, Frame: frame} })
+		for _, c := range s.calls(a, order) {
+			op.Calls = append(op.Calls, plan.OverCall{Call: c, Frame: frame})
+		}
+		if frame.Rows {
+			op.Order = order
+		}
 		return op
 	}
 	call := plan.OverCall{Call: plan.Call{Function: w.Function}, N: w.N, IgnoreNulls: w.IgnoreNulls}
@@ -89,6 +98,12 @@ func (s *block) over(c *resolve.Column, keys map[string]string) plan.Over {
 	}
 	if strings.HasSuffix(w.Function, "_value") {
 		call.Frame = s.frame(w, &op)
+	}
+	if op.Order == nil && order != nil && (call.Picks() || w.Function == "row_number") {
+		op.Order = order
+		if strings.HasSuffix(w.Function, "_value") && !call.Frame.Rows { // all rows still tie
+			call.Frame.Start, call.Frame.End = plan.Bound{Unbounded: true}, plan.Bound{Unbounded: true, Following: true}
+		}
 	}
 	op.Calls = []plan.OverCall{call}
 	return op

@@ -121,7 +121,7 @@ func (s *selection) items() []string {
 }
 
 func (s *selection) orderBy() {
-	if s.OrderBy != nil || s.Group != nil || s.Distinct {
+	if s.OrderBy != nil || s.Distinct {
 		s.order = nil
 	}
 	for _, k := range s.OrderBy {
