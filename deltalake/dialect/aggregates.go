@@ -208,7 +208,7 @@ func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 	for _, o := range orders {
 		c.order = append(c.order, c.sortKey(o))
 	}
-	if f.params[0].letter == 'N' && c.args[0].t.IsInterval() {
+	if f.params[0].letter == 'N' && c.args[0].t.IsInterval() && c.name != "median" && c.name != "percentile" {
 		c.overIntervals()
 	} else {
 		f.aggregate(c)

@@ -40,7 +40,7 @@ var sortedForms = map[string]string{
 
 // InOrder returns a call whose result is that of c if the rows arrive sorted. t is the type of c's argument.
 func (c BasicCall) InOrder(t *column.Type, order []SortColumn) BasicCall {
-	if len(order) == 0 || c.Distinct || sortedForms[c.Function] == "" {
+	if len(order) == 0 || sortedForms[c.Function] == "" || c.Distinct && c.Function == "listagg" {
 		return c
 	}
 	b, argument := Scope{}.binder(new(column.Schema)), value{e: c.Argument, t: t, varies: true}

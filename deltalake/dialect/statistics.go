@@ -36,7 +36,7 @@ func statisticalFunctions() []*function {
 		doc:       "Returns the excess kurtosis.",
 		aggregate: (*aggregateCall).shape,
 	}, {
-		names: "median", args: "x any", result: "double or interval",
+		names: "median", args: "x quantity", result: "double or interval",
 		doc:       "Returns the median.",
 		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", c.measured(c.args[0]), doubleLiteral(0.5)) },
 	}, {
@@ -53,8 +53,8 @@ func statisticalFunctions() []*function {
 		},
 		kernel: ofSorted("x", modeRow),
 	}, {
-		names: "percentile", args: "x any, fractions any, [frequency integral = 1]", result: "double, interval or array",
-		nulls:     nullsOfPercentiles,
+		names: "percentile", args: "x quantity, fractions any, [frequency integral = 1]",
+		result: "double, interval or array", nulls: nullsOfPercentiles,
 		doc:       "Returns interpolated percentiles.",
 		aggregate: (*aggregateCall).weightedPercentile,
 		kernels:   kernels{"weighted_percentile": percentileKernel(weightedPercentileRow)},

@@ -71,7 +71,9 @@ var asReleased = Options{version: streaming.Version1}
 
 func TestUpgradesKeepTheVersion(t *testing.T) {
 	const days = "CREATE MATERIALIZED VIEW days AS SELECT to_date(timestamp_seconds(id)) AS day FROM orders;"
-	const text = rankedView + counts + days
+	const times = `CREATE TABLE log (n INT, ts TIMESTAMP) WITH ('connector' = 'kafka', 'topic' = 'log');
+		CREATE MATERIALIZED VIEW times AS SELECT ts FROM log; CREATE MATERIALIZED VIEW numbers AS SELECT n FROM log;`
+	const text = rankedView + counts + days + times
 	released, current := compileSpark(t, text, asReleased), compileSpark(t, text, Options{})
 	if !bytes.Equal(current.Identity(), released.Text()) || bytes.Contains(released.Text(), []byte("dialect_version")) {
 		t.Errorf("the identity of an unchanged file is not its released pack:\n%s", current.Identity())
@@ -87,7 +89,7 @@ func TestUpgradesKeepTheVersion(t *testing.T) {
 		{"unchanged", released, text, "", 0, ""},
 		{"a view is added", released, text + totals, "", 0, "totals"},
 		{"a view is added to a new job", current, text + totals, "", 2, "totals"},
-		{"the project names a zone", current, text, "Asia/Tokyo", 2, "days"},
+		{"the project names a zone", current, text, "Asia/Tokyo", 2, "days times"},
 		{"the file's zone wins", current, text + "SET TIME ZONE 'UTC'", "Asia/Tokyo", 2, ""},
 		{"the file leaves version 1", compileSpark(t, rankedView+counts, asReleased),
 			rankedView + counts + "SET 'sql.dialect.version' = '2'", "", 2, "ranked"},

@@ -245,7 +245,7 @@ func (g *graph) share() *graph {
 		if len(n.Inputs) == 0 && !constant || n.Name != "" || slices.ContainsFunc(plan.Exprs(n.Op), (*expr.Expr).Volatile) {
 			return n
 		}
-		key := plan.Fingerprint(n.Op)
+		key := plan.Fingerprint(n.Op) + n.Schema.Struct().String() // 1 and 1L have one fingerprint
 		for _, in := range n.Inputs {
 			key += fmt.Sprintf(" %p", in)
 		}

@@ -96,9 +96,16 @@ func scanMeaning(n *plan.Node, op plan.Scan) (m Meaning) {
 		rule.Lag, rule.Idle, rule.FollowClock, rule.MaxAhead = 0, 0, 0, 0
 		rows.Time = &rule
 	}
+	if op.Time == nil || op.Follow != 0 { // the zone changes only timestamps, and not those of a Delta table
+		rows.Zone = ""
+	}
 	m.unfiltered = Hash(BaseName(n.Name), plan.Fingerprint(rows))
 	for _, f := range n.Schema.Fields {
-		m.columns = append(m.columns, Hash(append([]string{f.Name, f.Type.String()}, op.Source.Options["metadata."+f.Name]...)...))
+		parts := append([]string{f.Name, f.Type.String()}, op.Source.Options["metadata."+f.Name]...)
+		if op.Zone != "" && op.Follow == 0 && strings.Contains(f.Type.String(), "timestamp") {
+			parts = append(parts, op.Zone)
+		}
+		m.columns = append(m.columns, Hash(parts...))
 	}
 	return m
 }

@@ -1,6 +1,7 @@
 package streaming
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -123,6 +124,25 @@ func (b *builder) add(at syntax.Node, op plan.Op, inputs ...*plan.Node) *plan.No
 // keepsReleasedPlans reports whether the dialect is one that earlier releases had. Their state is named after its
 // plan, so a query that they accepted must get the same nodes.
 func (b *builder) keepsReleasedPlans() bool { return b.scope.Rules().ReleasedPlans }
+
+// declaredTypes returns what tells apart expressions that have the same text, such as n + 1 and n + 1L.
+func (b *builder) declaredTypes(all ...*expr.Expr) string {
+	if b.keepsReleasedPlans() {
+		return ""
+	}
+	var types []*column.Type
+	var visit func(t expr.Tree)
+	visit = func(t expr.Tree) {
+		types = append(types, cmp.Or(t.Type, column.VoidType()))
+		for _, arg := range t.Args {
+			visit(arg)
+		}
+	}
+	for _, e := range all {
+		visit(e.Tree())
+	}
+	return fmt.Sprint(types)
+}
 
 // formula returns an expression in Spark's SQL whose columns a, b and so on stand for some columns of a node.
 func (b *builder) formula(at syntax.Node, sql string, n *plan.Node, fields ...string) *expr.Expr {

@@ -271,14 +271,15 @@ func (s *block) extend(at syntax.Node, values ...*expr.Expr) []string {
 	var added []plan.Column
 	for i, e := range values {
 		e = s.typed(at, e)
-		switch text := e.Format(); {
+		text := e.Format()
+		switch key := text + s.declaredTypes(e); {
 		case e.Op == "col" && len(e.Name) == 1:
 			names[i] = e.Name[0]
-		case known[text] != "" && !e.Volatile():
-			names[i] = known[text]
+		case known[key] != "" && !e.Volatile():
+			names[i] = known[key]
 		default:
 			names[i] = plan.NewName(text, taken)
-			known[text], taken = names[i], append(taken, names[i])
+			known[key], taken = names[i], append(taken, names[i])
 			added = append(added, plan.Column{Name: names[i], Value: plan.Formatted(e)})
 		}
 	}

@@ -60,7 +60,7 @@ func (s *selection) group() {
 			continue
 		}
 		results[i] = s.resultOf(a, mapped(calls[i], func(c plan.Call) string {
-			text := plan.Fingerprint(plan.Aggregate{Calls: []plan.Call{c}})
+			text := plan.Fingerprint(plan.Aggregate{Calls: []plan.Call{c}}) + s.declaredTypes(plan.Exprs(c)...)
 			if names[text] == "" {
 				c.Name = plan.NewName(c.Signature(), taken)
 				c.Filter = plan.Chain("and", slices.Concat(counted, plan.Operands("and", c.Filter))...)
@@ -127,7 +127,7 @@ func (g *grouping) computeKeys() {
 		}
 		value := c.Def.(*resolve.Key).Value
 		e := g.expr(value)
-		text := e.Format()
+		text := e.Format() + g.declaredTypes(e)
 		k := slices.IndexFunc(g.keys, func(k groupKey) bool { return k.text == text })
 		if k < 0 || len(g.Group.Sets) > 1 && !g.keepsReleasedPlans() { // two aliases of a column are two keys
 			k = len(g.keys)

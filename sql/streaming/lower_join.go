@@ -57,7 +57,9 @@ func (p *pair) merge(at syntax.Node, op plan.Op) {
 
 func (b *builder) join(r *resolve.Join, d *domain) *block {
 	s := b.lower(r.Left, d)
-	s.order = nil
+	if !r.Lateral {
+		s.order = nil
+	}
 	if slices.ContainsFunc(inputsOf(r.Condition), d.has) {
 		s.joinDomain()
 	}

@@ -37,7 +37,7 @@ func (s *selection) overWindows() {
 			k, groups = len(groups), append(groups, &overGroup{op: plan.Over{Partition: w.Partition, Order: w.Order}})
 		}
 		call := s.Windows[i].Def.(*resolve.WindowCall)
-		fields := mapped(w.Calls, func(c plan.OverCall) string { return groups[k].include(c, call.Syntax, &taken) })
+		fields := mapped(w.Calls, func(c plan.OverCall) string { return s.include(groups[k], c, call.Syntax, &taken) })
 		values[i] = s.resultOf(cmp.Or(call.Sorted, call.Aggregate), fields)
 	}
 	in, first := s.node, groups[0].at[0]
@@ -138,9 +138,13 @@ func (s *block) frame(w *resolve.WindowCall, op *plan.Over) plan.Frame {
 }
 
 // include adds a call unless the group has it, and returns the name of its column.
-func (g *overGroup) include(c plan.OverCall, at *syntax.Call, taken *[]string) string {
+func (b *builder) include(g *overGroup, c plan.OverCall, at *syntax.Call, taken *[]string) string {
 	text := c.Signature()
-	if i := slices.IndexFunc(g.op.Calls, func(other plan.OverCall) bool { return other.Signature() == text }); i >= 0 {
+	same := func(other plan.OverCall) bool {
+		return other.Signature() == text && other.Integer == c.Integer &&
+			b.declaredTypes(plan.Exprs(other)...) == b.declaredTypes(plan.Exprs(c)...)
+	}
+	if i := slices.IndexFunc(g.op.Calls, same); i >= 0 {
 		return g.op.Calls[i].Name
 	}
 	c.Name = plan.NewName(text, *taken)
