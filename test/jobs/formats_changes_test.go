@@ -44,10 +44,11 @@ func TestColumnsFollowAvroSchemas(t *testing.T) {
 	w := newWorld(t, "in")
 	w.Send("in", w.Avro(narrow, `{"id":1,"n":1,"o":{"a":[1]},"s":"a"}`))
 	w.StartText("f.yaml", `flow: f
-source: {kafka: {topic: in, format: avro, fields: {id: int}}}
+source: {kafka: {topic: in, format: avro, fields: {id: int}, metadata: {_offset: offset}}}
 sinks:
   all: {delta: {table: t, new_fields: columns}}
-  keyed: {delta: {table: u, key: id, new_fields: columns, properties: {delta.enableTypeWidening: "true"}}}
+  keyed: {delta: {table: u, key: id, newest_by: _offset, new_fields: columns,
+    properties: {delta.enableTypeWidening: "true"}}}
 errors: {delta: {table: errors}}`)
 	want := []string{`{"n":1,"o":{"a":[1]},"s":"a"}`}
 	w.Expect("t", "n o s", want...)
@@ -71,10 +72,10 @@ errors: {delta: {table: errors}}`)
 	want = append(want, `{"n":3,"o":{"a":[]},"s":"c"}`, `{"n":3000000000,"o":{"a":[4000000000]},"s":"d"}`)
 	for _, name := range []string{"t", "u"} {
 		w.Expect(name, "n o s", want...)
-		w.ExpectColumns(name, "id:integer,_rescued:string,n:long,o:struct<a:array<long>>,s:string")
+		w.ExpectColumns(name, "id:integer,_offset:long,_rescued:string,n:long,o:struct<a:array<long>>,s:string")
 	}
 	w.Expect("errors", "step", `{"step":"all"}`, `{"step":"keyed"}`)
-	changes := w.cluster.Table("t").Schema().Fields[3].Type.Fields[0].Metadata["delta.typeChanges"]
+	changes := w.cluster.Table("t").Schema().Fields[4].Type.Fields[0].Metadata["delta.typeChanges"]
 	if string(changes) != `[{"fieldPath":"element","fromType":"integer","toType":"long"}]` {
 		t.Errorf("the type changes are %s", changes)
 	}
@@ -114,7 +115,7 @@ func TestDebeziumTruncate(t *testing.T) {
 	}
 	w.StartText("f.yaml", `flow: f
 source: {kafka: {topic: in, envelope: debezium, primary_key: id, fields: {id: int, price: "decimal(5,2)", day: date}}}
-sink: {delta: {table: t, key: id}}`)
+sink: {delta: {table: t, key: id, new_fields: rescue}}`)
 	flow := w.job
 	w.StartText("j.sql", `CREATE TABLE s (id INT PRIMARY KEY, price DECIMAL(5,2), day DATE)
 		WITH ('connector' = 'kafka', 'topic' = 'in', 'format' = 'debezium-json', 'debezium-json.apply-truncates' = 'true');
@@ -175,7 +176,7 @@ func TestAvroFileEverywhere(t *testing.T) {
 	write("b.avro", `"long"`, `["long","string"]`, map[string]any{"n": 1 << 40, "s": goavro.Union("string", "b"), "at": time.Hour})
 	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
 	t.Cleanup(server.Close)
-	const rest = ", format: avro, fields: {n: long, s: string, at: string}}}\nsink: {delta: "
+	const rest = ", format: avro, fields: {n: long, s: string, at: string}}}\nsteps: [select: '*']\nsink: {delta: "
 	want := []string{`{"n":1,"s":"Oslo","at":"00:00:01"}`, `{"n":1099511627776,"s":"b","at":"01:00:00"}`}
 	w.StartText("f.yaml", "flow: f\nsource: {files: {path: "+dir+rest+"f}")
 	w.Expect("f", "", want...)
