@@ -219,7 +219,7 @@ func (f conversion) signed(digits string, negative bool) string {
 	return sign + digits
 }
 
-var decimalPattern = regex.Lazy(`^(\$?)([#,]*[0,]*)(?:\.(0*)(#*))?$`)
+var decimalPattern = regex.Lazy(`^([^#0,.;'¤‰]*)([#,]*[0,]*)(?:\.(0*)(#*))?((?:[^#0,.;'¤‰E][^#0,.;'¤‰]*)?)$`)
 
 // formatNumber takes a number of digits after the point, or a pattern of Java's DecimalFormat.
 func formatNumber(out *column.Vector, a []cell) error {
@@ -228,20 +228,27 @@ func formatNumber(out *column.Vector, a []cell) error {
 		return putNull(out)
 	}
 	m := decimalPattern().FindStringSubmatch(cmp.Or(by.Str, "#,##0."+strings.Repeat("0", int(min(by.Int, 340)))))
-	if m == nil {
+	if m == nil || strings.HasSuffix(m[2], ",") || strings.Count(by.Str, "%") > 1 {
 		return fmt.Errorf("the pattern %q is not supported: write one such as #,##0.00", by.Str)
 	}
 	sign, most, size := m[1], len(m[3])+len(m[4]), 0
 	if math.Signbit(x.Float()) {
 		sign = "-" + sign
 	}
+	percent := strings.Contains(by.Str, "%")
+	if percent {
+		x.Real *= 100
+	}
 	switch {
 	case math.IsNaN(x.Real):
 		return putText(out, "NaN")
 	case math.IsInf(x.Real, 0):
-		return putText(out, sign+"∞")
+		return putText(out, sign+"∞"+m[5])
 	}
 	r := rationalOf(x)
+	if percent && x.Kind != column.FloatScalar {
+		r.Mul(r, big.NewRat(100, 1))
+	}
 	if digits, _ := r.FloatPrec(); x.Kind == column.FloatScalar && digits > most {
 		r.SetFloat64(x.Real) // the binary value decides a tie
 	}
@@ -255,7 +262,7 @@ func formatNumber(out *column.Vector, a []cell) error {
 	if comma := strings.LastIndexByte(m[2], ','); comma >= 0 {
 		size = len(m[2]) - comma - 1
 	}
-	return putText(out, sign+strings.TrimSuffix(grouped(whole, size)+"."+fraction, "."))
+	return putText(out, sign+strings.TrimSuffix(grouped(whole, size)+"."+fraction, ".")+m[5])
 }
 
 // A numberFormat is a format of to_char and to_number, such as S$999,990.00.
