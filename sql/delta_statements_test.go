@@ -347,5 +347,33 @@ func TestSparkCornerCases(t *testing.T) {
 		insert into t by name select named_struct('lat', 47, 'lon', 7) o !! in another order
 		select count(*) from (select o.lon, count(*) from t group by rollup(o.lon)) => 0
 		select a.b.c, count(*) from (select named_struct('b', named_struct('c', 7)) a) x group by x.a.b order by a.b.c => 7|1
-		select * from range(5) limit :n => 0 1`)
+		select * from range(5) limit :n => 0 1
+		create table days (v int) partitioned by (d string)
+		insert into days partition (d = 007) values (1)
+		insert into days partition (d = '007') values (2)
+		select d from days order by v => 7 007
+		create table constants as select 1 a, array(1) b, struct(1 c) s
+		insert into constants values (null, array(null), struct(null))
+		select count(*) from (select window(timestamp(id), '2 seconds') from range(4) group by window) => 2
+		set spark.weir.columnNames = spark
+		select to_json(struct(*)) from (select count(*) from days) => {"count(1)":2}`)
+}
+
+func TestVersionAfterPath(t *testing.T) {
+	t.Parallel()
+	for _, dialect := range []string{"duckdb", "spark"} {
+		lake := t.TempDir()
+		paths := strings.NewReplacer("[", "delta.`"+lake+"/", "]", "`")
+		play(t, begin(t, Options{Lake: lake, Dialect: dialect}), paths.Replace(`create table t as select 5 as n
+			insert into t values (6)
+			select n from [t@v0] => 5
+			select count(*) from [t@v1] where n > 5 => 1
+			select n from [t@v9] !! version
+			select n from [t@19990101000000000] !! 1999
+			delete from [t@v0] !! no table
+			insert overwrite t select n + 2 from [t@v0] where n > 0
+			select n from t => 7
+			create table [t@v1] as select 8 as n
+			select n from [t@v1] => 8`))
+	}
 }

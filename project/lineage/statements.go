@@ -313,7 +313,9 @@ func (s *session) merge(n *syntax.Merge) {
 	var columns relation
 	mode := api.WriteAppend
 	for _, c := range n.Clauses {
-		sc := map[syntax.Match]scope{syntax.Matched: both, syntax.NotMatched: source, syntax.NotMatchedBySource: target}[c.Match]
+		sc := map[syntax.Match]scope{
+			syntax.Matched: both, syntax.NotMatched: source, syntax.NotMatchedBySource: target,
+		}[c.Match]
 		s.value(c.If, sc)
 		if c.Action != "INSERT" {
 			mode = api.WriteChange

@@ -147,7 +147,8 @@ func (s *scope) aggregateCall(at *syntax.Call, in *inputs, c plan.Call, over str
 		return value{text: castText(fmt.Sprintf("%s(%s%s)%s", name, distinct, argument.text, over), t), typ: t}
 	}
 	if (c.Function == "min" || c.Function == "max") && !argument.typ.Primitive() {
-		return value{text: "arg_" + c.Function + "(" + argument.text + ", " + s.sortable(argument).text + ")" + over, typ: f.Type}
+		text := fmt.Sprintf("arg_%s(%s, %s)%s", c.Function, argument.text, s.sortable(argument).text, over)
+		return value{text: text, typ: f.Type}
 	}
 	switch c.Function {
 	case "count", "sum", "min", "max", "var_pop", "var_samp", "stddev_pop", "stddev_samp":

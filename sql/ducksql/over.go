@@ -79,7 +79,7 @@ func windowText(partition []value, order []sortKey) string {
 	return clause("PARTITION BY ", texts(partition), ", ") + clause(" ORDER BY ", sortTexts(order), ", ")
 }
 
-// frame prints the frame of a window. For a RANGE with offsets it changes the sort key to one that they can be added to.
+// frame prints the frame of a window. For a RANGE with offsets it changes the sort key to one that fits them.
 func (b *block) frame(x *resolve.WindowCall, order []sortKey) string {
 	f, unit := x.Frame, "RANGE"
 	switch {

@@ -20,6 +20,11 @@ func (r *resolver) isAggregate(n syntax.Node) bool {
 // aggregate returns the column of a call of an aggregate function, which it adds to the block's Group.
 func (s *scope) aggregate(x *syntax.Call) *Column {
 	g := s.groups
+	if g == nil && s.belongsToOuter(x) {
+		defer func(before []*Select) { s.blocks = before }(s.blocks)
+		s.blocks = s.blocks[:s.outer.depth]
+		return s.outer.aggregate(x)
+	}
 	if g == nil {
 		invalid(x, "the aggregate function %s is not allowed here: "+
 			"use it in the SELECT list or in HAVING, and not within another", x.Name)
@@ -40,6 +45,17 @@ func (s *scope) aggregate(x *syntax.Call) *Column {
 	}
 	s.block.calls[x], g.Aggregates = c, append(g.Aggregates, c)
 	return c
+}
+
+// belongsToOuter reports whether an aggregate reads only columns of the enclosing query, which has groups.
+//
+//	HAVING EXISTS (SELECT * FROM b WHERE b.id = max(a.id))
+func (s *scope) belongsToOuter(x *syntax.Call) bool {
+	columns := search(is[*syntax.Column], x)
+	return columns != nil && !slices.ContainsFunc(columns, func(n syntax.Node) bool {
+		at, _, _ := s.lookup(n.(*syntax.Column))
+		return at == nil || at != s.outer || at.groups == nil
+	})
 }
 
 // aggregation returns a column that is an *Aggregate. It does not look at OVER.

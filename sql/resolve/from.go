@@ -161,7 +161,7 @@ func (r *resolver) countExpansion(at syntax.Node) {
 
 func (r *resolver) tableFunction(t *syntax.TableFunc, outer *scope) source {
 	switch {
-	case IsWindowTable(t.Call):
+	case isWindowTable(t.Call):
 		return r.windowTable(t, outer)
 	case r.Partial != nil:
 	case r.isGenerator(t.Call):

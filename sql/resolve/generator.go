@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
@@ -14,7 +15,7 @@ import (
 // maxStacked bounds the rows of stack.
 const maxStacked = 10_000
 
-var generators = []string{"unnest", "explode", "posexplode", "inline", "stack", "json_tuple"}
+var generators = []string{"unnest", "explode", "posexplode", "inline", "stack", "json_tuple", "variant_explode"}
 
 // isGenerator reports whether a function makes rows.
 func (r *resolver) isGenerator(x *syntax.Call) bool {
@@ -40,8 +41,8 @@ func (s *scope) generate(x *syntax.Call, aliases int, ordinality bool) (g *Gener
 	case x.Distinct || x.Over != nil || x.Filter != nil || x.OrderBy != nil || x.WithinGroup != nil || x.IgnoreNulls:
 		fail(x, expr.WrongArguments, "%s is not an aggregate or window function: give it only its arguments", x.Name)
 	case len(args) == 0 || several != (len(args) > 1):
-		unsupported(x, "%s with %d arguments is not supported: UNNEST, explode, posexplode and inline take one array or map, "+
-			"and stack and json_tuple take two or more arguments", x.Name, len(args))
+		unsupported(x, "%s with %d arguments is not supported: "+
+			"stack and json_tuple take two or more, and the other generators take one array or map", x.Name, len(args))
 	case name == "stack":
 		g = s.stack(x, args)
 	case name == "json_tuple":
@@ -89,6 +90,9 @@ func (s *scope) explode(x *syntax.Call, function string, argument syntax.Expr, a
 		argument = arg.Value
 	}
 	value := s.value(argument)
+	if function == "variant_explode" {
+		function, value = "inline", s.variantEntries(value)
+	}
 	t := value.Type
 	if t.Kind != column.KindList && t.Kind != column.KindMap {
 		invalid(x, "%s cannot take a %s: cast it to an array or a map", x.Name, t)
@@ -114,6 +118,21 @@ func (s *scope) explode(x *syntax.Call, function string, argument syntax.Expr, a
 		add("col", g.Element)
 	}
 	return g
+}
+
+// variantEntries returns the elements or the members of a variant, as an array of structs of pos, key and value.
+func (r *resolver) variantEntries(variant *Expr) *Expr {
+	if !variant.Type.IsVariant() {
+		invalid(variant.Syntax, "variant_explode cannot take a %s: use explode, or parse_json for a string", variant.Type)
+	}
+	entries, err := syntax.ParseExpr(`coalesce(
+		transform(try_cast(v AS array<variant>), (e, i) -> struct(i AS pos, string(NULL) AS key, e AS value)),
+		transform(map_entries(try_cast(v AS map<string, variant>)), (e, i) -> struct(i AS pos, e.key, e.value)))`,
+		syntax.Spark)
+	pass(err)
+	defer func(before dialect.Scope) { r.Scope = before }(r.Scope)
+	r.Scope = dialect.Scope{Dialect: dialect.Spark}
+	return r.scope(namesOf([]*Column{r.inline("v", variant)}), nil).value(relocate(entries, variant.Syntax))
 }
 
 // stack spreads values over a number of rows.

@@ -223,7 +223,9 @@ func (g *groups) position(x syntax.Expr) int {
 	}
 	s := g.below
 	sameForm := func(k groupKey) bool { return k.written != nil && reflect.TypeOf(k.written[0]) == reflect.TypeOf(x) }
-	computedLater := func(n syntax.Node) bool { return s.isAggregate(n) || isWindowFunction(n) || s.lateralAlias(n) != nil }
+	computedLater := func(n syntax.Node) bool {
+		return s.isAggregate(n) || isWindowFunction(n) || s.lateralAlias(n) != nil
+	}
 	found := -1
 	// A literal is no key, because it may be an argument that has to be a literal.
 	if is[*syntax.Literal](x) || !slices.ContainsFunc(g.keys, sameForm) || s.try(func() {

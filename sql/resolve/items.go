@@ -44,7 +44,7 @@ func (s *scope) resultName(x syntax.Expr) string {
 			name = x.Last
 		}
 	case *syntax.Call:
-		if _, property := GroupWindow(x); property == "STRUCT" {
+		if _, property := groupWindowOf(x); property == "STRUCT" {
 			return nameOf(x)
 		}
 		if parts := s.identifier(x); parts != nil {
@@ -77,6 +77,11 @@ func (s *scope) expandStar(star *syntax.Star) (items []*item) {
 	for _, c := range s.names.of(star.Table.Parts()) {
 		items = append(items, &item{x: c.pin(star), name: c.name})
 	}
+	for at := s.outer; at != nil && items == nil && star.Table != nil && !s.hasColumn(star.Table); at = at.outer {
+		for _, c := range at.names.of(star.Table.Parts()) {
+			items = append(items, &item{x: c.pin(star), name: c.name})
+		}
+	}
 	if items == nil && star.Table != nil {
 		whole := &syntax.Column{Span: star.Span, Name: star.Table}
 		if s.Partial != nil {
@@ -91,6 +96,11 @@ func (s *scope) expandStar(star *syntax.Star) (items []*item) {
 		fail(star, UnknownTable, "%s stands for no columns here: check the name of the table", textOf(star))
 	}
 	return items
+}
+
+func (s *scope) hasColumn(name syntax.Name) bool {
+	c, _ := s.find(&syntax.Column{Span: name[0].Span, Name: name})
+	return c != nil
 }
 
 // fieldItems returns an item for each field of a pinned name, if that is a struct.

@@ -78,7 +78,7 @@ func (m *recognizer) keys() (ordered names) {
 	return ordered
 }
 
-// measures adds the columns after those of the partition. ALL ROWS has the sort keys first, and the rest of the input last.
+// measures adds the columns after those of the partition. ALL ROWS has the sort keys first, and the other ones last.
 func (m *recognizer) measures(ordered names) {
 	x := m.Syntax
 	keep := func(columns names, except []*Column) {

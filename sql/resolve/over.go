@@ -197,7 +197,11 @@ func (r *resolver) frame(w *syntax.Window, order []SortKey) *Frame {
 		}
 		b.Unbounded, b.Following = strings.HasPrefix(x.Kind, "UNBOUNDED"), strings.HasSuffix(x.Kind, "FOLLOWING")
 		if x.Offset != nil {
-			offset := r.constantExpr(x.Offset)
+			distance := x.Offset
+			if negative, ok := distance.(*syntax.Unary); ok && negative.Op == "-" && r.constant(distance).Float() < 0 {
+				distance, b.Following = negative.X, !b.Following // Spark's DataFrames write -1 FOLLOWING.
+			}
+			offset := r.constantExpr(distance)
 			checkOffset(w.Unit, offset, order)
 			b.Offset, first = offset.Bound, cmp.Or(first, offset.Type)
 			if first.CountsMonths() != offset.Type.CountsMonths() {

@@ -123,7 +123,8 @@ func (s *scope) followClauses() {
 		}
 	}
 	s.aliases = b.items
-	s.row(slices.Concat(x.DistinctOn, x.GroupBy, []syntax.Expr{x.Where, x.Having, x.Qualify, b.Query.Limit, b.Query.Offset}))
+	s.row(slices.Concat(x.DistinctOn, x.GroupBy, []syntax.Expr{x.Where, x.Having, x.Qualify}))
+	s.row([]syntax.Expr{b.Query.Limit, b.Query.Offset})
 	for _, o := range b.Query.OrderBy {
 		s.value(o.X)
 	}
@@ -218,7 +219,7 @@ func (s *scope) followCall(x *syntax.Call) (columns []*Column, complete bool) {
 	if nameOf(x) == "columns" {
 		return s.names.columns(), false
 	}
-	if slices.ContainsFunc(x.Args, func(arg syntax.Expr) bool { return is[*syntax.Star](arg) }) {
+	if slices.ContainsFunc(x.Args, isStar) {
 		columns = s.mentions(&syntax.Row{Items: s.expandArguments(x).Args})
 	}
 	return columns, false

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// rewriteTable resolves a clause after a table as a query. write gets the table, fills in the query, and returns its FROM.
+// rewriteTable resolves a clause after a table as a query. write fills in the query, and returns its FROM.
 func (r *resolver) rewriteTable(
 	at, table syntax.Table, outer *scope, write func(rows source, q *syntax.Query, x *syntax.Select) source,
 ) source {

@@ -21,7 +21,8 @@ func (r *resolver) routine(x *syntax.Call) *Routine {
 func (s *scope) arguments(x *syntax.Call, f *Routine, inFrom bool) []*Expr {
 	switch {
 	case f.Table != inFrom:
-		invalid(x, "%s cannot be called here: a table function belongs into FROM, and a scalar one into an expression", x.Name)
+		invalid(x, "%s cannot be called here: a table function belongs into FROM, and a scalar one into an expression",
+			x.Name)
 	case x.Distinct || x.Over != nil || x.Filter != nil || x.OrderBy != nil || x.WithinGroup != nil || x.IgnoreNulls:
 		invalid(x, "%s is not an aggregate or window function: give it only its arguments", x.Name)
 	case len(x.Args) < f.Required || len(x.Args) > len(f.Parameters):
@@ -79,7 +80,8 @@ func (r *resolver) parameters(x *syntax.Call, f *Routine, args []*Expr) *scope {
 func (s *scope) callRoutine(x *syntax.Call, f *Routine) *Column {
 	args := s.arguments(x, f, false)
 	if f.Body == nil {
-		c := s.newColumn(Column{Name: textOf(x), Type: f.Result[0].Type, Nullable: true, Def: &RoutineCall{x, f.Handle, args}})
+		c := s.newColumn(Column{Name: textOf(x), Type: f.Result[0].Type, Nullable: true})
+		c.Def = &RoutineCall{x, f.Handle, args}
 		for _, e := range args {
 			c.From = append(c.From, e.Reads...)
 		}

@@ -18,6 +18,7 @@ type scope struct {
 	*resolver
 	names names
 	outer *scope
+	depth int // the number of blocks around its clause
 
 	block      *block       // nil outside of a SELECT's own clauses
 	groups     *groups      // nil before GROUP BY
@@ -30,7 +31,7 @@ type scope struct {
 }
 
 func (r *resolver) scope(columns names, outer *scope) *scope {
-	return &scope{resolver: r, names: columns, outer: outer}
+	return &scope{resolver: r, names: columns, outer: outer, depth: len(r.blocks)}
 }
 
 // value resolves an expression.
@@ -89,6 +90,11 @@ func (s *scope) replacement(n syntax.Node) syntax.Node {
 		return s.parameter(x)
 	case *syntax.Call:
 		return s.call(x)
+	case *syntax.In:
+		if slices.ContainsFunc(x.List, isStar) {
+			list := s.expandArguments(callOf(x, "in", x.List...)).Args
+			return s.pinNames(&syntax.In{Span: x.Span, X: x.X, Not: x.Not, List: list})
+		}
 	}
 	if c := s.subquery(x); c != nil {
 		return c.pin(x)
@@ -192,6 +198,9 @@ func (s *scope) lookup(x *syntax.Column) (*scope, *named, []syntax.Ident) {
 			return at, nil, nil
 		}
 		if c, fields := at.find(x); c != nil {
+			for c.depth < at.depth && at.outer != nil && s.pinned(x) != nil { // the column of an outer query's star
+				at = at.outer
+			}
 			return at, c, fields
 		}
 	}
@@ -224,6 +233,9 @@ func (s *scope) nonColumn(x *syntax.Column) syntax.Expr {
 	switch {
 	case isBareFunction(x):
 		return s.call(&syntax.Call{Span: x.Span, Name: x.Name})
+	case !x.Name[0].Quoted && strings.EqualFold(x.Name.String(), "user") && s.Session["current_user"] != "" &&
+		(s.Variable == nil || s.Variable(x.Name) == nil):
+		return stringOf(x, s.Session["current_user"])
 	case s.groups != nil && strings.EqualFold(x.Name.String(), "grouping__id"):
 		return s.call(callOf(x, "grouping_id"))
 	}

@@ -18,6 +18,8 @@ func is[T syntax.Node](n syntax.Node) bool {
 	return ok
 }
 
+func isStar(x syntax.Expr) bool { return is[*syntax.Star](x) }
+
 func isKeywordAll(x syntax.Expr) bool {
 	word, ok := x.(*syntax.Keyword)
 	return ok && word.Word == "ALL"

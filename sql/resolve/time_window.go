@@ -56,7 +56,7 @@ func (r *resolver) withParameters(x *syntax.Call) *syntax.Call {
 func (r *resolver) windowTable(t *syntax.TableFunc, outer *scope) source {
 	function := *t
 	function.Call = r.withParameters(t.Call)
-	args, err := WindowTable(r.Scope.Dialect, &function)
+	args, err := readWindowTable(r.Scope.Dialect, &function)
 	check(t, err)
 	rows := r.table(args.Table.Table, outer)
 	s := r.scope(rows.names, outer)
@@ -79,7 +79,7 @@ type groupWindow struct {
 func isGroupWindow(n syntax.Node) bool {
 	x, ok := n.(*syntax.Call)
 	if ok {
-		function, _ := GroupWindow(x)
+		function, _ := groupWindowOf(x)
 		ok = function != ""
 	}
 	return ok
@@ -90,7 +90,7 @@ func makesWindow(x syntax.Expr) bool {
 	if !isGroupWindow(x) {
 		return false
 	}
-	_, property := GroupWindow(x.(*syntax.Call))
+	_, property := groupWindowOf(x.(*syntax.Call))
 	return property == "" || property == "STRUCT"
 }
 
@@ -110,7 +110,9 @@ func (s *scope) findGroupWindow(elements []groupElement, later []syntax.Node) (o
 	}
 	if uses := search(isGroupWindow, later...); call == nil && uses != nil {
 		call = uses[0].(*syntax.Call)
-		if nameOf(call) != "window" {
+		function, _ := groupWindowOf(call)
+		byBound := slices.ContainsFunc(others, func(e groupElement) bool { return isGroupWindow(e.x) })
+		if function != "WINDOW" && (!byBound || strings.HasPrefix(function, "SESSION")) {
 			invalid(call, "%s needs its window as an item of GROUP BY", call.Name)
 		}
 	}
@@ -124,7 +126,7 @@ func (s *scope) findGroupWindow(elements []groupElement, later []syntax.Node) (o
 
 // windowCall resolves the arguments of a call for which isGroupWindow holds.
 func (s *scope) windowCall(x *syntax.Call) (time *Expr, lengths plan.Window, identity string) {
-	args, err := GroupWindowCall(s.Scope.Dialect, s.withParameters(x))
+	args, err := readGroupWindow(s.Scope.Dialect, s.withParameters(x))
 	check(x, err)
 	time = s.value(args.Time)
 	switch time.Type.Kind {
@@ -133,7 +135,7 @@ func (s *scope) windowCall(x *syntax.Call) (time *Expr, lengths plan.Window, ide
 	case column.KindStruct: // a window of windows
 		time = s.bind(args.Time, s.windowTime(args.Time))
 	}
-	function, _ := GroupWindow(x)
+	function, _ := groupWindowOf(x)
 	return time, args.Window, fmt.Sprint(function, args.Window, s.identity(args.Time))
 }
 
@@ -141,7 +143,8 @@ func (s *scope) windowCall(x *syntax.Call) (time *Expr, lengths plan.Window, ide
 func (g *groups) addWindow(w *TimeWindow) {
 	if w.Lengths.Gap != 0 {
 		if len(g.Sets) > 1 {
-			unsupported(w.Call, "sessions in GROUP BY cannot have grouping sets: use the table function SESSION with PARTITION BY")
+			unsupported(w.Call,
+				"sessions in GROUP BY cannot have grouping sets: use the table function SESSION with PARTITION BY")
 		}
 		for _, key := range g.Keys {
 			value := key.Def.(*Key).Value
@@ -160,7 +163,7 @@ func (g *groups) addWindow(w *TimeWindow) {
 	}
 }
 
-// windowProperty returns the pinned syntax for a call that stands for the window of its SELECT, or for a property of it.
+// windowProperty returns the pinned syntax for a call that stands for the window of its SELECT, or for a part of it.
 func (s *scope) windowProperty(x *syntax.Call) syntax.Expr {
 	w := s.timeWindow
 	if w == nil {
@@ -169,7 +172,7 @@ func (s *scope) windowProperty(x *syntax.Call) syntax.Expr {
 	if _, _, identity := w.before.windowCall(x); identity != w.identity {
 		invalid(x, "%s must repeat the arguments of the one window of this SELECT, %s", x.Name, textOf(w.Call))
 	}
-	switch _, property := GroupWindow(x); property {
+	switch _, property := groupWindowOf(x); property {
 	case "START", "END":
 		return s.windowBound(x, strings.ToLower(property))
 	case "ROWTIME":
@@ -184,7 +187,8 @@ func (s *scope) windowProperty(x *syntax.Call) syntax.Expr {
 // function, whatever else has that name.
 func (s *scope) namesWindow(x *syntax.Column) bool {
 	name := strings.ToLower(x.Name[0].Name)
-	return s.timeWindow != nil && name == nameOf(s.timeWindow.Call) && strings.HasSuffix(name, "window") && s.pinned(x) == nil
+	return s.timeWindow != nil && name == nameOf(s.timeWindow.Call) && strings.HasSuffix(name, "window") &&
+		s.pinned(x) == nil
 }
 
 func (s *scope) windowField(x *syntax.Column) syntax.Expr {
@@ -204,7 +208,8 @@ func (s *scope) windowBound(at syntax.Node, field string) syntax.Expr {
 	if x := s.afterGrouping(at, named{Column: c, name: c.Name}, nil); x != nil {
 		return x
 	}
-	i := s.groups.position(s.timeWindow.Call) // within ROLLUP, the key is the struct
+	_, whole := s.groups.below.keyText(s.timeWindow.Call)
+	i := s.groups.withText(whole) // within ROLLUP, the key is the struct
 	if i < 0 {
 		invalid(at, "the bounds of this window are not known here: group by the window")
 	}

@@ -1,7 +1,6 @@
 package resolve
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -23,14 +22,14 @@ var windowLengths = map[string][]string{
 
 func functionName(x *syntax.Call) string { return strings.ToUpper(x.Name.String()) }
 
-// IsWindowTable reports whether a table function is TUMBLE, HOP, CUMULATE or SESSION.
-func IsWindowTable(x *syntax.Call) bool { return windowLengths[functionName(x)] != nil }
+// isWindowTable reports whether a table function is TUMBLE, HOP, CUMULATE or SESSION.
+func isWindowTable(x *syntax.Call) bool { return windowLengths[functionName(x)] != nil }
 
-// GroupWindow returns the function of a call that makes or repeats a window in a SELECT, and the property that it asks
-// for: START, END, ROWTIME, PROCTIME, STRUCT for both bounds, or none. The function of any other call is empty.
+// groupWindowOf returns the function of a call that makes or repeats a window in a SELECT, and the property that it
+// asks for: START, END, ROWTIME, PROCTIME, STRUCT for both bounds, or none. The function of any other call is empty.
 //
 // These are Flink's older GROUP BY TUMBLE(..), HOP(..) and SESSION(..), and Spark's window(..) and session_window(..).
-func GroupWindow(x *syntax.Call) (function, property string) {
+func groupWindowOf(x *syntax.Call) (function, property string) {
 	name := functionName(x)
 	function, property, _ = strings.Cut(name, "_")
 	switch {
@@ -43,19 +42,19 @@ func GroupWindow(x *syntax.Call) (function, property string) {
 	return "", ""
 }
 
-// A WindowArguments is the arguments of a window function.
-type WindowArguments struct {
+// A windowSpec is the arguments of a window function.
+type windowSpec struct {
 	Table  *syntax.TableArg // nil for a group window
 	Time   syntax.Expr
 	Window plan.Window // only its lengths
 }
 
 func wrongWindow(at syntax.Node, format string, args ...any) error {
-	return &syntax.Error{Code: expr.WrongArguments, Pos: at.Pos().From, Message: fmt.Sprintf(format, args...)}
+	return mistake(at, expr.WrongArguments, format, args...)
 }
 
-// WindowTable reads a call for which IsWindowTable holds.
-func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowArguments, err error) {
+// readWindowTable reads a call for which isWindowTable holds.
+func readWindowTable(d dialect.Dialect, t *syntax.TableFunc) (c windowSpec, err error) {
 	x := t.Call
 	lengths := windowLengths[functionName(x)]
 	args, err := windowArguments(x, append([]string{"DATA", "TIMECOL"}, lengths...))
@@ -74,12 +73,12 @@ func WindowTable(d dialect.Dialect, t *syntax.TableFunc) (c WindowArguments, err
 	if err == nil && (data.OrderBy != nil || data.PartitionBy != nil && w.Gap == 0 || t.Ordinality) {
 		err = wrongWindow(t, "window functions take no ORDER BY or WITH ORDINALITY, and only SESSION takes PARTITION BY")
 	}
-	return WindowArguments{data, descriptor.Args[0], w}, err
+	return windowSpec{data, descriptor.Args[0], w}, err
 }
 
-// GroupWindowCall reads a call for which GroupWindow returns a function.
-func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowArguments, err error) {
-	function, _ := GroupWindow(x)
+// readGroupWindow reads a call for which groupWindowOf returns a function.
+func readGroupWindow(d dialect.Dialect, x *syntax.Call) (c windowSpec, err error) {
+	function, _ := groupWindowOf(x)
 	lengths := windowLengths[strings.TrimSuffix(function, "_WINDOW")]
 	if function == "WINDOW" {
 		lengths = []string{"SIZE", "SLIDE", "OFFSET"}[:min(max(len(x.Args)-1, 1), 3)]
@@ -97,7 +96,7 @@ func GroupWindowCall(d dialect.Dialect, x *syntax.Call) (c WindowArguments, err 
 	if err == nil && function == "WINDOW" && (w.Slide > w.Size || w.Offset.Abs() >= w.Size || w.Slide != 0 && w.Offset.Abs() >= w.Slide) {
 		err = wrongWindow(x, "the slide of window() must be at most its size, and its start time less than the slide")
 	}
-	return WindowArguments{Time: args[0], Window: w}, err
+	return windowSpec{Time: args[0], Window: w}, err
 }
 
 // windowArguments returns the arguments of a call in the order of its parameters, given by position or by name. Only

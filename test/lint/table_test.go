@@ -106,6 +106,7 @@ var restrictions = []restriction{
 	{path: "schedule", never: engine},
 	{path: "sql", never: engine},
 	{path: "internal/regex", only: []string{"github.com/dlclark/regexp2"}, never: io},
+	{path: "sql/resolve", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql/callback", never: within("=sql")},
 	{path: "sql/optimize", never: append(within("stream"), io...)},
