@@ -183,9 +183,7 @@ func (t *translator) answer(ctx context.Context, f *stmt.Fragment, prefix string
 	case t.s.opts.Parquet != nil:
 		return t.s.sendParquet(ctx, rows.Query, out)
 	}
-	if described, ok := out.(result.Described); ok {
-		described.Fields(rows.Result)
-	}
+	result.Describe(out, rows.Result)
 	return t.s.answer(ctx, rows.Query, out)
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/journal"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -50,6 +51,8 @@ type counted struct {
 	zone     *time.Location
 	localize func(values []any) // may be nil
 }
+
+func (c *counted) Fields(fields []deltalake.Field) { result.Describe(c.Output, fields) }
 
 func (c *counted) Columns(cols []Column) error {
 	c.localize = result.InZone(cols, c.zone)

@@ -155,6 +155,8 @@ type stagedOutput struct {
 	before int
 }
 
+func (o *stagedOutput) Fields(fields []deltalake.Field) { result.Describe(o.Output, fields) }
+
 func (o *stagedOutput) Done(text string, rows int64) error {
 	if o.tx.staging.Commits() > o.before {
 		text = "staged until COMMIT: " + text

@@ -39,6 +39,9 @@ func generatorFunctions() []*function {
 		names: "posexplode posexplode_outer", args: "collection collection", result: "pos, and those of explode",
 		doc: "Makes a row of each element or entry, with its index from 0.",
 	}, {
+		names: "variant_explode variant_explode_outer", args: "input any", result: "pos, key and value",
+		doc: "Makes a row of each element or member of a variant.",
+	}, {
 		names: "inline inline_outer", args: "input array", result: "the fields",
 		doc: "Makes a row of each struct in an array.",
 	}, {

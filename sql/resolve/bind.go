@@ -143,6 +143,9 @@ func (r *resolver) bind(written, pinned syntax.Expr) *Expr {
 	}
 	check(written, err)
 	out.Type, out.Nullable, out.marked = typeOf(written, bound, &in.schema), result.Nullable, result.Type
+	if out.Column != nil { // which may have become the literal NULL
+		out.Nullable = out.Column.Nullable
+	}
 	if out.marked != nil && !out.marked.Equal(out.Type) {
 		out.marked = nil
 	}

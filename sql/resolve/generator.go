@@ -91,7 +91,7 @@ func (s *scope) explode(x *syntax.Call, function string, argument syntax.Expr, a
 	}
 	value := s.value(argument)
 	if function == "variant_explode" {
-		function, value = "inline", s.variantEntries(value)
+		value = s.variantEntries(value)
 	}
 	t := value.Type
 	if t.Kind != column.KindList && t.Kind != column.KindMap {
@@ -105,6 +105,10 @@ func (s *scope) explode(x *syntax.Call, function string, argument syntax.Expr, a
 		add("pos", g.Position)
 	}
 	switch {
+	case function == "variant_explode":
+		add("pos", g.Position)
+		add("key", g.Element, "0")
+		add("value", g.Element, "1")
 	case g.Key != nil:
 		add("key", g.Key)
 		add("value", g.Element)
@@ -120,14 +124,14 @@ func (s *scope) explode(x *syntax.Call, function string, argument syntax.Expr, a
 	return g
 }
 
-// variantEntries returns the elements or the members of a variant, as an array of structs of pos, key and value.
+// variantEntries returns the elements or the members of a variant, as an array of structs of a key and a value.
 func (r *resolver) variantEntries(variant *Expr) *Expr {
 	if !variant.Type.IsVariant() {
 		invalid(variant.Syntax, "variant_explode cannot take a %s: use explode, or parse_json for a string", variant.Type)
 	}
-	entries, err := syntax.ParseExpr(`coalesce(
-		transform(try_cast(v AS array<variant>), (e, i) -> struct(i AS pos, string(NULL) AS key, e AS value)),
-		transform(map_entries(try_cast(v AS map<string, variant>)), (e, i) -> struct(i AS pos, e.key, e.value)))`,
+	entries, err := syntax.ParseExpr(`arrays_zip(
+		coalesce(map_keys(try_cast(v AS map<string, variant>)), array()),
+		coalesce(try_cast(v AS array<variant>), map_values(try_cast(v AS map<string, variant>))))`,
 		syntax.Spark)
 	pass(err)
 	defer func(before dialect.Scope) { r.Scope = before }(r.Scope)

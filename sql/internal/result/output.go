@@ -27,6 +27,13 @@ type Described interface {
 	Fields(fields []deltalake.Field)
 }
 
+// Describe passes fields to an Output that is Described.
+func Describe(out Output, fields []deltalake.Field) {
+	if described, ok := out.(Described); ok {
+		described.Fields(fields)
+	}
+}
+
 // A Column of a result.
 type Column struct{ Name, Type string }
 
