@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // Secrets returns the store that resolves references to secrets, and hides their values again.
@@ -72,6 +73,18 @@ type readableTables struct {
 	access LakeAccess
 	ctx    context.Context
 	next   streaming.Lake
+}
+
+// Function implements streaming.FunctionLake. Calling a function needs the same right as reading a table.
+func (t readableTables) Function(name string) (*udf.Routine, error) {
+	r, err := streaming.FunctionOf(t.next, name)
+	if r == nil {
+		return nil, err
+	}
+	if err := t.access.MayRead(t.ctx, name); err != nil {
+		return nil, err
+	}
+	return r, nil
 }
 
 func (t readableTables) Table(name string) (*streaming.LakeTable, error) {

@@ -29,7 +29,7 @@ type python struct {
 }
 
 func newPython(s *Session) *python {
-	if s.opts.Confined {
+	if s.opts.Confined && !s.opts.TrustFunctions {
 		s.opts.Functions = nil
 	}
 	return &python{s: s, scope: udf.NewScope(s.opts.Functions), release: func() {}, known: map[string]bool{}}

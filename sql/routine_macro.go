@@ -149,6 +149,9 @@ func (m *macro) sparkBody(ctx context.Context) (string, error) {
 	} else if m.isNew {
 		o = m.s.scope.defining(ctx, m.text)
 	}
+	if m.ofProject != nil {
+		o.Scope.Functions = m.s.python.bound()
+	}
 	o.Rows = []ducksql.Row{{Name: m.at.Path, Columns: m.parameters, SQL: m.parameterName}}
 	if m.Query == nil {
 		if m.result == nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/resolve"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // routines are the SQL functions that a session can call. A function keeps the dialect that it was created in. It
@@ -36,6 +37,22 @@ type routine struct {
 	text               *stmt.Fragment
 	parameters, result []deltalake.Field
 	required           int
+	ofProject          *udf.Routine // nil unless it comes from Options.Functions
+}
+
+// newRoutines returns those of a new session, to which the functions of its project are temporary ones.
+func newRoutines(s *Session) (*routines, error) {
+	r := &routines{s: s, temporary: map[string]*routine{}}
+	for name, given := range s.opts.Functions.Routines() {
+		stored := catalog.Function{SQL: syntax.Print(given.Syntax, syntax.Spark), Settings: given.Settings.Values()}
+		stored.Dialect = catalog.SparkDialect(stored.Settings)
+		fn, err := parseRoutine(&stored)
+		if err != nil {
+			return nil, fmt.Errorf("the function %s of the project: %w", name, err)
+		}
+		fn.ofProject, r.temporary[name] = given, fn
+	}
+	return r, nil
 }
 
 func (r *routines) begin() { r.stored, r.loaded = nil, map[string]*routine{} }
@@ -170,6 +187,9 @@ func (r *routines) signature(ctx context.Context, f *stmt.Fragment, name syntax.
 	if err != nil {
 		return nil, err
 	}
+	if fn.ofProject != nil { // as in a job
+		return fn.ofProject.Inlined(r.s.python.bound()), nil
+	}
 	return &resolve.Routine{Handle: sqltext.Ident(at.Path[0]) + "." + sqltext.Ident(at.Path[1]), Parameters: fn.parameters,
 		Required: fn.required, Result: fn.result, Table: fn.Query != nil}, nil
 }
@@ -184,6 +204,9 @@ func (r *routines) create(ctx context.Context, f *stmt.Fragment, n *syntax.Creat
 	names, err := r.names(ctx, at.Path[0])
 	if err == nil && !n.Temporary {
 		_, err = r.s.lake.CatalogToChange(ctx, at.Path)
+	}
+	if old := r.temporary[at.Path[1]]; n.Temporary && !n.IfNotExists && old != nil && old.ofProject != nil {
+		names = nil // a script's own function hides the project's
 	}
 	builtin := dialect.IsBuiltin(at.Path[1])
 	if err == nil && !f.Spark {
@@ -286,6 +309,9 @@ func (r *routines) describe(ctx context.Context, f *stmt.Fragment, name syntax.N
 		return cmp.Or(err, noRoutine(f, name))
 	}
 	fn, err := r.load(ctx, *at)
+	if err == nil && fn.result == nil {
+		err = r.show(ctx, *at) // which finds the types
+	}
 	if err != nil {
 		return err
 	}

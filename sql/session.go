@@ -52,11 +52,13 @@ type Options struct {
 	NonANSI bool
 	// External is for the tables with a connector, for topics, and for materialized views.
 	External External
-	// Functions are the Python functions of a project or a task, and PythonLog gets what functions print. Both may be nil.
+	// Functions are those of a project or a task, and PythonLog gets what Python functions print. Both may be nil.
 	Functions *udf.Library
 	PythonLog *slog.Logger
 	// Confined keeps statements to the lake: they reach no other folder or file, and run no Python.
 	Confined bool
+	// TrustFunctions lets a Confined session call the Python functions of Functions. It can still declare none.
+	TrustFunctions bool
 	// Once names this run of the statements: one that writes and was done before under the same
 	// name is not done again.
 	Once string
@@ -141,7 +143,9 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 		views: map[string]shownAt{}, places: map[string][]lake.Place{}, kept: map[string][]stmt.Ref{},
 	}
 	s.declared = &declarations{s, map[string]*declaration{}}
-	s.routines = &routines{s: s, temporary: map[string]*routine{}}
+	if s.routines, err = newRoutines(s); err != nil {
+		return nil, err
+	}
 	s.python, s.scope = newPython(s), &sparkScope{s: s}
 	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
 		return nil, err
@@ -260,6 +264,7 @@ func (s *Session) statement(ctx context.Context, script string, span syntax.Span
 	}
 	defer s.python.begin(ctx)()
 	f := s.fragment(script, span)
+	s.warnOfReferences(f)
 	return s.tx.around(ctx, f.Toks[0].Text, out, func(out Output) error {
 		if s.translator != nil {
 			return s.translator.run(ctx, f, out)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column/spark"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // withConstants replaces the parameters of a statement by their values. It also computes the expressions that choose
@@ -122,4 +124,19 @@ func listParameter(p *syntax.Param, l List) (syntax.Expr, error) {
 		array.Args = append(array.Args, &syntax.Cast{Span: p.Span, X: element, Type: of})
 	}
 	return &syntax.Cast{Span: p.Span, X: array, Type: &syntax.Type{Name: "array", Elem: of}}, err
+}
+
+// warnOfReferences warns of '${name}' for a parameter of the statement. Spark's dialect refuses it instead.
+func (s *Session) warnOfReferences(f *stmt.Fragment) {
+	warn := s.opts.External.Warn
+	if warn == nil || s.grammar() == syntax.Spark || !strings.Contains(f.Src, "${") || declarationIn(f) != nil {
+		return
+	}
+	for _, t := range f.Toks {
+		for _, e := range streaming.ReferencesIn(t.Text, t.From) {
+			if _, given := f.Args[e.Name]; given {
+				warn(e.Message)
+			}
+		}
+	}
 }

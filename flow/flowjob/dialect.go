@@ -59,6 +59,9 @@ func (c *compiler) readDialect(root *yaml.Node, defaults map[string]string) {
 			}
 		}
 	}
+	if _, own := find(root, dialectKey); own && f.scope.Dialect != dialect.Spark {
+		delete(defaults, ansiKey) // the project's mode is for Spark's dialect
+	}
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
 		if err := f.set(key, defaults[key]); err != nil {
 			c.at(root, "in the defaults of the project: %v", err)

@@ -75,7 +75,7 @@ func ParseDraft(o DraftOptions, file string, text []byte) *Draft {
 		f.steps = nil
 	}
 	params := f.Parameters(o.Params)
-	if d.note(f.findFunctions(o.Functions)) || d.note(f.checkParams(params)) {
+	if d.note(f.findFunctions(o.Options)) || d.note(f.checkParams(params)) {
 		return d
 	}
 	_, err = f.compile(params)

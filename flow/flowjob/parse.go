@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 )
 
@@ -33,9 +34,11 @@ type Flow struct {
 	files  map[string][]byte // that go with it
 	params *yaml.Node        // names and defaults
 
-	used   udf.Bundle
-	python *udf.Runtime
-	scope  dialect.Scope // of its expressions
+	routines udf.Routines
+	finder   streaming.RoutineFinder // that found them
+	used     udf.Bundle
+	python   *udf.Runtime
+	scope    dialect.Scope // of its expressions
 
 	parsed   bool // the text is complete: no further file is attached
 	warnings Faults
@@ -83,7 +86,8 @@ func Parse(connectors *spec.Registry, file string, text []byte) (*Flow, error) {
 // Options are what a flow finds around its text.
 type Options struct {
 	Connectors *spec.Registry
-	Functions  *udf.Library // the Python functions of its project; may be nil
+	Functions  *udf.Library   // the functions of its project; may be nil
+	Lake       streaming.Lake // whose SQL functions the sql steps can call; may be nil
 	// ReadFile reads the modules and the records of tests that lie next to the flow. The default is os.ReadFile.
 	ReadFile func(path string) ([]byte, error)
 
@@ -98,7 +102,7 @@ func ParseIn(o Options, file string, text []byte) (*Flow, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := f.findFunctions(o.Functions); err != nil {
+	if err := f.findFunctions(o); err != nil {
 		return nil, err
 	}
 	first, err := f.compile(nil)

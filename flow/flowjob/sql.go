@@ -68,6 +68,11 @@ func (q *query) plan(s *step, in *shape) *shape {
 	}
 	p, err := q.planOver(s, tables)
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		if e.Code == expr.MissingParameter {
+			s.noParameter(placeIn(q.text, e), 0, e.Name)
+			return nil
+		}
+		s.flow.finder.Explain(e)
 		hint := ""
 		if e.Code == expr.UnknownColumn && (in.open || s.first) {
 			hint = "; a query reads only the fields that the source declares or a step computes"
@@ -170,7 +175,7 @@ func (q *query) planOver(s *step, tables map[string]*plan.Node) (*plan.Plan, err
 		}
 		identity, inputs[table] = append(identity, op.Schema.Struct().String(), op.Mode.Signature()), input
 	}
-	scope, settings := s.flow.queryScope()
+	scope, settings := q.scope(s)
 	f, name := s.flow, "plan-"+optimize.Hash(append(identity, settings...)...)+".json"
 	if stored, ok := f.files[name]; ok {
 		return plan.Decode(stored, f.used.Bind(dialect.Kernels(), f.python))

@@ -20,6 +20,9 @@ func (c *compiler) unknownFunction(name string) string {
 	if c.scope().IsAggregate(syntax.NewName(name)) {
 		return "an expression sees one row; aggregate rows in a window step, or compare values with greatest and least"
 	}
+	if c.flow.finder.Library.Routines()[name] != nil {
+		return "it is an SQL function of the project, which only a sql step can call"
+	}
 	for _, f := range absentFunctions {
 		if slices.Contains(strings.Fields(f.names), name) {
 			return f.instead

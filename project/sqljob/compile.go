@@ -37,7 +37,7 @@ type Options struct {
 	Params   map[string]string // may have more than the file has
 	Dialect  string            // for a file that sets none; may be empty
 	Session  dialect.Settings  // the mode and the time zone for a file that does not set them
-	Library  *udf.Library      // the Python functions of the project; may be nil
+	Library  *udf.Library      // the functions of the project; may be nil
 
 	version streaming.Version // for a file that names none; 0 if it is to be found
 }
@@ -62,11 +62,12 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	}
 	h := header{Name: compiled.Name, File: filepath.Base(path), SQL: sql, Params: compiled.Parameters, Used: compiled.Functions}
 	if h.Name == "" {
-		h.Name = strings.TrimPrefix(notInName.ReplaceAllString(strings.TrimSuffix(h.File, filepath.Ext(path)), "_"), "_")
+		h.Name = nameOfFile(path)
 	}
 	if h.Name == "" {
 		return nil, fmt.Errorf("the name of %s has no letter or digit for the name of a job: add SET 'pipeline.name' = '..'", path)
 	}
+	h.Routines = compiled.Imported.Texts()
 	h.Language = Language{NonANSI: compiled.Session.NonANSI, Zone: compiled.Session.Zone}
 	if compiled.Settings["sql.dialect"] == "" {
 		h.Dialect = o.Dialect
@@ -82,6 +83,22 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	return j, nil
 }
 
+func nameOfFile(path string) string {
+	stem := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	return strings.TrimPrefix(notInName.ReplaceAllString(stem, "_"), "_")
+}
+
+// NameOf returns the name of the job in a text, as it is written there or follows from the path.
+func NameOf(path string, text []byte) string {
+	statements, _ := syntax.ParseScript(string(text), syntax.Spark) // Compile reports the mistakes
+	for _, statement := range statements {
+		if s, ok := statement.(*syntax.Set); ok && s.Option.Key == "pipeline.name" {
+			return s.Option.Value
+		}
+	}
+	return nameOfFile(path)
+}
+
 func faults(path string, all []*syntax.Error) (faults flowjob.Faults) {
 	for _, e := range all {
 		faults = append(faults, flowjob.Fault{File: path, Line: e.Line, Column: e.Column, Text: e.Message})
@@ -95,8 +112,12 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
+	routines, err := udf.ParseRoutines(j.Routines)
+	if err != nil {
+		return nil, err
+	}
 	o := Options{
-		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library(),
+		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
 	}
 	if j.version1 == nil {

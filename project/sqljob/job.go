@@ -58,6 +58,8 @@ type header struct {
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
 	Used    udf.Bundle `json:"functions,omitempty"`
 	Retired udf.Bundle `json:"retired_functions,omitempty"`
+	// Routines has the texts of the SQL functions that the job has taken from its project and the lake.
+	Routines map[string]string `json:"sql_functions,omitempty"`
 }
 
 // A Language is what the text of a job means, as far as a project can decide it.

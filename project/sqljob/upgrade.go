@@ -57,7 +57,7 @@ func (j *Job) After(previous *Job, force bool) (u Upgrade, err error) {
 
 func (j *Job) sameText(other *Job) bool {
 	return j.SQL == other.SQL && j.Language == other.Language && j.Used.Equal(other.Used) &&
-		maps.Equal(j.Params, other.Params)
+		maps.Equal(j.Routines, other.Routines) && maps.Equal(j.Params, other.Params)
 }
 
 // ownPlan returns the plan of the job's text.

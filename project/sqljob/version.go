@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // A file in the dialect spark that names no version may be a new job, which gets version 2, or one that an earlier
@@ -27,7 +28,7 @@ const leaveVersion1 = "SET '" + streaming.VersionSetting + "' = '2' moves it to 
 
 // compileVersions returns the compiled file, and its plan in version 1 if it may still need that.
 func compileVersions(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
-	tables := &rememberedTables{lake: o.Tables, known: map[string]foundTable{}}
+	tables := &rememberedTables{lake: o.Tables, known: map[string]foundTable{}, functions: map[string]foundFunction{}}
 	compile := func(v streaming.Version) (*streaming.Job, error) {
 		return streaming.Compile(path, sql, streaming.Options{
 			Connectors: o.Connectors, Dialect: o.Dialect, Version: v, Session: o.Session,
@@ -161,10 +162,16 @@ func (j *Job) inVersionOfGraph(g *dataflow.Graph) *Job {
 	return j
 }
 
-// rememberedTables asks a lake once for each table, so that both versions are planned with the same columns.
+// rememberedTables asks a lake once for each table and function, so that both versions are planned with the same.
 type rememberedTables struct {
-	lake  streaming.Lake
-	known map[string]foundTable
+	lake      streaming.Lake
+	known     map[string]foundTable
+	functions map[string]foundFunction
+}
+
+type foundFunction struct {
+	routine *udf.Routine
+	err     error
 }
 
 type foundTable struct {
@@ -180,4 +187,14 @@ func (r *rememberedTables) Table(name string) (*streaming.LakeTable, error) {
 		r.known[name] = found
 	}
 	return found.table, found.err
+}
+
+// Function implements streaming.FunctionLake.
+func (r *rememberedTables) Function(name string) (*udf.Routine, error) {
+	found, ok := r.functions[name]
+	if !ok {
+		found.routine, found.err = streaming.FunctionOf(r.lake, name)
+		r.functions[name] = found
+	}
+	return found.routine, found.err
 }

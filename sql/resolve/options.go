@@ -43,6 +43,8 @@ type Options struct {
 	// functions and tables with unknown columns, and calls Partial for each part that is not parsed. Of the tree, only
 	// the Items of the query are valid, and of columns only ID, Name, From, Scan, Open and a Def that is a *Member.
 	Partial func(unparsed *syntax.Raw, isQuery bool)
+	// Unknown, with Partial, gets each name that neither a known nor an Open column can have.
+	Unknown func(name *syntax.Column, mistake *syntax.Error)
 	// DuckDB, with Partial, applies DuckDB's rules for the names and the order of columns.
 	DuckDB bool
 }

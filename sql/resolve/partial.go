@@ -108,7 +108,15 @@ func (s *scope) followName(x *syntax.Column) []*Column {
 			return []*Column{c}
 		}
 	}
-	return s.names.of(parts).columns() // the name of a table stands for its whole row
+	for at := s; at != nil; at = at.outer {
+		if row := at.names.of(parts); len(row) > 0 { // the name of a table stands for its whole row
+			return row.columns()
+		}
+	}
+	if s.Unknown != nil {
+		s.Unknown(x, s.unknownColumn(x))
+	}
+	return nil
 }
 
 // followClauses is clauses without checks. It visits every subquery, so that the caller learns of all tables.

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // MaxNodes bounds the size of the logical plan of a file.
@@ -21,8 +22,10 @@ const MaxNodes = 20_000
 
 // A builder makes logical nodes. Its methods stop at the first mistake by a panic, which try recovers.
 type builder struct {
-	advise func(at syntax.Node, text string) // may be nil
-	scope  dialect.Scope
+	advise    func(at syntax.Node, text string) // may be nil
+	scope     dialect.Scope
+	routines  udf.Routines
+	parameter func(name string) syntax.Expr // may be nil
 	// table returns the table or view of a name, or nil.
 	table func(t *syntax.TableName) *relation
 	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.

@@ -32,6 +32,7 @@ type compiler struct {
 	job      *Job
 	settings settings
 	python   python
+	finder   RoutineFinder
 	mistakes []*syntax.Error
 
 	objects    map[string]*object          // by name in lower case
@@ -70,16 +71,22 @@ func Compile(file, text string, o Options) (*Job, error) {
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
-	statements := c.parse(text)
-	c.readSettings(statements)
+	written := c.parse(text)
+	c.readSettings(written)
+	statements := c.withValues(written)
 	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
 	for _, s := range statements {
 		c.attempt(func() { c.statement(s) })
 	}
 	c.checkUnused()
 	c.job.Plan = c.plan(&c.outputs)
+	c.checkReferences(written)
 	if len(c.mistakes) > 0 {
-		return nil, &Mistakes{file, inOrder(text, c.mistakes)}
+		all := inOrder(text, c.mistakes)
+		for _, e := range all {
+			c.finder.Explain(e)
+		}
+		return nil, &Mistakes{file, all}
 	}
 	c.job.Warnings = inOrder(text, c.job.Warnings)
 	return c.job, nil
@@ -127,7 +134,7 @@ func (c *compiler) warn(at syntax.Node, format string, args ...any) {
 
 func (c *compiler) statement(statement syntax.Statement) {
 	switch s := statement.(type) {
-	case *syntax.Set, *syntax.CreateFunction: // all were read first
+	case *syntax.Set, *syntax.CreateFunction, *syntax.CreateSQLFunction: // all were read first
 	case *syntax.DeclareTable:
 		c.declare(s)
 	case *syntax.CreateTable:

@@ -1,7 +1,9 @@
 package streaming
 
 import (
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -43,12 +45,26 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 			needed[read] = needed[read] || needed[c.defined[i]]
 		}
 	}
+	called := udf.Routines{}
+	for _, o := range c.defined {
+		if needed[o] {
+			called.Collect(o.statement, c.routines.Find)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(called)) {
+		write(syntax.Rewrite(declarationOf(name, called[name]), func(n syntax.Node) syntax.Node {
+			if called[name].Settings != nil {
+				return n
+			}
+			return c.published(n, nil, redact) // the options of hints
+		}))
+	}
 	for _, o := range c.defined {
 		if needed[o] {
 			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
 		}
 	}
-	used := c.python.scope.NamedIn(script.String(), c.settings.lexing)
+	used := c.python.scope.CalledBy(script.String(), c.settings.lexing, called)
 	return settings + c.python.preamble(used, c.settings.lexing) + script.String(), used
 }
 

@@ -32,7 +32,8 @@ func (c *compiler) readFunctions(at udf.Source, statements []syntax.Statement) {
 			c.python.declared[key] = s
 		}
 	}
-	c.job.Functions = c.python.scope.NamedIn(at.Text, c.settings.lexing)
+	c.readRoutines(statements)
+	c.job.Functions = c.python.scope.CalledBy(at.Text, c.settings.lexing, c.routines)
 	c.scope.Functions = c.job.Functions.Bind(nil, c.Runtime)
 }
 

@@ -23,9 +23,9 @@ type Options struct {
 	// Session has the mode and the time zone for a file that does not set them.
 	Session dialect.Settings
 	Lake    Lake              // nil if there is none
-	Params  map[string]string // the values of ${name} in options
+	Params  map[string]string // the values of ${name} in options and of :name in queries
 
-	Library *udf.Library // the Python functions of the project; may be nil
+	Library *udf.Library // the functions of the project; may be nil
 	Runtime *udf.Runtime // in which the plan's expressions compute them; nil for a plan that is only stored or shown
 }
 
@@ -55,7 +55,9 @@ type Job struct {
 	Settings   map[string]string // of all SET statements
 	Parameters map[string]string // with the values that the plan has
 	Warnings   []*syntax.Error
-	Functions  udf.Bundle // that the file calls or declares
+	Functions  udf.Bundle   // that the file calls or declares
+	Routines   udf.Routines // likewise
+	Imported   udf.Routines // those of Routines that come from the project or the lake
 
 	Tables         []*Table // those that are declared, and those of the lake that it uses
 	TemporaryViews []*syntax.CreateView

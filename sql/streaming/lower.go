@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -67,8 +68,16 @@ func (b *builder) overFields(reads resolve.Reads, e *expr.Expr, field func(*reso
 	return reads.Substitute(e, func(c *resolve.Column) *expr.Expr { return plan.Col(fields[c]) })
 }
 
+func (b *builder) resolveOptions() resolve.Options {
+	return resolve.Options{
+		Scope: b.scope, Table: b.findTable, Routine: b.routines.Finder(b.scope.Functions), Parameter: b.parameter,
+	}
+}
+
 func (b *builder) queryWith(q *syntax.Query, fieldNames map[resolve.ColumnID]string) *relation {
-	tree, err := resolve.Query(q, resolve.Options{Scope: b.scope, Table: b.findTable, FieldNames: fieldNames, Note: b.advise})
+	o := b.resolveOptions()
+	o.FieldNames, o.Note = fieldNames, b.advise
+	tree, err := resolve.Query(q, o)
 	b.check(q, err)
 	b.ctes, b.inStructs = map[*resolve.CTE]*block{}, map[resolve.ColumnID]string{}
 	rows := b.lower(tree, nil)
@@ -81,8 +90,9 @@ func (b *builder) queryWith(q *syntax.Query, fieldNames map[resolve.ColumnID]str
 
 // rowValue returns an expression of a definition, which reads one row with the columns of a schema.
 func (b *builder) rowValue(x syntax.Expr, in *column.Schema) *expr.Expr {
-	row := resolve.Row{Columns: in.Fields}
-	e, err := resolve.Value(x, resolve.Options{Scope: b.scope, Table: b.findTable, Rows: []resolve.Row{row}})
+	o := b.resolveOptions()
+	o.Rows = []resolve.Row{{Columns: in.Fields}}
+	e, err := resolve.Value(x, o)
 	b.check(x, err)
 	if needsNodes(e) {
 		b.refuse(x, "this expression reads one row, and cannot have a subquery or a watermark: move it into a view")
@@ -96,6 +106,11 @@ func (b *builder) findTable(x syntax.Table) (*resolve.Table, error) {
 	switch f, isFunction := x.(*syntax.TableFunc); {
 	case isFunction && strings.EqualFold(f.Call.Name.String(), "range"):
 		return &resolve.Table{View: b.rangeView(f.Call)}, nil
+	case isFunction:
+		e := errorAt(f.From, optimize.NotStreamable, "%.60s is no table whose changes a job can follow: "+
+			"declare one with CREATE TABLE, or a table function with CREATE FUNCTION", syntax.Print(x, syntax.Spark))
+		e.Name = strings.ToLower(f.Call.Name.String())
+		return nil, e
 	case !ok:
 		b.cannotStream(x, "%.60s is no table whose changes a job can follow: declare one with CREATE TABLE",
 			syntax.Print(x, syntax.Spark))

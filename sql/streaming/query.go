@@ -8,16 +8,24 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // Query returns the optimized plan of one query over nodes of the caller, which it knows by their names in lower
 // case. The last node of the plan is the result.
 func Query(text string, tables map[string]*plan.Node, d dialect.Dialect, o optimize.Options) (*plan.Plan, error) {
-	return QueryIn(dialect.Scope{Dialect: d}, text, tables, o)
+	return QueryIn(QueryScope{Scope: dialect.Scope{Dialect: d}}, text, tables, o)
 }
 
-// QueryIn is Query for one with a mode, a time zone or declared functions.
-func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o optimize.Options) (*plan.Plan, error) {
+// A QueryScope is all that a query can name beside its tables.
+type QueryScope struct {
+	dialect.Scope
+	Routines   udf.Routines
+	Parameters map[string]syntax.Expr // the constant of each :name
+}
+
+// QueryIn is Query for one with a mode, a time zone, functions or parameters.
+func QueryIn(scope QueryScope, text string, tables map[string]*plan.Node, o optimize.Options) (*plan.Plan, error) {
 	grammar := syntax.Spark
 	if scope.Dialect == dialect.Flink {
 		grammar = syntax.Flink
@@ -26,12 +34,13 @@ func QueryIn(scope dialect.Scope, text string, tables map[string]*plan.Node, o o
 	if err != nil {
 		return nil, err
 	}
-	b := &builder{scope: scope, output: q.Span, table: func(t *syntax.TableName) *relation {
+	b := &builder{scope: scope.Scope, output: q.Span, table: func(t *syntax.TableName) *relation {
 		if n := tables[strings.ToLower(t.Name.String())]; n != nil {
 			return relationOf(n)
 		}
 		return nil
 	}}
+	b.routines, b.parameter = scope.Routines, func(name string) syntax.Expr { return scope.Parameters[name] }
 	var root *plan.Node
 	if err := b.try(func() { root = b.result(q, b.query(q)) }); err != nil {
 		return nil, err.In(text)

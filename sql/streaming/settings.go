@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -109,10 +109,13 @@ var tuning = map[string]string{
 
 func (c *compiler) readSettings(statements []syntax.Statement) {
 	c.settings.defaults, c.scope.Settings = map[string]string{}, c.Session
+	if c.scope.Dialect == dialect.Flink { // the default of the mode is for files in Spark's dialect
+		c.scope.NonANSI = false
+	}
 	var all []*syntax.Option
 	for _, statement := range statements {
 		s, ok := statement.(*syntax.Set)
-		if !ok {
+		if !ok || strings.HasPrefix(s.Option.Key, viewscript.FunctionPrefix) {
 			continue
 		}
 		o := s.Option
@@ -250,19 +253,7 @@ func (c *compiler) resolved(o *syntax.Option) *syntax.Option {
 			}
 			return ref
 		}
-		value, ok := c.Params[name]
-		if !ok {
-			value, ok = c.settings.defaults[name]
-		}
-		if !ok {
-			cure := fmt.Sprintf("give it when the job is started, or a default with SET '%s%s' = '..'", parameterPrefix, name)
-			if near := dataflow.Nearest(name, slices.Sorted(maps.Keys(c.settings.defaults))); near != "" {
-				cure = fmt.Sprintf("did you mean %s?", near)
-			}
-			c.stop(errorAt(o.ValueAt, BadOption, "the parameter %s has no value: %s", name, cure))
-		}
-		c.job.Parameters[name] = value
-		return value
+		return c.parameterValue(name, o.ValueAt)
 	})
 	return &out
 }

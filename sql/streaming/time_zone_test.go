@@ -18,7 +18,7 @@ var sales = map[string]testTable{"sales": {columns: "n BIGINT, ts TIMESTAMP", ti
 func startInZone(t *testing.T, zone, text string, o optimize.Options) *testQuery {
 	t.Helper()
 	scope := dialect.Scope{Settings: dialect.Settings{Zone: zone}}
-	p, err := QueryIn(scope, withIntervals(text), map[string]*plan.Node{"sales": sales["sales"].node(t, "sales")}, o)
+	p, err := QueryIn(QueryScope{Scope: scope}, withIntervals(text), map[string]*plan.Node{"sales": sales["sales"].node(t, "sales")}, o)
 	if err != nil {
 		t.Fatalf("%s\n%v", text, err)
 	}

@@ -9,18 +9,25 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
+	"github.com/weirstream/weir/sql/udf"
 )
 
-// named returns the objects of the file that a query names, as they are defined now.
+// named returns the objects of the file that a query and its SQL functions name, as they are defined now.
 func (c *compiler) named(q *syntax.Query) (all []*object) {
-	syntax.Walk(q, func(n syntax.Node) bool {
+	visit := func(n syntax.Node) bool {
 		if t, ok := n.(*syntax.TableName); ok {
 			if o := c.objects[strings.ToLower(t.Name.String())]; o != nil && o.statement != nil && !slices.Contains(all, o) {
 				all = append(all, o)
 			}
 		}
 		return true
-	})
+	}
+	syntax.Walk(q, visit)
+	called := udf.Routines{}
+	called.Collect(q, c.routines.Find)
+	for _, r := range called {
+		syntax.Walk(r.Syntax, visit)
+	}
 	return all
 }
 

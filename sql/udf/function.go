@@ -1,5 +1,6 @@
-// Package udf has the Python functions of SQL and flows: their declarations, the files that travel with them, and the
-// processes that run them. docs/reference/python.md is the manual, and docs/format/python.md has the formats.
+// Package udf has the user-defined functions of SQL and flows: those in SQL, and those in Python with the files that
+// travel with them and the processes that run them. docs/reference/python.md is the manual, and docs/format/python.md
+// has the formats.
 //
 // Concurrency: a Function and a complete Library do not change, a Runtime is safe for concurrent use, and a Scope is
 // not. Durability: only virtual environments outlive a process, and each is published by a rename.

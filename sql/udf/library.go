@@ -1,6 +1,7 @@
 package udf
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -24,6 +26,7 @@ type Library struct {
 	Paths        []string // of the modules and data files in FS
 
 	functions map[string]*Function
+	routines  Routines
 	resolved  []*Function // local ones, in the library of a Bundle
 }
 
@@ -48,8 +51,46 @@ func (l *Library) Declare(s *syntax.CreateFunction, at Source) *syntax.Error {
 	if old := l.functions[f.Key()]; old != nil {
 		return at.located(mistake(&s.Name, "the function %s is declared in %s already: give one of the two another name", f.Name, old.File))
 	}
+	if l.routines[f.Key()] != nil {
+		return at.located(mistake(&s.Name, declaredTwice, f.Name))
+	}
 	l.add(f)
 	return nil
+}
+
+const declaredTwice = "the function %s is declared twice: give one of the two another name"
+
+// DeclareSQL adds an SQL function, whose body has some settings.
+func (l *Library) DeclareSQL(s *syntax.CreateSQLFunction, settings dialect.Settings) *syntax.Error {
+	key := strings.ToLower(s.Name.String())
+	r, err := NewRoutine(s, &settings)
+	switch {
+	case err != nil:
+		return err
+	case len(s.Name) > 1:
+		return mistake(&s.Name[0], "a function of a project is in no database: call it %s", s.Name[len(s.Name)-1].Name)
+	case l.routines[key] != nil || l.functions[key] != nil:
+		return mistake(&s.Name[0], declaredTwice, s.Name)
+	case l.routines == nil:
+		l.routines = Routines{}
+	}
+	l.routines[key] = r
+	return nil
+}
+
+// Routines returns the SQL functions. The caller must not change them.
+func (l *Library) Routines() Routines {
+	if l == nil {
+		return nil
+	}
+	return l.routines
+}
+
+// WithRoutines returns a copy of the library that has other SQL functions.
+func (l *Library) WithRoutines(all Routines) *Library {
+	other := *cmp.Or(l, new(Library))
+	other.routines = all
+	return &other
 }
 
 func (l *Library) add(f *Function) {

@@ -55,14 +55,32 @@ func (s *Scope) NamedIn(text string, d syntax.Dialect) (named Bundle) {
 	if len(s.visible) == 0 {
 		return nil
 	}
+	for _, name := range Calls(text, d) {
+		if f := s.visible[name]; f != nil {
+			named = named.With(f)
+		}
+	}
+	return named
+}
+
+// CalledBy is NamedIn for a text and the SQL functions that it calls.
+func (s *Scope) CalledBy(text string, d syntax.Dialect, called Routines) Bundle {
+	return s.NamedIn(text, d).With(s.NamedIn(called.Script(), syntax.Spark)...)
+}
+
+// Has reports whether the scope has a function of a name in lower case.
+func (s *Scope) Has(name string) bool { return s.visible[name] != nil }
+
+// Calls returns the unqualified names that stand before a parenthesis in a text, in lower case.
+func Calls(text string, d syntax.Dialect) (names []string) {
 	var before, last syntax.Token
 	for t := range syntax.Tokens(text, d) {
-		if f := s.visible[strings.ToLower(last.Text)]; f != nil && last.IsName() && t.Is("(") && !slices.ContainsFunc(beforeTables, before.Is) {
-			named = named.With(f)
+		if last.IsName() && t.Is("(") && !slices.ContainsFunc(beforeTables, before.Is) {
+			names = append(names, strings.ToLower(last.Text))
 		}
 		before, last = last, t
 	}
-	return named
+	return names
 }
 
 // Bind returns some functions of expressions together with those of a bundle, which compute in a runtime. These have

@@ -49,7 +49,13 @@ func Redact(script string) string {
 	return script
 }
 
+// FunctionPrefix begins the keys of the settings that hold SQL functions. Like the query, these stay as they are.
+const FunctionPrefix = "sql.function."
+
 func redactOption(key, value string) string {
+	if strings.HasPrefix(key, FunctionPrefix) {
+		return value
+	}
 	isCredential := credentialOption.MatchString(key) || key == "key" && strings.HasPrefix(value, "-----BEGIN")
 	if isCredential && value != "" && !secret.Refers(value) {
 		return "${" + secret.Redacted + "}"

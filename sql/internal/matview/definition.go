@@ -27,7 +27,7 @@ func (d *Definition) Print(
 ) (*ducksql.Query, error) {
 	scope := dialect.Scope{Dialect: d.Dialect, Settings: d.Session, Functions: d.Functions}
 	replay.TiesByValue = true
-	return ducksql.Print(q, ducksql.Options{Scope: scope, Replay: replay,
+	return ducksql.Print(q, ducksql.Options{Scope: scope, Replay: replay, Routine: d.Routines.Finder(d.Functions),
 		Table: func(x syntax.Table) (*ducksql.Table, error) {
 			for _, v := range slices.Backward(d.TemporaryViews) {
 				if NamesTable(x, v.View.String()) {
