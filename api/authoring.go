@@ -69,7 +69,8 @@ type CompiledJob struct {
 // A CompileRequest asks for the pack of a JobSource.
 type CompileRequest struct {
 	JobSource
-	DryRun bool `json:"dry_run,omitempty" doc:"Only check the text, and make no pack."`
+	DryRun  bool   `json:"dry_run,omitempty" doc:"Only check the text, and make no pack."`
+	Project string `json:"project,omitempty" doc:"Whose language and SQL functions apply. The default owns the job."`
 }
 
 // A FlowPreviewRequest asks what the steps of a flow make of some real records.

@@ -26,6 +26,18 @@ type Project struct {
 	Rebuilds    []Rebuild         `json:"rebuilds,omitempty" doc:"Those that have not finished, in the order of their dependencies."`
 	// Writers outlasts the jobs, because their rows do.
 	Writers map[string]string `json:"writers,omitempty" doc:"For each table and topic that a job of the project has written, the last such job."`
+
+	SQL *ProjectSQL `json:"sql,omitempty" doc:"Only if the project has a dialect, a time zone or SQL functions."`
+}
+
+// ProjectSQL is what a project gives to the statements that are sent to its cluster.
+type ProjectSQL struct {
+	Dialect   string            `json:"dialect,omitempty" enum:"duckdb,spark,flink"`
+	NonANSI   bool              `json:"non_ansi,omitempty"`
+	TimeZone  string            `json:"time_zone,omitempty"`
+	Params    map[string]string `json:"params,omitempty"`
+	Functions map[string]string `json:"functions,omitempty" doc:"The script of each SQL function."`
+	Python    []string          `json:"python_functions,omitempty" doc:"Only their names."`
 }
 
 // An ApplyState says how far an apply has got.

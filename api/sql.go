@@ -10,10 +10,14 @@ import (
 // An SQLRequest is one statement in the dialect of weir sql.
 type SQLRequest struct {
 	Statement string            `json:"statement" required:"true"`
-	Dialect   string            `json:"dialect,omitempty" enum:"duckdb,spark,flink" doc:"The default is duckdb. The others are for queries."`
+	Dialect   string            `json:"dialect,omitempty" enum:"duckdb,spark,flink" doc:"The default is the project's, or duckdb."`
 	Params    map[string]string `json:"params,omitempty" doc:"The values of :name in the statement."`
 	Limit     int               `json:"limit,omitempty" minimum:"0" maximum:"10000" doc:"The most rows to return. The default is 100."`
 	Timeout   int               `json:"timeout_seconds,omitempty" minimum:"0" maximum:"600" doc:"The default is 60."`
+
+	Project  string `json:"project,omitempty" doc:"Whose defaults apply. The default is the cluster's only project."`
+	TimeZone string `json:"time_zone,omitempty" doc:"The default is the project's, or UTC."`
+	ANSI     *bool  `json:"ansi,omitempty" doc:"For the dialect spark. The default is the project's, or true."`
 }
 
 // An SQLResult has the rows of a query, or says what another statement did.
@@ -21,6 +25,8 @@ type SQLResult struct {
 	Rows
 	Done    string `json:"done,omitempty" doc:"What a statement without a result did."`
 	Changed int64  `json:"changed,omitempty" doc:"The rows that it changed, where that is known."`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // RunSQL runs a statement with the caller's rights. The end of ctx cancels the statement.
@@ -31,7 +37,10 @@ func (c *Client) RunSQL(ctx context.Context, r SQLRequest) (SQLResult, error) {
 // A FollowRequest is a streaming query, after the definitions that it needs.
 type FollowRequest struct {
 	Statements string `json:"statements" required:"true"`
-	Dialect    string `json:"dialect,omitempty" enum:"spark,flink" doc:"The default is spark."`
+	Dialect    string `json:"dialect,omitempty" enum:"spark,flink" doc:"The default is the project's, or spark."`
+
+	Project string            `json:"project,omitempty" doc:"As for a statement."`
+	Params  map[string]string `json:"params,omitempty" doc:"The values of :name in the query."`
 }
 
 // A QueryEvent is an event of a streaming query. The first has the columns. The last has done or an error, unless the

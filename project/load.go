@@ -93,6 +93,7 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 	}
 	if len(l.faults) == 0 { // or the checks would report what follows from those mistakes
 		l.finishDAGs()
+		l.checkTasks()
 		l.checkFiles()
 		l.checkNames()
 		l.checkParameters()

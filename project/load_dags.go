@@ -17,7 +17,7 @@ import (
 func (l *loader) readDAGs() {
 	for _, s := range l.files[dagFile] {
 		scripts := map[string]source{}
-		d, err := schedule.Parse(s.Path, s.text, func(name string) ([]byte, error) {
+		d, err := schedule.ParseIn(l.Config.Language, s.Path, s.text, func(name string) ([]byte, error) {
 			script := source{File: name, Path: filepath.Join(filepath.Dir(s.Path), name)}
 			err := script.read()
 			if err == nil {
@@ -33,6 +33,7 @@ func (l *loader) readDAGs() {
 }
 
 func (l *loader) addDAG(d *DAG) {
+	l.failed(d.source, l.functions.Attach(&d.Definition))
 	var unknown []string
 	d.Outputs, d.Checks, d.reads, unknown = lineage.OfDAG(&d.Definition)
 	for _, text := range unknown {
@@ -91,7 +92,6 @@ func (l *loader) finishDAGs() {
 		def.Alerts.Failure = slices.DeleteFunc(slices.Clone(def.Alerts.Failure), l.isMuted)
 		def.Alerts.Late = slices.DeleteFunc(slices.Clone(def.Alerts.Late), l.isMuted)
 		d.Outputs, _, _, _ = lineage.Catalog(l.columnsOf).OfDAG(def) // now that the columns of its inputs are known
-		l.failed(d.source, l.functions.Attach(def))
 		l.checkStatements(d)
 		for _, t := range def.Tasks {
 			j := d.Jobs[t.Name]

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -70,8 +71,8 @@ func compareBools(a, b bool) int {
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
 	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
-		Params: l.Params, Tables: tables, Existing: l.options.Lake, Functions: l.functions,
-	})
+		Params: l.Params, Tables: tables, Existing: l.options.Lake,
+	}.In(l.functions))
 	if err != nil {
 		return err
 	}
@@ -206,6 +207,11 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 		err = fmt.Errorf("%s does not exist yet, so its columns are not known: declare them under %s in %s", d, key, config.FileName)
 	}
 	return t, err
+}
+
+// Function makes a tableFinder and knownTables a streaming.FunctionLake.
+func (l *loader) Function(name string) (*udf.Routine, error) {
+	return streaming.FunctionOf(l.options.Lake, name)
 }
 
 // reportWaiting says why some jobs could not be compiled: they wait for each other, or for a table that nothing writes.

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -316,10 +317,15 @@ func (p *Plan) planRecord() {
 			s.Details = append(s.Details, part.what)
 		}
 	}
+	if p.before.Revision > 0 {
+		s.Details = append(s.Details, changesOfSQL(p.before.SQL, now.SQL)...)
+	}
 	switch {
 	case len(p.Steps) > 0 || s.Details != nil || len(now.Resources) == 0:
 	case p.before.State != api.Applied:
 		s.Details = []string{"the last apply did not record its end"}
+	case digestOf(p.before.SQL) != digestOf(now.SQL):
+		s.Details = []string{"the functions or the parameters of the SQL editor"}
 	case digestOf(p.before.Resources) != digestOf(now.Resources):
 		s.Details = []string{"the files or the lineage of its resources"}
 	}
@@ -328,12 +334,30 @@ func (p *Plan) planRecord() {
 	}
 }
 
+// changesOfSQL describes how the language of a project changes. Both may be nil.
+func changesOfSQL(before, now *api.ProjectSQL) (details []string) {
+	before, now = cmp.Or(before, new(api.ProjectSQL)), cmp.Or(now, new(api.ProjectSQL))
+	compare := func(key string, before, now any) {
+		if before != now {
+			details = append(details, fmt.Sprintf("%s changes from %v to %v", key, before, now))
+		}
+	}
+	compare("dialect", cmp.Or(before.Dialect, "none"), cmp.Or(now.Dialect, "none"))
+	compare("ansi", !before.NonANSI, !now.NonANSI)
+	compare("time_zone", cmp.Or(before.TimeZone, "UTC"), cmp.Or(now.TimeZone, "UTC"))
+	return details
+}
+
 // record returns the record of the project, in which each resource has the digest that it had before.
 func (p *Plan) record() api.Project {
 	r := api.Project{
 		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
 		Writers: map[string]string{},
+	}
+	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
+	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {
+		r.SQL = &sql
 	}
 	maps.Copy(r.Writers, p.before.Writers)
 	for _, j := range p.project.Jobs {

@@ -59,7 +59,9 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	if err != nil {
 		return err
 	}
-	if !same {
+	if !same && owned && changesOfSQL(p.before.SQL, new(p.project.SQL())) != nil {
+		s.Details = append(s.Details, "its code, or the dialect, mode or time zone that it takes, has changed")
+	} else if !same {
 		s.Details = append(s.Details, "its code has changed")
 	}
 	if changed := changedParameters(j, running.Params); changed != nil {

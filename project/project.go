@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/bundle"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
@@ -40,6 +41,8 @@ type Project struct {
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
+	// Notes name the SQL of tasks that could not be checked.
+	Notes yamlfile.Faults
 	// Broken are the Airflow files that cannot be read. A plan leaves their earlier DAGs as they are.
 	Broken yamlfile.Faults
 
@@ -160,6 +163,18 @@ func (p *Project) Resources() []api.Resource {
 		all = append(all, api.Resource{Kind: api.DAGResource, Name: d.Definition.Name, File: d.File, Outputs: d.Outputs, Checks: d.Checks})
 	}
 	return all
+}
+
+// SQL returns what the project gives to the statements of the web console.
+func (p *Project) SQL() api.ProjectSQL {
+	l, functions := p.Config.Language, p.loader.functions.Functions()
+	s := api.ProjectSQL{
+		Dialect: l.Dialect, NonANSI: l.NonANSI, TimeZone: l.Zone, Params: p.Params, Functions: functions.Routines().Texts(),
+	}
+	for _, f := range udf.NewScope(functions).All() {
+		s.Python = append(s.Python, f.Key())
+	}
+	return s
 }
 
 // digest identifies the job in two parts: its code with its parameters, and what the cluster does not show of it. The

@@ -67,12 +67,12 @@ func (w *Workspace) Describe() (d api.Workspace, err error) {
 	return d, err
 }
 
-// CompileOptions returns what Load gives a job of the project: its parameters, its Python functions, and the tables as
+// CompileOptions returns what Load gives a job of the project: its parameters, language, functions, and the tables as
 // they will be once it is applied. lake has those whose columns the project does not know.
 func (p *Project) CompileOptions(lake streaming.Lake) jobfile.Options {
 	l := *p.loader
 	l.options.Lake = lake
-	return jobfile.Options{Params: p.Params, Functions: l.functions, Tables: knownTables{&l}, Existing: lake}
+	return jobfile.Options{Params: p.Params, Tables: knownTables{&l}, Existing: lake}.In(l.functions)
 }
 
 // knownTables says why the project does not have a table, where Load would wait for a job that writes it.

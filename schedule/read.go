@@ -25,7 +25,13 @@ import (
 // Parse reads a DAG from YAML; file names it in faults, and open returns the text of a file
 // that it names. The error is yamlfile.Faults.
 func Parse(file string, text []byte, open func(name string) ([]byte, error)) (*DAG, error) {
+	return ParseIn(Language{}, file, text, open)
+}
+
+// ParseIn is Parse for a DAG of a project, whose language is the default of the sql and expect tasks.
+func ParseIn(project Language, file string, text []byte, open func(name string) ([]byte, error)) (*DAG, error) {
 	r := &reader{Reader: yamlfile.Reader{File: file}, open: open, dag: &DAG{Files: map[string]string{}, Parameters: map[string]string{}}, tasks: map[string]*yaml.Node{}}
+	r.language, r.dialectOfChecks = project, project.Dialect != ""
 	if root := r.Parse(text, "the file holds no DAG: it begins with dag: NAME"); root != nil {
 		r.root(root)
 	}
@@ -40,7 +46,11 @@ type reader struct {
 	defaults Task
 	tasks    map[string]*yaml.Node
 	scripts  []script
-	dialect  string // of the sql tasks that name none
+
+	language Language // of the tasks that name no dialect
+	// dialectOfChecks says that its dialect is also for expect tasks. It is not unless the project names one, because
+	// released DAGs with dialect: spark have rules in DuckDB's.
+	dialectOfChecks bool
 }
 
 // A script is the SQL of a task. The fourth word of the task's command is the name of its file.
@@ -80,7 +90,9 @@ func (r *reader) root(root *yaml.Node) {
 		"parameters":      func(n *yaml.Node) { r.texts(n, "parameters", d.Parameters) },
 		"schedule":        func(n *yaml.Node) { schedule = n },
 		"max_active_runs": r.whole(&d.MaxActive, 1),
-		"dialect":         r.sqlDialect(&r.dialect),
+		"dialect":         r.sqlDialect(&r.language.Dialect),
+		"ansi":            func(n *yaml.Node) { r.language.ReadANSI(&r.Reader, n) },
+		"time_zone":       func(n *yaml.Node) { r.language.ReadZone(&r.Reader, n) },
 		"files":           r.list(&files),
 		"defaults":        func(n *yaml.Node) { r.parts(n, "defaults", r.common(&r.defaults)) },
 		"tasks":           func(n *yaml.Node) { tasks = n },
@@ -264,7 +276,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		}),
 	})
 	r.parts(n, "a task", known)
-	r.applyDialect(t, name, dialect)
+	r.applyLanguage(t, name, dialect)
 	switch {
 	case len(does) == 0:
 		r.At(name, "task %s does nothing: say one of %s", t.Name, strings.Join(kinds, ", "))
@@ -377,25 +389,6 @@ func (r *reader) sql(task string, n *yaml.Node) *Process {
 	p := &Process{Command: []string{"weir", "task", "sql", name}}
 	r.scripts = append(r.scripts, script{p, task, text})
 	return p
-}
-
-func (r *reader) sqlDialect(to *string) func(*yaml.Node) {
-	return func(n *yaml.Node) {
-		r.text(to)(n)
-		if *to != "duckdb" && *to != "spark" {
-			r.At(n, "dialect is duckdb or spark, not %q", *to)
-		}
-	}
-}
-
-// applyDialect gives an sql task its own dialect, or else that of the DAG.
-func (r *reader) applyDialect(t *Task, name *yaml.Node, own string) {
-	switch _, isSQL := t.SQLFile(); {
-	case !isSQL && own != "":
-		r.At(name, "dialect applies only to sql tasks: remove it from task %s", t.Name)
-	case isSQL && cmp.Or(own, r.dialect) == "spark":
-		t.Process.Command = append(t.Process.Command, dagdef.SparkFlag)
-	}
 }
 
 // shipSQL adds the statements of tasks to the DAG's files, under names that no other text has.

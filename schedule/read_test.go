@@ -148,7 +148,7 @@ func TestDialect(t *testing.T) {
 	if file, _ := d.Tasks[0].SQLFile(); d.Files[file] != "-- a.sql" || d.Tasks[0].SQLDialect() != syntax.Spark || d.Tasks[1].SQLDialect() != syntax.DuckDB {
 		t.Errorf("the files or dialects of %+v are wrong", d)
 	}
-	for task, want := range map[string]string{"sql: a.sql, dialect: hive": "duckdb or spark", "shell: date, dialect: spark": "only to sql tasks"} {
+	for task, want := range map[string]string{"sql: a.sql, dialect: hive": "duckdb or spark", "shell: date, dialect: spark": "only to sql and expect tasks"} {
 		if _, err := parse("dag: d\ntasks: {a: {" + task + "}}"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", task, err, want)
 		}

@@ -31,7 +31,11 @@ func (s *server) compileJob(r *http.Request, in api.CompileRequest) (out api.Com
 	}
 	defer s.authoring.compilations.leave()
 	err = s.within(r, readTimeout, func(ctx context.Context) error {
-		d, err := jobfile.Compile(ctx, builtin.Connectors(), in.File, []byte(in.Text), s.compileOptions(ctx, in.Params))
+		o, err := s.inProject(ctx, in, s.compileOptions(ctx, in.Params))
+		if err != nil {
+			return err
+		}
+		d, err := jobfile.Compile(ctx, builtin.Connectors(), in.File, []byte(in.Text), o)
 		if err == nil {
 			out, err = s.examine(d, in)
 		}

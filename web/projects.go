@@ -35,6 +35,7 @@ var (
 	projectFields = fields{
 		"settings":    setting,
 		"openlineage": setting,
+		"sql":         fields{}.showing("dialect", "time_zone").filter,
 		"resources":   fields{"outputs": outputFields.filter, "checks": namesDataset.filter}.showing("kind", "name", "file", "digest", "submitted").filter,
 		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
 		"rebuilds":    fields{"error": masked}.showing("id", "kind", "name", "tables").filter,

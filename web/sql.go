@@ -35,6 +35,10 @@ const (
 )
 
 func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResult, err error) {
+	project, err := s.sqlProject(r.Context(), in.Project)
+	if err := cmp.Or(err, project.complete(&in)); err != nil {
+		return result, err
+	}
 	grammar, known := sqlproc.Grammars[in.Dialect]
 	if !known {
 		return result, api.Errorf(api.InvalidRequest, "there is no dialect %.50q: use duckdb, spark or flink", in.Dialect)
@@ -47,6 +51,10 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 		return result, api.Errorf(api.InvalidRequest, "the text has %d statements: run one at a time", n)
 	}
 	in.Limit, in.Timeout = cmp.Or(in.Limit, defaultPage), cmp.Or(in.Timeout, defaultSQLTimeout)
+	functions, err := s.functionsFor(r, project, in.Statement, grammar)
+	if err != nil {
+		return result, err
+	}
 	executable, err := sqlproc.Executable(s.Version)
 	if err != nil {
 		return result, err
@@ -58,6 +66,7 @@ func (s *server) runSQL(r *http.Request, in api.SQLRequest) (result api.SQLResul
 	err = s.within(r, time.Duration(in.Timeout+sqlStartTimeout)*time.Second, func(ctx context.Context) error {
 		req, err := s.sqlRequest(r, in)
 		if err == nil {
+			req.Functions = functions
 			result, err = sqlproc.Run(ctx, executable, req)
 		}
 		return err

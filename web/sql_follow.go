@@ -28,6 +28,11 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 	if err := decodeBody(r, &in); err != nil {
 		return err
 	}
+	project, err := s.sqlProject(r.Context(), in.Project)
+	if err != nil {
+		return err
+	}
+	in.Dialect, in.Params = cmp.Or(in.Dialect, project.language().JobDialect()), project.withParams(in.Params)
 	grammar, known := sqlproc.Grammars[cmp.Or(in.Dialect, "spark")]
 	if !known || grammar == syntax.DuckDB {
 		return api.Errorf(api.InvalidRequest, "the dialect of a streaming query is spark or flink, not %.50q", in.Dialect)
@@ -38,12 +43,16 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 	}
 	defer s.queries.leave()
 	query := isolate.Query{FollowRequest: in, Access: s.cluster.LakeAccess(r.Context())}
+	query.Project.Session = project.language().Settings
+	if query.Project.Functions, err = s.functionsFor(r, project, in.Statements, grammar); err != nil {
+		return err
+	}
 	query.Kafka, _ = s.cluster.Secrets().RevealAll(s.cluster.KafkaSettings(r.Context())) // without its secret, only a query of a topic fails
 
 	ctx, cancel := context.WithTimeoutCause(r.Context(), queryTimeout, errQueryTimeout)
 	defer cancel()
 	out := &queryEvents{w: w}
-	err := s.jobs.WhileLeading(ctx, func(ctx context.Context) error {
+	err = s.jobs.WhileLeading(ctx, func(ctx context.Context) error {
 		return query.Run(ctx, s.Isolated, func(e api.QueryEvent) error {
 			if _, err := s.tokens.Who(tokenOf(r)); err != nil {
 				return err

@@ -88,3 +88,45 @@ func TestSQL(t *testing.T) {
 		t.Errorf("the operator's history of statements is %s", text)
 	}
 }
+
+func TestSQLInAProject(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	t.Setenv("PATH", filepath.Dir(testenv.Weir(t)))
+	c, ctx := newConsole(t, node.Options{}), t.Context()
+	put := func(name string, sql *api.ProjectSQL) {
+		p := api.Project{Name: name, Environment: "prod", State: api.Applied, SQL: sql}
+		p.Resources = []api.Resource{{Kind: api.JobResource, Name: name}}
+		noError(t, errorOf(c.submitter.PutProject(ctx, p)))
+	}
+	put("shop", &api.ProjectSQL{
+		Dialect: "spark", TimeZone: "Asia/Tokyo", Params: map[string]string{"n": "4"}, Python: []string{"score"},
+		Functions: map[string]string{
+			"twice": "CREATE FUNCTION twice(x INT) RETURN x * 2", "risk": "CREATE FUNCTION risk() RETURN score(1)",
+		},
+	})
+	query := api.SQLRequest{Statement: "SELECT twice(:n) AS n, hour(timestamp_seconds(0)) AS h"}
+	got, err := c.operator.RunSQL(ctx, query)
+	wantJSON(t, got.Rows.Rows, err, `[[8,9]]`)
+	got, err = c.operator.RunSQL(ctx, api.SQLRequest{Statement: "SELECT '${n}'", Dialect: "duckdb"})
+	wantJSON(t, len(got.Warnings), err, `1`)
+	record, err := c.viewer.Project(ctx, "shop")
+	wantJSON(t, record.SQL, err, `{"dialect":"spark","time_zone":"Asia/Tokyo"}`)
+	for _, text := range []string{"SELECT score(1)", "SELECT risk()"} {
+		wantCode(t, text, errorOf(c.operator.RunSQL(ctx, api.SQLRequest{Statement: text})), api.Forbidden)
+		wantCode(t, text, errorOf(c.operator.FollowSQL(ctx, api.FollowRequest{Statements: text})), api.Forbidden)
+		wantCode(t, text, errorOf(c.submitter.RunSQL(ctx, api.SQLRequest{Statement: text})), api.Refused)
+	}
+
+	put("other", nil)
+	if _, err := c.operator.RunSQL(ctx, query); err == nil {
+		t.Error("one of two projects is the default")
+	}
+	query.Project = "shop"
+	noError(t, errorOf(c.operator.RunSQL(ctx, query)))
+	for file, faults := range map[string]string{"shop.sql": `0`, "other.sql": `1`} {
+		source := api.JobSource{File: file, Text: `CREATE TABLE t (n INT) WITH ('connector' = 'kafka', 'topic' = 't');
+			CREATE MATERIALIZED VIEW v AS SELECT twice(n) AS n FROM t`}
+		compiled, err := c.submitter.CompileJob(ctx, api.CompileRequest{JobSource: source, DryRun: true})
+		wantJSON(t, len(compiled.Faults), err, faults)
+	}
+}

@@ -4,6 +4,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
@@ -77,6 +79,7 @@ func command() *cobra.Command {
 		Long: `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
 silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Statements that write use
 Delta Lake's syntax, and each one is a single commit, unless BEGIN and COMMIT enclose several.
+In a project, weir.yaml has the defaults of --dialect, --ansi, --time-zone and --param.
 
 Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
 command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
@@ -99,6 +102,12 @@ weir sql --follow --help lists the flags of that.`,
 				return errors.New("--dialect is for statements that run in this process: leave it out with --engine spark")
 			}
 			o.NonANSI = !ansi
+			given := o.Params
+			if listen == "" { // the clients of a server expect PostgreSQL's syntax, in whatever folder it runs
+				if err := enterProject(cmd, &o, files); err != nil {
+					return err
+				}
+			}
 			if o.NonANSI && o.Dialect != "spark" && o.Spark == "" && listen == "" {
 				return errors.New("only Spark's dialect has a mode without ANSI: add --dialect spark")
 			}
@@ -129,8 +138,8 @@ weir sql --follow --help lists the flags of that.`,
 			if o.Spark != "" && ansi && cmd.Flags().Changed("ansi") {
 				return errors.New("with --engine spark, ANSI mode is the server's: start with SET spark.sql.ansi.enabled = true")
 			}
-			if o.Once == "" { // a task of a DAG is given all that its run knows
-				for _, name := range sql.Unused(text, o.Params) {
+			if o.Once == "" && os.Getenv("WEIR_TASK") == "" { // a task of a DAG is given all that its run knows
+				for _, name := range sql.Unused(text, given) {
 					fmt.Fprintf(cmd.ErrOrStderr(), "weir sql: --param %[1]s is unused: the statements have no :%[1]s\n", name)
 				}
 			}
@@ -139,9 +148,6 @@ weir sql --follow --help lists the flags of that.`,
 					return errors.New("a Parquet file is not for a screen: write it to a file, as in -o parquet > rows.parquet")
 				}
 				o.Parquet = cmd.OutOrStdout()
-			}
-			if err := findFunctions(cmd, &o, files...); err != nil {
-				return err
 			}
 			s, err := sql.New(cmd.Context(), o)
 			if err != nil {
@@ -198,12 +204,30 @@ func shareCache(o *sql.Options, size string) (err error) {
 	return err
 }
 
-// findFunctions gives a session the Python functions of its task, or of the project of its first file or of the
-// current folder.
-func findFunctions(cmd *cobra.Command, o *sql.Options, files ...string) (err error) {
+// findFunctions gives a session the functions of its task, or of the project of its first file or of the current
+// folder. It returns that project, or nil.
+func findFunctions(cmd *cobra.Command, o *sql.Options, files ...string) (project *config.Config, err error) {
 	o.PythonLog = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-	o.Functions, err = python.ForSession(files...)
-	return err
+	o.Functions, project, err = python.ForSession(files...)
+	return project, err
+}
+
+// enterProject is findFunctions that also takes the project's language and parameters, where no flag says otherwise.
+func enterProject(cmd *cobra.Command, o *sql.Options, files []string) error {
+	project, err := findFunctions(cmd, o, files...)
+	if project == nil || err != nil {
+		return err
+	}
+	l, flagged := project.Language, cmd.Flags().Changed
+	if !flagged("dialect") && o.Spark == "" {
+		o.Dialect = cmp.Or(l.Dialect, o.Dialect)
+	}
+	if !flagged("ansi") && (o.Dialect == "spark" || o.Spark != "") {
+		o.NonANSI = l.NonANSI
+	}
+	o.TimeZone = cmp.Or(o.TimeZone, l.Zone)
+	o.Params = target.Find(cmd, ".").WithParams(project, o.Params)
+	return nil
 }
 
 // serve answers PostgreSQL's clients until the process is told to end.

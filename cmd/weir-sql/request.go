@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"time"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
@@ -37,15 +38,23 @@ func serveRequest(ctx context.Context, in io.Reader, out io.Writer) error {
 	if err := runRequest(ctx, req, result); err != nil {
 		return json.NewEncoder(out).Encode(sqlproc.Response{Error: withCode(err)})
 	}
-	return json.NewEncoder(out).Encode(sqlproc.Response{Result: api.SQLResult{Rows: result.page.Rows, Done: result.done, Changed: result.changed}})
+	answer := api.SQLResult{Rows: result.page.Rows, Done: result.done, Changed: result.changed, Warnings: result.warnings}
+	return json.NewEncoder(out).Encode(sqlproc.Response{Result: answer})
 }
 
 // runRequest runs a statement in a session like that of a PostgreSQL client.
-func runRequest(ctx context.Context, req sqlproc.Request, out sql.Output) error {
+func runRequest(ctx context.Context, req sqlproc.Request, out *resultPage) error {
+	functions, err := req.Functions.Open()
+	if err != nil {
+		return err
+	}
 	s, err := sql.New(ctx, sql.Options{Lake: req.Lake, Confined: true, Dialect: req.Dialect, Params: req.Params, Who: req.Who, Timeout: time.Duration(req.Timeout) * time.Second,
-		External: sql.External{Connectors: connectors(), Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
-		Person:   func(context.Context) (catalog.Person, error) { return req.Person, nil },
-		Sinks:    func(context.Context) []catalog.Sink { return req.Sinks },
+		TimeZone: req.TimeZone, NonANSI: req.ANSI != nil && !*req.ANSI,
+		Functions: functions, TrustFunctions: req.Functions.Dir != "",
+		External: sql.External{Connectors: connectors(), Warn: out.warn,
+			Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
+		Person: func(context.Context) (catalog.Person, error) { return req.Person, nil },
+		Sinks:  func(context.Context) []catalog.Sink { return req.Sinks },
 		Knows: func(_ context.Context, name string) (bool, error) {
 			return req.People == nil || slices.Contains(req.People, name), nil
 		},
@@ -114,6 +123,17 @@ type resultPage struct {
 	page    *browse.RowPage
 	done    string
 	changed int64
+
+	mu       sync.Mutex // guards warnings, which may come from DuckDB's threads
+	warnings []string
+}
+
+func (r *resultPage) warn(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.warnings, text) {
+		r.warnings = append(r.warnings, text)
+	}
 }
 
 // Columns implements sql.Output, as do the others.

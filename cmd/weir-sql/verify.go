@@ -52,7 +52,7 @@ The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cann
 			if o.External, err = kafka.external(cmd, cluster); err != nil {
 				return err
 			}
-			if err := findFunctions(cmd, &o); err != nil {
+			if _, err := findFunctions(cmd, &o); err != nil {
 				return err
 			}
 			s, err := sql.New(cmd.Context(), o)

@@ -41,7 +41,9 @@ var taskEnvironment = []entry{
 }
 
 // internalTaskVariables pass the request of an http task to the process that sends it. Users do not see them.
-var internalTaskVariables = []string{"WEIR_FUNCTIONS", "WEIR_HTTP_URL", "WEIR_HTTP_METHOD", "WEIR_HTTP_BODY"}
+var internalTaskVariables = []string{
+	"WEIR_FUNCTIONS", "WEIR_SQL_FUNCTIONS", "WEIR_HTTP_URL", "WEIR_HTTP_METHOD", "WEIR_HTTP_BODY",
+}
 
 var taskAnswer = []entry{
 	{"result", "any JSON value, which downstream tasks can read or map over."},

@@ -10,23 +10,40 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 )
 
-// Compile returns the job of a query that a server runs for somebody who may not run code. It reads only the tables of
+// A Project is what a query takes from its project, beside the dialect and the parameters of its request.
+type Project struct {
+	Session   dialect.Settings
+	Functions python.Remote
+}
+
+// Compile returns the job of a query that a server runs for somebody who may not send code. It reads only the tables of
 // the lake that they may read, and topics of named connections. The error is an *api.Error.
-func Compile(ctx context.Context, req api.FollowRequest, access node.LakeAccess) (*sqljob.Job, error) {
+func Compile(ctx context.Context, req api.FollowRequest, p Project, access node.LakeAccess) (*sqljob.Job, error) {
+	library, err := p.Functions.Open()
+	if err != nil {
+		return nil, api.Wrap(api.Refused, err)
+	}
 	access.OnlyLake = true
 	tables := &guardedLake{Lake: sqljob.TablesOf(ctx, builtin.Openers(), func(context.Context) (string, error) { return access.Lake, nil })}
+	tables.functions = access.Tables(ctx, tables.Lake)
 	tables.mayRead = func(name string) error { return access.MayRead(ctx, name) }
-	job, err := sqljob.Compile(ctx, "query", []byte(req.Statements), sqljob.Options{Connectors: builtin.Connectors(), Tables: tables, Dialect: req.Dialect})
+	job, err := sqljob.Compile(ctx, "query", []byte(req.Statements), sqljob.Options{
+		Connectors: builtin.Connectors(), Tables: tables,
+		Dialect: req.Dialect, Session: p.Session, Params: req.Params, Library: library,
+	})
 	if faults, ok := errors.AsType[flow.Faults](err); ok {
 		e := &api.Error{Code: api.InvalidSource, Message: faults[0].Text, Position: &api.Position{Line: faults[0].Line, Column: faults[0].Column}}
 		if tables.denied != nil && len(faults) == 1 {
@@ -51,6 +68,13 @@ type guardedLake struct {
 	streaming.Lake
 	mayRead func(table string) error
 	denied  error
+
+	functions streaming.Lake // has those that may be called
+}
+
+// Function implements streaming.FunctionLake.
+func (l *guardedLake) Function(name string) (*udf.Routine, error) {
+	return streaming.FunctionOf(l.functions, name)
 }
 
 func (l *guardedLake) Table(name string) (*streaming.LakeTable, error) {
@@ -64,8 +88,15 @@ func (l *guardedLake) Table(name string) (*streaming.LakeTable, error) {
 // confine refuses what a compiled query must not do.
 func confine(job *sqljob.Job, mayRead func(table string) error) error {
 	c := job.Compiled
-	if len(c.Functions) > 0 {
-		return api.Errorf(api.Forbidden, "this server runs no Python in a query, and %s is a Python function: use weir sql --follow on your own machine", c.Functions[0].Name)
+	for _, w := range c.Warnings {
+		if w.Code == streaming.Unsubstituted { // the events of a query have no warnings
+			at := &api.Position{Line: w.Line, Column: w.Column}
+			return &api.Error{Code: api.InvalidSource, Message: w.Message, Position: at}
+		}
+	}
+	if i := slices.IndexFunc(c.Functions, func(f *udf.Function) bool { return f.Local }); i >= 0 {
+		return api.Errorf(api.Forbidden, "this server runs no Python that a query declares, such as %s: "+
+			"use weir sql --follow on your own machine", c.Functions[i].Name)
 	}
 	if queue := c.Plan.Errors.Queue.Name; queue != "" {
 		return api.Errorf(api.Forbidden, "following a query writes nothing, and the dead-letter queue would write to %s: use SET 'errors' = 'drop'", queue)

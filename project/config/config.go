@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/schedule"
 )
 
 const (
@@ -33,6 +34,8 @@ const (
 type Config struct {
 	Dir  string // the project's folder, as it was given
 	Name string
+	// Language is the default of all SQL in the project.
+	Language schedule.Language
 
 	Topics   []Topic
 	Tables   []Table
@@ -96,7 +99,7 @@ type Alert struct {
 	To           []Pinned
 }
 
-// Python says where the project's Python functions are. The paths are relative to the project's folder.
+// Python says where the project's functions are. The paths are relative to the project's folder.
 type Python struct {
 	Functions    Pinned // a folder with CREATE FUNCTION statements and modules; "functions" by default
 	Requirements Pinned // a file for pip; "requirements.txt" by default

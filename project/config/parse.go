@@ -51,7 +51,7 @@ type keys map[string]func(*yaml.Node)
 
 func (r *reader) root(root *yaml.Node) {
 	c := r.c
-	var environments *yaml.Node
+	var environments, ansi *yaml.Node
 	var description string
 	misplaced := func(n *yaml.Node) {
 		r.At(n, "this belongs to an environment, so that no value reaches another by omission: move it below environments: {%s: ..}", Dev)
@@ -59,6 +59,9 @@ func (r *reader) root(root *yaml.Node) {
 	r.mapping(root, "a project", keys{
 		"project":     r.name(&c.Name),
 		"description": r.text(&description),
+		"dialect":     r.dialect,
+		"ansi":        func(n *yaml.Node) { ansi = n },
+		"time_zone":   func(n *yaml.Node) { c.Language.ReadZone(&r.Reader, n) },
 		"topics":      r.each("topics", func(key, n *yaml.Node) { c.Topics = append(c.Topics, r.topic(key, n)) }),
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
 		"external":    r.external,
@@ -75,11 +78,24 @@ func (r *reader) root(root *yaml.Node) {
 	if c.Name == "" && len(r.All) == 0 {
 		r.At(root, "the project has no name: begin with project: NAME")
 	}
+	if ansi != nil {
+		c.Language.ReadANSI(&r.Reader, ansi)
+	}
+	if c.Language.NonANSI && c.Language.Dialect != "spark" {
+		r.At(ansi, "only Spark's dialect has a mode without ANSI: write dialect: spark, or remove ansi")
+	}
 	if environments != nil {
 		r.each("environments", r.environment)(environments)
 	}
 	if c.Environments[Dev] == nil {
 		c.Environments[Dev] = newEnvironment(Dev, root)
+	}
+}
+
+func (r *reader) dialect(n *yaml.Node) {
+	r.c.Language.Dialect = n.Value
+	if !slices.Contains([]string{"spark", "flink", "duckdb"}, n.Value) {
+		r.At(n, "the dialect of a project is spark, flink or duckdb, not %q", n.Value)
 	}
 }
 

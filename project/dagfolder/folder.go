@@ -139,19 +139,19 @@ func (folder *Folder) With(status Status) []*File {
 	return slices.DeleteFunc(slices.Clone(folder.Files), func(f *File) bool { return f.Status != status })
 }
 
-// ReadYAML reads a DAG in YAML with the scripts and the Python functions that it uses.
+// ReadYAML reads a DAG in YAML with the scripts and the functions that it uses, in the language of its project.
 func ReadYAML(path string) (*schedule.DAG, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	d, err := schedule.Parse(path, text, func(name string) ([]byte, error) {
-		return os.ReadFile(filepath.Join(filepath.Dir(path), name))
-	})
+	functions, err := python.Find(filepath.Dir(path))
 	if err != nil {
 		return nil, err
 	}
-	functions, err := python.Find(filepath.Dir(path))
+	d, err := schedule.ParseIn(functions.Language(), path, text, func(name string) ([]byte, error) {
+		return os.ReadFile(filepath.Join(filepath.Dir(path), name))
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -13,11 +13,14 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
@@ -79,9 +82,19 @@ func IsFlow(path string) bool {
 // IsSQL reports whether a path has the extension of an SQL file.
 func IsSQL(path string) bool { return strings.EqualFold(filepath.Ext(path), ".sql") }
 
+// NameOf returns the name of the job in a text without compiling it, or "".
+func NameOf(path string, text []byte) string {
+	if IsSQL(path) {
+		return sqljob.NameOf(path, text)
+	}
+	var file struct{ Flow string }
+	_ = yaml.Unmarshal(flowjob.Written(text), &file) // Compile reports the mistakes
+	return file.Flow
+}
+
 // Read compiles the file at a path: as an SQL job if it has that extension, and otherwise as a flow. Mistakes in the
-// file are flowjob.Faults. An SQL job is planned with params and the tables of the lake. A file in a project can call its
-// Python functions.
+// file are flowjob.Faults. An SQL job is planned with params and the tables of the lake. A file in a project has its
+// language and its functions.
 func Read(
 	ctx context.Context, connectors *spec.Registry, path string, params map[string]string, lake sqljob.Lake,
 ) (Definition, error) {
@@ -94,7 +107,7 @@ func Read(
 		return nil, err
 	}
 	tables := sqljob.TablesOf(ctx, connectors.LakeStores(), lake)
-	return Compile(ctx, connectors, path, text, Options{Functions: functions, Params: params, Tables: tables})
+	return Compile(ctx, connectors, path, text, Options{Params: params, Tables: tables}.In(functions))
 }
 
 // Options are what a file needs from its surroundings.
@@ -102,14 +115,24 @@ type Options struct {
 	Params    map[string]string // may have more than the file has
 	Tables    streaming.Lake    // that an SQL job reads without declaring them
 	Existing  streaming.Lake    // as sqljob.Options has it
-	Functions *python.Library   // of the project; may be nil
+	Functions *udf.Library      // of the project; may be nil
+	Language  schedule.Language // of the project
 
 	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
 }
 
+// In returns the options with the functions and the language of a project, which may be nil.
+func (o Options) In(project *python.Library) Options {
+	o.Functions, o.Language = project.Functions(), project.Language()
+	return o
+}
+
 // ForFlow returns what a flow needs of the options.
 func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
-	return flowjob.Options{Connectors: connectors, Functions: o.Functions.Functions(), ReadFile: o.ReadFile}
+	return flowjob.Options{
+		Connectors: connectors, Functions: o.Functions, Lake: o.Tables, ReadFile: o.ReadFile,
+		Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
+	}
 }
 
 // Compile is Read for the text of the file.
@@ -117,7 +140,7 @@ func Compile(ctx context.Context, connectors *spec.Registry, path string, text [
 	if IsSQL(path) {
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params,
-			Library: o.Functions.Functions(),
+			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
 		}))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))
@@ -135,6 +158,9 @@ func version(d Definition) []byte {
 	}
 	if j, ok := d.(*sqljob.Job); ok && j.Language != (sqljob.Language{}) {
 		text = fmt.Appendf(text, "\x00%s %t %s", j.Dialect, j.NonANSI, j.Zone)
+	}
+	if j, ok := d.(*sqljob.Job); ok && j.Routines != nil {
+		text = fmt.Appendf(text, "\x00%q", j.Routines)
 	}
 	return text
 }

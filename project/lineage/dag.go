@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 )
 
@@ -28,14 +28,14 @@ func OfDAG(d *schedule.DAG) (outputs []api.Output, checks []api.Check, reads []a
 func (c Catalog) OfDAG(d *schedule.DAG) (outputs []api.Output, checks []api.Check, reads []api.Dataset, unknown []string) {
 	r := &dagReader{dag: d, catalog: c, created: map[api.Dataset][]string{}, named: map[api.Dataset]bool{}}
 	r.wait("the schedule", d.Schedule.After)
-	for _, t := range inOrder(d.Tasks) {
+	for _, t := range InOrder(d.Tasks) {
 		r.wait("task "+t.Name, t.Wait)
 		if t.Process == nil || len(t.Process.Command) < 4 || !slices.Equal(t.Process.Command[:2], []string{"weir", "task"}) {
 			continue
 		}
 		switch kind, argument := t.Process.Command[2], t.Process.Command[3]; kind {
 		case "sql":
-			outputs = append(outputs, r.sqlTask(t.Name, argument, t.SQLDialect())...)
+			outputs = append(outputs, r.sqlTask(t, argument)...)
 		case "expect":
 			r.named[Table(argument)] = true
 			checks = append(checks, api.Check{Task: t.Name, Dataset: Table(argument)})
@@ -58,8 +58,8 @@ type dagReader struct {
 	unknown []string
 }
 
-// inOrder returns tasks, each after those that it waits for.
-func inOrder(tasks []schedule.Task) (all []*schedule.Task) {
+// InOrder returns tasks, each after those that it waits for.
+func InOrder(tasks []schedule.Task) (all []*schedule.Task) {
 	waiting := map[string]*schedule.Task{}
 	for i := range tasks {
 		waiting[tasks[i].Name] = &tasks[i]
@@ -108,13 +108,18 @@ func (r *dagReader) wait(who string, w *schedule.Wait) {
 	}
 }
 
-func (r *dagReader) sqlTask(task, file string, d syntax.Dialect) []api.Output {
+func (r *dagReader) sqlTask(t *schedule.Task, file string) []api.Output {
+	task := t.Name
 	text, ok := r.dag.Files[file]
 	if !ok {
 		r.unknown = append(r.unknown, fmt.Sprintf("task %s: the DAG has no file %s", task, file))
 	}
 	s := newSession(r, task, text)
-	s.run(d)
+	var err error
+	if s.routines, err = python.RoutinesOf(r.dag, t.Process); err != nil {
+		s.cannotFollow(err.Error())
+	}
+	s.run(t.SQLDialect())
 	for i := range s.outputs.all {
 		s.outputs.all[i].Task = task
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // typeName returns a declared type as package column writes it, or "" if it has none for it.
@@ -77,12 +79,18 @@ func (s *session) refresh(n *syntax.RefreshView) {
 	if mistakes != nil {
 		s.cannotParse(mistakes[0])
 	}
-	outer, database := s.temporary, s.database
-	defer func() { s.temporary, s.database = outer, database }()
-	s.temporary, s.database = map[string]*temporary{}, ""
+	outer, database, routines := s.temporary, s.database, s.routines
+	defer func() { s.temporary, s.database, s.routines = outer, database, routines }()
+	s.temporary, s.database, s.routines = map[string]*temporary{}, "", udf.Routines{}
 	for i, statement := range statements {
 		switch d := statement.(type) {
-		case *syntax.Set, *syntax.CreateFunction:
+		case *syntax.CreateFunction:
+		case *syntax.Set, *syntax.CreateSQLFunction:
+			if name, r, err := streaming.DeclaredRoutine(d); err != nil {
+				s.cannotParse(err)
+			} else if r != nil {
+				s.routines[name] = r
+			}
 		case *syntax.DeclareTable:
 			s.declare(d)
 		case *syntax.CreateTable:

@@ -15,7 +15,7 @@ func (s *session) query(q *syntax.Query) relation { return s.queryOver(q, s.tabl
 
 // queryOver is query with a function that finds the tables.
 func (s *session) queryOver(q *syntax.Query, table func(syntax.Table) (relation, bool)) (r relation) {
-	o := resolve.Options{DuckDB: s.grammar == syntax.DuckDB}
+	o := resolve.Options{DuckDB: s.grammar == syntax.DuckDB, Routine: s.routines.Finder(nil)}
 	o.Partial = func(x *syntax.Raw, isQuery bool) {
 		if isQuery || mayRead(x.Text) {
 			s.cannotParse(x.Err)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // A session follows the statements of one SQL task.
@@ -18,6 +19,7 @@ type session struct {
 	*dagReader
 	task, text string
 	grammar    syntax.Dialect
+	routines   udf.Routines // of the project, or of the view that is refreshed
 
 	database  string                // of USE
 	temporary map[string]*temporary // by name in lower case
@@ -140,14 +142,17 @@ func (s *session) statement(statement syntax.Statement) {
 }
 
 // dataset returns the table of the lake that a name means.
-func (s *session) dataset(name syntax.Name) api.Dataset {
+func (s *session) dataset(name syntax.Name) api.Dataset { return TableIn(s.database, name) }
+
+// TableIn returns the table of the lake that a name means after USE database, which may be empty.
+func TableIn(database string, name syntax.Name) api.Dataset {
 	switch {
 	case len(name) == 2 && strings.EqualFold(name[0].Name, "delta") && strings.Contains(name[1].Name, "/"):
 		return Table(name[1].Name)
 	case len(name) == 3 && syntax.IsSessionCatalog(name[0].Name):
-		return s.dataset(name[1:])
-	case len(name) == 1 && s.database != "":
-		return Table(s.database + "." + name[0].Name)
+		return TableIn(database, name[1:])
+	case len(name) == 1 && database != "":
+		return Table(database + "." + name[0].Name)
 	default:
 		return Table(name.String())
 	}

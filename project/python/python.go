@@ -1,5 +1,5 @@
-// Package python reads the Python functions of a project: the declarations, modules and data in its functions folder,
-// and its requirements. It needs no Python. docs/reference/python.md is the manual.
+// Package python reads the functions of a project, in Python and in SQL: the declarations, modules and data in its
+// functions folder, and its requirements. It needs no Python. docs/reference/python.md is the manual.
 //
 // Concurrency: a Library does not change after Load. Durability: none.
 package python
@@ -29,12 +29,13 @@ import (
 type Library struct {
 	functions    udf.Library
 	requirements string // the file's path in the project
+	language     schedule.Language
 }
 
 // Load reads the functions of a project, which need not have any. Mistakes are yamlfile.Faults.
 func Load(c *config.Config) (*Library, error) {
 	clean := func(name, otherwise string) string { return filepath.ToSlash(filepath.Clean(cmp.Or(name, otherwise))) }
-	l := &Library{requirements: clean(c.Python.Requirements.Value, "requirements.txt")}
+	l := &Library{requirements: clean(c.Python.Requirements.Value, "requirements.txt"), language: c.Language}
 	l.functions.Folder = clean(c.Python.Functions.Value, "functions")
 	l.functions.FS = os.DirFS(c.Path(l.functions.Folder))
 
@@ -114,9 +115,17 @@ func (l *Library) declare(c *config.Config, name string) (faults yamlfile.Faults
 	text := strings.TrimPrefix(string(content), "\ufeff")
 	statements, mistakes := syntax.ParseScript(text, syntax.Spark)
 	for _, s := range statements {
-		if n, ok := s.(*syntax.CreateFunction); !ok {
-			mistakes = append(mistakes, &syntax.Error{Pos: s.Pos().From, Message: "a file in the functions folder has only CREATE FUNCTION statements: move this one to another folder"})
-		} else if e := l.functions.Declare(n, udf.Source{File: name, Text: text}); e != nil {
+		var e *syntax.Error
+		switch n := s.(type) {
+		case *syntax.CreateFunction:
+			e = l.functions.Declare(n, udf.Source{File: name, Text: text})
+		case *syntax.CreateSQLFunction:
+			e = l.functions.DeclareSQL(n, c.Language.Settings)
+		default:
+			e = &syntax.Error{Pos: s.Pos().From,
+				Message: "a file in the functions folder has only CREATE FUNCTION statements: move this one to another folder"}
+		}
+		if e != nil {
 			mistakes = append(mistakes, e)
 		}
 	}
@@ -135,22 +144,35 @@ func (l *Library) Functions() *udf.Library {
 	return &l.functions
 }
 
+// Language returns that of the project.
+func (l *Library) Language() schedule.Language {
+	if l == nil {
+		return schedule.Language{}
+	}
+	return l.language
+}
+
 // Owns reports whether a path in the project is the requirements file, the functions folder, or something in that.
 func (l *Library) Owns(relativePath string) bool {
 	name := filepath.ToSlash(filepath.Clean(relativePath))
 	return l != nil && (name == l.requirements || name == l.functions.Folder || strings.HasPrefix(name, l.functions.Folder+"/"))
 }
 
-// Attach gives each sql task of a DAG the functions that it uses, as a file of the DAG. Call it before signing.
+// Attach gives each sql and expect task of a DAG the functions that it uses, as files of the DAG. Call it before signing.
 func (l *Library) Attach(d *schedule.DAG) error {
 	for _, t := range d.Tasks {
-		file, ok := t.SQLFile()
-		if !ok {
-			continue
+		_, rules := t.Rules()
+		script := strings.Join(rules, "\n")
+		file, isSQL := t.SQLFile()
+		if isSQL {
+			script = d.Files[file]
 		}
-		used, err := l.UsedBy(file, d.Files[file], t.SQLDialect())
+		used, err := l.UsedBy(file, script, t.SQLDialect())
 		if err == nil {
 			err = Give(d, t.Process, used)
+		}
+		if called := l.Functions().Routines().NamedIn(script, t.SQLDialect()); err == nil && len(called) > 0 {
+			err = attach(d, t.Process, routinesVariable, called)
 		}
 		if err != nil {
 			return fmt.Errorf("task %s of DAG %s: %w", t.Name, d.Name, err)
@@ -159,7 +181,7 @@ func (l *Library) Attach(d *schedule.DAG) error {
 	return nil
 }
 
-// UsedBy returns the functions that a batch script calls or declares.
+// UsedBy returns the Python functions that a batch script calls or declares.
 func (l *Library) UsedBy(file, script string, d syntax.Dialect) (used udf.Bundle, err error) {
 	scope := udf.NewScope(l.Functions())
 	for _, span := range syntax.Split(script, d) {
@@ -170,19 +192,26 @@ func (l *Library) UsedBy(file, script string, d syntax.Dialect) (used udf.Bundle
 				return nil, fmt.Errorf("%s: %w", file, e)
 			}
 		}
-		used = used.With(scope.NamedIn(text, d)...)
+		used = used.With(scope.CalledBy(text, d, l.Functions().Routines().NamedIn(text, d))...)
 	}
 	return used, nil
 }
 
-// taskVariable names the file with the functions of a task.
-const taskVariable = "WEIR_FUNCTIONS"
+// These variables name the files with the Python functions and the SQL functions of a task.
+const (
+	taskVariable     = "WEIR_FUNCTIONS"
+	routinesVariable = "WEIR_SQL_FUNCTIONS"
+)
 
 // Give adds functions to a DAG, for the process of one of its sql tasks. Tasks with the same functions share a file.
 func Give(d *schedule.DAG, p *schedule.Process, functions udf.Bundle) error {
 	if len(functions) == 0 {
 		return nil
 	}
+	return attach(d, p, taskVariable, functions)
+}
+
+func attach(d *schedule.DAG, p *schedule.Process, variable string, functions json.Marshaler) error {
 	text, err := json.Marshal(functions)
 	if err != nil {
 		return err
@@ -190,31 +219,68 @@ func Give(d *schedule.DAG, p *schedule.Process, functions udf.Bundle) error {
 	name := fmt.Sprintf("functions-%.8x.json", sha256.Sum256(text))
 	env := map[string]string{} // tasks may share theirs
 	maps.Copy(env, p.Env)
-	d.Files[name], env[taskVariable], p.Env = string(text), name, env
+	d.Files[name], env[variable], p.Env = string(text), name, env
 	return nil
 }
 
+// RoutinesOf returns the SQL functions that Attach has given to the process of a task.
+func RoutinesOf(d *schedule.DAG, p *schedule.Process) (all udf.Routines, err error) {
+	if text, ok := d.Files[p.Env[routinesVariable]]; ok {
+		err = json.Unmarshal([]byte(text), &all)
+	}
+	return all, err
+}
+
 // ForSession returns the functions for a batch session: in a task of a DAG those that came with it, and otherwise
-// those of the project that the first of its files is in, or else the current folder.
-func ForSession(files ...string) (*udf.Library, error) {
-	file := os.Getenv(taskVariable)
-	switch {
-	case file == "" && os.Getenv("WEIR_TASK") != "": // the folder of a task may lie in a project, whose files are not the DAG's
-		return nil, nil
-	case file == "":
-		l, err := Find(filepath.Dir(cmp.Or(files...)))
-		if l == nil && err == nil {
-			l, err = Find(".")
-		}
-		return l.Functions(), err
+// those of the project that the first of its files is in, or else the current folder. It also returns that project,
+// or nil.
+func ForSession(files ...string) (*udf.Library, *config.Config, error) {
+	if os.Getenv(taskVariable) != "" || os.Getenv("WEIR_TASK") != "" { // its folder may lie in an unrelated project
+		var functions udf.Bundle
+		var routines udf.Routines
+		err := cmp.Or(readAttached(taskVariable, &functions), readAttached(routinesVariable, &routines))
+		return functions.Library().WithRoutines(routines), nil, err
+	}
+	c, err := config.Find(filepath.Dir(cmp.Or(files...)))
+	if c == nil && err == nil {
+		c, err = config.Find(".")
+	}
+	if c == nil {
+		return nil, nil, err
+	}
+	l, err := Load(c)
+	return l.Functions(), c, err
+}
+
+// readAttached reads the file that a variable names, if that is set.
+func readAttached(variable string, functions json.Unmarshaler) error {
+	file := os.Getenv(variable)
+	if file == "" {
+		return nil
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var functions udf.Bundle
-	if err := json.Unmarshal(text, &functions); err != nil {
-		return nil, fmt.Errorf("the Python functions of this task cannot be opened: %w; if a newer weir submitted it, upgrade this one", err)
+	if err := json.Unmarshal(text, functions); err != nil {
+		return fmt.Errorf("the functions of this task cannot be opened: %w; if a newer weir submitted it, upgrade this one",
+			err)
 	}
-	return functions.Library(), nil
+	return nil
+}
+
+// Remote is the functions of a project as a job manager passes them to the process of a query.
+type Remote struct {
+	SQL map[string]string // as udf.Routines.Texts returns them
+	Dir string            // the project's folder, if the query may call its Python functions
+}
+
+// Open returns the functions.
+func (r Remote) Open() (*udf.Library, error) {
+	var l *Library
+	routines, err := udf.ParseRoutines(r.SQL)
+	if err == nil && r.Dir != "" {
+		l, err = Find(r.Dir)
+	}
+	return l.Functions().WithRoutines(routines), err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
 	"github.com/weirstream/weir/project/python"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // A Preview is a request for one, with what the job manager knows about its caller and the cluster.
@@ -41,12 +42,17 @@ func (p *Preview) serve(ctx context.Context) *api.FlowPreview {
 	ctx, cancel := context.WithTimeout(ctx, previewTime)
 	defer cancel()
 	around := jobfile.Options{ReadFile: jobfile.FilesWithin(p.Project)}
+	lake := func(context.Context) (string, error) { return p.Access.Lake, nil }
+	around.Tables = p.Access.Tables(ctx, sqljob.TablesOf(ctx, builtin.Openers(), lake))
+	var project *python.Library
 	var err error
 	if p.Project != "" {
-		around.Functions, err = python.Find(p.Project)
+		project, err = python.Find(p.Project)
 	}
 	result := preview.Run(ctx, p.FlowPreviewRequest, preview.Options{
-		Options: around.ForFlow(builtin.Connectors()), Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead, Programs: p.Programs, Sealed: p.Sealed,
+		Options:  around.In(project).ForFlow(builtin.Connectors()),
+		Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead,
+		Programs: p.Programs, Sealed: p.Sealed,
 	})
 	result.Faults = append(jobfile.Faults(p.File, err), result.Faults...)
 	return &result

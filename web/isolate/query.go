@@ -12,8 +12,9 @@ import (
 // A Query is a streaming query, with what the job manager knows about its caller and the cluster.
 type Query struct {
 	api.FollowRequest
-	Access node.LakeAccess
-	Kafka  map[string]string // the settings of the Kafka connections, with the values of their secrets
+	Project follow.Project
+	Access  node.LakeAccess
+	Kafka   map[string]string // the settings of the Kafka connections, with the values of their secrets
 
 	Dir string // for its state; Run sets it
 }
@@ -35,7 +36,7 @@ func (q *Query) Run(ctx context.Context, command []string, send func(api.QueryEv
 
 func (q *Query) serve(ctx context.Context, send func(api.QueryEvent) error) error {
 	defer os.RemoveAll(q.Dir) // so may the parent
-	job, err := follow.Compile(ctx, q.FollowRequest, q.Access)
+	job, err := follow.Compile(ctx, q.FollowRequest, q.Project, q.Access)
 	if err != nil {
 		return err
 	}

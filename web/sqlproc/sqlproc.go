@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/python"
 )
 
 // Flag makes weir-sql serve one Request.
@@ -38,6 +39,8 @@ type Request struct {
 	Who    string         // NAME@ADDRESS, for the lake's history of statements
 	People []string       // who can be given grants; nil: anyone
 	Sinks  []catalog.Sink // tables that jobs write, which cannot be dropped or renamed
+
+	Functions python.Remote
 
 	Kafka map[string]string // the settings of the Kafka connections, with secrets resolved; nil for a viewer
 }

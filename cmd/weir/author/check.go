@@ -108,6 +108,11 @@ func (c *checker) check(ctx context.Context, found source.Search) error {
 			}
 		}
 	}
+	if l := c.jobs.Project; l != nil && found.IsProject {
+		for _, note := range l.Notes {
+			c.notes = append(c.notes, note.Error())
+		}
+	}
 	if len(all) == 0 {
 		c.printNotes()
 	}

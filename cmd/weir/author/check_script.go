@@ -104,7 +104,7 @@ func (c *checker) checkSyntax(ctx context.Context, s *script) flow.Faults {
 	return faults
 }
 
-// checkScript checks a file for weir sql, whose dialect is not known.
+// checkScript checks a file for weir sql, whose dialect is not known unless its project names one.
 func (c *checker) checkScript(ctx context.Context, path string) error {
 	s, err := readScript(path)
 	if err != nil {
@@ -116,7 +116,7 @@ func (c *checker) checkScript(ctx context.Context, path string) error {
 		}
 		c.warn(fmt.Errorf("%w: run this script with weir sql --dialect spark", faults[0]))
 	}
-	return c.checkCalls(ctx, path, s, syntax.DuckDB)
+	return c.checkCalls(ctx, path, s)
 }
 
 // warnOfSkipped warns of a script in a folder that cannot be parsed, because it may be a job with a misspelt keyword.
@@ -152,7 +152,7 @@ func (c *checker) checkTask(ctx context.Context, path, file, text string, d synt
 	if faults := c.checkSyntax(ctx, s); faults != nil {
 		return faults
 	}
-	return c.checkCalls(ctx, path, s, d)
+	return c.checkCalls(ctx, path, s)
 }
 
 // lineOfKey returns the first line of a YAML file that begins with a key, or else 1.
@@ -166,12 +166,12 @@ func lineOfKey(path, key string) int {
 }
 
 // checkCalls loads the Python functions of a script that belongs to the file at a path.
-func (c *checker) checkCalls(ctx context.Context, path string, s *script, d syntax.Dialect) error {
+func (c *checker) checkCalls(ctx context.Context, path string, s *script) error {
 	library, err := python.Find(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
-	used, err := library.UsedBy(filepath.Base(s.path), s.text, d)
+	used, err := library.UsedBy(filepath.Base(s.path), s.text, s.grammar)
 	if err != nil {
 		return err
 	}

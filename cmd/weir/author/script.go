@@ -6,33 +6,45 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/web/sqlproc"
 )
 
 // A script is a file of batch statements for weir sql.
 type script struct {
 	path, text string
+	grammar    syntax.Dialect
 	statements []syntax.Span
 	queries    map[syntax.Span]bool
 	unparsed   []unparsed
 }
 
-// readScript parses a script. Its mistakes are flow.Faults.
+// readScript parses a script in the dialect of its project. Its mistakes are flow.Faults.
 func readScript(path string) (*script, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	return parseScript(path, string(text), syntax.DuckDB)
+	grammar := syntax.DuckDB
+	project, err := config.Find(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	if project != nil {
+		grammar = sqlproc.Grammars[project.Language.Dialect]
+	}
+	return parseScript(path, string(text), grammar)
 }
 
 func parseScript(path, text string, d syntax.Dialect) (*script, error) {
-	s := &script{path: path, text: strings.TrimPrefix(text, "\ufeff"), queries: map[syntax.Span]bool{}}
+	s := &script{path: path, grammar: d, text: strings.TrimPrefix(text, "\ufeff"), queries: map[syntax.Span]bool{}}
 	s.statements = syntax.Split(s.text, d)
 	var faults flow.Faults
 	for _, span := range s.statements {

@@ -40,7 +40,7 @@ func (s *saying) command(cmd *cobra.Command, statement func(cmd *cobra.Command, 
 				pass = append(pass, "--"+f.Name+"="+f.Value.String())
 			}
 		})
-		return process.RunSQL(cmd, append(pass, "--", text))
+		return process.RunSQL(cmd, append(process.InDuckDB(pass), "--", text))
 	}
 	// What variables say weir sql reads by itself, so that no token stands among its arguments.
 	target.AddLakeFlags(cmd)

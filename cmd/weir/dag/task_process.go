@@ -26,20 +26,20 @@ import (
 // TaskCommand runs what a DAG's file says in place of a command. Task managers start it.
 func TaskCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "task", Short: "Do one task of a DAG", Hidden: true}
-	var dialect string
-	statements := &cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error { return sqlTask(cmd, args[0], dialect) }}
-	statements.Flags().StringVar(&dialect, "dialect", "", "SQL dialect of the statements, if it is not duckdb")
+	cmd.PersistentFlags().String("dialect", "", "SQL dialect of the statements, if it is not duckdb")
+	cmd.PersistentFlags().Bool("ansi", true, "Spark's ANSI mode")
+	cmd.PersistentFlags().String("time-zone", "", "session time zone, if it is not UTC")
 	cmd.AddCommand(
-		statements,
+		&cobra.Command{Use: "sql FILE", Args: cobra.ExactArgs(1), RunE: sqlTask},
 		&cobra.Command{Use: "expect TABLE RULE...", Args: cobra.MinimumNArgs(2), RunE: func(cmd *cobra.Command, args []string) error { return expectTask(cmd, args[0], args[1:]) }},
 		&cobra.Command{Use: "http", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return httpTask(cmd.Context(), cmd.OutOrStdout()) }},
 	)
 	return cmd
 }
 
-// taskParams are the values that the statements of a task may name: the run's day and interval,
-// the DAG's parameters, and those of the task.
-func taskParams() (args []string, err error) {
+// sqlFlags returns the flags of weir sql for the language of a task, and for the values that its statements may name:
+// the run's day and interval, the DAG's parameters, and those of the task.
+func sqlFlags(cmd *cobra.Command) (args []string, err error) {
 	all := map[string]string{"day": os.Getenv("WEIR_RUN_DAY"), "start": os.Getenv("WEIR_RUN_START"), "end": os.Getenv("WEIR_RUN_END"), "run": os.Getenv("WEIR_RUN"), "item": os.Getenv("WEIR_ITEM")}
 	of := map[string]string{}
 	if err := json.Unmarshal([]byte(cmp.Or(os.Getenv("WEIR_PARAMETERS"), "{}")), &of); err != nil {
@@ -54,18 +54,20 @@ func taskParams() (args []string, err error) {
 	for _, k := range slices.Sorted(maps.Keys(all)) {
 		args = append(args, "--param", k+"="+all[k])
 	}
+	for _, name := range []string{"dialect", "ansi", "time-zone"} {
+		if f := cmd.Flag(name); f.Changed {
+			args = append(args, "--"+name+"="+f.Value.String())
+		}
+	}
 	return args, nil
 }
 
-func sqlTask(cmd *cobra.Command, file, dialect string) error {
-	params, err := taskParams()
+func sqlTask(cmd *cobra.Command, args []string) error {
+	params, err := sqlFlags(cmd)
 	if err != nil {
 		return err
 	}
-	if dialect != "" {
-		params = append(params, "--dialect", dialect)
-	}
-	return process.RunSQL(cmd, append([]string{"--file", file, "--once", os.Getenv("WEIR_ONCE")}, params...))
+	return process.RunSQL(cmd, append([]string{"--file", args[0], "--once", os.Getenv("WEIR_ONCE")}, params...))
 }
 
 // expectTask asks whether rules hold for a table, and fails with those that do not.
@@ -74,7 +76,7 @@ func expectTask(cmd *cobra.Command, table string, rules []string) error {
 	if err != nil {
 		return err
 	}
-	params, err := taskParams()
+	params, err := sqlFlags(cmd)
 	if err != nil {
 		return err
 	}
@@ -83,8 +85,12 @@ func expectTask(cmd *cobra.Command, table string, rules []string) error {
 		columns[i] = fmt.Sprintf("(%s) AS r%d", r, i)
 	}
 	names := strings.FieldsFunc(table, func(r rune) bool { return r == '/' || r == '.' })
+	quote := `"`
+	if cmd.Flag("dialect").Value.String() == "spark" {
+		quote = "`"
+	}
 	for i := range names {
-		names[i] = `"` + strings.ReplaceAll(names[i], `"`, `""`) + `"`
+		names[i] = quote + strings.ReplaceAll(names[i], quote, quote+quote) + quote
 	}
 	var out, why bytes.Buffer
 	ask := exec.CommandContext(cmd.Context(), exe, append([]string{"--output", "json", "SELECT " + strings.Join(columns, ", ") + " FROM " + strings.Join(names, ".") + " LIMIT 2"}, params...)...)
@@ -92,6 +98,7 @@ func expectTask(cmd *cobra.Command, table string, rules []string) error {
 	if err := ask.Run(); err != nil {
 		return fmt.Errorf("table %s could not be asked: %s", table, strings.TrimSpace(strings.TrimPrefix(why.String(), "weir sql: ")))
 	}
+	fmt.Fprint(cmd.ErrOrStderr(), why.String())
 	answers, err := ruleAnswers(&out)
 	if err != nil {
 		return fmt.Errorf("table %s: %s: %w", table, strings.Join(rules, "; "), err)

@@ -57,7 +57,7 @@ func (d *dev) refresh(ctx context.Context) error {
 	}
 	for _, r := range d.refreshes {
 		var said strings.Builder
-		if err := process.ExecSQL(ctx, args, strings.NewReader(r.Statement), &said, &said); err != nil {
+		if err := process.ExecSQL(ctx, process.InDuckDB(args), strings.NewReader(r.Statement), &said, &said); err != nil {
 			return fmt.Errorf("%s is not refreshed: %s", r.View, cmp.Or(strings.TrimSpace(said.String()), err.Error()))
 		}
 		d.out.Linef("%s", strings.TrimSpace(said.String()))

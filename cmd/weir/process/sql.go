@@ -40,6 +40,12 @@ func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	return err
 }
 
+// InDuckDB returns arguments of weir sql for a statement that a command has written in DuckDB's dialect, whatever the
+// language of the project around it is.
+func InDuckDB(args []string) []string {
+	return append(slices.Clip(args), "--dialect=duckdb", "--time-zone=UTC")
+}
+
 // SQLFlags returns the arguments that give weir sql the target of cmd and some parameters. It reads variables itself.
 func SQLFlags(cmd *cobra.Command, params map[string]string) (args []string) {
 	for _, name := range []string{"env", "job-manager", "tls-ca", "secret-file", "token", "lake", "secrets"} {

@@ -2,6 +2,7 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +71,7 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 	flags := cmd.Flags()
 	flags.Bool("follow", true, "print the changes of a streaming query")
 	flags.StringArrayVarP(&f.files, "file", "f", nil, "file of statements, which come before those on the command line; may be repeated")
-	flags.StringArrayVar(&f.params, "param", nil, "value of ${NAME} in options, as NAME=VALUE; may be repeated")
+	flags.StringArrayVar(&f.params, "param", nil, "value of :NAME and of ${NAME} in options, as NAME=VALUE; may be repeated")
 	flags.StringVar(&f.dialect, "dialect", "", "dialect of the statements, unless they set one: spark or flink")
 	flags.String("kafka", "", "bootstrap servers of Kafka (default: those of the cluster)")
 	flags.StringArrayVar(&f.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
@@ -117,9 +118,13 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 	if err := cli.ParsePairs("--param", f.params, o.Params); err != nil {
 		return nil, err
 	}
-	var err error
-	if o.Library, err = python.ForSession(f.files...); err != nil {
+	library, project, err := python.ForSession(f.files...)
+	if err != nil {
 		return nil, err
+	}
+	o.Library, o.Params = library, f.target.WithParams(project, o.Params)
+	if project != nil {
+		o.Dialect, o.Session = cmp.Or(o.Dialect, project.Language.JobDialect()), project.Language.Settings
 	}
 	job, err := sqljob.Compile(ctx, "query", script.text, o)
 	if faults, ok := errors.AsType[flow.Faults](err); ok {

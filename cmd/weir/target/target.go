@@ -8,6 +8,7 @@ package target
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -99,6 +100,21 @@ func (t *Target) enter() error {
 		t.Keys.CA = t.Project.Path(env.TLSCA)
 	}
 	return nil
+}
+
+// WithParams returns some parameters together with those that the command's environment has in a project, which may be
+// nil. The values of dev apply only to the project's weir dev, unless the command names that environment.
+func (t *Target) WithParams(c *config.Config, given map[string]string) map[string]string {
+	all := map[string]string{}
+	if c != nil && (t.Env != "" || !t.Named && t.given("lake") == "") {
+		if env, err := c.Environment(t.Env); err == nil { // Err reports it
+			for name, value := range env.Parameters {
+				all[name] = value.Value
+			}
+		}
+	}
+	maps.Copy(all, given)
+	return all
 }
 
 // Err returns why Cluster must not be used.

@@ -197,17 +197,40 @@ func (t *Task) Does() string {
 
 // SQLFile returns the name of the file with the statements of an sql task, and false for other tasks.
 func (t *Task) SQLFile() (string, bool) {
-	if p := t.Process; p != nil && (len(p.Command) == 4 || len(p.Command) == 5 && p.Command[4] == SparkFlag) && slices.Equal(p.Command[:3], []string{"weir", "task", "sql"}) {
-		return p.Command[3], true
+	if args := t.arguments("sql"); len(args) == 1 {
+		return args[0], true
 	}
 	return "", false
 }
 
-// SparkFlag ends the command of an sql task in Spark's dialect. An older weir fails at the flag, and so never gives
-// the statements another meaning.
-const SparkFlag = "--dialect=spark"
+// Rules returns the table and the rules of an expect task, and no rules for other tasks.
+func (t *Task) Rules() (table string, rules []string) {
+	if args := t.arguments("expect"); len(args) > 1 {
+		return args[0], args[1:]
+	}
+	return "", nil
+}
 
-// SQLDialect returns the dialect of an sql task's statements.
+// arguments returns those of weir task KIND without the flags, or nil if the task runs something else.
+func (t *Task) arguments(kind string) []string {
+	p := t.Process
+	if p == nil || len(p.Command) < 4 || !slices.Equal(p.Command[:3], []string{"weir", "task", kind}) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.Command[3:]), func(word string) bool {
+		return word == SparkFlag || word == NonANSIFlag || strings.HasPrefix(word, ZoneFlag)
+	})
+}
+
+// These flags end the command of an sql or expect task. An older weir fails at one that it does not know, and so never
+// gives the statements another meaning.
+const (
+	SparkFlag   = "--dialect=spark"
+	NonANSIFlag = "--ansi=false"
+	ZoneFlag    = "--time-zone=" // before the name of the zone
+)
+
+// SQLDialect returns the dialect of an sql task's statements or an expect task's rules.
 func (t *Task) SQLDialect() syntax.Dialect {
 	if t.Process != nil && slices.Contains(t.Process.Command, SparkFlag) {
 		return syntax.Spark
