@@ -31,6 +31,9 @@ export const useJob = (job: string): UseQueryResult<Schema["Job"]> =>
 export const useWorkspace = (): UseQueryResult<Schema["Workspace"]> =>
   useQuery({ queryKey: ["workspace"], queryFn: () => body(api.GET("/workspace")) });
 
+export const useProjects = (): UseQueryResult<Schema["Projects"]> =>
+  useQuery({ queryKey: ["projects"], queryFn: () => body(api.GET("/projects")), ...onDemand });
+
 async function allPages<P extends { next?: string }>(
   read: (query: { after?: string; limit: number }) => Promise<P>,
 ): Promise<P[]> {

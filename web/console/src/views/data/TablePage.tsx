@@ -14,7 +14,7 @@ import { List } from "../../ui/List";
 import { Card, Facts, Page, Tabs } from "../../ui/Page";
 import { Empty, Load } from "../../ui/States";
 import { Code, Name } from "../../ui/Text";
-import { selectAll } from "../sql/names";
+import { linkTo } from "../sql/names";
 import { Rebuild } from "./Rebuild";
 import { Trouble, Usage, useDataset } from "./Usage";
 import { Stepper, Versions } from "./Versions";
@@ -126,7 +126,7 @@ export default function TablePage(name: TableName): ReactNode {
   const actions = (
     <>
       {can(needs.RunSQL) && (
-        <a className="button" href={href(["sql"], { q: selectAll(name, chosen) })}>
+        <a className="button" href={href(["sql"], linkTo(name, chosen))}>
           <SquareTerminal aria-hidden /> Query
         </a>
       )}

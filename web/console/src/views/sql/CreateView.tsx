@@ -1,6 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { useState, type ReactNode } from "react";
-import { api, body } from "../../api/client";
+import { api, body, type Schema } from "../../api/client";
 import { onDemand, useWorkspace } from "../../api/queries";
 import { command } from "../../format";
 import { go, jobHref } from "../../route";
@@ -15,8 +15,15 @@ import { identifier, type Dialect } from "./names";
 
 const validName = /^[a-z_][a-z0-9_]*\.[a-z_][a-z0-9_]*$/;
 
+interface Props extends Closable {
+  query: string;
+  dialect: Dialect;
+  /** The project whose defaults the editor has. */
+  within?: Schema["Project"];
+}
+
 /** Makes a query a materialized view, which a job of its own keeps up to date. */
-export function CreateView({ query, dialect, onClose }: Closable & { query: string; dialect: Dialect }): ReactNode {
+export function CreateView({ query, dialect, within, onClose }: Props): ReactNode {
   const project = useWorkspace().data?.project;
   const [name, setName] = useState("");
   const job = name.replace(".", "_");
@@ -24,8 +31,10 @@ export function CreateView({ query, dialect, onClose }: Closable & { query: stri
     .split(".")
     .map((part) => identifier(part, "spark"))
     .join(".");
-  const setting = dialect === "flink" ? "SET 'sql.dialect' = 'flink';\n\n" : "";
+  const ofJob = (d?: Dialect): Dialect => (d === "flink" ? d : "spark");
+  const setting = ofJob(dialect) === ofJob(within?.sql?.dialect) ? "" : `SET 'sql.dialect' = '${ofJob(dialect)}';\n\n`;
   const source = {
+    project: project ? undefined : within?.project,
     file: `${project ? "sql/" : ""}${job || "view"}.sql`,
     text: `${setting}CREATE MATERIALIZED VIEW ${name ? quoted : "…"} AS\n${query.trim()}\n`,
   };

@@ -1,7 +1,7 @@
 import { Layers, Play, Radio, Square } from "lucide-react";
 import { useEffect, useMemo, useState, type ReactNode } from "react";
-import { ApiError } from "../../api/client";
-import { useTables } from "../../api/queries";
+import { ApiError, type Schema } from "../../api/client";
+import { useProjects, useTables } from "../../api/queries";
 import { needs } from "../../api/session";
 import { count, duration, plural } from "../../format";
 import { setQuery, useRoute } from "../../route";
@@ -56,7 +56,8 @@ function Catalog({ dialect, onChoose }: { dialect: Dialect; onChoose: (statement
   );
 }
 
-function Result({ run: { live, active, result, truncated, outcome, seconds, error } }: { run: Run }): ReactNode {
+function Result({ run }: { run: Run }): ReactNode {
+  const { live, active, result, truncated, outcome, seconds, warnings, error } = run;
   const chart = useRoute().query.has("chart");
   const summary = [result && plural(result.rows.length, "row"), result && outcome, seconds && duration(seconds)]
     .filter(Boolean)
@@ -87,6 +88,11 @@ function Result({ run: { live, active, result, truncated, outcome, seconds, erro
           <Code text={error.message} />
         </Notice>
       )}
+      {warnings?.map((warning) => (
+        <Notice key={warning} tone="warn">
+          {warning}
+        </Notice>
+      ))}
       {truncated && result && (
         <Notice tone="warn">
           The result has more rows. These are the {live ? "newest" : "first"} {count(result.rows.length)}.
@@ -103,12 +109,14 @@ function Result({ run: { live, active, result, truncated, outcome, seconds, erro
   );
 }
 
-function Workbench(): ReactNode {
+function Workbench({ projects }: { projects: Schema["Project"][] }): ReactNode {
   const { query } = useRoute();
   const [text, setText] = useDraft("sql", "");
   const [selected, setSelected] = useState("");
-  const dialect = (["spark", "flink"] as const).find((name) => name === query.get("dialect")) ?? "duckdb";
-  const { run, start, stop } = useRun();
+  const project = projects.length === 1 ? projects[0] : projects.find((p) => p.project === query.get("project"));
+  const usual = project?.sql?.dialect ?? "duckdb";
+  const dialect = (["duckdb", "spark", "flink"] as const).find((name) => name === query.get("dialect")) ?? usual;
+  const { run, start, stop } = useRun(project?.project);
   const statement = selected.trim() ? selected : text;
   // A link fills the editor, but never runs its statement.
   const linked = query.get("q");
@@ -122,7 +130,7 @@ function Workbench(): ReactNode {
   const execute = (live: boolean): void => {
     if (!statement.trim()) return;
     const used = live && dialect === "duckdb" ? "spark" : dialect;
-    setQuery({ q: text.length < 4000 ? text : "", dialect: used === "duckdb" ? "" : used });
+    setQuery({ q: text.length < 4000 ? text : "", dialect: used === usual ? "" : used });
     start(statement, used, live);
   };
   const { error, statement: failed } = run ?? {};
@@ -176,9 +184,17 @@ function Workbench(): ReactNode {
                 ]}
                 onChange={(d) => setQuery({ dialect: d })}
               />
+              {projects.length > 1 && (
+                <Select
+                  label="Project"
+                  value={project?.project ?? ""}
+                  options={[["", "Default"], ...projects.map((p): [string, string] => [p.project, p.project])]}
+                  onChange={(name) => setQuery({ project: name, dialect: "" })}
+                />
+              )}
             </div>
             <ActionButton text="Create a view" icon={Layers} role={needs.CompileJob} hidden={empty}>
-              {(close) => <CreateView query={statement} dialect={dialect} onClose={close} />}
+              {(close) => <CreateView query={statement} dialect={dialect} within={project} onClose={close} />}
             </ActionButton>
           </div>
         </Card>
@@ -196,10 +212,11 @@ function Workbench(): ReactNode {
 }
 
 export default function Sql(): ReactNode {
+  const projects = useProjects();
   return (
     <Page title="SQL">
       <Needs role={needs.RunSQL} to="run SQL">
-        <Workbench />
+        {projects.isPending ? <Loading /> : <Workbench projects={projects.data?.projects ?? []} />}
       </Needs>
     </Page>
   );

@@ -20,3 +20,9 @@ export function selectAll({ database, table }: TableName, version?: string | nul
   const travel = version ? ` VERSION AS OF ${Number(version)}` : "";
   return `SELECT *\nFROM ${identifier(database, dialect)}.${identifier(table, dialect)}${travel}`;
 }
+
+/** Returns the editor's query for all rows of a table. Only one with quoted names needs a certain dialect. */
+export function linkTo(name: TableName, version?: string | null): Record<string, string> {
+  const q = selectAll(name, version);
+  return q.includes('"') ? { q, dialect: "duckdb" } : { q };
+}

@@ -17,6 +17,7 @@ export interface Run {
   /** What a statement without a result did, or how a live query ended. */
   outcome?: string;
   seconds?: number;
+  warnings?: string[];
   error?: Error;
 }
 
@@ -53,10 +54,11 @@ class LiveResult {
 async function follow(
   statements: string,
   dialect: Dialect,
+  project: string | undefined,
   signal: AbortSignal,
   update: (run: Partial<Run>) => void,
 ): Promise<void> {
-  const request = { statements, dialect: dialect === "flink" ? ("flink" as const) : ("spark" as const) };
+  const request = { statements, project, dialect: dialect === "flink" ? ("flink" as const) : ("spark" as const) };
   const stream = await body(
     api.POST("/sql/follow", { body: request, headers: acceptEvents, parseAs: "stream", signal }),
   );
@@ -89,24 +91,27 @@ async function follow(
 async function runOnce(
   statement: string,
   dialect: Dialect,
+  project: string | undefined,
   signal: AbortSignal,
   update: (run: Partial<Run>) => void,
 ): Promise<void> {
   const began = performance.now();
+  const request = { statement, dialect, project, limit: mostRows, timeout_seconds: 600 };
   const answer = await exactBody<Schema["SQLResult"]>(
-    api.POST("/sql", { body: { statement, dialect, limit: mostRows, timeout_seconds: 600 }, parseAs: "text", signal }),
+    api.POST("/sql", { body: request, parseAs: "text", signal }),
   );
   if (answer.done) void queries.invalidateQueries({ queryKey: ["tables"] });
   update({
     result: answer.columns.length ? (answer as Rows) : undefined,
     truncated: answer.more,
     outcome: answer.done,
+    warnings: answer.warnings ?? undefined,
     seconds: (performance.now() - began) / 1000,
   });
 }
 
 /** Runs one statement at a time. Leaving the page cancels it. */
-export function useRun(): {
+export function useRun(project?: string): {
   run?: Run;
   start: (statement: string, dialect: Dialect, live: boolean) => void;
   stop: () => void;
@@ -121,7 +126,7 @@ export function useRun(): {
       if (current.current === controller) setRun((old) => old && { ...old, ...change });
     };
     setRun({ statement, live, active: true });
-    void (live ? follow : runOnce)(statement, dialect, controller.signal, update)
+    void (live ? follow : runOnce)(statement, dialect, project, controller.signal, update)
       .catch((error: Error) => update(controller.signal.aborted ? { outcome: "Stopped" } : { error }))
       .finally(() => update({ active: false }));
   };
