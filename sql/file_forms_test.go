@@ -80,7 +80,8 @@ func (c chooser) csv(sales []sale) string {
 	}
 	text := strings.NewReplacer("$", end, ";", separator).Replace(c.pick("", "sep=;$", "Sales$$", "Sales;;;;;$"))
 	text += line(strings.Split(c.pick("id,note,price,sold_on,paid,spare", "ID,Note,Price,Sold On,Paid,Spare"), ",")...)
-	signs, dates := c.pick(".", ",", ".,", ",."), c.pick(time.DateOnly, "02.01.2006", "1/2/2006", "02/01/2006", "2 Jan 2006")
+	signs := c.pick(".", ",", ".,", ",.")
+	dates := c.pick(time.DateOnly, "02.01.2006", "1/2/2006", "02/01/2006", "2 Jan 2006")
 	truths := strings.Fields(c.pick("true false", "TRUE FALSE", "WAHR FALSCH"))
 	for _, s := range sales {
 		price := fmt.Sprintf("%d%c%02d", s.cents/100, signs[0], s.cents%100)

@@ -83,7 +83,8 @@ func TestFilesMeanTheSameEverywhere(t *testing.T) {
 		check("read_files", either, "",
 			"read_files('$dir', format => '$format', encoding => '$encoding', schema => '$columns')", nil)
 		if f.format == "csv" {
-			check("an external table", duck, "CREATE TABLE $t ($columns) USING CSV OPTIONS "+given+") LOCATION '$dir'", "$t", nil)
+			check("an external table", duck,
+				"CREATE TABLE $t ($columns) USING CSV OPTIONS "+given+") LOCATION '$dir'", "$t", nil)
 		}
 		check("weir table", duck, "", "'$dir.parquet'", load(t, dir, f, schema))
 		if !f.refused {
@@ -150,9 +151,12 @@ func polled(o *world, f saleFile, schema *deltalake.Schema) iter.Seq2[*deltalake
 // What Spark's defaults read stays as it is, although a flow would find more in it.
 func TestSparkDefaultsForFiles(t *testing.T) {
 	duck, s := bothDialects(t)
-	landFiles(t, s, "semi.csv", "a;b\n1.234;x\n", "names.csv", "a, b ,,A\n\"\", x,\\N,\"p\\\"q\"\n,,,\n", "one.csv", "a\n\nb\n",
+	landFiles(t, s, "semi.csv", "a;b\n1.234;x\n", "names.csv", "a, b ,,A\n\"\", x,\\N,\"p\\\"q\"\n,,,\n",
+		"one.csv", "a\n\nb\n",
 		"bad/a.csv", "1,x\ntwo,y\n", "time.csv", "at\n2026-07-01 12:00:00\n2026-07-01T12:00:00Z\n", "short.csv", "a,b\n1\n",
 		"casts.json", `{"t": 1700000000, "d": "2026-01", "m": 1.255, "o": {}, "v": [1]}`, "case.json", `{"a": 1, "A": 2}`)
+	landFiles(t, s, "nan.json", `[{"a": NaN, "b": "NaN"}, {"a": -Infinity}]`, "mac.csv", "a\rb\rc\n",
+		"long.csv", strings.Repeat("x", 300_000)+",y\n")
 	const view = "\ncreate or replace temporary view v "
 	play(t, s, `select * from csv.´DIR/semi.csv´ => a;b 1.234;x
 		select * from csv.´DIR/one.csv´ => a <nil> b`+
@@ -163,6 +167,10 @@ func TestSparkDefaultsForFiles(t *testing.T) {
 		view+`using csv options (path 'DIR/short.csv', header true, mode 'FAILFAST') !! only 1 of the 2 cells`+
 		view+`(t timestamp, d date, m decimal(5,2), o string, v variant) using json options (path 'DIR/casts.json')
 		select string(t), string(d), string(m), o, to_json(v) from v => 2023-11-14 22:13:20|2026-01-01|1.26|{}|[1]
+		select * from json.´DIR/nan.json´ => NaN|NaN -Inf|<nil>
+		select * from csv.´DIR/mac.csv´ => a b c
+		select ´1´ from read_files('DIR/bad', header=>true) => two
+		select _c1 from csv.´DIR/long.csv´ => y
 		select * from json.´DIR/case.json´ !! differ only in letter case
 		create table bad (n int, s string) using csv location 'DIR/bad'
 		select s from bad => x y
@@ -174,6 +182,22 @@ func TestSparkDefaultsForFiles(t *testing.T) {
 	play(t, duck, `create temp view a as from csv.´DIR/one.csv´; create temp view b as from read_files('DIR/one.csv')
 		create view c as from read_files('DIR/one.csv', header=>false); select 1; select 2
 		select count(*) from a; select count(*) from b; select count(*) from c => 3 1 2`)
+}
+
+func TestSourcesReadTimesInTheSessionZone(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	options := o.options()
+	options.Dialect = "spark"
+	s := begin(t, options)
+	ask(t, s, "SET TIME ZONE 'Europe/Oslo'")
+	for format, line := range map[string]string{"csv": "1970-01-01 03:00:00", "json": `{"t": "1970-01-01 03:00:00"}`} {
+		for _, connector := range []string{"files", "filesystem"} {
+			expect(t, s, fmt.Sprintf(`CREATE TEMPORARY TABLE %s_%s (t TIMESTAMP_LTZ) WITH ('connector' = '%[1]s',
+				'format' = '%s', 'path' = '%s'); SELECT unix_seconds(t) FROM %[1]s_%s`,
+				connector, format, o.file(format, line)), "7200")
+		}
+	}
 }
 
 // A server reads no text file outside its lake, whether a statement or a link names it.

@@ -310,6 +310,8 @@ func (s *Scan) newPart(all *column.Schema, mayLack []bool, which int, partial bo
 	x.avro = avro.NewReader(named, optional, x.json)
 	if format != nil {
 		x.format, x.avro.Zoned = sqlformat.NewReader(format, schema, optional), format.Zone != ""
+	} else {
+		x.json.Values.Zone, x.avro.Zoned = sqlformat.Zone(s.Zone), s.Zone != ""
 	}
 	return x
 }

@@ -84,7 +84,9 @@ func NewDecoder(form *textfile.Form, rules Rules, schema *column.Schema, index [
 // Read appends the row of a record, which is without its line end. It appends nothing if it fails, and if the record
 // is one to skip.
 func (d *Decoder) Read(record []byte, to *column.Batch) error {
-	record = bytes.TrimSuffix(record, []byte("\r"))
+	if n := len(record) - 1; n >= 0 && (record[n] == '\r' || record[n] == '\n') { // a line end of another kind
+		record = record[:n]
+	}
 	if d.rules.SkipBlank && d.form.Empty(record) || len(record) == 0 && len(d.cells) != 1 || d.form.IsComment(record) {
 		return nil
 	}

@@ -44,8 +44,8 @@ func Decode(
 	return err
 }
 
-// SampleJSON adds the objects of a text to a sample.
-func SampleJSON(ctx context.Context, scan *textfile.Scanner, to *infer.Sample) error {
+// sampleJSON adds the objects of a text to a sample.
+func sampleJSON(ctx context.Context, scan *textfile.Scanner, to *infer.Sample) error {
 	return scan.Each(ctx, func(object []byte) error { return to.Add(bytes.TrimPrefix(object, []byte("\ufeff")), nil) })
 }
 

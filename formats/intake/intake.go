@@ -110,7 +110,7 @@ func (s *Source) sample(ctx context.Context, file string, to *infer.Sample, type
 	}
 	return textfile.ScanFile(file, s.textOptions(k), func(scan *textfile.Scanner) error {
 		if k == jsonFile {
-			return SampleJSON(ctx, scan, to)
+			return sampleJSON(ctx, scan, to)
 		}
 		return SampleCSV(ctx, scan, csvcodec.FlowRules(), scan.Form.Header, math.MaxInt, to)
 	})

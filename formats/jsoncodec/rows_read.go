@@ -471,6 +471,7 @@ func (x *RowReader) appendText(v *column.Vector, text []byte, quoted bool) error
 		}
 		v.AppendLong(seconds * column.MicrosPerSecond)
 		return nil
+	case casts && len(text) <= len("none") && cell.Null(text): // JSON has a null of its own
 	case casts && t.Kind == column.KindDecimal:
 		return x.Values.Append(v, text, cell.Style{Numbers: cell.Point})
 	case casts && t.Kind != column.KindBinary:

@@ -304,7 +304,7 @@ func (s *Syntax) quoteError(err error, text []byte) error {
 	return fmt.Errorf("%w: if %c is ordinary text in this file, set the option escape to '%c'", err, s.Escape, s.quote())
 }
 
-// eachCell visits the cells of the whole records in a text. It returns the first error, and goes on with the next record.
+// eachCell visits the cells of the whole records in a text. It skips bad records, and returns the first error.
 func (d *Dialect) eachCell(data []byte, last bool, visit func(index int, text []byte, quoted bool)) (first error) {
 	var scratch []byte
 	for n := d.Record(data, last); n > 0; n = d.Record(data, last) {

@@ -142,12 +142,12 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 		o.Separator, o.Decimal, o.Syntax = ',', '.', Syntax{} // whatever cells look like
 	}
 	var sample []byte
-	n := 0
-	for n == len(sample) && n < sampleBytes { // again where the file grew meanwhile
+	n, limit := 0, sampleBytes
+	for n == len(sample) && n < limit { // again where the file grew meanwhile
 		if err := t.SeekTo(0); err != nil {
 			return nil, true, err
 		}
-		room := int64(sampleBytes)
+		room := int64(limit)
 		if size, err := t.Size(); err == nil && t.Plain {
 			room = min(room, size+1)
 		}
@@ -155,6 +155,9 @@ func (t *Text) Form(o Options) (f *Form, whole bool, err error) {
 		n, err = io.ReadFull(t, sample)
 		if whole = errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF); err != nil && !whole {
 			return nil, errors.Is(err, ErrCut), err
+		}
+		if o.Defaults && !bytes.ContainsAny(sample, "\r\n") { // the first row says how many columns there are
+			limit = 16 * sampleBytes
 		}
 	}
 	if t.convert == nil && o.JSON.isDocument(sample[:n], whole) {

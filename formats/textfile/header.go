@@ -252,9 +252,13 @@ func (t *layouts) byShape() error {
 			best, most, t.layout = rows, width, l
 		}
 	}
+	fullest := 0 // less than the width if the rows are padded
+	for _, row := range t.rows {
+		fullest = max(fullest, row.filled)
+	}
 	for i := range t.rows {
 		row := &t.rows[i]
-		if row.filled < most-1 || row.filled == 0 {
+		if row.filled < min(most-1, fullest) || row.filled == 0 {
 			continue // a title
 		}
 		for _, name := range row.names() {

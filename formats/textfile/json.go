@@ -22,7 +22,7 @@ const (
 	// ByFirstValue also reads arrays of objects, and objects that span or share lines, if the text starts that way. The
 	// result does not change when a file grows.
 	ByFirstValue
-	// BySample looks at more values than the first.
+	// BySample looks at more values than the first. It is for readers that stop at a bad record.
 	BySample
 )
 
@@ -46,7 +46,7 @@ func (f Framing) isDocument(sample []byte, whole bool) bool {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			return arrayStart.Match(text) || objectStart.Match(text) || !whole && bytes.Count(text, []byte("\n")) > 2
 		case err != nil:
-			return false
+			return f == BySample && (arrayStart.Match(text) || objectStart.Match(text))
 		case value[0] != '{':
 			return arrayStart.Match(value) && !bytes.HasPrefix(bytes.TrimSpace(after), []byte("{"))
 		case bytes.Contains(value, []byte("\n")), bytes.HasPrefix(after, []byte("{")):

@@ -82,6 +82,7 @@ func TestFind(t *testing.T) {
 		{"two for one", "A,b,a_\n1,2,3\n", Options{Header: Present, Columns: wanted("a", "b")}, `line 1 has two columns for a: "A" and "a_"`},
 		{"others are refused", "a,b,c\n", Options{Header: Present, Columns: wanted("a", "b"), Only: true, Of: "row"}, "line 1 has the columns c, which row lacks"},
 		{"any columns", "Report\n\nx;y;z\n1;2;3\n", Options{}, "[] [[1 2 3]]"},
+		{"padded rows", "x,y,,\n1,2,,\n", Options{}, "[] [[1 2  ]]"},
 		{"no names at all", "1;2\n1;3\n", Options{}, "line 1 should name the columns and holds the number 1: put a header above it"},
 		{"nothing", "", Options{Header: Present, Columns: wanted("a")}, "[] []"},
 	} {

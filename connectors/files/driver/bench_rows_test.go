@@ -37,13 +37,15 @@ func BenchmarkCSVRows(b *testing.B) {
 	var text []byte
 	for i := range lines {
 		city := []string{"Rome", "Köln", "Oslo", `"Paris, TX"`}[i%4]
-		text = fmt.Appendf(text, "%d,%s,%d.%02d,%d.5,2026-01-31 12:%02d:00,a note of some length\n", i, city, i%999, i%97, i%50, i%60)
+		text = fmt.Appendf(text, "%d,%s,%d.%02d,%d.5,2026-01-31 12:%02d:00,a note of some length\n",
+			i, city, i%999, i%97, i%50, i%60)
 	}
 	path := b.TempDir() + "/a.csv"
 	if err := os.WriteFile(path, text, 0o600); err != nil {
 		b.Fatal(err)
 	}
-	schema := must(deltalake.ParseColumns("id long", "city string", "price decimal(8,2)", "kg double", "at timestamp", "note string"))
+	schema := must(deltalake.ParseColumns(
+		"id long", "city string", "price decimal(8,2)", "kg double", "at timestamp", "note string"))
 	connectors := spec.NewRegistry(Spec(nil))
 	for _, name := range []string{"flow", "filesystem"} {
 		s, values := &scan.Scan{Schema: schema}, spec.Values{"path": {path}, "format": {"csv"}}

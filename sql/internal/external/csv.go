@@ -45,7 +45,7 @@ func (src *FileSource) setCSVOptions(p *textPlan, known []deltalake.Field) error
 	if src.detects {
 		p.options.Defaults, p.options.Syntax.Literal, p.options.Of = false, false, "the schema"
 		p.rules.SkipBlank, p.rules.ShortRows, p.rules.QuotedNulls, p.rules.Exponents = true, true, false, false
-		if src.has("header") {
+		if src.has("header") && !src.anyHeader {
 			p.options.Header = textfile.Present
 		}
 	}

@@ -30,6 +30,7 @@ type FileSource struct {
 	ByPosition   bool              // the columns of the files are those of Target in their order
 	Evolves      bool              // the target gets the columns that it lacks
 	detects      bool              // the defaults are those of flows, and not Spark's
+	anyHeader    bool              // with detects: the user has said that there is a header, so its names may be numbers
 	Warnings     []string          // of the casts to the types of target
 }
 
@@ -206,7 +207,8 @@ func (e *Reader) readText(
 		}
 		files = append(files, textFile{File: duckscan.ListedFile(l.Store, file, values), location: l.location(file)})
 	}
-	d, err := e.decode(ctx, files, partitions, []any{src, src.format, src.options, src.detects}, func() (*textPlan, error) {
+	settings := []any{src, src.format, src.options, src.detects, src.anyHeader}
+	d, err := e.decode(ctx, files, partitions, settings, func() (*textPlan, error) {
 		switch src.format {
 		case "csv":
 			return p, src.planCSV(ctx, p, files, partitions)

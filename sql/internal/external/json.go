@@ -1,9 +1,11 @@
 package external
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake"
@@ -17,11 +19,20 @@ import (
 )
 
 // planJSON finds the fields of JSON files.
-func (src *FileSource) planJSON(ctx context.Context, p *textPlan, files []textFile, partitions []deltalake.Field) error {
+func (src *FileSource) planJSON(
+	ctx context.Context, p *textPlan, files []textFile, partitions []deltalake.Field,
+) error {
 	p.options.JSON = textfile.BySample
 	sample := &infer.Sample{Dialect: infer.Spark}
 	for i := range files {
-		err := files[i].scan(p.options, func(scan *textfile.Scanner) error { return intake.SampleJSON(ctx, scan, sample) })
+		err := files[i].scan(p.options, func(scan *textfile.Scanner) error {
+			return scan.Each(ctx, func(object []byte) error {
+				if sample.Add(object, nil) == nil {
+					return nil
+				}
+				return sample.Add(replaceNonFinite(object, "0.0"), nil)
+			})
+		})
 		if err != nil {
 			return err
 		}
@@ -51,9 +62,26 @@ func (src *FileSource) planJSON(ctx context.Context, p *textPlan, files []textFi
 			}
 			return nil
 		}
-		return x.Read
+		return func(object []byte, to *deltalake.Batch) error {
+			if x.Read(object, to) == nil {
+				return nil
+			}
+			return x.Read(replaceNonFinite(object, `"$0"`), to)
+		}
 	}
 	return nil
+}
+
+var stringOrNonFinite = regexp.MustCompile(`"(\\.|[^"\\])*"|NaN|-?Infinity`)
+
+// replaceNonFinite replaces NaN and Infinity, which are not JSON, but which Python writes and Spark reads.
+func replaceNonFinite(object []byte, template string) []byte {
+	return stringOrNonFinite.ReplaceAllFunc(bytes.TrimPrefix(object, []byte("\ufeff")), func(token []byte) []byte {
+		if token[0] == '"' {
+			return token
+		}
+		return stringOrNonFinite.ReplaceAll(token, []byte(template))
+	})
 }
 
 // parsedAs returns the type in which JSON values lose nothing on their way to a column.

@@ -16,7 +16,9 @@ import (
 )
 
 // formatsByExtension has the formats whose files have other extensions than their names.
-var formatsByExtension = map[string]string{"tsv": "csv", "xlsx": "csv", "jsonl": "json", "ndjson": "json", "txt": "text"}
+var formatsByExtension = map[string]string{
+	"tsv": "csv", "xlsx": "csv", "jsonl": "json", "ndjson": "json", "txt": "text",
+}
 
 var compressionExtension = regexp.MustCompile(`\.(gz|zst|bz2)$`)
 
@@ -46,7 +48,7 @@ func (e *Reader) ReadFiles(ctx context.Context, call stmt.Ref) (*ducksql.Table, 
 	if err != nil {
 		return nil, err
 	}
-	src.detects = true
+	src.detects, src.anyHeader = true, args["header"] != "" && schema == ""
 	if schema != "" {
 		f := stmt.New(schema, "")
 		f.Spark = true
