@@ -71,17 +71,6 @@ func (f Functions) Parse(text string) (*Expr, error) {
 // read it lack that.
 func (f Functions) ParseCasts(text string) (*Expr, error) { return (&binder{functions: f}).parse(text) }
 
-// BindRule is Parse followed by Expr.Bind.
-//
-// Deprecated: tables bind their rules themselves, with all of Spark's casts and functions.
-func BindRule(source string, schema *column.Schema, _ *column.Type) (*Expr, error) {
-	e, err := Parse(source)
-	if err != nil {
-		return nil, err
-	}
-	return e.Bind(schema)
-}
-
 func (b *binder) parse(text string) (*Expr, error) {
 	x, err := syntax.ParseExpr(text, syntax.Spark)
 	if at := (*syntax.Error)(nil); errors.As(err, &at) {
