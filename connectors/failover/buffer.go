@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -43,6 +44,7 @@ type forwarder struct {
 	left   int            // epochs that are not through
 	bytes  int64          // of their rows
 	said   string         // how it goes
+	cause  error          // why rows wait
 	failed error
 }
 
@@ -109,6 +111,9 @@ func (f *forwarder) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		default:
 		}
 	}
+	if last && f.left > 0 && errors.Is(f.cause, spec.ErrNeedsChange) {
+		return "", fmt.Errorf("%w: %w", f.cause, spi.ErrStop)
+	}
 	if f.failed == nil && (is && full || last && f.left > 0) {
 		return "", fmt.Errorf("%s: %d MB of %d checkpoints", cmp.Or(f.said, "rows wait on the disk for "+c.sinks[0].Name), f.bytes>>20, f.left)
 	}
@@ -134,6 +139,7 @@ func (f *forwarder) run() {
 		for _, n := range slices.Concat(c.queue, f.coming) {
 			f.left, f.bytes = f.left+1, f.bytes+n.Bytes
 		}
+		f.cause = err
 		more := len(f.coming) > 0
 		switch {
 		case errors.Is(err, spi.ErrStop):

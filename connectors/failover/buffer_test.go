@@ -2,6 +2,7 @@ package failover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -22,6 +25,20 @@ func TestBufferTellsOfRefusal(t *testing.T) {
 	f.run()
 	if !strings.Contains(log.String(), "sink=http") || !strings.Contains(log.String(), "it answers 401 Unauthorized") {
 		t.Errorf("the log says %q", log.String())
+	}
+}
+
+// After the last row, an agent waits for a sink that is down, but not for one that a user has to change.
+func TestBufferStopsForANeededChange(t *testing.T) {
+	for _, c := range []struct {
+		cause       error
+		last, stops bool
+	}{{spec.ErrNeedsChange, true, true}, {spec.ErrNeedsChange, false, false}, {errors.New("down"), true, false}} {
+		f := &forwarder{chooser: &chooser{chain: &chain{sinks: []Target{{Name: "delta"}}}}, left: 1, cause: c.cause}
+		_, err := f.Commit(t.Context(), 1, []dataflow.CommitHandle{{Data: fmt.Appendf(nil, `{"last":%t}`, c.last)}})
+		if errors.Is(err, spi.ErrStop) != c.stops {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }
 

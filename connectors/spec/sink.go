@@ -2,6 +2,7 @@ package spec
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"regexp"
 
@@ -59,6 +60,10 @@ const (
 	RejectsBatches                        // the system judges each batch, or each row of it
 	RejectsInTransaction                  // all rows of a checkpoint are one transaction
 )
+
+// ErrNeedsChange marks an error of a sink that lasts until a user changes its destination. An agent keeps the rows
+// meanwhile. If its input has ended, it stops instead of waiting.
+var ErrNeedsChange = errors.New("no row is lost, and the job can continue after that")
 
 // DropRejectedOption is the stored option by which a sink drops the batches that its server rejects, whatever its
 // policy for bad records is.

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/deletes"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/infer"
@@ -155,8 +156,8 @@ func (w *growingWriter) writeRun(b spi.Batch, from int) (int, error) {
 func (w *growingWriter) refuse(b spi.Batch, i int, why error) (int, error) {
 	path := w.first.cfg.path
 	if errors.As(why, new(*infer.NarrowError)) {
-		return 0, fmt.Errorf("%s: table %q: %w: use ALTER TABLE with SET TBLPROPERTIES ('%s' = 'true'), and the job continues",
-			who, path, why, wideningProperty)
+		return 0, fmt.Errorf("%s: table %q: %w: use ALTER TABLE with SET TBLPROPERTIES ('%s' = 'true'): %w",
+			who, path, why, wideningProperty, spec.ErrNeedsChange)
 	}
 	if err := w.env.Refuse(b, i, spi.Refusal{Sink: path.String(), Err: why}); err != nil {
 		return 0, fmt.Errorf("%s: table %q cannot hold a row: %w", who, path, err)
