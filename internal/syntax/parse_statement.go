@@ -87,7 +87,11 @@ func (p *parser) command() Statement {
 	case "RESTORE":
 		return p.restore()
 	case "TRUNCATE TABLE", "TRUNCATE":
-		return &Truncate{Table: p.tableName()}
+		s := &Truncate{Table: p.tableName()}
+		if p.accept("PARTITION") {
+			s.Partition = parenList(p, p.partitionValue)
+		}
+		return s
 	case "REFRESH TABLE", "ANALYZE TABLE":
 		s := &Refresh{Analyze: verb == "ANALYZE TABLE", Table: p.tableName()}
 		if p.accept("COMPUTE STATISTICS") {

@@ -6,6 +6,9 @@ import "slices"
 func (p *parser) write() Statement {
 	with := p.with()
 	switch {
+	case p.at("INSERT OVERWRITE LOCAL DIRECTORY"), p.at("INSERT OVERWRITE DIRECTORY USING"),
+		p.at("INSERT OVERWRITE DIRECTORY") && (p.ahead(3).Kind == StringToken || p.ahead(3).Kind == ParamToken):
+		return p.insertDirectory(with)
 	case p.at("INSERT INTO"), p.at("INSERT OVERWRITE"), p.at("INSERT WITH SCHEMA EVOLUTION"):
 		return p.insert(with)
 	case p.accept("UPDATE"):
@@ -72,6 +75,26 @@ func (p *parser) insert(with *With) *Insert {
 			return s
 		}
 	}
+}
+
+func (p *parser) insertDirectory(with *With) *InsertDirectory {
+	p.expect("INSERT OVERWRITE")
+	s := &InsertDirectory{With: with, Local: p.accept("LOCAL")}
+	p.expect("DIRECTORY")
+	if p.peek().Kind == ParamToken {
+		s.Path = p.expr()
+	} else if !p.at("USING") {
+		s.Path = p.stringLiteral("a folder or URL in quotes")
+	}
+	if p.oneOf("USING", "STORED AS") == "" {
+		p.expected("USING with PARQUET, CSV or JSON")
+	}
+	s.Format = p.ident("a file format")
+	if p.accept("OPTIONS") {
+		s.Options = parenList(p, p.property)
+	}
+	s.Query = p.queryOrRaw()
+	return s
 }
 
 func (p *parser) partitionValue() *Assignment {

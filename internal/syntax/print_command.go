@@ -44,6 +44,7 @@ func (p *printer) command(statement Statement) {
 		p.write("RESTORE TABLE ", s.Table, " TO ", s.To)
 	case *Truncate:
 		p.write("TRUNCATE TABLE ", s.Table)
+		list(p, " PARTITION (", s.Partition, ")")
 	case *Refresh:
 		p.when(s.Analyze, "ANALYZE TABLE ", s.Table, " COMPUTE STATISTICS")
 		p.when(!s.Analyze, "REFRESH TABLE ", s.Table)

@@ -15,6 +15,15 @@ func (p *printer) statement(statement Statement) {
 		p.when(s.ByName, " BY NAME")
 		p.clause(" REPLACE WHERE ", s.ReplaceWhere)
 		p.write(" ", s.Query)
+	case *InsertDirectory:
+		p.when(s.With != nil, s.With, " ")
+		p.write("INSERT OVERWRITE ")
+		p.when(s.Local, "LOCAL ")
+		p.write("DIRECTORY")
+		p.clause(" ", s.Path)
+		p.write(" USING ", s.Format)
+		list(p, " OPTIONS (", s.Options, ")")
+		p.write(" ", s.Query)
 	case *Update:
 		p.when(s.With != nil, s.With, " ")
 		p.write("UPDATE ", s.Table)

@@ -134,7 +134,8 @@ type (
 	// Truncate is TRUNCATE TABLE.
 	Truncate struct {
 		Span
-		Table Name
+		Table     Name
+		Partition []*Assignment
 	}
 
 	// Refresh is REFRESH TABLE, or ANALYZE TABLE with any kind of statistics.

@@ -32,6 +32,17 @@ type (
 		Query        *Query
 	}
 
+	// InsertDirectory is [WITH ..] INSERT OVERWRITE [LOCAL] DIRECTORY [path] USING format [OPTIONS (..)] query.
+	InsertDirectory struct {
+		Span
+		With    *With
+		Local   bool
+		Path    Expr // nil if it is one of the options
+		Format  Ident
+		Options []Property
+		Query   *Query
+	}
+
 	// Update is [WITH ..] UPDATE table [alias] SET .. [FROM ..] [WHERE ..].
 	Update struct {
 		Span
@@ -82,9 +93,10 @@ type (
 	}
 )
 
-func (*Raw) isStatement()    {}
-func (*Query) isStatement()  {}
-func (*Insert) isStatement() {}
-func (*Update) isStatement() {}
-func (*Delete) isStatement() {}
-func (*Merge) isStatement()  {}
+func (*Raw) isStatement()             {}
+func (*Query) isStatement()           {}
+func (*Insert) isStatement()          {}
+func (*InsertDirectory) isStatement() {}
+func (*Update) isStatement()          {}
+func (*Delete) isStatement()          {}
+func (*Merge) isStatement()           {}

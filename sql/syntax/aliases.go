@@ -69,6 +69,7 @@ type (
 	In                 = syntax.In
 	Index              = syntax.Index
 	Insert             = syntax.Insert
+	InsertDirectory    = syntax.InsertDirectory
 	Interval           = syntax.Interval
 	Is                 = syntax.Is
 	Join               = syntax.Join

@@ -33,6 +33,9 @@ func (w *Writer) maintain(
 
 // Truncate is TRUNCATE TABLE.
 func (w *Writer) Truncate(ctx context.Context, f *stmt.Fragment, n *syntax.Truncate, out result.Output) error {
+	if n.Partition != nil {
+		return f.ErrorAt(n.Partition[0].Span, "TRUNCATE empties a whole Delta table: use DELETE with WHERE")
+	}
 	return w.maintain(ctx, f, n.Table, out,
 		func(_ string, t *deltalake.Table) (*deltalake.Metrics, error) { return t.Delete(ctx, nil) })
 }
