@@ -18,6 +18,7 @@ type Stage struct {
 	store   *stagedStore
 	table   *Table // on store; nil until a new table is created
 	steps   []stagedCommit
+	merged  mergedFiles
 	readAll bool
 }
 
@@ -84,7 +85,7 @@ func (s *Snapshot) nextVersion() int64 {
 
 // record notes a commit that was written to the staged log.
 func (st *Stage) record(c *Commit, actions []action, next *Snapshot) *CommitResult {
-	st.table = next.table
+	st.table, st.merged = next.table, mergedFiles{}
 	st.table.keep(next, st.table.opts.Now())
 	st.steps = append(st.steps, stagedCommit{c, actions, next.spec})
 	return &CommitResult{Version: next.version, Snapshot: next, Attempts: 1}
@@ -107,7 +108,7 @@ func (st *Stage) Truncate(ctx context.Context, n int) error {
 			return err
 		}
 	}
-	st.steps, st.table = st.steps[:n], nil
+	st.steps, st.table, st.merged = st.steps[:n], nil, mergedFiles{}
 	if kept != nil {
 		st.reopen(kept)
 	}
@@ -240,6 +241,7 @@ func (st *Stage) squash() *Commit {
 	}
 	rewritten := st.netFiles(c)
 	st.keepRowIDs(c, rewritten)
+	st.merged.applyTo(c)
 	st.describe(c)
 	return c
 }
