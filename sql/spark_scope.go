@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -18,14 +19,23 @@ import (
 
 // A sparkScope resolves the tables, stored views and functions that a text in Spark's or Flink's dialect names.
 type sparkScope struct {
-	s     *Session
-	views map[string]*ducksql.Query // the stored ones that are printed, by their names for DuckDB
+	s      *Session
+	views  map[string]*ducksql.Query // the stored ones that are printed, by their names for DuckDB
+	warned []string                  // during this statement
 }
 
 // begin forgets the texts of the last statement.
 func (p *sparkScope) begin() {
 	p.s.printer.Begin()
-	p.views = map[string]*ducksql.Query{}
+	p.views, p.warned = map[string]*ducksql.Query{}, nil
+}
+
+// warn gives each warning once for a statement, whose expressions may be bound several times.
+func (p *sparkScope) warn(message string) {
+	if warn := p.s.opts.External.Warn; warn != nil && !slices.Contains(p.warned, message) {
+		p.warned = append(p.warned, message)
+		warn(message)
+	}
 }
 
 // options are those for a text in Spark's dialect that sees only the lake.
@@ -35,7 +45,7 @@ func (p *sparkScope) options(ctx context.Context, f *stmt.Fragment) ducksql.Opti
 		user = user[:at]
 	}
 	return ducksql.Options{
-		Scope: dialect.Scope{Dialect: dialect.Spark, Settings: f.Settings}, PadChars: true,
+		Scope: dialect.Scope{Dialect: dialect.Spark, Settings: f.Settings, Warn: p.warn}, PadChars: true,
 		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},
 		Table:   func(x syntax.Table) (*ducksql.Table, error) { return p.s.printable(ctx, f, x) },
 		Routine: func(name syntax.Name) (*resolve.Routine, error) { return p.s.routines.signature(ctx, f, name) },

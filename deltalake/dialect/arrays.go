@@ -305,8 +305,9 @@ func (c *call) elementAt() value {
 
 func (c *call) ofTwoArrays() value {
 	args, t := c.unify(c.name, c.ordered(c.args[0]), c.ordered(c.args[1]))
-	if a, b := c.args[0].t, c.args[1].t; c.records == nil && c.dialect.CommonType(a, b) == nil {
-		c.fail(c.x, TypeMismatch, "%s cannot compare %s and %s: cast one of them", c.name, typeName(a), typeName(b))
+	if a, b := c.args[0].t, c.args[1].t; c.dialect.CommonType(a, b) == nil &&
+		!slices.ContainsFunc(c.args, c.holdsUntyped) {
+		c.sparkRefuses(c.x, "%s cannot compare %s and %s: cast one of them", c.name, typeName(a), typeName(b))
 	}
 	if c.name == "arrays_overlap" {
 		t = boolean

@@ -19,6 +19,7 @@ type binder struct {
 	Settings
 	in       *column.Schema
 	declared expr.Functions // by users
+	warn     func(string)   // see Scope.Warn
 	operands *[]value       // that have been bound for the nodes which are not yet complete
 	records  *Records
 	mixed    *mixed // nil if all operations are static

@@ -127,8 +127,8 @@ func (c *call) bindArgument(x syntax.Expr, letter byte) {
 		if !ok { // It stands for a lambda that ignores its parameters.
 			lambda = &syntax.Lambda{Span: x.Pos(), Body: x}
 		}
-		if ok && !c.lenientChecks && c.bareNull {
-			c.fail(c.x, TypeMismatch, "%s cannot find the types of a lambda's parameters in NULL: cast it", c.name)
+		if ok && c.bareNull {
+			c.sparkRefuses(c.x, "%s cannot find the types of a lambda's parameters in NULL: cast it", c.name)
 		}
 		c.lambdas = append(c.lambdas, lambda)
 		return

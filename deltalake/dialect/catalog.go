@@ -36,6 +36,10 @@ type function struct {
 	doc     string       // one sentence
 	example string       // a constant expression, whose result the manual shows
 
+	// The rules of a table can call neither of these.
+	notInSpark string // the one of the names that Spark lacks
+	varies     bool   // the arguments do not determine the result
+
 	// bind returns the value of a scalar call. If it is nil, the call is one of the kernel of its name.
 	bind      func(c *call) value
 	aggregate func(c *aggregateCall)

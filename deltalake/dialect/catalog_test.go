@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/deltalake/column"
 )
 
 // No function and no kernel is defined twice, and each signature has known types.
@@ -79,6 +81,33 @@ func TestRefusalsNameTheCure(t *testing.T) {
 	} {
 		if _, _, err := in.compute(t, Spark, tt.source); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: got %v, want %q", tt.source, err, tt.want)
+		}
+	}
+}
+
+// Batch SQL keeps the results that c49e4537 gave for calls that Spark refuses.
+func TestReleasedCallsWarn(t *testing.T) {
+	for _, tt := range []struct{ source, want string }{
+		{"array_union(array(1), array('2'))", "[1, 2]"},
+		{"forall(NULL, v -> v > 0)", "null"},
+		{"to_csv(struct(1, 2), map('sep', ''))", "1,2"},
+		{"schema_of_json(7)", "BIGINT"},
+		{"floor(1.55, 1L)", "1.5"},
+		{"to_timestamp_ntz(5)", "1970-01-01 00:00:05"},
+		{"unix_timestamp('5', 5)", "0"},
+		{"date_format(timestamp '2020-01-01', 'V')", "UTC"},
+		{"size(sequence(date '2020-01-01', date '2020-01-02', interval 12 hours))", "3"},
+	} {
+		x, err := parse(Spark, tt.source)
+		must(t, err)
+		warned, row := false, &table{batch: &column.Batch{Schema: new(column.Schema), Len: 1}}
+		e, err := Scope{Warn: func(string) { warned = true }}.Expr(x, row.batch.Schema)
+		must(t, err)
+		if got := string(appendDisplay(nil, cell{v: row.column(t, e)})); got != tt.want || !warned {
+			t.Errorf("%s is %s, want %s; warned: %t", tt.source, got, tt.want, warned)
+		}
+		if _, values, err := row.compute(t, Spark, tt.source); err == nil && values[0] != failed {
+			t.Errorf("%s is accepted without Warn", tt.source)
 		}
 	}
 }

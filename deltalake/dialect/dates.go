@@ -17,6 +17,7 @@ func dateFunctions() []*function {
 		doc: "Returns today's date.", example: "typeof(current_date())",
 		bind:   func(c *call) value { return c.today() },
 		kernel: perRow("", date, func(c *expr.Call) error { return c.SetInt(column.FloorDiv(now(), day)) }).volatile(),
+		varies: true,
 	}, {
 		names: "to_date date", args: "x any, [format any]", returns: date, nulls: nullsOfConversion,
 		doc: "Converts to a date, by a pattern if there is one.", example: "to_date('30.07.2009', 'dd.MM.yyyy')",
@@ -62,7 +63,8 @@ func dateFunctions() []*function {
 	}, {
 		names: "week", args: "t timestamp", returns: integer, nulls: nullIfAny,
 		doc: "Returns the ISO week.", example: "week(date '2026-03-01')",
-		bind: func(c *call) value { return c.timePart("weekofyear", c.args[0]) },
+		bind:       func(c *call) value { return c.timePart("weekofyear", c.args[0]) },
+		notInSpark: "week",
 	}, {
 		names: "day dayofmonth", args: "t any", returns: integer, nulls: nullsOfDate,
 		doc: "Returns the day of the month.", example: "day(date '2026-03-01')",

@@ -125,11 +125,12 @@ func TestRulesArePortable(t *testing.T) {
 	must(t, err)
 	inSpark := append(strings.Fields(string(data)), "timestampadd", "timestampdiff") // which are in its grammar
 	for name, f := range catalog().functions {
-		if f.isScalar() && slices.Contains(inSpark, name) == slices.Contains(notInSpark, name) {
+		if f.isScalar() && slices.Contains(inSpark, name) == (f.notInSpark == name) {
 			t.Errorf("notInSpark is wrong about %s", name)
 		}
 	}
-	for source := range strings.SplitSeq(`sha256(s);i > rand();now();current_timezone();s IS JSON;i::int;ARRAY[1, 2];max(i);
+	for source := range strings.SplitSeq(`sha256(s);i > rand();now();current_timezone();s IS JSON;i::int;ARRAY[1,
+ 2];max(i);
 		cast(i AS text);s SIMILAR TO 'a';floor(ts TO DAY);(SELECT 1);optional(i)`, ";") {
 		if _, err := ParseRule(source); err == nil {
 			t.Errorf("%s can be a rule", source)

@@ -31,6 +31,7 @@ func encodingFunctions() []*function {
 			c.Out = base64.StdEncoding.AppendEncode(c.Out, c.Text(0))
 			return c.SetText(nil)
 		}),
+		notInSpark: "to_base64",
 	}, {
 		names: "unbase64", args: "str string", returns: binary, nulls: nullIfAny,
 		doc: "Decodes Base64.", example: "unbase64('U3Bhcms=')",
@@ -45,7 +46,8 @@ func encodingFunctions() []*function {
 	}, {
 		names: "from_base64", args: "str string", returns: text, nulls: nullIfAny,
 		doc: "Decodes Base64 to a string.", example: "from_base64('U3Bhcms=')",
-		bind: callKernel("unbase64"),
+		bind:       callKernel("unbase64"),
+		notInSpark: "from_base64",
 	}, {
 		names: "hex", args: "x any", returns: text, nulls: nullIfAny,
 		doc: "Returns the hexadecimal digits of an integer, a string or a binary value.", example: "hex(255)",

@@ -32,7 +32,8 @@ func hashFunctions() []*function {
 	}, {
 		names: "sha256", args: "data bytes", returns: text, nulls: nullIfAny,
 		doc: "Returns the SHA-256 hash in hexadecimal.", example: "left(sha256('a'), 8)",
-		kernel: digestKernel(sha256.New),
+		kernel:     digestKernel(sha256.New),
+		notInSpark: "sha256",
 	}, {
 		names: "sha2", args: "data bytes, bits int", returns: text,
 		doc: "Returns the SHA-2 hash of 224, 256, 384 or 512 bits in hexadecimal.", example: "left(sha2('a', 224), 8)",

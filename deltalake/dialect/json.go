@@ -45,6 +45,7 @@ func jsonFunctions() []*function {
 			}
 			return setJSON(c, value, appendBigDecimal)
 		}),
+		notInSpark: "json_value",
 	}, {
 		names: "json_query", args: "json string, path path", returns: text,
 		doc: "Returns the array or object at a path.", example: `json_query('{"a": [1]}', '$.a')`,
@@ -55,11 +56,13 @@ func jsonFunctions() []*function {
 			}
 			return setJSON(c, value, appendBigDecimal)
 		}),
+		notInSpark: "json_query",
 	}, {
 		names: "json_exists", args: "json string, path path", returns: boolean,
 		doc: "Tests whether a path leads to a value.", example: `json_exists('{"a": 1}', '$.b')`,
-		keywords: "FALSE ON ERROR",
-		kernel:   atPath(boolean, func(c *expr.Call, value []byte) error { return c.SetBool(value != nil) }),
+		keywords:   "FALSE ON ERROR",
+		kernel:     atPath(boolean, func(c *expr.Call, value []byte) error { return c.SetBool(value != nil) }),
+		notInSpark: "json_exists",
 	}, {
 		names: "json_string", args: "x any", returns: text,
 		doc: "Writes a scalar as JSON.", example: "json_string('a')",
@@ -70,6 +73,7 @@ func jsonFunctions() []*function {
 				return c.SetText(nil)
 			}),
 		},
+		notInSpark: "json_string",
 	}, {
 		names: "json_array", args: "[element any...]", returns: text, nulls: neverNull,
 		doc: "Writes a JSON array.", example: "json_array(1, 'a')",
@@ -81,11 +85,13 @@ func jsonFunctions() []*function {
 			}
 			return enclosed("[", members, "]")
 		},
+		notInSpark: "json_array",
 	}, {
 		names: "json_object", args: "[key_or_value any...]", returns: text, nulls: neverNull,
 		doc: "Writes a JSON object.", example: "json_object('a' VALUE 1)",
-		keywords: "NULL ON NULL,ABSENT ON NULL",
-		bind:     (*call).jsonObject,
+		keywords:   "NULL ON NULL,ABSENT ON NULL",
+		bind:       (*call).jsonObject,
+		notInSpark: "json_object",
 	}}
 }
 

@@ -89,7 +89,8 @@ func mapFunctions() []*function {
 	}, {
 		names: "struct row", args: "field any...", result: "struct", nulls: nullsOfStruct,
 		doc: "Builds a struct.", example: "struct(1 AS a, 'x')",
-		bind: func(c *call) value { return c.row(c.x, c.args) },
+		bind:       func(c *call) value { return c.row(c.x, c.args) },
+		notInSpark: "row",
 	}, {
 		names: "named_struct", args: "name string, value_or_name any...", result: "struct", nulls: nullsOfNamedStruct,
 		doc: "Builds a struct of names and values in turn.", example: "named_struct('a', 1)",

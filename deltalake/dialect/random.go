@@ -21,7 +21,8 @@ func randomFunctions() []*function {
 		kernel: perRow("", double, func(c *expr.Call) error {
 			return c.SetFloat(float64(randomBits()>>11) / (1 << 53))
 		}).volatile(),
-		args: "[seed integral]",
+		args:   "[seed integral]",
+		varies: true,
 	}, {
 		names: "randn", returns: double, nulls: neverNull,
 		doc: "Returns a random number of the standard normal distribution.", example: "randn() < 100",
@@ -31,13 +32,16 @@ func randomFunctions() []*function {
 			radius := c.as("sqrt", times(doubleLiteral(-2), c.as("ln", operation("-", double, doubleLiteral(1), c.as("rand")))))
 			return times(radius, c.as("cos", times(doubleLiteral(2*math.Pi), c.as("rand"))))
 		},
-		args: "[seed integral]",
+		args:   "[seed integral]",
+		varies: true,
 	}, {
 		names: "rand_integer", args: "bound int", returns: integer, nulls: nullIfAny,
 		doc: "Returns a random integer from 0 up to a bound.", example: "rand_integer(1)",
 		bind: func(c *call) value {
 			return cast(operation("*", double, random(apply("rand", double)), c.args[0]), integer)
 		},
+		notInSpark: "rand_integer",
+		varies:     true,
 	}, {
 		names: "uuid", returns: text, nulls: neverNull,
 		doc: "Returns a random UUID.", example: "length(uuid())",
@@ -47,10 +51,12 @@ func randomFunctions() []*function {
 			c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
 			return c.SetText(nil)
 		}).volatile(),
+		varies: true,
 	}, {
 		names: "uniform", args: "min any, max any, [seed integral]", result: "common type", nulls: nullIfAny,
 		doc: "Returns a random number between two constants.", example: "uniform(5, 5)",
-		bind: (*call).uniform,
+		bind:   (*call).uniform,
+		varies: true,
 	}, {
 		names: "randstr", args: "length int, [seed integral]", returns: text, nulls: nullIfAny,
 		doc: "Returns a random string of letters and digits.", example: "length(randstr(8))",
@@ -69,6 +75,7 @@ func randomFunctions() []*function {
 			}
 			return c.SetText(nil)
 		}),
+		varies: true,
 	}, {
 		names: "shuffle", args: "array array, [seed integral]", result: "array", nulls: keepsParts,
 		doc: "Returns the elements in a random order.", example: "shuffle(array(7, 7))",
@@ -80,6 +87,7 @@ func randomFunctions() []*function {
 			generator([]byte(a[1].text())).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			return all
 		}),
+		varies: true,
 	}}
 }
 

@@ -148,8 +148,11 @@ func (c *call) withOptions(at int, t *column.Type) []value {
 		c.check(c.args[at].at, InvalidConstant, err)
 		for i, name := range names {
 			_, twice := given[strings.ToLower(name)]
-			if !c.lenientChecks && (twice || values[i].Kind == column.NullScalar) {
-				c.fail(c.args[at].at, InvalidConstant, "the option %s is null or is given twice", name)
+			if twice && !c.lenientChecks { // Spark takes the last one, and the order of a constant map is lost.
+				c.fail(c.args[at].at, InvalidConstant, "the option %s is given twice", name)
+			}
+			if values[i].Kind == column.NullScalar {
+				c.sparkRefuses(c.args[at].at, "the option %s is null: leave it out", name)
 			}
 			c.checkOption(c.args[at].at, name, values[i].Text())
 			add(strings.ToLower(name), values[i].Text())
@@ -186,16 +189,20 @@ func (c *call) checkOption(at syntax.Node, name, given string) {
 	case "a name":
 		valid = given != ""
 	case "a separator":
-		valid = c.lenientChecks || validSeparator().MatchString(given)
+		valid = validSeparator().MatchString(given)
 	case "at most one character":
 		valid = len(utf16.Encode([]rune(given))) <= 1
 	case "a string":
 	default:
-		valid = slices.Contains(strings.Split(strings.ToLower(takes), " or "), strings.ToLower(given)) ||
-			c.lenientChecks && strings.EqualFold(name, "ignoreNullFields")
+		valid = slices.Contains(strings.Split(strings.ToLower(takes), " or "), strings.ToLower(given))
 	}
-	if !valid {
-		c.fail(at, InvalidConstant, "the option %s of %s takes %s, not %q", name, c.name, takes, given)
+	const message = "the option %s of %s takes %s, not %q"
+	switch {
+	case valid:
+	case column.ContainsFold([]string{"sep", "delimiter", "ignoreNullFields"}, name):
+		c.sparkRefuses(at, message, name, c.name, takes, given)
+	default:
+		c.fail(at, InvalidConstant, message, name, c.name, takes, given)
 	}
 }
 

@@ -50,8 +50,9 @@ func roundingFunctions() []*function {
 	}, {
 		names: "truncate", args: "x number, [digits int = 0]", result: "type of x",
 		doc: "Rounds toward zero.", example: "truncate(2.59, 1)",
-		bind:    (*call).truncate,
-		kernels: kernels{"truncate_decimal": cutDecimal(0)},
+		bind:       (*call).truncate,
+		kernels:    kernels{"truncate_decimal": cutDecimal(0)},
+		notInSpark: "truncate",
 	}, {
 		names: "rint", args: "x number", returns: double,
 		doc: "Rounds to a whole number, and halves to the even one.", example: "rint(2.5)",
@@ -117,8 +118,8 @@ func roundingKernel(mode big.RoundingMode) kernel {
 func (c *call) roundToWhole() value {
 	name := strings.TrimSuffix(c.name, "ing")
 	if len(c.args) == 2 && isInteger(c.args[1].t) {
-		if !c.lenientChecks && (c.args[1].t.Kind != column.KindInteger || c.args[1].mayBeNull()) {
-			c.fail(c.args[1].at, TypeMismatch, "the digits of %s must be a constant of type INT", c.name)
+		if c.args[1].t.Kind != column.KindInteger || c.args[1].mayBeNull() {
+			c.sparkRefuses(c.args[1].at, "the digits of %s must be a constant of type INT", c.name)
 		}
 		if c.args[0].t.IsVoid() && !c.lenientChecks {
 			c.args[0] = null(column.DecimalOf(column.MaxPrecision, 18))

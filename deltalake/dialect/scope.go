@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -16,6 +17,23 @@ type Scope struct {
 	// With Records it may also have functions that are written in Go.
 	Functions expr.Functions
 	Records   *Records // nil outside of flows
+	// Warn is for batch SQL, whose releases computed some calls that Spark refuses. If it is set, those keep their
+	// results, and it gets a message that starts with SparkRefuses. Otherwise they are errors.
+	Warn func(message string)
+}
+
+// SparkRefuses starts the messages of Scope.Warn.
+const SparkRefuses = "Spark refuses this: "
+
+// sparkRefuses reports a call that releases computed and Spark does not. If it returns, the call binds as it did.
+func (b *binder) sparkRefuses(at syntax.Node, format string, args ...any) {
+	switch {
+	case b.lenientChecks:
+	case b.warn == nil:
+		b.fail(at, TypeMismatch, format, args...)
+	default:
+		b.warn(SparkRefuses + fmt.Sprintf(format, args...))
+	}
 }
 
 // Expr binds an expression over the columns of a schema. It has no aggregate, window function or subquery.
@@ -44,6 +62,7 @@ func (s Scope) bindStatic(x syntax.Expr, in *column.Schema) (e *expr.Expr, resul
 func (s Scope) binder(in *column.Schema) *binder {
 	b := &binder{
 		dialect: s.Dialect, Rules: s.Rules(), Settings: s.Settings, in: in, declared: s.Functions, operands: new([]value),
+		warn: s.Warn,
 	}
 	if s.Records != nil || b.dynamic != noKernels {
 		b.records, b.mixed = s.Records, &mixed{s.dynamicFunctions(), map[boundKey]boundNode{}}

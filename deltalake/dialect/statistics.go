@@ -171,8 +171,8 @@ func (c *aggregateCall) percentile(function string, v, fractions value) {
 func (c *aggregateCall) fractions(t *column.Type, fractions value) (*column.Type, value) {
 	all, several := fractions, fractions.t.Kind == column.KindList
 	if several {
-		if isText(fractions.t.Elem) && !c.lenientChecks {
-			c.fail(c.x, TypeMismatch, "%s needs an array of numbers, not of strings: cast it", c.name)
+		if isText(fractions.t.Elem) {
+			c.sparkRefuses(c.x, "%s needs an array of numbers, not of strings: cast it", c.name)
 		}
 		t, fractions = column.ListOf(t), c.to(fractions, column.ListOf(double))
 	} else {

@@ -65,13 +65,6 @@ func parseText(source string) (syntax.Expr, error) {
 	return x, err
 }
 
-// notInSpark are the scalar functions that Spark lacks, and notInRules those whose values a row does not determine.
-var (
-	notInSpark = strings.Fields(`convert_tz current_row_timestamp from_base64 json_array json_exists json_object
-		json_query json_string json_value proctime rand_integer row sha256 split_index to_base64 truncate week`)
-	notInRules = strings.Fields("curdate localtimestamp now rand randn random randstr shuffle uniform uuid version")
-)
-
 // ParseRule reads an expression that a table stores. It refuses what another writer of the table could not compute, or
 // would compute differently.
 func ParseRule(source string) (syntax.Expr, error) {
@@ -95,12 +88,12 @@ func checkPortable(n syntax.Node, source string) error {
 	foreign := false
 	switch n := n.(type) {
 	case *syntax.Call:
-		switch name := operationName(n); {
-		case slices.Contains(notInRules, name), strings.HasPrefix(name, "current_"),
-			name == "unix_timestamp" && n.Args == nil:
+		name := operationName(n)
+		switch f := catalog().functions[name]; {
+		case f != nil && f.varies, name == "unix_timestamp" && n.Args == nil:
 			return refuse(expr.UnknownFunction, name,
 				"function %q is not supported in the rules of a table, because the row does not determine its value", name)
-		case slices.Contains(notInSpark, name) || !catalog().functions[name].isScalar():
+		case !f.isScalar() || f.notInSpark == name:
 			return refuse(expr.UnknownFunction, name,
 				"function %q is not supported in the rules of a table, which can call only Spark's scalar functions", name)
 		}
@@ -208,7 +201,8 @@ func (b *binder) orReleased(x syntax.Expr, v value) value {
 			return nil
 		}
 		inner := b.bind(part)
-		if plain, err := b.dynamicTree(part, nil); err != nil || plain.Type() == nil || isText(plain.Type()) != isText(inner.t) {
+		if plain, err := b.dynamicTree(part, nil); err != nil || plain.Type() == nil ||
+			isText(plain.Type()) != isText(inner.t) {
 			return nil
 		}
 		return b.orReleased(part, inner).e

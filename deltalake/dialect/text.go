@@ -232,7 +232,8 @@ func textFunctions() []*function {
 	}, {
 		names: "split_index", args: "str string, delimiter string, n int", returns: text,
 		doc: "Returns the part at an index from 0, or null.", example: "split_index('a.b.c', '.', 2)",
-		kernel: perRow("ssi", text, splitIndex),
+		kernel:     perRow("ssi", text, splitIndex),
+		notInSpark: "split_index",
 	}, {
 		names: "substring_index", args: "str string, delimiter string, n int", returns: text, nulls: nullIfAny,
 		doc:     "Returns what precedes the nth delimiter, or follows it if n is negative.",

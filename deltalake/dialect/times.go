@@ -14,21 +14,27 @@ func timeFunctions() []*function {
 	return []*function{{
 		names: "current_timestamp now current_row_timestamp", returns: timestamp, nulls: neverNull,
 		doc: "Returns the current time.", example: "typeof(now())",
-		bind:   func(*call) value { return currentTime("current_timestamp") },
-		kernel: perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		bind:       func(*call) value { return currentTime("current_timestamp") },
+		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		notInSpark: "current_row_timestamp",
+		varies:     true,
 	}, {
 		names: "localtimestamp", returns: timestampNTZ, nulls: neverNull,
 		doc: "Returns the current local time.", example: "typeof(localtimestamp())",
-		bind: (*call).localTimestamp,
+		bind:   (*call).localTimestamp,
+		varies: true,
 	}, {
 		names: "proctime", returns: timestamp, nulls: neverNull,
 		doc: "Returns the time at which the row is processed.", example: "typeof(proctime())",
-		bind:   func(*call) value { return currentTime("proctime") },
-		kernel: perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		bind:       func(*call) value { return currentTime("proctime") },
+		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		notInSpark: "proctime",
+		varies:     true,
 	}, {
 		names: "current_timezone", returns: text, nulls: neverNull,
 		doc: "Returns the session time zone.", example: "current_timezone()",
-		bind: func(c *call) value { return textLiteral(c.ZoneName()) },
+		bind:   func(c *call) value { return textLiteral(c.ZoneName()) },
+		varies: true,
 	}, {
 		names: "hour", args: "t timestamp", returns: integer, nulls: nullIfAny,
 		doc: "Returns the hour.", example: "hour('2026-03-01 14:05:09')",
@@ -223,10 +229,11 @@ func timeFunctions() []*function {
 		kernel:  ofScalars("sx?t", timestamp, convertTimezoneRow),
 	}, {
 		names: "convert_tz", args: "str string, from zone, to zone", returns: text,
-		doc:     "Converts the text of a local time between zones.",
-		example: "convert_tz('2026-07-01 00:00:00', 'UTC', '+02:00')",
-		rewrite: withoutFraction,
-		kernel:  ofScalars("sss", text, convertTZ),
+		doc:        "Converts the text of a local time between zones.",
+		example:    "convert_tz('2026-07-01 00:00:00', 'UTC', '+02:00')",
+		rewrite:    withoutFraction,
+		kernel:     ofScalars("sss", text, convertTZ),
+		notInSpark: "convert_tz",
 	}}
 }
 

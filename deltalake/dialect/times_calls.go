@@ -217,7 +217,8 @@ func (c *call) readTime() value {
 		if c.name == "to_timestamp_ltz" { // which reads UTC
 			t = timestamp
 		}
-		return apply("truncate_time", t, apply("flink_to_timestamp", timestamp, c.args...), integerLiteral(1000)).withDigits(3)
+		return apply("truncate_time", t, apply("flink_to_timestamp", timestamp, c.args...),
+			integerLiteral(1000)).withDigits(3)
 	case len(c.args) == 2 && (isText(v.t) || isNumber(v.t) && !(toTimestamp && c.numbersAreEpochs)):
 		return c.parseTime("to_timestamp", timestamp)
 	case isNumber(v.t) && toTimestamp:
@@ -230,8 +231,8 @@ func (c *call) readTime() value {
 
 // pattern checks the pattern by which a value is read. A date or a timestamp ignores it.
 func (c *call) pattern(of, pattern value) value {
-	if c.name == "unix_timestamp" && !c.lenientChecks && isNumber(pattern.t) {
-		c.fail(pattern.at, TypeMismatch, "the pattern of %s must be a STRING", c.name)
+	if c.name == "unix_timestamp" && isNumber(pattern.t) {
+		c.sparkRefuses(pattern.at, "the pattern of %s must be a STRING", c.name)
 	}
 	if isMoment(of.t) || knownNull(of) {
 		return c.argument(c.name, pattern, 's')
@@ -262,7 +263,12 @@ func (c *call) timeOrText(v value) value {
 }
 
 func (c *call) toTimestampNTZ() value {
-	if !c.numbersAreEpochs {
+	switch {
+	case c.numbersAreEpochs:
+	case isNumber(c.args[0].t) && len(c.args) == 1 && c.warn != nil && c.Settings == Settings{} &&
+		c.to(c.to(c.args[0], text), timestampNTZ).mayBeNull():
+		c.sparkRefuses(c.x, "to_timestamp_ntz reads a number as a text, and not as seconds: use timestamp_seconds")
+	default:
 		c.args[0] = c.timeOrText(c.args[0])
 	}
 	v := c.args[0]
@@ -390,6 +396,8 @@ func (c *call) dateFormat() value {
 	case c.flinkValues && !pattern.isConstant(lacks("Yw")):
 		format = func(v value) value { return apply("flink_date_format", text, c.local(v), pattern) }
 	case c.flinkValues && !isInstant(v.t):
+	case c.InUTC() && !format(epoch).mayBeNull() && c.zoned("local_format", text, epoch, pattern).mayBeNull():
+		c.sparkRefuses(pattern.at, "the pattern letter V must be doubled: write VV")
 	case !c.InUTC() || !c.lenientChecks && !pattern.isConstant(lacks("Vz")):
 		format = func(v value) value { return c.zoned("local_format", text, c.instant(v), pattern) }
 	}

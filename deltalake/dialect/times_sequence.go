@@ -26,9 +26,14 @@ func (c *call) timeSequence(bounds []value) value {
 		zone = textLiteral("UTC")
 	}
 	step := c.args[2:]
+	belowDay := isDate(t) && len(step) == 1 && !step[0].t.CountsMonths() &&
+		step[0].isConstant(func(x column.Scalar) bool { return x.Int != 0 && x.Int/day == 0 }) && c.warn != nil
+	if belowDay {
+		c.sparkRefuses(c.x, "the step between dates must be a day or more: cast them to TIMESTAMP")
+	}
 	if len(c.x.Args) > len(c.args) {
 		step = calendarParts(c.calendarAmounts(c.x.Args[2]))
-	} else if c.plainCasts && c.InUTC() {
+	} else if (c.plainCasts || belowDay) && c.InUTC() {
 		c.args[0], c.args[1] = c.asTimestamp(bounds[0]), c.asTimestamp(bounds[1])
 		return apply(c.name, column.ListOf(t), c.args...)
 	}

@@ -40,7 +40,7 @@ var errUntyped = errors.New("the types of a table are not known")
 func (s *session) resolveTypes(q *syntax.Query, onlyNames bool) (_ *Table, done bool) {
 	exact, python := true, s.python.All().Bind(nil, nil)
 	o := resolve.Options{
-		Scope:   dialect.Scope{Dialect: dialect.Spark, Settings: s.settings, Functions: python},
+		Scope:   dialect.Scope{Dialect: dialect.Spark, Settings: s.settings, Functions: python, Warn: func(string) {}},
 		Routine: s.routines.Finder(python),
 		Session: map[string]string{"current_database": "?", "current_schema": "?", "current_user": "?", "session_user": "?"},
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
 	"github.com/weirstream/weir/test/logic/suite"
@@ -30,6 +31,11 @@ type batch struct {
 	settings suite.Settings
 
 	sparkNames bool // expressions get Spark's column names, and not those of Weir's releases
+	warned     bool
+}
+
+func (b *batch) warn(message string) {
+	b.warned = b.warned || strings.HasPrefix(message, dialect.SparkRefuses)
 }
 
 func (b *batch) close() {
@@ -38,9 +44,11 @@ func (b *batch) close() {
 	}
 }
 
-func newSession(t *testing.T, lake, dialect string) *sql.Session {
+func newSession(t *testing.T, lake, dialect string, warn func(string)) *sql.Session {
 	params := map[string]string{"n": "2", "name": "x' OR 1=1 --"} // for released_update.logic
-	s, err := sql.New(t.Context(), sql.Options{Lake: lake, Dialect: dialect, Threads: 1, Params: params})
+	o := sql.Options{Lake: lake, Dialect: dialect, Threads: 1, Params: params}
+	o.External.Warn = warn
+	s, err := sql.New(t.Context(), o)
 	must(t, err)
 	return s
 }
@@ -57,7 +65,7 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 	b.tables = nil
 	if s.Dialect != b.settings.Dialect {
 		b.close()
-		b.session, b.settings = newSession(b.t, b.lake, s.Dialect), suite.Settings{Dialect: s.Dialect, Zone: "UTC"}
+		b.session, b.settings = newSession(b.t, b.lake, s.Dialect, b.warn), suite.Settings{Dialect: s.Dialect, Zone: "UTC"}
 	}
 	if s.Dialect == "spark" && (b.sparkNames || *exactNames) {
 		text = "SET spark.weir.columnNames = spark;\n" + text
@@ -69,6 +77,7 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 		}
 		b.settings = s
 	}
+	b.warned = false
 	r := new(result)
 	err := b.session.Run(ctx, text, r)
 	switch {
@@ -78,7 +87,7 @@ func (b *batch) run(s suite.Settings, text string) suite.Answer {
 		return suite.Failure(suite.Execution, err)
 	}
 	a := r.answer()
-	a.ExactNames = *exactNames
+	a.ExactNames, a.Warned = *exactNames, b.warned
 	return a
 }
 

@@ -31,9 +31,10 @@ func TestPysail(t *testing.T) {
 			flags.Run(&r, f.Cases, suite.Place{Name: "batch", Applies: isSQL, Run: b.query})
 		}
 		differences += r.Differences()
-		right, refused := r.Count(suite.Right, suite.Nullability), r.Count(suite.Refused)
+		right, refused := r.Count(suite.Right, suite.Nullability), r.Count(suite.Refused, suite.Warned)
 		different := r.Count(suite.Accepted, suite.Different)
-		t.Logf("%s: %d right, %d refused, %d silently different\n%s", group, right, refused, different, r.Summary())
+		t.Logf("%s: %d right, %d refused or warned, %d silently different\n%s",
+			group, right, refused, different, r.Summary())
 		if different > 0 || group == suite.PlainGroup && right < 9*refused {
 			t.Fail()
 		}

@@ -29,13 +29,13 @@ func TestTPCDSFromSparksTexts(t *testing.T) {
 	plainRows(t, db, "CALL dsdgen(sf = 1)")
 	plainRows(t, db, "ALTER TABLE customer RENAME c_last_review_date_sk TO c_last_review_date") // as in version 1.4 of TPC-DS
 	lake, parquet := t.TempDir(), t.TempDir()
-	loader := newSession(t, lake, "duckdb")
+	loader := newSession(t, lake, "duckdb", nil)
 	defer loader.Close()
 	for _, table := range plainRows(t, db, "SHOW TABLES") {
 		plainRows(t, db, fmt.Sprintf("COPY %s TO '%s/%[1]s.parquet'", table[0], parquet))
 		must(t, loader.Run(t.Context(), fmt.Sprintf("CREATE TABLE %s AS FROM '%s/%[1]s.parquet'", table[0], parquet), new(result)))
 	}
-	s, empty := newSession(t, lake, "spark"), 0
+	s, empty := newSession(t, lake, "spark", nil), 0
 	defer s.Close()
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {

@@ -27,7 +27,7 @@ func (p *Printer) DefaultOf(c deltalake.Field) (x syntax.Expr, text string, err 
 	}
 	if err == nil {
 		noTable := func(syntax.Table) (*ducksql.Table, error) { return nil, errors.New("it cannot read a table") }
-		o := ducksql.Options{Scope: dialect.Scope{Settings: p.Settings}, Table: noTable}
+		o := ducksql.Options{Scope: dialect.Scope{Settings: p.Settings, Warn: func(string) {}}, Table: noTable}
 		text, err = p.Assign(ducksql.Assignment{Value: x, Column: c}, o)
 	}
 	if err != nil {

@@ -18,6 +18,7 @@ const (
 	Marked               // a marker leaves the place out
 	NotStreaming         // refused with the code for what cannot run on streams
 	Lenient              // a table rule has a value where Spark has an error, and is otherwise right
+	Warned               // a value where Spark has an error, with a warning that says so
 	Nullability          // right except for the nullability of a column
 	Refused              // an error where the judge has a value
 	Accepted             // a value where the judge has an error
@@ -27,7 +28,7 @@ const (
 
 func (v Verdict) String() string {
 	return [...]string{
-		"right", "n/a", "marked", "streaming", "lenient", "nullability", "refused", "accepted", "different",
+		"right", "n/a", "marked", "streaming", "lenient", "warned", "nullability", "refused", "accepted", "different",
 	}[v]
 }
 
@@ -36,6 +37,8 @@ func (p Place) compare(c *Case, got Answer) Verdict {
 	want, accepted := c.Want, Accepted
 	if p.Lenient {
 		accepted = Lenient
+	} else if got.Warned {
+		accepted = Warned
 	}
 	switch {
 	case got.Phase == Crash:
