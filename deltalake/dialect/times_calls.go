@@ -444,7 +444,7 @@ func (c *call) shiftByZone() value {
 }
 
 func (c *call) convertTimezone() value {
-	nested := func(v value) bool { return !v.t.Primitive() && !v.t.IsVariant() }
+	nested := func(v value) bool { return !v.t.Primitive() }
 	if c.foldsToNull() && !slices.ContainsFunc(c.args, nested) {
 		return null(timestampNTZ)
 	}

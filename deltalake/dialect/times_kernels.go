@@ -191,7 +191,7 @@ func flinkTime(text string) (parts spark.TimeParts, ok bool) {
 
 // convertTZ moves the text of a timestamp from one zone to another. A time that clocks show twice is the second one.
 func convertTZ(a []column.Scalar) (column.Scalar, error) {
-	from, err := spark.Zone(a[1].Str)
+	from, err := spark.LocalTimeOf(a[1].Str)
 	if err != nil {
 		return a[0], err
 	}
@@ -203,12 +203,8 @@ func convertTZ(a []column.Scalar) (column.Scalar, error) {
 	if !ok || !strings.Contains(a[0].Str, " ") {
 		return column.Scalar{}, nil
 	}
-	shown := parts.Time().Unix()
-	utc := shown - spark.LocalOffset(from, shown)
-	if later := shown - spark.LocalOffset(from, shown+86_400); shown-later == spark.OffsetAt(from, later) {
-		utc = later
-	}
-	return column.TextOf(time.Unix(utc, 0).In(to).Format(time.DateTime)), nil
+	shown := parts.Time().UnixMicro()
+	return column.TextOf(time.UnixMicro(from.InstantLike(shown, shown+day)).In(to).Format(time.DateTime)), nil
 }
 
 func flinkToTimestampRow(c *expr.Call) error {

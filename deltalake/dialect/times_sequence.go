@@ -67,6 +67,8 @@ func makeTimeSequence(out *column.Vector, a []cell) error {
 	for n := int64(0); n == 0 || about != 0; n++ {
 		t, ok := z.Add(start, n*months, n*days, n*micros)
 		switch {
+		case n > 0 && n*micros/n != micros, !ok && max(n*days, -n*days) > math.MaxInt64/day:
+			return errTimeRange
 		case !ok || about > 0 && t > stop || about < 0 && t < stop:
 			return putBuilt(out)
 		case n > maxElements || !fits(out, 1):

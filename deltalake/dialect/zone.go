@@ -24,7 +24,7 @@ import (
 func isInstant(t *column.Type) bool { return t.Kind == column.KindTimestamp }
 
 func hasInstant(t *column.Type) bool {
-	return isInstant(t) || slices.ContainsFunc(partsOf(t), hasInstant)
+	return anyPart(t, isInstant)
 }
 
 func (b *binder) localTime() *spark.LocalTime { return spark.NewLocalTime(b.Location()) }

@@ -13,7 +13,6 @@ import (
 func (c *compiler) arithmetic(e *Expr, args []*node) *node {
 	t := e.Type()
 	n := c.rowwise(e, t, args)
-	n.divides = e.Op == "/" || e.Op == "%"
 	a, b := args[0], args[len(args)-1]
 	switch {
 	case a.kind == column.NullScalar || b.kind == column.NullScalar:

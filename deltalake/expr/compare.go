@@ -58,7 +58,7 @@ func (c *compiler) comparison(e *Expr, args []*node) *node {
 	default:
 		return n
 	}
-	n.kernel, n.safe, n.eager = comparer(e.Op), true, e.Op == "<=>"
+	n.kernel, n.safe = comparer(e.Op), true
 	return n
 }
 

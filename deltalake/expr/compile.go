@@ -132,6 +132,8 @@ func (c *compiler) operation(e *Expr, args []*node) *node {
 // rowwise returns a node with the row form of e and no kernel yet.
 func (c *compiler) rowwise(e *Expr, t *column.Type, args []*node) *node {
 	n, mode := c.node(t, args...), c.mode
+	fn := e.function()
+	n.strict, n.divides = e.Op != "<=>" && (fn == nil || !fn.Nulls), e.Op == "/" || e.Op == "%" || fn == modulo
 	n.row = func(a []column.Scalar) (column.Scalar, error) { return e.compute(a, mode) }
 	return n
 }

@@ -54,7 +54,7 @@ func (f Function) WithKernels(choose func(args []*column.Type, returns *column.T
 // invoke compiles the call of a kernel. Its errors start with the name.
 func (c *compiler) invoke(name string, k *Kernel, nulls bool, t *column.Type, args []*node) *node {
 	n, mode := c.node(t, args...), c.mode
-	n.nulls, n.casts = nulls, make([]*node, len(args))
+	n.nulls, n.strict, n.casts = nulls, !nulls, make([]*node, len(args))
 	for i, a := range args {
 		to := k.Takes[min(i, len(k.Takes)-1)]
 		if to == nil || holdsAs(a.typ, to) {

@@ -28,8 +28,7 @@ type node struct {
 	kernel  func(s *step) error
 	row     func(args []column.Scalar) (column.Scalar, error)
 	nulls   bool // the kernel is given null arguments; otherwise they make the result null
-	strict  bool // although it is given them, they make the result null
-	eager   bool // it needs each argument also where another is null
+	strict  bool // a null argument makes the result null, so the later ones are not needed
 	divides bool // the second argument counts as computed first
 
 	safe     bool           // it never fails, so it may be computed for rows that do not need it
@@ -120,7 +119,7 @@ func operate(f *frame, s *step, pick []int32) (*vec, error) {
 	var err error
 	for k, a := range s.args {
 		s.raw[k], err = f.eval(a, pick)
-		if err != nil && s.kernel != nil && !s.eager && (!s.nulls || s.strict) {
+		if err != nil && s.strict {
 			s.raw[k], err = s.whereNeeded(f, k, pick, err)
 		}
 		if err != nil {

@@ -86,8 +86,19 @@ func naiveUntyped(e *Expr, b *column.Batch, row int, mode Mode) (column.Scalar, 
 		return naive(e.Args[len(e.Args)-1], b, row, mode)
 	}
 	var args []column.Scalar
+	fn := e.function()
+	divides := e.Op == "/" || e.Op == "%" || fn == modulo
+	if divides { // The divisor comes first.
+		if v, err := naive(e.Args[1], b, row, mode); err != nil || v.Kind == column.NullScalar {
+			return v, err
+		}
+	}
 	for _, a := range e.Args {
 		v, err := naive(a, b, row, mode)
+		afterNull := slices.ContainsFunc(args, func(x column.Scalar) bool { return x.Kind == column.NullScalar })
+		if afterNull && e.Op != "<=>" && (fn == nil || !fn.Nulls) {
+			return column.Scalar{}, nil
+		}
 		if err != nil {
 			return v, err
 		}

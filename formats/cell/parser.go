@@ -179,7 +179,7 @@ func (p *Parser) AppendTime(v *column.Vector, text []byte, order Dates) error {
 	micros, kind, change := m.UnixMicro(), v.Type.Kind, ""
 	switch {
 	case kind == column.KindTimestamp && !m.Zone && p.Zone != nil:
-		micros -= spark.LocalOffset(p.Zone, m.Unix()) * column.MicrosPerSecond
+		micros = spark.NewLocalTime(p.Zone).Instant(micros)
 	case kind != column.KindTimestamp && p.Loss == Cast:
 		micros += m.Offset.Microseconds()
 	}

@@ -28,23 +28,23 @@ const (
 	tableEnd   = tableStart + buckets<<bucketBits
 )
 
-var localTimes sync.Map // of *LocalTime, by the names of their zones
+var localTimes sync.Map // of *LocalTime, by *time.Location and by name
 
 // UTC is the LocalTime that changes nothing.
 var UTC = NewLocalTime(time.UTC)
 
-// NewLocalTime returns the conversions of a zone.
+// NewLocalTime returns the conversions of a zone. They are kept for good, so callers reuse a zone, as Zone does.
 func NewLocalTime(zone *time.Location) *LocalTime {
-	if from, to := time.Unix(0, 0).In(zone).ZoneBounds(); from.IsZero() && to.IsZero() {
-		return &LocalTime{zone: zone, periods: []period{{math.MaxInt64, second * OffsetAt(zone, 0)}}}
-	}
-	if z, ok := localTimes.Load(zone.String()); ok {
+	if z, ok := localTimes.Load(zone); ok {
 		return z.(*LocalTime) //nolint:forcetypeassert // it holds nothing else
 	}
-	z := &LocalTime{zone: zone, first: make([]uint16, buckets)}
+	z := &LocalTime{zone: zone}
 	for at := int64(tableStart); at < tableEnd; {
 		p := z.lookUp(at)
 		z.periods, at = append(z.periods, p), p.end
+	}
+	if len(z.periods) > 1 {
+		z.first = make([]uint16, buckets)
 	}
 	var k uint16
 	for i := range z.first {
@@ -53,7 +53,7 @@ func NewLocalTime(zone *time.Location) *LocalTime {
 		}
 		z.first[i] = k
 	}
-	localTimes.Store(zone.String(), z)
+	localTimes.Store(zone, z)
 	return z
 }
 

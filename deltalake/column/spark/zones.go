@@ -70,25 +70,8 @@ func ConvertZone(t column.Scalar, from, to string) (column.Scalar, error) {
 	return ofTime(b.Local(a.Instant(t.Int))), nil
 }
 
-// LocalOffset is how far clocks that show a time are before UTC. Where they are set back and show
-// it twice it is the first time; where they are set forward and never show it, what they
-// would without that.
-func LocalOffset(z *time.Location, shown int64) int64 {
-	before, after := OffsetAt(z, shown-86_400), OffsetAt(z, shown+86_400)
-	if OffsetAt(z, shown-before) != before && OffsetAt(z, shown-after) == after {
-		return after
-	}
-	return before
-}
-
-// OffsetAt returns the seconds by which a zone is ahead of UTC at a time.
-func OffsetAt(z *time.Location, unix int64) int64 {
-	_, seconds := time.Unix(unix, 0).In(z).Zone()
-	return int64(seconds)
-}
-
 // IsUTC reports whether a zone never differs from UTC.
-func IsUTC(z *time.Location) bool {
-	from, to := time.Unix(0, 0).In(z).ZoneBounds()
-	return from.IsZero() && to.IsZero() && OffsetAt(z, 0) == 0
+func IsUTC(zone *time.Location) bool {
+	z := NewLocalTime(zone)
+	return z.Fixed() && z.Offset(0) == 0
 }
