@@ -64,6 +64,15 @@ func main() {
 // benchArg is how weir bench tpch asks for the benchmark; it is no statement.
 const benchArg = "bench-tpch"
 
+const help = `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
+silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Statements that write use
+Delta Lake's syntax, and each one is a single commit, unless BEGIN and COMMIT enclose several.
+In a project, weir.yaml has the defaults of --dialect, --ansi, --time-zone and --param.
+
+Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
+command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
+weir sql --follow --help lists the flags of that.`
+
 func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
@@ -76,14 +85,7 @@ func command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "weir sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", Args: cobra.MaximumNArgs(1),
 		SilenceUsage: true, SilenceErrors: true,
-		Long: `Reads and writes the Delta tables of a lake. The table silver.orders is in the lake's folder
-silver/orders. Queries use DuckDB's dialect, unless --dialect names another. Statements that write use
-Delta Lake's syntax, and each one is a single commit, unless BEGIN and COMMIT enclose several.
-In a project, weir.yaml has the defaults of --dialect, --ansi, --time-zone and --param.
-
-Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
-command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
-weir sql --follow --help lists the flags of that.`,
+		Long: help,
 		Example: `  weir sql "select region, sum(price) from silver.orders version as of 100 group by region"
   weir sql -f nightly.sql --param day=2026-01-31
   weir sql "select * from 'new/*.csv' limit 5" -o json
@@ -108,8 +110,8 @@ weir sql --follow --help lists the flags of that.`,
 					return err
 				}
 			}
-			if o.NonANSI && o.Dialect != "spark" && o.Spark == "" && listen == "" {
-				return errors.New("only Spark's dialect has a mode without ANSI: add --dialect spark")
+			if err := checkANSI(cmd, o, listen != ""); err != nil {
+				return err
 			}
 			if escapeFormulas && (format != "csv" || listen != "") {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
@@ -134,9 +136,6 @@ weir sql --follow --help lists the flags of that.`,
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
 				return err
-			}
-			if o.Spark != "" && ansi && cmd.Flags().Changed("ansi") {
-				return errors.New("with --engine spark, ANSI mode is the server's: start with SET spark.sql.ansi.enabled = true")
 			}
 			if o.Once == "" && os.Getenv("WEIR_TASK") == "" { // a task of a DAG is given all that its run knows
 				for _, name := range sql.Unused(text, given) {
@@ -190,6 +189,17 @@ weir sql --follow --help lists the flags of that.`,
 	cli.SayUsage(cmd)
 	cli.AcceptDays(cmd)
 	return cmd
+}
+
+// checkANSI refuses a value of --ansi that would have no effect.
+func checkANSI(cmd *cobra.Command, o sql.Options, serves bool) error {
+	switch {
+	case o.NonANSI && o.Dialect != "spark" && o.Spark == "" && !serves:
+		return errors.New("only Spark's dialect has a mode without ANSI: add --dialect spark")
+	case o.Spark != "" && !o.NonANSI && cmd.Flags().Changed("ansi"):
+		return errors.New("with --engine spark, ANSI mode is the server's: start with SET spark.sql.ansi.enabled = true")
+	}
+	return nil
 }
 
 // shareCache gives all sessions one cache. An empty size means the default.

@@ -11,17 +11,17 @@ import (
 
 func bitFunctions() []*function {
 	return []*function{{
-		names: "shiftleft", args: "x integral, n int", result: "int or bigint", nulls: nullIfAny,
+		names: "shiftleft", args: "x bits, n int", result: "int or bigint", nulls: nullIfAny,
 		doc: "Shifts the bits to the left.", example: "shiftleft(2, 1)",
 		bind:   (*call).shift,
 		kernel: shiftKernel(func(x int64, n, unused uint) int64 { return x << (n + unused) >> unused }),
 	}, {
-		names: "shiftright", args: "x integral, n int", result: "int or bigint", nulls: nullIfAny,
+		names: "shiftright", args: "x bits, n int", result: "int or bigint", nulls: nullIfAny,
 		doc: "Shifts the bits to the right, and keeps the sign.", example: "shiftright(-4, 1)",
 		bind:   (*call).shift,
 		kernel: shiftKernel(func(x int64, n, _ uint) int64 { return x >> n }),
 	}, {
-		names: "shiftrightunsigned", args: "x integral, n int", result: "int or bigint", nulls: nullIfAny,
+		names: "shiftrightunsigned", args: "x bits, n int", result: "int or bigint", nulls: nullIfAny,
 		doc: "Shifts the bits to the right, and fills with zeros.", example: "shiftrightunsigned(4, 1)",
 		bind:   (*call).shift,
 		kernel: shiftKernel(func(x int64, n, unused uint) int64 { return int64(uint64(x)<<unused>>n) >> unused }),

@@ -72,7 +72,8 @@ func (b *binder) coerced(v value, letter byte) value {
 		return b.local(v)
 	case b.NonANSI && isText(v.t) && v.varies && (letter == 'I' || letter == 'B'):
 		return v
-	case letter == 'i' && b.NonANSI && (isText(v.t) || isNumber(v.t) && !holds(integer, v.t)):
+	case letter == 'i' && b.NonANSI && (isText(v.t) || isNumber(v.t) && !holds(integer, v.t)),
+		letter == 'S' && (isText(v.t) || isNumber(v.t) && !isInteger(v.t)):
 		return b.cast(v, integer, false)
 	case p.accepts(v.t) || !v.t.Primitive() || !p.null.Primitive():
 		return v

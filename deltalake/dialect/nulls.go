@@ -202,14 +202,19 @@ func (b *binder) nullability(x syntax.Expr, v value, operands []value) nulls {
 	case *syntax.Like:
 		_, several := x.Pattern.(*syntax.Quantified)
 		return nulls{never: noneNull(operands) && !several}
-	case *syntax.Unary, *syntax.Extract:
+	case *syntax.Extract:
+		if isMoment(operands[0].t) && !isClockPart(x.Part) {
+			return operands[0].nullsAs(date)
+		}
+		return nulls{never: noneNull(operands) && countTexts(operands) == 0}
+	case *syntax.Unary:
 		return nulls{never: noneNull(operands) && countTexts(operands) == 0}
 	case *syntax.Between:
 		return b.ansi().comparisonNulls(operands).onlyIf(!b.narrowsLiteral(operands))
 	case *syntax.In:
 		return b.comparisonNulls(operands)
 	case *syntax.Binary:
-		return b.binaryNulls(x.Op, v.t, operands)
+		return b.binaryNulls(x.Op, v.t, operands).onlyIf(!b.NonANSI || !isMakeInterval(x.Left) && !isMakeInterval(x.Right))
 	}
 	return nulls{}
 }

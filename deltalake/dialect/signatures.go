@@ -55,6 +55,7 @@ var parameterTypes = [...]parameterType{
 	'B': {"boolean", "a BOOLEAN", isBoolean, boolean},
 	'i': {"int", "an integer", isInteger, integer},    // other numbers are cast
 	'g': {"bigint", "an integer", isInteger, integer}, // likewise, and without ANSI mode to 64 bits
+	'S': {"bits", "an integer", isInteger, integer},   // other numbers and strings are cast to INT
 	'I': {"integral", "an integer", isInteger, integer},
 	'n': {"number", "a number", isNumber, double},
 	'N': {"quantity", "a number", func(t *column.Type) bool { return isNumber(t) || t.IsInterval() }, double},

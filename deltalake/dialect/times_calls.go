@@ -58,6 +58,10 @@ func (b *binder) timePart(function string, v value) value {
 	return apply(function, integer, v)
 }
 
+func isClockPart(part string) bool {
+	return slices.Contains([]string{"hour", "minute", "second", "epoch"}, partName(part))
+}
+
 func (b *binder) extract(at syntax.Node, part string, v value) value {
 	if v.t.IsInterval() {
 		return b.intervalPart(at, partName(part), v)
@@ -67,7 +71,7 @@ func (b *binder) extract(at syntax.Node, part string, v value) value {
 		b.fail(at, expr.Unsupported,
 			"%s is not a part of a time: use YEAR, QUARTER, MONTH, WEEK, DAY, DOW, DOY, HOUR, MINUTE, SECOND or EPOCH", part)
 	}
-	ofClock := slices.Contains([]string{"hour", "minute", "second", "unix_seconds"}, function)
+	ofClock := isClockPart(part)
 	if !ofClock && !b.datesViaTimestamps {
 		v = b.argument("EXTRACT", v, 'd')
 	}
