@@ -90,20 +90,23 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 func scanMeaning(n *plan.Node, op plan.Scan) (m Meaning) {
 	rows := op
 	rows.Source.Options, rows.Declared, rows.Columns, rows.Optional, rows.Order, rows.Identity = nil, nil, nil, nil, nil, nil
-	rows.Format, rows.KeyFormat = nil, nil
+	rows.Format, rows.KeyFormat, rows.Zone = nil, nil, ""
+	zone := op.Zone // it changes timestamps, and through the event time which rows are late
+	if op.Format != nil {
+		zone = op.Format.Zone
+	} else if op.Follow != 0 { // a Delta table stores instants
+		zone = ""
+	}
 	if op.Time != nil {
 		rule := *op.Time
 		rule.Lag, rule.Idle, rule.FollowClock, rule.MaxAhead = 0, 0, 0, 0
-		rows.Time = &rule
-	}
-	if op.Time == nil || op.Follow != 0 { // the zone changes only timestamps, and not those of a Delta table
-		rows.Zone = ""
+		rows.Time, rows.Zone = &rule, zone
 	}
 	m.unfiltered = Hash(BaseName(n.Name), plan.Fingerprint(rows))
 	for _, f := range n.Schema.Fields {
 		parts := append([]string{f.Name, f.Type.String()}, op.Source.Options["metadata."+f.Name]...)
-		if op.Zone != "" && op.Follow == 0 && strings.Contains(f.Type.String(), "timestamp") {
-			parts = append(parts, op.Zone)
+		if zone != "" && strings.Contains(f.Type.String(), "timestamp") {
+			parts = append(parts, zone)
 		}
 		m.columns = append(m.columns, Hash(parts...))
 	}
