@@ -20,7 +20,6 @@ var missingFunctions = []struct{ names, advice string }{
 	{"input_file_* spark_partition_id current_catalog current_path version measure", "leave it out"},
 	{"user", "use current_user"},
 	{"sentences", "use split"},
-	{"variant_explode*", "cast the variant to an array or a map, and use explode"},
 	{"vector_avg vector_sum", "use posexplode and GROUP BY"},
 }
 

@@ -111,6 +111,17 @@ func (s *scope) wrap(at syntax.Node, r relation, clauses string) relation {
 	return s.subselect(at, q, r.columns)
 }
 
+// step is wrap that also computes some texts. It returns those that read them, until the next wrap.
+func (s *scope) step(at syntax.Node, r *relation, clauses string, added ...string) []string {
+	kept := len(r.columns)
+	for _, text := range added {
+		s.add(r, s.newID(), value{text: text})
+	}
+	*r = s.wrap(at, *r, clauses)
+	added, r.columns = texts(s.valuesOf(r.columns[kept:])), r.columns[:kept]
+	return added
+}
+
 // A cte is a printed common table expression.
 type cte struct {
 	name string

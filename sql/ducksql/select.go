@@ -29,11 +29,17 @@ func (s *scope) query(q *resolve.Select) selection {
 	b := &block{scope: s.scope(s), Select: q, drawn: map[*resolve.Expr]resolve.ColumnID{}}
 	b.block = b
 	with := b.with(q.With)
-	b.rows = b.relation(q.From)
-	from, conditions := b.rows.from, b.conjuncts(q.Where)
+	tables, generators := splitGenerators(q.From)
+	b.rows = b.relation(tables)
+	from, where := b.rows.from, q.Where
+	if generators != nil {
+		where = b.filterEarly()
+		b.generate(generators)
+	}
+	conditions := b.conjuncts(where)
 	b.where = filter(conditions)
 	if q.Group == nil {
-		b.generate()
+		b.generate(q.Generators)
 	}
 	if q.TimeWindow != nil {
 		b.rows, b.where = b.assignWindows(b.rows, b.where, q.TimeWindow), nil
@@ -41,7 +47,7 @@ func (s *scope) query(q *resolve.Select) selection {
 	if q.Group != nil {
 		b.group()
 		b.where = filter(b.conjuncts(q.Having))
-		b.generate()
+		b.generate(q.Generators)
 	}
 	b.drawOnce()
 	out, qualify := b.selectItems()
@@ -51,12 +57,6 @@ func (s *scope) query(q *resolve.Select) selection {
 		out.versions = b.valuesOf(versionColumns)
 	}
 	return out
-}
-
-func (b *block) generate() {
-	for _, g := range b.Generators {
-		b.rows = b.attach(b.rows, g, g.Outer)
-	}
 }
 
 // drawOnce computes random values in a subquery where DuckDB would draw them several times: items that are also read

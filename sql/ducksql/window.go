@@ -12,16 +12,8 @@ import (
 
 // assignWindows repeats each row that meets some conditions for each window that it is in, and adds the bounds.
 func (s *scope) assignWindows(r relation, where []string, window *resolve.TimeWindow) relation {
-	w, time, partition, kept := window.Lengths, s.expr(window.Time), s.exprs(window.Partition), len(r.columns)
-	// step computes values of type BIGINT in a subquery, and returns the texts that read them.
-	step := func(tail string, added ...string) []string {
-		for _, text := range added {
-			s.add(&r, s.newID(), value{text: text, typ: long})
-		}
-		r = s.wrap(window.Call, r, tail)
-		added, r.columns = texts(s.valuesOf(r.columns[kept:])), r.columns[:kept]
-		return added
-	}
+	w, time, partition := window.Lengths, s.expr(window.Time), s.exprs(window.Partition)
+	step := func(tail string, added ...string) []string { return s.step(window.Call, &r, tail, added...) }
 	var start, end string // in microseconds
 	t, present := micros(time.text), clause(" WHERE ", append(slices.Clip(where), time.text+" IS NOT NULL"), " AND ")
 	size, slide := w.Size.Microseconds(), cmp.Or(w.Slide, w.Size).Microseconds()
