@@ -68,14 +68,14 @@ func roundTrip[N Node](t *testing.T, n N, d Dialect, parse func(string, Dialect)
 	}
 }
 
-// goldenStatements returns the statements of package sql's golden corpus.
+// goldenStatements returns the statements of package sql's golden corpus, and the logic tests of UPDATE.
 func goldenStatements(t testing.TB) (all []string) {
 	t.Helper()
 	files, err := filepath.Glob("../../sql/testdata/golden/*.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range files {
+	for _, file := range append(files, "../../test/logic/testdata/released_update.logic") {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
@@ -84,8 +84,10 @@ func goldenStatements(t testing.TB) (all []string) {
 			if line == "" || line[0] == ' ' || line[0] == '#' {
 				continue
 			}
-			if value, ok := strings.CutPrefix(line, "= "); ok {
+			if value, ok := strings.CutPrefix(line, "expr "); ok {
 				line = "update f set r = " + value
+			} else if filepath.Ext(file) == ".logic" {
+				continue
 			}
 			line = strings.ReplaceAll(strings.TrimLeft(line, "?@"), "↵", "\n")
 			for _, span := range Split(line, DuckDB) {
