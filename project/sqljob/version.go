@@ -20,8 +20,8 @@ import (
 // A file in the dialect spark that names no version may be a new job, which gets version 2, or one that an earlier
 // release started, which stays on version 1. Its text does not tell, so it is planned in both.
 //
-// Compile takes version 1 if the file's tables were made with it. Otherwise the job has version 2, and carries the other
-// plan. The job manager takes that one if the previous job or the checkpoint has version 1.
+// Compile takes version 1 if the file's tables were made with it. Otherwise the job has version 2, and carries the
+// other plan. The job manager takes that one if the previous job or the checkpoint has version 1.
 
 const leaveVersion1 = "SET '" + streaming.VersionSetting + "' = '2' moves it to the SQL of batch queries and " +
 	"rebuilds the views that differ, and '1' keeps it without this note"

@@ -23,8 +23,8 @@ import (
 
 // query resolves and lowers a query.
 //
-// Released plans name the fields of struct(total) after the columns of their nodes, such as sum(v). Those are known only
-// after lowering, so such a query is resolved again with them, until they stay the same.
+// Released plans name the fields of struct(total) after the columns of their nodes, such as sum(v). Those are known
+// only after lowering, so such a query is resolved again with them, until they stay the same.
 func (b *builder) query(q *syntax.Query) *relation {
 	var names map[resolve.ColumnID]string
 	nodes := b.nodes

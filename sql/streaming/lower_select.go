@@ -166,7 +166,8 @@ func (s *selection) limit(selected []string) {
 	}
 }
 
-// limitOrder returns the order in which rows are counted. Without ORDER BY any will do, but it is the same in every run.
+// limitOrder returns the order in which rows are counted. Without ORDER BY any will do, but it is the same in every
+// run.
 func (s *selection) limitOrder(selected []string) (order []plan.SortKey) {
 	if s.order != nil {
 		return s.order

@@ -21,7 +21,8 @@ func hasSubquery(c *resolve.Conjunct) bool {
 	return slices.ContainsFunc(c.Reads, func(read *resolve.Column) bool { return subqueryOf(read) != nil })
 }
 
-// semiJoin lowers a conjunct as a semi or anti join, and reports whether it could. NOT IN is none, because of its nulls.
+// semiJoin lowers a conjunct as a semi or anti join, and reports whether it could. NOT IN is none, because of its
+// nulls.
 func (s *block) semiJoin(c *resolve.Conjunct) bool {
 	test := subqueryOf(c.Column)
 	if test == nil || test.Kind == resolve.Scalar || test.Kind == resolve.Any && test.Negated {
@@ -72,7 +73,8 @@ func isNotNull(field string) *expr.Expr { return plan.Apply("not", isNull(field)
 // anyRow returns a call that is true for each group.
 func anyRow() plan.Call { return plan.Call{Function: "max", Argument: plan.Bool(true)} }
 
-// scalarSubquery joins the only row of a subquery. If its key does not prove that there is at most one, they are counted.
+// scalarSubquery joins the only row of a subquery. If its key does not prove that there is at most one, they are
+// counted.
 func (s *block) scalarSubquery(q *resolve.Subquery) string {
 	sub, item := s.openSubquery(q.Query).correlate(true), q.Query.Items[0]
 	notCarried := func(field string) bool { return !slices.Contains(sub.carried, field) }
@@ -93,7 +95,8 @@ func (s *block) scalarSubquery(q *resolve.Subquery) string {
 }
 
 // summary attaches aggregate functions over the rows of a subquery, and returns their columns, which are null for an
-// outer row without a group. Unless key is nil, it groups by that column too, and joins the group that meets a condition.
+// outer row without a group. Unless key is nil, it groups by that column too, and joins the group that meets a
+// condition.
 func (s *block) summary(sub *subquery, key *resolve.Column, on *resolve.Expr, calls ...plan.Call) []string {
 	grouped, op := *sub, plan.Aggregate{Keys: sub.carried}
 	grouped.block = sub.as(nil, nil, nil)

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// rangeView returns the query of range([start,] end [, step [, partitions]]). It makes the numbers in chunks, so that no
-// array holds them all.
+// rangeView returns the query of range([start,] end [, step [, partitions]]). It makes the numbers in chunks, so that
+// no array holds them all.
 func (b *builder) rangeView(x *syntax.Call) *syntax.Query {
 	args := mapped(x.Args, func(arg syntax.Expr) int64 {
 		n, err := plan.Constant(b.rowValue(arg, new(column.Schema)))

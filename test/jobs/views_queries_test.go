@@ -137,12 +137,17 @@ func (g *generator) grouped(shape []kind, depth int) string {
 			return g.aggregate(fields, k, "")
 		}
 	}
-	if g.chance(30) {
-		by += " HAVING " + g.condition(scope{fields: append(columns, field{"count(*)", integer}), subqueries: false}, 1)
-	} else if g.chance(15) && g.budget > 0 {
-		by += " HAVING " + g.aggregate(fields, integer, "") + " " + g.operator() + " " + g.scalarSubquery(scope{fields: columns}, integer)
+	var having []string
+	if sets { // over no rows, DuckDB has a grand total and Spark has none
+		having = append(having, "count(*) > 0")
 	}
-	return "SELECT " + items(shape, value) + from + by
+	if g.chance(30) {
+		having = append(having, "("+g.condition(scope{fields: append(columns, field{"count(*)", integer})}, 1)+")")
+	} else if g.chance(15) && g.budget > 0 {
+		compared := g.aggregate(fields, integer, "") + " " + g.operator() + " "
+		having = append(having, compared+g.scalarSubquery(scope{fields: columns}, integer))
+	}
+	return "SELECT " + items(shape, value) + from + by + clause(" HAVING ", having, " AND ")
 }
 
 // windowed returns a query with one window function, and often a filter on it.
