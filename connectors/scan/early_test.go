@@ -73,3 +73,15 @@ func decodeAll(t *testing.T, s *Scan, f form[spec.Record], records []spec.Record
 	}
 	return results, calls
 }
+
+func TestMetadataHidesOnlyItsOwnName(t *testing.T) {
+	m := spec.MetadataColumn{Column: "_o", Metadata: spec.OffsetMetadata("offset", "")}
+	s := &Scan{Input: &spec.Input{Source: new(spec.Source), Metadata: []spec.MetadataColumn{m}}}
+	s.Schema = column.NewSchema(column.Col("_o", m.Type), column.Col(record.Rest, column.Of(column.KindString)))
+	for _, value := range []string{`{"o":1}`, `{"o":1,"_O":2}`} {
+		got, _ := decodeAll(t, s, recordForm(s, false), []spec.Record{{Value: []byte(value), Offset: 7}})
+		if want := `{"_o": 7, "o":1}`; got[0] != want {
+			t.Errorf("%s: got %s, want %s", value, got[0], want)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -87,13 +88,13 @@ func (d decoded) accepted() iter.Seq2[int, int] {
 // convert decodes records and fills the metadata columns.
 func (f form[T]) convert(s *Scan, records []T) (decoded, error) {
 	d, err := f.decode(records)
-	if err != nil || f.describe == nil || len(s.Input.Metadata) == 0 {
+	if err != nil || len(s.Input.Metadata) == 0 {
 		return d, err
 	}
 	var scratch spec.Record
 	for _, m := range s.Input.Metadata {
 		at := s.Schema.Index(m.Column)
-		if at < 0 {
+		if at < 0 || f.describe == nil {
 			continue
 		}
 		v := column.NewVector(s.Schema.Fields[at].Type)
@@ -123,6 +124,7 @@ func (s *Scan) decodedSchema() (*column.Schema, []bool) {
 		if !s.Test {
 			fields[i] = column.Col(m.Column, column.VariantType())
 		}
+		fields[i] = cell.Strict(fields[i])
 	}
 	return &column.Schema{Fields: fields}, optional
 }

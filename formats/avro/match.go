@@ -45,7 +45,7 @@ func (t *Type) matchFields(columns []column.Field, topLevel bool) (at []int, amb
 	}
 	similar := func(name string) int { return column.FieldIndex(columns, name) }
 	if topLevel { // where JSON records may also differ in underscores
-		loose := cell.NewNames(names)
+		loose := cell.NamesOf(columns)
 		similar = func(name string) int { return loose.Like([]byte(name)) }
 	}
 	at = make([]int, len(t.names))

@@ -1,6 +1,7 @@
 package cell
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ type Names struct {
 	// for each first byte (mod 64), so that most unknown names need no lookup.
 	loose    map[string]int
 	initials uint64
+	strict   []int // the fields that are marked by Strict
 }
 
 // NewNames makes the index of names.
@@ -44,7 +46,21 @@ func NamesOf(fields []column.Field) *Names {
 	for i, f := range fields {
 		names[i] = f.Name
 	}
-	return NewNames(names)
+	x := NewNames(names)
+	for i, f := range fields {
+		if f.Metadata[strictKey] != nil {
+			x.strict = append(x.strict, i)
+		}
+	}
+	return x
+}
+
+const strictKey = "weir.strictName"
+
+// Strict marks a field so that NamesOf finds it only by its own name, in any letter case.
+func Strict(f column.Field) column.Field {
+	f.Metadata = map[string]json.RawMessage{strictKey: json.RawMessage("true")}
+	return f
 }
 
 // Find returns the field of a name, -1 if there is none. own tells that the name is
@@ -59,6 +75,14 @@ func (x *Names) Find(name []byte) (i int, own bool) {
 // Like returns the field whose name differs from this one at most in letter case and in the signs between its
 // words, -1 if there is none or several.
 func (x *Names) Like(name []byte) int {
+	i := x.like(name)
+	if slices.Contains(x.strict, i) && !strings.EqualFold(string(name), x.all[i]) {
+		return -1
+	}
+	return i
+}
+
+func (x *Names) like(name []byte) int {
 	var room [64]byte
 	folded := room[:0]
 	for _, c := range name {

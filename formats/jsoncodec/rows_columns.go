@@ -62,7 +62,7 @@ func (x *ColumnReader) plan(from *column.Schema) {
 			unmatched = append(unmatched, i)
 		}
 	}
-	exact, similar := len(x.order), cell.NewNames(names)
+	exact, similar := len(x.order), cell.NamesOf(wanted)
 	for _, i := range unmatched {
 		switch k := similar.Like([]byte(from.Fields[i].Name)); {
 		case slices.Contains(x.order[exact:], k):
