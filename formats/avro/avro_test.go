@@ -119,7 +119,7 @@ func TestDeclaredColumns(t *testing.T) {
 		want         string
 	}{
 		{`"int"`, "\x0e", double, `{"x":7}`},
-		{`"float"`, "\xcd\xcc\xcc\x3d", double, `0.10000000149011612`},
+		{`"float"`, "\xcd\xcc\xcc\x3d", double, `{"x":0.1}`},
 		{`"long"`, "\x80\x80\x80\x80\x10", column.Of(column.KindInteger), `field x: "2147483648"`},
 		{`"long"`, "\x0e", str, `{"x":"7"}`},
 		{`"string"`, "\x142026-01-31", column.Of(column.KindDate), `{"x":"2026-01-31"}`},

@@ -6,6 +6,8 @@ import (
 	"flag"
 	"os"
 	"os/exec"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -59,6 +61,9 @@ func (c *historyCase) compare(t *testing.T, readerSchema string, counts map[stri
 			counts["refused by both"]++
 		case want != "" && got == readJSON(t, []byte(want), columns):
 			counts["equal"]++
+		case want != "" && readerSchema == "" && strings.Contains(c.Writer, `"float"`) &&
+			withFloatDigits(got) == withFloatDigits(readJSON(t, []byte(want), columns)):
+			counts["equal but for the digits of a float in a double column"]++
 		case want == "" && c.Older:
 			// fastavro also refuses an empty array or map whose items could not be resolved.
 			if strings.Contains(got, "[]") || strings.Contains(got, "{}") {
@@ -71,4 +76,16 @@ func (c *historyCase) compare(t *testing.T, readerSchema string, counts map[stri
 			t.Errorf("%s\nas %s (%t)\n got %s %v\nwant %s", c.Writer, c.Reader, readerSchema != "", got, err, want)
 		}
 	}
+}
+
+var fraction = regexp.MustCompile(`\d+\.\d+`)
+
+// withFloatDigits shortens the numbers that are exactly a float to the digits of that float.
+func withFloatDigits(text string) string {
+	return fraction.ReplaceAllStringFunc(text, func(number string) string {
+		if f, _ := strconv.ParseFloat(number, 64); f == float64(float32(f)) {
+			return strconv.FormatFloat(f, 'f', -1, 32)
+		}
+		return number
+	})
 }

@@ -158,11 +158,7 @@ func (p *printer) scalar(t *Type, want *column.Type) {
 	case kindInt, kindLong:
 		p.out = strconv.AppendInt(p.out, p.long(), 10)
 	case kindFloat:
-		bits := 32
-		if is(want, column.KindDouble) && t.address.Dialect != DebeziumV1 {
-			bits = 64
-		}
-		p.out = logical.AppendFloat(p.out, float64(p.float()), bits)
+		p.out = logical.AppendFloat(p.out, float64(p.float()), 32) // a double column gets these digits
 	case kindDouble:
 		p.out = logical.AppendFloat(p.out, p.double(), 64)
 	case kindEnum:

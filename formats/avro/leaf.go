@@ -44,8 +44,6 @@ func (r *Reader) leaf(t *Type, want *column.Type) leafStep {
 		return func(in *cursor, to *column.Vector) bool { to.AppendBool(in.boolean()); return true }
 	case t.kind == kindFloat && want.Kind == column.KindFloat:
 		return func(in *cursor, to *column.Vector) bool { to.AppendFloat(in.float()); return true }
-	case t.kind == kindFloat && want.Kind == column.KindDouble && t.address.Dialect != DebeziumV1:
-		return func(in *cursor, to *column.Vector) bool { to.AppendDouble(float64(in.float())); return true }
 	case t.kind == kindDouble && want.Kind == column.KindDouble:
 		return func(in *cursor, to *column.Vector) bool { to.AppendDouble(in.double()); return true }
 	case t.kind == kindEnum && want.Kind == column.KindString:

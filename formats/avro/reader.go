@@ -133,6 +133,9 @@ func (r *Reader) planRecord(t *Type, columns []column.Field, topLevel bool) *rec
 
 // compile returns the step from a type to a column. The recursion ends because the column's type is finite.
 func (r *Reader) compile(t *Type, f column.Field) step {
+	if f.Type == TaggedJSON {
+		return taggedStep(t)
+	}
 	if k := t.asBranch(f.Type); k >= 0 {
 		return r.member(t, f.Type, k)
 	}

@@ -30,7 +30,7 @@ const (
 	// Debezium adds the types that the attribute connect.name has.
 	Debezium
 	// DebeziumV1 keeps the values that released SQL jobs have in their state. Debezium's types do not apply to string
-	// and variant columns, and a float becomes the double with its decimal digits.
+	// and variant columns.
 	DebeziumV1
 )
 

@@ -55,7 +55,7 @@ func (e *Reader) avroFile(ctx context.Context, name, to string) (query string, e
 		query = fmt.Sprintf("SELECT r.* FROM (SELECT CAST(struct_pack(%s) AS %s) AS r FROM %s)",
 			strings.Join(items, ", "), shown, sqltext.ReadParquet(to))
 		return writeFile(to, func(w io.Writer) error {
-			return duck.ExportBytes(w, withTextVariants(read).Fields, func(yield func(*column.Batch, error) bool) {
+			return duck.ExportBytes(w, read.Fields, func(yield func(*column.Batch, error) bool) {
 				err := decodeAvro(ctx, file, read.Fields, nil, func(b *column.Batch) bool { return yield(b, nil) })
 				if err != nil {
 					yield(nil, err)
@@ -85,7 +85,7 @@ func duckTypeOf(t *codec.AvroType, own *column.Type) (read *column.Type, shown s
 	case t.Kind == "union" && len(children) == 1:
 		return duckTypeOf(children[0], own)
 	case t.Kind == "union" || own.IsVariant():
-		return column.VariantType(), "JSON"
+		return avro.TaggedJSON, "JSON"
 	case t.Kind == "array":
 		read, shown = duckTypeOf(t.Children[0], own.Elem)
 		return column.ListOf(read), shown + "[]"
