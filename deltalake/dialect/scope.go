@@ -25,6 +25,13 @@ type Scope struct {
 // SparkRefuses starts the messages of Scope.Warn.
 const SparkRefuses = "Spark refuses this: "
 
+// WarnOfSpark passes Warn a reason for which Spark refuses a form of query that Weir accepts everywhere.
+func (s Scope) WarnOfSpark(reason string) {
+	if s.Warn != nil && !s.Rules().lenientChecks {
+		s.Warn(SparkRefuses + reason)
+	}
+}
+
 // sparkRefuses reports a call that releases computed and Spark does not. If it returns, the call binds as it did.
 func (b *binder) sparkRefuses(at syntax.Node, format string, args ...any) {
 	switch {

@@ -111,6 +111,9 @@ func (s *scope) positional(call *WindowCall, f windowFunction) *Column {
 		invalid(x, "%s has no values of which it could ignore nulls", x.Name)
 	case call.Function == "ntile":
 		call.N = s.wholeNumber(args[0], 1)
+		if _, isParameter := args[0].(*syntax.Param); !isParameter && !s.value(args[0]).Type.Equal(integer) {
+			s.Scope.WarnOfSpark("the argument of ntile must be an INT")
+		}
 	}
 	if f.result == bigint && !s.Scope.Rules().BigintRanks {
 		f.result = integer

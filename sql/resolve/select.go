@@ -200,6 +200,9 @@ func (s *scope) orderValue(x syntax.Expr) (e *Expr) {
 	}
 	if it == nil && b.Distinct {
 		it = b.itemLike(x, s.identity)
+		if it != nil && it.aliased && is[*syntax.Column](x) {
+			s.Scope.WarnOfSpark("SELECT DISTINCT must be ordered by the alias " + it.name)
+		}
 	}
 	if it != nil {
 		return s.read(x, s.itemColumn(x, it))

@@ -24,6 +24,9 @@ func (r *resolver) newTimeWindow(x *syntax.Call, time *Expr, lengths plan.Window
 		invalid(time.Syntax, "windows need a timestamp, and this is a %s: cast it", time.Type)
 	}
 	check(time.Syntax, lengths.CheckLengths())
+	if nameOf(x) == "window" && slices.ContainsFunc(x.Args, func(a syntax.Expr) bool { return is[*syntax.Interval](a) }) {
+		r.Scope.WarnOfSpark("the lengths of window() must be strings, such as '5 minutes'")
+	}
 	if time.Type.Kind == column.KindTimestamp && lengths.Gap == 0 && !r.Scope.InUTC() {
 		switch daily := lengths.Size.Microseconds()%column.MicrosPerDay == 0; {
 		case nameOf(x) != "window":

@@ -190,9 +190,8 @@ func (to *target) partition(f *stmt.Fragment, clause []*syntax.Assignment) error
 		}
 		kind := to.fields[column.FieldIndex(to.fields, name)].Type.Kind
 		if n, ok := p.Value.(*syntax.Literal); ok && n.Kind == syntax.Number && f.Spark && kind == column.KindString {
-			if x, ok := column.NumberOf(value); ok && x.Text() != value {
-				return fmt.Errorf("%s = %s is the partition '%s' in Spark: put the value that you mean in quotes",
-					name, value, x.Text())
+			if x, ok := column.NumberOf(value); ok {
+				value = x.Text() // In Spark, 01 is the partition 1.
 			}
 		}
 		isInstant := kind == column.KindTimestamp
