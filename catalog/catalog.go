@@ -375,7 +375,14 @@ func (c *Catalog) Databases(ctx context.Context) ([]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		if !delta { // that is a table of default
+		if delta { // that is a table of default
+			continue
+		}
+		table, err := c.entry(ctx, Default, n)
+		if err != nil {
+			return nil, err
+		}
+		if table == nil || !table.Managed {
 			out = append(out, n)
 		}
 	}

@@ -66,7 +66,12 @@ func (s *Snapshot) Export(ctx context.Context, w io.Writer, o ScanOptions) (int6
 
 // WriteParquet writes batches of a schema as one Parquet file, as Snapshot.Export does, and returns the rows written.
 func WriteParquet(w io.Writer, of *Schema, source iter.Seq2[*Batch, error]) (int64, error) {
-	comp, err := parquet.NewCompressor(Snappy)
+	return WriteParquetWith(w, of, source, Snappy)
+}
+
+// WriteParquetWith is WriteParquet with a choice of compression.
+func WriteParquetWith(w io.Writer, of *Schema, source iter.Seq2[*Batch, error], c Compression) (int64, error) {
+	comp, err := parquet.NewCompressor(c)
 	if err != nil {
 		return 0, err
 	}

@@ -83,7 +83,7 @@ func repeatable(text string, d syntax.Dialect) bool {
 	}
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Local, *syntax.Use, *syntax.CreateFunction, *syntax.Set, *syntax.Reset, *syntax.UseCatalog,
-		*syntax.DeclareVariable, *syntax.SetVariables, *syntax.Cache, *syntax.CreateFileView:
+		*syntax.DeclareVariable, *syntax.SetVariables, *syntax.Cache, *syntax.CreateFileView, *syntax.InsertDirectory:
 		return true
 	case *syntax.Raw:
 		return syntax.Lex(text, d)[0].Is("select")

@@ -43,7 +43,7 @@ func TestHivePartitions(t *testing.T) {
 			t.Errorf("the plan ends with %s", plan[len(plan)-1])
 		}
 		for text, want := range map[string]string{
-			"SELECT sum(id) FROM raw.t": dir + "/late/a", "INSERT INTO raw.t VALUES (1, 'a', 1)": "not a Delta table", "CREATE OR REPLACE TABLE raw.t (a int)": "not a Delta table",
+			"SELECT sum(id) FROM raw.t": dir + "/late/a", "DELETE FROM raw.t": "not a Delta table", "CREATE OR REPLACE TABLE raw.t (a int)": "not a Delta table",
 			"ALTER TABLE raw.t ADD PARTITION (n = 1) PARTITION (n = 7)": "exists", "ALTER TABLE raw.t ADD PARTITION (n = 'x')": "not of type",
 			"ALTER TABLE raw.t DROP PARTITION (n = 1)": "no such partition", "ALTER TABLE raw.t DROP PARTITION (id = 1)": "partitioned by (n)",
 			"CONVERT TO DELTA raw.t": "not exactly", "CREATE TABLE u (a date) USING CSV OPTIONS (dateFormat 'd/M/y') LOCATION '" + dir + "'": "dateFormat",

@@ -111,6 +111,8 @@ func (h host) AlreadyWrote(t *deltalake.Table) bool {
 	return ok && h.s.once != ""
 }
 
+func (h host) Once() string { return h.s.once }
+
 func (h host) Began() time.Time { return h.s.began }
 
 func (h host) InStoredText() bool { return len(h.s.open) > 0 }

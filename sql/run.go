@@ -55,6 +55,8 @@ func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement synt
 		return s.settings.Idempotent(ctx, func(ctx context.Context) error {
 			return s.retry(statementTries, func() error { return s.writer.Insert(ctx, f, n, out) })
 		})
+	case *syntax.InsertDirectory:
+		return s.writer.InsertDirectory(ctx, f, n, out)
 	case *syntax.Update, *syntax.Delete, *syntax.Merge:
 		return s.settings.Idempotent(ctx, func(ctx context.Context) error {
 			return s.retry(changeTries, func() error { return s.writer.ChangeRows(ctx, f, n, out) })

@@ -46,6 +46,8 @@ func (t *translator) withConstants(
 			}
 		case *syntax.Insert:
 			partition(n.Partition)
+		case *syntax.Truncate:
+			partition(n.Partition)
 		case *syntax.PartitionSpec:
 			partition(n.Values)
 		case *syntax.TableFunc:

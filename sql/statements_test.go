@@ -99,7 +99,7 @@ func TestRefusals(t *testing.T) {
 		{"select * from silver.orders timestamp as of 'soon'", "a time such as"},
 		{"create table silver.orders (id int)", "CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it"},
 		{"create table x.y", "a list of columns or AS with a query is missing"},
-		{"create table x.y (a int) using parquet", "USING DELTA"},
+		{"create table x.y (a int) using orc", "USING DELTA"},
 		{"update silver.orders set id = max(id)", "an aggregate cannot stand"},
 		{"delete from silver.orders where columns(*) is null", "name the columns"},
 		{"delete from silver.orders\nwhere id = 1 order by id", "order"},

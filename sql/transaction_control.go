@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/external"
 )
 
 // control runs a script's statement that begins or ends a transaction, or that concerns a savepoint.
@@ -52,7 +53,7 @@ func Stageable(text string, d syntax.Dialect) bool {
 		*syntax.AlterDatabase, *syntax.Grant:
 		return false
 	case *syntax.CreateTable:
-		return n.Location == nil
+		return n.Location == nil && !external.IsWritable(n.Using.Name)
 	case *syntax.CreateView:
 		return n.Temporary
 	case *syntax.CreateSQLFunction:

@@ -80,6 +80,24 @@ func (t *Table) ListsPartitions() bool {
 // Provider names the format of the table, as Spark does.
 func (t *Table) Provider() string { return cmp.Or(t.hive.pairs(tableParameters)[provider], "hive") }
 
+// Property returns a property of the table, or "".
+func (t *Table) Property(name string) string { return t.hive.pairs(tableParameters)[name] }
+
+// Options returns those of the table's format.
+func (t *Table) Options() map[string]string {
+	return t.hive.of(tableStorage).of(storageSerde).pairs(serdeParameters)
+}
+
+// WriteFormat returns parquet, csv or json for the new files of a partition. It refuses every other layout.
+func (t *Table) WriteFormat(ctx context.Context, p catalog.Partition) (string, error) {
+	csv, err := t.Format(ctx, p)
+	buckets, _ := t.hive.of(tableStorage)[storageBuckets].(int32)
+	if buckets > 0 || t.Property(sparkSchema+".numBuckets") != "" || csv != nil && t.Property(provider) == "" {
+		return "", fmt.Errorf("%s has buckets or Hive's text format, which weir sql only reads: write it with Spark", t)
+	}
+	return cmp.Or(strings.ToLower(t.Property(provider)), "parquet"), err
+}
+
 // BecomeDelta registers the table as a Delta table, after its folder has got a log.
 func (t *Table) BecomeDelta(ctx context.Context) (err error) {
 	e, hive := *t.Entry, deltaTable(t.Entry)
@@ -94,7 +112,7 @@ func (t *Table) BecomeDelta(ctx context.Context) (err error) {
 	return t.names.Alter(ctx, e.Database, e.Name, e)
 }
 
-// Format returns the syntax of the files of a partition, or nil for Parquet. It refuses every other format.
+// Format returns the syntax of the files of a partition, or nil for Parquet and JSON. It refuses every other format.
 func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err error) {
 	params, storage := t.hive.pairs(tableParameters), t.hive.of(tableStorage)
 	if p.Format != nil && params[provider] == "" { // Spark reads all partitions of its own tables alike
@@ -110,6 +128,8 @@ func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err 
 		format = "Hive ACID"
 	case format == "parquet", format == parquetSerde && strings.HasSuffix(input, ".MapredParquetInputFormat"):
 		return nil, nil
+	case format == "json":
+		return nil, checkJSON(options)
 	case format == "csv":
 		return sparkCSV(options)
 	case (format == textSerde || format == csvSerde) && input == textInput:
@@ -118,11 +138,25 @@ func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err 
 	case format == textSerde || format == parquetSerde:
 		format = input
 	}
-	return nil, fmt.Errorf("weir sql reads Delta, Parquet and CSV tables, but this one has the format %s: query it with Spark or Trino", format)
+	return nil, fmt.Errorf("weir sql reads Delta, Parquet, CSV and JSON tables, but this one has the format %s: query it with Spark or Trino", format)
 }
 
 func unsupportedOption(name, value string) error {
 	return fmt.Errorf("weir sql does not read CSV tables with the option %s = %q: use read_csv on the files", name, value)
+}
+
+func checkJSON(options map[string]string) error {
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		switch key, value := strings.ToLower(name), strings.ToLower(options[name]); key {
+		case "path", "serialization.format", "multiline", "encoding", "compression", "ignorenullfields":
+		case "partitionoverwritemode":
+		default:
+			if key != "mode" || value != "failfast" && value != "permissive" {
+				return fmt.Errorf("weir sql does not read JSON tables with the option %s = %q: leave it out", name, options[name])
+			}
+		}
+	}
+	return nil
 }
 
 func sparkCSV(options map[string]string) (*CSV, error) {
@@ -146,6 +180,9 @@ func sparkCSV(options map[string]string) (*CSV, error) {
 		case "mode": // a malformed line fails in either
 			allowed = []string{"failfast", "permissive"}
 		case "path", "serialization.format", "inferschema", "multiline", "compression", "codec", "quoteall":
+		case "partitionoverwritemode":
+		case "ignoreleadingwhitespace", "ignoretrailingwhitespace":
+			allowed = []string{"false"}
 		default:
 			allowed = []string{}
 		}
@@ -182,9 +219,10 @@ func hiveCSV(serde string, options map[string]string) (c *CSV, err error) {
 	return c, nil
 }
 
-// An External is a table over existing files.
+// An External is a table of plain files.
 type External struct {
-	Format          string // parquet or csv
+	Format          string // parquet, csv or json
+	Managed         bool   // Location is the lake's folder for the table, and is dropped with it
 	Location        string
 	Columns, Keys   []deltalake.Field
 	Options, Params map[string]string // Spark's options of the format, and the properties of the table
@@ -205,13 +243,16 @@ func (x External) Entry(ctx context.Context) (e catalog.Entry, err error) {
 	}
 	params := map[string]string{}
 	maps.Copy(params, x.Params)
-	maps.Copy(params, map[string]string{provider: x.Format, partitionProvider: "catalog", "EXTERNAL": "TRUE", sparkSchema: string(schema)})
+	maps.Copy(params, map[string]string{provider: x.Format, partitionProvider: "catalog", sparkSchema: string(schema)})
 	for i, key := range x.Keys {
 		params[sparkSchema+".numPartCols"], params[sparkSchema+".partCol."+strconv.Itoa(i)] = strconv.Itoa(i+1), key.Name
 	}
-	e.Location = x.Location
+	e.Location, e.Managed = x.Location, x.Managed
 	t := deltaTable(&e)
-	t[tableOf], t[tableParameters], t[tablePartitions] = "EXTERNAL_TABLE", pairs(params), columns(x.Keys)
+	if !x.Managed {
+		t[tableOf], params["EXTERNAL"] = "EXTERNAL_TABLE", "TRUE"
+	}
+	t[tableParameters], t[tablePartitions] = pairs(params), columns(x.Keys)
 	storage := t.of(tableStorage)
 	storage.of(storageSerde)[serdeParameters] = pairs(x.Options)
 	place(t, x.Location)

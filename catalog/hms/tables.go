@@ -17,7 +17,7 @@ const (
 	tableStorage, tablePartitions, tableParameters, tableOf = 7, 8, 9, 12
 
 	storageColumns, storageLocation, storageInput, storageOutput = 1, 2, 3, 4
-	storageSerde                                                 = 7
+	storageBuckets, storageSerde                                 = 6, 7
 
 	serdeLibrary, serdeParameters = 2, 3
 )

@@ -111,7 +111,11 @@ func (s *session) statement(statement syntax.Statement) {
 	case *syntax.Merge:
 		s.merge(n)
 	case *syntax.Truncate:
-		s.write(n.Table, api.WriteReplace, nil)
+		if n.Partition == nil {
+			s.write(n.Table, api.WriteReplace, nil)
+		} else {
+			s.write(n.Table, api.WritePartitions, nil)
+		}
 	case *syntax.Restore:
 		s.write(n.Table, api.WriteChange, nil)
 	case *syntax.AlterTable:

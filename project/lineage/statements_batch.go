@@ -31,6 +31,13 @@ func (s *session) batchStatement(statement syntax.Statement) {
 			s.cannotFollow("the path of its files is computed")
 		}
 		s.write(n.Table, api.WriteAppend, s.readDatasets(nil, files...).into(s.targetNames(n.Table)))
+	case *syntax.InsertDirectory:
+		columns := s.query(&syntax.Query{With: n.With, Body: n.Query})
+		if path, ok := n.Path.(*syntax.Literal); ok {
+			s.writeDataset(named(FilesDataset, path.Value, ""), api.WriteReplace, columns)
+		} else {
+			s.cannotFollow("its folder is a parameter or an option")
+		}
 	case *syntax.Reorg:
 		s.read(n.Table)
 	case *syntax.GenerateManifest:

@@ -52,6 +52,8 @@ func (s *session) statement(statement syntax.Statement) {
 		s.query(n)
 	case *syntax.Insert:
 		s.insert(n)
+	case *syntax.InsertDirectory:
+		s.query(&syntax.Query{With: n.With, Body: n.Query})
 	case *syntax.Update:
 		s.values(n.With, n.Table, n.Alias, n.From, append(s.assigned(n.Table, n.Set), n.Where))
 	case *syntax.Delete:

@@ -14,6 +14,8 @@ import (
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/coldef"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/localpath"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -156,6 +158,10 @@ func (to *destination) dropped(t *deltalake.Table) (warnings []string) {
 
 // CreateTable is CREATE [OR REPLACE] TABLE.
 func (x *Executor) CreateTable(ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable, out result.Output) error {
+	if external.IsWritable(n.Using.Name) {
+		query := func() (*duck.Rows, error) { return x.writer.TableRows(ctx, f, nil, n.Query) }
+		return x.external.CreateTable(ctx, f, n, query, out)
+	}
 	o, err := x.createOptions(ctx, f, n)
 	if err != nil {
 		return err
@@ -177,7 +183,7 @@ func (x *Executor) CreateTable(ctx context.Context, f *stmt.Fragment, n *syntax.
 	}
 	source := deltalake.Batches()
 	if n.Query != nil {
-		r, err := x.writer.TableRows(ctx, f, n.Query)
+		r, err := x.writer.TableRows(ctx, f, nil, n.Query)
 		if err != nil {
 			return err
 		}
@@ -229,7 +235,7 @@ func (x *Executor) createOptions(
 ) (o deltalake.CreateOptions, err error) {
 	switch {
 	case n.Using.Name != "" && !strings.EqualFold(n.Using.Name, "delta"):
-		return o, f.ErrorAt(n.Using.Span, "a table is a Delta table: write USING DELTA, or leave it out")
+		return o, f.ErrorAt(n.Using.Span, "this format is not supported: write USING DELTA, PARQUET, CSV or JSON")
 	case n.Options != nil:
 		return o, fmt.Errorf("a Delta table has no option %s: put its properties into TBLPROPERTIES", n.Options[0].Key)
 	case n.Query != nil && n.Columns != nil:

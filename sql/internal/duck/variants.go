@@ -54,7 +54,7 @@ func (r *Rows) Retype(fields []deltalake.Field) {
 			}
 			typed := &deltalake.Batch{Schema: r.Schema, Len: b.Len}
 			for i, v := range b.Columns {
-				typed.Columns = append(typed.Columns, withType(*v, r.Schema.Fields[i].Type))
+				typed.Columns = append(typed.Columns, WithType(*v, r.Schema.Fields[i].Type))
 			}
 			return yield(typed, nil)
 		})
@@ -77,13 +77,14 @@ func withVariants(t, like *deltalake.Type) *deltalake.Type {
 	return &c
 }
 
-func withType(v deltalake.Vector, t *deltalake.Type) *deltalake.Vector {
+// WithType returns a vector with another type of the same shape.
+func WithType(v deltalake.Vector, t *deltalake.Type) *deltalake.Vector {
 	v.Type, v.Children = t, slices.Clone(v.Children)
 	for i, f := range t.Fields {
-		v.Children[i] = withType(*v.Children[i], f.Type)
+		v.Children[i] = WithType(*v.Children[i], f.Type)
 	}
 	if last := len(v.Children) - 1; t.Elem != nil {
-		v.Children[last] = withType(*v.Children[last], t.Elem)
+		v.Children[last] = WithType(*v.Children[last], t.Elem)
 	}
 	return &v
 }

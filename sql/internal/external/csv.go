@@ -161,10 +161,7 @@ func spelledAsIn(fields []deltalake.Field, name string, taken []string) string {
 
 // csvQuery returns the query for the files of a table that have one syntax. Their columns are matched by position.
 func (h *hiveTable) csvQuery(ctx context.Context, c *hms.CSV, files []textFile) (string, error) {
-	p := &textPlan{rules: csvcodec.Rules{Parser: h.e.sparkValues()}}
-	for _, f := range without(h.fields, h.keys) {
-		p.fields = append(p.fields, deltalake.Col(f.Name, f.Type))
-	}
+	p := &textPlan{fields: h.fileFields(), rules: csvcodec.Rules{Parser: h.e.sparkValues()}}
 	separator := c.Delimiter
 	if separator == "," && c.Quote != "" {
 		separator = ""

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-// RunOnHive runs a statement that defines or describes a table in one of Hive's formats, and reports whether it is one.
+// RunOnHive runs a statement that alters or describes a table in one of Hive's formats, and reports whether it is one.
 func (e *Reader) RunOnHive(
 	ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out result.Output,
 ) (done bool, err error) {
@@ -39,10 +39,8 @@ func (e *Reader) RunOnHive(
 		return true, run(h)
 	}
 	switch n := statement.(type) {
-	case *syntax.CreateTable:
-		if column.ContainsFold([]string{"parquet", "csv"}, n.Using.Name) {
-			return true, e.registerFiles(ctx, f, n, out)
-		}
+	case *syntax.Truncate:
+		return on(n.Table, catalog.Modify, func(h *hiveTable) error { return h.truncate(ctx, f, n, out) })
 	case *syntax.AlterTable:
 		switch c := n.Change.(type) {
 		case *syntax.ChangePartitions:
@@ -81,114 +79,6 @@ func propertyMap(all []syntax.Property) map[string]string {
 		out[p.Key] = p.Value
 	}
 	return out
-}
-
-// registerFiles is CREATE TABLE .. USING PARQUET or CSV.
-func (e *Reader) registerFiles(ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable, out result.Output) error {
-	path := f.Table(n.Table)
-	if n.Location == nil || n.Location.Value == "" || n.Query != nil || n.Like != nil || n.Replace || n.ClusterBy != nil {
-		return f.ErrorAt(n.Using.Span,
-			"weir sql writes only Delta tables: write USING DELTA, or register existing files with CREATE TABLE … USING %s LOCATION 'FOLDER'", n.Using.Name)
-	}
-	if _, err := e.lake.CatalogToChange(ctx, path); err != nil {
-		return err
-	}
-	switch _, err := e.lake.Open(ctx, path); {
-	case errors.Is(err, deltalake.ErrNotFound):
-	case err != nil && !errors.As(err, new(*lake.NotDeltaError)):
-		return err
-	case n.IfNotExists:
-		return out.Done(n.Table.String()+" is a table already", 0)
-	default:
-		return fmt.Errorf("table %s exists: drop it first, or write IF NOT EXISTS", n.Table)
-	}
-	x := hms.External{Format: strings.ToLower(n.Using.Name), Location: hiveLocation(n.Location.Value), Options: propertyMap(n.Options), Params: propertyMap(n.Properties)}
-	if n.Comment != nil {
-		x.Params["comment"] = n.Comment.Value
-	}
-	if err := e.mayReadFolder(ctx, catalog.Canonical(x.Location), false); err != nil {
-		return err
-	}
-	if err := e.defineColumns(ctx, f, n, &x); err != nil {
-		return err
-	}
-	entry, err := x.Entry(ctx)
-	if err != nil {
-		return err
-	}
-	entry.Database, entry.Name = stmt.InCatalog(path)
-	repairs := len(x.Keys) > 0 && n.Columns == nil // the files have named the partition columns
-	if err := e.checkLayout(ctx, &entry, repairs); err != nil {
-		return err
-	}
-	if err := e.lake.Register(ctx, path, entry); err != nil {
-		return err
-	}
-	if repairs {
-		_, err := e.RunOnHive(ctx, f, &syntax.AlterTable{Table: n.Table, Change: &syntax.RepairPartitions{Mode: "ADD"}}, out)
-		return err
-	}
-	text := n.Table.String() + " reads the files in " + x.Location
-	if len(x.Keys) > 0 {
-		text += "; MSCK REPAIR TABLE registers its partitions"
-	}
-	return out.Done(text, 0)
-}
-
-// checkLayout refuses a new table whose folders do not fit its partition columns.
-func (e *Reader) checkLayout(ctx context.Context, entry *catalog.Entry, repairs bool) error {
-	t, err := hms.OpenTable(ctx, e.lake.Names, entry)
-	if err != nil {
-		return err
-	}
-	h, err := newHiveTable(e, t)
-	switch {
-	case err != nil:
-	case len(h.Keys) == 0:
-		_, err = h.scans(ctx, []catalog.Partition{{Location: h.Location}})
-	case repairs:
-		_, err = h.discover(ctx)
-	}
-	return err
-}
-
-// defineColumns gives a table the columns that its statement declares, or else those of its files.
-func (e *Reader) defineColumns(
-	ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable, x *hms.External,
-) (err error) {
-	keys := syntax.Names(n.PartitionBy)
-	if x.Columns, err = f.DeclaredFields(n.Columns); err != nil {
-		return err
-	}
-	if x.Columns == nil {
-		source, err := NewFileSource(x.Format, x.Location, n.Options)
-		if err != nil {
-			return err
-		}
-		rows, err := e.Read(ctx, source)
-		if err != nil {
-			return err
-		}
-		files, err := e.List(ctx, x.Location)
-		if err != nil {
-			return err
-		}
-		x.Columns = rows.Columns
-		if len(keys) == 0 {
-			for _, key := range files.Partitions() {
-				keys = append(keys, key.Name)
-			}
-		}
-	}
-	for _, key := range keys {
-		i := column.FieldIndex(x.Columns, key)
-		if i < 0 || !x.Columns[i].Type.Primitive() || len(x.Columns) == 1 {
-			return fmt.Errorf("%s cannot be a partition column: name a column with a simple type, and leave one for the files", key)
-		}
-		x.Keys = append(x.Keys, x.Columns[i])
-		x.Columns = slices.Delete(x.Columns, i, i+1)
-	}
-	return nil
 }
 
 // values returns what a PARTITION clause says of each partition column, or "".
@@ -235,7 +125,7 @@ func (h *hiveTable) change(
 				at = h.Location + "/" + at
 			}
 			p.Location = hiveLocation(at)
-			if err := h.e.mayReadFolder(ctx, catalog.Canonical(p.Location), false); err != nil {
+			if err := h.e.mayUseFolder(ctx, catalog.Canonical(p.Location), false, catalog.Select); err != nil {
 				return err
 			}
 		}
@@ -349,7 +239,7 @@ func (h *hiveTable) convert(ctx context.Context, out result.Output) error {
 	}
 	left := len(files)
 	for _, scan := range scans {
-		if scan.CSV == nil {
+		if !scan.isText {
 			left -= len(scan.Files)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/localpath"
@@ -23,12 +25,12 @@ import (
 	"github.com/weirstream/weir/sql/internal/result"
 )
 
-// A hiveTable reads a Parquet or CSV table of the metastore for one statement.
+// A hiveTable reads a Parquet, CSV or JSON table of the metastore for one statement.
 type hiveTable struct {
 	*hms.Table
-	e            *Reader
+	opener
 	fields, keys []deltalake.Field // keys are the last of fields
-	stores       map[string]deltalake.Store
+	zone         *spark.LocalTime  // of timestamps in partition values
 }
 
 func newHiveTable(e *Reader, t *hms.Table) (*hiveTable, error) {
@@ -36,19 +38,40 @@ func newHiveTable(e *Reader, t *hms.Table) (*hiveTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &hiveTable{t, e, fields, fields[len(fields)-len(t.Keys):], map[string]deltalake.Store{}}, nil
+	zone := spark.NewLocalTime(e.printer.Settings.Location())
+	return &hiveTable{t, e.newOpener(catalog.Select), fields, fields[len(fields)-len(t.Keys):], zone}, nil
 }
 
-// A folder is a location that a session may read.
+// fileFields returns the columns that the files have, all nullable.
+func (h *hiveTable) fileFields() (fields []deltalake.Field) {
+	for _, f := range without(h.fields, h.keys) {
+		fields = append(fields, deltalake.Col(f.Name, f.Type))
+	}
+	return fields
+}
+
+// An opener opens the folders in which a statement needs some rights.
+type opener struct {
+	e       *Reader
+	need    []catalog.Right
+	options string                     // of URLs, with the question mark
+	stores  map[string]deltalake.Store // by bucket
+}
+
+func (e *Reader) newOpener(need ...catalog.Right) opener {
+	return opener{e: e, need: need, stores: map[string]deltalake.Store{}}
+}
+
+// A folder is a location that a session may use.
 type folder struct {
 	location string
 	store    deltalake.Store
 	prefix   string // within store
 }
 
-// mayReadFolder refuses a location that the session may not read. Any file can be read as text, so a CSV table that somebody
-// else has registered must not reach the user's local files.
-func (e *Reader) mayReadFolder(ctx context.Context, location string, text bool) error {
+// mayUseFolder refuses a location where the session lacks some rights. Any file can be read as text, so a CSV table
+// that somebody else has registered must not reach the user's local files.
+func (e *Reader) mayUseFolder(ctx context.Context, location string, text bool, need ...catalog.Right) error {
 	l := e.lake
 	if strings.Contains(location+"/", "/../") || strings.Contains(location, "?") {
 		return result.Refused("a location has .. or options: register the table with a plain path or URL")
@@ -57,14 +80,14 @@ func (e *Reader) mayReadFolder(ctx context.Context, location string, text bool) 
 	top, _, _ := strings.Cut(rest, "/")
 	switch {
 	case inside && (top == "" || top[0] == '_' || top[0] == '.'):
-		return result.Refused("%s has the lake's own files, which no statement reads", location)
+		return result.Refused("%s has the lake's own files, which no statement reads or writes", location)
 	case inside:
 		if _, err := l.Names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
-			return cmp.Or(l.MayIn(ctx, catalog.Default, catalog.Select), l.MayIn(ctx, top, catalog.Select))
+			return cmp.Or(l.MayIn(ctx, catalog.Default, need...), l.MayIn(ctx, top, need...))
 		}
-		return l.MayIn(ctx, top, catalog.Select)
+		return l.MayIn(ctx, top, need...)
 	case l.Confined:
-		return result.Refused("%s is outside the lake, and this server reads only the lake", location)
+		return result.Refused("%s is outside the lake, and this server uses only the lake", location)
 	case text && path.IsAbs(location) && !e.db.Reaches(location):
 		return duck.NotAllowed(location)
 	}
@@ -72,14 +95,14 @@ func (e *Reader) mayReadFolder(ctx context.Context, location string, text bool) 
 }
 
 // open returns the folder at a location. That is a path of Hadoop's, in which a percent sign stands for itself.
-func (h *hiveTable) open(ctx context.Context, location string, text bool) (f folder, err error) {
+func (o opener) open(ctx context.Context, location string, text bool) (f folder, err error) {
 	f.location = catalog.Canonical(location)
-	if err := h.e.mayReadFolder(ctx, f.location, text); err != nil {
+	if err := o.e.mayUseFolder(ctx, f.location, text, o.need...); err != nil {
 		return f, err
 	}
 	if path.IsAbs(f.location) {
 		if localpath.Exists(f.location) && !localpath.IsFolder(f.location) {
-			return f, fmt.Errorf("%s is a file: give the table its folder", f.location)
+			return f, fmt.Errorf("%s is a file: name a folder", f.location)
 		}
 		f.store = deltalake.NewFolderStore(f.location)
 		return f, nil
@@ -89,11 +112,11 @@ func (h *hiveTable) open(ctx context.Context, location string, text bool) (f fol
 		return f, fmt.Errorf("the location %s names no bucket", location)
 	}
 	bucket := strings.Join(parts[:3], "")
-	if h.stores[bucket] == nil {
-		uri, _ := h.e.lake.Reach(bucket)
-		h.stores[bucket], err = cloud.Open(ctx, uri)
+	if o.stores[bucket] == nil {
+		uri, _ := o.e.lake.Reach(bucket + o.options)
+		o.stores[bucket], err = cloud.Open(ctx, uri)
 	}
-	f.store, f.prefix = h.stores[bucket], parts[3]
+	f.store, f.prefix = o.stores[bucket], parts[3]
 	return f, err
 }
 
@@ -151,9 +174,14 @@ func (h *hiveTable) partitions(ctx context.Context) ([]catalog.Partition, error)
 }
 
 // nullable returns the values of a partition as a Delta log would have them.
-func nullable(p catalog.Partition) []*string {
+func (h *hiveTable) nullable(p catalog.Partition) []*string {
 	values := make([]*string, len(p.Values))
 	for i, v := range p.Values {
+		if t := h.keys[i].Type; t.Kind == column.KindTimestamp && !h.e.printer.Settings.InUTC() {
+			if at, ok := h.zone.ReadText(v, t); ok {
+				v = time.UnixMicro(at.Int).UTC().Format(time.RFC3339Nano)
+			}
+		}
 		if v != hms.NullPartition {
 			values[i] = &v
 		}
@@ -166,7 +194,7 @@ func (h *hiveTable) typed(partitions []catalog.Partition) (*deltalake.Batch, err
 	b := column.NewBatch(&deltalake.Schema{Fields: h.keys})
 	b.Len = len(partitions)
 	for _, p := range partitions {
-		for i, value := range nullable(p) {
+		for i, value := range h.nullable(p) {
 			if deltalake.ParsePartitionValue(b.Columns[i], value) != nil {
 				return nil, fmt.Errorf("in the partition %s, %s is not of type %s", h.PartitionName(p.Values), h.Keys[i], h.keys[i].Type)
 			}
@@ -198,11 +226,15 @@ func (h *hiveTable) prune(all []catalog.Partition, where Predicate) (some []cata
 // A hiveScan is the files of a table that have one format.
 type hiveScan struct {
 	duckscan.Table
-	CSV   *hms.CSV   // nil for Parquet
-	texts []textFile // Files, if they are CSV
+	CSV    *hms.CSV // nil for Parquet and JSON
+	isText bool
+	texts  []textFile // Files, if they are text
 }
 
 func (h *hiveTable) query(ctx context.Context, scan *hiveScan) (string, error) {
+	if scan.texts != nil && scan.CSV == nil {
+		return h.jsonQuery(ctx, scan.texts)
+	}
 	if scan.texts != nil {
 		return h.csvQuery(ctx, scan.CSV, scan.texts)
 	}
@@ -219,7 +251,7 @@ func (h *hiveTable) scanOf(ctx context.Context, p catalog.Partition) (*hiveScan,
 		}
 	}
 	table := duckscan.Table{ID: h.Location, Fields: h.fields, Partition: h.keys, Untyped: true}
-	return &hiveScan{Table: table, CSV: csv}, err
+	return &hiveScan{Table: table, CSV: csv, isText: csv != nil || strings.EqualFold(h.Provider(), "json")}, err
 }
 
 // scans lists the files of some partitions, and groups them by their format.
@@ -232,7 +264,7 @@ func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (
 				return nil, err
 			}
 		}
-		if folders[i], err = h.open(ctx, p.Location, byFormat[string(p.Format)].CSV != nil); err != nil {
+		if folders[i], err = h.open(ctx, p.Location, byFormat[string(p.Format)].isText); err != nil {
 			return nil, err
 		}
 	}
@@ -251,9 +283,9 @@ func (h *hiveTable) scans(ctx context.Context, partitions []catalog.Partition) (
 			if name := strings.TrimPrefix(file.Path, f.prefix); strings.Contains(name, "/") {
 				return nil, fmt.Errorf("%s has files in the subfolder %s: declare the table with PARTITIONED BY, or move them up", f.location, path.Dir(name))
 			}
-			listed := duckscan.ListedFile(f.store, file, nullable(p))
+			listed := duckscan.ListedFile(f.store, file, h.nullable(p))
 			t.Files = append(t.Files, listed)
-			if t.CSV != nil {
+			if t.isText {
 				t.texts = append(t.texts, textFile{File: listed, location: f.location + "/" + path.Base(file.Path)})
 			}
 		}

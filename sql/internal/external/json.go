@@ -53,11 +53,29 @@ func (src *FileSource) planJSON(
 	if len(p.fields) == 0 {
 		return errors.New("the JSON files have no object with a field: declare the columns")
 	}
+	p.setJSONReader(src.Columns != nil)
+	return nil
+}
+
+// jsonQuery returns the query for the files of a JSON table.
+func (h *hiveTable) jsonQuery(ctx context.Context, files []textFile) (string, error) {
+	p := &textPlan{fields: h.fileFields(), rules: csvcodec.Rules{Parser: h.e.sparkValues()}}
+	p.options.JSON, p.options.Encoding = textfile.BySample, optionOf(h.Options(), "encoding")
+	p.setJSONReader(true)
+	d, err := h.e.decode(ctx, files, h.keys, []any{h.Options(), p.fields}, func() (*textPlan, error) { return p, nil })
+	if err != nil {
+		return "", err
+	}
+	return d.query(), nil
+}
+
+// setJSONReader makes the plan read objects into its fields, which are declared or inferred.
+func (p *textPlan) setJSONReader(declared bool) {
 	p.reader = func(int, *textfile.Form, csvcodec.Rules) intake.ReadFunc {
 		x := jsoncodec.NewRowReader(deltalake.NewSchema(p.fields...), slices.Repeat([]bool{true}, len(p.fields)))
 		x.ObjectsAsText, x.Values = true, p.rules.Parser
 		x.Unknown = func(name string, fields []deltalake.Field) error {
-			if at := column.FieldIndex(fields, name); at >= 0 && src.Columns == nil {
+			if at := column.FieldIndex(fields, name); at >= 0 && !declared {
 				return fmt.Errorf("the names %q and %q differ only in letter case: rename one", fields[at].Name, name)
 			}
 			return nil
@@ -69,7 +87,6 @@ func (src *FileSource) planJSON(
 			return x.Read(replaceNonFinite(object, `"$0"`), to)
 		}
 	}
-	return nil
 }
 
 var stringOrNonFinite = regexp.MustCompile(`"(\\.|[^"\\])*"|NaN|-?Infinity`)

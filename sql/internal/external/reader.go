@@ -16,10 +16,12 @@ type Session interface {
 	NotTemporary(ctx context.Context, f *stmt.Fragment, table syntax.Name) error
 	// InStoredText reports whether the text of a view or function is being read, and not the user's statement.
 	InStoredText() bool
+	// Once returns the idempotency key of the statement, or "".
+	Once() string
 }
 
 // A Reader gives one statement at a time the rows that are in no version of a Delta table: those of files, of
-// Hive tables and of change feeds.
+// Hive tables and of change feeds. It also writes Hive tables and folders.
 type Reader struct {
 	session  Session
 	lake     *lake.Lake

@@ -1,6 +1,7 @@
 package lake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -163,7 +164,12 @@ func (l *Lake) mayRead(ctx context.Context, name string) error {
 	at := filepath.Join(l.Root, name)
 	f, err := os.Lstat(at)
 	if err == nil && !f.IsDir() || localpath.Exists(filepath.Join(at, "_delta_log")) {
-		name = catalog.Default
+		return l.MayIn(ctx, catalog.Default, catalog.Select)
+	}
+	if e, err := l.Entry(ctx, name); err != nil {
+		return err
+	} else if e.Managed && e.Database == catalog.Default { // a Parquet, CSV or JSON table
+		return cmp.Or(l.MayIn(ctx, catalog.Default, catalog.Select), l.MayIn(ctx, name, catalog.Select))
 	}
 	return l.MayIn(ctx, name, catalog.Select)
 }

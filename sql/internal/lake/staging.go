@@ -170,6 +170,9 @@ func (tx *Staging) Drop(ctx context.Context, path []string, ifExists bool, out r
 	if err == nil {
 		_, err = tx.lake.Existing(ctx, path)
 	}
+	if errors.As(err, new(*NotDeltaError)) {
+		return l.MayChangeNow()
+	}
 	if ifExists && errors.As(err, new(*NoTableError)) {
 		return out.Done("there is no "+name, 0)
 	}

@@ -87,7 +87,7 @@ func (f *Fragment) ParseAs(d syntax.Dialect) (syntax.Statement, error) {
 		return nil, f.Located(err)
 	}
 	switch n.(type) { // these may start with WITH
-	case *syntax.Insert:
+	case *syntax.Insert, *syntax.InsertDirectory:
 		f.Verb = "INSERT"
 	case *syntax.Update:
 		f.Verb = "UPDATE"

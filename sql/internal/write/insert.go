@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/hms"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -17,6 +18,8 @@ import (
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sparksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -26,6 +29,9 @@ import (
 // Insert is INSERT INTO and INSERT OVERWRITE.
 func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert, out result.Output) error {
 	name, t, err := w.session.Target(ctx, f, n.Table, catalog.Modify)
+	if other, ok := errors.AsType[*lake.NotDeltaError](err); ok {
+		return w.insertFiles(ctx, f, n, other.Table, out)
+	}
 	if err != nil {
 		return err
 	}
@@ -34,23 +40,11 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 		return err
 	}
 	into.evolves = n.EvolveSchema || w.settings.Is(sparksql.AutoMergeSetting, "true")
-	dynamic := w.settings.Is(sparksql.OverwriteModeSetting, "dynamic") || !f.Spark && into.dynamic && into.fixed == nil
-	replaced, err := into.replaced(f, n.Overwrite, dynamic)
+	replaced, err := into.replaced(f, n.Overwrite, w.settings.Is(sparksql.OverwriteModeSetting, "dynamic"))
 	if err != nil {
 		return err
 	}
-	q, err := into.withDefaults(w.printer, f, n.Query)
-	if err != nil {
-		return err
-	}
-	if !f.Spark {
-		q = into.withTypedValues(f, q)
-	}
-	selected, err := w.language(f).query(ctx, f, n.With, q)
-	if err != nil {
-		return err
-	}
-	r, err := w.shaped(ctx, f, selected, into)
+	r, err := w.insertedRows(ctx, f, n, into)
 	if err != nil {
 		return err
 	}
@@ -77,6 +71,58 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, res.Version, r.N), r.N)
 }
 
+// insertFiles is Insert for a Parquet, CSV or JSON table.
+func (w *Writer) insertFiles(
+	ctx context.Context, f *stmt.Fragment, n *syntax.Insert, t *hms.Table, out result.Output,
+) error {
+	if n.EvolveSchema || n.ReplaceWhere != nil {
+		return &lake.NotDeltaError{Table: t}
+	}
+	fields, err := t.Columns()
+	if err != nil {
+		return err
+	}
+	into := targetOf(fields, t.Keys, n)
+	if err := into.partition(f, n.Partition); err != nil {
+		return err
+	}
+	dynamic := external.OverwritesDynamically(t, w.settings.Is(sparksql.OverwriteModeSetting, "dynamic"))
+	replaced, err := into.replaced(f, n.Overwrite, dynamic)
+	if err != nil {
+		return err
+	}
+	return w.external.Insert(ctx, f, t, external.Insertion{
+		Query:     func() (*duck.Rows, error) { return w.insertedRows(ctx, f, n, into) },
+		Partition: n.Partition, Overwrite: n.Overwrite, Dynamic: n.Overwrite && replaced.Dynamic,
+	}, out)
+}
+
+// InsertDirectory is INSERT OVERWRITE DIRECTORY.
+func (w *Writer) InsertDirectory(
+	ctx context.Context, f *stmt.Fragment, n *syntax.InsertDirectory, out result.Output,
+) error {
+	query := func() (*duck.Rows, error) { return w.TableRows(ctx, f, n.With, n.Query) }
+	return w.external.WriteDirectory(ctx, f, n, query, out)
+}
+
+// insertedRows runs the query of an INSERT.
+func (w *Writer) insertedRows(
+	ctx context.Context, f *stmt.Fragment, n *syntax.Insert, into *target,
+) (*duck.Rows, error) {
+	q, err := into.withDefaults(w.printer, f, n.Query)
+	if err != nil {
+		return nil, err
+	}
+	if !f.Spark {
+		q = into.withTypedValues(f, q)
+	}
+	selected, err := w.language(f).query(ctx, f, n.With, q)
+	if err != nil {
+		return nil, err
+	}
+	return w.shaped(ctx, f, selected, into)
+}
+
 // A target says which columns the rows of an INSERT are for, and which rows they replace.
 type target struct {
 	fields  []deltalake.Field
@@ -88,15 +134,21 @@ type target struct {
 	inFixed *deltalake.Expr // the rows of the partition that fixed names
 	where   syntax.Expr     // of REPLACE WHERE
 
-	listed   bool // the statement lists the columns
-	evolves  bool // the table gets the columns that it lacks
-	metadata *deltalake.Metadata
+	listed   bool                // the statement lists the columns
+	evolves  bool                // the table gets the columns that it lacks
+	metadata *deltalake.Metadata // nil unless it is a Delta table
 	matching ducksql.Matching
 }
 
 func newTarget(t *deltalake.Table, n *syntax.Insert) *target {
-	to := &target{fields: t.Latest().Schema().Fields, parts: t.Latest().Metadata().PartitionColumns, columns: syntax.Names(n.Columns), byName: n.ByName, where: n.ReplaceWhere}
-	to.listed, to.metadata = to.columns != nil, t.Latest().Metadata()
+	to := targetOf(t.Latest().Schema().Fields, t.Latest().Metadata().PartitionColumns, n)
+	to.metadata = t.Latest().Metadata()
+	return to
+}
+
+func targetOf(fields []deltalake.Field, parts []string, n *syntax.Insert) *target {
+	to := &target{fields: fields, parts: parts, columns: syntax.Names(n.Columns), byName: n.ByName, where: n.ReplaceWhere}
+	to.listed = to.columns != nil
 	if to.listed {
 		return to
 	}
@@ -116,7 +168,7 @@ func (to *target) replaced(f *stmt.Fragment, overwrite, dynamic bool) (*deltalak
 		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
 	case to.where != nil, !overwrite:
 		return nil, nil
-	case dynamic && len(to.fixed) < len(to.parts):
+	case dynamic && len(to.fixed) < len(to.parts), !f.Spark && to.dynamic && to.fixed == nil:
 		return &deltalake.OverwriteOptions{Dynamic: true}, nil
 	case to.dynamic && !f.Spark:
 		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none, or SET " + sparksql.OverwriteModeSetting + " = dynamic")
@@ -316,7 +368,12 @@ func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection
 		}
 		items = append(items, values[i]+" AS "+sqltext.Ident(c.Name))
 	}
-	for _, c := range omitted(f, to.fields, names) {
+	defaults := omitted(f, to.fields, names)
+	if to.metadata == nil { // No later step completes the rows.
+		isGiven := func(c deltalake.Field) bool { return column.ContainsFold(names, c.Name) }
+		defaults = slices.DeleteFunc(slices.Clone(to.fields), isGiven)
+	}
+	for _, c := range defaults {
 		_, value, err := w.printer.DefaultOf(c)
 		if err != nil {
 			return nil, err
@@ -343,9 +400,11 @@ func omitted(f *stmt.Fragment, columns []deltalake.Field, given []string) []delt
 	})
 }
 
-// TableRows runs the query of a new table.
-func (w *Writer) TableRows(ctx context.Context, f *stmt.Fragment, q *syntax.Query) (*duck.Rows, error) {
-	selected, err := w.language(f).query(ctx, f, nil, q)
+// TableRows runs the query of a new table or folder. with, which may be nil, stands before the statement.
+func (w *Writer) TableRows(
+	ctx context.Context, f *stmt.Fragment, with *syntax.With, q *syntax.Query,
+) (*duck.Rows, error) {
+	selected, err := w.language(f).query(ctx, f, with, q)
 	if err == nil {
 		err = cmp.Or(coldef.Storable(selected.Columns), w.db.CheckDistinct(ctx, selected.Query))
 	}
