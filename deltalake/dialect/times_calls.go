@@ -233,6 +233,8 @@ func (c *call) readTime() value {
 	return c.to(c.argument(c.name, v, 't'), timestamp)
 }
 
+var adjacentFraction = regex.Lazy(`yyyy[MdHhms\[\]]*S`)
+
 // pattern checks the pattern by which a value is read. A date or a timestamp ignores it.
 func (c *call) pattern(of, pattern value) value {
 	if c.name == "unix_timestamp" && isNumber(pattern.t) {
@@ -240,6 +242,9 @@ func (c *call) pattern(of, pattern value) value {
 	}
 	if isMoment(of.t) || knownNull(of) {
 		return c.argument(c.name, pattern, 's')
+	}
+	if c.warn != nil && pattern.isConstant(func(x column.Scalar) bool { return adjacentFraction().MatchString(x.Str) }) {
+		c.sparkRefuses(pattern.at, "a pattern needs a separator somewhere between the year and the fraction of a second")
 	}
 	return c.argument(c.name, pattern, 'f')
 }

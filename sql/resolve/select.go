@@ -187,6 +187,10 @@ func (s *scope) orderBy() {
 func (s *scope) orderValue(x syntax.Expr) (e *Expr) {
 	b := s.block
 	it := cmp.Or(b.numbered(x), s.itemNamed(x))
+	if c, ok := x.(*syntax.Column); ok && it == nil && b.Distinct &&
+		!slices.ContainsFunc(b.items, func(it *item) bool { return column.ContainsFold(c.Name.Parts(), it.name) }) {
+		s.Scope.WarnOfSpark("SELECT DISTINCT must be ordered by the names of its columns, not by " + c.Name.String())
+	}
 	if it == nil && !s.Scope.Rules().OrderByPrefersInput {
 		sorting := *s
 		sorting.itemsFirst = true
@@ -200,9 +204,6 @@ func (s *scope) orderValue(x syntax.Expr) (e *Expr) {
 	}
 	if it == nil && b.Distinct {
 		it = b.itemLike(x, s.identity)
-		if it != nil && it.aliased && is[*syntax.Column](x) {
-			s.Scope.WarnOfSpark("SELECT DISTINCT must be ordered by the alias " + it.name)
-		}
 	}
 	if it != nil {
 		return s.read(x, s.itemColumn(x, it))

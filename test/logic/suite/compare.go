@@ -45,6 +45,8 @@ func (p Place) compare(c *Case, got Answer) Verdict {
 		return Different
 	case want.alwaysFails() && got.alwaysFails():
 		return Right
+	case want.Error == "INTERNAL_ERROR": // Spark has no answer, by a fault of its own.
+		return Inapplicable
 	case want.alwaysFails():
 		return accepted
 	case got.Phase == Streaming:
