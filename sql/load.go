@@ -12,7 +12,7 @@ import (
 func (s *Session) Load(ctx context.Context, text string, read RowReader, out Output) error {
 	s.args = nil
 	return s.noted(ctx, text, out, func(ctx context.Context, out Output) error {
-		return s.tx.around(ctx, "COPY", out, func(out Output) error {
+		return s.tx.around(ctx, stmt.New(text, s.within), out, func(out Output) error {
 			text, err := s.lake.WithoutCatalog(ctx, text, syntax.Span{To: len(text)}, syntax.DuckDB)
 			if err != nil {
 				return err

@@ -265,7 +265,7 @@ func (s *Session) statement(ctx context.Context, script string, span syntax.Span
 	defer s.python.begin(ctx)()
 	f := s.fragment(script, span)
 	s.warnOfReferences(f)
-	return s.tx.around(ctx, f.Toks[0].Text, out, func(out Output) error {
+	return s.tx.around(ctx, f, out, func(out Output) error {
 		if s.translator != nil {
 			return s.translator.run(ctx, f, out)
 		}

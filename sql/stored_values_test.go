@@ -239,7 +239,7 @@ func TestNamesThatBeginWithADigit(t *testing.T) {
 func TestCommitNeedsItsStagedFiles(t *testing.T) {
 	t.Parallel()
 	for pattern, write := range map[string]string{
-		"*.parquet":              "insert into t values (3)",
+		"*.parquet":              "insert into t select 3",
 		"*.bin":                  "delete from t where a = 1",
 		"_change_data/*.parquet": "delete from t where a = 2",
 	} {

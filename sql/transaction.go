@@ -135,18 +135,29 @@ func (tx *Transaction) RollbackTo(ctx context.Context, name string) error {
 	return errors.Join(tx.temporary.undo(ctx, tx.s, p.temporary), tx.staging.ReleaseUnchanged(ctx))
 }
 
-// around runs a statement that begins with a verb under the rules of the transaction.
-func (tx *Transaction) around(ctx context.Context, verb string, out Output, run func(Output) error) error {
-	defer tx.s.lake.Restrict(verb, tx.ReadOnly)()
+// around runs a statement under the rules of the transaction. An INSERT of constants only buffers its rows, and any
+// other statement first writes those.
+func (tx *Transaction) around(ctx context.Context, f *stmt.Fragment, out Output, run func(Output) error) error {
+	defer tx.s.lake.Restrict(f.Toks[0].Text, tx.ReadOnly)()
 	if !tx.Open() {
 		return run(out)
 	}
-	err := run(&stagedOutput{out, tx, tx.staging.Commits()})
+	if tx.s.translator == nil && tx.s.opts.Once == "" {
+		if summary, rows := tx.s.writer.BufferInsert(ctx, f); rows > 0 {
+			return out.Done(stagedPrefix+summary, rows)
+		}
+	}
+	err := tx.staging.Flush(ctx)
+	if err == nil {
+		err = run(&stagedOutput{out, tx, tx.staging.Commits()})
+	}
 	if cleanup := tx.staging.ReleaseUnchanged(ctx); err == nil {
 		return cleanup
 	}
 	return err
 }
+
+const stagedPrefix = "staged until COMMIT: "
 
 // A stagedOutput says that what a statement has written is not committed yet.
 type stagedOutput struct {
@@ -159,7 +170,7 @@ func (o *stagedOutput) Fields(fields []deltalake.Field) { result.Describe(o.Outp
 
 func (o *stagedOutput) Done(text string, rows int64) error {
 	if o.tx.staging.Commits() > o.before {
-		text = "staged until COMMIT: " + text
+		text = stagedPrefix + text
 	}
 	return o.Output.Done(text, rows)
 }

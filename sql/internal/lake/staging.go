@@ -47,9 +47,10 @@ type stagedTable struct {
 	at      string   // its canonical location
 	dropped []string // its path, if it is to be dropped at COMMIT
 	folder  string   // the outermost local folder that exists only for its files
+	buffer  rowBuffer
 }
 
-func (t *stagedTable) changed() bool { return t.Len() > 0 || t.dropped != nil }
+func (t *stagedTable) changed() bool { return t.commits() > 0 || t.dropped != nil }
 
 // discard deletes what was written for the table and is not committed.
 func (t *stagedTable) discard(ctx context.Context) error {
@@ -80,7 +81,7 @@ func (tx *Staging) Changed() bool { return slices.ContainsFunc(tx.tables, (*stag
 // Commits returns the number of staged commits.
 func (tx *Staging) Commits() (n int) {
 	for _, t := range tx.tables {
-		n += t.Len()
+		n += t.commits()
 	}
 	return n
 }
@@ -192,12 +193,32 @@ func (tx *Staging) Drop(ctx context.Context, path []string, ifExists bool, out r
 	return out.Done("staged until COMMIT: "+name+" is dropped", 0)
 }
 
+// writeFiles writes the data files that the transaction will publish.
+func (tx *Staging) writeFiles(ctx context.Context) error {
+	if err := tx.Flush(ctx); err != nil {
+		return err
+	}
+	for _, t := range tx.tables {
+		if t.dropped != nil {
+			continue
+		}
+		if err := t.MergeFiles(ctx); err != nil {
+			return fmt.Errorf("table %s: %w", tx.name(t), err)
+		}
+	}
+	return nil
+}
+
 // Publish checks all tables for conflicts, and then commits each. done says what it did, also after an error.
 func (tx *Staging) Publish(ctx context.Context) (done []string, err error) {
+	written := tx.writeFiles(ctx) // if a conflict has made it fail, that is the better error
 	for _, t := range tx.tables {
 		if err := t.Check(ctx); err != nil {
 			return nil, fmt.Errorf("table %s: %w", tx.name(t), err)
 		}
+	}
+	if written != nil {
+		return nil, written
 	}
 	ctx = context.WithoutCancel(ctx) // a cancellation must not come between two tables
 	for _, t := range tx.tables {
@@ -248,7 +269,8 @@ type Mark struct {
 func (tx *Staging) Mark() Mark {
 	m := Mark{map[*stagedTable]int{}, map[*stagedTable][]string{}}
 	for _, t := range tx.tables {
-		m.commits[t], m.dropped[t] = t.Len(), t.dropped
+		m.commits[t], m.dropped[t] = t.commits(), t.dropped
+		t.buffer.open = false
 	}
 	return m
 }
@@ -257,7 +279,7 @@ func (tx *Staging) Mark() Mark {
 func (tx *Staging) RollbackTo(ctx context.Context, m Mark) error {
 	for _, t := range tx.tables {
 		t.dropped = m.dropped[t]
-		if err := t.Truncate(ctx, m.commits[t]); err != nil {
+		if err := t.rollBack(ctx, m.commits[t]); err != nil {
 			return err
 		}
 	}

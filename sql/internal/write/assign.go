@@ -134,7 +134,7 @@ func (d *dml) newValue(path []string, of *deltalake.Type, all []assignment) stri
 	within := false
 	for _, a := range all {
 		if slices.Equal(a.path, path) {
-			return sqltext.Cast(sqltext.Print(a.value), of)
+			return storedAs(sqltext.Print(a.value), of)
 		}
 		within = within || len(a.path) > len(path) && slices.Equal(a.path[:len(path)], path)
 	}

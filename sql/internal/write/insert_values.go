@@ -60,7 +60,7 @@ func (to *target) castValues(text string) string {
 		for i, value := range row {
 			if types[i] != nil {
 				from, end := value[0].From, value[len(value)-1].To
-				b.WriteString(text[copied:from] + sqltext.Cast(text[from:end], types[i]))
+				b.WriteString(text[copied:from] + storedAs(text[from:end], types[i]))
 				copied = end
 			}
 		}

@@ -67,7 +67,17 @@ func (l duckLanguage) query(
 }
 
 func (duckLanguage) store(value string, _, to deltalake.Field, _ ducksql.Matching) (string, error) {
-	return sqltext.Cast(value, to.Type), nil
+	return storedAs(value, to.Type), nil
+}
+
+// storedAs casts a value to the type of its column. A decimal(38,18), which is the SQL server's numeric, takes the
+// decimal digits of a floating-point number. DuckDB's cast would turn 1234567.89 into 1234567.889999999868600320.
+func storedAs(value string, to *deltalake.Type) string {
+	if to.Kind != deltalake.KindDecimal || to.Precision != 38 || to.Scale != 18 {
+		return sqltext.Cast(value, to)
+	}
+	return "invoke(lambda v: CASE WHEN typeof(v) IN ('FLOAT', 'DOUBLE') THEN " + sqltext.Cast("v::VARCHAR", to) +
+		" ELSE " + sqltext.Cast("v", to) + " END, " + value + ")"
 }
 
 func (duckLanguage) binder(d *dml, sees ...*relation) binder {
