@@ -87,6 +87,10 @@ func (m *txModel) write(rows map[int64]int64) string {
 			when not matched and n.k = %[1]d then insert (k, v, p) values (n.k, n.k, 0)`, k)
 	}
 	rows[k], rows[k+1], rows[k+2] = 0, 0, 0
+	if rest > 0 { // these are buffered
+		const insert = "insert into t (k, v, p) values (%d, 0, 0)"
+		return fmt.Sprintf(insert+"; "+insert+", (%d, 0, 0)", k, k+1, k+2)
+	}
 	return fmt.Sprintf("insert into t (k, v, p) select range, 0, 0 from range(%d, %d)", k, k+3)
 }
 
@@ -105,7 +109,9 @@ func (m *txModel) transaction() {
 		}
 		m.Log(text)
 		ask(m.T, m.s, text)
-		m.expect(m.s, rows, "in the transaction")
+		if m.rnd.IntN(2) == 0 { // a query writes the buffered rows
+			m.expect(m.s, rows, "in the transaction")
+		}
 	}
 	raced := m.rnd.IntN(3) == 0
 	if raced {

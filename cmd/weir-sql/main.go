@@ -77,7 +77,7 @@ func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
 	var listen, remote, cache string
-	var clients int
+	server := new(pgwire.Server)
 	var kafka connections
 	var escapeFormulas, ansi bool
 	door := new(people.Door)
@@ -96,6 +96,9 @@ func command() *cobra.Command {
 			}
 			if o.Spark, err = on.address(cmd, remote); err != nil {
 				return err
+			}
+			if listen == "" && server.Operators != "" {
+				return errors.New("--operators is for a server: add --listen")
 			}
 			if listen != "" && len(allow) > 0 {
 				return errors.New("--allow is for the statements of one call: a server keeps to the lake")
@@ -126,7 +129,7 @@ func command() *cobra.Command {
 				if o.External, err = kafka.external(cmd, nil); err != nil {
 					return err
 				}
-				return serve(cmd, door, listen, clients, o)
+				return serve(cmd, door, listen, server, o)
 			}
 			if o.External, err = kafka.external(cmd, door.Cluster); err != nil {
 				return err
@@ -182,7 +185,10 @@ func command() *cobra.Command {
 	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
-	f.IntVar(&clients, "connections", 8, "maximum number of concurrent clients with --listen; each may use --memory")
+	f.StringVar(&server.Operators, "operators", "",
+		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
+	f.IntVar(&server.Connections, "connections", 8,
+		"maximum number of concurrent clients with --listen; each may use --memory")
 	kafka.addFlags(cmd)
 	target.NeedLake(cmd, &o.Lake)
 	door.AddFlags(cmd)
@@ -241,7 +247,10 @@ func enterProject(cmd *cobra.Command, o *sql.Options, files []string) error {
 }
 
 // serve answers PostgreSQL's clients until the process is told to end.
-func serve(cmd *cobra.Command, door *people.Door, address string, connections int, o sql.Options) error {
+func serve(cmd *cobra.Command, door *people.Door, address string, s *pgwire.Server, o sql.Options) error {
+	if s.Operators != "" && !slices.Contains(pgwire.Operators, s.Operators) {
+		return fmt.Errorf("--operators must be %s, not %q", strings.Join(pgwire.Operators, " or "), s.Operators)
+	}
 	if !slices.Contains(sql.Dialects, o.Dialect) {
 		return fmt.Errorf("there is no dialect %q: use %s", o.Dialect, strings.Join(sql.Dialects, ", "))
 	}
@@ -250,7 +259,8 @@ func serve(cmd *cobra.Command, door *people.Door, address string, connections in
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
-	s := pgwire.Server{SQL: o, Connections: connections, Who: door.Asks(), Knows: door.Tells(), Sinks: door.Sinks(cmd), TLS: sealed, Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
+	s.SQL, s.TLS, s.Log = o, sealed, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	s.Who, s.Knows, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
 	return s.Serve(cmd.Context(), l)
 }
 

@@ -46,6 +46,10 @@ func exchange(t *testing.T, c *pgx.Conn, messages ...pgproto3.FrontendMessage) (
 			lines = append(lines, line)
 		case *pgproto3.DataRow:
 			lines = append(lines, "row "+string(bytes.Join(m.Values, []byte("|"))))
+		case *pgproto3.NoticeResponse:
+			if m.Severity == "WARNING" {
+				lines = append(lines, "warning "+m.Message)
+			}
 		case *pgproto3.PortalSuspended:
 			lines = append(lines, "suspended")
 		case *pgproto3.CommandComplete:

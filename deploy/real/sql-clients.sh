@@ -3,7 +3,8 @@
 #
 #	deploy/real/sql-clients.sh WEIR-SQL [CHECK...]
 #
-# The checks are drivers (sql.sh, and pgx in the tests of sql/pgwire), frames, dbt and superset; all by default.
+# The checks are drivers (sql.sh, and pgx in the tests of sql/pgwire), frames, compare, dbt and superset; all by default.
+# compare runs generated queries here and on a real PostgreSQL, with the seed in WEIR_SEED.
 # It needs what sql.sh does, and for superset chromium, whose executable WEIR_CHROMIUM may name.
 set -euo pipefail
 
@@ -21,7 +22,7 @@ scripts=$root/deploy/real/sql
 [ $# -ge 1 ] || { sed -n '2,/^[^#]/{/^[^#]/d;s/^# \{0,1\}//;p}' "$0" >&2; exit 2; }
 weir=$(realpath "$1")
 shift
-[ $# -gt 0 ] || set -- drivers frames dbt superset
+[ $# -gt 0 ] || set -- drivers frames compare dbt superset
 
 # environment NAME ARGUMENT... installs packages into a Python environment of their own.
 environment() {
@@ -48,6 +49,10 @@ for check; do
 		environment frames "${FRAMES[@]}"
 		"$here/frames/bin/python" "$scripts/frames.py" "$port"
 		;;
+	compare)
+		environment frames "${FRAMES[@]}"
+		"$root/deploy/real/with.sh" postgres -- "$here/frames/bin/python" "$scripts/compare.py" "$port" "${WEIR_SEED:-1}"
+		;;
 	dbt)
 		environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
 		"$here/dbt/bin/python" "$scripts/dbt_build.py" "$port" "$tmp"
@@ -57,7 +62,7 @@ for check; do
 		"$here/superset/bin/python" "$scripts/superset_chart.py" "$port" "$tmp"
 		;;
 	*)
-		echo "sql-clients.sh: unknown check '$check': want drivers, frames, dbt or superset" >&2
+		echo "sql-clients.sh: unknown check '$check': want drivers, frames, compare, dbt or superset" >&2
 		exit 2
 		;;
 	esac

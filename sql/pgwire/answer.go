@@ -84,6 +84,7 @@ func (a *answer) Row(values []any) (err error) {
 		if row[i], err = a.encode(i, v); err != nil {
 			return err
 		}
+		a.c.confirm(v)
 		a.pending += len(row[i]) + 4
 	}
 	if a.copy != nil {

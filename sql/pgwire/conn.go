@@ -36,8 +36,9 @@ type conn struct {
 	lost     error // why no more messages can be read
 	skip     bool  // messages up to the next Sync, after an error
 
-	statements map[string]*statement
-	portals    map[string]*portal
+	statements  map[string]*statement
+	portals     map[string]*portal
+	differences differences
 
 	mu      sync.Mutex
 	running context.CancelFunc
@@ -106,6 +107,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	var warnings []error
 	if err == nil {
 		c.settings = newSettings(c.sql, user, o.Dialect)
+		c.settings.serverOperators, c.differences.reported = s.Operators, map[difference]bool{}
 		c.catalog.sql, c.batch.c = c.sql, c
 		if warnings, err = c.settings.start(ctx, c.startup); err != nil {
 			err = errors.Join(err, c.sql.Close())
@@ -140,7 +142,7 @@ func (c *conn) greet(warnings []error) {
 	c.Send(&pgproto3.AuthenticationOk{})
 	c.settings.report(c.Send)
 	for _, w := range warnings {
-		c.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: w.Error()})
+		c.warn(w.Error())
 	}
 	c.Send(&pgproto3.BackendKeyData{ProcessID: c.id, SecretKey: c.key})
 	c.ready()

@@ -12,6 +12,7 @@ import (
 var deltaTypes = map[string]string{
 	"int2": "smallint", "int4": "int", "int8": "bigint", "float4": "float", "float8": "double", "bpchar": "string", "name": "string",
 	"uuid": "string", "json": "string", "jsonb": "string", "numeric": "decimal(38,18)", "decimal": "decimal(38,18)",
+	"float": "double",
 }
 
 // withDeltaTypes replaces PostgreSQL's names of types in the columns that a CREATE TABLE or ALTER TABLE defines.

@@ -31,9 +31,18 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 		r.text, r.native = query, true
 	}
 	r.grammar = c.settings.grammar
+	c.differences.suspected = nil
+	finish := func() (err error) {
+		if r.grammar == syntax.DuckDB && !r.catalog && !r.native {
+			if r.text, err = c.withPostgresExpressions(ctx, r); err != nil {
+				return err
+			}
+		}
+		return use(r)
+	}
 	w := newRewriter(c, r)
 	if w.stored() {
-		return use(r)
+		return finish()
 	}
 	r.catalog = w.asksCatalog()
 	if r.grammar != syntax.DuckDB && (r.native || r.catalog && sql.Command(r.text, r.grammar) == "SELECT") {
@@ -62,7 +71,7 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 	if r.grammar == syntax.DuckDB {
 		r.text = withDeltaTypes(r.text)
 	}
-	return use(r)
+	return finish()
 }
 
 // showSetting returns the query for a SHOW of settings.
@@ -95,7 +104,7 @@ func newRewriter(c *conn, r request) *rewriter {
 	return w
 }
 
-// stored reports whether the statement defines a view or function of the lake. Its text is kept as it is written,
+// stored reports whether the statement defines a view or function of the lake. Its names are kept as written,
 // because its readers have neither this connection's values nor its catalog.
 func (w *rewriter) stored() bool {
 	return w.is(0, "create", "alter") && (w.is(1, "view", "function") || w.is(1, "or") && w.is(3, "view", "function"))

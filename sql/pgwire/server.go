@@ -3,7 +3,8 @@
 // the catalog.
 //
 // Each connection has a session of its own. A statement passes through rewrite.go, which
-// translates what is specific to PostgreSQL, and params.go, which types its parameters.
+// translates the names that are specific to PostgreSQL, expressions.go, which does so for
+// casts and operators, and params.go, which types its parameters.
 // Describe and Execute share that path, so they agree.
 //
 // Concurrency: connections are independent. Durability: that of package sql.
@@ -19,6 +20,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 
 	duckdb "github.com/duckdb/duckdb-go/v2"
@@ -34,6 +36,7 @@ import (
 type Server struct {
 	SQL         sql.Options // of each session, which keeps to the lake
 	Connections int         // at a time; 8
+	Operators   string      // one of Operators, for connections that set none; DuckDB's, with warnings
 	Log         *slog.Logger
 	// Who returns who says a token, which clients then have as their password; nil: nobody is asked.
 	Who func(ctx context.Context, token string) (catalog.Person, error)
@@ -117,6 +120,9 @@ var duckCodes = map[duckdb.ErrorType]string{
 	duckdb.ErrorTypeOutOfRange: "22003", duckdb.ErrorTypeOutOfMemory: "53200", duckdb.ErrorTypePermission: "42501",
 }
 
+// inputCodes are those for the errors that DuckDB calls invalid input, by a part of their messages.
+var inputCodes = map[string]string{"Division by zero": "22012", tooManyDigits: "22003", undefinedPowerError: "2201F"}
+
 func codeOf(err error) string {
 	if c, ok := errors.AsType[coded](err); ok {
 		return c.code
@@ -155,6 +161,11 @@ func codeOf(err error) string {
 		return "42501"
 	}
 	if e, ok := errors.AsType[*duckdb.Error](err); ok {
+		for text, code := range inputCodes {
+			if e.Type == duckdb.ErrorTypeInvalidInput && strings.Contains(e.Msg, "Error: "+text) {
+				return code
+			}
+		}
 		return cmp.Or(duckCodes[e.Type], "XX000")
 	}
 	return "XX000"

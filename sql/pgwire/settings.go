@@ -77,6 +77,7 @@ type settings struct {
 	user, serverDialect string
 	grammar             syntax.Dialect
 	serverZone          string
+	serverOperators     string
 }
 
 func newSettings(s *sql.Session, user, dialect string) *settings {
@@ -98,9 +99,13 @@ func (s *settings) report(send func(pgproto3.BackendMessage)) {
 
 func (s *settings) dialect() string { return cmp.Or(s.values["dialect"], s.serverDialect) }
 
+// operators returns one of Operators, or "" if neither the connection nor the server has chosen.
+func (s *settings) operators() string { return cmp.Or(s.values["operators"], s.serverOperators) }
+
 // names returns those of all settings that have a value, in order.
 func (s *settings) names() []string {
-	names := slices.AppendSeq([]string{"dialect", "search_path", "session_authorization"}, maps.Keys(defaults))
+	names := []string{"dialect", "operators", "search_path", "session_authorization"}
+	names = slices.AppendSeq(names, maps.Keys(defaults))
 	names = slices.AppendSeq(names, maps.Keys(s.values))
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -124,6 +129,8 @@ func (s *settings) get(name string) (value string, ok bool) {
 		return s.sql.Within(), true
 	case "dialect":
 		return s.dialect(), true
+	case "operators":
+		return cmp.Or(s.operators(), Operators[0]), true
 	case "timezone":
 		return s.sql.TimeZone().String(), true
 	case "session_authorization":
@@ -187,6 +194,10 @@ func (s *settings) set(ctx context.Context, name, value string) (err error) {
 	case name == "dialect":
 		if s.grammar, err = s.sql.SetDialect(cmp.Or(word, s.serverDialect)); err != nil {
 			return fault("22023", err)
+		}
+	case name == "operators":
+		if word != "" && !slices.Contains(Operators, word) {
+			return faultf("22023", "operators must be %s, not %s", strings.Join(Operators, " or "), value)
 		}
 	case name == "timezone":
 		if word, err = s.setZone(ctx, strings.Trim(value, `'"`)); err != nil {
