@@ -185,10 +185,7 @@ func command() *cobra.Command {
 	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
 	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
-	f.StringVar(&server.Operators, "operators", "",
-		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
-	f.IntVar(&server.Connections, "connections", 8,
-		"maximum number of concurrent clients with --listen; each may use --memory")
+	addServerFlags(cmd, server)
 	kafka.addFlags(cmd)
 	target.NeedLake(cmd, &o.Lake)
 	door.AddFlags(cmd)
@@ -206,6 +203,14 @@ func checkANSI(cmd *cobra.Command, o sql.Options, serves bool) error {
 		return errors.New("with --engine spark, ANSI mode is the server's: start with SET spark.sql.ansi.enabled = true")
 	}
 	return nil
+}
+
+func addServerFlags(cmd *cobra.Command, server *pgwire.Server) {
+	f := cmd.Flags()
+	f.StringVar(&server.Operators, "operators", "",
+		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
+	f.IntVar(&server.Connections, "connections", 8,
+		"maximum number of concurrent clients with --listen; each may use --memory")
 }
 
 // shareCache gives all sessions one cache. An empty size means the default.

@@ -65,6 +65,7 @@ func TestOperatorsSetting(t *testing.T) {
 	c := connect(t, "postgres://me@"+start(t, &pgwire.Server{Operators: "postgresql"})+"/lake")
 	expect(t, c, `create table t as select 31 / 2 as n, 'a_' as s; update t set n = n / 2 where s ~~ 'a\_';
 		create view v as select n / 2 as h from t; create temp table u as select n / 2 as h from t`)
+	expect(t, c, "create index i on t (n)")
 	expect(t, c, "update t set n = n / 0", "error 22012")
 	if got := ask[int](t, c, "select n / $1::int from t where s similar to $2", 2, "a%"); len(got) != 1 || got[0] != 3 {
 		t.Errorf("with parameters: %v", got)
@@ -76,12 +77,16 @@ func TestOperatorsSetting(t *testing.T) {
 	expect(t, c, "reset operators; show operators", "postgresql")
 }
 
-// A cast to numeric fails where it would have to round.
+// A cast to numeric fails or warns where it would have to round.
 func TestNumericIsNotRounded(t *testing.T) {
 	c := connect(t, serve(t, 1))
 	expect(t, c, `create table t (f float, s text, d numeric);
 		insert into t values (1e-30, '0.1234567890123456789', 1234567.89::float)`)
 	expect(t, c, "select f::numeric from t", "error 22003")
 	expect(t, c, "select s::numeric from t", "error 22003")
+	const third = "select round(0.3333333333333333333333333333::numeric * 300000000000)"
+	if expectWarned(t, c, third, "100000000000") == nil {
+		t.Error("a constant was rounded silently")
+	}
 	expect(t, c, "select try_cast(s as numeric), d from t", "|1234567.890000000000000000")
 }

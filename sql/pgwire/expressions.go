@@ -66,8 +66,12 @@ func (w *exprRewriter) statement(first int) {
 	}
 	statement, _ := syntax.Parse(string(text), syntax.DuckDB) // the session reports the error
 	switch n := statement.(type) {
-	case *syntax.Query, *syntax.Insert, *syntax.Update, *syntax.Delete, *syntax.Merge, *syntax.Explain, *syntax.Raw:
+	case *syntax.Query, *syntax.Insert, *syntax.Update, *syntax.Delete, *syntax.Merge, *syntax.Explain:
 		w.visit(n, nil)
+	case *syntax.Raw:
+		if !w.is(first, "create", "drop") { // an index, for example
+			w.visit(n, nil)
+		}
 	case *syntax.CreateTable, *syntax.CreateView, *syntax.AlterView, *syntax.Describe:
 		for _, child := range children(n) {
 			if q, ok := child.(*syntax.Query); ok {

@@ -37,7 +37,7 @@ func (w *exprRewriter) number(n, parent syntax.Node) {
 			w.out[first] = "DOUBLE"
 		}
 	case *syntax.TypedLiteral:
-		if isBareNumeric(n.Type) && !w.numericConstant(n, n.Value) {
+		if isBareNumeric(n.Type) && !w.numericConstant(n, parent, n.Value) {
 			w.set(n, "invoke(%s, %s)", keepDigits(false), quote(n.Value))
 		}
 	case *syntax.Cast:
@@ -87,10 +87,17 @@ func roomFor(whole, scale int) string {
 }
 
 // numericConstant replaces a cast of a constant, and reports whether a decimal holds that.
-func (w *exprRewriter) numericConstant(cast syntax.Expr, text string) bool {
+func (w *exprRewriter) numericConstant(cast syntax.Expr, parent syntax.Node, text string) bool {
 	whole, scale, ok := digitsOf(decimalType(text))
 	if !ok || !strings.ContainsAny(text, "0123456789") {
 		return false
+	}
+	if op, ok := parent.(*syntax.Binary); ok && op.Op != "/" && op.Op != "||" && scale > maxDigits-duckWhole {
+		scale = numericScale
+		if !w.dry {
+			w.c.warn(fmt.Sprintf("%s is rounded to %d decimal places, so that %s has room for its other operand: "+
+				"name a scale to keep more, as in numeric(38,30)", text, scale, op.Op))
+		}
 	}
 	w.set(cast, "CAST(%s AS %s)", quote(text), roomFor(whole, scale))
 	w.types[cast] = roomFor(whole, scale)
@@ -113,7 +120,7 @@ const tooManyDigits = "numeric keeps 18 decimal places here"
 
 func (w *exprRewriter) numericCast(n *syntax.Cast, parent syntax.Node) {
 	text, constant := w.constant(n.X)
-	if constant && w.numericConstant(n, text) {
+	if constant && w.numericConstant(n, parent, text) {
 		return
 	}
 	isKey := func(key syntax.Expr) bool { return w.same(w.keyOf(key), n) }
