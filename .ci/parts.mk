@@ -7,7 +7,7 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 # make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
 	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
-	interop tables speed spark spark-expressions pysail spark-statements sql-clients flink cookbook \
+	interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
 	airflow airflow-tasks airflow-states deploy kubernetes api console
 
 FUZZTIME ?= 10s
@@ -153,11 +153,8 @@ test-spark: build ## Spark on Weir's tables and metastore, and the lakehouse exa
 	deploy/real/hive.sh bin/weir
 	CI=true $(MAKE) lakehouse
 
-test-spark-expressions: ## 5,000 generated expressions and 1,000 queries against real Spark, and TPC-DS from Spark's texts
-	$(SPARK) WEIR_SPARK_TPCDS=$$(deploy/real/spark.sh tpcds) $(PART) -v
-
-test-pysail: ## the queries in the .feature files of the pysail package against real Spark
-	$(SPARK) WEIR_PYSAIL=$$(deploy/real/spark.sh pysail) $(PART) -v
+test-spark-expressions: ## generated expressions and queries and those of pysail against real Spark, and TPC-DS from Spark's texts
+	$(SPARK) WEIR_SPARK_TPCDS=$$(deploy/real/spark.sh tpcds) WEIR_PYSAIL=$$(deploy/real/spark.sh pysail) $(PART) -v
 
 test-spark-statements: ## 500 generated write statements against real Spark with Delta
 	$(SPARK) $(PART) -v
