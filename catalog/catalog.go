@@ -27,6 +27,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/catalog/functionfile"
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -93,14 +94,8 @@ type View struct {
 	Settings map[string]string `json:"settings,omitempty"`
 }
 
-// SparkDialect returns the Dialect of a view or a function in Spark's dialect. With settings it has another name, so
-// that versions of Weir which would ignore them refuse it.
-func SparkDialect(settings map[string]string) string {
-	if len(settings) > 0 {
-		return "spark with settings"
-	}
-	return "spark"
-}
+// SparkDialect returns the Dialect of a view or a function in Spark's dialect.
+func SparkDialect(settings map[string]string) string { return functionfile.SparkDialect(settings) }
 
 // Text returns the query of the view as its author wrote it.
 func (v *View) Text() string {

@@ -7,39 +7,16 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/catalog/functionfile"
 	"github.com/weirstream/weir/deltalake"
 )
 
-// functionsFolder holds a file DATABASE/NAME.json for each function, with both names in lower case.
-const functionsFolder = entries + "_functions/"
-
 // A Function is an SQL function that is stored in the lake.
-type Function struct {
-	SQL     string          `json:"sql"`              // its CREATE FUNCTION statement
-	Dialect string          `json:"dialect"`          // of SQL: duckdb or spark
-	Within  string          `json:"within,omitempty"` // database of the names in it that have none; default
-	Result  json.RawMessage `json:"result"`           // a Delta schema, with one column for a scalar function
-
-	Settings map[string]string `json:"settings,omitempty"` // as in View
-}
-
-func functionPath(database, name string) string {
-	return functionsFolder + strings.ToLower(database+"/"+name) + ".json"
-}
+type Function = functionfile.Function
 
 // Functions returns the names of the functions of each database, in lower case and in order.
 func (c *Catalog) Functions(ctx context.Context) (map[string][]string, error) {
-	names := map[string][]string{}
-	for info, err := range c.store.List(ctx, functionsFolder, "") {
-		if err != nil {
-			return nil, err
-		}
-		database, file, _ := strings.Cut(strings.TrimPrefix(info.Path, functionsFolder), "/")
-		if name, ok := strings.CutSuffix(file, ".json"); ok {
-			names[database] = append(names[database], name)
-		}
-	}
-	return names, nil
+	return functionfile.Names(ctx, c.store)
 }
 
 // Function returns a function, or ErrNotFound.
@@ -47,18 +24,11 @@ func (c *Catalog) Function(ctx context.Context, database, name string) (*Functio
 	if err := valid(database, name); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
-	text, err := c.store.Get(ctx, functionPath(database, name))
+	f, err := functionfile.Read(ctx, c.store, database, name)
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return nil, fmt.Errorf("function %s.%s: %w", database, name, ErrNotFound)
 	}
-	if err != nil {
-		return nil, err
-	}
-	f := &Function{}
-	if err := json.Unmarshal(text, f); err != nil {
-		return nil, fmt.Errorf("catalog: %s is damaged: %w", functionPath(database, name), err)
-	}
-	return f, nil
+	return f, err
 }
 
 // PutFunction stores a function, and creates its database if there is none. Without replace, a function of the same
@@ -72,9 +42,9 @@ func (c *Catalog) PutFunction(ctx context.Context, database, name string, f Func
 		return err
 	}
 	if replace {
-		return c.store.Put(ctx, functionPath(database, name), text)
+		return c.store.Put(ctx, functionfile.Path(database, name), text)
 	}
-	err = c.store.PutIfAbsent(ctx, functionPath(database, name), text)
+	err = c.store.PutIfAbsent(ctx, functionfile.Path(database, name), text)
 	if errors.Is(err, deltalake.ErrExists) {
 		return fmt.Errorf("function %s.%s %w", database, name, ErrExists)
 	}
@@ -86,7 +56,7 @@ func (c *Catalog) DropFunction(ctx context.Context, database, name string) error
 	if err := valid(database, name); err != nil {
 		return err
 	}
-	return c.store.Delete(ctx, functionPath(database, name))
+	return c.store.Delete(ctx, functionfile.Path(database, name))
 }
 
 // dropFunctions removes all functions of a database.

@@ -2,15 +2,18 @@ package sqljob
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/functionfile"
 	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -88,18 +91,18 @@ func TestMistakesWithParametersAndFunctions(t *testing.T) {
 
 func TestFunctionsOfTheLake(t *testing.T) {
 	dir := t.TempDir()
-	c, err := catalog.Open(t.Context(), dir, clock.Wall())
-	if err != nil {
-		t.Fatal(err)
-	}
 	tokyo := dialect.Settings{Zone: "Asia/Tokyo"}.Values()
-	for name, f := range map[string]catalog.Function{
-		"local_hour": {SQL: "RETURN hour(timestamp_seconds(x))", Dialect: catalog.SparkDialect(tokyo), Settings: tokyo},
-		"late":       {SQL: "RETURN local_hour(x) > 20", Dialect: "spark", Within: "gold"},
-		"half":       {SQL: "RETURN x // 2", Dialect: "duckdb"},
+	for name, f := range map[string]functionfile.Function{
+		"local_hour": {
+			SQL: "RETURN hour(timestamp_seconds(x))", Dialect: functionfile.SparkDialect(tokyo), Settings: tokyo,
+		},
+		"late": {SQL: "RETURN local_hour(x) > 20", Dialect: "spark", Within: "gold"},
+		"half": {SQL: "RETURN x // 2", Dialect: "duckdb"},
 	} {
 		f.SQL = "CREATE FUNCTION gold." + name + "(x BIGINT) " + f.SQL
-		if err := c.PutFunction(t.Context(), "gold", name, f, false); err != nil {
+		file := filepath.Join(dir, functionfile.Path("gold", name))
+		text, err := json.Marshal(f)
+		if err := errors.Join(err, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -111,7 +114,7 @@ func TestFunctionsOfTheLake(t *testing.T) {
 		t.Errorf("the function has lost its time zone:\n%s", plan)
 	}
 	o.Connectors = j.connectors
-	_, err = Compile(t.Context(), "a.sql", []byte(tables+view+"gold.half(id) AS x FROM orders"), o)
+	_, err := Compile(t.Context(), "a.sql", []byte(tables+view+"gold.half(id) AS x FROM orders"), o)
 	if !strings.Contains(fmt.Sprint(err), "it has the dialect duckdb") {
 		t.Error(err)
 	}

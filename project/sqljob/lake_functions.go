@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/functionfile"
+	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -23,23 +23,23 @@ func (l lake) Function(name string) (*udf.Routine, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := catalog.Open(l.ctx, root, clock.Wall())
+	store, err := l.open(l.ctx, root)
 	if err != nil {
 		return nil, err
 	}
 	database, last, qualified := strings.Cut(name, ".")
 	if !qualified {
-		database, last = catalog.Default, name
+		database, last = tablename.DefaultDatabase, name
 	}
-	names, err := c.Functions(l.ctx)
+	names, err := functionfile.Names(l.ctx, store)
 	if err != nil || !slices.Contains(names[database], last) {
 		return nil, err
 	}
-	stored, err := c.Function(l.ctx, database, last)
+	stored, err := functionfile.Read(l.ctx, store, database, last)
 	if err != nil {
 		return nil, err
 	}
-	if stored.Dialect != catalog.SparkDialect(stored.Settings) {
+	if stored.Dialect != functionfile.SparkDialect(stored.Settings) {
 		return nil, fmt.Errorf("it has the dialect %s, which a job cannot compute: create it with weir sql --dialect spark",
 			stored.Dialect)
 	}
@@ -48,7 +48,7 @@ func (l lake) Function(name string) (*udf.Routine, error) {
 	if err := cmp.Or(err, settingsErr); err != nil {
 		return nil, err
 	}
-	within := strings.ToLower(cmp.Or(stored.Within, catalog.Default))
+	within := strings.ToLower(cmp.Or(stored.Within, tablename.DefaultDatabase))
 	r, invalid := udf.NewRoutine(inDatabase(r.Syntax, within, names[within], nil), &settings)
 	if invalid != nil {
 		return nil, invalid
