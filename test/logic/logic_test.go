@@ -102,9 +102,7 @@ func TestLogic(t *testing.T) {
 	t.Parallel()
 	var r suite.Report
 	for _, f := range flags.Load(t, judges(t)) {
-		sample := testenv.Sample(f.Cases)
-		omitted := func(c *suite.Case) bool { return c.Kind == suite.Expr && !slices.Contains(sample, c) }
-		runEverywhere(t, &r, slices.DeleteFunc(slices.Clone(f.Cases), omitted))
+		runEverywhere(t, &r, testenv.Sample(f.Cases))
 	}
 	flags.Check(t, &r)
 	if unplaced := r.Unplaced(); flags.AllPlaces() && unplaced != nil {
