@@ -137,7 +137,7 @@ def main(port: int, seed: int = 1, queries: int = 400) -> int:
             detail = c.execute(sa.text(f"describe detail {TABLE.name}")).mappings().one()
             assert detail["numFiles"] == 1, detail
         for _ in range(queries // 2):
-            query = generator.query()
+            query = generator.query().select_from(TABLE)
             got, want = answer(weir, query), answer(postgres, query)
             failing += len(want) == 1
             unequal = [pair for pair in zip(got, want, strict=False) if not close(*pair)]
