@@ -110,7 +110,7 @@ func TestTruncatedChangelog(t *testing.T) {
 	if err := os.WriteFile(path, []byte(events), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got := ask(t, begin(t, Options{Lake: t.TempDir()}), "create temporary table c (id int primary key) with "+
+	got := ask(t, begin(t, newWorld(t).options()), "create temporary table c (id int primary key) with "+
 		"('connector' = 'filesystem', 'format' = 'debezium-json', 'path' = '"+path+"'); select sum(id)::int from c")
 	if got[len(got)-1] != "2" {
 		t.Errorf("got %s", got)

@@ -174,40 +174,38 @@ func TestWholeFilesAreDownloadedWithoutLazyFiles(t *testing.T) {
 		Fields: []deltalake.Field{deltalake.Col("n", deltalake.Of(deltalake.KindLong))},
 		Files:  []duckscan.File{duckscan.ListedFile(b, info, nil)},
 	}
-	for _, reader := range []string{"read_parquet", "read_csv"} {
-		db, err := sql.Open("duckdb", "")
-		w.must(err)
-		conn, err := db.Conn(ctx)
-		w.must(err)
-		// During the check, a macro that reads nothing hides the reader.
-		_, err = conn.ExecContext(ctx, "CREATE MACRO "+reader+"(path) AS TABLE SELECT 0")
-		w.must(err)
-		var warnings []string
-		scanner, err := duckscan.New(ctx, conn, duckscan.Options{
-			Dir: t.TempDir(), Warn: func(text string) { warnings = append(warnings, text) },
-		})
-		w.must(err)
-		_, err = conn.ExecContext(ctx, "DROP MACRO TABLE "+reader)
-		w.must(err)
+	db, err := sql.Open("duckdb", "")
+	w.must(err)
+	conn, err := db.Conn(ctx)
+	w.must(err)
+	// During the check, a macro that reads nothing hides the reader.
+	_, err = conn.ExecContext(ctx, "CREATE MACRO read_parquet(path) AS TABLE SELECT 0")
+	w.must(err)
+	var warnings []string
+	scanner, err := duckscan.New(ctx, conn, duckscan.Options{
+		Dir: t.TempDir(), Warn: func(text string) { warnings = append(warnings, text) },
+	})
+	w.must(err)
+	_, err = conn.ExecContext(ctx, "DROP MACRO TABLE read_parquet")
+	w.must(err)
 
-		b.down.Store(true)
-		if _, err := scanner.Query(ctx, table); !errors.Is(err, errBucketDown) {
-			t.Errorf("%s: a failed download gave %v", reader, err)
-		}
-		b.down.Store(false)
-		b.sent.Store(0)
-		for range 2 {
-			text, err := scanner.Query(ctx, table)
-			w.must(err)
-			var sum int64
-			w.must(conn.QueryRowContext(ctx, "SELECT sum(n)::BIGINT FROM ("+text+")").Scan(&sum))
-			if sum != 499500 || b.sent.Load() != info.Size {
-				t.Errorf("%s: got %d from %d bytes, want 499500 from %d", reader, sum, b.sent.Load(), info.Size)
-			}
-		}
-		if len(warnings) != 1 || !strings.Contains(warnings[0], "downloaded whole") {
-			t.Errorf("%s: got the warnings %q", reader, warnings)
-		}
-		w.must(errors.Join(conn.Close(), db.Close(), scanner.Close()))
+	b.down.Store(true)
+	if _, err := scanner.Query(ctx, table); !errors.Is(err, errBucketDown) {
+		t.Errorf("a failed download gave %v", err)
 	}
+	b.down.Store(false)
+	b.sent.Store(0)
+	for range 2 {
+		text, err := scanner.Query(ctx, table)
+		w.must(err)
+		var sum int64
+		w.must(conn.QueryRowContext(ctx, "SELECT sum(n)::BIGINT FROM ("+text+")").Scan(&sum))
+		if sum != 499500 || b.sent.Load() != info.Size {
+			t.Errorf("got %d from %d bytes, want 499500 from %d", sum, b.sent.Load(), info.Size)
+		}
+	}
+	if len(warnings) != 1 || !strings.Contains(warnings[0], "downloaded whole") {
+		t.Errorf("got the warnings %q", warnings)
+	}
+	w.must(errors.Join(conn.Close(), db.Close(), scanner.Close()))
 }

@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,9 @@ import (
 )
 
 func faultf(format string, args ...any) error { return fmt.Errorf(format, args...) }
+
+// ErrEmpty reports that a text has no line from which the columns could come.
+var ErrEmpty = errors.New("it is empty: no line names its columns")
 
 // leadingRows are looked at to find the header and the separator.
 const leadingRows = 40
@@ -269,7 +273,7 @@ func (t *layouts) byShape() error {
 		t.header = i
 		return nil
 	}
-	return faultf("it is empty: no line names its columns")
+	return ErrEmpty
 }
 
 // spaced reports whether a space follows each separator.

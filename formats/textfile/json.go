@@ -53,6 +53,8 @@ func (f Framing) isDocument(sample []byte, whole bool) bool {
 			return true
 		case f == ByFirstValue:
 			return false
+		case len(after) > 0 && !isEnd(after[0]):
+			return true
 		}
 	}
 }
@@ -79,6 +81,7 @@ type arrayLines struct {
 
 	depth    int  // of brackets and braces; 1 between the elements
 	bare     bool // the element is an object outside of an array
+	stray    bool // within other text outside of an array, which becomes a bad record
 	closed   bool // the array has ended
 	element  bool // an element has begun
 	comma    bool // the array has had a comma
@@ -124,6 +127,9 @@ func (e *OffsetError) Error() string { return fmt.Sprintf("at byte %d: %v", e.Of
 func (e *OffsetError) Unwrap() error { return e.err }
 
 func (a *arrayLines) convert(out []byte, c byte) []byte {
+	if a.stray && (c <= ' ' || c == '{' || c == '[') {
+		out, a.stray = append(out, '\n'), false
+	}
 	switch {
 	case a.inString && isEnd(c):
 		a.err = errors.New("a JSON string has an unescaped line break")
@@ -141,7 +147,8 @@ func (a *arrayLines) convert(out []byte, c byte) []byte {
 		a.depth, a.bare, a.element = 0, false, false
 		return append(out, c, '\n')
 	case a.sequence && a.depth == 0 && c != '[' && strings.IndexByte("\ufeff", c) < 0:
-		a.err = fmt.Errorf("there is an unexpected %q between the JSON values", c)
+		a.stray = true
+		return append(out, c)
 	case a.closed && !a.sequence:
 		a.err = errors.New("text follows the JSON array: use format: json for one value per line")
 	case a.depth == 0 && c == '[':

@@ -184,7 +184,10 @@ func TestInfer(t *testing.T) {
 		{weirInfer(t, "", "--kafka", w.Addr, "--topic", "in"), "check --registry"},
 		{weirInfer(t, `{"op":"c","after":{"id":1}}`, "--debezium", "--sql"), "(\n  `id` bigint\n)"},
 		{weirInfer(t, a, "-o", "json"), `"type": "timestamp"`},
-		{weirInfer(t, a+" 7"), "1 of 2 records could not be used"}, {weirInfer(t, "a,b"), "record 1 is not JSON"}, {weirInfer(t, ""), "no record"},
+		{weirInfer(t, a+" 7"), "1 of 2 records could not be used"}, {weirInfer(t, "a,b"), "no record"},
+		{weirInfer(t, ""), "no record"}, {weirInfer(t, "{a"), "record 1: no JSON record"},
+		{weirInfer(t, "Sales\n\na;b;c\n1,5;31.01.2026;007\n2;;x\n"),
+			"format: csv\nfields:\n  a: double\n  b: \"date?\"\n  c: string\n"},
 	} {
 		if !contains(tt[0], tt[1]) {
 			t.Errorf("case %d: got\n%s\nwant\n%s", i, tt[0], tt[1])

@@ -170,6 +170,9 @@ func (x *inference) readText(ctx context.Context, text *textfile.Text) error {
 		o.JSON = textfile.BySample
 	}
 	scan, err := text.Scan(o)
+	if errors.Is(err, textfile.ErrEmpty) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
