@@ -43,8 +43,8 @@ func TestFileTablePartitions(t *testing.T) {
 		show databases => default raw`)
 	play(t, duck, `
 		insert into raw.u by name select 3 as a, 8 as n
-		insert overwrite raw.u partition (a, b) values (9, 'x', 2, 'p')
-		from raw.u order by n => 8|none|3|<nil> 9|x|2|p
+		insert overwrite raw.u partition (a, b) values (9, 'x', 2, 'p'), (10, 'y', 2, 'p')
+		from raw.u order by n => 8|none|3|<nil> 9|x|2|p 10|y|2|p
 		insert overwrite raw.u select i, 'x', i % 2, 'p' from range(20000) r(i)
 		select count(*), count(distinct filename) from read_parquet('DIR/lake/raw/u/*/*/*') => 20000|2
 		show partitions raw.u => a=0/b=p a=1/b=p
@@ -72,7 +72,7 @@ func TestFileTablesKeepValues(t *testing.T) {
 		{"csv", "s"},
 	} {
 		ask(t, s, fmt.Sprintf("create table t%d using %s as select %s from source", i, c.clauses, c.columns))
-		query := "select string(struct(" + c.columns + ")) from %s order by 1"
+		query := "select to_json(struct(" + c.columns + ")) from %s order by 1"
 		answers(t, s, fmt.Sprintf(query, fmt.Sprint("t", i)), ask(t, s, fmt.Sprintf(query, "source"))...)
 	}
 	if name := "/t3/s=a%2Fb%3Dc%3A 100%25é/at=2026-01-01 00%3A00%3A00"; !localpath.IsFolder(s.lake.Root + name) {

@@ -138,7 +138,8 @@ func (t *Table) Format(ctx context.Context, p catalog.Partition) (csv *CSV, err 
 	case format == textSerde || format == parquetSerde:
 		format = input
 	}
-	return nil, fmt.Errorf("weir sql reads Delta, Parquet, CSV and JSON tables, but this one has the format %s: query it with Spark or Trino", format)
+	return nil, fmt.Errorf("weir sql reads Delta, Parquet, CSV and JSON tables, but this one has the format %s: "+
+		"query it with Spark or Trino", format)
 }
 
 func unsupportedOption(name, value string) error {

@@ -234,7 +234,8 @@ func (e *Reader) defineColumns(ctx context.Context, n *syntax.CreateTable, x *hm
 	for _, key := range keys {
 		i := column.FieldIndex(x.Columns, key)
 		if i < 0 || !x.Columns[i].Type.Primitive() || len(x.Columns) == 1 {
-			return fmt.Errorf("%s cannot be a partition column: name a column with a simple type, and leave one for the files", key)
+			return fmt.Errorf("%s cannot be a partition column: name a column with a simple type, "+
+				"and leave one for the files", key)
 		}
 		x.Keys = append(x.Keys, x.Columns[i])
 		x.Columns = slices.Delete(x.Columns, i, i+1)

@@ -70,6 +70,9 @@ func (to *target) castValues(text string) string {
 
 // mayWiden reports whether schema evolution can replace a column's type by that of the values.
 func (to *target) mayWiden(t *deltalake.Type) bool {
+	if to.metadata == nil {
+		return false
+	}
 	widest := t.Kind == deltalake.KindString || t.Kind == deltalake.KindDouble
 	widening := strings.EqualFold(to.metadata.Configuration["delta.enableTypeWidening"], "true")
 	return to.evolves && (!t.Primitive() || widening && !widest)
