@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -11,7 +12,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/result"
 )
 
 // A query answers the same whether or not files are left out: over random tables with nulls, long
@@ -131,6 +135,7 @@ func TestFilesLeftOutUnderSettings(t *testing.T) {
 		{"duckdb", tokyo, "not (d not in ('1.5', 2) or i < -3)", 1},
 		{"duckdb", tokyo, "day = timestamptz '2026-02-28 15:00:00Z'", 2},
 		{"duckdb", "set default_collation = 'nocase'", "s = 'A'", 2},
+		{"duckdb", "pragma default_collation = 'nocase'", "s = 'A'", 2},
 		{"spark", sparkTokyo, "ts >= '2026-03-01'", 1},
 		{"spark", sparkTokyo, "day = timestamp '2026-03-01 00:00:00'", 2},
 		{"spark", "set spark.sql.ansi.enabled = false", "i = -2147483648 - 1", 1},
@@ -144,6 +149,26 @@ func TestFilesLeftOutUnderSettings(t *testing.T) {
 		}
 		if got := ask(t, s, "update t set i = i where "+c.where)[0]; !strings.Contains(got, ", 1 rows updated") {
 			t.Errorf("%s: %s", c.where, got)
+		}
+	}
+}
+
+func TestPlainComparisonsNeedNoQuery(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	schema, err := deltalake.ParseColumns("i int", "l bigint", "s string", "d date")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, where := range []string{"i in (1, 2)", "5::bigint < l", "s <> 'a'", "d >= date '2026-01-31'"} {
+		tree, err := s.db.SyntaxTree(t.Context(), "select 1 where "+where)
+		if err != nil {
+			t.Fatal(err)
+		}
+		query := prune.AnyList(tree["statements"])[0].(map[string]any)["node"].(map[string]any)
+		session := prune.Session{Bytewise: true, Select: func(string, *result.OneRow) error { return errors.ErrUnsupported }}
+		if (&prune.Where{Tree: query["where_clause"]}).Predicate(schema, session) == nil {
+			t.Errorf("%s gives no filter without a query", where)
 		}
 	}
 }

@@ -28,6 +28,7 @@ func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
 	}
 	if n, ok := statement.(*syntax.Local); ok && n.Kind == "" {
 		s.zoned = s.zoned || strings.Contains(strings.ToLower(n.Text), "zone")
+		s.collated = s.collated || strings.Contains(strings.ToLower(n.Text), "collation")
 	}
 	if s.zoned {
 		if err := s.db.Conn.QueryRowContext(ctx, "SELECT current_setting('TimeZone')").Scan(&s.db.Zone); err != nil {

@@ -20,7 +20,7 @@ import (
 
 // pruning returns what computes the constants of a query's filters.
 func (s *Session) pruning(ctx context.Context) prune.Session {
-	return prune.Session{InUTC: s.db.Zone == "", Select: func(query string, out *result.OneRow) error {
+	compute := func(query string, out *result.OneRow) error {
 		f, named := stmt.New(query, ""), s.named
 		f.NoTables = true
 		q, err := host{s}.Probe(ctx, f)
@@ -29,7 +29,8 @@ func (s *Session) pruning(ctx context.Context) prune.Session {
 			return err
 		}
 		return s.db.Stream(ctx, q, out)
-	}}
+	}
+	return prune.Session{Select: compute, InUTC: s.db.Zone == "", Bytewise: !s.collated}
 }
 
 // narrowed returns the text that replaces t.from to t.to if a query needs only some files of a table, or only its log.

@@ -107,6 +107,8 @@ type Session struct {
 	began  time.Time               // what runs
 	zoned  bool                    // DuckDB's time zone may have been set
 
+	collated bool // DuckDB's default collation may have been set
+
 	writer    *write.Writer
 	ddl       *ddl.Executor
 	describer *describe.Describer

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,8 +21,9 @@ import (
 // A Session computes the constants of a condition.
 type Session struct {
 	// Select runs a query without tables, which may have the parameters of the statement.
-	Select func(query string, out *result.OneRow) error
-	InUTC  bool // DuckDB's time zone is UTC
+	Select   func(query string, out *result.OneRow) error
+	InUTC    bool // DuckDB's time zone is UTC
+	Bytewise bool // DuckDB is known to have no default collation
 }
 
 // A Table is the table whose files a condition chooses.
@@ -271,6 +273,9 @@ func listOf(list syntax.Expr) valueList {
 // compare handles x op ANY (values), or x BETWEEN two values. In one list the values get a common type, as they do in
 // IN and BETWEEN.
 func (b *filterBuilder) compare(x syntax.Expr, op string, not bool, values []syntax.Expr) func() Filter {
+	if f, ok := b.comparePlain(x, op, not, values); ok {
+		return func() Filter { return f }
+	}
 	list := &syntax.List{Items: values}
 	if !b.constant(list, nil) {
 		return anyRow
@@ -305,26 +310,72 @@ func (b *filterBuilder) compareList(x syntax.Expr, op string, not bool, list val
 		if !isList || len(own) != len(cast) {
 			return Filter{}
 		}
-		all := make([]Filter, len(own))
-		for i := range own {
-			each := op
-			if op == "BETWEEN" {
-				each = []string{">=", "<="}[i]
-			}
-			if not {
-				each = comparators[each].not
-			}
+		return compareEach(op, not, len(own), func(i int, op string) Filter {
 			if own[i] == nil {
-				all[i] = truth(false)
-			} else if v, ok := b.scalar(own[i], cast[i], strings.TrimSuffix(b.results.Cols[at].Type, "[]"), of); ok {
-				all[i] = comparison(&deltalake.Expr{Op: "col", Name: path}, comparators[each].op, v)
+				return truth(false)
 			}
-		}
-		if (op == "BETWEEN") != not {
-			return joinFilters("and", all)
-		}
-		return joinFilters("or", all)
+			if v, ok := b.scalar(own[i], cast[i], strings.TrimSuffix(b.results.Cols[at].Type, "[]"), of); ok {
+				return comparison(&deltalake.Expr{Op: "col", Name: path}, op, v)
+			}
+			return Filter{}
+		})
 	}
+}
+
+// compareEach joins the comparisons with n values. one gets the operator under deltalake's name.
+func compareEach(op string, not bool, n int, one func(i int, op string) Filter) Filter {
+	all := make([]Filter, n)
+	for i := range all {
+		each := op
+		if op == "BETWEEN" {
+			each = []string{">=", "<="}[i]
+		}
+		if not {
+			each = comparators[each].not
+		}
+		all[i] = one(i, comparators[each].op)
+	}
+	if (op == "BETWEEN") != not {
+		return joinFilters("and", all)
+	}
+	return joinFilters("or", all)
+}
+
+// comparePlain is compare for values that need no query, which would take milliseconds.
+func (b *filterBuilder) comparePlain(x syntax.Expr, op string, not bool, values []syntax.Expr) (f Filter, ok bool) {
+	path, of := b.compared(x)
+	if path == nil {
+		return f, false
+	}
+	scalars := make([]column.Scalar, len(values))
+	for i, value := range values {
+		if scalars[i], ok = b.plainValue(value, of); !ok {
+			return f, false
+		}
+	}
+	return compareEach(op, not, len(values), func(i int, op string) Filter {
+		return comparison(&deltalake.Expr{Op: "col", Name: path}, op, scalars[i])
+	}), true
+}
+
+// plainValue reads an integer, a string or an ISO date that is compared with a column of its own kind.
+func (b *filterBuilder) plainValue(x syntax.Expr, of *deltalake.Type) (v column.Scalar, ok bool) {
+	if cast, ok := x.(*syntax.Cast); ok && strings.EqualFold(cast.Type.Name, ducksql.TypeName(of)) {
+		x = cast.X
+	}
+	literal, ok := x.(*syntax.Literal)
+	switch {
+	case !ok:
+	case literal.Kind == syntax.Number && (of.Kind == column.KindInteger || of.Kind == column.KindLong):
+		n, err := strconv.ParseInt(literal.Value, 10, 64)
+		return result.Scalar(n), err == nil && (of.Kind == column.KindLong || n == int64(int32(n)))
+	case literal.Kind == syntax.String && of.Kind == column.KindString:
+		return column.TextOf(literal.Value), b.Bytewise
+	case literal.Kind == syntax.String && of.Kind == column.KindDate:
+		day, err := time.Parse(time.DateOnly, literal.Value)
+		return result.Scalar(day), err == nil && day.Year() >= 1
+	}
+	return v, false
 }
 
 // scalar returns a value that deltalake compares with a column as DuckDB compares v, whose type is vType. cast is v
