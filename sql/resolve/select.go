@@ -187,6 +187,9 @@ func (s *scope) orderBy() {
 func (s *scope) orderValue(x syntax.Expr) (e *Expr) {
 	b := s.block
 	it := cmp.Or(b.numbered(x), s.itemNamed(x))
+	if it == nil && strings.EqualFold(textOf(x), "user") && s.names.positions(nil, "user") != nil && s.Scope.Warn != nil {
+		s.Scope.Warn("Weir sorts by the column user, but Spark takes it for current_user(): qualify it with its table")
+	}
 	if c, ok := x.(*syntax.Column); ok && it == nil && b.Distinct &&
 		!slices.ContainsFunc(b.items, func(it *item) bool { return column.ContainsFold(c.Name.Parts(), it.name) }) {
 		s.Scope.WarnOfSpark("SELECT DISTINCT must be ordered by the names of its columns, not by " + c.Name.String())

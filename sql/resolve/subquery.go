@@ -67,14 +67,31 @@ func (s *scope) subquery(x syntax.Expr) *Column {
 		return c
 	}
 	sub.Kind = Any
+	if only, ok := sub.Query.Syntax.Items[0].X.(*syntax.Literal); ok && only.Kind == syntax.String &&
+		textOf(t.query) == "SELECT "+textOf(only) {
+		s.Scope.WarnOfSpark("it reads SELECT 'text' after IN as a typed literal, unless the text has an alias")
+	}
 	for i, value := range t.values(sub.Query) {
-		left := s.pinNames(value)
-		compare := &syntax.Binary{Span: t.at.Pos(), Op: t.op, Left: left, Right: sub.Query.Items[i].pin(t.query)}
+		left, right := s.promoteStrings(s.pinNames(value), sub.Query.Items[i].pin(t.query))
+		compare := &syntax.Binary{Span: t.at.Pos(), Op: t.op, Left: left, Right: right}
 		comparison := s.bind(compare, compare)
 		sub.Values, sub.Comparisons = append(sub.Values, s.bind(value, left)), append(sub.Comparisons, comparison)
 		c.Nullable, c.From = c.Nullable || comparison.Nullable, append(c.From, comparison.Reads...)
 	}
 	return c
+}
+
+// promoteStrings casts a value and a subquery's column to strings if that is their common type, as it is without ANSI
+// mode. Unlike =, Spark's IN compares them in that type.
+func (r *resolver) promoteStrings(left, right syntax.Expr) (syntax.Expr, syntax.Expr) {
+	if !r.Scope.NonANSI {
+		return left, right
+	}
+	a, b := r.bind(left, left), r.bind(right, right)
+	if t := r.Scope.CommonType(a.Type, b.Type); t == nil || !t.Equal(text) || a.Type.Equal(b.Type) {
+		return left, right
+	}
+	return r.inline("value", r.cast(a, text)).pin(left), r.inline("column", r.cast(b, text)).pin(right)
 }
 
 // values returns one for each column of the test's query.

@@ -229,6 +229,9 @@ func (s *scope) windowTime(window syntax.Expr) syntax.Expr {
 	var end syntax.Expr = &syntax.Field{Span: window.Pos(), X: pinned, Name: syntax.Ident{Name: "end", Quoted: true}}
 	if name, ok := window.(*syntax.Column); ok && s.namesWindow(name) || isGroupWindow(window) {
 		end = s.windowBound(window, "end")
+		if s.groups != nil {
+			s.Scope.WarnOfSpark("window_time must be in a query above the one that groups by the window")
+		}
 	}
 	return minusSeconds(end, sparkInstant)
 }
