@@ -19,6 +19,9 @@ func numberFunctions() []*function {
 			if c.NonANSI && isInteger(v.t) {
 				return apply("wrapping_abs", v.t, v)
 			}
+			if v.t.CountsMonths() && !c.plainNegation { // The sum checks the range.
+				return operation("+", v.t, apply(c.name, v.t, v), literal(v.t.Interval(0)))
+			}
 			if c.roundsNegated(v) {
 				return c.choose(c.name, []value{condition("<", v, integerLiteral(0))}, []value{c.negated(v), v})
 			}

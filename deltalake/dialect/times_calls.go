@@ -423,7 +423,12 @@ func (c *call) fromUnixTime() value {
 	return c.dateFormat()
 }
 
-func (c *call) sinceEpoch() value { return apply(c.name, bigint, c.instant(c.args[0])) }
+func (c *call) sinceEpoch() value {
+	if !isInstant(c.args[0].t) {
+		Scope{Dialect: c.dialect, Warn: c.warn}.WarnOfSpark(c.name + " takes only a TIMESTAMP: cast its argument")
+	}
+	return apply(c.name, bigint, c.instant(c.args[0]))
+}
 
 // knownNull reports whether one of some values is null in all rows. Spark then computes none of the others.
 func knownNull(values ...value) bool {

@@ -149,9 +149,13 @@ func (z *LocalTime) readMoment(s string, kind column.Kind) (x column.Scalar, ok 
 	}
 	parts := TimeParts{1: 1, 2: 1}
 	var digits string
+	yearDigits := 6
+	if kind == column.KindDate {
+		yearDigits++
+	}
 	for i, separators := range [...]string{"-", "-", " T", ":", ":", ""} {
 		digits, s = LeadingDigits(s)
-		if n := len(digits); i == 0 && (n < 4 || n > 6) || i > 0 && (n < 1 || n > 2) {
+		if n := len(digits); i == 0 && (n < 4 || n > yearDigits) || i > 0 && (n < 1 || n > 2) {
 			return x, false
 		}
 		parts[i] = DigitsValue(digits)
@@ -170,7 +174,8 @@ func (z *LocalTime) readMoment(s string, kind column.Kind) (x column.Scalar, ok 
 		parts[0] = -parts[0]
 	}
 	if kind == column.KindDate {
-		return column.Scalar{Kind: column.DateScalar, Int: column.FloorDiv(parts.Time().Unix(), 86_400)}, parts.Valid()
+		days := column.FloorDiv(parts.Time().Unix(), 86_400)
+		return column.Scalar{Kind: column.DateScalar, Int: days}, parts.exist() && days == int64(int32(days))
 	}
 	if rest, ok := strings.CutPrefix(s, "."); ok {
 		digits, s = LeadingDigits(rest)
@@ -184,7 +189,9 @@ func (z *LocalTime) readMoment(s string, kind column.Kind) (x column.Scalar, ok 
 		}
 	}
 	if kind == column.KindTimestamp {
-		x.Int = z.Instant(x.Int)
+		local := x.Int
+		x.Int = z.Instant(local)
+		ok = ok && (x.Int > local) == (x.Int-local > 0)
 	}
 	return x, ok
 }
@@ -200,10 +207,15 @@ func (p TimeParts) Time() time.Time {
 // maxYear keeps the microseconds of a time within 64 bits.
 const maxYear = 290_000
 
-// Valid reports whether the calendar and the clock have the parts, none of which but the year is negative.
+// Valid reports whether the parts, none of which but the year is negative, are those of a timestamp.
 func (p TimeParts) Valid() bool {
+	return p.exist() && (max(p[0], -p[0]) < maxYear || time.UnixMicro(p.Time().UnixMicro()).Unix() == p.Time().Unix())
+}
+
+// exist reports whether the calendar and the clock have the parts.
+func (p TimeParts) exist() bool {
 	_, month, day := p.Time().Date()
-	return int(month) == p[1] && day == p[2] && p[3] < 24 && p[4] < 60 && p[5] < 60 && max(p[0], -p[0]) < maxYear
+	return int(month) == p[1] && day == p[2] && p[3] < 24 && p[4] < 60 && p[5] < 60
 }
 
 func ofInt(n int64) column.Scalar     { return column.Scalar{Kind: column.IntScalar, Int: n} }
