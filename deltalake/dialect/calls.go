@@ -87,6 +87,14 @@ func sameAs(name string) func(*call) value {
 // sameType binds a function whose result has the type of its first argument.
 func (c *call) sameType() value { return apply(c.name, c.args[0].t, c.args...) }
 
+// triedByFormat is tried for a function whose second argument is a constant format. A null one never fails.
+func (c *call) triedByFormat() value {
+	if len(c.args) == 2 && c.isNullConstant(1) {
+		return c.as(strings.TrimPrefix(c.name, "try_"), c.args...)
+	}
+	return c.tried()
+}
+
 // tried binds try_f, which is null where f fails.
 func (c *call) tried() value {
 	name := strings.TrimPrefix(c.name, "try_")
@@ -138,6 +146,9 @@ func (c *call) bindArgument(x syntax.Expr, letter byte) {
 		inner = aliased.X
 	}
 	given := c.bind(inner)
+	if letter == 'T' && given.t.Primitive() && !isText(given.t) && !given.t.IsVoid() {
+		c.sparkRefuses(x, "%s needs a STRING, not a value of type %s: cast it", c.name, typeName(given.t))
+	}
 	c.bareNull = c.bareNull || given.t.IsVoid() && letter != 'x'
 	v := c.argument(c.name, c.exactVariant(given), letter)
 	v.at, v.nulls = x, given.nullsAs(v.t)

@@ -94,7 +94,7 @@ func encodingFunctions() []*function {
 	}, {
 		names: "try_to_binary", args: "str string, [format string]", returns: binary,
 		doc: "Is to_binary, but null where that fails.", example: "try_to_binary('zz')",
-		bind: (*call).tried,
+		bind: (*call).triedByFormat,
 	}, {
 		names: "encode", args: "str string, charset string", returns: binary,
 		doc: "Encodes a string in a character set.", example: "encode('ab', 'US-ASCII')",
@@ -140,12 +140,12 @@ func encodingFunctions() []*function {
 		doc: "Is url_decode, but null where that fails.", example: "try_url_decode('%')",
 		bind: (*call).tried,
 	}, {
-		names: "parse_url", args: "url string, part string, [key string]", returns: text,
+		names: "parse_url", args: "url text, part string, [key string]", returns: text,
 		doc: "Returns a part of a URL, such as HOST, PATH or QUERY.", example: "parse_url('/p?q=1', 'QUERY', 'q')",
 		bind:   (*call).lenient,
 		kernel: perRow("ss?s", text, parseURL),
 	}, {
-		names: "try_parse_url", args: "url string, part string, [key string]", returns: text,
+		names: "try_parse_url", args: "url text, part string, [key string]", returns: text,
 		doc: "Is parse_url, but null where that fails.", example: "try_parse_url('a b', 'HOST')",
 		bind: (*call).tried,
 	}}

@@ -55,7 +55,7 @@ func formatFunctions() []*function {
 	}, {
 		names: "try_to_number", args: "str string, format string", result: "decimal",
 		doc: "Is to_number, but null where that fails.", example: "try_to_number('x', '99')",
-		bind: (*call).tried,
+		bind: (*call).triedByFormat,
 	}, {
 		names: "bin", args: "n bigint", returns: text, nulls: nullIfAny,
 		doc: "Returns the binary digits.", example: "bin(13)",

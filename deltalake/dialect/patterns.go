@@ -115,7 +115,7 @@ func patternFunctions() []*function {
 		},
 		flow: ofScalars("ss?i", variant, flowSplit),
 	}, {
-		names: "str_to_map", args: "str string, [pairDelim regexp = ','], [keyValueDelim regexp = ':']",
+		names: "str_to_map", args: "str text, [pairDelim regexp = ','], [keyValueDelim regexp = ':']",
 		returns: column.MapOf(text, text), nulls: nullIfAny,
 		doc: "Splits a string into keys and values.", example: "str_to_map('a:1,b:2')",
 		bind: func(c *call) value {

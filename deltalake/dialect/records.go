@@ -44,7 +44,7 @@ func recordFunctions() []*function {
 			return column.TextOf(string(t)), err
 		}).direct(flowJSONKernel, column.KindList, column.KindMap, column.KindStruct),
 	}, {
-		names: "schema_of_json", args: "json string, [options map]", returns: text, nulls: neverNull, label: showing(1),
+		names: "schema_of_json", args: "json text, [options map]", returns: text, nulls: neverNull, label: showing(1),
 		doc: "Returns the schema of a constant JSON text.", example: "schema_of_json('[1]')",
 		bind: schemaOf(sampler.json),
 	}, {
@@ -65,7 +65,7 @@ func recordFunctions() []*function {
 		bind:   (*call).writeRecord,
 		kernel: ofRecords(1, toCSV),
 	}, {
-		names: "schema_of_csv", args: "csv string, [options map]", returns: text, nulls: neverNull, label: showing(1),
+		names: "schema_of_csv", args: "csv text, [options map]", returns: text, nulls: neverNull, label: showing(1),
 		doc: "Returns the schema of a constant line of CSV.", example: "schema_of_csv('1,x')",
 		bind: schemaOf(sampler.csv),
 	}}

@@ -62,6 +62,7 @@ type jobRules struct {
 	plainVariants      bool // JSON's null in a variant is NULL, and variants have the casts of package expr
 	eagerQuantifiers   bool // exists and forall compute their lambda for all elements
 	nullHoldsText      bool // NULL in place of an array or a map is one of strings
+	nullThreshold      bool // levenshtein is null where its threshold is, which Spark takes as 0
 	emptyMatches       bool // regexp_substr returns an empty match
 	datesViaTimestamps bool // year, to_date and unix_timestamp read a string as a cast to TIMESTAMP does
 	numbersAreEpochs   bool // to_timestamp ignores the pattern for a number, and to_timestamp_ltz keeps milliseconds
@@ -100,6 +101,7 @@ var releasedJobs = jobRules{
 	datesViaTimestamps: true, numbersAreEpochs: true, zonedLocalTime: true, numberedFields: true,
 	nullAggregatesText: true, anyValueIsMin: true, entryAggregates: true, checkedRounding: true,
 	badInputFails: true, plainSchemas: true, plainVariants: true, eagerQuantifiers: true, nullHoldsText: true,
+	nullThreshold: true,
 }
 
 var dialects = [...]Rules{

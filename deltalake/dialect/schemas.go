@@ -99,9 +99,7 @@ type sampler struct {
 // schemaOf binds a function that returns the type of its constant argument.
 func schemaOf(infer func(s sampler, sample string) *column.Type) func(*call) value {
 	return func(c *call) value {
-		if written := (*c.operands)[len(*c.operands)-len(c.args)]; !isText(written.t) {
-			c.sparkRefuses(written.at, "%s needs a STRING, not a value of type %s", c.name, typeName(written.t))
-		}
+
 		if schema, ok := c.plainSchema(); ok {
 			return textLiteral(schema)
 		}

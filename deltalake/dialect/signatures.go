@@ -70,6 +70,7 @@ var parameterTypes = [...]parameterType{
 	'f': {"format", "a STRING", isText, text},
 	'z': {"zone", "a STRING", isText, text},
 	'p': {"path", "a STRING", isText, text},
+	'T': {"text", "a STRING", isText, text}, // Spark casts nothing to it
 	'y': {"binary", "a BINARY", isKind(column.KindBinary), binary},
 	'v': {"variant", "a VARIANT", (*column.Type).IsVariant, variant},
 	'V': {"vector", "an ARRAY<FLOAT>", column.ListOf(float).Equal, column.ListOf(float)},

@@ -48,9 +48,10 @@ func textFunctions() []*function {
 		doc: "Counts the bits.", example: "bit_length('é')",
 		bind: func(c *call) value { return c.arithmetic(c.x, "*", c.as("octet_length", c.args...), integerLiteral(8)) },
 	}, {
-		names: "concat", args: "value any...", result: "string, binary or array", nulls: keepsParts,
+		names: "concat", args: "[value any...]", result: "string, binary or array", nulls: keepsParts,
 		doc: "Concatenates strings, binary values or arrays.", example: "concat('a', 1)",
 		bind: func(c *call) value {
+			c.orElse(0, textLiteral(""))
 			return c.concat(c.name, c.args, func(texts []value) value { return apply(c.name, text, texts...) })
 		},
 		kernels: kernels{"array_concat": selecting("x+", func(_, a []cell) []cell { return flattened(a) })},
@@ -284,7 +285,7 @@ func textFunctions() []*function {
 				apply("replace", text, c.args[0], textLiteral("'"), textLiteral(`\'`)), textLiteral("'"))
 		},
 	}, {
-		names: "mask", args: "str string, [upperChar string = 'X'], [lowerChar string = 'x'], [digitChar " +
+		names: "mask", args: "str text, [upperChar string = 'X'], [lowerChar string = 'x'], [digitChar " +
 			"string = 'n'], [otherChar string = NULL]", returns: text,
 		doc: "Replaces the characters of each class whose replacement is not null.", example: "mask('Ab-12')",
 		bind: func(c *call) value {
@@ -293,13 +294,19 @@ func textFunctions() []*function {
 		},
 		kernel: ofCells("xoooo", mask),
 	}, {
-		names: "soundex", args: "str string", returns: text, nulls: nullIfAny,
+		names: "soundex", args: "str text", returns: text, nulls: nullIfAny,
 		doc: "Returns the Soundex code.", example: "soundex('Miller')",
 		kernel: perRow("s", text, func(c *expr.Call) error { return c.SetText(soundex(c.Text(0))) }),
 	}, {
 		names: "levenshtein", args: "a string, b string, [threshold int]", returns: integer, nulls: nullIfAny,
 		doc: "Returns the edit distance, or -1 if it exceeds the threshold.", example: "levenshtein('kitten', 'sitting')",
 		kernel: perRow("ss?i", bigint, levenshteinRow),
+		bind: func(c *call) value {
+			if len(c.args) == 3 && c.args[2].varies && !c.nullThreshold {
+				c.args[2] = c.as("coalesce", c.args[2], integerLiteral(0))
+			}
+			return apply(c.name, integer, c.args...)
+		},
 	}, {
 		names: "luhn_check", args: "str string", returns: boolean,
 		doc: "Tests the check digit of a card number.", example: "luhn_check('79927398713')",
@@ -338,6 +345,9 @@ func trim(side string, v value, characters []value) value {
 // concat joins arrays, binary values or strings. join makes the operation for strings.
 func (b *binder) concat(what string, args []value, join func([]value) value) value {
 	if slices.ContainsFunc(args, func(v value) bool { return v.t.Kind == column.KindList }) {
+		if at := slices.IndexFunc(args, func(v value) bool { return v.t.IsVoid() }); at >= 0 {
+			b.sparkRefuses(args[at].at, "%s cannot join an array and a NULL without a type: cast it", what)
+		}
 		args, t := b.unify(what, args...)
 		return apply("array_concat", t, args...)
 	}

@@ -11,7 +11,7 @@ import (
 
 func variantFunctions() []*function {
 	return []*function{{
-		names: "parse_json", args: "json string", returns: variant, nulls: nullIfAny,
+		names: "parse_json", args: "json text", returns: variant, nulls: nullIfAny,
 		doc: "Parses JSON into a variant.", example: `parse_json('{"a": [1]}')`,
 		bind: func(c *call) value { return apply(c.variantKernel(c.name), variant, c.args...) },
 		kernel: ofScalars("s", variant, func(a []column.Scalar) (column.Scalar, error) {
@@ -24,7 +24,7 @@ func variantFunctions() []*function {
 		kernels: kernels{"exact_parse_json": parseVariantKernel(false)},
 		flow:    ofScalars("s", variant, flowParseJSON),
 	}, {
-		names: "try_parse_json", args: "json string", returns: variant,
+		names: "try_parse_json", args: "json text", returns: variant,
 		doc: "Is parse_json, but null where that fails.", example: "try_parse_json('{')",
 		bind: func(c *call) value {
 			if c.plainVariants {

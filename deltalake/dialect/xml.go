@@ -33,7 +33,7 @@ func xmlFunctions() []*function {
 		bind:   (*call).writeRecord,
 		kernel: ofRecords(1, toXML),
 	}, {
-		names: "schema_of_xml", args: "xml string, [options map]", returns: text, nulls: neverNull, label: showing(1),
+		names: "schema_of_xml", args: "xml text, [options map]", returns: text, nulls: neverNull, label: showing(1),
 		doc: "Returns the schema of a constant element of XML.", example: "schema_of_xml('<r><a>1</a></r>')",
 		bind: schemaOf(sampler.xml),
 	}, {
