@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // This file writes the session time zone into expressions. In UTC its functions add nothing, because package expr
@@ -75,6 +76,20 @@ func (s Scope) plainTimestamp() *column.Type {
 }
 
 func (b *binder) scope() Scope { return Scope{Dialect: b.dialect, Settings: b.Settings} }
+
+// Shown returns a value for printing. Outside of UTC, a TIMESTAMP becomes its local time with the offset, and a
+// nested value that has one becomes JSON.
+func (s Settings) Shown(e *expr.Expr, t *column.Type) *expr.Expr {
+	if s.InUTC() || !hasInstant(t) {
+		return e
+	}
+	c := &call{binder: Scope{Settings: s}.binder(new(column.Schema)), x: new(syntax.Call)}
+	v := value{e: e, t: t, varies: true}
+	if !t.Primitive() {
+		return formatted(c.as("to_json", v).e)
+	}
+	return formatted(operation("||", text, c.to(v, text), c.zoned("local_format", text, v, textLiteral("xxxxx"))).e)
+}
 
 // zonedCast binds the casts that depend on the time zone.
 func (b *binder) zonedCast(v value, t *column.Type, try bool) (_ value, ok bool) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/column/spark"
 )
 
@@ -30,6 +31,18 @@ func TestLocalTime(t *testing.T) {
 				z.Local(first) != local || z.Reaches(z.Latest(instant)+1) <= instant {
 				t.Fatalf("the conversions of %v in %s disagree", at, name)
 			}
+		}
+	}
+}
+
+func TestShownTimesHaveTheirOffset(t *testing.T) {
+	for want, v := range map[string]value{
+		"1970-01-01 01:00:00+01:00":         epoch,
+		`["1970-01-01T01:00:00.000+01:00"]`: apply("make_array", column.ListOf(timestamp), epoch),
+	} {
+		got, err := value{e: Settings{Zone: "Europe/Oslo"}.Shown(v.e, v.t)}.evaluate()
+		if got.Str != want {
+			t.Errorf("got %q (%v), want %s", got.Str, err, want)
 		}
 	}
 }

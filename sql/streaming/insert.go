@@ -237,6 +237,7 @@ func (c *compiler) print(q *syntax.Query) {
 		if fieldType(rows.node, col.field).IsInterval() {
 			value = c.cast(q, rows.node, col, column.Of(column.KindString))
 		}
+		value = c.scope.Shown(value, fieldType(rows.node, col.field))
 		p.Columns = append(p.Columns, plan.Column{Name: names[len(names)-1], Value: value})
 	}
 	node := c.add(q, p, rows.node)

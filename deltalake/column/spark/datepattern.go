@@ -93,7 +93,11 @@ func ParsePatternWith(p, more string) (signs Pattern, err error) {
 				n++
 			}
 			if n > signLengths[c] && strings.IndexByte(more, c) < 0 || c == 'O' && n != 1 && n != 4 {
-				return nil, fmt.Errorf("date pattern %q: %s is not known; text stands in quotes, 'T'", p, p[i:i+n])
+				cure := "text stands in quotes, 'T'"
+				if c == 'Y' {
+					cure = "write yyyy for the year"
+				}
+				return nil, fmt.Errorf("date pattern %q: %s is not known; %s", p, p[i:i+n], cure)
 			}
 			s := sign{letter: c, n: n}
 			switch c {
