@@ -97,9 +97,7 @@ async function runOnce(
 ): Promise<void> {
   const began = performance.now();
   const request = { statement, dialect, project, limit: mostRows, timeout_seconds: 600 };
-  const answer = await exactBody<Schema["SQLResult"]>(
-    api.POST("/sql", { body: request, parseAs: "text", signal }),
-  );
+  const answer = await exactBody<Schema["SQLResult"]>(api.POST("/sql", { body: request, parseAs: "text", signal }));
   if (answer.done) void queries.invalidateQueries({ queryKey: ["tables"] });
   update({
     result: answer.columns.length ? (answer as Rows) : undefined,

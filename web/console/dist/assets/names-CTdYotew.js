@@ -1,2 +1,0 @@
-var e=new Set(`all and as by case default end from group in join limit not null on or order select table to union user when where with`.split(` `));function t(t,n=`duckdb`){let r=n===`duckdb`?`"`:"`";return/^[a-z_][a-z0-9_]*$/i.test(t)&&!e.has(t.toLowerCase())?t:r+t.replaceAll(r,r+r)+r}function n({database:e,table:n},r,i){let a=r?` VERSION AS OF ${Number(r)}`:``;return`SELECT *
-FROM ${t(e,i)}.${t(n,i)}${a}`}export{n,t};
