@@ -95,7 +95,7 @@ func confine(job *sqljob.Job, mayRead func(table string) error) error {
 		}
 	}
 	if i := slices.IndexFunc(c.Functions, func(f *udf.Function) bool { return f.Local }); i >= 0 {
-		return api.Errorf(api.Forbidden, "this server runs no Python that a query declares, such as %s: "+
+		return api.Errorf(api.Forbidden, "%s is a Python function, and a query on this server cannot declare one: "+
 			"use weir sql --follow on your own machine", c.Functions[i].Name)
 	}
 	if queue := c.Plan.Errors.Queue.Name; queue != "" {

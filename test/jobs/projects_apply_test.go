@@ -102,6 +102,11 @@ func TestApply(t *testing.T) {
 	f.Edit("weir.yaml", "ignore: [revenue.sql, ", "ignore: [")
 	f.applies("start gold")
 	f.answers("NORTH,2,7.00 SOUTH,3,114.00", revenue, "--env", "prod")
+
+	f.Edit("weir.yaml", "time_zone: UTC", "time_zone: Europe/Oslo")
+	if plan := f.Weir("apply", "--env", "prod", "--dry-run"); !strings.Contains(plan, "from UTC to Europe/Oslo") {
+		t.Errorf("the plan for another time zone is\n%s", plan)
+	}
 }
 
 // A view that only appends is read as appends, so its reader is rebuilt with it.

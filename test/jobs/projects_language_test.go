@@ -32,7 +32,8 @@ parameters: {shop: none, low: 3}
 source: {kafka: {topic: orders, fields: {shop: string, price: "decimal(10,2)", at: timestamp}}}
 steps:
   - select: {shop: lower(shop), price: price, sold_at: at}
-  - sql: `+strings.Replace(query, "orders_above(3) WHERE", "input WHERE price > :low AND", 1)+`
+  - name: answer
+    sql: `+strings.Replace(query, "orders_above(3) WHERE", "input WHERE price > :low AND", 1)+`
 sink: {delta: gold.of_flow}
 `)
 	f.Write("dags/answer.yaml", `dag: answer
@@ -78,6 +79,6 @@ tasks:
 	f.answers("0", "SELECT count(*) FROM ("+query+")", "--param", "shop=x' OR 'a' = 'a")
 
 	f.Edit("weir.yaml", "Asia/Tokyo", "Europe/Oslo")
-	d.Expect("time_zone changes from Asia/Tokyo to Europe/Oslo")
+	d.Expect("done: rebuild job answer")
 	f.answers("NORTH!,13,3,true", "SELECT * FROM gold.answer")
 }
