@@ -51,8 +51,7 @@ func (l *loader) checkTasks() {
 			at.Text = fmt.Sprintf("the task %s cannot run: %s", f.Task.Name, f.Message)
 			l.report(at)
 		case taskcheck.Doubt:
-			at.Text = fmt.Sprintf("the task %s does not fit the tables as the project describes them: %s",
-				f.Task.Name, f.Message)
+			at.Text = fmt.Sprintf("the task %s may fail: %s", f.Task.Name, f.Message)
 			l.Warnings = append(l.Warnings, at)
 		case taskcheck.Unchecked:
 			at.Text = fmt.Sprintf("the task %s is not fully checked: %s", f.Task.Name, f.Message)

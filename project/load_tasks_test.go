@@ -52,12 +52,21 @@ func TestTasksWithUnknownColumns(t *testing.T) {
 func TestTasksInSparksDialectHaveTypes(t *testing.T) {
 	for script, want := range map[string]string{
 		"SELECT id, sum(qty) FROM g.v":               "id is not in GROUP BY",
+		"INSERT INTO g.t SELECT id FROM g.v":         "g.t has 2 columns, and the query has 1",
+		"SELEC id FROM g.v":                          "a.sql:2:1: the task a cannot run",
 		"SELECT id FROM g.v WHERE qty":               "a condition is needed here",
 		"INSERT INTO g.t SELECT id, qty, 1 FROM g.v": "g.t has 2 columns, and the query has 3",
 	} {
 		if _, err := loadTask(t, sparkProject, script); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %v, want %s", script, err, want)
 		}
+	}
+}
+
+func TestAMisspeltFunctionIsAWarning(t *testing.T) {
+	p, err := loadTask(t, sparkProject, "CREATE TEMPORARY FUNCTION twice(x INT) RETURN x * 2; SELECT twcie(1)")
+	if err != nil || !strings.Contains(p.Warnings.Error(), "did you mean twice?") {
+		t.Errorf("got %v, and the warnings %v", err, p.Warnings)
 	}
 }
 
@@ -86,7 +95,7 @@ func TestValidTasksPass(t *testing.T) {
 			t.Fatalf("%s: %v", dialect, err)
 		}
 		const note = "a.sql:2:20: the task a is not fully checked: the columns of hr.staff are not known"
-		if p.Notes.Error() != note || strings.Contains(p.Warnings.Error(), "does not fit") {
+		if p.Notes.Error() != note || strings.Contains(p.Warnings.Error(), "may fail") {
 			t.Errorf("%s: the notes are %v, and the warnings %v", dialect, p.Notes, p.Warnings)
 		}
 	}

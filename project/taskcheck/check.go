@@ -26,7 +26,7 @@ type Level int
 // The levels.
 const (
 	Mistake   Level = iota // the statement cannot run
-	Doubt                  // it cannot run on the tables as the project describes them
+	Doubt                  // it cannot run unless the lake has more than the project describes
 	Unchecked              // nothing can be said about a part of it
 )
 

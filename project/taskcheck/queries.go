@@ -1,10 +1,14 @@
 package taskcheck
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -66,12 +70,25 @@ func (s *session) resolveTypes(q *syntax.Query, onlyNames bool) (_ *Table, done 
 		s.report(exact, e.Pos, e.Message)
 		return nil, true
 	case e.Code == expr.UnknownFunction:
-		s.cannotCheck(e.Pos, "unless the lake has it, %s", e.Message)
+		s.unknownFunction(e)
 	case e.Code != expr.UnknownColumn && !onlyNames:
 		s.report(exact && s.Strict && e.Code != expr.Unsupported, e.Pos, e.Message)
 		return nil, true
 	}
 	return nil, false
+}
+
+// unknownFunction reports a function that only the lake can have, with a warning if it looks like a typo.
+func (s *session) unknownFunction(e *syntax.Error) {
+	known := slices.Sorted(maps.Keys(s.routines))
+	for _, f := range s.python.All() {
+		known = append(known, f.Key())
+	}
+	if near := cmp.Or(dataflow.Nearest(e.Name, known), dialect.Scope{}.Misspelled(e.Name)); near != "" {
+		s.add(Doubt, e.Pos, fmt.Sprintf("there is no function %s, unless the lake has it: did you mean %s?", e.Name, near))
+	} else {
+		s.cannotCheck(e.Pos, "unless the lake has it, %s", e.Message)
+	}
 }
 
 // resolveNames follows only the names of a query.

@@ -1,6 +1,7 @@
 package taskcheck
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,9 @@ func (s *session) script() {
 			continue
 		}
 		statement, err := syntax.Parse(text, s.grammar)
+		if e, ok := errors.AsType[*syntax.Error](err); ok && s.Strict && s.grammar == syntax.Spark {
+			s.add(Mistake, e.Pos, e.Message)
+		}
 		if err != nil { // every dialect declares a table with a connector in Spark's grammar
 			statement, _ = syntax.Parse(text, syntax.Spark)
 			if _, ok := statement.(*syntax.DeclareTable); !ok {
@@ -265,8 +269,8 @@ func (s *session) insert(n *syntax.Insert) {
 	case n.Columns != nil && n.Partition == nil && len(n.Columns) != len(rows.Columns):
 		s.report(s.Strict && rows.Exact, n.Query.From,
 			fmt.Sprintf("the INSERT names %d columns, and its query has %d", len(n.Columns), len(rows.Columns)))
-	case t != nil && len(rows.Columns) > len(t.Columns):
-		s.report(s.Strict && t.Exact, n.Query.From,
+	case t != nil && n.Columns == nil && n.Partition == nil && len(rows.Columns) != len(t.Columns):
+		s.report(s.Strict && t.Exact && rows.Exact, n.Query.From,
 			fmt.Sprintf("%s has %d columns, and the query has %d", n.Table, len(t.Columns), len(rows.Columns)))
 	}
 }
