@@ -54,3 +54,17 @@ func TestUnusualKeysAreReported(t *testing.T) {
 	play(t, s, "create table t (id int)\nselect * from csv.´"+at+"´ !! plain key")
 	mentions(t, s, "copy into t from '"+at+"' fileformat = csv", "3 files skipped", `"/a.csv"`, `"c\n.csv"`)
 }
+
+func TestCopyIntoWarnsOfAnAssumedDecimalPoint(t *testing.T) {
+	s, _ := bothDialects(t)
+	landFiles(t, s, "a/a.csv", "1;1.234\n", "b/b.csv", "2;1.234\n3;7.25\n")
+	play(t, s, "create table t (id int, amount decimal(10,3))")
+	for folder, warns := range map[string]bool{"/a": true, "/b": false} {
+		r := &record{}
+		from := filepath.Dir(s.lake.Root) + folder
+		err := s.Run(t.Context(), "copy into t from '"+from+"' fileformat = csv format_options ('sep' = ';')", r)
+		if err != nil || strings.Contains(strings.Join(r.lines, " "), "set the option decimal") != warns {
+			t.Errorf("%s: got %q and %v", folder, r.lines, err)
+		}
+	}
+}

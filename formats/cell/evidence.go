@@ -14,6 +14,8 @@ type Evidence struct {
 	point, comma           bool // numbers that make sense with a decimal point only, a comma only
 	pointProof, commaProof bool // of these, ones with both signs, as in 1,234.5 and 1.234,5
 	day, month             bool // dates that have the day first, the month first
+
+	either string // a number that has a point and makes sense in both ways
 }
 
 // Number notes a cell that may be a number.
@@ -31,6 +33,8 @@ func (e *Evidence) Number(text []byte) {
 		e.point, e.pointProof = true, e.pointProof || both
 	case comma && !point:
 		e.comma, e.commaProof = true, e.commaProof || both
+	case point && e.either == "" && bytes.IndexByte(text, '.') >= 0:
+		e.either = string(text)
 	}
 }
 
@@ -52,6 +56,14 @@ func (e *Evidence) Date(text []byte) {
 	}
 	e.day = e.day || first > 12 && second <= 12
 	e.month = e.month || second > 12 && first <= 12
+}
+
+// Ambiguous returns a number such as 1.234 whose meaning no other cell of the column shows, or "".
+func (e *Evidence) Ambiguous() string {
+	if e.point || e.comma {
+		return ""
+	}
+	return e.either
 }
 
 // PointByDefault returns how the column spells its numbers where 1.234 has a decimal point unless the column's own

@@ -107,6 +107,10 @@ type Form struct {
 	Untrimmed  []string // Header with the spaces around its names
 	Unfinished bool     // the text ends within the line of the header
 
+	// AssumedPoint is a number such as 1.234 in a file with semicolons, whose point only Options.Defaults makes a
+	// decimal one. It is empty if there is none.
+	AssumedPoint string
+
 	header []byte     // as it is written
 	unseen cell.Style // of columns that the beginning of the file does not show
 }
@@ -341,6 +345,9 @@ func (f *Form) style(body []byte, whole bool, o Options) {
 		s := &f.Styles[i]
 		if o.Defaults {
 			s.Numbers = columns[i].PointByDefault()
+			if f.Separator == ';' && o.Decimal == 0 && f.AssumedPoint == "" {
+				f.AssumedPoint = columns[i].Ambiguous()
+			}
 		}
 		switch o.Decimal {
 		case '.':

@@ -65,6 +65,9 @@ func NewFileSource(format, path string, options []syntax.Property) (*FileSource,
 		switch usual, known := defaults[key]; {
 		case key == "path" && path == "":
 			src.Path = o.Value
+		case !known && src.format == "csv" && (key == "dateformat" || key == "timestampformat"):
+			return nil, fmt.Errorf("the option %s is not supported for reading, which detects the usual notations: "+
+				"set dates to 'day-first' or 'month-first', or read a string and call to_timestamp", o.Key)
 		case !known:
 			return nil, fmt.Errorf("the option %s is not supported for %s, which has these: %s", o.Key, format, strings.Join(slices.Sorted(maps.Keys(defaults)), ", "))
 		case key == "mode" && !strings.EqualFold(o.Value, "failfast"):

@@ -232,6 +232,12 @@ func (d *decodedText) read(
 	}
 	return f.scan(p.options, func(scan *textfile.Scanner) error {
 		b, rules := deltalake.NewBatch(deltalake.NewSchema(p.fields...)), p.rules
+		if number := scan.Form.AssumedPoint; number != "" {
+			d.mu.Lock()
+			d.warnings["decimal"] = fmt.Sprintf("%s has semicolons, and as a number its %q is read with a decimal point: "+
+				"set the option decimal to '.' or ','", f.location, number)
+			d.mu.Unlock()
+		}
 		if p.loads {
 			rules.Warn = func(v *deltalake.Vector, text []byte, change string) {
 				d.warn(p.fields[slices.Index(b.Columns, v)], text, change)
