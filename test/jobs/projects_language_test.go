@@ -14,7 +14,7 @@ import (
 func TestAQueryMeansTheSameInAllOfAProject(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	const query = "SELECT label(shop) AS shop, hour(sold_at) AS h, CAST(price AS INT) AS whole, " +
+	const query = "SELECT marked(shop) AS shop, hour(sold_at) AS h, CAST(price AS INT) AS whole, " +
 		"CAST(shop AS INT) IS NULL AS lenient FROM orders_above(3) WHERE shop = :shop"
 	const want = "NORTH!,21,3,true" // DuckDB would round the price of 3.50 up, and ANSI mode would fail
 	f, ctx := newFolder(t), t.Context()
@@ -24,7 +24,7 @@ func TestAQueryMeansTheSameInAllOfAProject(t *testing.T) {
 	f.Edit("weir.yaml", "{least_price: 0.01}", "{least_price: 0.01, shop: north}")
 	f.Write("functions/all.sql", `
 		CREATE FUNCTION shout(s STRING) RETURNS STRING LANGUAGE PYTHON DETERMINISTIC AS $$return s.upper()$$;
-		CREATE FUNCTION label(s STRING, mark STRING DEFAULT '!') RETURN concat(shout(s), mark);
+		CREATE FUNCTION marked(s STRING, mark STRING DEFAULT '!') RETURN concat(shout(s), mark);
 		CREATE FUNCTION orders_above(low INT) RETURNS TABLE RETURN SELECT * FROM silver.orders WHERE price > low;`)
 	f.Write("sql/answer.sql", "CREATE MATERIALIZED VIEW gold.answer AS "+query)
 	f.Write("flows/answer.yaml", `flow: of_flow
@@ -41,7 +41,7 @@ parameters: {shop: none}
 tasks:
   copy:
     sql: CREATE OR REPLACE TABLE gold.of_task AS `+query+`
-  check: {after: copy, expect: {table: silver.orders, rules: ['min(label(hour(sold_at))) = "21!"']}}
+  check: {after: copy, expect: {table: silver.orders, rules: ['min(marked(hour(sold_at))) = "21!"']}}
   done: {after: check, sql: CREATE OR REPLACE TABLE gold.checked AS SELECT * FROM gold.of_task}
 `)
 	f.Weir("test")
@@ -75,7 +75,7 @@ tasks:
 	// A request's own settings win.
 	own := api.SQLRequest{Statement: query, TimeZone: "UTC", Params: map[string]string{"shop": "west"}}
 	compare(must(c.RunSQL(ctx, own))(t).Rows.Rows, "WEST!,12,12,true")
-	f.answers("A!,4", "SELECT label('a'), 3.5::INT", "--dialect", "duckdb", "--time-zone", "UTC")
+	f.answers("A!,4", "SELECT marked('a'), 3.5::INT", "--dialect", "duckdb", "--time-zone", "UTC")
 	f.answers("0", "SELECT count(*) FROM ("+query+")", "--param", "shop=x' OR 'a' = 'a")
 
 	f.Edit("weir.yaml", "Asia/Tokyo", "Europe/Oslo")
