@@ -102,7 +102,9 @@ func TestLogic(t *testing.T) {
 	t.Parallel()
 	var r suite.Report
 	for _, f := range flags.Load(t, judges(t)) {
-		runEverywhere(t, &r, testenv.Sample(f.Cases))
+		sample := testenv.Sample(f.Cases)
+		omitted := func(c *suite.Case) bool { return c.Kind == suite.Expr && !slices.Contains(sample, c) }
+		runEverywhere(t, &r, slices.DeleteFunc(slices.Clone(f.Cases), omitted))
 	}
 	flags.Check(t, &r)
 	if unplaced := r.Unplaced(); flags.AllPlaces() && unplaced != nil {
