@@ -74,7 +74,7 @@ func (c *call) positiveRemainder() value {
 	if isInteger(rest.t) && !c.plainNegation && !divisor.isConstant(positive) { // Spark never checks this sum.
 		sum = apply("wrapping_add", Spark.CommonType(rest.t, integer), rest, divisor)
 	}
-	moved := cast(b.arithmetic(c.x, "%", sum, divisor), rest.t)
+	moved := b.to(b.arithmetic(c.x, "%", sum, divisor), rest.t)
 	return c.choose(c.name, []value{condition("<", rest, integerLiteral(0))}, []value{moved, rest})
 }
 
@@ -90,6 +90,9 @@ func tryOperator(op string) func(*call) value {
 		divisor := c.args[1]
 		if op == "/" && isNumber(c.args[0].t) && isNumber(divisor.t) && !divisor.random && isFloating(compute(c.args).t) {
 			return nullWhere(isZero(divisor), compute(c.args))
+		}
+		if op != "/" && op != "%" {
+			c.args[1] = c.unlessNull(c.args[1], c.args[0])
 		}
 		return c.orNull(compute, c.args...)
 	}

@@ -124,11 +124,13 @@ func arrayFunctions() []*function {
 	}, {
 		names: "array_prepend", args: "array array, x any", result: "array", nulls: nullIfFirst,
 		doc: "Adds an element at the start.", example: "array_prepend(array(1), 2)",
-		bind:   func(c *call) value { return c.withElement(c.name) },
-		kernel: selecting("xo", func(all, a []cell) []cell { return slices.Insert(all, 0, a[1]) }),
+		needsFirst: 1,
+		bind:       func(c *call) value { return c.withElement(c.name) },
+		kernel:     selecting("xo", func(all, a []cell) []cell { return slices.Insert(all, 0, a[1]) }),
 	}, {
 		names: "array_insert", args: "array array, pos integral, x any", result: "array", nulls: nullIfFirstTwo,
 		doc: "Inserts an element at a position, and pads with nulls.", example: "array_insert(array(1, 3), 2, 2)",
+		needsFirst: 2,
 		bind: func(c *call) value {
 			element := null(c.args[0].t.Elem)
 			element.at = c.x

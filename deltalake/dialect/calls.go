@@ -46,6 +46,9 @@ func (b *binder) call(x *syntax.Call) value {
 	}
 	c.bindArguments(args)
 	given := slices.Clone(c.args)
+	if n := c.f.needsFirst; n > 0 {
+		c.args[n] = c.unlessNull(c.args[n], c.args[:n]...)
+	}
 	v := c.value()
 	v.nulls = c.resultNulls(given, v.t)
 	return v

@@ -45,7 +45,9 @@ type function struct {
 	aggregate func(c *aggregateCall)
 	ordered   bool   // the aggregate takes ORDER BY
 	keywords  string // that may stand among the arguments, separated by commas
-	bytewise  bool   // it also works on the bytes of binary values
+	// needsFirst is the number of leading arguments whose null makes Spark skip the next one, where the kernel does not.
+	needsFirst int
+	bytewise   bool // it also works on the bytes of binary values
 	// rewrite changes the arguments before they are bound. There is at least one.
 	rewrite func(args []syntax.Expr) []syntax.Expr
 

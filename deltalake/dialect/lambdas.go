@@ -67,6 +67,7 @@ func higherOrderFunctions() []*function {
 	}, {
 		names: "zip_with", args: "a array, b array, f lambda", result: "array", nulls: nullsOfTransformed,
 		doc: "Applies f to the elements at equal positions.", example: "zip_with(array(1), array(2), (x, y) -> x + y)",
+		needsFirst: 1,
 		bind: func(c *call) value {
 			return c.each(c.zip([]string{"a", "b"}), func(pair value) value {
 				return c.body(0, 2, c.field(c.x, pair, "a"), c.field(c.x, pair, "b"))
@@ -75,6 +76,7 @@ func higherOrderFunctions() []*function {
 	}, {
 		names: "map_zip_with", args: "a map, b map, f lambda", result: "map", nulls: nullsOfTransformed,
 		doc: "Applies f to each key and its two values.", example: "map_zip_with(map(1, 2), map(1, 3), (k, x, y) -> x + y)",
+		needsFirst: 1,
 		bind: func(c *call) value {
 			return c.with("with", c.args, func(m []value) value {
 				both, t := c.unify(c.name, mapKeys(m[0]), mapKeys(m[1]))

@@ -134,7 +134,8 @@ func (b *binder) typedLike(v, other value) value { return b.to(v, other.t).withD
 // unlessNull returns a value that is not computed, and so cannot fail, where one of some others is null.
 func (b *binder) unlessNull(v value, others ...value) value {
 	for _, other := range others {
-		if !b.lenientChecks && v.e.Op != "col" && v.mayBeNull() && other.mayBeNull() && !other.random {
+		if !b.lenientChecks && v.e.Op != "col" && !v.t.IsVoid() && !v.t.IsVariant() &&
+			v.mayBeNull() && other.mayBeNull() && !other.random {
 			v = nullWhere(isNull(other), v)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -91,6 +92,7 @@ func (z *LocalTime) ReadText(s string, t *column.Type) (x column.Scalar, ok bool
 		f, err := strconv.ParseFloat(s, FloatBits(t))
 		return ofFloat(f), (err == nil || errors.Is(err, strconv.ErrRange)) && !strings.Contains(s, "_")
 	case column.KindDecimal:
+		s = strings.Map(asciiDigit, s)
 		if strings.Trim(s, "0123456789+-.eE") != "" {
 			return x, false
 		}
@@ -101,6 +103,19 @@ func (z *LocalTime) ReadText(s string, t *column.Type) (x column.Scalar, ok bool
 		return readInterval(s, t)
 	}
 	return column.TextOf(s).Cast(t)
+}
+
+// asciiDigit returns a digit of another script as one of 0 to 9. Java's decimals accept those of 16 bits.
+func asciiDigit(r rune) rune {
+	if r <= unicode.MaxASCII {
+		return r
+	}
+	for _, digits := range unicode.Nd.R16 {
+		if r >= rune(digits.Lo) && r <= rune(digits.Hi) {
+			return '0' + (r-rune(digits.Lo))%10
+		}
+	}
+	return r
 }
 
 // FloatBits returns the size of a floating-point type.

@@ -181,7 +181,7 @@ func (z *LocalTime) Add(instant, months, days, micros int64) (moved int64, ok bo
 	}
 	byDays := func(n int64) {
 		ok = ok && max(n, -n) <= math.MaxInt64/day
-		instant = z.InstantLike(plus(z.Local(instant), n*day), instant)
+		instant = z.InstantLike(plus(instant, z.Offset(instant)+n*day), instant)
 	}
 	if date := z.Date(instant); months != 0 {
 		byDays(column.AddMonths(date, months) - date)
