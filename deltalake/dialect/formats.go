@@ -36,8 +36,8 @@ func formatFunctions() []*function {
 		names: "format_number", args: "x any, digits_or_pattern any", returns: text,
 		doc: "Formats a number with thousands separators, or by a pattern.", example: "format_number(1234.5, 2)",
 		bind: func(c *call) value {
-			if c.NonANSI && isText(c.args[0].t) {
-				c.fail(c.args[0].at, TypeMismatch, "format_number needs a number here, not a STRING: cast it")
+			if isText(c.args[0].t) {
+				c.sparkRefuses(c.args[0].at, "format_number needs a number here, not a STRING: cast it")
 			}
 			c.args[0] = c.argument(c.name, c.args[0], 'n')
 			if !isText(c.args[1].t) {

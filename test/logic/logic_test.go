@@ -60,7 +60,8 @@ func fitsSelectStep(c *suite.Case) bool {
 
 // fitsRule leaves out other modes and zones, because a rule has none. TestRulesIgnoreTheSession shows that.
 func fitsRule(c *suite.Case) bool {
-	return c.Kind == suite.Expr && isStorable(c) && c.Dialect == "spark" && hasDefaults(c)
+	return c.Kind == suite.Expr && isStorable(c) && c.Dialect == "spark" && hasDefaults(c) &&
+		!strings.Contains(c.Text, "current_timezone") // A rule has no session.
 }
 
 // tablesRead returns the tables that a case names, or all if it does not parse.
