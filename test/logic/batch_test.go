@@ -35,7 +35,7 @@ type batch struct {
 }
 
 func (b *batch) warn(message string) {
-	b.warned = b.warned || strings.HasPrefix(message, dialect.SparkRefuses)
+	b.warned = b.warned || strings.HasPrefix(message, dialect.SparkRefuses) || strings.Contains(message, "but Spark")
 }
 
 func (b *batch) close() {

@@ -38,7 +38,7 @@ type Answer struct {
 
 	HasNullability bool // Column.NotNull is known
 	ExactNames     bool // names count even if they are not identifiers
-	Warned         bool // that Spark refuses the query
+	Warned         bool // that Spark refuses the query, or reads it differently
 	Unordered      bool // the order of the rows means nothing
 	Displayed      bool // variants and intervals are strings, and void is boolean, as the clients of a session see them
 }

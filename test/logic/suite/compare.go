@@ -18,7 +18,7 @@ const (
 	Marked               // a marker leaves the place out
 	NotStreaming         // refused with the code for what cannot run on streams
 	Lenient              // a table rule has a value where Spark has an error, and is otherwise right
-	Warned               // a value where Spark has an error, with a warning that says so
+	Warned               // another answer than Spark's, with a warning that says so
 	Nullability          // right except for the nullability of a column
 	Refused              // an error where the judge has a value
 	Accepted             // a value where the judge has an error
@@ -57,6 +57,9 @@ func (p Place) compare(c *Case, got Answer) Verdict {
 		return Different
 	}
 	verdict := c.compareRows(got, accepted)
+	if verdict == Different && got.Warned && c.Kind != Expr { // Expressions run in groups, which share warnings.
+		return Warned
+	}
 	sameNullability := func(a, b Column) bool { return a.NotNull == b.NotNull }
 	if got.HasNullability && c.Judge == "spark" && !slices.EqualFunc(got.Columns, want.Columns, sameNullability) {
 		return max(verdict, Nullability)
