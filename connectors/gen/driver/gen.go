@@ -15,6 +15,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -99,6 +101,7 @@ func (s Source) Open(_ context.Context, env spi.Env, restored []dataflow.SplitSt
 		r.ids = append(r.ids, sp.id)
 	}
 	r.perSplit = o.Fraction("rate") / float64(r.total) / 1e6
+	r.constants = env.Connector.Kind == family && r.total == 1 && env.Elem == reflect.TypeFor[record.Row]()
 	return r, nil
 }
 
@@ -123,7 +126,12 @@ type reader struct {
 	perSplit float64 // rows per microsecond; 0: no limit
 	began    int64   // processing time at Open
 	timer    clock.Timer
+
+	constants bool // the rows are those of a query's VALUES; Go jobs have rows of their own types
 }
+
+// Within implements spi.Transactor. A view without its constant rows would be wrong, so no checkpoint precedes them.
+func (r *reader) Within() bool { return r.constants && !r.Ended() }
 
 // Splits returns the splits owned; they never change.
 func (r *reader) Splits() (ids []string, version int) { return r.ids, 1 }

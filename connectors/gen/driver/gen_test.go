@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -69,6 +70,24 @@ func poll(t *testing.T, r spi.Reader, most int) []int64 {
 		t.Fatalf("Poll = %d, %v with %d rows", n, err, b.Len())
 	}
 	return b.values
+}
+
+// A barrier waits for all constant rows of a query, and for no row of a Go job.
+func TestConstantsPrecedeTheFirstCheckpoint(t *testing.T) {
+	for elem, waits := range map[reflect.Type]bool{reflect.TypeFor[record.Row](): true, reflect.TypeFor[int64](): false} {
+		c := dataflow.Connector{Kind: "gen", Options: map[string]string{"splits": "1", "count": "2"}}
+		env := spi.Env{Parallelism: 1, Connector: c, Elem: elem, Now: func() int64 { return 0 }}
+		r, err := Source{}.Open(t.Context(), env, nil, sequence{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for made, want := range []bool{waits, waits, false} {
+			if got := r.(spi.Transactor).Within(); got != want {
+				t.Errorf("%s after %d rows: Within is %t", elem, made, got)
+			}
+			poll(t, r, 1)
+		}
+	}
 }
 
 // Every number is made once at any parallelism, also when the job is restored at
