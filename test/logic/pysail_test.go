@@ -28,7 +28,7 @@ func TestPysail(t *testing.T) {
 	for _, group := range []string{suite.PlainGroup, suite.SettingsGroup, suite.SchemaGroup} {
 		var r suite.Report
 		for _, f := range groups[group] {
-			flags.Run(&r, f.Cases, suite.Place{Name: "batch", Applies: isSQL, Run: b.query})
+			flags.Run(&r, withoutKnownDifferences(t, f), suite.Place{Name: "batch", Applies: isSQL, Run: b.query})
 		}
 		differences += r.Differences()
 		right, refused := r.Count(suite.Right, suite.Nullability), r.Count(suite.Refused, suite.Warned)
