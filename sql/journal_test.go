@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"context"
 	"strings"
 	"testing"
 	"time"
@@ -31,11 +30,13 @@ func TestHistory(t *testing.T) {
 		t.Error("there is no such bucket")
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- first.Run(context.Background(), endless, &record{}) }()
+	go func() { ended <- first.Run(t.Context(), endless, &record{}) }()
 	second := begin(t, Options{Lake: lake, Who: "ben"})
 	id := ""
 	testenv.Eventually(t, "the statement to be shown as running", func() bool {
-		id = strings.Join(ask(t, second, "select id from information_schema.statements where state = 'running' and who = 'ann'"), "")
+		// The history lags by a second, so an earlier statement can still be shown as running.
+		id = strings.Join(ask(t, second, "select id from information_schema.statements "+
+			"where state = 'running' and who = 'ann' and statement = '"+endless+"'"), "")
 		return id != ""
 	})
 	ask(t, second, "cancel '"+id+"'")
