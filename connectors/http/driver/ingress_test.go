@@ -146,13 +146,20 @@ func TestIngressKeepsQuota(t *testing.T) {
 	}
 	r := s.reader(nil, map[string]string{"lake.root": lake}, nil, options...)
 	defer r.Close()
+	unread := taken
 	for range 3 * taken {
-		if _, err := take[price](s, r, 1); err != nil {
-			t.Fatal(err)
-		}
-		r.Completed(1, r.Snapshot())
+		// One object in the lake can hold several records, so reading one record may free nothing.
 		testenv.Eventually(t, "room for a record", func() bool {
+			if unread > 0 {
+				got, err := take[price](s, r, 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				unread -= len(got)
+			}
+			r.Completed(1, r.Snapshot())
 			return post(t, url, large).StatusCode == http.StatusNoContent
 		})
+		unread++
 	}
 }
