@@ -15,8 +15,9 @@ type Versions struct {
 // since 8 schedules remember which intervals ran and archive their runs,
 // since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs,
 // since 11 there are projects and rebuilds, since 12 tasks can be marked,
-// since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features.
-func Speaks() Versions { return Versions{1, Airflow} }
+// since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features,
+// since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves.
+func Speaks() Versions { return Versions{1, Fleets} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -31,6 +32,7 @@ const (
 	Projects       = 11
 	Marks          = 12
 	Airflow        = 13
+	Fleets         = 14
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.
