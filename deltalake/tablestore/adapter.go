@@ -68,7 +68,7 @@ func (t *table) List(ctx context.Context, prefix, after string) iter.Seq2[deltal
 					return
 				}
 			}
-			if len(page) == 0 {
+			if objstore.LastPage(page) {
 				return
 			}
 			after = page[len(page)-1].Key

@@ -55,7 +55,13 @@ type Info struct {
 	Size    int64     // bytes
 	ModTime time.Time // by the store's clock; never compared to decide anything but age
 	ETag    string    // changes when the content does; empty where the driver has none
+
+	// Last marks the final object of a listing, which saves the request for an empty page. A driver need not set it.
+	Last bool
 }
+
+// LastPage reports whether no object follows a page that List returned.
+func LastPage(page []Info) bool { return len(page) == 0 || page[len(page)-1].Last }
 
 // A Store keeps objects under keys. Keys are UTF-8, at most 1,024 bytes, segments
 // joined by '/' (see CheckKey). No key may be another key plus "/..." : a folder
@@ -89,7 +95,7 @@ type Store interface {
 
 	// List returns one page of the objects whose keys begin with prefix and are
 	// greater than startAfter, in byte order of their keys. Limit bounds the page; 0
-	// means the driver's best. An empty page is the end; All walks the pages.
+	// means the driver's best. LastPage detects the end; All walks the pages.
 	List(ctx context.Context, prefix, startAfter string, limit int) ([]Info, error)
 
 	// Stat describes the object without reading it.
@@ -180,13 +186,13 @@ func All(ctx context.Context, s Store, prefix, startAfter string) iter.Seq2[Info
 				yield(Info{}, err)
 				return
 			}
-			if len(page) == 0 {
-				return
-			}
 			for _, info := range page {
 				if !yield(info, nil) {
 					return
 				}
+			}
+			if LastPage(page) {
+				return
 			}
 			startAfter = page[len(page)-1].Key
 		}

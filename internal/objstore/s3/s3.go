@@ -283,6 +283,9 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 				page = append(page, objstore.Info{Key: key, Size: aws.ToInt64(o.Size), ModTime: aws.ToTime(o.LastModified), ETag: etag(o.ETag)})
 			}
 		}
+		if len(page) > 0 && out.IsTruncated != nil {
+			page[len(page)-1].Last = !*out.IsTruncated
+		}
 		if len(page) > 0 || !aws.ToBool(out.IsTruncated) {
 			return page, nil
 		}
