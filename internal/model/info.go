@@ -108,6 +108,10 @@ type Info struct {
 	Starts      []Start                        `json:"-"`                   // likewise, of attempts that this job manager deployed
 	Watermark   int64                          `json:"watermark,omitempty"` // least of all sinks, microseconds
 
+	// IdleAsOf is when the job last skipped a checkpoint. At that time, its newest checkpoint had everything that it
+	// had read, and all output was committed. It is zero again once a later checkpoint completes or the attempt ends.
+	IdleAsOf time.Time `json:"idle_as_of,omitzero"`
+
 	Conditions []Condition `json:"conditions,omitempty"`
 	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
 

@@ -1,0 +1,25 @@
+package spi
+
+// An Idler is a Reader, Writer or Committer that lets its job skip periodic checkpoints while nothing changes.
+// A job skips them only if all its readers and writers are Idlers. A Committer need not be one.
+//
+// The engine notices by itself that rows were read, rejected or written, that a watermark or a Progress has moved,
+// and that Reader.Snapshot differs from the last checkpoint. It calls Snapshot for that comparison, so the Snapshot
+// of an Idler must have no side effects, and must return the same bytes in the same order for the same position.
+//
+// A Writer that is an Idler, and not Bounded, may get Finished as late as a minute after the commit, or with the
+// next checkpoint.
+type Idler interface {
+	// NeedsCheckpoint reports whether the connector needs a checkpoint although the engine has seen no change,
+	// for example to roll a file or to retry queued output. It is asked when a periodic checkpoint is due, and must
+	// not block. Readers and writers are asked on the subtask's turn, and a Committer from any goroutine.
+	NeedsCheckpoint() bool
+}
+
+// A Fencer is a Writer whose writes can disturb another cluster that has taken the pipeline over, as initializing a
+// transactional producer does. After a skipped checkpoint, it gets no rows until the job has proved that it still
+// owns the pipeline.
+type Fencer interface {
+	// Fences reports whether this writer needs that proof. It is asked once.
+	Fences() bool
+}
