@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/queue"
+	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
@@ -60,6 +61,7 @@ type attempt struct {
 	up      *uploader
 	stopped bool
 	drain   drain
+	tables  *tablewatch.Client
 	notes   struct {
 		sync.Mutex
 		all []string
@@ -71,6 +73,7 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a := &attempt{m: m, deploy: d, over: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
+	a.tables = m.tables.NewClient()
 	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
 }
@@ -90,6 +93,8 @@ func (a *attempt) run() {
 					a.step(ev)
 				}
 			}
+		case <-a.tables.Urgent():
+			a.sendTables()
 		case <-tick.C():
 			a.report()
 			a.step(decide.Repeat{})
@@ -123,6 +128,7 @@ func (a *attempt) open() error {
 		LastEpoch: d.LastEpoch, Abandoned: d.Abandoned, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
+		Tables:     a.tables,
 		OlderPeers: !d.SameBuild,
 		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },
 		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },
@@ -243,6 +249,8 @@ func (a *attempt) step(ev decide.Event) {
 			a.send(control.Declined{To: a.deploy.To, Epoch: ev.Epoch, Subtask: ev.Part.Subtask, Reason: failpoint.EnvSpoil})
 			return
 		}
+	case decide.Committed:
+		a.sendTables() // first, so that the job manager can tell which checkpoint a version belongs to
 	case decide.Ready:
 		a.notes.Lock()
 		a.Notes = slices.Clone(a.notes.all)
@@ -308,6 +316,10 @@ func (a *attempt) tidy(said control.Message) {
 func (a *attempt) order(m control.Message) {
 	if _, ok := m.(control.Drain); ok {
 		a.drain.start()
+		return
+	}
+	if n, ok := m.(control.Notice); ok {
+		a.tables.Notice(n)
 		return
 	}
 	if t, ok := m.(control.Trigger); ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
@@ -90,6 +91,7 @@ type Manager struct {
 	opts   Options
 	rt     *actors.Runtime
 	shared *state.Shared
+	tables *tablewatch.Watcher
 
 	mu struct {
 		sync.Mutex
@@ -128,6 +130,7 @@ func New(opts Options) (*Manager, error) {
 		return nil, err
 	}
 	m := &Manager{opts: opts, shared: shared, rt: actors.New(actors.RuntimeOptions{Clock: opts.Clock, Log: opts.Log})}
+	m.tables = tablewatch.New(opts.Clock)
 	m.budget.Store(opts.StateBudget)
 	m.mu.attempts, m.mu.former, m.mu.soon = map[control.To]*attempt{}, map[dataflow.JobID][]string{}, map[dataflow.JobID]*ahead{}
 	m.mu.expiries = map[dataflow.JobID]clock.Timer{}

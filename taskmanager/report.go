@@ -36,7 +36,7 @@ func (a *attempt) report() {
 	for _, live := range a.live.Live() {
 		stats = append(stats, live.Snapshot()...)
 	}
-	r := control.Report{To: a.deploy.To, At: a.m.opts.Clock.Now()}
+	r := control.Report{To: a.deploy.To, At: a.m.opts.Clock.Now(), Tables: a.tables.Report()}
 	for _, s := range stats {
 		now := shares{s.Busy, s.Blocked, s.Busy + s.Blocked + s.Idle, a.m.opts.Clock.Monotonic(), s.Operators}
 		was := a.spent[s.Subtask]
@@ -60,6 +60,13 @@ func (a *attempt) report() {
 		}
 	}
 	a.send(r)
+}
+
+// sendTables tells the job manager at once of table versions that were committed or read.
+func (a *attempt) sendTables() {
+	if changes := a.tables.Changes(); changes != nil {
+		a.send(control.TablesChanged{To: a.deploy.To, Tables: *changes})
+	}
 }
 
 func edges(s actors.SubtaskStats, held float64) (out []control.EdgeReport) {

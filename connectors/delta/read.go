@@ -87,8 +87,8 @@ func AddedOnly() ReadOption { return reading("changes", "added") }
 // job starts comes as inserted. Option changes.
 func Changes() ReadOption { return reading("changes", "feed") }
 
-// LookEvery sets how often new versions are looked for; 1 s by default. Option
-// look_interval.
+// LookEvery sets how often new versions are looked for. Without it, commits of the cluster's jobs are read at
+// once, and polling for others backs off from 1 s. Option look_interval.
 func LookEvery(interval time.Duration) ReadOption {
 	return reading("look_interval", interval.String())
 }

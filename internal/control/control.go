@@ -49,6 +49,8 @@ import (
 //	Stopped       TM    none                attempt is taken for stopped at its deadline
 //	Running       TM    none, or Cancel     attempt is deployed anew
 //	Report        TM    none                the next one comes in a second
+//	Notice        JM    none                repeated after a Report that shows it
+//	TablesChanged TM    none                the next Report says it too
 //	RunTask       JM    TaskEnded           repeated
 //	EndTask       JM    none                the node remembers the task for longer
 //	TaskEnded     TM    EndTask             RunTask is repeated
@@ -336,6 +338,7 @@ type (
 		Operators []OperatorReport `json:"operators"`
 		Edges     []EdgeReport     `json:"edges"`
 		Samples   []Sample         `json:"samples,omitempty"`
+		Tables    *Tables          `json:"tables,omitempty"`
 	}
 )
 

@@ -13,6 +13,8 @@ var samples = []Message{
 	Declined{}, Committed{}, CommitFailed{}, Failed{}, Ended{}, Stopped{}, Running{}, Report{}, RunTask{}, EndTask{}, TaskEnded{},
 	Halt{}, Resume{}, Halted{}, Resumed{},
 	CaughtUp{},
+	Notice{Interval: 1, Tables: map[string]Announcement{"t": {Version: 2, Written: true}}},
+	TablesChanged{Tables: Tables{Noticed: true, Reads: []TableRead{{Table: "t"}}, Writes: []TableWrite{{Table: "u"}}}},
 	FlushLog{}, TakeProfiles{}, Diagnosis{},
 }
 

@@ -91,7 +91,7 @@ type Effect interface{ effect() }
 type (
 	// Send tells the job manager.
 	Send struct{ Message control.Message }
-	// Order passes a Start, Trigger, Abort, Complete, Commit, Finished or Drain on to the
+	// Order passes a Start, Trigger, Abort, Complete, Commit, Finished, Drain or Notice on to the
 	// subtasks.
 	Order struct{ Message control.Message }
 	// Follow brings the stores of a head start on to a later checkpoint; Poised answers.
@@ -267,7 +267,7 @@ func (m *Machine) message(msg control.Message) {
 		m.order(msg)
 	case control.Commit:
 		m.commit(msg)
-	case control.Finished, control.Drain:
+	case control.Finished, control.Drain, control.Notice:
 		m.order(msg)
 	case control.Cancel:
 		m.do(Stop{msg.Final})

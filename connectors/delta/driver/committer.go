@@ -44,6 +44,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if o.cfg.compact {
 		c.compactor = newCompactor(o, env, s.clock())
 	}
+	Announce(ctx, env.Operator, o.cfg.location, o.table)
 	if o.cfg.replaces {
 		return &replacer{main: c}, nil
 	}
@@ -134,6 +135,7 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		return c.already(ctx, epoch, note, r)
 	}
 	failpoint.Hit(failpoint.DeltaAfterPut, hit...)
+	Announce(ctx, c.env.Operator, c.cfg.location, c.table)
 	c.mine = epoch
 	if r.Upkeep != nil {
 		c.env.Log.Warn("delta sink: upkeep of the table failed and is tried again", "table", c.cfg.path.String(), "version", r.Version, "error", r.Upkeep)

@@ -34,7 +34,7 @@ func (r *reader) feed(at place) (err error) {
 		}
 		if at.Version > to {
 			r.announce(false, 0)
-			if err := r.wait(); err != nil {
+			if _, err := r.wait(to); err != nil {
 				return err
 			}
 			continue

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -144,7 +143,7 @@ func (r *reader) appended(at place) error {
 		}
 		at = next
 		if len(step.Files) == 0 {
-			if err := r.wait(); err != nil {
+			if _, err := r.wait(at.Version - 1); err != nil {
 				return err
 			}
 		}
@@ -271,9 +270,6 @@ func (r *reader) put(p piece) error {
 	r.env.Wake()
 	return nil
 }
-
-// wait waits until it is time to look for the next commit.
-func (r *reader) wait() error { return clock.Sleep(r.ctx, r.clock, r.cfg.every) }
 
 // columns names those of the table that the rows have.
 func (r *reader) columns(s *deltalake.Snapshot) []string {

@@ -109,7 +109,7 @@ func (r *reader) Lag() int64 {
 	defer r.mu.Unlock()
 	b := &r.backlog
 	follows := r.log != nil && !r.cfg.static && (r.log.Until == nil || b.next <= *r.log.Until) && r.ctx.Err() == nil
-	if follows && !b.surveying && r.clock.Monotonic()-b.checked >= r.cfg.every+surveyEvery {
+	if follows && !r.watch.waiting && !b.surveying && r.clock.Monotonic()-b.checked >= r.cfg.every+surveyEvery {
 		b.surveying = true
 		r.wg.Go(r.survey)
 	}

@@ -169,6 +169,7 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 	if err != nil {
 		return 0, err
 	}
+	Announce(ctx, m.env.Operator, k.path, k.table)
 	m.compact(k)
 	return k.table.Latest().Version(), nil
 }

@@ -52,6 +52,7 @@ type reader struct {
 	between bool          // the last Poll came to the end of a commit
 	left    int64         // rows of a snapshot, or of a static table's refresh, that are not queued
 	backlog backlog
+	watch   logWatch
 	last    place // of the last row handed out; rows count from 1
 	step    step  // what was handed out since the last checkpoint
 	ended   bool
@@ -110,6 +111,7 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 			n = min(most, p.rows.Len()-p.from)
 			b.Append(p.rows, p.from, p.from+n)
 			p.from, r.held = p.from+n, r.held-n
+			r.watch.rows = true
 			r.last, p.at.Row = p.at, p.at.Row+int64(n)
 			r.last.Row += int64(n)
 			if p.from < p.rows.Len() {
@@ -123,6 +125,7 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 		if end && p.share >= 0 {
 			clear(r.shares)
 		}
+		r.reportProgress()
 		r.queue[0] = piece{}
 		r.queue = r.queue[1:]
 		r.changed.Broadcast()
@@ -200,5 +203,8 @@ func (r *reader) Close() error {
 	r.changed.Broadcast()
 	r.mu.Unlock()
 	r.wg.Wait()
+	if r.watch.Follower != nil {
+		r.watch.Close()
+	}
 	return nil
 }

@@ -240,6 +240,7 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 		return 0, err
 	}
 	failpoint.Hit(failpoint.DeltaAfterPut, failpoint.Int("epoch", int64(epoch)))
+	Announce(ctx, c.env.Operator, c.cfg.location, c.table)
 	c.mine, r.staged = epoch, nil
 	if err := r.stagingLogs().DeleteLog(ctx); err != nil {
 		c.env.Log.Warn("delta sink: the staging log of a rebuild was not deleted; the next rebuild tries again", "table", c.cfg.path.String(), "error", err)

@@ -50,7 +50,7 @@ func (r *reader) retractions(at place) error {
 		x, err := s.Next(r.ctx)
 		if err == nil && x == nil {
 			r.announce(false, 0)
-			err = r.wait()
+			_, err = r.wait(s.Version())
 		} else if err == nil {
 			err = r.transition(at, x)
 			s, at = x.To, at.then(at.Version+1)

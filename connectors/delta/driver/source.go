@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -53,6 +54,8 @@ type reading struct {
 	follow   string        // how a query reads the table, as spec.FollowOption; "" for flows and Go jobs
 	columns  []string      // that a query reads; nil: all
 	most     weight        // of what is read between two checkpoints; 0: no limit
+
+	fixedPoll bool // every was given, and does not back off
 }
 
 func readReading(c dataflow.Connector, settings map[string]string) (*reading, error) {
@@ -64,6 +67,10 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 		path: tablePath(o.Text("path")), once: o.Switch("once"), changes: o.Text("changes"), every: o.Span("look_interval"), objects: o.Text("rows") == "json",
 		static: o.Text("rows") == static, refresh: o.Span("refresh"), most: weight{o.Whole("max_files"), o.Size("max_bytes")},
 		from: func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().Start()), nil },
+	}
+	r.fixedPoll = o.Has("look_interval")
+	if !r.fixedPoll {
+		r.every = tablewatch.ShortestPause
 	}
 	starts := 0
 	if o.Has("start_version") {
@@ -123,6 +130,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	}
 	r.changed = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.watchLog(ctx)
 	if r.has() {
 		r.wg.Go(r.follow)
 	}

@@ -57,7 +57,8 @@ var sourceOptions = []spec.Option{
 	{Name: "start_time", Type: spec.Time, Doc: "Starts with the first commit from this time on."},
 	{Name: "changes", Type: spec.Choice, Choices: []string{"fail", "skip", "added", feed}, Default: "fail", Doc: "What to do with a commit that changes rows."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes at the version that was newest at the start."},
-	{Name: "look_interval", Type: spec.Duration, Default: "1s", Doc: "How often to look for new commits."},
+	{Name: "look_interval", Type: spec.Duration, Doc: "How often to look for new commits. " +
+		"Without it, commits of the cluster's jobs are read at once, and polling for others backs off from 1 s."},
 	{Name: "max_files", Type: spec.Integer, Min: 1, Doc: "The most data files that a subtask reads between two checkpoints."},
 	{Name: "max_bytes", Type: spec.Size, Min: 1, Doc: "The same limit by the size of the files."},
 	{Name: "rows", Type: spec.Choice, Choices: []string{"json", static}, Internal: true},

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/rowtype"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -154,7 +155,7 @@ func (r *reader) refresh(at place) (place, error) {
 		if err := r.mark(at, min(r.clock.Now().UnixMicro(), at.From+every)); err != nil {
 			return at, err
 		}
-		if err := r.wait(); err != nil {
+		if err := clock.Sleep(r.ctx, r.clock, r.cfg.every); err != nil {
 			return at, err
 		}
 	}

@@ -99,6 +99,7 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 	if c.main, err = c.current(ctx, c.main, c.store); err != nil {
 		return nil, err
 	}
+	c.announce(ctx, c.main)
 	if published, err := c.published(c.main, cp.build); published || err != nil {
 		c.staging = nil
 		return c.main, err
@@ -331,6 +332,7 @@ func (c *committer) commit(ctx context.Context, l *log, tx deltalake.Commit, r s
 		return err
 	}
 	l.snap, l.record = done.Snapshot, r
+	c.announce(ctx, l)
 	c.warn("the log was not cleaned up", done.Upkeep)
 	return nil
 }

@@ -121,3 +121,10 @@ func continues(l *log, changed uint64) error {
 func (t *target) stagingStore(build string) delta.StagingStore {
 	return delta.StagingStore{Store: t.store, Dir: stagingDir + build + "/"}
 }
+
+// announce tells the readers of the view of the newest version of a log, which may be nil.
+func (t *target) announce(ctx context.Context, l *log) {
+	if l != nil {
+		delta.Announce(ctx, t.env.Operator, t.location, l.table)
+	}
+}

@@ -67,6 +67,8 @@ type target struct {
 	path  string // as declared
 	store deltalake.Store
 	spec  *deltalake.FileSpec
+
+	location string // of store
 }
 
 func readDeclaration(c dataflow.Connector, settings map[string]string) (*target, error) {
@@ -106,7 +108,7 @@ func (s Sink) open(ctx context.Context, env spi.Env) (*target, error) {
 	if err == nil {
 		t.store, err = s.Store.Open(ctx, location)
 	}
-	t.env = env
+	t.env, t.location = env, location
 	return t, t.explain(err)
 }
 

@@ -1,0 +1,53 @@
+package control
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// The messages by which commits drive the jobs that read them. They exist since version Fleets. A node gets a Notice
+// only after a Report with Tables, and sends TablesChanged only after a Notice, so no older process sees either.
+type (
+	// Notice tells an attempt what the job manager knows of tables that it reads. It is only a hint.
+	Notice struct {
+		To
+		Interval time.Duration           `json:"interval_ns"` // of the job's checkpoints; never 0
+		Tables   map[string]Announcement `json:"tables,omitempty"`
+	}
+	// TablesChanged brings those entries of Report.Tables that should not wait for the next report.
+	TablesChanged struct {
+		To
+		Tables
+	}
+)
+
+// An Announcement is the newest version that a job of the cluster has committed to a table.
+type Announcement struct {
+	Version int64 `json:"version,omitempty"`
+	Written bool  `json:"written,omitempty"` // such a job is running, so its next commit will be announced too
+}
+
+// Tables are the Delta tables that an attempt reads and writes on one node. A table is named by an opaque key.
+type Tables struct {
+	Noticed bool         `json:"noticed,omitempty"` // a Notice has arrived
+	Reads   []TableRead  `json:"reads,omitempty"`
+	Writes  []TableWrite `json:"writes,omitempty"`
+}
+
+// A TableRead says how far one reader of a table's log has come.
+type TableRead struct {
+	ID      int                 `json:"id"` // unique for the attempt on the node
+	Table   string              `json:"table"`
+	Source  dataflow.OperatorID `json:"source,omitempty"` // "": what it reads does not call for a checkpoint
+	Version int64               `json:"version"`          // the newest whose rows have all entered the job; -1: none
+	Changed int64               `json:"changed"`          // the newest of those that had rows; -1: none
+	Heard   Announcement        `json:"heard,omitzero"`   // of the last Notice, so that a lost one is sent again
+}
+
+// A TableWrite is the newest version of a table that a sink knows of.
+type TableWrite struct {
+	Table   string              `json:"table"`
+	Sink    dataflow.OperatorID `json:"sink"`
+	Version int64               `json:"version"`
+}
