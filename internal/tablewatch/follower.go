@@ -193,3 +193,11 @@ func (f *Follower) poll(ctx context.Context, after int64) {
 		t.wake()
 	}
 }
+
+// Announced reports whether a version is the newest that the table's writer has announced. A reader that has it can
+// wait again without looking for a later one. After a poll, more versions may exist than Wait has returned.
+func (f *Follower) Announced(version int64) bool {
+	f.client.w.mu.Lock()
+	defer f.client.w.mu.Unlock()
+	return f.read.Heard == control.Announcement{Version: version, Written: true}
+}
