@@ -53,7 +53,7 @@ type listed struct{ prefix, last string }
 
 // New opens one container. It makes no request; tokens are fetched by the first
 // one.
-func New(_ context.Context, opts Options) (*Store, error) {
+func New(ctx context.Context, opts Options) (*Store, error) {
 	err := opts.fill(os.Getenv)
 	s := &Store{opts: opts, markers: map[listed]string{}}
 	if err == nil {
@@ -66,7 +66,7 @@ func New(_ context.Context, opts Options) (*Store, error) {
 		s.base = opts.Prefix + "/"
 	}
 	s.client.HTTP, s.client.Label, s.client.Name = rest.NewHTTP(opts.ResponseTimeout), "objstore/azure", s.name
-	s.client.Tries, s.client.Judge = opts.Tries, judge
+	s.client.Tries, s.client.Judge, s.client.Counter = opts.Tries, judge, objstore.CounterOf(ctx)
 	return s, nil
 }
 
@@ -211,6 +211,8 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 		page = slices.DeleteFunc(page, func(i objstore.Info) bool { return i.Key <= startAfter })
 		if len(page) > count {
 			page, next = page[:count], ""
+		} else if len(page) > 0 {
+			page[len(page)-1].Last = next == ""
 		}
 		if len(page) > 0 || next == "" {
 			s.remember(prefix, page, next)

@@ -44,7 +44,7 @@ type Store struct {
 
 // New opens one bucket. It makes no request; the credentials are found by the
 // first one.
-func New(_ context.Context, opts Options) (*Store, error) {
+func New(ctx context.Context, opts Options) (*Store, error) {
 	if err := opts.fill(os.Getenv); err != nil {
 		return nil, fmt.Errorf("objstore/gcs: open gs://%s: %w", opts.Bucket, err)
 	}
@@ -54,7 +54,7 @@ func New(_ context.Context, opts Options) (*Store, error) {
 	}
 	s.client = rest.Client{
 		HTTP: rest.NewHTTP(opts.ResponseTimeout), Label: "objstore/gcs", Name: s.name, Tries: opts.Tries,
-		Authorize: authorizer(opts), Judge: judge,
+		Authorize: authorizer(opts), Judge: judge, Counter: objstore.CounterOf(ctx),
 	}
 	return s, nil
 }
@@ -186,6 +186,9 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 			if inPage && objstore.Listable(ctx, i.Key, i.Size, objstore.CheckKey) {
 				page = append(page, i)
 			}
+		}
+		if len(page) > 0 {
+			page[len(page)-1].Last = out.Next == "" && len(page) < limit
 		}
 		if len(page) > 0 || out.Next == "" {
 			return page, nil

@@ -10,6 +10,8 @@
 //		t.Errorf("too many requests:\n%v", log)
 //	}
 //
+// Other processes use a Meter through Handler, in front of a Server or a Proxy.
+//
 // Concurrency: a Meter and its stores are safe for concurrent use. Concurrent requests wait concurrently.
 //
 // Durability: that of the wrapped store. The log is in memory.

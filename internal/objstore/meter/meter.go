@@ -31,6 +31,10 @@ type Request struct {
 	Kind  Kind
 	Key   string // the prefix of a List
 	Bytes int64  // of the object, read or written
+
+	// Only Handler sets these.
+	At     time.Time // when it ended
+	Failed bool
 }
 
 // A Log lists requests in the order in which they ended.
@@ -104,7 +108,11 @@ func (m *Meter) wait(ctx context.Context) {
 }
 
 func (m *Meter) record(kind Kind, key string, bytes int64) {
+	m.add(Request{Kind: kind, Key: key, Bytes: bytes})
+}
+
+func (m *Meter) add(r Request) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.log = append(m.log, Request{kind, key, bytes})
+	m.log = append(m.log, r)
 }

@@ -53,6 +53,8 @@ type Client struct {
 	Name  func(key string) string // how errors name an object
 	Tries int                     // calls in all of Repeat
 
+	Counter *objstore.Counter // of the context that opened the store; may be nil
+
 	// Authorize adds credentials to a request that is otherwise complete. It is called
 	// for each try, before anything is sent.
 	Authorize func(ctx context.Context, r *http.Request) error
@@ -119,6 +121,7 @@ func (c *Client) Open(ctx context.Context, r Request) (*http.Response, error) {
 	if err != nil { // nothing was sent
 		return nil, c.Fail(ctx, r, Verdict{Class: unsent(err)}, err)
 	}
+	objstore.Count(req, c.Counter)
 	resp, err := c.HTTP.Do(req)
 	if err != nil {
 		if ue, ok := errors.AsType[*url.Error](err); ok {

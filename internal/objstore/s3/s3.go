@@ -19,16 +19,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
-	"github.com/aws/aws-sdk-go-v2/config"
-	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
@@ -117,7 +113,6 @@ func parseURL(u *url.URL) (Options, error) {
 // A Store keeps objects in one bucket, below one prefix.
 type Store struct {
 	client *s3.Client
-	http   *awshttp.BuildableClient
 	opts   Options
 	base   string // what keys are prefixed with: empty, or ends in '/'
 }
@@ -127,26 +122,12 @@ func New(ctx context.Context, opts Options) (*Store, error) {
 	if err := opts.fill(); err != nil {
 		return nil, fmt.Errorf("objstore/s3: open s3://%s/%s: %w", opts.Bucket, opts.Prefix, err)
 	}
-	client := awshttp.NewBuildableClient().WithDialerOptions(func(d *net.Dialer) {
-		d.Timeout = 10 * time.Second
-	}).WithTransportOptions(func(t *http.Transport) {
-		t.ResponseHeaderTimeout = opts.ResponseTimeout
-		t.DialContext = objstore.StallAfter(opts.ResponseTimeout+time.Second, t.DialContext)
-		t.MaxIdleConnsPerHost = 64
-	})
-	load := []func(*config.LoadOptions) error{config.WithHTTPClient(client), config.WithRetryMaxAttempts(opts.Tries)}
-	if opts.AccessKey != "" {
-		load = append(load, config.WithCredentialsProvider(credentials.NewStaticCredentialsProvider(opts.AccessKey, opts.SecretKey, opts.SessionToken)))
-	}
-	if opts.Region != "" {
-		load = append(load, config.WithRegion(opts.Region))
-	}
-	cfg, err := config.LoadDefaultConfig(ctx, load...)
+	cfg, err := sharedConfig(ctx, opts)
 	if err != nil {
 		return nil, fmt.Errorf("objstore/s3: open s3://%s: load the AWS configuration: %w", opts.Bucket, err)
 	}
-	cfg.Region = cmp.Or(cfg.Region, "us-east-1")
-	s := &Store{http: client, opts: opts}
+	cfg.HTTPClient = countingClient{cfg.HTTPClient, objstore.CounterOf(ctx)}
+	s := &Store{opts: opts}
 	if opts.Prefix != "" {
 		s.base = opts.Prefix + "/"
 	}
@@ -307,11 +288,8 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	return err
 }
 
-// Close implements objstore.Store.
-func (s *Store) Close() error {
-	s.http.GetTransport().CloseIdleConnections()
-	return nil
-}
+// Close implements objstore.Store. Connections are shared, and close when they have been idle for ResponseTimeout.
+func (s *Store) Close() error { return nil }
 
 func (s *Store) name(key string) string { return "s3://" + s.opts.Bucket + "/" + s.base + key }
 
