@@ -48,13 +48,13 @@ func Cluster(ctx context.Context, o ClusterOptions) (r ClusterResult, err error)
 		return r, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 3, workers: 3, slots: 2}}
+	f := &processCluster{ctx: ctx, weir: o.Weir, dir: dir, size: clusterSize{managers: 3, workers: 3, slots: 2}}
 	defer f.close()
 	o.Tell("starting three job managers and three task managers")
 	if err := f.start(o.Lease); err != nil {
 		return r, err
 	}
-	c := &clusterRun{fleet: f, seen: filepath.Join(dir, "seen")}
+	c := &clusterRun{processCluster: f, seen: filepath.Join(dir, "seen")}
 	o.Tell(fmt.Sprintf("loading %d MiB of state", o.State>>20))
 	if err := c.load(o); err != nil {
 		return r, err
@@ -90,7 +90,7 @@ func Cluster(ctx context.Context, o ClusterOptions) (r ClusterResult, err error)
 
 // clusterRun is the job of a Cluster.
 type clusterRun struct {
-	*fleet
+	*processCluster
 	seen   string // folder of first rows
 	packed string
 	bytes  int64

@@ -97,7 +97,7 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool, 
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	f := &fleet{ctx: ctx, weir: o.Weir, dir: dir, size: fleetSize{managers: 1, workers: 2, slots: 1, tcp: !sockets, budget: o.StateBudget / 2, cpus: o.CPUs}}
+	f := &processCluster{ctx: ctx, weir: o.Weir, dir: dir, size: clusterSize{managers: 1, workers: 2, slots: 1, tcp: !sockets, budget: o.StateBudget / 2, cpus: o.CPUs}}
 	defer f.close()
 	began := f.now()
 	if err := f.start(8 * time.Second); err != nil {
@@ -130,8 +130,8 @@ func (o DistanceOptions) apart(ctx context.Context, query string, sockets bool, 
 	return rate(o.Events, (after - before).Seconds()), err
 }
 
-// cpu returns what the processes of a fleet have used, with those that they started.
-func (f *fleet) cpu() (sum time.Duration, err error) {
+// cpu returns what the processes of a processCluster have used, with those that they started.
+func (f *processCluster) cpu() (sum time.Duration, err error) {
 	ours := map[int]bool{}
 	for _, p := range append(f.managers, f.workers...) {
 		ours[p.cmd.Process.Pid] = true

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// The time of a fleet has that of processes which others started, also when they are over.
-func TestFleetTime(t *testing.T) {
+// The time of a processCluster has that of processes which others started, also when they are over.
+func TestClusterCPUTime(t *testing.T) {
 	const work = "i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done"
 	for name, script := range map[string]string{"one that lives": "sh -c '" + work + "; echo; read x' & wait", "one that is over": "sh -c '" + work + "'; echo; read x"} {
 		cmd := exec.Command("sh", "-c", script)
@@ -25,7 +25,7 @@ func TestFleetTime(t *testing.T) {
 		if _, err := bufio.NewReader(out).ReadString('\n'); err != nil {
 			t.Fatal(err)
 		}
-		f := fleet{workers: []*process{{cmd: cmd}}}
+		f := processCluster{workers: []*process{{cmd: cmd}}}
 		if used, err := f.cpu(); err != nil || used == 0 {
 			t.Errorf("%s: used %v, %v", name, used, err)
 		}

@@ -2,249 +2,236 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/cluster"
-	"github.com/weirstream/weir/internal/child"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/taskmanager/pack"
+	"github.com/weirstream/weir/internal/control/remote"
+	"github.com/weirstream/weir/internal/objstore/meter"
 )
 
-const (
-	fleetPatient = 5 * time.Minute
-	fleetLook    = 50 * time.Millisecond // between two questions: they cost the processors that are measured, and no time is taken from them
-)
+// FleetOptions configures Fleet. Only Age, Latency and S3 may be zero.
+type FleetOptions struct {
+	Weir     string // the program that is measured
+	Views    int
+	Depth    int           // views in a chain
+	Age      int           // entries that a log has before it is measured; 0: as the case has it
+	Latency  time.Duration // added to each request
+	Interval time.Duration // between checkpoints
+	Duration time.Duration // of each measurement
+	S3       string        // URL of a folder on the user's server; "": a server in this process
+	Tell     func(string)  // hears what is done
+}
 
-// A fleet is a cluster of processes on the loopback interface.
+// A FleetResult has the figures of one case.
+type FleetResult struct {
+	Bench    string  `json:"bench"`
+	Case     string  `json:"case"`
+	Views    int     `json:"views"`
+	Age      int     `json:"age,omitempty"`
+	Latency  float64 `json:"latency_s"`
+	Interval float64 `json:"checkpoint_interval_s"`
+	Duration float64 `json:"duration_s"`
+
+	Figures  []FleetFigure   `json:"figures"`
+	Requests []FleetRequests `json:"requests,omitempty"`
+
+	Machine Machine `json:"machine"`
+	Commit  string  `json:"commit"` // of the benchmark, which may measure another program
+}
+
+// A FleetFigure is one measured value.
+type FleetFigure struct {
+	Name  string  `json:"name"`
+	Value float64 `json:"value"`
+	Unit  string  `json:"unit,omitempty"`
+}
+
+// FleetRequests has the requests for one kind of object.
+type FleetRequests struct {
+	Per    string                 `json:"per"`
+	Object string                 `json:"object"`
+	Counts map[meter.Kind]float64 `json:"counts"`
+}
+
+var fleetCases = map[string]func(*fleet) error{
+	"chains": (*fleet).chains, "query": (*fleet).repeatedQuery, "partitions": (*fleet).partitions,
+	"old-log": (*fleet).oldLog, "catch-up": (*fleet).catchUp, "start": (*fleet).startCost,
+}
+
+// FleetCases returns the names that Fleet accepts.
+func FleetCases() []string { return slices.Sorted(maps.Keys(fleetCases)) }
+
+// A fleet is a job manager, a task manager and a broker on a metered S3 bucket.
 type fleet struct {
-	ctx               context.Context
-	weir, dir         string
-	size              fleetSize
-	managers, workers []*process
+	*processCluster
+	opts   FleetOptions
+	bucket *bucket
+	input  *fleetInput
+	result *FleetResult
 }
 
-// A fleetSize says what a fleet has.
-type fleetSize struct {
-	managers, workers int
-	slots             int   // of each task manager
-	tcp               bool  // rows go by TCP, not over unix sockets
-	budget            int64 // for state, bytes; 0: as by default
-	cpus              int   // of a job on each task manager; 0: all
-}
-
-// A process is one of them, in all its lives.
-type process struct {
-	name  string
-	args  []string
-	cmd   *exec.Cmd
-	ended <-chan struct{} // closed when cmd is over
-	rest  string          // where a job manager answers users
-	joins string          // where others join it
-}
-
-func (p *process) kill() {
-	_ = p.cmd.Process.Kill() // it may be over
-	<-p.ended
-}
-
-func (f *fleet) now() time.Time { return clock.Wall().Now() }
-
-// start starts all of them.
-func (f *fleet) start(lease time.Duration) error {
-	joins := ""
-	for i := range f.size.managers {
-		name := fmt.Sprint("jm-", i+1)
-		p := &process{name: name, joins: "127.0.0.1:0", args: []string{"jobmanager", "--dir", filepath.Join(f.dir, name), "--listen", "127.0.0.1:0", "--lease", lease.String(), "--stay-put",
-			"--checkpoints", filepath.Join(f.dir, "checkpoints"), "--lake", filepath.Join(f.dir, "lake")}}
-		if i > 0 {
-			p.args = append(p.args, "--join", f.managers[0].joins)
-		}
-		f.managers = append(f.managers, p)
-		if err := f.run(p); err != nil {
-			return err
-		}
-		joins += "," + p.joins
+// Fleet runs one of FleetCases on a new cluster. It fails if a view or a query has a wrong result.
+func Fleet(ctx context.Context, name string, o FleetOptions) (r FleetResult, err error) {
+	r = FleetResult{
+		Bench: "fleet", Case: name, Views: o.Views, Age: o.Age, Latency: o.Latency.Seconds(),
+		Interval: o.Interval.Seconds(), Duration: o.Duration.Seconds(), Machine: ThisMachine(), Commit: Commit(),
 	}
-	for i := range f.size.workers {
-		name := fmt.Sprint("tm-", i+1)
-		p := &process{name: name, args: []string{"taskmanager", "--job-manager", joins[1:], "--name", name, "--dir", filepath.Join(f.dir, name), "--slots", strconv.Itoa(f.size.slots)}}
-		if f.size.tcp {
-			p.args = append(p.args, "--rows", "tcp:127.0.0.1:0")
-		}
-		if f.size.budget > 0 {
-			p.args = append(p.args, "--state-budget", strconv.FormatInt(f.size.budget, 10))
-		}
-		if f.size.cpus > 0 {
-			p.args = append(p.args, "--job-cpus", strconv.Itoa(f.size.cpus))
-		}
-		f.workers = append(f.workers, p)
-		if err := f.run(p); err != nil {
-			return err
-		}
-	}
-	return f.whole()
-}
-
-var managerLines = regexp.MustCompile(`REST http://(\S+)[^$]*task managers join at (\S+)`)
-
-// run starts a process, again if it was killed. A job manager is waited for.
-func (f *fleet) run(p *process) error {
-	out, err := os.Create(f.said(p))
+	dir, err := os.MkdirTemp("", "weir-bench-*")
 	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	b, err := openBucket(ctx, o.S3)
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, b.close(context.WithoutCancel(ctx))) }()
+	// The user's settings could name another cluster or lake.
+	env := slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "WEIR_") })
+	c := &processCluster{
+		ctx: ctx, weir: o.Weir, dir: dir, env: append(env, b.env...),
+		size: clusterSize{managers: 1, workers: 1, slots: o.Views},
+	}
+	defer c.close()
+	broker, err := c.serve(`(?m)^(\S+:\d+)\n`,
+		"broker", "--dir", filepath.Join(dir, "broker"), "--listen", "127.0.0.1:0", "--topic", "events:1")
+	if err != nil {
+		return r, err
+	}
+	c.flags = []string{"--kafka", broker, "--lake", b.url("lake"), "--checkpoints", b.url("store")}
+	if err := c.start(remote.DefaultLease); err != nil {
+		return r, err
+	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.DefaultProduceTopic("events"))
+	if err != nil {
+		return r, err
+	}
+	defer client.Close()
+	err = fleetCases[name](&fleet{c, o, b, &fleetInput{client: client, sums: map[int64]int64{}}, &r})
+	return r, err
+}
+
+func (f *fleet) report(name string, value float64, unit string) {
+	f.result.Figures = append(f.result.Figures, FleetFigure{name, value, unit})
+}
+
+// reportRequests reports requests by the kind of their object, divided by n.
+func (f *fleet) reportRequests(per string, log meter.Log, n float64) {
+	objects := map[string]meter.Log{}
+	for _, r := range log {
+		kind := objectKind(strings.TrimPrefix(r.Key, f.bucket.prefix))
+		objects[kind] = append(objects[kind], r)
+	}
+	for _, object := range slices.Sorted(maps.Keys(objects)) {
+		counts := map[meter.Kind]float64{}
+		for _, r := range objects[object] {
+			counts[r.Kind]++
+		}
+		for kind := range counts {
+			counts[kind] /= n
+		}
+		f.result.Requests = append(f.result.Requests, FleetRequests{per, object, counts})
+	}
+}
+
+// submit starts an SQL job, or resumes it.
+func (f *fleet) submit(job, text string) error {
+	file := filepath.Join(f.dir, job+".sql")
+	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 		return err
 	}
-	defer out.Close()
-	args := p.args
-	if p.joins != "" {
-		args = append(args, "--task-managers", p.joins)
-	}
-	cmd := exec.Command(f.weir, args...)
-	cmd.Stdout, cmd.Stderr = out, out
-	started, err := child.Start(cmd, child.Options{})
+	return f.command("run", "-d", file, "--checkpoint-interval", f.opts.Interval.String())
+}
+
+// sql runs batch statements.
+func (f *fleet) sql(text string) error { return f.command("sql", "--lake", f.bucket.url("lake"), text) }
+
+func (f *fleet) sleep(d time.Duration) error { return clock.Sleep(f.ctx, clock.Wall(), d) }
+
+// A window is what the cluster used during a measurement.
+type window struct {
+	began     time.Time
+	took, cpu time.Duration
+	requests  meter.Log
+}
+
+// measure calls run with the latency switched on, and leaves it on. What only prepares a case runs without it.
+func (f *fleet) measure(run func() error) (window, error) {
+	f.bucket.meter.SetLatency(f.opts.Latency)
+	before, err := f.cpu()
 	if err != nil {
-		return err
+		return window{}, err
 	}
-	p.cmd, p.ended = cmd, started.Exited()
-	if p.joins == "" {
-		return nil
+	f.bucket.meter.Take()
+	w := window{began: f.now()}
+	if err := run(); err != nil {
+		return w, err
 	}
-	return f.until(p.name+" runs", func() bool {
-		text, err := os.ReadFile(f.said(p))
-		m := managerLines.FindSubmatch(text)
-		if err != nil || m == nil {
-			return false
-		}
-		p.rest, p.joins = string(m[1]), string(m[2])
-		return true
-	})
+	w.took, w.requests = f.now().Sub(w.began), f.bucket.meter.Take()
+	after, err := f.cpu()
+	w.cpu = after - before
+	return w, err
 }
 
-// said is the file with what a process wrote in its newest life.
-func (f *fleet) said(p *process) string { return filepath.Join(f.dir, p.name+".txt") }
-
-func (f *fleet) close() {
-	for _, p := range slices.Concat(f.workers, f.managers) {
-		if p.cmd != nil {
-			p.kill()
-		}
-	}
-}
-
-// until waits for something that must happen.
-func (f *fleet) until(what string, is func() bool) error {
-	ctx, cancel := context.WithTimeout(f.ctx, fleetPatient)
-	defer cancel()
-	for !is() {
-		if clock.Sleep(ctx, clock.Wall(), fleetLook) == nil {
-			continue
-		}
-		if f.ctx.Err() != nil {
-			return f.ctx.Err()
-		}
-		said := ""
-		for _, p := range slices.Concat(f.managers, f.workers) {
-			text, _ := os.ReadFile(f.said(p)) // as much as there is
-			lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-			said += fmt.Sprintf("\n%s: %s", p.name, lines[len(lines)-1])
-		}
-		return fmt.Errorf("bench: waited %v in vain until %s; the last words were%s", fleetPatient, what, said)
-	}
-	return nil
-}
-
-// get asks the first job manager that answers.
-func (f *fleet) get(path string, answer any) (err error) {
-	client := http.Client{Timeout: time.Second}
-	for _, p := range f.managers {
-		select {
-		case <-p.ended:
-			continue
-		default:
-		}
-		var resp *http.Response
-		if resp, err = client.Get("http://" + p.rest + path); err != nil {
-			continue
-		}
-		if resp.StatusCode == http.StatusOK {
-			err = json.NewDecoder(resp.Body).Decode(answer)
-		} else {
-			err = errors.New(resp.Status)
-		}
-		if err = errors.Join(err, resp.Body.Close()); err == nil {
+// await waits until a table has the wanted sums of its column n for each value of k.
+func (f *fleet) await(table string, want map[int64]int64) error {
+	for deadline := f.now().Add(processTimeout + f.opts.Interval); ; {
+		got, err := f.bucket.sums(f.ctx, table)
+		if err == nil && maps.Equal(got, want) {
 			return nil
 		}
-	}
-	return err
-}
-
-// voters returns the job managers as they see themselves.
-func (f *fleet) voters() []cluster.Voter {
-	var all struct {
-		JobManagers []cluster.Voter `json:"jobmanagers"`
-	}
-	if f.get("/jobmanagers", &all) != nil {
-		return nil
-	}
-	return all.JobManagers
-}
-
-// whole waits until all are there.
-func (f *fleet) whole() error {
-	return f.until("all processes have joined", func() bool {
-		voting := 0
-		for _, v := range f.voters() {
-			if !v.Standby && !v.Missing {
-				voting++
-			}
+		if f.now().After(deadline) {
+			return errors.Join(fmt.Errorf("bench: after %v, the table %s has the sums %.200s instead of %.200s",
+				processTimeout, table, fmt.Sprint(got), fmt.Sprint(want)), err)
 		}
-		var all api.TaskManagers
-		return voting == f.size.managers && f.get("/taskmanagers", &all) == nil && len(all.TaskManagers) == f.size.workers
-	})
-}
-
-func (f *fleet) leader() (leader *process, err error) {
-	return leader, f.until("a job manager leads", func() bool {
-		for _, v := range f.voters() {
-			for _, p := range f.managers {
-				if v.Leads && v.Address == p.joins {
-					leader = p
-				}
-			}
+		if err := f.sleep(250 * time.Millisecond); err != nil {
+			return err
 		}
-		return leader != nil
-	})
+	}
 }
 
-// command runs a user's command.
-func (f *fleet) command(args ...string) error {
-	out, err := exec.CommandContext(f.ctx, f.weir, append(args, "--job-manager", f.managers[0].rest)...).CombinedOutput()
-	if err != nil {
-		return fmt.Errorf("weir %s: %w: %s", args[0], err, out)
-	}
-	return nil
+// eventsTable declares the topic. t is when an event was sent, in milliseconds.
+const eventsTable = "CREATE TABLE events (k BIGINT, n BIGINT, t BIGINT) WITH ('connector' = 'kafka', 'topic' = 'events');\n"
+
+// sumsView returns a view with the columns of the topic and one row for each key, which each event replaces.
+func sumsView(name, from string) string {
+	return fmt.Sprintf("CREATE MATERIALIZED VIEW %s AS SELECT k, CAST(sum(n) AS BIGINT) AS n, max(t) AS t "+
+		"FROM %s GROUP BY k;\n", name, from)
 }
 
-// wrap makes a pack of a command that runs a job, as the executable of a static pack does.
-func (f *fleet) wrap(name string, command []string) (packed string, err error) {
-	exe, packed := filepath.Join(f.dir, name), filepath.Join(f.dir, name+pack.Suffix)
-	script := "#!/bin/sh\nexec"
-	for _, word := range command {
-		script += " '" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+// A fleetInput writes events, and knows what views must make of them.
+type fleetInput struct {
+	client *kgo.Client
+	sums   map[int64]int64
+	sent   []time.Time // of each batch
+}
+
+// feed sends an event for each key twice a second, and at least once.
+func (in *fleetInput) feed(ctx context.Context, keys int64, d time.Duration) error {
+	wall := clock.Wall()
+	for end := wall.Now().Add(d); ; {
+		now := wall.Now().Truncate(time.Millisecond)
+		in.sent = append(in.sent, now)
+		var batch []*kgo.Record
+		for k := range keys {
+			n := k + int64(len(in.sent))
+			in.sums[k] += n
+			batch = append(batch, kgo.SliceRecord(fmt.Appendf(nil, `{"k":%d,"n":%d,"t":%d}`, k, n, now.UnixMilli())))
+		}
+		if err := in.client.ProduceSync(ctx, batch...).FirstErr(); err != nil || !wall.Now().Before(end) {
+			return err
+		}
+		if err := clock.Sleep(ctx, wall, min(500*time.Millisecond, end.Sub(wall.Now()))); err != nil {
+			return err
+		}
 	}
-	if err := os.WriteFile(exe, []byte(script+" \"$@\"\n"), 0o755); err != nil {
-		return "", err
-	}
-	return packed, pack.Wrap(packed, name, exe)
 }

@@ -92,8 +92,10 @@ func CPU(f func() error) (perSecond float64, err error) {
 func peakRSS() int64 { return statusBytes("VmHWM:") }
 
 // statusBytes returns a size that the kernel tells of this process.
-func statusBytes(field string) int64 {
-	f, err := os.Open("/proc/self/status")
+func statusBytes(field string) int64 { return statusBytesOf("self", field) }
+
+func statusBytesOf(pid, field string) int64 {
+	f, err := os.Open("/proc/" + pid + "/status")
 	if err != nil {
 		return 0
 	}
