@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -160,6 +161,8 @@ type Options struct {
 	Log *slog.Logger
 	// Settings are the worker's named connections and lake settings.
 	Settings map[string]string
+	// Requests counts what connectors and operators ask of object stores; nil: nothing does.
+	Requests *objstore.Counter
 	// Tables is given to connectors and operators in their contexts; nil: they get no notices of commits.
 	Tables *tablewatch.Client
 	// Dialer reaches subtasks elsewhere; nil: all subtasks must be here. What arrives

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/jobsettings"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -53,6 +54,7 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	}
 	ctx, cancel := context.WithCancel(jobsettings.NewContext(joblog.NewContext(context.Background(), o.Log), o.Settings))
 	ctx = tablewatch.NewContext(ctx, o.Tables)
+	ctx = objstore.WithCounter(ctx, o.Requests)
 	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*driver{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
 	for _, id := range o.Subtasks {
 		d := &driver{a: a, id: id, box: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}

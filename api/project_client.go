@@ -13,6 +13,7 @@ type Projects struct {
 	Projects    []Project `json:"projects" nullable:"false" doc:"The newest record of each."`
 	Development bool      `json:"development,omitempty" doc:"The cluster is that of weir dev."`
 	Channels    []string  `json:"channels,omitempty" doc:"The cluster's own alert channels."`
+	Billing     Billing   `json:"billing,omitzero"`
 }
 
 // A ProjectHistory lists the records that a cluster keeps of a project, newest first.

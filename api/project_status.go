@@ -17,6 +17,8 @@ type ProjectStatus struct {
 
 	Problems []Problem       `json:"problems" nullable:"false" doc:"It is empty if nothing is broken."`
 	Datasets []DatasetStatus `json:"datasets" nullable:"false" doc:"The broken ones, then the stale ones, then the others."`
+
+	Cost *ProjectCost `json:"cost,omitempty" doc:"It is missing if no job uses a store that charges for requests."`
 }
 
 // A Problem is something that is broken.

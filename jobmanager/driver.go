@@ -63,7 +63,7 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 		entries: queue.New[func()](), objects: queue.New[func()](), replies: map[int]chan answer{}, view: new(view), stopCopy: func() {},
 		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.jitter.next},
 			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
-	d.ctx, d.cancel = context.WithCancel(context.Background())
+	d.ctx, d.cancel = context.WithCancel(d.counting(context.Background()))
 	return d
 }
 
@@ -176,7 +176,7 @@ func (d *driver) sweep(e job.Sweep) {
 	}
 	d.m.wg.Go(func() {
 		defer d.sweeping.Store(false)
-		ctx, cancel := context.WithTimeout(d.m.ctx, sweepWithin)
+		ctx, cancel := context.WithTimeout(d.counting(d.m.ctx), sweepWithin)
 		defer cancel()
 		gone, err := Sweep(ctx, d.m.objects(), e)
 		if err == nil && len(gone) > 0 {

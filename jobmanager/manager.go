@@ -188,6 +188,9 @@ func (m *Manager) Send(msg control.Message) {
 	d := m.mu.drivers[to.Job]
 	m.mu.Unlock()
 	if d != nil {
+		if r, ok := msg.(control.Report); ok {
+			d.view.requests.add(r, m.opts.Clock.Now())
+		}
 		d.inbox.Put(job.Message{Message: msg})
 	} else if _, ok := msg.(control.Running); ok {
 		j := m.machine.job(to.Job)

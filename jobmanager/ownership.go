@@ -175,7 +175,7 @@ func (m *Manager) catchUp(resumed []dataflow.Pipeline) {
 func (m *Manager) tendJournals() {
 	for clock.Sleep(m.ctx, m.opts.Clock, clock.InStep(m.opts.Clock, m.opts.Lease)) == nil {
 		for _, owner := range m.journals.Owners() {
-			err := owner.Tend(m.ctx)
+			err := owner.Tend(m.counting(owner.Name()))
 			j := m.Live(owner.Name())
 			if j == nil || !errors.Is(err, fsm.ErrNotOwner) { // a job reports other failures at its next checkpoint
 				continue

@@ -38,7 +38,8 @@ type view struct {
 	shares    []job.Share
 	stays     string // why it does not leave a drained node
 
-	monitor monitor
+	monitor  monitor
+	requests requestMeter
 
 	starting Start   // of the newest attempt that was deployed
 	starts   []Start // of the last ones that ran
@@ -301,6 +302,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	}
 	markConditions(&i)
 	i.Aborted = v.aborted.n
+	i.StoreRequests = v.requests.read(at)
 	i.Hints.Nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)

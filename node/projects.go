@@ -7,10 +7,12 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/monitor"
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/trends"
+	"github.com/weirstream/weir/project/bill"
 )
 
 // Projects returns the records of the cluster's projects. New ones go through PutProject.
@@ -53,7 +55,17 @@ func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, 
 
 // ProjectStatus says what is broken in a project. It does not count dead letters.
 func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
-	return c.monitor.ProjectStatus(ctx, p)
+	s, err := c.monitor.ProjectStatus(ctx, p)
+	s.Cost = bill.OfProjects(c.Billing(), c.Jobs.Jobs(), p)
+	return s, err
+}
+
+// Billing returns what the request cost of jobs depends on.
+func (c *Cluster) Billing() api.Billing {
+	checkpoints, _ := c.opts.Secrets.Reveal(c.opts.Checkpoints) // that succeeded when the store was opened
+	return api.Billing{
+		Checkpoints: objstore.Billed(checkpoints), Lake: objstore.Billed(c.opts.Lake), Interval: c.opts.CheckpointInterval,
+	}
 }
 
 // Overview returns the steps of the cluster's jobs and the lineage of its datasets.

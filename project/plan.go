@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
 )
@@ -76,9 +77,13 @@ type Plan struct {
 	Environment string  `json:"environment"`
 	Steps       []*Step `json:"steps"`
 
+	// Cost is what the jobs are expected to cost afterwards, and what they cost now. It is nil for local folders.
+	Cost *api.ProjectCost `json:"cost,omitempty"`
+
 	project *Project
 	cluster *api.Client
 	ops     Operations
+	billing api.Billing
 
 	before   api.Project // the newest record; it has no revision if there is none
 	owned    map[key]api.Resource
@@ -111,7 +116,23 @@ func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Ope
 		}
 	}
 	p.planRecord()
+	p.estimateCost()
 	return p, nil
+}
+
+func (p *Plan) estimateCost() {
+	var all []api.JobCost
+	for _, j := range p.project.Jobs {
+		var running *api.JobInfo
+		if last := p.jobs[j.Name]; last != nil {
+			running = &last.JobInfo
+		}
+		c := bill.OfJob(p.billing, j.Name, j.Outputs, p.project.Request(j).Options.Checkpoint.Interval, running)
+		if c.Cost != (api.Cost{}) && !j.ends(p.project.connectors) {
+			all = append(all, c)
+		}
+	}
+	p.Cost = bill.Sum(all)
 }
 
 // Refused returns the steps that cannot be done.
@@ -138,6 +159,7 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	if p.Environment == config.Dev && !all.Development {
 		return fmt.Errorf("the cluster at %s is not one of weir dev, so it does not get the environment %s: name its environment with --env", p.cluster.Address(), config.Dev)
 	}
+	p.billing = all.Billing
 	others := map[key]string{}
 	for _, record := range all.Projects {
 		if record.Name == p.Project {

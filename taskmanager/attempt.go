@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/queue"
 	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/state"
@@ -42,6 +43,8 @@ type attempt struct {
 	inbox  *queue.Queue[decide.Event]
 	ctx    context.Context
 	cancel context.CancelFunc
+
+	requests objstore.Counter // since the last report
 
 	former []string // store folders of earlier attempts; written with m.mu held
 	keyed  int64    // subtasks that it counts with in m.keyed
@@ -72,7 +75,7 @@ type attempt struct {
 func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a := &attempt{m: m, deploy: d, over: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
-	a.ctx, a.cancel = context.WithCancel(context.Background())
+	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
 	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
@@ -129,6 +132,7 @@ func (a *attempt) open() error {
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
 		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		Tables:     a.tables,
+		Requests:   &a.requests,
 		OlderPeers: !d.SameBuild,
 		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },
 		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },

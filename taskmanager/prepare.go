@@ -100,7 +100,7 @@ func (a *ahead) fetch(d control.Deploy) error {
 	}
 	ctx, cancel := context.WithTimeout(a.ctx, fetchAhead)
 	defer cancel()
-	err := state.Fetch(ctx, state.Options{Dir: a.store, Shared: a.m.shared, Objects: objects{a.m.opts.Store, a.m.opts.Clock}, FS: a.m.opts.FS, Clock: a.m.opts.Clock}, files)
+	err := state.Fetch(ctx, state.Options{Dir: a.store, Shared: a.m.shared, Objects: objects{a.m.opts.Store, a.m.opts.Clock, nil}, FS: a.m.opts.FS, Clock: a.m.opts.Clock}, files)
 	if errors.Is(err, syscall.ENOSPC) {
 		a.remove()
 		return err

@@ -59,6 +59,7 @@ func (a *attempt) report() {
 			r.Samples = append(r.Samples, control.Sample{ID: s.Sample.ID, Rows: s.Sample.Rows})
 		}
 	}
+	r.StoreWrites, r.StoreReads = a.requests.Writes.Swap(0), a.requests.Reads.Swap(0)
 	a.send(r)
 }
 

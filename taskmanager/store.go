@@ -83,7 +83,7 @@ func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dat
 	d := a.deploy
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
-		Groups: d.Plan.Groups(s), Total: d.Plan.KeyGroups, Objects: objects{a.m.opts.Store, a.m.opts.Clock},
+		Groups: d.Plan.Groups(s), Total: d.Plan.KeyGroups, Objects: objects{a.m.opts.Store, a.m.opts.Clock, &a.requests},
 		Infos: a.states.infos, FS: a.m.opts.FS, Clock: a.m.opts.Clock, Log: a.log.With("subtask", s.String()),
 	})
 	if err != nil {
@@ -126,16 +126,18 @@ func (s store) Close() error {
 
 // objects is the checkpoint store as state reads it; it repeats passing failures.
 type objects struct {
-	store objstore.Store
-	clock clock.Clock
+	store    objstore.Store
+	clock    clock.Clock
+	requests *objstore.Counter // may be nil
 }
 
 func (o objects) ReadAt(ctx context.Context, object string, p []byte, off int64) error {
+	ctx = objstore.WithCounter(ctx, o.requests)
 	return objstore.Backoff{Sleep: clock.Sleeper(o.clock)}.Do(ctx, func() error { return objstore.ReadAt(ctx, o.store, object, p, off) })
 }
 
 func (o objects) Fetch(ctx context.Context, object string, off, length int64, w io.Writer) error {
-	r, err := o.store.GetRange(ctx, object, off, length)
+	r, err := o.store.GetRange(objstore.WithCounter(ctx, o.requests), object, off, length)
 	if err != nil {
 		return err
 	}

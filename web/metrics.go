@@ -136,6 +136,7 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 	p := string(j.Pipeline)
 	counter(ch, restarts, float64(j.Restarts), p)
 	counter(ch, epochsFailed, float64(j.Aborted), p)
+	collectRequests(ch, j)
 	problems := map[jobmanager.ConditionKind]float64{}
 	for _, c := range j.Conditions {
 		problems[c.Kind] = 1

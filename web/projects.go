@@ -64,7 +64,7 @@ func (s *server) projectOperations() []operation {
 
 func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	records, err := s.cluster.Projects().All(r.Context())
-	all := api.Projects{Projects: []api.Project{}, Development: s.Development}
+	all := api.Projects{Projects: []api.Project{}, Development: s.Development, Billing: s.cluster.Billing()}
 	for _, p := range records {
 		all.Projects = append(all.Projects, *p)
 	}

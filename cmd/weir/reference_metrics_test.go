@@ -53,6 +53,8 @@ var metricLabels = []entry{
 	{"phase", "the phase of the job, as `weir list` shows it."},
 	{"kind", "`behind`, `records_rejected`, `job_blocked` or `retractions_dropped`, as in `weir status`."},
 	{"input", "the input or split that holds back the watermark."},
+	{"class", "`write` or `read`, which object stores price differently."},
+	{"load", "`idle` or `busy`, as in `weir status`."},
 	{"key", "the hot key."},
 }
 

@@ -338,7 +338,11 @@ type (
 		Operators []OperatorReport `json:"operators"`
 		Edges     []EdgeReport     `json:"edges"`
 		Samples   []Sample         `json:"samples,omitempty"`
-		Tables    *Tables          `json:"tables,omitempty"`
+
+		// The requests to object stores since the previous report, as objstore.Counter has them.
+		StoreWrites int64   `json:"store_writes,omitempty"`
+		StoreReads  int64   `json:"store_reads,omitempty"`
+		Tables      *Tables `json:"tables,omitempty"`
 	}
 )
 

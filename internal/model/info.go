@@ -115,7 +115,16 @@ type Info struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
 
+	StoreRequests StoreRequests `json:"store_requests,omitzero"`
+
 	Hints Hints `json:"-"`
+}
+
+// StoreRequests counts the requests that a job has made of object stores since this job manager leads.
+type StoreRequests struct {
+	Writes  int64    `json:"writes" doc:"PUT, POST and LIST."`
+	Reads   int64    `json:"reads" doc:"GET and HEAD."`
+	Dollars *float64 `json:"monthly_dollars,omitempty" doc:"At the rate of the last 10 to 20 minutes, and S3's prices."`
 }
 
 // HeldUp returns Trouble, unless that only repeats conditions under which the job still makes progress.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync/atomic"
 )
@@ -27,6 +28,15 @@ func WithCounter(ctx context.Context, c *Counter) context.Context {
 func CounterOf(ctx context.Context) *Counter {
 	c, _ := ctx.Value(counterKey{}).(*Counter)
 	return c
+}
+
+// Counting returns openers whose stores use the counter of ctx, whichever context opens them later.
+func (o Openers) Counting(ctx context.Context) Openers {
+	counting, c := Openers{}, CounterOf(ctx)
+	for scheme, open := range o {
+		counting[scheme] = func(ctx context.Context, u *url.URL) (Store, error) { return open(WithCounter(ctx, c), u) }
+	}
+	return counting
 }
 
 // Count counts a request in the counter of its context, or else in fallback, which may be nil.

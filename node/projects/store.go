@@ -145,6 +145,9 @@ func (s *Store) cached(ctx context.Context) (*records, error) {
 	return now, err
 }
 
+// Loaded reports whether the records are in memory.
+func (s *Store) Loaded() bool { return s.newest.Load() != nil }
+
 // All returns the newest record of each project that has resources, in the order of their names.
 func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
 	now, err := s.cached(ctx)

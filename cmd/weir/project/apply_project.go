@@ -91,6 +91,7 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 }
 
 func printProjectPlan(w io.Writer, p *project.Plan, address string) {
+	defer printCost(w, p.Cost)
 	if len(p.Steps) == 0 {
 		fmt.Fprintf(w, "%s is up to date in %s at %s\n", p.Project, p.Environment, address)
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -153,6 +154,12 @@ func narrowStatus(all []api.ProjectStatus, projects []api.Project, names []strin
 				slices.ContainsFunc(p.Datasets, func(d api.Dataset) bool { return matters[d] }) ||
 				slices.ContainsFunc(s.Datasets, func(d api.DatasetStatus) bool { return d.Because == p.ID }))
 		})
+		if s.Cost != nil {
+			s.Cost = bill.Sum(slices.DeleteFunc(s.Cost.Jobs, func(j api.JobCost) bool {
+				writes := func(d api.DatasetStatus) bool { return slices.Contains(d.Jobs, j.Job) }
+				return !slices.ContainsFunc(s.Datasets, writes)
+			}))
+		}
 		if len(s.Datasets)+len(s.Problems) > 0 || len(all) == 1 {
 			kept = append(kept, s)
 		}
@@ -193,6 +200,7 @@ func printStatus(w io.Writer, s api.ProjectStatus) {
 		fmt.Fprint(w, "Nothing is broken.\n\n")
 	}
 	printDatasets(w, s)
+	printCost(w, s.Cost)
 }
 
 func printDatasets(w io.Writer, s api.ProjectStatus) {

@@ -46,7 +46,8 @@ type committer struct {
 }
 
 // OpenCommitter opens the committer of a sink.
-func (s Sink) OpenCommitter(_ context.Context, env spi.Env) (spi.Committer, error) {
+func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
+	s.Stores = s.Stores.Counting(ctx)
 	cfg, err := s.readIn(env)
 	if err != nil {
 		return nil, err

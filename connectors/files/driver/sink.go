@@ -91,7 +91,8 @@ type command struct {
 }
 
 // OpenWriter makes the folder if there is none.
-func (s Sink) OpenWriter(_ context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
+func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]byte) (spi.Writer, error) {
+	s.Stores = s.Stores.Counting(ctx)
 	cfg, err := s.readIn(env)
 	if err != nil {
 		return nil, err

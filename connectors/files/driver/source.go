@@ -110,6 +110,7 @@ func (Source) Rereadable(c dataflow.Connector) bool {
 
 // Open lists the files and starts to read those that the subtask owns.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
+	s.Stores = s.Stores.Counting(ctx)
 	r, err := s.open(ctx, env, restored)
 	if isRefused(err) {
 		return newRefused(env, cmp.Or(s.Clock, clock.Wall()), restored, func() (*reader, error) { return s.open(context.Background(), env, restored) }, err), nil

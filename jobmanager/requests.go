@@ -1,0 +1,74 @@
+package jobmanager
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/cost"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/objstore"
+)
+
+const (
+	// costWindow is how often the start of the measurement moves on. It is then one to two windows ago.
+	costWindow = 10 * time.Minute
+	// costKnownAfter is the shortest time that is extrapolated to a month.
+	costKnownAfter = time.Minute
+)
+
+// A requestMeter sums the object-store requests of one job, from this job manager and from all task managers.
+type requestMeter struct {
+	objstore.Counter
+
+	mu           sync.Mutex
+	older, newer requestSample
+}
+
+type requestSample struct {
+	at            time.Time
+	writes, reads int64
+}
+
+func (m *requestMeter) add(r control.Report, now time.Time) {
+	m.Writes.Add(r.StoreWrites)
+	m.Reads.Add(r.StoreReads)
+	m.read(now)
+}
+
+// read returns the sums and their recent cost. The first call starts the measurement.
+func (m *requestMeter) read(now time.Time) model.StoreRequests {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := requestSample{now, m.Writes.Load(), m.Reads.Load()}
+	if m.older.at.IsZero() {
+		m.older, m.newer = s, s
+	} else if now.Sub(m.newer.at) >= costWindow {
+		m.older, m.newer = m.newer, s
+	}
+	sums := model.StoreRequests{Writes: s.writes, Reads: s.reads}
+	if elapsed := now.Sub(m.older.at); elapsed >= costKnownAfter && s.writes+s.reads > 0 {
+		recent := cost.Requests{Writes: float64(s.writes - m.older.writes), Reads: float64(s.reads - m.older.reads)}
+		sums.Dollars = new(recent.Monthly(elapsed))
+	}
+	return sums
+}
+
+// counting returns a context whose requests count for the job.
+func (d *driver) counting(ctx context.Context) context.Context {
+	return objstore.WithCounter(ctx, &d.view.requests.Counter)
+}
+
+// counting returns the manager's context, with its requests counting for the live job of a pipeline.
+func (m *Manager) counting(name dataflow.Pipeline) context.Context {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, d := range m.mu.drivers {
+		if d.pipeline == name {
+			return d.counting(m.ctx)
+		}
+	}
+	return m.ctx
+}
