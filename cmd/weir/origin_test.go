@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/deltalake"
 )
 
 // With origin: full a row of the result is shown as it was after each step, without the values of secrets. Of one
@@ -47,6 +49,20 @@ sink: {delta: gold.prices}
 	}
 }
 
+// reverseSample stores the rows of a table in the opposite order. Several checkpoints can leave them in any.
+func reverseSample(t *testing.T, dir string) {
+	table := must(deltalake.Open(t.Context(), deltalake.NewFolderStore(dir), deltalake.TableOptions{}))
+	must(table.Overwrite(t.Context(), func(yield func(*deltalake.Batch, error) bool) {
+		for b, err := range table.Latest().Scan(t.Context(), deltalake.ScanOptions{}) {
+			for i := must(b, err).Len; i > 0; i-- {
+				if !yield(b.Slice(i-1, i), nil) {
+					return
+				}
+			}
+		}
+	}, deltalake.OverwriteOptions{}))
+}
+
 // The sample goes on behind windows: of a record that was counted the result is shown, and what became of that.
 func TestOriginShowsResults(t *testing.T) {
 	t.Parallel()
@@ -71,6 +87,7 @@ sink: {delta: gold.sales}
 	}
 	c := startRig(t, frequentCheckpoints)
 	c.finish(file)
+	reverseSample(t, filepath.Join(must(c.Lake()), "_origin", "sales"))
 	said := c.output("origin", file, "source "+in+":3") // shop s0, price 2: 0+2+4+6+8 are sold
 	for _, want := range []string{`after source: {"shop": "s0", "price": 2,`, `after quarters: {"shop": "s0",`, `"sold": 20}`, `after hours: {"shop": "s0",`, `"most": 170}`, `after cents: {"shop": "s0", "most": 17000}`} {
 		if strings.Count(said, want) != 1 {

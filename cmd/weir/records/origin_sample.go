@@ -56,19 +56,22 @@ func addSamples(ctx context.Context, c *client.Conn, path string, rows []origin,
 			return slices.IndexFunc(steps, func(p flow.Part) bool { return p.Name == s.Step })
 		}
 		slices.SortStableFunc(o.Sample, func(a, b flow.Sample) int { return cmp.Compare(order(a), order(b)) })
+		o.Sample = slices.Compact(o.Sample)
 	}
 	return nil
 }
 
-// ways returns what the sample has of a row, and of the results of windows that it is part of.
+// ways returns what the sample has of a row, and of the results of windows that it is part of. They come in
+// the order of the table's files, which is arbitrary.
 func ways(place string, all map[string][]flow.Sample, results map[flow.Sample]string) (of []flow.Sample) {
 	for _, s := range all[place] {
-		of = append(of, s)
 		if result := results[s]; result != "" && result != place {
-			of = append(of, ways(result, all, results)...)
+			of = append(of, ways(result, all, results)...) // which include s
+		} else {
+			of = append(of, s)
 		}
 	}
-	return slices.Compact(of)
+	return of
 }
 
 // printSample shows a row after each step.
