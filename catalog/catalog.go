@@ -23,6 +23,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +32,7 @@ import (
 	"github.com/weirstream/weir/catalog/tablename"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -59,6 +61,7 @@ type Catalog struct {
 	sinks  func(context.Context) []Sink // see Protect; nil: no cluster is known
 
 	partitions partitionCache
+	rights     atomic.Pointer[rightsFile]
 }
 
 // An Entry is what is said of a table or a database.
@@ -177,10 +180,40 @@ func (c *Catalog) read(ctx context.Context, file string) (*Entry, error) {
 }
 
 func (c *Catalog) isDelta(ctx context.Context, folder string) (bool, error) {
-	for _, err := range c.store.List(ctx, folder+"/_delta_log/", "") {
-		return err == nil, err
+	return tablestore.HasObjects(ctx, c.store, folder+"/_delta_log/")
+}
+
+// isFolder reports whether a folder that was listed holds a table or, if table is false, something else.
+func (c *Catalog) isFolder(ctx context.Context, folder string, table bool) (bool, error) {
+	delta, err := c.isDelta(ctx, folder)
+	if err != nil || delta || table || c.folder != "" {
+		return err == nil && delta == table, err
 	}
-	return false, nil
+	used, err := tablestore.HasObjects(ctx, c.store, folder+"/")
+	if used || err != nil {
+		return used, err
+	}
+	return tablestore.HasObjects(ctx, c.store, entries+folder+"/")
+}
+
+// filter returns the names for which keep is true. It makes the calls concurrently.
+func filter(names []string, keep func(name string) (bool, error)) ([]string, error) {
+	kept := make([]string, len(names))
+	var g errgroup.Group
+	g.SetLimit(16)
+	for i, name := range names {
+		g.Go(func() error {
+			ok, err := keep(name)
+			if ok {
+				kept[i] = name
+			}
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(kept, func(name string) bool { return name == "" }), nil
 }
 
 // named reports whether a folder's Delta table has its name without an entry. Spark makes
@@ -207,6 +240,11 @@ func (c *Catalog) Spelled(ctx context.Context, below, name string, table bool) (
 	if below != "" {
 		below += "/"
 	}
+	if c.folder == "" { // Keys are case-sensitive, so the exact name needs no listing of the others.
+		if there, err := c.isFolder(ctx, below+name, table); there || err != nil {
+			return name, there, err
+		}
+	}
 	all, err := c.folders(ctx, below)
 	if err == nil && below == "" && !table {
 		var said []string
@@ -218,8 +256,7 @@ func (c *Catalog) Spelled(ctx context.Context, below, name string, table bool) (
 		if err != nil || !strings.EqualFold(n, name) {
 			continue
 		}
-		var delta bool
-		if delta, err = c.isDelta(ctx, below+n); delta != table {
+		if there, err = c.isFolder(ctx, below+n, table); !there {
 			continue
 		}
 		if n == name {
@@ -336,26 +373,8 @@ func (c *Catalog) folders(ctx context.Context, dir string) (names []string, err 
 		}
 		return names, nil
 	}
-	for after := ""; ; {
-		found := ""
-		for info, err := range c.store.List(ctx, dir, after) {
-			if err != nil {
-				return nil, err
-			}
-			found = info.Path
-			break
-		}
-		if found == "" {
-			return names, nil
-		}
-		name, _, deeper := strings.Cut(strings.TrimPrefix(found, dir), "/")
-		after = found
-		if deeper {
-			if after = dir + name + "0"; valid(name) == nil { // the character behind the slash
-				names = append(names, name)
-			}
-		}
-	}
+	names, err = tablestore.Folders(ctx, c.store, dir)
+	return slices.DeleteFunc(names, func(name string) bool { return valid(name) != nil }), err
 }
 
 // Databases returns the names of all databases, in order.
@@ -364,25 +383,18 @@ func (c *Catalog) Databases(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []string{Default}
-	for _, n := range names {
-		delta, err := c.isDelta(ctx, n)
-		if err != nil {
-			return nil, err
-		}
-		if delta { // that is a table of default
-			continue
+	names, err = filter(names, func(n string) (bool, error) {
+		if other, err := c.isFolder(ctx, n, false); !other { // it may be a table of default
+			return false, err
 		}
 		table, err := c.entry(ctx, Default, n)
-		if err != nil {
-			return nil, err
-		}
-		if table == nil || !table.Managed {
-			out = append(out, n)
-		}
+		return table == nil || !table.Managed, err
+	})
+	if err != nil {
+		return nil, err
 	}
 	said, err := c.said(ctx)
-	out = append(out, said...)
+	out := slices.Concat([]string{Default}, names, said)
 	slices.Sort(out)
 	return slices.Compact(out), err
 }
@@ -390,8 +402,8 @@ func (c *Catalog) Databases(ctx context.Context) ([]string, error) {
 // said returns the databases that there are entries of.
 func (c *Catalog) said(ctx context.Context) ([]string, error) {
 	names, err := c.folders(ctx, entries)
-	if c.folder == "" {
-		return names, err
+	if c.folder == "" && err == nil {
+		return filter(names, func(n string) (bool, error) { return tablestore.HasObjects(ctx, c.store, entries+n+"/") })
 	}
 	return slices.DeleteFunc(names, func(n string) bool { // where a database was dropped an empty folder may be left
 		left, err := os.ReadDir(filepath.Join(c.folder, entries, n))
@@ -440,14 +452,8 @@ func (c *Catalog) Tables(ctx context.Context, database string) (out []string, er
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range names {
-		named, err := c.named(ctx, dir+n)
-		if err != nil {
-			return nil, err
-		}
-		if named {
-			out = append(out, n)
-		}
+	if names, err = filter(names, func(n string) (bool, error) { return c.named(ctx, dir+n) }); err != nil {
+		return nil, err
 	}
 	var said []string
 	for info, err := range c.store.List(ctx, entries+database+"/", "") {
@@ -458,24 +464,14 @@ func (c *Catalog) Tables(ctx context.Context, database string) (out []string, er
 			said = append(said, name)
 		}
 	}
-	counts := make([]bool, len(said))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(16)
-	for i, name := range said {
-		g.Go(func() error {
-			e, err := c.entry(ctx, database, name)
-			counts[i] = e != nil
-			return err
-		})
-	}
-	if err := g.Wait(); err != nil {
+	said, err = filter(said, func(name string) (bool, error) {
+		e, err := c.entry(ctx, database, name)
+		return e != nil, err
+	})
+	if err != nil {
 		return nil, err
 	}
-	for i, name := range said {
-		if counts[i] {
-			out = append(out, name)
-		}
-	}
+	out = slices.Concat(names, said)
 	slices.Sort(out)
 	return slices.Compact(out), nil
 }

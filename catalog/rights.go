@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -82,37 +80,6 @@ func Top(database string) string {
 
 // hasOwnRights reports whether the rights that count in a database are its own. Those in silver.db are silver's.
 func hasOwnRights(database string) bool { return strings.EqualFold(database, Top(database)) }
-
-// Rights returns the newest rights.
-func (c *Catalog) Rights(ctx context.Context) (*Rights, error) {
-	for {
-		last := ""
-		for info, err := range c.store.List(ctx, rightsDir, "") {
-			if err != nil {
-				return nil, err
-			}
-			last = info.Path
-		}
-		r := &Rights{Databases: map[string]*Grants{}}
-		if last == "" {
-			return r, nil
-		}
-		text, err := c.store.Get(ctx, last)
-		if errors.Is(err, deltalake.ErrNotFound) {
-			continue // there are newer ones by now
-		}
-		if err == nil {
-			err = json.Unmarshal(text, r)
-		}
-		if err == nil {
-			r.version, err = strconv.ParseInt(strings.TrimSuffix(path.Base(last), ".json"), 10, 64)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("catalog: %s, which says who may do what, is damaged: %w", last, err)
-		}
-		return r, nil
-	}
-}
 
 // Version tells rights apart; it grows.
 func (r *Rights) Version() int64 { return r.version }
@@ -221,7 +188,7 @@ func (c *Catalog) Own(ctx context.Context, who Person, database string) error {
 // old.
 func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rights) error) error {
 	for {
-		r, err := c.Rights(ctx)
+		r, err := c.listRights(ctx)
 		if err != nil {
 			return err
 		}
@@ -244,10 +211,13 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 		if errors.Is(err, deltalake.ErrExists) {
 			continue // somebody was faster
 		}
-		if old := r.version - keptRights; err == nil && old > 0 {
-			_ = c.store.Delete(ctx, rightsPath(old)) // one more does no harm
+		if err != nil {
+			return err
 		}
-		return err
+		if old := r.version - keptRights; old > 0 {
+			c.expireRights(ctx, old)
+		}
+		return c.awaitLeases(ctx)
 	}
 }
 

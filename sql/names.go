@@ -33,6 +33,7 @@ func (s *Session) apart(ctx context.Context, t stmt.Ref) (stmt.Ref, error) {
 	if len(t.Path) == 1 && strings.ContainsAny(t.Path[0], "/.") || len(t.Path) == 2 && strings.Contains(t.Path[1], "/") {
 		return t, nil // a file or a folder
 	}
+	s.lake.Revisit(ctx, t.Path)
 	at, err := s.lake.Place(ctx, t.Path)
 	if err != nil {
 		return t, fmt.Errorf("table %s: %w", t, err)

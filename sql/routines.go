@@ -26,6 +26,7 @@ import (
 type routines struct {
 	s         *Session
 	temporary map[string]*routine
+	builtin   map[string]bool // the names of DuckDB's functions, keywords and types; nil until they are needed
 
 	// What the current statement has seen of the lake.
 	stored map[string][]string // the names in each database; nil until they are needed
@@ -98,6 +99,11 @@ func (r *routines) find(ctx context.Context, f *stmt.Fragment, name syntax.Name)
 
 // called is find for a call in DuckDB's dialect, in which DuckDB's own words and the session's macros come first.
 func (r *routines) called(ctx context.Context, f *stmt.Fragment, name syntax.Name) (*stmt.Ref, error) {
+	if len(name) == 1 && !r.s.lake.Local { // Most queries call only DuckDB's functions, and need no listing.
+		if builtin, err := r.isBuiltin(ctx, routineRef(f, name, false).Path[1]); builtin || err != nil {
+			return nil, err
+		}
+	}
 	at, err := r.find(ctx, f, name)
 	if at == nil || len(name) > 1 {
 		return at, err
@@ -106,6 +112,25 @@ func (r *routines) called(ctx context.Context, f *stmt.Fragment, name syntax.Nam
 		return nil, err
 	}
 	return at, nil
+}
+
+// isBuiltin is isDuckDBs without the session's own macros and types, which can be dropped.
+func (r *routines) isBuiltin(ctx context.Context, name string) (bool, error) {
+	const text = `SELECT string_agg(DISTINCT lower(name), ',') FROM (
+		SELECT function_name AS name FROM duckdb_functions() WHERE internal
+		UNION ALL SELECT keyword_name FROM duckdb_keywords()
+		UNION ALL SELECT type_name FROM duckdb_types() WHERE internal)`
+	if r.builtin == nil {
+		var names string
+		if err := r.s.db.Conn.QueryRowContext(ctx, text).Scan(&names); err != nil {
+			return false, err
+		}
+		r.builtin = map[string]bool{}
+		for name := range strings.SplitSeq(names, ",") {
+			r.builtin[name] = true
+		}
+	}
+	return r.builtin[name], nil
 }
 
 func (r *routines) isDuckDBs(ctx context.Context, name string) (taken bool, err error) {

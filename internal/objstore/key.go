@@ -84,3 +84,14 @@ func Listable(ctx context.Context, key string, size int64, check func(key string
 	}
 	return false
 }
+
+type foldersKey struct{}
+
+// WithFolders returns a context with which List may return one entry for each folder below the prefix, in place of its
+// objects. The key of that entry ends with a slash. Drivers are free to ignore this.
+func WithFolders(ctx context.Context) context.Context {
+	return context.WithValue(ctx, foldersKey{}, true)
+}
+
+// WantsFolders reports whether ctx comes from WithFolders.
+func WantsFolders(ctx context.Context) bool { return ctx.Value(foldersKey{}) != nil }

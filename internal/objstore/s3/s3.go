@@ -21,6 +21,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -246,13 +247,20 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 	if startAfter != "" {
 		in.StartAfter = aws.String(s.base + startAfter)
 	}
+	if objstore.WantsFolders(ctx) {
+		in.Delimiter = aws.String("/")
+	}
 	for {
 		out, err := s.client.ListObjectsV2(ctx, in)
 		if err != nil {
 			return nil, s.fail(ctx, reading, "list", prefix, err)
 		}
+		objects := len(out.Contents)
+		for _, folder := range out.CommonPrefixes {
+			out.Contents = append(out.Contents, types.Object{Key: folder.Prefix})
+		}
 		var page []objstore.Info
-		for _, o := range out.Contents {
+		for i, o := range out.Contents {
 			name := aws.ToString(o.Key)
 			if out.EncodingType == types.EncodingTypeUrl { // the server knows it
 				if name, err = url.QueryUnescape(name); err != nil {
@@ -260,9 +268,13 @@ func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) 
 				}
 			}
 			key, ok := strings.CutPrefix(name, s.base)
-			if ok && objstore.Listable(ctx, key, aws.ToInt64(o.Size), objstore.CheckKey) {
+			isFolder := i >= objects && key > startAfter // a server may repeat the folder that ended the last page
+			if ok && (isFolder || objstore.Listable(ctx, key, aws.ToInt64(o.Size), objstore.CheckKey)) {
 				page = append(page, objstore.Info{Key: key, Size: aws.ToInt64(o.Size), ModTime: aws.ToTime(o.LastModified), ETag: etag(o.ETag)})
 			}
+		}
+		if len(out.CommonPrefixes) > 0 {
+			slices.SortFunc(page, func(a, b objstore.Info) int { return strings.Compare(a.Key, b.Key) })
 		}
 		if len(page) > 0 && out.IsTruncated != nil {
 			page[len(page)-1].Last = !*out.IsTruncated

@@ -93,6 +93,21 @@ func (l *Lake) Place(ctx context.Context, path []string) (at Place, err error) {
 	return at, err
 }
 
+// Revisit pins the newest version of a table that an earlier statement opened under this exact name. That proves where
+// the name leads, so Place needs no request. Otherwise it does nothing, and Open reports any error.
+func (l *Lake) Revisit(ctx context.Context, path []string) {
+	name := strings.Join(path, "\x00")
+	if _, placed := l.letters[name]; placed || l.Local {
+		return
+	}
+	at := l.Root + "/" + strings.Join(path, "/") + l.query
+	if key := catalog.Canonical(at); l.Tables[key] != nil {
+		if _, err := l.openCommitted(ctx, at, key); err == nil {
+			l.letters[name] = Place{Path: slices.Clone(path), Exists: true}
+		}
+	}
+}
+
 // Location returns where a table is. delta.`PLACE` is one that the lake does not have.
 func (l *Lake) Location(ctx context.Context, path []string) (string, error) {
 	if len(path) == 2 && strings.EqualFold(path[0], "delta") && strings.Contains(path[1], "/") {
@@ -118,6 +133,7 @@ func (l *Lake) Location(ctx context.Context, path []string) (string, error) {
 
 // Open opens a table and reads what is new in it.
 func (l *Lake) Open(ctx context.Context, path []string) (*deltalake.Table, error) {
+	l.Revisit(ctx, path)
 	at, err := l.Location(ctx, path)
 	if err == nil {
 		err = l.May(ctx, path, catalog.See)
@@ -224,16 +240,18 @@ func (l *Lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 		return nil, err
 	}
 	database, name := stmt.InCatalog(path)
-	all, err := c.Tables(ctx, database)
-	if err != nil {
-		return nil, err
-	}
-	for _, other := range all { // names ignore letter case, and folders do not
-		if strings.EqualFold(other, name) && other != name {
-			return l.Open(ctx, append(path[:len(path)-1:len(path)-1], other))
+	e, err := c.Table(ctx, database, name)
+	if errors.Is(err, catalog.ErrNotFound) {
+		all, err := c.Tables(ctx, database)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range all { // names ignore letter case, and folders do not
+			if strings.EqualFold(other, name) && other != name {
+				return l.Open(ctx, append(path[:len(path)-1:len(path)-1], other))
+			}
 		}
 	}
-	e, err := c.Table(ctx, database, name)
 	if err == nil && e.View != nil {
 		return nil, &ViewError{strings.Join(path, "."), e.View}
 	}

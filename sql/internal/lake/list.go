@@ -10,9 +10,12 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/tablestore"
 )
 
 // List returns the names of all tables that who asks may see, in order.
@@ -98,43 +101,44 @@ func (l *Lake) listFolders(context.Context) (names []string, err error) {
 	return names, err
 }
 
-// listObjects is List for an object store: from a table it jumps behind all its objects.
+// listObjects is List for an object store. It searches the folders of each level concurrently.
 func (l *Lake) listObjects(ctx context.Context) (names []string, err error) {
 	store, err := cloud.Open(ctx, l.URI())
 	if err != nil {
 		return nil, err
 	}
-	first := func(prefix, after string) (string, error) {
-		for info, err := range store.List(ctx, prefix, after) {
-			return info.Path, err
+	for level := []string{""}; len(level) > 0; {
+		isTable, below := make([]bool, len(level)), make([][]string, len(level))
+		g, ctx := errgroup.WithContext(ctx)
+		g.SetLimit(16)
+		for i, dir := range level {
+			g.Go(func() (err error) {
+				if dir != "" {
+					isTable[i], err = tablestore.HasObjects(ctx, store, dir+"_delta_log/")
+				}
+				if !isTable[i] && err == nil {
+					below[i], err = tablestore.Folders(ctx, store, dir)
+				}
+				return err
+			})
 		}
-		return "", nil
+		if err := g.Wait(); err != nil {
+			return nil, err
+		}
+		var next []string
+		for i, dir := range level {
+			if isTable[i] {
+				names = append(names, strings.ReplaceAll(strings.TrimSuffix(dir, "/"), "/", "."))
+			}
+			for _, name := range below[i] {
+				if name != "" && name[0] != '_' && name[0] != '.' {
+					next = append(next, dir+name+"/")
+				}
+			}
+		}
+		level = next
 	}
-	for after := ""; ; {
-		path, err := first("", after)
-		if err != nil || path == "" {
-			return names, err
-		}
-		after = path
-		for i, c := range path {
-			if c != '/' {
-				continue
-			}
-			if folder := path[strings.LastIndexByte(path[:i], '/')+1 : i]; folder == "" || folder[0] == '_' || folder[0] == '.' {
-				after = path[:i] + "0" // the lake's own files, and no table
-				break
-			}
-			log, err := first(path[:i]+"/_delta_log/", "")
-			if err != nil {
-				return names, err
-			}
-			if log != "" {
-				names = append(names, strings.ReplaceAll(path[:i], "/", "."))
-				after = path[:i] + "0" // the character behind the slash
-				break
-			}
-		}
-	}
+	return names, nil
 }
 
 // ListIn is List for the tables of one database, or those of all where it is "".

@@ -1,0 +1,109 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// Every statement needs the newest rights, and in an object store each request for them costs time and money.
+const (
+	// rightsLease is how long rights are used without a request. A change waits as long before it returns, so no
+	// statement that starts after a REVOKE has the old rights.
+	rightsLease = time.Second
+	// relistRights is how long after a listing the absence of the next version proves that there is no newer one.
+	relistRights = time.Minute
+	// minRightsAge protects that proof, with room for clock skew: younger versions are not deleted.
+	minRightsAge = time.Hour
+)
+
+// A rightsFile is one version of the rights, with the monotonic times at which it was known to be the newest.
+type rightsFile struct {
+	path            string // "": there is no file
+	version         int64
+	text            []byte
+	listed, checked time.Duration
+}
+
+func (f rightsFile) parse() (*Rights, error) {
+	r := &Rights{Databases: map[string]*Grants{}, version: f.version}
+	if f.path == "" {
+		return r, nil
+	}
+	if err := json.Unmarshal(f.text, r); err != nil {
+		return nil, damagedRights(f.path, err)
+	}
+	return r, nil
+}
+
+func damagedRights(file string, err error) error {
+	return fmt.Errorf("catalog: %s, which says who may do what, is damaged: %w", file, err)
+}
+
+// Rights returns the newest rights.
+func (c *Catalog) Rights(ctx context.Context) (*Rights, error) {
+	known, now := c.rights.Load(), clock.Wall().Monotonic()
+	if c.folder != "" || known == nil || now-known.listed >= relistRights {
+		return c.listRights(ctx)
+	}
+	if now-known.checked >= rightsLease {
+		if _, err := c.store.Get(ctx, rightsPath(known.version+1)); !errors.Is(err, deltalake.ErrNotFound) {
+			return c.listRights(ctx)
+		}
+		renewed := *known
+		renewed.checked = now
+		c.rights.CompareAndSwap(known, &renewed)
+	}
+	return known.parse()
+}
+
+// listRights reads the newest rights from the store.
+func (c *Catalog) listRights(ctx context.Context) (*Rights, error) {
+	for {
+		now := clock.Wall().Monotonic()
+		f := rightsFile{listed: now, checked: now}
+		for info, err := range c.store.List(ctx, rightsDir, "") {
+			if err != nil {
+				return nil, err
+			}
+			f.path = info.Path
+		}
+		if f.path != "" {
+			var err error
+			if f.text, err = c.store.Get(ctx, f.path); errors.Is(err, deltalake.ErrNotFound) {
+				continue // there are newer ones by now
+			} else if err != nil {
+				return nil, err
+			}
+			if f.version, err = strconv.ParseInt(strings.TrimSuffix(path.Base(f.path), ".json"), 10, 64); err != nil {
+				return nil, damagedRights(f.path, err)
+			}
+		}
+		c.rights.Store(&f)
+		return f.parse()
+	}
+}
+
+// awaitLeases returns when every process uses the rights that are in the store now.
+func (c *Catalog) awaitLeases(ctx context.Context) error {
+	if c.folder != "" {
+		return nil
+	}
+	return clock.Sleep(ctx, clock.Wall(), rightsLease)
+}
+
+// expireRights deletes an old version. One that stays does no harm.
+func (c *Catalog) expireRights(ctx context.Context, version int64) {
+	info, err := c.store.Stat(ctx, rightsPath(version))
+	if err == nil && (c.folder != "" || clock.Wall().Now().Sub(info.Modified) > minRightsAge) {
+		_ = c.store.Delete(ctx, rightsPath(version))
+	}
+}
