@@ -14,14 +14,8 @@ func TestRequestsOfQueries(t *testing.T) {
 	m, store, w := meter.New(0), objstore.NewMem(nil), &world{t: t}
 	server := httptest.NewServer(m.Handler(meter.Server(store)))
 	t.Cleanup(server.Close)
-	connect := func() *Session {
-		lake := "s3://shop/lake?access_key=a&secret_key=b&region=test&endpoint=" + server.URL
-		s, err := New(t.Context(), Options{Lake: lake, Threads: 1})
-		w.must(err)
-		t.Cleanup(func() { w.must(s.Close()) })
-		return s
-	}
-	reader, writer := connect(), connect()
+	o := Options{Lake: "s3://shop/lake?access_key=a&secret_key=b&region=test&endpoint=" + server.URL, Threads: 1}
+	reader, writer := begin(t, o), begin(t, o)
 	play(t, writer, "create table gold.sales as select 7 as n\ncreate view gold.doubled as select 2 * n from gold.sales")
 	queries := []string{"select sum(n) from gold.sales => 7", "from GOLD.Sales => 7", "from gold.doubled => 14"}
 	count := func() (requests [3]int) {

@@ -3,6 +3,7 @@ package meter
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/weirstream/weir/internal/objstore"
 )
@@ -45,7 +48,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *server) serve(w http.ResponseWriter, r *http.Request) error {
 	ctx, key, query := r.Context(), keyOf(r.URL.Path), r.URL.Query()
 	switch source := r.Header.Get("X-Amz-Copy-Source"); {
-	case query.Has("delimiter") || source != "" && query.Has("uploadId"):
+	case source != "" && query.Has("uploadId"):
 	case query.Has("list-type"):
 		return s.list(w, r)
 	case query.Has("uploads"):
@@ -124,6 +127,24 @@ func (s *server) endUpload(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
+// listFolder is List with one entry for each folder below the prefix.
+func (s *server) listFolder(ctx context.Context, prefix, after string, limit int) (page []objstore.Info, err error) {
+	for len(page) < limit {
+		if len(after) > len(prefix) && strings.HasSuffix(after, "/") {
+			after += string(unicode.MaxRune)
+		}
+		next, err := s.store.List(ctx, prefix, after, 1)
+		if len(next) == 0 {
+			return page, err
+		}
+		if name, _, isFolder := strings.Cut(next[0].Key[len(prefix):], "/"); isFolder {
+			next[0].Key = prefix + name + "/"
+		}
+		page, after = append(page, next[0]), next[0].Key
+	}
+	return page, nil
+}
+
 func (s *server) list(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	limit, err := strconv.Atoi(query.Get("max-keys"))
@@ -131,7 +152,11 @@ func (s *server) list(w http.ResponseWriter, r *http.Request) error {
 		limit = pageSize
 	}
 	after := cmp.Or(query.Get("continuation-token"), query.Get("start-after"))
-	page, err := s.store.List(r.Context(), query.Get("prefix"), after, limit+1)
+	list := s.store.List
+	if query.Get("delimiter") == "/" {
+		list = s.listFolder
+	}
+	page, err := list(r.Context(), query.Get("prefix"), after, limit+1)
 	if err != nil {
 		return err
 	}
@@ -141,6 +166,10 @@ func (s *server) list(w http.ResponseWriter, r *http.Request) error {
 		fmt.Fprintf(w, "<NextContinuationToken>%s</NextContinuationToken>", html.EscapeString(page[limit-1].Key))
 	}
 	for _, o := range page {
+		if strings.HasSuffix(o.Key, "/") {
+			fmt.Fprintf(w, "<CommonPrefixes><Prefix>%s</Prefix></CommonPrefixes>", url.QueryEscape(o.Key))
+			continue
+		}
 		fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size><ETag>%q</ETag><LastModified>%s</LastModified></Contents>",
 			url.QueryEscape(o.Key), o.Size, o.ETag, o.ModTime.UTC().Format(time.RFC3339))
 	}
