@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/stream/spi"
@@ -178,6 +179,8 @@ type Options struct {
 	// may hold now; nil is 64 MiB. Half of it may be dirty before it is spilled. Every
 	// turn asks, from goroutines of its own.
 	MemoryBudget func() int64
+	// Memory counts what operators hold. Their background calls and sinks find it in their contexts. It may be nil.
+	Memory *jobmem.Account
 	// CommitBackoff is the pause after a failed commit, doubled up to 64 times its
 	// value; 100 ms.
 	CommitBackoff time.Duration

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -79,6 +80,7 @@ func (c *commits) submit(e dataflow.Epoch, handles []dataflow.CommitHandle) {
 
 // run commits until the queue is empty.
 func (c *commits) run(ctx context.Context) {
+	ctx = jobmem.NewContext(ctx, c.d.memory(c.sink))
 	for {
 		c.mu.Lock()
 		if len(c.mu.queue) == 0 {

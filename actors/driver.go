@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -452,9 +453,9 @@ func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err erro
 func (e effects) Call(op int, call func(ctx context.Context), back func()) {
 	d := e.d
 	name := d.a.opts.Plan.Chain(d.id.Chain).Operators[op]
-	requests := &d.counts[op].requests
+	requests, memory := &d.counts[op].requests, d.counts[op].memory
 	d.a.background(func(ctx context.Context) {
-		ctx = spi.WithRequests(ctx, requests.report)
+		ctx = jobmem.NewContext(spi.WithRequests(ctx, requests.report), memory)
 		if err := guard(func() error { call(ctx); return nil }); err != nil {
 			d.a.send(d, died{op: name, err: err})
 			return
@@ -478,6 +479,7 @@ func guard(f func() error) (err error) {
 // counts are the named counters of one operator, and the outcomes of its requests.
 type counts struct {
 	requests requests
+	memory   *jobmem.Operator
 
 	mu sync.Mutex
 	by map[string]int64 // guarded by mu

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -56,7 +57,7 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	}
 	d.counts = make([]*counts, len(cfg.Ops))
 	for i := range cfg.Ops {
-		d.counts[i] = &counts{requests: requests{clock: a.rt.clock}}
+		d.counts[i] = &counts{requests: requests{clock: a.rt.clock}, memory: d.memory(cfg.Ops[i].Name)}
 		if n := cfg.Ops[i].Unmatched; n > 0 {
 			d.counts[i].add(spi.UnmatchedRetractions, n)
 		}
@@ -167,9 +168,14 @@ func (d *driver) openOp(ctx context.Context, cfg *subtask.Config, i int, restore
 	case dataflow.KindSink:
 		return d.openSink(ctx, op, i, c, restored, with)
 	default:
+		c.Memory = d.memory(c.Name)
 		c.Runner, err = a.opts.Job.NewRunner(c.Name)
 		return err
 	}
+}
+
+func (d *driver) memory(op dataflow.OperatorID) *jobmem.Operator {
+	return d.a.opts.Memory.Operator(string(op), d.id.Index)
 }
 
 func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
@@ -249,6 +255,7 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 		env.DeadLetter = c.Letters.Add
 	}
 	driver := a.opts.Sinks[op.Connector.Kind]
+	ctx = jobmem.NewContext(ctx, d.memory(op.Name))
 	w, err := driver.OpenWriter(ctx, env, c.Writers)
 	if err != nil {
 		return err

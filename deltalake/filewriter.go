@@ -365,6 +365,9 @@ func (w *FileWriter) Rows() int64 { return w.pq.Rows }
 // Size estimates the bytes of the file if it were closed now.
 func (w *FileWriter) Size() int64 { return w.pq.Pos + w.pq.Buffered() }
 
+// Buffered returns the bytes of the row group that is still in memory.
+func (w *FileWriter) Buffered() int64 { return w.pq.Buffered() }
+
 // Path returns where the file will be, relative to the table.
 func (w *FileWriter) Path() string { return w.path }
 

@@ -103,3 +103,14 @@ func (w *PartitionWriter) settle() error {
 	}
 	return nil
 }
+
+// Buffered returns about how many bytes of rows are in memory.
+func (w *PartitionWriter) Buffered() (bytes int64) {
+	for _, p := range w.open {
+		bytes += p.w.Buffered()
+	}
+	if w.mixed != nil {
+		bytes += w.mixed.bytes()
+	}
+	return bytes
+}

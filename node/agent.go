@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
@@ -82,6 +83,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
+		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: memtune.ForJobs()},
 		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: opts.Log,
 	}); err != nil {
 		a.Workers.Close()

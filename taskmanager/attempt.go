@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/queue"
 	"github.com/weirstream/weir/internal/tablewatch"
@@ -43,6 +44,7 @@ type attempt struct {
 	inbox  *queue.Queue[decide.Event]
 	ctx    context.Context
 	cancel context.CancelFunc
+	memory *jobmem.Account
 
 	requests objstore.Counter // since the last report
 
@@ -77,6 +79,7 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
 	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
+	a.openAccount()
 	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
 }
@@ -130,7 +133,8 @@ func (a *attempt) open() error {
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
 		LastEpoch: d.LastEpoch, Abandoned: d.Abandoned, OpenStore: a.openStore, State: a.states.lookup,
 		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
-		MemoryBudget: a.m.typedCache, BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
+		MemoryBudget: a.cacheBudget(), Memory: a.memory,
+		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		Tables:     a.tables,
 		Requests:   &a.requests,
 		OlderPeers: !d.SameBuild,
@@ -195,6 +199,9 @@ func (a *attempt) close() {
 	defer close(a.closed)
 	defer a.cancel()
 	a.halt((*actors.Attempt).Stop)
+	if err := a.memory.Close(); err != nil {
+		a.log.Warn("spilled files were not removed", "err", err)
+	}
 	if err := a.early.close(); err != nil {
 		a.log.Warn("state that no subtask took was not closed", "err", err)
 	}
@@ -389,6 +396,9 @@ func failure(s dataflow.SubtaskID, err error, stop bool) decide.Failed {
 	f := control.Failed{Subtask: s, Reason: err.Error(), Stop: stop, Code: actors.OfCode(err), Moved: errors.Is(err, actors.ErrMoved)}
 	if corrupt, ok := errors.AsType[*state.CorruptError](err); ok {
 		f.Stop, f.Corrupt = true, cmp.Or(corrupt.Object, corrupt.Local)
+	}
+	if exceeded, ok := errors.AsType[*jobmem.ExceededError](err); ok {
+		f.Stop = exceeded.Permanent
 	}
 	var lost *exchange.LostError
 	if errors.As(err, &lost) {

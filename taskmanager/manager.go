@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/state"
@@ -52,6 +53,8 @@ type Options struct {
 	// for Pebble's blocks, the rest for filters; 512 MiB. SetStateBudget may lower it.
 	StateBudget int64
 	BatchRows   int // at which a batch is full; 1024
+	// Memory limits the jobs that run in this process; no limits.
+	Memory jobmem.Limits
 	// Exchange carries rows to and from other task managers; nil where this one runs all
 	// subtasks.
 	Exchange *exchange.Hub
@@ -91,6 +94,7 @@ type Manager struct {
 	opts   Options
 	rt     *actors.Runtime
 	shared *state.Shared
+	memory *jobmem.Pool
 	tables *tablewatch.Watcher
 
 	mu struct {
@@ -131,6 +135,7 @@ func New(opts Options) (*Manager, error) {
 	}
 	m := &Manager{opts: opts, shared: shared, rt: actors.New(actors.RuntimeOptions{Clock: opts.Clock, Log: opts.Log})}
 	m.tables = tablewatch.New(opts.Clock)
+	m.memory = newPool(&opts)
 	m.budget.Store(opts.StateBudget)
 	m.mu.attempts, m.mu.former, m.mu.soon = map[control.To]*attempt{}, map[dataflow.JobID][]string{}, map[dataflow.JobID]*ahead{}
 	m.mu.expiries = map[dataflow.JobID]clock.Timer{}
@@ -263,7 +268,7 @@ const leastCache = 1 << 20
 // typedCache is how many bytes the typed cache of each keyed subtask may hold now:
 // three quarters of the budget are divided over all that run here, of whatever job.
 func (m *Manager) typedCache() int64 {
-	return max(m.budget.Load()/4*3/max(m.keyed.Load(), 1), leastCache)
+	return max(min(m.budget.Load(), m.memory.Room())/4*3/max(m.keyed.Load(), 1), leastCache)
 }
 
 var errNoStates = errors.New("taskmanager: operator has no such state")

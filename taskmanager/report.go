@@ -45,6 +45,7 @@ func (a *attempt) report() {
 		for i, o := range s.Operators {
 			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
 			op.Working, op.Saturated = now.operator(i, was)
+			op.Memory = a.memory.Operator(string(o.Operator), s.Subtask.Index).Bytes()
 			if o.Timer != dataflow.MaxTime {
 				op.Timer = o.Timer
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -83,6 +84,9 @@ type Op struct {
 
 	// Watchers are the sinks that get the spi.Progress of this source or sink.
 	Watchers []dataflow.OperatorID
+
+	// Memory counts what the runner holds; nil if nothing does.
+	Memory *jobmem.Operator
 
 	// State answers Host.State; nil if the operator has none.
 	State func(name string) (id dataflow.StateID, key, value spi.Codec, err error)

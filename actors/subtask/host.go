@@ -92,7 +92,7 @@ func (h host) Load(probes []uint64, keys [][]byte, got func(i int, row []byte) e
 		return errNoStore
 	}
 	began := cfg.Monotonic()
-	err := cfg.Store.Load(probes, keys, got)
+	err := cfg.Store.Load(probes, keys, h.o.countLoad(got))
 	h.o.loading += cfg.Monotonic() - began
 	return err
 }

@@ -106,7 +106,7 @@ func New(cfg Config) (*Machine, error) {
 		if cfg.Awaited == nil || i > 0 {
 			o.aim()
 		}
-		o.host.o = o
+		o.host.o, o.memory = o, newOpMemory(c.Memory)
 		o.told = c.Watermark
 		o.writer.state = c.Writers[cfg.Subtask.Index]
 		m.ops = append(m.ops, o)

@@ -26,6 +26,7 @@ func (m *Machine) tendMemory() {
 			continue
 		}
 		t, d := o.cfg.Runner.Memory()
+		o.countMemory(t)
 		total, dirty = total+t, dirty+d
 		if t-d > most {
 			most, fattest = t-d, o.i

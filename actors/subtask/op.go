@@ -43,6 +43,7 @@ type op struct {
 	ended   bool  // End is done
 
 	writer writerState
+	memory opMemory
 	waits
 	inflight
 	opTime

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -154,6 +155,7 @@ type job struct {
 	retracts  bool
 	written   int // outputs of the operators that checkpoints hold
 
+	memory    *jobmem.Operator
 	writer    spi.Writer
 	committer spi.Committer
 	wake      chan struct{}
@@ -222,7 +224,7 @@ func (j *job) start() (err error) {
 			}
 		},
 	}
-	if j.writer, err = sink.OpenWriter(ctx, env, map[int][]byte{0: j.complete.writer}); err != nil {
+	if j.writer, err = sink.OpenWriter(jobmem.NewContext(ctx, j.memory), env, map[int][]byte{0: j.complete.writer}); err != nil {
 		return err
 	}
 	j.committer, err = sink.OpenCommitter(ctx, env)

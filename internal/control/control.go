@@ -421,6 +421,7 @@ type OperatorReport struct {
 	Outside   string              `json:"waits_for,omitempty"`         // sources: who does not answer
 	State     int64               `json:"state_bytes,omitempty"`
 	Dirty     int64               `json:"dirty_bytes,omitempty"`
+	Memory    int64               `json:"memory_bytes,omitempty"` // counted against the job's limit
 	Counts    map[string]int64    `json:"counts,omitempty"`
 	HotKey    string              `json:"hot_key,omitempty"`       // that most of its rows have: data of users
 	HotShare  float64             `json:"hot_key_share,omitempty"` // of its rows

@@ -21,6 +21,17 @@ var containerMemory = sync.OnceValue(func() int64 {
 	return int64(n)
 })
 
+// ForJobs returns the memory that the jobs in this process may have together: three quarters of the container's or the
+// machine's, or 0 if neither is known.
+func ForJobs() int64 {
+	machine, _ := memlimit.FromSystem() // 0 after an error
+	all := containerMemory()
+	if all == 0 || machine != 0 && int64(machine) < all {
+		all = int64(machine)
+	}
+	return all / 4 * 3
+}
+
 // working is what a process needs beside state: batches, file buffers, the rest.
 const working = 240 << 20
 

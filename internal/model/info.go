@@ -163,6 +163,14 @@ type Hints struct {
 	OfSteps      bool     // the operators stand for steps: see jobmanager.WhyOfStep
 }
 
+// Memory returns the bytes that count against the job's memory limit, on all its task managers together.
+func (j *Info) Memory() (bytes int64) {
+	for _, o := range j.Operators {
+		bytes += o.Memory
+	}
+	return bytes
+}
+
 // A Failure is what ended attempts, one after the other for the same reason.
 type Failure struct {
 	Since  time.Time `json:"since"`
@@ -183,6 +191,7 @@ type OperatorInfo struct {
 	Lag       int64               `json:"lag"`
 	LagKnown  bool                `json:"-"` // a subtask has told its lag: a source that is only opening has none yet
 	State     int64               `json:"state_bytes"`
+	Memory    int64               `json:"memory_bytes,omitempty"`  // counted against the job's limit
 	Busy      float64             `json:"busy"`                    // of the busiest subtask
 	Held      float64             `json:"backpressured"`           // of the most held subtask
 	HotShare  float64             `json:"hot_key_share,omitempty"` // of the rows of a subtask, most of which have one key; 0: none has such a key

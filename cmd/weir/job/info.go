@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -116,6 +117,11 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 		if !c.InTrouble {
 			fmt.Fprintf(w, "trouble: %s\n", c.Text)
 		}
+	}
+	if bytes := j.Memory(); bytes > 0 {
+		most := slices.MaxFunc(j.Operators, func(a, b model.OperatorInfo) int { return cmp.Compare(a.Memory, b.Memory) })
+		fmt.Fprintf(w, "memory: %.1f MiB, of which %s has %.1f MiB\n",
+			float64(bytes)/(1<<20), most.Operator, float64(most.Memory)/(1<<20))
 	}
 	if len(j.Slowest) > 0 {
 		fmt.Fprintf(w, "bottleneck: %s, which causes the backpressure\n", joined(j.Slowest))

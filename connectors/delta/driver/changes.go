@@ -99,7 +99,7 @@ func (c *committer) remaining(ctx context.Context, snap *deltalake.Snapshot, pre
 			for range b.Len {
 				signs = append(signs, 1-2*btoi(f.Gone))
 			}
-			return nil
+			return c.merging.Resize(mergeBytes(all))
 		})
 		if err != nil {
 			return nil, err

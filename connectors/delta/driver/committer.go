@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -32,6 +33,8 @@ type committer struct {
 	mine dataflow.Epoch      // newest epoch that this committer committed itself
 
 	compactor *compactor // nil: nothing is compacted
+
+	merging *jobmem.Reservation // of the upsert that is running
 }
 
 // OpenCommitter opens or creates the table.

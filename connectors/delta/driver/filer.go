@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/rowtype"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -40,6 +41,8 @@ type filer struct {
 	env   spi.Env
 	bring *deltalake.Schema // the columns of files that rows bring, and batches have
 	opts  deltalake.FileOptions
+
+	memory *jobmem.Reservation // of the open files
 
 	// mu guards what the turn and the goroutines share.
 	mu       sync.Mutex
@@ -93,7 +96,7 @@ func newFiler(ctx context.Context, o *opened, env spi.Env, bring *deltalake.Sche
 		group = min(group, max(1<<20, fileMemory/files))
 	}
 	f := &filer{
-		opened: o, ctx: ctx, env: env, bring: bring, spec: spec,
+		opened: o, ctx: ctx, env: env, bring: bring, spec: spec, memory: jobmem.FromContext(ctx).Spillable(),
 		opts:  deltalake.FileOptions{Compression: o.cfg.compression, RowGroupBytes: min(group, o.cfg.fileSize), Identity: o.table.IdentityValues()},
 		slots: make(chan struct{}, closersAtOnce), ended: make(chan struct{}),
 	}
@@ -145,6 +148,7 @@ func (f *filer) stop() {
 	f.mu.Unlock()
 	f.more.Signal()
 	<-f.ended
+	f.memory.Release()
 	f.looks.Wait()
 }
 
@@ -172,6 +176,7 @@ func (f *filer) run() {
 			}
 		}
 		f.after(c, err)
+		f.fitMemory()
 		if c.spec != nil {
 			f.spec = c.spec
 		}

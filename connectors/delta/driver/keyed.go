@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -31,6 +32,9 @@ type keyedWriter struct {
 	changed []changedKey
 	key     []byte
 	direct  []int32
+
+	pinned *jobmem.Reservation
+	bytes  int64 // of changed
 }
 
 // A changedKey is what the epoch has done to a key since its first update or delete.
@@ -42,7 +46,8 @@ type changedKey struct {
 func newKeyedWriter(first, second *writer) *keyedWriter {
 	second.later = true
 	first.late = len(first.held.Adds) > 0 // after a rescale, another subtask may get the deletes of these rows
-	return &keyedWriter{writer: first, second: second, places: map[string]int{}}
+	pinned := jobmem.FromContext(first.ctx).Pinned(heldChanges)
+	return &keyedWriter{writer: first, second: second, places: map[string]int{}, pinned: pinned}
 }
 
 // Write implements spi.Writer.
@@ -69,7 +74,7 @@ func (w *keyedWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 		}
 		w.late, consumed = true, consumed+n // changes do not wait for commit_interval
 	}
-	return consumed, nil
+	return consumed, w.pinned.Resize(w.bytes)
 }
 
 func (w *keyedWriter) delete(b spi.Batch, i int, r record.Row) error {
@@ -125,6 +130,7 @@ func (w *keyedWriter) find(r record.Row, create bool) *changedKey {
 		return nil
 	case !ok:
 		i = len(w.changed)
+		w.bytes += keyBytes + 2*r.Bytes() // Prepare copies the row
 		w.places[string(w.key)], w.changed = i, append(w.changed, changedKey{})
 	}
 	return &w.changed[i]
@@ -156,6 +162,8 @@ func (w *keyedWriter) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Pre
 		}
 	}
 	w.places, w.changed, w.second.late = map[string]int{}, nil, len(rows) > 0
+	w.bytes = 0
+	w.pinned.Release()
 	var failed error
 	for some := range slices.Chunk(rows, runRows) {
 		if failed == nil {
@@ -197,4 +205,7 @@ func (w *keyedWriter) stageDeletes(rows []record.Row) ([]byte, error) {
 }
 
 // Close drops the files that were not prepared.
-func (w *keyedWriter) Close() error { return errors.Join(w.writer.Close(), w.second.Close()) }
+func (w *keyedWriter) Close() error {
+	w.pinned.Release()
+	return errors.Join(w.writer.Close(), w.second.Close())
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -142,7 +143,9 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 		}
 		have = slices.DeleteFunc(slices.Clone(s.Schema().Fields), func(f column.Field) bool { return since(f, epoch) }) // they come again
 	}
-	s, err := sumUp(ctx, m.box, name, have, portions)
+	memory := jobmem.FromContext(ctx).Pinned(mergedChanges)
+	defer memory.Release()
+	s, err := sumUp(ctx, m.box, name, have, portions, memory)
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/changes"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -108,7 +109,9 @@ func filling(f column.Field, value string) (*column.Vector, error) {
 }
 
 // sumUp reads what became of a table that has some columns.
-func sumUp(ctx context.Context, store deltalake.Store, table string, have []column.Field, all []portion) (*sum, error) {
+func sumUp(ctx context.Context, store deltalake.Store, table string, have []column.Field, all []portion,
+	memory *jobmem.Reservation) (*sum, error) {
+	var bytes, rows int64 // that were read; only the last row of each key is kept
 	s := &sum{table: table, schema: new(column.Schema), fill: map[string]string{}, rows: map[string]*outcome{}}
 	for _, f := range have {
 		s.schema.Fields = append(s.schema.Fields, column.Col(f.Name, f.Type))
@@ -122,7 +125,13 @@ func sumUp(ctx context.Context, store deltalake.Store, table string, have []colu
 		case p.Copy:
 			s.copies = append(s.copies, p)
 		default:
-			err = batchesOf(ctx, store, p, s.add)
+			err = batchesOf(ctx, store, p, func(b *column.Batch) error {
+				bytes, rows = bytes+mergeBytes(b), rows+int64(b.Len)
+				if err := s.add(b); err != nil {
+					return err
+				}
+				return memory.Resize(bytes / max(rows, 1) * int64(len(s.order)))
+			})
 		}
 		if err != nil {
 			return nil, err

@@ -43,7 +43,7 @@ func (c *committer) readStaged(ctx context.Context, snap *deltalake.Snapshot, pr
 		}
 		return snap.ReadFiles(ctx, adds, deltalake.ScanOptions{}, func(b *deltalake.Batch) error {
 			s.rows.Gather(b, column.AllRows(b.Len))
-			return nil
+			return c.merging.Resize(mergeBytes(s.rows))
 		})
 	}
 	s.rows = deltalake.NewBatch(snap.Schema())

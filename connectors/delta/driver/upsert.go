@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/jobmem"
 )
 
 // A sink that upserts prepares files like any other, but they never become the table's: the
@@ -65,6 +66,8 @@ func (c *committer) upsert(ctx context.Context, tx deltalake.Commit, prepared []
 	if have, ok := snap.TxnVersion(tx.AppID); ok && have >= tx.AppVersion {
 		return &deltalake.CommitResult{Version: snap.Version(), AlreadyCommitted: true, Snapshot: snap}, nil
 	}
+	c.merging = jobmem.FromContext(ctx).Pinned(mergedChanges)
+	defer c.merging.Release()
 	var rows *deltalake.Batch
 	if c.cfg.changes() {
 		rows, err = c.remaining(ctx, snap, prepared)

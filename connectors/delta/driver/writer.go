@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -36,6 +37,7 @@ type writer struct {
 	later   bool       // it has the rows that a keyedWriter held back
 	own     []int32    // of mine
 	ctx     context.Context
+	memory  *jobmem.Reservation // of the rows in split
 
 	held   files       // closed, waiting for commit_interval; owned by the filer after Start
 	bound  bool        // the sink has written this table; owned by the filer after Start
@@ -148,7 +150,8 @@ func (s Sink) openWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	if err := w.present(ctx, o.table.Store()); err != nil {
 		return nil, err
 	}
-	w.ctx, w.cancel = context.WithCancel(context.Background())
+	w.ctx, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	w.memory = jobmem.FromContext(ctx).Spillable()
 	w.filer = newFiler(w.ctx, o, env, bring)
 	return w, nil
 }
@@ -263,10 +266,7 @@ func (w *writer) add(rows rowsAt) error {
 			return err
 		}
 	}
-	if w.split.waiting() > w.cfg.buffer {
-		tail := w.wantsTail()
-		w.spill(w.split.waiting()-w.cfg.buffer/2, command{tail: tail})
-	}
+	w.fitMemory()
 	return nil
 }
 
@@ -342,6 +342,7 @@ func (w *writer) spill(bytes int64, c command) {
 	}
 	w.split.keep(parts)
 	w.split.tidy()
+	w.memory.Report(w.split.waiting())
 }
 
 // flush hands a part's rows to the filer as the command says.
@@ -454,5 +455,6 @@ func (w *writer) Finished(dataflow.Epoch) {}
 func (w *writer) Close() error {
 	w.cancel()
 	w.filer.stop()
+	w.memory.Release()
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -23,7 +24,8 @@ type appendBuffer struct {
 	batch *column.Batch
 	free  chan *column.Batch
 
-	files *deltalake.PartitionWriter // belongs to tasks; nil while no file is open
+	files  *deltalake.PartitionWriter // belongs to tasks; nil while no file is open
+	memory *jobmem.Reservation        // of files
 }
 
 func newAppendBuffer(t *target) *appendBuffer {
@@ -52,8 +54,9 @@ func (a *appendBuffer) flush() task {
 	default:
 		a.batch = column.NewBatch(a.Schema)
 	}
-	return func(ctx context.Context, _ *handle) error {
+	return func(ctx context.Context, to *handle) error {
 		if a.files == nil {
+			a.memory = jobmem.FromContext(ctx).Spillable()
 			a.files = deltalake.NewPartitionWriter(ctx, a.store, a.spec, deltalake.WriteOptions{File: a.fileOptions()})
 		}
 		err := a.files.Write(full)
@@ -62,20 +65,28 @@ func (a *appendBuffer) flush() task {
 		case a.free <- full:
 		default:
 		}
+		if err == nil && a.memory.Report(a.files.Buffered()) {
+			return a.closeFiles(to)
+		}
 		return err
 	}
 }
 
 func (a *appendBuffer) seal() task {
 	write := a.flush()
-	return func(ctx context.Context, to *handle) (err error) {
-		if err := write(ctx, to); err != nil {
+	return func(ctx context.Context, to *handle) error {
+		if err := write(ctx, to); err != nil || a.files == nil {
 			return err
 		}
-		to.Adds, err = a.files.Close()
-		a.files = nil
-		return err
+		return a.closeFiles(to)
 	}
+}
+
+func (a *appendBuffer) closeFiles(to *handle) error {
+	adds, err := a.files.Close()
+	to.Adds, a.files = append(to.Adds, adds...), nil
+	a.memory.Release()
+	return err
 }
 
 // abort drops the files that were not sealed, after the last task.
@@ -83,5 +94,6 @@ func (a *appendBuffer) abort() error {
 	if a.files == nil {
 		return nil
 	}
+	a.memory.Release()
 	return a.files.Abort()
 }

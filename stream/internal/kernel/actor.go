@@ -255,6 +255,7 @@ func (r *Run) flush() {
 func (x *actors) begin(id uint32, at int64) unsafe.Pointer {
 	p := x.table.at(id)
 	h := (*head)(p)
+	x.table.recent = id
 	if h.gen != x.table.gen {
 		x.table.touchGlance(p, id)
 	}

@@ -56,6 +56,7 @@ type table struct {
 	glance glance
 
 	estimates int // calls of entryBytes
+	surveyed
 	cleared
 	shedding shedding
 }
@@ -335,6 +336,7 @@ func (l *layout) multiHash(h uint32, key []byte) uint32 {
 
 // touch must be called before an entry is changed.
 func (t *table) touch(p unsafe.Pointer, id uint32) {
+	t.recent = id
 	if (*head)(p).gen != t.gen {
 		t.touchSlow(p, id)
 	}

@@ -65,7 +65,7 @@ func (t *table) measure(live int) {
 	step := max(1, t.n/samples)
 	for id := uint32(1); id <= t.n; id += step {
 		p := t.at(id)
-		if h := (*head)(p); h.flags&(flagUsed|flagAbsent) != flagUsed {
+		if !t.holds(id) || id == t.largest {
 			continue
 		}
 		if t.lay.sized {
