@@ -52,10 +52,10 @@ func callInOrder(rows Rows, name string, f func(ctx context.Context, r Row) (Row
 }
 
 // retried calls ask until it succeeds or no try is left.
-func retried(ctx context.Context, r plan.Retry, ask func(ctx context.Context) error) error {
+func retried(ctx context.Context, r plan.Retry, timeout time.Duration, ask func(ctx context.Context) error) error {
 	loop := retry.Spread(r.Times, r.Within).Start(clock.Wall())
 	for {
-		one, cancel := context.WithTimeout(ctx, askTimeout)
+		one, cancel := context.WithTimeout(ctx, timeout)
 		err := ask(one)
 		cancel()
 		spi.Requests(ctx).Report("the lookup's source", err)

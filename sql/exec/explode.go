@@ -50,6 +50,16 @@ func (b *builder) explode(n *plan.Node, op plan.Explode, rows Rows) (Rows, error
 		return rowsOf(r, made, nil)
 	})
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+		size, array := expansion{out: out}, run.Batch.Columns[at[0]:at[0]+1]
+		for _, r := range rows[from : from+len(run.At)] {
+			repeated := r.Bytes()
+			if op.Discard {
+				repeated -= record.ValueBytes(array, r.At, r.At+1)
+			}
+			if !size.add(int64(array[0].Offsets[r.At+1]-array[0].Offsets[r.At]), repeated) {
+				return errNoMemory
+			}
+		}
 		made, parents := expand(run)
 		for i, parent := range parents {
 			out.For(from + int(parent))

@@ -104,7 +104,8 @@ func overtake(rng *rand.Rand, changes []fact) {
 // A testPlan adds nodes, and fails its test if one is refused.
 type testPlan struct {
 	plan.Plan
-	t *testing.T
+	t    *testing.T
+	lake string
 }
 
 func (p *testPlan) add(name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
@@ -144,7 +145,7 @@ func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
 				inputs[n.Name] = stream.Map(facts, n.Name+" columns", func(f fact) Row { return f.row(n.Schema) })
 			}
 		}
-		rows, err := Build(g, &p.Plan, Options{Inputs: inputs})
+		rows, err := Build(g, &p.Plan, Options{Inputs: inputs, Lake: p.lake})
 		if err == nil {
 			stream.Discard(stream.Map(rows[p.Nodes[len(p.Nodes)-1]], "result", func(r Row) stream.Change[string] {
 				return stream.Change[string]{Kind: r.Change, Row: lineOf(r)}

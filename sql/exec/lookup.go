@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
@@ -17,15 +18,22 @@ type badRowError struct{ error }
 
 func isBadRow(err error) bool { return errors.As(err, new(badRowError)) }
 
+// copyTimeout is how long a lookup may wait for the copy of its table.
+const copyTimeout = time.Hour
+
 func (b *builder) lookup(n *plan.Node, op plan.Lookup, rows Rows) Rows {
-	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, rows)
+	timeout := askTimeout
+	if op.Table != "" {
+		timeout = copyTimeout
+	}
+	return b.lookupWith(n, n.Schema.Index(op.By), b.finder(n.Name, op), false, timeout, rows)
 }
 
 // lookupWith adds what find returns for a column to each row. With skipNulls, nothing is found for a null.
-func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, rows Rows) Rows {
+func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, timeout time.Duration, rows Rows) Rows {
 	b.trial.stop(b.rejected)
 	if b.retry.Times > 0 {
-		find = b.withRetries(find)
+		find = b.withRetries(find, timeout)
 	}
 	return b.addFound(n, rows, func(ctx context.Context, r Row, deleted bool) (*Row, error) {
 		value := r.Value(by)
@@ -33,15 +41,15 @@ func (b *builder) lookupWith(n *plan.Node, by int, find finder, skipNulls bool, 
 			return nil, nil
 		}
 		return find(ctx, value.Text())
-	}, b.lookupTries()...)
+	}, b.lookupTries(timeout)...)
 }
 
 // lookupTries returns how a call is repeated. With a retry policy, withRetries does that.
-func (b *builder) lookupTries() []stream.CallOption {
+func (b *builder) lookupTries(timeout time.Duration) []stream.CallOption {
 	if b.retry.Times > 0 {
-		return []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*askTimeout)}
+		return []stream.CallOption{stream.Tries(1), stream.Timeout(b.retry.Within + time.Duration(b.retry.Times+2)*timeout)}
 	}
-	return []stream.CallOption{stream.Tries(5)}
+	return []stream.CallOption{stream.Tries(5), stream.Timeout(timeout)}
 }
 
 // addFound adds the columns that find returns to each row, and rejects the rows for which it returns a badRowError.
@@ -75,10 +83,10 @@ func (b *builder) addFound(n *plan.Node, rows Rows, find func(ctx context.Contex
 }
 
 // withRetries repeats a lookup as the error policy says. When no try is left the row is bad, unless that fails the job.
-func (b *builder) withRetries(find finder) finder {
+func (b *builder) withRetries(find finder, timeout time.Duration) finder {
 	return func(ctx context.Context, value string) (found *Row, err error) {
 		var bad error
-		err = retried(ctx, b.retry, func(ctx context.Context) (err error) {
+		err = retried(ctx, b.retry, timeout, func(ctx context.Context) (err error) {
 			found, err = find(ctx, value)
 			if isBadRow(err) {
 				bad, err = err, nil
@@ -88,7 +96,7 @@ func (b *builder) withRetries(find finder) finder {
 		switch {
 		case bad != nil:
 			return nil, bad
-		case err != nil && ctx.Err() == nil && b.action != plan.Fail:
+		case err != nil && ctx.Err() == nil && b.action != plan.Fail && !errors.As(err, new(*jobmem.ExceededError)):
 			return nil, badRowError{err}
 		}
 		return found, err

@@ -1,27 +1,28 @@
 package exec
 
 import (
+	"cmp"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
+	"unsafe"
 
-	"github.com/weirstream/weir/connectors/delta/driver"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/formats/intake"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/tablecopy"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -56,117 +57,170 @@ func (b *builder) finder(step string, op plan.Lookup) finder {
 			return &Row{Batch: made}, nil
 		})
 	}
-	open, name := fileRows, op.File
+	e := &enrichment{key: op.Key, wanted: wanted, layout: column.NewLayout(wanted), read: read}
 	if op.Table != "" {
-		open, name = b.lakeTables().rows, op.Table
+		return reloading(op.Table, op.Keep, b.tableLoader(op.Table, e))
 	}
-	return whole(op.Keep, func(ctx context.Context) (map[string]*Row, error) {
-		all, err := index(open(ctx, name), op.Key, wanted, read)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-		return all, nil
-	})
+	return reloading(op.File, op.Keep, fileLoader(op.File, e))
 }
 
-// index reads rows by the values of their key.
-func index(rows iter.Seq2[*column.Batch, error], key string, wanted *column.Schema, read func([]byte, *column.Batch) error) (map[string]*Row, error) {
-	all, made := map[string]*Row{}, column.NewBatch(wanted)
-	for b, err := range rows {
+// An enrichment converts the rows of a file or a table to the columns that a step adds.
+type enrichment struct {
+	key    string
+	wanted *column.Schema
+	layout *column.Layout
+	read   func(json []byte, to *column.Batch) error
+}
+
+// columns returns those that it reads.
+func (e *enrichment) columns() []column.Field {
+	return append(slices.Clone(e.wanted.Fields), column.Field{Name: e.key})
+}
+
+// enrichKey returns the key of a value. It begins with the length, so that no key is a prefix of another.
+func enrichKey(value string) []byte {
+	return append(binary.BigEndian.AppendUint32(nil, uint32(len(value))), value...)
+}
+
+func (e *enrichment) duplicate(key string) error {
+	return fmt.Errorf("two rows have the %s %q: one is looked up", e.key, key[4:])
+}
+
+// encode is a tablecopy.EncodeFunc.
+func (e *enrichment) encode(b *column.Batch, emit func(row int, key, value []byte)) error {
+	named := &column.Schema{Fields: slices.Clone(b.Schema.Fields)}
+	for _, f := range e.columns() {
+		i := b.Schema.Index(f.Name)
+		if i < 0 {
+			return fmt.Errorf("it has no column %s", f.Name)
+		}
+		named.Fields[i].Name = f.Name
+	}
+	at, made := b.Schema.Index(e.key), column.NewBatch(e.wanted)
+	var packed []byte
+	for i, r := range record.All(&column.Batch{Schema: named, Len: b.Len, Columns: b.Columns}) {
+		line, err := rowJSON.Append(nil, spi.Pointer(&r))
+		if err == nil {
+			err = e.read(line, made)
+		}
+		value := r.Value(at).Text()
 		if err != nil {
+			return fmt.Errorf("the row of %q: %w", value, err)
+		}
+		packed = e.layout.Append(packed[:0], made.Columns, made.Len-1)
+		emit(i, enrichKey(value), packed)
+	}
+	return nil
+}
+
+// decode returns the row of a value that encode has made, or nil if none was found.
+func (e *enrichment) decode(packed string, found bool) (*Row, error) {
+	if !found {
+		return nil, nil
+	}
+	made := column.NewBatch(e.wanted)
+	made.Len = 1
+	return &Row{Batch: made}, e.layout.Unpack(made.Columns, column.Packed(packed))
+}
+
+// A loader reads the current rows of a file or a table. Its calls do not overlap.
+type loader func(ctx context.Context) (finder, error)
+
+func (b *builder) tableLoader(name string, e *enrichment) loader {
+	shared := b.copyOf(name, e.columns(), 0, tablecopy.Options{Encode: e.encode, Duplicate: e.duplicate})
+	return func(ctx context.Context) (finder, error) {
+		table, err := shared.update(ctx)
+		return func(_ context.Context, value string) (*Row, error) {
+			packed, found := "", false
+			err := table.Read(func(v *tablecopy.View) error {
+				return v.Get(enrichKey(value), func(row string) bool {
+					packed, found = row, true
+					return false
+				})
+			})
+			if err != nil {
+				return nil, err
+			}
+			return e.decode(packed, found)
+		}, err
+	}
+}
+
+func fileLoader(name string, e *enrichment) loader {
+	use := jobmem.Use{What: "the rows of its lookup file", Cure: "Import the file into a Delta table and look that up"}
+	var inUse *jobmem.Reservation
+	return func(ctx context.Context) (finder, error) {
+		memory := jobmem.FromContext(ctx).Pinned(use)
+		all, err := e.readFile(ctx, name, memory)
+		if err != nil {
+			memory.Release()
 			return nil, err
 		}
-		at := b.Schema.Index(key)
-		named := &column.Schema{Fields: slices.Clone(b.Schema.Fields)}
-		for _, f := range append(slices.Clone(wanted.Fields), column.Field{Name: key}) {
-			i := b.Schema.Index(f.Name)
-			if i < 0 {
-				return nil, fmt.Errorf("it has no column %s", f.Name)
-			}
-			named.Fields[i].Name = f.Name
+		inUse.Release()
+		inUse = memory
+		return func(_ context.Context, value string) (*Row, error) {
+			packed, found := all[string(enrichKey(value))]
+			return e.decode(packed, found)
+		}, nil
+	}
+}
+
+func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.Reservation) (map[string]string, error) {
+	src, err := intake.Open(ctx, []string{name}, nil, intake.Options{})
+	if err != nil {
+		return nil, err
+	}
+	all, bytes := map[string]string{}, 0
+	var duplicate error
+	add := func(_ int, key, value []byte) {
+		if _, found := all[string(key)]; found && duplicate == nil {
+			duplicate = e.duplicate(string(key))
 		}
-		for _, r := range record.All(&column.Batch{Schema: named, Len: b.Len, Columns: b.Columns}) {
-			line, err := rowJSON.Append(nil, spi.Pointer(&r))
-			if err == nil {
-				err = read(line, made)
-			}
-			value := r.Value(at).Text()
-			if err != nil {
-				return nil, fmt.Errorf("the row of %q: %w", value, err)
-			}
-			if all[value] != nil {
-				return nil, fmt.Errorf("two rows have the %s %q: one is looked up", key, value)
-			}
-			all[value] = &Row{Batch: made, At: int32(made.Len - 1)}
+		all[string(key)] = string(value)
+		bytes += len(key) + len(value) + rowOverhead
+	}
+	for b, err := range src.Rows(ctx) {
+		if err == nil {
+			err = e.encode(b, add)
+		}
+		if err := cmp.Or(duplicate, err, memory.Resize(int64(bytes))); err != nil {
+			return nil, err
 		}
 	}
 	return all, nil
 }
 
-func fileRows(ctx context.Context, name string) iter.Seq2[*column.Batch, error] {
-	src, err := intake.Open(ctx, []string{name}, nil, intake.Options{})
-	if err != nil {
-		return func(yield func(*column.Batch, error) bool) { yield(nil, err) }
-	}
-	return src.Rows(ctx)
-}
-
-// lakeTables reads the tables that lookups name.
-type lakeTables struct {
-	root string
-	open tablestore.Opener
-}
-
-func (b *builder) lakeTables() lakeTables {
-	return lakeTables{root: b.Lake, open: tablestore.NewOpener(b.Connectors.LakeStores())}
-}
-
-func (l lakeTables) rows(ctx context.Context, name string) iter.Seq2[*column.Batch, error] {
-	s, err := l.latestVersion(ctx, name)
-	if err != nil {
-		return func(yield func(*column.Batch, error) bool) { yield(nil, err) }
-	}
-	return s.Scan(ctx, deltalake.ScanOptions{})
-}
-
-func (l lakeTables) latestVersion(ctx context.Context, name string) (*deltalake.Snapshot, error) {
-	uri, err := driver.Find(ctx, l.open, name, l.root)
-	var store deltalake.Store
-	if err == nil {
-		store, err = l.open(ctx, uri)
-	}
-	var t *deltalake.Table
-	if err == nil {
-		t, err = deltalake.Open(ctx, store, deltalake.TableOptions{})
-	}
-	if err != nil {
-		return nil, err
-	}
-	return t.Latest(), nil
-}
-
-// whole looks up in what load returns, which is loaded again after a while. Until then, and where it
-// cannot be loaded again, the old one counts.
-func whole(keep time.Duration, load func(ctx context.Context) (map[string]*Row, error)) finder {
+// reloading looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay in use.
+func reloading(name string, keep time.Duration, load loader) finder {
 	var mu sync.Mutex
-	var all map[string]*Row
+	var find finder
 	var until time.Duration
 	wall := clock.Wall()
-	return func(ctx context.Context, value string) (*Row, error) {
+	current := func(ctx context.Context) (finder, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if all == nil || wall.Monotonic() > until {
-			now, err := load(ctx)
-			if err != nil && all == nil {
-				return nil, err
-			}
-			spi.Requests(ctx).Report("the lookup table", err)
-			if err == nil {
-				all = now
-			}
-			until = wall.Monotonic() + keep
+		if find != nil && wall.Monotonic() <= until {
+			return find, nil
 		}
-		return all[value], nil
+		loaded, err := load(ctx)
+		if err == nil {
+			find = loaded
+		} else {
+			err = fmt.Errorf("%s: %w", name, err)
+		}
+		if find == nil {
+			return nil, err
+		}
+		spi.Requests(ctx).Report("the lookup table", err)
+		until = wall.Monotonic() + keep
+		return find, nil
+	}
+	return func(ctx context.Context, value string) (*Row, error) {
+		find, err := current(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return find(ctx, value)
 	}
 }
 
@@ -175,9 +229,11 @@ func cached(keep time.Duration, find finder) finder {
 	type answer struct {
 		row   *Row
 		until time.Duration
+		bytes int64
 	}
 	var mu sync.Mutex
-	known := map[string]answer{}
+	var memory *jobmem.Reservation
+	known, bytes := map[string]answer{}, int64(0)
 	wall := clock.Wall()
 	return func(ctx context.Context, value string) (*Row, error) {
 		mu.Lock()
@@ -192,10 +248,19 @@ func cached(keep time.Duration, find finder) finder {
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		if len(known) >= mostAnswers {
-			clear(known)
+		if memory == nil {
+			memory = jobmem.FromContext(ctx).Spillable()
 		}
-		known[value] = answer{row, wall.Monotonic() + keep}
+		if memory.Report(bytes) || len(known) >= mostAnswers {
+			clear(known)
+			bytes = 0
+		}
+		a = answer{row, wall.Monotonic() + keep, int64(len(value)) + rowOverhead}
+		if row != nil {
+			a.bytes += row.Bytes() + int64(len(row.Batch.Columns))*int64(unsafe.Sizeof(column.Vector{}))
+		}
+		bytes += a.bytes - known[value].bytes
+		known[value] = a
 		return row, nil
 	}
 }

@@ -1,29 +1,28 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
-	"time"
 
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/tablecopy"
 	"github.com/weirstream/weir/stream"
 )
 
-// A batchFunc computes the rows of a node from those of a plan.LookupTable below it.
-type batchFunc func(*column.Batch) (*column.Batch, error)
+// A batchFunc computes the rows of a node from those of a plan.LookupTable below it. It also returns the position in
+// its input of each row.
+type batchFunc func(*column.Batch) (*column.Batch, []int32, error)
 
 // compileAbove returns the function of the filters and projections from a plan.LookupTable up to a node, and the table.
 func compileAbove(n *plan.Node) (batchFunc, *plan.Node, error) {
 	if len(n.Inputs) == 0 {
-		return func(b *column.Batch) (*column.Batch, error) { return b, nil }, n, nil
+		return func(b *column.Batch) (*column.Batch, []int32, error) { return b, column.AllRows(b.Len), nil }, n, nil
 	}
 	below, table, err := compileAbove(n.Inputs[0])
 	var terms []*term
@@ -32,87 +31,54 @@ func compileAbove(n *plan.Node) (batchFunc, *plan.Node, error) {
 		terms, err = append(terms, t), errors.Join(err, termErr)
 	}
 	_, filters := n.Op.(plan.Filter)
-	return func(in *column.Batch) (*column.Batch, error) {
-		in, err := below(in)
+	return func(in *column.Batch) (*column.Batch, []int32, error) {
+		in, from, err := below(in)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		out := column.NewBatch(n.Schema)
 		if filters {
 			kept, err := terms[0].program.Rows(in)
 			out.Gather(in, kept)
-			return out, err
+			origins := make([]int32, len(kept))
+			for i, at := range kept {
+				origins[i] = from[at]
+			}
+			return out, origins, err
 		}
 		out.Len = in.Len
 		for i := 0; err == nil && i < len(terms); i++ {
 			out.Columns[i], err = terms[i].column(in, n.Schema.Fields[i])
 		}
-		return out, err
+		return out, from, err
 	}, table, err
 }
 
-// A loadedTable is the right input of a lookup join in memory. It does not change once it is loaded.
-type loadedTable struct {
-	rows  *column.Batch // with a last row of nulls
-	first map[string]int32
-	next  []int32 // by row: the next with its key, or -1
+// volatileAbove reports whether a batchFunc may give another result for the same row, as with now().
+func volatileAbove(n *plan.Node) bool {
+	return len(n.Inputs) > 0 && (slices.ContainsFunc(plan.Exprs(n.Op), (*expr.Expr).Volatile) || volatileAbove(n.Inputs[0]))
 }
 
-// A tableLoader loads a Delta table once for all subtasks of a process.
-type tableLoader struct {
-	plan.LookupTable
-	lake  lakeTables
-	side  *joinSide
-	above batchFunc
-	clock clock.Clock
-
-	mu       sync.Mutex // guards the rest, and is held during a load
-	table    *loadedTable
-	version  deltalake.Fingerprint
-	loadedAt time.Duration
-}
-
-// shared is the part of the TTL for which the other subtasks get a table without a look at its log.
-func (l *tableLoader) shared() time.Duration { return l.Keep / 4 }
-
-func (l *tableLoader) load(ctx context.Context) (*loadedTable, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.table != nil && l.clock.Monotonic()-l.loadedAt < l.shared() {
-		return l.table, nil
-	}
-	latest, err := l.lake.latestVersion(ctx, l.Table)
-	if err != nil {
-		return nil, fmt.Errorf("the lookup table %s: %w", l.Table, err)
-	}
-	if l.table != nil && latest.Fingerprint() == l.version {
-		l.loadedAt = l.clock.Monotonic()
-		return l.table, nil
-	}
-	t := &loadedTable{rows: column.NewBatch(l.side.schema), first: map[string]int32{}}
-	for batch, err := range latest.Scan(ctx, deltalake.ScanOptions{}) {
-		if err == nil {
-			batch, err = declaredColumns(batch, l.Columns)
-		}
-		if err == nil {
-			batch, err = l.above(batch)
-		}
+// encodeRight makes the entries of a lookup table's copy: the packed right rows of the join, by their keys.
+func encodeRight(declared *column.Schema, above batchFunc, side *joinSide) tablecopy.EncodeFunc {
+	return func(batch *column.Batch, emit func(row int, key, value []byte)) error {
+		batch, err := declaredColumns(batch, declared)
 		if err != nil {
-			return nil, fmt.Errorf("the lookup table %s: %w", l.Table, err)
+			return err
 		}
-		t.rows.Gather(batch, column.AllRows(batch.Len))
-	}
-	t.next = make([]int32, t.rows.Len)
-	for _, r := range slices.Backward(record.All(t.rows)) {
-		if anyNull(r, l.side.strict) {
-			continue
+		batch, origins, err := above(batch)
+		if err != nil {
+			return err
 		}
-		key := string(appendKey(nil, t.rows.Columns, l.side.keys, int(r.At)))
-		t.next[r.At], t.first[key] = t.find([]byte(key)), r.At
+		var key, value []byte
+		for i, origin := range origins {
+			if !anyNull(Row{Batch: batch, At: int32(i)}, side.strict) {
+				key, value = appendKey(key[:0], batch.Columns, side.keys, i), side.layout.Append(value[:0], batch.Columns, i)
+				emit(int(origin), key, value)
+			}
+		}
+		return nil
 	}
-	t.rows.Gather(nullRow(l.side.schema), []int32{0})
-	l.table, l.version, l.loadedAt = t, latest.Fingerprint(), l.clock.Monotonic()
-	return t, nil
 }
 
 // declaredColumns returns the columns of a table's rows that a plan reads.
@@ -137,15 +103,7 @@ func declaredColumns(in *column.Batch, want *column.Schema) (*column.Batch, erro
 	return out, nil
 }
 
-// find returns the first row of a key, or -1.
-func (t *loadedTable) find(key []byte) int32 {
-	if row, ok := t.first[string(key)]; ok {
-		return row
-	}
-	return -1
-}
-
-// A tableJoin joins runs of left rows with a loaded table.
+// A tableJoin joins runs of left rows with the copy of a table.
 type tableJoin struct {
 	*matcher
 	schema   *column.Schema
@@ -163,10 +121,28 @@ func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable
 	if op.Residual != nil && err == nil {
 		j.residual, err = compile(op.Residual, n.Schema)
 	}
-	loader := &tableLoader{LookupTable: table, lake: b.lakeTables(), side: m.right, above: above, clock: clock.Wall()}
-	return stream.ProcessFresh(rows, n.Name, loader.load, table.Keep-loader.shared(), func(out stream.Emitter[Row], t *loadedTable, rows []Row) error {
+	// A subtask takes over an update that is at most a quarter of the TTL old, and keeps it for the rest.
+	shared := b.copyOf(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
+		Encode: encodeRight(table.Columns, above, m.right), Volatile: volatileAbove(n.Inputs[1]),
+	})
+	if table.Keep == 0 {
+		shared.fresh = plan.MaxDuration
+	}
+	load := func(ctx context.Context) (*tablecopy.Copy, error) {
+		c, err := shared.update(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("the lookup table %s: %w", table.Table, err)
+		}
+		return c, nil
+	}
+	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.process), err
+}
+
+func (j *tableJoin) process(out stream.Emitter[Row], table *tablecopy.Copy, rows []Row) error {
+	size := &expansion{out: out}
+	return table.Read(func(v *tablecopy.View) error {
 		for from, run := range record.Runs(rows) {
-			made, lefts, err := j.join(t, run)
+			made, lefts, err := j.join(v, run, size)
 			if err != nil {
 				return err
 			}
@@ -176,58 +152,95 @@ func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable
 			}
 		}
 		return nil
-	}), err
+	})
 }
 
-// join returns the results of a run, and for each the position of its left row in the run.
-func (j *tableJoin) join(t *loadedTable, run record.Run) (*column.Batch, []int32, error) {
-	lefts, rights := make([]int32, 0, len(run.At)), make([]int32, 0, len(run.At))
-	var key []byte
-	for i, at := range run.At {
-		key = appendKey(key[:0], run.Batch.Columns, j.left.keys, int(at))
-		for row := t.find(key); row >= 0; row = t.next[row] {
-			lefts, rights = append(lefts, int32(i)), append(rights, row)
-		}
-	}
-	if j.residual != nil && len(lefts) > 0 {
-		kept, err := j.residual.program.Rows(j.pairs(t, run, lefts, rights))
-		if err != nil {
-			return nil, nil, err
-		}
-		for i, at := range kept {
-			lefts[i], rights[i] = lefts[at], rights[at]
-		}
-		lefts, rights = lefts[:len(kept)], rights[:len(kept)]
-	}
-	if j.kind == plan.LeftJoin {
-		lefts, rights = padded(lefts, rights, len(run.At), int32(t.rows.Len-1))
-	}
-	if len(lefts) == 0 {
-		return nil, nil, nil
-	}
-	return j.pairs(t, run, lefts, rights), lefts, nil
+// matches are pairs of a position in a run and a right row, in the order of the run.
+type matches struct {
+	lefts  []int32
+	rights []column.Packed
+}
+
+func newMatches(n int) matches { return matches{make([]int32, 0, n), make([]column.Packed, 0, n)} }
+
+func (m *matches) add(left int32, right column.Packed) {
+	m.lefts, m.rights = append(m.lefts, left), append(m.rights, right)
 }
 
 // padded adds a pair with the row nulls for each of n left rows that has none.
-func padded(lefts, rights []int32, n int, nulls int32) (allLefts, allRights []int32) {
+func (m *matches) padded(n int, nulls column.Packed) matches {
+	all, i := newMatches(n), 0
 	for left := range int32(n) {
-		if len(lefts) == 0 || lefts[0] != left {
-			allLefts, allRights = append(allLefts, left), append(allRights, nulls)
+		if i == len(m.lefts) || m.lefts[i] != left {
+			all.add(left, nulls)
 		}
-		for ; len(lefts) > 0 && lefts[0] == left; lefts, rights = lefts[1:], rights[1:] {
-			allLefts, allRights = append(allLefts, left), append(allRights, rights[0])
+		for ; i < len(m.lefts) && m.lefts[i] == left; i++ {
+			all.add(left, m.rights[i])
 		}
 	}
-	return allLefts, allRights
+	return all
 }
 
-func (j *tableJoin) pairs(t *loadedTable, run record.Run, lefts, rights []int32) *column.Batch {
-	at := make([]int32, len(lefts))
-	for i, left := range lefts {
+// find returns the pairs whose keys are equal.
+func (j *tableJoin) find(v *tablecopy.View, run record.Run, size *expansion) (matches, error) {
+	m, fits := newMatches(len(run.At)), true
+	var key []byte
+	for i, at := range run.At {
+		key = appendKey(key[:0], run.Batch.Columns, j.left.keys, int(at))
+		first, repeated := len(m.lefts), int64(0)
+		err := v.Get(key, func(right string) bool {
+			if len(m.lefts) == first+1 {
+				repeated = Row{Batch: run.Batch, At: at}.Bytes()
+			}
+			m.add(int32(i), column.Packed(right))
+			fits = size.add(1, repeated+int64(len(right)))
+			return fits
+		})
+		if err != nil || !fits {
+			return m, cmp.Or(err, errNoMemory)
+		}
+	}
+	return m, nil
+}
+
+// join returns the results of a run, and for each the position of its left row in the run.
+func (j *tableJoin) join(v *tablecopy.View, run record.Run, size *expansion) (*column.Batch, []int32, error) {
+	m, err := j.find(v, run, size)
+	if err == nil && j.residual != nil && len(m.lefts) > 0 {
+		m, err = j.filter(run, m)
+	}
+	if err == nil && j.kind == plan.LeftJoin {
+		m = m.padded(len(run.At), j.right.nulls)
+	}
+	if err != nil || len(m.lefts) == 0 {
+		return nil, nil, err
+	}
+	made, err := j.pairs(run, m)
+	return made, m.lefts, err
+}
+
+// filter returns the pairs for which the residual condition holds.
+func (j *tableJoin) filter(run record.Run, m matches) (matches, error) {
+	all, err := j.pairs(run, m)
+	if err != nil {
+		return m, err
+	}
+	holds, err := j.residual.program.Rows(all)
+	kept := matches{m.lefts[:0], m.rights[:0]}
+	for _, i := range holds {
+		kept.add(m.lefts[i], m.rights[i])
+	}
+	return kept, err
+}
+
+func (j *tableJoin) pairs(run record.Run, m matches) (*column.Batch, error) {
+	at := make([]int32, len(m.lefts))
+	for i, left := range m.lefts {
 		at[i] = run.At[left]
 	}
-	left, right := record.Run{Batch: run.Batch, At: at}.Pick(nil), record.Run{Batch: t.rows, At: rights}.Pick(nil)
-	return &column.Batch{Schema: j.schema, Len: len(at), Columns: slices.Concat(left.Columns, right.Columns)}
+	left, right := record.Run{Batch: run.Batch, At: at}.Pick(nil), column.NewBatch(j.right.schema)
+	err := j.right.layout.Unpack(right.Columns, m.rights...)
+	return &column.Batch{Schema: j.schema, Len: len(at), Columns: slices.Concat(left.Columns, right.Columns)}, err
 }
 
 // serviceLookup adds the operators of a lookup join with an HTTP service, which has one key and no other condition. The
@@ -247,7 +260,7 @@ func (b *builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupT
 		}
 		answer := &column.Batch{Schema: table.Schema, Len: 1, Columns: slices.Clone(found.Batch.Columns)}
 		answer.Columns[key] = keys
-		made, err := above(answer)
+		made, _, err := above(answer)
 		if err != nil {
 			return nil, badRowError{err}
 		}
@@ -256,5 +269,5 @@ func (b *builder) serviceLookup(n *plan.Node, op plan.Join, service plan.LookupT
 		}
 		return &Row{Batch: made}, nil
 	}
-	return b.lookupWith(n, n.Schema.Index(op.LeftKeys[0]), find, true, rows), err
+	return b.lookupWith(n, n.Schema.Index(op.LeftKeys[0]), find, true, askTimeout, rows), err
 }

@@ -58,10 +58,10 @@ func (b *builder) rowQuery(n *plan.Node, op plan.Lookup, rows Rows) (Rows, error
 		}
 		find := func(ctx context.Context, _ string) (*Row, error) { return queryRow(ctx, run, op, r) }
 		if b.retry.Times > 0 {
-			find = b.withRetries(find)
+			find = b.withRetries(find, askTimeout)
 		}
 		return find(ctx, "")
-	}, append(b.lookupTries(), stream.Capacity(queriesAtOnce))...), nil
+	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...), nil
 }
 
 // queryRow returns the result for a row, as one column with an array of objects.

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"errors"
+
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
@@ -16,8 +18,8 @@ func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) 
 	var process runFunc
 	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		err := f(out, rows, from, run)
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, errNoMemory) {
+			return err
 		}
 		half := len(run.At) / 2
 		if half == 0 {

@@ -31,20 +31,32 @@ func (b *builder) unnest(n *plan.Node, op plan.Unnest, rows Rows) (Rows, error) 
 		schema = plan.ElementSchema(t.program.Type())
 		levels = append(levels, level{t, column.Col(array.String(), t.program.Type()), schema})
 	}
-	expand := func(run record.Run) (*column.Batch, []int32, error) {
+	expand := func(run record.Run, size *expansion) (*column.Batch, []int32, error) {
 		elements, parents, err := flatten(levels, run.Pick(levels[0].array.need))
 		if err != nil {
 			return nil, nil, err
 		}
+		var repeated int64
+		for i, parent := range parents {
+			if op.As != "" && (i == 0 || parent != parents[i-1]) {
+				repeated = Row{Batch: run.Batch, At: run.At[parent]}.Bytes()
+			}
+			if !size.add(1, repeated) {
+				return nil, nil, errNoMemory
+			}
+		}
 		return elementRows(n.Schema, op.As != "", run, elements, parents), parents, nil
 	}
 	b.trial.add(func(r Row) ([]Row, error) {
-		made, _, err := expand(alone(r))
+		made, _, err := expand(alone(r), nil)
 		return rowsOf(r, made, err)
 	})
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		own := rows[from : from+len(run.At)]
-		made, parents, err := expand(run)
+		made, parents, err := expand(run, &expansion{out: out})
+		if errors.Is(err, errNoMemory) {
+			return err
+		}
 		if n.Mode == plan.Upsert && slices.ContainsFunc(own, Row.Gone) {
 			if len(own) > 1 {
 				return errSplitRun

@@ -18,6 +18,9 @@ func (b *builder) constantRows(n *plan.Node, op plan.Values) (Rows, error) {
 func repeat(n *plan.Node, op plan.Repeat, rows Rows) Rows {
 	times := n.Schema.Index(op.Times)
 	return stream.Process(rows, n.Name, func(out stream.Emitter[Row], r Row) {
+		if !(&expansion{out: out}).add(r.Value(times).Int, 0) {
+			return
+		}
 		for range r.Value(times).Int {
 			out.Emit(r)
 		}

@@ -14,7 +14,7 @@ import (
 type LookupTable struct {
 	Columns *column.Schema `plan:"Columns"`
 
-	Table string `plan:"Table"` // a Delta table, which is loaded whole
+	Table string `plan:"Table"` // a Delta table, of which each task manager keeps a copy
 
 	// URL is an HTTP service in place of a table. It answers with the row whose key is the query parameter Parameter.
 	URL       string `plan:"URL"`

@@ -1,0 +1,204 @@
+package tablecopy
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/jobmem"
+	"github.com/weirstream/weir/internal/scratchfs"
+)
+
+const (
+	entryBytes    = 112      // that an entry takes in memory besides its key and value
+	cacheBytes    = 32 << 20 // of Pebble, which takes its memtables out of that
+	memTableBytes = 8 << 20
+	// diskReserve stays free. A full disk would stall Pebble, and fail the other jobs of the node.
+	diskReserve = 256 << 20
+)
+
+// A position is the place of a row in the table.
+type position struct {
+	file fileID
+	row  int64
+}
+
+type entry struct {
+	key, value string
+	position
+	next int32 // in memory: the number of the next entry of the key, or 0
+}
+
+func newEntry(key, value []byte, at position) entry {
+	both := string(key) + string(value)
+	return entry{key: both[:len(key)], value: both[len(key):], position: at}
+}
+
+// appendKey appends the entry's key in Pebble.
+func (e *entry) appendKey(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, e.key...), uint64(e.file))
+	return binary.BigEndian.AppendUint64(b, uint64(e.row))
+}
+
+func splitKey(b []byte) (key []byte, at position) {
+	n := len(b) - 16
+	return b[:n], position{fileID(binary.BigEndian.Uint64(b[n:])), int64(binary.BigEndian.Uint64(b[n+8:]))}
+}
+
+// A chain has the numbers of the first and the last entry of a key, counted from 1.
+type chain struct{ first, last int32 }
+
+// A store holds entries in memory until it spills, and then in Pebble. Only updates change it.
+type store struct {
+	opts    *Options
+	readers sync.Locker // excludes them
+	memory  *jobmem.Reservation
+
+	entries []entry
+	chains  map[string]chain
+	db      *pebble.DB
+	dir     string
+
+	count, bytes int64
+	dead         int64        // about how many entries are
+	skipped      atomic.Int64 // dead entries that readers have passed
+}
+
+func (c *Copy) newStore() *store {
+	return &store{opts: &c.opts, readers: &c.mu, memory: c.opts.Memory.Spillable(), chains: map[string]chain{}}
+}
+
+func (s *store) add(entries []entry) error {
+	s.count += int64(len(entries))
+	for _, e := range entries {
+		s.bytes += int64(len(e.key) + len(e.value) + entryBytes)
+	}
+	if s.db != nil {
+		return errors.Join(write(s.db, s.dir, entries), s.fit())
+	}
+	s.readers.Lock()
+	for _, e := range entries {
+		e.next = 0
+		s.entries = append(s.entries, e)
+		c, number := s.chains[e.key], int32(len(s.entries))
+		if c.first == 0 {
+			c.first = number
+		} else {
+			s.entries[c.last-1].next = number
+		}
+		s.chains[e.key] = chain{c.first, number}
+	}
+	s.readers.Unlock()
+	return s.fit()
+}
+
+// fit counts the store's memory, and moves it to Pebble if it is too large or memory is short.
+func (s *store) fit() error {
+	if s.db == nil {
+		pressed := s.memory.Report(s.bytes) && s.bytes > memTableBytes
+		if s.opts.Dir == "" || !pressed && s.bytes <= s.opts.SpillBytes {
+			return nil
+		}
+		if err := s.spill(); err != nil {
+			return fmt.Errorf("its local copy: %w", err)
+		}
+	}
+	s.memory.Report(min(s.bytes, cacheBytes))
+	return nil
+}
+
+func (s *store) spill() error {
+	if err := os.MkdirAll(s.opts.Dir, 0o755); err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(s.opts.Dir, "table-")
+	if err != nil {
+		return err
+	}
+	db, err := pebble.Open(dir, &pebble.Options{
+		FS: scratchfs.New(vfs.Default), DisableWAL: true,
+		CacheSize: cacheBytes, MemTableSize: memTableBytes, Logger: quietLog{},
+		// By default, Pebble ends the process. The reader gets the error too.
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
+	})
+	if err != nil {
+		return errors.Join(err, os.RemoveAll(dir))
+	}
+	if err := write(db, dir, s.entries); err != nil {
+		return errors.Join(err, db.Close(), os.RemoveAll(dir))
+	}
+	s.readers.Lock()
+	defer s.readers.Unlock()
+	s.db, s.dir, s.entries, s.chains = db, dir, nil, nil
+	return nil
+}
+
+func write(db *pebble.DB, dir string, entries []entry) error {
+	if disk, err := vfs.Default.GetDiskUsage(dir); err == nil && disk.AvailBytes < diskReserve {
+		return fmt.Errorf("the disk of %s has less than %d MiB free: make room, or look up fewer columns: %w",
+			dir, diskReserve>>20, syscall.ENOSPC)
+	}
+	var key, value []byte
+	for len(entries) > 0 {
+		b := db.NewBatch()
+		for ; len(entries) > 0 && b.Len() < memTableBytes/16; entries = entries[1:] {
+			key, value = entries[0].appendKey(key[:0]), append(value[:0], entries[0].value...)
+			_ = b.Set(key, value, nil) // only an indexed batch can fail
+		}
+		if err := errors.Join(b.Commit(pebble.NoSync), b.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *store) read(of version, f func(*View) error) (err error) {
+	v := &View{version: of, store: s}
+	if s.db != nil {
+		if v.iter, err = s.db.NewIter(nil); err != nil {
+			return err
+		}
+		defer v.iter.Close() // its errors were returned by the reads
+	}
+	err = f(v)
+	s.skipped.Add(v.skipped)
+	return err
+}
+
+// each calls f for all entries. Those of a key come in the order in which they were added.
+func (s *store) each(f func(entry) error) error {
+	return s.read(version{}, func(v *View) (err error) {
+		if v.iter == nil {
+			for i := 0; err == nil && i < len(s.entries); i++ {
+				err = f(s.entries[i])
+			}
+			return err
+		}
+		for ok := v.iter.First(); ok && err == nil; ok = v.iter.Next() {
+			key, at := splitKey(v.iter.Key())
+			err = f(newEntry(key, v.iter.Value(), at))
+		}
+		return errors.Join(err, v.iter.Error())
+	})
+}
+
+func (s *store) close() error {
+	s.memory.Release()
+	if s.db == nil {
+		return nil
+	}
+	return errors.Join(s.db.Close(), os.RemoveAll(s.dir))
+}
+
+type quietLog struct{}
+
+func (quietLog) Infof(string, ...any)              {}
+func (quietLog) Errorf(string, ...any)             {}
+func (quietLog) Fatalf(format string, args ...any) { panic(fmt.Sprintf("pebble: "+format, args...)) }

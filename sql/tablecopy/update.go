@@ -1,0 +1,267 @@
+package tablecopy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+const (
+	batchRows = 1024
+	// Files are read concurrently, as far as they fit into readAheadBytes.
+	readAheadBytes = 32 << 20
+	maxReads       = 8
+)
+
+// A fileID stands for one reading of a data file. It is never used again, so dead entries stay dead.
+type fileID uint64
+
+type fileName struct {
+	path           string
+	size, modified int64
+}
+
+type file struct {
+	name    fileName
+	vector  *deltalake.DeletionVector
+	deleted deltalake.RowBitmap
+	entries int64 // that were stored for it
+}
+
+// A version says which entries are live. It is immutable once it is published.
+type version struct {
+	fingerprint deltalake.Fingerprint
+	layout      string // see columnsOf
+	files       map[fileID]*file
+}
+
+func (v *version) has(at position) bool {
+	f := v.files[at.file]
+	return f != nil && !f.deleted.Has(at.row)
+}
+
+// Update brings the copy to the newest version of the table. If it cannot, the copy keeps the version that it has.
+func (c *Copy) Update(ctx context.Context) error {
+	c.updating.Lock()
+	defer c.updating.Unlock()
+	if c.closed {
+		return errNotOpen
+	}
+	snap, err := c.newest(ctx)
+	if err == nil && (c.store == nil || snap.Fingerprint() != c.version.fingerprint) {
+		err = c.advance(ctx, snap)
+	}
+	if c.store == nil || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, c.tidy(ctx))
+}
+
+func (c *Copy) newest(ctx context.Context) (*deltalake.Snapshot, error) {
+	if c.table != nil {
+		if snap, err := c.table.Refresh(ctx); err == nil {
+			return snap, nil
+		}
+	}
+	table, err := c.opts.Open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.table = table
+	return table.Latest(), nil
+}
+
+// columnsOf returns the columns to read, and a text that changes when the same file may give other values for them.
+func (c *Copy) columnsOf(snap *deltalake.Snapshot) (columns []string, layout string) {
+	meta, read := snap.Metadata(), &column.Schema{}
+	for _, f := range snap.Schema().Fields {
+		if column.ContainsFold(c.opts.Columns, f.Name) {
+			columns, read.Fields = append(columns, f.Name), append(read.Fields, f)
+		}
+	}
+	layout = fmt.Sprint(meta.ID, meta.PartitionColumns, read.Struct())
+	if meta.Configuration["delta.columnMapping.mode"] != "" { // a name may now mean another stored column
+		layout += meta.SchemaString
+	}
+	return columns, layout
+}
+
+// An update is the way to the next version.
+type update struct {
+	*Copy
+	next    version
+	columns []string
+	ids     []fileID             // by index in Snapshot.Files
+	added   []*deltalake.AddFile // that must be read
+	dying   int64                // about how many entries are live now, and not in next
+	to      *store
+}
+
+func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
+	u := &update{Copy: c, to: c.store, next: version{fingerprint: snap.Fingerprint(), files: map[fileID]*file{}}}
+	u.columns, u.next.layout = c.columnsOf(snap)
+	if err := u.compare(ctx, snap.Files()); err != nil {
+		return err
+	}
+	if len(u.added) == len(u.ids) {
+		u.to, u.dying = c.newStore(), 0
+	}
+	before := u.to.count
+	err := u.load(ctx, snap)
+	switch {
+	case err == nil:
+		u.to.dead += u.dying
+		return c.publish(u.to, u.next)
+	case u.to == c.store:
+		u.to.dead += u.to.count - before
+		return err
+	}
+	return errors.Join(err, u.to.close())
+}
+
+// compare finds the files whose entries can stay, and reads the deletion vectors that have changed.
+func (u *update) compare(ctx context.Context, adds []*deltalake.AddFile) error {
+	known := map[fileName]fileID{}
+	if u.next.layout == u.version.layout && !u.opts.Volatile {
+		for id, f := range u.version.files {
+			known[f.name] = id
+			u.dying += f.entries
+		}
+	}
+	files := make([]file, len(adds))
+	var reads errgroup.Group
+	reads.SetLimit(maxReads)
+	for i, a := range adds {
+		f := &files[i]
+		f.name, f.vector = fileName{a.Path, a.Size, a.ModificationTime}, a.DeletionVector
+		if old := u.version.files[known[f.name]]; old != nil && reflect.DeepEqual(old.vector, f.vector) {
+			f.deleted = old.deleted
+		} else if f.vector != nil {
+			reads.Go(func() (err error) {
+				f.deleted, err = u.table.ReadVector(ctx, a)
+				return err
+			})
+		}
+	}
+	if err := reads.Wait(); err != nil {
+		return err
+	}
+	for i, a := range adds {
+		f := &files[i]
+		id := known[f.name]
+		delete(known, f.name)
+		if old := u.version.files[id]; old != nil && isSubset(old.deleted, f.deleted) {
+			f.entries = old.entries
+			u.dying += f.deleted.Count() - old.deleted.Count() - old.entries
+		} else { // also after a RESTORE has brought deleted rows back
+			u.lastID++
+			id, u.added = u.lastID, append(u.added, a)
+		}
+		u.ids, u.next.files[id] = append(u.ids, id), f
+	}
+	return nil
+}
+
+func isSubset(a, b deltalake.RowBitmap) bool {
+	for i, word := range a {
+		if word != 0 && (i >= len(b) || word&^b[i] != 0) {
+			return false
+		}
+	}
+	return true
+}
+
+// load stores the entries of the added files.
+func (u *update) load(ctx context.Context, snap *deltalake.Snapshot) error {
+	largest := int64(1)
+	for _, a := range u.added {
+		largest = max(largest, a.Size)
+	}
+	o := deltalake.ScanOptions{Columns: u.columns, Positions: true, BatchRows: batchRows}
+	o.Parallelism = int(min(maxReads, 1+readAheadBytes/largest))
+	if len(u.added) < len(u.ids) {
+		return snap.ReadFiles(ctx, u.added, o, u.add)
+	}
+	for b, err := range snap.Scan(ctx, o) {
+		if err == nil {
+			err = u.add(b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (u *update) add(b *deltalake.Batch) error {
+	n := len(b.Columns) - 2 // the positions come last
+	files, rows := b.Columns[n].Ints, b.Columns[n+1].Longs
+	schema := &column.Schema{Fields: slices.Clip(b.Schema.Fields[:n])}
+	entries := make([]entry, 0, b.Len)
+	err := u.opts.Encode(&column.Batch{Schema: schema, Len: b.Len, Columns: b.Columns[:n:n]},
+		func(i int, key, value []byte) {
+			id := u.ids[files[i]]
+			u.next.files[id].entries++
+			entries = append(entries, newEntry(key, value, position{id, rows[i]}))
+		})
+	if err == nil && u.opts.Duplicate != nil {
+		err = u.checkUnique(entries)
+	}
+	if err != nil {
+		return err
+	}
+	return u.to.add(entries)
+}
+
+// checkUnique refuses entries whose keys the next version has already.
+func (u *update) checkUnique(entries []entry) error {
+	seen := make(map[string]bool, len(entries))
+	return u.to.read(u.next, func(v *View) error {
+		for _, e := range entries {
+			found := seen[e.key]
+			if err := v.Get([]byte(e.key), func(string) bool { found = true; return false }); err != nil {
+				return err
+			}
+			if found {
+				return u.opts.Duplicate(e.key)
+			}
+			seen[e.key] = true
+		}
+		return nil
+	})
+}
+
+// tidy rewrites the store without its dead entries, once they take half of it or have cost readers as much as a rewrite.
+func (c *Copy) tidy(ctx context.Context) error {
+	const skipsPerWrite = 16
+	from := c.store
+	if from.dead == 0 || 2*from.dead < from.count && from.skipped.Load() < skipsPerWrite*from.count {
+		return from.fit()
+	}
+	to := c.newStore()
+	var live []entry
+	err := from.each(func(e entry) (err error) {
+		if c.version.has(e.position) {
+			live = append(live, e)
+		}
+		if len(live) == batchRows {
+			err = errors.Join(ctx.Err(), to.add(live))
+			live = live[:0]
+		}
+		return err
+	})
+	if err == nil {
+		err = to.add(live)
+	}
+	if err != nil {
+		return errors.Join(err, to.close())
+	}
+	return c.publish(to, c.version)
+}
