@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/actors/internal/fake"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -76,7 +77,7 @@ func (b *boss) locked(f func()) {
 
 func (b *boss) Ready(dataflow.SubtaskID) { b.locked(func() { b.ready++ }) }
 
-func (b *boss) Acked(s dataflow.SubtaskID, e dataflow.Epoch, p dataflow.Part, fresh []dataflow.FileRef) {
+func (b *boss) Acked(s dataflow.SubtaskID, e dataflow.Epoch, p dataflow.Part, fresh []dataflow.FileRef, _ control.Allowance) {
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
 	b.locked(func() {
 		if b.parts[e] == nil {
@@ -109,6 +110,8 @@ func (b *boss) handles() map[dataflow.OperatorID][]dataflow.CommitHandle {
 func (b *boss) Passed(_ dataflow.Epoch, p dataflow.Part, _ float64) {
 	b.locked(func() { b.passed = append(b.passed, p) })
 }
+
+func (*boss) Probed(dataflow.SubtaskID, control.ProbeID, bool) {}
 
 func (b *boss) CaughtUp(dataflow.SubtaskID) { b.locked(func() { b.caughtUp++ }) }
 

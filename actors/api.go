@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/tablewatch"
@@ -54,7 +55,9 @@ type Events interface {
 	// fresh are the files of part without an Object, those to be uploaded; a file may
 	// be fresh in several acks until the store knows its object. The receiver owns
 	// both.
-	Acked(s dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef)
+	Acked(s dataflow.SubtaskID, e dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef, a control.Allowance)
+	// Probed answers Probe, as subtask.Config.Probed says.
+	Probed(s dataflow.SubtaskID, id control.ProbeID, changed bool)
 	// Cut: before Acked of the epoch of Attempt.Leave, what the next attempt needs of the part.
 	Cut(epoch dataflow.Epoch, part dataflow.Part)
 	// Passed: before that, the barrier of Attempt.Move has passed a subtask with a store. part has no files;

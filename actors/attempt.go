@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
 	"github.com/weirstream/weir/internal/jobsettings"
 	"github.com/weirstream/weir/internal/objstore"
@@ -162,6 +163,13 @@ func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
 		a.order(flushWriters, e)
 	case spi.FlushQueues:
 		a.order(flushQueues, e)
+	}
+}
+
+// Probe asks every subtask whether it needs a checkpoint. Each answers Events.Probed.
+func (a *Attempt) Probe(p control.Probe) {
+	for _, d := range a.drivers {
+		a.send(d, probe(p))
 	}
 }
 

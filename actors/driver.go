@@ -188,6 +188,10 @@ func (d *driver) file(msg message) {
 		d.look(msg)
 	case order:
 		d.obey(msg)
+	case probe:
+		if d.m != nil {
+			d.m.Probe(msg.ID, msg.Finished)
+		}
 	case opened:
 		d.opened(msg)
 	case arrived:
@@ -415,7 +419,7 @@ func (e effects) Write(epoch dataflow.Epoch, seq int, frozen []spi.Frozen) {
 }
 
 func (e effects) Acked(epoch dataflow.Epoch, part dataflow.Part, fresh []dataflow.FileRef) {
-	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh)
+	e.d.a.opts.Events.Acked(e.d.id, epoch, part, fresh, e.d.m.Allows())
 }
 
 func (e effects) Cut(epoch dataflow.Epoch, part dataflow.Part) { e.d.a.opts.Events.Cut(epoch, part) }

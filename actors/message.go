@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/actors/frame"
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -18,6 +19,7 @@ import (
 //	attached  background          Events.Ready
 //	started   background          none: rows flow
 //	order     worker              Events.Acked, Declined, Ended
+//	probe     worker              Events.Probed
 //	sample    worker              a Snapshot has it
 //	*items    upstream subtask    *credit, when half a window was consumed
 //	*framed   a link's reader     *credit, as a frame
@@ -49,6 +51,8 @@ type (
 		verb  verb
 		epoch dataflow.Epoch
 	}
+	// probe asks whether the subtask needs a checkpoint.
+	probe control.Probe
 	// items are what one turn of a sender put on one channel. Pooled.
 	items struct {
 		in    int
@@ -88,6 +92,7 @@ func (arrived) subtaskMessage()   {}
 func (confirmed) subtaskMessage() {}
 func (attached) subtaskMessage()  {}
 func (started) subtaskMessage()   {}
+func (probe) subtaskMessage()     {}
 func (order) subtaskMessage()     {}
 func (*items) subtaskMessage()    {}
 func (*framed) subtaskMessage()   {}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -46,6 +47,7 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	}
 	cfg.Monotonic = func() int64 { return int64(a.rt.clock.Monotonic()) }
 	cfg.Crowded = a.opts.Crowded
+	cfg.Probed = func(id control.ProbeID, changed bool) { a.opts.Events.Probed(d.id, id, changed) }
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Trace = a.opts.BatchRows, a.opts.MemoryBudget(), a.opts.Trace
 	if cfg.Drift, err = a.drift(); err != nil {
 		return err
@@ -261,9 +263,11 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 		return err
 	}
 	c.Flusher, _ = w.(spi.Flusher)
+	c.Sink = subtask.TraitsOf(w)
 	for _, h := range env.Hooks {
 		if h.Wrap != nil {
 			w = h.Wrap(w)
+			c.Sink.Add(w)
 		}
 	}
 	c.Writer = fencedWriter{w, a.ctx}
@@ -274,6 +278,9 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 	com, err := driver.OpenCommitter(ctx, env)
 	if err != nil {
 		return err
+	}
+	if idler, ok := com.(spi.Idler); ok {
+		c.Sink.Idlers = append(c.Sink.Idlers, idler)
 	}
 	a.mu.Lock()
 	d.commits = append(d.commits, newCommits(d, op.Name, com))

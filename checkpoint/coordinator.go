@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/retry"
 )
 
@@ -80,6 +81,7 @@ type Coordinator struct {
 	wantFinal  bool
 	stopping   bool // the last epoch asked for is complete
 
+	idle  idleState
 	stats []Stat
 }
 
@@ -96,6 +98,7 @@ type pending struct {
 	opened     time.Time
 	waiting    map[dataflow.SubtaskID]bool
 	parts      []dataflow.Part
+	allows     control.Allowance // by all of parts
 	publishing bool
 }
 
@@ -156,6 +159,8 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 		return c.opened(now, ev)
 	case Acked:
 		return c.acked(now, ev)
+	case Probed:
+		return c.probed(now, ev)
 	case Declined:
 		if c.pending == nil || c.pending.epoch != ev.Epoch || c.pending.publishing {
 			return nil // late: that epoch was given up, or has every part
@@ -208,17 +213,25 @@ func (c *Coordinator) open(now time.Time) []Effect {
 		c.requests = c.requests[1:]
 	case now.Before(c.due(now)):
 		return nil
+	case c.maySkip(now):
+		return c.probe(now)
 	default:
-		r = request{kind: Periodic}
-		// The gap holds from start to start: that this one was noticed a little late
-		// does not put off all that follow.
-		if every := c.interval(now); now.Sub(c.last)-every < min(every/4, mostDrift) {
-			asked = c.last.Add(every)
-		}
+		r, asked = request{kind: Periodic}, c.scheduled(now)
 	}
+	c.idle.mustTake()
 	r.before, c.last = c.last, asked
 	c.opening = &r
 	return []Effect{OpenEpoch{Attempt: c.attempt, Kind: r.kind}}
+}
+
+// scheduled returns the time from which the interval after a periodic checkpoint counts. The gap holds from start to
+// start: that one was noticed a little late does not put off all that follow.
+func (c *Coordinator) scheduled(now time.Time) time.Time {
+	every := c.interval(now)
+	if late := now.Sub(c.last) - every; late >= 0 && late < min(every/4, mostDrift) {
+		return c.last.Add(every)
+	}
+	return now
 }
 
 // mostDrift is the most by which an epoch may be late without moving the next.
@@ -255,6 +268,12 @@ func (c *Coordinator) due(now time.Time) time.Time {
 		return now.Add(every)
 	}
 	due := c.last.Add(every)
+	switch {
+	case c.idle.changed:
+		due = now
+	case len(c.idle.waiting) > 0:
+		due = c.idle.sent.Add(c.opts.RepeatCommit) // by then the probe counts as lost
+	}
 	for _, later := range [...]time.Time{c.end.Add(max(c.opts.MinPause, c.backoff())), c.putOff} {
 		if later.After(due) {
 			due = later
@@ -300,7 +319,7 @@ func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 	for _, u := range ev.Unfinished {
 		c.unfinished = append(c.unfinished, newCommitting(u))
 	}
-	c.last, c.end = now, now
+	c.last, c.end, c.idle = now, now, idleState{}
 	if ev.Running != nil {
 		return c.takeOver(now, ev.Running)
 	}
@@ -321,7 +340,7 @@ func (c *Coordinator) stopped(now time.Time, reason string) (out []Effect) {
 	for _, r := range c.requests {
 		out = append(out, answer(r, 0, "", reason)...)
 	}
-	c.pending, c.opening, c.requests, c.aborted = nil, nil, nil, ""
+	c.pending, c.opening, c.requests, c.aborted, c.idle = nil, nil, nil, "", idleState{}
 	c.running, c.absent, c.mending, c.subtasks, c.unfinished = false, false, false, nil, nil
 	return out
 }
@@ -336,7 +355,7 @@ func (c *Coordinator) opened(now time.Time, ev Opened) []Effect {
 		c.last = r.before // tried again at the next tick
 		return answer(r, 0, "", ev.Err.Error())
 	}
-	p := &pending{epoch: ev.Epoch, req: r, opened: now, waiting: map[dataflow.SubtaskID]bool{}}
+	p := &pending{epoch: ev.Epoch, req: r, opened: now, allows: control.AllowAll, waiting: map[dataflow.SubtaskID]bool{}}
 	for _, s := range c.subtasks {
 		p.waiting[s] = true
 	}
@@ -355,6 +374,7 @@ func (c *Coordinator) acked(now time.Time, ev Acked) []Effect {
 	}
 	delete(p.waiting, ev.Part.Subtask)
 	p.parts = append(p.parts, ev.Part)
+	p.allows &= ev.Allows
 	if len(p.waiting) > 0 {
 		return nil
 	}
@@ -372,7 +392,7 @@ func (c *Coordinator) published(now time.Time, ev Published) []Effect {
 		return c.abort(now, ev.Err.Error())
 	}
 	total, _ := (&Manifest{Parts: p.parts}).Bytes()
-	return []Effect{RecordComplete{Attempt: c.attempt, Ref: ev.Ref, Bytes: total}}
+	return []Effect{RecordComplete{Attempt: c.attempt, Ref: ev.Ref, Bytes: total, Allows: p.allows}}
 }
 
 func (c *Coordinator) completed(now time.Time, ev Completed) []Effect {
@@ -385,6 +405,7 @@ func (c *Coordinator) completed(now time.Time, ev Completed) []Effect {
 	}
 	c.pending, c.end, c.failures, c.complete, c.took, c.covered = nil, now, 0, p.epoch, now.Sub(p.opened), p.opened
 	c.aborted = ""
+	c.restFrom(p)
 	m := Manifest{Parts: p.parts}
 	total, fresh := m.Bytes()
 	c.record(p, now, "completed", "", total, fresh)

@@ -5,7 +5,6 @@
 // goroutine, clock, log or I/O. The publishing functions (Publish, Mark, Load)
 // are the only I/O, through an objstore.Store and on the caller's goroutine.
 //
-// Durability: an epoch is complete when, and only when, the Raft entry that
-// carries its manifest's hash is applied. The manifest lies there before, the
-// marker beside it after. Format: docs/format/manifest.md.
+// Durability: an epoch is complete when the Raft log and the pipeline's journal have its manifest's hash. The manifest
+// is written before that, and its markers, if it gets any, afterwards. Format: docs/format/manifest.md.
 package checkpoint

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 )
 
 // Events of the Coordinator. Each may come late or twice; what is stale by
@@ -17,6 +18,7 @@ import (
 //	Request         user             -
 //	Opened          Raft             OpenEpoch
 //	Acked, Declined subtask          Trigger
+//	Probed          node             Probe
 //	Published       object store     PublishManifest
 //	Completed       Raft             RecordComplete
 //	Committed       committer        Commit
@@ -65,9 +67,12 @@ type (
 	}
 	// Acked brings the durable part of one subtask.
 	Acked struct {
-		Epoch dataflow.Epoch
-		Part  dataflow.Part
+		Epoch  dataflow.Epoch
+		Part   dataflow.Part
+		Allows control.Allowance
 	}
+	// Probed says that some subtasks are unchanged, or that one has changed.
+	Probed control.Probed
 	// Declined says that a subtask could not take part.
 	Declined struct {
 		Epoch   dataflow.Epoch
@@ -131,6 +136,7 @@ func (Restored) event()       {}
 func (Request) event()        {}
 func (Opened) event()         {}
 func (Acked) event()          {}
+func (Probed) event()         {}
 func (Declined) event()       {}
 func (Published) event()      {}
 func (Completed) event()      {}
@@ -159,6 +165,10 @@ type (
 		Complete dataflow.Epoch
 		Last     bool // the attempt is to stop behind it
 	}
+	// Probe asks all subtasks whether they have changed; Probed answers.
+	Probe struct{ ID control.ProbeID }
+	// Skipped says that none has, so that a periodic checkpoint is not taken.
+	Skipped struct{}
 	// PublishManifest puts the manifest; Published answers.
 	PublishManifest struct {
 		Attempt dataflow.Attempt
@@ -167,12 +177,12 @@ type (
 		Opened  time.Time
 		Parts   []dataflow.Part
 	}
-	// RecordComplete makes the epoch complete in Raft, then puts its marker;
-	// Completed answers.
+	// RecordComplete makes the epoch complete in Raft and in the journal; Completed answers.
 	RecordComplete struct {
 		Attempt dataflow.Attempt
 		Ref     Ref
-		Bytes   int64 // of all files named
+		Bytes   int64             // of all files named
+		Allows  control.Allowance // by all its parts
 	}
 	// NotifyComplete tells all subtasks.
 	NotifyComplete struct {
@@ -223,6 +233,8 @@ type (
 )
 
 func (OpenEpoch) effect()       {}
+func (Probe) effect()           {}
+func (Skipped) effect()         {}
 func (Trigger) effect()         {}
 func (PublishManifest) effect() {}
 func (RecordComplete) effect()  {}

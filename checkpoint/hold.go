@@ -19,6 +19,7 @@ func (c *Coordinator) Steady() bool {
 // hold gives up the epoch that is being taken, unless it has every part.
 func (c *Coordinator) hold(now time.Time, ev Hold) []Effect {
 	c.running, c.absent, c.mending = false, true, true
+	c.idle.mustTake()
 	for _, s := range ev.Subtasks {
 		delete(c.ended, s)
 	}

@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,9 +18,13 @@ import (
 // The caller must give the epoch up: retrying can only lose again.
 var ErrFenced = errors.New("checkpoint: fenced by another attempt")
 
-// ErrIncomplete reports a manifest without its marker: nobody knows that the
-// epoch is complete.
-var ErrIncomplete = errors.New("checkpoint: epoch has no marker: it was never completed")
+// ErrIncomplete reports a manifest that has no marker and is not in the journal.
+var ErrIncomplete = errors.New("checkpoint: epoch has no marker, and its pipeline's journal does not list it: " +
+	"it was never completed, has expired, or was copied without the store's folder journal/")
+
+// A Lookup returns what the journal of a pipeline in a store says of an epoch: the hash of its manifest, and whether
+// its output is committed. The hash is "" if the journal does not list the epoch.
+type Lookup func(context.Context, Objects, dataflow.Pipeline, dataflow.Epoch) (hash string, finished bool, err error)
 
 // Objects is how manifests and markers are read and written: with patience where the
 // store's answer may be another one a moment later. Its methods may be used from any
@@ -32,6 +37,8 @@ type Objects struct {
 	// Jitter returns a number in [0, 1) that shortens a pause by up to a half, so that
 	// many who failed together do not try again together; nil: none.
 	Jitter func() float64
+	// Journal is asked about epochs without markers; nil: only markers count.
+	Journal Lookup
 
 	// Decoded, if it is not nil, keeps the manifests that Load has decoded, by their hash. Load still reads and
 	// verifies each. It is for one goroutine that does not change them.
@@ -80,16 +87,24 @@ func (o Objects) MarkFinished(ctx context.Context, p dataflow.Pipeline, ref Ref)
 	return nil
 }
 
-// Finished reports whether MarkFinished was called for what ref names.
+// Finished reports whether a marker or the journal says that all output of what ref names is committed.
 func (o Objects) Finished(ctx context.Context, p dataflow.Pipeline, ref Ref) (bool, error) {
 	got, err := objstore.ReadAll(ctx, o.Store, FinishedKey(p, ref.Epoch))
 	if errors.Is(err, objstore.ErrNotFound) {
-		return false, nil
+		hash, finished, err := o.lookUp(ctx, p, ref.Epoch)
+		return finished && hash == ref.Hash, err
 	}
 	if err != nil {
 		return false, fmt.Errorf("checkpoint: whether epoch %d is finished: %w", ref.Epoch, err)
 	}
 	return string(got) == ref.Hash, nil
+}
+
+func (o Objects) lookUp(ctx context.Context, p dataflow.Pipeline, e dataflow.Epoch) (string, bool, error) {
+	if o.Journal == nil {
+		return "", false, nil
+	}
+	return o.Journal(ctx, o, p, e)
 }
 
 // putOnce puts b at key, or finds that the same bytes are already there.
@@ -129,7 +144,7 @@ func (o Objects) Load(ctx context.Context, ref Ref) (*Manifest, error) {
 }
 
 // LoadPath reads a manifest of an unknown cluster by its folder or object key;
-// one of its two markers must be there and agree.
+// one of its two markers, or else the journal, must have its hash.
 func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, error) {
 	if path.Base(key) != manifestName {
 		key = objstore.JoinKey(key, manifestName)
@@ -147,7 +162,12 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 		mark, err = objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, m.Epoch))
 	}
 	if errors.Is(err, objstore.ErrNotFound) {
-		return nil, Ref{}, fmt.Errorf("%s: %w", key, ErrIncomplete)
+		var hash string
+		hash, _, err = o.lookUp(ctx, m.Pipeline, m.Epoch)
+		if hash == "" {
+			return nil, Ref{}, fmt.Errorf("%s: %w", key, cmp.Or(err, ErrIncomplete))
+		}
+		mark = []byte(hash)
 	}
 	if err != nil {
 		return nil, Ref{}, fmt.Errorf("checkpoint: marker of %s: %w", key, err)

@@ -106,6 +106,10 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.view.message(msg.Message, now)
+		if ack, ok := msg.Message.(control.Acked); ok && d.m.opts.Level != nil && d.m.opts.Level() < control.Fleets {
+			ack.Allows = 0 // the next leader may need markers, and may not know probes
+			ev = job.Message{Message: ack}
+		}
 		if r, ok := msg.Message.(control.Report); ok {
 			d.view.observe(d.Graph(), r.Node, now)
 		}
@@ -171,7 +175,11 @@ func (d *driver) carry(e job.Effect) {
 // sweep runs one sweep at a time, on a goroutine of its own: it may take long, and
 // checkpoints must not wait for it. Only the job manager's end cuts it short.
 func (d *driver) sweep(e job.Sweep) {
-	if e.Pipeline == nil || !d.sweeping.CompareAndSwap(false, true) {
+	if e.Pipeline == nil {
+		return
+	}
+	if !d.sweeping.CompareAndSwap(false, true) {
+		d.inbox.Put(job.Garbage{})
 		return
 	}
 	d.m.wg.Go(func() {
@@ -182,7 +190,8 @@ func (d *driver) sweep(e job.Sweep) {
 		if err == nil && len(gone) > 0 {
 			err = d.m.append(ctx, fsm.Command{Forget: &fsm.ForgetEpochs{Pipeline: e.Pipeline.Name, Epochs: gone}}).Err
 		}
-		if err != nil && ctx.Err() == nil {
+		if err != nil && d.m.ctx.Err() == nil {
+			d.inbox.Put(job.Garbage{})
 			d.log.Warn("sweep of given-up epochs failed, it is tried again", "err", err)
 		}
 	})

@@ -178,7 +178,7 @@ func (j *jitter) mark() uint64 {
 
 // objects is how checkpoints are read and written.
 func (m *Manager) objects() checkpoint.Objects {
-	return checkpoint.Objects{Store: m.opts.Store, Clock: m.opts.Clock, Jitter: m.jitter.next}
+	return checkpoint.Objects{Store: m.opts.Store, Clock: m.opts.Clock, Jitter: m.jitter.next, Journal: journal.Lookup}
 }
 
 // Send takes a message from a task manager.
@@ -373,6 +373,7 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 		if rec.Kind != checkpoint.Savepoint && rec.Kind != checkpoint.Suspend {
 			return fmt.Errorf("epoch %d of pipeline %q is a %s, not a savepoint: retention takes care of it", e, p, rec.Kind)
 		}
+		defer m.tellDriver(p, job.Garbage{})
 		defer m.record(ctx, p)
 		return m.append(ctx, fsm.Command{Drop: &fsm.DropEpochs{Pipeline: p, Epochs: []dataflow.Epoch{e}}}).Err
 	}

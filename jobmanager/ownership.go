@@ -26,6 +26,8 @@ const (
 	claimsAtOnce = 16
 	// claimAgain is the pause before a claim that failed is repeated.
 	claimAgain = time.Second
+	// quietLeases is how many leases lie between two reads of an idle job's journal, if that is less than a minute.
+	quietLeases = 8
 )
 
 func (m *Manager) newJournals() *journal.Cluster {
@@ -171,18 +173,29 @@ func (m *Manager) catchUp(resumed []dataflow.Pipeline) {
 	m.retry(failed, check)
 }
 
-// tendJournals lets each job notice within a lease that another cluster has taken its pipeline.
+// tendJournals lets a job that takes no checkpoints notice that another cluster has taken its pipeline.
 func (m *Manager) tendJournals() {
+	quiet := min(quietLeases*m.opts.Lease, time.Minute)
 	for clock.Sleep(m.ctx, m.opts.Clock, clock.InStep(m.opts.Clock, m.opts.Lease)) == nil {
+		var g errgroup.Group
+		g.SetLimit(claimsAtOnce)
 		for _, owner := range m.journals.Owners() {
-			err := owner.Tend(m.counting(owner.Name()))
-			j := m.Live(owner.Name())
-			if j == nil || !errors.Is(err, fsm.ErrNotOwner) { // a job reports other failures at its next checkpoint
-				continue
-			}
-			if d, over := m.driver(j.ID); over == nil {
-				d.inbox.Put(job.Disowned{Err: err})
-			}
+			g.Go(func() error {
+				if err := owner.Tend(m.counting(owner.Name()), quiet); errors.Is(err, fsm.ErrNotOwner) {
+					m.tellDriver(owner.Name(), job.Disowned{Err: err})
+				}
+				return nil
+			})
+		}
+		_ = g.Wait() // a job reports other failures at its next checkpoint
+	}
+}
+
+// tellDriver gives an event to the driver of a pipeline's live job, if there is one.
+func (m *Manager) tellDriver(name dataflow.Pipeline, ev job.Event) {
+	if j := m.Live(name); j != nil {
+		if d, over := m.driver(j.ID); over == nil {
+			d.inbox.Put(ev)
 		}
 	}
 }

@@ -24,6 +24,7 @@ type view struct {
 	reports   map[string]reports // by node
 	stats     []checkpoint.Stat
 	aborted   abortCount
+	idleAsOf  time.Time
 	results   map[dataflow.OperatorID]string
 	bypassed  map[dataflow.OperatorID]int
 	ofCommits bool // trouble is about commits
@@ -194,6 +195,7 @@ func (v *view) checkpoints(d *job.Driver, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.aborted.see(s)
+	v.idleAsOf = d.Coordinator().IdleAsOf().UTC()
 	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
 	v.ofCommits = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
@@ -301,8 +303,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 		i.Trouble, i.Hints.OfConditions = describeConditions(i.Conditions), true
 	}
 	markConditions(&i)
-	i.Aborted = v.aborted.n
 	i.StoreRequests = v.requests.read(at)
+	i.Aborted, i.IdleAsOf = v.aborted.n, v.idleAsOf
 	i.Hints.Nodes = slices.Sorted(maps.Keys(v.reports))
 	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/journal"
 )
 
 // savepointsFolder is the one folder of the checkpoint store that users may write savepoint folders to.
@@ -124,7 +125,7 @@ func (c *Cluster) ownCheckpoint(ctx context.Context, pipeline dataflow.Pipeline,
 // withSavepoint calls f with the checkpoint at a location outside the cluster's store.
 func (c *Cluster) withSavepoint(ctx context.Context, location string, f func(*checkpoint.Source) error) error {
 	return c.withLocation(ctx, location, func(location string) error {
-		from, err := savepoint.Open(ctx, builtin.Openers(), location)
+		from, err := savepoint.Open(ctx, builtin.Openers(), journal.Lookup, location)
 		if errors.Is(err, objstore.ErrNotFound) && !savepoint.IsURL(location) {
 			return fmt.Errorf("%w; a path is one on the machine of the job manager that leads", err)
 		}

@@ -362,6 +362,8 @@ func order(live *actors.Attempt, m control.Message) {
 			live.Leave(m.Epoch)
 		}
 		live.Trigger(m.Epoch)
+	case control.Probe:
+		live.Probe(m)
 	case control.Abort:
 		live.Abort(m.Epoch)
 	case control.Complete:
@@ -428,11 +430,17 @@ type events struct{ a *attempt }
 
 func (e events) Ready(s dataflow.SubtaskID) { e.a.inbox.Put(decide.Ready{Subtask: s}) }
 
-func (e events) Acked(_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, _ []dataflow.FileRef) {
+func (e events) Acked(
+	_ dataflow.SubtaskID, epoch dataflow.Epoch, part dataflow.Part, _ []dataflow.FileRef, allows control.Allowance,
+) {
 	if d := &e.a.deploy; failpoint.Armed() {
 		failpoint.Record(map[string]any{"job": d.Job, "epoch": epoch, "attempt": d.Attempt, "node": e.a.m.opts.Node, "pid": os.Getpid(), "subtask": part.Subtask, "groups": part.Groups})
 	}
-	e.a.inbox.Put(decide.Acked{Epoch: epoch, Part: part})
+	e.a.inbox.Put(decide.Acked{Epoch: epoch, Part: part, Allows: allows})
+}
+
+func (e events) Probed(s dataflow.SubtaskID, id control.ProbeID, changed bool) {
+	e.a.inbox.Put(decide.Probed{Subtask: s, ID: id, Changed: changed})
 }
 
 func (e events) Cut(epoch dataflow.Epoch, part dataflow.Part) {

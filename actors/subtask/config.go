@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/actors/channel"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -81,6 +82,7 @@ type Op struct {
 	Letters *Letters
 	// Flusher is the writer of a sink that buffers rows across checkpoints, or nil.
 	Flusher spi.Flusher
+	Sink    SinkTraits
 
 	// Watchers are the sinks that get the spi.Progress of this source or sink.
 	Watchers []dataflow.OperatorID
@@ -161,6 +163,10 @@ type Config struct {
 	// Clock returns the processing time that operators see, where a simulation keeps it apart from the time of
 	// the turns. No turn is asked for when a timer comes due then. nil: the time of the turn.
 	Clock func() int64
+
+	// Probed gets the answer to Machine.Probe, and a second one if rows then wait for a proof of ownership. It is called
+	// as Effects are, and may be nil if no probe comes.
+	Probed func(id control.ProbeID, changed bool)
 
 	// Crowded tells whether threads wait for a processor now. Behind a head start less state is read ahead then; nil: never.
 	Crowded func() bool

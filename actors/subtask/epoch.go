@@ -19,6 +19,7 @@ type epochState struct {
 	due       dataflow.Epoch // aligned; to be cut as soon as no row waits in the chain
 	triggered dataflow.Epoch // ordered, to be cut if the inputs end before its barrier comes
 	completed dataflow.Epoch // newest known to be complete
+	committed dataflow.Epoch // newest known to be finished
 
 	flushEpoch dataflow.Epoch // the newest epoch that asks sinks to flush
 	flush      spi.Flush
@@ -76,6 +77,7 @@ func (m *Machine) Trigger(e dataflow.Epoch) {
 	if e <= m.lastCut {
 		return
 	}
+	m.unproven.Since = 0
 	if m.stay(); m.src != nil || m.phase != running || m.align.Live() == 0 {
 		m.due = max(m.due, e)
 		return
@@ -150,6 +152,7 @@ func (m *Machine) Complete(e dataflow.Epoch) {
 
 // Finished tells that every sink has committed e.
 func (m *Machine) Finished(e dataflow.Epoch) {
+	m.committed = max(m.committed, e)
 	for _, o := range m.ops {
 		if o.cfg.Writer != nil {
 			was := m.enter(o.i)
@@ -198,7 +201,7 @@ func (m *Machine) barrier() {
 		m.decline(e, fmt.Errorf("%w: epoch %d", dataflow.ErrStillOpen, m.open.epoch))
 		return
 	}
-	m.lastCut, m.young = e, false
+	m.lastCut, m.young, m.changed, m.unproven.Since = e, false, false, 0
 	begin := m.cfg.Monotonic()
 	c := &cut{epoch: e, part: dataflow.Part{
 		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended,
@@ -222,6 +225,7 @@ func (m *Machine) barrier() {
 		st := c.part.Operators[o.cfg.Name]
 		st.Watermark = o.told
 		st.Loose, st.Rate = o.loose(), o.sinkRate()
+		m.changed = m.changed || len(st.Loose) > 0 // their calls may end without a row
 		st.Unmatched = o.cfg.Unmatched + o.unmatched
 		if o.cfg.Runner != nil && o.finite > o.reached {
 			st.Target = o.finite // the end of time comes again with the end of the inputs
@@ -423,6 +427,7 @@ func (m *Machine) ack(c *cut) {
 			fresh = append(fresh, f)
 		}
 	}
+	m.remember(c, &p)
 	m.fx.Acked(c.epoch, p, fresh)
 }
 

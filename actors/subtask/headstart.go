@@ -91,7 +91,7 @@ func (m *Machine) Attach(ops []Op) {
 	for i, o := range m.ops {
 		if _, ok := o.cfg.Writer.(unopened); ok {
 			o.cfg.Writer, o.cfg.Bad, o.cfg.Letters = ops[i].Writer, ops[i].Bad, ops[i].Letters
-			o.cfg.Flusher = ops[i].Flusher
+			o.cfg.Flusher, o.cfg.Sink = ops[i].Flusher, ops[i].Sink
 			o.writer.state = ops[i].Writers[m.cfg.Subtask.Index]
 		}
 	}

@@ -49,6 +49,7 @@ func (h host) Send(p int, b spi.Batch) spi.Batch {
 		return b
 	}
 	o := h.o
+	o.m.changed = true
 	o.m.leaveRow(b)
 	o.rowsOut += int64(b.Len())
 	o.emitted += int64(b.Len())

@@ -27,7 +27,7 @@ func (o *op) write(b spi.Batch, from int) (n int, err error) {
 	if o.m.early {
 		return o.keep(b, from), nil
 	}
-	if o.host.Room(1) == 0 {
+	if o.host.Room(1) == 0 || o.awaitsProof() {
 		o.full = false
 		return 0, nil
 	}

@@ -60,6 +60,7 @@ type Machine struct {
 	handover
 	moving
 	epochState
+	probeState
 	memoryState
 	overflowState
 	speedState

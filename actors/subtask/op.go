@@ -167,7 +167,7 @@ func (o *op) step(b spi.Batch, from int) int {
 	was := o.m.enter(o.i)
 	o.m.enterRow(b)
 	start, before := from, o.processing()
-	o.stepping = true
+	o.stepping, o.m.changed = true, true
 	for from < b.Len() && o.m.err == nil {
 		var n int
 		var err error
@@ -242,6 +242,7 @@ func (o *op) advance() (done, moved bool) {
 	if o.target <= o.reached {
 		return true, false
 	}
+	o.m.changed = true
 	if o.firing <= o.reached { // rows that overtake timers bring later watermarks
 		if o.firing = o.target; o.finite > o.reached {
 			o.firing = o.finite

@@ -33,6 +33,7 @@ func (t *ticking) fire() bool {
 	if !t.paused && (head.paused() || t.runner.NextTick() > head.host.Now()) || !head.hasRoom() {
 		return false
 	}
+	m.changed = true
 	was := m.enter(0)
 	m.place = "" // timers have none
 	began := m.switched

@@ -29,7 +29,9 @@ var epochFolder = regexp.MustCompile(`^(.*/)?(pipelines/[^/]+/epochs/[0-9]{20})$
 
 // Open returns the checkpoint at a location, which is a savepoint folder or the folder of an epoch in a checkpoint
 // store, or the manifest in either. Its store is read-only, and the caller closes it.
-func Open(ctx context.Context, stores objstore.Openers, location string) (*checkpoint.Source, error) {
+func Open(
+	ctx context.Context, stores objstore.Openers, journal checkpoint.Lookup, location string,
+) (*checkpoint.Source, error) {
 	place, options := split(location)
 	folder := strings.TrimSuffix(strings.TrimRight(place, "/"), "/manifest.json")
 	from, err := open(ctx, stores, folder+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.ReadFolder(ctx) })
@@ -40,7 +42,10 @@ func Open(ctx context.Context, stores objstore.Openers, location string) (*check
 		} else if key, err = url.PathUnescape(key); err != nil {
 			return nil, failure(location, err)
 		}
-		from, err = open(ctx, stores, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) { return o.SourceAt(ctx, key) })
+		from, err = open(ctx, stores, root+options, func(o checkpoint.Objects) (*checkpoint.Source, error) {
+			o.Journal = journal
+			return o.SourceAt(ctx, key)
+		})
 	}
 	if errors.Is(err, checkpoint.ErrNoFolder) || errors.Is(err, objstore.ErrNotFound) {
 		err = fmt.Errorf("there is no savepoint: %w; name a folder that weir savepoint --to wrote, or the folder of an epoch inside its checkpoint store", err)

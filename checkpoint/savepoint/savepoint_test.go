@@ -52,7 +52,7 @@ func publish(t *testing.T, store objstore.Store, epoch dataflow.Epoch) *checkpoi
 // restore copies in the checkpoint at a location, as a job manager does, and compares its files.
 func restore(t *testing.T, location string) error {
 	t.Helper()
-	from, err := Open(t.Context(), testStores, location)
+	from, err := Open(t.Context(), testStores, nil, location)
 	if err != nil {
 		return err
 	}

@@ -27,8 +27,9 @@ import (
 //	Start         JM    none                a Trigger says it too
 //	Start As      JM    none                repeated while those are said to have failed
 //	Trigger       JM    Acked or Declined   epoch times out
+//	Probe         JM    Probed              the checkpoint is taken
 //	Abort         JM    none                freeze is closed at the next epoch
-//	Complete      JM    none                the next Trigger says it too
+//	Complete      JM    none                the next Trigger or Probe says it too
 //	Commit        JM    Committed           repeated
 //	Finished      JM    none                transactional ids stay taken until the next
 //	Drain         JM    Ended               repeated
@@ -41,6 +42,7 @@ import (
 //	Ready         TM    Start               attempt fails at its deadline
 //	CaughtUp      TM    none                the first epoch is put off for longer
 //	Acked         TM    none                epoch times out
+//	Probed        TM    none                the checkpoint is taken
 //	Declined      TM    none                epoch times out
 //	Committed     TM    Finished            Commit is repeated
 //	CommitFailed  TM    none                the next failure says it too
@@ -264,8 +266,9 @@ type (
 	// Acked brings a durable part.
 	Acked struct {
 		To
-		Epoch dataflow.Epoch `json:"epoch"`
-		Part  dataflow.Part  `json:"part"`
+		Epoch  dataflow.Epoch `json:"epoch"`
+		Part   dataflow.Part  `json:"part"`
+		Allows Allowance      `json:"allows,omitempty"`
 	}
 	// Declined says why a subtask takes no part in an epoch.
 	Declined struct {

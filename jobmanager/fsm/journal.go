@@ -92,6 +92,11 @@ func (m *Machine) Names() []dataflow.Pipeline { return slices.Sorted(maps.Keys(m
 
 // Newest returns the live job of a pipeline, or else the one that was submitted last, or nil.
 func (m *Machine) Newest(name dataflow.Pipeline) *Job {
+	if p := m.s.Pipelines[name]; p != nil {
+		if j := m.s.Jobs[p.Job]; j != nil && !j.Phase.Terminal() {
+			return j.copy()
+		}
+	}
 	var newest *Job
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
 		j := m.s.Jobs[id]

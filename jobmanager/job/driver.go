@@ -45,7 +45,8 @@ type Times struct {
 	CatchUp      time.Duration // key groups that moved may put off the first checkpoint; 10s
 	Join         time.Duration // after a node has joined, until jobs spread over it; 2s
 	Wary         time.Duration // in its place for a job that has lost one lately; 1m
-	Sweep        time.Duration // between two sweeps; 1m
+	Sweep        time.Duration // between two sweeps, at least; 1m
+	Tidy         time.Duration // until fewer than DropAtOnce expired epochs are given up; 1h
 }
 
 func (o Options) withDefaults() Options {
@@ -65,6 +66,7 @@ func (o Options) withDefaults() Options {
 	t.Join = cmp.Or(t.Join, 2*time.Second)
 	t.Wary = cmp.Or(t.Wary, time.Minute)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
+	t.Tidy = cmp.Or(t.Tidy, time.Hour)
 	return o
 }
 
@@ -123,7 +125,8 @@ type Driver struct {
 	retryAt time.Time
 	gather  time.Time   // until then nodes are still coming to a new job manager
 	apart   []fsm.Apart // nodes that the job avoids, the newest failure at the end; replaced, never written
-	swept   time.Time
+
+	retention retention
 
 	balanceAt time.Time // when it is looked whether nodes that joined are of use; zero: none did
 	lostAt    time.Time // when the job lost a node last
@@ -273,6 +276,8 @@ func (d *Driver) handle(ev Event) {
 		d.request(ev.Kind, false, func(ref checkpoint.Ref, reason string) { d.reply(ev.ID, ref, errorOf(reason)) })
 	case Disowned:
 		d.disowned(ev.Err)
+	case Garbage:
+		d.drop(nil)
 	case Done:
 		if f := d.answers[ev.ID]; f != nil {
 			delete(d.answers, ev.ID)
@@ -308,11 +313,12 @@ func (d *Driver) tick() {
 		if d.job.Drain && d.now.Sub(d.told) > t.Repeat {
 			d.sayDrain()
 		}
-		d.retryJournal()
+		d.tendJournal()
 		d.step(checkpoint.Tick{})
 		if d.cancelling != nil {
 			return
 		}
+		d.tendRetention()
 		d.tendMend()
 		d.vacate()
 		d.rebalance()
@@ -360,7 +366,9 @@ func (d *Driver) message(m control.Message) {
 		d.pass(m)
 	case control.Acked:
 		d.pass(control.Cut{Epoch: m.Epoch, Part: m.Part})
-		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part})
+		d.step(checkpoint.Acked{Epoch: m.Epoch, Part: m.Part, Allows: m.Allows})
+	case control.Probed:
+		d.step(checkpoint.Probed(m))
 	case control.Declined:
 		d.step(checkpoint.Declined{Epoch: m.Epoch, Subtask: m.Subtask, Reason: m.Reason, StillOpen: m.StillOpen})
 	case control.Committed:
@@ -449,6 +457,7 @@ func (d *Driver) enter(s stage) {
 	d.stage, d.since = s, d.now
 	clear(d.heard)
 	d.mend, d.mended, d.unsure, d.journal.retries = nil, nil, false, nil
+	d.journal.withheld, d.journal.unproven = 0, false
 }
 
 // do adds an effect without an answer.

@@ -303,10 +303,14 @@ func (d *Driver) leave(e *ending) {
 			return
 		}
 		d.persist(BeforeReply, func(unrecorded error) { // after a failure the job manager tries again
-			if e.phase == fsm.Canceled && unrecorded == nil {
+			if unrecorded != nil {
+				d.exit(e, nil)
+				return
+			}
+			if e.phase == fsm.Canceled {
 				d.do(Sweep{d.pipe, d.now}) // cut short by the job manager's end: what is left is recorded, and the next sweep goes on
 			}
-			d.exit(e, nil)
+			d.markLast(func() { d.exit(e, nil) })
 		})
 	})
 }

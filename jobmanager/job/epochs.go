@@ -40,9 +40,14 @@ func (d *Driver) act(e checkpoint.Effect) {
 				d.step(checkpoint.Opened{Attempt: e.Attempt, Epoch: a.Result.Epoch, Err: a.Err})
 			})
 		})
+	case checkpoint.Probe:
+		finished := d.durablyFinished(e.ID.Since)
+		d.tell(func(to control.To) control.Message { return control.Probe{To: to, ID: e.ID, Finished: finished} })
+	case checkpoint.Skipped:
+		d.journal.unproven = !d.coord.Allows().Has(control.AllowUnprovenWrites)
 	case checkpoint.Trigger:
-		if e.Complete != 0 && d.coord.Finished(e.Complete) { // the word of that may have been lost, and a sink wait for it
-			d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e.Complete} })
+		if d.durablyFinished(e.Complete) { // the word of that may have been lost, and a sink wait for it
+			d.tellFinished(e.Complete)
 		}
 		t := d.triggerOf(e)
 		t.Flush = uint8(d.flushOf(e))
@@ -63,7 +68,9 @@ func (d *Driver) act(e checkpoint.Effect) {
 	case checkpoint.RecordFinished:
 		d.finish(e)
 	case checkpoint.NotifyFinished:
-		d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e.Epoch} })
+		if d.durablyFinished(e.Epoch) {
+			d.tellFinished(e.Epoch)
+		}
 		d.retain()
 	case checkpoint.Abort:
 		d.note(Warn, "checkpoint aborted", "epoch", e.Epoch, "reason", e.Reason)
@@ -119,18 +126,16 @@ func (d *Driver) publish(e checkpoint.PublishManifest) {
 func (d *Driver) complete(e checkpoint.RecordComplete) {
 	d.append(fsm.Command{Complete: &fsm.CompleteEpoch{Job: d.job.ID, Attempt: e.Attempt, Ref: e.Ref, Bytes: e.Bytes}}, func(a Done) {
 		d.unsure = d.unsure || a.Err != nil && e.Attempt == d.job.Attempt
-		d.record(e.Ref, false, a.Err, checkpoint.Completed{Epoch: e.Ref.Epoch, Key: e.Ref.Key, Err: a.Err})
+		d.record(e.Ref, false, e.Allows, a.Err, checkpoint.Completed{Epoch: e.Ref.Epoch, Key: e.Ref.Key, Err: a.Err})
 	})
 }
 
-// finish appends the entry that ends an epoch, and tells it beside the manifest: a
-// restore by path in another cluster, which has not this log, asks whether all output of
-// the epoch is committed.
+// finish appends the entry which says that all output of an epoch is committed.
 func (d *Driver) finish(e checkpoint.RecordFinished) {
 	d.append(fsm.Command{Finish: &fsm.FinishEpoch{Pipeline: d.job.Pipeline, Epoch: e.Epoch}}, func(a Done) {
 		recorded := checkpoint.FinishRecorded{Epoch: e.Epoch, Err: a.Err}
-		if rec := d.pipe.Record(e.Epoch); rec != nil {
-			d.record(rec.Ref, true, a.Err, recorded)
+		if rec := d.pipe.Record(e.Epoch); rec != nil && a.Err == nil && !d.withhold(rec.Ref) {
+			d.record(rec.Ref, true, d.coord.Allows(), nil, recorded)
 		} else {
 			d.step(recorded)
 		}
@@ -140,7 +145,9 @@ func (d *Driver) finish(e checkpoint.RecordFinished) {
 // record goes on with ev, which says that the log has an epoch as complete or finished, when the
 // journal has that too, and marks its manifest. Only for epochs that a user asked for ev waits for
 // the marker, and not where rows wait for the next attempt, or would the longer for it.
-func (d *Driver) record(ref checkpoint.Ref, finished bool, err error, ev checkpoint.Event) {
+//
+// The periodic checkpoints of a job that may skip them get no markers. A restore by path finds them in the journal.
+func (d *Driver) record(ref checkpoint.Ref, finished bool, allows control.Allowance, err error, ev checkpoint.Event) {
 	if err != nil {
 		d.step(ev)
 		return
@@ -150,10 +157,14 @@ func (d *Driver) record(ref checkpoint.Ref, finished bool, err error, ev checkpo
 		why = BeforeFinish
 	}
 	d.insist(why, func() {
-		if ref.Kind == checkpoint.Periodic || ref.Kind == checkpoint.OnDemand && (d.handing() || d.early != nil && d.next != nil && d.next.warming) {
+		switch {
+		case ref.Kind == checkpoint.Periodic && allows.Has(control.AllowSkip):
+			d.step(ev)
+		case ref.Kind == checkpoint.Periodic,
+			ref.Kind == checkpoint.OnDemand && (d.handing() || d.early != nil && d.next != nil && d.next.warming):
 			d.mark(ref, finished, nil)
 			d.step(ev)
-		} else {
+		default:
 			d.mark(ref, finished, func() { d.step(ev) })
 		}
 	})
@@ -170,20 +181,18 @@ func (d *Driver) mark(ref checkpoint.Ref, finished bool, then func()) {
 	})
 }
 
-// retain gives up completed epochs that retention no longer keeps, and sweeps what they
-// leave behind, now and then.
-func (d *Driver) retain() {
-	if gone := d.pipe.Expired(d.job.Options.Retain); len(gone) >= d.opts.DropAtOnce {
-		d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: gone}}, nil)
-	}
-	if d.now.Sub(d.swept) > max(d.opts.Times.Sweep, d.opts.Lease) {
-		d.swept = d.now
-		sweep := Sweep{d.pipe, d.now.Add(-2 * d.opts.Lease)}
-		d.persist(BeforeSweep, func(err error) {
-			if err == nil {
-				d.do(sweep)
-			}
-		})
+// markLast marks the periodic checkpoint that a job leaves behind when it ends, so that it can be restored from a copy
+// of the pipeline's folder alone.
+func (d *Driver) markLast(then func()) {
+	last := d.pipe.Latest()
+	switch {
+	case last == nil || last.Kind != checkpoint.Periodic:
+		then()
+	case last.Finished:
+		d.mark(last.Ref, false, nil)
+		d.mark(last.Ref, true, then)
+	default:
+		d.mark(last.Ref, false, then)
 	}
 }
 

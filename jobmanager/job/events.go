@@ -18,6 +18,7 @@ import (
 //	Cancel, Stop, Take             a user; the Reply has its ID
 //	Rescale, Upgrade               likewise
 //	Disowned                       the pipeline's journal, between two Records
+//	Garbage                        the job manager
 //	Done                           the world, for each effect that has an ID
 type Event interface{ event() }
 
@@ -61,6 +62,9 @@ type (
 	// Disowned says that another cluster has taken the pipeline over.
 	Disowned struct{ Err error }
 
+	// Garbage says that there is something to sweep: a user has disposed of a savepoint, or a Sweep was not completed.
+	Garbage struct{}
+
 	// Done answers an effect by its ID. Only what the effect asks for is set.
 	Done struct {
 		ID       int
@@ -83,6 +87,7 @@ func (Rescale) event()  {}
 func (Upgrade) event()  {}
 func (Take) event()     {}
 func (Disowned) event() {}
+func (Garbage) event()  {}
 func (Done) event()     {}
 
 // An Effect is what the caller of Step must do. Those with an ID are answered by Done.

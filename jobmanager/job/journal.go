@@ -4,7 +4,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -20,6 +22,7 @@ const (
 	BeforeDeploy Purpose = "deploy" // an attempt's number is never used again
 	BeforeStart  Purpose = "start"  // writers discard what earlier attempts prepared
 	BeforeOpen   Purpose = "open"   // an epoch's number is never used again
+	BeforeWrite  Purpose = "write"  // after a skipped checkpoint, only the owner's sinks begin transactions
 	BeforeCommit Purpose = "commit" // output is visible only if a recovery resumes behind it
 	BeforeFinish Purpose = "finish" // sinks forget a transaction only if no recovery commits it again
 	BeforeSweep  Purpose = "sweep"  // objects are deleted only if no recovery needs them
@@ -32,7 +35,18 @@ type journal struct {
 	err     error          // of the last Record
 	retries []func()       // what waits for the store to come back
 	retryAt time.Time
+
+	// withheld is an epoch that only the log has as finished, or 0. Writers are told when the next entry has it too.
+	withheld dataflow.Epoch
+	flushAt  time.Time // when that entry is written, if no checkpoint has written one; zero: it is under way
+	unproven bool      // a checkpoint was skipped, so writers wait for a proof of ownership
 }
+
+// A finished epoch waits so many intervals for the next entry, and at most so long.
+const (
+	withheldIntervals = 6
+	withheldAtMost    = time.Minute
+)
 
 // persist writes the journal once, and calls then with the outcome. If another cluster owns the
 // pipeline, the job fails first.
@@ -41,10 +55,11 @@ func (d *Driver) persist(why Purpose, then func(error)) {
 		then(nil)
 		return
 	}
-	epoch := d.pipe.Epoch
+	epoch, finished := d.pipe.Epoch, d.journal.withheld
 	d.ask(func(id int) Effect { return Record{id, why} }, func(a Done) {
 		if d.journal.err = a.Err; a.Err == nil {
 			d.journal.epoch = epoch
+			d.releaseFinished(finished)
 		}
 		if errors.Is(a.Err, fsm.ErrNotOwner) && !d.job.Phase.Terminal() {
 			d.disowned(a.Err)
@@ -71,8 +86,45 @@ func (d *Driver) insist(why Purpose, then func()) {
 	})
 }
 
-// retryJournal is called at each tick of a running attempt.
-func (d *Driver) retryJournal() {
+// withhold reports whether the record that an epoch is finished may wait for the next entry. It may not before subtasks
+// start, because their writers then fence the transactions that a recovery would commit again.
+func (d *Driver) withhold(ref checkpoint.Ref) bool {
+	interval := d.job.Options.Checkpoint.WithDefaults().Interval
+	allowed := d.coord.Allows().Has(control.AllowLateFinish) // only once the attempt has completed an epoch
+	if !d.opts.Journal || !allowed || ref.Kind != checkpoint.Periodic || interval < 0 || d.mend != nil {
+		return false
+	}
+	d.journal.withheld = ref.Epoch
+	d.journal.flushAt = d.now.Add(withheldIntervals * min(interval, withheldAtMost/withheldIntervals))
+	return true
+}
+
+// releaseFinished is called when the journal has an epoch as finished that was withheld. e may be 0.
+func (d *Driver) releaseFinished(e dataflow.Epoch) {
+	if e == 0 || d.journal.withheld == 0 {
+		return
+	}
+	if d.journal.withheld == e {
+		d.journal.withheld = 0
+	}
+	d.tellFinished(e)
+}
+
+// durablyFinished reports whether writers may be told that an epoch is finished.
+func (d *Driver) durablyFinished(e dataflow.Epoch) bool {
+	return e != 0 && d.coord.Finished(e) && d.journal.withheld == 0
+}
+
+func (d *Driver) tellFinished(e dataflow.Epoch) {
+	d.tell(func(to control.To) control.Message { return control.Finished{To: to, Epoch: e} })
+}
+
+// tendJournal is called at each tick of a running attempt.
+func (d *Driver) tendJournal() {
+	if j := &d.journal; j.withheld != 0 && !j.flushAt.IsZero() && !d.now.Before(j.flushAt) {
+		j.flushAt = time.Time{}
+		d.insist(BeforeFinish, func() {})
+	}
 	if d.now.Before(d.journal.retryAt) {
 		return
 	}
@@ -83,13 +135,20 @@ func (d *Driver) retryJournal() {
 	}
 }
 
-// mayOpen calls then when the next epoch is one that a later owner of the pipeline would skip.
+// mayOpen calls then when the next epoch is one that a later owner of the pipeline would skip, and when its Trigger may
+// release the rows that wait for a proof of ownership.
 func (d *Driver) mayOpen(then func()) {
-	if d.pipe.Epoch < d.journal.epoch+fsm.EpochGap/2 {
+	switch {
+	case d.journal.unproven:
+		d.insist(BeforeWrite, func() {
+			d.journal.unproven = false
+			then()
+		})
+	case d.pipe.Epoch >= d.journal.epoch+fsm.EpochGap/2:
+		d.insist(BeforeOpen, then)
+	default:
 		then()
-		return
 	}
-	d.insist(BeforeOpen, then)
 }
 
 // disowned fails the job, because another cluster continues its pipeline.

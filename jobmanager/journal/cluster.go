@@ -46,7 +46,7 @@ func (c *Cluster) Pipeline(name dataflow.Pipeline) *Owner {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.owners[name] == nil {
-		c.owners[name] = &Owner{name: name, busy: semaphore.NewWeighted(1), w: writer{c: c, folder: pipelinesFolder + string(name) + "/"}}
+		c.owners[name] = &Owner{name: name, busy: semaphore.NewWeighted(1), w: writer{c: c, folder: pipelineFolder(name)}}
 	}
 	return c.owners[name]
 }

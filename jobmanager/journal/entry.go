@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -86,10 +87,13 @@ func mac(key string, content []byte) string {
 func clusterOf(key string) string { return mac(key, []byte("cluster"))[:12] }
 
 func (e *entry) encode(key string) ([]byte, error) {
-	content, err := json.Marshal(e)
+	head := *e
+	head.Body = nil // it is the last field, and may have megabytes that package json would scan again
+	content, err := json.Marshal(&head)
 	if err != nil {
 		return nil, err
 	}
+	content = slices.Concat(bytes.TrimSuffix(content, []byte("null}")), e.Body, []byte("}"))
 	return fmt.Appendf(nil, `{"sha256":%q,"hmac":%q,"entry":%s}`, checkpoint.HashOf(content), mac(key, content), content), nil
 }
 
@@ -148,11 +152,14 @@ func (c *Cluster) page(ctx context.Context, prefix, after string, limit int) (pa
 func (c *Cluster) list(ctx context.Context, prefix string) (keys []string, err error) {
 	for after := ""; ; after = keys[len(keys)-1] {
 		page, err := c.page(ctx, prefix, after, 0)
-		if err != nil || len(page) == 0 {
+		if err != nil {
 			return keys, err
 		}
 		for _, info := range page {
 			keys = append(keys, info.Key)
+		}
+		if objstore.LastPage(page) {
+			return keys, nil
 		}
 	}
 }

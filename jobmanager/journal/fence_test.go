@@ -34,7 +34,7 @@ func (s *slowStore) PutIfAbsent(ctx context.Context, key string, body io.Reader,
 		s.stopped = s.owner.checkpoint("p")
 		if s.stopped == nil {
 			s.committed = s.owner.log.Pipeline("p").Latest().Epoch
-			s.stopped = s.owner.Pipeline("p").Tend(ctx)
+			s.stopped = s.owner.Pipeline("p").Tend(ctx, 0)
 		}
 	}
 	if s.interrupt && s.stopped != nil {

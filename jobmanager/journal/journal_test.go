@@ -145,7 +145,7 @@ func (l *leader) busy(p dataflow.Pipeline) {
 	l.t.Helper()
 	for range 40 {
 		l.must(l.checkpoint(p))
-		l.must(l.Pipeline(p).Tend(l.t.Context()))
+		l.must(l.Pipeline(p).Tend(l.t.Context(), 0))
 	}
 }
 
@@ -254,9 +254,9 @@ func TestIdleOwnerNoticesTakeover(t *testing.T) {
 	w := newWorld(t)
 	a := w.elect(fsm.New())
 	a.run("p")
-	w.must(a.Pipeline("p").Tend(t.Context()))
+	w.must(a.Pipeline("p").Tend(t.Context(), 0))
 	w.elect(fsm.New()).takeOver("p")
-	w.wantRefusal(a.Pipeline("p").Tend(t.Context()))
+	w.wantRefusal(a.Pipeline("p").Tend(t.Context(), 0))
 }
 
 func TestSlowTakeoverDoesNotLandInTrimmedPlace(t *testing.T) {

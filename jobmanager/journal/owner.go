@@ -19,9 +19,10 @@ import (
 type Owner struct {
 	name dataflow.Pipeline
 
-	busy *semaphore.Weighted // held during requests to the store, so waiting for it ends with the context
-	w    writer              // guarded by busy
-	lost bool                // it was superseded, and the job that ran then may record nothing more; guarded by busy
+	busy   *semaphore.Weighted // held during requests to the store, so waiting for it ends with the context
+	w      writer              // guarded by busy
+	lost   bool                // it was superseded, and the job that ran then may record nothing more; guarded by busy
+	proved time.Time           // when the last Record succeeded; zero if it failed; guarded by busy
 }
 
 // Name returns the pipeline's name.
@@ -238,6 +239,10 @@ func (o *Owner) Record(ctx context.Context) error {
 	default:
 		err = o.w.append(ctx, r.Pipeline.Journal.Revision, r)
 	}
+	o.proved = time.Time{}
+	if err == nil {
+		o.proved = o.w.c.opts.Now()
+	}
 	if !errors.Is(err, errSuperseded) {
 		return err
 	}
@@ -250,14 +255,19 @@ func (o *Owner) Record(ctx context.Context) error {
 
 // Tend does what nothing waits for. It records changes such as a failure's reason, notices a takeover
 // between checkpoints, and deletes old entries.
-func (o *Owner) Tend(ctx context.Context) error {
+//
+// For the time quiet after a Record, it does not look for a takeover, and leaves the changes of a running job to that
+// job's next entry.
+func (o *Owner) Tend(ctx context.Context, quiet time.Duration) error {
 	if err := o.busy.Acquire(ctx, 1); err != nil {
 		return err
 	}
 	r := o.logged()
 	changed, due := o.w.last != nil && o.w.last.Revision != r.Pipeline.Journal.Revision, o.w.due()
+	stale := o.lost || o.w.c.opts.Now().Sub(o.proved).Abs() >= quiet
 	o.busy.Release(1)
-	if changed || r.Live() {
+	running := r.Live() && r.Job.Phase == fsm.Running
+	if changed && !running || r.Live() && stale {
 		if err := o.Record(ctx); err != nil {
 			return err
 		}

@@ -1,11 +1,13 @@
 package journal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -28,6 +30,24 @@ func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
 	}
 	return r, nil
 }
+
+// Lookup is the checkpoint.Lookup for any store. It only reads.
+func Lookup(
+	ctx context.Context, o checkpoint.Objects, name dataflow.Pipeline, epoch dataflow.Epoch,
+) (hash string, finished bool, err error) {
+	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).newest(ctx, pipelineFolder(name))
+	if newest == nil {
+		return "", false, err
+	}
+	r, err := recordOf(newest, name)
+	rec := r.Pipeline.Record(epoch)
+	if err != nil || rec == nil {
+		return "", false, err
+	}
+	return rec.Hash, rec.Finished, nil
+}
+
+func pipelineFolder(name dataflow.Pipeline) string { return pipelinesFolder + string(name) + "/" }
 
 // A History is what the store has of a pipeline. As an error, it says that this cluster may continue
 // the pipeline only after a takeover.

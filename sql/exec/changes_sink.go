@@ -134,3 +134,6 @@ func (w *changeWriter) Completed(epoch dataflow.Epoch) {
 		bounded.Completed(epoch)
 	}
 }
+
+// NeedsCheckpoint implements spi.Idler. The engine asks the wrapped writer itself.
+func (*changeWriter) NeedsCheckpoint() bool { return false }

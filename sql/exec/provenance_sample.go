@@ -152,6 +152,12 @@ type discreetWriter struct {
 	hide *strings.Replacer
 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (w *discreetWriter) NeedsCheckpoint() bool {
+	idler, ok := w.Writer.(spi.Idler)
+	return !ok || idler.NeedsCheckpoint()
+}
+
 // Write hides secrets in all texts.
 func (w *discreetWriter) Write(b spi.Batch, from int) (int, error) {
 	all := column.NewBatch(sampleSchema)

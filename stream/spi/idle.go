@@ -1,7 +1,7 @@
 package spi
 
 // An Idler is a Reader, Writer or Committer that lets its job skip periodic checkpoints while nothing changes.
-// A job skips them only if all its readers and writers are Idlers. A Committer need not be one.
+// A job skips them only if all its readers and writers are Idlers. A Committer or a Runner need not be one.
 //
 // The engine notices by itself that rows were read, rejected or written, that a watermark or a Progress has moved,
 // and that Reader.Snapshot differs from the last checkpoint. It calls Snapshot for that comparison, so the Snapshot
@@ -12,7 +12,7 @@ package spi
 type Idler interface {
 	// NeedsCheckpoint reports whether the connector needs a checkpoint although the engine has seen no change,
 	// for example to roll a file or to retry queued output. It is asked when a periodic checkpoint is due, and must
-	// not block. Readers and writers are asked on the subtask's turn, and a Committer from any goroutine.
+	// not block. It is called on the subtask's turn, and thus concurrently with a Committer's other methods.
 	NeedsCheckpoint() bool
 }
 

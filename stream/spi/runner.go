@@ -292,5 +292,6 @@ type Hook struct {
 	// Dropped hears of rows that the connector's policy drops: how many, and why the newest. Any goroutine.
 	Dropped func(n int, why error)
 	// Wrap returns what takes the rows of a subtask in place of the sink's own writer. The engine calls it, not the driver.
+	// The job skips checkpoints only if both writers are Idlers.
 	Wrap func(w Writer) Writer
 }

@@ -46,8 +46,9 @@ type (
 	CaughtUp struct{ Subtask dataflow.SubtaskID }
 	// Acked brings the part that a subtask gives to an epoch. Its files are local.
 	Acked struct {
-		Epoch dataflow.Epoch
-		Part  dataflow.Part
+		Epoch  dataflow.Epoch
+		Part   dataflow.Part
+		Allows control.Allowance
 	}
 	// Uploaded answers Upload.
 	Uploaded struct {
@@ -91,7 +92,7 @@ type Effect interface{ effect() }
 type (
 	// Send tells the job manager.
 	Send struct{ Message control.Message }
-	// Order passes a Start, Trigger, Abort, Complete, Commit, Finished, Drain or Notice on to the
+	// Order passes a Start, Probe, Trigger, Abort, Complete, Commit, Finished, Drain or Notice on to the
 	// subtasks.
 	Order struct{ Message control.Message }
 	// Follow brings the stores of a head start on to a later checkpoint; Poised answers.
@@ -171,6 +172,8 @@ type Machine struct {
 	behind   []dataflow.SubtaskID // have rows that waited for their key groups
 	ends     []Ended              // came before the start, when the job manager would not have heard them
 	again    []control.Message    // Failed and Ended: one may be lost
+	forbids  control.Allowance    // what some subtask here does not allow
+	probing  probing
 	out      []Effect
 	mending
 }
@@ -213,7 +216,10 @@ func (m *Machine) Step(ev Event) []Effect {
 		m.send(control.Cut{To: m.to, Epoch: ev.Epoch, Part: ev.Part, Passed: true, Speed: ev.Speed})
 	case CaughtUp:
 		m.caughtUp(ev.Subtask)
+	case Probed:
+		m.probed(ev)
 	case Acked:
+		m.forbids |= ^ev.Allows
 		m.upload(m.gather.Add(ev.Epoch, ev.Part))
 	case Uploaded:
 		m.uploaded(ev)
@@ -259,6 +265,8 @@ func (m *Machine) message(msg control.Message) {
 			m.order(control.Complete{To: m.to, Epoch: msg.Complete})
 		}
 		m.order(msg)
+	case control.Probe:
+		m.probe(msg)
 	case control.Abort:
 		m.gather.Abort(msg.Epoch)
 		m.order(msg)
@@ -348,7 +356,7 @@ func (m *Machine) uploaded(ev Uploaded) {
 		case ev.Err != nil:
 			m.send(control.Declined{To: m.to, Epoch: ev.Epoch, Subtask: part.Subtask, Reason: ev.Err.Error()})
 		default:
-			m.send(control.Acked{To: m.to, Epoch: ev.Epoch, Part: part})
+			m.send(control.Acked{To: m.to, Epoch: ev.Epoch, Part: part, Allows: ^m.forbids})
 		}
 	}
 }

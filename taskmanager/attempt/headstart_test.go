@@ -126,7 +126,7 @@ func TestHeadStartFollows(t *testing.T) {
 	if got := next.Step(Message{early}); len(early.Part.Files) != 1 || len(got) > 0 {
 		t.Fatalf("the first word has %d files, and leads to %v", len(early.Part.Files), got)
 	}
-	uploaded := old.Step(Uploaded{Upload: old.Step(Acked{3, last})[0].(Upload).Upload})
+	uploaded := old.Step(Uploaded{Upload: old.Step(Acked{Epoch: 3, Part: last})[0].(Upload).Upload})
 	got := next.Step(Message{uploaded[1].(Send).Message})
 	if len(got) != 1 || len(got[0].(RunAhead).Parts[0].Files) != 3 {
 		t.Errorf("after the upload it does %+v, want a run with three files", got)

@@ -68,7 +68,7 @@ func event(t *testing.T, d *datadriven.TestData, up *checkpoint.Upload) Event {
 		for _, f := range files {
 			p.Files = append(p.Files, dataflow.FileRef{Local: f, Length: 10})
 		}
-		return Acked{epoch, p}
+		return Acked{Epoch: epoch, Part: p}
 	case "uploaded":
 		if reason != "" {
 			return Uploaded{up, errors.New(reason)}

@@ -29,8 +29,8 @@ func TestTakes(t *testing.T) {
 		{Message{control.Start{As: 2}}, "subtasks: start"},
 		{Message{takes(3, both, both[1:])}, "attempt.Own attempt.Halt"},
 		{Message{takes(2, both[:1], both[:1])}, ""},
-		{Acked{5, dataflow.Part{Subtask: both[0]}}, ""},
-		{Acked{5, dataflow.Part{Subtask: both[1]}}, "upload of [] for epoch 5"},
+		{Acked{Epoch: 5, Part: dataflow.Part{Subtask: both[0]}}, ""},
+		{Acked{Epoch: 5, Part: dataflow.Part{Subtask: both[1]}}, "upload of [] for epoch 5"},
 	} {
 		var got []string
 		for _, e := range m.Step(tt.ev) {

@@ -240,7 +240,7 @@ func (c *checker) refused(pipeline, restore string, from uint64, why string) {
 		switch {
 		case m == nil: // given up meanwhile
 		case m.p != p && m.kind != "savepoint" && m.kind != "suspend":
-		case c.object(strings.TrimSuffix(restore, "manifest.json")+"complete") == nil:
+		case c.object(strings.TrimSuffix(restore, "manifest.json")+"complete") == nil && !c.inJournal(m):
 		case p != nil && m.p == p && p.left(m):
 		default:
 			c.s.violate("a job from %s was refused: %s", restore, why)

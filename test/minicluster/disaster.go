@@ -49,6 +49,7 @@ func (s *sim) inherits(c *fsm.Inherit) {
 		c.Pipeline.Epoch = c.Pipeline.Completed
 	}
 	for _, m := range s.rivals {
+		m.barWriters()
 		if j := m.machine.Job(m.job.ID); m.log.mayStart == 0 {
 			if m.log.mayStart = j.Attempt; j.Phase != fsm.Initializing {
 				m.log.mayStart++
@@ -73,6 +74,7 @@ func (m *manager) claim(p dataflow.Pipeline) error {
 
 // record carries out a Record.
 func (m *manager) record(e job.Record) job.Event {
+	m.idle.resting = m.idle.resting && e.Why != job.BeforeWrite
 	if slices.Contains(skipped[m.s.without], e.Why) {
 		return job.Done{ID: e.ID}
 	}
@@ -84,7 +86,7 @@ func (m *manager) record(e job.Record) job.Event {
 // skipped are the Records that are left out without a cure.
 var skipped = map[Cure][]job.Purpose{
 	CommitWaits: {job.BeforeCommit}, FinishWaits: {job.BeforeFinish}, DeployWaits: {job.BeforeDeploy},
-	StartWaits: {job.BeforeStart}, SweepWaits: {job.BeforeSweep, job.BeforeReply},
+	StartWaits: {job.BeforeStart}, SweepWaits: {job.BeforeSweep, job.BeforeReply}, WriteWaits: {job.BeforeWrite},
 }
 
 // fenced sees the outcome of a write to the journal.
@@ -103,7 +105,7 @@ func (m *manager) fenced(err error) error {
 
 // tend is what a job manager does for its journals once per lease.
 func (m *manager) tend() {
-	err := m.journals.Pipeline(m.job.Pipeline).Tend(m.s.ctx)
+	err := m.journals.Pipeline(m.job.Pipeline).Tend(m.s.ctx, 8*leaseMax*time.Microsecond)
 	if errors.Is(m.fenced(err), fsm.ErrNotOwner) {
 		m.inbox = append(m.inbox, job.Disowned{Err: err})
 	}

@@ -21,6 +21,7 @@
 //	region.go                  jobs without an exchange, whose subtasks fail and restart alone
 //	disaster.go                a log that is lost or replaced by an older copy, and a second cluster on
 //	                           the same store; the journal (jobmanager/journal) is real
+//	idle.go                    an input that pauses for a year, and the checks of skipped checkpoints
 //	plant.go                   bugs on purpose, between what is decided and what is done
 //	node.go                    actors: one subtask's mail and background work
 //	store.go, counter.go       state and kernel: epoch files, dirty and frozen rows
@@ -53,6 +54,7 @@
 //	                           every planted bug is looked for in ten ranges of seeds
 //	WEIR_SIM_USER=1            all of them have a user
 //	WEIR_SIM_DISASTERS=1       all of them have disasters
+//	WEIR_SIM_IDLE=1            all of them have that pause
 //
 // planted_test.go proves that the simulation finds bugs: guards are switched off and cures
 // taken away. make test fails if none of the first 1,000 seeds notices one of them, make sim if

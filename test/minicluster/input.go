@@ -125,6 +125,7 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 }
 
 func (r *reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
+func (r *reader) NeedsCheckpoint() bool                           { return false }
 func (r *reader) Lag() int64                                      { return -1 }
 func (r *reader) Close() error                                    { return nil }
 

@@ -32,6 +32,7 @@ type manager struct {
 	job        *fsm.Job    // the newest one
 	drv        *job.Driver // of it; over when the job is
 	tickAt     int64
+	idle       idleView
 
 	inbox    []any              // job.Event, ask
 	entries  []func() job.Event // for the log, one after the other
@@ -41,7 +42,10 @@ type manager struct {
 	stops    map[int]bool // questions that end an attempt
 }
 
-const pipelineName = "sim"
+const (
+	pipelineName = "sim"
+	dropAtOnce   = 4
+)
 
 // elect makes a job manager that has read the log the leader, unless it fails to claim the journal.
 func (s *sim) elect() {
@@ -96,9 +100,10 @@ func (m *manager) begin(j *fsm.Job) {
 		claim = leaseMax * 5 / 4 * time.Microsecond // by then who has not come has stopped
 	}
 	m.there = m.nodes()
-	m.drv = job.New(job.Options{Nodes: m.there, Term: m.term, Claim: claim, Journal: true, KeepJobs: 2, DropAtOnce: 4, Lease: time.Duration(max(m.s.shape.lease, 1)) * time.Microsecond, Times: job.Times{
+	m.drv = job.New(job.Options{Nodes: m.there, Term: m.term, Claim: claim, Journal: true, KeepJobs: 2, DropAtOnce: dropAtOnce, Lease: time.Duration(max(m.s.shape.lease, 1)) * time.Microsecond, Times: job.Times{
 		Tick: 400 * time.Microsecond, Ready: 20 * time.Millisecond, Stopped: 8 * time.Millisecond, Repeat: time.Millisecond,
-		BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, Wary: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
+		BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, Tidy: 4 * time.Millisecond,
+		CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, Wary: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
 	}}, clock(m.s.now), j, m.machine.Pipeline(j.Pipeline))
 	m.tickAt = m.s.now
 }
@@ -107,7 +112,7 @@ func (m *manager) begin(j *fsm.Job) {
 func (m *manager) over() bool { return m.job.Phase.Terminal() }
 
 func (m *manager) objectsOf() checkpoint.Objects {
-	return checkpoint.Objects{Store: disk{m.s.store, m.p}}
+	return checkpoint.Objects{Store: disk{m.s.store, m.p}, Journal: journal.Lookup}
 }
 
 func clock(us int64) time.Time { return time.UnixMicro(us).UTC() }
@@ -186,9 +191,10 @@ func (m *manager) handle(msg any) {
 	if n, ok := msg.(job.Nodes); ok {
 		m.there = n.Nodes
 	}
-	for _, e := range m.drv.Step(clock(m.s.now), msg.(job.Event)) {
+	for _, e := range m.drv.Step(clock(m.s.now), m.plantHeard(msg.(job.Event))) {
 		m.carry(m.s.plant(m, e))
 	}
+	m.watchIdle()
 	if m.drv.Over() && m.job.Phase == fsm.Suspended {
 		m.p.dead = true
 		m.p.touch() // the job manager was shut down for it
@@ -251,6 +257,8 @@ func (m *manager) carry(e job.Effect) {
 		if !m.sweeping && e.Pipeline != nil {
 			m.sweeping = true
 			m.beside = append(m.beside, func() { m.sweep(e) })
+		} else {
+			m.inbox = append(m.inbox, job.Garbage{})
 		}
 	default:
 		m.objects = append(m.objects, func() job.Event {
@@ -272,7 +280,12 @@ func (m *manager) sent(msg control.Message) {
 		if msg.Beside == nil && msg.Takes == nil {
 			m.s.check.deploy(string(msg.Job), uint64(msg.Attempt), uint64(msg.Restored))
 		}
+	case control.Probe:
+		m.probing(msg.ID)
+	case control.Cancel, control.Halt:
+		m.idle.resting = false
 	case control.Trigger:
+		m.idle.resting = false
 		m.s.stats.Epochs++
 	case control.Abort:
 		m.s.stats.Aborted++
@@ -290,7 +303,11 @@ func (m *manager) applied(e job.Append) job.Event {
 	r := m.append(c)
 	if r.Err == nil && c.Complete != nil {
 		m.s.stats.Completed++
+		if l := m.s.lull; l != nil {
+			l.manifests[c.Complete.Ref.Epoch] = c.Complete.Ref.Key
+		}
 	}
+	m.plantApplied(c)
 	j := m.machine.Job(id)
 	if j != nil {
 		m.job = j
@@ -311,6 +328,7 @@ func (m *manager) sweep(e job.Sweep) {
 	gone, err := jobmanager.Sweep(m.s.ctx, objects, e)
 	if err != nil {
 		m.s.tracef("sweep: %v", err)
+		m.inbox = append(m.inbox, job.Garbage{})
 		return
 	}
 	if m.s.stats.Swept += len(gone); len(gone) > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -85,7 +86,17 @@ func (n *node) Write(e dataflow.Epoch, seq int, frozen []spi.Frozen) {
 // Acked tells the attempt.
 func (n *node) Acked(e dataflow.Epoch, p dataflow.Part, _ []dataflow.FileRef) {
 	n.s.tracef("%s acks epoch %d: %d files, %d handles", n.id, e, len(p.Files), len(p.Commits))
-	n.at.inbox = append(n.at.inbox, decide.Acked{Epoch: e, Part: p})
+	ack := decide.Acked{Epoch: e, Part: p}
+	if !n.at.w.older {
+		ack.Allows = n.m.Allows()
+	}
+	n.at.inbox = append(n.at.inbox, ack)
+}
+
+// probed tells the attempt.
+func (n *node) probed(id control.ProbeID, changed bool) {
+	changed = changed && n.s.without != ChangesTold
+	n.at.inbox = append(n.at.inbox, decide.Probed{Subtask: n.id, ID: id, Changed: changed})
 }
 
 // Cut tells the attempt.
@@ -189,6 +200,7 @@ func (n *node) open(from dataflow.Epoch, parts []dataflow.Part) error {
 		return err
 	}
 	cfg.Attempt, cfg.Effects, cfg.LastEpoch = n.as, n, max(d.LastEpoch, from)
+	cfg.Probed = n.probed
 	cfg.BatchRows, cfg.MemoryBudget, cfg.Window = n.at.batch, n.at.budget, n.at.window
 	if cfg.Awaited = n.awaited; d.Plan.Chain(n.id.Chain).Keyed && n.awaited == nil {
 		if err := n.openStore(from, parts); err != nil {
@@ -261,12 +273,13 @@ func (n *node) openSink(c *subtask.Op, op *dataflow.Operator, env spi.Env) error
 		if err != nil {
 			return err
 		}
-		c.Writer, n.topic = &startable{w}, w
+		c.Writer, n.topic = &startable{w, n.s.without != FencersHeld}, w
 		com = &topicCommitter{s: n.s}
 	} else {
-		c.Writer = &startable{&tableWriter{n: n}}
+		c.Writer = &startable{&tableWriter{n: n}, false}
 		com = &tableCommitter{s: n.s, t: n.s.tableOf(string(n.at.deploy.Pipeline)), snap: -1}
 	}
+	c.Sink = subtask.TraitsOf(c.Writer)
 	if env.Index != 0 {
 		return nil
 	}
@@ -282,7 +295,14 @@ type sinkWriter interface {
 }
 
 // startable implements spi.Writer: node.start and attempt.close do the rest.
-type startable struct{ sinkWriter }
+type startable struct {
+	sinkWriter
+	fences bool
+}
+
+func (w *startable) Fences() bool { return w.fences }
+
+func (*startable) NeedsCheckpoint() bool { return false }
 
 func (*startable) Start(context.Context) error { return nil }
 

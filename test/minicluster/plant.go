@@ -21,6 +21,9 @@ func (s *sim) plant(m *manager, e job.Effect) job.Effect {
 		}
 	case job.Append:
 		drop := e.Command.Drop
+		if drop != nil && s.without == IdleSwept && len(drop.Epochs) < dropAtOnce {
+			return nil
+		}
 		if drop == nil || s.without != ResumedStays && s.without != SavepointsStay {
 			return e
 		}
@@ -33,6 +36,35 @@ func (s *sim) plant(m *manager, e job.Effect) job.Effect {
 		}
 	}
 	return e
+}
+
+// plantHeard takes a cure away from what a driver hears.
+func (m *manager) plantHeard(ev job.Event) job.Event {
+	heard, _ := ev.(job.Message)
+	switch msg := heard.Message.(type) {
+	case control.Acked:
+		if m.s.without == OlderUnprobed {
+			msg.Allows |= control.AllowSkip
+			return job.Message{Message: msg}
+		}
+	case control.Probed:
+		if m.s.without == FreshAnswers {
+			msg.ID = m.idle.probe
+			return job.Message{Message: msg}
+		}
+	}
+	return ev
+}
+
+// plantApplied tells writers of a finished epoch as soon as the log has it.
+func (m *manager) plantApplied(c fsm.Command) {
+	if m.s.without != FinishWithheld || c.Finish == nil || !m.coord().Allows().Has(control.AllowLateFinish) {
+		return
+	}
+	for _, p := range m.drv.Placed() {
+		to := control.To{Job: m.job.ID, Attempt: m.drv.Attempt(), Node: p.Node}
+		m.say(control.Finished{To: to, Epoch: c.Finish.Epoch})
+	}
 }
 
 // early answers for the log that the last checkpoint of an attempt is complete, and finished,
@@ -58,6 +90,9 @@ func (s *sim) plantBefore(a *attempt, ev *decide.Event) {
 			msg.Complete = 0
 			*ev = decide.Message{Message: msg}
 		}
+	case control.Probe:
+		msg.Finished = msg.Finished && s.without != ProbeTellsFinished
+		*ev = decide.Message{Message: msg}
 	case control.Cut:
 		if s.without == MovedWaits { // what is not here yet is left out
 			msg.Part.Files = slices.DeleteFunc(msg.Part.Files, func(f dataflow.FileRef) bool { return f.Local == "" && f.Object == "" })

@@ -53,6 +53,14 @@ var planted = []struct {
 	{aim: Options{Without: SweepWaits, User: true, Fickle: true}},
 	{aim: Options{Without: EpochsSkipped, Disasters: true}},
 	{aim: Options{Without: OwnerFenced, Disasters: true}},
+	{aim: Options{Without: ChangesTold, Idle: true}},
+	{aim: Options{Without: FreshAnswers, Idle: true, Peace: true, Loss: 80}},
+	{aim: Options{Without: ProbeTellsFinished, Idle: true, Peace: true, Loss: 80}},
+	{aim: Options{Without: OlderUnprobed, Mixed: true}},
+	{aim: Options{Without: FinishWithheld, Disasters: true}},
+	{aim: Options{Without: WriteWaits, Idle: true, Disasters: true}},
+	{aim: Options{Without: FencersHeld, Idle: true, Disasters: true}},
+	{aim: Options{Without: IdleSwept, Idle: true}},
 }
 
 // At least 9 of 10 ranges of 200 seeds find each planted bug. Without WEIR_SIM_SEEDS it is

@@ -24,6 +24,7 @@ type topicWriter struct {
 	open    *producer
 	outbox  []row
 	failure error
+	barred  bool // its pipeline was taken over while it was idle
 }
 
 type producer struct {
@@ -33,6 +34,7 @@ type producer struct {
 	pid    int64
 	pepoch int16
 	epoch  dataflow.Epoch // prepared for; 0 while open or free
+	used   int64          // when it was last taken
 }
 
 // topicHandle is what commits a prepared transaction.
@@ -104,11 +106,16 @@ func (w *topicWriter) take() {
 		w.ids++
 	}
 	w.open, w.free = w.free[0], w.free[1:]
+	w.open.client = w.open.client && w.n.s.now-w.open.used < year/2 // or the broker has forgotten it
+	w.open.used = w.n.s.now
 }
 
 func (w *topicWriter) Write(b spi.Batch, from int) (int, error) {
 	if w.failure != nil {
 		return 0, w.failure
+	}
+	if w.barred {
+		w.n.s.violate("%s begins a transaction, but its pipeline was taken over while it was idle", w.n.id)
 	}
 	if w.open == nil {
 		w.take()

@@ -135,7 +135,8 @@ func (s *sim) collect() {
 	for _, m := range s.leaders() {
 		s.offerManager(m)
 	}
-	if !s.input.sealed && (!s.faults || s.shape.hasty || s.r.IntN(12) == 0) { // rows come as long as there are faults
+	if !s.input.sealed && !s.paused() &&
+		(!s.faults || s.shape.hasty || s.r.IntN(12) == 0) { // rows come as long as there are faults
 		s.offer(doGrow, 4, nil, 0)
 	}
 	s.offerFaults()
@@ -565,6 +566,9 @@ func (s *sim) doOther(c choice) {
 // where says how everything stands, for a run that does not end.
 func (s *sim) where() string {
 	out := fmt.Sprintf("now %d, %d alarms", s.now, len(s.alarms))
+	if s.paused() {
+		out += "; the input waits for the job to settle: " + s.lull.unsettled
+	}
 	if s.jm != nil {
 		out += "\n  " + s.jm.where()
 	}

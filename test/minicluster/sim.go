@@ -43,6 +43,9 @@ type Stats struct {
 	// successor; pipelines that were taken from the store, and writes that a former owner was refused.
 	LostLogs, OlderLogs, Rivals, Inherited, Fenced int
 
+	// Skipped checkpoints, long idle periods, and pipelines that were taken from an idle job.
+	Skipped, Years, TakenIdle int
+
 	Waited int // jobs rescaled, and savepoints taken, while nothing ran
 
 	// Damaged checkpoints, those passed over; jobs that failed for that or for too many restarts.
@@ -88,7 +91,10 @@ type sim struct {
 	broker *broker
 	check  *checker
 	uuids  int
-	starts int // processes
+	starts int   // processes
+	puts   int   // objects written
+	lull   *lull // nil without Options.Idle
+	mixed  bool  // see Options.Mixed
 
 	zombieAt int64 // when a worker was lost that lived on
 
@@ -168,6 +174,13 @@ type Options struct {
 	// Every seventh seed has them anyway, unless other options say what it is for.
 	Disasters bool
 
+	// Idle gives the input a pause of a year, as idle.go says. There is no user then. Every ninth seed has one anyway,
+	// unless other options say what it is for.
+	Idle bool
+
+	// Mixed makes every other worker one of a release that knows no probes, as every 13th seed without a pause does.
+	Mixed bool
+
 	// Without takes a cure away that the drivers have: see Cures.
 	Without Cure
 }
@@ -207,13 +220,22 @@ const (
 	SweepWaits           Cure = "sweep-waits"            // objects are deleted that the journal keeps
 	EpochsSkipped        Cure = "epochs-skipped"         // a new owner uses the epochs that the old one had opened
 	OwnerFenced          Cure = "owner-fenced"           // a cluster commits after another has taken over
+	ChangesTold          Cure = "changes-told"           // a checkpoint is skipped although a subtask has changed
+	FreshAnswers         Cure = "fresh-answers"          // the answer to an earlier probe counts for a later one
+	ProbeTellsFinished   Cure = "probe-tells-finished"   // a lost Finished: an idle writer keeps its transaction
+	OlderUnprobed        Cure = "older-unprobed"         // a worker gets a probe that it does not know
+	FinishWithheld       Cure = "finish-withheld"        // writers hear of a finished epoch before the next entry has it
+	WriteWaits           Cure = "write-waits"            // an idle job wakes without reading its journal
+	FencersHeld          Cure = "fencers-held"           // its writers do not wait for that
+	IdleSwept            Cure = "idle-swept"             // an idle job keeps its last expired checkpoints
 )
 
 // Cures returns every cure.
 func Cures() []Cure {
 	return []Cure{TriggerTellsComplete, TriggerStarts, StartOnce, FailedAgain, EndedAgain, LateDeploy, CutToPart, CancelGoesOn, ResumedStays, SavepointsStay, OwnNumbers,
 		OwnIDs, LostGoes, LeaseEnds, OneLease, TermFence, HandoverWaits, MovedWaits, SinksWait, WholeRegion, RegionWaits, RegionTells,
-		CommitWaits, FinishWaits, DeployWaits, StartWaits, SweepWaits, EpochsSkipped, OwnerFenced}
+		CommitWaits, FinishWaits, DeployWaits, StartWaits, SweepWaits, EpochsSkipped, OwnerFenced,
+		ChangesTold, FreshAnswers, ProbeTellsFinished, OlderUnprobed, FinishWithheld, WriteWaits, FencersHeld, IdleSwept}
 }
 
 // never is the odds of what does not happen: one in so many steps.
@@ -235,7 +257,9 @@ func Run(o Options) (Stats, error) {
 	s.shape.restless = s.shape.restless || o.Restless
 	s.user = newUser(s, o.User)
 	disasters := o.Disasters || seed%7 == 0 && o == Options{Seed: seed, Trace: o.Trace}
-	if disasters {
+	idle := o.Idle || seed%9 == 0 && o == Options{Seed: seed, Trace: o.Trace}
+	s.mixed = o.Mixed || seed%13 == 0 && !idle
+	if disasters || idle {
 		s.user.on, s.shape.drain, s.shape.restarts, s.shape.together = false, false, 0, false
 	}
 	s.user.every, s.user.fickle = userEvery/max(o.Hurry, 1), o.Fickle
@@ -272,6 +296,10 @@ func Run(o Options) (Stats, error) {
 	}
 	if moving {
 		s.calm *= 3
+	}
+	if idle {
+		s.lull = &lull{from: s.calm - s.r.IntN(s.calm*3/4), manifests: map[dataflow.Epoch]string{}}
+		s.shape.interval = max(s.shape.interval, 500*time.Microsecond) // or probes would be most of the run
 	}
 	s.faults = true
 	for range s.shape.workers {

@@ -18,6 +18,7 @@ const (
 	envUser  = "WEIR_SIM_USER"  // not empty: all of them have a user, not a third
 
 	envDisasters = "WEIR_SIM_DISASTERS" // not empty: all of them have disasters, not a seventh
+	envIdle      = "WEIR_SIM_IDLE"      // not empty: all of them are idle for a year, not a ninth
 )
 
 // TestMain trades memory for time: runs make much garbage and keep little.
@@ -40,7 +41,7 @@ func number(t *testing.T, name string, other uint64) uint64 {
 
 // TestSimulation runs seeds.
 func TestSimulation(t *testing.T) {
-	o := Options{User: os.Getenv(envUser) != "", Disasters: os.Getenv(envDisasters) != ""}
+	o := Options{User: os.Getenv(envUser) != "", Disasters: os.Getenv(envDisasters) != "", Idle: os.Getenv(envIdle) != ""}
 	if o.Seed = number(t, envSeed, 0); o.Seed != 0 {
 		o.Trace = 1 << 20
 		stats, err := Run(o)
@@ -129,6 +130,9 @@ func (s *Stats) add(o Stats) {
 	s.Rivals += o.Rivals
 	s.Inherited += o.Inherited
 	s.Fenced += o.Fenced
+	s.Skipped += o.Skipped
+	s.Years += o.Years
+	s.TakenIdle += o.TakenIdle
 	s.Waited += o.Waited
 	s.Damaged += o.Damaged
 	s.FellBack += o.FellBack
@@ -167,6 +171,14 @@ func TestSimulationDisasters(t *testing.T) {
 	sum := runSome(t, Options{Disasters: true})
 	if min(sum.LostLogs, sum.OlderLogs, sum.Rivals, sum.Inherited, sum.Fenced) < 10 {
 		t.Errorf("too few disasters: %+v", sum)
+	}
+}
+
+// TestSimulationIdle lets kills and disasters strike jobs that have been idle for longer than every retention and lease.
+func TestSimulationIdle(t *testing.T) {
+	const seeds = 30
+	if sum := runAll(t, Options{Idle: true, Disasters: true}, 1, seeds); sum.Years != seeds || sum.TakenIdle == 0 {
+		t.Errorf("%d of %d jobs were idle for a year, and %d were taken over then", sum.Years, seeds, sum.TakenIdle)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/objstore/meter"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
@@ -36,20 +37,21 @@ const envTier2 = "WEIR_TIER2_SEEDS" // how many seeds TestTier2 runs; 5
 
 // A t2 is one cluster.
 type t2 struct {
-	seed    uint64
-	o       *outside
-	mem     *objstore.Mem
-	store   *objstore.Faulty
-	disk    *raftDisk
-	replica *jobmanager.Replica
-	raft    *memRaft
-	jm      *jobmanager.Manager
-	tm      *taskmanager.Manager
-	up      *wire // to the job manager
-	down    *wire // to the task manager
-	nodes   int
-	id      dataflow.JobID
-	faults  map[string]int
+	seed     uint64
+	o        *outside
+	mem      *objstore.Mem
+	store    *objstore.Faulty
+	requests *meter.Meter
+	disk     *raftDisk
+	replica  *jobmanager.Replica
+	raft     *memRaft
+	jm       *jobmanager.Manager
+	tm       *taskmanager.Manager
+	up       *wire // to the job manager
+	down     *wire // to the task manager
+	nodes    int
+	id       dataflow.JobID
+	faults   map[string]int
 }
 
 func newT2(seed uint64) (*t2, error) {
@@ -57,7 +59,8 @@ func newT2(seed uint64) (*t2, error) {
 	c := &t2{seed: seed, o: newOutside(&dice{r: r}), disk: newRaftDisk(), faults: map[string]int{}}
 	c.up, c.down = &wire{o: c.o}, &wire{o: c.o}
 	c.mem = objstore.NewMem(nil)
-	c.store = objstore.NewFaulty(c.mem, objstore.FaultyOptions{})
+	c.requests = meter.New(0)
+	c.store = objstore.NewFaulty(c.requests.Store(c.mem), objstore.FaultyOptions{})
 	if err := c.startNode(); err != nil {
 		return c, err
 	}
@@ -154,17 +157,21 @@ func (c *t2) fault() error {
 	return nil
 }
 
+func (c *t2) submit(parallelism int, options checkpoint.Options) error {
+	job, err := stream.Build(nil, c.o.build)
+	if err != nil {
+		return err
+	}
+	r := jobmanager.Request{Pack: "t2", Parallelism: parallelism, KeyGroups: 16, Options: fsm.Options{Checkpoint: options}}
+	c.id, err = c.jm.Submit(context.Background(), jobmanager.Submission{Pipeline: "t2", Graph: job.Graph(), Request: r})
+	return err
+}
+
 // run is one life of a job; it returns what was wrong.
 func (c *t2) run() (problems []string, err error) {
 	ctx := context.Background()
-	job, err := stream.Build(nil, c.o.build)
-	if err != nil {
-		return nil, err
-	}
 	options := checkpoint.Options{Interval: time.Duration(50+c.o.dice.intn(300)) * time.Millisecond, Timeout: 2 * time.Second, RepeatCommit: 500 * time.Millisecond}
-	c.id, err = c.jm.Submit(ctx, jobmanager.Submission{Pipeline: "t2", Graph: job.Graph(),
-		Request: jobmanager.Request{Pack: "t2", Parallelism: 2, KeyGroups: 16, Options: fsm.Options{Checkpoint: options}}})
-	if err != nil {
+	if err := c.submit(2, options); err != nil {
 		return nil, err
 	}
 	for range 2 + c.o.dice.intn(8) {

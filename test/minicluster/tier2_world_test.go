@@ -44,6 +44,7 @@ func (d *dice) upTo(t time.Duration) time.Duration { return time.Duration(d.intn
 type outside struct {
 	dice   *dice
 	calm   atomic.Bool // no more faults of its own
+	held   atomic.Bool // readers get no records
 	begin  time.Time
 	every  time.Duration // from one record of a split to the next
 	splits [][]uint64    // keys
@@ -174,7 +175,7 @@ func (r *t2Reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (int, int, err
 		r.next = (r.next + 1) % len(r.own)
 		k := r.own[i]
 		n := min(most, r.o.arrived(k)-r.at[i], 1+r.o.dice.intn(16))
-		if n <= 0 {
+		if n <= 0 || r.o.held.Load() {
 			continue
 		}
 		first := b.Len()
@@ -211,6 +212,7 @@ func (r *t2Reader) Snapshot() (out []dataflow.SplitState) {
 }
 
 func (r *t2Reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
+func (r *t2Reader) NeedsCheckpoint() bool                           { return false }
 func (r *t2Reader) Lag() int64                                      { return -1 }
 
 func (r *t2Reader) Close() error {
@@ -288,6 +290,8 @@ func (w *t2Writer) Prepare(_ dataflow.Epoch, _ bool, done func(spi.Prepared, err
 }
 
 func (w *t2Writer) Finished(dataflow.Epoch) {}
+
+func (w *t2Writer) NeedsCheckpoint() bool { return false }
 
 func (w *t2Writer) Close() error {
 	w.mu.Lock()

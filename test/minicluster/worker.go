@@ -36,12 +36,14 @@ type worker struct {
 	closed   bool          // its job manager has given it up: it hears so when it can
 	cut      bool          // no message comes or goes
 	asleep   bool
+	older    bool // it knows no probes
 }
 
 func (s *sim) newWorker(log *raftLog) *worker {
 	s.starts++
 	name := fmt.Sprintf("worker-%d", s.starts)
-	return &worker{s: s, log: log, p: &proc{s: s, name: name, fuse: -1}, slots: s.shape.slots, files: map[string][]byte{}, up: link{s: s, name: name + " up"}, down: link{s: s, name: name + " down"}}
+	return &worker{s: s, log: log, older: s.mixed && s.starts%2 == 0,
+		p: &proc{s: s, name: name, fuse: -1}, slots: s.shape.slots, files: map[string][]byte{}, up: link{s: s, name: name + " up"}, down: link{s: s, name: name + " down"}}
 }
 
 func (w *worker) disk() disk { return disk{w.s.store, w.p} }
@@ -252,6 +254,11 @@ func (a *attempt) order(m control.Message) {
 			a.each(func(n *node) { n.m.Leave(m.Epoch) })
 		}
 		a.each(func(n *node) { n.m.Trigger(m.Epoch) })
+	case control.Probe:
+		if a.w.older {
+			a.s.violate("%s is of an older release, and gets a probe", a.w.p.name)
+		}
+		a.each(func(n *node) { n.m.Probe(m.ID, m.Finished) })
 	case control.Abort:
 		a.each(func(n *node) { n.m.Abort(m.Epoch) })
 	case control.Complete:

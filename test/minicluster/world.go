@@ -96,6 +96,7 @@ func (w watched) write(ctx context.Context, key string, body io.Reader, size int
 	if err != nil {
 		return err
 	}
+	w.s.puts++
 	w.s.check.written(key, before, after)
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/jobmanager/journal"
 	"github.com/weirstream/weir/node/statetable"
 )
 
@@ -183,7 +184,7 @@ func readState[T any](ctx context.Context, c *client.Conn, job string, req api.S
 		return &got, client.OrTooOld(err)
 	}
 	err = withRevealed(job, func(location string) error {
-		from, err := savepoint.Open(ctx, builtin.Openers(), location)
+		from, err := savepoint.Open(ctx, builtin.Openers(), journal.Lookup, location)
 		if err != nil {
 			return err
 		}

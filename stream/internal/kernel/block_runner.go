@@ -172,6 +172,9 @@ func (x *blocks) Extra() []byte {
 	return x.actors.Extra()
 }
 
+// NeedsCheckpoint implements spi.Idler: a processor that acts at barriers gets all of them.
+func (x *blocks) NeedsCheckpoint() bool { return x.of.Barrier != nil }
+
 // End implements spi.Runner.
 func (x *blocks) End() (done bool, err error) { return x.Release() }
 

@@ -1,0 +1,168 @@
+package subtask
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// A runner's state and timers change only when it gets rows, a watermark or a tick. The machine makes those calls,
+// so it knows without asking whether its next part could differ from its last. Connectors do their own I/O, so they
+// have to say it: see spi.Idler.
+
+// probeState is what a machine knows of the time since its last barrier.
+type probeState struct {
+	changed bool     // an operator has had rows, a watermark or a tick
+	acked   baseline // of the newest ack
+	stored  [2]int64 // the bytes of the files in the last two acks
+
+	// unproven is the probe since which a spi.Fencer gets no rows, or zero. The next Trigger ends that, because the job
+	// manager proves its ownership before it opens an epoch after a skipped one.
+	unproven  control.ProbeID
+	askedOnce bool // for that Trigger
+}
+
+// A baseline is what a probe compares with.
+type baseline struct {
+	epoch    dataflow.Epoch
+	ended    bool
+	source   dataflow.OpState
+	progress spi.Progress
+}
+
+// shrinkBytes is the least size of state files that is worth a checkpoint only to make them smaller.
+const shrinkBytes = 1 << 20
+
+// A SinkTraits says how a sink takes part in skipping checkpoints. The zero value keeps every checkpoint.
+type SinkTraits struct {
+	Allows control.Allowance
+	Idlers []spi.Idler
+}
+
+// TraitsOf returns the traits of a driver's own writer.
+func TraitsOf(w spi.Writer) SinkTraits {
+	t := SinkTraits{Allows: control.AllowAll}
+	if _, ok := w.(spi.Bounded); ok {
+		t.Allows &^= control.AllowLateFinish
+	}
+	if f, ok := w.(spi.Fencer); ok && f.Fences() {
+		t.Allows &^= control.AllowUnprovenWrites
+	}
+	t.Add(w)
+	return t
+}
+
+// Add includes a writer through which the sink's rows pass.
+func (t *SinkTraits) Add(w spi.Writer) {
+	if idler, ok := w.(spi.Idler); ok {
+		t.Idlers = append(t.Idlers, idler)
+	} else {
+		t.Allows = 0
+	}
+}
+
+// Allows returns the shortcuts that the connectors of the subtask permit.
+func (m *Machine) Allows() control.Allowance {
+	allows := control.AllowAll
+	for _, o := range m.ops {
+		if o.cfg.Writer != nil {
+			allows &= o.cfg.Sink.Allows
+		}
+		if _, idles := readerAs[spi.Idler](o.cfg.Reader); o.cfg.Reader != nil && !idles {
+			return 0
+		}
+	}
+	return allows
+}
+
+// remember keeps what a probe needs of a part that is acknowledged.
+func (m *Machine) remember(c *cut, p *dataflow.Part) {
+	m.acked = baseline{epoch: c.epoch, ended: p.Finished, progress: c.source}
+	if m.src != nil {
+		m.acked.source = p.Operators[m.ops[0].cfg.Name]
+	}
+	m.stored = [2]int64{m.stored[1], bytesOf(p.Files)}
+}
+
+// Probe answers with Config.Probed whether the subtask needs another checkpoint after the one that id names.
+// That epoch is complete, and finished if the second argument says so.
+func (m *Machine) Probe(id control.ProbeID, finished bool) {
+	m.Complete(id.Since)
+	if finished && m.committed < id.Since {
+		m.Finished(id.Since)
+	}
+	changed := !m.restsAt(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.shrunk()
+	if !changed {
+		m.unproven, m.askedOnce = id, false
+	}
+	m.cfg.Probed(id, changed)
+}
+
+// restsAt reports whether the machine has done nothing, and has nothing to do, since it acknowledged an epoch.
+func (m *Machine) restsAt(e dataflow.Epoch) bool {
+	newest := m.acked.epoch == e && max(m.lastCut, m.due, m.triggered) == e && m.open == nil
+	samePhase := m.phase == running || m.acked.ended
+	return newest && samePhase && !m.changed && m.err == nil && !m.behind() && m.Allows().Has(control.AllowSkip)
+}
+
+// wantsCheckpoint asks the connectors, and those runners that have an opinion.
+func (m *Machine) wantsCheckpoint() bool {
+	return slices.ContainsFunc(m.ops, func(o *op) bool {
+		was := m.enter(o.i)
+		own, ok := o.cfg.Runner.(spi.Idler)
+		if o.cfg.Reader != nil {
+			own, ok = readerAs[spi.Idler](o.cfg.Reader)
+		}
+		wants := ok && own.NeedsCheckpoint() || slices.ContainsFunc(o.cfg.Sink.Idlers, spi.Idler.NeedsCheckpoint)
+		m.leave(was)
+		return wants
+	})
+}
+
+// sourceMoved reports whether positions, the watermarks of splits or the progress have changed without a row.
+func (m *Machine) sourceMoved() bool {
+	if m.src == nil {
+		return false
+	}
+	if m.phase == running && m.src.within() {
+		return true
+	}
+	same := func(a, b dataflow.SplitState) bool { return a.Split == b.Split && bytes.Equal(a.Position, b.Position) }
+	now, progress, was := m.src.snapshot(), m.src.progress(), &m.acked
+	return !slices.EqualFunc(now.Splits, was.source.Splits, same) || !bytes.Equal(now.Extra, was.source.Extra) ||
+		progress.CaughtUp != was.progress.CaughtUp || progress.Partial != was.progress.Partial
+}
+
+// shrunk reports whether compactions have halved the state's files since one of the last two checkpoints, which is
+// how many are retained by default. Without new ones, deleted rows would stay in the checkpoint store.
+func (m *Machine) shrunk() bool {
+	most := max(m.stored[0], m.stored[1])
+	if most < shrinkBytes {
+		return false
+	}
+	m.cfg.Store.Completed(m.completed) // which is when the store looks for files to give up
+	return bytesOf(m.cfg.Store.Files()) < most/2
+}
+
+func bytesOf(files []dataflow.FileRef) (n int64) {
+	for i := range files {
+		n += files[i].Length
+	}
+	return n
+}
+
+// awaitsProof reports whether a sink must not get rows yet, and then asks for the checkpoint that brings the proof.
+func (o *op) awaitsProof() bool {
+	m := o.m
+	if m.unproven.Since == 0 || o.cfg.Sink.Allows.Has(control.AllowUnprovenWrites) {
+		return false
+	}
+	if !m.askedOnce { // if this is lost, the next probe finds the change
+		m.askedOnce = true
+		m.cfg.Probed(m.unproven, true)
+	}
+	return true
+}
