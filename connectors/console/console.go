@@ -129,6 +129,9 @@ func (w *writer) Prepare(epoch dataflow.Epoch, _ bool, done func(spi.Prepared, e
 	done(kept, err)
 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (*writer) NeedsCheckpoint() bool { return false }
+
 // Start implements spi.Writer, as do the others.
 func (*writer) Start(context.Context) error { return nil }
 func (*writer) Finished(dataflow.Epoch)     {}

@@ -9,6 +9,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/outbox"
@@ -45,6 +46,8 @@ type chooser struct {
 
 	// adopting tells that direct batches of further epochs may follow, which the first sink's writer would delete when it opens.
 	adopting bool
+
+	unsettled atomic.Bool // the last Commit left rows in the queue, or a sink that is down
 }
 
 // OpenCommitter implements spi.SinkDriver.
@@ -110,6 +113,9 @@ func (c *chooser) awaited() *side {
 
 // Commit notes the epoch, from when on its rows are safe, and gives what waits to the sinks as far as they take it.
 func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (result string, err error) {
+	defer func() {
+		c.unsettled.Store(len(c.queue) > 0 || slices.ContainsFunc(c.sides, func(x *side) bool { return x.why != nil }))
+	}()
 	if c.continues && !c.staged(handles) {
 		return c.sides[0].commitHandles(ctx, epoch, handles)
 	}
@@ -160,6 +166,9 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 	}
 	return result, nil
 }
+
+// NeedsCheckpoint implements spi.Idler. Only a Commit retries queued rows and notices that a sink is back.
+func (c *chooser) NeedsCheckpoint() bool { return c.unsettled.Load() }
 
 // full tells whether no epoch may be noted until others are through.
 func (c *chooser) full() bool {

@@ -182,3 +182,6 @@ func (w *writer) Prepare(e dataflow.Epoch, last bool, done func(spi.Prepared, er
 		done(outbox.Prepared(handles), err)
 	})
 }
+
+// NeedsCheckpoint implements spi.Idler. The committer asks for the checkpoints that queued rows need.
+func (*writer) NeedsCheckpoint() bool { return false }

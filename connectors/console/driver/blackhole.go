@@ -30,6 +30,7 @@ type discarder struct{}
 func (discarder) Start(context.Context) error              { return nil }
 func (discarder) Write(b spi.Batch, from int) (int, error) { return b.Len() - from, nil }
 func (discarder) Finished(dataflow.Epoch)                  {}
+func (discarder) NeedsCheckpoint() bool                    { return false }
 func (discarder) Close() error                             { return nil }
 
 func (discarder) Prepare(_ dataflow.Epoch, _ bool, done func(spi.Prepared, error)) {

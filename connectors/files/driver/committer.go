@@ -101,6 +101,9 @@ func (c committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []d
 	return fmt.Sprintf("%d files of %d rows", len(files), rows), nil
 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (c committer) NeedsCheckpoint() bool { return c.markers != nil && c.markers.due() }
+
 // inParallel calls f for each item until one call fails.
 func inParallel[T any](ctx context.Context, limit int, items []T, f func(T) error) error {
 	group, ctx := errgroup.WithContext(ctx)

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -31,6 +32,10 @@ type markers struct {
 	env      spi.Env
 	waiting  map[string]int64 // the end of each such folder's period; nil until the notes are read
 	subtasks map[int]activity
+	active   bool // some subtask was neither idle nor ended at the last commit
+
+	// next is the earliest end in waiting, or nil if time alone cannot complete a folder. Any goroutine reads it.
+	next atomic.Pointer[int64]
 }
 
 type activity struct{ watermark, since int64 }
@@ -119,8 +124,9 @@ func (m *markers) completeUntil(handles []dataflow.CommitHandle) (int64, error) 
 			active = append(active, p.Watermark)
 		}
 	}
+	m.active = active != nil
 	switch {
-	case active != nil:
+	case m.active:
 		return min(held, m.cfg.delayed(slices.Min(active))), nil
 	case idle != nil:
 		return min(held, m.cfg.delayed(slices.Max(idle))), nil
@@ -158,11 +164,24 @@ func (m *markers) commit(ctx context.Context, files []handle, handles []dataflow
 		}
 		return removeIfExists(m.cfg.disk, note)
 	})
-	if err == nil {
-		maps.Copy(m.waiting, changed)
-		maps.DeleteFunc(m.waiting, func(_ string, end int64) bool { return end <= until })
+	if err != nil {
+		return err
 	}
-	return err
+	maps.Copy(m.waiting, changed)
+	maps.DeleteFunc(m.waiting, func(_ string, end int64) bool { return end <= until })
+	var next *int64
+	if m.active && len(m.waiting) > 0 {
+		next = new(slices.Min(slices.Collect(maps.Values(m.waiting))))
+	}
+	m.next.Store(next)
+	return nil
+}
+
+// due reports whether a commit may write a success file although no row has come and no watermark has moved.
+// With event time, that is so until all subtasks have become idle.
+func (m *markers) due() bool {
+	next := m.next.Load()
+	return next != nil && (!m.cfg.layout.clock || *next <= m.cfg.delayed(m.env.Now()))
 }
 
 func (m *markers) replace(name, content string) error {

@@ -125,6 +125,11 @@ func (r *refused) Completed(epoch dataflow.Epoch, at []dataflow.SplitState) {
 	}
 }
 
+func (r *refused) NeedsCheckpoint() bool {
+	in, _ := r.now()
+	return in != nil && in.NeedsCheckpoint()
+}
+
 func (r *refused) Lag() int64 {
 	if in, _ := r.now(); in != nil {
 		return in.Lag()

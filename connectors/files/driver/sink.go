@@ -79,6 +79,7 @@ type writer struct {
 	starved bool
 	closed  bool
 	failure error
+	held    *heldRows // by the last checkpoint
 
 	files roller // owned by the goroutine
 }
@@ -257,12 +258,26 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 		if err != nil {
 			return err
 		}
+		w.mu.Lock()
+		w.held = state.Held
+		w.mu.Unlock()
 		p.Handles = w.takeHandles(epoch)
 		if w.hasState() {
 			p.Writer, err = json.Marshal(state)
 		}
 		return err
 	}})
+}
+
+// NeedsCheckpoint implements spi.Idler. Files roll only in Prepare, so it asks for one when time has made a file due.
+func (w *writer) NeedsCheckpoint() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.firstRow == 0 {
+		return false
+	}
+	now := w.env.Now()
+	return now-w.firstRow >= w.cfg.interval.Microseconds() || w.cfg.layout.clock && w.held != nil && w.held.End <= now
 }
 
 // takeHandles chooses the final names of the closed files.

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -45,6 +46,14 @@ func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 		r.away = append(r.away, s)
 	}
 	r.changed.Broadcast()
+}
+
+// NeedsCheckpoint implements spi.Idler. A file that was read is deleted, renamed or moved only after a checkpoint, and
+// it takes several if the file is recent or the operation fails.
+func (r *reader) NeedsCheckpoint() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.after != afterKeep && slices.ContainsFunc(r.splits, func(s *split) bool { return !s.gone && !s.lost })
 }
 
 // tidy lets files go until the reader is closed.

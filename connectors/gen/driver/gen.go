@@ -225,6 +225,9 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 // Completed does nothing: nobody outside follows the positions.
 func (r *reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
+// NeedsCheckpoint implements spi.Idler.
+func (*reader) NeedsCheckpoint() bool { return false }
+
 // Lag returns the rows that are due and not made, -1 where nothing says when rows are
 // due: without a rate, or without splits yet.
 func (r *reader) Lag() int64 {

@@ -193,6 +193,9 @@ func (r *timerReader) Snapshot() []dataflow.SplitState {
 // Completed does nothing: nobody outside follows the position.
 func (*timerReader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
+// NeedsCheckpoint implements spi.Idler.
+func (*timerReader) NeedsCheckpoint() bool { return false }
+
 // Lag returns -1, because a timer has no backlog.
 func (*timerReader) Lag() int64 { return -1 }
 

@@ -28,7 +28,7 @@ import (
 const (
 	gathered  = "ingress"              // the one split
 	lookAgain = 250 * time.Millisecond // for new objects in the lake
-	triesMost = 5 * time.Second        // between tries of a lake that fails
+	triesMost = 5 * time.Second        // between tries of a lake that fails, or that has nothing new
 )
 
 // A gatherer is the spi.Reader of what all nodes with the label ingress took, which they put into
@@ -98,6 +98,7 @@ func openGatherer(ctx context.Context, stores objstore.Openers, env spi.Env, res
 // run reads new objects ahead of Poll.
 func (r *gatherer) run() {
 	backoff := retry.Policy{First: lookAgain, Max: triesMost}
+	found := r.clock.Monotonic()
 	for try := 1; r.Ctx.Err() == nil; {
 		some, err := r.look()
 		r.Env.Requests.Report("the lake", err)
@@ -112,9 +113,13 @@ func (r *gatherer) run() {
 		default:
 			try = 1
 		}
-		if !some {
-			_ = clock.Sleep(r.Ctx, r.clock, backoff.Pause(try)) // the loop sees its end
+		if some {
+			found = r.clock.Monotonic()
+			continue
 		}
+		// Each listing costs money, so the pause grows with the time since the last record.
+		idle := min((r.clock.Monotonic()-found)/60, triesMost)
+		_ = clock.Sleep(r.Ctx, r.clock, max(backoff.Pause(try), idle)) // the loop sees its end
 	}
 }
 
@@ -218,6 +223,9 @@ func (r *gatherer) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 		}
 	}
 }
+
+// NeedsCheckpoint implements spi.Idler. The goroutine retries failed deletions by itself.
+func (*gatherer) NeedsCheckpoint() bool { return false }
 
 // Lag returns the records that were seen and not handed out.
 func (r *gatherer) Lag() int64 { return r.Queued() }

@@ -375,6 +375,9 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 // Completed does nothing: nobody outside follows the positions.
 func (r *reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
+// NeedsCheckpoint implements spi.Idler. The position has the time of the last poll, so each poll causes one.
+func (*reader) NeedsCheckpoint() bool { return false }
+
 // Lag returns the items that were read and not handed out; nobody knows what a server has
 // that does not answer.
 func (r *reader) Lag() (n int64) {

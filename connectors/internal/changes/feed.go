@@ -283,6 +283,10 @@ func (f *Feed) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 	}
 }
 
+// NeedsCheckpoint implements spi.Idler. The position also follows the changes of other tables. That causes the
+// checkpoints without which the server could not drop its log, or would drop the part that a restart needs.
+func (*Feed) NeedsCheckpoint() bool { return false }
+
 // Lag returns the rows that were read and not handed out.
 func (f *Feed) Lag() (rows int64) {
 	f.mu.Lock()

@@ -130,3 +130,6 @@ func (s *Writer) Prepare(e dataflow.Epoch, _ bool, done func(spi.Prepared, error
 	s.flush()
 	s.Seal(e, func(handles []Handle, err error) { done(Prepared(handles), err) })
 }
+
+// NeedsCheckpoint implements spi.Idler. A commit succeeds only when it has sent all its batches.
+func (*Writer) NeedsCheckpoint() bool { return false }

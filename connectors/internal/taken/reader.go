@@ -36,6 +36,8 @@ type Reader struct {
 	others  []dataflow.SplitState // logs of other nodes
 	cursor  *inbox.Cursor
 	at      position // of the record to hand out
+
+	untrimmed bool // the last Completed could not shorten the log
 }
 
 // Read returns the reader of a log, which calls release when it closes. Without a log it has ended.
@@ -152,11 +154,16 @@ func (r *Reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
 		if r.log == nil || st.Split != r.log.ID || json.Unmarshal(st.Position, &p) != nil {
 			continue
 		}
-		if err := r.log.Done(p.Next); err != nil {
+		err := r.log.Done(p.Next)
+		r.untrimmed = err != nil
+		if err != nil {
 			r.Env.Log.Warn(r.Form.Package+" source: the log was not shortened", "error", err)
 		}
 	}
 }
+
+// NeedsCheckpoint implements spi.Idler.
+func (r *Reader) NeedsCheckpoint() bool { return r.untrimmed }
 
 // Lag returns the records of the log that were not handed out.
 func (r *Reader) Lag() int64 {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -376,47 +375,45 @@ func (r *reader) findPartitions() error {
 	return nil
 }
 
-// committing stores group offsets, one request at a time; of several positions
-// that wait the newest wins.
-type committing struct {
-	mu      sync.Mutex // guards the rest
-	running bool
-	waiting []dataflow.SplitState
-}
+// storeAgain is how often unchanged group offsets are stored. An idle job has no checkpoints that would retry a failed
+// request, and brokers delete the offsets of a group without members after offsets.retention.minutes.
+const storeAgain = time.Minute
 
 // Completed stores the positions as group offsets, so that lag tools see them.
 func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
-	if r.cfg.group == "" || len(at) == 0 {
+	if r.cfg.group == "" || len(at) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	c := &r.commit
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.waiting = at
-	if c.running || r.ctx.Err() != nil {
+	if r.completed == nil {
+		r.completed = make(chan []dataflow.SplitState, 1)
+		r.wg.Go(func() { r.store(at) })
 		return
 	}
-	c.running = true
-	r.wg.Add(1)
-	go r.store()
+	select {
+	case <-r.completed: // the newest positions win
+	default:
+	}
+	r.completed <- at
 }
 
-func (r *reader) store() {
-	defer r.wg.Done()
-	c := &r.commit
-	for {
-		c.mu.Lock()
-		at := c.waiting
-		c.waiting = nil
-		if at == nil || r.ctx.Err() != nil {
-			c.running = false
-			c.mu.Unlock()
-			return
-		}
-		c.mu.Unlock()
-		if err := r.storeOffsets(at); err != nil && r.ctx.Err() == nil {
+// NeedsCheckpoint implements spi.Idler.
+func (*reader) NeedsCheckpoint() bool { return false }
+
+// store keeps the group offsets at the positions of the newest complete checkpoint until the reader closes.
+func (r *reader) store(at []dataflow.SplitState) {
+	for failing := false; r.ctx.Err() == nil; {
+		err := r.storeOffsets(at)
+		if err != nil && !failing && r.ctx.Err() == nil {
 			r.env.Log.Warn("kafka source: storing group offsets failed", "group", r.cfg.group, "error", err)
 		}
+		failing = err != nil
+		again := r.clock.NewTimer(storeAgain)
+		select {
+		case at = <-r.completed:
+		case <-again.C():
+		case <-r.ctx.Done():
+		}
+		again.Stop()
 	}
 }
 

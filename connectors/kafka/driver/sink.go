@@ -70,6 +70,7 @@ type writer struct {
 
 	// Owned by the turn.
 	open     *producer // takes rows; nil until the first row of an epoch
+	unused   bool      // open has a transaction without records, of which the brokers know nothing
 	giveBack func()    // open's client, where there are no transactions; nil: there are
 	out      *outbox
 	told     bool          // that event times are no timestamps here
@@ -98,7 +99,7 @@ type producer struct {
 	id     string // transactional; "" outside transactions
 	client *lane
 	epoch  dataflow.Epoch // prepared for; 0 while open or free
-	used   time.Duration  // Clock.Monotonic of its last commit
+	used   time.Duration  // Clock.Monotonic of its last Prepare, or of the creation of its client
 	marker *marker        // of the transaction; nil: none is placed
 }
 
@@ -112,8 +113,8 @@ func (w *writer) take() error {
 		w.ids++
 	}
 	p := w.free[0]
-	if p.client != nil && (w.clock.Monotonic()-p.used > w.forget/2 || p.client.maxBytes > w.enc.maxBytes) {
-		idle := p.client // the coordinator has forgotten its id, or is about to; or its batches are too large
+	if p.client != nil && (w.expires(p) || p.client.maxBytes > w.enc.maxBytes) {
+		idle := p.client
 		w.wg.Go(idle.Close)
 		p.client = nil
 	}
@@ -122,7 +123,7 @@ func (w *writer) take() error {
 		if err != nil {
 			return err
 		}
-		p.client = client
+		p.client, p.used = client, w.clock.Monotonic()
 	}
 	if err := p.client.BeginTransaction(); err != nil {
 		return fmt.Errorf("kafka sink: transaction %s: %w", p.id, err)
@@ -137,6 +138,9 @@ func (w *writer) take() error {
 	}
 	return nil
 }
+
+// expires reports whether the coordinator has forgotten the id of a producer, or soon will.
+func (w *writer) expires(p *producer) bool { return w.clock.Monotonic()-p.used > w.forget/2 }
 
 // Write turns rows into records and hands them to the open producer.
 func (w *writer) Write(b spi.Batch, from int) (consumed int, err error) {
@@ -157,6 +161,12 @@ func (w *writer) Write(b spi.Batch, from int) (consumed int, err error) {
 		w.wg.Go(w.giveBack)
 		w.open, w.giveBack, w.fresh = &producer{client: w.fresh}, w.fresh.Close, nil
 	}
+	if w.unused && w.expires(w.open) { // take replaces its client
+		w.mu.Lock()
+		w.free, w.open = slices.Insert(w.free, 0, w.open), nil
+		w.mu.Unlock()
+	}
+	w.unused = false
 	if w.open == nil {
 		if err := w.take(); err != nil {
 			return 0, err
@@ -241,6 +251,7 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 	switch {
 	case mark == nil:
 		p = nil // what is open has nothing in it, and serves the next epoch
+		w.unused = w.open != nil && w.cfg.guarantee == exactlyOnce
 	case w.cfg.guarantee == exactlyOnce:
 		w.open, w.before = nil, mark
 	}
@@ -248,7 +259,7 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 	state, _ := json.Marshal(writerState{w.cfg.prefix, w.ids, firstID(w.env.Attempt)}) // of plain fields: cannot fail
 	failure := w.failure
 	if p != nil && p.id != "" {
-		p.epoch = epoch
+		p.epoch, p.used = epoch, w.clock.Monotonic() // Finished may come long after the commit
 		w.busy = append(w.busy, p)
 	}
 	w.mu.Unlock()
@@ -279,6 +290,13 @@ func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared
 		done(out, err)
 	})
 }
+
+// NeedsCheckpoint implements spi.Idler. A transaction begins with its first record, so an idle writer has none open.
+// Without a guarantee, a record may be lost after its checkpoint, and the next Prepare reports that.
+func (w *writer) NeedsCheckpoint() bool { return w.failed() != nil }
+
+// Fences implements spi.Fencer: the first record after a pause may initialize a transactional id.
+func (w *writer) Fences() bool { return w.cfg.guarantee == exactlyOnce }
 
 func isClosed(c chan struct{}) bool {
 	select {
@@ -345,7 +363,7 @@ func (w *writer) release(p *producer) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p.epoch, p.used = 0, w.clock.Monotonic()
+	p.epoch = 0
 	at, _ := slices.BinarySearchFunc(w.free, p.k, func(q *producer, k int) int { return q.k - k })
 	w.free = slices.Insert(w.free, at, p)
 }

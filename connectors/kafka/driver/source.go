@@ -190,7 +190,7 @@ type reader struct {
 	full     bool  // they kept the client from fetching since the last look
 	failure  error // fatal; the next Poll returns it
 
-	commit committing
+	completed chan []dataflow.SplitState // positions for store; nil until the first checkpoint
 }
 
 // addSplits takes up new splits, in order of topic and partition, and starts to

@@ -228,6 +228,9 @@ func (r *reader) Completed(_ dataflow.Epoch, all []dataflow.SplitState) {
 	}
 }
 
+// NeedsCheckpoint implements spi.Idler. A message that awaits its acknowledgement has changed the position.
+func (*reader) NeedsCheckpoint() bool { return false }
+
 // Lag returns the messages that came and were not handed out; what the broker has is not known.
 func (r *reader) Lag() int64 { return r.Queued() }
 

@@ -252,6 +252,9 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 // Completed needs nothing: the server keeps no place.
 func (*reader) Completed(dataflow.Epoch, []dataflow.SplitState) {}
 
+// NeedsCheckpoint implements spi.Idler.
+func (*reader) NeedsCheckpoint() bool { return false }
+
 // Lag returns the entries that were read and not handed out.
 func (r *reader) Lag() int64 { return r.Queued() }
 

@@ -388,6 +388,9 @@ func (r *reader) Completed(dataflow.Epoch, []dataflow.SplitState) {
 	}
 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (*reader) NeedsCheckpoint() bool { return false }
+
 // Lag returns the bytes, not records, that were read and not handed out, -1 without a log.
 func (r *reader) Lag() int64 {
 	r.mu.Lock()
