@@ -8,10 +8,10 @@ import (
 	"iter"
 	"log/slog"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/actors/frame"
+	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -153,6 +153,8 @@ type Options struct {
 	OpenStore func(ctx context.Context, s dataflow.SubtaskID, parts []dataflow.Part) (Store, error)
 	// State answers spi.Host.State. nil is allowed for jobs without state.
 	State func(op dataflow.OperatorID, name string) (id dataflow.StateID, key, value spi.Codec, err error)
+	// Topology is that of Plan, which the Attempts of a Group share; nil: NewAttempt derives it.
+	Topology *subtask.Topology
 	// Sources and Sinks are the drivers by dataflow.Connector.Kind.
 	Sources map[string]spi.SourceDriver
 	Sinks   map[string]spi.SinkDriver
@@ -202,6 +204,9 @@ func (o *Options) defaults() {
 	if o.Subtasks == nil && o.Plan != nil {
 		o.Subtasks = o.Plan.Subtasks()
 	}
+	if o.Topology == nil && o.Plan != nil {
+		o.Topology = subtask.NewTopology(o.Plan)
+	}
 	if o.MemoryBudget == nil {
 		o.MemoryBudget = func() int64 { return 64 << 20 }
 	}
@@ -225,21 +230,17 @@ func (o *Options) validate() error {
 		errs = append(errs, errors.New("BatchRows and CommitBackoff must not be negative"))
 	}
 	if o.Plan != nil {
-		all := o.Plan.Subtasks()
 		for _, s := range o.Subtasks {
-			if !slices.Contains(all, s) {
+			if c := o.Topology.Chain(s.Chain); c == nil || c.ID != s.Chain || s.Index < 0 || s.Index >= c.Parallelism {
 				errs = append(errs, fmt.Errorf("subtask %s is not in the plan", s))
 			}
 		}
-		for _, op := range o.Plan.Graph.Operators {
-			if op.Connector == nil {
-				continue
-			}
-			switch op.Kind {
-			case dataflow.KindSource:
-				need(o.Sources[op.Connector.Kind] == nil, fmt.Sprintf("the source driver %q of operator %q", op.Connector.Kind, op.Name))
-			case dataflow.KindSink:
-				need(o.Sinks[op.Connector.Kind] == nil, fmt.Sprintf("the sink driver %q of operator %q", op.Connector.Kind, op.Name))
+		for i := range o.Plan.Graph.Operators {
+			switch op := &o.Plan.Graph.Operators[i]; {
+			case op.Connector == nil:
+			case op.Kind == dataflow.KindSource && o.Sources[op.Connector.Kind] == nil,
+				op.Kind == dataflow.KindSink && o.Sinks[op.Connector.Kind] == nil:
+				need(true, fmt.Sprintf("the %s driver %q of operator %q", op.Kind, op.Connector.Kind, op.Name))
 			}
 		}
 	}

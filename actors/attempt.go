@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -31,6 +31,9 @@ type Attempt struct {
 	ctx     context.Context // done when the attempt is stopped
 	cancel  context.CancelFunc
 	work    sync.WaitGroup // background work
+
+	drift    func() (int64, error) // leastDrift, computed once
+	watching atomic.Bool           // the watchdog's timer is set
 
 	mu struct {
 		sync.Mutex
@@ -57,13 +60,22 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 	ctx = tablewatch.NewContext(ctx, o.Tables)
 	ctx = objstore.WithCounter(ctx, o.Requests)
 	a := &Attempt{rt: r, opts: o, byID: map[dataflow.SubtaskID]*driver{}, ctx: ctx, cancel: cancel, halted: make(chan struct{}), stopped: make(chan struct{})}
+	a.drift = sync.OnceValues(a.leastDrift)
+	a.watching.Store(true)
+	senders, receivers := map[dataflow.ChannelID]peer{}, map[dataflow.ChannelID]peer{}
 	for _, id := range o.Subtasks {
 		d := &driver{a: a, id: id, box: &mailbox{}, done: make(chan struct{}), log: o.Log.With("subtask", id.String())}
 		a.drivers = append(a.drivers, d)
 		a.byID[id] = d
+		for i, ch := range o.Topology.Outputs(id) {
+			senders[ch] = peer{d: d, i: i}
+		}
+		for i, ch := range o.Topology.Inputs(id) {
+			receivers[ch] = peer{d: d, i: i}
+		}
 	}
 	for _, d := range a.drivers {
-		if err := a.connect(d); err != nil {
+		if err := a.connect(d, senders, receivers); err != nil {
 			cancel()
 			return nil, fmt.Errorf("actors: subtask %s: %w", d.id, err)
 		}
@@ -86,19 +98,19 @@ func (r *Runtime) NewAttempt(o Options) (*Attempt, error) {
 }
 
 // connect finds the other ends of a subtask's channels.
-func (a *Attempt) connect(d *driver) error {
+func (a *Attempt) connect(d *driver, senders, receivers map[dataflow.ChannelID]peer) error {
 	plan := a.opts.Plan
-	for _, ch := range plan.Outputs(d.id) {
+	for _, ch := range a.opts.Topology.Outputs(d.id) {
 		to := dataflow.SubtaskID{Chain: plan.Edges[ch.Edge].To, Index: ch.To}
-		p, err := a.find(to, ch, plan.Inputs(to))
+		p, err := a.find(to, ch, receivers)
 		if err != nil {
 			return err
 		}
 		d.peers = append(d.peers, p)
 	}
-	for _, ch := range plan.Inputs(d.id) {
+	for _, ch := range a.opts.Topology.Inputs(d.id) {
 		from := dataflow.SubtaskID{Chain: plan.Edges[ch.Edge].From, Index: ch.From}
-		p, err := a.find(from, ch, plan.Outputs(from))
+		p, err := a.find(from, ch, senders)
 		if err != nil {
 			return err
 		}
@@ -108,10 +120,10 @@ func (a *Attempt) connect(d *driver) error {
 	return nil
 }
 
-// find returns the end at id of a channel; ends are all of id's on that side.
-func (a *Attempt) find(id dataflow.SubtaskID, ch dataflow.ChannelID, ends []dataflow.ChannelID) (peer, error) {
-	if p := a.byID[id]; p != nil {
-		return peer{d: p, i: slices.Index(ends, ch)}, nil
+// find returns the end at id of a channel; ends are those of that side that run here.
+func (a *Attempt) find(id dataflow.SubtaskID, ch dataflow.ChannelID, ends map[dataflow.ChannelID]peer) (peer, error) {
+	if p, ok := ends[ch]; ok {
+		return p, nil
 	}
 	if a.opts.Dialer == nil {
 		return peer{}, fmt.Errorf("channel %s leads to subtask %s, which does not run here, and there is no Dialer", ch, id)
@@ -298,15 +310,27 @@ const (
 
 // watchdog names operators that do not let go of their turn, once per turn.
 func (a *Attempt) watchdog() {
-	now := a.rt.clock.Monotonic()
+	a.watching.Store(false)
+	now, busy := a.rt.clock.Monotonic(), false
 	for _, d := range a.drivers {
 		start := d.turnStart.Load()
+		busy = busy || start != 0
 		begin := time.Duration(start - 1)
 		m := d.machine.Load()
 		if begin < 0 || now-begin < longTurn || m == nil || d.warned.Swap(start) == start {
 			continue
 		}
 		d.log.Warn("an operator holds its turn", "operator", string(m.Current()), "for", (now - begin).Round(time.Millisecond).String())
+	}
+	if busy {
+		a.watch()
+	}
+}
+
+// watch sets the watchdog's timer, which does not run while no subtask has a turn.
+func (a *Attempt) watch() {
+	if a.watching.Load() || a.watching.Swap(true) {
+		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

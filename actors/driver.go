@@ -120,6 +120,7 @@ func (d *driver) handle(msg message) {
 	}()
 	now := d.a.rt.clock.Monotonic()
 	d.turnStart.Store(int64(now) + 1)
+	d.a.watch()
 	d.mail++
 	if _, ok := msg.(turn); ok {
 		d.turn(now)
@@ -456,7 +457,7 @@ func (e effects) Prepared(op int, epoch dataflow.Epoch, p spi.Prepared, err erro
 
 func (e effects) Call(op int, call func(ctx context.Context), back func()) {
 	d := e.d
-	name := d.a.opts.Plan.Chain(d.id.Chain).Operators[op]
+	name := d.a.opts.Topology.Chain(d.id.Chain).Operators[op]
 	requests, memory := &d.counts[op].requests, d.counts[op].memory
 	d.a.background(func(ctx context.Context) {
 		ctx = jobmem.NewContext(spi.WithRequests(ctx, requests.report), memory)

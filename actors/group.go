@@ -23,10 +23,12 @@ type members struct {
 func (g *Group) Put(a *Attempt) {
 	next := &members{of: map[dataflow.SubtaskID]*Attempt{}}
 	if was := g.now.Load(); was != nil {
-		next.all = slices.DeleteFunc(slices.Clone(was.all), func(o *Attempt) bool {
-			return slices.ContainsFunc(a.opts.Subtasks, func(s dataflow.SubtaskID) bool { return was.of[s] == o })
-		})
-		maps.Copy(next.of, was.of)
+		replaced := map[*Attempt]bool{}
+		for _, s := range a.opts.Subtasks {
+			replaced[was.of[s]] = true
+		}
+		next.all = slices.DeleteFunc(slices.Clone(was.all), func(o *Attempt) bool { return replaced[o] })
+		next.of = maps.Clone(was.of)
 	}
 	next.all = append(next.all, a)
 	for _, s := range a.opts.Subtasks {

@@ -26,8 +26,11 @@ func (a *Attempt) RunAhead(s dataflow.SubtaskID, from Restored) {
 }
 
 // Confirm opens what is not open yet, from all parts of a checkpoint.
-func (a *Attempt) Confirm(from Restored) {
+func (a *Attempt) Confirm(all Restored) {
+	parts := a.opts.Topology.PartsByChain(all.Parts)
 	for _, d := range a.drivers {
+		from := all
+		from.Parts = parts[d.id.Chain]
 		a.mu.Lock()
 		ahead := d.ahead
 		a.mu.Unlock()
@@ -64,7 +67,7 @@ func (d *driver) fileEarly() {
 }
 
 func (d *driver) isSink(op dataflow.OperatorID) bool {
-	return d.a.opts.Plan.Graph.Operator(op).Kind == dataflow.KindSink
+	return d.a.opts.Topology.Operator(op).Kind == dataflow.KindSink
 }
 
 // openSinks opens those of a subtask that runs ahead, off the turn, and sends them to the actor.
@@ -72,7 +75,7 @@ func (d *driver) openSinks(ctx context.Context, was Restored) {
 	var cfg subtask.Config
 	var with resources
 	err := guard(func() (err error) {
-		if cfg, err = subtask.Restore(d.a.opts.Plan, d.id, was.Parts); err != nil {
+		if cfg, err = d.a.opts.Topology.Restore(d.id, was.Parts); err != nil {
 			return err
 		}
 		for i, op := range cfg.Ops {

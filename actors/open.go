@@ -38,7 +38,7 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	a := d.a
 	cfg := &o.cfg
 	var err error
-	if *cfg, err = subtask.Restore(a.opts.Plan, d.id, was.Parts); err != nil {
+	if *cfg, err = a.opts.Topology.Restore(d.id, was.Parts); err != nil {
 		return err
 	}
 	cfg.Attempt, cfg.Effects, cfg.LastEpoch = a.opts.Attempt, effects{d}, a.opts.LastEpoch
@@ -134,9 +134,9 @@ func (d *driver) openKeyers(ins []subtask.In) error {
 	return nil
 }
 
-// drift returns the least that a source of the job may be ahead of the slowest; 0: none
+// leastDrift returns the least that a source of the job may be ahead of the slowest; 0: none
 // waits for others.
-func (a *Attempt) drift() (least int64, err error) {
+func (a *Attempt) leastDrift() (least int64, err error) {
 	for _, op := range a.opts.Plan.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
@@ -153,9 +153,9 @@ func (a *Attempt) drift() (least int64, err error) {
 }
 
 func (d *driver) hasState() bool {
-	ops := d.a.opts.Plan.Chain(d.id.Chain).Operators
+	ops := d.a.opts.Topology.Chain(d.id.Chain).Operators
 	// Without keys there are no rows in a store: the state says how others are encoded.
-	return d.a.opts.Plan.Graph.Operator(ops[0]).Keyed && slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(d.a.opts.Job.States(op)) > 0 })
+	return d.a.opts.Topology.Operator(ops[0]).Keyed && slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(d.a.opts.Job.States(op)) > 0 })
 }
 
 // openOp opens what operator i of the chain runs.
@@ -164,7 +164,7 @@ func (d *driver) openOp(ctx context.Context, cfg *subtask.Config, i int, restore
 	if a.opts.State != nil {
 		c.State = func(state string) (dataflow.StateID, spi.Codec, spi.Codec, error) { return a.opts.State(c.Name, state) }
 	}
-	switch op := a.opts.Plan.Graph.Operator(c.Name); op.Kind {
+	switch op := a.opts.Topology.Operator(c.Name); op.Kind {
 	case dataflow.KindSource:
 		return d.openSource(ctx, op, c, cfg.Finished, with)
 	case dataflow.KindSink:
@@ -184,7 +184,7 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 	a := d.a
 	env := spi.Env{
 		Pipeline: a.opts.Pipeline, Operator: op.Name, Attempt: a.opts.Attempt,
-		Index: d.id.Index, Parallelism: a.opts.Plan.Chain(d.id.Chain).Parallelism,
+		Index: d.id.Index, Parallelism: a.opts.Topology.Chain(d.id.Chain).Parallelism,
 		Connector: *op.Connector, Settings: a.opts.Settings, Abandoned: a.opts.Abandoned,
 		Elem: a.opts.Job.Elem(op.Name, 0), Schema: op.Schema, Hooks: a.opts.Job.Hooks(op.Name),
 		Log:   d.log.With("operator", string(op.Name)),
@@ -231,7 +231,7 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 // openRejects finds out what takes the dead letters of a source or sink.
 func (d *driver) openRejects(op *dataflow.Operator, c *subtask.Op) error {
 	a := d.a
-	for _, k := range a.opts.Plan.Graph.Out(op.Name) {
+	for _, k := range a.opts.Topology.Out(op.Name) {
 		if a.opts.Plan.Graph.Edges[k].Port == 1 {
 			r, err := a.opts.Job.NewRouter(k)
 			if err != nil {

@@ -1,7 +1,5 @@
 package dataflow
 
-import "slices"
-
 // OpKind says what an operator is to the engine.
 type OpKind string
 
@@ -108,11 +106,12 @@ type Graph struct {
 
 // Operator returns the operator of that name, or nil.
 func (g *Graph) Operator(name OperatorID) *Operator {
-	i := slices.IndexFunc(g.Operators, func(o Operator) bool { return o.Name == name })
-	if i < 0 {
-		return nil
+	for i := range g.Operators {
+		if g.Operators[i].Name == name {
+			return &g.Operators[i]
+		}
 	}
-	return &g.Operators[i]
+	return nil
 }
 
 // In returns the indexes of the edges that end at name, in order.

@@ -16,20 +16,21 @@ type Ear []bool
 // Hearing returns who hears of whom.
 func (p *Plan) Hearing() *Hearing {
 	h := &Hearing{number: map[OperatorID]int{}, reach: map[OperatorID][]Ear{}}
+	x := p.Index()
 	for _, c := range p.Chains {
-		if len(p.Graph.In(c.Operators[0])) == 0 {
+		if len(x.In(c.ID)) == 0 {
 			h.number[c.ID] = h.Sources
 			h.Sources += c.Parallelism
 		}
 	}
 	for _, c := range p.Chains {
-		h.of(p, &c)
+		h.of(x, &c)
 	}
 	return h
 }
 
 // of returns the ears of a chain.
-func (h *Hearing) of(p *Plan, c *Chain) []Ear {
+func (h *Hearing) of(x *PlanIndex, c *Chain) []Ear {
 	if ears := h.reach[c.ID]; ears != nil {
 		return ears
 	}
@@ -41,12 +42,10 @@ func (h *Hearing) of(p *Plan, c *Chain) []Ear {
 			ears[i][first+i] = true
 		}
 	}
-	for _, e := range p.Edges {
-		if e.To != c.ID {
-			continue
-		}
-		from := h.of(p, p.Chain(e.From))
-		if p.Graph.Edges[e.Edge].Exchange != Forward {
+	for _, edge := range x.to[c.ID] {
+		e := x.Plan.Edges[edge]
+		from := h.of(x, x.Chain(e.From))
+		if x.Plan.Graph.Edges[e.Edge].Exchange != Forward {
 			all := make(Ear, h.Sources)
 			for _, ear := range from {
 				all.add(ear)

@@ -57,12 +57,12 @@ func MakePlan(g Graph, parallelism, keyGroups int) (Plan, error) {
 		}
 	}
 	p := Plan{Graph: g, KeyGroups: keyGroups}
-	chainOf := map[OperatorID]int{}
+	x, chainOf := g.Index(), map[OperatorID]int{}
 	for _, op := range g.Operators {
-		in := g.In(op.Name)
+		in := x.In(op.Name)
 		if len(in) == 1 {
 			e := &g.Edges[in[0]]
-			up := g.Operator(e.From)
+			up := x.Operator(e.From)
 			if e.Exchange == Forward && up.Parallelism != op.Parallelism {
 				e.Exchange = Rebalance
 			}
@@ -74,7 +74,7 @@ func MakePlan(g Graph, parallelism, keyGroups int) (Plan, error) {
 			}
 		} else {
 			for _, i := range in {
-				if e := &g.Edges[i]; e.Exchange == Forward && g.Operator(e.From).Parallelism != op.Parallelism {
+				if e := &g.Edges[i]; e.Exchange == Forward && x.Operator(e.From).Parallelism != op.Parallelism {
 					e.Exchange = Rebalance
 				}
 			}
@@ -92,11 +92,12 @@ func MakePlan(g Graph, parallelism, keyGroups int) (Plan, error) {
 
 // Chain returns the chain of that name, or nil.
 func (p *Plan) Chain(id OperatorID) *Chain {
-	i := slices.IndexFunc(p.Chains, func(c Chain) bool { return c.ID == id })
-	if i < 0 {
-		return nil
+	for i := range p.Chains {
+		if p.Chains[i].ID == id {
+			return &p.Chains[i]
+		}
 	}
-	return &p.Chains[i]
+	return nil
 }
 
 // Subtasks returns every subtask in chain order.
@@ -111,44 +112,17 @@ func (p *Plan) Subtasks() (ids []SubtaskID) {
 
 // Groups returns the key groups that a subtask owns; empty for chains that are
 // not keyed.
-func (p *Plan) Groups(s SubtaskID) KeyGroups {
-	c := p.Chain(s.Chain)
+func (p *Plan) Groups(s SubtaskID) KeyGroups { return p.groups(p.Chain(s.Chain), s.Index) }
+
+func (p *Plan) groups(c *Chain, index int) KeyGroups {
 	if c == nil || !c.Keyed {
 		return KeyGroups{}
 	}
-	return OwnedBy(p.KeyGroups, c.Parallelism, s.Index)
+	return OwnedBy(p.KeyGroups, c.Parallelism, index)
 }
 
 // Inputs returns the channels that end at s, ordered by edge, then sender.
-func (p *Plan) Inputs(s SubtaskID) (in []ChannelID) {
-	for i, e := range p.Edges {
-		if e.To != s.Chain {
-			continue
-		}
-		if p.Graph.Edges[e.Edge].Exchange == Forward {
-			in = append(in, ChannelID{i, s.Index, s.Index})
-			continue
-		}
-		for from := range p.Chain(e.From).Parallelism {
-			in = append(in, ChannelID{i, from, s.Index})
-		}
-	}
-	return in
-}
+func (p *Plan) Inputs(s SubtaskID) []ChannelID { return p.Index().Inputs(s) }
 
 // Outputs returns the channels that start at s, ordered by edge, then receiver.
-func (p *Plan) Outputs(s SubtaskID) (out []ChannelID) {
-	for i, e := range p.Edges {
-		if e.From != s.Chain {
-			continue
-		}
-		if p.Graph.Edges[e.Edge].Exchange == Forward {
-			out = append(out, ChannelID{i, s.Index, s.Index})
-			continue
-		}
-		for to := range p.Chain(e.To).Parallelism {
-			out = append(out, ChannelID{i, s.Index, to})
-		}
-	}
-	return out
-}
+func (p *Plan) Outputs(s SubtaskID) []ChannelID { return p.Index().Outputs(s) }

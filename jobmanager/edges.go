@@ -20,6 +20,12 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 		exchanged[n] = e.Edge
 		out[e.Edge].Chained = false
 	}
+	chained := map[dataflow.OperatorID]*EdgeInfo{} // a chained operator has one input
+	for n := range out {
+		if out[n].Chained {
+			chained[out[n].To] = &out[n]
+		}
+	}
 	held := func(e *EdgeInfo, waiting int64, share float64) {
 		if e.Waiting += waiting; waiting > 0 {
 			e.Held = max(e.Held, share)
@@ -32,12 +38,10 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 			held(e, r.Waiting, r.Held)
 		}
 	}
-	for n := range out {
-		for _, o := range now.Operators {
-			if e := &out[n]; e.Chained && o.Operator == e.To {
-				e.Rows += o.In + o.Waiting
-				held(e, o.Waiting, o.Held)
-			}
+	for _, o := range now.Operators {
+		if e := chained[o.Operator]; e != nil {
+			e.Rows += o.In + o.Waiting
+			held(e, o.Waiting, o.Held)
 		}
 	}
 	if dt := now.At.Sub(before.At).Seconds(); !before.At.IsZero() && dt > 0 {
@@ -49,12 +53,12 @@ func sumEdges(i *Info, now, before control.Report) []EdgeInfo {
 				out[exchanged[r.Edge]].Rate -= float64(r.Rows)
 			}
 		}
-		for n := range out {
-			for _, o := range before.Operators {
-				if out[n].Chained && o.Operator == out[n].To {
-					out[n].Rate -= float64(o.In + o.Waiting)
-				}
+		for _, o := range before.Operators {
+			if e := chained[o.Operator]; e != nil {
+				e.Rate -= float64(o.In + o.Waiting)
 			}
+		}
+		for n := range out {
 			out[n].Rate = max(0, out[n].Rate/dt)
 		}
 	}

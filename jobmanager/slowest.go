@@ -119,18 +119,14 @@ func slowest(plan *dataflow.Plan, ops []OperatorInfo, subtasks []control.Operato
 
 // busiestChain returns the operators of the chain that works most of its time, or nil if no chain works much.
 func busiestChain(plan *dataflow.Plan, ops []OperatorInfo) []dataflow.OperatorID {
-	most := much
+	most, busy := much, map[dataflow.OperatorID]float64{}
 	for _, o := range ops {
-		most = max(most, o.Busy)
+		if o.Busy > much {
+			most, busy[o.Operator] = max(most, o.Busy), o.Busy
+		}
 	}
 	for _, c := range plan.Chains {
-		busy := 0.0
-		for _, o := range ops {
-			if len(c.Operators) > 0 && o.Operator == c.Operators[0] {
-				busy = o.Busy
-			}
-		}
-		if busy >= most && busy > much {
+		if len(c.Operators) > 0 && busy[c.Operators[0]] >= most {
 			return c.Operators
 		}
 	}

@@ -14,8 +14,9 @@ type Totals struct {
 
 // TotalsOf sums the sources and the sinks of a job.
 func TotalsOf(j *Info) (t Totals) {
+	graph := j.Plan.Graph.Index()
 	for _, o := range j.Operators {
-		switch op := j.Plan.Graph.Operator(o.Operator); {
+		switch op := graph.Operator(o.Operator); {
 		case op.Kind == dataflow.KindSource:
 			t.In, t.InRate = t.In+o.Out, t.InRate+o.OutRate
 			if !j.Phase.Terminal() {

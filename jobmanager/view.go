@@ -216,13 +216,13 @@ func (v *view) outside() string {
 	var all []string
 	for _, r := range v.reports {
 		for _, o := range r.now.Operators {
-			if said := fmt.Sprintf("%s: %s", o.Operator, o.Outside); o.Outside != "" && !slices.Contains(all, said) {
-				all = append(all, said)
+			if o.Outside != "" {
+				all = append(all, fmt.Sprintf("%s: %s", o.Operator, o.Outside))
 			}
 		}
 	}
 	slices.Sort(all)
-	return strings.Join(all, "; ")
+	return strings.Join(slices.Compact(all), "; ")
 }
 
 // Jobs returns every job, oldest first.

@@ -94,6 +94,6 @@ func (l *loader) isFlow(name string) bool {
 	if err != nil {
 		return true
 	}
-	m, err := pack.Open(path)
+	m, err := pack.Peek(path)
 	return err != nil || m.IsText()
 }

@@ -39,7 +39,7 @@ func prunePacks(dir string, named map[string]bool) error {
 func removePacks(dir string, named map[string]bool, due func(fs.FileInfo) bool) error {
 	hosts, unknown := map[string]bool{}, map[string]bool{}
 	for sum := range named {
-		if m, err := pack.Open(filepath.Join(dir, "packs", sum+pack.Suffix)); err == nil && m.Host != "" {
+		if m, err := pack.Peek(filepath.Join(dir, "packs", sum+pack.Suffix)); err == nil && m.Host != "" {
 			hosts[m.Host] = true
 		} else {
 			unknown[sum] = true

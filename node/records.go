@@ -34,7 +34,7 @@ func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 	if err != nil || path == "" {
 		return nil, err
 	}
-	m, err := pack.Open(path)
+	m, err := pack.Peek(path)
 	if err != nil || !m.IsText() {
 		return nil, err
 	}

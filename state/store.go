@@ -286,6 +286,9 @@ func (s *Store) Groups() dataflow.KeyGroups {
 	return s.groups
 }
 
+// FilesDir returns the folder of the files that Files names.
+func (s *Store) FilesDir() string { return s.dir }
+
 // Written returns totals since Open. Any goroutine.
 func (s *Store) Written() Written {
 	s.mu.Lock()

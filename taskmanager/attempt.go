@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/actors/frame"
+	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -48,6 +49,8 @@ type attempt struct {
 
 	requests objstore.Counter // since the last report
 
+	topology *subtask.Topology // of deploy.Plan
+
 	former []string // store folders of earlier attempts; written with m.mu held
 	keyed  int64    // subtasks that it counts with in m.keyed
 	early  headStart
@@ -77,6 +80,7 @@ type attempt struct {
 func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a := &attempt{m: m, deploy: d, over: make(chan struct{}), closed: make(chan struct{}), inbox: queue.New[decide.Event](), Machine: decide.New(d, m.opts.Node), spent: map[dataflow.SubtaskID]shares{},
 		log: m.opts.Log.With("job", d.Job, "attempt", d.Attempt)}
+	a.topology = subtask.NewTopology(&d.Plan)
 	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
 	a.openAccount()
@@ -124,6 +128,7 @@ func (a *attempt) open() error {
 		return err
 	}
 	a.States = a.states.infos
+	a.states.divide(a.topology.PlanIndex)
 	settings := control.MergeSettings(a.m.opts.Settings, d.Settings)
 	sources, sinks, err := a.m.connectors(job, &d.Plan.Graph, settings)
 	if err != nil {
@@ -141,6 +146,7 @@ func (a *attempt) open() error {
 		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },
 		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },
 	}
+	opts.Topology = a.topology
 	opts.Skips, opts.Letters = d.Records.Skips, d.Records.Letters
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
@@ -234,13 +240,13 @@ func (a *attempt) left() []string {
 	if a.final || a.Ahead() {
 		return nil
 	}
-	return a.stores()
+	return a.stores("")
 }
 
-// stores returns the folders of its stores. Any goroutine.
-func (a *attempt) stores() (dirs []string) {
+// stores returns the folders of its stores: those of a chain, or all if that is empty. Any goroutine.
+func (a *attempt) stores(chain dataflow.OperatorID) (dirs []string) {
 	for _, s := range a.regions.subtasks() {
-		if a.deploy.Plan.Groups(s).Len() > 0 {
+		if (chain == "" || s.Chain == chain) && a.topology.Groups(s).Len() > 0 {
 			dirs = append(dirs, a.storeDir(s))
 		}
 	}

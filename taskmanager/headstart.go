@@ -100,7 +100,7 @@ func (a *attempt) extend(ctx context.Context, s dataflow.SubtaskID, files []data
 		return nil, nil
 	}
 	st.Ahead(ahead)
-	ok, err := st.Extend(ctx, files, a.folders()...)
+	ok, err := st.Extend(ctx, files, a.folders(s.Chain)...)
 	if !ok || err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
@@ -152,7 +152,7 @@ func (h *headStart) close() (err error) {
 // found returns a Cut with the copies that this disk has of files which are not uploaded yet.
 func (a *attempt) found(m control.Cut) control.Cut {
 	m.Part = m.Part.Clone()
-	dirs := a.folders()
+	dirs := a.folders(m.Part.Subtask.Chain)
 	for i := range m.Part.Files {
 		if f := m.Part.Files[i : i+1]; f[0].Object == "" {
 			copy(f, state.FindLocal(a.m.opts.FS, f, dirs...))

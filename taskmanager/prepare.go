@@ -85,15 +85,13 @@ func (m *Manager) take(job dataflow.JobID) *ahead {
 // would be full for the attempt, too.
 func (a *ahead) fetch(d control.Deploy) error {
 	var files []dataflow.FileRef
-	for _, s := range d.Subtasks {
-		files = append(files, checkpoint.Files(d.Parts, &d.Plan, s)...)
-	}
-	if len(files) == 0 {
-		return nil
-	}
 	a.fetching.Lock()
 	defer a.fetching.Unlock()
-	files = state.FindLocal(a.m.opts.FS, files, append(a.m.stores(d.Job), a.store)...)
+	for _, s := range d.Subtasks {
+		if own := checkpoint.Files(d.Parts, &d.Plan, s); len(own) > 0 {
+			files = append(files, state.FindLocal(a.m.opts.FS, own, append(a.m.stores(d.Job, s.Chain), a.store)...)...)
+		}
+	}
 	files = slices.DeleteFunc(files, func(f dataflow.FileRef) bool { return f.Local != "" })
 	if len(files) == 0 || a.ctx.Err() != nil {
 		return nil

@@ -58,8 +58,12 @@ func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dat
 	if w != nil {
 		opts.Dialer = w.Wire
 	}
+	wanted := map[dataflow.SubtaskID]bool{}
+	for _, s := range subtasks {
+		wanted[s] = true
+	}
 	for _, region := range a.regions.all {
-		opts.Subtasks = slices.DeleteFunc(slices.Clone(region), func(s dataflow.SubtaskID) bool { return !slices.Contains(subtasks, s) })
+		opts.Subtasks = slices.DeleteFunc(slices.Clone(region), func(s dataflow.SubtaskID) bool { return !wanted[s] })
 		if len(opts.Subtasks) == 0 {
 			continue
 		}
@@ -68,7 +72,7 @@ func (a *attempt) spawn(opts actors.Options, as dataflow.Attempt, subtasks []dat
 			return err
 		}
 		if a.live.Put(live); w != nil {
-			w.users = append(w.users, wireUser{live, opts.Subtasks[0], decide.Neighbours(opts.Plan, opts.Subtasks)})
+			w.users = append(w.users, wireUser{live, opts.Subtasks[0], decide.Neighbours(a.topology.PlanIndex, opts.Subtasks)})
 		}
 	}
 	if w != nil {

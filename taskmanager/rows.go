@@ -34,7 +34,7 @@ type wireUser struct {
 // connect returns the wire of subtasks that are opened under a number, 0 at first; nil if they need none.
 func (a *attempt) connect(as dataflow.Attempt, subtasks []dataflow.SubtaskID, peers []control.Peer) (*wire, error) {
 	d := a.deploy
-	neighbours := decide.Neighbours(&d.Plan, subtasks)
+	neighbours := decide.Neighbours(a.topology.PlanIndex, subtasks)
 	if len(peers) < 2 || len(neighbours) == 0 {
 		return nil, nil
 	}

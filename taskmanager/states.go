@@ -3,6 +3,7 @@ package taskmanager
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 
@@ -16,11 +17,12 @@ import (
 // A stateTable holds the numbers and codecs of a job's states, and the stores
 // that are open. lookup, opened, closed, placed and all are safe for concurrent use.
 type stateTable struct {
-	infos []dataflow.StateInfo // of the pipeline, with the schemas that this job version adds
-	by    map[stateName]stateCodecs
+	infos  []dataflow.StateInfo // of the pipeline, with the schemas that this job version adds
+	by     map[stateName]stateCodecs
+	chains map[dataflow.OperatorID][]dataflow.StateInfo // infos by chain; those of removed operators are under ""
 
 	mu     sync.Mutex
-	stores map[*state.Store]bool
+	stores map[string]*state.Store // by FilesDir
 }
 
 type stateName struct {
@@ -49,11 +51,15 @@ func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
 // compileStates makes the codecs of a job whose pipeline knows infos. It refuses
 // types that cannot read what older versions wrote.
 func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error) {
-	t := &stateTable{infos: slices.Clone(infos), by: map[stateName]stateCodecs{}, stores: map[*state.Store]bool{}}
+	t := &stateTable{infos: slices.Clone(infos), by: map[stateName]stateCodecs{}, stores: map[string]*state.Store{}}
+	position := map[stateName]int{}
+	for i, s := range slices.Backward(infos) {
+		position[stateName{s.Operator, s.Name}] = i
+	}
 	for _, op := range job.Graph().Operators {
 		for _, st := range job.States(op.Name) {
-			i := slices.IndexFunc(t.infos, func(s dataflow.StateInfo) bool { return s.Operator == op.Name && s.Name == st.Name })
-			if i < 0 {
+			i, ok := position[stateName{op.Name, st.Name}]
+			if !ok {
 				return nil, &RefusedError{fmt.Errorf("operator %q has a state %q that was not in the plan it was submitted with: build the pack again", op.Name, st.Name)}
 			}
 			c, err := compileState(&t.infos[i], st)
@@ -91,6 +97,23 @@ func compileState(info *dataflow.StateInfo, st spi.StateType) (stateCodecs, erro
 	return c, nil
 }
 
+// divide sorts the states by the chains of a plan.
+func (t *stateTable) divide(plan *dataflow.PlanIndex) {
+	t.chains = map[dataflow.OperatorID][]dataflow.StateInfo{}
+	for _, s := range t.infos {
+		var id dataflow.OperatorID
+		if c := plan.Chain(s.Operator); c != nil {
+			id = c.ID
+		}
+		t.chains[id] = append(t.chains[id], s)
+	}
+}
+
+// ofChain returns the states that the stores of a chain may hold.
+func (t *stateTable) ofChain(id dataflow.OperatorID) []dataflow.StateInfo {
+	return slices.Concat(t.chains[id], t.chains[""])
+}
+
 func (t *stateTable) lookup(op dataflow.OperatorID, name string) (dataflow.StateID, spi.Codec, spi.Codec, error) {
 	c, ok := t.by[stateName{op, name}]
 	if !ok {
@@ -102,19 +125,23 @@ func (t *stateTable) lookup(op dataflow.OperatorID, name string) (dataflow.State
 func (t *stateTable) opened(s *state.Store) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.stores[s] = true
+	t.stores[s.FilesDir()] = s
 }
 
 func (t *stateTable) closed(s *state.Store) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	delete(t.stores, s)
+	if t.stores[s.FilesDir()] == s {
+		delete(t.stores, s.FilesDir())
+	}
 }
 
-// placed tells every store where a file was uploaded to; those that do not have
-// it ignore that.
+// placed tells the store of a file where that was uploaded to.
 func (t *stateTable) placed(local string, p checkpoint.Place) {
-	for _, s := range t.all() {
+	t.mu.Lock()
+	s := t.stores[filepath.Dir(local)]
+	t.mu.Unlock()
+	if s != nil {
 		s.Uploaded(local, p.Object, p.Offset)
 	}
 }
@@ -122,5 +149,5 @@ func (t *stateTable) placed(local string, p checkpoint.Place) {
 func (t *stateTable) all() []*state.Store {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Collect(maps.Keys(t.stores))
+	return slices.Collect(maps.Values(t.stores))
 }

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/actors"
 	"github.com/weirstream/weir/checkpoint"
@@ -26,17 +27,28 @@ func (a *attempt) storeDir(s dataflow.SubtaskID) string {
 	return filepath.Join(a.m.localDir(a.deploy), fmt.Sprintf("%s-%d%s", url.PathEscape(string(s.Chain)), s.Index, a.regions.suffix(s)))
 }
 
-// stores returns all store folders of a job on this node, also of an attempt that runs.
-func (m *Manager) stores(job dataflow.JobID) []string {
+// stores returns the store folders of a job on this node, also of an attempt that runs. Unless chain is empty, it
+// leaves out those of other chains, so that a restore does not look for each file in every folder.
+func (m *Manager) stores(job dataflow.JobID, chain dataflow.OperatorID) (stores []string) {
+	prefix := url.PathEscape(string(chain))
+	add := func(dirs []string) {
+		for _, dir := range dirs {
+			if strings.HasPrefix(filepath.Base(dir), prefix) {
+				stores = append(stores, dir)
+			}
+		}
+	}
 	m.mu.Lock()
-	stores := slices.Clone(m.mu.former[job])
+	add(m.mu.former[job])
 	for to, a := range m.mu.attempts {
 		if to.Job == job {
-			stores = slices.Concat(stores, a.former, a.stores())
+			add(a.former)
+			add(a.stores(chain))
 		}
 	}
 	m.mu.Unlock()
-	return append(stores, m.left(job)...)
+	add(m.left(job))
+	return stores
 }
 
 // left returns the store folders of a job in Options.Former, the newest first.
@@ -80,11 +92,10 @@ func (a *attempt) openStore(ctx context.Context, s dataflow.SubtaskID, parts []d
 
 // restore opens the store of a subtask with files; ahead: no row waits for it.
 func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dataflow.FileRef, ahead bool) (*state.Store, error) {
-	d := a.deploy
 	st, err := state.Open(state.Options{
 		Dir: a.storeDir(s), Shared: a.m.shared,
-		Groups: d.Plan.Groups(s), Total: d.Plan.KeyGroups, Objects: objects{a.m.opts.Store, a.m.opts.Clock, &a.requests},
-		Infos: a.states.infos, FS: a.m.opts.FS, Clock: a.m.opts.Clock, Log: a.log.With("subtask", s.String()),
+		Groups: a.topology.Groups(s), Total: a.deploy.Plan.KeyGroups, Objects: objects{a.m.opts.Store, a.m.opts.Clock, &a.requests},
+		Infos: a.states.ofChain(s.Chain), FS: a.m.opts.FS, Clock: a.m.opts.Clock, Log: a.log.With("subtask", s.String()),
 	})
 	if err != nil {
 		return nil, err
@@ -92,16 +103,19 @@ func (a *attempt) restore(ctx context.Context, s dataflow.SubtaskID, files []dat
 	if ahead {
 		st.Ahead(true)
 	}
-	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.folders()...)); err != nil {
+	if len(files) == 0 {
+		return st, nil
+	}
+	if err := st.Restore(ctx, state.FindLocal(a.m.opts.FS, files, a.folders(s.Chain)...)); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
 	return st, nil
 }
 
-// folders returns those that the attempt may link files from. Any goroutine.
-func (a *attempt) folders() []string {
-	own := a.stores() // may be emptied at any time
-	dirs := slices.DeleteFunc(a.m.stores(a.deploy.Job), func(dir string) bool { return slices.Contains(own, dir) })
+// folders returns those that the attempt may link the files of a chain from. Any goroutine.
+func (a *attempt) folders(chain dataflow.OperatorID) []string {
+	own := a.stores(chain) // may be emptied at any time
+	dirs := slices.DeleteFunc(a.m.stores(a.deploy.Job, chain), func(dir string) bool { return slices.Contains(own, dir) })
 	if a.ahead != nil {
 		a.ahead.fetching.Lock() // it ends soon
 		dirs = append(dirs, a.ahead.store)

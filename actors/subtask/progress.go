@@ -12,21 +12,25 @@ func wantsProgress(op *dataflow.Operator) bool {
 	return op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Options[spi.ProgressOption] == "true"
 }
 
-// watchers returns the sinks with spi.ProgressOption that an operator leads to, or is.
-func watchers(g *dataflow.Graph, name dataflow.OperatorID) (sinks []dataflow.OperatorID) {
-	reached := map[dataflow.OperatorID]bool{name: true}
-	for _, op := range g.Operators { // in topological order
-		if !reached[op.Name] {
-			continue
+// watchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
+func watchers(x *dataflow.PlanIndex) map[dataflow.OperatorID][]dataflow.OperatorID {
+	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
+	var watch func(op, sink dataflow.OperatorID)
+	watch = func(op, sink dataflow.OperatorID) {
+		if n := len(all[op]); n > 0 && all[op][n-1] == sink {
+			return
 		}
-		if wantsProgress(&op) {
-			sinks = append(sinks, op.Name)
-		}
-		for _, k := range g.Out(op.Name) {
-			reached[g.Edges[k].To] = true
+		all[op] = append(all[op], sink)
+		for _, k := range x.In(op) {
+			watch(g.Edges[k].From, sink)
 		}
 	}
-	return sinks
+	for i := range g.Operators {
+		if op := &g.Operators[i]; wantsProgress(op) {
+			watch(op.Name, op.Name)
+		}
+	}
+	return all
 }
 
 // noteCaughtUp finds out whether the source has nothing left to read, unless that was so before or nobody asks.

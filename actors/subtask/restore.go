@@ -9,43 +9,80 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// A Topology is a plan with what all its subtasks need to know about it. It is safe for concurrent use.
+type Topology struct {
+	*dataflow.PlanIndex
+	hearing  *dataflow.Hearing
+	watchers map[dataflow.OperatorID][]dataflow.OperatorID
+}
+
+// NewTopology returns that of a plan, which must not change afterwards.
+func NewTopology(plan *dataflow.Plan) *Topology {
+	x := plan.Index()
+	return &Topology{x, Hearing(plan), watchers(x)}
+}
+
+// Restore is Topology.Restore for a single subtask.
+func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (Config, error) {
+	return NewTopology(plan).Restore(s, parts)
+}
+
+// PartsByChain returns for each chain the parts that have one of its operators, in their order.
+func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.Part {
+	by, last := map[dataflow.OperatorID][]dataflow.Part{}, map[*dataflow.Chain]*dataflow.Part{}
+	for i := range parts {
+		for op := range parts[i].Operators {
+			if c := t.Chain(op); c != nil && last[c] != &parts[i] {
+				by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
+			}
+		}
+	}
+	return by
+}
+
 // Restore returns what a plan and the parts of a checkpoint decide of a subtask: its
 // operators, each with what the former subtasks of that name left for it, and its
-// channels. There are no parts on a fresh start, and those of a checkpoint are all of
-// them: they may have been cut into chains and key groups otherwise. The caller adds
+// channels. There are no parts on a fresh start, and those of a checkpoint are all that have
+// its operators: they may have been cut into chains and key groups otherwise. The caller adds
 // runners, readers, writers and routers, the store and the effects.
-func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (Config, error) {
-	chain := plan.Chain(s.Chain)
-	c := Config{Subtask: s, Groups: plan.Groups(s), KeyGroups: plan.KeyGroups, Finished: true}
+func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config, error) {
+	plan, chain := t.Plan, t.Chain(s.Chain)
+	c := Config{Subtask: s, Groups: t.Groups(s), KeyGroups: plan.KeyGroups, Finished: true}
+	position := make(map[dataflow.OperatorID]int, len(chain.Operators))
 	for i, name := range chain.Operators {
+		position[name] = i
 		was := formerOf(name, parts)
-		op, err := was.restore(plan, chain, i, s.Index)
+		op, err := was.restore(t, chain, i, s.Index)
 		if err != nil {
 			return c, fmt.Errorf("operator %q: %w", name, err)
+		}
+		if i > 0 {
+			e := plan.Graph.Edges[t.In(name)[0]]
+			op.Parent, op.ParentPort, op.Port = position[e.From], e.Port, e.ToPort
 		}
 		c.Ops = append(c.Ops, op)
 		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
 	}
-	h := Hearing(plan)
+	h := t.hearing
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
-	for _, ch := range plan.Inputs(s) {
+	for _, ch := range t.Inputs(s) {
 		edge := plan.Edges[ch.Edge]
 		ear := h.Ear(dataflow.SubtaskID{Chain: edge.From, Index: ch.From})
 		from := string(plan.Graph.Edges[edge.Edge].From)
-		if plan.Chain(edge.From).Parallelism > 1 {
+		if t.Chain(edge.From).Parallelism > 1 {
 			from = fmt.Sprintf("%s/%d", from, ch.From)
 		}
 		c.Ins = append(c.Ins, In{Channel: ch, From: from, Port: plan.Graph.Edges[edge.Edge].ToPort, Ear: ear, Keyed: plan.Graph.Edges[edge.Edge].Exchange != dataflow.Broadcast})
 	}
-	for _, ch := range plan.Outputs(s) {
+	for _, ch := range t.Outputs(s) {
 		if n := len(c.Outs); n > 0 && c.Outs[n-1].Edge == ch.Edge {
 			c.Outs[n-1].Channels = append(c.Outs[n-1].Channels, ch)
 			continue
 		}
 		edge := plan.Graph.Edges[plan.Edges[ch.Edge].Edge]
-		out := Out{Edge: ch.Edge, Op: slices.Index(chain.Operators, edge.From), Port: edge.Port, Exchange: edge.Exchange, Channels: []dataflow.ChannelID{ch}}
+		out := Out{Edge: ch.Edge, Op: position[edge.From], Port: edge.Port, Exchange: edge.Exchange, Channels: []dataflow.ChannelID{ch}}
 		if edge.Exchange == dataflow.Hash {
-			p := plan.Chain(plan.Edges[ch.Edge].To).Parallelism
+			p := t.Chain(plan.Edges[ch.Edge].To).Parallelism
 			for g := range plan.KeyGroups {
 				out.Owner = append(out.Owner, int32(dataflow.OwnerOf(g, plan.KeyGroups, p)))
 			}
@@ -76,20 +113,16 @@ func formerOf(name dataflow.OperatorID, parts []dataflow.Part) (was formers) {
 }
 
 // restore makes operator i of the chain in the subtask of that index.
-func (w formers) restore(plan *dataflow.Plan, chain *dataflow.Chain, i, index int) (Op, error) {
-	g := &plan.Graph
+func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, error) {
+	g := &t.Plan.Graph
 	name := chain.Operators[i]
-	op := g.Operator(name)
+	op := t.Operator(name)
 	c := Op{Name: name, Parallelism: chain.Parallelism, Parent: -1, Outs: len(op.Outputs), Watermark: w.watermark()}
-	for _, k := range g.Out(name) {
+	for _, k := range t.Out(name) {
 		c.Outs = max(c.Outs, g.Edges[k].Port+1)
 	}
-	if i > 0 {
-		e := g.Edges[g.In(name)[0]]
-		c.Parent, c.ParentPort, c.Port = slices.Index(chain.Operators, e.From), e.Port, e.ToPort
-	}
 	if op.Kind == dataflow.KindSource || wantsProgress(op) {
-		c.Watchers = watchers(g, name)
+		c.Watchers = t.watchers[name]
 	}
 	switch op.Kind {
 	case dataflow.KindSource:

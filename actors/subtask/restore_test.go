@@ -2,6 +2,7 @@ package subtask_test
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -178,4 +179,44 @@ func TestTimeGoesOnInTheChain(t *testing.T) {
 		c.Ops, c.Outs[0].Op = append(c.Ops, next), 1
 	})
 	b.turn(0, 9, "0: watermark 100")
+}
+
+// Restoring all subtasks of eight times the views allocates about eight times as much. The control derives the topology
+// again for each subtask.
+func TestRestoreIsLinear(t *testing.T) {
+	allocations := func(views int, shared bool) float64 {
+		g := dataflow.Graph{Operators: []dataflow.Operator{{Name: "in", Kind: dataflow.KindSource}}}
+		var parts []dataflow.Part
+		for i := range views {
+			op, out := dataflow.OperatorID(fmt.Sprint("op", i)), dataflow.OperatorID(fmt.Sprint("out", i))
+			watches := &dataflow.Connector{Options: map[string]string{spi.ProgressOption: "true"}}
+			g.Operators = append(g.Operators, dataflow.Operator{Name: op, Kind: dataflow.KindOp, Keyed: true},
+				dataflow.Operator{Name: out, Kind: dataflow.KindSink, Connector: watches})
+			g.Edges = append(g.Edges, dataflow.Edge{From: "in", To: op, Exchange: dataflow.Hash},
+				dataflow.Edge{From: op, To: out, Exchange: dataflow.Forward})
+			parts = append(parts, partsOf(op, map[dataflow.OperatorID]dataflow.OpState{op: {}, out: {}})...)
+		}
+		return testing.AllocsPerRun(1, func() {
+			plan, err := dataflow.MakePlan(g, 1, 8)
+			if err != nil {
+				t.Fatal(err)
+			}
+			topology := subtask.NewTopology(&plan)
+			own := topology.PartsByChain(parts)
+			for _, s := range plan.Subtasks() {
+				if !shared {
+					topology = subtask.NewTopology(&plan)
+				}
+				c, err := topology.Restore(s, own[s.Chain])
+				if err != nil || s.Chain == "in" && len(c.Ops[0].Watchers) != views || s.Chain != "in" && len(own[s.Chain]) != 1 {
+					t.Fatalf("%s has %d parts and the operators %v: %v", s, len(own[s.Chain]), c.Ops, err)
+				}
+			}
+		})
+	}
+	for _, shared := range []bool{true, false} {
+		if growth := allocations(80, shared) / allocations(10, shared); growth < 10 != shared {
+			t.Errorf("shared topology: %v: allocations grow %.1f times", shared, growth)
+		}
+	}
 }

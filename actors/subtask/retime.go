@@ -11,7 +11,8 @@ import (
 // Hearing is Plan.Hearing with the subtasks of retimers counted as sources. What is behind a retimer hears
 // of it, and not of the sources before it, whose watermarks do not count there.
 func Hearing(plan *dataflow.Plan) *dataflow.Hearing {
-	retimes := func(op dataflow.OperatorID) bool { return plan.Graph.Operator(op).Type == spi.RetimerType }
+	graph := plan.Graph.Index()
+	retimes := func(op dataflow.OperatorID) bool { return graph.Operator(op).Type == spi.RetimerType }
 	cut := *plan
 	cut.Edges = slices.DeleteFunc(slices.Clone(plan.Edges), func(e dataflow.PlanEdge) bool { return retimes(e.To) })
 	cut.Graph.Edges = slices.Clone(plan.Graph.Edges)

@@ -97,11 +97,11 @@ func (d *Driver) act(e checkpoint.Effect) {
 
 // committer returns the node of a sink's committer, which is with its first subtask.
 func (d *Driver) committer(sink dataflow.OperatorID) string {
+	chains := d.job.Plan.Chains
+	i := slices.IndexFunc(chains, func(c dataflow.Chain) bool { return slices.Contains(c.Operators, sink) })
 	for _, p := range d.placed {
-		for _, s := range p.Subtasks {
-			if s.Index == 0 && slices.Contains(d.job.Plan.Chain(s.Chain).Operators, sink) {
-				return p.Node
-			}
+		if i >= 0 && slices.Contains(p.Subtasks, dataflow.SubtaskID{Chain: chains[i].ID}) {
+			return p.Node
 		}
 	}
 	return d.placed[0].Node

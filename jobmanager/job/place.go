@@ -70,8 +70,9 @@ type slotGroups []string
 
 // slotsOf numbers the slots that a plan needs.
 func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, groups slotGroups) {
-	widest := map[string]int{}
+	widest, groupOf := map[string]int{}, map[dataflow.OperatorID]string{}
 	for _, c := range p.Chains {
+		groupOf[c.ID] = c.SlotGroup
 		widest[c.SlotGroup] = max(widest[c.SlotGroup], c.Parallelism)
 	}
 	first := map[string]int{} // slot of each group
@@ -79,7 +80,7 @@ func slotsOf(p *dataflow.Plan) (slotOf func(dataflow.SubtaskID) int, groups slot
 		first[group] = len(groups)
 		groups = append(groups, slices.Repeat([]string{group}, widest[group])...)
 	}
-	return func(s dataflow.SubtaskID) int { return first[p.Chain(s.Chain).SlotGroup] + s.Index }, groups
+	return func(s dataflow.SubtaskID) int { return first[groupOf[s.Chain]] + s.Index }, groups
 }
 
 // undrain says which nodes would have room, but are drained.

@@ -173,6 +173,14 @@ func Open(connectors *spec.Registry, file string, text []byte) (Definition, erro
 	return definition(flowjob.Parse(connectors, file, text))
 }
 
+// openToRun is Open for a job that is only built or described, and never compared with another.
+func openToRun(connectors *spec.Registry, file string, text []byte) (Definition, error) {
+	if sqljob.IsStored(text) {
+		return definition(sqljob.OpenToRun(connectors, text))
+	}
+	return Open(connectors, file, text)
+}
+
 // definition keeps a nil pointer out of the interface.
 func definition[D Definition](d D, err error) (Definition, error) {
 	if err != nil {
@@ -183,7 +191,7 @@ func definition[D Definition](d D, err error) (Definition, error) {
 
 // OpenPack returns the job in a pack, or nil if that is a Go job.
 func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
-	m, err := pack.Open(path)
+	m, err := pack.Peek(path)
 	if err != nil || !m.IsText() {
 		return nil, err
 	}
@@ -197,7 +205,7 @@ func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
 // Loader returns what opens the packs of a process with these settings.
 func Loader(connectors *spec.Registry, settings map[string]string) pack.TextFunc {
 	return func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
-		d, err := Open(connectors, file, text)
+		d, err := openToRun(connectors, file, text)
 		if err != nil {
 			return nil, err
 		}

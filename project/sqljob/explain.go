@@ -59,8 +59,10 @@ func (j *Job) Warnings() flowjob.Faults {
 		return nil
 	}
 	all := slices.Clone(j.Compiled.Warnings)
+	endless := map[*plan.Node]bool{}
 	for _, n := range j.plan.Nodes {
-		if s := j.plan.StateOf(n); s.Unbounded && slices.ContainsFunc(only(j.plan, n).Nodes, j.isEndless) {
+		endless[n] = j.isEndless(n) || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return endless[in] })
+		if s := j.plan.StateOf(n); s.Unbounded && endless[n] {
 			e := syntax.Error{Pos: n.Pos, Message: fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
 				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)}
 			all = append(all, e.In(j.SQL))

@@ -78,7 +78,14 @@ const (
 func IsStored(text []byte) bool { return bytes.HasPrefix(text, []byte(storedPrefix)) }
 
 // Open reads what Job.Text returned, in this version of Weir or an older one. It does not look at the SQL.
-func Open(connectors *spec.Registry, text []byte) (*Job, error) {
+func Open(connectors *spec.Registry, text []byte) (*Job, error) { return open(connectors, text, true) }
+
+// OpenToRun is Open for a job whose version of the dialect is decided. It does not decode the plan of the other one.
+func OpenToRun(connectors *spec.Registry, text []byte) (*Job, error) {
+	return open(connectors, text, false)
+}
+
+func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, error) {
 	var s struct {
 		header
 		Plan     json.RawMessage `json:"plan"`
@@ -99,12 +106,9 @@ func Open(connectors *spec.Registry, text []byte) (*Job, error) {
 	if j.plan, err = plan.Decode(s.Plan, callable); err == nil && s.Target != nil {
 		j.target, err = plan.Decode(s.Target, callable)
 	}
-	if err == nil && s.Version1 != nil {
-		var old *plan.Plan
-		if old, err = plan.Decode(s.Version1, callable); err == nil {
-			s.DialectVersion = 0
-			j.version1, err = store(connectors, s.header, old)
-		}
+	if err == nil && s.Version1 != nil && bothVersions {
+		s.DialectVersion = 0
+		j.version1, err = assemble(connectors, s.header, s.Version1)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", j.Name, err)
@@ -117,23 +121,32 @@ var planMembers = [...]string{"plan", "target", "version_1_plan"}
 
 // store returns the job of a header and its plans, in the order of planMembers. It opens their stored form, so that a
 // job never runs a plan other than the one that it would have after a restart.
-func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (*Job, error) {
+func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, err error) {
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
+	encoded := make([][]byte, len(plans))
+	for i, p := range plans {
+		if p == nil {
+			continue
+		}
+		if encoded[i], err = p.Encode(); err != nil {
+			return nil, err
+		}
+	}
+	return assemble(connectors, h, encoded...)
+}
+
+// assemble is store for plans that are encoded.
+func assemble(connectors *spec.Registry, h header, plans ...[]byte) (*Job, error) {
 	text, err := json.MarshalIndent(h, "", "")
 	if err != nil {
 		return nil, err
 	}
 	text = bytes.TrimSuffix(text, []byte("\n}"))
-	for i, p := range plans {
-		if p == nil {
-			continue
+	for i, encoded := range plans {
+		if encoded != nil {
+			text = fmt.Appendf(text, ",\n%q: %s", planMembers[i], encoded)
 		}
-		encoded, err := p.Encode()
-		if err != nil {
-			return nil, err
-		}
-		text = fmt.Appendf(text, ",\n%q: %s", planMembers[i], encoded)
 	}
 	return Open(connectors, append(text, "\n}\n"...))
 }
@@ -229,13 +242,18 @@ func only(p *plan.Plan, wanted ...*plan.Node) *plan.Plan {
 	for _, n := range wanted {
 		needed[n] = true
 	}
+	part := *p
+	part.Nodes = nil
 	for _, n := range slices.Backward(p.Nodes) {
+		if !needed[n] {
+			continue
+		}
+		part.Nodes = append(part.Nodes, n)
 		for _, in := range n.Inputs {
-			needed[in] = needed[in] || needed[n]
+			needed[in] = true
 		}
 	}
-	part := *p
-	part.Nodes = slices.DeleteFunc(slices.Clone(p.Nodes), func(n *plan.Node) bool { return !needed[n] })
+	slices.Reverse(part.Nodes)
 	return &part
 }
 

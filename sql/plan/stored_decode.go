@@ -183,6 +183,9 @@ func (d decoder) columnType(value any) (*column.Type, error) {
 
 // intervalNamed returns the interval type with a name, or nil.
 func intervalNamed(name string) *column.Type {
+	if !strings.HasPrefix(name, "interval ") {
+		return nil
+	}
 	for first := column.Years; first <= column.Seconds; first++ {
 		for last := first; last <= column.Seconds; last++ {
 			if t := column.IntervalOf(first, last); t != nil && t.String() == name {

@@ -40,16 +40,20 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 	settings := script.String()
 	script.Reset()
 	needed := map[*object]bool{view: true}
-	for i := len(c.defined) - 1; i >= 0; i-- {
-		for _, read := range c.defined[i].reads {
-			needed[read] = needed[read] || needed[c.defined[i]]
+	var objects []*object
+	for _, o := range slices.Backward(c.defined) {
+		if !needed[o] {
+			continue
+		}
+		objects = append(objects, o)
+		for _, read := range o.reads {
+			needed[read] = true
 		}
 	}
+	slices.Reverse(objects)
 	called := udf.Routines{}
-	for _, o := range c.defined {
-		if needed[o] {
-			called.Collect(o.statement, c.routines.Find)
-		}
+	for _, o := range objects {
+		called.Collect(o.statement, c.routines.Find)
 	}
 	for _, name := range slices.Sorted(maps.Keys(called)) {
 		write(syntax.Rewrite(declarationOf(name, called[name]), func(n syntax.Node) syntax.Node {
@@ -59,10 +63,8 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 			return c.published(n, nil, redact) // the options of hints
 		}))
 	}
-	for _, o := range c.defined {
-		if needed[o] {
-			write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
-		}
+	for _, o := range objects {
+		write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
 	}
 	used := c.python.scope.CalledBy(script.String(), c.settings.lexing, called)
 	return settings + c.python.preamble(used, c.settings.lexing) + script.String(), used

@@ -10,6 +10,7 @@ import (
 // Regions divides the subtasks of a plan into those that restart together: they exchange rows, or are of one
 // operator that is tied. Each is in the order of the plan.
 func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]dataflow.SubtaskID) {
+	index := p.Index()
 	above := map[dataflow.SubtaskID]dataflow.SubtaskID{}
 	var top func(s dataflow.SubtaskID) dataflow.SubtaskID
 	top = func(s dataflow.SubtaskID) dataflow.SubtaskID {
@@ -30,16 +31,16 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 		}
 	}
 	for i := range p.Chains {
-		if c := &p.Chains[i]; slices.ContainsFunc(c.Operators, func(op dataflow.OperatorID) bool { return tied(p.Graph.Operator(op)) }) {
+		if c := &p.Chains[i]; slices.ContainsFunc(c.Operators, func(op dataflow.OperatorID) bool { return tied(index.Operator(op)) }) {
 			tie(c)
 		}
 	}
 	for _, e := range p.Edges {
 		if p.Graph.Edges[e.Edge].Exchange != dataflow.Forward {
-			tie(p.Chain(e.From))
-			tie(p.Chain(e.To))
+			tie(index.Chain(e.From))
+			tie(index.Chain(e.To))
 		}
-		for i := range min(p.Chain(e.From).Parallelism, p.Chain(e.To).Parallelism) {
+		for i := range min(index.Chain(e.From).Parallelism, index.Chain(e.To).Parallelism) {
 			join(e.From, i, e.To, i)
 		}
 	}
@@ -54,16 +55,18 @@ func Regions(p *dataflow.Plan, tied func(*dataflow.Operator) bool) (all [][]data
 }
 
 // Neighbours returns the other subtasks of a plan that some exchange rows with, as often as they have a channel.
-func Neighbours(p *dataflow.Plan, some []dataflow.SubtaskID) (others []dataflow.SubtaskID) {
+func Neighbours(x *dataflow.PlanIndex, some []dataflow.SubtaskID) (others []dataflow.SubtaskID) {
+	p, own := x.Plan, map[dataflow.SubtaskID]bool{}
 	for _, s := range some {
-		for _, ch := range p.Inputs(s) {
+		own[s] = true
+		for _, ch := range x.Inputs(s) {
 			others = append(others, dataflow.SubtaskID{Chain: p.Edges[ch.Edge].From, Index: ch.From})
 		}
-		for _, ch := range p.Outputs(s) {
+		for _, ch := range x.Outputs(s) {
 			others = append(others, dataflow.SubtaskID{Chain: p.Edges[ch.Edge].To, Index: ch.To})
 		}
 	}
-	return slices.DeleteFunc(others, func(s dataflow.SubtaskID) bool { return slices.Contains(some, s) })
+	return slices.DeleteFunc(others, func(s dataflow.SubtaskID) bool { return own[s] })
 }
 
 // mending is what a Machine knows of subtasks that restart while the attempt goes on.

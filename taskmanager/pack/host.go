@@ -46,7 +46,7 @@ func (l *Loader) self() (string, error) {
 
 // Host returns the checksum of the weir that runs the pack at path, "" if any can.
 func (l *Loader) Host(path string) (string, error) {
-	m, err := Open(path)
+	m, err := Peek(path)
 	if err != nil || m.Kind == KindStatic || m.IsText() {
 		return "", err
 	}
@@ -163,7 +163,7 @@ func (l *Loader) Loads(path string, m *Manifest) bool {
 // KeepHost keeps the executable of this process for the plugin in the pack at path, if it
 // is its host.
 func (l *Loader) KeepHost(path string) error {
-	m, err := Open(path)
+	m, err := Peek(path)
 	if err != nil || m.Kind == KindStatic || m.IsText() || len(l.Apart) == 0 || !l.Loads(path, m) {
 		return err
 	}

@@ -2,6 +2,7 @@ package pack
 
 import (
 	"archive/zip"
+	"bufio"
 	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
@@ -16,6 +17,7 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/dataflow"
@@ -57,7 +59,24 @@ const (
 )
 
 // Open reads the manifest of the pack at path.
-func Open(path string) (*Manifest, error) {
+func Open(path string) (*Manifest, error) { return readManifest(path, false) }
+
+// Peek is Open, but may leave out Graph, Modules and Code of a flow or an SQL job. The graph of a large job takes long
+// to decode.
+func Peek(path string) (*Manifest, error) { return readManifest(path, true) }
+
+// textHeader returns the members before the graph, if r is the manifest of a flow or an SQL job as writeWith formats it.
+func textHeader(r *bufio.Reader) *Manifest {
+	start, _ := r.Peek(r.Size()) // it may be shorter
+	header, _, found := strings.Cut(string(start), ",\n  \"graph\": ")
+	m := new(Manifest)
+	if !found || json.Unmarshal([]byte(header+"}"), m) != nil || !m.IsText() || m.Sum == "" {
+		return nil
+	}
+	return m
+}
+
+func readManifest(path string, peek bool) (*Manifest, error) {
 	z, err := zip.OpenReader(path)
 	if err != nil {
 		return nil, fmt.Errorf("pack %s: %w: a pack is what weir build writes", path, err)
@@ -71,9 +90,13 @@ func Open(path string) (*Manifest, error) {
 		return nil, fmt.Errorf("pack %s has no manifest: a pack is what weir build writes: %w", path, err)
 	}
 	defer f.Close()
-	m := new(Manifest)
-	if err := json.NewDecoder(f).Decode(m); err != nil {
-		return nil, fmt.Errorf("pack %s: its manifest is damaged: %w", path, err)
+	r := bufio.NewReader(f)
+	m := textHeader(r)
+	if m == nil || !peek {
+		m = new(Manifest)
+		if err := json.NewDecoder(r).Decode(m); err != nil {
+			return nil, fmt.Errorf("pack %s: its manifest is damaged: %w", path, err)
+		}
 	}
 	if want := versionOf(m.Kind); m.Version != want {
 		return nil, fmt.Errorf("pack %s has version %d, this weir reads %d: build it again with this weir", path, m.Version, want)
@@ -194,7 +217,7 @@ type Loader struct {
 
 // Load builds the job in the pack at path with params.
 func (l *Loader) Load(path string, params map[string]string) (spi.Job, error) {
-	m, err := Open(path)
+	m, err := Peek(path)
 	if err != nil {
 		return nil, err
 	}
@@ -284,20 +307,21 @@ func extract(path, name, file string) error {
 // a checkpoint, by name.
 func Describe(job spi.Job) (dataflow.Graph, error) {
 	g := job.Graph()
+	rows, states := schemasOf(codec.ForRows), schemasOf(codec.Of)
 	var errs []error
 	for i := range g.Operators {
 		op := &g.Operators[i]
 		if t := job.Elem(op.Name, 0); t != nil {
-			c, err := codec.ForRows(t)
+			schema, err := rows(t)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("operator %q: its rows cannot travel: %w", op.Name, err))
 			} else {
-				op.Schema = c.Schema()
+				op.Schema = schema
 			}
 		}
 		for _, st := range job.States(op.Name) {
 			info := dataflow.StateInfo{Operator: op.Name, Name: st.Name, Kind: st.Kind, Panes: st.Panes}
-			if err := describeState(&info, st.Key, st.Value); err != nil {
+			if err := describeState(&info, st, states); err != nil {
 				errs = append(errs, fmt.Errorf("operator %q, state %q: %w", op.Name, st.Name, err))
 			}
 			for j := range op.States {
@@ -311,22 +335,30 @@ func Describe(job spi.Job) (dataflow.Graph, error) {
 	return g, errors.Join(errs...)
 }
 
-func describeState(info *dataflow.StateInfo, key, value reflect.Type) error {
-	if key != nil {
-		c, err := codec.Of(key)
-		if err != nil {
-			return err
+// schemasOf returns a function that finds the schema of a type, and compiles each type once.
+func schemasOf[C spi.Codec](compile func(reflect.Type) (C, error)) func(reflect.Type) (string, error) {
+	known := map[reflect.Type]string{}
+	return func(t reflect.Type) (string, error) {
+		if _, ok := known[t]; !ok {
+			c, err := compile(t)
+			if err != nil {
+				return "", err
+			}
+			known[t] = c.Schema()
 		}
-		info.Key = c.Schema()
+		return known[t], nil
 	}
-	if value != nil {
-		c, err := codec.Of(value)
-		if err != nil {
-			return err
-		}
-		info.Schemas = []string{c.Schema()}
+}
+
+func describeState(info *dataflow.StateInfo, st spi.StateType, schemaOf func(reflect.Type) (string, error)) (err error) {
+	if st.Key != nil {
+		info.Key, err = schemaOf(st.Key)
 	}
-	return nil
+	if st.Value != nil && err == nil {
+		info.Schemas = make([]string, 1)
+		info.Schemas[0], err = schemaOf(st.Value)
+	}
+	return err
 }
 
 // CheckStates refuses a job whose types cannot read the states that an older

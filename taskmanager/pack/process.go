@@ -29,7 +29,7 @@ const (
 // when it was built for an older weir, which then runs it, or when it was changed and built
 // anew: Go refuses the second version of a package in a process that has opened the first.
 func (l *Loader) Command(path string) ([]string, error) {
-	m, err := Open(path)
+	m, err := Peek(path)
 	if err != nil {
 		return nil, err
 	}

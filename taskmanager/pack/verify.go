@@ -16,7 +16,7 @@ var checksum = regexp.MustCompile(`^[0-9a-zA-Z]*$`)
 
 // Verify returns why the pack at path is not that of the code with a checksum, nil if it is.
 func Verify(path, sum string) error {
-	m, err := Open(path)
+	m, err := Peek(path)
 	if err != nil {
 		return err
 	}

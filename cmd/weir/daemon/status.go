@@ -58,12 +58,7 @@ func (s *Status) ShowJobs(started time.Time, infos []jobmanager.Info, feed *load
 }
 
 func jobStatus(i jobmanager.Info) string {
-	rate := 0.0
-	for _, o := range i.Operators {
-		if op := i.Plan.Graph.Operator(o.Operator); op != nil && op.Kind == dataflow.KindSource {
-			rate += o.OutRate
-		}
-	}
+	rate := jobmanager.TotalsOf(&i).InRate
 	text := fmt.Sprintf("%s %s/s", i.Pipeline, cli.Short(int64(rate)))
 	if i.Watermark != dataflow.MinTime && i.Watermark != dataflow.MaxTime && i.Watermark != 0 {
 		text += " wm " + time.UnixMicro(i.Watermark).UTC().Format("2006-01-02 15:04")
