@@ -84,7 +84,7 @@ func (k *keyed) open(m *Manager, n dataflow.Attempt, parallelism int) (all []*st
 	m.mu.Lock()
 	a.ahead = m.take(a.deploy.Job)
 	m.mu.Unlock()
-	a.states = &stateTable{stores: map[*state.Store]bool{}}
+	a.states = &stateTable{stores: map[string]*state.Store{}}
 	for i := range parallelism {
 		s, err := a.openStore(k.t.Context(), dataflow.SubtaskID{Chain: "count", Index: i}, a.deploy.Parts)
 		if err != nil {

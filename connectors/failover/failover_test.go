@@ -359,3 +359,26 @@ func TestNeverReached(t *testing.T) {
 		})
 	}
 }
+
+// A chain asks for checkpoints only while rows wait or a sink is down.
+func TestIdleChainRetries(t *testing.T) {
+	var status atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(int(status.Load()))
+	}))
+	defer server.Close()
+	sinks := targets("http,files", weirhttp.To(server.URL), files.Sink(t.TempDir(), "json"))
+	w, c := openChain(t, &chain{sinks: sinks, most: 1 << 20})
+	now := clock.NewFake(time.Unix(0, 0))
+	c.clock = now
+	_, handles := prepare(t, w, 1, textRow())
+	for i, answer := range []int64{http.StatusServiceUnavailable, http.StatusServiceUnavailable, http.StatusOK} {
+		status.Store(answer)
+		now.Advance(time.Hour)
+		_, err := c.Commit(t.Context(), dataflow.Epoch(i+1), handles)
+		handles = nil
+		if needs := w.(spi.Idler).NeedsCheckpoint() || c.NeedsCheckpoint(); err != nil || needs == (answer == http.StatusOK) {
+			t.Errorf("commit %d got status %d, and needs another: %v: %v", i+1, answer, needs, err)
+		}
+	}
+}

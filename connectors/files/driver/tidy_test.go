@@ -79,9 +79,13 @@ func TestFilesGo(t *testing.T) {
 					t.Fatal("it went too early")
 				}
 				state = r.Snapshot()
+				before := r.(spi.Idler).NeedsCheckpoint()
 				r.Completed(2, state)
 				if err := r.Close(); err != nil {
 					t.Fatal(err)
+				}
+				if after := r.(spi.Idler).NeedsCheckpoint(); !before || after {
+					t.Errorf("needs a checkpoint while the file is there: %v, and afterwards: %v", before, after)
 				}
 			}
 			if got, gone := names(t, dir), names(t, moved); got != tt.want || gone != tt.moved {

@@ -52,6 +52,7 @@ func Read(t *testing.T, driver spi.SourceDriver, settings map[string]string, res
 		return nil, err
 	}
 	t.Cleanup(func() { x.Close() })
+	wantIdler(t, x.Reader)
 	return x, nil
 }
 

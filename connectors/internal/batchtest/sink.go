@@ -51,12 +51,21 @@ func Open[T any](t *testing.T, driver spi.SinkDriver, to stream.Sink, lake strin
 		t.Fatal(err)
 	}
 	o.Committer = c
+	wantIdler(t, o.Writer)
 	t.Cleanup(func() {
 		if err := errors.Join(o.Writer.Close(), c.Close()); err != nil {
 			t.Error(err)
 		}
 	})
 	return o
+}
+
+// wantIdler fails the test if a reader or writer that has just been opened would keep its job from skipping checkpoints.
+func wantIdler(t *testing.T, opened any) {
+	t.Helper()
+	if idler, ok := opened.(spi.Idler); !ok || idler.NeedsCheckpoint() {
+		t.Errorf("%T needs checkpoints while it is idle", opened)
+	}
 }
 
 // Prepare writes rows and makes them durable: a checkpoint has them.

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"reflect"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -144,6 +145,56 @@ func TestPlaces(t *testing.T) {
 	if _, err := d.open(late, "tables", "a"); err == nil || !strings.Contains(err.Error(), "slot weir_shop_source is gone") {
 		t.Errorf("a slot that is gone: %v", err)
 	}
+}
+
+// A source whose tables do not change gets a checkpoint only when its position differs. That is enough for its slot to
+// follow the changes of other tables. On a quiet server the position stays, and no transaction is open.
+func TestIdleSlot(t *testing.T) {
+	testenv.Part(t, "postgres")
+	d := realDatabase(t)
+	d.do("CREATE TABLE a (id int PRIMARY KEY)", "CREATE TABLE other (id int)", "INSERT INTO a VALUES (1)")
+	x := d.mustOpen(nil, "tables", "a")
+	x.Rows(1)
+	last := x.Snapshot()
+	x.Completed(1, last)
+	position := func() []dataflow.SplitState {
+		if err := clock.Sleep(t.Context(), clock.Wall(), 20*time.Millisecond); err != nil {
+			t.Fatal(err)
+		}
+		if _, n, err := x.Poll(&x.Got, 1, nil); n > 0 || err != nil {
+			t.Fatalf("got %d rows: %v", n, err)
+		}
+		return x.Snapshot()
+	}
+	d.do("INSERT INTO other SELECT generate_series(1, 1000)")
+	end := d.one("SELECT pg_current_wal_lsn()")
+	released := "SELECT confirmed_flush_lsn >= '" + end + "' FROM pg_replication_slots WHERE database = current_database()"
+	for parseLSN(placeOf(t, position()).At) < parseLSN(end) {
+	}
+	if d.one(released) == "t" {
+		t.Fatal("the slot has advanced without a checkpoint")
+	}
+	for d.one(released) != "t" {
+		if at := position(); !reflect.DeepEqual(at, last) {
+			x.Completed(2, at)
+			last = at
+		}
+	}
+
+	// Other tests may write to the server, so only the log position may differ after the next reads of the catalog.
+	const rested = `SELECT max(state_change) FROM pg_stat_activity
+		WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()
+		HAVING bool_and(xact_start IS NULL)`
+	for seen := map[string]bool{"": true}; len(seen) < 4; seen[d.one(rested)] = true {
+		was, now := placeOf(t, last), placeOf(t, position())
+		was.At = now.At
+		if !reflect.DeepEqual(was, now) {
+			t.Fatalf("the position has changed from %+v to %+v", was, now)
+		}
+	}
+	x.Close()
+	d.do("INSERT INTO a VALUES (2)")
+	d.want(d.mustOpen(last, "tables", "a").Rows(1), "insert id=2")
 }
 
 // A table that was not read for a while is copied again: nobody knows what became of its rows.
