@@ -19,6 +19,8 @@ type ProjectStatus struct {
 	Datasets []DatasetStatus `json:"datasets" nullable:"false" doc:"The broken ones, then the stale ones, then the others."`
 
 	Cost *ProjectCost `json:"cost,omitempty" doc:"It is missing if no job uses a store that charges for requests."`
+
+	IdleJobs []string `json:"idle_jobs,omitempty" doc:"The jobs that skip checkpoints because nothing changes."`
 }
 
 // A Problem is something that is broken.

@@ -92,3 +92,6 @@ func (p *Part) Objects() []string {
 	slices.Sort(out)
 	return slices.Compact(out)
 }
+
+// CheckpointComplete is the log message for each checkpoint. A job's log does not spend a request on it alone.
+const CheckpointComplete = "checkpoint complete"

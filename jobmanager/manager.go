@@ -61,6 +61,8 @@ type Options struct {
 
 // A Manager is a job manager that leads. The zero value is not usable.
 type Manager struct {
+	packsOf atomic.Pointer[map[checkpoint.Ref]string] // the packs of the checkpoints that NamedPacks saw last
+
 	opts     Options
 	term     dataflow.Term // in which it was elected
 	machine  *Replica
@@ -90,6 +92,8 @@ type Manager struct {
 type Replica struct {
 	mu sync.Mutex
 	m  *fsm.Machine
+
+	revision atomic.Uint64 // counts entries and snapshots
 }
 
 // NewReplica returns an empty Replica.
@@ -99,6 +103,7 @@ func NewReplica() *Replica { return &Replica{m: fsm.New()} }
 func (r *Replica) Apply(entry []byte) any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.revision.Add(1)
 	answer := r.m.ApplyBytes(entry)
 	if errors.Is(answer.Err, fsm.ErrUnknown) {
 		return answer.Err
@@ -117,6 +122,7 @@ func (r *Replica) Snapshot() ([]byte, error) {
 func (r *Replica) Restore(b []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.revision.Add(1)
 	return r.m.Restore(b)
 }
 

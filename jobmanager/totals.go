@@ -14,9 +14,15 @@ type Totals struct {
 
 // TotalsOf sums the sources and the sinks of a job.
 func TotalsOf(j *Info) (t Totals) {
-	graph := j.Plan.Graph.Index()
+	ends := map[dataflow.OperatorID]*dataflow.Operator{}
+	for i := range j.Plan.Graph.Operators {
+		if op := &j.Plan.Graph.Operators[i]; op.Kind != dataflow.KindOp {
+			ends[op.Name] = op
+		}
+	}
 	for _, o := range j.Operators {
-		switch op := graph.Operator(o.Operator); {
+		switch op := ends[o.Operator]; {
+		case op == nil:
 		case op.Kind == dataflow.KindSource:
 			t.In, t.InRate = t.In+o.Out, t.InRate+o.OutRate
 			if !j.Phase.Terminal() {

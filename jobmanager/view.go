@@ -245,14 +245,20 @@ func (m *Manager) Packs() map[string]bool {
 
 // NamedPacks returns the checksums of the packs that jobs and kept checkpoints name.
 func (m *Manager) NamedPacks(ctx context.Context) (map[string]bool, error) {
-	out := m.Packs()
+	out, packs := m.Packs(), map[checkpoint.Ref]string{}
+	before := *cmp.Or(m.packsOf.Load(), &packs)
 	for _, ref := range read(m.machine, (*fsm.Machine).Kept) {
-		manifest, err := m.objects().Load(ctx, ref)
-		if err != nil {
-			return nil, err
+		pack, known := before[ref]
+		if !known {
+			manifest, err := m.objects().Load(ctx, ref)
+			if err != nil {
+				return nil, err
+			}
+			pack = manifest.Pack
 		}
-		out[manifest.Pack] = true
+		out[pack], packs[ref] = true, pack
 	}
+	m.packsOf.Store(&packs)
 	return out, nil
 }
 

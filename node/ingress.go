@@ -91,10 +91,15 @@ func (c *Cluster) keepDoors(here bool) (end func()) {
 	go func() {
 		defer close(over)
 		var had map[string]string
+		var doors []http.Door
+		any, revision := false, uint64(0)
 		said, leave := "", func() {}
 		defer func() { leave() }()
 		for n := 1; clock.Rest(ctx, doorsEvery) == nil; n++ {
-			doors, any := c.doors()
+			if now := c.Jobs.Revision(); now != revision {
+				revision = now
+				doors, any = c.doors()
+			}
 			if !any || !c.Jobs.Leads() {
 				continue // most lakes need not be asked
 			}

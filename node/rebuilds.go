@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -17,7 +18,13 @@ import (
 )
 
 // rebuildsEvery is the time between two looks at the jobs that rebuild views.
-const rebuildsEvery = 250 * time.Millisecond
+const (
+	rebuildsEvery = 250 * time.Millisecond
+	// rebuildsAgain is after how many looks a failed one is repeated. An idle job has no next checkpoint to wait for.
+	rebuildsAgain = 20
+)
+
+var errUpgrading = errors.New("a user is upgrading the job")
 
 // rebuilds finishes the rebuilds of views and tables. When a checkpoint shows that the new nodes of views have caught up,
 // it upgrades the job to the plan without the old ones. When Delta sinks have replaced the rows of their tables, it
@@ -52,16 +59,31 @@ func (r *rebuilds) planningOf(req RunRequest) *sync.Mutex {
 // start looks at the jobs of a cluster until stop is called.
 func (r *rebuilds) start(c *Cluster) {
 	r.c = c
-	r.stop = background.Every(rebuildsEvery, func(ctx context.Context, _ int) {
+	var revision uint64
+	var failed []dataflow.JobID
+	r.stop = background.Every(rebuildsEvery, func(ctx context.Context, n int) {
 		before := r.examined
+		if n%rebuildsAgain == 0 && failed != nil {
+			for _, id := range failed {
+				delete(before, id)
+			}
+			failed = nil
+		} else if revision == c.Jobs.Revision() {
+			return
+		}
+		revision = c.Jobs.Revision()
 		r.examined = map[dataflow.JobID]dataflow.Epoch{}
 		for _, s := range r.c.Jobs.Statuses() {
 			if r.examined[s.ID] = before[s.ID]; s.Phase != fsm.Running || s.Committed <= before[s.ID] {
 				continue
 			}
 			r.examined[s.ID] = s.Committed
-			if err := r.finish(ctx, s); err != nil && ctx.Err() == nil {
-				r.c.opts.Log.Warn("a rebuild was not finished; the next checkpoint tries again", "job", s.ID, "err", err)
+			err := r.finish(ctx, s)
+			if err != nil {
+				failed = append(failed, s.ID)
+			}
+			if err != nil && !errors.Is(err, errUpgrading) && ctx.Err() == nil {
+				r.c.opts.Log.Warn("a rebuild was not finished; this is retried", "job", s.ID, "err", err)
 			}
 		}
 	})
@@ -82,8 +104,8 @@ func (r *rebuilds) finish(ctx context.Context, status jobmanager.Status) error {
 		return nil
 	}
 	planning := r.planning(status.Pipeline)
-	if !planning.TryLock() { // a user is upgrading the job
-		return nil
+	if !planning.TryLock() {
+		return errUpgrading
 	}
 	defer planning.Unlock()
 	live := r.c.Jobs.Live(status.Pipeline)

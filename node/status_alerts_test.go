@@ -26,6 +26,7 @@ import (
 
 // An alertTest is a project whose channels ops and team are webhooks on the loopback interface.
 type alertTest struct {
+	reads   int // of datasets
 	t       *testing.T
 	clock   *clock.Fake
 	objects objstore.Store
@@ -63,7 +64,8 @@ func newAlertTest(t *testing.T, rules ...api.AlertRule) *alertTest {
 func (r *alertTest) elect() {
 	r.leads = func() error { return nil }
 	r.alerter = status.NewAlerter(status.AlerterOptions{Objects: r.objects, Leads: func() error { return r.leads() }, Channels: alert.New, Log: slog.New(slog.DiscardHandler),
-		Freshness: func(context.Context, *api.Project, []api.Dataset) map[api.Dataset]status.Freshness {
+		Freshness: func(_ context.Context, _ *api.Project, some []api.Dataset) map[api.Dataset]status.Freshness {
+			r.reads += len(some)
 			return r.facts.Data
 		}})
 }
@@ -135,6 +137,18 @@ func TestStaleness(t *testing.T) {
 	}
 	age(r.facts, 0, "bronze")
 	r.after(time.Minute, "ops:recovered:bronze")
+}
+
+// A table is not read at every pass, and its alert is on time all the same.
+func TestStalenessReadsSeldom(t *testing.T) {
+	r := newAlertTest(t, api.AlertRule{Jobs: []string{"ingest"}, StaleAfter: time.Hour, To: []string{"ops"}})
+	for range 240 {
+		r.after(15*time.Second, "")
+	}
+	r.after(15*time.Second, "ops:late:bronze")
+	if r.reads > 12 {
+		t.Errorf("the table was read %d times in an hour", r.reads)
+	}
 }
 
 func TestFailedChecks(t *testing.T) {

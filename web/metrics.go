@@ -79,9 +79,10 @@ var (
 	epochSeconds = declareMetric("weir_checkpoint_last_duration_seconds", "Duration of the newest completed checkpoint.", []string{"pipeline"})
 	epochBytes   = declareMetric("weir_checkpoint_last_new_bytes", "Bytes uploaded for the newest completed checkpoint.", []string{"pipeline"})
 	epochHeld    = declareMetric("weir_checkpoint_held_seconds", "Time for which a checkpoint paused a subtask's processing.", []string{"pipeline"})
-	epochTaken   = declareMetric("weir_checkpoint_last_completed_seconds", "Completion time of the newest completed checkpoint, in seconds since 1970.", []string{"pipeline"})
+	epochTaken   = declareMetric("weir_checkpoint_last_completed_seconds", "When a checkpoint was last completed, or skipped because the job was idle, in seconds since 1970.", []string{"pipeline"})
 	epochsFailed = declareMetric("weir_checkpoint_failed_total", "Checkpoints that were aborted, for example by a timeout, a failed upload or a restart. A new leader counts from 0.", []string{"pipeline"})
 	standby      = declareMetric("weir_sink_standby", "Which sink of a failover chain is active: 0 for the primary sink, 1 for its failover sink, and so on.", operatorLabels)
+	jobIdle      = declareMetric("weir_job_idle", "1 while the job skips checkpoints because nothing changes.", []string{"pipeline"})
 	restarts     = declareMetric("weir_job_restarts_total", "Restarts of the job.", []string{"pipeline"})
 	phase        = declareMetric("weir_job_phase", "1 for the current phase of the pipeline's newest job.", []string{"pipeline", "phase"})
 
@@ -140,6 +141,11 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 	gauge(ch, jobMemory, float64(j.Memory()), p)
 	counter(ch, epochsFailed, float64(j.Aborted), p)
 	collectRequests(ch, j)
+	idle := 0.0
+	if j.Idle() {
+		idle = 1
+	}
+	gauge(ch, jobIdle, idle, p)
 	problems := map[jobmanager.ConditionKind]float64{}
 	for _, c := range j.Conditions {
 		problems[c.Kind] = 1
@@ -153,7 +159,7 @@ func collectJob(ch chan<- prometheus.Metric, j *jobmanager.Info) {
 			gauge(ch, epochNumber, float64(s.Epoch), p)
 			gauge(ch, epochSeconds, s.Duration.Seconds(), p)
 			gauge(ch, epochBytes, float64(s.NewBytes), p)
-			gauge(ch, epochTaken, float64(s.Started.Add(s.Duration).UnixMilli())/1e3, p)
+			gauge(ch, epochTaken, float64(max(s.Started.Add(s.Duration).UnixMilli(), j.IdleAsOf.UnixMilli()))/1e3, p)
 			break
 		}
 	}

@@ -35,6 +35,7 @@ type source struct {
 	follows  bool   // its watermark follows the clock while it is caught up
 	caughtUp bool   // see spi.Progress
 	asked    int64  // when it last asked whether it is, µs
+	moved    int64  // when it last read rows or moved its watermark, µs
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
@@ -42,6 +43,9 @@ type source struct {
 const idleTick, idlePhase = 200_000, 10_000
 
 func nextIdleTick(now int64) int64 { return now + idleTick - (now+idleTick-idlePhase)%idleTick }
+
+// A source that has not moved for restedMicros looks only every restedTick µs.
+const restedMicros, restedTick = 90_000_000, 5 * idleTick
 
 // staleMicros without a turn mean that the process was suspended or the clock has jumped, so that what the
 // reader knows of its backlog may be out of date.
@@ -178,6 +182,9 @@ func (s *source) mark() {
 		s.m.ops[0].rowsIn += int64(t.Aside.Len())
 		s.m.ops[0].host.Send(spi.AsidePort, t.Aside)
 	}
+	if s.gave || s.held || s.low != t.Low || s.moved == 0 {
+		s.moved = s.m.now
+	}
 	s.low = t.Low
 	s.m.originate(t)
 }
@@ -249,6 +256,9 @@ func (s *source) quiet() (again int64) {
 		return s.m.now
 	}
 	again = nextIdleTick(s.m.now)
+	if s.m.now-s.moved > restedMicros {
+		again += (restedTick - (again-idlePhase)%restedTick) % restedTick
+	}
 	if s.m.idle {
 		again = math.MaxInt64
 	}

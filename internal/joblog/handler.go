@@ -56,6 +56,7 @@ func (h *handler) Handle(ctx context.Context, r slog.Record) error {
 	e := entry{at: r.Time, level: r.Level, attempt: with.attempt, source: output.source, text: output.text}
 	if e.source == "" {
 		e.text = "msg=" + quote(r.Message) + string(with.attrs)
+		e.routine = r.Message == dataflow.CheckpointComplete
 	}
 	h.recorder.add(with.subject, e)
 	if !h.next.Enabled(ctx, r.Level) {

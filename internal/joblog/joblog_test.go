@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
@@ -321,5 +322,26 @@ func TestExpire(t *testing.T) {
 	}
 	if want := []string{"listed", "written", "written"}; err != nil || !slices.Equal(left, want) {
 		t.Errorf("%v are left, want %v: %v", left, want, err)
+	}
+}
+
+// The lines of an hour of checkpoints are stored together. Other lines are stored one by one.
+func TestCheckpointLinesAreBatched(t *testing.T) {
+	for message, want := range map[string]int{dataflow.CheckpointComplete: 12, "other": 60} {
+		synctest.Test(t, func(t *testing.T) {
+			store := objstore.NewMem(nil)
+			n, flushes, stored := startNode(t, store, "jm", nil), 0, 0
+			for range 60 {
+				n.log.Info(message)
+				n.clock.Advance(time.Minute)
+				synctest.Wait()
+				if lines := len(read(t, store, Query{}).Lines); lines > stored {
+					flushes, stored = flushes+1, lines
+				}
+			}
+			if flushes != want || stored != 60 {
+				t.Errorf("%s: %d lines in %d flushes, want 60 in %d", message, stored, flushes, want)
+			}
+		})
 	}
 }

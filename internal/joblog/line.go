@@ -30,6 +30,7 @@ type entry struct {
 	attempt dataflow.Attempt // 0: unknown
 	source  string           // the program that printed text; "": text is the fields of a log record
 	text    string
+	routine bool // its message is dataflow.CheckpointComplete
 }
 
 // cost is roughly the size of the entry in the store.

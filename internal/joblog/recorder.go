@@ -21,7 +21,8 @@ const (
 	maxPending = 1 << 20
 
 	flushSoon    = time.Second     // after output of a program, or a warning
-	flushLater   = 5 * time.Second // after other lines, such as the one for each checkpoint
+	flushLater   = 5 * time.Second // after other lines
+	flushRoutine = 5 * time.Minute // after dataflow.CheckpointComplete
 	flushTimeout = 30 * time.Second
 	stopTimeout  = 2 * time.Second
 	forgetAfter  = 10 * time.Minute // a job that does not run here, after its last line
@@ -189,9 +190,12 @@ func (r *Recorder) push(s *session, b *buffer, e entry) {
 		b.pending[0] = entry{}
 		b.pending, b.dropped = b.pending[1:], b.dropped+1
 	}
-	if e.source != "" || e.level >= slog.LevelWarn {
+	switch {
+	case e.source != "" || e.level >= slog.LevelWarn:
 		r.schedule(s, b, flushSoon)
-	} else {
+	case e.routine && b.bytes < maxPending/2:
+		r.schedule(s, b, flushRoutine)
+	default:
 		r.schedule(s, b, flushLater)
 	}
 }

@@ -135,6 +135,12 @@ func (i *Info) HeldUp() string {
 	return i.Trouble
 }
 
+// Idle reports whether the job runs and has skipped its last checkpoint because nothing had changed.
+func (i *Info) Idle() bool {
+	n := len(i.Checkpoints)
+	return i.Phase == Running && !i.IdleAsOf.IsZero() && (n == 0 || i.Checkpoints[n-1].Started.Before(i.IdleAsOf))
+}
+
 // Own returns those of Epochs that the job itself took.
 func (i *Info) Own() []EpochRecord {
 	first := slices.IndexFunc(i.Epochs, func(e EpochRecord) bool { return e.Epoch > i.After && e.Kind != Adopted })

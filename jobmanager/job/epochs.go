@@ -62,7 +62,7 @@ func (d *Driver) act(e checkpoint.Effect) {
 			d.ailing = time.Time{}
 		}
 		d.tell(func(to control.To) control.Message { return control.Complete{To: to, Epoch: e.Epoch} })
-		d.note(Info, "checkpoint complete", "epoch", e.Epoch, "attempt", e.Attempt)
+		d.note(Info, dataflow.CheckpointComplete, "epoch", e.Epoch, "attempt", e.Attempt)
 	case checkpoint.Commit:
 		d.do(Send{control.Commit{To: d.to(d.committer(e.Sink)), Epoch: e.Epoch, Sink: e.Sink, Handles: e.Handles}})
 	case checkpoint.RecordFinished:

@@ -58,6 +58,8 @@ type AlerterOptions struct {
 type Alerter struct {
 	opts  AlerterOptions
 	state *incidents // nil until it has been read, and after a failure
+	// nextRead has, by the key of a watch, the time before which its table need not be read again.
+	nextRead map[string]time.Time
 }
 
 // NewAlerter returns an Alerter. It reads nothing yet.
@@ -67,16 +69,18 @@ func NewAlerter(o AlerterOptions) *Alerter { return &Alerter{opts: o} }
 func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) error {
 	first := a.state == nil
 	if first {
+		a.nextRead = map[string]time.Time{}
 		if err := a.load(ctx); err != nil {
 			return err
 		}
 	}
+	maps.DeleteFunc(a.nextRead, func(_ string, at time.Time) bool { return !at.After(f.Now) })
 	changed, kept := false, map[string]bool{}
 	for _, p := range projects {
 		watches := watchesOf(p)
 		var datasets []api.Dataset
 		for _, w := range watches {
-			if w.limit > 0 {
+			if w.limit > 0 && a.nextRead[p.Name+"/"+w.key()].IsZero() {
 				datasets = append(datasets, w.dataset)
 			}
 		}
@@ -87,7 +91,13 @@ func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) er
 			if first && w.dataset.Kind == api.TopicDataset { // it takes two looks to see that a topic with old timestamps grows
 				continue
 			}
+			if !a.nextRead[key].IsZero() {
+				continue
+			}
 			v, about := w.judge(p, f)
+			if w.limit > 0 && w.dataset.Kind != api.TopicDataset {
+				a.nextRead[key] = w.nextRead(p, f)
+			}
 			changed = a.state.update(key, v, about, w.to, f.Now) || changed
 		}
 	}

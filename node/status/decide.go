@@ -17,6 +17,11 @@ func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Regist
 	others := slices.DeleteFunc(slices.Clone(all), func(other *api.Project) bool { return other.Name == p.Name })
 	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now}
 	_, s.Problems, s.Datasets = decide([]*api.Project{p}, others, f, connectors)
+	for _, r := range p.Resources {
+		if j := f.Jobs[r.Name]; r.Kind == api.JobResource && j.Idle() {
+			s.IdleJobs = append(s.IdleJobs, r.Name)
+		}
+	}
 	return s
 }
 

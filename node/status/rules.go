@@ -122,6 +122,20 @@ func (w watched) judge(p *api.Project, f Facts) (verdict, alert.Alert) {
 	return v, a
 }
 
+// nextRead returns when a table with a limit must be read again, which costs requests. That is no later than it can
+// become stale.
+func (w watched) nextRead(p *api.Project, f Facts) time.Time {
+	v, since := judgeAge(f.Data[w.dataset], w.limit, p.At, f.Now)
+	pause := min(w.limit/10, time.Minute)
+	if v == good {
+		pause = min(w.limit/10, 10*time.Minute)
+	}
+	if v != bad {
+		pause = min(pause, since.Add(w.limit).Sub(f.Now))
+	}
+	return f.Now.Add(max(pause, 0))
+}
+
 // health says whether a job has failed or keeps restarting. It is good only when the job has been running for a while,
 // so that a restart loop is one incident.
 func (j *Job) health(now time.Time) (verdict, string) {

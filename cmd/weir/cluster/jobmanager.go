@@ -228,7 +228,7 @@ func (m *manager) watch(ctx context.Context, jm *node.JobManager, interrupted <-
 		}
 		c := jm.Leads()
 		if c != nil {
-			m.out.ShowJobs(started, c.Jobs.Jobs(), nil)
+			m.out.ShowJobs(started, m.out.Jobs(c.Jobs), nil)
 		}
 		select {
 		case <-tick.C:

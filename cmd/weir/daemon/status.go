@@ -3,6 +3,7 @@ package daemon
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,11 +19,25 @@ type Status struct {
 	*cli.Progress
 	Out  io.Writer                 // where it tells
 	told map[dataflow.JobID]string // why each job last started again, or what it waits for
+
+	// The last result of Jobs.
+	jobs     []jobmanager.Info
+	read     time.Time
+	revision uint64
 }
 
 // NewStatus returns a Status that writes to out.
 func NewStatus(out io.Writer) *Status {
-	return &Status{cli.NewProgress(out, 5*time.Second), out, map[dataflow.JobID]string{}}
+	return &Status{Progress: cli.NewProgress(out, 5*time.Second), Out: out, told: map[dataflow.JobID]string{}}
+}
+
+// Jobs returns the jobs of a job manager. While all are idle or have ended, they may be as they were 10 seconds ago.
+func (s *Status) Jobs(m *jobmanager.Manager) []jobmanager.Info {
+	active := slices.ContainsFunc(s.jobs, func(i jobmanager.Info) bool { return !i.Idle() && !i.Phase.Terminal() })
+	if revision := m.Revision(); active || revision != s.revision || time.Since(s.read) >= 10*time.Second {
+		s.jobs, s.read, s.revision = m.Jobs(), time.Now(), revision
+	}
+	return s.jobs
 }
 
 // ShowJobs reports each new failure once, and updates the status line when it is due. feed may be nil.
@@ -74,6 +89,9 @@ func jobStatus(i jobmanager.Info) string {
 		if v, ok := strings.CutPrefix(result, "version "); ok {
 			text += " v" + v
 		}
+	}
+	if i.Idle() {
+		text += " (idle)"
 	}
 	if i.Phase != "running" {
 		text += " (" + string(i.Phase) + ")"

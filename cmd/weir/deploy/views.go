@@ -40,9 +40,13 @@ func AwaitViews(ctx context.Context, c *client.Conn, id string) error {
 		if err := awaitJob(ctx, c, &j, func() bool { return sqljob.Rebuilding(&j.Plan.Graph) == nil }); err != nil {
 			return err
 		}
-		last := newestEpoch(&j)              // the next one replaces the views
-		_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, the job takes another
+		last := newestEpoch(&j) // the next one replaces the views
+		asked := false
 		return awaitJob(ctx, c, &j, func() bool {
+			if !asked || j.Idle() && newestEpoch(&j) == last { // an idle job takes none by itself
+				_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, another follows
+				asked = true
+			}
 			return slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > last && e.Finished })
 		})
 	})

@@ -428,7 +428,7 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApply
 	defer tick.Stop()
 	draining := false
 	for {
-		infos := d.cluster.Jobs.Jobs()
+		infos := d.out.Jobs(d.cluster.Jobs)
 		d.out.ShowJobs(d.started, infos, d.feed)
 		select {
 		case err := <-d.loaded:

@@ -92,6 +92,9 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if why := whyNot(j); why != "" {
 		fmt.Fprintf(w, "reason: %s\n", cli.FirstLine(why))
 	}
+	if j.Idle() {
+		fmt.Fprintf(w, "idle: checkpoints are skipped while nothing changes, last at %s\n", j.IdleAsOf.Format(time.RFC3339))
+	}
 	if j.Resumed != nil {
 		fmt.Fprintf(w, "%v\n", j.Resumed)
 	}

@@ -230,6 +230,9 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 			unknown[d.Unknown] = append(unknown[d.Unknown], d.Dataset.String())
 		}
 	}
+	if len(s.IdleJobs) > 0 {
+		fmt.Fprintf(w, "Idle jobs, which have no new input: %s\n", someNames(s.IdleJobs))
+	}
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), cli.FirstLine(reason))
 	}

@@ -17,6 +17,8 @@ export function Checkpoints({ job }: { job: Schema["Job"] }): ReactNode {
       {(close) => <Restore job={job} from={epoch} onClose={close} />}
     </ActionButton>
   );
+  const idle = job.idle_as_of ? `Idle, last skipped ${dateTime(job.idle_as_of)}; ` : "";
+  const summary = `${idle}${String(job.checkpoints_failed)} failed under this leader`;
   return (
     <>
       <Card title="Savepoints and other restore points" flush>
@@ -41,7 +43,7 @@ export function Checkpoints({ job }: { job: Schema["Job"] }): ReactNode {
           ]}
         />
       </Card>
-      <Card title="Recent checkpoints" tools={<small>{job.checkpoints_failed} failed under this leader</small>} flush>
+      <Card title="Recent checkpoints" tools={<small>{summary}</small>} flush>
         <List
           label="Recent checkpoints"
           first={20}
