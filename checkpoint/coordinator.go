@@ -82,6 +82,7 @@ type Coordinator struct {
 	stopping   bool // the last epoch asked for is complete
 
 	idle  idleState
+	pace  pacer
 	stats []Stat
 }
 
@@ -155,6 +156,8 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 	case Request:
 		c.requests = append(c.requests, request{id: ev.ID, kind: ev.Kind, last: ev.Last})
 		return c.tick(now)
+	case InputRead:
+		return c.inputRead(now, ev)
 	case Opened:
 		return c.opened(now, ev)
 	case Acked:
@@ -213,7 +216,7 @@ func (c *Coordinator) open(now time.Time) []Effect {
 		c.requests = c.requests[1:]
 	case now.Before(c.due(now)):
 		return nil
-	case c.maySkip(now):
+	case !c.pace.early && c.maySkip(now):
 		return c.probe(now)
 	default:
 		r, asked = request{kind: Periodic}, c.scheduled(now)
@@ -269,10 +272,12 @@ func (c *Coordinator) due(now time.Time) time.Time {
 	}
 	due := c.last.Add(every)
 	switch {
-	case c.idle.changed:
+	case c.idle.changed, c.pace.early:
 		due = now
 	case len(c.idle.waiting) > 0:
 		due = c.idle.sent.Add(c.opts.RepeatCommit) // by then the probe counts as lost
+	case every == c.opts.Interval:
+		due = c.pace.postpone(due)
 	}
 	for _, later := range [...]time.Time{c.end.Add(max(c.opts.MinPause, c.backoff())), c.putOff} {
 		if later.After(due) {
@@ -320,6 +325,7 @@ func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 		c.unfinished = append(c.unfinished, newCommitting(u))
 	}
 	c.last, c.end, c.idle = now, now, idleState{}
+	c.pace = pacer{}
 	if ev.Running != nil {
 		return c.takeOver(now, ev.Running)
 	}
@@ -360,6 +366,7 @@ func (c *Coordinator) opened(now time.Time, ev Opened) []Effect {
 		p.waiting[s] = true
 	}
 	c.pending, c.newest = p, ev.Epoch
+	c.pace.opened(c.last, r.kind, c.opts.Interval)
 	c.stats = append(c.stats, Stat{Epoch: ev.Epoch, Kind: r.kind, Status: "in_progress", Started: now})
 	if len(c.stats) > keepStats {
 		c.stats = slices.Delete(c.stats, 0, len(c.stats)-keepStats)

@@ -15,6 +15,7 @@ import (
 //	Deployed        job driver       -
 //	Stopped         job driver       -
 //	Hold, Restored  job driver       -
+//	InputRead       job driver       -
 //	Request         user             -
 //	Opened          Raft             OpenEpoch
 //	Acked, Declined subtask          Trigger

@@ -88,7 +88,7 @@ type operatorHistory struct {
 type gauges struct {
 	lag, unmatched, early int64
 	outside               string
-	aligning              bool
+	aligning, lagKnown    bool
 }
 
 // flow counts the records that an operator has processed, and those that it has rejected.
@@ -130,6 +130,7 @@ func gaugesOf(all []control.OperatorReport) map[dataflow.OperatorID]gauges {
 	for _, o := range all {
 		g := sums[o.Operator]
 		g.lag += max(o.Lag, 0)
+		g.lagKnown = g.lagKnown || o.Lag >= 0
 		g.unmatched += o.Counts[spi.UnmatchedRetractions]
 		g.early += o.Counts[spi.EarlyRetractions]
 		g.outside, g.aligning = cmp.Or(g.outside, o.Outside), g.aligning || o.Early

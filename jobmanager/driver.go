@@ -39,6 +39,7 @@ type driver struct {
 	replies  map[int]chan answer
 	lastID   int
 	view     *view
+	entry    boardEntry
 	sweeping atomic.Bool
 	stopCopy context.CancelFunc
 }
@@ -64,11 +65,13 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.jitter.next},
 			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
 	d.ctx, d.cancel = context.WithCancel(d.counting(context.Background()))
+	d.entry = boardEntry{d: d, read: map[dataflow.OperatorID]int64{}}
 	return d
 }
 
 func (d *driver) run() {
 	defer close(d.done)
+	defer func() { d.entry.follow(nil, d.m.opts.Clock.Now()) }()
 	beside := make(chan struct{}, 2)
 	for _, q := range []*queue.Queue[func()]{d.entries, d.objects} {
 		go func() {
@@ -152,6 +155,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	}
 	d.view.checkpoints(d.Driver, now)
 	d.view.runsOn(d.Placed(), d.Stays())
+	d.entry.follow(ev, now)
 }
 
 // carry reads or writes objects when those before are done.

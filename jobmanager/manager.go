@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/jobmanager/chain"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/jobmanager/journal"
@@ -75,6 +76,7 @@ type Manager struct {
 	since    time.Duration              // monotonic: when it took the office; read behind leads
 	members  atomic.Pointer[[]job.Node] // nil: Options.Slots
 	journals *journal.Cluster
+	board    board
 	drains   sync.Mutex // held by who changes which of them are drained
 
 	mu struct {
@@ -159,6 +161,7 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	m := &Manager{opts: opts, jitter: jitter{r: rand.New(rand.NewPCG(now, log.Term()))}, term: dataflow.Term(log.Term()), machine: replica, log: log, down: down}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.journals = m.newJournals()
+	m.board.Board = chain.NewBoard()
 	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*view{}
 	return m, nil
 }
@@ -260,10 +263,11 @@ func (m *Manager) start(j *fsm.Job) {
 		defer close(d.left)
 		d.run()
 		d.view.end()
-		remembered := map[dataflow.JobID]bool{}
+		remembered, names := map[dataflow.JobID]bool{}, map[dataflow.Pipeline]bool{}
 		for _, j := range m.machine.jobs() {
-			remembered[j.ID] = true
+			remembered[j.ID], names[j.Pipeline] = true, true
 		}
+		m.board.keep(names)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.mu.drivers, j.ID)

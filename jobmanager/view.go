@@ -287,6 +287,9 @@ func (m *Manager) info(j *fsm.Job) Info {
 		i.Skips = slices.DeleteFunc(slices.Clone(p.Skips), func(s fsm.Skip) bool { return s.Job != j.ID })
 		i.Replay = replayInfo(j, p)
 	}
+	if last := len(i.Epochs) - 1; last < 0 || i.Epochs[last].Kind != checkpoint.Final {
+		i.PendingSince = m.board.pending(j.Pipeline, j.ID)
+	}
 	m.mu.Lock()
 	v := m.mu.views[j.ID]
 	m.mu.Unlock()

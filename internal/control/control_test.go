@@ -22,7 +22,7 @@ var samples = []Message{
 // Every message comes back from its bytes with its own type, under the name by which
 // workers of every build know it.
 func TestMessages(t *testing.T) {
-	names := strings.Fields("prepare deploy cut start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended halt resume halted resumed caught_up probe probed flush_log take_profiles diagnosis")
+	names := strings.Fields("prepare deploy cut start trigger abort complete commit finished drain cancel prepared ready acked declined committed commit_failed failed ended stopped running report run_task end_task task_ended halt resume halted resumed caught_up notice tables_changed probe probed flush_log take_profiles diagnosis")
 	if len(samples) != len(types) || len(samples) != len(names) {
 		t.Fatalf("%d messages are tested, %d decode", len(samples), len(types))
 	}

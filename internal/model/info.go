@@ -111,6 +111,9 @@ type Info struct {
 	// IdleAsOf is when the job last skipped a checkpoint. At that time, its newest checkpoint had everything that it
 	// had read, and all output was committed. It is zero again once a later checkpoint completes or the attempt ends.
 	IdleAsOf time.Time `json:"idle_as_of,omitzero"`
+	// PendingSince has the sources with input that is not committed yet, and the time at which the oldest of it was seen
+	// at the first source of its chain of jobs.
+	PendingSince map[dataflow.OperatorID]time.Time `json:"pending_since,omitempty"`
 
 	Conditions []Condition `json:"conditions,omitempty"`
 	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet

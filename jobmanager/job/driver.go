@@ -274,6 +274,8 @@ func (d *Driver) handle(ev Event) {
 			return
 		}
 		d.request(ev.Kind, false, func(ref checkpoint.Ref, reason string) { d.reply(ev.ID, ref, errorOf(reason)) })
+	case InputRead:
+		d.inputRead()
 	case Disowned:
 		d.disowned(ev.Err)
 	case Garbage:
@@ -396,6 +398,7 @@ func (d *Driver) message(m control.Message) {
 		if d.stage == halting && d.all(m.To) {
 			d.settle()
 		}
+	case control.TablesChanged: // InputRead follows if it matters
 	case control.Report: // for people
 	default:
 		panic(fmt.Sprintf("job: a node sent %T", m))

@@ -17,6 +17,7 @@ import (
 //	Nodes                          membership: who can run subtasks from now on
 //	Cancel, Stop, Take             a user; the Reply has its ID
 //	Rescale, Upgrade               likewise
+//	InputRead                      the board of the tables that jobs read
 //	Disowned                       the pipeline's journal, between two Records
 //	Garbage                        the job manager
 //	Done                           the world, for each effect that has an ID

@@ -63,11 +63,12 @@ type logWatch struct {
 	rows                 bool // were handed out since the last whole version
 }
 
-// watchLog gives the reader of the log its Follower. The rows of a static table do not call for a checkpoint.
+// watchLog gives the reader of the log its Follower. The rows of a static table call for no checkpoint, and a
+// bounded source gets one at its end.
 func (r *reader) watchLog(ctx context.Context) {
 	switch {
 	case r.log == nil:
-	case r.cfg.static:
+	case r.cfg.static, r.cfg.once:
 		r.watch.Follower = Watch(ctx, r.clock, "", r.cfg.location, r.table)
 	default:
 		r.watch.Follower = Watch(ctx, r.clock, r.env.Operator, r.cfg.location, r.table)

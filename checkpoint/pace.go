@@ -1,0 +1,67 @@
+package checkpoint
+
+import (
+	"slices"
+	"time"
+)
+
+// InputRead says that the job has read a commit of a table. The next periodic checkpoint is then taken at once, if the
+// job can afford it. Later ones may be late by Slack each, until the average is one for each interval again.
+type InputRead struct{ Slack time.Duration }
+
+func (InputRead) event() {}
+
+// A pacer is a token bucket for periodic checkpoints. Each adds one interval to a debt that time pays off.
+//
+// An early checkpoint is allowed up to a debt of one and a half intervals. That covers a checkpoint of the timer just
+// before the input's commit, and jitter besides. After a refusal, the debt must fall to one interval first. Otherwise a
+// job with the same interval as its input would stay at the limit, and be refused every time. The debt falls because
+// the timer runs late while there is one.
+type pacer struct {
+	paid    time.Time     // when the debt is paid off
+	slack   time.Duration // of the last InputRead, so a job without one is never late
+	refused bool
+	early   bool // a checkpoint is due now
+}
+
+func maxDebt(interval time.Duration) time.Duration { return interval + interval/2 }
+
+func (c *Coordinator) inputRead(now time.Time, ev InputRead) []Effect {
+	p, every := &c.pace, c.opts.Interval
+	if every < 0 || c.opening != nil { // the barrier of that epoch is yet to come
+		return nil
+	}
+	limit := maxDebt(every)
+	if p.refused {
+		limit = every
+	}
+	p.slack, p.refused = ev.Slack, p.paid.Sub(now) > limit
+	p.early = !p.refused
+	return c.open(now)
+}
+
+// opened notes an epoch. Those that users ask for are free.
+func (p *pacer) opened(at time.Time, kind Kind, every time.Duration) {
+	p.early = false
+	if kind == Periodic && every > 0 {
+		p.paid = at.Add(min(max(0, p.paid.Sub(at)), maxDebt(every)) + every)
+	}
+}
+
+// postpone returns when a checkpoint is due that the timer wants at some time.
+func (p *pacer) postpone(due time.Time) time.Time {
+	return due.Add(min(max(0, p.paid.Sub(due)), p.slack))
+}
+
+// CommittedAsOf returns the last time up to which all that the job has read is known to be committed, or zero.
+func (c *Coordinator) CommittedAsOf() time.Time {
+	for _, s := range slices.Backward(c.stats) {
+		if !s.Started.After(c.IdleAsOf()) {
+			break
+		}
+		if s.Status == "finished" {
+			return s.Started
+		}
+	}
+	return c.IdleAsOf()
+}

@@ -1,0 +1,150 @@
+package chain
+
+import (
+	"math"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// Input has an origin: the time at which it was first seen at the first source of its chain. It keeps that origin while
+// it waits in a source's backlog, in a job for the next commit, and in a table for the next job:
+//
+//	source.backlog --read--> source.uncommitted --commit--> reader.unread --read--> source.uncommitted ...
+//
+// The lag of a dataset is the age of the oldest origin anywhere upstream of it.
+
+// A source holds the origins of the input that a source operator has not read, or its job has not committed.
+type source struct {
+	readers     []*reader // of a table's log, if it follows one
+	backlog     queue     // by the number of records at which they are read
+	uncommitted queue     // by the time at which they were read
+
+	read     int64     // records, in this attempt
+	lastRows time.Time // when a reader last finished a version with rows
+	down     time.Time // the origin of what has arrived while no attempt ran, until one knows whether there is any
+}
+
+// takeOrigin returns the origin of input that is seen now.
+func (s *source) takeOrigin(now time.Time) time.Time {
+	origin := earlier(s.down, now)
+	s.down = time.Time{}
+	return origin
+}
+
+// readVersion notes that a reader has finished a version with rows. Its origin is zero if it was not announced.
+func (s *source) readVersion(now, origin time.Time) {
+	s.lastRows = now
+	s.uncommitted.push(now, earlier(earlier(origin, s.down), now), now.UnixNano())
+}
+
+func (s *source) pendingSince() time.Time {
+	since := earlier(s.down, earlier(s.backlog.oldest(), s.uncommitted.oldest()))
+	for _, r := range s.readers {
+		since = earlier(since, r.unread.oldest())
+	}
+	return since
+}
+
+// Observe takes the number of records that a source has read since the last call, and that of those that are waiting,
+// which is negative if it is not known.
+func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waiting int64) {
+	s := p.sources[name]
+	if s == nil || read == 0 && waiting < 0 {
+		return
+	}
+	origin := s.takeOrigin(now)
+	s.read += read
+	upTo := int64(math.MaxInt64)
+	if waiting > 0 {
+		upTo = s.read
+		s.backlog.push(now, origin, s.read+waiting)
+	}
+	done, readAt := s.backlog.pop(upTo), now
+	if len(s.readers) > 0 { // they report their rows at once, and a checkpoint may have followed already
+		readAt = s.lastRows
+	} else if read > 0 {
+		done = earlier(done, origin)
+	}
+	if !done.IsZero() && readAt.After(p.covered) {
+		s.uncommitted.push(now, done, readAt.UnixNano())
+	}
+}
+
+// Committed says that the sinks have committed all that was read up to a time.
+func (p *Pipeline) Committed(upTo time.Time) {
+	p.covered = upTo
+	for _, s := range p.sources {
+		s.uncommitted.pop(upTo.UnixNano())
+		if upTo.After(s.down) { // for a source that never knows its backlog
+			s.down = time.Time{}
+		}
+	}
+}
+
+// Pending returns the oldest origin of the input that is not committed, for each source that has any. While no attempt
+// runs, every source is taken to have some.
+func (p *Pipeline) Pending() map[dataflow.OperatorID]time.Time {
+	all := map[dataflow.OperatorID]time.Time{}
+	for name, s := range p.sources {
+		if since := s.pendingSince(); !since.IsZero() {
+			all[name] = since.UTC()
+		}
+	}
+	return all
+}
+
+// pendingFor returns the oldest origin among the sources that lead to a sink, or zero.
+func (p *Pipeline) pendingFor(sink dataflow.OperatorID) (since time.Time) {
+	seen := map[dataflow.OperatorID]bool{}
+	for next := []dataflow.OperatorID{sink}; len(next) > 0; next = next[1:] {
+		op := next[0]
+		if s := p.sources[op]; s != nil {
+			since = earlier(since, s.pendingSince())
+		} else if !seen[op] {
+			seen[op], next = true, append(next, p.inputs[op]...)
+		}
+	}
+	return since
+}
+
+// earlier returns the earlier of two times that are not zero.
+func earlier(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}
+
+// A queue holds origins until some position is reached.
+type queue []mark
+
+type mark struct {
+	added, origin time.Time
+	until         int64
+}
+
+// precision is the fraction of a queue's age within which marks are merged. So a queue grows only with the logarithm of
+// its age, and a lag is too high by at most that fraction.
+const precision = 64
+
+func (q *queue) push(now, origin time.Time, until int64) {
+	if n := len(*q); n > 0 {
+		last := &(*q)[n-1]
+		if until <= last.until || now.Sub(last.added) < now.Sub((*q)[0].added)/precision {
+			last.origin, last.until = earlier(last.origin, origin), max(last.until, until)
+			return
+		}
+	}
+	*q = append(*q, mark{now, origin, until})
+}
+
+// pop removes the marks up to a position, and returns their oldest origin, or zero.
+func (q *queue) pop(position int64) (origin time.Time) {
+	for len(*q) > 0 && (*q)[0].until <= position {
+		origin, *q = earlier(origin, (*q)[0].origin), (*q)[1:]
+	}
+	return origin
+}
+
+func (q queue) oldest() time.Time { return q.pop(math.MaxInt64) }

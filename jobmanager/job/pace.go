@@ -1,0 +1,34 @@
+package job
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+)
+
+// InputRead says that the job has read new rows of a table, and all commits that were announced to it.
+type InputRead struct{}
+
+func (InputRead) event() {}
+
+// mostSlack is how late a checkpoint may be if a sink's transactions may expire. See spi.PacedSink.
+const mostSlack = 10 * time.Second
+
+// Runs reports whether an attempt is deployed and not stopping.
+func (d *Driver) Runs() bool { return d.stage == running }
+
+// Interval returns that of the job's checkpoints. It is negative if they are only taken on demand.
+func (d *Driver) Interval() time.Duration { return d.job.Options.Checkpoint.WithDefaults().Interval }
+
+func (d *Driver) inputRead() {
+	mayExpire := func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSink && op.Connector.Kind != "materialized_view" && op.Connector.Kind != "delta"
+	}
+	slack := d.Interval() / 4
+	if slack > mostSlack && slices.ContainsFunc(d.Graph().Operators, mayExpire) {
+		slack = mostSlack
+	}
+	d.step(checkpoint.InputRead{Slack: slack})
+}

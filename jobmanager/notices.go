@@ -1,0 +1,127 @@
+package jobmanager
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/chain"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// A board is the chain.Board that all drivers share. Its lock comes before that of a view, and is held while notices
+// are sent, so that those of a table stay in order.
+type board struct {
+	sync.Mutex
+	*chain.Board
+}
+
+func (b *board) pending(name dataflow.Pipeline, id dataflow.JobID) map[dataflow.OperatorID]time.Time {
+	b.Lock()
+	defer b.Unlock()
+	if p := b.Pipeline(name); p.Job == id {
+		return p.Pending()
+	}
+	return nil
+}
+
+func (b *board) keep(names map[dataflow.Pipeline]bool) {
+	b.Lock()
+	defer b.Unlock()
+	b.Keep(names)
+}
+
+// A boardEntry keeps the board up to date with one job. It belongs to the goroutine of the job's driver.
+type boardEntry struct {
+	d         *driver
+	attempt   dataflow.Attempt // that the board has as running; 0: none
+	committed time.Time
+	read      map[dataflow.OperatorID]int64 // by each source, as far as the board was told
+}
+
+// follow is called after the job has taken an event, or with nil when its driver ends.
+func (e *boardEntry) follow(ev job.Event, now time.Time) {
+	d := e.d
+	var attempt dataflow.Attempt
+	if ev != nil && d.Runs() && !d.Over() {
+		attempt = d.Attempt()
+	}
+	if attempt == 0 && e.attempt == 0 {
+		return
+	}
+	d.m.board.Lock()
+	defer d.m.board.Unlock()
+	p := d.m.board.Pipeline(d.pipeline)
+	if at := d.Coordinator().CommittedAsOf(); at.After(e.committed) {
+		e.committed = at
+		p.Committed(at)
+	}
+	if attempt != e.attempt {
+		if e.attempt != 0 {
+			e.send(p.End(now))
+		}
+		e.attempt = attempt
+		if attempt == 0 {
+			return
+		}
+		p.Begin(d.id, d.Graph(), d.Interval())
+	}
+	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt && e.runsOn(msg.Target().Node) {
+		switch m := msg.Message.(type) {
+		case control.TablesChanged:
+			e.update(p, now, m.To, &m.Tables, false)
+		case control.Report:
+			e.send(p.RunsOn(e.runsOn))
+			e.update(p, now, m.To, m.Tables, true)
+			e.observe(p, now)
+		}
+	}
+}
+
+func (e *boardEntry) runsOn(node string) bool {
+	return slices.ContainsFunc(e.d.Placed(), func(p job.Placement) bool { return p.Node == node })
+}
+
+func (e *boardEntry) update(p *chain.Pipeline, now time.Time, from control.To, said *control.Tables, all bool) {
+	if said == nil {
+		return
+	}
+	notices, due := p.Update(now, from, *said, all)
+	e.send(notices)
+	if due {
+		e.d.inbox.Put(job.InputRead{})
+	}
+}
+
+func (e *boardEntry) send(notices []control.Notice) {
+	for _, n := range notices {
+		if m := e.d.m; m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
+			m.say(n)
+		}
+	}
+}
+
+// observe passes on what the job's monitor knows of the backlogs of its sources.
+func (e *boardEntry) observe(p *chain.Pipeline, now time.Time) {
+	v, g := e.d.view, e.d.Graph()
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for i := range g.Operators {
+		op := &g.Operators[i]
+		h := v.monitor.operators[op.Name]
+		if op.Kind != dataflow.KindSource || h == nil {
+			continue
+		}
+		read, waiting := h.backlog.read-e.read[op.Name], h.backlog.lag
+		e.read[op.Name] = h.backlog.read
+		if op.Connector.Options["rows"] == "static" { // its rows tell the time, also when the table does not change
+			read = 0
+		}
+		if !h.lagKnown {
+			waiting = -1
+		}
+		p.Observe(now, op.Name, read, waiting)
+	}
+}
