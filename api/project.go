@@ -112,6 +112,8 @@ type Output struct {
 	Inputs  []Input   `json:"inputs,omitempty"`
 	// Columns is missing where they are not known, as for a Go job.
 	Columns []ColumnLineage `json:"columns,omitempty"`
+
+	Freshness time.Duration `json:"freshness_ns,omitempty" doc:"Its freshness goal, or that of its project."`
 }
 
 // A WriteMode says how an Output is written.

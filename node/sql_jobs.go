@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -88,14 +89,19 @@ func (j sqlJobs) startOf(ctx context.Context, s *jobmanager.Submission, restore 
 }
 
 // succeed gives a submission the plan that takes over the state of its pipeline. It returns the scans that must read
-// their inputs again. restore is the savepoint of the request.
-func (j sqlJobs) succeed(ctx context.Context, s *jobmanager.Submission, restore string) (*rereads, error) {
+// their inputs again. restore is the savepoint of the request, and interval its checkpoint interval.
+func (j sqlJobs) succeed(
+	ctx context.Context, s *jobmanager.Submission, restore string, interval time.Duration,
+) (*rereads, error) {
 	if err := j.c.checkSpeaks(ctx, control.SQLJobs, "run SQL jobs"); err != nil {
 		return nil, err
 	}
 	next, err := j.open(ctx, s.PackHash)
 	if err == nil {
 		next, err = next.With(ctx, s.Params, func(context.Context) (string, error) { return j.c.Lake() })
+	}
+	if err == nil && interval == 0 {
+		err = j.followGoals(ctx, s, next)
 	}
 	if err != nil {
 		return nil, err

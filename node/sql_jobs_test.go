@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -42,5 +44,34 @@ func TestOlderTaskManagerRefusesSQLJobs(t *testing.T) {
 	})
 	if _, err := c.Run(t.Context(), RunRequest{Pack: sqlPack(t, generatedView)}); err == nil || !strings.Contains(err.Error(), "task manager old runs an older weir, which cannot run SQL jobs") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAGoalSetsTheIntervalOfItsJob(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	c, err := Start(t.Context(), Options{Dir: t.TempDir(), CheckpointInterval: 7 * time.Second, Log: testLog(t)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for _, tt := range []struct {
+		clause      string
+		given, want time.Duration
+	}{
+		{"TARGET_LAG = '1 minute'", 0, 54 * time.Second},
+		{"TARGET_LAG = '20 seconds'", 0, 18 * time.Second},
+		{"TARGET_LAG = '30 seconds'", 3 * time.Second, 3 * time.Second},
+		{"FRESHNESS = INTERVAL '30' SECOND", 0, 3 * time.Second},
+		{"", 0, 7 * time.Second},
+	} {
+		r := RunRequest{Pack: sqlPack(t, strings.Replace(generatedView, " AS ", " "+tt.clause+" AS ", 1))}
+		r.Options.Checkpoint.Interval = tt.given
+		if _, err := c.Run(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+		testenv.Eventually(t, "the job to run", func() bool { return c.Jobs.Live("shop").Phase == fsm.Running })
+		if j := c.Jobs.Live("shop"); j.Options.Checkpoint.Interval != tt.want || sqljob.Rebuilding(&j.Graph) != nil {
+			t.Errorf("%q: the interval is %v, want %v and no rebuild", tt.clause, j.Options.Checkpoint.Interval, tt.want)
+		}
 	}
 }

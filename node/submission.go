@@ -13,7 +13,7 @@ import (
 
 // submission opens the pack of a request, which takes the place of old where that is given.
 func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s jobmanager.Submission, err error) {
-	kind, restore := "", r.Restore
+	kind, restore, interval := "", r.Restore, r.Options.Checkpoint.Interval
 	s = jobmanager.Submission{Request: jobmanager.Request(r), Pipeline: dataflow.Pipeline(cmp.Or(r.Name, r.Pack))}
 	s.Restore, _ = c.restoreKey(r.Restore)
 	if c.opts.Jobs[r.Pack] == nil {
@@ -53,8 +53,12 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	}
 	var again *rereads
 	if kind == pack.KindSQL {
-		if again, err = (sqlJobs{c}).succeed(ctx, &s, restore); err != nil {
+		before := s.Options.Checkpoint.Interval
+		if again, err = (sqlJobs{c}).succeed(ctx, &s, restore, interval); err != nil {
 			return s, err
+		}
+		if now := s.Options.Checkpoint.Interval; now != before { // by a freshness goal
+			r.Options.Checkpoint.Interval = now
 		}
 	}
 	if err := c.describe(ctx, &s); err != nil {

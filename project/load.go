@@ -101,6 +101,7 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 		l.orderJobs()
 		l.readAlerts()
 		l.configureJobs()
+		l.followGoals()
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err

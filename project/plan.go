@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
+	"github.com/weirstream/weir/project/freshness"
 )
 
 // An Action is what a step does.
@@ -78,7 +79,8 @@ type Plan struct {
 	Steps       []*Step `json:"steps"`
 
 	// Cost is what the jobs are expected to cost afterwards, and what they cost now. It is nil for local folders.
-	Cost *api.ProjectCost `json:"cost,omitempty"`
+	Cost      *api.ProjectCost   `json:"cost,omitempty"`
+	Freshness []freshness.Choice `json:"freshness,omitempty"` // as in Project
 
 	project *Project
 	cluster *api.Client
@@ -107,7 +109,7 @@ func keyOf(r api.Resource) key { return key{r.Kind, r.Name} }
 func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Operations) (*Plan, error) {
 	p := &Plan{
 		Project: project.Config.Name, Environment: project.Environment.Name, Steps: []*Step{},
-		project: project, cluster: cluster, ops: ops,
+		project: project, cluster: cluster, ops: ops, Freshness: project.Freshness,
 		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
 	}
 	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
@@ -349,7 +351,7 @@ func (p *Plan) planRecord() {
 	case digestOf(p.before.SQL) != digestOf(now.SQL):
 		s.Details = []string{"the functions or the parameters of the SQL editor"}
 	case digestOf(p.before.Resources) != digestOf(now.Resources):
-		s.Details = []string{"the files or the lineage of its resources"}
+		s.Details = []string{"the files, the lineage or the freshness goals of its resources"}
 	}
 	if s.Details != nil {
 		p.add(s)

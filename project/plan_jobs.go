@@ -44,6 +44,7 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	j, running := s.job, p.jobs[s.Name]
 	was, owned := p.owned[key{s.Kind, s.Name}]
 	code, options, _ := strings.Cut(was.Digest, "/")
+	p.resetInterval(s, options)
 	if running == nil { // it is new, or it ended so long ago that the cluster no longer lists it
 		switch {
 		case code == "":

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
+	"github.com/weirstream/weir/project/freshness"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
@@ -35,6 +36,8 @@ type Project struct {
 	Jobs   []*Job // that run all the time, each after those whose outputs it reads
 	DAGs   []*DAG
 	Alerts []api.AlertRule
+	// Freshness has the checkpoint intervals of the jobs that a freshness goal depends on.
+	Freshness []freshness.Choice
 
 	// LoseHistory is the consent of api.JobRequest.LoseHistory for all jobs. It comes from the user, not from a file.
 	LoseHistory []string
@@ -75,6 +78,7 @@ type Job struct {
 	settings map[string]string // of the connections that it uses
 	after    []*Job            // those whose outputs it reads
 	inTask   bool              // a DAG runs it
+	byGoal   bool              // a freshness goal has set its checkpoint interval
 }
 
 // A DAG is one from a file, or the one that refreshes a scheduled view.
@@ -186,6 +190,9 @@ func (j *Job) digest() string {
 func (j *Job) optionsDigest() string {
 	if len(j.settings) == 0 && j.options == (config.Job{}) {
 		return ""
+	}
+	if j.byGoal {
+		return goalMark + digestOf(j.settings, j.options)
 	}
 	return digestOf(j.settings, j.options)
 }

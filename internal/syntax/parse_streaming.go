@@ -326,6 +326,8 @@ func (p *parser) createMaterialized(s *CreateMaterialized) Statement {
 		case p.accept("USING DELTA"):
 		case s.Schedule == nil && p.accept("SCHEDULE"):
 			s.Schedule = finish(p, from, p.schedule())
+		case s.Freshness == nil && p.oneOf("FRESHNESS", "TARGET_LAG") != "":
+			s.Freshness = p.freshness()
 		default:
 			p.expect("AS")
 			s.Query = p.query()
@@ -370,6 +372,14 @@ func (p *parser) expectation() *Expectation {
 		}
 	}
 	return e
+}
+
+func (p *parser) freshness() Expr {
+	p.expect("=")
+	if from := p.pos(); p.accept("DOWNSTREAM") {
+		return finish(p, from, &Literal{Kind: String, Value: "DOWNSTREAM"})
+	}
+	return p.queryExpr()
 }
 
 func (p *parser) schedule() *Schedule {

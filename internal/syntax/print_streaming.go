@@ -79,6 +79,7 @@ func (p *printer) createMaterialized(s *CreateMaterialized) {
 	list(p, " PARTITIONED BY (", s.PartitionBy, ")")
 	list(p, " WITH (", s.Options, ")")
 	list(p, " TBLPROPERTIES (", s.Properties, ")")
+	p.clause(" FRESHNESS = ", s.Freshness)
 	p.clause(" ", s.Schedule)
 	p.write(" AS ", s.Query)
 }

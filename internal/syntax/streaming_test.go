@@ -22,6 +22,12 @@ var streamingTexts = []struct{ text, want string }{
 	{"CREATE OR REPLACE TEMPORARY VIEW v (a) COMMENT 'c' AS SELECT window.`end` FROM t", "CREATE OR REPLACE TEMPORARY VIEW v (a) COMMENT 'c' AS SELECT `window`.`end` FROM t"},
 	{"CREATE OR REFRESH STREAMING TABLE s.t (a, b int, CONSTRAINT ok EXPECT (a > 0) ON VIOLATION DROP ROW, CONSTRAINT seen EXPECT (b IS NOT NULL)) " +
 		"COMMENT 'c' PARTITIONED BY (a) WITH ('output.mode' = 'update') TBLPROPERTIES ('k' = 'v') AS SELECT * FROM STREAM(u)", ""},
+	{"create materialized view v freshness = interval '5' minute as table t",
+		"CREATE MATERIALIZED VIEW v FRESHNESS = INTERVAL '5' MINUTE AS SELECT * FROM t"},
+	{"create streaming table v target_lag = '1 hour' comment 'c' as table t",
+		"CREATE STREAMING TABLE v COMMENT 'c' FRESHNESS = '1 hour' AS SELECT * FROM t"},
+	{"create materialized view v target_lag = downstream as table t",
+		"CREATE MATERIALIZED VIEW v FRESHNESS = 'DOWNSTREAM' AS SELECT * FROM t"},
 	{"create materialized view v schedule refresh every 2 hours as table t", "CREATE MATERIALIZED VIEW v SCHEDULE EVERY 2 HOUR AS SELECT * FROM t"},
 	{"EXPLAIN CREATE MATERIALIZED VIEW v SCHEDULE CRON '0 * * * *' AT TIME ZONE 'UTC' AS SELECT 1", ""},
 	{"begin statement set; insert into a select case when b then 1 end; insert into c (d) values row(1); end",

@@ -62,6 +62,7 @@ type (
 		Options      []*Option // of WITH
 		Properties   []*Option // of TBLPROPERTIES
 		Schedule     *Schedule
+		Freshness    Expr // of FRESHNESS or TARGET_LAG; the word DOWNSTREAM becomes a string
 		Query        *Query
 	}
 

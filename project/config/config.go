@@ -36,6 +36,8 @@ type Config struct {
 	Name string
 	// Language is the default of all SQL in the project.
 	Language schedule.Language
+	// Freshness is the goal of all outputs of its jobs, or 0.
+	Freshness time.Duration
 
 	Topics   []Topic
 	Tables   []Table
@@ -116,6 +118,7 @@ type Environment struct {
 	// Settings has the connections and the alert channels, with the keys of cluster settings.
 	Settings    map[string]string
 	OpenLineage string
+	Freshness   time.Duration // replaces Config.Freshness, unless it is 0
 
 	Topics map[string]Topic // replace options of Config.Topics
 	Jobs   map[string]Job   // replace options of Config.Jobs

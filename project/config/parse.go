@@ -64,6 +64,7 @@ func (r *reader) root(root *yaml.Node) {
 		"time_zone":   func(n *yaml.Node) { c.Language.ReadZone(&r.Reader, n) },
 		"topics":      r.each("topics", func(key, n *yaml.Node) { c.Topics = append(c.Topics, r.topic(key, n)) }),
 		"tables":      r.each("tables", func(key, n *yaml.Node) { c.Tables = append(c.Tables, r.table(key, n, true)) }),
+		"freshness":   r.duration(&c.Freshness),
 		"external":    r.external,
 		"jobs":        r.jobs(c.Jobs),
 		"alerts":      r.list(r.alert),
@@ -215,6 +216,7 @@ func (r *reader) environment(key, n *yaml.Node) {
 		"inherit":     func(*yaml.Node) {},
 		"cluster":     r.addresses(&e.Cluster),
 		"tls_ca":      r.text(&e.TLSCA),
+		"freshness":   r.duration(&e.Freshness),
 		"openlineage": r.text(&e.OpenLineage),
 		"parameters": r.each("parameters", func(key, n *yaml.Node) {
 			value := pinned(key)
@@ -257,6 +259,7 @@ func (r *reader) inherit(e *Environment, n *yaml.Node) {
 	case parent == nil:
 		r.At(n, "inherit names an environment above this one, and %q is none", n.Value)
 	default:
+		e.Freshness = parent.Freshness
 		e.Parameters, e.Settings, e.Topics, e.Jobs = maps.Clone(parent.Parameters), maps.Clone(parent.Settings), maps.Clone(parent.Topics), maps.Clone(parent.Jobs)
 	}
 }

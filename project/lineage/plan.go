@@ -3,6 +3,7 @@ package lineage
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
@@ -22,7 +23,8 @@ func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error)
 		return nil, err
 	}
 	t := newTracer(d.Connectors())
-	if job, ok := d.(*sqljob.Job); ok && job.Compiled != nil {
+	job, isSQL := d.(*sqljob.Job)
+	if isSQL && job.Compiled != nil {
 		t.views = job.Compiled.ViewRows
 		for _, v := range job.Compiled.Views {
 			if v.Node != nil {
@@ -33,7 +35,17 @@ func OfJob(d jobfile.Definition, params map[string]string) ([]api.Output, error)
 			t.queries[insert.Node.Name] = insert.Query
 		}
 	}
-	return t.outputs(p)
+	outputs, err := t.outputs(p)
+	if isSQL {
+		goals := map[api.Dataset]time.Duration{}
+		for view, goal := range job.Freshness {
+			goals[Table(view)] = goal
+		}
+		for i := range outputs {
+			outputs[i].Freshness = goals[outputs[i].Dataset]
+		}
+	}
+	return outputs, err
 }
 
 // OfPlan returns an output for each view, sink, mirrored table and dead-letter queue of a plan. The optimizer has merged

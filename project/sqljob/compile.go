@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
@@ -67,7 +68,12 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if h.Name == "" {
 		return nil, fmt.Errorf("the name of %s has no letter or digit for the name of a job: add SET 'pipeline.name' = '..'", path)
 	}
-	h.Routines = compiled.Imported.Texts()
+	h.Routines, h.Freshness = compiled.Imported.Texts(), map[string]time.Duration{}
+	for _, v := range compiled.Views {
+		if v.Freshness != 0 {
+			h.Freshness[v.Name] = v.Freshness
+		}
+	}
 	h.Language = Language{NonANSI: compiled.Session.NonANSI, Zone: compiled.Session.Zone}
 	if compiled.Settings["sql.dialect"] == "" {
 		h.Dialect = o.Dialect

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -60,6 +61,8 @@ type header struct {
 	Retired udf.Bundle `json:"retired_functions,omitempty"`
 	// Routines has the texts of the SQL functions that the job has taken from its project and the lake.
 	Routines map[string]string `json:"sql_functions,omitempty"`
+	// Freshness has the goals of the views that have one, by name.
+	Freshness map[string]time.Duration `json:"freshness_ns,omitempty"`
 }
 
 // A Language is what the text of a job means, as far as a project can decide it.

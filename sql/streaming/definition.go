@@ -64,7 +64,8 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 		}))
 	}
 	for _, o := range objects {
-		write(syntax.Rewrite(o.statement, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
+		s := withoutFreshness(o.statement)
+		write(syntax.Rewrite(s, func(n syntax.Node) syntax.Node { return c.published(n, o.table, redact) }))
 	}
 	used := c.python.scope.CalledBy(script.String(), c.settings.lexing, called)
 	return settings + c.python.preamble(used, c.settings.lexing) + script.String(), used

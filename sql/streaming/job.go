@@ -3,6 +3,7 @@ package streaming
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
@@ -90,8 +91,9 @@ type View struct {
 	Script string
 	// Definition is a script that ends with the view, after all that it needs of the file. It has no secret values.
 	Definition string
-	Functions  udf.Bundle // that Definition calls
-	Update     bool       // it shows open windows too
+	Functions  udf.Bundle    // that Definition calls
+	Update     bool          // it shows open windows too
+	Freshness  time.Duration // its goal; 0: none
 
 	// Node is its plan.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
 	// view is refreshed in full, and its query is not bound.

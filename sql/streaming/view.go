@@ -109,6 +109,7 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 	if s.Schedule != nil && s.Schedule.Cron == nil && s.Schedule.Every < 1 {
 		c.fail(s.Schedule, resolve.Invalid, "a schedule is EVERY 1 %s or more", s.Schedule.Unit)
 	}
+	v.Freshness = c.freshness(s)
 	var given []*syntax.Option
 	for _, o := range s.Options {
 		given = append(given, c.resolved(o))

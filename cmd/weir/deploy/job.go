@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 // Submit builds and uploads the job at a path, starts it, and returns its id.
@@ -55,6 +56,9 @@ func (s *Session) offer(ctx context.Context, said io.Writer, job string, req api
 		return err
 	}
 	defer remove()
+	if jobfile.IsSQL(job) && s.project == nil { // a project has its own warnings
+		warnOfGoals(said, path, req.Options.Checkpoint.Interval)
+	}
 	if req.Pack, err = uploadPack(ctx, s.conn, path); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
@@ -37,7 +38,16 @@ func AwaitViews(ctx context.Context, c *client.Conn, id string) error {
 		return nil
 	}
 	return c.During("rebuilding "+views, func() error {
-		if err := awaitJob(ctx, c, &j, func() bool { return sqljob.Rebuilding(&j.Plan.Graph) == nil }); err != nil {
+		asked := clock.Wall().Monotonic()
+		caughtUp := func() bool { // only a checkpoint shows that, and a freshness goal may put it off for an hour
+			const every = checkpoint.DefaultInterval
+			if j.Options.Checkpoint.Interval > every && clock.Wall().Monotonic()-asked > every {
+				_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, it is asked for again
+				asked = clock.Wall().Monotonic()
+			}
+			return sqljob.Rebuilding(&j.Plan.Graph) == nil
+		}
+		if err := awaitJob(ctx, c, &j, caughtUp); err != nil {
 			return err
 		}
 		last := newestEpoch(&j) // the next one replaces the views

@@ -92,6 +92,7 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 
 func printProjectPlan(w io.Writer, p *project.Plan, address string) {
 	defer printCost(w, p.Cost)
+	defer printIntervals(w, p)
 	if len(p.Steps) == 0 {
 		fmt.Fprintf(w, "%s is up to date in %s at %s\n", p.Project, p.Environment, address)
 		return
@@ -102,6 +103,20 @@ func printProjectPlan(w io.Writer, p *project.Plan, address string) {
 		for _, line := range notesOf(s) {
 			fmt.Fprintf(w, "    %s\n", strings.ReplaceAll(line, "\n", "\n    "))
 		}
+	}
+}
+
+// printIntervals shows what the freshness goals of a project lead to.
+func printIntervals(w io.Writer, p *project.Plan) {
+	if p.Freshness != nil {
+		fmt.Fprintln(w, "\nJOB\tCHECKPOINT INTERVAL\tFOR\tGOAL\tEXPECTED LAG")
+	}
+	for _, c := range p.Freshness {
+		interval := c.Interval.String()
+		if c.Explicit {
+			interval += " (explicit)"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%v\n", c.Job, interval, c.For, c.Goal, c.Lag)
 	}
 }
 

@@ -1,0 +1,69 @@
+package project
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/sqljob"
+)
+
+func loadGoal(t *testing.T, project, clause string) (*Project, error) {
+	return load(t, "", files{
+		config.FileName: projectFile + project, "a.sql": viewOf("silver.a", "bronze.orders"),
+		"b.sql": "CREATE MATERIALIZED VIEW gold.b " + clause + " AS SELECT count(*) AS n FROM silver.a;",
+	})
+}
+
+func TestGoalsSetIntervals(t *testing.T) {
+	for _, tt := range []struct{ project, clause, want string }{
+		{"", "TARGET_LAG = DOWNSTREAM", "0s 0s 0s "},
+		{"", "FRESHNESS = INTERVAL '1' MINUTE", "54s 54s 54s "},
+		{"freshness: 1h\n", "TARGET_LAG = '20 Seconds'", "18s 18s 18s "},
+		{"freshness: 1h\nenvironments: {dev: {freshness: 1m}}\n", "TARGET_LAG = '1 day'", "54s 54s 54s "},
+		{"jobs: {orders: {checkpoint_interval: 5m}}\n", "TARGET_LAG = '1m'", "the checkpoint interval of orders (5m0s)"},
+		{"", "FRESHNESS = INTERVAL '1' MONTH", "a freshness goal is a positive number"},
+		{"", "FRESHNESS = 5", "a freshness goal is a positive number"},
+		{"", "TARGET_LAG = '1m' SCHEDULE EVERY 1 HOUR", "remove the freshness goal or the schedule"},
+	} {
+		p, err := loadGoal(t, tt.project, tt.clause)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(p.Warnings)
+			for _, j := range p.Jobs {
+				got += p.Request(j).Options.Checkpoint.Interval.String() + " "
+			}
+		}
+		if !strings.Contains(got, tt.want) {
+			t.Errorf("%s%s: got %q, want %q", tt.project, tt.clause, got, tt.want)
+		}
+	}
+}
+
+func TestRemovingAGoalResetsIntervalsAndRebuildsNothing(t *testing.T) {
+	before, err := loadGoal(t, "", "TARGET_LAG = '1 hour'")
+	if err != nil {
+		t.Fatal(err)
+	}
+	now, err := loadGoal(t, "", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	was, is := before.Jobs[2].Definition.(*sqljob.Job), now.Jobs[2].Definition.(*sqljob.Job)
+	u, err := is.After(was, false)
+	if err != nil || len(u.Replaced)+len(u.Rereads) > 0 || u.Drops {
+		t.Errorf("the upgrade is %+v, %v", u, err)
+	}
+	if a, b := was.Compiled.Views[0].Definition, is.Compiled.Views[0].Definition; a != b {
+		t.Errorf("the definition %q became %q", a, b)
+	}
+	for i, j := range now.Jobs {
+		s, applied := &Step{request: now.Request(j)}, before.Jobs[i].optionsDigest()
+		new(Plan).resetInterval(s, applied)
+		if got := s.request.Options.Checkpoint.Interval; got != checkpoint.DefaultInterval || applied == j.optionsDigest() {
+			t.Errorf("%s gets the interval %v, and its options change from %q to %q", j.Name, got, applied, j.optionsDigest())
+		}
+	}
+}
