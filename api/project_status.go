@@ -86,6 +86,9 @@ type DatasetStatus struct {
 	DeadLetters *int64 `json:"dead_letters,omitempty" doc:"The pending ones of its jobs."`
 	LateRows    *int64 `json:"late_rows,omitempty" doc:"Since its jobs last started."`
 
+	EndToEndLag   *time.Duration `json:"end_to_end_lag_ns,omitempty" doc:"The age of the oldest input that it lacks."`
+	FreshnessGoal time.Duration  `json:"freshness_goal_ns,omitempty" doc:"The end-to-end lag that it should stay below."`
+
 	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
 }
 

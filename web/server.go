@@ -71,7 +71,7 @@ func New(c *node.Cluster, o Options) http.Handler {
 	s := &server{Options: o, cluster: c, jobs: c.Jobs, tokens: c.Tokens(o.Keys.Secret())}
 	s.readiness = func() health.State { return health.Ready } // this API exists only while the cluster runs
 	s.metrics = metricsHandler(func() *jobmanager.Manager { return c.Jobs }, o.MetricsKeys, keyCollector{o.JobManager, o.Keys},
-		costCollector(func() *node.Cluster { return c }))
+		costCollector(func() *node.Cluster { return c }), lagCollector(func() *node.Cluster { return c }))
 	s.tables = sync.OnceValues(func() (*history.Tables, error) {
 		lake, err := c.Lake()
 		return &history.Tables{Lake: lake, Clock: clock.Wall()}, err
@@ -87,7 +87,8 @@ func New(c *node.Cluster, o Options) http.Handler {
 func Front(o Options, readiness func() health.State) http.Handler {
 	jm := o.JobManager
 	s := &server{Options: o, readiness: readiness}
-	s.metrics = metricsHandler(jm.Jobs, o.MetricsKeys, keyCollector{jm, o.Keys}, costCollector(jm.Leads))
+	s.metrics = metricsHandler(jm.Jobs, o.MetricsKeys, keyCollector{jm, o.Keys}, costCollector(jm.Leads),
+		lagCollector(jm.Leads))
 	r := newRouter(jm.Tokens(o.Keys.Secret()), nil, s.processOperations())
 	r.mux.Handle("/", jm)
 	return r

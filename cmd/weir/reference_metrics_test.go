@@ -50,6 +50,7 @@ var metricLabels = []entry{
 	{"subtask", "the index of the subtask, from 0."},
 	{"node", "the name of the task manager, which is empty in `weir dev`. With `role`, the name of any node."},
 	{"role", "`job manager` or `task manager`."},
+	{"dataset", "a table, a topic or another output of a project, as `weir status` names it."},
 	{"phase", "the phase of the job, as `weir list` shows it."},
 	{"kind", "`behind`, `records_rejected`, `job_blocked` or `retractions_dropped`, as in `weir status`."},
 	{"input", "the input or split that holds back the watermark."},

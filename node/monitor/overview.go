@@ -127,6 +127,15 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 	return status.Lineage(projects, facts, details, o.opts.Connectors), nil
 }
 
+// Lags returns the end-to-end lags and the freshness goals of the datasets of all projects.
+func (o *Overview) Lags(ctx context.Context) ([]api.DatasetStatus, error) {
+	projects, err := o.opts.Settings.Store.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return status.Lags(projects, o.observer.Facts(ctx, projects), o.opts.Connectors), nil
+}
+
 // otherDAGs returns the DAGs that no project owns. One whose files are not read before ctx ends has no outputs yet.
 func (o *Overview) otherDAGs(ctx context.Context, owned map[string]bool) (all []api.Resource) {
 	hashes, definitions, used := map[string]string{}, map[string]schedule.DAG{}, map[string]bool{}

@@ -47,7 +47,7 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*li
 	problems = append(problems, c.explain(late)...)
 
 	shown, rows := []api.Problem{}, make([]api.DatasetStatus, 0, len(graph.Datasets()))
-	felt, jobs := map[*problem]bool{}, map[string]*jobFigures{}
+	felt, lags := map[*problem]bool{}, newLags(c.graph, f, connectors)
 	for _, d := range graph.Datasets() {
 		e, fresh := c.of[d], f.Data[d]
 		row := api.DatasetStatus{Dataset: d, State: cmp.Or(e.state, api.DatasetOK), Empty: fresh.Empty || fresh.Missing, Unknown: fresh.Unknown}
@@ -64,14 +64,12 @@ func decide(own, others []*api.Project, f Facts, connectors *spec.Registry) (*li
 				row.DAGs = append(row.DAGs, name)
 			case w.Resource.Kind == api.JobResource && !slices.Contains(row.Jobs, name):
 				row.Jobs = append(row.Jobs, name)
-				if jobs[name] == nil {
-					jobs[name] = figuresOf(f.Jobs[name], connectors)
-				}
 				if w.Output.Mode != api.WriteDeadLetters {
-					jobs[name].addTo(&row)
+					lags.figures(name).addTo(&row)
 				}
 			}
 		}
+		lags.addTo(&row)
 		rows = append(rows, row)
 	}
 	order := map[api.DatasetState]int{api.DatasetBroken: -2, api.DatasetStale: -1}

@@ -211,7 +211,8 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 		return strconv.FormatInt(*n, 10)
 	}
 	unknown, reasons := map[string][]string{}, []string(nil)
-	fmt.Fprintln(w, "DATASET\tSTATE\tUPDATED\tLAG\tDEAD LETTERS\tLATE ROWS\tWRITTEN BY")
+	heading, cells := lagColumns(s.Datasets)
+	fmt.Fprintln(w, "DATASET\tSTATE\tUPDATED\tLAG\tDEAD LETTERS\tLATE ROWS\tWRITTEN BY"+heading)
 	for _, d := range s.Datasets {
 		updated, lag := cmp.Or(timeAgo(d.Updated, s.At), "-"), figure(d.Lag)
 		if d.Empty {
@@ -222,7 +223,8 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 		if d.LagBytes != nil {
 			lag = strings.TrimPrefix(lag+" + ", "- + ") + figure(d.LagBytes) + " bytes"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", d.Dataset, d.State, updated, lag, figure(d.DeadLetters), figure(d.LateRows), cmp.Or(someNames(slices.Concat(d.Jobs, d.DAGs)), "-"))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", d.Dataset, d.State, updated, lag, figure(d.DeadLetters),
+			figure(d.LateRows), cmp.Or(someNames(slices.Concat(d.Jobs, d.DAGs)), "-"), cells(d))
 		if d.Unknown != "" {
 			if unknown[d.Unknown] == nil {
 				reasons = append(reasons, d.Unknown)
@@ -236,6 +238,28 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "Figures of %s are missing: %s\n", someNames(unknown[reason]), cli.FirstLine(reason))
 	}
+}
+
+// lagColumns returns the last two columns, unless they would be empty, as they are for an older cluster.
+func lagColumns(all []api.DatasetStatus) (heading string, cells func(api.DatasetStatus) string) {
+	if slices.ContainsFunc(all, func(d api.DatasetStatus) bool { return d.EndToEndLag != nil || d.FreshnessGoal != 0 }) {
+		return "\tEND-TO-END LAG\tGOAL", lagAndGoal
+	}
+	return "", func(api.DatasetStatus) string { return "" }
+}
+
+func lagAndGoal(d api.DatasetStatus) string {
+	lag, goal := "-", "-"
+	if d.FreshnessGoal != 0 {
+		goal = d.FreshnessGoal.String()
+	}
+	if d.EndToEndLag != nil {
+		lag = d.EndToEndLag.Round(100 * time.Millisecond).String()
+		if d.FreshnessGoal != 0 && *d.EndToEndLag > d.FreshnessGoal {
+			goal += " (missed)"
+		}
+	}
+	return "\t" + lag + "\t" + goal
 }
 
 func someNames(names []string) string {
