@@ -76,3 +76,11 @@ func (d *driver) count() SubtaskStats {
 	d.counted.Store(&s)
 	return s
 }
+
+// Messages returns how many the subtasks have got so far. It is much cheaper than Snapshot.
+func (a *Attempt) Messages() (n int64) {
+	for _, d := range a.drivers {
+		n += d.box.posted.Load()
+	}
+	return n
+}

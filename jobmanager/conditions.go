@@ -80,6 +80,7 @@ type operatorHistory struct {
 	gauges
 	rejections rejections
 	backlog    backlog
+	committed  dataflow.Epoch // the newest finished one at the last report
 
 	wrong, blocked, rejecting, behind onset
 }
@@ -166,9 +167,21 @@ func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
 			m.operators[op.Name] = &operatorHistory{}
 		}
 		h := m.operators[op.Name]
-		h.rejecting.set(h.rejections.add(op.Kind, f, committed), now)
+		h.rejecting.set(h.rejections.add(op.Kind, f, committed > h.committed), now)
+		h.committed = committed
 		h.update(op, sums[op.Name], f, now)
 	}
+}
+
+// skipped takes note of Coordinator.IdleAsOf. A skipped checkpoint counts as a commit, or else the last rows of a sink
+// would never count as accepted. v.mu is held.
+func (v *view) skipped(asOf, now time.Time) {
+	if asOf.After(v.idleAsOf) {
+		for _, h := range v.monitor.operators {
+			h.rejecting.set(h.rejections.add(dataflow.KindSink, flow{}, true), now)
+		}
+	}
+	v.idleAsOf = asOf
 }
 
 func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now time.Time) {
@@ -233,23 +246,22 @@ type rejections struct {
 	all      bool // the last result of add
 
 	// A sink may reject a row as late as its commit, so its rows count as accepted only two checkpoints later.
-	open      int64 // rows that are neither rejected nor accepted
-	due       int64 // those of them that are accepted at the next commit
-	committed dataflow.Epoch
+	open int64 // rows that are neither rejected nor accepted
+	due  int64 // those of them that are accepted at the next commit
 }
 
 // add reports whether the operator rejects everything.
-func (r *rejections) add(kind dataflow.OpKind, f flow, committed dataflow.Epoch) bool {
+func (r *rejections) add(kind dataflow.OpKind, f flow, committed bool) bool {
 	accepted := f.processed - f.rejected
 	switch kind {
 	case dataflow.KindSource: // it does not count a rejected record as processed
 		accepted = f.processed
 	case dataflow.KindSink:
 		r.open, r.due, accepted = max(0, r.open+accepted), max(0, r.due-f.rejected), 0
-		if committed > r.committed {
+		if committed {
 			accepted = r.due
 			r.open -= accepted
-			r.due, r.committed = r.open, committed
+			r.due = r.open
 		}
 	case dataflow.KindOp:
 	}

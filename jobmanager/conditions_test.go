@@ -90,3 +90,22 @@ func TestConditionsInTrouble(t *testing.T) {
 		}
 	}
 }
+
+// A sink that accepts rows again, and then gets no more, loses its condition without another checkpoint. Its node is
+// not quiet during the silence that it has announced.
+func TestConditionsOfAnIdleJob(t *testing.T) {
+	g := &dataflow.Graph{Operators: []dataflow.Operator{{Name: "out", Kind: dataflow.KindSink}}}
+	v, now := new(view), time.Unix(1e9, 0)
+	for _, in := range []int64{20, 25} {
+		r := control.OperatorReport{Operator: "out", In: in, Counts: map[string]int64{spi.RejectedRecords: 20}}
+		v.message(control.Report{Operators: []control.OperatorReport{r}, Next: 20 * time.Second}, now)
+		v.observe(g, "", now)
+	}
+	for skips, want := range []int{1, 1, 0} {
+		now = now.Add(10 * time.Second)
+		if got, stale := v.conditions(g, true, now), v.reports[""].stale(now); len(got) != want || stale != (skips == 2) {
+			t.Errorf("after %d skipped checkpoints: conditions %v, and the report is stale: %v", skips, got, stale)
+		}
+		v.skipped(now, now)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -100,8 +101,20 @@ func (d *driver) run() {
 			}
 			d.step(ev.(job.Event), tick)
 		}
-		d.view.shared(d.Shares()) // not for each event: it takes as long as the job is wide
+		if slices.ContainsFunc(events, mayMoveSubtasks) { // Shares takes as long as the job is wide
+			d.view.shared(d.Shares())
+		}
 	}
+}
+
+// mayMoveSubtasks is false for the frequent messages that cannot change where a job runs.
+func mayMoveSubtasks(ev any) bool {
+	msg, _ := ev.(job.Message)
+	switch msg.Message.(type) {
+	case control.Acked, control.Committed, control.Probed, control.Report:
+		return false
+	}
+	return true
 }
 
 // step lets the job take one event, and begins what it wants done.

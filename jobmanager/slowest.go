@@ -17,10 +17,13 @@ type reports struct {
 	ended       bool      // it has said why it reports no more
 }
 
-// quietFor is how long a node may leave out its reports, which come each second, until users are told.
+// quietFor is how long a node may leave out its reports, which come each second or as Report.Next says, until
+// users are told.
 const quietFor = 4 * time.Second
 
-func (r reports) stale(now time.Time) bool { return !r.heard.IsZero() && now.Sub(r.heard) > quietFor }
+func (r reports) stale(now time.Time) bool {
+	return !r.heard.IsZero() && now.Sub(r.heard) > r.now.Next+quietFor
+}
 
 // quiet tells of a task manager that reports no more, and is not given up yet. v.mu is held.
 func (v *view) quiet(now time.Time) string {

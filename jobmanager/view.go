@@ -110,6 +110,9 @@ func (v *view) message(m control.Message, now time.Time) {
 		v.sampled(m.Samples)
 		m.Samples = nil
 		last := v.reports[m.Node].now
+		if last.Next > 0 { // it was still true a second ago
+			last.At = m.At.Add(-time.Second)
+		}
 		v.reports[m.Node] = reports{now: stuck(m, last), before: last, heard: now}
 	case control.Failed, control.Stopped:
 		v.mu.Lock()
@@ -195,7 +198,7 @@ func (v *view) checkpoints(d *job.Driver, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.aborted.see(s)
-	v.idleAsOf = d.Coordinator().IdleAsOf().UTC()
+	v.skipped(d.Coordinator().IdleAsOf().UTC(), now)
 	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
 	v.ofCommits = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }

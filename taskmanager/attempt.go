@@ -75,6 +75,7 @@ type attempt struct {
 		all []string
 	}
 	spent map[dataflow.SubtaskID]shares // at the last report
+	pace  reportPace
 }
 
 func newAttempt(m *Manager, d control.Deploy) *attempt {
@@ -255,6 +256,7 @@ func (a *attempt) stores(chain dataflow.OperatorID) (dirs []string) {
 
 // step lets the machine take an event and carries out what it wants done.
 func (a *attempt) step(ev decide.Event) {
+	a.pace.see(ev)
 	if m, ok := ev.(decide.Message); ok {
 		if cut, ok := m.Message.(control.Cut); ok {
 			ev = decide.Message{Message: a.found(cut)}

@@ -147,3 +147,27 @@ func TestFormerProcess(t *testing.T) {
 		}
 	}
 }
+
+// Finding the folders that a store may link files from costs the same, however many other chains the job has.
+func TestFoldersOfOneChain(t *testing.T) {
+	allocations := func(chains int) float64 {
+		m, d := newKeyed(t, &counted{Mem: objstore.NewMem(nil)}).manager(1, vfs.NewMem()), deployOf(1)
+		d.Plan.KeyGroups = 8
+		for i := range chains {
+			id := dataflow.OperatorID(fmt.Sprint("view ", i))
+			d.Plan.Chains = append(d.Plan.Chains, dataflow.Chain{ID: id, Parallelism: 2, Keyed: true})
+		}
+		d.Subtasks = d.Plan.Subtasks()
+		m.mu.former[d.Job] = newAttempt(m, d).left()
+		d.Attempt++
+		a := newAttempt(m, d)
+		return testing.AllocsPerRun(20, func() {
+			if dirs := a.folders("view 0"); len(dirs) != 2 {
+				t.Errorf("got %q, want the two stores of the attempt before", dirs)
+			}
+		})
+	}
+	if few, many := allocations(2), allocations(200); many > 3*few {
+		t.Errorf("%v allocations with 2 chains, and %v with 200", few, many)
+	}
+}

@@ -29,7 +29,11 @@ func (now shares) operator(i int, was shares) (working, saturated float64) {
 
 // report sends the attempt's figures up.
 func (a *attempt) report() {
-	if len(a.live.All()) == 0 {
+	at, messages := a.m.opts.Clock.Monotonic(), int64(0)
+	for _, live := range a.live.All() {
+		messages += live.Messages()
+	}
+	if len(a.live.All()) == 0 || !a.pace.collects(at, messages) {
 		return
 	}
 	var stats []actors.SubtaskStats
@@ -59,6 +63,9 @@ func (a *attempt) report() {
 		if s.Sample != nil {
 			r.Samples = append(r.Samples, control.Sample{ID: s.Sample.ID, Rows: s.Sample.Rows})
 		}
+	}
+	if !a.pace.sends(at, &r) {
+		return
 	}
 	r.StoreWrites, r.StoreReads = a.requests.Writes.Swap(0), a.requests.Reads.Swap(0)
 	a.send(r)

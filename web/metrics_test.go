@@ -1,14 +1,20 @@
 package web
 
 import (
+	"fmt"
 	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/test/rig/cluster"
@@ -62,5 +68,22 @@ func TestMetricsNameHotKeys(t *testing.T) {
 	}
 	if got := scrape(false); strings.Contains(got, "key=") {
 		t.Errorf("the key is named unasked: %s", got)
+	}
+}
+
+// The released alert WeirCheckpointsStand reads the time of the last checkpoint. A skipped one counts.
+func TestMetricsOfAnIdleJob(t *testing.T) {
+	for asOf, want := range map[time.Time][2]int{{}: {0, 100}, time.Unix(9000, 0): {1, 9000}} {
+		j := &jobmanager.Info{Pipeline: "p", Phase: fsm.Running, IdleAsOf: asOf}
+		j.Checkpoints = []checkpoint.Stat{{Status: "finished", Started: time.Unix(100, 0)}}
+		job := prometheus.CollectorFunc(func(ch chan<- prometheus.Metric) { collectJob(ch, j) })
+		w := httptest.NewRecorder()
+		handler := metricsHandler(func() *jobmanager.Manager { return nil }, false, job)
+		handler.ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+		for i, name := range []string{"weir_job_idle", "weir_checkpoint_last_completed_seconds"} {
+			if line := fmt.Sprintf("\n%s{pipeline=\"p\"} %d\n", name, want[i]); !strings.Contains(w.Body.String(), line) {
+				t.Errorf("idle as of %v: %q is missing in %s", asOf, line, w.Body)
+			}
+		}
 	}
 }

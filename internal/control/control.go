@@ -341,6 +341,8 @@ type (
 		Operators []OperatorReport `json:"operators"`
 		Edges     []EdgeReport     `json:"edges"`
 		Samples   []Sample         `json:"samples,omitempty"`
+		// Next, unless it is 0, is how long the node may now stay silent while nothing changes.
+		Next time.Duration `json:"next,omitempty"`
 
 		// The requests to object stores since the previous report, as objstore.Counter has them.
 		StoreWrites int64   `json:"store_writes,omitempty"`

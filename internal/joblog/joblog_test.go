@@ -330,7 +330,7 @@ func TestCheckpointLinesAreBatched(t *testing.T) {
 	for message, want := range map[string]int{dataflow.CheckpointComplete: 12, "other": 60} {
 		synctest.Test(t, func(t *testing.T) {
 			store := objstore.NewMem(nil)
-			n, flushes, stored := startNode(t, store, "jm", nil), 0, 0
+			n, flushes, stored := startNode(t, store, "jm", secret.New("")), 0, 0
 			for range 60 {
 				n.log.Info(message)
 				n.clock.Advance(time.Minute)

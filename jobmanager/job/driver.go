@@ -73,6 +73,7 @@ func (o Options) withDefaults() Options {
 const (
 	tickLeast = time.Millisecond // the shortest time between two ticks
 	tickQuiet = time.Second      // the longest of a job that waits for its next epoch alone
+	tickIdle  = 10 * time.Second // the same while it skips them
 )
 
 // stage is where the driver stands with the current attempt.
@@ -346,9 +347,19 @@ func (d *Driver) pause() time.Duration {
 	}
 	most := d.opts.Times.Tick
 	if d.next == nil && d.behind == nil && d.mend == nil && !d.job.Drain && d.coord.Pending() == 0 && d.coord.Unfinished() == 0 && !d.onDrained() {
+		if wait := d.coord.Wait(d.now, tickIdle); wait > 2*tickQuiet && d.onlyProbes() {
+			// Probes move to the start of a second, where those of several jobs wake the processes once.
+			return max(wait, d.now.Add(wait+tickQuiet*9/10).Truncate(tickQuiet).Sub(d.now))
+		}
 		most = max(most, d.now.Truncate(tickQuiet).Add(tickQuiet).Sub(d.now)) // all jobs at once
 	}
 	return max(min(tickLeast, d.opts.Times.Tick), d.coord.Wait(d.now, most))
+}
+
+// onlyProbes reports whether the job skips its checkpoints, and nothing else needs a tick within seconds.
+func (d *Driver) onlyProbes() bool {
+	recorded := d.journal.withheld == 0 && d.journal.retries == nil
+	return !d.coord.IdleAsOf().IsZero() && recorded && d.balanceAt.IsZero() && d.cancelling == nil
 }
 
 // message acts on what a node says of the current attempt.
