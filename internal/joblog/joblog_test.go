@@ -335,7 +335,7 @@ func TestCheckpointLinesAreBatched(t *testing.T) {
 				n.log.Info(message)
 				n.clock.Advance(time.Minute)
 				synctest.Wait()
-				if lines := len(read(t, store, Query{}).Lines); lines > stored {
+				if lines := len(read(t, store, Query{Tail: -1}).Lines); lines > stored {
 					flushes, stored = flushes+1, lines
 				}
 			}

@@ -300,6 +300,10 @@ func shortID(pending string) string {
 	return id[:min(8, len(id))]
 }
 
+// Completed makes the writer a spi.Bounded, so that the journal records each commit at once. A recovery that repeats
+// a commit stops the job if a consumer has collected its files by then.
+func (*writer) Completed(dataflow.Epoch) {}
+
 // Finished needs nothing: the files have their names.
 func (w *writer) Finished(dataflow.Epoch) {}
 

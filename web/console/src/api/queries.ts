@@ -26,7 +26,11 @@ export const lineageQuery = {
 export const useLineage = (): UseQueryResult<Schema["Lineage"]> => useQuery(lineageQuery);
 
 export const useJob = (job: string): UseQueryResult<Schema["Job"]> =>
-  useQuery({ queryKey: ["job", job], queryFn: () => body(api.GET("/jobs/{id}", ofJob(job))) });
+  useQuery({
+    queryKey: ["job", job],
+    queryFn: () => body(api.GET("/jobs/{id}", ofJob(job))),
+    refetchInterval: 10_000, // An idle job has no checkpoints whose events would refresh it.
+  });
 
 export const useWorkspace = (): UseQueryResult<Schema["Workspace"]> =>
   useQuery({ queryKey: ["workspace"], queryFn: () => body(api.GET("/workspace")) });
