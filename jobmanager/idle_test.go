@@ -164,6 +164,19 @@ func TestFinishedRidesOnNextEntry(t *testing.T) {
 	})
 }
 
+// A recovery commits the oldest unfinished epoch again, which a table refuses once it has a later one.
+func TestFinishedIsRecordedBeforeNextCommit(t *testing.T) {
+	idleBubble(t, control.AllowAll, func(b *idleBench) {
+		b.failing.Store(true)
+		b.work(2)
+		b.failing.Store(false)
+		b.until(b.id, time.Minute, "epoch 3 is committed", func(i Info) bool { return i.Epochs[2].Finished })
+		if from, err := b.byPath(2, journal.Lookup); err != nil || !from.Committed {
+			b.t.Errorf("the journal does not have epoch 2 as finished: %v", err)
+		}
+	})
+}
+
 func TestCheckpointsAreKeptInDoubt(t *testing.T) {
 	idleBubble(t, 0, func(b *idleBench) { // an older worker, or a connector that does not opt in
 		b.after(time.Minute)

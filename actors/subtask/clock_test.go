@@ -32,7 +32,9 @@ func (r *quietReader) Supply(to []spi.Supply) []spi.Supply { return append(to, r
 func (r *quietReader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, err error) {
 	n = min(most, r.rows)
 	r.rows -= n
-	b.Extend(n)
+	if n > 0 {
+		b.Extend(n)
+	}
 	return 0, n, nil
 }
 

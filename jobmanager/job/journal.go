@@ -86,12 +86,18 @@ func (d *Driver) insist(why Purpose, then func()) {
 	})
 }
 
-// withhold reports whether the record that an epoch is finished may wait for the next entry. It may not before subtasks
-// start, because their writers then fence the transactions that a recovery would commit again.
+// withhold reports whether the record that an epoch is finished may wait for the next entry. Until then a recovery
+// commits the epoch again, so nothing may happen first that makes such a commit fail.
 func (d *Driver) withhold(ref checkpoint.Ref) bool {
 	interval := d.job.Options.Checkpoint.WithDefaults().Interval
-	allowed := d.coord.Allows().Has(control.AllowLateFinish) // only once the attempt has completed an epoch
-	if !d.opts.Journal || !allowed || ref.Kind != checkpoint.Periodic || interval < 0 || d.mend != nil {
+	switch {
+	case !d.opts.Journal, ref.Kind != checkpoint.Periodic, interval < 0:
+		return false
+	case !d.coord.Allows().Has(control.AllowLateFinish): // also before the attempt's writers have started
+		return false
+	case d.mend != nil: // writers that start fence its transactions
+		return false
+	case d.pipe.Completed != ref.Epoch: // a later epoch has its entry already, and sinks would commit it next
 		return false
 	}
 	d.journal.withheld = ref.Epoch

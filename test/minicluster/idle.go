@@ -36,8 +36,9 @@ type lull struct {
 
 // idleView is what the checks know of one job manager's probes.
 type idleView struct {
-	probe   control.ProbeID // the newest
-	read    []uint64        // the last row that was read of each split when it was sent
+	probe   control.ProbeID           // the newest
+	read    []uint64                  // the last row that was read of each split when it was sent
+	answers map[string]control.Probed // the last of each node that had not changed
 	asOf    time.Time
 	resting bool // it has skipped a checkpoint, and has not proved its ownership since
 }
@@ -59,9 +60,21 @@ func (m *manager) running() (nodes []*node) {
 	return nodes
 }
 
-// probing sees a probe being sent.
-func (m *manager) probing(id control.ProbeID) {
-	m.idle.probe, m.idle.read = id, nil
+// loses reports whether a message is lost because no later checkpoint would repeat it, even when the faults are over.
+func (s *sim) loses(msg any) bool {
+	switch msg.(type) {
+	case control.Complete, control.Finished:
+		return s.paused() && s.r.IntN(2) == 0
+	}
+	return false
+}
+
+// probing sees a probe being sent. Sometimes a copy of the node's answer to an earlier one arrives just then.
+func (m *manager) probing(p control.Probe) {
+	if old, ok := m.idle.answers[p.Node]; ok && m.s.chance(3) {
+		m.hear(old)
+	}
+	m.idle.probe, m.idle.read = p.ID, nil
 	nodes := m.running()
 	for _, r := range m.s.input.readers {
 		for i, split := range r.own {

@@ -52,7 +52,7 @@ func (s *sim) elect() {
 	s.jmAt = s.now + leaseMax/4
 	s.starts++
 	m := &manager{s: s, log: s.log, term: dataflow.Term(s.starts), p: &proc{s: s, name: fmt.Sprintf("manager-%d", s.starts), fuse: -1}, machine: fsm.New(), stops: map[int]bool{}}
-	m.journals = m.newJournals()
+	m.journals, m.idle.answers = m.newJournals(), map[string]control.Probed{}
 	cut := s.r.IntN(len(s.log.entries) + 1)
 	for i, b := range s.log.entries {
 		if i == cut { // what a snapshot keeps must be everything
@@ -161,6 +161,9 @@ func (m *manager) catchUp() (r fsm.Result) {
 // hear takes a message of a worker.
 func (m *manager) hear(msg control.Message) {
 	to := msg.Target()
+	if p, ok := msg.(control.Probed); ok && !p.Changed {
+		m.idle.answers[to.Node] = p
+	}
 	if m.job.ID == to.Job && m.drv != nil && !m.drv.Over() {
 		m.inbox = append(m.inbox, job.Message{Message: msg})
 	} else if _, ok := msg.(control.Running); ok {
@@ -281,7 +284,7 @@ func (m *manager) sent(msg control.Message) {
 			m.s.check.deploy(string(msg.Job), uint64(msg.Attempt), uint64(msg.Restored))
 		}
 	case control.Probe:
-		m.probing(msg.ID)
+		m.probing(msg)
 	case control.Cancel, control.Halt:
 		m.idle.resting = false
 	case control.Trigger:

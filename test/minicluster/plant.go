@@ -24,7 +24,7 @@ func (s *sim) plant(m *manager, e job.Effect) job.Effect {
 		if drop != nil && s.without == IdleSwept && len(drop.Epochs) < dropAtOnce {
 			return nil
 		}
-		if drop == nil || s.without != ResumedStays && s.without != SavepointsStay {
+		if drop == nil || len(drop.Epochs) == 0 || s.without != ResumedStays && s.without != SavepointsStay {
 			return e
 		}
 		for _, rec := range m.machine.Pipeline(drop.Pipeline).Epochs {

@@ -137,6 +137,10 @@ func (l *link) next() (m any, ok bool) {
 	}
 	head := l.queue[0]
 	l.queue = l.queue[1:]
+	if s.loses(head) {
+		l.trace("lost", head)
+		return nil, false
+	}
 	if s.faults && s.shape.loss > 0 {
 		switch k := s.r.IntN(1000); {
 		case k < s.shape.loss:
