@@ -196,6 +196,8 @@ type CommitInfo struct {
 	EngineInfo          string            `json:"engineInfo,omitempty"`
 	TxnID               string            `json:"txnId,omitempty"`
 	Tags                map[string]string `json:"tags,omitempty"`
+	// Previous is Fingerprint.Sum of the version before. It proves to a follower that the commit is of its table.
+	Previous string `json:"weirPrevious,omitempty"`
 }
 
 // UnmarshalJSON accepts what other writers put there: parameters and metrics
@@ -232,6 +234,7 @@ func (c *CommitInfo) UnmarshalJSON(data []byte) error {
 	take("userMetadata", &c.UserMetadata)
 	take("engineInfo", &c.EngineInfo)
 	take("txnId", &c.TxnID)
+	take("weirPrevious", &c.Previous)
 	c.OperationParameters = texts("operationParameters")
 	c.OperationMetrics = texts("operationMetrics")
 	c.Tags = texts("tags")

@@ -113,10 +113,20 @@ func (c *actionColumns) sidecarAt(i int) (path string, size int64, ok bool) {
 // checkpointReadRows is a batch that stays in a core's cache.
 const checkpointReadRows = 1024
 
+// openCheckpoint opens a Parquet file of a checkpoint. Its file actions are most of it, so a reader of those takes a
+// file of moderate size with one request, and not with one for each row group.
+func (t *Table) openCheckpoint(ctx context.Context, path string, size int64, fields []Field) (*parquet.File, error) {
+	const moderateBytes = 16 << 20
+	if size > 0 && size <= moderateBytes && slices.ContainsFunc(fields, func(f Field) bool { return f.Name == "add" }) {
+		return parquet.Open(ctx, t.store, path, size, size)
+	}
+	return openParquet(ctx, t.store, path, size)
+}
+
 // checkpointColumns calls fn with the named columns of a Parquet file, batch by
 // batch.
 func (t *Table) checkpointColumns(ctx context.Context, path string, size int64, fields []Field, fn func(c *actionColumns, n int) error) error {
-	f, err := openParquet(ctx, t.store, path, size)
+	f, err := t.openCheckpoint(ctx, path, size, fields)
 	if err != nil {
 		return err
 	}

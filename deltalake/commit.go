@@ -311,6 +311,7 @@ func (t *Table) commitActions(ctx context.Context, c *Commit, latest, base *Snap
 		}
 		info.Tags[identityUpdate] = "true"
 	}
+	info.Previous = latest.digest.sum
 	actions := []action{{CommitInfo: info}}
 	if c.Protocol != nil {
 		actions = append(actions, action{Protocol: c.Protocol})

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sort"
 	"strconv"
 	"time"
@@ -91,7 +92,11 @@ func (t *Table) versionAt(ctx context.Context, at time.Time) (int64, error) {
 // times in the commits where the table keeps them, else by those of the log's files,
 // which are made to grow, as Delta does, where clocks went back.
 func (t *Table) versionUpTo(ctx context.Context, newest int64, m *Metadata, at time.Time) (int64, error) {
-	files, err := listLog(ctx, t.store, 0)
+	from, to, err := t.versionsAround(ctx, newest, m, at.UnixMilli())
+	if err != nil {
+		return 0, err
+	}
+	files, err := listLogTo(ctx, t.store, from, to)
 	if err != nil {
 		return 0, err
 	}
@@ -123,6 +128,43 @@ func (t *Table) versionUpTo(ctx context.Context, newest int64, m *Metadata, at t
 		return 0, tooOld(want, old[0].info.Modified.UnixMilli(), old[0].version)
 	}
 	return best, nil
+}
+
+// versionsAround narrows a long log down to the versions around a time, so that it need not be listed whole. Each
+// round trip looks at commits that are spread evenly over what is left.
+func (t *Table) versionsAround(ctx context.Context, newest int64, m *Metadata, want int64) (from, to int64, err error) {
+	const (
+		listed = 512
+		probes = 31
+		margin = 128 // earlier commits, which may have later times where a clock went back
+	)
+	since, _ := m.timeSince()
+	for to = newest; to-from > listed; {
+		stride, later := (to-from)/(probes+1), [probes]bool{}
+		err := t.concurrently(probes, func(i int) (err error) {
+			f := logFile{version: from + int64(i+1)*stride}
+			f.info, err = t.store.Stat(ctx, commitPath(f.version))
+			millis := f.info.Modified.UnixMilli()
+			if err == nil && m.keepsTime() && f.version >= since {
+				f.info.Path = commitPath(f.version)
+				millis, err = t.commitMillis(ctx, &f)
+			}
+			if errors.Is(err, ErrNotFound) { // cleaned up, and so older than all that are left
+				return nil
+			}
+			later[i] = millis > want
+			return err
+		})
+		if err != nil {
+			return 0, 0, err
+		}
+		if i := int64(slices.Index(later[:], true)); i >= 0 {
+			from, to = from+i*stride, from+(i+1)*stride
+		} else {
+			from += probes * stride
+		}
+	}
+	return max(0, from-margin), to, nil
 }
 
 // tooOldError reports a time before the oldest version.

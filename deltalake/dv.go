@@ -55,19 +55,25 @@ func (t *Table) vectorBytes(ctx context.Context, d *DeletionVector) ([]byte, err
 	if d.SizeInBytes < 0 || d.SizeInBytes > maxVectorBytes {
 		return nil, errVector
 	}
-	off := int64(0)
-	if d.Offset != nil {
-		off = int64(*d.Offset)
-	}
 	store, file, err := t.resolve(file)
 	if err != nil {
 		return nil, err
 	}
-	raw, err := store.GetRange(ctx, file, off, int64(d.SizeInBytes)+8)
+	at := d.rangeIn(file)
+	raw, err := store.GetRange(ctx, file, at.off, at.n)
 	if err != nil {
 		return nil, err
 	}
 	return decodeFramed(raw, d.SizeInBytes)
+}
+
+// rangeIn returns where the vector, with its length and its checksum, lies in its file.
+func (d *DeletionVector) rangeIn(path string) objectRange {
+	at := objectRange{path: path, n: int64(d.SizeInBytes) + 8}
+	if d.Offset != nil {
+		at.off = int64(*d.Offset)
+	}
+	return at
 }
 
 // file returns the path of the vector's file as the log would write it.

@@ -1,6 +1,7 @@
 package deltalake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,14 +66,39 @@ func (t *Table) Changes(ctx context.Context, o ChangeOptions) iter.Seq2[*Batch, 
 			yield(nil, err)
 			return
 		}
-		for v := o.From; v <= s.version; v++ {
-			if err := f.version(ctx, v, v == o.From, yield); err != nil {
-				if !errors.Is(err, errStopped) {
-					yield(nil, err)
-				}
+		for log := t.NewFollower(o.From); log.next <= s.version; {
+			commits, err := log.Read(ctx, s.version)
+			if err == nil {
+				err = f.plan(ctx, commits)
+			}
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			if !f.read(ctx, yield) {
 				return
 			}
 		}
+	}
+}
+
+// Changes is Table.Changes for the commits, in the named columns of s, which is their last version or a later one.
+// Iterating twice at about the same pace fetches small files only once.
+func (c *Commits) Changes(ctx context.Context, s *Snapshot, columns []string) iter.Seq2[*Batch, error] {
+	if len(c.entries) == 0 {
+		return Batches()
+	}
+	f := &feedReader{t: c.follower.table, s: s}
+	err := f.prepare(ChangeOptions{Columns: columns})
+	if err == nil {
+		err = f.plan(ctx, c)
+	}
+	return func(yield func(*Batch, error) bool) {
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		f.read(ctx, yield)
 	}
 }
 
@@ -112,22 +138,20 @@ type feedReader struct {
 	sc   *scan
 	out  *Schema
 	feed *Schema // columns of change files: those read and the kind of change
+
+	// Of the commits that are being read.
+	entries []*logEntry
+	micros  []int64 // the time of each
+	ahead   *readAhead
 }
 
 func (f *feedReader) prepare(o ChangeOptions) error {
 	if !f.s.tracksChanges() {
 		return fmt.Errorf("deltalake: the table keeps no change feed at version %d; set delta.enableChangeDataFeed", f.s.version)
 	}
-	sc, err := f.s.prepare(ScanOptions{Columns: o.Columns})
+	sc, err := f.s.prepare(ScanOptions{Columns: o.Columns, Filter: o.Filter})
 	if err != nil {
 		return err
-	}
-	if o.Filter != nil {
-		full, err := f.s.prepare(ScanOptions{Columns: o.Columns, Filter: o.Filter})
-		if err != nil {
-			return err
-		}
-		sc = full
 	}
 	f.sc = sc
 	f.out = &Schema{Fields: append(append([]Field{}, sc.out.Fields...), Col(ChangeType, Of(KindString)), Col(CommitVersion, Of(KindLong)), Col(CommitTimestamp, Of(KindTimestamp)))}
@@ -135,56 +159,75 @@ func (f *feedReader) prepare(o ChangeOptions) error {
 	return nil
 }
 
-// version yields the changes of one commit.
-func (f *feedReader) version(ctx context.Context, v int64, first bool, yield func(*Batch, error) bool) error {
-	actions, err := f.t.ownCommit(ctx, v)
-	if errors.Is(err, ErrNotFound) {
-		return &VersionError{Version: v, Newest: f.s.version, Missing: v, Gone: true}
+// plan prepares to read some commits, of which there is at least one.
+func (f *feedReader) plan(ctx context.Context, c *Commits) error {
+	first := cmp.Or(c.entries[0].metadata(), c.metadata)
+	if first == nil {
+		s, err := f.t.At(ctx, c.First)
+		if err != nil {
+			return err
+		}
+		first = s.metadata
+		c.follower.metadata = cmp.Or(c.follower.metadata, first)
 	}
-	if err != nil {
+	if err := f.compatible(ctx, c.First, first); err != nil {
 		return err
 	}
-	micros := int64(0)
-	if info, err := f.t.store.Stat(ctx, commitPath(v)); err == nil {
-		micros = info.Modified.UnixMicro()
-	}
-	var changes []*ChangeFile
-	for i := range actions {
-		a := &actions[i]
-		switch {
-		case a.CommitInfo != nil && a.CommitInfo.InCommitTimestamp != nil:
-			micros = *a.CommitInfo.InCommitTimestamp * 1000
-		case a.Change != nil:
-			changes = append(changes, a.Change)
-		case a.Metadata != nil:
-			if err := f.compatible(ctx, v, a.Metadata); err != nil {
-				return err
-			}
+	var files []*AddFile
+	var withRows []int
+	for i, e := range c.entries {
+		some := e.changeFiles()
+		if some == nil {
+			some = slices.Concat(e.dataFiles())
+		}
+		if len(some) > 0 {
+			files, withRows = append(files, some...), append(withRows, i)
 		}
 	}
-	if first {
-		if err := f.wasOn(ctx, v); err != nil {
+	f.entries, f.micros, f.ahead = c.entries, make([]int64, len(c.entries)), f.t.newReadAhead(files)
+	f.s = f.s.through(f.ahead)
+	return f.t.concurrently(len(withRows), func(k int) error {
+		i := withRows[k]
+		if millis := f.entries[i].info().InCommitTimestamp; millis != nil {
+			f.micros[i] = *millis * 1000
+			return nil
+		}
+		info, err := f.t.store.Stat(ctx, commitPath(f.entries[i].version))
+		f.micros[i] = info.Modified.UnixMicro()
+		return err
+	})
+}
+
+// read yields the changes of the planned commits, and reports whether the iteration goes on.
+func (f *feedReader) read(ctx context.Context, yield func(*Batch, error) bool) bool {
+	for i, e := range f.entries {
+		if err := f.version(ctx, e, f.micros[i], yield); err != nil {
+			if !errors.Is(err, errStopped) {
+				yield(nil, err)
+			}
+			return false
+		}
+	}
+	return true
+}
+
+// version yields the changes of one commit.
+func (f *feedReader) version(ctx context.Context, e *logEntry, micros int64, yield func(*Batch, error) bool) error {
+	if m := e.metadata(); m != nil {
+		if err := f.compatible(ctx, e.version, m); err != nil {
 			return err
 		}
 	}
-	if changes != nil {
-		for _, c := range changes {
-			if err := f.changeFile(ctx, c, v, micros, yield); err != nil {
-				return err
-			}
+	changes := e.changeFiles()
+	if changes == nil {
+		return f.dataFiles(ctx, e, micros, yield)
+	}
+	for _, c := range changes {
+		if err := f.changeFile(ctx, c, e.version, micros, yield); err != nil {
+			return err
 		}
-		return nil
 	}
-	return f.dataFiles(ctx, actions, v, micros, yield)
-}
-
-// wasOn checks the first version of a range.
-func (f *feedReader) wasOn(ctx context.Context, v int64) error {
-	s, err := f.t.At(ctx, v)
-	if err != nil {
-		return err
-	}
-	return f.compatible(ctx, v, s.metadata)
+	return nil
 }
 
 func (f *feedReader) compatible(ctx context.Context, v int64, m *Metadata) error {
@@ -247,7 +290,7 @@ func (f *feedReader) emit(b *Batch, rows []int32, kind func(row int) string, v, 
 	return nil
 }
 
-func (f *feedReader) changeFile(ctx context.Context, c *ChangeFile, v, micros int64, yield func(*Batch, error) bool) error {
+func (f *feedReader) changeFile(ctx context.Context, c *AddFile, v, micros int64, yield func(*Batch, error) bool) error {
 	return f.s.readPath(ctx, c.Path, c.Size, c.PartitionValues, nil, f.feed, nil, defaultBatchRows, func(b *Batch, _ int64, _ []int32) error {
 		kinds := b.Columns[len(b.Columns)-1]
 		rows, err := liveMatches(b, nil, f.sc.filter)
@@ -273,81 +316,54 @@ func (f *feedReader) readsRemoved(ctx context.Context, v int64) error {
 	return nil
 }
 
-// dataFiles derives the changes of a commit without change files.
-func (f *feedReader) dataFiles(ctx context.Context, actions []action, v, micros int64, yield func(*Batch, error) bool) error {
-	removed := map[string]*RemoveFile{}
-	for i := range actions {
-		if r := actions[i].Remove; r != nil && r.DataChange {
-			removed[r.Path] = r
-		}
-	}
-	if len(removed) > 0 && slices.ContainsFunc(actions, func(a action) bool { return a.Metadata != nil }) {
-		if err := f.readsRemoved(ctx, v); err != nil {
+// dataFiles derives the changes of a commit without change files. Stored positions count rows in this order.
+func (f *feedReader) dataFiles(ctx context.Context, e *logEntry, micros int64, yield func(*Batch, error) bool) error {
+	gone, added := e.dataFiles()
+	if len(gone) > 0 && e.metadata() != nil {
+		if err := f.readsRemoved(ctx, e.version); err != nil {
 			return err
 		}
 	}
-	emit := func(path string, size int64, values map[string]*string, gone *rowSet, only *rowSet, kind string) error {
-		return f.s.readPath(ctx, path, size, values, gone, f.sc.read, nil, defaultBatchRows, func(b *Batch, first int64, live []int32) error {
+	// emit yields the live rows of a that are not live in other, which may be nil.
+	emit := func(a, other *AddFile, kind string) error {
+		matching := func(b *Batch, live []int32) error {
 			rows, err := liveMatches(b, live, f.sc.filter)
 			if err != nil {
 				return err
 			}
-			if only != nil {
-				kept := rows[:0:0]
-				for _, r := range rows {
-					if only.has(first + int64(r)) {
-						kept = append(kept, r)
-					}
-				}
-				rows = kept
-			}
-			return f.emit(b, rows, func(int) string { return kind }, v, micros, yield)
+			return f.emit(b, rows, func(int) string { return kind }, e.version, micros, yield)
+		}
+		if other != nil {
+			return f.ahead.readDifference(ctx, f.s, a, other, f.sc.read, matching)
+		}
+		return f.s.readFile(ctx, a, f.sc.read, nil, defaultBatchRows, func(b *Batch, _ int64, live []int32) error {
+			return matching(b, live)
 		})
 	}
-	for i := range actions {
-		a := actions[i].Add
-		if a == nil || !a.DataChange {
-			continue
+	removed := map[string]*AddFile{}
+	for _, r := range gone {
+		removed[r.Path] = r
+	}
+	for _, a := range added {
+		if r := removed[a.Path]; r != nil { // a remove action need not have these
+			r.Size, r.PartitionValues = a.Size, a.PartitionValues
 		}
-		now, err := f.t.deletedRows(ctx, a.DeletionVector)
-		if err != nil {
-			return err
-		}
+	}
+	f.ahead.readDeletions(ctx, f.s, f.sc.read, gone, added)
+	for _, a := range added {
 		r := removed[a.Path]
-		if r == nil {
-			if err := emit(a.Path, a.Size, a.PartitionValues, now, nil, "insert"); err != nil {
+		if r != nil { // the same file with another deletion vector
+			delete(removed, a.Path)
+			if err := emit(r, a, "delete"); err != nil {
 				return err
 			}
-			continue
 		}
-		// The same file with another deletion vector: the difference changed.
-		delete(removed, a.Path)
-		before, err := f.t.deletedRows(ctx, r.DeletionVector)
-		if err != nil {
+		if err := emit(a, r, "insert"); err != nil {
 			return err
-		}
-		if now != nil {
-			if err := emit(a.Path, a.Size, a.PartitionValues, before, now, "delete"); err != nil {
-				return err
-			}
-		}
-		if before != nil {
-			if err := emit(a.Path, a.Size, a.PartitionValues, now, before, "insert"); err != nil {
-				return err
-			}
 		}
 	}
 	for _, p := range slices.Sorted(maps.Keys(removed)) {
-		r := removed[p]
-		old, err := f.t.deletedRows(ctx, r.DeletionVector)
-		if err != nil {
-			return err
-		}
-		size := int64(0)
-		if r.Size != nil {
-			size = *r.Size
-		}
-		if err := emit(r.Path, size, r.PartitionValues, old, nil, "delete"); err != nil {
+		if err := emit(removed[p], nil, "delete"); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package deltalake
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 )
@@ -98,8 +97,15 @@ func (t *Table) Follow(ctx context.Context, from Cursor, o FollowOptions) (*Step
 		}
 		st.Snapshot = s
 	}
+	log, commits := t.NewFollower(st.Next.Version), &Commits{End: st.Next.Version}
 	for st.Next.Version <= s.version && (!o.ByCommit || len(st.Files) == 0) {
-		files, err := t.addedBy(ctx, st.Next.Version, s.version, o.OnChange)
+		if v := st.Next.Version; v == commits.End { // as many again as the step has taken so far
+			commits, err = log.Read(ctx, min(s.version, v+(v-from.Version)))
+		}
+		var files []*AddFile
+		if err == nil {
+			files, err = commits.Added(st.Next.Version, o.OnChange)
+		}
 		if err != nil {
 			if len(st.Files) > 0 {
 				return st, nil // what came before is good
@@ -127,53 +133,15 @@ func (t *Table) Since(ctx context.Context, at time.Time) (Cursor, error) {
 	return Cursor{Version: v, Table: t.Latest().metadata.ID}, err
 }
 
-// ownCommit is commitAt for a follower, which must never take a commit of another table.
-func (t *Table) ownCommit(ctx context.Context, version int64) ([]action, error) {
-	actions, err := t.commitAt(ctx, version)
-	if cerr := t.Latest().stillThere(ctx); cerr != nil {
-		return nil, cerr
-	}
-	return actions, err
-}
-
-// addedBy returns the data files that a commit added with new rows.
-func (t *Table) addedBy(ctx context.Context, version, newest int64, on OnChange) ([]*AddFile, error) {
-	actions, err := t.ownCommit(ctx, version)
-	if errors.Is(err, ErrNotFound) {
-		return nil, &VersionError{Version: version, Newest: newest, Missing: version, Gone: true}
-	}
-	if err != nil {
-		return nil, err
-	}
-	var files []*AddFile
-	changed := false
-	for i := range actions {
-		a := &actions[i]
-		if a.Add != nil && a.Add.DataChange {
-			files = append(files, a.Add)
-		}
-		changed = changed || a.Remove != nil && a.Remove.DataChange
-	}
-	if changed {
-		switch on {
-		case RefuseChanges:
-			return nil, &ChangedRowsError{Version: version}
-		case SkipChanges:
-			return nil, nil
-		}
-	}
-	return files, nil
-}
-
 // ReadFiles calls fn with the live rows of the given files, in order. It serves
 // the steps of Follow.
 func (s *Snapshot) ReadFiles(ctx context.Context, files []*AddFile, o ScanOptions, fn func(*Batch) error) error {
-	sc, err := s.prepare(o)
+	r, err := s.NewFileReader(files, o)
 	if err != nil {
 		return err
 	}
-	for _, a := range files {
-		if err := sc.file(ctx, a, fn); err != nil {
+	for range files {
+		if err := r.Next(ctx, fn); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,10 @@ package deltalake
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // HistoryEntry is one commit as its writer described it.
@@ -40,16 +43,19 @@ func (t *Table) History(ctx context.Context, limit int) ([]HistoryEntry, error) 
 	if len(files) == 0 {
 		return nil, errNoTable
 	}
-	var out []HistoryEntry
-	for i := len(files) - 1; i >= 0 && (limit <= 0 || len(out) < limit); i-- {
-		f := &files[i]
-		if f.kind != logCommit {
-			continue
+	files = slices.DeleteFunc(files, func(f logFile) bool { return f.kind != logCommit })
+	slices.Reverse(files)
+	if limit > 0 {
+		files = files[:min(limit, len(files))]
+	}
+	out, room := make([]HistoryEntry, len(files)), semaphore.NewWeighted(cachedBytes)
+	err = t.concurrently(len(files), func(i int) error {
+		f, weight := &files[i], min(files[i].info.Size, cachedBytes)
+		if err := room.Acquire(ctx, weight); err != nil {
+			return err
 		}
+		defer room.Release(weight)
 		actions, err := t.readCommit(ctx, f, true)
-		if err != nil {
-			return nil, err
-		}
 		h := HistoryEntry{Version: f.version, Time: f.info.Modified}
 		for j := range actions {
 			if txn := actions[j].Txn; txn != nil {
@@ -65,7 +71,11 @@ func (t *Table) History(ctx context.Context, limit int) ([]HistoryEntry, error) 
 				}
 			}
 		}
-		out = append(out, h)
+		out[i] = h
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	return out, nil
 }

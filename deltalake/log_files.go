@@ -97,6 +97,11 @@ func parseVersion(s string) (int64, bool) {
 
 // listLog lists the log from a version on; from 0 lists all of it.
 func listLog(ctx context.Context, store Store, from int64) ([]logFile, error) {
+	return listLogTo(ctx, store, from, -1)
+}
+
+// listLogTo is listLog that ends with the first commit after the version to, unless that is negative.
+func listLogTo(ctx context.Context, store Store, from, to int64) ([]logFile, error) {
 	after := ""
 	if from > 0 {
 		after = fmt.Sprintf("%s%020d", logDir, from)
@@ -112,6 +117,9 @@ func listLog(ctx context.Context, store Store, from int64) ([]logFile, error) {
 		if f, ok := parseLogName(info.Path); ok {
 			f.info = info
 			files = append(files, f)
+			if to >= 0 && f.kind == logCommit && f.version > to {
+				break
+			}
 		}
 	}
 	return files, nil

@@ -29,13 +29,15 @@ func openStream(ctx context.Context, store Store, version, below int64, opts Tab
 	var l *logStream
 	err = t.withSegment(ctx, version, below, func(seg *segment) ([]logFile, error) {
 		l = &logStream{t: t, head: t.emptySnapshot(seg.version), base: seg.checkpoint, late: newReconciled(), same: seg.others}
+		commits := t.readCommits(ctx, seg.commits)
+		defer commits.stop()
 		for i := range l.base {
 			l.head.base = l.base[i].version
 			if err := l.readHead(ctx, &l.base[i]); err != nil {
 				return l.base, err
 			}
 		}
-		failed, err := t.applyCommits(ctx, seg.commits, func(a *action) error {
+		failed, err := commits.apply(ctx, func(a *action) error {
 			if a.Add != nil || a.Remove != nil {
 				l.late.apply(a)
 				return nil

@@ -18,7 +18,7 @@ func openParquet(ctx context.Context, store Store, path string, size int64) (*pa
 		}
 		size = info.Size
 	}
-	return parquet.Open(ctx, store, path, size)
+	return parquet.Open(ctx, store, path, size, parquet.FirstRead(size))
 }
 
 // ReadParquet yields the rows of one Parquet file with the schema that its

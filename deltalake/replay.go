@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 )
 
 // load rebuilds a version from the log; -1 is the newest.
@@ -23,36 +24,24 @@ const anyCheckpoint = math.MaxInt64
 // withSegment hands the log files that make a version to use, and others when it
 // names some that it found bad. Checkpoints of version below and later are not used.
 func (t *Table) withSegment(ctx context.Context, version, below int64, use func(*segment) (bad []logFile, err error)) error {
-	hint, err := readHint(ctx, t.store)
+	starts, err := t.listingStarts(ctx, version, below)
 	if err != nil {
 		return err
 	}
-	if version >= 0 && hint > version || hint >= below {
-		hint = 0 // the checkpoint is behind what is wanted
-	}
-	files, err := listLog(ctx, t.store, hint)
-	if err != nil {
-		return err
-	}
-	if hint > 0 && len(bestCheckpoint(files, hint, nil)) == 0 {
-		hint = 0 // a hint without its checkpoint
-		if files, err = listLog(ctx, t.store, 0); err != nil {
-			return err
-		}
-	}
-	skip := map[string]bool{}
-	for _, f := range files {
-		if f.version >= below && (f.kind == logCheckpoint || f.kind == logCheckpointPart || f.kind == logCheckpointV2) {
-			skip[f.info.Path] = true
-		}
-	}
+	var files []logFile
 	var firstErr error
+	skip := map[string]bool{}
 	for {
 		seg, err := planSegment(files, version, skip)
-		if err != nil && hint > 0 && (firstErr != nil || errors.As(err, new(*VersionError))) {
-			hint = 0
-			if files, err = listLog(ctx, t.store, 0); err != nil {
+		if err != nil && len(starts) > 0 {
+			if files, err = listLogTo(ctx, t.store, starts[0], version); err != nil {
 				return err
+			}
+			starts = starts[1:]
+			for _, f := range files {
+				if f.version >= below && (f.kind == logCheckpoint || f.kind == logCheckpointPart || f.kind == logCheckpointV2) {
+					skip[f.info.Path] = true
+				}
 			}
 			continue
 		}
@@ -76,6 +65,21 @@ func (t *Table) withSegment(ctx context.Context, version, below int64, use func(
 	}
 }
 
+// listingStarts returns the versions from which the log is listed, until a listing has a Delta checkpoint that leads to
+// version. The last is 0. The first takes one page, however long the log is.
+func (t *Table) listingStarts(ctx context.Context, version, below int64) ([]int64, error) {
+	const pageVersions = 256 // with checksums and checkpoints
+	first := version - pageVersions
+	if version < 0 {
+		var err error
+		if first, err = readHint(ctx, t.store); err != nil {
+			return nil, err
+		}
+	}
+	first = min(first, below-pageVersions)
+	return slices.Compact([]int64{max(0, first), max(0, first-16*pageVersions), 0}), nil
+}
+
 // emptySnapshot is where a replay starts.
 func (t *Table) emptySnapshot(version int64) *Snapshot {
 	return &Snapshot{
@@ -92,13 +96,15 @@ func (t *Table) replay(ctx context.Context, seg *segment) (s *Snapshot, bad []lo
 			return nil, nil, err
 		}
 	}
+	commits := t.readCommits(ctx, seg.commits)
+	defer commits.stop()
 	if len(seg.checkpoint) > 0 {
 		s.base = seg.checkpoint[0].version
 		if err := t.readCheckpoint(ctx, s, seg.checkpoint); err != nil {
 			return nil, seg.checkpoint, err
 		}
 	}
-	if failed, err := t.applyCommits(ctx, seg.commits, s.apply); err != nil {
+	if failed, err := commits.apply(ctx, s.apply); err != nil {
 		if failed != nil && failed.kind == logCompaction {
 			bad = []logFile{*failed}
 		}
@@ -139,49 +145,61 @@ func (t *Table) settleTime(ctx context.Context, s *Snapshot) error {
 	return err
 }
 
-// applyCommits reads the commits ahead in parallel and applies them in order. On an
-// error it tells which one failed.
-func (t *Table) applyCommits(ctx context.Context, commits []logFile, apply func(*action) error) (*logFile, error) {
-	if len(commits) == 0 {
-		return nil, nil
+// A commitReader reads listed commits concurrently, ahead of the caller that applies them.
+type commitReader struct {
+	commits []logFile
+	results chan chan commitOrError // in the order of commits
+	stop    context.CancelFunc
+}
+
+type commitOrError struct {
+	actions []action
+	err     error
+}
+
+// readCommits starts to read commits. The caller must stop the reader.
+func (t *Table) readCommits(ctx context.Context, commits []logFile) *commitReader {
+	largest := int64(1)
+	for i := range commits {
+		largest = max(largest, commits[i].info.Size)
 	}
+	window := max(2, t.opts.Parallelism, min(t.requests(), int(cachedBytes/largest)))
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	type result struct {
-		actions []action
-		err     error
-	}
-	window := max(2, t.opts.Parallelism)
-	results := make(chan chan result, window)
+	r := &commitReader{commits, make(chan chan commitOrError, window), cancel}
 	go func() {
-		defer close(results)
+		defer close(r.results)
 		for i := range commits {
-			c := make(chan result, 1)
+			c := make(chan commitOrError, 1)
 			select {
-			case results <- c:
+			case r.results <- c:
 			case <-ctx.Done():
 				return
 			}
 			go func() {
 				actions, err := t.readCommit(ctx, &commits[i], i == len(commits)-1)
-				c <- result{actions, err}
+				c <- commitOrError{actions, err}
 			}()
 		}
 	}()
+	return r
+}
+
+// apply applies the commits in order. On an error it tells which one failed.
+func (r *commitReader) apply(ctx context.Context, apply func(*action) error) (*logFile, error) {
 	i := 0
-	for c := range results {
-		r := <-c
-		if r.err == nil && commits[i].kind == logCompaction {
-			if err := reconciledOnce(r.actions); err != nil {
-				r.err = fmt.Errorf("deltalake: %s: %w", commits[i].info.Path, err)
+	for c := range r.results {
+		read, f := <-c, &r.commits[i]
+		if read.err != nil {
+			return f, read.err
+		}
+		if f.kind == logCompaction {
+			if err := reconciledOnce(read.actions); err != nil {
+				return f, fmt.Errorf("deltalake: %s: %w", f.info.Path, err)
 			}
 		}
-		if r.err != nil {
-			return &commits[i], r.err
-		}
-		for j := range r.actions {
-			if err := apply(&r.actions[j]); err != nil {
-				return &commits[i], fmt.Errorf("%w (version %d)", err, commits[i].version)
+		for j := range read.actions {
+			if err := apply(&read.actions[j]); err != nil {
+				return f, fmt.Errorf("%w (version %d)", err, f.version)
 			}
 		}
 		i++
@@ -238,19 +256,16 @@ func (t *Table) advance(ctx context.Context, s *Snapshot) (*Snapshot, error) {
 // applyNewer applies the commits that have the version numbers after that of s.
 func (t *Table) applyNewer(ctx context.Context, s *Snapshot) (*Snapshot, error) {
 	next := s
-	for {
-		version := next.version + 1
-		data, actions, err := t.readCommitFile(ctx, &logFile{kind: logCommit, version: version, info: ObjectInfo{Path: commitPath(version)}}, true)
-		if errors.Is(err, ErrNotFound) {
-			break
-		}
-		if err != nil {
+	for atEnd := false; !atEnd; {
+		entries, err := t.readEntries(ctx, next.version+1, EndOfLog)
+		atEnd = errors.Is(err, ErrNotFound)
+		if err != nil && !atEnd {
 			return nil, err
 		}
-		if next == s {
+		if next == s && len(entries) > 0 {
 			next = s.fork()
 		}
-		if err := next.applyCommit(version, data, actions); err != nil {
+		if err := next.applyEntries(entries...); err != nil {
 			return nil, err
 		}
 	}
@@ -260,18 +275,20 @@ func (t *Table) applyNewer(ctx context.Context, s *Snapshot) (*Snapshot, error) 
 	return next, t.finishNewest(ctx, next)
 }
 
-// applyCommit moves a snapshot that is not handed out yet to the next version. data are the bytes of the actions.
-func (s *Snapshot) applyCommit(version int64, data []byte, actions []action) error {
-	s.version, s.ict, s.digest = version, 0, digestOf(data)
-	for i := range actions {
-		if err := s.apply(&actions[i]); err != nil {
-			return fmt.Errorf("%w (version %d)", err, version)
+// applyEntries moves a snapshot that is not handed out yet through the next versions.
+func (s *Snapshot) applyEntries(entries ...*logEntry) error {
+	for _, e := range entries {
+		s.version, s.ict, s.digest = e.version, 0, e.digest
+		for i := range e.actions {
+			if err := s.apply(&e.actions[i]); err != nil {
+				return fmt.Errorf("%w (version %d)", err, e.version)
+			}
 		}
 	}
 	return nil
 }
 
-// finishNewest completes a snapshot after the last applyCommit.
+// finishNewest completes a snapshot after applyEntries.
 func (t *Table) finishNewest(ctx context.Context, s *Snapshot) error {
 	if info, err := t.store.Stat(ctx, commitPath(s.version)); err == nil {
 		s.millis = info.Modified.UnixMilli()

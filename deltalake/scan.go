@@ -39,7 +39,7 @@ type scan struct {
 	out    *Schema // columns of the result
 	pick   []int   // of out in read
 	filter *Expr   // bound to read; nil
-	files  []*AddFile
+	prune  *Expr   // filter, bound to all columns of the table
 	rows   int
 
 	numbers map[fileKey]int32 // of the files; nil without ScanOptions.Positions
@@ -78,7 +78,6 @@ func (s *Snapshot) prepare(o ScanOptions) (*scan, error) {
 		sc.pick = append(sc.pick, i)
 		sc.out.Fields = append(sc.out.Fields, sc.read.Fields[i])
 	}
-	var table *Expr // the filter over the whole table
 	if o.Filter != nil {
 		need := map[string]bool{}
 		o.Filter.Columns(need)
@@ -91,16 +90,10 @@ func (s *Snapshot) prepare(o ScanOptions) (*scan, error) {
 		if sc.filter, err = o.Filter.Bind(sc.read); err != nil {
 			return nil, err
 		}
-		if table, err = o.Filter.Bind(s.spec.schema); err != nil {
+		if sc.prune, err = o.Filter.Bind(s.spec.schema); err != nil {
 			return nil, err
 		}
 	}
-	for a := range s.files.each(table != nil) {
-		if table == nil || s.fileMayMatch(table, a) {
-			sc.files = append(sc.files, a)
-		}
-	}
-	sortFiles(sc.files)
 	if o.RowIDs {
 		if !s.metadata.tracksRows() {
 			return nil, fmt.Errorf("deltalake: version %d does not track rows; set %s", s.version, rowTrackingProperty)
@@ -121,6 +114,17 @@ func (s *Snapshot) prepare(o ScanOptions) (*scan, error) {
 		}
 	}
 	return sc, nil
+}
+
+// files returns the data files that may have rows of the result, ordered by path.
+func (sc *scan) files() (files []*AddFile) {
+	for a := range sc.s.files.each(sc.prune != nil) {
+		if sc.prune == nil || sc.s.fileMayMatch(sc.prune, a) {
+			files = append(files, a)
+		}
+	}
+	sortFiles(files)
+	return files
 }
 
 // Scan yields the live rows in batches, files in path order. It reads files in
@@ -163,10 +167,11 @@ func (b *brokeOff) String() string { return fmt.Sprintf("%v\n\n%s", b.panic, b.s
 func (sc *scan) run(ctx context.Context, parallel int, yield func(*Batch, error) bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	files := sc.files()
 	order := make(chan chan batchOrError, parallel-1)
 	go func() {
 		defer close(order)
-		for _, a := range sc.files {
+		for _, a := range files {
 			c := make(chan batchOrError, 2)
 			select {
 			case order <- c:

@@ -16,7 +16,7 @@ import (
 type TableOptions struct {
 	Now         func() time.Time // stamps commits; time.Now
 	Engine      string           // engineInfo of commits; "weir-deltalake"
-	Parallelism int              // concurrent reads of the log and of data files; 8
+	Parallelism int              // large files that are read at once, and 8 times as many small ones; 8
 	Attempts    int              // of one commit before a conflict that never ends is reported; 1000
 	Patience    time.Duration    // for a store that fails while a commit is written; 5s
 	Memory      int64            // bytes of decoded rows that one scan may hold; 256 MiB

@@ -19,38 +19,36 @@ type Transition struct {
 	Removed, Added []*AddFile
 
 	changesData bool
-	feed        []*ChangeFile
+	feed        []*AddFile // the change files, unless the commit changes the metadata
+	ahead       *readAhead // of a Follower; may be nil
 }
 
 // Next reads the commit that follows the snapshot. It returns nil if there is none yet, and a *VersionError if the log
 // no longer has it.
 func (s *Snapshot) Next(ctx context.Context) (*Transition, error) {
-	t, version := s.table, s.version+1
-	data, actions, err := t.readCommitFile(ctx, &logFile{kind: logCommit, version: version, info: ObjectInfo{Path: commitPath(version)}}, true)
-	outrun, checkErr := s.Fingerprint().check(ctx, t.store)
-	switch missing := errors.Is(err, ErrNotFound); {
-	case checkErr != nil:
-		return nil, checkErr
-	case missing && outrun:
-		if _, err := t.store.Stat(ctx, commitPath(version)); err == nil { // it was written just now
-			return s.Next(ctx)
-		}
-		return nil, &VersionError{Version: version, Newest: max(version, t.Latest().version), Missing: version, Gone: true}
-	case missing:
-		return nil, nil
-	case err != nil:
+	t := s.table
+	entries, _, err := t.readOwnEntries(ctx, s, s.version+1, s.version+1)
+	if len(entries) == 0 {
 		return nil, err
 	}
-	x := &Transition{From: s, To: s.fork()}
-	if err := x.To.applyCommit(version, data, actions); err != nil {
+	to := s.fork()
+	if err := to.applyEntries(entries...); err != nil {
 		return nil, err
 	}
-	if err := t.finishNewest(ctx, x.To); err != nil {
+	if err := t.finishNewest(ctx, to); err != nil {
 		return nil, err
 	}
-	x.collect(actions)
-	t.keep(x.To, t.opts.Now())
-	return x, nil
+	t.keep(to, t.opts.Now())
+	return newTransition(s, to, entries[0]), nil
+}
+
+func newTransition(from, to *Snapshot, e *logEntry) *Transition {
+	x := &Transition{From: from, To: to}
+	x.collect(e.actions)
+	if e.metadata() == nil {
+		x.feed = e.changeFiles()
+	}
+	return x
 }
 
 // collect finds the files that the actions really removed and added. A commit may repeat what the table has already.
@@ -64,9 +62,6 @@ func (x *Transition) collect(actions []action) {
 			key, changesData = a.Add.key(), a.Add.DataChange
 		case a.Remove != nil:
 			key, changesData = a.Remove.key(), a.Remove.DataChange
-		case a.Change != nil:
-			x.feed = append(x.feed, a.Change)
-			continue
 		default:
 			continue
 		}
@@ -89,15 +84,36 @@ func (x *Transition) collect(actions []action) {
 // The rows come from the commit's change files if it has any. Otherwise they come from its data files, of which only
 // the pages with changed rows are decoded where a deletion vector changed.
 func (x *Transition) Rows(ctx context.Context, columns []string) (removed, added iter.Seq2[*Batch, error]) {
-	switch {
-	case !x.sameColumns(columns): // every row may have other values now
-		return x.From.rowsOf(ctx, columns, x.From.Files(), nil), x.To.rowsOf(ctx, columns, x.To.Files(), nil)
-	case !x.changesData:
-		return Batches(), Batches()
-	case x.feed != nil && x.From.metadata == x.To.metadata:
-		return x.feedRows(ctx, columns, "delete", "update_preimage"), x.feedRows(ctx, columns, "insert", "update_postimage")
+	t := x.To.table
+	if !x.sameColumns(columns) { // every row may have other values now
+		before, after := x.From.Files(), x.To.Files()
+		return t.newReadAhead(before).rowsOf(ctx, x.From, columns, before, nil),
+			t.newReadAhead(after).rowsOf(ctx, x.To, columns, after, nil)
 	}
-	return x.From.rowsOf(ctx, columns, x.Removed, x.Added), x.To.rowsOf(ctx, columns, x.Added, x.Removed)
+	if !x.changesData {
+		return Batches(), Batches()
+	}
+	r := x.ahead
+	if r == nil {
+		r = t.newReadAhead(x.filesToRead())
+	}
+	if x.feed != nil {
+		s := x.To.through(r)
+		return s.feedRows(ctx, columns, x.feed, "delete", "update_preimage"),
+			s.feedRows(ctx, columns, x.feed, "insert", "update_postimage")
+	}
+	return r.rowsOf(ctx, x.From, columns, x.Removed, x.Added), r.rowsOf(ctx, x.To, columns, x.Added, x.Removed)
+}
+
+// filesToRead returns the files that Rows reads, unless the columns have changed.
+func (x *Transition) filesToRead() []*AddFile {
+	switch {
+	case !x.changesData:
+		return nil
+	case x.feed != nil:
+		return x.feed
+	}
+	return slices.Concat(x.Removed, x.Added)
 }
 
 // sameColumns reports whether the names stand for the same stored columns, of the same types, in both versions.
@@ -162,11 +178,13 @@ func (s *Snapshot) batchesOf(columns []string, read func(schema *Schema, emit fu
 }
 
 // feedRows yields the rows of the change files that have one of two kinds.
-func (x *Transition) feedRows(ctx context.Context, columns []string, kind, otherKind string) iter.Seq2[*Batch, error] {
-	return x.To.batchesOf(columns, func(schema *Schema, emit func(*Batch, []int32) error) error {
+func (s *Snapshot) feedRows(
+	ctx context.Context, columns []string, files []*AddFile, kind, otherKind string,
+) iter.Seq2[*Batch, error] {
+	return s.batchesOf(columns, func(schema *Schema, emit func(*Batch, []int32) error) error {
 		stored := &Schema{Fields: append(slices.Clone(schema.Fields), Col(changeTypeColumn, Of(KindString)))}
-		for _, c := range x.feed {
-			err := x.To.readPath(ctx, c.Path, c.Size, c.PartitionValues, nil, stored, nil, defaultBatchRows, func(b *Batch, _ int64, _ []int32) error {
+		for _, c := range files {
+			err := s.readPath(ctx, c.Path, c.Size, c.PartitionValues, nil, stored, nil, defaultBatchRows, func(b *Batch, _ int64, _ []int32) error {
 				rows := []int32{}
 				for i := range b.Len {
 					switch k := b.Columns[len(columns)].Bytes(i); string(k) {
@@ -187,17 +205,25 @@ func (x *Transition) feedRows(ctx context.Context, columns []string, kind, other
 	})
 }
 
-// rowsOf yields the live rows of files that are not also live in the file with the same path among others.
-func (s *Snapshot) rowsOf(ctx context.Context, columns []string, files, others []*AddFile) iter.Seq2[*Batch, error] {
-	byPath := map[string]*AddFile{}
-	for _, a := range others {
+func filesByPath(files []*AddFile) map[string]*AddFile {
+	byPath := make(map[string]*AddFile, len(files))
+	for _, a := range files {
 		byPath[a.key().path] = a
 	}
+	return byPath
+}
+
+// rowsOf yields the live rows of files of s that are not also live in the file with the same path among others.
+func (r *readAhead) rowsOf(
+	ctx context.Context, s *Snapshot, columns []string, files, others []*AddFile,
+) iter.Seq2[*Batch, error] {
+	s, byPath := s.through(r), filesByPath(others)
 	return s.batchesOf(columns, func(schema *Schema, emit func(*Batch, []int32) error) error {
+		r.readDeletions(ctx, s, schema, files, others)
 		for _, a := range files {
 			var err error
 			if other := byPath[a.key().path]; other != nil {
-				err = s.readDifference(ctx, a, other, schema, emit)
+				err = r.readDifference(ctx, s, a, other, schema, emit)
 			} else {
 				err = s.readFile(ctx, a, schema, nil, defaultBatchRows, func(b *Batch, _ int64, live []int32) error { return emit(b, live) })
 			}
@@ -210,7 +236,9 @@ func (s *Snapshot) rowsOf(ctx context.Context, columns []string, files, others [
 }
 
 // readDifference reads the rows of a data file that are live in a, and that the deletion vector of other deletes.
-func (s *Snapshot) readDifference(ctx context.Context, a, other *AddFile, schema *Schema, emit func(*Batch, []int32) error) error {
+func (r *readAhead) readDifference(
+	ctx context.Context, s *Snapshot, a, other *AddFile, schema *Schema, emit func(*Batch, []int32) error,
+) error {
 	if other.DeletionVector == nil {
 		return nil
 	}
@@ -226,6 +254,16 @@ func (s *Snapshot) readDifference(ctx context.Context, a, other *AddFile, schema
 	if len(wanted) == 0 {
 		return nil
 	}
+	if b := r.deleted(s, schema, a.Path, wanted); b != nil {
+		return emit(b, nil)
+	}
+	return s.readListed(ctx, a, wanted, schema, emit)
+}
+
+// readListed reads some rows of a data file, whether they are live or not. emit gets their indexes in each batch.
+func (s *Snapshot) readListed(
+	ctx context.Context, a *AddFile, wanted rowList, schema *Schema, emit func(*Batch, []int32) error,
+) error {
 	return s.readSome(ctx, a.Path, a.Size, a.PartitionValues, nil, wanted, schema, nil, defaultBatchRows, func(b *Batch, first int64, _ []int32) error {
 		rows := []int32{}
 		for _, row := range wanted.between(first, first+int64(b.Len)) {

@@ -1,7 +1,6 @@
 package parquet
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 
@@ -34,14 +33,9 @@ type leafReader struct {
 	unpacked []byte
 }
 
-func newLeafReader(ctx context.Context, f *File, g *Group, col *Column, typ *column.Type) (*leafReader, error) {
-	c := &g.Chunks[col.Leaf]
+func newLeafReader(c *Chunk, col *Column, typ *column.Type, data []byte) (*leafReader, error) {
 	if c.typ != col.typ {
 		return nil, fmt.Errorf("%w: column %q changes its type", errThrift, col.Name)
-	}
-	data, err := f.store.GetRange(ctx, f.path, c.start(), c.packed)
-	if err != nil {
-		return nil, err
 	}
 	return &leafReader{col: col, typ: typ, codec: c.codec, data: data, left: c.values}, nil
 }

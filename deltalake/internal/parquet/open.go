@@ -30,21 +30,32 @@ type Column struct {
 	Nodes  []*Column
 }
 
-const footerGuess = 64 << 10
+const (
+	footerGuess = 64 << 10
+	smallFile   = 1 << 20 // an object store sends that much in less time than a further request takes
+)
+
+// FirstRead returns how many bytes at the end of a file are worth reading with its footer: all of a small file.
+func FirstRead(size int64) int64 {
+	if size <= smallFile {
+		return size
+	}
+	return footerGuess
+}
 
 // A rangeReader is where a file is read from: exactly n bytes from off, or an error.
 type rangeReader interface {
 	GetRange(ctx context.Context, path string, off, n int64) ([]byte, error)
 }
 
-// Open reads the footer of a file of the given size.
-func Open(ctx context.Context, store rangeReader, path string, size int64) (*File, error) {
+// Open reads the footer of a file of the given size. It starts with the last n bytes, which are at least
+// FirstRead(size), and keeps them for the pages that lie there.
+func Open(ctx context.Context, store rangeReader, path string, size, n int64) (*File, error) {
 	f := &File{store: store, path: path, Size: size}
 	fail := func(err error) (*File, error) { return nil, fmt.Errorf("deltalake: read %s: %w", path, err) }
 	if f.Size < 12 {
 		return fail(fmt.Errorf("%d bytes are no Parquet file", f.Size))
 	}
-	n := min(f.Size, footerGuess)
 	tail, err := store.GetRange(ctx, path, f.Size-n, n)
 	if err != nil {
 		return fail(err)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -35,55 +34,7 @@ type RowRange struct{ Lo, Hi int64 }
 const (
 	maxIndexBytes = 8 << 20 // of one column chunk; a longer index is not read
 	maxIndexPages = 1 << 16
-	joinedGap     = 64 << 10 // bytes between two reads that are read along
-	maxPageReads  = 8        // of one column chunk
 )
-
-// Span is a part of a file.
-type Span struct{ Off, Size int64 }
-
-// End is the position behind the part.
-func (s Span) End() int64 { return s.Off + s.Size }
-
-// readSpans reads parts of the file, near ones at once; nearer than gap.
-func (f *File) readSpans(ctx context.Context, spans []Span, gap int64) ([][]byte, error) {
-	order := make([]int, len(spans))
-	for i := range order {
-		order[i] = i
-	}
-	sort.Slice(order, func(a, b int) bool { return spans[order[a]].Off < spans[order[b]].Off })
-	out := make([][]byte, len(spans))
-	for len(order) > 0 {
-		all := spans[order[0]]
-		n := 1
-		for ; n < len(order) && spans[order[n]].Off-all.End() <= gap; n++ {
-			all.Size = max(all.End(), spans[order[n]].End()) - all.Off
-		}
-		data, err := f.part(ctx, all)
-		if err != nil {
-			return nil, err
-		}
-		for _, i := range order[:n] {
-			at := spans[i].Off - all.Off
-			out[i] = data[at : at+spans[i].Size]
-		}
-		order = order[n:]
-	}
-	return out, nil
-}
-
-// part reads one part of the file, which is inside of it; the end of the file was
-// read with the footer.
-func (f *File) part(ctx context.Context, s Span) ([]byte, error) {
-	if at := s.Off - (f.Size - int64(len(f.tail))); at >= 0 {
-		return f.tail[at : at+s.Size], nil
-	}
-	data, err := f.store.GetRange(ctx, f.path, s.Off, s.Size)
-	if err == nil && int64(len(data)) != s.Size {
-		err = fmt.Errorf("%w: %d bytes instead of %d", errPage, len(data), s.Size)
-	}
-	return data, err
-}
 
 // readIndexes reads the indexes that some chunks have at the given places; nil
 // stands for one that is absent or cannot be read.
@@ -96,7 +47,7 @@ func (f *File) readIndexes(ctx context.Context, spans []Span) [][]byte {
 			ask, of = append(ask, s), append(of, i)
 		}
 	}
-	if data, err := f.readSpans(ctx, ask, joinedGap); err == nil {
+	if data, err := f.readSpans(ctx, ask); err == nil {
 		for k, i := range of {
 			out[i] = data[k]
 		}
@@ -321,35 +272,20 @@ func (f *File) pagedColumns(ctx context.Context, g *Group, filter *expr.Expr, pl
 	return cols
 }
 
-// countReads is how many reads take the spans, which are in order.
-func countReads(spans []Span, gap int64) int {
-	n := 1
-	for i := 1; i < len(spans); i++ {
-		if spans[i].Off-spans[i-1].End() > gap {
-			n++
-		}
-	}
-	return n
-}
-
 // leafPage is a page that is read by its place in the page index.
 type leafPage struct {
 	pageSpot
 	data []byte // with the header; nil of a page that no wanted row is in
 }
 
-// wantedPages reads the pages of a chunk that hold rows of the ranges, and the
-// dictionary; nil when the index cannot be trusted.
-func (f *File) wantedPages(ctx context.Context, c *Chunk, col *Column, spots []pageSpot, ranges []RowRange) (dict []byte, pages []leafPage) {
-	var spans []Span
-	var of []int
+// wantedPages returns where the dictionary of a chunk and its pages with rows of the ranges lie. of has the index in
+// spots of each, or -1 for the dictionary.
+func wantedPages(c *Chunk, spots []pageSpot, ranges []RowRange) (spans []Span, of []int) {
 	if n := spots[0].off - c.start(); n > 0 {
 		spans, of = append(spans, Span{c.start(), n}), append(of, -1)
 	}
-	pages = make([]leafPage, len(spots))
 	r := 0
 	for i, p := range spots {
-		pages[i].pageSpot = p
 		for r < len(ranges) && ranges[r].Hi <= p.lo {
 			r++
 		}
@@ -357,13 +293,14 @@ func (f *File) wantedPages(ctx context.Context, c *Chunk, col *Column, spots []p
 			spans, of = append(spans, Span{p.off, p.size}), append(of, i)
 		}
 	}
-	gap := int64(joinedGap)
-	for countReads(spans, gap) > maxPageReads {
-		gap *= 2
-	}
-	data, err := f.readSpans(ctx, spans, gap)
-	if err != nil {
-		return nil, nil
+	return spans, of
+}
+
+// checkPages returns the dictionary and the pages that were read for wantedPages; nil when the index cannot be trusted.
+func checkPages(col *Column, spots []pageSpot, of []int, data [][]byte) (dict []byte, pages []leafPage) {
+	pages = make([]leafPage, len(spots))
+	for i, p := range spots {
+		pages[i].pageSpot = p
 	}
 	for k, i := range of {
 		h, n, err := parsePageHeader(data[k])
@@ -395,21 +332,35 @@ func newPrunedReader(ctx context.Context, f *File, group int, p *Planner, plans 
 	for slot, col := range p.Leaves {
 		spans[slot] = g.Chunks[col.Leaf].OffsetIndex
 	}
+	var wanted []Span
+	spots, of := make([][]pageSpot, len(p.Leaves)), make([][]int, len(p.Leaves))
 	for slot, raw := range f.readIndexes(ctx, spans) {
-		col := p.Leaves[slot]
-		c := &g.Chunks[col.Leaf]
-		var l *leafReader
-		if spots := pageSpots(raw, c, g.Rows); len(spots) > 1 && c.typ == col.typ {
-			dict, pages := f.wantedPages(ctx, c, col, spots, ranges)
-			if pages == nil { // nor can the ranges be
-				return NewGroupReader(ctx, f, group, p, plans)
-			}
-			l = &leafReader{col: col, typ: types[slot], codec: c.codec, data: dict, left: c.values, paged: true, pages: pages}
+		c := &g.Chunks[p.Leaves[slot].Leaf]
+		parts := []Span{c.span()}
+		spots[slot] = pageSpots(raw, c, g.Rows)
+		if len(spots[slot]) > 1 {
+			parts, of[slot] = wantedPages(c, spots[slot], ranges)
+		}
+		wanted = append(wanted, parts...)
+	}
+	data, err := f.readSpans(ctx, wanted)
+	if err != nil {
+		return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
+	}
+	for slot, col := range p.Leaves {
+		l, err := newLeafReader(&g.Chunks[col.Leaf], col, types[slot], nil)
+		if err != nil {
+			return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
+		}
+		l.paged = len(spots[slot]) > 1
+		if l.paged {
+			l.data, l.pages = checkPages(col, spots[slot], of[slot], data)
+			data = data[len(of[slot]):]
 		} else {
-			var err error
-			if l, err = newLeafReader(ctx, f, g, col, types[slot]); err != nil {
-				return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
-			}
+			l.data, data = data[0], data[1:]
+		}
+		if l.paged && l.pages == nil { // nor can the ranges be trusted
+			return NewGroupReader(ctx, f, group, p, plans)
 		}
 		r.leaves = append(r.leaves, l)
 	}

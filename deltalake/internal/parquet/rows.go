@@ -49,8 +49,16 @@ func NewGroupReader(ctx context.Context, f *File, group int, p *Planner, plans [
 	for _, cp := range plans {
 		cp.leafTypes(types)
 	}
+	spans := make([]Span, len(p.Leaves))
 	for slot, col := range p.Leaves {
-		l, err := newLeafReader(ctx, f, g, col, types[slot])
+		spans[slot] = g.Chunks[col.Leaf].span()
+	}
+	data, err := f.readSpans(ctx, spans)
+	if err != nil {
+		return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
+	}
+	for slot, col := range p.Leaves {
+		l, err := newLeafReader(&g.Chunks[col.Leaf], col, types[slot], data[slot])
 		if err != nil {
 			return nil, fmt.Errorf("deltalake: read %s: %w", f.path, err)
 		}
