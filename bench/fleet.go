@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control/remote"
 	"github.com/weirstream/weir/internal/objstore/meter"
@@ -191,12 +192,24 @@ func (f *fleet) await(table string, want map[int64]int64) error {
 		}
 		if f.now().After(deadline) {
 			return errors.Join(fmt.Errorf("bench: after %v, the table %s has the sums %.200s instead of %.200s",
-				processTimeout, table, fmt.Sprint(got), fmt.Sprint(want)), err)
+				processTimeout, table, fmt.Sprint(got), fmt.Sprint(want)), err, f.failure())
 		}
 		if err := f.sleep(250 * time.Millisecond); err != nil {
 			return err
 		}
 	}
+}
+
+// failure returns the error of the first job that has failed or restarted.
+func (f *fleet) failure() error {
+	var all struct{ Jobs []api.Job }
+	err := f.get("/jobs", &all)
+	for _, j := range all.Jobs {
+		if len(j.Failures) > 0 {
+			return fmt.Errorf("bench: the job %s failed: %s", j.Pipeline, j.Failures[0].Reason)
+		}
+	}
+	return err
 }
 
 // eventsTable declares the topic. t is when an event was sent, in milliseconds.

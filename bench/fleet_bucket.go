@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
@@ -41,7 +42,7 @@ type bucket struct {
 func openBucket(ctx context.Context, location string) (*bucket, error) {
 	b := &bucket{meter: meter.New(0), root: &url.URL{Scheme: "s3", Host: "bench"}}
 	if location == "" {
-		b.direct = objstore.NewMem(func() time.Time { return clock.Wall().Now().Add(-time.Duration(b.backdate.Load())) })
+		b.direct = objstore.NewMem(b.now)
 		b.server.Handler = b.meter.Handler(meter.Server(b.direct))
 		b.env = []string{"AWS_ACCESS_KEY_ID=bench", "AWS_SECRET_ACCESS_KEY=" + rand.Text()}
 	} else if err := b.connect(ctx, location); err != nil {
@@ -94,6 +95,8 @@ func (b *bucket) close(ctx context.Context) error {
 	return b.direct.Close()
 }
 
+func (b *bucket) now() time.Time { return clock.Wall().Now().Add(-time.Duration(b.backdate.Load())) }
+
 func (b *bucket) url(folder string) string { return b.root.JoinPath(folder).String() }
 
 func (b *bucket) table(ctx context.Context, name string) (*deltalake.Table, error) {
@@ -143,11 +146,26 @@ func (b *bucket) extendLog(ctx context.Context, name string, n int, entry func(i
 	return t.WriteCheckpoint(ctx, t.Latest())
 }
 
-// padLog appends n commits of some age that change nothing.
-func (b *bucket) padLog(ctx context.Context, name string, n int, age time.Duration) error {
-	at := clock.Wall().Now().Add(-age).UnixMilli()
-	text := fmt.Appendf(nil, `{"commitInfo":{"timestamp":%d,"operation":"OPTIMIZE"}}`+"\n", at)
-	return b.extendLog(ctx, name, n, func(int64) ([]byte, error) { return text, nil })
+// padLog appends n commits that change no rows. Those of a view have its record, as if its job had made them.
+func (b *bucket) padLog(ctx context.Context, name string, n int) error {
+	t, err := b.table(ctx, name)
+	if err != nil {
+		return err
+	}
+	own, err := view.RecordOf(t.Latest())
+	if err != nil {
+		return err
+	}
+	return b.extendLog(ctx, name, n, func(version int64) ([]byte, error) {
+		entry := fmt.Appendf(nil, `{"commitInfo":{"timestamp":%d,"operation":"OPTIMIZE"}}`+"\n", b.now().UnixMilli())
+		if own == nil {
+			return entry, nil
+		}
+		own.Version = version
+		text, err := json.Marshal(own)
+		const action = `{"domainMetadata":{"domain":%q,"configuration":%q,"removed":false}}` + "\n"
+		return fmt.Appendf(entry, action, view.Domain, text), err
+	})
 }
 
 // repeatInsert repeats version 1 of a table n times, each time with a copy of its one file.

@@ -70,12 +70,12 @@ func (f *fleet) oldLog() error {
 	if f.opts.S3 != "" {
 		return errors.New("bench: the case old-log backdates objects, which only the built-in server can: remove --s3")
 	}
-	const expired = 40 * 24 * time.Hour
-	f.bucket.backdate.Store(int64(expired))
-	if err := f.sql("CREATE TABLE target " + eventColumns + " TBLPROPERTIES ('delta.checkpointInterval' = '10')"); err != nil {
+	f.bucket.backdate.Store(int64(40 * 24 * time.Hour))
+	const create = "CREATE TABLE target " + eventColumns + " TBLPROPERTIES ('delta.checkpointInterval' = '10')"
+	if err := f.sql(create); err != nil {
 		return err
 	}
-	if err := f.bucket.padLog(f.ctx, "target", cmp.Or(f.opts.Age, 260_000), expired); err != nil {
+	if err := f.bucket.padLog(f.ctx, "target", cmp.Or(f.opts.Age, 260_000)); err != nil {
 		return err
 	}
 	f.bucket.backdate.Store(0)

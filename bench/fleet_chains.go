@@ -59,7 +59,7 @@ func (f *fleet) startChains() error {
 	steps := []func(int) error{f.startView, func(i int) error { return f.await(f.view(i), f.input.sums) }}
 	if f.opts.Age > 0 {
 		stop := func(i int) error { return f.command("stop", f.view(i)) }
-		age := func(i int) error { return f.bucket.padLog(f.ctx, f.view(i), f.opts.Age, 0) }
+		age := func(i int) error { return f.bucket.padLog(f.ctx, f.view(i), f.opts.Age) }
 		steps = append(steps, stop, age, f.startView)
 	}
 	for level := range f.opts.Depth {

@@ -211,10 +211,7 @@ func (c *crew) dumpStacks() {
 // restart, up to a minute.
 func (c *crew) submit(flags ...string) {
 	c.w.t.Helper()
-	c.until("all task managers have joined", func() bool { // two of them have slots enough
-		out, err := c.weir("nodes")
-		return err == nil && strings.Count(out, "task manager") >= len(c.workers)
-	})
+	c.awaitWorkers() // two of them have slots enough
 	c.until("there are slots for the job", func() bool {
 		_, err := c.weir(append([]string{"run", "-d", "-p", "4", "--checkpoint-interval", "500ms", "--restart-strategy", "fixed-delay", "--restart-delay", "200ms", filepath.Join(c.w.bin, pipeline+".wj")}, flags...)...)
 		if err != nil && !strings.Contains(err.Error(), "the cluster has") && !strings.Contains(err.Error(), "ask again") {

@@ -34,16 +34,10 @@ type site struct {
 }
 
 func newSite(t *testing.T, managers int) *site {
-	beside(t)
-	w := &world{t: t, bin: filepath.Dir(testenv.Weir(t)), dir: filepath.Join(scratch(t), "weir"), keys: 7}
-	w.brokers = w.startBroker()
-	w.open()
+	w := newSQLWorld(t, 7)
 	s := &site{crew: openCrew(w, managers, nil, 5*time.Second), t: t, dir: t.TempDir(), r: seeded(t), factor: 2, shift: 1, took: map[string]time.Duration{}, kills: map[string]int{}}
 	s.voting(managers)
-	s.until("all task managers have joined", func() bool {
-		out, err := s.weir("nodes")
-		return err == nil && strings.Count(out, "task manager") >= len(s.workers)
-	})
+	s.awaitWorkers()
 	w.startFeed(50, 0)
 	return s
 }

@@ -72,6 +72,8 @@ type world struct {
 	at      string // folder or URL of the table
 	folder  string // where a server keeps it, if at is a URL
 
+	stores map[string]string // URLs in place of the folders checkpoints and lake
+
 	patient time.Duration // for anything that must happen; 2 minutes
 	settled func() bool   // what torture waits for before it lets weir finish; nil: nothing
 	sink    *tally        // what a read_committed consumer sees
@@ -117,6 +119,7 @@ func (w *world) open() {
 		w.t.Fatal(err)
 	}
 	w.t.Cleanup(func() { w.log.Close() })
+	w.serveStores(rig.SlowStore(w.t))
 	w.jobs = []string{pipeline}
 	w.sink = consume(w.t, w.brokers, "out", w.keys)
 	w.sent, w.seen = func() int64 { return w.feed.sent.Load() }, w.sink.distinct
@@ -189,7 +192,7 @@ func (w *world) launchIn(group uint32, args []string, env ...string) *run {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	cmd := exec.Command(filepath.Join(w.bin, "weir"), args...)
+	cmd := exec.Command(filepath.Join(w.bin, "weir"), w.withStores(args)...)
 	cmd.Env = append(append(os.Environ(), w.env...), env...)
 	if group != 0 {
 		user := &syscall.Credential{Uid: uint32(os.Getuid()), Gid: group, NoSetGroups: true}

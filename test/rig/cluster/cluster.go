@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -26,15 +27,21 @@ type Cluster struct {
 
 	t     testing.TB
 	close func() error
+	lake  string // the folder behind a slow store
 }
 
-// Start starts a cluster. Options.Dir is a new folder by default.
+// Start starts a cluster. Options.Dir is a new folder by default. rig.SlowStore applies to the default stores.
 func Start(t testing.TB, o node.Options) *Cluster {
 	t.Helper()
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
 	c := &Cluster{Options: o, t: t}
+	if m := rig.SlowStore(t); m != nil && o.Checkpoints == "" && o.Lake == "" {
+		c.lake = filepath.Join(o.Dir, "lake")
+		c.Options.Lake = rig.ServeFolder(t, m, c.lake)
+		c.Options.Checkpoints = rig.ServeFolder(t, m, filepath.Join(o.Dir, "checkpoints"))
+	}
 	c.start()
 	t.Cleanup(c.Stop)
 	return c
@@ -150,7 +157,7 @@ func (c *Cluster) Table(path string) *deltalake.Snapshot {
 	c.t.Helper()
 	lake, err := c.Lake()
 	rig.Check(c.t, err)
-	store := deltalake.NewFolderStore(filepath.Join(lake, path))
+	store := deltalake.NewFolderStore(filepath.Join(cmp.Or(c.lake, lake), path))
 	table, err := deltalake.Open(c.t.Context(), store, deltalake.TableOptions{})
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return nil

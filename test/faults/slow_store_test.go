@@ -1,0 +1,194 @@
+package faults
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/cost"
+	"github.com/weirstream/weir/internal/objstore/meter"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
+)
+
+// serveStores puts the folders of the checkpoints and the lake behind a meter, unless that is nil.
+func (w *world) serveStores(m *meter.Meter) {
+	if m != nil {
+		w.stores = map[string]string{}
+		for _, name := range []string{"checkpoints", "lake"} {
+			w.stores[name] = rig.ServeFolder(w.t, m, filepath.Join(w.dir, name))
+		}
+	}
+}
+
+// withStores replaces those folders in the arguments of a server with their URLs.
+func (w *world) withStores(args []string) []string {
+	args = slices.Clone(args)
+	for name, url := range w.stores {
+		if i := slices.Index(args, filepath.Join(w.dir, name)); i >= 0 {
+			args[i] = url
+		} else if args[0] == "dev" && !slices.Contains(args, "--"+name) {
+			args = slices.Insert(args, 1, "--"+name, url)
+		}
+	}
+	return args
+}
+
+// newSQLWorld is newWorld without a pack.
+func newSQLWorld(t *testing.T, keys int64) *world {
+	beside(t)
+	w := &world{t: t, bin: filepath.Dir(testenv.Weir(t)), dir: filepath.Join(scratch(t), "weir"), keys: keys}
+	w.brokers = w.startBroker()
+	w.open()
+	return w
+}
+
+func (c *crew) awaitWorkers() {
+	c.w.t.Helper()
+	c.until("all task managers have joined", func() bool {
+		out, err := c.weir("nodes")
+		return err == nil && strings.Count(out, "task manager") >= len(c.workers)
+	})
+}
+
+const numbersTable = "CREATE TABLE numbers (id BIGINT, key BIGINT) WITH ('connector' = 'kafka', 'topic' = 'in');\n"
+
+// A billedChain is a project in which the view tail reads the view head, on a metered store.
+type billedChain struct {
+	*crew
+	meter *meter.Meter
+	all   *meter.Log // what take has seen, also of the cluster itself
+}
+
+func (c billedChain) job(name string) (j api.Job) {
+	c.until("the job's status", func() bool { return c.get("/jobs/"+name, &j) })
+	return j
+}
+
+// take returns the requests of the two jobs. The cluster writes their logs on its own account.
+func (c billedChain) take() meter.Log {
+	log := c.meter.Take()
+	*c.all = append(*c.all, log...)
+	return slices.DeleteFunc(log, func(r meter.Request) bool {
+		key := strings.TrimPrefix(strings.TrimPrefix(r.Key, "journal/"), "pipelines/")
+		return !strings.HasPrefix(key, "head/") && !strings.HasPrefix(key, "tail/")
+	})
+}
+
+// counted returns what the cluster has counted for the two jobs.
+func (c billedChain) counted() cost.Requests {
+	head, tail := c.job("head").StoreRequests, c.job("tail").StoreRequests
+	return cost.Requests{Writes: float64(head.Writes + tail.Writes), Reads: float64(head.Reads + tail.Reads)}
+}
+
+// awaitSkips waits until each job has skipped n more checkpoints.
+func (c billedChain) awaitSkips(n int) {
+	for range n {
+		since := time.Now()
+		c.until("both jobs skip a checkpoint", func() bool {
+			return c.job("head").IdleAsOf.After(since) && c.job("tail").IdleAsOf.After(since)
+		})
+	}
+}
+
+func billed(log meter.Log) cost.Requests {
+	return cost.Requests{
+		Writes: float64(log.Count(meter.Put, meter.List)), Reads: float64(log.Count(meter.Get, meter.Head)),
+	}
+}
+
+// Through a whole cluster, changed and idle views keep their budgets of requests, and the expected and the measured
+// cost agree with what the server counts. Limits that depend on time grow with it, so a slow machine passes.
+func TestRequestCost(t *testing.T) {
+	testenv.Part(t, "faults-quick")
+	const interval, checkpoints = 200 * time.Millisecond, 80
+	w, m := newSQLWorld(t, 7), meter.New(5*time.Millisecond)
+	w.serveStores(m)
+	c, project := billedChain{openCrew(w, 1, nil, time.Minute), m, new(meter.Log)}, rig.NewFolder(t)
+	c.awaitWorkers()
+	project.Write("weir.yaml", fmt.Sprintf("project: chain\nexternal: ['topic:in']\n"+
+		"jobs: {head: {checkpoint_interval: %v}, tail: {checkpoint_interval: %[1]v}}\n"+
+		"environments: {test: {cluster: %q}}\n", interval, c.managers[0].rest()))
+	project.Write("head.sql", numbersTable+"CREATE MATERIALIZED VIEW head AS SELECT key, count(*) AS n FROM numbers GROUP BY key")
+	project.Write("tail.sql", "CREATE MATERIALIZED VIEW tail AS SELECT key, max(n) AS n FROM head GROUP BY key")
+	w.startFeed(50, 0)
+	var plan struct{ Cost api.ProjectCost }
+	rig.Check(t, json.Unmarshal([]byte(project.Weir("apply", "--env", "test", "-o", "json")), &plan))
+	c.until("rows reach the last view", func() bool { return versions(filepath.Join(w.dir, "lake"), "tail") > 3 })
+
+	before, first, began := c.counted(), c.complete(), time.Now()
+	c.take()
+	for c.complete() < first+checkpoints {
+		c.progress("the previous one")
+	}
+	w.finishFeed(true)
+	var busy meter.Log
+	c.until("the jobs stop writing", func() bool {
+		c.awaitSkips(8) // the journal gets a last entry after six intervals
+		more := c.take()
+		busy = append(busy, more...)
+		return more.Count(meter.Put, meter.List, meter.Delete) == 0
+	})
+	idleReads := func() float64 { return 2 * 4 * (1 + time.Since(began).Minutes()) }
+	got, n := billed(busy), float64(c.complete()-first)
+	t.Logf("a checkpoint takes %.1f writes and %.1f reads", got.Writes/n, got.Reads/n)
+	if got.Writes > 8*n || got.Reads > 6*n+idleReads() {
+		t.Errorf("%v checkpoints took %+v, and the budget of each is 8 and 6:\n%v", n, got, busy)
+	}
+	if ratio := plan.Cost.Total.Busy / (got.Monthly(interval) * 2 / n); ratio < 0.8 || ratio > 1.5 {
+		t.Errorf("the expected cost is %.2f times that of the server's count", ratio)
+	}
+
+	began = time.Now()
+	c.awaitSkips(10)
+	if idle := c.take(); billed(idle).Writes > 0 || billed(idle).Reads > idleReads() {
+		t.Errorf("idle views made these requests in %v:\n%v", time.Since(began), idle)
+	}
+
+	// What was not reported yet at the beginning counts too.
+	var counted cost.Requests
+	c.until(fmt.Sprintf("the jobs have reported %+v", got), func() bool {
+		now := c.counted()
+		counted = cost.Requests{Writes: now.Writes - before.Writes, Reads: now.Reads - before.Reads}
+		return counted.Writes >= 0.95*got.Writes && counted.Reads >= 0.9*got.Reads
+	})
+	t.Logf("the jobs counted %+v, and the server %+v", counted, got)
+	if jobs, all := c.counted(), billed(*c.all); jobs.Writes > all.Writes || jobs.Reads > all.Reads+idleReads() {
+		t.Errorf("the jobs counted %+v, and the server only %+v", jobs, all)
+	}
+	total := fmt.Sprintf("$%.2f", plan.Cost.Total.Busy)
+	if out, _ := project.Try("", "status", "--env", "test"); !strings.Contains(out, total) {
+		t.Errorf("weir status does not show the %s of the plan:\n%s", total, out)
+	}
+	resp, err := http.Get("http://" + c.managers[0].rest() + "/metrics")
+	rig.Check(t, err)
+	defer resp.Body.Close()
+	metrics, err := io.ReadAll(resp.Body)
+	for _, want := range []string{`store_requests_total{class="read",pipeline="tail"}`, `expected_cost_dollars{load="busy"`} {
+		if !strings.Contains(string(metrics), "weir_job_"+want) {
+			t.Errorf("the metrics lack %s (%v)", want, err)
+		}
+	}
+}
+
+// Each case of the benchmark runs, finds its views right, and has figures.
+func TestBenchFleet(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	beside(t)
+	for _, name := range []string{"chains", "query", "partitions", "old-log", "catch-up", "start"} {
+		out := rig.Run(t, exec.Command(testenv.Weir(t), "bench", "fleet", name, "-o", "json", "--views", "2",
+			"--age", "50", "--duration", "15s", "--checkpoint-interval", "2s", "--latency", "5ms"))
+		var r struct{ Figures, Requests []any }
+		if err := json.Unmarshal([]byte(out), &r); err != nil || r.Figures == nil || r.Requests == nil {
+			t.Errorf("%s printed %s (%v)", name, out, err)
+		}
+	}
+}
