@@ -13,6 +13,7 @@ ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-no
 FUZZTIME ?= 10s
 STORM    ?= 100,30,15
 PART      = $(TEST) -part $(@:test-%=%) -timeout 60m
+SLOW_STORE := WEIR_STORE_LATENCY=30ms
 WITH     := deploy/real/with.sh
 SPARK     = deploy/real/spark.sh && WEIR_SPARK=$(CURDIR)/.real/spark
 AIRFLOW   = WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) WEIR_AIRFLOW_OLDER=$$(deploy/real/py.sh airflow-3.2)
@@ -106,6 +107,7 @@ test-scenarios: build $(BIN)/faults.wj ## the other tests with real processes: b
 
 test-disasters: $(BIN)/faults.wj ## 54 lost or outdated Raft logs and second clusters, judged by outside readers
 	WEIR_FAULTS=full $(PART) -v
+	$(SLOW_STORE) $(TEST) -timeout 30m -run '^TestDisasters$$' ./test/faults
 
 test-faults-process: $(BIN)/faults.wj ## 170 kills of weir dev, judged by delta-rs, DuckDB and a read_committed consumer
 	WEIR_FAULTS=full $(PART) -v
@@ -115,9 +117,10 @@ test-faults-flows: $(BIN)/faults.wj ## 130 kills of flows, and sinks that stall 
 
 test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers and of the retail jobs
 	WEIR_FAULTS=full $(PART) -v
+	$(SLOW_STORE) $(TEST) -timeout 30m -part faults-quick -parallel 4
 
-test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild
-	WEIR_FAULTS=full $(PART) -v
+test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild, and 100 under chained views on S3
+	WEIR_FAULTS=full $(WITH) s3 -- $(PART) -v
 
 # It runs in a network namespace, so everything is fetched and built first.
 OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./test/faults >/dev/null &&
@@ -187,6 +190,8 @@ test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)
+	$(SLOW_STORE) $(TEST) -timeout 30m -run '^TestProjectsConvergeAfterKills$$' ./test/faults
+	$(SLOW_STORE) $(TEST) -timeout 30m -short -run '^Test(EachVersionEquals|AQueryOfAppends|ViewIsNever|ViewsOfAJob)' ./test/jobs
 
 test-hdfs: $(BIN)/faults.wj ## checkpoints and tables on HDFS, with Kerberos, failover and kills, also judged by Spark
 	$(SPARK) $(WITH) hdfs -- $(PART) -v

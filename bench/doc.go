@@ -5,6 +5,8 @@
 // the whole process meanwhile: job, checkpoints, generator and garbage collection
 // included. CPU time, unlike seconds, means the same on a machine that others use.
 //
+// Cluster, Distance and Fleet start processes instead, and measure those.
+//
 // Concurrency: one run at a time in a process, for CPU time is the process's.
 // Durability: none; folders are removed at the end.
 package bench

@@ -202,7 +202,7 @@ func (f *fleet) await(table string, want map[int64]int64) error {
 
 // failure returns the error of the first job that has failed or restarted.
 func (f *fleet) failure() error {
-	var all struct{ Jobs []api.Job }
+	var all api.Jobs
 	err := f.get("/jobs", &all)
 	for _, j := range all.Jobs {
 		if len(j.Failures) > 0 {

@@ -85,7 +85,10 @@ func (f *fleet) oldLog() error {
 // longestPause runs a statement that copies the events to the table target.
 func (f *fleet) longestPause(keys int64, statement string) error {
 	f.bucket.meter.SetLatency(f.opts.Latency)
-	if err := f.submit("load", eventsTable+statement); err != nil {
+	if err := errors.Join(f.input.feed(f.ctx, keys, 0), f.submit("load", eventsTable+statement)); err != nil {
+		return err
+	}
+	if err := f.await("target", f.input.sums); err != nil {
 		return err
 	}
 	w, err := f.measure(func() error { return f.input.feed(f.ctx, keys, f.opts.Duration) })
