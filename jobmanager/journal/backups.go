@@ -44,7 +44,11 @@ type Backups struct {
 	busy *semaphore.Weighted // held during requests to the store
 	w    writer              // guarded by busy
 	ends int                 // how many jobs had ended at the last backup; guarded by busy
+	rest int                 // calls of Tend that need not list the journal, because it was empty; guarded by busy
 }
+
+// emptyRest is how many calls of Tend lie between two listings while a cluster has nothing to back up.
+const emptyRest = 7
 
 // Backups returns the keeper of this cluster's backups. A leader has one.
 func (c *Cluster) Backups(m Machines) *Backups {
@@ -80,9 +84,14 @@ func (b *Backups) Tend(ctx context.Context) error {
 	step := b.w.verify
 	b.c.opts.Look(func(m *fsm.Machine) {
 		if m.Ends() != b.ends {
-			step = b.save
+			step, b.rest = b.save, 0
 		}
 	})
+	if b.rest > 0 && b.w.folder == folderOf(b.c.ID()) {
+		b.rest--
+		b.busy.Release(1)
+		return nil
+	}
 	err := b.do(ctx, step)
 	folder, due := b.w.folder, b.w.due()
 	b.busy.Release(1)
@@ -138,6 +147,7 @@ func (b *Backups) take() (backup Backup, err error) {
 
 // acquire claims the journal with a backup, unless there is nothing to back up.
 func (b *Backups) acquire(ctx context.Context) error {
+	b.rest = 0
 	if err := b.c.Identify(ctx); err != nil {
 		return err
 	}
@@ -177,6 +187,7 @@ func (b *Backups) claim(ctx context.Context, newest *entry) error {
 		return err
 	}
 	if newest == nil && len(backup.Machines)+len(backup.Jobs)+len(backup.Recovered) == 0 && !b.c.identity().Superseded {
+		b.rest = emptyRest
 		return nil // a cluster that was started by mistake leaves nothing to choose from
 	}
 	e := b.w.first(newest, false)
