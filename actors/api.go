@@ -300,6 +300,9 @@ type SubtaskStats struct {
 	Outputs   []EdgeStats
 	Inputs    []EdgeStats // only what waits
 	Sample    *Sample     // what was seen since it was asked for, once; nil: nothing new
+
+	Barrier dataflow.Epoch // the newest that has passed
+	Splits  int            // of its source
 }
 
 // OperatorStats are the counters of one operator of a subtask.

@@ -61,6 +61,7 @@ func (d *driver) count() SubtaskStats {
 	}
 	m := d.m.Stats()
 	s.Lag, s.Outside, s.Memory, s.Dirty = m.Lag, m.Outside, m.Memory, m.Dirty
+	s.Barrier, s.Splits = m.Epoch, m.Splits
 	for i, o := range m.Ops {
 		s.Operators = append(s.Operators, OperatorStats{
 			Operator: o.Name, RowsIn: o.RowsIn, RowsOut: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, Timer: o.Timer, HeldBy: m.HeldBy, Awaits: m.Awaits, Idle: m.IdleInput, Early: m.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: d.counts[i].snapshot(),

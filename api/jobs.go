@@ -12,6 +12,8 @@ import (
 type (
 	// A JobRequest asks for a new job, or for a new version of one.
 	JobRequest = model.Request
+	// Autoscale has the bounds of a job whose parallelism follows its load.
+	Autoscale = model.Autoscale
 	// JobInfo is a job with its plan, its operators' figures and its checkpoints.
 	JobInfo = model.Info
 	// A Preview says what an upgrade would do to a job's state.
@@ -65,6 +67,8 @@ type RestoreRequest struct {
 	Parallelism int    `json:"parallelism,omitempty" minimum:"0" doc:"The default parallelism of operators, if it is to differ from the last job's."`
 	SkipState   bool   `json:"allow_non_restored_state,omitempty" doc:"Drop the state of operators and fields that the job does not have."`
 	LoseOutput  bool   `json:"allow_lost_output,omitempty" doc:"Restore a savepoint although there is no record that its output was committed."`
+
+	Autoscale *Autoscale `json:"autoscale,omitempty" doc:"Autoscaling, if it is to differ from the last job's."`
 }
 
 // An Upload names an uploaded pack.
@@ -85,7 +89,10 @@ type CancelParams struct {
 
 // RescaleParams are the parameters of RescaleJob.
 type RescaleParams struct {
-	Parallelism int `query:"parallelism" required:"true" minimum:"1" doc:"The new default parallelism of operators."`
+	Parallelism int    `query:"parallelism" minimum:"1" doc:"The new default parallelism of operators."`
+	Autoscale   string `query:"autoscale" doc:"In place of parallelism: auto, auto:MIN-MAX or auto:MIN-MAX:WINDOW."`
+
+	FromLastCheckpoint bool `query:"from_last_checkpoint" doc:"Do not wait for a checkpoint that stalls for 30 s."`
 }
 
 // FlowText is the flow file that a job runs.
@@ -140,7 +147,12 @@ func (c *Client) CancelJob(ctx context.Context, job string) (JobRef, error) {
 
 // RescaleJob changes the parallelism of a running job, and returns the checkpoint from which it continues.
 func (c *Client) RescaleJob(ctx context.Context, job string, parallelism int) (Triggered, error) {
-	return call[Triggered](ctx, c, to("PATCH", "/jobs/{}/rescaling", job).withQuery(RescaleParams{parallelism}))
+	return c.RescaleJobWith(ctx, job, RescaleParams{Parallelism: parallelism})
+}
+
+// RescaleJobWith is RescaleJob with all its parameters.
+func (c *Client) RescaleJobWith(ctx context.Context, job string, p RescaleParams) (Triggered, error) {
+	return call[Triggered](ctx, c, to("PATCH", "/jobs/{}/rescaling", job).withQuery(p))
 }
 
 // Flow returns the flow file that a job runs.

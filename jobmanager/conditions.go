@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -47,7 +48,6 @@ const (
 	// short window is for a backlog of largeLag records or more.
 	shortWindow, longWindow = 10 * time.Second, time.Minute
 	largeLag                = 1000
-	bytesPerRecord          = 1000 // assumed for sources whose lag is in bytes
 
 	// ConditionsKnownAfter is how long after Info.Observed every condition of a job has been detected.
 	ConditionsKnownAfter = longWindow + shortWindow
@@ -192,19 +192,11 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now ti
 	if op.Kind != dataflow.KindSource || op.Connector == nil {
 		return
 	}
-	lag := g.lag
-	switch {
-	case g.aligning, op.Connector.Kind == "gen": // it waits on purpose, or its records do not exist yet
+	lag := model.LagInRecords(op.Connector, g.lag)
+	if g.aligning || op.Connector.Kind == "gen" { // it waits on purpose, or its records do not exist yet
 		lag = 0
-	case LagsInBytes(op.Connector):
-		lag /= bytesPerRecord
 	}
 	h.behind.set(h.backlog.add(lag, f.processed+f.rejected, now), now)
-}
-
-// LagsInBytes reports whether the lag of a source counts bytes instead of records.
-func LagsInBytes(source *dataflow.Connector) bool {
-	return source.Kind == "files" || source.Kind == "tail"
 }
 
 // conditions returns those of a job in the order of ConditionKinds. v.mu is held.

@@ -88,7 +88,7 @@ func (m *Manager) checkImport(s *Submission, from Import) error {
 	if live := m.Live(s.Pipeline); live != nil && !live.Phase.Terminal() {
 		return &fsm.LiveError{Pipeline: s.Pipeline, Job: live.ID}
 	}
-	plan, err := dataflow.MakePlan(s.Graph, cmp.Or(s.Parallelism, 1), s.KeyGroups)
+	plan, err := dataflow.MakePlan(s.Graph, s.parallelism(), s.KeyGroups)
 	if err != nil {
 		return err
 	}

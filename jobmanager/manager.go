@@ -342,20 +342,6 @@ func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (chec
 	return m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Drain: drain} })
 }
 
-// Rescale gives a running job another default parallelism: it stops at a checkpoint
-// and goes on from there. Operators whose parallelism the job fixes keep it.
-func (m *Manager) Rescale(ctx context.Context, id dataflow.JobID, parallelism int) (checkpoint.Ref, error) {
-	j := m.machine.job(id)
-	if j == nil {
-		return checkpoint.Ref{}, m.noJob(id)
-	}
-	plan, err := dataflow.MakePlan(j.Graph, parallelism, j.Plan.KeyGroups)
-	if err != nil {
-		return checkpoint.Ref{}, err
-	}
-	return m.ask(ctx, id, func(id int) job.Event { return job.Rescale{ID: id, Plan: plan} })
-}
-
 // Checkpoint takes a checkpoint now, or a savepoint that retention never touches.
 func (m *Manager) Checkpoint(ctx context.Context, id dataflow.JobID, savepoint bool) (checkpoint.Ref, error) {
 	kind := checkpoint.OnDemand

@@ -18,7 +18,7 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	if j == nil {
 		return nil, m.noJob(id)
 	}
-	plan, err := dataflow.MakePlan(s.Graph, cmp.Or(s.Parallelism, 1), cmp.Or(s.KeyGroups, j.Plan.KeyGroups))
+	plan, err := dataflow.MakePlan(s.Graph, s.parallelism(), cmp.Or(s.KeyGroups, j.Plan.KeyGroups))
 	if err != nil {
 		return nil, err
 	}

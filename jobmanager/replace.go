@@ -40,10 +40,11 @@ func forgone(j *fsm.Job, from *checkpoint.Manifest) bool {
 	return j != nil && j.Phase == fsm.Running && j.SkipState && job.CheckRestore(from, &j.Plan, false) != nil
 }
 
-// replace lets the job of j.ID go on as j says: by a handover, unless it is about to end. Else it
+// replace lets a job go on as u says: by a handover, unless it is about to end. Else it
 // is stopped as a shutdown of the cluster does, and whatever fails, a driver has it again: nobody's
-// patience may cut this short. One that is held begins with what j says. strict is that of job.Upgrade.
-func (m *Manager) replace(j fsm.Job, strict bool) error {
+// patience may cut this short. One that is held begins with what u says.
+func (m *Manager) replace(u job.Upgrade) error {
+	j := u.Job
 	d, err := m.driver(j.ID)
 	if err != nil {
 		if now := m.machine.job(j.ID); now == nil || now.Phase != fsm.Suspended {
@@ -56,7 +57,7 @@ func (m *Manager) replace(j fsm.Job, strict bool) error {
 		return r.Err
 	}
 	if p := m.machine.job(j.ID).Phase; p != fsm.Stopping && p != fsm.Cancelling {
-		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { return job.Upgrade{ID: id, Job: j, Strict: strict} })
+		_, err := m.ask(m.ctx, j.ID, func(id int) job.Event { u.ID = id; return u })
 		if !errors.Is(err, job.ErrFailed) { // else the old code may never run long enough
 			return err
 		}

@@ -40,6 +40,9 @@ func (s *Submission) job(plan dataflow.Plan) fsm.Job {
 	return fsm.Job{Pipeline: s.Pipeline, Pack: s.Pack, PackHash: s.PackHash, Params: s.Params, Settings: s.Settings, Graph: s.Graph, Plan: plan, Options: s.Options, SkipState: s.SkipState, Fresh: s.Fresh, Together: s.Together}
 }
 
+// parallelism returns the default parallelism that the job starts with.
+func (s *Submission) parallelism() int { return s.Options.Autoscale.Clamp(cmp.Or(s.Parallelism, 1)) }
+
 // Submit records a job and starts it. What can be refused is refused before.
 func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, error) {
 	if err := checkName(string(s.Pipeline)); err != nil {
@@ -56,7 +59,7 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 				return "", err
 			}
 		}
-		return j.ID, m.replace(j, !s.SkipState)
+		return j.ID, m.replace(job.Upgrade{Job: j, Strict: !s.SkipState, FromLast: s.FromLastCheckpoint})
 	}
 	r := m.append(ctx, fsm.Command{Submit: submit})
 	if r.Err != nil {
@@ -72,11 +75,14 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	if s.KeyGroups == 0 && p != nil {
 		s.KeyGroups = p.KeyGroups
 	}
-	plan, err := dataflow.MakePlan(s.Graph, cmp.Or(s.Parallelism, 1), s.KeyGroups)
+	plan, err := dataflow.MakePlan(s.Graph, s.parallelism(), s.KeyGroups)
 	if err != nil {
 		return nil, err
 	}
 	if err := errors.Join(s.Options.Checkpoint.Validate(), s.Options.Restart.Validate()); err != nil {
+		return nil, err
+	}
+	if err := m.checkAutoscale(s.Options.Autoscale); err != nil {
 		return nil, err
 	}
 	if err := m.room(ctx, &plan, s.Together); err != nil {

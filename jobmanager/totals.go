@@ -39,7 +39,7 @@ func TotalsOf(j *Info) (t Totals) {
 func AddLag(records, bytes **int64, source *dataflow.Connector, o OperatorInfo) {
 	switch {
 	case source == nil || !o.LagKnown:
-	case LagsInBytes(source):
+	case model.LagsInBytes(source):
 		AddFigure(bytes, o.Lag)
 	default:
 		AddFigure(records, o.Lag)

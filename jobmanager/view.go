@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 )
@@ -41,6 +42,8 @@ type view struct {
 
 	monitor  monitor
 	requests requestMeter
+	scaling  model.Scaling
+	stalled  dataflow.Epoch // the checkpoint that has stalled, or 0
 
 	starting Start   // of the newest attempt that was deployed
 	starts   []Start // of the last ones that ran
@@ -200,6 +203,7 @@ func (v *view) checkpoints(d *job.Driver, now time.Time) {
 	v.aborted.see(s)
 	v.skipped(d.Coordinator().IdleAsOf().UTC(), now)
 	v.stats, v.trouble, v.mending, v.resting = s, trouble, mending, d.Resting()
+	v.scaling, v.stalled = d.Scaling(), d.Stalled()
 	v.ofCommits = d.Unrecorded() == "" && d.Coordinator().CommitsInTrouble(now)
 }
 
@@ -311,6 +315,11 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Bypassed = maps.Clone(v.bypassed)
 	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
+	i.Scaling = v.scaling
+	now, before := v.merged(at)
+	if v.stalled != 0 && halted == "" {
+		nameStall(&i, now.Operators, v.stalled)
+	}
 	if i.Trouble == "" && j.Phase == fsm.Running {
 		i.Trouble, i.Hints.OfConditions = describeConditions(i.Conditions), true
 	}
@@ -318,7 +327,6 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.StoreRequests = v.requests.read(at)
 	i.Aborted, i.IdleAsOf = v.aborted.n, v.idleAsOf
 	i.Hints.Nodes = slices.Sorted(maps.Keys(v.reports))
-	now, before := v.merged(at)
 	i.Operators, i.Watermark = sumOperators(&j.Plan, now, before)
 	for n := range i.Operators {
 		o := &i.Operators[n]

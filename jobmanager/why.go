@@ -34,7 +34,7 @@ func (m *Manager) WhyRedacted(job string, operator dataflow.OperatorID, hide fun
 
 // Redact replaces the texts that the sentences of Why quote by what hide makes of them.
 func Redact(j *Info, subtasks []SubtaskInfo, hide func(string) string) {
-	texts := []*string{&j.Reason, &j.Trouble}
+	texts := []*string{&j.Reason, &j.Trouble, &j.Scaling.Limit}
 	for i := range j.Edges {
 		texts = append(texts, &j.Edges[i].WaitsFor)
 	}
@@ -113,6 +113,9 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 	bottleneck := whyOfBottleneck(j, all, operator)
 	if bottleneck != "" {
 		say("%s", bottleneck)
+	}
+	if j.Scaling.Limit != "" {
+		say("the job does not scale up: %s", j.Scaling.Limit)
 	}
 	var own []SubtaskInfo
 	waits := false

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/memtune"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -50,6 +51,7 @@ func runMain(build Build, args []string, out io.Writer) error {
 // aloneOptions are the flags of a program that is one job.
 type aloneOptions struct {
 	dir, name, lake, checkpoints string
+	autoscale                    *model.Autoscale
 	parallelism                  int
 	takeOver                     bool
 	interval                     time.Duration
@@ -71,7 +73,9 @@ func parseAlone(args []string, out io.Writer) (o aloneOptions, err error) {
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")
 	f.BoolVar(&o.takeOver, "take-over", false, "resume from the checkpoints, even if they were written with another data folder")
-	f.IntVar(&o.parallelism, "p", 1, "parallelism")
+	o.parallelism = 1
+	f.Var(model.ParallelismFlag{Fixed: &o.parallelism, Auto: &o.autoscale}, "p",
+		"parallelism: a `number`, auto or auto:MIN-MAX")
 	o.interval = 10 * time.Second
 	f.Func("checkpoint-interval", "time between checkpoints (default 10s)", func(s string) (err error) {
 		o.interval, err = duration.Parse(s)
@@ -114,12 +118,16 @@ func runAlone(build Build, args []string, out io.Writer) (err error) {
 	if err := memtune.CheckStateBudget(o.budget); err != nil {
 		return err
 	}
+	slots := max(6, o.parallelism)
+	if a := o.autoscale; a != nil {
+		slots = max(slots, a.Min, a.Max)
+	}
 	if s := memtune.SmallStateBudget(o.budget, o.parallelism); s != "" {
 		fmt.Fprintln(os.Stderr, s)
 	}
 	memtune.TuneMemory(int64(o.budget))
 	c, err := Start(ctx, Options{Dir: o.dir, Lake: o.lake, Checkpoints: o.checkpoints, Settings: o.settings, StateBudget: int64(o.budget),
-		Slots: max(6, o.parallelism), Jobs: map[string]Build{linked: build}, Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))})
+		Slots: slots, Jobs: map[string]Build{linked: build}, Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	if err != nil {
 		return err
 	}
@@ -136,7 +144,7 @@ func runAlone(build Build, args []string, out io.Writer) (err error) {
 	}
 	if id == "" {
 		id, err = c.Run(ctx, RunRequest{Pack: linked, Name: o.name, Params: o.params, Parallelism: o.parallelism, TakeOver: o.takeOver,
-			Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: o.interval}}})
+			Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: o.interval}, Autoscale: o.autoscale}})
 		if err != nil {
 			return err
 		}

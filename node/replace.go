@@ -76,21 +76,11 @@ func succeed(s *jobmanager.Submission, old *fsm.Job) error {
 	if s.Settings == nil {
 		s.Settings = old.Settings
 	}
-	s.Parallelism = cmp.Or(s.Parallelism, defaultParallelism(old))
+	if s.Parallelism == 0 { // a number turns autoscaling off
+		s.Parallelism, s.Options.Autoscale = old.Parallelism(), cmp.Or(s.Options.Autoscale, old.Options.Autoscale)
+	}
 	s.Options = unsaid(s.Options, old.Options)
 	return nil
-}
-
-// defaultParallelism returns that of the operators of a job which do not fix their own, or 0 if all do.
-func defaultParallelism(j *fsm.Job) int {
-	for _, op := range j.Graph.Operators {
-		for _, chain := range j.Plan.Chains {
-			if op.Parallelism == 0 && chain.Operators[0] == op.Name {
-				return chain.Parallelism
-			}
-		}
-	}
-	return 0
 }
 
 // inherited adds to the refusal of a parameter that it comes from the version before, if it does.

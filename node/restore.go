@@ -32,9 +32,12 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	if err != nil {
 		return "", api.Wrap(api.Internal, err)
 	}
+	if req.Parallelism != 0 || req.Autoscale != nil {
+		last.Options.Autoscale = req.Autoscale
+	}
 	return c.Run(ctx, RunRequest{
 		Pack: cmp.Or(kept, last.Pack), Name: string(last.Pipeline), Params: last.Params, Options: last.Options,
-		Parallelism: cmp.Or(req.Parallelism, defaultParallelism(last)), Bounded: c.inputsEnd(&last.Graph),
+		Parallelism: cmp.Or(req.Parallelism, last.Parallelism()), Bounded: c.inputsEnd(&last.Graph),
 		Restore: req.Savepoint, SkipState: req.SkipState, LoseOutput: req.LoseOutput,
 	})
 }

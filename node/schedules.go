@@ -166,7 +166,9 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Parallelism: j.Parallelism, Fresh: j.Fresh}, nil)
+	req := RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Fresh: j.Fresh}
+	req.Parallelism, req.Options.Autoscale = j.Parallelism, j.Autoscale
+	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), req, nil)
 	if err != nil {
 		return err
 	}
@@ -338,6 +340,11 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	c.awaitLevel(ctx, control.Schedules)
 	if d.NeedsAirflowProtocol() {
 		if err := c.checkLevel(ctx, control.Airflow, "run DAGs with folders or Airflow's newer features"); err != nil {
+			return err
+		}
+	}
+	if slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Job != nil && t.Job.Autoscale != nil }) {
+		if err := c.checkLevel(ctx, control.Fleets, "run jobs with parallelism: auto"); err != nil {
 			return err
 		}
 	}

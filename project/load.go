@@ -259,7 +259,11 @@ func (l *loader) configureJobs() {
 	l.lendKafka()
 	for _, j := range l.Jobs {
 		shared, own := l.Config.Jobs[j.Name], l.Environment.Jobs[j.Name]
-		j.options = config.Job{Parallelism: cmp.Or(own.Parallelism, shared.Parallelism), CheckpointInterval: cmp.Or(own.CheckpointInterval, shared.CheckpointInterval)}
+		j.options = config.Job{CheckpointInterval: cmp.Or(own.CheckpointInterval, shared.CheckpointInterval)}
+		j.options.Parallelism, j.options.Autoscale = own.Parallelism, own.Autoscale
+		if own.Parallelism == 0 && own.Autoscale == nil {
+			j.options.Parallelism, j.options.Autoscale = shared.Parallelism, shared.Autoscale
+		}
 		uses := map[string]bool{}
 		for _, d := range datasetsOf(j.Outputs) {
 			uses[cmp.Or(d.Connection, "default")] = uses[cmp.Or(d.Connection, "default")] || d.Kind != api.TableDataset

@@ -41,6 +41,8 @@ type Project struct {
 
 	// LoseHistory is the consent of api.JobRequest.LoseHistory for all jobs. It comes from the user, not from a file.
 	LoseHistory []string
+	// FromLastCheckpoint is that of the requests for its jobs.
+	FromLastCheckpoint bool
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults
@@ -211,7 +213,8 @@ func (j *Job) codeSum() string {
 // Request returns what starts or upgrades a job, but for its pack.
 func (p *Project) Request(j *Job) api.JobRequest {
 	r := api.JobRequest{Name: j.Name, Params: j.Params, Parallelism: j.options.Parallelism, Settings: p.Settings}
-	r.LoseHistory = p.LoseHistory
+	r.LoseHistory, r.FromLastCheckpoint = p.LoseHistory, p.FromLastCheckpoint
+	r.Options.Autoscale = j.options.Autoscale
 	r.Options.Checkpoint.Interval = j.options.CheckpointInterval
 	return r
 }

@@ -18,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/model/dagdef"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
@@ -238,7 +239,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		"map":         func(n *yaml.Node) { r.mapped(t, n) },
 		"env":         func(n *yaml.Node) { r.texts(n, "env", env) },
 		"parameters":  func(n *yaml.Node) { r.texts(n, "parameters", params) },
-		"parallelism": r.whole(&job.Parallelism, 1),
+		"parallelism": r.parallelism(job),
 		"dialect":     r.sqlDialect(&dialect),
 		"fresh":       r.is(&job.Fresh),
 		"endless":     r.is(&job.Endless),
@@ -282,7 +283,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 		r.At(name, "task %s does nothing: say one of %s", t.Name, strings.Join(kinds, ", "))
 	case len(does) > 1:
 		r.At(name, "task %s has %s: make a task of each", t.Name, strings.Join(does, " and "))
-	case t.Job == nil && (job.Parallelism != 0 || job.Fresh || job.Endless):
+	case t.Job == nil && (job.Parallelism != 0 || job.Autoscale != nil || job.Fresh || job.Endless):
 		r.At(name, "parallelism, fresh and endless apply only to job tasks")
 	case t.Process == nil && len(env) > 0:
 		r.At(name, "task %s has no process of its own that env could apply to: remove env, or give a job parameters", t.Name)
@@ -529,4 +530,18 @@ func Span(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("%q is not a duration: write 90s, 15m, 2h or 1d", text)
 	}
 	return d, nil
+}
+
+func (r *reader) parallelism(j *Job) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if !strings.HasPrefix(n.Value, "auto") {
+			r.whole(&j.Parallelism, 1)(n)
+			return
+		}
+		auto, err := model.ParseAutoscale(n.Value)
+		if err != nil {
+			r.At(n, "%q is not a parallelism: %v", n.Value, err)
+		}
+		j.Autoscale = auto
+	}
 }

@@ -50,11 +50,13 @@ func (a *attempt) report() {
 			op := control.OperatorReport{Operator: o.Operator, Subtask: s.Subtask, In: o.RowsIn, Out: o.RowsOut, Waiting: o.Waiting, Watermark: o.Watermark, HeldBy: o.HeldBy, Awaits: o.Awaits, Idle: o.Idle, Early: o.Early, HotKey: o.HotKey, HotShare: o.HotShare, Counts: o.Counts, Busy: busy, Held: held, Lag: -1}
 			op.Working, op.Saturated = now.operator(i, was)
 			op.Memory = a.memory.Operator(string(o.Operator), s.Subtask.Index).Bytes()
+			op.Barrier = s.Barrier
 			if o.Timer != dataflow.MaxTime {
 				op.Timer = o.Timer
 			}
 			if i == 0 {
 				op.Lag, op.Outside, op.State, op.Dirty = s.Lag, s.Outside, s.Memory, s.Dirty
+				op.Splits = s.Splits
 			}
 			op.Outside = cmp.Or(op.Outside, o.Failing)
 			r.Operators = append(r.Operators, op)

@@ -100,6 +100,9 @@ var (
 	leads        = declareMetric("weir_job_manager_leads", "1 on the leading job manager and 0 on the others, which report no metrics of jobs.", nil)
 	nodeSlots    = declareMetric("weir_task_manager_slots", "Task slots of the task manager.", []string{"node"})
 	nodeSubtasks = declareMetric("weir_task_manager_subtasks", "Subtasks that are running on the task manager.", []string{"node"})
+
+	nodesNeeded = declareMetric("weir_task_managers_needed",
+		"Task managers that the jobs need for their slots and their busy time. Scale the cluster by it.", nil)
 )
 
 // counted describes what operators and connectors count by a name of their own, such as
@@ -117,6 +120,7 @@ func (c jobCollector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	gauge(ch, leads, 1)
+	gauge(ch, nodesNeeded, float64(jobs.TaskManagersNeeded()))
 	run := jobs.Subtasks()
 	for _, n := range jobs.Nodes() {
 		gauge(ch, nodeSlots, float64(n.Slots), n.Name)

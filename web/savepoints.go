@@ -18,6 +18,8 @@ import (
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node"
 )
 
@@ -106,12 +108,22 @@ func (s *server) stopJob(r *http.Request) (api.Triggered, error) {
 }
 
 func (s *server) rescaleJob(r *http.Request, p api.RescaleParams) (api.Triggered, error) {
+	if (p.Parallelism == 0) == (p.Autoscale == "") {
+		return api.Triggered{}, api.Errorf(api.InvalidRequest, "give either the parameter parallelism or autoscale")
+	}
 	i, err := s.job(r)
 	if err != nil {
 		return api.Triggered{}, err
 	}
-	note(r, "parallelism", strconv.Itoa(p.Parallelism))
-	ref, err := s.jobs.Rescale(r.Context(), i.ID, p.Parallelism)
+	to := jobmanager.Rescaling{Parallelism: p.Parallelism, FromLastCheckpoint: p.FromLastCheckpoint}
+	if p.Autoscale != "" {
+		to.Autoscale, err = model.ParseAutoscale(p.Autoscale)
+		if err != nil {
+			return api.Triggered{}, api.Errorf(api.InvalidRequest, "the parameter autoscale: %v", err)
+		}
+	}
+	note(r, "parallelism", cmp.Or(p.Autoscale, strconv.Itoa(p.Parallelism)))
+	ref, err := s.jobs.RescaleWith(r.Context(), i.ID, to)
 	return rescaling.done(i.ID, ref, ""), err
 }
 

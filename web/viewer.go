@@ -20,6 +20,7 @@ var (
 		"trouble":     reason,
 		"conditions":  fields{"text": masked}.showing("kind", "operator", "since").filter,
 		"stays":       reason,
+		"scaling":     fields{"limit": masked}.filter,
 		"notes":       masked,
 		"sinks":       masked,
 		"params":      setting,

@@ -12,6 +12,7 @@ type Stats struct {
 	Ended       bool
 	Epoch       dataflow.Epoch // newest cut
 	Lag         int64          // of the reader; -1 if unknown or none
+	Splits      int            // of the reader
 	Outside     string         // what the reader waits for, other than rows; "": nothing
 	Memory      int64          // bytes held by the runners
 	Dirty       int64          // bytes of them that cannot be evicted
@@ -61,6 +62,7 @@ func (m *Machine) Stats() Stats {
 	}
 	if m.src != nil && m.src.reader != nil {
 		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
+		s.Splits = len(m.src.ids)
 		if a, ok := readerAs[spi.Awaiting](m.src.reader); ok {
 			s.Outside = a.Awaits()
 		}

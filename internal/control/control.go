@@ -434,6 +434,9 @@ type OperatorReport struct {
 	Held      float64             `json:"backpressured"`           // 0..1
 	Working   float64             `json:"working,omitempty"`       // share of the time in the operator's own code; older workers omit it
 	Saturated float64             `json:"saturated,omitempty"`     // share in which it was full, waiting for calls or an external system
+
+	Barrier dataflow.Epoch `json:"barrier,omitempty"` // the newest that has passed the subtask; older workers omit it
+	Splits  int            `json:"splits,omitempty"`  // that a source reads in this subtask; likewise
 }
 
 // EdgeReport is what one subtask says of one plan edge, whose rows it sends or, with Waiting alone, reads.

@@ -119,6 +119,7 @@ type Info struct {
 	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
 
 	StoreRequests StoreRequests `json:"store_requests,omitzero"`
+	Scaling       Scaling       `json:"scaling,omitzero"`
 
 	Hints Hints `json:"-"`
 }
@@ -213,4 +214,18 @@ type Share struct {
 	Slots    int    `json:"slots"`
 	Subtasks int    `json:"subtasks"`
 	Why      string `json:"why_none,omitempty"`
+}
+
+// LagsInBytes reports whether the lag of a source counts bytes instead of records.
+func LagsInBytes(source *dataflow.Connector) bool {
+	return source.Kind == "files" || source.Kind == "tail"
+}
+
+// LagInRecords returns the lag of a source in records, which is an estimate if it counts bytes.
+func LagInRecords(source *dataflow.Connector, lag int64) int64 {
+	const bytesPerRecord = 1000
+	if LagsInBytes(source) {
+		return lag / bytesPerRecord
+	}
+	return lag
 }

@@ -14,7 +14,7 @@ import (
 type Handover struct {
 	Job  dataflow.JobID `json:"job"`
 	At   int64          `json:"at_us"`
-	What string         `json:"what"` // rescaled, moved, upgraded or recovered
+	What string         `json:"what"` // rescaled, not rescaled, moved, upgraded or recovered
 	Text string         `json:"text,omitempty"`
 }
 
@@ -107,6 +107,8 @@ type JobOptions struct {
 	RetainOnCancel bool              `json:"retain_on_cancel,omitempty"` // keep checkpoints when the job is cancelled
 	MaxRestarts    int               `json:"max_restarts,omitempty"`     // 0: no limit; -1: none
 	Restart        Restart           `json:"restart,omitzero"`
+
+	Autoscale *Autoscale `json:"autoscale,omitempty" since:"14"` // nil: the parallelism is fixed
 }
 
 // Resumed is what a job goes on from, for people.

@@ -74,6 +74,9 @@ type Request struct {
 	SkipState   bool              `json:"allow_non_restored_state,omitempty"` // what the job no longer has, operators or fields, may be dropped
 	LoseOutput  bool              `json:"allow_lost_output,omitempty"`        // of Restore, where nobody is known to have committed it
 
+	// FromLastCheckpoint lets an upgrade start from the last completed checkpoint, if the next one stalls for 30 s.
+	FromLastCheckpoint bool `json:"from_last_checkpoint,omitempty"`
+
 	// LoseHistory names the tables that may be rebuilt without rows whose input can no longer be read.
 	LoseHistory []string `json:"lose_history,omitempty"`
 

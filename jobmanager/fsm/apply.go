@@ -49,6 +49,7 @@ type Command struct {
 	Drop     *DropEpochs    `json:"drop,omitempty"`
 	Forget   *ForgetEpochs  `json:"forget,omitempty"`
 	Rescale  *Rescale       `json:"rescale,omitempty"`
+	Limit    *ScalingLimit  `json:"scaling_limit,omitempty" since:"14"`
 	Replace  *Replace       `json:"replace,omitempty"`
 	Adopt    *Adopt         `json:"adopt,omitempty"`
 	FallBack *FallBack      `json:"fall_back,omitempty"`
@@ -144,6 +145,8 @@ type (
 	Rescale struct {
 		Job  dataflow.JobID `json:"job"`
 		Plan dataflow.Plan  `json:"plan"`
+
+		Scaling *Scaling `json:"scaling,omitempty" since:"14"` // nil: autoscaling stays as it is
 	}
 	// Replace gives a job that has no running attempt other code and settings.
 	Replace struct {
@@ -228,6 +231,8 @@ func (m *Machine) apply(c Command) Result {
 		return m.forget(c.Forget)
 	case c.Rescale != nil:
 		return m.rescale(c.At, c.Rescale)
+	case c.Limit != nil:
+		return m.noteLimit(c.At, c.Limit)
 	case c.Replace != nil:
 		return m.replace(c.At, c.Replace)
 	case c.Skip != nil:
@@ -513,7 +518,12 @@ func (m *Machine) rescale(at int64, c *Rescale) Result {
 	if err != nil {
 		return Result{Err: err}
 	}
-	m.s.Pipelines[j.Pipeline].handedOver(j, at, &c.Plan, false)
+	h := handoverOf(j, at, &c.Plan, false)
+	if s := c.Scaling; s != nil {
+		j.Options.Autoscale, j.Scaling = s.Bounds, s.Memory
+		h.Text += ": " + s.Reason
+	}
+	m.s.Pipelines[j.Pipeline].note(h)
 	j.Plan = c.Plan
 	numberStates(m.s.Pipelines[j.Pipeline], &j.Plan.Graph)
 	return Result{Job: j.ID}
@@ -525,7 +535,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 		return Result{Err: err}
 	}
 	n := c.Job
-	m.s.Pipelines[j.Pipeline].handedOver(j, at, &n.Plan, true)
+	m.s.Pipelines[j.Pipeline].note(handoverOf(j, at, &n.Plan, true))
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Settings = n.Settings
 	j.Together, j.Apart = n.Together, nil // what nodes failed of was the code before

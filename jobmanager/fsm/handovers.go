@@ -9,8 +9,8 @@ import (
 
 const keptHandovers = 20
 
-// handedOver remembers that j is to go on with a plan, before it has that.
-func (p *Pipeline) handedOver(j *Job, at int64, plan *dataflow.Plan, code bool) {
+// handoverOf describes that j is to go on with a plan, before it has that.
+func handoverOf(j *Job, at int64, plan *dataflow.Plan, code bool) Handover {
 	h := Handover{Job: j.ID, At: at, What: "moved", Text: "its subtasks were placed anew"}
 	if code {
 		h.What, h.Text = "upgraded", ""
@@ -23,7 +23,7 @@ func (p *Pipeline) handedOver(j *Job, at int64, plan *dataflow.Plan, code bool) 
 			break
 		}
 	}
-	p.note(h)
+	return h
 }
 
 func (p *Pipeline) note(h Handover) {

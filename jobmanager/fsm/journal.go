@@ -137,6 +137,8 @@ func (m *Machine) subject(c Command) dataflow.Pipeline {
 		id = c.Schemas.Job
 	case c.Rescale != nil:
 		id = c.Rescale.Job
+	case c.Limit != nil:
+		id = c.Limit.Job
 	case c.Replace != nil:
 		id = c.Replace.Job.ID
 	case c.Adopt != nil:

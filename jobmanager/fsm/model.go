@@ -4,6 +4,7 @@ import "github.com/weirstream/weir/internal/model"
 
 // The types that this package shares with package api.
 type (
+	Autoscale   = model.Autoscale
 	EpochRecord = model.EpochRecord
 	Handover    = model.Handover
 	Options     = model.JobOptions

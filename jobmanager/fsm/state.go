@@ -54,6 +54,8 @@ type Job struct {
 	Left []string `json:"left,omitempty" since:"7"`
 	// Settings are the connections that the job has beside the cluster's. They are replaced, never written.
 	Settings map[string]string `json:"settings,omitempty" since:"11"`
+
+	Scaling ScalingMemory `json:"scaling,omitzero" since:"14"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

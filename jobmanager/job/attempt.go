@@ -17,7 +17,7 @@ func (d *Driver) deploy() {
 	reserved := d.reserved()
 	if _, err := d.place(d.job); err != nil && reserved == 0 {
 		d.retryAt = d.now.Add(d.opts.Times.BackoffMin)
-		if d.now.Before(d.gather) {
+		if d.now.Before(d.gather) || d.shrink() {
 			return
 		}
 		d.coming = false

@@ -44,6 +44,7 @@ type Times struct {
 	Follow       time.Duration // a head start that takes longer to open a checkpoint is given the next one; 100ms
 	CatchUp      time.Duration // key groups that moved may put off the first checkpoint; 10s
 	Join         time.Duration // after a node has joined, until jobs spread over it; 2s
+	Stall        time.Duration // a checkpoint that waits so long for its parts has stalled; StallAfter
 	Wary         time.Duration // in its place for a job that has lost one lately; 1m
 	Sweep        time.Duration // between two sweeps, at least; 1m
 	Tidy         time.Duration // until fewer than DropAtOnce expired epochs are given up; 1h
@@ -64,6 +65,7 @@ func (o Options) withDefaults() Options {
 	t.Follow = cmp.Or(t.Follow, 100*time.Millisecond)
 	t.CatchUp = cmp.Or(t.CatchUp, 10*time.Second)
 	t.Join = cmp.Or(t.Join, 2*time.Second)
+	t.Stall = cmp.Or(t.Stall, StallAfter)
 	t.Wary = cmp.Or(t.Wary, time.Minute)
 	t.Sweep = cmp.Or(t.Sweep, time.Minute)
 	t.Tidy = cmp.Or(t.Tidy, time.Hour)
@@ -108,6 +110,7 @@ type Driver struct {
 	pipe    *fsm.Pipeline // likewise
 	coord   *checkpoint.Coordinator
 	journal journal
+	scaling scaling
 
 	now     time.Time // of the step that is being taken
 	out     []Effect
@@ -258,9 +261,7 @@ func (d *Driver) handle(ev Event) {
 		}
 	case Rescale:
 		if !d.hold(ev) {
-			j := *d.job
-			j.Plan = ev.Plan
-			d.handOver(&handover{asked: ev.ID, job: j})
+			d.rescale(ev)
 		}
 	case Upgrade:
 		if !d.hold(ev) {
@@ -410,7 +411,8 @@ func (d *Driver) message(m control.Message) {
 			d.settle()
 		}
 	case control.TablesChanged: // InputRead follows if it matters
-	case control.Report: // for people
+	case control.Report:
+		d.autoscale(m)
 	default:
 		panic(fmt.Sprintf("job: a node sent %T", m))
 	}
@@ -470,6 +472,7 @@ func (d *Driver) nodes(now []Node) {
 func (d *Driver) enter(s stage) {
 	d.stage, d.since = s, d.now
 	clear(d.heard)
+	d.scaling = scaling{}
 	d.mend, d.mended, d.unsure, d.journal.retries = nil, nil, false, nil
 	d.journal.withheld, d.journal.unproven = 0, false
 }

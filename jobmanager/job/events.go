@@ -43,8 +43,10 @@ type (
 	}
 	// Rescale hands the job over to an attempt with another plan.
 	Rescale struct {
-		ID   int
-		Plan dataflow.Plan
+		ID        int
+		Plan      dataflow.Plan
+		Autoscale *fsm.Autoscale // if set, it takes the place of Plan
+		FromLast  bool           // it need not wait for a stalled checkpoint
 	}
 	// Upgrade hands the job over to other code and settings, those of Job, or with Trial tells
 	// whether the nodes could run them.
@@ -53,6 +55,8 @@ type (
 		Job    fsm.Job
 		Trial  bool
 		Strict bool // it may lose nothing of what runs, whatever Job.SkipState says of older checkpoints
+
+		FromLast bool // as that of Rescale
 	}
 	// Take takes a checkpoint or a savepoint now.
 	Take struct {

@@ -26,6 +26,9 @@ type handover struct {
 	trial bool    // it is only asked whether it could
 	asked int     // the question that it answers; 0: nobody asked
 
+	fromLast bool         // it need not wait for a stalled checkpoint
+	scaling  *fsm.Scaling // what it changes about autoscaling; nil: nothing
+
 	placed []Placement
 	heard  map[string]bool // nodes that are prepared
 	told   time.Time       // when Prepare was said last
@@ -60,7 +63,7 @@ func (d *Driver) upgrade(ev Upgrade) {
 			return
 		}
 	}
-	d.handOver(&handover{asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial})
+	d.handOverAsked(&handover{asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial, fromLast: ev.FromLast})
 }
 
 // handOver lets a running job go on as n says.
@@ -166,8 +169,12 @@ func (d *Driver) tend() {
 	case n == nil || d.stage != running && d.stage != idle:
 	case n.code && !n.trial && n.ready() && d.repairs(n):
 		d.end(ending{phase: fsm.Restarting, atOnce: true})
+	case d.maySkipStalled(n):
+		d.skipStalled()
 	case n.asking:
 		d.remind()
+	case !d.now.Before(n.until) && n.ready() && d.Stalled() != 0:
+		d.giveUp(d.whyStalled(n))
 	case !d.now.Before(n.until) && n.reason != "":
 		d.giveUp("no checkpoint was taken: " + n.reason)
 	case !d.now.Before(n.until):
@@ -228,6 +235,9 @@ func (d *Driver) giveUp(reason string) {
 		return
 	}
 	d.note(Warn, "the job goes on as it was", "reason", reason)
+	if n.scaling != nil && n.asked == 0 {
+		d.noteLimit("the rescale failed: " + reason)
+	}
 	d.vacateAt, d.stays = d.now.Add(vacateAgain), reason
 	d.reply(n.asked, checkpoint.Ref{}, errors.New("the job goes on as it was: "+reason))
 }
@@ -284,7 +294,7 @@ func (d *Driver) succeed(e *ending) {
 	n := e.next
 	d.planned = e.reason == "" || e.atOnce
 	d.set(fsm.Restarting, e.reason, nil)
-	c := fsm.Command{Rescale: &fsm.Rescale{Job: d.job.ID, Plan: n.job.Plan}}
+	c := fsm.Command{Rescale: &fsm.Rescale{Job: d.job.ID, Plan: n.job.Plan, Scaling: n.scaling}}
 	if n.code {
 		c = fsm.Command{Replace: &fsm.Replace{Job: n.job}}
 	}

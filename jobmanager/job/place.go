@@ -65,6 +65,12 @@ func (l Layout) Place(j *fsm.Job, p *dataflow.Plan, nodes []Node) (out []Placeme
 	return out, nil
 }
 
+// Slots returns how many slots a plan needs.
+func Slots(p *dataflow.Plan) int {
+	_, groups := slotsOf(p)
+	return len(groups)
+}
+
 // slotGroups has the name of its group for each slot; those of a group are neighbours.
 type slotGroups []string
 

@@ -45,6 +45,8 @@ type world struct {
 	beside  control.To // the newest head start
 	plan    dataflow.Plan
 	out     strings.Builder
+
+	tamper func(fsm.Command) // changes an entry before it is applied; may be nil
 }
 
 func graph() dataflow.Graph {
@@ -70,6 +72,9 @@ func (w *world) planOf(parallelism int) dataflow.Plan {
 // apply appends an entry to the log.
 func (w *world) apply(c fsm.Command) fsm.Result {
 	c.At, c.Term = w.now.UnixMicro(), w.term
+	if w.tamper != nil {
+		w.tamper(c)
+	}
 	return w.machine.Apply(c)
 }
 

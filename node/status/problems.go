@@ -135,6 +135,9 @@ func (in *inspection) conditions(r *api.Resource, connectors *spec.Registry) {
 			continue
 		case jobmanager.Behind:
 			p.Summary, p.Help = "is far behind its input", "why "+r.Name
+			if j.Scaling.Limit != "" {
+				p.Cause += "; " + j.Scaling.Limit
+			}
 		case jobmanager.RecordsRejected:
 			p.Summary, p.Help = "rejects every record", "log "+r.Name
 			if slices.ContainsFunc(r.Outputs, func(o api.Output) bool { return o.Mode == api.WriteDeadLetters }) {

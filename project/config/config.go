@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/schedule"
 )
@@ -90,6 +91,7 @@ type Job struct {
 	Position
 	Parallelism        int
 	CheckpointInterval time.Duration
+	Autoscale          *model.Autoscale `json:",omitempty"` // so that the digests of other jobs stay
 }
 
 // An Alert says who is told of trouble with some jobs and datasets.

@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/schedule"
 )
@@ -174,9 +175,23 @@ func (r *reader) jobs(to map[string]Job) func(*yaml.Node) {
 	return r.each("jobs", func(key, n *yaml.Node) {
 		j := to[key.Value]
 		j.Position = pinned(key).Position
-		r.mapping(n, "a job", keys{"parallelism": r.count(&j.Parallelism), "checkpoint_interval": r.duration(&j.CheckpointInterval)})
+		r.mapping(n, "a job", keys{"parallelism": r.parallelism(&j), "checkpoint_interval": r.duration(&j.CheckpointInterval)})
 		to[key.Value] = j
 	})
+}
+
+func (r *reader) parallelism(j *Job) func(*yaml.Node) {
+	return func(n *yaml.Node) {
+		if !strings.HasPrefix(n.Value, "auto") {
+			r.count(&j.Parallelism)(n)
+			return
+		}
+		auto, err := model.ParseAutoscale(n.Value)
+		if err != nil {
+			r.At(n, "%q is not a parallelism: %v", n.Value, err)
+		}
+		j.Autoscale = auto
+	}
 }
 
 func (r *reader) alert(n *yaml.Node) {

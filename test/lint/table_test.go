@@ -91,13 +91,14 @@ var restrictions = []restriction{
 	{path: "internal/syntax", only: []string{}, never: io},
 	{path: "jobmanager", never: within("=stream", "actors", "taskmanager")},
 	{path: "jobmanager/chain", only: within("dataflow", "internal/control"), never: io},
+	{path: "jobmanager/autoscale", only: within("dataflow", "internal/control", "internal/model", "jobmanager/fsm")},
 	{path: "jobmanager/fsm", only: within("dataflow", "checkpoint", "internal/model")},
-	{path: "jobmanager/job", only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/fsm", "stream/spi", "internal/model")},
+	{path: "jobmanager/job", only: within("dataflow", "checkpoint", "internal/control", "internal/failpoint", "jobmanager/autoscale", "jobmanager/fsm", "stream/spi", "internal/model")},
 	{path: "jobmanager/journal", only: append(within("dataflow", "checkpoint", "internal/objstore", "internal/failpoint", "jobmanager/fsm"), "golang.org/x/sync/semaphore")},
-	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "jobmanager", "jobmanager/fsm", "internal/memtune", "taskmanager/pack/goplugin")},
+	{path: "local", only: within("node", "checkpoint", "dataflow", "internal/duration", "internal/model", "jobmanager", "jobmanager/fsm", "internal/memtune", "taskmanager/pack/goplugin")},
 	{path: "project/browse", never: engine},
-	{path: "project/config", only: append(within("dataflow", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/freshness", only: within("api", "internal/model"), never: io},
+	{path: "project/config", only: append(within("dataflow", "internal/model", "internal/yamlfile", "schedule"), "go.yaml.in/yaml/v3")},
 	{path: "project/jobfile", never: engine},
 	{path: "project/lineage", never: engine},
 	{path: "project/preview", never: engine},
@@ -134,7 +135,7 @@ var restrictions = []restriction{
 
 // tier1 are the packages that simulation runs a million times from a seed: no
 // goroutine, clock, randomness or I/O, and no output in the order of a map.
-var tier1 = []string{"stream/internal/kernel", "checkpoint", "actors/subtask", "actors/channel", "jobmanager/fsm", "jobmanager/job", "taskmanager/attempt", "cluster/lease"}
+var tier1 = []string{"stream/internal/kernel", "checkpoint", "actors/subtask", "actors/channel", "jobmanager/autoscale", "jobmanager/fsm", "jobmanager/job", "taskmanager/attempt", "cluster/lease"}
 
 // tier1Drivers are files in tier-1 packages that are drivers all the same: they do
 // the I/O that the deciders beside them ask for. Goroutines and clocks stay banned.

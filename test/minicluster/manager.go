@@ -104,6 +104,7 @@ func (m *manager) begin(j *fsm.Job) {
 		Tick: 400 * time.Microsecond, Ready: 20 * time.Millisecond, Stopped: 8 * time.Millisecond, Repeat: time.Millisecond,
 		BackoffMin: 500 * time.Microsecond, BackoffMax: 4 * time.Millisecond, Sweep: 1, Tidy: 4 * time.Millisecond,
 		CatchUp: 3 * time.Millisecond, Join: 500 * time.Microsecond, Wary: 2 * time.Millisecond, Follow: []time.Duration{300 * time.Microsecond, time.Second, time.Second}[m.s.seed%3],
+		Stall: 500 * time.Microsecond,
 	}}, clock(m.s.now), j, m.machine.Pipeline(j.Pipeline))
 	m.tickAt = m.s.now
 }
@@ -250,6 +251,8 @@ func (m *manager) carry(e job.Effect) {
 		switch e.Text {
 		case "taking over":
 			m.s.stats.TakenOver++
+		case job.SkipsCheckpoint:
+			m.s.stats.Stalled++
 		case job.WhileWaiting:
 			m.s.stats.Waited++
 		}

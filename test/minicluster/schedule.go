@@ -544,7 +544,8 @@ func (s *sim) doOther(c choice) {
 			s.jm.inbox = append(s.jm.inbox, job.Take{ID: s.user.question(), Kind: checkpoint.Savepoint})
 		}
 	case doRescale:
-		s.jm.inbox = append(s.jm.inbox, job.Rescale{ID: s.user.stop(), Plan: s.shape.planOf(s.user.parallelism())})
+		rescale := job.Rescale{ID: s.user.stop(), Plan: s.shape.planOf(s.user.parallelism()), FromLast: s.impatient()}
+		s.jm.inbox = append(s.jm.inbox, rescale)
 	case doSinksDown:
 		s.downTill = s.now + int64(s.long*s.r.IntN(4*leaseMax))
 		s.tracef("the sinks do not answer until %d µs", s.downTill-1_000_000)

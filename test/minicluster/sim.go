@@ -50,6 +50,8 @@ type Stats struct {
 
 	// Damaged checkpoints, those passed over; jobs that failed for that or for too many restarts.
 	Damaged, FellBack, Failed int
+
+	Stalled int // handovers that skipped a stalled checkpoint
 }
 
 // A Failure is what a run of a seed found.

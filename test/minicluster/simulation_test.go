@@ -120,6 +120,7 @@ func (s *Stats) add(o Stats) {
 	s.RanAhead += o.RanAhead
 	s.Followed += o.Followed
 	s.Heirs += o.Heirs
+	s.Stalled += o.Stalled
 	s.Stayed += o.Stayed
 	s.Moved += o.Moved
 	s.Mended += o.Mended
@@ -147,7 +148,11 @@ func TestSimulationUnrest(t *testing.T) { runSome(t, Options{Unrest: 5}) }
 
 // TestSimulationRestless hands jobs over all the time.
 func TestSimulationRestless(t *testing.T) {
-	if sum := runSome(t, Options{Restless: true}); sum.Followed == 0 {
+	sum := runSome(t, Options{Restless: true})
+	if sum.Stalled == 0 {
+		t.Error("no handover skipped a stalled checkpoint")
+	}
+	if sum.Followed == 0 {
 		t.Error("no head start was given a later checkpoint")
 	}
 }

@@ -124,12 +124,12 @@ func (u *user) act() {
 		u.s.stats.Rescales++
 		plan := u.s.shape.planOf(u.parallelism())
 		if u.r.IntN(2) == 0 {
-			u.send(job.Rescale{ID: u.stop(), Plan: plan})
+			u.send(job.Rescale{ID: u.stop(), Plan: plan, FromLast: u.s.impatient()})
 			return
 		}
 		j := *u.s.jm.job
 		j.Plan = plan
-		u.send(job.Upgrade{ID: u.stop(), Job: j})
+		u.send(job.Upgrade{ID: u.stop(), Job: j, FromLast: u.s.impatient()})
 	case k < 27:
 		u.s.stats.Suspends++
 		u.send(job.Stop{ID: u.stop(), Suspend: true})
@@ -220,3 +220,6 @@ func (u *user) content() bool {
 	last := m.machine.Pipeline(m.job.Pipeline).Latest()
 	return last != nil && last.Kind == checkpoint.Final
 }
+
+// impatient reports whether the handovers of this run skip a stalled checkpoint.
+func (s *sim) impatient() bool { return s.seed%5 == 0 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"syscall"
@@ -73,7 +74,7 @@ Each flag is also an environment variable, such as WEIR_STATE for --state.`,
 	f.StringVar(&o.listen, "listen", "", "address of the REST API and the web console (default: none)")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default STATE/lake)")
 	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "time between checkpoints while rows are arriving")
-	f.IntVarP(&o.parallelism, "parallelism", "p", 1, "parallelism of the flows")
+	cli.AddParallelism(f, &o.parallelism, &o.autoscale, 1, "parallelism of the flows")
 	f.Var(&o.stateBudget, "state-budget", "memory for windows and other keyed state")
 	f.StringArrayVar(&o.settings, "set", nil, "setting as KEY=VALUE, such as a property of a named connection; may be repeated")
 	f.StringArrayVar(&o.params, "param", nil, "parameter of the flows, as KEY=VALUE; may be repeated")
@@ -125,6 +126,9 @@ func runAgent(ctx context.Context, o agentOptions, files []string, out io.Writer
 	}
 	memtune.TuneSmall()
 	o.settings, o.slots, o.keepJobs, o.onDemand = slices.Concat(buffer, found.settings, o.settings), max(1, o.parallelism), 1, true
+	if o.autoscale != nil {
+		o.slots = o.autoscale.Clamp(max(o.autoscale.Max, runtime.GOMAXPROCS(0)))
+	}
 	log, lines, leave, err := daemon.OpenFolder("state", o.dir, o.logFile, nil, secrets)
 	if err != nil {
 		return err

@@ -47,6 +47,7 @@ type devOptions struct {
 	sqlListen, metastoreListen                                             string
 	project                                                                bool // the working folder is a project, which is run
 	fresh, takeOver, retail, untilDone, onDemand                           bool
+	autoscale                                                              *fsm.Autoscale
 	slots, parallelism, limit, keepJobs                                    int
 	metricsKeys                                                            bool
 	keepDropped                                                            cli.Span
@@ -107,7 +108,7 @@ code.`,
 	f.IntVar(&o.limit, "retail-limit", 0, "maximum number of purchase lines that --retail loads; 0 loads all")
 	f.BoolVar(&o.untilDone, "until-done", false, "once all input is read, drain the jobs, print a report and exit")
 	f.IntVar(&o.slots, "slots", 6, "number of task slots; a slot runs one subtask of each operator")
-	f.IntVarP(&o.parallelism, "parallelism", "p", 2, "parallelism of the jobs on the command line")
+	cli.AddParallelism(f, &o.parallelism, &o.autoscale, 2, "parallelism of the jobs on the command line")
 	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "checkpoint interval of jobs that do not set their own")
 	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
 	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows)")
@@ -339,6 +340,7 @@ func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[s
 	req := node.RunRequest{Pack: job.path, Params: params}
 	if live == nil {
 		req.Parallelism, req.Options.Checkpoint = d.opts.parallelism, checkpointOptions(d.opts)
+		req.Options.Autoscale = d.opts.autoscale
 		req.Fresh = d.opts.fresh && !d.opts.takeOver && d.opts.checkpoints != "" // these were not deleted with the folder
 		req.TakeOver = d.opts.takeOver || req.Fresh
 		if d.opts.onDemand {

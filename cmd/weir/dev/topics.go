@@ -152,7 +152,11 @@ func (d *dev) createTopics(ctx context.Context, topics []string, say func(line s
 		return err
 	}
 	defer cl.Close()
-	made, err := kadm.NewClient(cl).CreateTopics(ctx, int32(max(d.opts.parallelism, 1)), 1, nil, slices.Compact(topics)...)
+	partitions := max(d.opts.parallelism, 1)
+	if auto := d.opts.autoscale; auto != nil {
+		partitions = auto.Clamp(d.opts.slots)
+	}
+	made, err := kadm.NewClient(cl).CreateTopics(ctx, int32(partitions), 1, nil, slices.Compact(topics)...)
 	if err != nil {
 		return fmt.Errorf("the topics of the flows: %w", err)
 	}

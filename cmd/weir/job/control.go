@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -65,20 +66,27 @@ accepts. With --drain, the job finishes as if its input had ended and leaves no 
 }
 
 func rescaleCommand(c *client.Conn) *cobra.Command {
-	var parallelism int
+	var to api.RescaleParams
+	var auto *api.Autoscale
 	cmd := &cobra.Command{
 		Use: "rescale JOB | PIPELINE -p N", Short: "Change the parallelism of a running job", Args: cobra.ExactArgs(1),
 		Long: `Changes the default parallelism of a job's operators. The job continues from a checkpoint, with its
-keyed state redistributed over the new subtasks.`,
-		Example: `  weir rescale orders -p 8`,
+keyed state redistributed over the new subtasks. With -p auto, the parallelism follows the load from
+now on. A number turns that off again.`,
+		Example: `  weir rescale orders -p 8
+  weir rescale orders -p auto:2-16`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !cmd.Flags().Changed("parallelism") && parallelism == 0 {
+			if !cmd.Flags().Changed("parallelism") && to.Parallelism == 0 && auto == nil {
 				return fmt.Errorf("weir rescale: give the new parallelism, as in weir rescale %s -p 4", args[0])
 			}
-			if parallelism < 1 {
-				return fmt.Errorf("weir rescale: --parallelism %d: want at least 1", parallelism)
+			if auto != nil {
+				to.Autoscale = auto.String()
+			} else if to.Parallelism < 1 {
+				return fmt.Errorf("weir rescale: --parallelism %d: want at least 1", to.Parallelism)
 			}
-			s, err := trigger(c, "rescaling "+args[0], func() (api.Triggered, error) { return c.API.RescaleJob(cmd.Context(), args[0], parallelism) })
+			s, err := trigger(c, "rescaling "+args[0], func() (api.Triggered, error) {
+				return c.API.RescaleJobWith(cmd.Context(), args[0], to)
+			})
 			if err != nil {
 				return err
 			}
@@ -87,11 +95,12 @@ keyed state redistributed over the new subtasks.`,
 				if s.Epoch != 0 {
 					from = fmt.Sprint("checkpoint ", s.Epoch)
 				}
-				fmt.Fprintf(w, "%s continues at parallelism %d from %s\n", s.Job, parallelism, from)
+				fmt.Fprintf(w, "%s continues at parallelism %s from %s\n", s.Job, cmd.Flag("parallelism").Value, from)
 			})
 		},
 	}
-	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 0, "new default parallelism of operators")
+	cli.AddFromLastCheckpoint(cmd.Flags(), &to.FromLastCheckpoint)
+	cli.AddParallelism(cmd.Flags(), &to.Parallelism, &auto, 0, "new default parallelism of operators")
 	return cmd
 }
 

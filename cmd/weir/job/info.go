@@ -98,6 +98,9 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 	if j.Resumed != nil {
 		fmt.Fprintf(w, "%v\n", j.Resumed)
 	}
+	if auto := j.Options.Autoscale; auto != nil {
+		fmt.Fprintf(w, "parallelism: %s\n", strings.TrimSuffix(auto.String()+"; "+j.Scaling.Limit, "; "))
+	}
 	if n := len(j.Handovers); n > 0 {
 		h := j.Handovers[n-1]
 		fmt.Fprintf(w, "%s at %s\n", strings.TrimSuffix(h.What+": "+h.Text, ": "), time.UnixMicro(h.At).UTC().Format(time.RFC3339))

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
 )
@@ -42,7 +43,7 @@ checkpoint, or from the savepoint of --from. The last job must have ended.`,
 	f := cmd.Flags()
 	f.StringVar(&req.Savepoint, "from", "", "savepoint to restore, as for weir run --restore (default: the pipeline's newest checkpoint)")
 	f.StringVar(&req.Savepoint, "restore", "", "the same as --from")
-	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "default parallelism of operators (default: that of the last job)")
+	cli.AddParallelism(f, &req.Parallelism, &req.Autoscale, 0, "default parallelism of operators, if not the last job's")
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the job is running")
 	f.BoolVar(&req.LoseOutput, "allow-lost-output", false, "restore a savepoint even though there is no record that its output was committed")
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that the job does not have")

@@ -124,7 +124,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 	f := cmd.Flags()
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the job is running")
 	f.StringVar(&req.Name, "name", "", "pipeline name (default: the name of the flow, SQL job or pack)")
-	f.IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of operators")
+	cli.AddParallelism(f, &req.Parallelism, &req.Options.Autoscale, 1, "default parallelism of operators")
 	f.IntVar(&req.KeyGroups, "max-parallelism", 0, "number of key groups, which limits the parallelism and is fixed for the pipeline (default 128)")
 	f.StringVarP(&req.Restore, "restore", "s", "", "savepoint to restore: the location that weir savepoint printed, or the path or URL of a savepoint folder or manifest")
 	f.StringArrayVar(&tables, "state", nil, "replace an operator's state by the rows of a Delta table, as OPERATOR=TABLE; may be repeated")

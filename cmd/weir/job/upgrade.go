@@ -52,9 +52,10 @@ in one commit. The command waits for that, but the rebuild also continues withou
 	cli.AddParams(cmd, "the new version")
 	f := cmd.Flags()
 	f.BoolVarP(&detach, "detached", "d", false, "do not wait until the rebuilt views of an SQL job have replaced the old ones")
-	f.IntVarP(&req.Parallelism, "parallelism", "p", 0, "new default parallelism of operators")
+	cli.AddParallelism(f, &req.Parallelism, &req.Options.Autoscale, 0, "new default parallelism of operators")
 	f.StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	f.BoolVarP(&req.SkipState, "allow-non-restored-state", "n", false, "drop the state of operators and fields that no longer exist")
+	cli.AddFromLastCheckpoint(f, &req.FromLastCheckpoint)
 	deploy.AddLoseHistory(cmd, &req.LoseHistory)
 	return cmd
 }

@@ -73,7 +73,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 				return err
 			}
 			if cfg != nil {
-				o.params = params
+				o.params, o.fromLastCheckpoint = params, req.FromLastCheckpoint
 				return applyProject(cmd, c, cfg, o)
 			}
 			all, err := jobsIn(cmd.Context(), deploy.New(c).Compiler(cmd.ErrOrStderr()).With(params), dir)
@@ -139,7 +139,9 @@ then keeps the value that it was last given, unless --forget names it.`,
 	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
 	cli.AddParams(cmd, "the jobs and DAGs")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
-	cmd.Flags().IntVarP(&req.Parallelism, "parallelism", "p", 1, "default parallelism of the flows that are started")
+	cli.AddFromLastCheckpoint(cmd.Flags(), &req.FromLastCheckpoint)
+	cli.AddParallelism(cmd.Flags(), &req.Parallelism, &req.Options.Autoscale, 1,
+		"default parallelism of the flows that are started")
 	deploy.AddLoseHistory(cmd, &o.loseHistory)
 	return cmd
 }
@@ -257,7 +259,9 @@ func applyChange(cmd *cobra.Command, c *client.Conn, x *change, req jobmanager.R
 		}
 		return session.Reschedule(ctx, x.File, x.job)
 	case upgrades:
-		req = api.JobRequest{Params: x.params, Forget: x.forget, LoseHistory: x.lose}
+		req = api.JobRequest{
+			Params: x.params, Forget: x.forget, LoseHistory: x.lose, FromLastCheckpoint: req.FromLastCheckpoint,
+		}
 		made, err := session.Upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
 		if err != nil {
 			return err

@@ -24,7 +24,8 @@ type applyOptions struct {
 	dry, yes bool
 	keyFile  string
 
-	loseHistory []string
+	loseHistory        []string
+	fromLastCheckpoint bool
 }
 
 // chooseProject returns the project that weir apply is for, or nil, and locates its cluster. dir may be empty.
@@ -61,7 +62,7 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	}
 	defer remove()
 	source.PrintWarnings(stderr, p)
-	p.LoseHistory = o.loseHistory
+	p.LoseHistory, p.FromLastCheckpoint = o.loseHistory, o.fromLastCheckpoint
 	plan, err := deploy.PlanProject(ctx, c, p, o.keyFile)
 	if err != nil {
 		return err

@@ -78,7 +78,9 @@ func (l *Loaded) Configure(path string, req *api.JobRequest) {
 	if j, _ := l.Job(path); j != nil { // a project with mistakes is not deployed from
 		own := l.Request(j)
 		req.Params, req.Settings = own.Params, own.Settings
-		req.Parallelism = cmp.Or(req.Parallelism, own.Parallelism)
+		if req.Parallelism == 0 && req.Options.Autoscale == nil {
+			req.Parallelism, req.Options.Autoscale = own.Parallelism, own.Options.Autoscale
+		}
 		req.Options.Checkpoint.Interval = cmp.Or(req.Options.Checkpoint.Interval, own.Options.Checkpoint.Interval)
 	}
 }

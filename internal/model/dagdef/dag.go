@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -310,6 +311,8 @@ type Job struct {
 	Parallelism int               `json:"parallelism,omitempty"`
 	Endless     bool              `json:"endless,omitempty"` // it is not told to end with what there is now
 	Fresh       bool              `json:"fresh,omitempty"`   // as weir run --fresh
+
+	Autoscale *model.Autoscale `json:"autoscale,omitempty"` // in place of Parallelism
 }
 
 // A Wait ends when all that is given is so. It holds no slot.

@@ -1,0 +1,127 @@
+package autoscale
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
+)
+
+// A meter sums the reports of one subtask over a window.
+type meter struct {
+	chain    *dataflow.Chain
+	source   *dataflow.Connector // nil unless the chain starts with a source
+	scalable bool                // an operator of the chain has the default parallelism
+
+	last sample
+	sums
+}
+
+// A sample is what a subtask has reported at one time.
+type sample struct {
+	at        time.Time // by the clock of its node
+	rows, lag int64     // of a source
+	lagKnown  bool
+	load      float64
+	hotShare  float64
+	splits    int
+}
+
+type sums struct {
+	seconds      float64
+	loaded       float64   // seconds in which the subtask could not have taken more rows
+	waited       float64   // those of them in which it waited for an external system
+	occupied     []float64 // seconds, by operator of the chain
+	rows, growth int64     // read, and added to the lag
+	standing     int64     // the lowest lag: unlike a burst, a backlog lasts for the whole window
+	blocked      bool      // an external system was down
+}
+
+func (m *meter) restart() {
+	m.sums = sums{standing: m.last.lag, occupied: make([]float64, len(m.chain.Operators))}
+}
+
+// add takes the reports of the subtask's operators, in the order of its chain.
+func (m *meter) add(at time.Time, operators []control.OperatorReport) {
+	head, was := &operators[0], m.last
+	seconds := max(0, at.Sub(was.at).Seconds())
+	if was.at.IsZero() {
+		seconds = 0
+	}
+	var working, waiting float64
+	for i, o := range operators {
+		working, waiting = working+o.Working, max(waiting, o.Saturated)
+		m.occupied[i] += seconds * (o.Working + o.Saturated)
+		m.blocked = m.blocked || o.Outside != ""
+	}
+	now := sample{at: at, load: min(1, max(head.Busy, working)+waiting), hotShare: head.HotShare, splits: head.Splits}
+	if m.source != nil {
+		now.rows, now.lag, now.lagKnown = head.Out, model.LagInRecords(m.source, max(0, head.Lag)), head.Lag >= 0
+	}
+	m.last, m.standing = now, min(m.standing, now.lag)
+	if seconds == 0 {
+		return
+	}
+	m.seconds += seconds
+	m.loaded += seconds * now.load
+	m.waited += seconds * waiting
+	m.rows += max(0, now.rows-was.rows)
+	if was.lagKnown && now.lagKnown {
+		m.growth += now.lag - was.lag
+	}
+}
+
+// load returns the share of the window in which the subtask was occupied. An idle one reports rarely.
+func (m *meter) load() float64 {
+	if m.seconds == 0 {
+		return m.last.load
+	}
+	return m.loaded / m.seconds
+}
+
+// slowest returns the operator that took most of the subtask's time.
+func (m *meter) slowest() dataflow.OperatorID {
+	return m.chain.Operators[slices.Index(m.occupied, slices.Max(m.occupied))]
+}
+
+// A reading describes a whole job in one window. Rates are rows a second, of all sources.
+type reading struct {
+	read, arriving float64
+	lag            float64
+	lagKnown       bool
+	behind         bool // it had a backlog throughout
+	busiest        *meter
+	furthestBehind *meter
+	partitions     map[*dataflow.Chain]int // of the chains that read Kafka
+}
+
+// measure sums the meters. It reports false if they say nothing about the load.
+func measure(meters []*meter, window time.Duration) (r reading, ok bool) {
+	r = reading{busiest: meters[0], furthestBehind: meters[0], partitions: map[*dataflow.Chain]int{}}
+	var standing float64
+	for _, m := range meters {
+		if m.last.at.IsZero() || m.blocked {
+			return r, false
+		}
+		if m.seconds > 0 {
+			r.read += float64(m.rows) / m.seconds
+			r.arriving += float64(max(0, m.rows+m.growth)) / m.seconds
+		}
+		standing += float64(m.standing)
+		r.lag += float64(m.last.lag)
+		r.lagKnown = r.lagKnown || m.last.lagKnown
+		if m.load() > r.busiest.load() {
+			r.busiest = m
+		}
+		if m.standing > r.furthestBehind.standing {
+			r.furthestBehind = m
+		}
+		if m.source != nil && m.source.Kind == "kafka" { // the splits of other sources come and go
+			r.partitions[m.chain] += m.last.splits
+		}
+	}
+	r.behind = standing > r.read*window.Seconds()/10 && (standing >= smallLag || r.busiest.load() >= mostly)
+	return r, true
+}

@@ -1,0 +1,86 @@
+package jobmanager
+
+import (
+	"context"
+	"math"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/autoscale"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// Rescale gives a running job another default parallelism: it stops at a checkpoint
+// and goes on from there. Operators whose parallelism the job fixes keep it.
+func (m *Manager) Rescale(ctx context.Context, id dataflow.JobID, parallelism int) (checkpoint.Ref, error) {
+	return m.RescaleWith(ctx, id, Rescaling{Parallelism: parallelism})
+}
+
+// A Rescaling asks for either a fixed parallelism or autoscaling.
+type Rescaling struct {
+	Parallelism        int
+	Autoscale          *fsm.Autoscale
+	FromLastCheckpoint bool // as that of Request
+}
+
+// RescaleWith is Rescale with all its options.
+func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescaling) (checkpoint.Ref, error) {
+	j := m.machine.job(id)
+	if j == nil {
+		return checkpoint.Ref{}, m.noJob(id)
+	}
+	if err := m.checkAutoscale(r.Autoscale); err != nil {
+		return checkpoint.Ref{}, err
+	}
+	next, err := j.At(r.Autoscale.Clamp(r.Parallelism))
+	if err != nil {
+		return checkpoint.Ref{}, err
+	}
+	return m.ask(ctx, id, func(id int) job.Event {
+		return job.Rescale{ID: id, Plan: next.Plan, Autoscale: r.Autoscale, FromLast: r.FromLastCheckpoint}
+	})
+}
+
+// checkAutoscale refuses what the log would refuse only after the running attempt has ended.
+func (m *Manager) checkAutoscale(a *fsm.Autoscale) error {
+	if err := a.Validate(); err != nil || a == nil {
+		return err
+	}
+	return m.knows(fsm.Command{Rescale: &fsm.Rescale{Scaling: &fsm.Scaling{Bounds: a}}})
+}
+
+// TaskManagersNeeded returns how many task managers of the present average size the jobs need. Jobs share slots, so
+// there must be enough for the widest job, and enough for the busy time of all jobs, with a slot standing for a core.
+func (m *Manager) TaskManagersNeeded() int {
+	widest, busy, now := 1, 0.0, m.opts.Clock.Now()
+	for _, j := range m.machine.jobs() {
+		if j.Phase.Terminal() || j.Phase == fsm.Suspended {
+			continue
+		}
+		widest = max(widest, job.Slots(&j.Plan))
+		d, err := m.driver(j.ID)
+		if err != nil {
+			continue
+		}
+		d.view.mu.Lock()
+		widest = max(widest, d.view.scaling.Slots)
+		report, _ := d.view.merged(now)
+		d.view.mu.Unlock()
+		for _, o := range report.Operators {
+			if o.Operator == o.Subtask.Chain {
+				busy += o.Busy
+			}
+		}
+	}
+	nodes, slots := 0, 0
+	for _, n := range m.Nodes() {
+		if n.Slots > 0 {
+			nodes, slots = nodes+1, slots+n.Slots
+		}
+	}
+	if nodes == 0 { // the first one tells their size
+		return 1
+	}
+	return int(math.Ceil(max(float64(widest), busy/autoscale.TargetLoad) * float64(nodes) / float64(slots)))
+}

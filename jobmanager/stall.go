@@ -1,0 +1,36 @@
+package jobmanager
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// barrierHolder returns the operator that a barrier waits for: the most occupied one that it has not passed, or else
+// the first such in the graph. It returns nil if the barrier has passed all, so that only uploads are left.
+func barrierHolder(g *dataflow.Graph, all []control.OperatorReport, e dataflow.Epoch) (holder *control.OperatorReport) {
+	for _, op := range g.Operators {
+		for i := range all {
+			r := &all[i]
+			if r.Operator == op.Name && r.Barrier < e && (holder == nil || occupied(r) > max(mostly, occupied(holder))) {
+				holder = r
+			}
+		}
+	}
+	return holder
+}
+
+// nameStall adds the operator that holds the barrier of a stalled checkpoint to the trouble of a job.
+func nameStall(i *Info, all []control.OperatorReport, stalled dataflow.Epoch) {
+	holder := barrierHolder(&i.Plan.Graph, all, stalled)
+	if holder == nil {
+		return
+	}
+	if i.Trouble != "" {
+		i.Trouble += "; "
+	}
+	i.Trouble += fmt.Sprintf("operator %s has held the barrier of checkpoint %d for over %v: %s",
+		holder.Operator, stalled, job.StallAfter, job.StallCure)
+}
