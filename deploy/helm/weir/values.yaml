@@ -36,6 +36,7 @@ jobManagers:
 taskManagers:
   image: ""        # if it differs from image: with more Python packages, or to upgrade after the job managers
   count: 2
+  autoscaled: false  # an autoscaler sets the count
   slots: 4
   stateBudget: ""  # memory for keyed state; 512MiB if empty
   localStorage: 20Gi  # copies of the jobs' state, which a new pod fetches again

@@ -20,7 +20,9 @@ kind: StatefulSet
 metadata: {{- include "weir.metadata" $self | nindent 2 }}
 spec:
   serviceName: {{ $n }}-taskmanager
+  {{- if not .Values.taskManagers.autoscaled }}
   replicas: {{ .Values.taskManagers.count }}
+  {{- end }}
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
