@@ -49,7 +49,7 @@ func (w *checkpointWriter) files(set *fileSet) error {
 	}
 	known := w.t.takeWritten()
 	w.written = writtenFiles{at: w.t.opts.Now(), groups: map[*fileBlock]encodedBlock{}, sidecars: map[*fileBlock]blockSidecar{}}
-	if w.written.at.Sub(known.at) > w.s.logRetention()-sidecarGrace {
+	if w.written.at.Sub(known.at) > w.s.LogRetention()-sidecarGrace {
 		known.sidecars = nil // log cleanup may take them with the checkpoint that names them
 	}
 	lo := 0

@@ -17,33 +17,6 @@ import (
 	"github.com/weirstream/weir/deltalake/internal/plainjson"
 )
 
-// upkeep does what a commit makes due: log compaction, and a Delta checkpoint at
-// every interval.
-func (t *Table) upkeep(ctx context.Context, s *Snapshot) error {
-	if s.version <= 0 {
-		return nil
-	}
-	interval, fixed := int64(10), false
-	if v := s.metadata.Configuration["delta.checkpointInterval"]; v != "" {
-		n, err := strconv.ParseInt(v, 10, 64)
-		if err != nil || n < 1 {
-			return fmt.Errorf("deltalake: property delta.checkpointInterval = %q is not a positive number", v)
-		}
-		interval, fixed = n, true
-	}
-	if !fixed {
-		interval = checkpointEvery(int64(s.files.len() + s.removes.len()))
-	}
-	err := t.maybeCompactLog(ctx, s)
-	if s.version%interval != 0 {
-		return err
-	}
-	if cerr := t.WriteCheckpoint(ctx, s); cerr != nil {
-		return errors.Join(err, cerr)
-	}
-	return errors.Join(err, t.maybeCleanLog(ctx, s))
-}
-
 // checkpointEvery returns how many commits apart the Delta checkpoints of a table with so
 // many files are. One costs in proportion to the files, some 120 bytes each, and a commit 1
 // KB: so far apart, checkpoints take about as much room as commits. Readers go through 100

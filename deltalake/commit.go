@@ -52,6 +52,8 @@ type Commit struct {
 	Filter  *Expr
 	// Reads are files of Base that were read, beside Filter.
 	Reads []*AddFile
+	// Exclusive makes every commit since Base a conflict.
+	Exclusive bool
 
 	create     bool            // version 0 or nothing
 	redefines  bool            // the new properties hold for the new rows alone
@@ -64,9 +66,8 @@ type Commit struct {
 	inputs     []string // of AppendInputs
 
 	// Of a commit that a Stage has squashed:
-	parts     []*Commit // the staged commits, for what they have read
-	txns      []Txn     // their application versions
-	exclusive bool      // it must directly follow Base
+	parts []*Commit // the staged commits, for what they have read
+	txns  []Txn     // their application versions
 }
 
 type onceKey struct{}

@@ -41,7 +41,7 @@ func (t *Table) checkConflicts(ctx context.Context, c *Commit, after int64, late
 				return err
 			}
 		}
-		if c.exclusive {
+		if c.Exclusive {
 			return &ConflictError{ConcurrentAppend, v, "took the row ids or the version that this one has written into its files"}
 		}
 	}

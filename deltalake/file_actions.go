@@ -44,30 +44,41 @@ func (t *Table) WriteVectors(ctx context.Context, files []*AddFile, deleted []Ro
 	return t.writeVectors(ctx, vectors)
 }
 
+// inlineVectorBytes is the size up to which a materialized view keeps a deletion vector in its log, which saves
+// requests for the writer and for each reader. That is about 50 rows.
+const inlineVectorBytes = 128
+
 // writeVectors stores deletion vectors in one object.
 func (t *Table) writeVectors(ctx context.Context, vectors []pendingVector) (adds []*AddFile, err error) {
-	if len(vectors) == 0 {
-		return nil, nil
-	}
 	id := uuid.New()
-	sets := make([][]byte, len(vectors))
-	for i, v := range vectors {
-		if sets[i], err = v.rows.encode(); err != nil {
+	var sets [][]byte
+	var stored []*DeletionVector
+	for _, v := range vectors {
+		set, err := v.rows.encode()
+		if err != nil {
 			return nil, err
 		}
-	}
-	file, offsets := encodeVectorFile(sets)
-	if err := t.store.Put(ctx, "deletion_vector_"+id.String()+".bin", file); err != nil {
-		return nil, fmt.Errorf("deltalake: write deletion vectors: %w", err)
-	}
-	for i, v := range vectors {
-		n := *v.add
-		n.DeletionVector = &DeletionVector{
-			StorageType: "u", PathOrInlineDv: z85Encode(id[:]), Offset: &offsets[i], SizeInBytes: int32(len(sets[i])), Cardinality: v.rows.count,
+		d := &DeletionVector{SizeInBytes: int32(len(set)), Cardinality: v.rows.count}
+		if t.opts.MaintainsView && len(set) <= inlineVectorBytes {
+			d.StorageType, d.PathOrInlineDv = "i", z85Encode(set)
+		} else {
+			d.StorageType, d.PathOrInlineDv = "u", z85Encode(id[:])
+			sets, stored = append(sets, set), append(stored, d)
 		}
-		n.DataChange = true
+		n := *v.add
+		n.DeletionVector, n.DataChange = d, true
 		n.Stats = strings.Replace(n.Stats, `"tightBounds":true`, `"tightBounds":false`, 1)
 		adds = append(adds, &n)
+	}
+	if len(sets) == 0 {
+		return adds, nil
+	}
+	file, offsets := encodeVectorFile(sets)
+	for i, d := range stored {
+		d.Offset = &offsets[i]
+	}
+	if err := t.store.Put(ctx, "deletion_vector_"+id.String()+".bin", file); err != nil {
+		return nil, fmt.Errorf("deltalake: write deletion vectors: %w", err)
 	}
 	return adds, nil
 }

@@ -177,16 +177,25 @@ func (t *Table) CompactLog(ctx context.Context, first, last int64) error {
 
 // maybeCompactLog writes the log compaction file that a commit made due.
 func (t *Table) maybeCompactLog(ctx context.Context, s *Snapshot) error {
+	n, err := s.commitsToCompact()
+	if n == 0 {
+		return err
+	}
+	return t.CompactLog(ctx, s.version+1-n, s.version)
+}
+
+// commitsToCompact returns how many commits up to this version are due for a log compaction file, or 0.
+func (s *Snapshot) commitsToCompact() (int64, error) {
 	text := s.property(compactionProperty, "")
 	if text == "" {
-		return nil
+		return 0, nil
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 2 || n > 10_000 {
-		return fmt.Errorf("deltalake: property %s = %q is not a number from 2 to 10000", compactionProperty, text)
+		return 0, fmt.Errorf("deltalake: property %s = %q is not a number from 2 to 10000", compactionProperty, text)
 	}
 	if (s.version+1)%n != 0 {
-		return nil
+		return 0, nil
 	}
-	return t.CompactLog(ctx, s.version+1-n, s.version)
+	return n, nil
 }

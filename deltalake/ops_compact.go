@@ -153,14 +153,42 @@ func weight(a *AddFile) int64 {
 	return max(a.Size, 1)
 }
 
+// smallBytes is the size up to which reading or writing files is mostly waiting for the store.
+const smallBytes = 1 << 20
+
+// rewriteBins returns the files that replace each bin, also those that it has written before an error. A table that
+// is maintained in the background rewrites its small bins concurrently, to keep up with commits to many partitions.
+func (t *Table) rewriteBins(ctx context.Context, s *Snapshot, bins [][]*AddFile, o OptimizeOptions) ([][]*AddFile, error) {
+	written := make([][]*AddFile, len(bins))
+	rewrite := func(ctx context.Context, i int) (err error) {
+		written[i], err = t.compact(ctx, s, bins[i], o)
+		return err
+	}
+	var small []int
+	for i, bin := range bins {
+		size := int64(0)
+		for _, a := range bin {
+			size += a.Size
+		}
+		if t.opts.DeferUpkeep && size <= smallBytes {
+			small = append(small, i)
+		} else if err := rewrite(ctx, i); err != nil {
+			return written, err
+		}
+	}
+	o.pace = nil
+	return written, eachAtOnce(ctx, small, rewrite)
+}
+
 // compactBins writes each bin anew and notes the changes in d.
 func (t *Table) compactBins(ctx context.Context, s *Snapshot, bins [][]*AddFile, o OptimizeOptions, d *changes) error {
 	now := t.opts.Now().UnixMilli()
-	for _, bin := range bins {
-		adds, err := t.compact(ctx, s, bin, o)
-		if err != nil {
-			return errors.Join(err, t.drop(ctx, d.adds))
-		}
+	written, err := t.rewriteBins(ctx, s, bins, o)
+	if err != nil {
+		return errors.Join(err, t.drop(ctx, append(slices.Concat(written...), d.adds...)))
+	}
+	for i, bin := range bins {
+		adds := written[i]
 		for _, a := range adds {
 			a.DataChange = false
 		}

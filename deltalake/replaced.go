@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // A replacedFile is one that a Compact of this Table merged into others.
@@ -95,16 +93,17 @@ func (t *Table) deleteReplaced(ctx context.Context, s *Snapshot, due []replacedF
 			r.Bytes += f.size
 		}
 	}
-	return t.deleteFiles(ctx, r.Files)
+	return DeleteAll(ctx, t.store, r.Files)
 }
 
-func (t *Table) deleteFiles(ctx context.Context, paths []string) error {
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(8)
-	for _, p := range paths {
-		g.Go(func() error { return t.store.Delete(ctx, p) })
+// Unswept returns the version and the time of the oldest Compact whose replaced files Sweep has yet to delete.
+func (t *Table) Unswept() (version int64, at time.Time, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if files := t.mu.replaced.files; len(files) > 0 {
+		return files[0].version, files[0].at, true
 	}
-	return g.Wait()
+	return 0, time.Time{}, false
 }
 
 // Expire is Vacuum by the table's own retention for whoever runs unasked: it deletes
@@ -115,7 +114,7 @@ func (t *Table) Expire(ctx context.Context) (*VacuumResult, error) {
 		return nil, err
 	}
 	r.Files = slices.DeleteFunc(r.Files, func(p string) bool { return !strings.HasSuffix(p, ".parquet") && !isTemp(p) })
-	return r, t.deleteFiles(ctx, r.Files)
+	return r, DeleteAll(ctx, t.store, r.Files)
 }
 
 // noteReplaced remembers what a compaction removed.

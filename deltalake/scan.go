@@ -276,6 +276,10 @@ func liveMatches(b *Batch, live []int32, filter *Expr) ([]int32, error) {
 // excludes are passed over.
 func (s *Snapshot) readFile(ctx context.Context, a *AddFile, schema *Schema, filter *Expr, batchRows int, fn func(b *Batch, first int64, live []int32) error) error {
 	deleted, err := s.table.deletedRows(ctx, a.DeletionVector)
+	if errors.Is(err, ErrNotFound) {
+		file, _ := a.DeletionVector.file() // the store was asked for it
+		return &ExpiredError{s.version, file}
+	}
 	if err != nil {
 		return err
 	}
@@ -294,7 +298,7 @@ func (s *Snapshot) readSome(ctx context.Context, logPath string, size int64, par
 	}
 	f, err := openParquet(ctx, store, path, size)
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("deltalake: data file %s is gone, perhaps vacuumed; the table was read at version %d: %w", path, s.version, ErrNotFound)
+		return &ExpiredError{s.version, path}
 	}
 	if err != nil {
 		return err

@@ -138,6 +138,9 @@ func (s *Snapshot) keepsTime() bool { return s.metadata.keepsTime() }
 func (s *Snapshot) fork() *Snapshot {
 	c := *s
 	oldest := s.table.opts.Now().Add(-s.tombstoneRetention()).UnixMilli()
+	if o := &s.table.opts; o.DeferUpkeep && !o.MaintainsView {
+		oldest -= tombstoneGrace.Milliseconds()
+	}
 	c.files = s.files.fork()
 	c.removes = s.removes.fork(func(r *RemoveFile) bool { return r.DeletionTimestamp >= oldest })
 	c.txns, c.domains = maps.Clone(s.txns), maps.Clone(s.domains)

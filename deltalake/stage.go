@@ -287,7 +287,7 @@ func (st *Stage) keepRowIDs(c *Commit, rewritten bool) {
 	}
 	if rewritten || c.Metadata != nil || c.Protocol != nil {
 		mark, _ := last.rowMark() // a damaged mark has failed the first step
-		c.exclusive, c.rowsTaken, c.Base = true, mark+1, st.base
+		c.Exclusive, c.rowsTaken, c.Base = true, mark+1, st.base
 		return
 	}
 	for _, a := range c.Adds {

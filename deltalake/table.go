@@ -32,6 +32,9 @@ type TableOptions struct {
 	ForgetRemoved bool
 	// MaintainsView allows writes to a materialized view, which otherwise fail with a *ViewError. It is for the view's job.
 	MaintainsView bool
+	// DeferUpkeep keeps Delta checkpoints, log compaction and log cleaning out of commits. The caller runs Upkeep and
+	// ExpireLog instead.
+	DeferUpkeep bool
 }
 
 func (o TableOptions) filled() (TableOptions, error) {
@@ -76,6 +79,7 @@ type Table struct {
 		cleaned   time.Time    // when old log files were last looked for
 		written   writtenFiles // of the last Delta checkpoint
 		replaced  replacements
+		deferred  deferredUpkeep
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/internal/parquet"
 )
@@ -32,7 +34,7 @@ type WriteOptions struct {
 
 // PartitionWriter writes batches that hold all columns of a table, partition
 // columns too, to one file per partition at a time. It is confined to one
-// goroutine; its memory is MaxOpen row groups and Buffer at most.
+// goroutine; its memory is MaxOpen row groups, 32 small files and Buffer at most.
 type PartitionWriter struct {
 	ctx    context.Context
 	store  Store
@@ -41,6 +43,7 @@ type PartitionWriter struct {
 	pick   []int // data columns in the table's schema
 	parts  []int // partition columns in the table's schema
 	open   map[string]*openPartition
+	ended  []*FileWriter // complete, and yet to be closed
 	adds   []*AddFile
 	rows   int64
 	folder string
@@ -198,12 +201,29 @@ func (w *PartitionWriter) write(values map[string]*string, key string, b *Batch)
 	return nil
 }
 
+// closeOne ends the file of a partition. Small files of a sink are closed later, many at once.
 func (w *PartitionWriter) closeOne(key string) error {
-	add, err := w.open[key].w.Close()
+	f := w.open[key].w
 	delete(w.open, key)
-	if add != nil {
-		w.adds = append(w.adds, add)
+	w.ended = append(w.ended, f)
+	if w.apart && len(w.parts) > 0 && f.Size() <= smallBytes && len(w.ended) < requestsAtOnce {
+		return nil
 	}
+	return w.closeEnded()
+}
+
+func (w *PartitionWriter) closeEnded() error {
+	adds := make([]*AddFile, len(w.ended))
+	var closers errgroup.Group
+	for i, f := range w.ended {
+		closers.Go(func() (err error) {
+			adds[i], err = f.Close()
+			return err
+		})
+	}
+	err := closers.Wait()
+	w.adds = append(w.adds, slices.DeleteFunc(adds, func(a *AddFile) bool { return a == nil })...)
+	w.ended = nil
 	return err
 }
 
@@ -228,6 +248,9 @@ func (w *PartitionWriter) Close() ([]*AddFile, error) {
 			return nil, errors.Join(err, w.Abort())
 		}
 	}
+	if err := w.closeEnded(); err != nil {
+		return nil, errors.Join(err, w.Abort())
+	}
 	sort.Slice(w.adds, func(i, j int) bool { return w.adds[i].Path < w.adds[j].Path })
 	return w.adds, nil
 }
@@ -238,7 +261,10 @@ func (w *PartitionWriter) Abort() error {
 	for _, p := range w.open {
 		errs = append(errs, p.w.Abort())
 	}
-	w.open, w.mixed = map[string]*openPartition{}, nil
+	for _, f := range w.ended {
+		errs = append(errs, f.Abort())
+	}
+	w.open, w.ended, w.mixed = map[string]*openPartition{}, nil, nil
 	for _, a := range w.adds {
 		errs = append(errs, w.store.Delete(context.WithoutCancel(w.ctx), decodePath(a.Path)))
 	}

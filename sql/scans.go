@@ -80,6 +80,9 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 		t.Within = e
 		return "", nil
 	default:
+		if err := snap.CheckRetained(ctx, slices.Values(files)); err != nil {
+			return "", fmt.Errorf("table %s: %w", full, err)
+		}
 		key := fmt.Sprintf("%x", sha256.Sum256([]byte(e.Text)))
 		if view, err = s.db.ViewOf(ctx, tbl, snap, &duck.Part{Files: files, Where: e, Name: key}); err != nil {
 			return "", fmt.Errorf("table %s: %w", full, err)

@@ -255,6 +255,9 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 	if s.views[t.View()] == at {
 		return nil
 	}
+	if err := snap.CheckRetained(ctx, snap.AllFiles()); err != nil {
+		return fmt.Errorf("table %s: %w", t, err)
+	}
 	text, err := s.db.ViewOf(ctx, tbl, snap, nil)
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t, err)
