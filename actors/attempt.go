@@ -189,7 +189,16 @@ func (a *Attempt) Probe(p control.Probe) {
 func (a *Attempt) Abort(e dataflow.Epoch) { a.order(abort, e) }
 
 // Complete tells that the manifest of an epoch is in force.
-func (a *Attempt) Complete(e dataflow.Epoch) { a.order(complete, e) }
+func (a *Attempt) Complete(e dataflow.Epoch) {
+	a.order(complete, e)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, d := range a.drivers {
+		for _, c := range d.commits {
+			c.completed(e)
+		}
+	}
+}
 
 // Finished tells that every sink has committed an epoch.
 func (a *Attempt) Finished(e dataflow.Epoch) { a.order(finish, e) }

@@ -23,6 +23,7 @@ type commits struct {
 	d         *driver
 	sink      dataflow.OperatorID
 	committer spi.Committer
+	complete  dataflow.Epoch // the newest that the committer was told of; guarded by the mutex of the Attempt
 
 	mu struct {
 		sync.Mutex
@@ -41,6 +42,14 @@ type commit struct {
 
 func newCommits(d *driver, sink dataflow.OperatorID, c spi.Committer) *commits {
 	return &commits{d: d, sink: sink, committer: c}
+}
+
+// completed tells an spi.Maintainer of a checkpoint, unless the message is a repetition.
+func (c *commits) completed(e dataflow.Epoch) {
+	if m, ok := c.committer.(spi.Maintainer); ok && e > c.complete {
+		c.complete = e
+		m.Completed(e)
+	}
 }
 
 // submit queues an epoch. One that is queued already is left alone, one that is

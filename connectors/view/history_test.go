@@ -20,6 +20,9 @@ type history struct {
 	rows []fact
 }
 
+// feed gives a view deletion vectors, however small it is.
+var feed = map[string]string{"delta.enableChangeDataFeed": "true"}
+
 func newHistory(seed uint64) *history {
 	h := &history{Rand: rand.New(rand.NewPCG(seed, 1))}
 	if h.Retracts = h.IntN(6) > 0; h.Retracts && h.IntN(2) == 0 {
@@ -30,6 +33,8 @@ func newHistory(seed uint64) *history {
 	}
 	if h.IntN(5) == 0 {
 		h.Properties = map[string]string{"delta.enableDeletionVectors": "false"}
+	} else if seed%3 > 0 {
+		h.Properties = feed
 	}
 	return h
 }
@@ -61,6 +66,7 @@ func (h *history) epoch() (changes []fact) {
 // play runs a history with aborted checkpoints and kills, and returns the first way in which the view is wrong.
 func play(l *lake, h *history, epochs int) error {
 	j := l.run(h.Declaration)
+	j.lagging = true
 	for i := range epochs {
 		l.wait(time.Duration(h.IntN(30)) * time.Minute)
 		j.push(h.epoch()...)

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 	"unsafe"
@@ -22,6 +21,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -104,21 +104,27 @@ func tableLines(t testing.TB, s *deltalake.Snapshot) (lines []string) {
 
 // A lake is the folder of one view, and a clock.
 type lake struct {
-	t      testing.TB
-	store  deltalake.Store
-	micros atomic.Int64
-	epoch  dataflow.Epoch
+	t     testing.TB
+	store deltalake.Store
+	clock clock.Clock // a *clock.Fake, which runs maintenance while it is moved, or that of a synctest bubble
+	epoch dataflow.Epoch
 }
 
 func newLake(t testing.TB) *lake {
-	l := &lake{t: t}
-	l.micros.Store(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro())
+	l := &lake{t: t, clock: clock.NewFake(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
 	l.store = deltalake.NewMemoryStore(l.now)
 	return l
 }
 
-func (l *lake) now() time.Time       { return time.UnixMicro(l.micros.Load()) }
-func (l *lake) wait(d time.Duration) { l.micros.Add(d.Microseconds()) }
+func (l *lake) now() time.Time { return l.clock.Now() }
+
+func (l *lake) wait(d time.Duration) {
+	if fake, ok := l.clock.(*clock.Fake); ok {
+		fake.Advance(d)
+	} else {
+		time.Sleep(d)
+	}
+}
 
 func (l *lake) table() *deltalake.Table {
 	l.t.Helper()
@@ -153,7 +159,8 @@ type job struct {
 	operators *streamtest.Harness
 	connector dataflow.Connector
 	retracts  bool
-	written   int // outputs of the operators that checkpoints hold
+	written   int  // outputs of the operators that checkpoints hold
+	lagging   bool // maintenance misses its proof of ownership after every other checkpoint
 
 	memory    *jobmem.Operator
 	writer    spi.Writer
@@ -207,16 +214,21 @@ func (j *job) stop() {
 	if j.writer != nil {
 		check(j.t, j.writer.Close())
 	}
-	j.writer, j.carried = nil, nil
+	if j.committer != nil {
+		check(j.t, j.committer.Close())
+	}
+	j.writer, j.committer, j.carried = nil, nil, nil
 }
 
 // start restores the last complete checkpoint, and commits it again.
 func (j *job) start() (err error) {
 	j.stop()
 	ctx, sink := j.t.Context(), driver.Sink{Store: func(context.Context, string) (deltalake.Store, error) { return j.store, nil }}
+	sink.Clock = j.clock
 	env := spi.Env{
 		Pipeline: dataflow.Pipeline(j.name), Operator: "out", Parallelism: 1, Connector: j.connector,
-		Log: slog.New(failOnWarning{t: j.t}), Now: j.micros.Load, Count: func(string, int64) {},
+		Log: slog.New(failOnWarning{t: j.t}), Now: func() int64 { return j.now().UnixMicro() },
+		Count: func(string, int64) {},
 		Wake: func() {
 			select {
 			case j.wake <- struct{}{}:
@@ -318,6 +330,10 @@ func (j *job) completeCheckpoint() { j.complete, j.carried = j.barrier(), nil }
 
 func (j *job) commit() error {
 	_, err := j.committer.Commit(j.t.Context(), j.complete.epoch, j.complete.handles)
+	if j.lagging && j.complete.epoch%2 == 0 {
+		j.clock.(*clock.Fake).Jump(2 * time.Minute)
+	}
+	j.wait(0)
 	return err
 }
 

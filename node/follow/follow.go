@@ -14,6 +14,7 @@ import (
 	"slices"
 	"time"
 
+	delta "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -44,7 +45,7 @@ type Options struct {
 
 // Run runs a query until its inputs or ctx end. Its changes go to the sink console.
 func Run(ctx context.Context, job *sqljob.Job, o Options) (err error) {
-	dir, err := os.MkdirTemp(o.Cluster.Dir, "weir-follow-*")
+	dir, err := os.MkdirTemp(o.Cluster.Dir, delta.QueryPrefix+"*")
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,7 @@
 package spi
 
+import "github.com/weirstream/weir/dataflow"
+
 // An Idler is a Reader, Writer or Committer that lets its job skip periodic checkpoints while nothing changes.
 // A job skips them only if all its readers and writers are Idlers. A Committer or a Runner need not be one.
 //
@@ -22,4 +24,13 @@ type Idler interface {
 type Fencer interface {
 	// Fences reports whether this writer needs that proof. It is asked once.
 	Fences() bool
+}
+
+// A Maintainer is a Committer that also works in the background, such as to delete old files. Before it does so in an
+// idle job, it asks for a checkpoint, which only the cluster that owns the pipeline can complete.
+type Maintainer interface {
+	Idler
+	// Completed tells that a checkpoint has just completed, also one without handles for this sink. It is called from
+	// any goroutine, and must not block.
+	Completed(epoch dataflow.Epoch)
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
@@ -224,9 +226,6 @@ func (m *mirror) checkBound(ctx context.Context, name string, portions []portion
 		if !errors.As(err, new(*deltalake.ReplacedError)) {
 			return err
 		}
-		if k.compactor != nil {
-			k.compactor.close()
-		}
 		delete(m.tables, name)
 		return nil
 	}
@@ -238,17 +237,23 @@ func (m *mirror) checkBound(ctx context.Context, name string, portions []portion
 
 // firstMissing returns the path of the first of some files that is not in the store, or "".
 func firstMissing(ctx context.Context, store deltalake.Store, adds []*deltalake.AddFile) (string, error) {
-	for _, a := range adds {
-		path, err := url.PathUnescape(a.Path)
-		if err == nil {
-			_, err = store.Stat(ctx, path)
-		}
-		if errors.Is(err, deltalake.ErrNotFound) {
-			return a.Path, nil
-		}
-		if err != nil {
-			return "", err
-		}
+	missing := make([]bool, len(adds))
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(32)
+	for i, a := range adds {
+		g.Go(func() error {
+			path, err := url.PathUnescape(a.Path)
+			if err == nil {
+				_, err = store.Stat(ctx, path)
+			}
+			if missing[i] = errors.Is(err, deltalake.ErrNotFound); missing[i] {
+				return nil
+			}
+			return err
+		})
 	}
-	return "", nil
+	if err := g.Wait(); err != nil || !slices.Contains(missing, true) {
+		return "", err
+	}
+	return adds[slices.Index(missing, true)].Path, nil
 }

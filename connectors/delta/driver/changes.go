@@ -25,6 +25,11 @@ type changeWriter struct{ come, gone *writer }
 // Start has nothing to wait for.
 func (w *changeWriter) Start(context.Context) error { return nil }
 
+// NeedsCheckpoint implements spi.Idler.
+func (w *changeWriter) NeedsCheckpoint() bool {
+	return w.come.NeedsCheckpoint() || w.gone.NeedsCheckpoint()
+}
+
 // Write implements spi.Writer.
 func (w *changeWriter) Write(b spi.Batch, from int) (consumed int, err error) {
 	if err := errors.Join(w.come.filer.failed(), w.gone.filer.failed()); err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
@@ -27,14 +28,15 @@ const commitTries = 8
 // A committer adds the files of an epoch in one commit.
 type committer struct {
 	*opened
+	maintained
 	env  spi.Env
 	app  string
 	spec *deltalake.FileSpec // that files are expected to be written for
 	mine dataflow.Epoch      // newest epoch that this committer committed itself
 
-	compactor *compactor // nil: nothing is compacted
-
-	merging *jobmem.Reservation // of the upsert that is running
+	merging  *jobmem.Reservation // of the upsert that is running
+	upkeep   *upkeep
+	compacts bool
 }
 
 // OpenCommitter opens or creates the table.
@@ -44,12 +46,11 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 		return nil, err
 	}
 	c := &committer{opened: o, env: env, app: appID(env), spec: o.snap.FileSpec()}
-	if o.cfg.compact {
-		c.compactor = newCompactor(o, env, s.clock())
-	}
+	c.tasks = maintenance.NewScheduler(ctx, s.clock(), env.Log)
+	c.upkeep, c.compacts = c.newUpkeep(o.table, o.cfg, env, s.clock()), o.cfg.compact
 	Announce(ctx, env.Operator, o.cfg.location, o.table)
 	if o.cfg.replaces {
-		return &replacer{main: c}, nil
+		return &replacer{maintained: c.maintained, main: c}, nil
 	}
 	return c, nil
 }
@@ -143,8 +144,9 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if r.Upkeep != nil {
 		c.env.Log.Warn("delta sink: upkeep of the table failed and is tried again", "table", c.cfg.path.String(), "version", r.Version, "error", r.Upkeep)
 	}
-	if c.compactor != nil {
-		c.compactor.added(adds)
+	c.upkeep.committed()
+	if c.compacts {
+		c.upkeep.added(adds)
 	}
 	return fmt.Sprintf("version %d", r.Version), nil
 }
@@ -258,12 +260,4 @@ func digest(adds []*deltalake.AddFile) string {
 		h.Write([]byte{0})
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
-}
-
-// Close ends the compaction at hand; what it did not commit is dropped.
-func (c *committer) Close() error {
-	if c.compactor != nil {
-		c.compactor.close()
-	}
-	return nil
 }

@@ -9,12 +9,12 @@
 // epoch in one commit with txn(appId = pipeline/sink, version = epoch), which makes
 // it idempotent.
 //
-// A table that gets files with every epoch would drown in small ones, so a compactor
-// beside the committer merges them by commits of its own, without row changes.
+// A table that gets files with every epoch would drown in small ones, so tasks of
+// package maintenance merge them by commits of their own, without row changes.
 //
 // Concurrency: a Writer belongs to its subtask's turn; the mutex of its filer
 // guards what they and the closers of files share. A Committer is used by one
-// goroutine; its compactor is another one, which shares only the table with it.
+// goroutine; its maintenance runs on others, which share the table with it.
 //
 // Durability: a file is durable when Prepare answers, rows are in the table when
 // Commit does. Files of aborted epochs ride with the next complete one; files that

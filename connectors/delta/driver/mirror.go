@@ -238,6 +238,13 @@ func (w *mirrorWriter) Finished(epoch dataflow.Epoch) {
 	w.Stager.Finished(epoch)
 }
 
+// NeedsCheckpoint implements spi.Idler. One more checkpoint records the versions that the last commit has made.
+func (w *mirrorWriter) NeedsCheckpoint() bool {
+	w.bound.mu.Lock()
+	defer w.bound.mu.Unlock()
+	return len(w.bound.changed) > 0
+}
+
 // batchesOf reads the rows of a portion.
 func batchesOf(ctx context.Context, store deltalake.Store, p portion, each func(b *column.Batch) error) error {
 	text, err := store.Get(ctx, p.Object)

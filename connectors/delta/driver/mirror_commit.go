@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -24,6 +25,7 @@ import (
 
 // A mirror is the spi.Committer of a Mirror.
 type mirror struct {
+	maintained
 	env    spi.Env
 	app    string
 	box    *outbox.Box
@@ -34,10 +36,10 @@ type mirror struct {
 
 // A kept is a table that is kept as one of the database is.
 type kept struct {
-	path      string
-	store     deltalake.Store
-	table     *deltalake.Table // nil: there is none yet
-	compactor *compactor
+	path   string
+	store  deltalake.Store
+	table  *deltalake.Table // nil: there is none yet
+	upkeep *upkeep          // nil before the first commit
 }
 
 // OpenCommitter opens the outbox. Tables are opened when they change.
@@ -47,23 +49,13 @@ func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, 
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
 	return &mirror{
-		env: env, app: appID(env), box: box, stores: s.Stores,
+		maintained: maintained{maintenance.NewScheduler(ctx, s.Clock, env.Log)}, env: env, app: appID(env), box: box, stores: s.Stores,
 		clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{},
 	}, nil
 }
 
 // Check has nothing to compare: what is done again changes nothing.
 func (*mirror) Check(context.Context, dataflow.Epoch) error { return nil }
-
-// Close ends the compactions.
-func (m *mirror) Close() error {
-	for _, k := range m.tables {
-		if k.compactor != nil {
-			k.compactor.close()
-		}
-	}
-	return nil
-}
 
 // Commit makes a version of each table that changed.
 func (m *mirror) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
@@ -116,7 +108,7 @@ func (m *mirror) open(ctx context.Context, name string) (*kept, error) {
 		return nil, err
 	}
 	m.tables[name] = k
-	k.table, err = deltalake.Open(ctx, k.store, deltalake.TableOptions{Engine: "weir", NoAutoCompact: true})
+	k.table, err = deltalake.Open(ctx, k.store, committerOptions)
 	if errors.Is(err, deltalake.ErrNotFound) {
 		return k, nil
 	}
@@ -155,7 +147,7 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 		return 0, fmt.Errorf("there is no table in %s, and what becomes of it is no copy: start the job without its state, and it is copied anew: %w", tablePath(k.path), spi.ErrStop)
 	case k.table == nil:
 		k.table, err = deltalake.CreateFrom(once, k.store, deltalake.CreateOptions{
-			Schema: s.schema, Properties: map[string]string{"delta.enableDeletionVectors": "true"}, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true},
+			Schema: s.schema, Properties: map[string]string{"delta.enableDeletionVectors": "true"}, Table: committerOptions,
 		}, s.whole(ctx, m.box), deltalake.WriteOptions{})
 	case s.begun != nil:
 		_, err = k.table.Overwrite(once, s.whole(ctx, m.box), deltalake.OverwriteOptions{Schema: s.schema})
@@ -173,7 +165,7 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 		return 0, err
 	}
 	Announce(ctx, m.env.Operator, k.path, k.table)
-	m.compact(k)
+	m.maintain(k)
 	return k.table.Latest().Version(), nil
 }
 
@@ -284,19 +276,25 @@ func (s *sum) filled(have *deltalake.Snapshot, epoch dataflow.Epoch) (map[string
 	return out, nil
 }
 
-// compact lets small files be merged beside the commits.
-func (m *mirror) compact(k *kept) {
+// maintain schedules what a commit has made due. A table is compacted and vacuumed once it has had many small files.
+func (m *mirror) maintain(k *kept) {
 	s := k.table.Latest()
-	if k.compactor == nil {
-		k.compactor = newCompactor(&opened{cfg: &config{path: tablePath(k.path), minFiles: 10, fileSize: s.TargetFileSize()}, table: k.table}, m.env, m.clock)
+	if k.upkeep == nil {
+		cfg := &config{path: tablePath(k.path), location: k.path, minFiles: 10, fileSize: s.TargetFileSize()}
+		k.upkeep = m.newUpkeep(k.table, cfg, m.env, m.clock)
 	}
+	u := k.upkeep
+	u.committed()
 	var small []*deltalake.AddFile
 	for f := range s.AllFiles() {
-		if f.Size < k.compactor.opts.TargetBytes*3/4 {
+		if f.Size < u.cfg.fileSize*3/4 {
 			small = append(small, f)
 		}
 	}
-	if len(small) >= k.compactor.opts.MinFiles {
-		k.compactor.added(small)
+	if len(small) >= u.cfg.minFiles {
+		u.added(small)
+	} else if u.recent != nil {
+		u.added(nil)
 	}
+	u.written.Store(s.Timestamp().UnixMilli()) // a mirror prepares its rows outside the table
 }

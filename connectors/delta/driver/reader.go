@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -33,8 +32,8 @@ type reader struct {
 	arena  spi.Arena
 
 	// Of the turn.
-	agreed string        // where the start that was agreed on stands, to be deleted
-	noted  time.Duration // monotonic time when progress was last noted
+	agreed string // where the start that was agreed on stands, to be deleted
+	notes  noteKeeper
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -203,6 +202,7 @@ func (r *reader) Close() error {
 	r.changed.Broadcast()
 	r.mu.Unlock()
 	r.wg.Wait()
+	r.notes.close()
 	if r.watch.Follower != nil {
 		r.watch.Close()
 	}

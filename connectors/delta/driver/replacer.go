@@ -105,6 +105,7 @@ func (c *config) stages(table *deltalake.Table, env spi.Env) bool {
 //
 // The writers know nothing of the staging log, which has the table's id and definition.
 type replacer struct {
+	maintained
 	main   *committer
 	staged *committer // nil until it is needed
 }
@@ -119,9 +120,6 @@ func (r *replacer) Check(ctx context.Context, restored dataflow.Epoch) error {
 	}
 	return r.staged.Check(ctx, restored)
 }
-
-// Close implements spi.Committer.
-func (r *replacer) Close() error { return r.main.Close() }
 
 func (r *replacer) stages() bool { return r.main.cfg.stages(r.main.table, r.main.env) }
 
@@ -174,8 +172,9 @@ func (r *replacer) openStaging(ctx context.Context) error {
 		}
 		o := *r.main.opened
 		o.table, o.snap = table, table.Latest()
-		// It has no compactor, whose vacuum would delete the table's files.
+		// It does not compact, because its vacuum would delete the table's files.
 		r.staged = &committer{opened: &o, env: r.main.env, app: r.main.app, spec: o.snap.FileSpec()}
+		r.staged.upkeep = r.newUpkeep(table, o.cfg, r.main.env, r.main.upkeep.clock)
 	}
 	have := r.staged.table.Latest()
 	if have.Metadata().SchemaString == metadata.SchemaString && maps.Equal(have.Metadata().Configuration, metadata.Configuration) && reflect.DeepEqual(have.Protocol(), snap.Protocol()) {
@@ -191,8 +190,7 @@ func (r *replacer) openStaging(ctx context.Context) error {
 // openStagingLog opens a log. If there is none, it writes the first commit itself, because deltalake.Create would make
 // another id and other physical names of columns.
 func openStagingLog(ctx context.Context, store StagingStore, p *deltalake.Protocol, m *deltalake.Metadata) (*deltalake.Table, error) {
-	options := deltalake.TableOptions{Engine: "weir", NoAutoCompact: true}
-	table, err := deltalake.Open(ctx, store, options)
+	table, err := deltalake.Open(ctx, store, committerOptions)
 	if !errors.Is(err, deltalake.ErrNotFound) {
 		return table, err
 	}
@@ -205,7 +203,7 @@ func openStagingLog(ctx context.Context, store StagingStore, p *deltalake.Protoc
 	if err != nil && !errors.Is(err, deltalake.ErrExists) {
 		return nil, err
 	}
-	return deltalake.Open(ctx, store, options)
+	return deltalake.Open(ctx, store, committerOptions)
 }
 
 // replace gives the table the rows of the staging log, and returns the version that has them.
@@ -242,8 +240,7 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 	failpoint.Hit(failpoint.DeltaAfterPut, failpoint.Int("epoch", int64(epoch)))
 	Announce(ctx, c.env.Operator, c.cfg.location, c.table)
 	c.mine, r.staged = epoch, nil
-	if err := r.stagingLogs().DeleteLog(ctx); err != nil {
-		c.env.Log.Warn("delta sink: the staging log of a rebuild was not deleted; the next rebuild tries again", "table", c.cfg.path.String(), "error", err)
-	}
+	c.upkeep.committed()
+	r.stagingLogs().DiscardLog(r.tasks, c.cfg.path.String())
 	return done.Version, nil
 }

@@ -16,6 +16,7 @@ import (
 // A reshapable is a writer of record.Rows whose columns can change between two rows.
 type reshapable interface {
 	spi.Writer
+	spi.Idler
 	// reshape says that the rows that follow have a schema, and go to files of spec. The columns with which the writer
 	// was opened keep their positions. After an error the writer must be closed.
 	reshape(schema *deltalake.Schema, spec *deltalake.FileSpec) error

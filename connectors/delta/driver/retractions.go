@@ -32,7 +32,6 @@ func (r *reading) retracts() bool { return r.follow == spec.FollowChanges }
 // retractions reads the rows of the table, and then each commit as the rows that go and come. One subtask reads all, so
 // that no retraction is ahead of its row at a checkpoint.
 func (r *reader) retractions(at place) error {
-	r.note(at.Version)
 	version := at.Version - 1
 	if at.Initial {
 		version++

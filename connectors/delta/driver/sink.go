@@ -25,7 +25,7 @@ const (
 // Sink is the spi.SinkDriver of kind "delta".
 type Sink struct {
 	Store tablestore.Opener // opens a table's store; nil opens only local folders
-	Clock clock.Clock       // of compactions; the wall clock
+	Clock clock.Clock       // of maintenance; the wall clock
 }
 
 func (s Sink) clock() clock.Clock {
@@ -103,7 +103,7 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
 		Schema: rowtype.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
-		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget},
+		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget, DeferUpkeep: !forget},
 	})
 	if err != nil {
 		return nil, explain(cfg, err)

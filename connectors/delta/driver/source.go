@@ -130,6 +130,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	}
 	r.changed = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.notes.start(ctx, r)
 	r.watchLog(ctx)
 	if r.has() {
 		r.wg.Go(r.follow)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/delta"
 	filesdecl "github.com/weirstream/weir/connectors/files"
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
@@ -324,10 +325,12 @@ func TestSweepWaitsForReaders(t *testing.T) {
 	for i := range 3 {
 		s.add(table, items(3*i, 3*i+3))
 	}
-	r := openReader[item](s, env[item](s, 0, 1, "look_interval", "1ms"), nil)
+	e := env[item](s, 0, 1, "look_interval", "1ms")
+	e.Attempt = 1
+	r := openReader[item](s, e, nil)
 	defer r.Close()
 	unread := func(ctx context.Context) (int64, error) {
-		return FirstUnread(ctx, table.Store(), table.Latest().Version()+1, time.Now())
+		return maintenance.FirstUnread(ctx, table.Store(), table.Latest().Version()+1, time.Now())
 	}
 	until := func(version int64) {
 		t.Helper()

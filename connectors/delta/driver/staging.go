@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"iter"
 	"strings"
+	"time"
 
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/stream/spi"
@@ -98,8 +100,14 @@ func (s StagingStore) Delete(ctx context.Context, path string) error {
 	return s.Store.Delete(ctx, s.moved(path))
 }
 
-// DeleteLog deletes the staging log, and no data file.
-func (s StagingStore) DeleteLog(ctx context.Context) error {
+// DiscardLog deletes the staging log in the background, and no data file.
+func (s StagingStore) DiscardLog(tasks *maintenance.Scheduler, table string) {
+	run := func(ctx context.Context) (time.Duration, error) { return maintenance.Done, s.deleteLog(ctx) }
+	tasks.Add(maintenance.Work{Name: "staging log deletion", Table: table, Run: run, FinishOnClose: true}).Schedule(0)
+}
+
+// deleteLog deletes the oldest files first, so that what is left has no gap.
+func (s StagingStore) deleteLog(ctx context.Context) error {
 	for info, err := range s.Store.List(ctx, s.Dir, "") {
 		if err == nil {
 			err = s.Store.Delete(ctx, info.Path)

@@ -67,7 +67,6 @@ func (f *run) revise(rows spi.Batch) {
 
 // static gives the first version and then what changes at each refresh, from a place on.
 func (r *reader) static(at place) (err error) {
-	r.note(at.Version)
 	for {
 		if at.Initial || at.To != 0 {
 			if at, err = r.differences(at); err != nil {

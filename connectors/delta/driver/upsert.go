@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -110,20 +109,14 @@ func (c *committer) upsert(ctx context.Context, tx deltalake.Commit, prepared []
 		var merged []string
 		for _, f := range prepared {
 			for _, a := range f.Adds {
-				merged = append(merged, a.Path)
+				merged = append(merged, c.table.Objects(a)...)
 			}
 			if f.Deleted != "" {
 				merged = append(merged, f.Deleted)
 			}
 		}
-		for _, file := range merged {
-			path, err := url.PathUnescape(file)
-			if err == nil {
-				err = c.table.Store().Delete(ctx, path)
-			}
-			if err != nil {
-				c.env.Log.Debug("delta sink: a merged file is left to the next vacuum", "table", c.cfg.path.String(), "file", file, "error", err)
-			}
+		if err := deltalake.DeleteAll(ctx, c.table.Store(), merged); err != nil {
+			c.env.Log.Debug("delta sink: merged files are left to a vacuum", "table", c.cfg.path.String(), "error", err)
 		}
 	}
 	return &deltalake.CommitResult{Version: m.Version, Snapshot: c.table.Latest()}, nil

@@ -45,6 +45,8 @@ type writer struct {
 	since  int64       // processing time at which rows began to wait; 0: none do
 	looked int64       // processing time of the last look at the table
 	late   bool        // the next Prepare is due: rows have gone without a tail
+
+	handedOver bool // the last Prepare gave rows to the committer
 }
 
 // writerState is what a writer keeps in the checkpoint.
@@ -370,6 +372,7 @@ func (w *writer) due(last bool) bool {
 // their rows.
 func (w *writer) Prepare(epoch dataflow.Epoch, last bool, done func(spi.Prepared, error)) {
 	since, due := w.since, w.due(last)
+	w.handedOver = due && (since != 0 || w.late)
 	if w.split == nil {
 		w.flush(command{part: w.whole, tail: !due, seal: due})
 	} else {
@@ -447,6 +450,10 @@ func (w *writer) prepared(r filed, due bool, since int64) (p spi.Prepared, err e
 	}
 	return p, err
 }
+
+// NeedsCheckpoint implements spi.Idler. Rows that wait need one when commit_interval is over. After a commit, one more
+// records the table's new version, by which a restore recognizes an older copy of the table.
+func (w *writer) NeedsCheckpoint() bool { return w.handedOver || w.since != 0 && w.due(false) }
 
 // Finished needs nothing: the files belong to the table.
 func (w *writer) Finished(dataflow.Epoch) {}

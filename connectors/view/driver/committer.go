@@ -3,16 +3,17 @@ package driver
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
@@ -30,10 +31,21 @@ const (
 // A committer is the only writer of a view's log.
 type committer struct {
 	*target
-	restored      dataflow.Epoch
-	main, staging *log // nil: there is none, or it was not opened yet
-	orphansAt     time.Time
+	upkeep
+	restored dataflow.Epoch
+	// positionsDue is when, in microseconds, input positions that have moved without rows are to be committed, or 0.
+	positionsDue atomic.Int64
+
+	busy          chan struct{} // the lock of the rest, and of the logs
+	main, staging *log          // nil: there is none, or it was not opened yet
+	// active is the one of them that the last checkpoint went to. After an error it is nil, and they are read again.
+	active  *log
+	written time.Time // of the newest committed file; files of later checkpoints are younger
+	garbage []string  // objects that no version names
 }
+
+func (c *committer) lock()   { c.busy <- struct{}{} }
+func (c *committer) unlock() { <-c.busy }
 
 // OpenCommitter implements spi.SinkDriver.
 func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
@@ -42,7 +54,9 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 		return nil, err
 	}
 	t.reportExposed(ctx)
-	return &committer{target: t, orphansAt: t.now().Add(time.Hour)}, nil
+	c := &committer{target: t, busy: make(chan struct{}, 1)}
+	c.addTasks(maintenance.NewScheduler(ctx, s.Clock, env.Log))
+	return c, nil
 }
 
 // Check implements spi.Committer. writer.Start compares the state with the table, once that has all restored commits.
@@ -52,7 +66,16 @@ func (c *committer) Check(_ context.Context, restored dataflow.Epoch) error {
 }
 
 // Close implements spi.Committer.
-func (*committer) Close() error { return nil }
+func (c *committer) Close() error {
+	c.tasks.Close()
+	return nil
+}
+
+// NeedsCheckpoint implements spi.Idler.
+func (c *committer) NeedsCheckpoint() bool {
+	due := c.positionsDue.Load()
+	return due != 0 && c.env.Now() >= due || c.tasks.NeedsCheckpoint()
+}
 
 // Commit implements spi.Committer.
 func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
@@ -60,30 +83,46 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if err != nil {
 		return "", c.explain(err)
 	}
-	l, err := c.logOf(ctx, cp)
-	if err == nil {
-		err = c.apply(ctx, l, cp)
+	result, changed, err := c.commitLocked(ctx, cp)
+	if err != nil {
+		return "", c.explain(err)
+	}
+	c.tasks.Proved()
+	if changed {
+		c.maintain(ctx, cp.ended)
+	}
+	return result, nil
+}
+
+// commitLocked also reports whether the log is at another version than it was known to be. Nobody else should write
+// the view, so its log is read only after a commit has failed.
+func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result string, changed bool, err error) {
+	c.lock()
+	defer c.unlock()
+	l := c.active
+	c.active = nil
+	var before *deltalake.Snapshot
+	if l != nil {
+		before = l.snap
+	}
+	if l == nil || l.staging || l.record.Build != cp.build || c.apply(ctx, l, cp) != nil {
+		l, err = c.logOf(ctx, cp)
+		if err == nil {
+			err = c.apply(ctx, l, cp)
+		}
 	}
 	if err == nil && l.staging && c.ready(cp) {
 		err = c.publish(ctx, cp)
 	}
 	if err != nil {
-		return "", c.explain(err)
+		return "", false, err
 	}
 	if c.staging != nil {
-		c.warn("old files were not deleted", c.staging.sweeper.sweep(ctx, c.target, c.staging))
-		return "staged", nil
+		c.active, result = c.staging, "staged"
+	} else {
+		c.active, result = c.main, fmt.Sprintf("version %d", c.main.snap.Version())
 	}
-	l = c.main
-	c.warn("old files were not deleted", errors.Join(l.sweeper.sweep(ctx, c.target, l), c.deleteOrphans(ctx)))
-	return fmt.Sprintf("version %d", l.snap.Version()), nil
-}
-
-// warn logs the failure of work that a later commit does again.
-func (c *committer) warn(what string, err error) {
-	if err != nil && !errors.Is(err, context.Canceled) {
-		c.env.Log.Warn("materialized view: "+what+"; a later commit tries again", "error", c.explain(err))
-	}
+	return result, c.active.snap != before, nil
 }
 
 // current returns l at its newest version. If l is nil, it opens the log of a store.
@@ -138,11 +177,13 @@ func (c *committer) hasCheckpoint(l *log, cp *checkpoint) (bool, error) {
 
 // apply commits a checkpoint to a log, unless that has it or it says nothing new.
 func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
+	c.positionsDue.Store(0)
 	if has, err := c.hasCheckpoint(l, cp); has || err != nil {
 		return err
 	}
-	tx := deltalake.Commit{Operation: "STREAMING UPDATE", Parameters: map[string]string{"queryId": c.job(), "epochId": strconv.FormatUint(uint64(cp.epoch), 10)}}
-	if err := c.redefine(l, &tx); err != nil {
+	tx := c.begin("STREAMING UPDATE")
+	tx.Parameters = map[string]string{"queryId": c.job(), "epochId": strconv.FormatUint(uint64(cp.epoch), 10)}
+	if err := c.redefine(l, tx); err != nil {
 		return err
 	}
 	inputs, err := json.Marshal(cp.inputs)
@@ -152,6 +193,9 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	moved := string(inputs) != l.inputs || !reflect.DeepEqual(cp.watermark, l.record.Watermark)
 	due := cp.ended || c.now().Sub(l.snap.Timestamp()) >= positionsEvery
 	if len(cp.changes) == 0 && tx.Metadata == nil && l.record.Build != "" && !(moved && due) {
+		if moved {
+			c.positionsDue.Store(l.snap.Timestamp().Add(positionsEvery).UnixMicro())
+		}
 		return nil
 	}
 	x, err := l.index(ctx)
@@ -159,8 +203,7 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 		return err
 	}
 	l.files = nil // it is ahead of the log until the commit is made
-	changed, err := c.changeFiles(ctx, l, x, cp.changes, &tx)
-	if err != nil {
+	if err := c.changeFiles(ctx, l, x, cp.changes, tx); err != nil {
 		return err
 	}
 	if err := c.commitCheckpoint(ctx, l, tx, cp, l.record.Replaced); err != nil {
@@ -168,16 +211,15 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	}
 	l.files = x
 	for _, h := range cp.changes {
-		if isObject(h.Deletes) {
-			c.warn("old files were not deleted", c.store.Delete(ctx, h.Deletes))
+		for _, a := range h.Adds {
+			c.written = time.UnixMilli(a.ModificationTime)
 		}
 	}
-	c.warn("files were not compacted", c.compact(ctx, l, changed))
 	return nil
 }
 
 // redefine lets a commit bring the table's metadata up to the declaration, if they differ.
-func (c *committer) redefine(l *log, tx *deltalake.Commit) error {
+func (c *committer) redefine(l *log, tx *transaction) error {
 	declared := c.creation()
 	if exposed := c.exposed(l); exposed != "" {
 		declared.Properties[viewscript.ExposedProperty] = exposed
@@ -194,68 +236,6 @@ func (c *committer) redefine(l *log, tx *deltalake.Commit) error {
 	return nil
 }
 
-// changeFiles applies handles to the index, and adds the actions that do the same to a commit. It returns the number of
-// rows that came or went.
-func (c *committer) changeFiles(ctx context.Context, l *log, x *fileIndex, changes []handle, tx *deltalake.Commit) (int64, error) {
-	touched, isNew := map[*dataFile]bool{}, map[*dataFile]bool{}
-	var added, deleted int64
-	for _, h := range changes {
-		files, err := x.load(ctx, l.table, h.Adds)
-		if err != nil {
-			return 0, err
-		}
-		for _, f := range files {
-			touched[f], isNew[f], added = true, true, added+f.rows
-		}
-		ids, err := loadIDs(ctx, c.store, h.Deletes)
-		if err == nil {
-			err = x.delete(ids, touched)
-		}
-		if err != nil {
-			return 0, err
-		}
-		for _, r := range ids {
-			deleted += int64(r.n)
-		}
-	}
-	var marked []*dataFile
-	for _, f := range slices.SortedFunc(maps.Keys(touched), olderFirst) {
-		if !isNew[f] {
-			tx.Removes = append(tx.Removes, f.add.Removal(c.now(), true))
-		}
-		switch {
-		case f.live == 0:
-			x.remove(f)
-		case f.live == f.rows:
-			tx.Adds = append(tx.Adds, f.add)
-		case c.usesVectors():
-			marked = append(marked, f)
-		default:
-			rest, err := c.rewrite(ctx, l, []*dataFile{f})
-			if err != nil {
-				return 0, err
-			}
-			x.replace([]*dataFile{f}, rest)
-			tx.Adds = append(tx.Adds, rest.add)
-		}
-	}
-	tx.Metrics = map[string]string{"numOutputRows": strconv.FormatInt(added, 10), "numDeletedRows": strconv.FormatInt(deleted, 10)}
-	return added + deleted, writeVectors(ctx, l.table, marked, tx)
-}
-
-func writeVectors(ctx context.Context, table *deltalake.Table, files []*dataFile, tx *deltalake.Commit) error {
-	adds, deleted := make([]*deltalake.AddFile, len(files)), make([]deltalake.RowBitmap, len(files))
-	for i, f := range files {
-		adds[i], deleted[i] = f.add, f.deleted
-	}
-	adds, err := table.WriteVectors(ctx, adds, deleted)
-	for i, a := range adds {
-		files[i].add = a
-	}
-	tx.Adds = append(tx.Adds, adds...)
-	return err
-}
-
 // publish replaces the rows and the definition of the view by those of the staging log.
 func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 	if c.staging.record.Changed != cp.after { // an older checkpoint is committed again
@@ -269,12 +249,13 @@ func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 			return err
 		}
 	}
-	main, tx := c.main, deltalake.Commit{Operation: "REFRESH MATERIALIZED VIEW", Parameters: map[string]string{"queryId": c.job()}}
-	if err := c.redefine(main, &tx); err != nil {
+	main, tx := c.main, c.begin("REFRESH MATERIALIZED VIEW")
+	tx.Parameters = map[string]string{"queryId": c.job()}
+	if err := c.redefine(main, tx); err != nil {
 		return err
 	}
 	for _, a := range main.snap.Files() {
-		tx.Removes = append(tx.Removes, a.Removal(c.now(), true))
+		tx.remove(a, true)
 	}
 	for _, a := range c.staging.snap.Files() {
 		add := *a
@@ -290,12 +271,15 @@ func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 	}
 	staging := c.staging
 	main.files, c.staging = staging.files, nil
-	c.warn("the staging log was not deleted", errors.Join(staging.sweeper.sweep(ctx, c.target, staging), c.stagingStore(cp.build).DeleteLog(ctx)))
+	for _, r := range staging.retired.known {
+		c.discard(r.paths)
+	}
+	c.stagingStore(cp.build).DiscardLog(c.tasks, c.name())
 	return nil
 }
 
 // commitCheckpoint makes a commit that reflects a checkpoint.
-func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx deltalake.Commit, cp *checkpoint, replaced []string) error {
+func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx *transaction, cp *checkpoint, replaced []string) error {
 	inputs, err := json.Marshal(cp.inputs)
 	if err != nil {
 		return err
@@ -319,20 +303,21 @@ func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx deltalake.C
 	return nil
 }
 
-// commit makes the version after l.snap, with a record. Two such commits always conflict, because both set its domain.
-func (c *committer) commit(ctx context.Context, l *log, tx deltalake.Commit, r stored.Record) error {
-	r.Format, r.Version, r.Swept = stored.Format, l.snap.Version()+1, l.sweeper.version(l)
+// commit makes the version after l.snap, with a record.
+func (c *committer) commit(ctx context.Context, l *log, tx *transaction, r stored.Record) error {
+	r.Format, r.Version, r.Swept = stored.Format, l.snap.Version()+1, l.retired.swept
 	text, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	tx.Base, tx.ReadAll, tx.Domains = l.snap, true, []deltalake.DomainMetadata{{Domain: stored.Domain, Configuration: string(text)}}
-	done, err := l.table.Commit(ctx, tx)
+	tx.Base, tx.Exclusive, tx.Domains = l.snap, true, []deltalake.DomainMetadata{{Domain: stored.Domain, Configuration: string(text)}}
+	done, err := l.table.Commit(ctx, tx.Commit)
 	if err != nil {
 		return err
 	}
+	before := l.snap
 	l.snap, l.record = done.Snapshot, r
 	c.announce(ctx, l)
-	c.warn("the log was not cleaned up", done.Upkeep)
+	c.committed(l, before, tx)
 	return nil
 }

@@ -3,10 +3,16 @@ package driver
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/bits"
 	"slices"
 	"strconv"
+	"time"
 
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -19,16 +25,25 @@ const (
 	staleRows  = 1024    // fewer deleted rows are not worth a rewrite
 	fileRows   = 1 << 20 // at most in a file with a deletion vector, because each change rewrites the whole vector
 
-	// After its cheapest merge, a compaction goes on while it has copied fewer rows than copyFactor times the changed
-	// ones plus copyAllowance.
-	copyFactor    = 8
-	copyAllowance = 1 << 14
+	compactBytes = 256 << 20 // after which a compaction takes no further merge
+	// rewriteBytes bounds the stored bytes of the merges that run at once, but a larger one runs alone.
+	rewriteBytes = 16 << 20
+	// preparedLasts is how long merged files may wait for their commit. They must never be taken for orphans.
+	preparedLasts = 24 * time.Hour
 )
 
 // A merge is files of one partition that become one.
 type merge struct {
 	files       []*dataFile
-	rows, bytes int64 // that are live
+	rows, bytes int64     // that are live
+	result      *dataFile // once it is written
+}
+
+func mergeOf(files ...*dataFile) (m merge) {
+	for _, f := range files {
+		m.add(f)
+	}
+	return m
 }
 
 func (m *merge) add(f *dataFile) {
@@ -53,7 +68,7 @@ func (t *target) merges(x *fileIndex, fileBytes int64) (all []merge) {
 	tiers := map[tier][]*dataFile{}
 	for _, f := range x.files {
 		if f.stale() {
-			all = append(all, merge{[]*dataFile{f}, f.live, f.liveBytes()})
+			all = append(all, mergeOf(f))
 		} else if !large(f.live, f.liveBytes(), 4) {
 			at := tier{f.add.PartitionKey(), (bits.Len64(uint64(f.live/tierRows)) + 2) / 3}
 			tiers[at] = append(tiers[at], f)
@@ -77,60 +92,178 @@ func olderFirst(a, b *dataFile) int {
 	return cmp.Or(cmp.Compare(a.add.ModificationTime, b.add.ModificationTime), cmp.Compare(a.add.Path, b.add.Path))
 }
 
-// compact merges files in a commit that changes no row. changed rows pay for it.
-func (c *committer) compact(ctx context.Context, l *log, changed int64) error {
-	x, err := l.index(ctx)
-	if err != nil {
-		return err
+// A compaction is merges that are written while the view goes on committing.
+type compaction struct {
+	log     *log
+	index   *fileIndex
+	snap    *deltalake.Snapshot
+	planned time.Time
+	merges  []merge                 // of copies of the files, as they were then
+	current map[*dataFile]*dataFile // the index's file for each copy
+}
+
+// compact is the task that merges files, in a commit that changes no row.
+func (c *committer) compact(ctx context.Context) (time.Duration, error) {
+	if c.prepared == nil {
+		p, err := c.planCompaction()
+		if p == nil {
+			return maintenance.Done, err
+		}
+		if err := c.rewriteAll(ctx, p.snap, p.merges, inlineTag); err != nil {
+			return 0, c.abandon(p, err)
+		}
+		c.prepared = p
 	}
-	tx, copied := deltalake.Commit{Operation: "OPTIMIZE"}, int64(0)
-	l.files = nil // it is ahead of the log until the commit is made
-	for _, m := range c.merges(x, l.snap.TargetFileSize()) {
-		if copied > 0 && copied+m.rows > copyFactor*changed+copyAllowance {
+	c.lock()
+	defer c.unlock()
+	if err := c.tasks.CheckOwner(); err != nil {
+		return 0, err
+	}
+	p := c.prepared
+	c.prepared = nil
+	err := c.commitCompaction(ctx, p)
+	if errors.As(err, new(*deltalake.ConflictError)) { // the next checkpoint finds out who has committed
+		err = nil
+	}
+	return 0, err
+}
+
+// planCompaction returns nil if nothing is worth merging, or if no commit of this attempt has loaded the index.
+func (c *committer) planCompaction() (*compaction, error) {
+	c.lock()
+	defer c.unlock()
+	l := c.active
+	if l == nil {
+		return nil, maintenance.ErrNeedsCheckpoint
+	}
+	if l.files == nil {
+		return nil, nil
+	}
+	p := &compaction{log: l, index: l.files, snap: l.snap, planned: c.now(), current: map[*dataFile]*dataFile{}}
+	bytes := int64(0)
+	for _, m := range c.merges(l.files, l.snap.TargetFileSize()) {
+		if bytes >= compactBytes {
 			break
 		}
-		merged, err := c.rewrite(ctx, l, m.files)
-		if err != nil {
-			return err
+		for i, f := range m.files {
+			was := *f
+			was.deleted = slices.Clone(f.deleted)
+			m.files[i], p.current[&was] = &was, f
 		}
-		for _, f := range m.files {
-			tx.Removes = append(tx.Removes, f.add.Removal(c.now(), false))
-		}
-		merged.add.DataChange = false
-		tx.Adds, copied = append(tx.Adds, merged.add), copied+m.rows
-		x.replace(m.files, merged)
+		p.merges, bytes = append(p.merges, m), bytes+m.bytes
 	}
-	if copied > 0 {
-		tx.Metrics = map[string]string{"numAddedFiles": strconv.Itoa(len(tx.Adds)), "numRemovedFiles": strconv.Itoa(len(tx.Removes)), "numCopiedRows": strconv.FormatInt(copied, 10)}
-		if err := c.commit(ctx, l, tx, l.record); err != nil {
-			return err
-		}
-		c.env.Count("sink_compactions_total", 1)
-		c.env.Count("sink_compacted_files_total", int64(len(tx.Removes)))
+	if len(p.merges) == 0 {
+		return nil, nil
 	}
-	l.files = x
+	return p, nil
+}
+
+// abandon drops what a failed compaction has written. It returns nil if a file that was replaced meanwhile is to blame.
+func (c *committer) abandon(p *compaction, err error) error {
+	c.lock()
+	defer c.unlock()
+	for _, m := range p.merges {
+		if m.result != nil {
+			c.discard(objects(p.log.table, m.result.add))
+		}
+	}
+	for _, f := range p.current {
+		if errors.Is(err, deltalake.ErrNotFound) && p.index.files[f.add.Path] != f {
+			return nil
+		}
+	}
+	return err
+}
+
+// commitCompaction commits the merges that still apply. The lock is held.
+func (c *committer) commitCompaction(ctx context.Context, p *compaction) error {
+	l, x, tx := p.log, p.index, c.begin("OPTIMIZE")
+	valid := c.active == l && l.files == x && c.now().Sub(p.planned) < preparedLasts
+	var results []*dataFile
+	copied := int64(0)
+	for _, m := range p.merges {
+		if !valid || !p.catchUp(m) || m.result.live == 0 || m.result.live < m.result.rows && !c.usesVectors() {
+			c.discard(objects(l.table, m.result.add))
+			continue
+		}
+		for _, was := range m.files {
+			if f := p.current[was]; f.live > 0 {
+				tx.remove(f.add, false)
+				x.remove(f)
+			}
+		}
+		x.add(m.result)
+		results, copied = append(results, m.result), copied+m.rows
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	tx.Metrics = map[string]string{
+		"numAddedFiles": strconv.Itoa(len(results)), "numRemovedFiles": strconv.Itoa(len(tx.Removes)),
+		"numCopiedRows": strconv.FormatInt(copied, 10),
+	}
+	c.active, l.files = nil, nil // the index is ahead of the log until the commit is made
+	if err := tx.add(ctx, l.table, results, false); err != nil {
+		return err
+	}
+	if err := c.commit(ctx, l, tx, l.record); err != nil {
+		return err
+	}
+	c.active, l.files = l, x
+	c.sweeping.Schedule(0)
+	c.env.Count("sink_compactions_total", 1)
+	c.env.Count("sink_compacted_files_total", int64(len(tx.Removes)))
 	return nil
 }
 
-func (x *fileIndex) replace(old []*dataFile, merged *dataFile) {
-	for _, f := range old {
-		x.remove(f)
+// catchUp deletes the rows in the result of a merge that commits have deleted since it was planned. It returns false
+// if a commit has moved some of its rows to another file.
+func (p *compaction) catchUp(m merge) bool {
+	first := int64(0) // of a file's rows in the result
+	for _, was := range m.files {
+		f := p.current[was]
+		if f.live > 0 && p.index.files[f.add.Path] != f {
+			return false
+		}
+		for row, at := int64(0), first; row < f.rows && f.live < was.live; row++ {
+			if was.deleted.Has(row) {
+				continue
+			}
+			if f.deleted.Has(row) {
+				m.result.deleted.Add(at)
+				m.result.live--
+			}
+			at++
+		}
+		first += was.live
 	}
-	x.add(merged)
+	return true
+}
+
+// rewriteAll writes the results of merges. Ids of up to inline bytes go into their tags.
+func (t *target) rewriteAll(ctx context.Context, snap *deltalake.Snapshot, merges []merge, inline int) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(filesAtOnce)
+	memory := semaphore.NewWeighted(rewriteBytes)
+	for i, m := range merges {
+		g.Go(func() (err error) {
+			size := min(m.bytes, rewriteBytes)
+			if err := memory.Acquire(ctx, size); err != nil {
+				return err
+			}
+			defer memory.Release(size)
+			merges[i].result, err = t.rewrite(ctx, snap, m.files, inline)
+			return err
+		})
+	}
+	return g.Wait()
 }
 
 // rewrite copies the live rows of files, which are in one partition and have some, into a new file.
-func (t *target) rewrite(ctx context.Context, l *log, files []*dataFile) (*dataFile, error) {
+func (t *target) rewrite(ctx context.Context, snap *deltalake.Snapshot, files []*dataFile, inline int) (*dataFile, error) {
 	out, err := deltalake.NewFileWriter(ctx, t.store, t.spec, files[0].add.PartitionValues, t.fileOptions())
 	if err != nil {
 		return nil, err
-	}
-	add, err := closeFile(out, t.copyLive(ctx, l.snap, files, out))
-	if err != nil {
-		return nil, err
-	}
-	if !t.Retracts {
-		return newDataFile(add, nil), nil
 	}
 	var ids idList
 	for _, f := range files {
@@ -144,7 +277,11 @@ func (t *target) rewrite(ctx context.Context, l *log, files []*dataFile) (*dataF
 			}
 		}
 	}
-	return newDataFile(add, ids), tagIDs(ctx, t.store, add, ids)
+	add, err := t.closeFile(ctx, out, t.copyLive(ctx, snap, files, out), ids, inline)
+	if err != nil {
+		return nil, err
+	}
+	return newDataFile(add, ids), nil
 }
 
 func (t *target) copyLive(ctx context.Context, snap *deltalake.Snapshot, files []*dataFile, out *deltalake.FileWriter) error {

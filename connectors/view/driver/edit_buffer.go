@@ -7,6 +7,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -111,11 +113,20 @@ func (e *editBuffer) closeSegment(atBarrier bool) task {
 	}
 	return func(ctx context.Context, to *handle) error {
 		partitions, err := e.partitions(&s, kept)
-		for i := 0; err == nil && i < len(partitions); i++ {
-			var add *deltalake.AddFile
-			add, err = e.writeFile(ctx, &s, partitions[i])
-			to.Adds = append(to.Adds, add)
+		if err != nil {
+			return err
 		}
+		adds := make([]*deltalake.AddFile, len(partitions))
+		g, ctx := errgroup.WithContext(ctx)
+		g.SetLimit(filesAtOnce)
+		for i, p := range partitions {
+			g.Go(func() (err error) {
+				adds[i], err = e.writeFile(ctx, &s, p)
+				return err
+			})
+		}
+		err = g.Wait()
+		to.Adds = append(to.Adds, adds...)
 		return err
 	}
 }
@@ -179,15 +190,12 @@ func (e *editBuffer) writeFile(ctx context.Context, s *openSegment, p *partition
 	if err != nil {
 		return nil, err
 	}
-	add, err := closeFile(f, e.unpack(s, p.slots, func(b *column.Batch, _ []int32) error { return f.Write(b.Project(e.spec.DataSchema())) }))
-	if err != nil {
-		return nil, err
-	}
+	err = e.unpack(s, p.slots, func(b *column.Batch, _ []int32) error { return f.Write(b.Project(e.spec.DataSchema())) })
 	var ids idList
 	for _, slot := range p.slots {
 		ids.add(blockOf(view.RowID{Segment: s.id, Slot: slot}))
 	}
-	return add, tagIDs(ctx, e.store, add, ids)
+	return e.closeFile(ctx, f, err, ids, inlineTag)
 }
 
 func (e *editBuffer) seal() task {

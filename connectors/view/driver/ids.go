@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -146,16 +145,6 @@ const (
 	idsTag    = "weir.view.ids"
 	inlineTag = 256
 )
-
-// tagIDs gives a new data file the ids of its rows.
-func tagIDs(ctx context.Context, store deltalake.Store, a *deltalake.AddFile, l idList) error {
-	ref, err := storeIDs(ctx, store, l, idsDir, inlineTag)
-	if err != nil {
-		return fmt.Errorf("write the row ids of %s: %w", a.Path, err)
-	}
-	a.Tags = map[string]*string{idsTag: &ref}
-	return nil
-}
 
 // idsRef returns the reference to the ids of a data file. It is empty in a view that only appends.
 func idsRef(a *deltalake.AddFile) string {

@@ -9,6 +9,9 @@ import (
 	"github.com/weirstream/weir/deltalake"
 )
 
+// filesAtOnce bounds the small files that one step reads or writes concurrently.
+const filesAtOnce = 32
+
 // A dataFile is a live file of a log.
 type dataFile struct {
 	add     *deltalake.AddFile
@@ -48,7 +51,7 @@ func (l *log) index(ctx context.Context) (*fileIndex, error) {
 func (x *fileIndex) load(ctx context.Context, table *deltalake.Table, adds []*deltalake.AddFile) ([]*dataFile, error) {
 	files := make([]*dataFile, len(adds))
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(8)
+	g.SetLimit(filesAtOnce)
 	for i, a := range adds {
 		g.Go(func() error {
 			ids, err := loadIDs(ctx, table.Store(), idsRef(a))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	delta "github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/failpoint"
@@ -30,7 +31,8 @@ type log struct {
 
 	files   *fileIndex // of snap; nil until it is needed
 	inputs  string     // of record, if they are known
-	sweeper sweeper
+	retired retirements
+	upkeep  *maintenance.Log // nil before the first commit
 }
 
 // openLog opens the log in a store. It returns nil if there is none.
@@ -74,6 +76,7 @@ func (l *log) refresh(ctx context.Context) error {
 		l.record = *record
 	}
 	l.inputs = string(l.record.Inputs)
+	l.retired.advance(l.record.Swept)
 	return nil
 }
 

@@ -1,10 +1,13 @@
 // Package driver writes materialized views.
 //
 // Each subtask's writer makes data files, and lists the ids of the rows that go. The one committer turns those ids into
-// deletion vectors, compacts files and deletes old ones. A build, which is a run of the query from empty state on,
-// first commits to a hidden staging log, and then replaces the view's rows in one commit.
+// deletion vectors. Its tasks in package maintenance compact files and delete old ones. A build, which is a run of the
+// query from empty state on, first commits to a hidden staging log, and then replaces the view's rows in one commit.
 //
-// Concurrency: as package spi says. Durability: docs/format/view.md describes all that is stored.
+// Concurrency: as package spi says. A committer shares its logs with its tasks under one lock, which a task holds
+// during I/O only to commit.
+//
+// Durability: docs/format/view.md describes all that is stored.
 package driver
 
 import (
@@ -26,6 +29,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
@@ -51,6 +55,7 @@ var options = []spec.Option{
 // Sink is the spi.SinkDriver of the kind view.Kind.
 type Sink struct {
 	Store tablestore.Opener // opens a table's store; nil opens only local folders
+	Clock clock.Clock       // of maintenance; nil: the wall clock
 }
 
 // The table properties that the sink reads or sets.
@@ -68,7 +73,8 @@ type target struct {
 	store deltalake.Store
 	spec  *deltalake.FileSpec
 
-	location string // of store
+	location  string        // of store
+	retention time.Duration // of replaced files
 }
 
 func readDeclaration(c dataflow.Connector, settings map[string]string) (*target, error) {
@@ -89,7 +95,7 @@ func readDeclaration(c dataflow.Connector, settings map[string]string) (*target,
 	if err != nil {
 		return nil, t.explain(err)
 	}
-	t.spec = trial.Latest().FileSpec()
+	t.spec, t.retention = trial.Latest().FileSpec(), trial.Latest().FileRetention()
 	return t, nil
 }
 
@@ -107,6 +113,7 @@ func (s Sink) open(ctx context.Context, env spi.Env) (*target, error) {
 	location, err := delta.Find(ctx, s.Store, t.path, env.Settings["lake.root"])
 	if err == nil {
 		t.store, err = s.Store.Open(ctx, location)
+		t.store = withCache(t.store)
 	}
 	t.env, t.location = env, location
 	return t, t.explain(err)
@@ -125,6 +132,8 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 	return t.explain(err)
 }
 
+func (t *target) name() string { return view.WithoutQuery(t.path) }
+
 func (t *target) job() string { return string(t.env.Pipeline) }
 
 func (t *target) now() time.Time { return time.UnixMicro(t.env.Now()) }
@@ -137,7 +146,7 @@ func (t *target) explain(err error) error {
 	if errors.As(err, new(*deltalake.ReplacedError)) {
 		err = stop("%w: %s", err, rebuild)
 	}
-	return fmt.Errorf("materialized view %q: %w", view.WithoutQuery(t.path), err)
+	return fmt.Errorf("materialized view %q: %w", t.name(), err)
 }
 
 // rebuild is the cure for a view that does not match the job's state.
@@ -149,7 +158,8 @@ func stop(format string, args ...any) error {
 }
 
 func (t *target) tableOptions() deltalake.TableOptions {
-	o := deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, MaintainsView: true}
+	o := deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, MaintainsView: true, DeferUpkeep: true}
+	o.SkipChecksums = true // each would repeat the definition and the list of files
 	if t.env.Now != nil {
 		o.Now = t.now
 	}

@@ -1,178 +1,276 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"iter"
 	"maps"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
-	delta "github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 )
 
 const (
-	sweepEvery   = time.Minute
-	sweepCommits = 256 // at most in one sweep, which holds up the next commit
+	sweepObjects = 4000   // and commits, after which a sweep takes no further commit
+	knownObjects = 50_000 // and commits, beyond which retirements are read from the log again
 	orphansEvery = 24 * time.Hour
-	orphanAge    = 7 * 24 * time.Hour // a younger object may be waiting for its commit
+	aliveObject  = "alive" // in a staging log; written daily, so that an idle build is not taken for an abandoned one
 )
 
-// A sweeper deletes the objects that commits have replaced, once the table's retention is over and no job has yet to
-// read them. It follows the log, so its cost follows the commits. No commit of a view brings an object back.
-type sweeper struct {
-	horizon *deltalake.Snapshot // the oldest version that is whole; nil before the first sweep
-	next    time.Time
+// A retirement is the objects that a commit has replaced. No commit of a view brings an object back.
+type retirement struct {
+	at    time.Time
+	paths []string
 }
 
-// version returns that of the horizon.
-func (s *sweeper) version(l *log) int64 {
-	if s.horizon == nil {
-		return l.record.Swept
+// retirements remembers those of a log's own commits, so that a sweep need not read them.
+type retirements struct {
+	swept int64                // the oldest version that is whole
+	known map[int64]retirement // of some later versions
+	size  int
+}
+
+func (r *retirements) remember(version int64, x retirement) {
+	if r.known == nil {
+		r.known = map[int64]retirement{}
 	}
-	return s.horizon.Version()
+	if r.size < knownObjects {
+		r.known[version], r.size = x, r.size+1+len(x.paths)
+	}
 }
 
-// objects adds the paths of all that some files need.
-func objects(table *deltalake.Table, files []*deltalake.AddFile, to map[string]bool) {
-	for _, a := range files {
-		for _, path := range table.Objects(a) {
-			to[path] = true
+// advance notes that the commits up to a version were swept.
+func (r *retirements) advance(version int64) {
+	r.swept = max(r.swept, version)
+	for v, x := range r.known {
+		if v <= version {
+			delete(r.known, v)
+			r.size -= 1 + len(x.paths)
 		}
-		if ref := idsRef(a); isObject(ref) {
-			to[ref] = true
-		}
 	}
 }
 
-// inputsFile adds the object with the input positions of a version, if it has one.
-func inputsFile(s *deltalake.Snapshot, to map[string]bool) {
-	if r, err := stored.RecordOf(s); err == nil && r != nil && r.InputsFile != "" {
-		to[r.InputsFile] = true
+// objects returns the paths of all that a file needs.
+func objects(table *deltalake.Table, a *deltalake.AddFile) []string {
+	paths := table.Objects(a)
+	if ref := idsRef(a); isObject(ref) {
+		paths = append(paths, ref)
 	}
-}
-
-// needed returns the paths of all that a version needs.
-func needed(table *deltalake.Table, s *deltalake.Snapshot) map[string]bool {
-	paths := map[string]bool{}
-	objects(table, s.Files(), paths)
-	inputsFile(s, paths)
 	return paths
 }
 
-// sweep moves the horizon if that is due. A staging log has no readers, so it keeps only its newest version.
-func (s *sweeper) sweep(ctx context.Context, t *target, l *log) (err error) {
-	now, unread := t.now(), l.snap.Version()+1
-	if !l.staging {
-		if now.Before(s.next) {
-			return nil
-		}
-		s.next = now.Add(sweepEvery)
-		if unread, err = delta.FirstUnread(ctx, t.store, unread, now); err != nil {
-			return err
-		}
+// inputsFile returns the object with the input positions of a version, or "".
+func inputsFile(s *deltalake.Snapshot) string {
+	if r, err := stored.RecordOf(s); err == nil && r != nil {
+		return r.InputsFile
 	}
-	if s.horizon == nil {
-		if s.horizon, err = l.table.At(ctx, l.record.Swept); err != nil {
-			return s.skipLost(l, err)
-		}
-	}
-	at, gone := s.horizon, map[string]bool{}
-	for n := 0; at.Version()+1 < unread; n++ {
-		if n == sweepCommits {
-			s.next = now
-			break
-		}
-		x, err := at.Next(ctx)
-		if err != nil {
-			return s.skipLost(l, err)
-		}
-		if x == nil || !l.staging && now.Sub(x.To.Timestamp()) < l.snap.FileRetention() {
-			break
-		}
-		objects(l.table, x.Removed, gone)
-		inputsFile(at, gone)
-		at = x.To
-	}
-	if len(gone) > 0 {
-		keep := needed(l.table, at)
-		for path := range gone {
-			if keep[path] {
-				continue
-			}
-			if err := t.store.Delete(ctx, path); err != nil {
-				return err
-			}
-		}
-	}
-	s.horizon = at
-	return nil
+	return ""
 }
 
-// skipLost returns err, unless it says that the log was cleaned up past the horizon. What the lost commits and those
-// up to now replaced is then left to deleteOrphans.
-func (s *sweeper) skipLost(l *log, err error) error {
-	if errors.As(err, new(*deltalake.VersionError)) {
-		s.horizon = l.snap
+// spare takes what some files of a version need out of a set of paths, and its input positions.
+func spare(paths map[string]bool, table *deltalake.Table, s *deltalake.Snapshot, files iter.Seq[*deltalake.AddFile]) {
+	delete(paths, inputsFile(s))
+	for a := range files {
+		for _, p := range objects(table, a) {
+			delete(paths, p)
+		}
+	}
+}
+
+func retiredBy(table *deltalake.Table, x *deltalake.Transition) retirement {
+	gone, users := map[string]bool{}, slices.Values(x.Added)
+	if p := inputsFile(x.From); p != "" {
+		gone[p] = true
+	}
+	for _, a := range x.Removed {
+		for _, p := range objects(table, a) {
+			gone[p] = true
+		}
+		if v := a.DeletionVector; v != nil && v.Offset != nil { // the vectors of other files may be in the same object
+			users = x.To.AllFiles()
+		}
+	}
+	spare(gone, table, x.To, users)
+	return retirement{x.To.Timestamp(), slices.Collect(maps.Keys(gone))}
+}
+
+// eachRetirement calls f for the versions after from and up to to, while it returns true.
+func (c *committer) eachRetirement(ctx context.Context, l *log, from, to int64, f func(retirement) bool) error {
+	c.lock()
+	known := maps.Clone(l.retired.known)
+	c.unlock()
+	for ; from < to; from++ {
+		r, ok := known[from+1]
+		if !ok {
+			break
+		}
+		if !f(r) {
+			return nil
+		}
+	}
+	if from >= to {
 		return nil
+	}
+	at, err := l.table.At(ctx, from)
+	for err == nil && at.Version() < to {
+		var x *deltalake.Transition
+		if x, err = at.Next(ctx); x == nil {
+			return cmp.Or(err, fmt.Errorf("the log has a gap after version %d", at.Version()))
+		}
+		if !f(retiredBy(l.table, x)) {
+			break
+		}
+		at = x.To
 	}
 	return err
 }
 
-// deleteOrphans deletes, once a day, the old objects that no version since the horizon and no staged build needs.
-// Failed attempts and abandoned builds leave them.
-func (c *committer) deleteOrphans(ctx context.Context) error {
-	now, at := c.now(), c.main.sweeper.horizon
-	if now.Before(c.orphansAt) || at == nil {
+// unswept returns the active log with its newest and its oldest whole version.
+func (c *committer) unswept() (l *log, newest *deltalake.Snapshot, swept int64, err error) {
+	c.lock()
+	defer c.unlock()
+	if c.active == nil {
+		return nil, nil, 0, maintenance.ErrNeedsCheckpoint
+	}
+	return c.active, c.active.snap, c.active.retired.swept, nil
+}
+
+func (t *target) sweepEvery() time.Duration { return min(max(t.retention/4, 5*time.Second), time.Hour) }
+
+// sweep is the task that deletes what commits have replaced, once the retention is over and no job has yet to read it.
+// A staging log has no readers, so it keeps only its newest version.
+func (c *committer) sweep(ctx context.Context) (again time.Duration, err error) {
+	l, newest, swept, err := c.unswept()
+	if err != nil {
+		return 0, err
+	}
+	now, retention := c.now(), newest.FileRetention()
+	if l.staging {
+		retention = 0
+	}
+	again = maintenance.Done
+	last, asked := newest.Version(), l.staging // last is the newest version that the readers have passed
+	askReaders := func() {
+		if !asked {
+			last, err = maintenance.FirstUnread(ctx, c.store, last+1, now)
+			last, asked = last-1, true
+		}
+	}
+	to, paths := swept, []string(nil)
+	readErr := c.eachRetirement(ctx, l, swept, newest.Version(), func(r retirement) bool {
+		if now.Sub(r.at) < retention { // a view that stays idle is swept once more
+			again = max(0, newest.Timestamp().Add(retention).Sub(now)) + c.sweepEvery()
+			return false
+		}
+		switch askReaders(); {
+		case to >= last:
+			again = maintenance.Blocked
+		case len(paths)+int(to-swept) >= sweepObjects:
+			again = 0
+		default:
+			to, paths = to+1, append(paths, r.paths...)
+		}
+		return again == maintenance.Done
+	})
+	if errors.As(readErr, new(*deltalake.VersionError)) { // what the lost commits replaced is left to deleteOrphans
+		askReaders()
+		to, again, readErr = max(to, last), maintenance.Blocked, nil
+	}
+	if err := cmp.Or(readErr, err); err != nil {
+		return 0, err
+	}
+	if err := c.deleteOwned(ctx, l, newest, paths); err != nil {
+		return 0, err
+	}
+	c.lock()
+	defer c.unlock()
+	l.retired.advance(to)
+	return again, nil
+}
+
+// deleteOwned deletes objects if the job owns its pipeline, and the folder still has the version that gave them up.
+func (c *committer) deleteOwned(ctx context.Context, l *log, s *deltalake.Snapshot, paths []string) error {
+	if len(paths) == 0 {
 		return nil
 	}
-	c.orphansAt = now.Add(orphansEvery)
-	var old []string
-	builds := map[string]bool{} // that have committed lately
-	for info, err := range c.store.List(ctx, "", "") {
-		if err != nil {
-			return err
-		}
-		if now.Sub(info.Modified) >= orphanAge {
-			old = append(old, info.Path)
-		} else if build := buildOf(info.Path); build != "" {
-			builds[build] = true
-		}
-	}
-	keep := needed(c.main.table, at)
-	for at.Version() < c.main.snap.Version() {
-		x, err := at.Next(ctx)
-		if x == nil {
-			return err
-		}
-		at = x.To
-		objects(c.main.table, x.Added, keep)
-		inputsFile(at, keep)
-	}
-	for build := range builds {
-		staging, err := c.openLog(ctx, c.stagingStore(build))
-		if err != nil {
-			return err
-		}
-		if staging != nil {
-			maps.Copy(keep, needed(staging.table, staging.snap))
-		}
-	}
-	if err := c.main.refresh(ctx); err != nil || c.main.snap.Version() != at.Version() { // a build may have been published
+	if err := c.tasks.CheckOwner(); err != nil {
 		return err
 	}
-	for _, path := range old {
-		if keep[path] || builds[buildOf(path)] || !isOurs(path) {
-			continue
+	if err := s.Fingerprint().Check(ctx, l.table.Store()); err != nil {
+		return err
+	}
+	return deltalake.DeleteAll(ctx, c.store, paths)
+}
+
+// deleteOrphans is the task that deletes the old objects which no whole version and no staged build needs. Failed
+// attempts and abandoned builds leave them.
+func (c *committer) deleteOrphans(ctx context.Context) (time.Duration, error) {
+	l, _, swept, err := c.unswept()
+	if err != nil {
+		return 0, err
+	}
+	c.lock()
+	build, before := l.record.Build, c.written.Add(-maintenance.OrphanAge)
+	c.unlock()
+	if l.staging {
+		return orphansEvery, c.store.Put(ctx, c.stagingStore(build).Dir+aliveObject, nil)
+	}
+	old, err := c.unstagedBefore(ctx, before, build)
+	if len(old) == 0 {
+		return maintenance.Done, err
+	}
+	newest, err := l.table.Refresh(ctx) // a build may have been published since the listing
+	if err != nil {
+		return 0, err
+	}
+	if r, err := stored.RecordOf(newest); r == nil || r.Build != build {
+		return maintenance.Done, err
+	}
+	spare(old, l.table, newest, newest.AllFiles())
+	err = c.eachRetirement(ctx, l, swept, newest.Version(), func(r retirement) bool {
+		for _, p := range r.paths {
+			delete(old, p)
 		}
-		if err := c.store.Delete(ctx, path); err != nil {
-			return err
+		return len(old) > 0
+	})
+	if err != nil {
+		return 0, err
+	}
+	return maintenance.Done, c.deleteOwned(ctx, l, newest, slices.Collect(maps.Keys(old)))
+}
+
+// unstagedBefore returns the sink's objects that were written before a time, without those of builds that may go on.
+func (t *target) unstagedBefore(ctx context.Context, before time.Time, published string) (map[string]bool, error) {
+	old, builds := map[string]bool{}, map[string]bool{}
+	for info, err := range deltalake.ListData(ctx, t.store) {
+		if err != nil {
+			return nil, err
+		}
+		if info.Modified.Before(before) && isOurs(info.Path) {
+			old[info.Path] = true
+		}
+		if b := buildOf(info.Path); b != "" && b != published && info.Modified.Add(orphansEvery).After(before) {
+			builds[b] = true
 		}
 	}
-	return nil
+	maps.DeleteFunc(old, func(p string, _ bool) bool { return builds[buildOf(p)] })
+	for build := range builds {
+		staging, err := t.openLog(ctx, t.stagingStore(build))
+		if err != nil && !errors.As(err, new(*deltalake.VersionError)) { // that is the rest of a deleted log
+			return nil, err
+		}
+		if staging != nil {
+			spare(old, staging.table, staging.snap, staging.snap.AllFiles())
+		}
+	}
+	return old, nil
 }
 
 // buildOf returns the build in whose staging log an object is, or "".

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/google/uuid"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -227,6 +228,9 @@ func (w *writer) prepared(epoch dataflow.Epoch, last bool, h *handle) (p spi.Pre
 	return p, err
 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (*writer) NeedsCheckpoint() bool { return false }
+
 // Finished implements spi.Writer.
 func (*writer) Finished(dataflow.Epoch) {}
 
@@ -237,10 +241,26 @@ func (w *writer) Close() error {
 	return nil
 }
 
-// closeFile closes a file unless writing it has failed.
-func closeFile(f *deltalake.FileWriter, writeErr error) (*deltalake.AddFile, error) {
+// closeFile closes a file unless writing it has failed, and tags it with the ids of its rows, if there are any. Ids
+// of more than inline bytes go to an object, at the same time.
+func (t *target) closeFile(ctx context.Context, f *deltalake.FileWriter, writeErr error, ids idList, inline int) (
+	*deltalake.AddFile, error,
+) {
 	if writeErr != nil {
 		return nil, fmt.Errorf("write %s: %w", f.Path(), errors.Join(writeErr, f.Abort()))
 	}
-	return f.Close()
+	var ref string
+	var storing errgroup.Group
+	storing.Go(func() (err error) {
+		ref, err = storeIDs(ctx, t.store, ids, idsDir, inline)
+		return err
+	})
+	add, err := f.Close()
+	if err := storing.Wait(); err != nil {
+		return nil, fmt.Errorf("write the row ids of %s: %w", f.Path(), err)
+	}
+	if err == nil && ref != "" {
+		add.Tags = map[string]*string{idsTag: &ref}
+	}
+	return add, err
 }

@@ -139,8 +139,8 @@ func TestCompactionOff(t *testing.T) {
 			}
 			if tt.merged {
 				s.until("files are merged", func() bool { return s.snapshot().NumFiles() < 10 })
-			} else if c.(*committer).compactor != nil {
-				t.Error("there is a compactor")
+			} else if c.(*committer).compacts {
+				t.Error("it compacts")
 			} else if n := s.snapshot().NumFiles(); n != 30 {
 				t.Errorf("%d files, want 30", n)
 			}
@@ -176,7 +176,8 @@ func TestFilesOfKilledAttemptsExpire(t *testing.T) {
 		return err == nil
 	}
 	s.until("the old files are gone", func() bool {
-		fake.Advance(tidyEvery)
+		c.(*committer).Completed(1)
+		fake.Advance(vacuumAfter)
 		return !slices.ContainsFunc(gone, exists)
 	})
 	for _, file := range kept {
