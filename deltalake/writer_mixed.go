@@ -109,6 +109,9 @@ func (w *PartitionWriter) Buffered() (bytes int64) {
 	for _, p := range w.open {
 		bytes += p.w.Buffered()
 	}
+	for _, f := range w.ended {
+		bytes += f.Buffered()
+	}
 	if w.mixed != nil {
 		bytes += w.mixed.bytes()
 	}

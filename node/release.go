@@ -24,7 +24,8 @@ func (c *Cluster) releaseInputs(ctx context.Context, j *fsm.Job) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
 	defer cancel()
 	drivers := c.opts.connectors().SourceDrivers()
-	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Graph, Settings: j.Settings}
+	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Graph}
+	s.Settings = j.Settings
 	var sources sync.WaitGroup
 	for _, op := range j.Graph.Operators {
 		if op.Kind != dataflow.KindSource || op.Connector == nil {

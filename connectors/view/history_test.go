@@ -66,7 +66,7 @@ func (h *history) epoch() (changes []fact) {
 // play runs a history with aborted checkpoints and kills, and returns the first way in which the view is wrong.
 func play(l *lake, h *history, epochs int) error {
 	j := l.run(h.Declaration)
-	j.lagging = true
+	j.lagging = h.Retracts
 	for i := range epochs {
 		l.wait(time.Duration(h.IntN(30)) * time.Minute)
 		j.push(h.epoch()...)

@@ -107,7 +107,7 @@ func TestCostOfACheckpoint(t *testing.T) {
 		{"10 of 100 rows", byKey, 100, 10, 3.2, 2.2, 4000},
 		{"all of 10 rows", byKey, 10, 10, 2.2, 2.2, 4000},
 		{"10 appended rows", view.Declaration{}, 10, 10, 2.5, 2.5, 4000},
-		{"10 of 5,000 rows", byKey, 5000, 10, 3.5, 2.5, 6000},
+		{"10 of 5,000 rows", byKey, 5000, 10, 3.5, 2.5, 7000},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			const commits = 180

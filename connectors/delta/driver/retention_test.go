@@ -47,6 +47,15 @@ func (s *agingTable) row(w spi.Writer, c spi.Committer) (commit func()) {
 	return func() { s.commit(c, epoch, h) }
 }
 
+// compactThree commits two rows after the first one, which makes a sink with compact_min_files 2 merge the three.
+func (s *agingTable) compactThree(w spi.Writer, c spi.Committer) {
+	for range 2 {
+		time.Sleep(2 * compactEvery)
+		s.row(w, c)()
+	}
+	synctest.Wait()
+}
+
 // idle lets time pass, and completes the checkpoints that a committer asks for.
 func (s *agingTable) idle(c spi.Committer, d time.Duration) {
 	for m := c.(spi.Maintainer); d > 0; d -= time.Hour {
@@ -120,7 +129,7 @@ func TestVacuumSparesWhatIsStillNeeded(t *testing.T) {
 		rebuild := must(openStagingLog(t.Context(), staging, first.Protocol(), first.Metadata()))
 		rows := must(deltalake.BatchOf(first.Schema(), items(0, 1)))
 		must(rebuild.Append(t.Context(), one(rows), deltalake.WriteOptions{AppID: "other", AppVersion: 1}))
-		s.row(w, c)()
+		s.compactThree(w, c)
 		prepared := s.row(w, c)
 		missing := func(snap *deltalake.Snapshot) string { return must(firstMissing(t.Context(), s.store, snap.Files())) }
 
@@ -132,6 +141,7 @@ func TestVacuumSparesWhatIsStillNeeded(t *testing.T) {
 		}
 		prepared()
 		s.row(w, c)()
+		synctest.Wait()
 		s.idle(c, 40*oneDay)
 		last := must(table.Refresh(t.Context()))
 		if gone := missing(last) + missing(rebuild.Latest()); gone != "" {
@@ -156,12 +166,12 @@ func TestASinkDeletesOnlyIfItCompactsAndOwnsItsPipeline(t *testing.T) {
 			e := env[item](s.stage, 0, 1, "compact_min_files", "2", "auto_compact", fmt.Sprint(compacts))
 			w, c := s.writer(e, nil), s.committer(e)
 			s.row(w, c)()
-			s.row(w, c)()
+			s.compactThree(w, c)
 			if time.Sleep(2 * oneDay); s.meter.Take().Count(meter.Delete) > 0 {
 				t.Error("files were deleted without a checkpoint")
 			}
 			s.idle(c, time.Hour)
-			if r := s.meter.Take().Of(meter.Delete); len(r) != 3*btoi(compacts) {
+			if r := s.meter.Take().Of(meter.Delete); len(r) != 4*btoi(compacts) {
 				t.Errorf("auto_compact %v deleted\n%v", compacts, r)
 			}
 		})
