@@ -47,3 +47,10 @@ func (r *reader) weigh(at place) (*weight, error) {
 	}
 	return w, nil
 }
+
+// NeedsCheckpoint implements spi.Idler. Snapshot begins a new step, which has no effect while this one is empty.
+func (r *reader) NeedsCheckpoint() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.step != step{}
+}
