@@ -126,8 +126,9 @@ func (t *Table) markUnread(ctx context.Context, from int64, used map[string]bool
 	if err != nil {
 		return err
 	}
-	commits := slices.DeleteFunc(files, func(f logFile) bool { return f.kind != logCommit })
-	_, err = t.applyCommits(ctx, commits, func(a *action) error {
+	commits := t.readCommits(ctx, slices.DeleteFunc(files, func(f logFile) bool { return f.kind != logCommit }))
+	defer commits.stop()
+	_, err = commits.apply(ctx, func(a *action) error {
 		var file AddFile
 		switch {
 		case a.Remove != nil:

@@ -158,7 +158,9 @@ const smallBytes = 1 << 20
 
 // rewriteBins returns the files that replace each bin, also those that it has written before an error. A table that
 // is maintained in the background rewrites its small bins concurrently, to keep up with commits to many partitions.
-func (t *Table) rewriteBins(ctx context.Context, s *Snapshot, bins [][]*AddFile, o OptimizeOptions) ([][]*AddFile, error) {
+func (t *Table) rewriteBins(
+	ctx context.Context, s *Snapshot, bins [][]*AddFile, o OptimizeOptions,
+) ([][]*AddFile, error) {
 	written := make([][]*AddFile, len(bins))
 	rewrite := func(ctx context.Context, i int) (err error) {
 		written[i], err = t.compact(ctx, s, bins[i], o)

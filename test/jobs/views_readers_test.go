@@ -75,3 +75,24 @@ func TestSparkReadsViews(t *testing.T) {
 	c.cancel("unnamed")
 	c.readBy([]string{filepath.Join(testenv.Root(t), "deploy/real/spark.sh"), "run"}, "spark", "silver", "gold", "unnamed")
 }
+
+func TestACancelledReaderLeavesNoNote(t *testing.T) {
+	testenv.Part(t, "readers")
+	t.Parallel()
+	c := newCopyCluster(t, nil)
+	notes := func() (n int) {
+		for _, err := range c.bronze.Store().List(t.Context(), "_weir_readers/", "") {
+			rig.Check(t, err)
+			n++
+		}
+		return n
+	}
+	c.append(rand.New(rand.NewPCG(1, 5)), 10)
+	c.run("silver", false)
+	c.awaitCopy("silver")
+	c.Eventually("the reader's note", func() bool { return notes() > 0 })
+	c.cancel("silver")
+	if n := notes(); n > 0 {
+		t.Errorf("%d notes are left", n)
+	}
+}

@@ -30,7 +30,8 @@ func (r *reader) follow() {
 	if replaced := r.table.Latest().Fingerprint().Check(r.ctx, r.table.Store()); errors.As(replaced, new(*deltalake.ReplacedError)) {
 		err = withReadCure(replaced) // whatever went missing, this is why
 	} else if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
-		err = fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration), or its start is older than that: start it without its state, or from a later version", err)
+		err = fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration), "+
+			"or its start is older than that: start it without its state, or from a later version", err)
 	} else if errors.Is(err, deltalake.ErrNotFound) {
 		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it without its state, or from a later version", err)
 	}

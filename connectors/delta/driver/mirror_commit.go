@@ -49,7 +49,8 @@ func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, 
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
 	return &mirror{
-		maintained: maintained{maintenance.NewScheduler(ctx, s.Clock, env.Log)}, env: env, app: appID(env), box: box, stores: s.Stores,
+		maintained: maintained{maintenance.NewScheduler(ctx, s.Clock, env.Log)},
+		env:        env, app: appID(env), box: box, stores: s.Stores,
 		clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{},
 	}, nil
 }

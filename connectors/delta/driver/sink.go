@@ -103,7 +103,8 @@ func (s Sink) open(ctx context.Context, env spi.Env, forget bool) (*opened, erro
 	}
 	t, err := deltalake.Create(ctx, store, deltalake.CreateOptions{
 		Schema: rowtype.TableSchema(cols), PartitionColumns: cfg.partitionBy, Properties: cfg.properties, Name: cfg.name, Description: cfg.description,
-		IfNotExists: true, Table: deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget, DeferUpkeep: !forget},
+		IfNotExists: true,
+		Table:       deltalake.TableOptions{Engine: "weir", NoAutoCompact: true, ForgetRemoved: forget, DeferUpkeep: !forget},
 	})
 	if err != nil {
 		return nil, explain(cfg, err)

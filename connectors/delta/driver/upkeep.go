@@ -162,8 +162,8 @@ func (u *upkeep) expire(ctx context.Context) (_ time.Duration, err error) {
 	if err := u.tasks.CheckOwner(); err != nil {
 		return 0, err
 	}
-	now := u.clock.Now()
-	o := deltalake.ExpireOptions{OrphansBefore: time.UnixMilli(u.written.Load()).Add(-maintenance.OrphanAge - u.cfg.interval)}
+	now, written := u.clock.Now(), time.UnixMilli(u.written.Load())
+	o := deltalake.ExpireOptions{OrphansBefore: written.Add(-maintenance.OrphanAge - u.cfg.interval)}
 	if o.Keep, err = stagedFiles(ctx, u.table); err != nil {
 		return 0, err
 	}

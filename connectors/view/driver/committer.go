@@ -310,7 +310,8 @@ func (c *committer) commit(ctx context.Context, l *log, tx *transaction, r store
 	if err != nil {
 		return err
 	}
-	tx.Base, tx.Exclusive, tx.Domains = l.snap, true, []deltalake.DomainMetadata{{Domain: stored.Domain, Configuration: string(text)}}
+	tx.Base, tx.Exclusive = l.snap, true
+	tx.Domains = []deltalake.DomainMetadata{{Domain: stored.Domain, Configuration: string(text)}}
 	done, err := l.table.Commit(ctx, tx.Commit)
 	if err != nil {
 		return err

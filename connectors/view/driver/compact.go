@@ -260,7 +260,7 @@ func (t *target) rewriteAll(ctx context.Context, snap *deltalake.Snapshot, merge
 }
 
 // rewrite copies the live rows of files, which are in one partition and have some, into a new file.
-func (t *target) rewrite(ctx context.Context, snap *deltalake.Snapshot, files []*dataFile, inline int) (*dataFile, error) {
+func (t *target) rewrite(ctx context.Context, s *deltalake.Snapshot, files []*dataFile, inline int) (*dataFile, error) {
 	out, err := deltalake.NewFileWriter(ctx, t.store, t.spec, files[0].add.PartitionValues, t.fileOptions())
 	if err != nil {
 		return nil, err
@@ -277,7 +277,7 @@ func (t *target) rewrite(ctx context.Context, snap *deltalake.Snapshot, files []
 			}
 		}
 	}
-	add, err := t.closeFile(ctx, out, t.copyLive(ctx, snap, files, out), ids, inline)
+	add, err := t.closeFile(ctx, out, t.copyLive(ctx, s, files, out), ids, inline)
 	if err != nil {
 		return nil, err
 	}
