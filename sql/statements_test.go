@@ -135,6 +135,22 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestTimeTravelBeyondTheRetention(t *testing.T) {
+	t.Parallel()
+	lake := t.TempDir()
+	s := begin(t, Options{Lake: lake})
+	ask(t, s, "create table t as select 1 as a")
+	first, _ := filepath.Glob(filepath.Join(lake, "t", "*.parquet"))
+	ask(t, s, "insert overwrite t select 2")
+	if len(first) != 1 || os.Remove(first[0]) != nil {
+		t.Fatalf("version 0 has the files %v", first)
+	}
+	err := s.Run(t.Context(), "select * from t version as of 0", &record{})
+	if err == nil || !strings.Contains(err.Error(), "time travel reaches back only as far as its retention") {
+		t.Errorf("got %v", err)
+	}
+}
+
 // What has no result fails a statement that changes rows, and never becomes null.
 func TestNoResult(t *testing.T) {
 	t.Parallel()

@@ -168,7 +168,21 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 }
 
 // NeedsCheckpoint implements spi.Idler. Only a Commit retries queued rows and notices that a sink is back.
-func (c *chooser) NeedsCheckpoint() bool { return c.unsettled.Load() }
+func (c *chooser) NeedsCheckpoint() bool {
+	return c.unsettled.Load() || slices.ContainsFunc(c.sides, func(x *side) bool {
+		m := x.maintainer.Load()
+		return m != nil && (*m).NeedsCheckpoint()
+	})
+}
+
+// Completed implements spi.Maintainer.
+func (c *chooser) Completed(epoch dataflow.Epoch) {
+	for _, x := range c.sides {
+		if m := x.maintainer.Load(); m != nil {
+			(*m).Completed(epoch)
+		}
+	}
+}
 
 // full tells whether no epoch may be noted until others are through.
 func (c *chooser) full() bool {

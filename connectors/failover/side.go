@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -29,6 +30,8 @@ type side struct {
 	wake      chan struct{}
 	within    time.Duration  // it counts as one that refuses rows when it did not take those of a checkpoint
 	refused   []spi.Rejected // by the writer, since the last look; it is called by Write alone
+
+	maintainer atomic.Pointer[spi.Maintainer] // committer, if it is one; for any goroutine
 
 	// Of a Delta sink: the object that identifies its table, and its content. See bound.go.
 	tableObject string
@@ -189,6 +192,9 @@ func (x *side) commitHandles(
 	if x.committer == nil {
 		if x.committer, err = x.driver.OpenCommitter(ctx, x.env); err != nil {
 			return "", err
+		}
+		if m, ok := x.committer.(spi.Maintainer); ok {
+			x.maintainer.Store(&m)
 		}
 	}
 	if len(all) > 0 {

@@ -122,7 +122,7 @@ func (l *lake) wait(d time.Duration) {
 	if fake, ok := l.clock.(*clock.Fake); ok {
 		fake.Advance(d)
 	} else {
-		time.Sleep(d)
+		<-clock.After(l.clock, d)
 	}
 }
 

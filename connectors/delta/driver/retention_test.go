@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore/meter"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
@@ -50,7 +51,7 @@ func (s *agingTable) row(w spi.Writer, c spi.Committer) (commit func()) {
 // compactThree commits two rows after the first one, which makes a sink with compact_min_files 2 merge the three.
 func (s *agingTable) compactThree(w spi.Writer, c spi.Committer) {
 	for range 2 {
-		time.Sleep(2 * compactEvery)
+		s.wait(2 * compactEvery)
 		s.row(w, c)()
 	}
 	synctest.Wait()
@@ -59,13 +60,15 @@ func (s *agingTable) compactThree(w spi.Writer, c spi.Committer) {
 // idle lets time pass, and completes the checkpoints that a committer asks for.
 func (s *agingTable) idle(c spi.Committer, d time.Duration) {
 	for m := c.(spi.Maintainer); d > 0; d -= time.Hour {
-		time.Sleep(time.Hour)
+		s.wait(time.Hour)
 		if synctest.Wait(); m.NeedsCheckpoint() {
 			m.Completed(s.epoch)
 		}
 		synctest.Wait()
 	}
 }
+
+func (s *agingTable) wait(d time.Duration) { <-clock.After(clock.Wall(), d) }
 
 func (s *agingTable) put(path, text string) {
 	if err := s.store.Put(s.t.Context(), path, []byte(text)); err != nil {
@@ -107,7 +110,7 @@ func TestLogCleaningDoesNotDelayCommits(t *testing.T) {
 			if commit(); time.Since(began) > 4*latency {
 				t.Errorf("commit %d took %d round trips, want 4", s.epoch, time.Since(began)/latency)
 			}
-			time.Sleep(time.Second)
+			s.wait(time.Second)
 		}
 		if n := len(s.stored(deltaLog)); n > 3*int(s.epoch) {
 			t.Errorf("the log still has %d files", n)
@@ -162,12 +165,12 @@ func TestASinkDeletesOnlyIfItCompactsAndOwnsItsPipeline(t *testing.T) {
 	for _, compacts := range []bool{true, false} {
 		withAgingTable(t, func(t *testing.T, s *agingTable) {
 			s.put("orphan.parquet", "")
-			time.Sleep(8 * oneDay)
+			s.wait(8 * oneDay)
 			e := env[item](s.stage, 0, 1, "compact_min_files", "2", "auto_compact", fmt.Sprint(compacts))
 			w, c := s.writer(e, nil), s.committer(e)
 			s.row(w, c)()
 			s.compactThree(w, c)
-			if time.Sleep(2 * oneDay); s.meter.Take().Count(meter.Delete) > 0 {
+			if s.wait(2 * oneDay); s.meter.Take().Count(meter.Delete) > 0 {
 				t.Error("files were deleted without a checkpoint")
 			}
 			s.idle(c, time.Hour)
@@ -240,18 +243,18 @@ func TestReaderNotes(t *testing.T) {
 		old := checkpoint(a, b)
 		holds("after the first snapshot", 2)
 		s.add(table, items(3, 6))
-		time.Sleep(oneDay)
+		s.wait(oneDay)
 		checkpoint(a, b)
 		s.meter.Take()
-		time.Sleep(60*oneDay - time.Hour)
+		s.wait(60*oneDay - time.Hour)
 		if n := s.meter.Take().Count(meter.Put); n > 4*60 {
 			t.Errorf("%d notes in 60 idle days", n)
 		}
 		a.Close()
 		b.Close()
-		time.Sleep(7 * oneDay)
+		s.wait(7 * oneDay)
 		holds("7 days after the stop of an idle reader", 3)
-		time.Sleep(oneDay)
+		s.wait(oneDay)
 		holds("after 8 days", none)
 
 		open(source(0, 1), old).Close()

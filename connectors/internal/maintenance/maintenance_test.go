@@ -13,6 +13,8 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
+func wait(d time.Duration) { <-clock.After(clock.Wall(), d) }
+
 func newScheduler(t *testing.T) *Scheduler {
 	s := NewScheduler(t.Context(), nil, slog.New(slog.DiscardHandler))
 	t.Cleanup(s.Close)
@@ -29,7 +31,7 @@ func TestCompactionsOfAllJobsShareFourSlots(t *testing.T) {
 			}}).Schedule(0)
 		}
 		for _, want := range []int64{4, 8, 10, 10} {
-			if time.Sleep(50 * time.Second); started.Load() != want {
+			if wait(50 * time.Second); started.Load() != want {
 				t.Fatalf("%d compactions have started, want %d", started.Load(), want)
 			}
 		}
@@ -50,9 +52,9 @@ func TestFailuresBackOffAndSpacingHolds(t *testing.T) {
 			return Done, nil
 		}})
 		task.Schedule(0)
-		time.Sleep(10 * time.Second)
+		wait(10 * time.Second)
 		task.Schedule(0)
-		time.Sleep(time.Hour)
+		wait(time.Hour)
 		if s.Close(); !slices.Equal(seconds, []float64{0, 1, 3, 63}) {
 			t.Errorf("the task ran at %v", seconds)
 		}
