@@ -2,6 +2,7 @@ package jobmanager
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -126,8 +127,7 @@ func flowsBetween(r reports) map[dataflow.OperatorID]flow {
 	return sums
 }
 
-func gaugesOf(all []control.OperatorReport) map[dataflow.OperatorID]gauges {
-	sums := map[dataflow.OperatorID]gauges{}
+func addGauges(sums map[dataflow.OperatorID]gauges, all []control.OperatorReport) {
 	for _, o := range all {
 		g := sums[o.Operator]
 		g.lag += max(o.Lag, 0)
@@ -137,7 +137,6 @@ func gaugesOf(all []control.OperatorReport) map[dataflow.OperatorID]gauges {
 		g.outside, g.aligning = cmp.Or(g.outside, o.Outside), g.aligning || o.Early
 		sums[o.Operator] = g
 	}
-	return sums
 }
 
 // observe updates the conditions of a job after a node has reported.
@@ -155,8 +154,10 @@ func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
 			committed = max(committed, s.Epoch)
 		}
 	}
-	newest, _ := v.merged(now)
-	flows, sums := flowsBetween(v.reports[node]), gaugesOf(newest.Operators)
+	flows, sums := flowsBetween(v.reports[node]), map[dataflow.OperatorID]gauges{}
+	for _, node := range slices.Sorted(maps.Keys(v.reports)) {
+		addGauges(sums, v.reports[node].now.Operators)
+	}
 	for i := range g.Operators {
 		op := &g.Operators[i]
 		f, reported := flows[op.Name]

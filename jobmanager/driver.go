@@ -83,7 +83,9 @@ func (d *driver) run() {
 	defer func() { d.cancel(); <-beside; <-beside }()
 	tick := d.m.opts.Clock.NewTimer(0)
 	defer tick.Stop()
+	var shared time.Time
 	for !d.Over() {
+		ran := d.Runs()
 		var events []any
 		select {
 		case <-d.inbox.Ready():
@@ -101,14 +103,23 @@ func (d *driver) run() {
 			}
 			d.step(ev.(job.Event), tick)
 		}
-		if slices.ContainsFunc(events, mayMoveSubtasks) { // Shares takes as long as the job is wide
-			d.view.shared(d.Shares())
+		now := d.m.opts.Clock.Now()
+		if ran != d.Runs() || now.Sub(shared) > sharesFor || slices.ContainsFunc(events, mayMoveSubtasks) {
+			d.view.shared(d.Shares()) // it takes as long as the cluster is large
+			shared = now
 		}
 	}
 }
 
-// mayMoveSubtasks is false for the frequent messages that cannot change where a job runs.
+// sharesFor is how long the reasons in a job's shares may be out of date.
+const sharesFor = 5 * time.Second
+
+// mayMoveSubtasks is false for the frequent events that cannot change where a job runs.
 func mayMoveSubtasks(ev any) bool {
+	switch ev.(type) {
+	case job.Tick, job.Done:
+		return false
+	}
 	msg, _ := ev.(job.Message)
 	switch msg.Message.(type) {
 	case control.Acked, control.Committed, control.Probed, control.Report:

@@ -102,11 +102,6 @@ func BenchmarkLargeCluster(b *testing.B) {
 	b.ReportMetric(steady/elapsed, "cores")
 	b.ReportMetric(float64(c.entries.Load())/elapsed, "raft-entries/s")
 	b.ReportMetric(float64(c.messages.Load())/elapsed, "sent/s")
-	b.ReportMetric(cpuSeconds(b, func() { m.Jobs() }), "list-cpu-s")
-	b.ReportMetric(cpuSeconds(b, func() {
-		m.SetNodes(append(members, job.Node{Name: "new", Slots: 6}))
-		c.run(seconds)
-	})-steady/float64(b.N), "join-cpu-s")
 }
 
 // cpuSeconds returns what the whole process uses while f runs.

@@ -265,6 +265,12 @@ func (m *Manager) start(j *fsm.Job) {
 		defer close(d.left)
 		d.run()
 		d.view.end()
+		if m.ctx.Err() != nil { // all drivers end, and each would list all jobs
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			delete(m.mu.drivers, j.ID)
+			return
+		}
 		remembered, names := map[dataflow.JobID]bool{}, map[dataflow.Pipeline]bool{}
 		for _, j := range m.machine.jobs() {
 			remembered[j.ID], names[j.Pipeline] = true, true

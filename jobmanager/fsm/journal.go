@@ -97,11 +97,17 @@ func (m *Machine) Newest(name dataflow.Pipeline) *Job {
 			return j.copy()
 		}
 	}
+	var ids []dataflow.JobID
+	for id, j := range m.s.Jobs {
+		if j.Pipeline == name {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
 	var newest *Job
-	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
+	for _, id := range ids {
 		j := m.s.Jobs[id]
 		switch {
-		case j.Pipeline != name:
 		case !j.Phase.Terminal():
 			return j.copy()
 		case newest == nil || j.Submitted >= newest.Submitted:

@@ -1,9 +1,6 @@
 package job
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // vacateAgain is how long it is waited after a handover that came to nothing.
 const vacateAgain = 5 * time.Second
@@ -36,9 +33,12 @@ func (d *Driver) Stays() string {
 
 // onDrained reports whether a subtask runs where none should.
 func (d *Driver) onDrained() bool {
-	return slices.ContainsFunc(d.placed, func(p Placement) bool {
-		return slices.ContainsFunc(d.opts.Nodes, func(n Node) bool { return n.Name == p.Node && n.Drained })
-	})
+	for i := range d.opts.Nodes {
+		if n := &d.opts.Nodes[i]; n.Drained && runsOn(d.placed, n.Name) {
+			return true
+		}
+	}
+	return false
 }
 
 // Placed returns where the subtasks of the attempt run. It is not to be changed.
