@@ -33,5 +33,5 @@ type JobCost struct {
 type Cost struct {
 	Idle     float64  `json:"idle_dollars" doc:"Expected without input."`
 	Busy     float64  `json:"busy_dollars" doc:"Expected if every table changes in every checkpoint."`
-	Measured *float64 `json:"measured_dollars,omitempty" doc:"From the last 10 to 20 minutes. Missing in the first minute."`
+	Measured *float64 `json:"measured_dollars,omitempty" doc:"From the last 10 to 20 minutes, after the first."`
 }

@@ -213,7 +213,7 @@ func (f *fleet) failure() error {
 }
 
 // eventsTable declares the topic. t is when an event was sent, in milliseconds.
-const eventsTable = "CREATE TABLE events (k BIGINT, n BIGINT, t BIGINT) WITH ('connector' = 'kafka', 'topic' = 'events');\n"
+const eventsTable = "CREATE TABLE events " + eventColumns + " WITH ('connector' = 'kafka', 'topic' = 'events');\n"
 
 // sumsView returns a view with the columns of the topic and one row for each key, which each event replaces.
 func sumsView(name, from string) string {

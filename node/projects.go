@@ -64,7 +64,8 @@ func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.Projec
 func (c *Cluster) Billing() api.Billing {
 	checkpoints, _ := c.opts.Secrets.Reveal(c.opts.Checkpoints) // that succeeded when the store was opened
 	return api.Billing{
-		Checkpoints: objstore.Billed(checkpoints), Lake: objstore.Billed(c.opts.Lake), Interval: c.opts.CheckpointInterval,
+		Checkpoints: objstore.Billed(checkpoints), Lake: objstore.Billed(c.opts.Lake),
+		Interval: c.opts.CheckpointInterval,
 	}
 }
 

@@ -25,7 +25,8 @@ func TestOfJob(t *testing.T) {
 	} {
 		b.Interval = time.Hour
 		idle := want.IdleMinute().Monthly(time.Minute)
-		if got := OfJob(b, "j", outputs, 0, nil); got.Idle != idle || got.Busy != idle+want.Checkpoint().Monthly(time.Hour) {
+		got := OfJob(b, "j", outputs, 0, nil)
+		if got.Idle != idle || got.Busy != idle+want.Checkpoint().Monthly(time.Hour) {
 			t.Errorf("%+v: got %+v, want the cost of %+v", b, got, want)
 		}
 		if got := OfJob(b, "j", outputs, -1, nil); got.Busy != idle {

@@ -60,7 +60,8 @@ func killUnderViews(w *world, managers, kills int, lake string) {
 	w.startFeed(100, 0)
 	prelude := numbersTable
 	for _, v := range chainedViews {
-		file := rig.WriteFile(t, filepath.Join(w.dir, v.name+".sql"), prelude+"CREATE MATERIALIZED VIEW "+v.name+" AS "+v.query)
+		text := prelude + "CREATE MATERIALIZED VIEW " + v.name + " AS " + v.query
+		file := rig.WriteFile(t, filepath.Join(w.dir, v.name+".sql"), text)
 		_, err := c.weir("run", "-d", file, "-p", v.parallelism, "--checkpoint-interval", "1s",
 			"--restart-strategy", "fixed-delay", "--restart-delay", "200ms")
 		rig.Check(t, err)
@@ -92,8 +93,8 @@ func killUnderViews(w *world, managers, kills int, lake string) {
 
 // judgeViews waits until each view agrees with, or differs from, what DuckDB computes from n numbers.
 func (c *crew) judgeViews(verdict, lake string, n int64) string {
-	w := c.w
-	args := []string{"testdata/judge_views.py", verdict, lake, fmt.Sprint(n), fmt.Sprint(w.keys), fmt.Sprint(w.patience().Seconds())}
+	w, seconds := c.w, fmt.Sprint(c.w.patience().Seconds())
+	args := []string{"testdata/judge_views.py", verdict, lake, fmt.Sprint(n), fmt.Sprint(w.keys), seconds}
 	for _, v := range chainedViews {
 		args = append(args, v.name+"="+v.query)
 	}

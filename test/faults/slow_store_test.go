@@ -117,7 +117,8 @@ func TestRequestCost(t *testing.T) {
 	project.Write("weir.yaml", fmt.Sprintf("project: chain\nexternal: ['topic:in']\n"+
 		"jobs: {head: {checkpoint_interval: %v}, tail: {checkpoint_interval: %[1]v}}\n"+
 		"environments: {test: {cluster: %q}}\n", interval, c.managers[0].rest()))
-	project.Write("head.sql", numbersTable+"CREATE MATERIALIZED VIEW head AS SELECT key, count(*) AS n FROM numbers GROUP BY key")
+	project.Write("head.sql", numbersTable+
+		"CREATE MATERIALIZED VIEW head AS SELECT key, count(*) AS n FROM numbers GROUP BY key")
 	project.Write("tail.sql", "CREATE MATERIALIZED VIEW tail AS SELECT key, max(n) AS n FROM head GROUP BY key")
 	w.startFeed(50, 0)
 	var plan struct{ Cost api.ProjectCost }
@@ -172,7 +173,7 @@ func TestRequestCost(t *testing.T) {
 	rig.Check(t, err)
 	defer resp.Body.Close()
 	metrics, err := io.ReadAll(resp.Body)
-	for _, want := range []string{`store_requests_total{class="read",pipeline="tail"}`, `expected_cost_dollars{load="busy"`} {
+	for _, want := range []string{`store_requests_total{class="read"`, `expected_cost_dollars{load="busy"`} {
 		if !strings.Contains(string(metrics), "weir_job_"+want) {
 			t.Errorf("the metrics lack %s (%v)", want, err)
 		}

@@ -66,7 +66,7 @@ all views. Each case gets a new cluster. The default case is chains, which takes
 	f := cmd.Flags()
 	f.IntVar(&o.Views, "views", 10, "number of views")
 	f.IntVar(&o.Depth, "depth", 5, "number of views in a chain")
-	f.IntVar(&o.Age, "age", 0, "number of old log entries of each view in chains, or of the table in old-log and catch-up")
+	f.IntVar(&o.Age, "age", 0, "old log entries of each view in chains, or of the table in old-log and catch-up")
 	f.DurationVar(&o.Latency, "latency", 30*time.Millisecond, "time added to each request")
 	f.DurationVar(&o.Interval, "checkpoint-interval", checkpoint.DefaultInterval, "time between checkpoints")
 	f.DurationVar(&o.Duration, "duration", 2*time.Minute, "length of each measurement")

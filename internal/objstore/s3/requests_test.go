@@ -79,7 +79,8 @@ func TestStoresShareConnections(t *testing.T) {
 		opts.Prefix = fmt.Sprint("table", i)
 		stores = append(stores, open(t, opts))
 	}
-	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{ConnectStart: func(_, _ string) { dialed.Add(1) }})
+	trace := httptrace.ClientTrace{ConnectStart: func(_, _ string) { dialed.Add(1) }}
+	ctx := httptrace.WithClientTrace(t.Context(), &trace)
 	for _, s := range stores {
 		var calls sync.WaitGroup
 		for range burst {
