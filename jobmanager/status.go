@@ -34,6 +34,6 @@ func (m *Manager) Statuses() (all []Status) {
 	return all
 }
 
-// Revision returns a number that grows whenever the Raft log changes a job or a pipeline. It is 0 before the first job.
+// Revision returns a number that grows whenever the Raft log changes a job or a pipeline.
 // Code that polls can read it first, and do nothing while it stays the same.
 func (m *Manager) Revision() uint64 { return m.machine.revision.Load() }

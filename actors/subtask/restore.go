@@ -31,7 +31,7 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.Part {
 	by, last := map[dataflow.OperatorID][]dataflow.Part{}, map[*dataflow.Chain]*dataflow.Part{}
 	for i := range parts {
-		for op := range parts[i].Operators {
+		for _, op := range slices.Sorted(maps.Keys(parts[i].Operators)) {
 			if c := t.Chain(op); c != nil && last[c] != &parts[i] {
 				by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
 			}

@@ -51,11 +51,11 @@ func AwaitViews(ctx context.Context, c *client.Conn, id string) error {
 			return err
 		}
 		last := newestEpoch(&j) // the next one replaces the views
-		asked := false
+		requested := false
 		return awaitJob(ctx, c, &j, func() bool {
-			if !asked || j.Idle() && newestEpoch(&j) == last { // an idle job takes none by itself
+			if !requested || j.Idle() && newestEpoch(&j) == last { // an idle job takes none by itself
 				_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, another follows
-				asked = true
+				requested = true
 			}
 			return slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > last && e.Finished })
 		})

@@ -375,9 +375,12 @@ func (r *reader) findPartitions() error {
 	return nil
 }
 
-// storeAgain is how often unchanged group offsets are stored. An idle job has no checkpoints that would retry a failed
-// request, and brokers delete the offsets of a group without members after offsets.retention.minutes.
-const storeAgain = time.Minute
+// An idle job has no checkpoints that would store its group offsets again. Brokers delete those of a group without
+// members after offsets.retention.minutes.
+const (
+	storeAgain = time.Hour
+	storeRetry = time.Minute // after a failure
+)
 
 // Completed stores the positions as group offsets, so that lag tools see them.
 func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
@@ -407,7 +410,11 @@ func (r *reader) store(at []dataflow.SplitState) {
 			r.env.Log.Warn("kafka source: storing group offsets failed", "group", r.cfg.group, "error", err)
 		}
 		failing = err != nil
-		again := r.clock.NewTimer(storeAgain)
+		pause := storeAgain
+		if failing {
+			pause = storeRetry
+		}
+		again := r.clock.NewTimer(pause)
 		select {
 		case at = <-r.completed:
 		case <-again.C():
