@@ -85,6 +85,7 @@ func TestReplacedTable(t *testing.T) {
 			"refresh": func() error { _, err := tbl.Refresh(ctx); return err },
 			"at":      func() error { _, err := tbl.At(ctx, 1); return err },
 			"follow":  func() error { _, err := tbl.Follow(ctx, s.End(), deltalake.FollowOptions{}); return err },
+			"read":    func() error { _, err := tbl.NewFollower(3).Read(ctx, 3); return err },
 			"commit":  func() error { _, err := tbl.Commit(ctx, deltalake.Commit{Adds: s.Files()}); return err },
 			"delete":  func() error { _, err := tbl.Delete(ctx, nil); return err },
 			"vacuum":  func() error { _, err := tbl.Vacuum(ctx, deltalake.VacuumOptions{None: true, Force: true}); return err },

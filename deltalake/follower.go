@@ -194,6 +194,7 @@ func (t *Table) readOwnEntries(ctx context.Context, known *Snapshot, from, to in
 }
 
 // Added returns the data files with new rows that one of the commits added. Read them with Table.Latest.
+// Its only error is a *ChangedRowsError.
 func (c *Commits) Added(version int64, on OnChange) ([]*AddFile, error) {
 	removed, added := c.entries[version-c.First].dataFiles()
 	switch {

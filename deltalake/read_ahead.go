@@ -220,6 +220,15 @@ func (r *readAhead) shrink(limit int64) {
 	}
 }
 
+// drop evicts a file that is not read again.
+func (r *readAhead) drop(a *AddFile) {
+	data, vector := r.table.firstReads(a)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.evict(data)
+	r.evict(vector)
+}
+
 // finish ends the plan of some commits. It keeps some of the files that are still live, because the next commit may
 // delete rows of them. A table that has never removed a row is not expected to, and keeps nothing.
 func (r *readAhead) finish(commits []*Transition, removesRows bool) {
@@ -244,7 +253,7 @@ func (r *readAhead) finish(commits []*Transition, removesRows bool) {
 }
 
 // A FileReader reads data files in order. It fetches small files, footers and deletion vectors concurrently and ahead,
-// and holds at most 16 MiB of them. It is not safe for concurrent use, and need not be closed.
+// and holds about 4 MiB of them. It is not safe for concurrent use, and need not be closed.
 type FileReader struct {
 	scan    *scan
 	ahead   *readAhead
@@ -271,5 +280,6 @@ func (f *FileReader) Next(ctx context.Context, fn func(*Batch) error) error {
 	}
 	a := f.files[0]
 	f.files, f.planned = f.files[1:], f.planned-1
+	defer f.ahead.drop(a)
 	return f.scan.file(ctx, a, fn)
 }
