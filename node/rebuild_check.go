@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -95,7 +94,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
 		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), model.IsQueue)
 	})
-	var errs []error
+	var inputs tableChecks
 	for _, op := range s.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
@@ -103,13 +102,15 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		twin := r.twinOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
-		if err := again.checkScan(ctx, s, scan); err != nil {
-			errs = append(errs, fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w", s.Pipeline, scan.Table, err))
-		} else {
-			errs = append(errs, again.checkConsent(ctx, s, scan, results...))
-		}
+		inputs.add(func() error {
+			if err := again.checkScan(ctx, s, scan); err != nil {
+				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
+					s.Pipeline, scan.Table, err)
+			}
+			return again.checkConsent(ctx, s, scan, results...)
+		})
 	}
-	return errors.Join(errs...)
+	return inputs.run()
 }
 
 // appendsToTable reports whether an operator is a sink that may keep several records of one key.

@@ -173,13 +173,13 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 			return nil, err
 		}
 	}
-	var errs []error
+	var outputs tableChecks
 	for i := range s.Graph.Operators {
 		if op := &s.Graph.Operators[i]; op.Kind == dataflow.KindSink && op.Connector != nil {
-			errs = append(errs, r.checkOutput(ctx, &s, op))
+			outputs.add(func() error { return r.checkOutput(ctx, &s, op) })
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
+	if err := outputs.run(); err != nil {
 		return nil, fmt.Errorf("the job %s must start from scratch to rebuild %s, but %w", s.Pipeline, strings.Join(r.Tables, " and "), err)
 	}
 	return &s, errors.Join(r.c.mayTouch(ctx, &s), r.checkInputs(ctx, &s), r.checkWorkers(ctx, s))

@@ -59,9 +59,9 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	if err != nil {
 		return err
 	}
-	var errs []error
+	var checks tableChecks
 	may := func(does, path string, need ...catalog.Right) {
-		errs = append(errs, c.lakeRoot().may(ctx, names, rights, asker.Name, does, path, need))
+		checks.add(func() error { return c.lakeRoot().may(ctx, names, rights, asker.Name, does, path, need) })
 	}
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
@@ -81,7 +81,7 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	for _, table := range looks {
 		may("the flow looks into", table, catalog.Select)
 	}
-	return errors.Join(errs...)
+	return checks.run()
 }
 
 // A lakeRoot is the folder or URL of a lake.

@@ -193,14 +193,17 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 	if r == nil {
 		return nil
 	}
-	var errs []error
+	var scans tableChecks
 	for _, scan := range r.scans {
-		if err := r.checkScan(ctx, s, scan); err != nil {
-			errs = append(errs, fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err))
-		} else {
-			errs = append(errs, r.checkConsent(ctx, s, scan, scan.Output))
-		}
+		scans.add(func() error {
+			if err := r.checkScan(ctx, s, scan); err != nil {
+				return fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; "+
+					"or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err)
+			}
+			return r.checkConsent(ctx, s, scan, scan.Output)
+		})
 	}
+	errs := []error{scans.run()}
 	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.c.inputsEnd(&s.Graph) {
 		errs = append(errs, fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh, which rebuilds all its views", views[0]))
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 )
@@ -186,6 +188,10 @@ func (a *application) applyJobs(ctx context.Context) error {
 
 // awaitInputs waits for the jobs whose outputs that of a step reads. blocked says why the step cannot be done.
 func (a *application) awaitInputs(ctx context.Context, s *Step) (blocked, err error) {
+	const tablesAtOnce = 16
+	var tables errgroup.Group
+	tables.SetLimit(tablesAtOnce)
+	defer tables.Wait() // none fails
 	for _, before := range s.job.after {
 		upstream := a.stepOf[before]
 		if upstream == nil {
@@ -199,7 +205,7 @@ func (a *application) awaitInputs(ctx context.Context, s *Step) (blocked, err er
 		}
 		for _, o := range before.Outputs {
 			if o.Dataset.Kind == api.TableDataset && slices.Contains(inputsOf(s.job.Outputs), o.Dataset) {
-				a.awaitTable(ctx, o.Dataset)
+				tables.Go(func() error { a.awaitTable(ctx, o.Dataset); return nil })
 			}
 		}
 	}

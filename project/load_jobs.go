@@ -40,6 +40,11 @@ func (l *loader) readJobs() {
 		}
 	}
 	slices.SortStableFunc(queue, func(a, b *Job) int { return compareBools(jobfile.IsSQL(a.File), jobfile.IsSQL(b.File)) })
+	for _, j := range queue {
+		if jobfile.IsSQL(j.File) {
+			sqljob.Expect(l.options.Lake, string(j.text))
+		}
+	}
 	waiting := map[api.Dataset][]*Job{}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
 		j, tables := queue[0], &tableFinder{loader: l}

@@ -1,18 +1,23 @@
 package taskmanager
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// probeFor is how long all of a job's connectors may look.
-const probeFor = 15 * time.Second
+const (
+	probeFor     = 15 * time.Second // for each connector
+	probesAtOnce = 16
+)
 
 // probe lets connectors look at what they would open: each where its first subtask is to run.
 func (m *Manager) probe(job spi.Job, p control.Prepare) error {
@@ -21,8 +26,7 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 	if err != nil || !p.Probe {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), probeFor)
-	defer cancel()
+	var probes []probe
 	for i := range p.Plan.Graph.Operators {
 		op := &p.Plan.Graph.Operators[i]
 		if op.Connector == nil || !slices.ContainsFunc(p.Subtasks, func(s dataflow.SubtaskID) bool {
@@ -48,9 +52,49 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 				return fmt.Errorf("operator %q: %w", op.Name, err)
 			}
 		}
-		if err := look.Probe(ctx, env); err != nil {
-			return fmt.Errorf("operator %q: %w", op.Name, err)
+		probes = append(probes, probe{look, env, isOwn(job, op.Connector.Kind)})
+	}
+	return runProbes(probes)
+}
+
+type probe struct {
+	spi.Prober
+	env spi.Env
+	own bool // of the job's own connector, which need not expect concurrent calls
+}
+
+func isOwn(job spi.Job, kind string) bool {
+	own, ok := job.(spi.OwnConnectors)
+	if !ok {
+		return false
+	}
+	sources, sinks := own.OwnConnectors()
+	return sources[kind] != nil || sinks[kind] != nil
+}
+
+// runProbes runs probes concurrently until one fails, and returns the first error in their order.
+func runProbes(probes []probe) error {
+	errs := make([]error, len(probes))
+	g, failed := errgroup.WithContext(context.Background())
+	g.SetLimit(probesAtOnce)
+	for i, p := range probes {
+		run := func() error {
+			if failed.Err() != nil && i >= probesAtOnce {
+				return nil
+			}
+			ctx, cancel := context.WithTimeout(context.Background(), probeFor)
+			defer cancel()
+			if err := p.Probe(ctx, p.env); err != nil {
+				errs[i] = fmt.Errorf("operator %q: %w", p.env.Operator, err)
+			}
+			return errs[i]
+		}
+		if !p.own {
+			g.Go(run)
+		} else if run() != nil {
+			break
 		}
 	}
-	return nil
+	_ = g.Wait() // errs has its error
+	return cmp.Or(errs...)
 }

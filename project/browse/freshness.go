@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,6 +18,9 @@ import (
 
 // deepestCommit is how far back a table's log is searched for a change of its rows.
 const deepestCommit = 1000
+
+// commitsAtOnce is the most commits that such a search reads concurrently.
+const commitsAtOnce = 64
 
 // Freshness says when the rows of a table or a topic last changed.
 type Freshness struct {
@@ -74,8 +78,13 @@ func (m TableMark) search(ctx context.Context) (TableMark, error) {
 	}
 	next, at := m, history[0].Time.UTC()
 	next.version = history[0].Version
+	var ahead []commitText
 	for version := next.version; version > m.version; version-- {
-		text, err := m.store.Get(ctx, commitPath(version))
+		if len(ahead) == 0 { // the longer the search lasts, the more it reads at once
+			ahead = m.readBack(ctx, version, min(1+(next.version-version)/4, version-m.version, commitsAtOnce))
+		}
+		text, err := ahead[0].text, ahead[0].err
+		ahead = ahead[1:]
 		if errors.Is(err, deltalake.ErrNotFound) || next.version-version == deepestCommit {
 			next.Freshness = Freshness{Updated: at, Earlier: true}
 			return next, nil
@@ -102,6 +111,22 @@ func (m TableMark) search(ctx context.Context) (TableMark, error) {
 		next.Updated = at
 	}
 	return next, nil
+}
+
+type commitText struct {
+	text []byte
+	err  error
+}
+
+// readBack reads n commits concurrently, from a version backwards.
+func (m TableMark) readBack(ctx context.Context, version, n int64) []commitText {
+	all := make([]commitText, n)
+	var reads sync.WaitGroup
+	for i := range n {
+		reads.Go(func() { all[i].text, all[i].err = m.store.Get(ctx, commitPath(version-i)) })
+	}
+	reads.Wait()
+	return all
 }
 
 // describeCommit returns the time of a commit, if it has one, and whether it changes rows.

@@ -10,14 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/dialect"
-	"github.com/weirstream/weir/deltalake/tablestore"
-	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/flow/flowjob"
-	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -54,6 +49,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	if o.Existing == nil {
 		o.Existing = o.Tables
 	}
+	Expect(o.Existing, sql)
 	compiled, version1, err := compileVersions(path, sql, o)
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
@@ -130,46 +126,6 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 		o.version = max(j.DialectVersion, streaming.Version1)
 	}
 	return Compile(ctx, j.File, j.Source(), o)
-}
-
-// TablesOf returns what finds the tables that a lake has.
-func TablesOf(ctx context.Context, stores objstore.Openers, root Lake) streaming.Lake {
-	return lake{ctx, tablestore.NewOpener(stores), root}
-}
-
-// lake implements streaming.Lake.
-type lake struct {
-	ctx  context.Context
-	open tablestore.Opener
-	root Lake
-}
-
-func (l lake) Table(name string) (*streaming.LakeTable, error) {
-	if l.root == nil {
-		return nil, nil
-	}
-	root, err := l.root(l.ctx)
-	if err != nil {
-		return nil, err
-	}
-	at, err := driver.Find(l.ctx, l.open, name, root)
-	if err != nil {
-		return nil, err
-	}
-	store, err := l.open(l.ctx, at)
-	if err != nil {
-		return nil, err
-	}
-	t, err := deltalake.Open(l.ctx, store, deltalake.TableOptions{})
-	if errors.Is(err, deltalake.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	s := t.Latest()
-	info, isView := view.Describe(s.Protocol(), s.Metadata())
-	return &streaming.LakeTable{Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly}, nil
 }
 
 // A Kind says what an SQL file is for.
