@@ -137,6 +137,7 @@ type Options struct {
 	// are spilled before the first barrier are numbered after it.
 	LastEpoch dataflow.Epoch
 	Abandoned dataflow.Epoch // see spi.Env
+	Periodic  bool           // see spi.Env.PeriodicCheckpoints
 	// Restored is nil on a fresh start.
 	Restored *Restored
 	// Ahead says that the attempt has a head start: no subtask is opened before RunAhead or

@@ -78,15 +78,7 @@ func (d *driver) openSinks(ctx context.Context, was Restored) {
 		if cfg, err = d.a.opts.Topology.Restore(d.id, was.Parts); err != nil {
 			return err
 		}
-		for i, op := range cfg.Ops {
-			if !d.isSink(op.Name) {
-				continue
-			}
-			if err := d.openOp(ctx, &cfg, i, was.Epoch, &with); err != nil {
-				return fmt.Errorf("operator %q: %w", op.Name, err)
-			}
-		}
-		return nil
+		return d.openSinkOps(ctx, &cfg, was.Epoch, &with)
 	})
 	d.mu.Lock() // the attempt closes them, also if it was stopped meanwhile
 	d.with.writers = with.writers

@@ -1,9 +1,12 @@
 package actors
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/actors/subtask"
 	"github.com/weirstream/weir/dataflow"
@@ -63,11 +66,16 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 		if n := cfg.Ops[i].Unmatched; n > 0 {
 			d.counts[i].add(spi.UnmatchedRetractions, n)
 		}
-		if o.ahead && d.isSink(cfg.Ops[i].Name) {
+		if d.isSink(cfg.Ops[i].Name) {
 			continue
 		}
 		if err := d.openOp(ctx, cfg, i, was.Epoch, with); err != nil {
 			return fmt.Errorf("operator %q: %w", cfg.Ops[i].Name, err)
+		}
+	}
+	if !o.ahead {
+		if err := d.openSinkOps(ctx, cfg, was.Epoch, with); err != nil {
+			return err
 		}
 	}
 	cfg.Replays = d.replays(cfg.Ops)
@@ -158,6 +166,47 @@ func (d *driver) hasState() bool {
 	return d.a.opts.Topology.Operator(ops[0]).Keyed && slices.ContainsFunc(ops, func(op dataflow.OperatorID) bool { return len(d.a.opts.Job.States(op)) > 0 })
 }
 
+// sinksAtOnce is how many sinks of a chain are opened concurrently. Each may take many round trips.
+const sinksAtOnce = 32
+
+// openSinkOps opens the sinks of the chain. Those of one path are opened in order, because the first creates the table.
+// So are a job's own connectors, which need not expect anything else.
+func (d *driver) openSinkOps(ctx context.Context, cfg *subtask.Config, restored dataflow.Epoch, with *resources) error {
+	var own map[string]spi.SinkDriver
+	if job, ok := d.a.opts.Job.(spi.OwnConnectors); ok {
+		_, own = job.OwnConnectors()
+	}
+	sequences := map[string][]int{}
+	for i := range cfg.Ops {
+		if op := d.a.opts.Topology.Operator(cfg.Ops[i].Name); op.Kind == dataflow.KindSink {
+			key := cmp.Or(op.Connector.Options["path"], string(op.Name))
+			if own[op.Connector.Kind] != nil {
+				key = ""
+			}
+			sequences[key] = append(sequences[key], i)
+		}
+	}
+	opened, errs := make([]resources, len(cfg.Ops)), make([]error, len(cfg.Ops))
+	var g errgroup.Group
+	g.SetLimit(sinksAtOnce)
+	for _, sequence := range sequences {
+		g.Go(func() error {
+			for _, i := range sequence {
+				if err := guard(func() error { return d.openOp(ctx, cfg, i, restored, &opened[i]) }); err != nil {
+					errs[i] = fmt.Errorf("operator %q: %w", cfg.Ops[i].Name, err)
+					break
+				}
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // the first error in the order of the chain counts
+	for _, o := range opened {
+		with.writers = append(with.writers, o.writers...)
+	}
+	return cmp.Or(errs...)
+}
+
 // openOp opens what operator i of the chain runs.
 func (d *driver) openOp(ctx context.Context, cfg *subtask.Config, i int, restored dataflow.Epoch, with *resources) (err error) {
 	a, c := d.a, &cfg.Ops[i]
@@ -186,7 +235,8 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 		Pipeline: a.opts.Pipeline, Operator: op.Name, Attempt: a.opts.Attempt,
 		Index: d.id.Index, Parallelism: a.opts.Topology.Chain(d.id.Chain).Parallelism,
 		Connector: *op.Connector, Settings: a.opts.Settings, Abandoned: a.opts.Abandoned,
-		Elem: a.opts.Job.Elem(op.Name, 0), Schema: op.Schema, Hooks: a.opts.Job.Hooks(op.Name),
+		PeriodicCheckpoints: a.opts.Periodic,
+		Elem:                a.opts.Job.Elem(op.Name, 0), Schema: op.Schema, Hooks: a.opts.Job.Hooks(op.Name),
 		Log:   d.log.With("operator", string(op.Name)),
 		Now:   func() int64 { return a.rt.clock.Now().UnixMicro() },
 		Wake:  d.wakeSoon,

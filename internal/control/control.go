@@ -140,6 +140,8 @@ type (
 		Takes   *Halt   `json:"takes,omitempty"`
 		Regions Regions `json:"regions,omitempty"` // with Takes, as Ready said
 		Records Records `json:"records,omitzero"`
+		// Periodic is spi.Env.PeriodicCheckpoints. Older job managers do not say it.
+		Periodic bool `json:"periodic,omitempty"`
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
 	// and from there to every node of the one with a head start. Files may be on the disk of

@@ -67,6 +67,8 @@ type Env struct {
 	Abandoned dataflow.Epoch
 	// Requests gets the outcomes of the requests that the connector retries. It may be nil.
 	Requests RequestObserver
+	// PeriodicCheckpoints says that the job takes checkpoints without being asked, so a connector may wait for one.
+	PeriodicCheckpoints bool
 }
 
 // OwnConnectors is what a Job with connectors that are not Weir's own implements too.

@@ -23,36 +23,31 @@ func (r *reader) feed(at place) (err error) {
 			return err
 		}
 	}
-	for at.Until == nil || at.Version <= *at.Until {
-		s, err := r.table.Refresh(r.ctx)
+	var last *deltalake.Snapshot // of a bounded source, which a later schema must not disturb
+	if at.Until != nil && at.Version <= *at.Until {
+		if last, err = r.table.At(r.ctx, *at.Until); err != nil {
+			return err
+		}
+	}
+	deletesFirst := spec.HasHook(r.env, spec.ChangesHook)
+	if at.Row > 0 && at.DeletesFirst != deletesFirst { // the version is finished in the order in which it was begun
+		c, err := r.table.NewFollower(at.Version).Read(r.ctx, at.Version)
+		if err == nil {
+			err = r.versions(at, c, cmp.Or(last, r.table.Latest()), at.DeletesFirst)
+		}
 		if err != nil {
 			return err
 		}
-		to := s.Version()
-		if at.Until != nil {
-			to = *at.Until
-		}
-		if at.Version > to {
-			r.announce(false, 0)
-			if _, err := r.wait(to); err != nil {
-				return err
-			}
-			continue
-		}
-		if at, err = r.versions(at, to, r.columns(s)); err != nil {
-			return err
-		}
+		at = at.then(c.End)
 	}
-	return r.put(piece{share: -1, next: at, over: true})
+	return r.followLog(at, func(at place, c *deltalake.Commits) error {
+		return r.versions(at, c, cmp.Or(last, r.table.Latest()), deletesFirst)
+	})
 }
 
-// versions reads the changes of versions up to one.
-func (r *reader) versions(at place, to int64, columns []string) (place, error) {
-	deletesFirst := spec.HasHook(r.env, spec.ChangesHook)
-	if at.Row > 0 && at.DeletesFirst != deletesFirst { // the version is finished in the order in which it was begun
-		to, deletesFirst = at.Version, at.DeletesFirst
-	}
-	batches := r.table.Changes(r.ctx, deltalake.ChangeOptions{From: at.Version, To: to, Until: true, Columns: columns})
+// versions reads the changes of some commits, in the columns of s.
+func (r *reader) versions(at place, c *deltalake.Commits, s *deltalake.Snapshot, deletesFirst bool) error {
+	batches := c.Changes(r.ctx, s, r.columns(s))
 	if deletesFirst {
 		batches = withDeletesFirst(batches)
 	}
@@ -67,27 +62,24 @@ func (r *reader) versions(at place, to int64, columns []string) (place, error) {
 	var now *run
 	for b, err := range batches {
 		if err != nil {
-			return at, err
+			return err
 		}
 		version := b.Column(deltalake.CommitVersion).Longs[0]
 		if now == nil || now.at.Version != version {
 			if now != nil {
 				if err := r.put(piece{share: -1, next: begin(version), end: true}); err != nil {
-					return at, err
+					return err
 				}
 			}
 			r.announce(true, 0)
 			now = r.from(-1, begin(version), b.Column(deltalake.CommitTimestamp).Longs[0])
-			if now.of, err = r.weigh(now.at); err != nil {
-				return at, err
-			}
+			now.of = weigh(c, version)
 		}
 		if err := now.put(b); err != nil {
-			return at, err
+			return err
 		}
 	}
-	at = begin(to + 1)
-	return at, r.put(piece{share: -1, next: at, end: now != nil})
+	return r.put(piece{share: -1, next: begin(c.End), end: now != nil})
 }
 
 // withDeletesFirst yields the deletes and preimages of each version before its other rows. A version's changes have no
@@ -130,7 +122,12 @@ func (r *reader) whole(at place) (place, error) {
 	if err != nil {
 		return at, err
 	}
-	r.announce(true, liveRows(s.Files()...)-at.Row)
+	files := s.Files()
+	from, err := r.openFiles(s, files)
+	if err != nil {
+		return at, err
+	}
+	r.announce(true, liveRows(files...)-at.Row)
 	now := r.from(-1, at, s.Timestamp().UnixMicro())
 	schema := (*deltalake.Schema)(nil)
 	inserted := func(b *deltalake.Batch) error {
@@ -145,9 +142,9 @@ func (r *reader) whole(at place) (place, error) {
 		}
 		return now.put(&deltalake.Batch{Schema: schema, Len: b.Len, Columns: append(b.Columns[:len(b.Columns):len(b.Columns)], kinds, versions, times)})
 	}
-	for _, f := range s.Files() {
+	for _, f := range files {
 		now.of = &weight{1, f.Size}
-		if err := s.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(s)}, inserted); err != nil {
+		if err := from.Next(r.ctx, inserted); err != nil {
 			return at, err
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"unsafe"
@@ -56,6 +55,9 @@ func (r *reader) read() error {
 	}
 	switch {
 	case log == nil:
+		if err := r.reportShares(); err != nil {
+			return err
+		}
 		return r.put(piece{share: -1, over: r.cfg.once})
 	case at.Static:
 		return r.static(at)
@@ -64,7 +66,7 @@ func (r *reader) read() error {
 	case at.Feed:
 		return r.feed(at)
 	}
-	return r.appended(at)
+	return r.followLog(at, r.appended)
 }
 
 // initial reads the shares of the files that the table had at the start.
@@ -78,11 +80,11 @@ func (r *reader) initial(mine map[int]place) error {
 		return err
 	}
 	type part struct {
-		file  *deltalake.AddFile
 		share int
 		at    place
 	}
 	var parts []part
+	var unread []*deltalake.AddFile
 	rows := int64(0)
 	files := s.Files()
 	var newest *deltalake.AddFile
@@ -101,81 +103,131 @@ func (r *reader) initial(mine map[int]place) error {
 		if i > at.File {
 			at.File, at.Row = i, 0
 		}
-		parts, rows = append(parts, part{f, k, at}), rows+liveRows(f)-at.Row
+		parts, unread, rows = append(parts, part{k, at}), append(unread, f), rows+liveRows(f)-at.Row
 	}
 	r.announce(true, rows)
-	for _, p := range parts {
-		if err := r.file(p.share, p.at, p.file, s); err != nil {
+	from, err := r.openFiles(s, unread)
+	if err != nil {
+		return err
+	}
+	for i, p := range parts {
+		if err := r.file(p.share, p.at, unread[i], from); err != nil {
 			return err
 		}
 	}
 	return r.put(piece{share: last, end: true})
 }
 
-// appended reads what commits add, from a place on.
-func (r *reader) appended(at place) error {
-	opts := deltalake.FollowOptions{MaxFiles: math.MaxInt, ByCommit: true}
-	switch r.cfg.changes {
-	case "skip":
-		opts.OnChange = deltalake.SkipChanges
-	case "added":
-		opts.OnChange = deltalake.AppendsOnly
+// followLog hands the commits from a place on to read, many at once while it is behind. read gets the place of the
+// first, and queues that after the last.
+func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error) error {
+	log, last := r.table.NewFollower(at.Version), int64(deltalake.EndOfLog)
+	if at.Until != nil {
+		last = *at.Until
 	}
-	for at.Until == nil || at.Version <= *at.Until {
-		step, err := r.table.Follow(r.ctx, deltalake.Cursor{Version: at.Version, Table: at.Table}, opts)
-		if changed, ok := errors.AsType[*deltalake.ChangedRowsError](err); ok && r.cfg.follow != "" {
-			return fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: read the table without STREAM and without a watermark to follow all changes, "+
-				"or start the job with weir run --fresh to read its current rows: %w", changed.Version, spi.ErrStop)
-		} else if ok {
-			return fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", changed.Version,
-				option.Advice(r.env.Elem, "set changes: skip to skip such commits, changes: added to read the rows that they add, or changes: feed to read the change data feed",
-					"use delta.SkipChanges(), delta.AddedOnly() or delta.Changes()"))
+	for to := last; at.Version <= last; {
+		c, err := log.Read(r.ctx, to)
+		if err == nil && c.End > c.First {
+			err = read(at, c)
+			at = at.then(c.End)
 		}
 		if err != nil {
 			return err
 		}
-		next := at.then(step.Next.Version)
-		if at.Until != nil && next.Version > *at.Until+1 {
-			break // by a commit that came later
+		if !c.Newest && at.Version <= to || at.Version > last {
+			continue
 		}
-		if err := r.commit(at, next, step); err != nil {
+		r.announce(false, 0)
+		newest, err := r.wait(at.Version - 1)
+		if err != nil {
 			return err
 		}
-		at = next
-		if len(step.Files) == 0 {
-			if _, err := r.wait(at.Version - 1); err != nil {
-				return err
-			}
+		to = last
+		if newest >= at.Version && r.watch.Announced(newest) { // no request has to find the end of the log
+			to = min(newest, last)
 		}
 	}
 	return r.put(piece{share: -1, next: at, over: true})
 }
 
-// commit reads the files of one commit, the last before next, from at on if that is in
-// it.
-func (r *reader) commit(at, next place, step *deltalake.Step) error {
-	if at.Version != next.Version-1 {
-		at = at.then(next.Version - 1)
+// appended reads what some commits add, from a place in the first on.
+func (r *reader) appended(at place, c *deltalake.Commits) error {
+	added, refusal := r.addedFiles(c)
+	if len(added) == 0 {
+		return refusal
 	}
-	r.mu.Lock()
-	r.backlog.advance(at.Version)
-	r.backlog.set(at.Version, max(0, liveRows(step.Files[min(at.File, len(step.Files)):]...)-at.Row))
-	r.mu.Unlock()
-	r.announce(len(step.Files) > 0, 0)
-	for i := at.File; i < len(step.Files); i++ {
-		if err := r.file(-1, at, step.Files[i], step.Snapshot); err != nil {
+	added[0] = added[0][min(at.File, len(added[0])):]
+	from, err := r.openFiles(r.table.Latest(), slices.Concat(added...))
+	if err != nil {
+		return err
+	}
+	for _, files := range added {
+		r.mu.Lock()
+		r.backlog.set(at.Version, max(0, liveRows(files...)-at.Row))
+		r.mu.Unlock()
+		if len(files) > 0 {
+			r.announce(true, 0)
+		}
+		if err := r.files(at, files, from); err != nil {
 			return err
 		}
-		at.File, at.Row = i+1, 0
+		at = at.then(at.Version + 1)
+		if err := r.put(piece{share: -1, next: at, end: len(files) > 0}); err != nil {
+			return err
+		}
 	}
-	return r.put(piece{share: -1, next: next, end: len(step.Files) > 0})
+	return refusal
 }
 
-// file reads the rows of a file from at.Row on.
-func (r *reader) file(share int, at place, f *deltalake.AddFile, s *deltalake.Snapshot) error {
+// addedFiles returns the files to read of each commit, up to one that it refuses.
+func (r *reader) addedFiles(c *deltalake.Commits) (added [][]*deltalake.AddFile, refusal error) {
+	onChange := deltalake.RefuseChanges
+	switch r.cfg.changes {
+	case "skip":
+		onChange = deltalake.SkipChanges
+	case "added":
+		onChange = deltalake.AppendsOnly
+	}
+	for version := c.First; version < c.End; version++ {
+		files, err := c.Added(version, onChange)
+		if err != nil && r.cfg.follow != "" {
+			return added, fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: "+
+				"read the table without STREAM and without a watermark to follow all changes, "+
+				"or start the job with weir run --fresh to read its current rows: %w", version, spi.ErrStop)
+		} else if err != nil {
+			return added, fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", version,
+				option.Advice(r.env.Elem, "set changes: skip to skip such commits, changes: added to read the rows that they add, "+
+					"or changes: feed to read the change data feed", "use delta.SkipChanges(), delta.AddedOnly() or delta.Changes()"))
+		}
+		added = append(added, files)
+	}
+	return added, nil
+}
+
+// openFiles returns a reader of the source's columns in some files, or nil if there are none.
+func (r *reader) openFiles(s *deltalake.Snapshot, files []*deltalake.AddFile) (*deltalake.FileReader, error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+	return s.NewFileReader(files, deltalake.ScanOptions{Columns: r.columns(s)})
+}
+
+// files reads the next files of from for the log's split. at is in the first.
+func (r *reader) files(at place, files []*deltalake.AddFile, from *deltalake.FileReader) error {
+	for _, f := range files {
+		if err := r.file(-1, at, f, from); err != nil {
+			return err
+		}
+		at.File, at.Row = at.File+1, 0
+	}
+	return nil
+}
+
+// file reads the rows of f, which is the next file of from, from at.Row on.
+func (r *reader) file(share int, at place, f *deltalake.AddFile, from *deltalake.FileReader) error {
 	rows := r.from(share, at, f.ModificationTime*1000)
 	rows.of = &weight{1, f.Size}
-	return s.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(s)}, rows.put)
+	return from.Next(r.ctx, rows.put)
 }
 
 // from returns what queues rows of a place on, given all of its file or version.

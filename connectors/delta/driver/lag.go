@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -139,9 +140,26 @@ func (r *reader) listCommits(ctx context.Context) ([]int64, error) {
 	r.mu.Lock()
 	end, until := max(r.backlog.next, r.backlog.end), r.log.Until
 	r.mu.Unlock()
-	for info, err := range r.table.Store().List(ctx, logFolder, fmt.Sprintf("%s%020d", logFolder, end)) {
+	end, err := r.endOfLog(ctx, end, until)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.backlog.end = max(r.backlog.end, end)
+	return r.backlog.unknown(), nil
+}
+
+// endOfLog returns the version after the last one to read, which is end or later. A listing costs as much as twelve
+// reads, so it is only made if there is something new.
+func (r *reader) endOfLog(ctx context.Context, end int64, until *int64) (int64, error) {
+	store, from := r.table.Store(), fmt.Sprintf("%s%020d", logFolder, end)
+	if _, err := store.Stat(ctx, from+".json"); errors.Is(err, deltalake.ErrNotFound) {
+		return end, nil
+	}
+	for info, err := range store.List(ctx, logFolder, from) {
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 		version, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(info.Path, logFolder), ".json"), 10, 64)
 		if err != nil { // it is not a commit
@@ -152,10 +170,7 @@ func (r *reader) listCommits(ctx context.Context) ([]int64, error) {
 		}
 		end = version + 1
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.backlog.end = max(r.backlog.end, end)
-	return r.backlog.unknown(), nil
+	return end, nil
 }
 
 func (r *reader) countCommits(ctx context.Context, versions []int64) error {

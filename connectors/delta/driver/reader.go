@@ -25,11 +25,15 @@ type reader struct {
 	json   *objector // nil: rows have columns
 	clock  clock.Clock
 
+	sharedRows int64
+	shared     sharedSnapshot // fixed once the reader is open
+
 	// Of the goroutine that follows.
 	schema *deltalake.Schema // that load is for
 	load   []loader          // of each column
 	vector []int             // of each in a batch
 	arena  spi.Arena
+	recent [2]*deltalake.Snapshot // of a static table
 
 	// Of the turn.
 	agreed string // where the start that was agreed on stands, to be deleted

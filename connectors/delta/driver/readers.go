@@ -14,6 +14,7 @@ func (r *reader) folder() string { return notesFolder(r.env) }
 
 // Completed notes how far the job has come for good.
 func (r *reader) Completed(_ dataflow.Epoch, at []dataflow.SplitState) {
+	r.shared.completed(at)
 	r.notes.advance(at)
 	if agreed := r.agreed; agreed != "" {
 		r.agreed = ""

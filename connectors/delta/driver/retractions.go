@@ -29,8 +29,8 @@ func (r *reading) readFollowing(o option.Set, starts bool) error {
 
 func (r *reading) retracts() bool { return r.follow == spec.FollowChanges }
 
-// retractions reads the rows of the table, and then each commit as the rows that go and come. One subtask reads all, so
-// that no retraction is ahead of its row at a checkpoint.
+// retractions reads the rows of the table, and then each commit as the rows that go and come. One subtask reads all
+// commits, and only after the snapshot, so that no retraction is ahead of its row.
 func (r *reader) retractions(at place) error {
 	version := at.Version - 1
 	if at.Initial {
@@ -45,30 +45,34 @@ func (r *reader) retractions(at place) error {
 			return err
 		}
 	}
-	for at = at.then(version + 1); at.Until == nil || at.Version <= *at.Until; {
-		x, err := s.Next(r.ctx)
-		if err == nil && x == nil {
-			r.announce(false, 0)
-			_, err = r.wait(s.Version())
-		} else if err == nil {
-			err = r.transition(at, x)
-			s, at = x.To, at.then(at.Version+1)
-		}
-		if err != nil {
-			return err
-		}
+	if err := r.awaitShares(); err != nil {
+		return err
 	}
-	return r.put(piece{share: -1, next: at, over: true})
+	return r.followLog(at.then(version+1), func(at place, c *deltalake.Commits) error {
+		for x, err := range c.Transitions(r.ctx, s) {
+			if err == nil {
+				err = r.transition(at.then(x.To.Version()), x)
+			}
+			if err != nil {
+				return err
+			}
+			s = x.To
+		}
+		return nil
+	})
 }
 
 // snapshotRows reads the files of a version from a place on.
 func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
 	files := s.Files()
-	r.announce(true, liveRows(files[min(at.File, len(files)):]...)-at.Row)
-	for ; at.File < len(files); at.File, at.Row = at.File+1, 0 {
-		if err := r.file(-1, at, files[at.File], s); err != nil {
-			return err
-		}
+	files = files[min(at.File, len(files)):]
+	r.announce(true, liveRows(files...)-at.Row)
+	from, err := r.openFiles(s, files)
+	if err == nil {
+		err = r.files(at, files, from)
+	}
+	if err != nil {
+		return err
 	}
 	return r.put(piece{share: -1, next: at.then(at.Version + 1), end: true})
 }

@@ -35,9 +35,12 @@ const (
 // The files that the table has at the start are dealt out to the subtasks by their paths.
 // What is committed later is read by one of them, in the order of the commits: else no
 // subtask could tell whether another one has rows of an earlier time still to come.
+// shared_snapshot.go explains how that works if commits retract rows.
 type Source struct {
 	Store tablestore.Opener // opens a table's store; nil opens only local folders
 	Clock clock.Clock       // of looks for new commits; nil: the wall clock
+
+	sharedRows int64 // replaces the constant in tests
 }
 
 // reading is a checked declaration.
@@ -129,7 +132,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return nil, fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, err)
 	}
 	r.changed = sync.NewCond(&r.mu)
-	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.ctx, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	r.notes.start(ctx, r)
 	r.watchLog(ctx)
 	if r.has() {
@@ -186,7 +189,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 		return fail(err)
 	}
 	r := &reader{env: env, cfg: cfg, table: t, cols: cols, offset: offset, json: json, clock: s.Clock, unsure: true}
-	r.clock = cmp.Or(r.clock, clock.Wall())
+	r.clock, r.sharedRows = cmp.Or(r.clock, clock.Wall()), cmp.Or(s.sharedRows, sharedRows)
 	if err := r.fit(t.Latest().Schema().Fields); err != nil {
 		return fail(err)
 	}
@@ -243,6 +246,9 @@ type place struct {
 	Until   *int64 `json:"until,omitempty"` // the last version to read
 	// DeletesFirst says that Row counts the deletes and preimages of the version before its other changes.
 	DeletesFirst bool `json:"deletes_first,omitempty"`
+	// Shared identifies a shared snapshot that retractions follow. Its shares have it in place of Retract, so that an
+	// older release, which would not wait for them, refuses them.
+	Shared string `json:"shared,omitempty"`
 	// Seen is the newest version that the reader knew of. Only checkpoints have it, and older ones do not.
 	Seen *deltalake.Fingerprint `json:"seen,omitempty"`
 
@@ -282,17 +288,11 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		if p.Feed != (r.cfg.changes == feed) {
 			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: start the job without its state")
 		}
-		if p.Retract != r.cfg.retracts() {
+		if (p.Retract || p.Shared != "") != r.cfg.retracts() {
 			return errors.New("the checkpoint's place is of the other way to read, with or without updates and deletes: start the job without its state")
 		}
 		if p.Static != r.cfg.static {
 			return errors.New("the checkpoint's place is of the other way to read, by Read or by Static: give the source another name")
-		}
-		if r.cfg.once && p.Until == nil { // the checkpoint is of a job without an end
-			newest := r.table.Latest().Version()
-			p.Until = &newest
-		} else if !r.cfg.once {
-			p.Until = nil
 		}
 		places[st.Split] = p
 	}
@@ -302,8 +302,9 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 			return err
 		}
 		places[commits] = start
-		if start.Initial && !start.Feed && !start.Retract && !start.Static {
+		if start.Initial && !start.Feed && !start.Retract && !start.Static || start.Shared != "" {
 			places[commits] = start.then(start.Version + 1)
+			start.Retract = false
 			for k := range shares {
 				places[strconv.Itoa(k)] = start
 			}
@@ -311,14 +312,25 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 	}
 	r.shares = map[int]place{}
 	for k := range shares {
-		if p, ok := places[strconv.Itoa(k)]; ok && spi.OwnsSplit(string(r.cfg.path), k, r.env.Index, r.env.Parallelism) {
-			r.shares[k] = p
+		if p, ok := places[strconv.Itoa(k)]; ok {
+			r.assignShare(k, p)
 		}
 	}
-	if p, ok := places[commits]; ok && spi.OwnsSplit(string(r.cfg.path), 0, r.env.Index, r.env.Parallelism) {
+	if p, ok := places[commits]; ok && r.owner(0) == r.env.Index {
+		p = r.bounded(p)
 		r.log, r.backlog = &p, backlog{next: p.firstCommit(), checked: r.clock.Monotonic()}
 	}
 	return nil
+}
+
+// bounded returns a place with the end that the declaration asks for.
+func (r *reader) bounded(p place) place {
+	if !r.cfg.once {
+		p.Until = nil
+	} else if p.Until == nil {
+		p.Until = new(r.table.Latest().Version())
+	}
+	return p
 }
 
 // withReadCure adds to a *ReplacedError how the job can run again.
@@ -339,12 +351,12 @@ func (r *reader) start(ctx context.Context) (place, error) {
 		return p, err
 	}
 	p.Feed, p.Retract = r.cfg.changes == feed, r.cfg.retracts()
-	if r.cfg.once {
-		newest := r.table.Latest().Version()
-		p.Until = &newest
-	}
-	if r.env.Parallelism == 1 || p.Feed || p.Retract || p.Static || !p.Initial {
+	p = r.bounded(p)
+	switch {
+	case r.env.Parallelism == 1 || p.Feed || p.Static || !p.Initial:
 		return p, nil
+	case p.Retract:
+		return r.shareStart(ctx, p)
 	}
 	return r.agree(ctx, p)
 }

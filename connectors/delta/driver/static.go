@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -85,14 +86,14 @@ func (r *reader) static(at place) (err error) {
 // differences gives the rows of the files that the version of a place has and the next one lacks, as gone,
 // and then those that only the next one has.
 func (r *reader) differences(at place) (place, error) {
-	to, err := r.table.At(r.ctx, max(at.Version, at.To))
+	to, err := r.staticVersion(max(at.Version, at.To))
 	if err != nil {
 		return at, err
 	}
 	var was *deltalake.Snapshot
 	gone, come := []*deltalake.AddFile(nil), to.Files()
 	if !at.Initial {
-		if was, err = r.table.At(r.ctx, at.Version); err != nil {
+		if was, err = r.staticVersion(at.Version); err != nil {
 			return at, err
 		}
 		gone, come = without(was.Files(), come), without(come, was.Files())
@@ -101,17 +102,32 @@ func (r *reader) differences(at place) (place, error) {
 	r.mu.Lock()
 	r.left = liveRows(files[min(at.File, len(files)):]...) - at.Row
 	r.mu.Unlock()
+	goneRows, goneErr := r.openFiles(was, gone[min(at.File, len(gone)):])
+	comeRows, comeErr := r.openFiles(to, files[min(max(at.File, len(gone)), len(files)):])
+	if err := cmp.Or(goneErr, comeErr); err != nil {
+		return at, err
+	}
 	for ; at.File < len(files); at.File, at.Row = at.File+1, 0 {
-		f, of, rows := files[at.File], to, r.from(-1, at, 0)
+		f, of, rows := files[at.File], comeRows, r.from(-1, at, 0)
 		if rows.of, rows.gone = (&weight{1, f.Size}), at.File < len(gone); rows.gone {
-			of = was
+			of = goneRows
 		}
-		if err := of.ReadFiles(r.ctx, []*deltalake.AddFile{f}, deltalake.ScanOptions{Columns: r.columns(of)}, rows.put); err != nil {
+		if err := of.Next(r.ctx, rows.put); err != nil {
 			return at, err
 		}
 	}
-	at = at.then(to.Version())
+	at, r.recent[0] = at.then(to.Version()), to
 	return at, r.put(piece{share: -1, next: at})
+}
+
+// staticVersion returns a version, which takes no request for that of the last refresh and that of the next.
+func (r *reader) staticVersion(version int64) (*deltalake.Snapshot, error) {
+	for _, s := range r.recent {
+		if s != nil && s.Version() == version {
+			return s, nil
+		}
+	}
+	return r.table.At(r.ctx, version)
 }
 
 // without returns the files of a that b does not have with the same rows deleted.
@@ -177,6 +193,7 @@ func (r *reader) nextRefresh(at place) (place, error) {
 	if err != nil {
 		return at, err
 	}
+	r.recent[1] = then
 	if at.To = max(then.Version(), first.Version()); at.Until != nil {
 		at.To = min(at.To, *at.Until)
 	}

@@ -1,10 +1,6 @@
 package driver
 
-import (
-	"math"
-
-	"github.com/weirstream/weir/deltalake"
-)
+import "github.com/weirstream/weir/deltalake"
 
 // A weight is what rows count as against the limits of a step. The rows of one data file, or of one
 // version's changes, point to the same one.
@@ -30,25 +26,16 @@ func (s *step) takes(w *weight, most weight) bool {
 }
 
 // weigh returns what the changes of a version count as: the files that it added, and one at least.
-func (r *reader) weigh(at place) (*weight, error) {
-	if r.cfg.most == (weight{}) {
-		return nil, nil
+func weigh(c *deltalake.Commits, version int64) *weight {
+	added, _ := c.Added(version, deltalake.AppendsOnly) // that refuses nothing
+	w := &weight{files: max(1, int64(len(added)))}
+	for _, f := range added {
+		w.bytes += f.Size
 	}
-	added, err := r.table.Follow(r.ctx, deltalake.Cursor{Version: at.Version, Table: at.Table}, deltalake.FollowOptions{MaxFiles: math.MaxInt, ByCommit: true, OnChange: deltalake.AppendsOnly})
-	if err != nil {
-		return nil, err
-	}
-	w := &weight{files: 1}
-	if added.Next.Version == at.Version+1 { // else they are those of a later one
-		w.files = max(1, int64(len(added.Files)))
-		for _, f := range added.Files {
-			w.bytes += f.Size
-		}
-	}
-	return w, nil
+	return w
 }
 
-// NeedsCheckpoint implements spi.Idler. Snapshot begins a new step, which has no effect while this one is empty.
+// NeedsCheckpoint implements spi.Idler. Snapshot ends a step, so it has no side effect only if none has begun.
 func (r *reader) NeedsCheckpoint() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
