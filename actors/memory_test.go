@@ -44,7 +44,7 @@ func (f *filer) Receive(ctx stream.Context[fake.Row], _ fake.Row) {
 	}
 }
 
-// A hastyClock ends each turn after its first piece of work, so that the number of turns does not depend on the machine.
+// A hastyClock ends each turn after one piece of work, so the number of turns does not depend on the machine.
 type hastyClock struct {
 	*clock.Fake
 	readings atomic.Int64
@@ -85,7 +85,8 @@ func TestMemoryLimit(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			got, files := runWithin(t, 6<<20, tt.budget, tt.build)
-			if (got == "") != (tt.fails == "") || !strings.Contains(got, tt.fails) || got != "" && !strings.Contains(got, `"big"`) {
+			if (got == "") != (tt.fails == "") || !strings.Contains(got, tt.fails) ||
+				got != "" && !strings.Contains(got, `"big"`) {
 				t.Errorf("the job ended with %q, want %q", got, tt.fails)
 			}
 			if tt.fails == "" && files == 0 {
@@ -103,7 +104,8 @@ type countingStore struct {
 	files *atomic.Int64
 }
 
-func (s countingStore) WriteEpoch(ctx context.Context, e dataflow.Epoch, n int, f []spi.Frozen) ([]dataflow.FileRef, error) {
+func (s countingStore) WriteEpoch(ctx context.Context, e dataflow.Epoch, n int,
+	f []spi.Frozen) ([]dataflow.FileRef, error) {
 	s.files.Add(1)
 	return s.Store.WriteEpoch(ctx, e, n, f)
 }
@@ -112,7 +114,8 @@ func (s countingStore) WriteEpoch(ctx context.Context, e dataflow.Epoch, n int, 
 func runWithin(t *testing.T, limit, budget int64,
 	build func(stream.Stream[fake.Row]) stream.Stream[fake.Row]) (failure string, spilled int64) {
 	job, err := stream.Build(nil, func(g *stream.Graph) error {
-		in := stream.Read(g, "rows", gen.Sequence(hoardedRows, func(i int64) fake.Row { return fake.Row{Key: uint64(i)} }, gen.Splits(1)))
+		row := func(i int64) fake.Row { return fake.Row{Key: uint64(i)} }
+		in := stream.Read(g, "rows", gen.Sequence(hoardedRows, row, gen.Splits(1)))
 		stream.Write(build(in), "out", stream.Sink{Kind: "out"})
 		return nil
 	})

@@ -14,7 +14,8 @@ func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
 	testenv.Part(t, "scenarios")
 	const healthy = `CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '20');
 		CREATE MATERIALIZED VIEW good AS SELECT count(*) AS n FROM t`
-	const exploding = `CREATE TABLE t (s STRING) WITH ('connector' = 'datagen', 'number-of-rows' = '1', 'fields.s.length' = '10000');
+	const exploding = `CREATE TABLE t (s STRING)
+		WITH ('connector' = 'datagen', 'number-of-rows' = '1', 'fields.s.length' = '10000');
 		CREATE MATERIALIZED VIEW wide AS SELECT s, i FROM t LATERAL VIEW explode(sequence(1, 1000)) x AS i`
 	for limit, want := range map[int64]fsm.Phase{8 << 20: fsm.Failed, 0: fsm.Finished} {
 		t.Run(string(want), func(t *testing.T) {

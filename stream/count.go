@@ -14,8 +14,8 @@ func (e Emitter[Out]) Count(metric string, n int64) {
 	e.e.Host.Count(metric, n)
 }
 
-// Reserve announces that the call is about to emit rows of so many bytes in all, which count against the memory limit of
-// a job that shares its process. If it returns false, the attempt has failed, and the call should return at once.
+// Reserve announces that the call is about to emit rows of so many bytes in all, which count against the memory limit
+// of a job that shares its process. If it returns false, the attempt has failed, and the call should return at once.
 func (e Emitter[Out]) Reserve(bytes int64) bool {
 	r, limited := e.e.Host.(spi.Reserver)
 	return !limited || r.Reserve(bytes)

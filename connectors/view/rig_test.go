@@ -236,7 +236,8 @@ func (j *job) start() (err error) {
 			}
 		},
 	}
-	if j.writer, err = sink.OpenWriter(jobmem.NewContext(ctx, j.memory), env, map[int][]byte{0: j.complete.writer}); err != nil {
+	ctx = jobmem.NewContext(ctx, j.memory)
+	if j.writer, err = sink.OpenWriter(ctx, env, map[int][]byte{0: j.complete.writer}); err != nil {
 		return err
 	}
 	j.committer, err = sink.OpenCommitter(ctx, env)

@@ -59,8 +59,8 @@ type Account struct {
 	err       error // why it has left the pool
 }
 
-// Open adds an account. fail is called at most once, with an *ExceededError, and must end the attempt. It must not block
-// or use the pool.
+// Open adds an account. fail is called at most once, with an *ExceededError, and must end the attempt. It must not
+// block or use the pool.
 func (p *Pool) Open(fail func(error)) *Account {
 	a := &Account{pool: p, fail: fail, operators: map[operatorKey]*Operator{}, pins: map[*Reservation]bool{}}
 	a.limit = cmp.Or(p.limits.Job, math.MaxInt64)

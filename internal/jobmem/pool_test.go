@@ -34,8 +34,8 @@ func TestJobLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := big.Operator("join", 0).Pinned(Use{What: "pairs"}).Resize(mib)
-	const want = `the job needs 101 MiB of memory, and its limit is 100 MiB. Operator "sort" needs 100 MiB for its rows. ` +
-		`Sort less, or raise --job-memory on the task managers`
+	const want = `the job needs 101 MiB of memory, and its limit is 100 MiB. Operator "sort" needs 100 MiB ` +
+		`for its rows. Sort less, or raise --job-memory on the task managers`
 	if err == nil || err.Error() != want || big.rows.Resize(101*mib) == nil {
 		t.Errorf("got %v", err)
 	}
@@ -65,7 +65,8 @@ func TestProcessLimit(t *testing.T) {
 func TestOnClose(t *testing.T) {
 	j, calls := newJob(NewPool(Limits{}, "")), 0
 	count := func() error { calls++; return nil }
-	if err := errors.Join(j.op.OnClose(count), j.Close(), j.Close()); err != nil || calls != 1 || j.op.OnClose(count) == nil {
+	err := errors.Join(j.op.OnClose(count), j.Close(), j.Close())
+	if err != nil || calls != 1 || j.op.OnClose(count) == nil {
 		t.Errorf("%d calls, error %v", calls, err)
 	}
 }

@@ -190,7 +190,7 @@ func (e *enrichment) readFile(ctx context.Context, name string, memory *jobmem.R
 	return all, nil
 }
 
-// reloading looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay in use.
+// reloading looks up in what load returns, which is loaded again after a while. If that fails, the old rows stay.
 func reloading(name string, keep time.Duration, load loader) finder {
 	var mu sync.Mutex
 	var find finder

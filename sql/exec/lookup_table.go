@@ -56,7 +56,8 @@ func compileAbove(n *plan.Node) (batchFunc, *plan.Node, error) {
 
 // volatileAbove reports whether a batchFunc may give another result for the same row, as with now().
 func volatileAbove(n *plan.Node) bool {
-	return len(n.Inputs) > 0 && (slices.ContainsFunc(plan.Exprs(n.Op), (*expr.Expr).Volatile) || volatileAbove(n.Inputs[0]))
+	return len(n.Inputs) > 0 &&
+		(slices.ContainsFunc(plan.Exprs(n.Op), (*expr.Expr).Volatile) || volatileAbove(n.Inputs[0]))
 }
 
 // encodeRight makes the entries of a lookup table's copy: the packed right rows of the join, by their keys.

@@ -37,7 +37,8 @@ func TestLookupJoinsAgainstNestedLoops(t *testing.T) {
 		left, _ := history(rng, 20, false)
 		right, _ := history(rng, 20, false)
 		lake, table := factTable(t, right...)
-		p, op := &testPlan{t: t, lake: lake}, plan.Join{Kind: plan.InnerJoin, LeftKeys: []string{"ak"}, RightKeys: []string{"bk"}}
+		p := &testPlan{t: t, lake: lake}
+		op := plan.Join{Kind: plan.InnerJoin, LeftKeys: []string{"ak"}, RightKeys: []string{"bk"}}
 		if _, err := table.Delete(t.Context(), p.expr("bv = 2")); err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +75,8 @@ func TestEnrichFollowsTable(t *testing.T) {
 			t.Fatalf("after %v: got %v, %v", f, row, err)
 		}
 	}
-	if _, err := b.finder("step", op)(t.Context(), "1"); err == nil || !strings.Contains(err.Error(), `two rows have the BK "11"`) {
+	_, err := b.finder("step", op)(t.Context(), "1")
+	if err == nil || !strings.Contains(err.Error(), `two rows have the BK "11"`) {
 		t.Errorf("the first load: %v", err)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/jobmem"
 )
 
-// An EncodeFunc calls emit for each row of a batch that belongs in the copy, in order. emit copies its arguments. No key
-// may be a proper prefix of another.
+// An EncodeFunc calls emit for each row of a batch that belongs in the copy, in order. emit copies its arguments.
+// No key may be a proper prefix of another.
 type EncodeFunc func(b *deltalake.Batch, emit func(row int, key, value []byte)) error
 
 // Options configure a Copy. Open and Encode are required.

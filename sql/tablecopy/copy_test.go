@@ -38,7 +38,8 @@ type rig struct {
 }
 
 func newRig(t testing.TB, o Options) *rig {
-	r := &rig{TB: t, lake: deltalake.NewMemoryStore(time.Now), requests: meter.New(0), onBatch: func() error { return nil }}
+	r := &rig{TB: t, lake: deltalake.NewMemoryStore(time.Now), requests: meter.New(0)}
+	r.onBatch = func() error { return nil }
 	r.create()
 	o.Dir, o.Columns = t.TempDir(), []string{"K", "v"}
 	o.Open = func(ctx context.Context) (*deltalake.Table, error) {
@@ -70,10 +71,10 @@ func (r *rig) ok(_ any, err error) {
 }
 
 func (r *rig) create() {
-	text := column.Of(column.KindString)
+	long, text := column.Of(column.KindLong), column.Of(column.KindString)
 	var err error
 	r.writer, err = deltalake.Create(r.Context(), r.lake, deltalake.CreateOptions{
-		Schema:     column.NewSchema(column.Col("k", column.Of(column.KindLong)), column.Col("v", text), column.Col("w", text)),
+		Schema:     column.NewSchema(column.Col("k", long), column.Col("v", text), column.Col("w", text)),
 		Properties: map[string]string{"delta.enableDeletionVectors": "true", "delta.columnMapping.mode": "name"},
 	})
 	r.ok(nil, err)

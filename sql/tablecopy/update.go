@@ -15,9 +15,7 @@ import (
 
 const (
 	batchRows = 1024
-	// Files are read concurrently, as far as they fit into readAheadBytes.
-	readAheadBytes = 32 << 20
-	maxReads       = 8
+	maxReads  = 8 // of deletion vectors at a time
 )
 
 // A fileID stands for one reading of a data file. It is never used again, so dead entries stay dead.
@@ -96,17 +94,16 @@ func (c *Copy) columnsOf(snap *deltalake.Snapshot) (columns []string, layout str
 // An update is the way to the next version.
 type update struct {
 	*Copy
-	next    version
-	columns []string
-	ids     []fileID             // by index in Snapshot.Files
-	added   []*deltalake.AddFile // that must be read
-	dying   int64                // about how many entries are live now, and not in next
-	to      *store
+	next  version
+	ids   []fileID             // by index in Snapshot.Files
+	added []*deltalake.AddFile // that must be read
+	dying int64                // about how many entries are live now, and not in next
+	to    *store
 }
 
 func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
-	u := &update{Copy: c, to: c.store, next: version{fingerprint: snap.Fingerprint(), files: map[fileID]*file{}}}
-	u.columns, u.next.layout = c.columnsOf(snap)
+	columns, layout := c.columnsOf(snap)
+	u := &update{Copy: c, to: c.store, next: version{snap.Fingerprint(), layout, map[fileID]*file{}}}
 	if err := u.compare(ctx, snap.Files()); err != nil {
 		return err
 	}
@@ -114,7 +111,8 @@ func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
 		u.to, u.dying = c.newStore(), 0
 	}
 	before := u.to.count
-	err := u.load(ctx, snap)
+	o := deltalake.ScanOptions{Columns: columns, Positions: true, BatchRows: batchRows}
+	err := snap.ReadFiles(ctx, u.added, o, u.add)
 	switch {
 	case err == nil:
 		u.to.dead += u.dying
@@ -178,28 +176,7 @@ func isSubset(a, b deltalake.RowBitmap) bool {
 	return true
 }
 
-// load stores the entries of the added files.
-func (u *update) load(ctx context.Context, snap *deltalake.Snapshot) error {
-	largest := int64(1)
-	for _, a := range u.added {
-		largest = max(largest, a.Size)
-	}
-	o := deltalake.ScanOptions{Columns: u.columns, Positions: true, BatchRows: batchRows}
-	o.Parallelism = int(min(maxReads, 1+readAheadBytes/largest))
-	if len(u.added) < len(u.ids) {
-		return snap.ReadFiles(ctx, u.added, o, u.add)
-	}
-	for b, err := range snap.Scan(ctx, o) {
-		if err == nil {
-			err = u.add(b)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
+// add stores the entries of a batch.
 func (u *update) add(b *deltalake.Batch) error {
 	n := len(b.Columns) - 2 // the positions come last
 	files, rows := b.Columns[n].Ints, b.Columns[n+1].Longs
@@ -238,7 +215,7 @@ func (u *update) checkUnique(entries []entry) error {
 	})
 }
 
-// tidy rewrites the store without its dead entries, once they take half of it or have cost readers as much as a rewrite.
+// tidy rewrites the store without dead entries, once they are half of it or have cost readers as much as a rewrite.
 func (c *Copy) tidy(ctx context.Context) error {
 	const skipsPerWrite = 16
 	from := c.store
