@@ -110,8 +110,9 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 // deployOf returns what every Deploy of the attempt says.
 func (d *Driver) deployOf() control.Deploy {
 	j := d.job
-	return control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan, States: d.pipe.States,
-		LastEpoch: d.pipe.Epoch, Trace: d.trace, Periodic: j.Options.Checkpoint.Interval >= 0}
+	return control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings,
+		Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace,
+		Periodic: j.Options.Checkpoint.Interval >= 0}
 }
 
 // origin returns what subtasks are told of the checkpoint that they begin at, or of none.

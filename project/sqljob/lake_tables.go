@@ -140,5 +140,7 @@ func (l lake) read(root, name string) (*streaming.LakeTable, error) {
 	}
 	s := t.Latest()
 	info, isView := view.Describe(s.Protocol(), s.Metadata())
-	return &streaming.LakeTable{Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly}, nil
+	return &streaming.LakeTable{
+		Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly,
+	}, nil
 }

@@ -22,7 +22,8 @@ func TestExpectedTablesAreOpenedTogether(t *testing.T) {
 		l := lake{t.Context(), open, func(context.Context) (string, error) { return "mem://lake", nil }, new(expectedTables)}
 		var sql strings.Builder
 		for i := range n {
-			o := deltalake.CreateOptions{Schema: deltalake.NewSchema(deltalake.Col(fmt.Sprint("c", i), deltalake.Of(deltalake.KindLong)))}
+			field := deltalake.Col(fmt.Sprint("c", i), deltalake.Of(deltalake.KindLong))
+			o := deltalake.CreateOptions{Schema: deltalake.NewSchema(field)}
 			if _, err := deltalake.Create(t.Context(), deltalake.Sub(bucket, fmt.Sprint("raw/t", i)), o); err != nil {
 				t.Fatal(err)
 			}

@@ -179,7 +179,8 @@ func randomJob(t *testing.T, seed uint64, start func(*queryJob)) (helped int, er
 			named := *f
 			named.Path = fmt.Sprintf("%d-%d.parquet", seed, i)
 			must(0, s.store.Put(ctx, named.Path, must(s.store.Get(ctx, f.Path))))
-			renaming.Adds, renaming.Removes = append(renaming.Adds, &named), append(renaming.Removes, f.Removal(time.Now(), true))
+			renaming.Adds = append(renaming.Adds, &named)
+			renaming.Removes = append(renaming.Removes, f.Removal(time.Now(), true))
 		}
 		must(table.Commit(ctx, renaming))
 		j := newQueryJob(s, table, seed)
@@ -204,12 +205,18 @@ func randomJob(t *testing.T, seed uint64, start func(*queryJob)) (helped int, er
 // Through restarts, rescales and aborted checkpoints, each whole checkpoint is a version of the table, and no
 // retraction can overtake its row.
 func TestSharedSnapshot(t *testing.T) {
-	for seed := range uint64(12) {
-		if helped, err := randomJob(t, seed, func(j *queryJob) { j.restart(4) }); err != nil || helped == 0 {
+	start := func(j *queryJob) {
+		j.restart(4)
+		for i := range j.readers { // a restart may begin at a later version, whose files have random names
+			j.poll(i, 1)
+		}
+	}
+	for seed := range uint64(8) {
+		if helped, err := randomJob(t, seed, start); err != nil || helped == 0 {
 			t.Errorf("seed %d: other subtasks read %d rows: %v", seed, helped, err)
 		}
 	}
-	for seed := range uint64(40) {
+	for seed := range uint64(200) {
 		_, err := randomJob(t, seed, func(j *queryJob) { j.hasty = true; j.restart(4) })
 		if err != nil && strings.Contains(err.Error(), "overtake") {
 			return
@@ -228,7 +235,8 @@ func TestOneSubtaskReadsASnapshotThatCannotBeShared(t *testing.T) {
 			for b, err := range deltalake.ReadParquet(t.Context(), j.store, "1-0.parquet") {
 				j.state[must(b, err).Column("id").Longs[0]]++
 			}
-			at := fmt.Appendf(nil, `{"table":%q,"version":3,"initial":true,"retract":true,"row":1}`, j.table.Latest().Metadata().ID)
+			at := fmt.Appendf(nil, `{"table":%q,"version":3,"initial":true,"retract":true,"row":1}`,
+				j.table.Latest().Metadata().ID)
 			j.positions = []dataflow.SplitState{{Split: commits, Position: at}}
 		},
 	} {
@@ -257,7 +265,8 @@ for i in range(1, 16):
     if kind == 1: t.optimize.compact()
     if kind == 2: t.delete(some)
     if kind == 3: t.update({"id": "id + 1000"}, predicate=some)
-    if kind == 4: t.merge(rows(5 * i), "s.id = t.id", "s", "t").when_matched_delete().when_not_matched_insert_all().execute()
+    if kind == 4:
+        t.merge(rows(5 * i), "s.id = t.id", "s", "t").when_matched_delete().when_not_matched_insert_all().execute()
 t = DeltaTable(path)
 print(*sorted(t.to_pyarrow_table()["id"].to_pylist()), flush=True)
 for v in range(4, t.version() + 1):

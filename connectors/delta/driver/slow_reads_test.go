@@ -33,8 +33,9 @@ type inputKind struct {
 var inputKinds = map[string]inputKind{
 	"appends": {map[string]string{"delta.enableChangeDataFeed": "true"}, false,
 		map[string]int{"": 1, "follow appends": 1, "follow changes": 1, "changes skip": 1, "changes feed max_files 99": 1}},
-	"rewrites":         {nil, true, map[string]int{"follow changes": 2, "changes added": 20}},
-	"deletion vectors": {map[string]string{"delta.enableDeletionVectors": "true"}, true, map[string]int{"follow changes": 2}},
+	"rewrites": {nil, true, map[string]int{"follow changes": 2, "changes added": 20}},
+	"deletion vectors": {map[string]string{"delta.enableDeletionVectors": "true"}, true,
+		map[string]int{"follow changes": 2}},
 	"change files": {map[string]string{"delta.enableChangeDataFeed": "true"}, true,
 		map[string]int{"follow changes": 2, "changes feed": 2}},
 }
@@ -43,7 +44,8 @@ var inputKinds = map[string]inputKind{
 func (k inputKind) create(s *stage) (table *deltalake.Table, commit func(i int)) {
 	ctx := s.t.Context()
 	table = must(deltalake.Create(ctx, deltalake.NewMemoryStore(nil), deltalake.CreateOptions{
-		Schema: must(deltalake.SchemaOf[item]()), Properties: k.properties, Table: deltalake.TableOptions{SkipChecksums: true},
+		Schema: must(deltalake.SchemaOf[item]()), Properties: k.properties,
+		Table: deltalake.TableOptions{SkipChecksums: true},
 	}))
 	must(table.SetProperties(ctx, map[string]*string{"delta.checkpointInterval": new("100")}))
 	s.add(table, items(0, 20))
