@@ -16,8 +16,13 @@ import (
 // Disasters strike the Raft log. It is lost or replaced by an older copy, and the cluster that had it
 // either dies or runs on beside its successor, with workers of its own.
 
-// disasterEvery is how many steps lie between two disasters, on average.
-const disasterEvery = 300
+// disasterEvery returns how many steps lie between two disasters, on average.
+func (s *sim) disasterEvery() int {
+	if s.drowsy && s.jm.job.Phase == fsm.Initializing {
+		return 30
+	}
+	return 300
+}
 
 func (m *manager) newJournals() *journal.Cluster {
 	s := m.s

@@ -152,10 +152,10 @@ func (s *sim) unsettled() string {
 			return fmt.Sprintf("the last row of split %d is not visible", split)
 		}
 	}
-	if slices.ContainsFunc(s.jm.running(), func(n *node) bool { return n.topic != nil && len(n.topic.busy) > 0 }) {
-		return "a writer was not told that its transaction is finished"
-	}
 	p := s.jm.machine.Pipeline(pipelineName)
+	if slices.ContainsFunc(s.jm.running(), func(n *node) bool { return n.topic != nil && n.topic.told < p.Completed }) {
+		return "a writer was not told that the last epoch is finished"
+	}
 	if len(p.Expired(0))+len(p.Orphans) > 0 {
 		return "expired epochs are not swept"
 	}

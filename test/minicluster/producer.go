@@ -24,7 +24,8 @@ type topicWriter struct {
 	open    *producer
 	outbox  []row
 	failure error
-	barred  bool // its pipeline was taken over while it was idle
+	told    dataflow.Epoch // the newest that it knows to be finished
+	barred  bool           // its pipeline was taken over while it was idle
 }
 
 type producer struct {
@@ -176,6 +177,7 @@ func (w *topicWriter) Prepare(e dataflow.Epoch, _ bool, done func(spi.Prepared, 
 
 // Finished frees ids: their clients learn the outcome by asking for it again.
 func (w *topicWriter) Finished(e dataflow.Epoch) {
+	w.told = max(w.told, e)
 	var over []*producer
 	w.busy = slices.DeleteFunc(w.busy, func(p *producer) bool {
 		if p.epoch > e {

@@ -265,7 +265,7 @@ func (s *sim) offerFaults() {
 	if s.jm != nil && s.damageable() != nil && s.user.r.IntN(400) == 0 {
 		now(doDamage)
 	}
-	if s.check.observer != nil && s.jm != nil && len(s.rivals) < 2 && s.chance(disasterEvery) {
+	if s.check.observer != nil && s.jm != nil && len(s.rivals) < 2 && s.chance(s.disasterEvery()) {
 		now(doDisaster)
 	}
 	if s.user.on && s.jm != nil && s.user.wishes() {

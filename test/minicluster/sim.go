@@ -96,7 +96,7 @@ type sim struct {
 	starts int   // processes
 	puts   int   // objects written
 	lull   *lull // nil without Options.Idle
-	mixed  bool  // see Options.Mixed
+	older  int   // see Options.Older
 
 	zombieAt int64 // when a worker was lost that lived on
 
@@ -159,7 +159,7 @@ type Options struct {
 	// how many times as often a worker is cut off whose output waits for its commit; 1.
 	Long int
 
-	// Drowsy lets workers fall asleep when their sinks are about to start.
+	// Drowsy lets workers fall asleep, and disasters strike, when sinks are about to start.
 	Drowsy bool
 
 	// Restless hands the job over to another plan again and again, as every fourth seed does anyway.
@@ -180,8 +180,8 @@ type Options struct {
 	// unless other options say what it is for.
 	Idle bool
 
-	// Mixed makes every other worker one of a release that knows no probes, as every 13th seed without a pause does.
-	Mixed bool
+	// Older makes one in so many workers a release that knows no probes. 0: none, or one in two for every 13th seed.
+	Older int
 
 	// Without takes a cure away that the drivers have: see Cures.
 	Without Cure
@@ -260,7 +260,10 @@ func Run(o Options) (Stats, error) {
 	s.user = newUser(s, o.User)
 	disasters := o.Disasters || seed%7 == 0 && o == Options{Seed: seed, Trace: o.Trace}
 	idle := o.Idle || seed%9 == 0 && o == Options{Seed: seed, Trace: o.Trace}
-	s.mixed = o.Mixed || seed%13 == 0 && !idle
+	s.older = o.Older
+	if seed%13 == 0 && !idle {
+		s.older = cmp.Or(o.Older, 2)
+	}
 	if disasters || idle {
 		s.user.on, s.shape.drain, s.shape.restarts, s.shape.together = false, false, 0, false
 	}

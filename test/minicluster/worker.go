@@ -42,7 +42,7 @@ type worker struct {
 func (s *sim) newWorker(log *raftLog) *worker {
 	s.starts++
 	name := fmt.Sprintf("worker-%d", s.starts)
-	return &worker{s: s, log: log, older: s.mixed && s.starts%2 == 0,
+	return &worker{s: s, log: log, older: s.older > 0 && s.starts%s.older == 0,
 		p: &proc{s: s, name: name, fuse: -1}, slots: s.shape.slots, files: map[string][]byte{}, up: link{s: s, name: name + " up"}, down: link{s: s, name: name + " down"}}
 }
 
