@@ -10,7 +10,7 @@ import "github.com/weirstream/weir/dataflow"
 // of an Idler must have no side effects, and must return the same bytes in the same order for the same position.
 //
 // A Writer that is an Idler, and not Bounded, may get Finished as late as a minute after the commit, or with the
-// next checkpoint.
+// next checkpoint. If the Raft log is lost until then, the recovery repeats the commit.
 type Idler interface {
 	// NeedsCheckpoint reports whether the connector needs a checkpoint although the engine has seen no change,
 	// for example to roll a file or to retry queued output. It is asked when a periodic checkpoint is due, and must
