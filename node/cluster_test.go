@@ -171,7 +171,7 @@ func TestResume(t *testing.T) {
 		before := time.Now()
 		for {
 			i := c.Jobs.Jobs()[0]
-			if e := i.Epochs; i.Phase == fsm.Running && len(e) > 0 && e[len(e)-1].Finished && time.UnixMicro(e[len(e)-1].At).After(before) {
+			if committedAfter(i, before) {
 				if round < 2 || tableRows(t, dir) >= n { // a drain reads nothing more
 					break
 				}
@@ -197,4 +197,13 @@ func TestResume(t *testing.T) {
 	if rows := tableRows(t, dir); rows != n {
 		t.Errorf("the table has %d rows, want %d", rows, n)
 	}
+}
+
+// committedAfter reports whether a running job has committed a checkpoint after a time, or has needed none.
+func committedAfter(i jobmanager.Info, at time.Time) bool {
+	if i.Phase != fsm.Running || len(i.Epochs) == 0 {
+		return false
+	}
+	last := i.Epochs[len(i.Epochs)-1]
+	return last.Finished && time.UnixMicro(last.At).After(at) || i.IdleAsOf.After(at)
 }

@@ -6,13 +6,11 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -41,8 +39,7 @@ func TestJobKeepsItsOwnConnections(t *testing.T) {
 		began := clock.Wall().Now()
 		testenv.Eventually(t, what, func() bool {
 			i, err := c.Jobs.Job("forever")
-			return err == nil && i.Phase == fsm.Running && maps.Equal(i.Settings, own) &&
-				slices.ContainsFunc(i.Checkpoints, func(s checkpoint.Stat) bool { return s.Started.After(began) })
+			return err == nil && maps.Equal(i.Settings, own) && committedAfter(i, began)
 		})
 	}
 	runs("the first attempt")

@@ -56,7 +56,7 @@ func TestSinkRejects(t *testing.T) {
 		}
 		for before := time.Now(); ; {
 			i := c.Jobs.Jobs()[0]
-			if e := i.Epochs; i.Phase == fsm.Running && len(e) > 0 && e[len(e)-1].Finished && time.UnixMicro(e[len(e)-1].At).After(before) {
+			if committedAfter(i, before) {
 				if round < 2 || len(priceCounts(t, dir)) == n { // a drain reads nothing more
 					break
 				}

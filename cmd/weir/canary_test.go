@@ -260,7 +260,8 @@ func (r *canaryRig) findLeaks() []string {
 		r.eventually("an end, a warning or checkpoints of "+r.cases["canary-"+string(job.Pipeline)], func() bool {
 			all := r.Jobs.Jobs()
 			j := all[slices.IndexFunc(all, func(j jobmanager.Info) bool { return j.ID == job.ID })]
-			return j.Phase.Terminal() || j.Trouble != "" || len(j.Epochs) >= 4 ||
+			idle := len(j.Epochs) > 0 && j.IdleAsOf.Sub(time.UnixMicro(j.Epochs[0].At)) >= 3*j.Options.Checkpoint.Interval
+			return j.Phase.Terminal() || j.Trouble != "" || len(j.Epochs) >= 4 || idle ||
 				strings.Contains(ask(r.api, "GET", "/jobs/"+string(j.ID)+"/log", "").Body.String(), "WARN")
 		})
 	}

@@ -261,14 +261,20 @@ func (d *drill) strikeWithSecondCluster(next disaster) {
 	thaw()
 	resume()
 
-	var job jobInfo
-	first.until("the first cluster's job has failed", func() bool { return first.get("/jobs/"+pipeline, &job) && job.Phase == "failed" })
-	if !takeoverReason.MatchString(job.Reason) {
-		d.w.t.Errorf("the first cluster's job failed with %q, which does not name the takeover", job.Reason)
-	}
+	d.awaitDisowned(first)
 	d.awaitRows("the failure of the first cluster's job")
 	first.destroy()
 	if taken != 0 {
 		d.takeovers = append(d.takeovers, taken)
+	}
+}
+
+// awaitDisowned waits until the job of a cluster has failed, and demands that it names a takeover.
+func (d *drill) awaitDisowned(first *crew) {
+	d.w.t.Helper()
+	var job jobInfo
+	first.until("the first cluster's job has failed", func() bool { return first.get("/jobs/"+pipeline, &job) && job.Phase == "failed" })
+	if !takeoverReason.MatchString(job.Reason) {
+		d.w.t.Errorf("the first cluster's job failed with %q, which does not name the takeover", job.Reason)
 	}
 }

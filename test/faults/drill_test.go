@@ -26,6 +26,7 @@ import (
 const (
 	drillSecret = "the secret of all clusters in a drill"
 	drillLease  = 3 * time.Second
+	drillRate   = 200 // rows a second
 )
 
 // A drill is one job that outlives its clusters. They share the checkpoint store, the lake and the broker. The crew
@@ -63,7 +64,7 @@ func newDrill(t *testing.T, r *rand.Rand, managers int, env ...string) *drill {
 	t.Cleanup(s.asking.Wait)
 	w.env = append(env, failpoint.EnvStops+"="+s.stops, failpoint.EnvLog+"="+s.stopped)
 	d.crew = d.startCluster(false)
-	w.startFeed(200, 0)
+	w.startFeed(drillRate, 0)
 	return d
 }
 

@@ -242,7 +242,7 @@ func (x relay) run(t *testing.T) {
 			}
 		}
 		for kill := range relayKills {
-			r.until("a checkpoint is complete", func() bool { n, _, _ := r.epochs(); return n >= 2*len(flows) })
+			r.until("a checkpoint is complete", func() bool { return r.checkpointed() >= len(flows) })
 			wait(time.Second)
 			server(x.dies)
 			if kill%2 == 0 { // it begins again while nobody answers
@@ -275,7 +275,7 @@ func (x relay) run(t *testing.T) {
 		r = storm(w.startWith(flows[1:]), flows[1:])
 	} else {
 		r = w.startWith(flows)
-		r.until("both flows run", func() bool { n, _, _ := r.epochs(); return n >= 2*len(flows) })
+		r.until("both flows run", func() bool { return r.checkpointed() >= len(flows) })
 		put(t, in, rows)
 		r = storm(r, flows)
 	}

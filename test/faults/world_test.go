@@ -260,6 +260,17 @@ func (r *run) epochs() (complete, aborted int, last int64) {
 	return complete, len(abortedLine.FindAllString(log, -1)), last
 }
 
+var completedJob = regexp.MustCompile(`msg="checkpoint complete" job=(\S+)`)
+
+// checkpointed returns how many jobs have completed a checkpoint in this life. An idle job completes only one.
+func (r *run) checkpointed() int {
+	jobs := map[string]bool{}
+	for _, m := range completedJob.FindAllStringSubmatch(r.logged(), -1) {
+		jobs[m[1]] = true
+	}
+	return len(jobs)
+}
+
 // until is Within with the world's patience, and with the end of the log after a failure.
 func (r *run) until(what string, is func() bool) {
 	r.w.t.Helper()
