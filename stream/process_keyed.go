@@ -15,7 +15,8 @@ import (
 // If *S, or a pointer to the value of a MapState, has the method HeapBytes() int, the state budget counts that for
 // the memory behind its pointers. Otherwise it estimates that memory from the size of the stored value.
 //
-// If the processor has the method Barrier(), that is called at each checkpoint barrier, after Release.
+// If the processor has the method Barrier(), that is called at each checkpoint barrier, after Release. The job then
+// skips no checkpoint, unless the processor is also a spi.Idler.
 type KeyedProcessor[S, In, Out any] interface {
 	// Process handles rows of one input. Key i is that of row i. It must not change or keep the slice.
 	Process(keys Keys[S, Out], input int, rows []In) error
@@ -95,6 +96,7 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 		if b, ok := p.(interface{ Barrier() }); ok {
 			of.Barrier = b.Barrier
 		}
+		of.Idler, _ = p.(spi.Idler)
 		if spec.Expires {
 			of.Expire = func(r *kernel.Run, b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }
 		}

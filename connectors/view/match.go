@@ -99,6 +99,9 @@ type byValues struct {
 // Barrier is called by stream.ProcessKeyed.
 func (m *byValues) Barrier() { m.id = 0 }
 
+// NeedsCheckpoint implements spi.Idler.
+func (*byValues) NeedsCheckpoint() bool { return false }
+
 // Process implements stream.KeyedProcessor.
 func (m *byValues) Process(keys stream.Keys[copies, Edit], _ int, changes []change) error {
 	var out editor = keys
@@ -159,6 +162,9 @@ type byKey struct {
 
 // Barrier is called by stream.ProcessKeyed.
 func (m *byKey) Barrier() { m.id, m.guesses, m.guessed = 0, nil, 0 }
+
+// NeedsCheckpoint implements spi.Idler.
+func (*byKey) NeedsCheckpoint() bool { return false }
 
 // Process implements stream.KeyedProcessor.
 func (m *byKey) Process(keys stream.Keys[keyRows, Edit], _ int, changes []change) error {

@@ -22,6 +22,7 @@ type BlockSpec struct {
 	Release func(r *Run, b *Block) error // b has the held keys, in the order in which they were held
 	Expire  func(r *Run, b *Block)       // b has one key; nil: keys do not expire
 	Barrier func()                       // nil: nothing happens at a barrier
+	Idler   spi.Idler                    // nil: it needs every checkpoint if it has Barrier
 	States  []Handle
 }
 
@@ -172,8 +173,13 @@ func (x *blocks) Extra() []byte {
 	return x.actors.Extra()
 }
 
-// NeedsCheckpoint implements spi.Idler: a processor that acts at barriers gets all of them.
-func (x *blocks) NeedsCheckpoint() bool { return x.of.Barrier != nil }
+// NeedsCheckpoint implements spi.Idler.
+func (x *blocks) NeedsCheckpoint() bool {
+	if x.of.Idler != nil {
+		return x.of.Idler.NeedsCheckpoint()
+	}
+	return x.of.Barrier != nil
+}
 
 // End implements spi.Runner.
 func (x *blocks) End() (done bool, err error) { return x.Release() }
