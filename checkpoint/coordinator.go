@@ -153,6 +153,9 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 	case PutOff:
 		c.putOff = now.Add(ev.For)
 		return nil
+	case DoNotSkip:
+		c.idle.mustTake()
+		return nil
 	case Request:
 		c.requests = append(c.requests, request{id: ev.ID, kind: ev.Kind, last: ev.Last})
 		return c.tick(now)

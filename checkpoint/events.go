@@ -52,6 +52,8 @@ type (
 	Restored struct{}
 	// PutOff lets no epoch of the attempt be opened for so long, unless it is asked for. It replaces the one before.
 	PutOff struct{ For time.Duration }
+	// DoNotSkip lets the next periodic checkpoint be taken even if nothing has changed.
+	DoNotSkip struct{}
 	// Request asks for an epoch; its outcome comes as the Answer with the same ID.
 	// Last: once it is complete the attempt opens no other, for the job is to stop
 	// there and its output must not go beyond.
@@ -130,6 +132,7 @@ type Running struct {
 
 func (Tick) event()           {}
 func (Deployed) event()       {}
+func (DoNotSkip) event()      {}
 func (PutOff) event()         {}
 func (Stopped) event()        {}
 func (Hold) event()           {}

@@ -189,9 +189,17 @@ func TestCheckpointsAreKeptInDoubt(t *testing.T) {
 		b.until(b.id, 15*time.Second, "a checkpoint follows a lost probe", func(i Info) bool { return latest(i) == 2 })
 	})
 	idleBubble(t, control.AllowAll, func(b *idleBench) {
+		b.faulty.Down(true)
+		b.after(5 * time.Minute)
+		if i := b.status(); i.Aborted == 0 || i.Trouble == "" {
+			b.t.Errorf("without its store, %d checkpoints failed, and it says %q", i.Aborted, i.Trouble)
+		}
+	})
+	idleBubble(t, control.AllowAll, func(b *idleBench) {
 		b.failing.Store(true)
 		b.work(1)
-		if i := b.phase(b.id, 5*time.Minute, fsm.Failed); !strings.Contains(i.Reason, "commit timeout") {
+		b.after(3 * time.Minute)
+		if i := b.phase(b.id, time.Minute, fsm.Failed); !strings.Contains(i.Reason, "commit timeout") {
 			b.t.Errorf("it failed with %q", i.Reason)
 		}
 	})

@@ -183,11 +183,13 @@ func (m *Manager) tendJournals() {
 			g.Go(func() error {
 				if err := owner.Tend(m.counting(owner.Name()), quiet); errors.Is(err, fsm.ErrNotOwner) {
 					m.tellDriver(owner.Name(), job.Disowned{Err: err})
+				} else if err != nil {
+					m.tellDriver(owner.Name(), job.Unverified{})
 				}
 				return nil
 			})
 		}
-		_ = g.Wait() // a job reports other failures at its next checkpoint
+		_ = g.Wait() // the drivers have the errors
 	}
 }
 

@@ -281,7 +281,9 @@ func (d *Driver) handle(ev Event) {
 	case Disowned:
 		d.disowned(ev.Err)
 	case Garbage:
-		d.drop(nil)
+		d.retention.tidyAt = d.now
+	case Unverified:
+		d.step(checkpoint.DoNotSkip{})
 	case Done:
 		if f := d.answers[ev.ID]; f != nil {
 			delete(d.answers, ev.ID)

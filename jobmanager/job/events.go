@@ -18,7 +18,7 @@ import (
 //	Cancel, Stop, Take             a user; the Reply has its ID
 //	Rescale, Upgrade               likewise
 //	InputRead                      the board of the tables that jobs read
-//	Disowned                       the pipeline's journal, between two Records
+//	Disowned, Unverified           the pipeline's journal, between two Records
 //	Garbage                        the job manager
 //	Done                           the world, for each effect that has an ID
 type Event interface{ event() }
@@ -67,6 +67,8 @@ type (
 	// Disowned says that another cluster has taken the pipeline over.
 	Disowned struct{ Err error }
 
+	// Unverified says that the journal could not be read. A checkpoint follows, whose failure users get to see.
+	Unverified struct{}
 	// Garbage says that there is something to sweep: a user has disposed of a savepoint, or a Sweep was not completed.
 	Garbage struct{}
 
@@ -83,17 +85,18 @@ type (
 	}
 )
 
-func (Tick) event()     {}
-func (Message) event()  {}
-func (Nodes) event()    {}
-func (Cancel) event()   {}
-func (Stop) event()     {}
-func (Rescale) event()  {}
-func (Upgrade) event()  {}
-func (Take) event()     {}
-func (Disowned) event() {}
-func (Garbage) event()  {}
-func (Done) event()     {}
+func (Tick) event()       {}
+func (Message) event()    {}
+func (Nodes) event()      {}
+func (Cancel) event()     {}
+func (Stop) event()       {}
+func (Rescale) event()    {}
+func (Upgrade) event()    {}
+func (Take) event()       {}
+func (Disowned) event()   {}
+func (Unverified) event() {}
+func (Garbage) event()    {}
+func (Done) event()       {}
 
 // An Effect is what the caller of Step must do. Those with an ID are answered by Done.
 // Entries of the log are appended in order, and so are objects read and written; the

@@ -49,7 +49,12 @@ func (d *Driver) tendRetention() {
 // drop gives epochs up, and plans their sweep. Even without epochs, the log's answer tells which savepoints users have
 // disposed of.
 func (d *Driver) drop(gone []dataflow.Epoch) {
-	d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: gone}}, func(Done) { d.planSweep() })
+	d.append(fsm.Command{Drop: &fsm.DropEpochs{Pipeline: d.pipe.Name, Epochs: gone}}, func(a Done) {
+		if a.Err != nil {
+			d.retention.tidyAt = d.now.Add(d.opts.Times.Tidy)
+		}
+		d.planSweep()
+	})
 }
 
 // planSweep makes a sweep due when all objects that exist now are old enough for it, unless one is planned already.
