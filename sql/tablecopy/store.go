@@ -67,12 +67,15 @@ type store struct {
 	dir     string
 
 	count, bytes int64
+	counted      int64        // of bytes, in memory
 	dead         int64        // about how many entries are
 	skipped      atomic.Int64 // dead entries that readers have passed
 }
 
 func (c *Copy) newStore() *store {
-	return &store{opts: &c.opts, readers: &c.mu, memory: c.opts.Memory.Spillable(), chains: map[string]chain{}}
+	// It is pinned, because only an update can spill it, and none may come.
+	memory := c.opts.Memory.Pinned(jobmem.Use{What: "the copy of its table", Cure: "Look up fewer tables in one job"})
+	return &store{opts: &c.opts, readers: &c.mu, memory: memory, chains: map[string]chain{}}
 }
 
 func (s *store) add(entries []entry) error {
@@ -102,16 +105,16 @@ func (s *store) add(entries []entry) error {
 // fit counts the store's memory, and moves it to Pebble if it is too large or memory is short.
 func (s *store) fit() error {
 	if s.db == nil {
-		pressed := s.memory.Report(s.bytes) && s.bytes > memTableBytes
+		pressed := s.bytes > memTableBytes && s.opts.Memory.Pressure(s.bytes-s.counted)
 		if s.opts.Dir == "" || !pressed && s.bytes <= s.opts.SpillBytes {
-			return nil
+			s.counted = s.bytes
+			return s.memory.Resize(s.bytes)
 		}
 		if err := s.spill(); err != nil {
 			return fmt.Errorf("its local copy: %w", err)
 		}
 	}
-	s.memory.Report(min(s.bytes, cacheBytes))
-	return nil
+	return s.memory.Resize(min(s.bytes, cacheBytes))
 }
 
 func (s *store) spill() error {

@@ -13,7 +13,7 @@ var (
 	}
 	mergedChanges = jobmem.Use{
 		What: "the rows that one commit merges into its table",
-		Cure: "Run the job from an earlier checkpoint with a shorter checkpoint interval",
+		Cure: "A restart repeats this commit. Start from before it with a shorter checkpoint interval",
 	}
 )
 
