@@ -2,7 +2,7 @@ package checkpoint
 
 import "time"
 
-// Waited returns how long the pending epoch has waited for its parts, or 0 if none does. Epochs that were aborted
+// Waited returns how long the pending epoch has waited for its parts, or 0 if none does. Epochs that timed out
 // just before it count too, because a short timeout must not hide a barrier that never arrives.
 func (c *Coordinator) Waited(now time.Time) time.Duration {
 	if c.pending == nil || c.pending.publishing {
@@ -10,7 +10,7 @@ func (c *Coordinator) Waited(now time.Time) time.Duration {
 	}
 	waited := now.Sub(c.pending.opened)
 	for _, s := range c.stats[max(0, len(c.stats)-1-c.failures):] {
-		if s.Status == "aborted" {
+		if s.Status == "aborted" && s.Duration >= c.opts.Timeout {
 			waited += s.Duration
 		}
 	}

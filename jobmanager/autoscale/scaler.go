@@ -199,7 +199,7 @@ func (s *Scaler) indivisible(r reading, slow *meter, op dataflow.OperatorID) str
 // ineffective says why the last scale-up has not raised the job's capacity, or returns "" if it has.
 func (s *Scaler) ineffective(now time.Time, capacity float64, op dataflow.OperatorID, waits bool) string {
 	was := s.job.Scaling
-	if s.keptUp || was.Down != 0 || !s.remembers(now) || s.parallelism <= was.From {
+	if s.keptUp || was.Upgraded || was.Down != 0 || !s.remembers(now) || s.parallelism <= was.From {
 		return ""
 	}
 	least := leastGain * (float64(s.parallelism)/float64(was.From) - 1)

@@ -9,6 +9,7 @@ type ScalingMemory struct {
 	From     int     `json:"from,omitempty"`     // the parallelism before the last scale-up
 	Capacity float64 `json:"capacity,omitempty"` // the rows a second that the job could read then
 	Waited   bool    `json:"waited,omitempty"`   // its bottleneck waited for an external system then
+	Upgraded bool    `json:"upgraded,omitempty"` // it has other code since then
 	Backoff  int     `json:"backoff,omitempty"`  // how often the delay of a scale-down has been doubled
 }
 

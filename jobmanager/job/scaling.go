@@ -29,7 +29,7 @@ func (d *Driver) autoscale(r control.Report) {
 		s.scaler = autoscale.New(d.job, d.now)
 	}
 	ends := d.stopping || d.job.Drain || d.behind != nil || d.cancelling != nil
-	if ends || d.next != nil || d.mend != nil || d.Stalled() != 0 || d.coord.CommitsInTrouble(d.now) {
+	if ends || d.next != nil || d.mend != nil || d.coord.CommitsInTrouble(d.now) {
 		s.scaler.Disturb(d.now)
 	}
 	s.scaler.Observe(r)
@@ -87,7 +87,7 @@ func (d *Driver) shrink() bool {
 		return false
 	}
 	to := d.fit(d.job.Parallelism())
-	if bounds.Clamp(to) != to {
+	if bounds.Clamp(to) != to || to == d.job.Parallelism() {
 		return false
 	}
 	d.scaleTo(autoscale.Decision{To: to, Memory: d.job.Scaling, Reason: "the cluster has lost slots"})

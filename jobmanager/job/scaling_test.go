@@ -258,3 +258,13 @@ func TestAutoscalingAndOtherChanges(t *testing.T) {
 		}
 	}
 }
+
+// New code may be slower, which says nothing about the last scale-up.
+func TestScaleUpAfterUpgrade(t *testing.T) {
+	s := newLoadSim(t, 1, workload{shared: 1200})
+	s.run(3000, 5*time.Minute)
+	s.step(job.Upgrade{ID: 1, Job: *s.job()})
+	if got := s.run(3000, 5*time.Minute); len(got) != 1 {
+		t.Errorf("it rescaled to %v, want one more try:\n%s", got, s.history())
+	}
+}

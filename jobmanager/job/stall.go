@@ -62,5 +62,5 @@ func (d *Driver) whyStalled(n *handover) string {
 	if d.needsFlush(n) {
 		cure = "a sink that is removed or moved needs it to publish its rows, so keep that sink in this upgrade"
 	}
-	return fmt.Sprintf("checkpoint %d has stalled: %s", d.Stalled(), cure)
+	return "its checkpoint has stalled: " + cure
 }
