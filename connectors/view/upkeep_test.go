@@ -224,6 +224,25 @@ func TestAnIdleViewIsCleanedOnlyByItsOwner(t *testing.T) {
 	u.has(u.rows...)
 }
 
+// After a restart, the sweep reads the log for longer than a proof of ownership lasts.
+func TestASlowSweepOfAnIdleViewEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLake(t)
+		l.clock = clock.Wall()
+		u := l.load(byKey, 1)
+		for range 20 {
+			u.change(1)
+		}
+		u.stop()
+		u.wait(2 * time.Hour)
+		u.meter.SetLatency(5 * time.Second)
+		check(t, u.start())
+		if n := u.idle(day); n > 1 || len(u.objects()) != 1 {
+			t.Errorf("after %d checkpoints the folder has %d objects", n, len(u.objects()))
+		}
+	})
+}
+
 func TestPositionsOfAnIdleViewAreCommitted(t *testing.T) {
 	j := newLake(t).run(byKey)
 	j.step(a)

@@ -64,7 +64,7 @@ func (k *noteKeeper) start(ctx context.Context, r *reader) {
 	}
 	k.unread.Store(unread)
 	if unread != needsNothing {
-		k.write.Schedule(0)
+		k.write.RunNow(ctx) // before a checkpoint lets the former owner of these places delete its note
 	}
 }
 

@@ -119,6 +119,7 @@ func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result st
 	}
 	if c.staging != nil {
 		c.active, result = c.staging, "staged"
+		c.orphans.Schedule(time.Minute) // well before the view that it replaces looks for orphans
 	} else {
 		c.active, result = c.main, fmt.Sprintf("version %d", c.main.snap.Version())
 	}

@@ -28,7 +28,7 @@ const (
 	compactBytes = 256 << 20 // after which a compaction takes no further merge
 	// rewriteBytes bounds the stored bytes of the merges that run at once, but a larger one runs alone.
 	rewriteBytes = 16 << 20
-	// preparedLasts is how long merged files may wait for their commit. They must never be taken for orphans.
+	// preparedLasts is how long prepared work may wait for proof of ownership. Merged files must not become orphans.
 	preparedLasts = 24 * time.Hour
 )
 

@@ -144,18 +144,18 @@ func (c *committer) unswept() (l *log, newest *deltalake.Snapshot, swept int64, 
 
 func (t *target) sweepEvery() time.Duration { return min(max(t.retention/4, 5*time.Second), time.Hour) }
 
-// sweep is the task that deletes what commits have replaced, once the retention is over and no job has yet to read it.
+// findReplaced finds what commits have replaced, once the retention is over and no job has yet to read it.
 // A staging log has no readers, so it keeps only its newest version.
-func (c *committer) sweep(ctx context.Context) (again time.Duration, err error) {
+func (c *committer) findReplaced(ctx context.Context) (*deletion, error) {
 	l, newest, swept, err := c.unswept()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	now, retention := c.now(), newest.FileRetention()
 	if l.staging {
 		retention = 0
 	}
-	again = maintenance.Done
+	again := maintenance.Done
 	last, asked := newest.Version(), l.staging // last is the newest version that the readers have passed
 	askReaders := func() {
 		if !asked {
@@ -179,59 +179,86 @@ func (c *committer) sweep(ctx context.Context) (again time.Duration, err error) 
 		}
 		return again == maintenance.Done
 	})
-	if errors.As(readErr, new(*deltalake.VersionError)) { // what the lost commits replaced is left to deleteOrphans
+	if errors.As(readErr, new(*deltalake.VersionError)) { // what the lost commits replaced is left to findOrphans
 		askReaders()
 		to, again, readErr = max(to, last), maintenance.Blocked, nil
 	}
 	if err := cmp.Or(readErr, err); err != nil {
-		return 0, err
+		return nil, err
 	}
-	if err := c.deleteOwned(ctx, l, newest, paths); err != nil {
-		return 0, err
-	}
-	c.lock()
-	defer c.unlock()
-	l.retired.advance(to)
-	return again, nil
+	return &deletion{l, newest, paths, to, again}, nil
 }
 
-// deleteOwned deletes objects if the job owns its pipeline, and the folder still has the version that gave them up.
-func (c *committer) deleteOwned(ctx context.Context, l *log, s *deltalake.Snapshot, paths []string) error {
-	if len(paths) == 0 {
-		return nil
-	}
-	if err := c.tasks.CheckOwner(); err != nil {
-		return err
-	}
-	if err := s.Fingerprint().Check(ctx, l.table.Store()); err != nil {
-		return err
-	}
-	return deltalake.DeleteAll(ctx, c.store, paths)
+// A deletion is the objects that a task has found to be unused.
+type deletion struct {
+	log   *log
+	snap  *deltalake.Snapshot // the version that does without them
+	paths []string
+	swept int64         // the oldest whole version afterwards, if it moves
+	again time.Duration // the result of the task
 }
 
-// deleteOrphans is the task that deletes the old objects which no whole version and no staged build needs. Failed
-// attempts and abandoned builds leave them.
-func (c *committer) deleteOrphans(ctx context.Context) (time.Duration, error) {
+// deleting returns a task that carries out what plan finds, which may be nil. Planning can take longer than a proof of
+// ownership lasts, so its result waits for the next proof. The task then runs again after resumed.
+func (c *committer) deleting(
+	plan func(context.Context) (*deletion, error), resumed time.Duration,
+) func(context.Context) (time.Duration, error) {
+	var waiting *deletion
+	var planned time.Time
+	return func(ctx context.Context) (_ time.Duration, err error) {
+		d := waiting
+		waiting = nil
+		if d == nil || c.now().Sub(planned) > preparedLasts {
+			planned = c.now()
+			if d, err = plan(ctx); d == nil {
+				return maintenance.Done, err
+			}
+		}
+		if len(d.paths) > 0 {
+			if err := c.tasks.CheckOwner(); err != nil {
+				waiting, d.again = d, resumed
+				return 0, err
+			}
+			if err := d.snap.Fingerprint().Check(ctx, d.log.table.Store()); err != nil {
+				return 0, err
+			}
+			if err := deltalake.DeleteAll(ctx, c.store, d.paths); err != nil {
+				return 0, err
+			}
+		}
+		c.lock()
+		defer c.unlock()
+		d.log.retired.advance(d.swept)
+		return d.again, nil
+	}
+}
+
+// findOrphans finds the old objects that no whole version and no staged build needs. Failed attempts and abandoned
+// builds leave them. A staged build only says that it is not abandoned.
+func (c *committer) findOrphans(ctx context.Context) (*deletion, error) {
 	l, _, swept, err := c.unswept()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	c.lock()
 	build, before := l.record.Build, c.written.Add(-maintenance.OrphanAge)
 	c.unlock()
 	if l.staging {
-		return orphansEvery, c.store.Put(ctx, c.stagingStore(build).Dir+aliveObject, nil)
+		if err := c.store.Put(ctx, c.stagingStore(build).Dir+aliveObject, nil); err != nil {
+			return nil, err
+		}
+		return &deletion{log: l, again: orphansEvery}, nil
 	}
 	old, err := c.unstagedBefore(ctx, before, build)
 	if len(old) == 0 {
-		return maintenance.Done, err
+		return nil, err
 	}
 	newest, err := l.table.Refresh(ctx) // a build may have been published since the listing
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if r, err := stored.RecordOf(newest); r == nil || r.Build != build {
-		return maintenance.Done, err
+		return nil, err
 	}
 	spare(old, l.table, newest, newest.AllFiles())
 	err = c.eachRetirement(ctx, l, swept, newest.Version(), func(r retirement) bool {
@@ -241,9 +268,9 @@ func (c *committer) deleteOrphans(ctx context.Context) (time.Duration, error) {
 		return len(old) > 0
 	})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	return maintenance.Done, c.deleteOwned(ctx, l, newest, slices.Collect(maps.Keys(old)))
+	return &deletion{log: l, snap: newest, paths: slices.Collect(maps.Keys(old)), again: maintenance.Done}, nil
 }
 
 // unstagedBefore returns the sink's objects that were written before a time, without those of builds that may go on.

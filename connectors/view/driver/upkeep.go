@@ -19,11 +19,12 @@ type upkeep struct {
 
 func (c *committer) addTasks(s *maintenance.Scheduler) {
 	name := c.name()
+	sweep, vacuum := c.deleting(c.findReplaced, 0), c.deleting(c.findOrphans, maintenance.Done)
 	c.tasks = s
 	c.compacting = s.Add(maintenance.Work{Name: "compaction", Table: name, Run: c.compact, Rest: 1})
-	c.sweeping = s.Add(maintenance.Work{Name: "sweep", Table: name, Run: c.sweep, Spacing: c.sweepEvery()})
+	c.sweeping = s.Add(maintenance.Work{Name: "sweep", Table: name, Run: sweep, Spacing: c.sweepEvery()})
 	c.discarding = s.Add(maintenance.Work{Name: "discard", Table: name, Run: c.deleteGarbage, FinishOnClose: true})
-	c.orphans = s.Add(maintenance.Work{Name: "vacuum", Table: name, Run: c.deleteOrphans, Spacing: orphansEvery})
+	c.orphans = s.Add(maintenance.Work{Name: "vacuum", Table: name, Run: vacuum, Spacing: orphansEvery})
 }
 
 // maintain schedules the tasks after a checkpoint has changed the view. A job whose inputs have ended has no later
@@ -64,7 +65,7 @@ func (c *committer) discard(paths []string) {
 	}
 }
 
-// deleteGarbage leaves what it fails to delete to deleteOrphans. It needs no proof of ownership, because no job can
+// deleteGarbage leaves what it fails to delete to findOrphans. It needs no proof of ownership, because no job can
 // commit these objects any more.
 func (c *committer) deleteGarbage(ctx context.Context) (time.Duration, error) {
 	c.lock()
