@@ -74,10 +74,9 @@ func TestARebuildReplacesTheRowsOnce(t *testing.T) {
 			if now := s.snapshot(); now.Version() != old.Version()+1 || now.Metadata().ID != old.Metadata().ID {
 				t.Errorf("version %d of table %s became version %d of table %s", old.Version(), old.Metadata().ID, now.Version(), now.Metadata().ID)
 			}
-			logs, err := filepath.Glob(filepath.Join(s.folder, "gold/t", rebuildsDir, "*/*/*"))
-			if ok(t, err); logs != nil {
-				t.Errorf("the staging log is left: %v", logs)
-			}
+			s.until("the staging log is deleted", func() bool {
+				return must(filepath.Glob(filepath.Join(s.folder, "gold/t", rebuildsDir, "*/*/*"))) == nil
+			})
 
 			s.commit(restart(6), 7, epoch(7, false, 7, 8)) // a new attempt has to catch up again
 			e.Connector = plain
