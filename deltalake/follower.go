@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"time"
 )
 
 // EndOfLog is the last version to read for a caller of Follower.Read that does not know the newest one.
@@ -160,7 +161,7 @@ func (f *Follower) Read(ctx context.Context, to int64) (*Commits, error) {
 		if c.last, err = known.after(ctx, c.entries...); err != nil {
 			return nil, err
 		}
-		t.keep(c.last, t.opts.Now())
+		t.keep(c.last, time.Time{})
 	}
 	c.End, c.metadata = c.First+int64(len(c.entries)), f.metadata
 	for _, e := range c.entries {

@@ -80,6 +80,7 @@ func (r *readAhead) readDeletions(ctx context.Context, s *Snapshot, schema *Sche
 		}
 		wg.Go(func() {
 			defer room.Release(weight)
+			defer func() { _ = recover() }() // readDifference meets it again, where its caller can recover
 			from := s.table
 			if cardinality(last) > cardinality(next.DeletionVector) {
 				from = r.table // it is too early to fetch that vector's group

@@ -180,14 +180,16 @@ func (t *Table) fresh(ctx context.Context) (*Snapshot, error) {
 	return s, nil
 }
 
-// keep remembers s when it is the newest, and returns the newest.
+// keep remembers s when it is the newest, and returns the newest. now is zero if the log may go on after s.
 func (t *Table) keep(s *Snapshot, now time.Time) *Snapshot {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if s.version > t.mu.latest.version {
 		t.mu.latest = s
 	}
-	t.mu.refreshed = now
+	if !now.IsZero() {
+		t.mu.refreshed = now
+	}
 	return t.mu.latest
 }
 

@@ -70,7 +70,9 @@ func (r *reader) shareStart(ctx context.Context, mine place) (place, error) {
 	case err != nil || d.Offers == nil:
 		return mine, err
 	case !slices.Contains(d.Offers, offer):
-		return mine, fmt.Errorf("another job of the same name has left %s* beside it: start the job again", r.startPrefix())
+		// A region restarts under the same attempt. This error restarts all subtasks, whatever they have decided.
+		stale := errors.New("an earlier start of the job had already divided its first snapshot; the next one does so again")
+		return mine, errors.Join(stale, deltalake.DeleteAll(ctx, store, append(d.Offers, r.agreed)))
 	}
 	return d.Start, nil
 }

@@ -246,6 +246,21 @@ func TestOneSubtaskReadsASnapshotThatCannotBeShared(t *testing.T) {
 	}
 }
 
+// A region that restarts before the first checkpoint finds its own earlier decision, and must get past it.
+func TestAStaleDecisionIsDiscarded(t *testing.T) {
+	_, err := randomJob(t, 1, func(j *queryJob) {
+		j.restart(2)
+		open := func(context.Context, string) (deltalake.Store, error) { return j.store, nil }
+		_, err := Source{Store: open, sharedRows: 10}.Open(j.t.Context(), j.readers[0].env, nil, maker[record.Row]{})
+		expect(t, err, "an earlier start")
+		j.attempt--
+		j.restart(2)
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // deltaRSHistory changes a table at random, and prints its ids. The commits after the fourth are moved to a folder.
 const deltaRSHistory = `
 import os, random, sys
