@@ -48,15 +48,19 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 	if ev != nil && d.Runs() && !d.Over() {
 		attempt = d.Attempt()
 	}
-	if attempt == 0 && e.attempt == 0 {
+	msg, _ := ev.(job.Message)
+	_, reports := msg.Message.(control.Report)
+	_, changes := msg.Message.(control.TablesChanged)
+	committed := d.Coordinator().CommittedAsOf()
+	if attempt == e.attempt && (attempt == 0 || !reports && !changes && !committed.After(e.committed)) {
 		return
 	}
 	d.m.board.Lock()
 	defer d.m.board.Unlock()
 	p := d.m.board.Pipeline(d.pipeline)
-	if at := d.Coordinator().CommittedAsOf(); at.After(e.committed) {
-		e.committed = at
-		p.Committed(at)
+	if committed.After(e.committed) {
+		e.committed = committed
+		p.Committed(committed)
 	}
 	if attempt != e.attempt {
 		if e.attempt != 0 {
@@ -68,7 +72,7 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 		}
 		p.Begin(d.id, d.Graph(), d.Interval())
 	}
-	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt && e.runsOn(msg.Target().Node) {
+	if (reports || changes) && msg.Target().Attempt == attempt && e.runsOn(msg.Target().Node) {
 		switch m := msg.Message.(type) {
 		case control.TablesChanged:
 			e.update(p, now, m.To, &m.Tables, false)

@@ -15,8 +15,8 @@ import (
 func (j sqlJobs) followGoals(ctx context.Context, s *jobmanager.Submission, next *sqljob.Job) error {
 	interval := &s.Options.Checkpoint.Interval
 	if live := j.c.Jobs.Live(s.Pipeline); live != nil {
-		previous, _ := j.open(ctx, live.PackHash) // succeed decides whether the job can do without it
-		if previous != nil && maps.Equal(previous.Freshness, next.Freshness) {
+		previous, err := j.open(ctx, live.PackHash) // succeed decides whether the job can do without it
+		if err != nil || previous != nil && maps.Equal(previous.Freshness, next.Freshness) {
 			return nil
 		}
 		if previous != nil {

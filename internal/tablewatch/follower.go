@@ -182,6 +182,7 @@ func (f *Follower) poll(ctx context.Context, after int64) {
 	cancel()
 	w.mu.Lock()
 	switch {
+	case ctx.Err() != nil: // only this reader has ended
 	case err != nil:
 		t.failures++
 		t.wake()

@@ -36,8 +36,9 @@ type part struct {
 
 type reader struct {
 	control.TableRead
-	part   *part
-	unread queue // announced commits, by version
+	part    *part
+	unread  queue // announced commits, by version
+	gotRows bool  // since it last made a checkpoint due
 }
 
 // A Pipeline is the entry of a Board for the jobs of one name.
@@ -47,7 +48,6 @@ type Pipeline struct {
 	board    *Board
 	interval time.Duration
 	parts    map[string]*part // by node
-	gotRows  bool             // of a table, since it was last told to checkpoint
 
 	sources map[dataflow.OperatorID]*source
 	inputs  map[dataflow.OperatorID][]dataflow.OperatorID // of each operator
@@ -91,7 +91,7 @@ func (p *Pipeline) End(now time.Time) []control.Notice {
 	for _, s := range p.sources {
 		*s = source{down: earlier(s.pendingSince(), now)}
 	}
-	p.inputs, p.gotRows = nil, false
+	p.inputs = nil
 	return p.RunsOn(func(string) bool { return false })
 }
 
@@ -115,7 +115,7 @@ func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
 }
 
 // Update takes what a node says of its tables between Begin and End: all of them in a report, or else those that have
-// changed. due says that the job has read new rows and all announced commits, so that it should checkpoint now.
+// changed. due says that the job has read new rows, and should checkpoint now.
 func (p *Pipeline) Update(
 	now time.Time, from control.To, said control.Tables, all bool,
 ) (notices []control.Notice, due bool) {
@@ -140,21 +140,30 @@ func (p *Pipeline) Update(
 	if !said.Noticed {
 		out.to(at)
 	}
-	if p.gotRows && p.caughtUp() {
-		p.gotRows, due = false, true
-	}
-	return out, due
+	return out, p.takeDue(now)
 }
 
-func (p *Pipeline) caughtUp() bool {
+// patience is how long a checkpoint waits for a commit that another reader of the job is still reading. One that takes
+// longer has a backlog or polls on its own, and must not delay the other inputs.
+const patience = 2 * time.Second
+
+// takeDue reports, once, that a reader has new rows and all announced commits, and that no other is about to.
+func (p *Pipeline) takeDue(now time.Time) bool {
+	var done []*reader
 	for _, s := range p.sources {
 		for _, r := range s.readers {
-			if r.Version < p.board.tables[r.Table].announced.Version {
+			if len(r.unread) > 0 && now.Sub(r.unread[0].added) < patience {
 				return false
+			}
+			if r.gotRows && r.Version >= p.board.tables[r.Table].announced.Version {
+				done = append(done, r)
 			}
 		}
 	}
-	return true
+	for _, r := range done {
+		r.gotRows = false
+	}
+	return done != nil
 }
 
 func (at *part) wrote(now time.Time, w control.TableWrite, out *outbox) {
@@ -186,7 +195,7 @@ func (at *part) read(now time.Time, read control.TableRead) {
 	}
 	origin := r.unread.pop(read.Version)
 	if s != nil && read.Changed > r.Changed {
-		p.gotRows = true
+		r.gotRows = true
 		s.readVersion(now, origin)
 	}
 	r.TableRead = read

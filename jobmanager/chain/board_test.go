@@ -55,10 +55,15 @@ func TestAReaderOfTwoTablesCheckpointsOnce(t *testing.T) {
 	if compacted := read(r, 5, "a", 2, 1); first || !both || again || compacted {
 		t.Errorf("due after one table: %t, both: %t, a repeat: %t, a compaction: %t", first, both, again, compacted)
 	}
-	if got := w.End(second(6)); len(got) != 2 || got[0].Tables["a"].Written {
+	write(w, 10, "b", 2)
+	write(w, 20, "a", 3)
+	if !read(r, 20, "a", 3, 3) {
+		t.Error("an input that stays behind holds the other one up")
+	}
+	if got := w.End(second(30)); len(got) != 2 || got[0].Tables["a"].Written {
 		t.Errorf("the notices of the writer's end: %+v", got)
 	}
-	r.End(second(7))
+	r.End(second(30))
 	b.Keep(nil)
 	if len(b.tables)+len(b.pipelines) > 0 {
 		t.Errorf("left behind: %v and %v", b.tables, b.pipelines)

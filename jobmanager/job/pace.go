@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// InputRead says that the job has read new rows of a table, and all commits that were announced to it.
+// InputRead says that the job has read new rows of a table, up to its last announced commit.
 type InputRead struct{}
 
 func (InputRead) event() {}
