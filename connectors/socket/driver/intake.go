@@ -40,7 +40,7 @@ type intake struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
-	reads  atomic.Int64 // that brought something
+	reads  atomic.Int64 // whose records are in the log
 	busy   atomic.Int64 // connections of which something is on its way to the log
 
 	// mu guards the rest.
@@ -197,15 +197,14 @@ func (x *intake) serve(c net.Conn) {
 		}
 	}
 	cutter := taken.Cutter{Counted: x.kind == socket.SyslogKind}
-	buf, have := make([]byte, 4<<10), 0
+	buf, have, full := make([]byte, 4<<10), 0, false
 	for err == nil {
-		if have == len(buf) {
+		if have == len(buf) || full && len(buf) < 64<<10 { // each read costs a sync of the log
 			buf = append(buf, make([]byte, len(buf))...)
 		}
 		var n int
-		if n, err = c.Read(buf[have:]); n > 0 {
-			x.reads.Add(1)
-		}
+		n, err = c.Read(buf[have:])
+		full = have+n == len(buf)
 		x.busy.Add(1)
 		pieces, rest := cutter.Cut(buf[:have+n], false)
 		if err != nil {
@@ -218,6 +217,7 @@ func (x *intake) serve(c net.Conn) {
 			pieces = append(pieces, left...)
 		}
 		taken := x.put(from, pieces)
+		x.reads.Add(1) // only now, so that stop does not take a slow write to the log for silence
 		x.busy.Add(-1)
 		if !taken {
 			return
