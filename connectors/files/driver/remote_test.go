@@ -191,8 +191,14 @@ func TestUploadGoesOn(t *testing.T) {
 	if got := s.drain(r, 2, nil); len(got) != 2 {
 		t.Fatalf("got %q", got)
 	}
-	for n := 0; len(names(t, dir)) > 0; n++ {
-		if s.drainOnce(r); n < 20 { // not for so long that they go for good
+	resting := func() bool {
+		r := r.(*reader)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return slices.ContainsFunc(r.splits, func(s *split) bool { return fake.Monotonic()-s.since < uploaded })
+	}
+	for len(names(t, dir)) > 0 {
+		if s.drainOnce(r); resting() { // not for so long that they go for good
 			fake.Advance(uploaded)
 		}
 		r.(completer).Completed(1, r.Snapshot())
