@@ -46,7 +46,7 @@ func TestCachedRights(t *testing.T) {
 		}
 		m.Take()
 		for range 100 {
-			time.Sleep(rightsLease / 10)
+			<-time.After(rightsLease / 10)
 			check()
 		}
 		if log := m.Take(); log.Count() != 10 || log.Count(meter.Get) != 10 {
