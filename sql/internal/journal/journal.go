@@ -60,6 +60,7 @@ type Journal struct {
 	store deltalake.Store
 	clock clock.Clock
 	Who   string
+	local bool
 	close chan struct{} // nil: nothing is kept
 	ended chan struct{}
 
@@ -69,11 +70,13 @@ type Journal struct {
 	fresh  bool         // the file lacks something
 	stop   context.CancelCauseFunc
 	signed time.Duration // when the file was written
+
+	wasSlow bool // a slow statement ran a second ago, so its end is written at once
 }
 
 // Open starts the journal of a session. A lake that is not there yet has none.
 func Open(ctx context.Context, l *lake.Lake, who string, now clock.Clock) (*Journal, error) {
-	j := &Journal{clock: now, Who: who}
+	j := &Journal{clock: now, Who: who, local: l.Local}
 	if _, err := os.Stat(l.Root); l.Local && err != nil {
 		return j, nil
 	}
@@ -97,9 +100,22 @@ func (j *Journal) run(ctx context.Context) {
 			last = true
 		case <-t.C():
 		}
-		j.obey(ctx)
-		j.write(ctx, last)
+		if last || j.due() {
+			j.obey(ctx)
+			j.write(ctx, last)
+		}
 	}
+}
+
+// due reports whether the store is worth its requests now. Short statements are written to an object store in batches,
+// because a PUT each second would cost more than they do.
+func (j *Journal) due() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	slow := j.stop != nil && j.clock.Now().Sub(j.all[len(j.all)-1].Began) >= lookEvery
+	due := j.local || slow || j.wasSlow || j.signed == 0 || j.clock.Monotonic()-j.signed >= signEvery
+	j.wasSlow = slow
+	return due
 }
 
 // obey stops the statement that runs if somebody asked for it.
