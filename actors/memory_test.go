@@ -127,7 +127,7 @@ func runWithin(t *testing.T, limit, budget int64,
 	defer rt.Close()
 	var failed atomic.Bool
 	var files atomic.Int64
-	account := jobmem.NewPool(jobmem.Limits{Job: limit}, "").Open(func(error) { failed.Store(true) })
+	account := jobmem.NewPool(jobmem.Limits{Process: limit}, "").Open(func(error) { failed.Store(true) })
 	s := setupOf(t, job, 1, c.Fake, &fake.Table{}, &fake.World{})
 	tune := s.tune
 	s.tune = func(o *actors.Options) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,7 +84,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
-		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: memtune.ForJobs()},
+		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: cmp.Or(opts.allJobs, memtune.ForJobs())},
 		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: opts.Log,
 	}); err != nil {
 		a.Workers.Close()

@@ -91,6 +91,8 @@ type Options struct {
 	leased    time.Duration                       // of a task manager's workers; 0: they need none beside their job manager
 	taskUser  string                              // as TaskManagerOptions has it
 	asked     http.Handler                        // answers the processes of tasks
+
+	allJobs int64 // replaces memtune.ForJobs in tests
 }
 
 // Build is a job's build function.

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// An SQL job beyond --job-memory fails for good, and its neighbour goes on. Without the limit, it finishes.
+// An SQL job that fills its node fails for good, and its neighbour goes on. Beyond --job-memory alone, it finishes.
 func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
 	testenv.Part(t, "scenarios")
 	const healthy = `CREATE TABLE t (n BIGINT) WITH ('connector' = 'datagen', 'rows-per-second' = '20');
@@ -24,7 +24,7 @@ func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			defer taskManagerWith(t, c, TaskManagerOptions{Name: "tm", Slots: 2, JobMemory: limit})()
+			defer taskManagerWith(t, c, TaskManagerOptions{Name: "tm", Slots: 2, JobMemory: 4 << 20, allJobs: limit})()
 			testenv.Eventually(t, "the task manager", func() bool {
 				_, members := c.Members()
 				return len(members) == 1
@@ -48,7 +48,7 @@ func TestJobFailsAloneAtItsMemoryLimit(t *testing.T) {
 			testenv.Eventually(t, "the neighbour's memory", func() bool { j := good(); return j.Memory() > 0 })
 			wide := run("wide", exploding)
 			testenv.Eventually(t, "the job's end", func() bool { return wide().Phase == want })
-			if j := wide(); j.Restarts != 0 || strings.Contains(j.Reason, "--job-memory") != (want == fsm.Failed) {
+			if j := wide(); j.Restarts != 0 || strings.Contains(j.Reason, "expand shorter arrays") != (want == fsm.Failed) {
 				t.Errorf("%d restarts, reason %q", j.Restarts, j.Reason)
 			}
 			rows := func() (n int64) {

@@ -66,6 +66,8 @@ type TaskManagerOptions struct {
 
 	command func(pack string) ([]string, error) // as in Options
 	speaks  control.Versions                    // likewise
+
+	allJobs int64 // replaces memtune.ForJobs in tests
 }
 
 // RunTaskManager runs subtasks for a job manager until ctx is done, or it has left. When the job
@@ -171,7 +173,8 @@ func (o TaskManagerOptions) begin(ctx context.Context, node string, s shared, ro
 	limits := process.Limits{Memory: o.JobMemory, CPUs: o.JobCPUs}
 	jobs := &loader{jobs: o.Jobs, packs: pack.Loader{Dir: filepath.Join(o.Dir, "plugins"), Apart: o.Apart, Alone: true, Text: jobfile.Loader(builtin.Connectors(), own), Fetch: fetchWeir(store)}, kept: filepath.Join(o.Dir, "packs")}
 	jobs.bring = func(kept string) (string, error) { return jobs.fetch(ctx, store, kept) }
-	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
+	a, err := startAgent(Options{Dir: o.Dir, Checkpoints: s.Checkpoints, Settings: s.Settings, StateBudget: cmp.Or(o.StateBudget, 512<<20), Log: o.Log, JobLogs: o.JobLogs, Secrets: o.Secrets, ClusterSecrets: o.Keys.Secrets, command: o.command, asked: asked, taskUser: o.TaskUser,
+		allJobs: o.allJobs, limits: limits, leased: s.Lease}, node, store, jobs, rows, up)
 	if err != nil {
 		return nil, errors.Join(err, store.Close())
 	}

@@ -25,10 +25,17 @@ func newPool(o *Options) *jobmem.Pool {
 
 func (a *attempt) openAccount() {
 	a.memory = a.m.memory.Open(func(err error) { a.inbox.Put(failure(dataflow.SubtaskID{}, err, false)) })
+	a.memory.Warn = func(text string) {
+		a.log.Warn("the job is beyond its memory limit, and may fail if the node runs short", "reason", text)
+	}
 }
 
-// cacheBudget returns actors.Options.MemoryBudget. The caches of a job get at most half of the room within its limit.
+// cacheBudget returns actors.Options.MemoryBudget. The caches of a job get half of its limit, and down to a quarter as
+// its pinned memory grows.
 func (a *attempt) cacheBudget() func() int64 {
 	keyed := int64(max(a.deploy.Keyed(), 1))
-	return func() int64 { return min(a.m.typedCache(), max(a.memory.Room()/2/keyed, leastCache)) }
+	return func() int64 {
+		own := max(a.memory.Room()/2, a.m.opts.Memory.Job/4)
+		return min(a.m.typedCache(), max(own/keyed, leastCache))
+	}
 }

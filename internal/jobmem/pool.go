@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -12,8 +13,8 @@ import (
 
 // Limits are in bytes. A zero field means no limit.
 type Limits struct {
-	Job     int64
-	Process int64 // of all jobs together
+	Job     int64 // beyond which a job spills and is warned
+	Process int64 // of all jobs together, beyond which one fails
 }
 
 // usage is changed under Pool.mu, and may be read without it.
@@ -53,8 +54,13 @@ type Account struct {
 	pool *Pool
 	fail func(error)
 
+	// Warn, if it is set before the first reservation, is told once that pinned memory exceeds Limits.Job. It must not
+	// use the pool.
+	Warn func(text string)
+
 	operators map[operatorKey]*Operator
 	pins      map[*Reservation]bool // those that are not empty
+	warned    bool
 	closers   []func() error
 	err       error // why it has left the pool
 }
@@ -95,44 +101,39 @@ func (a *Account) leave(why error) {
 	a.err = why
 }
 
-// enforce fails a job if the growth of an account has exceeded a limit.
+// enforce is called when the pinned memory of an account has grown.
 func (p *Pool) enforce(a *Account) {
-	var e ExceededError
-	switch {
-	case a.Room() < 0:
-		e.Permanent = true
-		e.limit = fmt.Sprintf("its limit is %d MiB", a.limit>>20)
-		e.raise = "raise --job-memory on the task managers"
-	case p.Room() < 0:
-		a = slices.MaxFunc(p.accounts, func(a, b *Account) int { return cmp.Compare(a.pinned.Load(), b.pinned.Load()) })
-		e.Permanent = a.pinned.Load() > p.limit/10*9
-		e.limit = fmt.Sprintf("it is the largest on a node that has %d MiB for all jobs", p.limit>>20)
-		e.raise = "give the node more memory or fewer jobs"
-	default:
+	if a.Room() < 0 && !a.warned && a.Warn != nil {
+		a.warned = true
+		a.Warn(a.explain(fmt.Sprintf("--job-memory is %d MiB", a.limit>>20), "raise --job-memory"))
+	}
+	if p.Room() >= 0 {
 		return
 	}
-	e.pinned = a.pinned.Load()
-	for r := range a.pins {
-		if bytes := r.bytes.Load(); bytes > e.bytes {
-			e.operator, e.use, e.bytes = r.op.name, r.use, bytes
-		}
+	a = slices.MaxFunc(p.accounts, func(a, b *Account) int { return cmp.Compare(a.pinned.Load(), b.pinned.Load()) })
+	limit := fmt.Sprintf("it is the largest on a node that has %d MiB for all jobs", p.limit>>20)
+	err := &ExceededError{
+		Permanent: a.Room() < 0 || a.pinned.Load() > p.limit/10*9,
+		text:      a.explain(limit, "give the node more memory or fewer jobs"),
 	}
-	a.leave(&e)
-	a.fail(&e)
+	a.leave(err)
+	a.fail(err)
 }
 
-// An ExceededError says that a job has failed for lack of memory, and names its largest pinned reservation.
+// explain names the largest pinned reservation of an account that has some.
+func (a *Account) explain(limit, raise string) string {
+	bySize := func(a, b *Reservation) int { return cmp.Compare(a.bytes.Load(), b.bytes.Load()) }
+	r := slices.MaxFunc(slices.Collect(maps.Keys(a.pins)), bySize)
+	return fmt.Sprintf("the job needs %d MiB of memory, and %s. Operator %q needs %d MiB for %s. %s, or %s",
+		(a.pinned.Load()+1<<20-1)>>20, limit, r.op.name, r.bytes.Load()>>20, r.use.What, r.use.Cure, raise)
+}
+
+// An ExceededError says that a job has failed for lack of memory.
 type ExceededError struct {
 	// Permanent is false if the job may fit at another time or on another node, so that a restart is worth trying.
 	Permanent bool
 
-	operator      string
-	use           Use
-	bytes, pinned int64
-	limit, raise  string
+	text string
 }
 
-func (e *ExceededError) Error() string {
-	return fmt.Sprintf("the job needs %d MiB of memory, and %s. Operator %q needs %d MiB for %s. %s, or %s",
-		(e.pinned+1<<20-1)>>20, e.limit, e.operator, e.bytes>>20, e.use.What, e.use.Cure, e.raise)
-}
+func (e *ExceededError) Error() string { return e.text }

@@ -22,10 +22,12 @@ func newJob(p *Pool) *job {
 	return j
 }
 
-// Only pinned memory fails a job, and the error names the largest holder, whoever asked last.
+// Beyond its own limit a job spills and is warned once. It fails, for good, only when the process is full.
 func TestJobLimit(t *testing.T) {
-	p := NewPool(Limits{Job: 100 * mib}, "")
+	p := NewPool(Limits{Job: 100 * mib, Process: 400 * mib}, "")
 	big, neighbour := newJob(p), newJob(p)
+	var warnings []string
+	big.Warn = func(text string) { warnings = append(warnings, text) }
 	cache := big.op.Spillable()
 	if cache.Report(75*mib) || !cache.Report(200*mib) || neighbour.op.Pressure(0) {
 		t.Error("spilling must begin above three quarters of the limit, and only in that job")
@@ -34,10 +36,13 @@ func TestJobLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	err := big.Operator("join", 0).Pinned(Use{What: "pairs"}).Resize(mib)
-	const want = `the job needs 101 MiB of memory, and its limit is 100 MiB. Operator "sort" needs 100 MiB ` +
-		`for its rows. Sort less, or raise --job-memory on the task managers`
-	if err == nil || err.Error() != want || big.rows.Resize(101*mib) == nil {
-		t.Errorf("got %v", err)
+	const want = `the job needs 101 MiB of memory, and --job-memory is 100 MiB. Operator "sort" needs 100 MiB ` +
+		`for its rows. Sort less, or raise --job-memory`
+	if err != nil || big.rows.Resize(299*mib) != nil || len(warnings) != 1 || warnings[0] != want {
+		t.Errorf("got %v, and the warnings %q", err, warnings)
+	}
+	if big.rows.Resize(300*mib) == nil {
+		t.Error("the process has exceeded its limit")
 	}
 	if len(big.failures) != 1 || !big.failures[0].Permanent || neighbour.failures != nil {
 		t.Errorf("failures: %v and %v", big.failures, neighbour.failures)

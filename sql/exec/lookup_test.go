@@ -90,7 +90,7 @@ func TestLookupFileIsCounted(t *testing.T) {
 	op := plan.Lookup{File: file, Key: "k", Add: []column.Field{column.Col("v", column.Of(column.KindString))}, Keep: -1}
 	for limit, fits := range map[int64]bool{64 << 10: false, 256 << 10: true} {
 		var failure error
-		account := jobmem.NewPool(jobmem.Limits{Job: limit}, "").Open(func(err error) { failure = err })
+		account := jobmem.NewPool(jobmem.Limits{Process: limit}, "").Open(func(err error) { failure = err })
 		find := new(builder).finder("step", op)
 		for range 3 {
 			row, err := find(jobmem.NewContext(t.Context(), account.Operator("step", 0)), "a")

@@ -96,7 +96,7 @@ checkpoint.`,
 	f.StringVar(&o.TaskUser, "task-user", "", "operating system user that runs the processes of DAG tasks (default: the user of this process)")
 	f.Var(&budget, "state-budget", "memory for keyed state")
 	f.Var(&memory, "job-memory", "memory limit of each job on this node, at least 128MiB; beyond it a Go job is "+
-		"restarted, and an SQL job or a flow spills or fails (default: only the node's memory)")
+		"restarted, and an SQL job or a flow spills and logs a warning (default: only the node's memory)")
 	f.IntVar(&o.JobCPUs, "job-cpus", 0, "number of processors that each Go job may use at a time (default: all)")
 	f.DurationVar(&leaveWithin, "leave-within", 90*time.Second, "grace period for handing jobs over at shutdown; with 0s they restart elsewhere")
 	addHealth(f, &probes)

@@ -12,7 +12,7 @@ import (
 )
 
 func withMemoryLimit(t *testing.T, limit int64) context.Context {
-	account := jobmem.NewPool(jobmem.Limits{Job: limit}, "").Open(func(error) {})
+	account := jobmem.NewPool(jobmem.Limits{Process: limit}, "").Open(func(error) {})
 	return jobmem.NewContext(t.Context(), account.Operator("snk", 0))
 }
 
