@@ -143,20 +143,27 @@ func (j *Journal) write(ctx context.Context, last bool) {
 		j.mu.Unlock()
 		return
 	}
-	var text bytes.Buffer
-	for _, s := range j.all {
-		_ = json.NewEncoder(&text).Encode(s) // a buffer takes it, and there is nothing that JSON cannot hold
-	}
-	file := j.file
+	file, written := j.file, j.all
 	j.fresh, j.signed = false, j.clock.Monotonic()
 	if len(j.all) >= inOneFile && !running {
 		j.all = nil
+	} else if n := len(j.all) - 1; n >= inOneFile { // A busy session may never be seen between two statements.
+		written, j.all = j.all[:n], []*Statement{j.all[n]}
+		j.file, j.fresh = fileOf(j.all[0]), true
+	}
+	var text bytes.Buffer
+	for _, s := range written {
+		_ = json.NewEncoder(&text).Encode(s) // a buffer takes it, and there is nothing that JSON cannot hold
 	}
 	j.mu.Unlock()
 	_ = j.store.Put(ctx, file, text.Bytes())
 	if last {
 		j.sweep(ctx)
 	}
+}
+
+func fileOf(first *Statement) string {
+	return statementsDir + first.Began.Format(dayLayout) + "/" + first.ID + ".jsonl"
 }
 
 // sweep deletes the oldest day when it is older than history goes.
@@ -196,7 +203,7 @@ func (j *Journal) Begin(ctx context.Context, text string) (_ context.Context, s 
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.all) == 0 {
-		j.file = statementsDir + now.Format(dayLayout) + "/" + s.ID + ".jsonl"
+		j.file = fileOf(s)
 	}
 	noted := *s // the caller's counts are its own until the end
 	j.all, j.fresh, j.stop = append(j.all, &noted), true, stop
