@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -150,4 +151,16 @@ func (m *Manifest) Bytes() (total, fresh int64) {
 		fresh += m.Parts[i].NewBytes
 	}
 	return total, fresh
+}
+
+// ViewKind is the kind of the sink of a materialized view.
+const ViewKind = "materialized_view"
+
+// OnlyViewsCommit reports whether m is a periodic checkpoint whose prepared output is all that of materialized views.
+// A view refuses state that is ahead of its table, so a restore need not know whether that output was committed.
+func (m *Manifest) OnlyViewsCommit() bool {
+	handles := HandlesOf(m.Parts)
+	return m.Kind == Periodic && !slices.ContainsFunc(m.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+		return len(handles[op.Name]) > 0 && (op.Connector == nil || op.Connector.Kind != ViewKind)
+	})
 }

@@ -22,9 +22,9 @@ var ErrFenced = errors.New("checkpoint: fenced by another attempt")
 var ErrIncomplete = errors.New("checkpoint: epoch has no marker, and its pipeline's journal does not list it: " +
 	"it was never completed, has expired, or was copied without the store's folder journal/")
 
-// A Lookup returns what the journal of a pipeline in a store says of an epoch: the hash of its manifest, and whether
-// its output is committed. The hash is "" if the journal does not list the epoch.
-type Lookup func(context.Context, Objects, dataflow.Pipeline, dataflow.Epoch) (hash string, finished bool, err error)
+// A Lookup returns what its pipeline's journal in a store says of a manifest: its hash, and what Finished is to report.
+// The hash is "" if the journal does not list the epoch.
+type Lookup func(context.Context, Objects, *Manifest) (hash string, finished bool, err error)
 
 // Objects is how manifests and markers are read and written: with patience where the
 // store's answer may be another one a moment later. Its methods may be used from any
@@ -87,11 +87,12 @@ func (o Objects) MarkFinished(ctx context.Context, p dataflow.Pipeline, ref Ref)
 	return nil
 }
 
-// Finished reports whether a marker or the journal says that all output of what ref names is committed.
-func (o Objects) Finished(ctx context.Context, p dataflow.Pipeline, ref Ref) (bool, error) {
-	got, err := objstore.ReadAll(ctx, o.Store, FinishedKey(p, ref.Epoch))
+// Finished reports whether a marker or the journal says that all output of m, which ref names, is committed,
+// except perhaps that of views, which check it themselves.
+func (o Objects) Finished(ctx context.Context, m *Manifest, ref Ref) (bool, error) {
+	got, err := objstore.ReadAll(ctx, o.Store, FinishedKey(m.Pipeline, ref.Epoch))
 	if errors.Is(err, objstore.ErrNotFound) {
-		hash, finished, err := o.lookUp(ctx, p, ref.Epoch)
+		hash, finished, err := o.lookUp(ctx, m)
 		return finished && hash == ref.Hash, err
 	}
 	if err != nil {
@@ -100,11 +101,11 @@ func (o Objects) Finished(ctx context.Context, p dataflow.Pipeline, ref Ref) (bo
 	return string(got) == ref.Hash, nil
 }
 
-func (o Objects) lookUp(ctx context.Context, p dataflow.Pipeline, e dataflow.Epoch) (string, bool, error) {
+func (o Objects) lookUp(ctx context.Context, m *Manifest) (string, bool, error) {
 	if o.Journal == nil {
 		return "", false, nil
 	}
-	return o.Journal(ctx, o, p, e)
+	return o.Journal(ctx, o, m)
 }
 
 // putOnce puts b at key, or finds that the same bytes are already there.
@@ -163,7 +164,7 @@ func (o Objects) LoadPath(ctx context.Context, key string) (*Manifest, Ref, erro
 	}
 	if errors.Is(err, objstore.ErrNotFound) {
 		var hash string
-		hash, _, err = o.lookUp(ctx, m.Pipeline, m.Epoch)
+		hash, _, err = o.lookUp(ctx, m)
 		if hash == "" {
 			return nil, Ref{}, fmt.Errorf("%s: %w", key, cmp.Or(err, ErrIncomplete))
 		}

@@ -26,7 +26,7 @@ func (o Objects) SourceAt(ctx context.Context, key string) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	finished, err := o.Finished(ctx, m.Pipeline, ref)
+	finished, err := o.Finished(ctx, m, ref)
 	if err != nil {
 		return nil, err
 	}

@@ -30,6 +30,11 @@ type idleBench struct {
 
 func idleBubble(t *testing.T, allows control.Allowance, f func(b *idleBench)) {
 	t.Helper()
+	idleBubbleOf(t, checkpoint.ViewKind, allows, f)
+}
+
+func idleBubbleOf(t *testing.T, sink string, allows control.Allowance, f func(b *idleBench)) {
+	t.Helper()
 	bubble(t, func(plain *bench) {
 		b := &idleBench{bench: plain, requests: meter.New(roundTrip)}
 		b.Close()
@@ -58,6 +63,7 @@ func idleBubble(t *testing.T, allows control.Allowance, f func(b *idleBench)) {
 			return false
 		})
 		s := b.submission()
+		s.Graph.Operator("out").Connector.Kind = sink
 		s.Options = fsm.Options{RetainOnCancel: true}
 		b.id = b.submit(s)
 		b.after(15 * time.Second) // half an interval after the first checkpoint
@@ -132,13 +138,17 @@ func TestIdleJobCleansUpAndThenOnlyReadsJournal(t *testing.T) {
 	})
 }
 
-// Writers and restores by path learn of a finished epoch from the same journal entry.
+// Writers learn of a finished epoch when the journal has it. A restore by path never has to wait for that.
 func TestFinishedRidesOnNextEntry(t *testing.T) {
 	want := func(b *idleBench, finished dataflow.Epoch) {
 		b.t.Helper()
 		told, newest := seen[control.Finished](b.node), latest(b.status())
+		all, err := b.Histories(b.t.Context())
+		if err != nil || all[0].Pipeline.Latest().Finished != (newest == finished) {
+			b.t.Fatalf("the journal does not have %d of %d epochs as finished: %v", finished, newest, err)
+		}
 		from, err := b.byPath(newest, journal.Lookup)
-		if err != nil || from.Committed != (newest == finished) || told[len(told)-1].Epoch != finished {
+		if err != nil || !from.Committed || told[len(told)-1].Epoch != finished {
 			b.t.Fatalf("want %d of %d finished: writers were told %v; by path: %+v, %v", finished, newest, told, from, err)
 		}
 	}
@@ -158,9 +168,36 @@ func TestFinishedRidesOnNextEntry(t *testing.T) {
 			b.t.Errorf("the last checkpoint of an ended job lacks its markers: %v", err)
 		}
 	})
+	idleBubbleOf(t, "kafka", control.AllowAll, func(b *idleBench) {
+		b.work(2)
+		want(b, 3)
+		b.failing.Store(true)
+		b.work(1)
+		if from, err := b.byPath(4, journal.Lookup); err != nil || from.Committed {
+			b.t.Errorf("output that is not committed counts as committed: %v", err)
+		}
+	})
 	idleBubble(t, control.AllowAll&^control.AllowLateFinish, func(b *idleBench) {
 		b.work(2)
 		want(b, 3)
+	})
+}
+
+func TestTakeoverMayRemoveViewOfBusyJob(t *testing.T) {
+	idleBubble(t, control.AllowAll, func(b *idleBench) {
+		b.work(2)
+		replica := NewReplica()
+		silent := &node{hook: func(*node, control.Message) bool { return true }}
+		other, err := New(Options{Store: b.store}, replica, &memLog{replica: replica, term: 1}, silent)
+		if err != nil {
+			b.t.Fatal(err)
+		}
+		defer other.Close()
+		s := b.submission()
+		s.Graph.Operators[2].Name, s.Graph.Edges[1].To, s.TakeOver, s.SkipState = "new", "new", true, true
+		if _, err := other.Submit(b.t.Context(), s); err != nil {
+			b.t.Error(err)
+		}
 	})
 }
 

@@ -234,6 +234,7 @@ func (m *Manager) takeOver(ctx context.Context, owner *journal.Owner, s *Submiss
 		if from = h.Cluster; !s.takesOver(h) {
 			return h
 		}
+		s.tookOver = true
 		h.End(fsm.Canceled, "this cluster took the pipeline over from cluster "+h.Cluster)
 		submit, err := vet(h.Pipeline)
 		if err != nil {

@@ -31,6 +31,7 @@ type Submission struct {
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
+	tookOver    bool           // the pipeline is known from its journal alone
 
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool
@@ -190,7 +191,7 @@ func (m *Manager) checkOutput(ctx context.Context, man *checkpoint.Manifest, ref
 	if len(sinks) == 0 {
 		return nil
 	}
-	finished, err := m.objects().Finished(ctx, man.Pipeline, ref)
+	finished, err := m.objects().Finished(ctx, man, ref)
 	if err != nil || finished {
 		return err
 	}

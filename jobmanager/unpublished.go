@@ -43,6 +43,11 @@ func (m *Manager) checkUnpublished(ctx context.Context, s *Submission, p *fsm.Pi
 		if !continues && (s.Consumes == nil || !slices.ContainsFunc(man.Plan.Graph.Operators, s.Consumes)) {
 			continue // the job reads that input again
 		}
+		if s.tookOver && !rec.Finished && p.MayFinishLate(man) {
+			m.opts.Log.Warn("a view that this job does not continue may lack the changes of the last checkpoint",
+				"pipeline", p.Name, "epoch", rec.Epoch)
+			rec.Finished = true
+		}
 		for _, op := range man.Plan.Graph.Operators {
 			prepared, buffered := outputOf(man, op)
 			prepared, buffered = prepared && !rec.Finished, buffered && newest

@@ -52,6 +52,12 @@ func (p *Pipeline) Record(e dataflow.Epoch) *EpochRecord {
 	return nil
 }
 
+// MayFinishLate reports whether the journal may lack the record that the epoch of m is finished although it is.
+func (p *Pipeline) MayFinishLate(m *checkpoint.Manifest) bool {
+	waits := func(r EpochRecord) bool { return r.Epoch < m.Epoch && !r.Finished && !r.Abandoned }
+	return m.Epoch == p.Completed && m.OnlyViewsCommit() && !slices.ContainsFunc(p.Epochs, waits)
+}
+
 // Adopting reports that j starts from a checkpoint of another pipeline or cluster and
 // has no copy of it yet. A job never runs on objects that someone else may dispose of.
 func (p *Pipeline) Adopting(j *Job) bool {

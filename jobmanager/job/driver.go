@@ -29,6 +29,8 @@ type Options struct {
 	StayPut bool // a running job does not spread over nodes that join
 	Journal bool // decisions wait for the effect Record; false: the log alone decides
 	Times   Times
+	// AnySinkLate lets the finished record wait for all sinks that allow it, and not only for views. It is for tests.
+	AnySinkLate bool
 }
 
 // Times are how long a Driver waits for what.

@@ -112,6 +112,9 @@ func (d *Driver) publish(e checkpoint.PublishManifest) {
 		Version: checkpoint.ManifestVersion, Pipeline: d.job.Pipeline, Job: d.job.ID, Attempt: e.Attempt, Term: d.opts.Term,
 		Epoch: e.Epoch, Kind: e.Kind, TimeMicros: e.Opened.UnixMicro(), Pack: d.job.PackHash, Plan: d.job.Plan, States: d.pipe.States, Parts: e.Parts,
 	}
+	if m.OnlyViewsCommit() {
+		d.journal.late = m.Epoch
+	}
 	d.ask(func(id int) Effect { return Publish{id, m} }, func(a Done) {
 		if d.next != nil {
 			d.last = written{a.Ref, m}

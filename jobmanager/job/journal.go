@@ -36,6 +36,8 @@ type journal struct {
 	retries []func()       // what waits for the store to come back
 	retryAt time.Time
 
+	late dataflow.Epoch // the newest that a restore accepts without knowing that it is finished
+
 	// withheld is an epoch that only the log has as finished, or 0. Writers are told when the next entry has it too.
 	withheld dataflow.Epoch
 	flushAt  time.Time // when that entry is written, if no checkpoint has written one; zero: it is under way
@@ -92,6 +94,8 @@ func (d *Driver) withhold(ref checkpoint.Ref) bool {
 	interval := d.job.Options.Checkpoint.WithDefaults().Interval
 	switch {
 	case !d.opts.Journal, ref.Kind != checkpoint.Periodic, interval < 0:
+		return false
+	case ref.Epoch != d.journal.late && !d.opts.AnySinkLate:
 		return false
 	case !d.coord.Allows().Has(control.AllowLateFinish): // also before the attempt's writers have started
 		return false

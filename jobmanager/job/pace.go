@@ -24,7 +24,7 @@ func (d *Driver) Interval() time.Duration { return d.job.Options.Checkpoint.With
 
 func (d *Driver) inputRead() {
 	mayExpire := func(op dataflow.Operator) bool {
-		return op.Kind == dataflow.KindSink && op.Connector.Kind != "materialized_view" && op.Connector.Kind != "delta"
+		return op.Kind == dataflow.KindSink && op.Connector.Kind != checkpoint.ViewKind && op.Connector.Kind != "delta"
 	}
 	slack := d.Interval() / 4
 	if slack > mostSlack && slices.ContainsFunc(d.Graph().Operators, mayExpire) {

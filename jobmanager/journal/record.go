@@ -32,19 +32,17 @@ func recordOf(e *entry, name dataflow.Pipeline) (r Record, err error) {
 }
 
 // Lookup is the checkpoint.Lookup for any store. It only reads.
-func Lookup(
-	ctx context.Context, o checkpoint.Objects, name dataflow.Pipeline, epoch dataflow.Epoch,
-) (hash string, finished bool, err error) {
-	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).newest(ctx, pipelineFolder(name))
+func Lookup(ctx context.Context, o checkpoint.Objects, m *checkpoint.Manifest) (hash string, finished bool, err error) {
+	newest, err := New(Options{Store: o.Store, Backoff: o.Backoff()}).newest(ctx, pipelineFolder(m.Pipeline))
 	if newest == nil {
 		return "", false, err
 	}
-	r, err := recordOf(newest, name)
-	rec := r.Pipeline.Record(epoch)
+	r, err := recordOf(newest, m.Pipeline)
+	rec := r.Pipeline.Record(m.Epoch)
 	if err != nil || rec == nil {
 		return "", false, err
 	}
-	return rec.Hash, rec.Finished, nil
+	return rec.Hash, rec.Finished || r.Pipeline.MayFinishLate(m), nil
 }
 
 func pipelineFolder(name dataflow.Pipeline) string { return pipelinesFolder + string(name) + "/" }

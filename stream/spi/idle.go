@@ -9,8 +9,8 @@ import "github.com/weirstream/weir/dataflow"
 // and that Reader.Snapshot differs from the last checkpoint. It calls Snapshot for that comparison, so the Snapshot
 // of an Idler must have no side effects, and must return the same bytes in the same order for the same position.
 //
-// A Writer that is an Idler, and not Bounded, may get Finished as late as a minute after the commit, or with the
-// next checkpoint. If the Raft log is lost until then, the recovery repeats the commit.
+// If only materialized views have output in a checkpoint, a Writer that is an Idler and not Bounded may get its
+// Finished with the next checkpoint, or up to a minute late.
 type Idler interface {
 	// NeedsCheckpoint reports whether the connector needs a checkpoint although the engine has seen no change,
 	// for example to roll a file or to retry queued output. It is asked when a periodic checkpoint is due, and must

@@ -71,7 +71,7 @@ func (c *t2) startNode() (err error) {
 	c.nodes++
 	c.tm, err = taskmanager.New(taskmanager.Options{
 		Node: fmt.Sprintf("w%d", c.nodes), Dir: "/state", FS: vfs.NewMem(), Store: c.store, Up: c.up, Loader: c.o,
-		Sources: map[string]spi.SourceDriver{"in": t2Source{c.o}}, Sinks: map[string]spi.SinkDriver{"table": t2Sink{c.o}},
+		Sources: map[string]spi.SourceDriver{"in": t2Source{c.o}}, Sinks: map[string]spi.SinkDriver{checkpoint.ViewKind: t2Sink{c.o}},
 		Value: func(dataflow.Operator, reflect.Type) (spi.Codec, error) {
 			return nil, errors.New("minicluster: no format")
 		},

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	wall "github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -351,7 +352,7 @@ func (o *outside) build(g *stream.Graph) error {
 	in := stream.Read(g, "in", stream.Source[row]{Kind: "in"}, stream.EventTime(rowTime, 2*time.Microsecond))
 	byKey := stream.KeyBy(in, func(r row) uint64 { return r.Key })
 	counted := stream.Actors(byKey, "count", func() *tally { return new(tally) })
-	stream.Write(counted, "table", stream.Sink{Kind: "table"})
+	stream.Write(counted, "table", stream.Sink{Kind: checkpoint.ViewKind})
 	return nil
 }
 
