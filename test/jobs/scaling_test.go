@@ -38,6 +38,7 @@ source: {kafka: {topic: sales, fields: {id: long}}}
 steps:
   - name: ask
     request: {url: "%s/v1/{id}", concurrency: 1, add: {on_hand: long}}
+  - {name: columns, select: {id: id, on_hand: on_hand}}
 sink: {delta: stock.levels}
 `
 
