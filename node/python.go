@@ -13,7 +13,7 @@ func (c *Cluster) checkPython(ctx context.Context, path string) error {
 	if c.level() >= control.Projects && c.checkSpeaks(ctx, control.Projects, do) == nil {
 		return nil // a large job takes long to open
 	}
-	d, _ := jobfile.OpenPack(c.opts.connectors(), path) // describing the job reports a pack that cannot be opened
+	d, _ := jobfile.OpenPackToRun(c.opts.connectors(), path) // describing the job reports a pack that cannot be opened
 	if d == nil || len(d.Functions()) == 0 {
 		return nil
 	}

@@ -26,7 +26,7 @@ func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, wri
 	if s.PackHash == "" { // linked into this program
 		return nil, nil, nil
 	}
-	d, err := jobfile.OpenPack(connectors, s.Pack)
+	d, err := jobfile.OpenPackToRun(connectors, s.Pack)
 	if err != nil || d == nil {
 		return nil, nil, err
 	}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"reflect"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -52,7 +54,7 @@ func forStates(job spi.Job, infos []dataflow.StateInfo) (spi.Job, error) {
 // types that cannot read what older versions wrote.
 func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error) {
 	t := &stateTable{infos: slices.Clone(infos), by: map[stateName]stateCodecs{}, stores: map[string]*state.Store{}}
-	position := map[stateName]int{}
+	position, values := map[stateName]int{}, map[valueFormat]valueCodec{}
 	for i, s := range slices.Backward(infos) {
 		position[stateName{s.Operator, s.Name}] = i
 	}
@@ -62,7 +64,7 @@ func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error)
 			if !ok {
 				return nil, &RefusedError{fmt.Errorf("operator %q has a state %q that was not in the plan it was submitted with: build the pack again", op.Name, st.Name)}
 			}
-			c, err := compileState(&t.infos[i], st)
+			c, err := compileState(&t.infos[i], st, values)
 			if err != nil {
 				return nil, &RefusedError{fmt.Errorf("state %q of operator %q: %w", st.Name, op.Name, err)}
 			}
@@ -72,7 +74,18 @@ func compileStates(job spi.Job, infos []dataflow.StateInfo) (*stateTable, error)
 	return t, nil
 }
 
-func compileState(info *dataflow.StateInfo, st spi.StateType) (stateCodecs, error) {
+// A valueFormat decides the codec of a state's values. The states of an SQL job have few different ones.
+type valueFormat struct {
+	typ     reflect.Type
+	schemas string
+}
+
+type valueCodec struct {
+	codec   spi.Codec
+	schemas []string
+}
+
+func compileState(info *dataflow.StateInfo, st spi.StateType, values map[valueFormat]valueCodec) (stateCodecs, error) {
 	c := stateCodecs{id: info.ID}
 	if st.Kind != info.Kind || st.Panes != info.Panes {
 		return c, fmt.Errorf("it is a %s now and was a %s", st.Kind, info.Kind)
@@ -88,11 +101,15 @@ func compileState(info *dataflow.StateInfo, st spi.StateType) (stateCodecs, erro
 		info.Key, c.key = k.Schema(), k
 	}
 	if st.Value != nil {
-		v, schemas, err := codec.NewStateCodec(st.Value, info.Schemas)
-		if err != nil {
-			return c, err
+		format := valueFormat{st.Value, strings.Join(info.Schemas, "\x00")}
+		if _, ok := values[format]; !ok {
+			v, schemas, err := codec.NewStateCodec(st.Value, info.Schemas)
+			if err != nil {
+				return c, err
+			}
+			values[format] = valueCodec{v, schemas}
 		}
-		info.Schemas, c.value = schemas, v
+		info.Schemas, c.value = slices.Clone(values[format].schemas), values[format].codec
 	}
 	return c, nil
 }

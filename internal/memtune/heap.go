@@ -43,11 +43,12 @@ func (h *heapLimit) lend(bytes int64) {
 	}
 }
 
-// wanted lets what lives grow by a quarter and some until the collector works again.
+// wanted lets what lives grow by a quarter and some until the collector works again. The limit also covers
+// the stacks, which are large in a process with hundreds of state stores.
 func (h *heapLimit) wanted() int64 {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(live)
-	return min(h.most, max(h.least, int64(live[0].Value.Uint64())/4*5+10<<20))
+	return min(h.most, max(h.least, int64(live[0].Value.Uint64())/4*5+int64(live[1].Value.Uint64())+10<<20))
 }
 
 // A round of the collector is over when it has found this, which nobody uses.

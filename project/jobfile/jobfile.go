@@ -173,8 +173,8 @@ func Open(connectors *spec.Registry, file string, text []byte) (Definition, erro
 	return definition(flowjob.Parse(connectors, file, text))
 }
 
-// openToRun is Open for a job that is only built or described, and never compared with another.
-func openToRun(connectors *spec.Registry, file string, text []byte) (Definition, error) {
+// OpenToRun is Open for a job that is only built or described, and never compared with another.
+func OpenToRun(connectors *spec.Registry, file string, text []byte) (Definition, error) {
 	if sqljob.IsStored(text) {
 		return definition(sqljob.OpenToRun(connectors, text))
 	}
@@ -191,6 +191,17 @@ func definition[D Definition](d D, err error) (Definition, error) {
 
 // OpenPack returns the job in a pack, or nil if that is a Go job.
 func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
+	return openPack(connectors, path, Open)
+}
+
+// OpenPackToRun is to OpenPack what OpenToRun is to Open.
+func OpenPackToRun(connectors *spec.Registry, path string) (Definition, error) {
+	return openPack(connectors, path, OpenToRun)
+}
+
+func openPack(
+	connectors *spec.Registry, path string, open func(*spec.Registry, string, []byte) (Definition, error),
+) (Definition, error) {
 	m, err := pack.Peek(path)
 	if err != nil || !m.IsText() {
 		return nil, err
@@ -199,13 +210,13 @@ func OpenPack(connectors *spec.Registry, path string) (Definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Open(connectors, file, text)
+	return open(connectors, file, text)
 }
 
 // Loader returns what opens the packs of a process with these settings.
 func Loader(connectors *spec.Registry, settings map[string]string) pack.TextFunc {
 	return func(file string, text []byte) (func(params map[string]string) (spi.Job, error), error) {
-		d, err := openToRun(connectors, file, text)
+		d, err := OpenToRun(connectors, file, text)
 		if err != nil {
 			return nil, err
 		}
