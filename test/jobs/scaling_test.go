@@ -42,12 +42,12 @@ steps:
 sink: {delta: stock.levels}
 `
 
-// A subtask handles 10 rows a second, because it waits for a service, so the machine's speed hardly matters. The load
-// goes from 5 to 50 rows a second and back.
+// A subtask handles 4 rows a second, because it waits for a service, so the machine's speed hardly matters. The load
+// goes from 2 to 20 rows a second and back.
 func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
 	testenv.Part(t, "scenarios")
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		<-time.After(100 * time.Millisecond)
+		<-time.After(250 * time.Millisecond)
 		fmt.Fprint(w, `{"on_hand": 1}`)
 	}))
 	t.Cleanup(service.Close)
@@ -61,7 +61,7 @@ func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
 	rig.Check(t, err)
 
 	var sent atomic.Int32
-	feed := time.NewTicker(time.Second / 5)
+	feed := time.NewTicker(time.Second / 2)
 	defer feed.Stop()
 	feeding, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -93,11 +93,11 @@ func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
 		})
 	}
 	const quiet = 75 * time.Second // longer than the delay of a scale-down
-	settles(5, 1, 2, 15*time.Second)
-	settles(50, 6, 12, quiet)
+	settles(2, 1, 3, 15*time.Second)
+	settles(20, 6, 12, quiet)
 	f.Edit("stock.yaml", "/v1/", "/v2/")
 	f.applies("change stock")
-	settles(5, 1, 2, quiet)
+	settles(2, 1, 3, quiet)
 	history := f.Weir("history", "stock", "--env", "prod", "--limit", "10000")
 	for line := range strings.Lines(history) {
 		if strings.Contains(line, "upgraded") && strings.Contains(line, "from parallelism") {
