@@ -90,8 +90,9 @@ type peer struct {
 
 // resources is what was opened for a subtask and is closed with it.
 type resources struct {
-	reader  spi.Reader
-	writers []spi.Writer
+	reader    spi.Reader
+	writers   []spi.Writer
+	sequences [][]spi.Writer // the same, grouped into those that start in order
 }
 
 // Receive is the actor.
@@ -274,17 +275,15 @@ func (d *driver) startWriters() {
 		return
 	}
 	d.begun = true
-	writers := d.with.writers
-	if len(writers) == 0 {
+	sequences := d.with.sequences
+	if len(sequences) == 0 {
 		d.a.send(d, started{})
 		return
 	}
 	d.a.background(func(ctx context.Context) {
-		for _, w := range writers {
-			if err := guard(func() error { return w.Start(ctx) }); err != nil {
-				d.a.send(d, died{err: fmt.Errorf("sink: start: %w", err)})
-				return
-			}
+		if err := startSequences(ctx, sequences); err != nil {
+			d.a.send(d, died{err: fmt.Errorf("sink: start: %w", err)})
+			return
 		}
 		d.a.send(d, started{})
 	})

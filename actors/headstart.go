@@ -81,7 +81,7 @@ func (d *driver) openSinks(ctx context.Context, was Restored) {
 		return d.openSinkOps(ctx, &cfg, was.Epoch, &with)
 	})
 	d.mu.Lock() // the attempt closes them, also if it was stopped meanwhile
-	d.with.writers = with.writers
+	d.with.writers, d.with.sequences = with.writers, with.sequences
 	d.mu.Unlock()
 	if err != nil {
 		d.a.send(d, died{err: fmt.Errorf("open: %w", err)})

@@ -204,7 +204,29 @@ func (d *driver) openSinkOps(ctx context.Context, cfg *subtask.Config, restored 
 	for _, o := range opened {
 		with.writers = append(with.writers, o.writers...)
 	}
+	for _, sequence := range sequences {
+		var writers []spi.Writer
+		for _, i := range sequence {
+			writers = append(writers, opened[i].writers...)
+		}
+		with.sequences = append(with.sequences, writers)
+	}
 	return cmp.Or(errs...)
+}
+
+// startSequences starts writers as concurrently as openSinkOps has opened them.
+func startSequences(ctx context.Context, sequences [][]spi.Writer) error {
+	var g errgroup.Group
+	g.SetLimit(sinksAtOnce)
+	for _, writers := range sequences {
+		g.Go(func() (err error) {
+			for i := 0; err == nil && i < len(writers); i++ {
+				err = guard(func() error { return writers[i].Start(ctx) })
+			}
+			return err
+		})
+	}
+	return g.Wait()
 }
 
 // openOp opens what operator i of the chain runs.
