@@ -152,11 +152,11 @@ type ExpiredError struct {
 	Path    string
 }
 
-// Error implements error.
+// Error implements error. A reader may not know whether its version is the newest, so the advice is conditional.
 func (e *ExpiredError) Error() string {
-	return fmt.Sprintf("deltalake: data file %s is gone, perhaps vacuumed; the table was read at version %d, and "+
-		"time travel reaches back only as far as its retention: read a newer version, "+
-		"or raise delta.deletedFileRetentionDuration to keep future versions longer", e.Path, e.Version)
+	return fmt.Sprintf("deltalake: data file %s is gone, perhaps vacuumed; the table was read at version %d: %v. "+
+		"If the table has newer versions, read one of those: time travel reaches back only as far as its retention "+
+		"(delta.deletedFileRetentionDuration)", e.Path, e.Version, ErrNotFound)
 }
 
 // Unwrap returns ErrNotFound.
