@@ -24,7 +24,8 @@ func TestRequestsOfQueries(t *testing.T) {
 			m.Take()
 			play(t, reader, query)
 			log := m.Take()
-			requests[i] = log.Count() - log.Matching(".rights/").Count() // those depend on time: see TestCachedRights
+			// Grants and the history cost requests by time, and not for each query.
+			requests[i] = log.Count() - log.Matching(".rights/").Count() - log.Matching("_statements/").Count()
 		}
 		return requests
 	}
