@@ -33,8 +33,9 @@ func (j Job) IdleMinute() Requests {
 }
 
 // Checkpoint returns the requests of a checkpoint in which every table has changed, with their maintenance.
+// TestRequestCost in test/faults compares these averages with a real cluster.
 func (j Job) Checkpoint() Requests {
-	return j.sum(Requests{Writes: 3.5, Reads: 0.5}, Requests{Writes: 0.3, Reads: 3.5}, Requests{Writes: 4, Reads: 2})
+	return j.sum(Requests{Writes: 3.2, Reads: 0.4}, Requests{Reads: 3.5}, Requests{Writes: 2.2, Reads: 1})
 }
 
 func (j Job) sum(engine, input, output Requests) Requests {

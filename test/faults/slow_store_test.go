@@ -139,12 +139,18 @@ func TestRequestCost(t *testing.T) {
 		return more.Count(meter.Put, meter.List, meter.Delete) == 0
 	})
 	idleReads := func() float64 { return 2 * 4 * (1 + time.Since(began).Minutes()) }
-	got, n := billed(busy), float64(c.complete()-first)
-	t.Logf("a checkpoint takes %.1f writes and %.1f reads", got.Writes/n, got.Reads/n)
-	if got.Writes > 8*n || got.Reads > 6*n+idleReads() {
-		t.Errorf("%v checkpoints took %+v, and the budget of each is 8 and 6:\n%v", n, got, busy)
+	// A checkpoint may change no rows, so the requests for tables are divided by the commits.
+	got, engine, n := billed(busy), billed(busy.Matching("pipelines/")), float64(c.complete()-first)
+	commits := float64(busy.Matching("/_delta_log/").Matching(".json").Count(meter.Put))
+	each := cost.Requests{
+		Writes: engine.Writes/n + (got.Writes-engine.Writes)/commits,
+		Reads:  engine.Reads/n + (got.Reads-engine.Reads)/commits,
 	}
-	if ratio := plan.Cost.Total.Busy / (got.Monthly(interval) * 2 / n); ratio < 0.8 || ratio > 1.5 {
+	t.Logf("a checkpoint takes %+v", each)
+	if commits == 0 || each.Writes > 8 || each.Reads > 6+idleReads()/commits {
+		t.Errorf("the budget is 8 writes and 6 reads, and %v checkpoints made these requests:\n%v", n, busy)
+	}
+	if ratio := plan.Cost.Total.Busy / (2 * each.Monthly(interval)); ratio < 0.7 || ratio > 1.3 {
 		t.Errorf("the expected cost is %.2f times that of the server's count", ratio)
 	}
 
