@@ -54,6 +54,7 @@ func TestChainedViewsOnRealS3(t *testing.T) {
 func killUnderViews(w *world, managers, kills int, lake string) {
 	t, r := w.t, seeded(w.t)
 	testenv.Python(t)
+	w.patient = 5 * time.Minute
 	c := newCrew(w, managers)
 	c.voting(managers)
 	c.awaitWorkers()

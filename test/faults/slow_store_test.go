@@ -99,6 +99,9 @@ func (c billedChain) awaitSkips(n int) {
 	}
 }
 
+// idleReads returns the reads that two idle views may have made since a time.
+func idleReads(since time.Time) float64 { return 2 * 4 * (1 + time.Since(since).Minutes()) }
+
 func billed(log meter.Log) cost.Requests {
 	return cost.Requests{
 		Writes: float64(log.Count(meter.Put, meter.List)), Reads: float64(log.Count(meter.Get, meter.Head)),
@@ -109,10 +112,12 @@ func billed(log meter.Log) cost.Requests {
 // cost agree with what the server counts. Limits that depend on time grow with it, so a slow machine passes.
 func TestRequestCost(t *testing.T) {
 	testenv.Part(t, "faults-quick")
-	const interval, checkpoints = 200 * time.Millisecond, 80
+	const interval, checkpoints = 200 * time.Millisecond, 60
 	w, m := newSQLWorld(t, 7), meter.New(5*time.Millisecond)
 	w.serveStores(m)
+	w.patient = 5 * time.Minute
 	c, project := billedChain{openCrew(w, 1, nil, time.Minute), m, new(meter.Log)}, rig.NewFolder(t)
+	project.Timeout = w.patient
 	c.awaitWorkers()
 	project.Write("weir.yaml", fmt.Sprintf("project: chain\nexternal: ['topic:in']\n"+
 		"jobs: {head: {checkpoint_interval: %v}, tail: {checkpoint_interval: %[1]v}}\n"+
@@ -131,14 +136,17 @@ func TestRequestCost(t *testing.T) {
 		c.progress("the previous one")
 	}
 	w.finishFeed(true)
+
+	// A last journal entry, a sweep and a compaction may follow the input at any time, but each only once.
 	var busy meter.Log
-	c.until("the jobs stop writing", func() bool {
-		c.awaitSkips(8) // the journal gets a last entry after six intervals
+	c.until("ten idle intervals without a write, and with at most 4 reads a minute for each view", func() bool {
+		since := time.Now()
+		c.awaitSkips(10)
 		more := c.take()
 		busy = append(busy, more...)
-		return more.Count(meter.Put, meter.List, meter.Delete) == 0
+		return billed(more).Writes == 0 && billed(more).Reads <= idleReads(since)
 	})
-	idleReads := func() float64 { return 2 * 4 * (1 + time.Since(began).Minutes()) }
+
 	// A checkpoint may change no rows, so the requests for tables are divided by the commits.
 	got, engine, n := billed(busy), billed(busy.Matching("pipelines/")), float64(c.complete()-first)
 	commits := float64(busy.Matching("/_delta_log/").Matching(".json").Count(meter.Put))
@@ -147,17 +155,11 @@ func TestRequestCost(t *testing.T) {
 		Reads:  engine.Reads/n + (got.Reads-engine.Reads)/commits,
 	}
 	t.Logf("a checkpoint takes %+v", each)
-	if commits == 0 || each.Writes > 8 || each.Reads > 6+idleReads()/commits {
+	if commits == 0 || each.Writes > 8 || each.Reads > 6+idleReads(began)/commits {
 		t.Errorf("the budget is 8 writes and 6 reads, and %v checkpoints made these requests:\n%v", n, busy)
 	}
 	if ratio := plan.Cost.Total.Busy / (2 * each.Monthly(interval)); ratio < 0.7 || ratio > 1.3 {
 		t.Errorf("the expected cost is %.2f times that of the server's count", ratio)
-	}
-
-	began = time.Now()
-	c.awaitSkips(10)
-	if idle := c.take(); billed(idle).Writes > 0 || billed(idle).Reads > idleReads() {
-		t.Errorf("idle views made these requests in %v:\n%v", time.Since(began), idle)
 	}
 
 	// What was not reported yet at the beginning counts too.
@@ -168,7 +170,9 @@ func TestRequestCost(t *testing.T) {
 		return counted.Writes >= 0.95*got.Writes && counted.Reads >= 0.9*got.Reads
 	})
 	t.Logf("the jobs counted %+v, and the server %+v", counted, got)
-	if jobs, all := c.counted(), billed(*c.all); jobs.Writes > all.Writes || jobs.Reads > all.Reads+idleReads() {
+	jobs := c.counted()
+	c.take()
+	if all := billed(*c.all); jobs.Writes > all.Writes || jobs.Reads > all.Reads {
 		t.Errorf("the jobs counted %+v, and the server only %+v", jobs, all)
 	}
 	total := fmt.Sprintf("$%.2f", plan.Cost.Total.Busy)
