@@ -20,7 +20,7 @@ var problemFields = fields{"cause": masked, "datasets": datasetFields.filter}.sh
 var statusFields = fields{
 	"problems": problemFields.filter,
 	"datasets": fields{"dataset": datasetFields.filter, "unknown": masked}.showing("state", "because", "jobs", "dags", "updated").filter,
-}.showing("project", "environment", "commit", "applied", "at")
+}.showing("project", "environment", "commit", "applied", "at", "cost", "idle_jobs")
 
 func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err error) {
 	if err := s.reads.enter(maxReads, "reads of tables and topics"); err != nil {

@@ -45,7 +45,8 @@ var (
 func (s *server) projectOperations() []operation {
 	slow := []api.Code{api.Timeout}
 	return []operation{
-		{name: "Projects", route: "GET /projects", role: token.Viewer, viewer: fields{"projects": projectFields.filter}.view, handler: plain(s.listProjects),
+		{name: "Projects", route: "GET /projects", role: token.Viewer, handler: plain(s.listProjects),
+			viewer:  fields{"projects": projectFields.filter}.showing("billing").view,
 			summary: "List the newest record of each project"},
 		{name: "Project", route: "GET /projects/{project}", role: token.Viewer, viewer: projectFields.view, handler: plain(s.project),
 			summary: "Get the newest record of a project"},

@@ -34,7 +34,8 @@ var (
 			"graph": fields{"operators": operatorFields.filter, "params": setting}.showing("edges").filter,
 		}.showing("chains", "edges").filter,
 	}.showing("id", "jid", "pipeline", "name", "phase", "status", "state", "progress", "submitted", "changed", "pack",
-		"options", "resumed", "epochs", "held", "task_managers", "slowest", "vertices")
+		"options", "resumed", "epochs", "held", "task_managers", "slowest", "vertices",
+		"idle_as_of", "pending_since", "store_requests")
 
 	operatorFields = fields{"description": masked, "connector": connector}.
 			showing("name", "kind", "type", "slot_group", "outputs", "states", "elem", "schema", "key", "window", "bounds", "layout")
