@@ -66,6 +66,7 @@ var metricSections = []entry{
 	{"weir_checkpoint_", "Checkpoints"},
 	{"weir_operator_ weir_source_ weir_sink_", "Operators"},
 	{"weir_subtask_", "Subtasks"},
+	{"weir_dataset_", "Datasets"},
 }
 
 func TestReferenceMetrics(t *testing.T) {
