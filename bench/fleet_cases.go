@@ -71,7 +71,7 @@ func (f *fleet) oldLog() error {
 		return errors.New("bench: the case old-log backdates objects, which only the built-in server can: remove --s3")
 	}
 	f.bucket.backdate.Store(int64(40 * 24 * time.Hour))
-	const create = "CREATE TABLE target " + eventColumns + " TBLPROPERTIES ('delta.checkpointInterval' = '10')"
+	const create = "CREATE TABLE target " + eventColumns + " TBLPROPERTIES ('delta.checkpointInterval' = '2')"
 	if err := f.sql(create); err != nil {
 		return err
 	}
