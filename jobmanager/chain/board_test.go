@@ -106,6 +106,12 @@ func TestInputKeepsItsOrigin(t *testing.T) {
 	w.Observe(second(103), "in", 500, 0)
 	w.Committed(second(104))
 	pending(t, w, 0)
+
+	w.End(second(200)) // an upgrade while the topic is idle
+	begin(b, "writer").Observe(second(201), "in", 0, -1)
+	pending(t, w, 0)
+	w.Observe(second(250), "in", 1, 0)
+	pending(t, w, 250)
 }
 
 // A source that reads half of what arrives lags by half of the time, and remembers little for that.

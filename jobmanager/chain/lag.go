@@ -23,11 +23,19 @@ type source struct {
 	read     int64     // records, in this attempt
 	lastRows time.Time // when a reader last finished a version with rows
 	down     time.Time // the origin of what has arrived while no attempt ran, until one knows whether there is any
+	// quiet is when the source first reported neither rows nor a known backlog, as Kafka's does until it has fetched a
+	// record. From then on, down counts only for input that turns up within firstFetch.
+	quiet time.Time
 }
+
+const firstFetch = 10 * time.Second
 
 // takeOrigin returns the origin of input that is seen now.
 func (s *source) takeOrigin(now time.Time) time.Time {
-	origin := earlier(s.down, now)
+	origin := now
+	if s.quiet.IsZero() || now.Sub(s.quiet) <= firstFetch {
+		origin = earlier(s.down, now)
+	}
 	s.down = time.Time{}
 	return origin
 }
@@ -39,7 +47,10 @@ func (s *source) readVersion(now, origin time.Time) {
 }
 
 func (s *source) pendingSince() time.Time {
-	since := earlier(s.down, earlier(s.backlog.oldest(), s.uncommitted.oldest()))
+	since := earlier(s.backlog.oldest(), s.uncommitted.oldest())
+	if s.quiet.IsZero() {
+		since = earlier(since, s.down)
+	}
 	for _, r := range s.readers {
 		since = earlier(since, r.unread.oldest())
 	}
@@ -50,7 +61,11 @@ func (s *source) pendingSince() time.Time {
 // which is negative if it is not known.
 func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waiting int64) {
 	s := p.sources[name]
-	if s == nil || read == 0 && waiting < 0 {
+	if s == nil {
+		return
+	}
+	if read == 0 && waiting < 0 {
+		s.quiet = earlier(s.quiet, now)
 		return
 	}
 	origin := s.takeOrigin(now)
