@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/weirstream/weir/deltalake"
 )
 
 // trashTime begins the name of a dropped table's folder.
@@ -53,6 +55,12 @@ func (c *Catalog) DropTables(ctx context.Context, database string) error {
 	tables, err := c.Tables(ctx, database)
 	if err == nil {
 		err = c.unused(ctx, database, tables...) // before any of them is dropped
+	}
+	if err == nil && c.folder == "" && len(tables) > 0 && database != Default {
+		// Without an entry, a database in an object store would vanish with its last table.
+		if err = c.put(ctx, Entry{Database: database, Created: c.clock.Now().UTC()}); errors.Is(err, deltalake.ErrExists) {
+			err = nil
+		}
 	}
 	for _, t := range tables {
 		if err == nil {

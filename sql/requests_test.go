@@ -47,4 +47,5 @@ func TestRequestsOfQueries(t *testing.T) {
 	play(t, reader, "select sum(n) from gold.sales => 4")
 	play(t, reader, "insert into gold.SALES values (1)\nalter table gold.SALES rename to gold.sold")
 	play(t, reader, "select sum(n) from gold.sold => 5\nfrom gold.SALES !! no table")
+	play(t, writer, "create table scratch.t as select 1 as n\ndrop database scratch cascade\nuse scratch !! not found")
 }
