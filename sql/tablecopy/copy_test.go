@@ -284,7 +284,7 @@ func TestSpillsUnderPressure(t *testing.T) {
 func BenchmarkGet(b *testing.B) {
 	const n = 10_000
 	plain, probes := map[string]string{}, [][]byte{}
-	for _, k := range rand.Perm(n) {
+	for _, k := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
 		probes = append(probes, keyOf(int64(k)))
 		plain[string(keyOf(int64(k)))] = "value"
 	}
