@@ -145,7 +145,7 @@ func (j *queryJob) run(change func()) error {
 			change()
 		case n < 10:
 			j.checkpoint(n < 6)
-			time.Sleep(2 * time.Second)
+			<-time.After(2 * time.Second)
 		default:
 			j.poll(j.rng.IntN(len(j.readers)), 1+j.rng.IntN(20))
 		}
@@ -157,7 +157,7 @@ func (j *queryJob) run(change func()) error {
 		if j.checkpoint(true) == must(j.table.Refresh(j.t.Context())).Version() {
 			return j.fault
 		}
-		time.Sleep(2 * time.Second)
+		<-time.After(2 * time.Second)
 	}
 	return errors.New("the job does not catch up")
 }

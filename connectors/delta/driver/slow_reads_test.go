@@ -118,7 +118,7 @@ func TestCostOfFollowingACommit(t *testing.T) {
 					take[record.Row](s, r, rows)
 					trips = time.Since(began) / storeLatency
 					for range 10 {
-						time.Sleep(time.Second)
+						<-time.After(time.Second)
 						r.Lag()
 					}
 					return trips
@@ -137,7 +137,7 @@ func TestCostOfFollowingACommit(t *testing.T) {
 					t.Errorf("%s, %q: the requests are\n%v", name, options, log)
 				}
 				before := fmt.Sprint(r.Snapshot())
-				time.Sleep(5 * time.Minute)
+				<-time.After(5 * time.Minute)
 				if r.NeedsCheckpoint() || fmt.Sprint(r.Snapshot()) != before {
 					t.Errorf("%s, %q: an idle reader calls for a checkpoint", name, options)
 				}
