@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -107,9 +108,13 @@ func (c *council) leader() (int, *Cluster) {
 // A job goes on while task managers are drained, it is rescaled and the job manager that
 // leads leaves; every job manager answers users, and every row counts once.
 func TestJobManagers(t *testing.T) {
-	const n = 60_000                                                              // all steps must end before the job does, so the test is not parallel
-	c := newCouncil(t, 3, map[string]Build{"count": func(g *stream.Graph) error { // for some seconds
-		return counts(stream.Read(g, "events", gen.Sequence(n, func(i int64) event { return event{User: string(rune('a' + i%8)), Price: i} }, gen.Rate(6000), gen.Splits(4))))
+	var made sync.Map // the numbers of the rows
+	row := func(i int64) event {
+		made.Store(i, nil)
+		return event{User: string(rune('a' + i%8)), Price: i}
+	}
+	c := newCouncil(t, 3, map[string]Build{"count": func(g *stream.Graph) error {
+		return counts(stream.Read(g, "events", gen.Sequence(gen.Forever, row, gen.Rate(6000), gen.Splits(4))))
 	}})
 	defer func() { c.close() }()
 	at, lead := c.leader()
@@ -182,9 +187,16 @@ func TestJobManagers(t *testing.T) {
 			t.Errorf("a job manager answers %d %q, want %q", w.Code, w.Body, want)
 		}
 	}
+	if _, err := lead.Jobs.Stop(t.Context(), id, true); err != nil {
+		t.Fatal(err)
+	}
 	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
 	if i := info(); i.Phase != fsm.Finished {
 		t.Fatalf("the job is %s: %s", i.Phase, i.Reason)
+	}
+	n := int64(0)
+	for range made.Range {
+		n++
 	}
 	if rows := tableRows(t, c.dir); rows != n {
 		t.Errorf("the table has %d rows, want %d", rows, n)
