@@ -61,7 +61,7 @@ var metricLabels = []entry{
 
 // metricSections are the titles of the page's sections, by the prefixes of their metrics.
 var metricSections = []entry{
-	{"weir_job_manager_ weir_task_manager_ weir_node_", "Cluster"},
+	{"weir_job_manager_ weir_task_manager_ weir_task_managers_ weir_node_", "Cluster"},
 	{"weir_job_", "Jobs"},
 	{"weir_checkpoint_", "Checkpoints"},
 	{"weir_operator_ weir_source_ weir_sink_", "Operators"},

@@ -1,10 +1,10 @@
 package driver
 
 import (
-	"reflect"
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
