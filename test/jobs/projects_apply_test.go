@@ -183,6 +183,7 @@ func TestApplyEndsThoughAJobKeepsFailing(t *testing.T) {
 
 	f.Edit("functions/m.py", "def", "import no_such_module\ndef")
 	f.Write("new.sql", source+"CREATE MATERIALIZED VIEW s.new AS SELECT h(v) AS v FROM n")
+	f.Timeout *= 3 // for five restarts with back-off, each of which starts Python
 	f.Refuses("keeps failing", "apply", "--env", "prod")
 	f.Edit("functions/m.py", "import no_such_module\n", "")
 	f.Edit("weir.yaml", "none", "new.sql")
