@@ -143,6 +143,8 @@ type bench struct {
 	faulty  *objstore.Faulty
 	copies  *copies
 	held    func(dataflow.Pipeline) bool
+	release func(context.Context, *fsm.Job)
+	runtime Runtime
 }
 
 // copies is a store whose copies wait for the gate and may fail.
@@ -186,7 +188,10 @@ func (b *bench) lead() {
 	if b.Manager != nil {
 		b.Close()
 	}
-	m, err := New(Options{Store: b.copies, Slots: 8, Held: b.held, Log: slog.New(slog.DiscardHandler)}, b.replica, b.log, b.node)
+	m, err := New(Options{
+		Store: b.copies, Slots: 8, Held: b.held, Release: b.release, Runtime: b.runtime,
+		Log: slog.New(slog.DiscardHandler),
+	}, b.replica, b.log, b.node)
 	if err != nil {
 		b.t.Fatal(err)
 	}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/retry"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -140,8 +142,8 @@ func positionIn(m *checkpoint.Manifest, s dataflow.Skip) dataflow.SplitState {
 	return dataflow.SplitState{Split: s.Split}
 }
 
-// retireSkips ends the skips that a checkpoint of a job has passed, in the background. If that fails, the next
-// checkpoint does it.
+// retireSkips ends the skips that a checkpoint of a job has passed, in the background. It retries until a later
+// checkpoint takes that over, because an idle or finished job has no later one.
 func (r Records) retireSkips(id dataflow.JobID, p dataflow.Pipeline, ref checkpoint.Ref) {
 	m := r.m
 	skips := m.machine.pipeline(p).Skipping()
@@ -149,7 +151,15 @@ func (r Records) retireSkips(id dataflow.JobID, p dataflow.Pipeline, ref checkpo
 		return
 	}
 	m.wg.Go(func() {
-		at, err := m.objects().Load(m.ctx, ref)
+		var at *checkpoint.Manifest
+		isNewest := func(error) bool {
+			now := m.machine.pipeline(p)
+			return now != nil && now.Latest() != nil && now.Latest().Epoch == ref.Epoch
+		}
+		err := retry.Policy{First: time.Second, Max: time.Minute}.Do(m.ctx, m.opts.Clock, isNewest, func() (err error) {
+			at, err = m.objects().Load(m.ctx, ref)
+			return err
+		})
 		if err != nil {
 			return
 		}
