@@ -35,6 +35,8 @@ type driver struct {
 	// What blocks, one after the other: entries of the log, and objects.
 	entries, objects *queue.Queue[func()]
 
+	sources knownSources
+
 	// What follows belongs to the goroutine of run; after done it may be read.
 	*job.Driver
 	replies  map[int]chan answer
@@ -176,6 +178,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	}
 	if d.Attempt() != attempt {
 		d.view.reset()
+		d.sources.add(d.Graph())
 	}
 	d.view.checkpoints(d.Driver, now)
 	d.view.runsOn(d.Placed(), d.Stays())
@@ -214,7 +217,12 @@ func (d *driver) sweep(e job.Sweep) {
 		defer d.sweeping.Store(false)
 		ctx, cancel := context.WithTimeout(d.counting(d.m.ctx), sweepWithin)
 		defer cancel()
-		gone, err := Sweep(ctx, d.m.objects(), e)
+		objects := d.m.objects()
+		objects.Decoded = map[string]*checkpoint.Manifest{} // collects the kept manifests
+		gone, err := Sweep(ctx, objects, e)
+		if err == nil {
+			d.releaseRemoved(ctx, e.Pipeline, objects.Decoded)
+		}
 		if err == nil && len(gone) > 0 {
 			err = d.m.append(ctx, fsm.Command{Forget: &fsm.ForgetEpochs{Pipeline: e.Pipeline.Name, Epochs: gone}}).Err
 		}

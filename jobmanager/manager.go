@@ -50,7 +50,8 @@ type Options struct {
 	// Held reports whether Resume leaves the live job of a pipeline suspended, until Continue or a
 	// submission that replaces it; nil: none.
 	Held func(dataflow.Pipeline) bool
-	// Release is called when a cancel has left a job's pipeline without any checkpoint to resume from. It may be nil.
+	// Release is called with a job whose Graph has sources that nothing can resume any more, after a cancel or an
+	// upgrade. It may be nil.
 	Release func(context.Context, *fsm.Job)
 	// Runtime lets users skip and replay records; nil: they cannot.
 	Runtime Runtime
@@ -341,10 +342,8 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 // those of earlier jobs of its pipeline, which it may have resumed, stay.
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
-	if j := m.machine.job(id); err == nil && m.opts.Release != nil && j != nil && j.Phase == fsm.Canceled {
-		if p := m.machine.pipeline(j.Pipeline); p == nil || p.Job == "" && p.Latest() == nil {
-			m.opts.Release(ctx, j)
-		}
+	if err == nil {
+		m.releaseCanceled(ctx, id)
 	}
 	return err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// releaseWithin bounds how long a cancel waits for the job's inputs.
+// releaseWithin bounds how long a cancel or a sweep waits for the job's inputs.
 const releaseWithin = 10 * time.Second
 
 // A releaser is a source driver whose input keeps data for a job until it is told that the job is gone.
@@ -19,7 +19,7 @@ type releaser interface {
 	Release(ctx context.Context, env spi.Env) error
 }
 
-// releaseInputs tells the inputs of a job that it cannot resume.
+// releaseInputs tells the inputs of the sources in a job's graph that these cannot resume.
 func (c *Cluster) releaseInputs(ctx context.Context, j *fsm.Job) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseWithin)
 	defer cancel()
@@ -41,7 +41,7 @@ func (c *Cluster) releaseInputs(ctx context.Context, j *fsm.Job) {
 				err = driver.Release(ctx, env)
 			}
 			if err != nil {
-				c.opts.Log.Warn("an input may keep its old files for a cancelled job, for up to 7 days",
+				c.opts.Log.Warn("an input may keep its old files for a source that is gone, for up to 7 days",
 					"job", j.ID, "source", op.Name, "err", err)
 			}
 		})
