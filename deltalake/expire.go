@@ -54,6 +54,10 @@ func ListData(ctx context.Context, store Store) iter.Seq2[ObjectInfo, error] {
 // ExpireWith can tell them from files that wait for their commit.
 const tombstoneGrace = 48 * time.Hour
 
+// changeFileGrace is how long ExpireWith keeps a change file however short the retention is. No snapshot names change
+// files, so only their age tells that the operation that wrote them has ended.
+const changeFileGrace = 12 * time.Hour
+
 // ExpireOptions says what ExpireWith must leave, in addition to what the table's retention keeps.
 type ExpireOptions struct {
 	// Unread is the first version that a follower has yet to read. The versions from the one before it on stay readable.
@@ -83,7 +87,10 @@ func (t *Table) ExpireWith(ctx context.Context, o ExpireOptions) (*VacuumResult,
 	cutoff := t.opts.Now().Add(-s.tombstoneRetention())
 	used, logged := s.usedFiles(cutoff), s.usedFiles(time.Time{})
 	stored = slices.DeleteFunc(stored, func(f ObjectInfo) bool {
-		prepared := !logged[f.Path] && !strings.HasPrefix(f.Path, changeFolder+"/") && !f.Modified.Before(o.OrphansBefore)
+		prepared := !logged[f.Path] && !f.Modified.Before(o.OrphansBefore)
+		if strings.HasPrefix(f.Path, changeFolder+"/") {
+			prepared = t.opts.Now().Sub(f.Modified) < changeFileGrace
+		}
 		return prepared || used[f.Path] || o.Keep[f.Path] || f.Modified.After(cutoff)
 	})
 	if len(stored) > 0 && o.Unread <= s.version {
