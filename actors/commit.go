@@ -23,7 +23,7 @@ type commits struct {
 	d         *driver
 	sink      dataflow.OperatorID
 	committer spi.Committer
-	complete  dataflow.Epoch // the newest that the committer was told of; guarded by the mutex of the Attempt
+	complete  dataflow.Epoch // the newest that is known to be complete; guarded by the mutex of the Attempt
 
 	mu struct {
 		sync.Mutex
@@ -40,11 +40,11 @@ type commit struct {
 	handles []dataflow.CommitHandle
 }
 
-func newCommits(d *driver, sink dataflow.OperatorID, c spi.Committer) *commits {
-	return &commits{d: d, sink: sink, committer: c}
+func newCommits(d *driver, sink dataflow.OperatorID, c spi.Committer, restored dataflow.Epoch) *commits {
+	return &commits{d: d, sink: sink, committer: c, complete: restored}
 }
 
-// completed tells an spi.Maintainer of a checkpoint, unless the message is a repetition.
+// completed tells an spi.Maintainer of a checkpoint, unless the message repeats an old one or the restored one.
 func (c *commits) completed(e dataflow.Epoch) {
 	if m, ok := c.committer.(spi.Maintainer); ok && e > c.complete {
 		c.complete = e

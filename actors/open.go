@@ -355,7 +355,7 @@ func (d *driver) openSink(ctx context.Context, op *dataflow.Operator, i int, c *
 		c.Sink.Idlers = append(c.Sink.Idlers, idler)
 	}
 	a.mu.Lock()
-	d.commits = append(d.commits, newCommits(d, op.Name, com))
+	d.commits = append(d.commits, newCommits(d, op.Name, com, restored))
 	a.mu.Unlock()
 	return com.Check(ctx, restored)
 }

@@ -244,7 +244,7 @@ func (j *job) start() (err error) {
 	check(j.t, err)
 	check(j.t, j.committer.Check(ctx, j.complete.epoch))
 	if j.complete.handles != nil {
-		if err := j.commit(); err != nil {
+		if err := j.commitLate(); err != nil {
 			return err
 		}
 	}
@@ -329,7 +329,14 @@ func (j *job) prepare() saved {
 
 func (j *job) completeCheckpoint() { j.complete, j.carried = j.barrier(), nil }
 
+// commit commits a checkpoint that has just completed.
 func (j *job) commit() error {
+	j.committer.(spi.Maintainer).Completed(j.complete.epoch)
+	return j.commitLate()
+}
+
+// commitLate commits a checkpoint that completed some time ago.
+func (j *job) commitLate() error {
 	_, err := j.committer.Commit(j.t.Context(), j.complete.epoch, j.complete.handles)
 	if j.lagging && j.complete.epoch%2 == 0 {
 		j.clock.(*clock.Fake).Jump(2 * time.Minute)

@@ -224,6 +224,28 @@ func TestAnIdleViewIsCleanedOnlyByItsOwner(t *testing.T) {
 	u.has(u.rows...)
 }
 
+// Another cluster may have taken the pipeline over while the commit was retried.
+func TestALateCommitProvesNoOwnership(t *testing.T) {
+	l, m := newLake(t), meter.New(0)
+	l.store = meter.Table(m, l.store)
+	j := l.run(byKey)
+	j.step(a)
+	j.step(a.gone())
+	j.push(b)
+	j.completeCheckpoint()
+	j.committer.(spi.Maintainer).Completed(j.epoch)
+	j.wait(day)
+	m.Take()
+	check(t, j.commitLate())
+	j.wait(time.Second)
+	if r := m.Take().Of(meter.Delete); len(r) > 0 {
+		t.Errorf("without proof of ownership:\n%v", r)
+	}
+	if n := j.idle(time.Minute); n != 1 || m.Take().Count(meter.Delete) != 1 {
+		t.Errorf("after %d checkpoints the folder has %v", n, j.objects())
+	}
+}
+
 // After a restart, the sweep reads the log for longer than a proof of ownership lasts.
 func TestASlowSweepOfAnIdleViewEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -318,7 +340,7 @@ func TestPreparedFilesOutliveAStuckCommit(t *testing.T) {
 	second := j.complete
 	j.complete = first
 	j.wait(10 * day)
-	for range 3 { // each repetition proves ownership
+	for range 3 { // each time with a new proof of ownership
 		check(t, j.commit())
 		j.wait(day)
 	}

@@ -46,7 +46,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 		return nil, err
 	}
 	c := &committer{opened: o, env: env, app: appID(env), spec: o.snap.FileSpec()}
-	c.tasks = maintenance.NewScheduler(ctx, s.clock(), env.Log)
+	c.tasks = maintenance.NewScheduler(ctx, o.cfg.location, s.clock(), env.Log)
 	c.upkeep, c.compacts = c.newUpkeep(o.table, o.cfg, env, s.clock()), o.cfg.compact
 	Announce(ctx, env.Operator, o.cfg.location, o.table)
 	if o.cfg.replaces {
@@ -144,7 +144,7 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if r.Upkeep != nil {
 		c.env.Log.Warn("delta sink: upkeep of the table failed and is tried again", "table", c.cfg.path.String(), "version", r.Version, "error", r.Upkeep)
 	}
-	c.upkeep.committed()
+	c.upkeep.log.Committed()
 	if c.compacts {
 		c.upkeep.added(adds)
 	}

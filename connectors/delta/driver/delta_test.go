@@ -178,6 +178,7 @@ func handles(subtask int, epoch dataflow.Epoch, p spi.Prepared) (out []dataflow.
 
 func (s *stage) commit(c spi.Committer, epoch dataflow.Epoch, h []dataflow.CommitHandle) string {
 	s.t.Helper()
+	c.(spi.Maintainer).Completed(epoch)
 	result, err := c.Commit(context.Background(), epoch, h)
 	if err != nil {
 		s.t.Fatal(err)

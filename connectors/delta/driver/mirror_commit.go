@@ -48,8 +48,9 @@ func (s Mirror) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, 
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
+	location, _ := Locate(env.Connector.Options["path"], env.Settings["lake.root"]) // open reports a bad path
 	return &mirror{
-		maintained: maintained{maintenance.NewScheduler(ctx, s.Clock, env.Log)},
+		maintained: maintained{maintenance.NewScheduler(ctx, location, s.Clock, env.Log)},
 		env:        env, app: appID(env), box: box, stores: s.Stores,
 		clock: cmp.Or(s.Clock, clock.Wall()), tables: map[string]*kept{},
 	}, nil
@@ -285,7 +286,7 @@ func (m *mirror) maintain(k *kept) {
 		k.upkeep = m.newUpkeep(k.table, cfg, m.env, m.clock)
 	}
 	u := k.upkeep
-	u.committed()
+	u.log.Committed()
 	var small []*deltalake.AddFile
 	for f := range s.AllFiles() {
 		if f.Size < u.cfg.fileSize*3/4 {

@@ -110,6 +110,7 @@ func (k *keeper) commit() {
 	for i, h := range p.Handles {
 		handles = append(handles, dataflow.CommitHandle{Epoch: k.epoch, Seq: i, Data: h})
 	}
+	k.c.(spi.Maintainer).Completed(k.epoch)
 	for range 2 {
 		_, err := k.c.Commit(k.t.Context(), k.epoch, handles)
 		k.check(err)

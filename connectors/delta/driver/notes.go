@@ -52,7 +52,7 @@ func (k *noteKeeper) start(ctx context.Context, r *reader) {
 	if r.env.Attempt == 0 || isQuery && strings.Trim(digits, "0123456789") == "" { // previews and batch SQL have no attempt
 		return
 	}
-	k.r, k.tasks = r, maintenance.NewScheduler(ctx, r.clock, r.env.Log)
+	k.r, k.tasks = r, maintenance.NewScheduler(ctx, r.cfg.location, r.clock, r.env.Log)
 	k.write = k.tasks.Add(maintenance.Work{Name: "reader note", Run: k.store, FinishOnClose: true})
 	k.tidy = k.tasks.Add(maintenance.Work{Name: "old reader notes", Run: k.deleteStale})
 	unread := int64(needsNothing)
@@ -157,14 +157,15 @@ func deleteNotes(ctx context.Context, store deltalake.Store, env spi.Env, match 
 		if err != nil {
 			return err
 		}
-		if match(info.Path[len(folder):], info.Modified) {
+		name := info.Path[len(folder):]
+		if !strings.Contains(name, "/") && match(name, info.Modified) { // a subfolder is another source's
 			paths = append(paths, info.Path)
 		}
 	}
 	return deltalake.DeleteAll(ctx, store, paths)
 }
 
-// Release deletes the notes of a source whose job cannot resume, so that the table keeps nothing for it.
+// Release deletes the notes of a source that cannot resume, so that the table keeps nothing for it.
 func (s Source) Release(ctx context.Context, env spi.Env) error {
 	cfg, err := readReading(env.Connector, env.Settings)
 	if err != nil {

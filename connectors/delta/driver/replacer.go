@@ -240,7 +240,7 @@ func (r *replacer) replace(ctx context.Context, epoch dataflow.Epoch) (int64, er
 	failpoint.Hit(failpoint.DeltaAfterPut, failpoint.Int("epoch", int64(epoch)))
 	Announce(ctx, c.env.Operator, c.cfg.location, c.table)
 	c.mine, r.staged = epoch, nil
-	c.upkeep.committed()
+	c.upkeep.log.Committed()
 	r.stagingLogs().DiscardLog(r.tasks, c.cfg.path.String())
 	return done.Version, nil
 }

@@ -170,7 +170,12 @@ func TestASinkDeletesOnlyIfItCompactsAndOwnsItsPipeline(t *testing.T) {
 			w, c := s.writer(e, nil), s.committer(e)
 			s.row(w, c)()
 			s.compactThree(w, c)
-			if s.wait(2 * oneDay); s.meter.Take().Count(meter.Delete) > 0 {
+			write(s.stage, w, items(9, 10)...)
+			s.epoch++
+			late, _ := s.prepare(w, 0, s.epoch)
+			s.wait(2 * oneDay)
+			must(c.Commit(t.Context(), s.epoch, late)) // as after many retries
+			if s.wait(time.Second); s.meter.Take().Count(meter.Delete) > 0 {
 				t.Error("files were deleted without a checkpoint")
 			}
 			s.idle(c, time.Hour)
@@ -179,6 +184,23 @@ func TestASinkDeletesOnlyIfItCompactsAndOwnsItsPipeline(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A merge writes its change files before it commits, and may take longer than the table's retention.
+func TestVacuumSparesTheChangeFilesOfARunningMerge(t *testing.T) {
+	withAgingTable(t, func(t *testing.T, s *agingTable) {
+		s.lake(map[string]string{"delta.deletedFileRetentionDuration": "interval 1 second"})
+		s.put("_change_data/old.parquet", "")
+		s.wait(2 * oneDay)
+		s.put("_change_data/new.parquet", "")
+		e := env[item](s.stage, 0, 1)
+		w, c := s.writer(e, nil), s.committer(e)
+		s.row(w, c)()
+		s.idle(c, time.Hour)
+		if left := s.stored("_change_data/"); !slices.Equal(left, []string{"_change_data/new.parquet"}) {
+			t.Errorf("the vacuum has left %v", left)
+		}
+	})
 }
 
 func TestWaitingRowsAskForTheirCheckpoint(t *testing.T) {
@@ -259,10 +281,12 @@ func TestReaderNotes(t *testing.T) {
 
 		open(source(0, 1), old).Close()
 		holds("after a recovery from an older checkpoint", 2)
+		other := notesFolder(preview) + "b/0" // of a source whose name has a slash
+		s.put(other, `{"version":1}`)
 		if err := (Source{Store: s.sink().Store}).Release(t.Context(), source(0, 1)); err != nil {
 			t.Fatal(err)
 		}
-		if left := s.stored(maintenance.ReadersDir); left != nil {
+		if left := s.stored(maintenance.ReadersDir); !slices.Equal(left, []string{other}) {
 			t.Errorf("a cancelled job has left %s", strings.Join(left, ", "))
 		}
 	})

@@ -75,12 +75,6 @@ func (m maintained) newUpkeep(table *deltalake.Table, cfg *config, env spi.Env, 
 	return u
 }
 
-// committed is called after each commit of the sink.
-func (u *upkeep) committed() {
-	u.tasks.Proved()
-	u.log.Committed()
-}
-
 // added turns compaction and vacuum on. It schedules a compaction when a partition may have got enough small files, and
 // always at first, because the files that the table had before are not known.
 func (u *upkeep) added(adds []*deltalake.AddFile) {

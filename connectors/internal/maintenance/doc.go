@@ -6,7 +6,7 @@
 // give that proof.
 //
 // Concurrency: all methods are safe for concurrent use. A task never overlaps with itself, and the tasks of all jobs
-// of a process share a fixed number of slots.
+// of a process share a few slots. A store that hangs cannot keep the tasks of another store from running.
 //
 // Durability: none. Tasks find their work in the table, and a crash leaves only files that no version names.
 package maintenance

@@ -29,12 +29,6 @@ const (
 	slotRetry  = 200 * time.Millisecond
 )
 
-// The slots of the process. Compactions have their own, so that they cannot keep the short tasks waiting.
-var (
-	compactionSlots = semaphore.NewWeighted(4)
-	otherSlots      = semaphore.NewWeighted(32)
-)
-
 // ErrNeedsCheckpoint suspends the task that returns it until the job has completed a checkpoint.
 var ErrNeedsCheckpoint = errors.New("maintenance: the job has to prove that it owns its pipeline")
 
@@ -42,6 +36,7 @@ var ErrNeedsCheckpoint = errors.New("maintenance: the job has to prove that it o
 type Scheduler struct {
 	clock clock.Clock
 	log   *slog.Logger
+	store string // that the tasks use
 
 	ctx, graceCtx       context.Context // graceCtx ends up to closeGrace later
 	cancel, cancelGrace context.CancelFunc
@@ -53,12 +48,13 @@ type Scheduler struct {
 	closed   bool
 }
 
-// NewScheduler returns a scheduler whose tasks get the values of ctx. A nil clock is the wall clock.
-func NewScheduler(ctx context.Context, c clock.Clock, log *slog.Logger) *Scheduler {
+// NewScheduler returns a scheduler for tables in the store of a location. Its tasks get the values of ctx. A nil clock
+// is the wall clock.
+func NewScheduler(ctx context.Context, location string, c clock.Clock, log *slog.Logger) *Scheduler {
 	if c == nil {
 		c = clock.Wall()
 	}
-	s := &Scheduler{clock: c, log: log}
+	s := &Scheduler{clock: c, log: log, store: storeOf(location)}
 	s.graceCtx, s.cancelGrace = context.WithCancel(context.WithoutCancel(ctx))
 	s.ctx, s.cancel = context.WithCancel(s.graceCtx)
 	return s
@@ -99,7 +95,8 @@ func (s *Scheduler) Add(w Work) *Task {
 	return t
 }
 
-// Proved notes that the job has just completed a checkpoint, which only the owner of its pipeline can do.
+// Proved notes that the job has just completed a checkpoint, which only the owner of its pipeline can do. A commit is
+// no such proof, because it may have been queued or retried since before a takeover.
 func (s *Scheduler) Proved() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -194,7 +191,7 @@ func (t *Task) fire() {
 	}
 	s.mu.Lock()
 	start := t.pending && !t.active && !s.closed
-	if start && !slots.TryAcquire(1) {
+	if start && !slots.tryAcquire(s.store) {
 		t.timer.Reset(slotRetry)
 		start = false
 	}
@@ -205,7 +202,7 @@ func (t *Task) fire() {
 	s.mu.Unlock()
 	if start {
 		defer s.running.Done()
-		defer slots.Release(1)
+		defer slots.release(s.store)
 		t.RunNow(ctx)
 	}
 }

@@ -55,7 +55,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	}
 	t.reportExposed(ctx)
 	c := &committer{target: t, busy: make(chan struct{}, 1)}
-	c.addTasks(maintenance.NewScheduler(ctx, s.Clock, env.Log))
+	c.addTasks(maintenance.NewScheduler(ctx, t.location, s.Clock, env.Log))
 	return c, nil
 }
 
@@ -77,6 +77,9 @@ func (c *committer) NeedsCheckpoint() bool {
 	return due != 0 && c.env.Now() >= due || c.tasks.NeedsCheckpoint()
 }
 
+// Completed implements spi.Maintainer.
+func (c *committer) Completed(dataflow.Epoch) { c.tasks.Proved() }
+
 // Commit implements spi.Committer.
 func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
 	cp, err := c.readCheckpoint(epoch, handles)
@@ -87,7 +90,6 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	if err != nil {
 		return "", c.explain(err)
 	}
-	c.tasks.Proved()
 	if changed {
 		c.maintain(ctx, cp.ended)
 	}

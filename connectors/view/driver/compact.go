@@ -114,11 +114,13 @@ func (c *committer) compact(ctx context.Context) (time.Duration, error) {
 		}
 		c.prepared = p
 	}
-	c.lock()
-	defer c.unlock()
+	// The check comes before the lock, or a view whose commits outlast a proof would never be compacted. If the commit
+	// that holds the lock fails, the compaction is dropped.
 	if err := c.tasks.CheckOwner(); err != nil {
 		return 0, err
 	}
+	c.lock()
+	defer c.unlock()
 	p := c.prepared
 	c.prepared = nil
 	err := c.commitCompaction(ctx, p)
