@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/internal/outbox"
@@ -116,4 +118,70 @@ func noteOf(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (n *note, las
 		}
 	}
 	return n, last, nil
+}
+
+// note writes down that an epoch is complete; false if it went through before.
+func (c *chooser) note(ctx context.Context, n *note) (bool, error) {
+	has, err := c.box.Has(ctx, n.Objects[len(n.Objects)-1]) // it goes last
+	if !has {
+		return false, err
+	}
+	text, err := json.Marshal(n)
+	if err == nil {
+		err = c.box.Put(ctx, n.path(c.box.Folder, noteEnd), text)
+	}
+	return err == nil, err
+}
+
+// keep writes down what is still to be made visible of an epoch.
+func (c *chooser) keep(ctx context.Context, n *note, parts []part) error {
+	text, err := json.Marshal(parts)
+	if err == nil {
+		err = c.box.Put(ctx, n.path(c.box.Folder, decidedEnd), text)
+	}
+	if err == nil {
+		n.parts = parts
+	}
+	return err
+}
+
+// through forgets an epoch whose rows are all visible.
+func (c *chooser) through(ctx context.Context, n *note) error {
+	marks := []string{n.path(c.box.Folder, noteEnd), n.path(c.box.Folder, decidedEnd)}
+	if err := c.box.Remove(ctx, slices.Concat(n.Direct, n.Objects, marks)...); err != nil {
+		return err
+	}
+	c.queue = slices.DeleteFunc(c.queue, func(q *note) bool { return q == n })
+	return nil
+}
+
+// batches reads the rows of an epoch, an object at a time.
+func (c *chooser) batches(ctx context.Context, n *note) iter.Seq2[*rowBatch, error] {
+	return func(yield func(*rowBatch, error) bool) {
+		for _, object := range n.Objects {
+			rows := new(rowBatch)
+			text, err := c.box.Get(ctx, object)
+			if err == nil {
+				err = rows.add(text)
+			}
+			if err != nil {
+				err = fmt.Errorf("%s: %w", object, err)
+			}
+			if !yield(rows, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// rows reads all rows of an epoch.
+func (c *chooser) rows(ctx context.Context, n *note) (*rowBatch, error) {
+	all := new(rowBatch)
+	for b, err := range c.batches(ctx, n) {
+		if err != nil {
+			return nil, err
+		}
+		all.rows, all.head.Times = append(all.rows, b.rows...), append(all.head.Times, b.head.Times...)
+	}
+	return all, nil
 }
