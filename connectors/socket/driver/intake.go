@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/connectors/socket"
 	"github.com/weirstream/weir/internal/clock"
@@ -113,15 +115,15 @@ func (x *intake) stop() {
 	x.mu.Lock()
 	open := len(x.conns)
 	for c := range x.conns {
-		if t, ok := c.(*tls.Conn); ok {
-			c = t.NetConn() // without a word of TLS, behind which few senders look for the end
-		}
-		if t, ok := c.(*net.TCPConn); ok {
+		if t, ok := tcpOf(c); ok { // without a word of TLS, behind which few senders look for the end
 			_ = t.CloseWrite() // it may be closed
 		}
 	}
 	x.mu.Unlock()
-	for began, before := x.Clock.Monotonic(), int64(-1); open > 0 && (x.busy.Load() > 0 || x.reads.Load() != before) && x.Clock.Monotonic()-began < leave; {
+	for began, before := x.Clock.Monotonic(), int64(-1); open > 0 && x.Clock.Monotonic()-began < leave; {
+		if !x.hasUnread() && x.busy.Load() == 0 && x.reads.Load() == before { // in the order in which bytes pass them
+			break
+		}
 		before = x.reads.Load()
 		_ = clock.Sleep(x.ctx, x.Clock, quiet) // nobody has ended it yet
 	}
@@ -135,6 +137,33 @@ func (x *intake) stop() {
 	}
 	x.mu.Unlock()
 	x.wg.Wait()
+}
+
+// tcpOf returns the TCP connection that carries c.
+func tcpOf(c net.Conn) (*net.TCPConn, bool) {
+	if t, ok := c.(*tls.Conn); ok {
+		c = t.NetConn()
+	}
+	t, ok := c.(*net.TCPConn)
+	return t, ok
+}
+
+// hasUnread reports whether the kernel holds bytes of a connection. On a busy machine, its goroutine may not have run.
+func (x *intake) hasUnread() (unread bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	ask := func(fd uintptr) {
+		n, err := unix.IoctlGetInt(int(fd), unix.SIOCINQ)
+		unread = unread || err == nil && n > 0
+	}
+	for c := range x.conns {
+		if t, ok := tcpOf(c); ok {
+			if raw, err := t.SyscallConn(); err == nil {
+				_ = raw.Control(ask) // it may be closed
+			}
+		}
+	}
+	return unread
 }
 
 // welcome tells whether a sender may send.

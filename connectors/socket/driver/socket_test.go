@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bufio"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -24,21 +25,12 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/connectors/socket"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/test/rig"
 )
-
-// address is one that nobody listens at now.
-func address(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
 
 func dial(t *testing.T, network, address string) net.Conn {
 	t.Helper()
@@ -60,7 +52,8 @@ func send(t *testing.T, c io.Writer, text string) {
 // What came is read once, by whichever way, though the reader begins anew after some of it, and connections go on
 // while one reader takes over from another.
 func TestTakenOnce(t *testing.T) {
-	d, s, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, Source{Logs: new(Logs)}, address(t)
+	d := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}
+	s, at := Source{Logs: new(Logs)}, rig.FreeAddress(t)
 	open := func(restored []dataflow.SplitState) spi.Reader {
 		r, err := d.Open(s, socket.Syslog(at, stream.Raw(), socket.BadRecords(spi.BadRoute)), restored)
 		if err != nil {
@@ -122,7 +115,7 @@ func TestTakenOnce(t *testing.T) {
 // Lines are answered when they are kept, the last one may have no end, and a connection that breaks says so. What
 // does not match is refused as it came.
 func TestLines(t *testing.T) {
-	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address(t)
+	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, rig.FreeAddress(t)
 	r, err := d.Open(Source{Logs: new(Logs)}, socket.Lines(at, stream.Raw(), socket.Acknowledge(), socket.BadRecords(spi.BadRoute), socket.Match(`^(?P<sku>\w+) (?P<n>\d+)`)), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -161,11 +154,39 @@ func TestLines(t *testing.T) {
 	}
 }
 
+// patient is a clock by which no time limit is reached.
+type patient struct{ clock.Clock }
+
+func (patient) Monotonic() time.Duration { return 0 }
+
+// A connection whose goroutine does not run is not taken for a silent one.
+func TestStopWaitsForUnreadBytes(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	rig.Check(t, err)
+	defer l.Close()
+	for text, want := range map[string]time.Duration{"a": quiet, "ab": leave} {
+		send(t, dial(t, "tcp", l.Addr().String()), text)
+		c, err := l.Accept()
+		rig.Check(t, err)
+		_, err = c.Read(make([]byte, 1))
+		rig.Check(t, err)
+		now := clock.NewFake(time.Time{})
+		t.Cleanup(batchtest.Walk(t, now))
+		x := &intake{conns: map[net.Conn]bool{c: true}}
+		x.Clock = now
+		x.ctx, x.cancel = context.WithCancel(t.Context())
+		x.stop()
+		if got := now.Monotonic(); got != want {
+			t.Errorf("with one byte of %q read, stop took %v, want %v", text, got, want)
+		}
+	}
+}
+
 // What was sent before a source stops is taken, though nobody could send it again.
 func TestStop(t *testing.T) {
-	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address(t)
+	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, rig.FreeAddress(t)
 	lines, logs := socket.Lines(at, stream.Raw()), new(Logs)
-	r, err := d.Open(Source{Logs: logs}, lines, nil)
+	r, err := d.Open(Source{Logs: logs, Clock: patient{clock.Wall()}}, lines, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -223,7 +244,7 @@ func TestWhoMaySend(t *testing.T) {
 		{"with a certificate", []socket.Option{socket.Certificate(cert, keyFile), socket.Clients(cert)}, known, true},
 		{"without a certificate", []socket.Option{socket.Certificate(cert, keyFile), socket.Clients(cert)}, &tls.Config{InsecureSkipVerify: true}, false},
 	} {
-		d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address(t)
+		d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, rig.FreeAddress(t)
 		r, err := d.Open(Source{Logs: new(Logs)}, socket.Syslog(at, stream.Raw(), tt.options...), nil)
 		if err != nil {
 			t.Fatal(tt.name, err)
@@ -271,13 +292,13 @@ func TestDoors(t *testing.T) {
 // What logger sends comes as it was said, by each way that it knows.
 func TestLogger(t *testing.T) {
 	logger := testenv.Program(t, "logger")
-	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address(t)
+	d, at := &batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, rig.FreeAddress(t)
 	r, err := d.Open(Source{Logs: new(Logs)}, socket.Syslog(at, stream.Raw()), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	_, port, _ := net.SplitHostPort(at) //nolint:errcheck // address made it
+	_, port, _ := net.SplitHostPort(at) //nolint:errcheck // FreeAddress made it
 	for _, way := range []string{"-d --rfc3164", "-d --rfc5424", "-T --rfc3164", "-T --rfc5424", "-T --rfc3164 --octet-count", "-T --rfc5424 --octet-count"} {
 		args := append([]string{"-n", "127.0.0.1", "-P", port, "-t", "shop", "-p", "local3.warning"}, strings.Fields(way)...)
 		if said, err := exec.Command(logger, append(args, "two words")...).CombinedOutput(); err != nil {
