@@ -256,10 +256,11 @@ func TestProbe(t *testing.T) {
 		return true
 	})
 	for want, options := range map[string][]string{
-		`topic "none" does not exist`: {"topic", "none", "startup_timeout", "1s"},
+		`topic "none" does not exist`: {"topic", "none"},
 		`for subject "out-value": it is not compatible with the newest there: READER_FIELD_MISSING_DEFAULT_VALUE: n`: nil,
 	} {
-		err := Sink{}.Probe(t.Context(), avroEnv[order](newWorld(), "snk", sink(options...), c.ListenAddrs(), reg.URL()))
+		env := avroEnv[order](newWorld(), "snk", sink(options...), c.ListenAddrs(), reg.URL())
+		err := Sink{Clock: hasty{clock.Wall()}}.Probe(t.Context(), env)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -74,11 +74,12 @@ func TestSecurity(t *testing.T) {
 			t.Parallel()
 			c := cluster(t, map[string]int32{"in": 1}, tt.opts...)
 			w := newWorld()
-			patience := "1m"
+			s, patience := Source{}, "1m"
 			if tt.want != "" {
-				patience = "2s"
+				s.Clock, patience = hasty{clock.Wall()}, "10s"
 			}
-			r, err := Source{}.Open(t.Context(), w.env("src", 0, 1, source(append(tt.options, "end", "latest", "startup_timeout", patience)...), c.ListenAddrs()), nil, nil)
+			from := source(append(tt.options, "end", "latest", "startup_timeout", patience)...)
+			r, err := s.Open(t.Context(), w.env("src", 0, 1, from, c.ListenAddrs()), nil, nil)
 			if err == nil {
 				r.Close()
 			}
@@ -94,7 +95,8 @@ func TestSecurity(t *testing.T) {
 		{[]string{"security.protocol", "SASL_SSL"}, "kafka: security.protocol is SASL_SSL but sasl.username is not set"},
 		{[]string{"security.protocol", "SSL", "ssl.ca.location", "/absent.pem"}, "kafka: ssl.ca.location: open /absent.pem: no such file or directory"},
 	} {
-		_, err := Source{}.Open(t.Context(), newWorld().env("src", 0, 1, source(tt.options...), []string{"127.0.0.1:1"}), nil, nil)
+		env := newWorld().env("src", 0, 1, source(tt.options...), cluster(t, nil).ListenAddrs())
+		_, err := Source{}.Open(t.Context(), env, nil, nil)
 		if err == nil || !slices.Contains(strings.Split(err.Error(), "\n"), tt.want) {
 			t.Errorf("got %v, want %s", err, tt.want)
 		}

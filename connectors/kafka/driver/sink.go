@@ -25,7 +25,8 @@ type Sink struct {
 	Clock     clock.Clock // nil: the wall clock
 	Producers *Producers  // nil: each subtask has a client of its own
 
-	markerTry time.Duration // of writing a commit marker; markerTry
+	markerTry   time.Duration // of writing a commit marker; markerTry
+	closeWithin time.Duration // for the last rows without a guarantee; closeWithin
 }
 
 func (s Sink) clock() clock.Clock {
@@ -64,9 +65,10 @@ type writer struct {
 
 	producers *Producers // of Sink
 
-	markerTry time.Duration
-	unmarked  atomic.Bool  // a marker could not be written: no more are tried
-	marks     atomic.Int64 // markers tried
+	markerTry   time.Duration
+	closeWithin time.Duration
+	unmarked    atomic.Bool  // a marker could not be written: no more are tried
+	marks       atomic.Int64 // markers tried
 
 	// Owned by the turn.
 	open     *producer // takes rows; nil until the first row of an epoch
@@ -377,7 +379,7 @@ const closeWithin = time.Second
 func (w *writer) Close() error {
 	if w.cfg.guarantee == noGuarantee && w.failed() == nil {
 		if mark := w.out.mark(); mark != nil {
-			ctx, cancel := context.WithTimeout(w.ctx, closeWithin)
+			ctx, cancel := context.WithTimeout(w.ctx, w.closeWithin)
 			if err := mark.wait(ctx, w.open.client, w.broken); err != nil {
 				w.env.Log.Info("kafka sink: the last rows were not acknowledged in time", "topic", w.cfg.topic)
 			}

@@ -69,6 +69,7 @@ func (s Sink) writer(env spi.Env) (*writer, error) {
 		return nil, err
 	}
 	w := &writer{env: env, cfg: cfg, clock: s.clock(), markerTry: cmp.Or(s.markerTry, markerTry), ids: cfg.ids, broken: make(chan struct{}), over: make(chan struct{})}
+	w.closeWithin = cmp.Or(s.closeWithin, closeWithin)
 	if w.raw, err = kgo.NewClient(opts...); err != nil {
 		return nil, fmt.Errorf("kafka sink: %w", err)
 	}

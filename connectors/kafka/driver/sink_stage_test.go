@@ -24,7 +24,7 @@ func sink(options ...string) dataflow.Connector {
 
 func openWriter(t *testing.T, env spi.Env, restored map[int][]byte) spi.Writer {
 	t.Helper()
-	w, err := Sink{markerTry: time.Minute}.OpenWriter(context.Background(), env, restored)
+	w, err := Sink{markerTry: time.Minute, closeWithin: time.Minute}.OpenWriter(context.Background(), env, restored)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,4 +152,17 @@ func people(from, to int) (out []event) {
 		out = append(out, event{ID: i, User: fmt.Sprint("u", i)})
 	}
 	return out
+}
+
+// quiesce waits until a writer has no request in flight. A test calls it before it abandons the writer, because a late
+// InitProducerID would fence a successor with the same ids, or begin a transaction that nobody ends.
+func quiesce(t *testing.T, abandoned spi.Writer) {
+	t.Helper()
+	w := abandoned.(*writer)
+	if w.open != nil {
+		if err := w.open.client.Flush(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.wg.Wait()
 }

@@ -123,6 +123,7 @@ func (m *history) run(epochs int, crash bool) {
 	var writers []spi.Writer
 	for i := range parallelism {
 		writers = append(writers, openWriter(t, wd.env("snk", i, parallelism, m.sink, m.brokers), m.complete.writers))
+		defer quiesce(t, writers[i])
 	}
 	next := m.complete.next
 	var pending []dataflow.CommitHandle // since the last complete epoch
@@ -175,15 +176,16 @@ func TestSinkFencesZombies(t *testing.T) {
 	write(t, wd, old, people(0, 5)...)
 	stale := prepare(t, old, 1)
 	write(t, wd, old, people(5, 10)...)
+	quiesce(t, old)
 
 	young := openWriter(t, env, map[int][]byte{0: stale.Writer})
-	_, err := prepareErr(old, 2)
-	if err == nil {
-		// Its records were flushed before; they are aborted none the less.
-		cm := openCommitter(t, env)
-		if _, err := cm.Commit(context.Background(), 1, handles(0, 1, stale)); !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), "pipe/snk-0-100000 (producer ") {
-			t.Errorf("committing a fenced transaction: %v", err)
-		}
+	write(t, wd, old, people(10, 15)...)
+	if _, err := prepareErr(old, 2); err == nil {
+		t.Error("a fenced writer has prepared rows")
+	}
+	_, err := openCommitter(t, env).Commit(t.Context(), 1, handles(0, 1, stale))
+	if !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), "pipe/snk-0-100000 (producer ") {
+		t.Errorf("committing a fenced transaction: %v", err)
 	}
 	write(t, wd, young, people(20, 25)...)
 	p := prepare(t, young, 3)
