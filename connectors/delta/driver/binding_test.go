@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -43,8 +44,9 @@ var replacements = []struct {
 
 // A sink that has committed refuses a table that is missing, is another one or is behind, running or restored.
 func TestSinkKnowsItsTable(t *testing.T) {
-	for _, tt := range replacements {
-		s := newStage(t)
+	for i, tt := range slices.Repeat(replacements, 2) {
+		s, now := newStage(t), clock.NewFake(time.Now())
+		s.clock = now
 		dir, e := filepath.Join(s.folder, "gold/t"), env[item](s, 0, 1, "partition_by", "day")
 		w, c := s.writer(e, nil), s.committer(e)
 		ok(t, os.CopyFS(dir+".copy", os.DirFS(dir)))
@@ -58,6 +60,9 @@ func TestSinkKnowsItsTable(t *testing.T) {
 		ok(t, os.Rename(dir, dir+".away"))
 		tt.replace(s, dir)
 		before, _ := filepath.Glob(dir + "/_delta_log/*")
+		if i >= len(replacements) {
+			now.Advance(0) // the first commit's compaction is late, and sees the replacement first
+		}
 		_, err := c.Commit(t.Context(), 3, pending)
 		expectStop(t, err, tt.want)
 		_, err = prepareErr(w, 4, false)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -231,23 +232,24 @@ func TestFollowsTable(t *testing.T) {
 	alter(def("def", "'new'"), def("more", "'m'"))
 	epoch(2)
 	s.now += 2 * lookEvery.Microseconds()
-	n := 3
-	for ; ; n++ {
+	n := 2
+	testenv.Eventually(t, "the writer to see the new defaults", func() bool {
+		n++
 		epoch(n)
 		rows, _ := content[row](s)
 		last := rows[slices.IndexFunc(rows, func(r row) bool { return *r.ID == fmt.Sprint(n) })]
 		if last.More != nil && *last.More == "m" && *last.Def == "new" {
-			break
+			return true
 		}
-		if *last.Def != "old" || last.More != nil || n == 1000 {
+		if *last.Def != "old" || last.More != nil {
 			t.Fatalf("epoch %d: %v %v", n, *last.Def, last.More)
 		}
-	}
+		return false
+	})
 	alter(def("def", "'new'"), def("more", "'m'"), deltalake.Col("plain", str)) // which is no conflict
 	s.now += 2 * lookEvery.Microseconds()
-	for n++; epoch(n).Layout != tbl.Latest().FileSpec().Layout(); n++ {
-		if n == 2000 {
-			t.Fatal("the writer does not see the new column")
-		}
-	}
+	testenv.Eventually(t, "the writer to see the new column", func() bool {
+		n++
+		return epoch(n).Layout == tbl.Latest().FileSpec().Layout()
+	})
 }

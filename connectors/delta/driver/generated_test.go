@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // generated is a column that the table computes.
@@ -142,7 +143,9 @@ func TestFollowsGenerated(t *testing.T) {
 	}
 	after := tbl.Latest().FileSpec().Rules()
 	s.now += 2 * lookEvery.Microseconds()
-	for n := dataflow.Epoch(1); ; n++ {
+	var n dataflow.Epoch
+	testenv.Eventually(t, "the writer to see the new expression", func() bool {
+		n++
 		write(s, w, sighting{ID: int64(n)})
 		h, _ := s.prepare(w, 0, n)
 		var f files
@@ -152,12 +155,10 @@ func TestFollowsGenerated(t *testing.T) {
 		switch day := f.Adds[0].PartitionValues["day"]; {
 		case f.Rules == before && day == nil:
 		case f.Rules == after && day != nil && *day == "2000-01-01" && before != after:
-			return
+			return true
 		default:
 			t.Fatalf("epoch %d: day %v by the rules %s", n, day, f.Rules)
 		}
-		if n == 1000 {
-			t.Fatal("the writer does not see the new expression")
-		}
-	}
+		return false
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -74,7 +75,7 @@ func TestARebuildReplacesTheRowsOnce(t *testing.T) {
 			if now := s.snapshot(); now.Version() != old.Version()+1 || now.Metadata().ID != old.Metadata().ID {
 				t.Errorf("version %d of table %s became version %d of table %s", old.Version(), old.Metadata().ID, now.Version(), now.Metadata().ID)
 			}
-			s.until("the staging log is deleted", func() bool {
+			testenv.Eventually(t, "the staging log is deleted", func() bool {
 				return must(filepath.Glob(filepath.Join(s.folder, "gold/t", rebuildsDir, "*/*/*"))) == nil
 			})
 

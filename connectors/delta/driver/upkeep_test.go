@@ -13,15 +13,18 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/stream/spi"
 )
 
-// until waits for a condition, and lets the fake clock of compactions run meanwhile.
-func (s *stage) until(what string, is func() bool) {
+// until waits for a condition, and lets the fake clock of compactions run meanwhile. Checkpoints complete too,
+// because a compaction may wait for a slot of the process for longer than a proof of ownership lasts.
+func (s *stage) until(c spi.Committer, what string, is func() bool) {
 	s.t.Helper()
 	testenv.Eventually(s.t, what, func() bool {
 		holds := is()
-		if f, ok := s.clock.(*clock.Fake); ok && !holds {
-			f.Advance(compactEvery)
+		if !holds {
+			c.(spi.Maintainer).Completed(0)
+			s.clock.(*clock.Fake).Advance(compactEvery)
 		}
 		return holds
 	})
@@ -85,7 +88,7 @@ func TestCompactionBesideCommits(t *testing.T) {
 			t.Fatalf("after epoch %d the table has %d rows", i+1, n)
 		}
 	}
-	s.until("few files are left", func() bool { return s.snapshot().NumFiles() <= 5*16 })
+	s.until(c, "few files are left", func() bool { return s.snapshot().NumFiles() <= 5*16 })
 	follow()
 	if got := s.ids(); !slices.Equal(got, upTo(0, epochs*perEpoch)) {
 		t.Errorf("%d rows in the table", len(got))
@@ -138,7 +141,7 @@ func TestCompactionOff(t *testing.T) {
 				s.commit(c, dataflow.Epoch(i+1), h)
 			}
 			if tt.merged {
-				s.until("files are merged", func() bool { return s.snapshot().NumFiles() < 10 })
+				s.until(c, "files are merged", func() bool { return s.snapshot().NumFiles() < 10 })
 			} else if c.(*committer).compacts {
 				t.Error("it compacts")
 			} else if n := s.snapshot().NumFiles(); n != 30 {
@@ -175,7 +178,7 @@ func TestFilesOfKilledAttemptsExpire(t *testing.T) {
 		_, err := os.Stat(file)
 		return err == nil
 	}
-	s.until("the old files are gone", func() bool {
+	s.until(c, "the old files are gone", func() bool {
 		c.(*committer).Completed(1)
 		fake.Advance(vacuumAfter)
 		return !slices.ContainsFunc(gone, exists)
