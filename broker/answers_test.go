@@ -88,14 +88,13 @@ func (s *server) start() {
 // ready waits until the broker takes connections.
 func (s *server) ready() {
 	s.t.Helper()
-	for range 1000 {
-		if c, err := net.Dial("tcp", s.addr); err == nil {
-			c.Close()
-			return
+	testenv.Within(s.t, testenv.Patience, "the broker", func() error {
+		c, err := net.Dial("tcp", s.addr)
+		if err != nil {
+			return err
 		}
-		pause(s.t, 10*time.Millisecond)
-	}
-	s.t.Fatalf("no broker at %s", s.addr)
+		return c.Close()
+	})
 }
 
 func (s *server) script(verb string) {

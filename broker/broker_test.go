@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // start runs a broker in this process until the test ends.
@@ -96,17 +98,18 @@ func TestGroup(t *testing.T) {
 	read(100, one)
 	two := client(t, b.Addr(), opts...)
 	adm := kadm.NewClient(cl)
-	for { // until both have a part
+	// The group is also stable between the two rounds of a cooperative rebalance, when the first member may still read
+	// all partitions. The second member gets its own only after the first has given them up.
+	testenv.Eventually(t, "both members to have partitions", func() bool {
 		g, err := adm.DescribeGroups(ctx, "readers")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if g["readers"].State == "Stable" && len(g["readers"].Members) == 2 {
-			break
-		}
 		one.PollFetches(ended())
 		two.PollFetches(ended())
-	}
+		group := g["readers"]
+		return group.State == "Stable" && len(group.Members) == 2 && len(group.AssignedPartitions()["in"]) == 4
+	})
 	write(100, 200)
 	for i, parts := range read(200, one, two) {
 		if len(parts) == 0 || len(parts) == 4 {
