@@ -1,41 +1,30 @@
 package objstore
 
 import (
-	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/internal/clock"
 )
 
 // A transfer fails when the peer stands still, not when it takes longer than that.
-func TestStallAfter(t *testing.T) {
+func TestStallAfter(t *testing.T) { synctest.Test(t, testStallAfter) }
+
+func testStallAfter(t *testing.T) {
 	const patience, pause = 200 * time.Millisecond, 50 * time.Millisecond
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	peers := make(chan net.Conn, 1)
-	go func() {
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			peers <- c
-		}
-	}()
 	connect := func() (c, peer net.Conn) {
-		c, err := StallAfter(patience, new(net.Dialer).DialContext)(t.Context(), "tcp", l.Addr().String())
+		near, peer := net.Pipe()
+		dial := func(context.Context, string, string) (net.Conn, error) { return near, nil }
+		c, err := StallAfter(patience, dial)(t.Context(), "pipe", "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		peer = <-peers
 		t.Cleanup(func() { c.Close(); peer.Close() })
 		return c, peer
 	}
@@ -59,7 +48,7 @@ func TestStallAfter(t *testing.T) {
 	}
 
 	c, _ = connect()
-	if _, err := io.Copy(c, bytes.NewReader(make([]byte, 64<<20))); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if _, err := c.Write(make([]byte, 2*stepBytes)); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a peer that reads nothing: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -33,18 +34,21 @@ type office struct {
 	refused chan string
 }
 
-func open(t *testing.T, term dataflow.Term, lease time.Duration) office {
+// open starts a job manager's side on TCP. Its lease does not end during a test.
+func open(t *testing.T, term dataflow.Term) office {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := office{l: l, up: make(sink, 16), changes: make(chan []remote.Member, 16), refused: make(chan string, 64)}
+	o := newOffice(t, term, time.Hour)
+	o.l = listen(t)
+	accept(o.l, o.Take)
+	return o
+}
+
+func newOffice(t *testing.T, term dataflow.Term, lease time.Duration) office {
+	o := office{up: make(sink, 16), changes: make(chan []remote.Member, 16), refused: make(chan string, 64)}
 	o.Members = remote.NewMembers(remote.MembersOptions{Term: term, Lease: lease, Up: o.up, Config: []byte(`{"a":1}`), Changed: func(m []remote.Member) { o.changes <- m },
 		Ended:   func(context.Context, remote.Member) bool { return true },
 		Refused: func(name, reason string) { o.refused <- name + ": " + reason }})
-	accept(l, o.Take)
-	t.Cleanup(o.close)
+	t.Cleanup(o.Close)
 	return o
 }
 
@@ -126,10 +130,29 @@ func (runs) Renew(time.Duration) {}
 
 func (r runs) End() { r.lost <- struct{}{} }
 
+// pipes is a network for synctest. It has the server of each address.
+type pipes map[string]func(net.Conn)
+
+func (p pipes) connect(address string) net.Conn {
+	here, there := net.Pipe()
+	go p[address](there)
+	return here
+}
+
+func (p pipes) DialContext(_ context.Context, _, address string) (net.Conn, error) {
+	return p.connect(address), nil
+}
+
+type dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
+}
+
 func join(t *testing.T, m remote.Member, addresses ...string) worker {
-	t.Helper()
+	return joinOver(t, new(net.Dialer), m, addresses...)
+}
+
+func joinOver(t *testing.T, d dialer, m remote.Member, addresses ...string) worker {
 	w := worker{down: make(sink, 16), began: make(chan string, 16), lost: make(chan struct{}, 16), ended: make(chan error, 1)}
-	var d net.Dialer
 	dial := func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) }
 	w.Membership = remote.NewMembership(remote.JoinOptions{JobManagers: addresses, Dial: dial, Member: m, Begin: func(node string, config []byte, _ string) (remote.Worker, error) {
 		if string(config) != `{"a":1}` && config != nil {
@@ -151,7 +174,7 @@ func named(name string) remote.Member {
 // Messages go to the node that they are for, with the addresses of all; what it says
 // comes up, first what it runs; who leaves is gone.
 func TestMessagesFindTheirNode(t *testing.T) {
-	o := open(t, 3, 0)
+	o := open(t, 3)
 	a := join(t, named("a"), o.address())
 	o.next(t, "a")
 	b := join(t, named("b"), o.address())
@@ -179,7 +202,7 @@ func TestMessagesFindTheirNode(t *testing.T) {
 
 // Who is listed was told of before: a job finds the slots that a user sees.
 func TestWhoIsListedIsKnown(t *testing.T) {
-	o := open(t, 1, 0)
+	o := open(t, 1)
 	here, there := net.Pipe()
 	defer there.Close()
 	o.Take(here)
@@ -197,7 +220,7 @@ func TestWhoIsListedIsKnown(t *testing.T) {
 // What a task manager runs goes on under the next job manager, to which another one refers
 // it; the same one again gives it a new name, for it has given the subtasks to others.
 func TestNextJobManager(t *testing.T) {
-	first, second := open(t, 3, 0), open(t, 4, 0)
+	first, second := open(t, 3), open(t, 4)
 	other := listen(t)
 	third := remote.NewMembers(remote.MembersOptions{Term: 4, Up: second.up})
 	defer third.Close()
@@ -239,7 +262,7 @@ func TestNextJobManager(t *testing.T) {
 
 // A task manager does not go on with the settings of a job manager that was started again with others.
 func TestOtherSettings(t *testing.T) {
-	first := open(t, 3, 0)
+	first := open(t, 3)
 	l := listen(t)
 	second := remote.NewMembers(remote.MembersOptions{Term: 4, Up: first.up})
 	defer second.Close()
@@ -254,54 +277,45 @@ func TestOtherSettings(t *testing.T) {
 }
 
 // Who says nothing for a lease is taken for gone, by both sides.
-func TestSilenceEndsMembership(t *testing.T) {
-	o := open(t, 1, 500*time.Millisecond)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestSilenceEndsMembership(t *testing.T) { synctest.Test(t, testSilenceEndsMembership) }
+
+func testSilenceEndsMembership(t *testing.T) {
+	o := newOffice(t, 1, 500*time.Millisecond)
+	network := pipes{"leader": o.Take, "mute": func(c net.Conn) {
+		_, _ = bufio.NewReader(c).ReadString('\n')
+		_, _ = io.WriteString(c, `{"node":"a.1","lease":40000000}`+"\n")
+		_, _ = io.Copy(io.Discard, c)
+	}}
+	c := network.connect("leader")
 	defer c.Close()
 	if _, err := io.WriteString(c, `{"weir_control":1,"name":"mute","slots":1,"rows":"x","build":"b1"}`+"\n"); err != nil {
 		t.Fatal(err)
 	}
-	mute, err := l.Accept() // only now, for the short lease is the time for its first line too
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.Take(mute)
+	go io.Copy(io.Discard, c)
 	o.next(t, "mute")
 	o.next(t, "")
-	go func() {
-		if c, err := l.Accept(); err == nil {
-			_, _ = bufio.NewReader(c).ReadString('\n')
-			_, _ = io.WriteString(c, `{"node":"a.1","lease":40000000}`+"\n")
-		}
-	}()
-	take(t, join(t, named("a"), l.Addr().String()).lost)
+	take(t, joinOver(t, network, named("a"), "mute").lost)
 }
 
 // Who may not join hears why, does not ask again, and others can see it; whose name is taken
 // asks until a lease is over, for that may be its own past. Who cannot run anything says so.
-func TestRefusals(t *testing.T) {
-	o := open(t, 1, 2*time.Second)
-	join(t, named("a"), o.address())
-	o.next(t, "a")
-	follower := listen(t)
-	accept(follower, func(c net.Conn) {
+func TestRefusals(t *testing.T) { synctest.Test(t, testRefusals) }
+
+func testRefusals(t *testing.T) {
+	o := newOffice(t, 1, 2*time.Second)
+	network := pipes{"leader": o.Take, "follower": func(c net.Conn) {
 		_, _ = bufio.NewReader(c).ReadString('\n')
-		_ = remote.Refer(c, o.address())
-	})
+		_ = remote.Refer(c, "leader")
+	}}
+	joinOver(t, network, named("a"), "leader")
+	o.next(t, "a")
 	newer, none := named("b"), named("c")
 	newer.Speaks, none.Slots = control.Versions{Least: 98, Most: 99}, 0
 	upgrade := fmt.Sprintf(`task manager "b" speaks versions 98 to 99 of weir's protocol, the job manager versions 1 to %d: upgrade the job manager first`, control.Speaks().Most)
 	for want, m := range map[string]remote.Member{"already: give this one another name": named("a"), upgrade: newer, "at least one slot": none} {
 		var refused *remote.RefusedError
-		if err := take(t, join(t, m, follower.Addr().String()).ended); !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
+		err := take(t, joinOver(t, network, m, "follower").ended)
+		if !errors.As(err, &refused) || !strings.Contains(refused.Reason, want) {
 			t.Errorf("%+v: got %v, want %q", m, err, want)
 		}
 		if told := take(t, o.refused); !strings.HasPrefix(told, m.Name+": ") || !strings.Contains(told, want) {
@@ -314,10 +328,7 @@ func TestRefusals(t *testing.T) {
 	if len(o.changes) > 0 {
 		t.Errorf("the refused changed something: %v", <-o.changes)
 	}
-	c, err := net.Dial("tcp", o.address())
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := network.connect("leader")
 	defer c.Close()
 	if _, err := fmt.Fprintf(c, `{"weir_control":1,"name":"late","slots":1,"rows":"x","build":"b1","now":%q}`+"\n", time.Now().Add(-time.Hour).Format(time.RFC3339)); err != nil {
 		t.Fatal(err)
@@ -325,7 +336,7 @@ func TestRefusals(t *testing.T) {
 	if told := take(t, o.refused); !strings.HasPrefix(told, `late: the clock of task manager "late" is 1h0m`) || !strings.Contains(told, "s behind that of the job manager: set both by") {
 		t.Errorf("others see %q", told)
 	}
-	lame := join(t, named("d"), o.address())
+	lame := joinOver(t, network, named("d"), "leader")
 	if node := take(t, lame.began); !strings.HasPrefix(node, "d.") {
 		t.Errorf("it is called %s", node)
 	}
