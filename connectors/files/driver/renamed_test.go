@@ -89,7 +89,7 @@ func TestRenamedFiles(t *testing.T) {
 					open()
 				}
 			}
-			read(lines, 10*time.Second)
+			read(lines, testenv.Patience)
 			read(lines+1, 20*time.Millisecond)
 			slices.Sort(got)
 			var want []string

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/taken"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
+	"github.com/weirstream/weir/test/rig"
 )
 
 func check(t *testing.T, err error) {
@@ -42,10 +43,8 @@ type collector struct {
 }
 
 func newCollector(t *testing.T, options ...flume.Option) *collector {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	check(t, l.Close())
-	c := &collector{Desk: batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}, address: l.Addr().String()}
+	c := &collector{Desk: batchtest.Desk{T: t, Settings: map[string]string{"node.dir": t.TempDir()}}}
+	c.address = rig.FreeAddress(t)
 	c.start(options...)
 	t.Cleanup(func() { check(t, c.Close()) })
 	return c

@@ -153,7 +153,7 @@ func TestAnswers(t *testing.T) {
 		{"base64", "/orders", "1", []string{"Authorization", "Bearer sesame", "X-Signature", base64.StdEncoding.EncodeToString(sign("1"))}, 204},
 		{"nothing", "/orders", "", []string{"Authorization", "Bearer sesame", "X-Signature", hex.EncodeToString(sign(""))}, 400},
 		{"packed", "/orders", "1", []string{"Authorization", "Bearer sesame", "Content-Encoding", "gzip"}, 415},
-		{"too much", "/orders", large + large, []string{"Authorization", "Bearer sesame"}, 413},
+		{"too much", "/orders", large + large[:1001], []string{"Authorization", "Bearer sesame"}, 413},
 		{"the first large one", "/orders", large, []string{"Authorization", "Bearer sesame", "X-Signature", hex.EncodeToString(sign(large))}, 204},
 		{"one beyond the quota", "/orders", large, []string{"Authorization", "Bearer sesame", "X-Signature", hex.EncodeToString(sign(large))}, 503},
 	} {
