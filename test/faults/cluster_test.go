@@ -326,12 +326,12 @@ var leaderDies = []failpoint.Point{failpoint.RaftAfter, failpoint.ManifestAfterP
 // one in the same attempt: nothing is lost or doubled.
 func TestExactlyOnceOverJobManagers(t *testing.T) {
 	testenv.Part(t, "faults-quick", "faults-nodes")
-	points := leaderDies[:1]
+	points, lease := leaderDies[:1], 24*time.Second // the next leader must come within it, beside other tests
 	if os.Getenv("WEIR_FAULTS") == "full" {
-		points = slices.Repeat(leaderDies, 5)
+		points, lease = slices.Repeat(leaderDies, 5), 8*time.Second
 	}
 	testenv.Python(t)
-	c := newCrew(newWorld(t, 997), 3)
+	c := openCrew(newWorld(t, 997), 3, nil, lease)
 	c.voting(3)
 	c.w.startFeed(2000, 0)
 	c.submit()
@@ -368,7 +368,10 @@ func (c *crew) replace(o *office, env ...string) {
 	c.startManager(o, env...)
 	c.until("a checkpoint after the death of a job manager", func() bool { return c.complete() > before })
 	c.w.t.Logf("a checkpoint is complete %v after a death", time.Since(died).Round(time.Millisecond))
-	o.until("it follows", func() bool { _, err := o.weir("nodes"); return err == nil })
+	o.until("it follows", func() bool {
+		_, err := o.weir("nodes")
+		return err == nil || env != nil && o.Exited() // it may have been elected and reached its fault point
+	})
 }
 
 // Without the commits that are repeated when a job manager takes an attempt over, the

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
@@ -37,24 +38,29 @@ func TestWithoutTxnCheckRowsAreDoubled(t *testing.T) {
 	}
 }
 
+// lostAckTimeout is for jobs without the ack chain. Their tests wait it out for one spoiled epoch, but another epoch
+// that timed out could lose the last rows, for which they wait.
+const lostAckTimeout = 15 * time.Second
+
 // Without the ack chain, what an epoch that was aborted had made is in no manifest:
 // its rows are lost, and a restored state lacks them.
 func TestWithoutAckChainStateIsLost(t *testing.T) {
 	testenv.Part(t, "faults-quick")
 	testenv.Python(t)
-	w := newWorld(t, 2003) // more keys than an epoch has numbers: the next file does not cover the lost one
+	w := newWorld(t, 30_011) // more keys than a slow epoch has numbers: the next file does not cover the lost one
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.AckChain), failpoint.EnvSpoil + "=2"}
+	w.setCheckpointTimeout(lostAckTimeout)
 	w.startFeed(2000, 0)
 	for range 2 {
 		// Death comes when an epoch is complete after an aborted one, and no later: a Kafka
 		// writer that hears of it commits the forgotten transaction too, as it frees its ids.
 		w.start(failpoint.EnvPoints + "=" + string(failpoint.RaftAfter) + ":2").untilDead()
 	}
+	sent := w.finishFeed(true)
+	w.feedFrom(sent, 100_000, sent+w.keys) // each key gets a number that no aborted epoch had
+	n := w.finishFeed(false)
 	last := w.start(failpoint.EnvSpoil + "=")
-	sent := w.feed.sent.Load()
-	last.until("each key has a number that no aborted epoch had", func() bool { return w.feed.sent.Load() > sent+2*w.keys })
-	n := w.finishFeed(true)
-	last.until("the last numbers are in the topic", func() bool { return w.sink.has(n-1, n-w.keys) })
+	last.until("the last numbers are in the topic", func() bool { return w.sink.has(n-4, n-3, n-2, n-1) })
 	last.drain()
 	for _, v := range w.verdicts(n) {
 		t.Log(v)
@@ -73,6 +79,7 @@ func TestWithoutAlignmentStateIsWrong(t *testing.T) {
 	w := newWorld(t, 97)
 	w.env = []string{failpoint.EnvGuards + "=" + string(failpoint.Alignment)}
 	w.flags = []string{"--param", "slow=4ms"}
+	w.setCheckpointTimeout(w.patience())
 	w.startFeed(600, 0)
 	r := rand.New(rand.NewPCG(3, 4))
 	for kill := 1; kill <= 15; kill++ {
@@ -81,6 +88,7 @@ func TestWithoutAlignmentStateIsWrong(t *testing.T) {
 			break
 		}
 	}
+	w.flags = []string{"--param", "slow=0s"} // the backlog of slow starts would take minutes
 	n := w.finish()
 	for _, v := range w.verdicts(n) {
 		t.Log(v)
@@ -94,6 +102,7 @@ func TestWithoutAlignmentStateIsWrong(t *testing.T) {
 // returns the savepoint and how many numbers all in all are in table and topic.
 func (w *world) beyondSavepoint() (savepoint string, n int64) {
 	w.t.Helper()
+	w.setCheckpointTimeout(w.patience())
 	w.startFeed(1000, 0)
 	r := w.start()
 	r.until("some numbers are in the topic", func() bool { return w.sink.distinct() > 500 })

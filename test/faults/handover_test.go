@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -14,7 +15,7 @@ import (
 func TestHandover(t *testing.T) {
 	testenv.Part(t, "faults-quick")
 	testenv.Python(t)
-	c := newCrew(newWorld(t, 997), 1)
+	c := openCrew(newWorld(t, 997), 1, nil, time.Minute) // no lease may expire
 	c.w.startFeed(2000, 0)
 	c.submit()
 	c.progress("the start")

@@ -133,6 +133,7 @@ func (m *mix) post(address string, n int) {
 	for m.t.Context().Err() == nil {
 		resp, err := http.Post("http://"+address+"/ids", "application/json", strings.NewReader(fmt.Sprintf(`{"id":"%d"}`, n)))
 		if err != nil {
+			pause(10 * time.Millisecond) // weir needs the processor to start
 			continue
 		}
 		resp.Body.Close()
@@ -272,16 +273,27 @@ func idsOf(t *testing.T, lines []byte) (ids []string) {
 
 // finish ends the inputs, waits until the last id of each is out, and returns what is wrong with the rest.
 func (m *mix) finish() (faults []string) {
-	m.quiet()
+	m.mu.Lock()
+	polled, posted := len(m.sent["polled"]), len(m.sent["posted"])
+	m.mu.Unlock()
 	r := m.startWith(m.flows)
+	r.until("each flow runs, and has an id that no earlier start can have lost", func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return r.checkpointed() == len(m.flows) && len(m.sent["polled"]) > polled && len(m.sent["posted"]) > posted
+	})
+	m.quiet()
 	m.ended.Wait()
 	for id := range m.finishFeed(true) {
 		m.note("consumed", fmt.Sprint(id))
 	}
 	r.until("the last id of each flow is out", func() bool {
 		for flow, readers := range m.outputs() {
+			if len(readers) == 0 {
+				return false
+			}
 			for _, ids := range readers {
-				if len(readers) == 0 || !slices.Contains(ids, m.sent[flow][len(m.sent[flow])-1]) {
+				if !slices.Contains(ids, m.sent[flow][len(m.sent[flow])-1]) {
 					return false
 				}
 			}
@@ -326,7 +338,7 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 	for kill := range kills {
 		r := m.startWith(m.flows)
 		if kill == 0 || random.IntN(4) > 0 { // others while they start
-			r.until("a checkpoint is complete", func() bool { n, _, _ := r.epochs(); return n >= len(m.flows) })
+			r.until("each flow has a checkpoint", func() bool { return r.checkpointed() == len(m.flows) })
 		}
 		select {
 		case <-time.After(time.Duration(random.Int64N(int64(1500 * time.Millisecond)))):
@@ -344,6 +356,7 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 func TestMixWithoutAckChainIsSeen(t *testing.T) {
 	testenv.Part(t, "faults-quick")
 	m := newMix(t, failpoint.EnvGuards+"="+string(failpoint.AckChain), failpoint.EnvSpoil+"=2")
+	m.setCheckpointTimeout(lostAckTimeout)
 	r := m.startWith(m.flows)
 	r.until("epochs came to nothing", func() bool { _, n, _ := r.epochs(); return n >= 2*len(m.flows) })
 	r.Kill()

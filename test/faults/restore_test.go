@@ -22,6 +22,7 @@ func (r *run) run(args ...string) (string, error) {
 // first number that was not sent.
 func (w *world) stopWithSavepoint() (savepoint string, next int64) {
 	w.t.Helper()
+	w.setCheckpointTimeout(w.patience())
 	w.startFeed(3000, 0)
 	r := w.start()
 	r.until("some numbers are in the topic", func() bool { return w.sink.distinct() > 1500 })

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -61,17 +62,20 @@ func brokerOf(pid int) int {
 	return 0
 }
 
-// killBrokers kills the broker alone, at random moments, until done is closed.
+// killBrokers kills the broker alone, at random moments, until done is closed. The pauses grow within one life of
+// weir, so that a slow machine still completes checkpoints between them.
 func (w *world) killBrokers(r *rand.Rand, done <-chan struct{}) (kills int) {
+	struck := map[*run]time.Duration{} // what the kills in a life add to its pauses
 	for {
 		select {
 		case <-done:
 			return kills
-		case <-time.After(time.Second + time.Duration(r.Int64N(int64(3*time.Second)))):
+		case <-time.After(struck[w.now.Load()] + time.Second + time.Duration(r.Int64N(int64(3*time.Second)))):
 		}
 		if life := w.now.Load(); life != nil && restLine.MatchString(life.Output()) { // it has begun
 			if pid := brokerOf(life.Pid()); pid != 0 && syscall.Kill(pid, syscall.SIGKILL) == nil {
 				kills++
+				struck[life] += time.Second
 			}
 		}
 	}
@@ -90,11 +94,15 @@ func TestExactlyOnceTogetherWithBroker(t *testing.T) {
 		p.kills, p.rate, p.least = 40, 5000, 1_000_000
 		p.points = failpoint.Points()
 	}
-	done, alone := make(chan struct{}), make(chan int, 1)
-	go func() { alone <- w.killBrokers(rand.New(rand.NewPCG(p.seed, 9)), done) }()
+	killing, stop := context.WithCancel(t.Context())
+	alone := make(chan int, 1)
+	go func() { alone <- w.killBrokers(rand.New(rand.NewPCG(p.seed, 9)), killing.Done()) }()
+	w.settled = func() bool { // a job that a kill restarts would refuse the drain
+		stop()
+		t.Logf("the broker was killed alone %d times", <-alone)
+		return true
+	}
 	n := w.torture(p)
-	close(done)
-	t.Logf("the broker was killed alone %d times", <-alone)
 
 	judged := exec.Command(filepath.Join(w.bin, "weir"), "broker", "--dir", filepath.Join(w.dir, "broker"), "--listen", w.brokers)
 	rig.Start(t, judged)

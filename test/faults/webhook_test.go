@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
@@ -89,6 +90,7 @@ func outlives(t *testing.T, source string, send func(at string, n int64) (taken 
 			is, err := send(door, n)
 			if err != nil {
 				unclear[n] = unclear[n] || !errors.Is(err, syscall.ECONNREFUSED)
+				pause(10 * time.Millisecond) // weir needs the processor to start
 				continue
 			}
 			if is {

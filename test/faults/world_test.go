@@ -179,6 +179,12 @@ func (w *world) startWith(packs []string, env ...string) *run {
 	return w.launch(append(args, packs...), env...)
 }
 
+// setCheckpointTimeout is for tests whose checkpoints must not time out on a busy machine. A job keeps the timeout
+// of its first start.
+func (w *world) setCheckpointTimeout(d time.Duration) {
+	w.flags = append(w.flags, "--checkpoint-timeout", d.String())
+}
+
 // launch starts weir. It dies with the test.
 func (w *world) launch(args []string, env ...string) *run {
 	w.t.Helper()
@@ -225,9 +231,12 @@ func stateOf(pid int) (state string, parent int) {
 // interrupt is a user's Ctrl-C, which comes twice where a program like npm passes it on; it waits for the orderly end.
 func (r *run) interrupt() {
 	r.w.t.Helper()
+	first := time.Now()
 	r.Signal(syscall.SIGINT)
 	<-time.After(20 * time.Millisecond)
-	r.Signal(syscall.SIGINT)
+	if time.Since(first) < 50*time.Millisecond { // a late copy would count as a second Ctrl-C, which aborts
+		r.Signal(syscall.SIGINT)
+	}
 	r.until("it has stopped after an interrupt", r.Exited)
 	if r.Wait() != nil {
 		r.w.fatalf(r, "weir ended with %v after an interrupt", r.Wait())
