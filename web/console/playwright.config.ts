@@ -4,14 +4,17 @@ import { defineConfig } from "@playwright/test";
 const chromium =
   process.env.WEIR_CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
 
+// As long as testenv.Patience, because a busy machine can stall the browser. Only a failing test uses it up.
+const patience = 120_000;
+
 export default defineConfig({
   testDir: "tests",
   workers: 1, // the tests share one cluster
-  timeout: 120_000,
-  expect: { timeout: 30_000 },
+  timeout: 5 * patience,
+  expect: { timeout: patience },
   reporter: "list",
   use: {
-    actionTimeout: 30_000,
+    actionTimeout: patience,
     viewport: { width: 1440, height: 900 },
     timezoneId: "UTC",
     screenshot: "only-on-failure",

@@ -60,7 +60,7 @@ export const test = base.extend({
         .then(() => use(site))
         .finally(() => site.close());
     },
-    { scope: "worker", timeout: 180_000 },
+    { scope: "worker" },
   ],
 
   /** An empty folder, for a test that starts servers of its own. */

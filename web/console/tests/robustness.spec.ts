@@ -34,7 +34,6 @@ for (const [seconds, tag] of [
 }
 
 test("the page and its trends stay right through a leader change @long", async ({ page, site }) => {
-  test.setTimeout(240_000);
   const [leader] = await site.startCluster(3);
   submit(site, dice("dice"));
   await page.goto(`${site.url}/#jobs/dice?tab=trends&minutes=15`);

@@ -48,7 +48,7 @@ export class Site {
     const output = openSync(log, "w");
     const server = spawn(executable, args, { cwd: this.folder, stdio: ["ignore", output, output] });
     closeSync(output);
-    server.says = (pattern) => expect.poll(() => readFileSync(log, "utf8"), { timeout: 90_000 }).toMatch(pattern);
+    server.says = (pattern) => expect.poll(() => readFileSync(log, "utf8"), { timeout: 180_000 }).toMatch(pattern);
     this.servers.push(server);
     return server;
   }
