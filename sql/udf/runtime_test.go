@@ -124,17 +124,18 @@ func TestProcessesAreSupervised(t *testing.T) {
 	t.Setenv(InterpreterVariable, testenv.Python(t))
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
-	t.Setenv(timeoutVariable, "2s")
+	t.Setenv(timeoutVariable, "5m")
 	r, end := held(t)
 	l := libraryOf(map[string]string{"n.txt": "40", "m.py": `
 import os, sys, time
 print("loaded")
 N = int(open("n.txt").read())
+seen = []
 def f(x):
     os.write(1, b"noise \0\n")
     assert sys.stdin.read() == ""
-    if x < 3 and not os.path.exists(f"../../seen{x}"):
-        open(f"../../seen{x}", "w")
+    seen.append(x)
+    if x < 3 and len(seen) > 1:  # the next process succeeds
         os.kill(os.getpid(), 9) if x == 1 else time.sleep(1000)
     if x == 9:
         os.abort()
@@ -142,6 +143,11 @@ def f(x):
 `})
 	f := declare(t, l, "f(x BIGINT) RETURNS BIGINT AS 'm.f'")
 	for x := range int64(4) {
+		if 4-x == 2 { // only the call that hangs has a short timeout
+			pool, p := r.current().take(f, "")
+			p.timeout /= 300
+			pool.free <- p
+		}
 		if got, _ := compute(r, f, 4-x); got != fmt.Sprint([]int64{44 - x}) {
 			t.Errorf("f(%d): %s", 4-x, got)
 		}
@@ -152,7 +158,7 @@ def f(x):
 		}
 	}
 	log := end()
-	if strings.Count(log, "line=loaded") != 5 || !strings.Contains(log, "noise") || !strings.Contains(log, "did not answer within 2s") {
+	if strings.Count(log, "line=loaded") != 5 || !strings.Contains(log, "noise") || !strings.Contains(log, "did not answer within 1s") {
 		t.Errorf("the log is\n%s", log)
 	}
 	if left, _ := filepath.Glob(filepath.Join(temp, "weir-*")); left != nil {
