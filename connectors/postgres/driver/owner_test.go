@@ -22,10 +22,15 @@ func (d *database) stopAfter(x *batchtest.Reading, rows ...string) []dataflow.Sp
 	d.t.Helper()
 	d.want(x.Rows(len(rows)), rows...)
 	at := x.Snapshot()
+	d.stop(x)
+	return at
+}
+
+// stop closes a source, and waits until the server has released its slot.
+func (d *database) stop(x *batchtest.Reading) {
 	x.Close()
 	for d.one("SELECT count(*) FROM pg_replication_slots WHERE active AND database = current_database()") != "0" {
 	}
-	return at
 }
 
 func (d *database) wantRefused(words string, options ...string) {

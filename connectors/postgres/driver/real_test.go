@@ -128,7 +128,7 @@ func TestPlaces(t *testing.T) {
 	x.Completed(1, late)
 	for d.one("SELECT confirmed_flush_lsn >= '"+placeOf(t, late).At+"' FROM pg_replication_slots WHERE slot_name = 'weir_shop_source'") != "t" {
 	}
-	x.Close()
+	d.stop(x)
 	if _, err := d.open(early, "tables", "a"); err == nil || !strings.Contains(err.Error(), "restore that one") {
 		t.Errorf("a place that the server has let go of: %v", err)
 	}
