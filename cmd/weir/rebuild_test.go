@@ -203,6 +203,7 @@ func TestRebuildOfAJobThatHasFinished(t *testing.T) {
 	rows := r.write("rows.jsonl", strings.Repeat(`{"n": 1}`+"\n", 3))
 	r.run("once.yaml", fmt.Sprintf("flow: once\nsource: {files: {path: %q, format: json, fields: {n: long}}}\nsteps: [{select: [n]}]\nsink: {delta: once}", rows), "once", 3)
 	r.run("views.sql", fmt.Sprintf("CREATE TABLE src (n BIGINT) WITH ('connector' = 'files', 'path' = '%s', 'format' = 'json'); CREATE MATERIALIZED VIEW v AS SELECT n FROM src;", rows), "v", 3)
+	r.eventually("the end of both jobs", func() bool { return r.Jobs.Live("once") == nil && r.Jobs.Live("views") == nil })
 	r.own("once", "views")
 	r.write("rows.jsonl", `{"n": 7}`+"\n")
 	r.says("rebuilt", "rebuild", "once", "v", "--yes")

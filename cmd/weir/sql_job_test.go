@@ -65,7 +65,10 @@ func (r *cliRig) view(name string) (v viewState) {
 	if err != nil {
 		return v
 	}
-	s := t.Latest()
+	return r.stateOf(t.Latest())
+}
+
+func (r *cliRig) stateOf(s *deltalake.Snapshot) (v viewState) {
 	v.id, v.columns = s.Metadata().ID, len(s.Schema().Fields)
 	for row, err := range s.Rows(r.Context(), deltalake.ScanOptions{}) {
 		if err != nil {
@@ -98,10 +101,11 @@ func TestSQLJobIsKilledAndResumed(t *testing.T) {
 	if total := r.view("gold/total"); total.n != 240 {
 		t.Errorf("%d of 240 records count", total.n)
 	}
-	const script = `import sys, deltalake
+	const script = `import os, sys, deltalake
 t = deltalake.DeltaTable(sys.argv[1])
 for b in deltalake.QueryBuilder().register("t", t).execute("select * from t").read_all().to_batches():
-    for row in zip(*(c.to_pylist() for c in b.columns)): print(row[0].strftime("%H:%M"), *row[1:])`
+    for row in zip(*(c.to_pylist() for c in b.columns)): print(row[0].strftime("%H:%M"), *row[1:], flush=True)
+os._exit(0)  # the threads of delta-rs can abort the interpreter's shutdown`
 	out, err = exec.Command(testenv.Python(t), "-c", script, r.path("data/lake/gold/revenue")).CombinedOutput()
 	var want []string
 	for i := range 12 {
@@ -166,6 +170,10 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 		if was := seen[i]; v.id != was.id || v.rows != 3 || v.n < was.n || v.columns < was.columns {
 			t.Fatalf("a reader saw %+v after %+v", v, was)
 		}
+	}
+	counts := must(table.Open(t.Context(), r.path("data/lake/gold/counts")))
+	for version := range counts.Latest().Version() { // the reader may have missed some
+		seen = append(seen, r.stateOf(must(counts.At(t.Context(), version))))
 	}
 	if !slices.ContainsFunc(seen, func(v viewState) bool { return v.columns == 2 && v.n > 300 }) {
 		t.Error("the old view was not updated during the rebuild")

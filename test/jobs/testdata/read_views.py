@@ -51,4 +51,6 @@ def with_spark(folder: str) -> tuple[Rows, str]:
 
 reader = sys.argv[1]
 results = [with_spark(f) if reader == "spark" else with_delta_rs(f, reader == "pyarrow") for f in sys.argv[2:]]
-print("\n" + json.dumps([{"rows": rows, "refusal": error} for rows, error in results]))
+print("\n" + json.dumps([{"rows": rows, "refusal": error} for rows, error in results]), flush=True)
+if reader != "spark":
+    os._exit(0)  # the threads of delta-rs can abort the interpreter's shutdown
