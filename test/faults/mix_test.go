@@ -338,7 +338,7 @@ func TestMixOfFlowsIsKilled(t *testing.T) {
 	for kill := range kills {
 		r := m.startWith(m.flows)
 		if kill == 0 || random.IntN(4) > 0 { // others while they start
-			r.until("each flow has a checkpoint", func() bool { return r.checkpointed() == len(m.flows) })
+			r.until("a checkpoint is complete", func() bool { n, _, _ := r.epochs(); return n >= len(m.flows) })
 		}
 		select {
 		case <-time.After(time.Duration(random.Int64N(int64(1500 * time.Millisecond)))):
