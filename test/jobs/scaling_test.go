@@ -25,16 +25,16 @@ import (
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
-const scalingProject = `project: stock
-external: ["topic:sales"]
+const scalingProject = `project: shop
+external: ["topic:sales@tills"]
 jobs:
   stock: {parallelism: auto:1-12:5s}
 environments:
-  prod: {cluster: %q, connections: {kafka: {default: {bootstrap.servers: %q}}}}
+  prod: {cluster: %q, connections: {kafka: {tills: {bootstrap.servers: %q}}}}
 `
 
 const scalingFlow = `flow: stock
-source: {kafka: {topic: sales, fields: {id: long}}}
+source: {kafka: {connection: tills, topic: sales, fields: {id: long}}}
 steps:
   - name: ask
     request: {url: "%s/v1/{id}", concurrency: 1, add: {on_hand: long}}
@@ -56,7 +56,7 @@ func TestAutoscalingFollowsTenfoldLoad(t *testing.T) {
 	address := newFolder(t).dev("--slots", "12").REST()
 	f.Write("weir.yaml", fmt.Sprintf(scalingProject, address, broker.Addr))
 	f.Write("stock.yaml", fmt.Sprintf(scalingFlow, service.URL))
-	f.applies("create stock")
+	f.applies("create stock, create shop")
 	client, err := api.NewClient(api.Options{Addresses: []string{address}})
 	rig.Check(t, err)
 
