@@ -63,7 +63,7 @@ func TestDatabaseLetters(t *testing.T) {
 	s := begin(t, Options{Lake: lake})
 	for _, tt := range []struct{ text, want string }{
 		{"create table Silver.orders as select 1 as id; create table if not exists silver.orders as select 2 as id", "Silver.orders is at version 0 silver.orders is at version 0"},
-		{"create schema if not exists SILVER; insert into SILVER.orders select 3; select sum(id) from silver.Orders", "there is a database SILVER already SILVER.orders is at version 1, 1 rows inserted 4"},
+		{"create schema if not exists SILVER; insert into SILVER.orders select 3; select sum(id) from silver.Orders", "database SILVER already exists SILVER.orders is at version 1, 1 rows inserted 4"},
 		{"create view silver.v as select max(id) as m from orders_not_there", ""},
 		{"create view silver.v as select max(id) as m from SILVER.orders; select m from sILVER.v; select silver.orders.id from silver.orders where id = 3", "silver.v is a view 3 3"},
 		{"use silver; select count(*) from orders; show tables in SILVER; show databases", "names without a database are those of silver 2 Silver.orders Silver.v Silver default"},

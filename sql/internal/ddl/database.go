@@ -19,7 +19,7 @@ func (x *Executor) CreateDatabase(ctx context.Context, n *syntax.CreateDatabase,
 	}
 	err = c.Create(ctx, catalog.Entry{Database: name})
 	if errors.Is(err, catalog.ErrExists) && n.IfNotExists {
-		return out.Done("there is a database "+name+" already", 0)
+		return out.Done("database "+name+" already exists", 0)
 	}
 	if errors.Is(err, catalog.ErrExists) {
 		return fmt.Errorf("%w: IF NOT EXISTS does not mind", err)
@@ -36,7 +36,7 @@ func (x *Executor) CreateDatabase(ctx context.Context, n *syntax.CreateDatabase,
 			return err
 		}
 	}
-	return out.Done("there is a database "+name, 0)
+	return out.Done("database "+name+" is created", 0)
 }
 
 // DropDatabase is DROP DATABASE [IF EXISTS] name [CASCADE].
