@@ -24,7 +24,9 @@ func (r Requests) Monthly(every time.Duration) float64 {
 // A Job has what decides a job's requests. It leaves out what lies in stores that charge nothing.
 type Job struct {
 	Checkpoints     bool
-	Inputs, Outputs int // tables
+	Inputs, Outputs int  // tables
+	Views           int  // how many of the outputs are materialized views
+	OtherSinks      bool // it has a sink that is not a view, in whichever system
 }
 
 // IdleMinute returns the requests of a minute without input: one for the journal, and the polling of each input.
@@ -33,9 +35,15 @@ func (j Job) IdleMinute() Requests {
 }
 
 // Checkpoint returns the requests of a checkpoint in which every table has changed, with their maintenance.
-// TestRequestCost in test/faults compares these averages with a real cluster.
+// TestRequestCost in test/faults compares the averages of views with a real cluster.
 func (j Job) Checkpoint() Requests {
-	return j.sum(Requests{Writes: 3.2, Reads: 0.4}, Requests{Reads: 3.5}, Requests{Writes: 2.2, Reads: 1})
+	engine := Requests{Writes: 3.2, Reads: 0.4}
+	if j.OtherSinks {
+		engine.Writes++ // the journal records at once that they have committed
+	}
+	r := j.sum(engine, Requests{Reads: 3.5}, Requests{Writes: 2.2, Reads: 1})
+	r.Writes += float64(j.Outputs - j.Views) // only views commit without a version checksum file
+	return r
 }
 
 func (j Job) sum(engine, input, output Requests) Requests {

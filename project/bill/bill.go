@@ -20,7 +20,11 @@ func OfJob(b api.Billing, name string, outputs []api.Output, interval time.Durat
 		seen[o.Dataset] = true // other views of the same job do not read its table
 		if o.Mode != api.WriteDeadLetters && billed(b, o.Dataset) {
 			j.Outputs++
+			if o.Mode == api.WriteView {
+				j.Views++
+			}
 		}
+		j.OtherSinks = j.OtherSinks || o.Mode != api.WriteView && o.Mode != api.WriteDeadLetters
 	}
 	for _, o := range outputs {
 		for _, in := range o.Inputs {

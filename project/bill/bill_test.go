@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ func TestOfJob(t *testing.T) {
 	}
 	for b, want := range map[api.Billing]cost.Job{
 		{}:                  {Outputs: 1},
-		{Checkpoints: true}: {Checkpoints: true, Outputs: 1},
+		{Checkpoints: true}: {Checkpoints: true, Outputs: 1, OtherSinks: true},
 		{Lake: true}:        {Inputs: 1, Outputs: 2},
 	} {
 		b.Interval = time.Hour
@@ -35,6 +36,23 @@ func TestOfJob(t *testing.T) {
 	}
 	if got := Sum([]api.JobCost{OfJob(api.Billing{}, "j", outputs[:1], 0, nil)}); got != nil {
 		t.Errorf("local folders cost %+v", got)
+	}
+}
+
+// Sinks that are not views share one more journal entry, and each of their tables gets a checksum file.
+func TestOtherSinksCostMore(t *testing.T) {
+	view := api.Output{Dataset: table("a"), Mode: api.WriteView}
+	plain := api.Output{Dataset: table("a"), Mode: api.WriteAppend}
+	topic := api.Output{Dataset: api.Dataset{Kind: api.TopicDataset}, Mode: api.WriteAppend}
+	letters := api.Output{Dataset: table("errors"), Mode: api.WriteDeadLetters}
+	busy := func(outputs ...api.Output) float64 {
+		return OfJob(api.Billing{Checkpoints: true, Lake: true}, "j", outputs, time.Second, nil).Busy
+	}
+	for want, outputs := range [][]api.Output{{view, letters}, {view, topic}, {plain, topic}} {
+		got := (busy(outputs...) - busy(view)) / cost.Requests{Writes: 1}.Monthly(time.Second)
+		if math.Abs(got-float64(want)) > 1e-6 {
+			t.Errorf("%+v take %v more PUTs than a view, want %d", outputs, got, want)
+		}
 	}
 }
 
