@@ -2,8 +2,11 @@ package jobmanager
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -39,6 +42,11 @@ func TestRescale(t *testing.T) {
 		if _, err := b.Rescale(context.Background(), id, 9); err == nil || !strings.Contains(err.Error(), "slots") {
 			t.Errorf("9 subtasks in 8 slots: %v", err)
 		}
+		for want, r := range map[string]Rescaling{"below 1": {}, "starts above": {Autoscale: &fsm.Autoscale{Min: 200}}} {
+			if _, err := b.RescaleWith(context.Background(), id, r); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
 		if i := b.phase(id, 0, fsm.Running); i.Attempt != last.Attempt {
 			t.Errorf("a refused rescale began attempt %d", i.Attempt)
 		}
@@ -64,6 +72,39 @@ func TestRescaleWithoutCheckpoint(t *testing.T) {
 		}
 		if i := b.phase(id, 0, fsm.Running); i.Attempt != 1 || i.Plan.Chain("count").Parallelism != 2 {
 			t.Errorf("attempt %d with plan %+v", i.Attempt, i.Plan.Chains)
+		}
+	})
+}
+
+// A rescale that is queued behind an upgrade applies to the new graph.
+func TestRescaleBehindUpgrade(t *testing.T) {
+	bubble(t, func(b *bench) {
+		id := b.submit(b.submission())
+		b.phase(id, 10*time.Second, fsm.Running)
+		var queued atomic.Bool
+		b.node.hook = func(_ *node, m control.Message) bool {
+			_, prepares := m.(control.Prepare)
+			return prepares && !queued.Load() // the upgrade waits until this message is repeated
+		}
+		next, done := b.submission(), make(chan error)
+		next.Replaces, next.Graph.Operators[0].Parallelism = id, 1
+		go func() {
+			_, err := b.Submit(context.Background(), next)
+			done <- err
+		}()
+		synctest.Wait()
+		go func() {
+			_, err := b.Rescale(context.Background(), id, 3)
+			done <- err
+		}()
+		synctest.Wait()
+		queued.Store(true)
+		if err := errors.Join(<-done, <-done); err != nil {
+			b.t.Fatal(err)
+		}
+		plan := b.phase(id, 10*time.Second, fsm.Running).Plan
+		if plan.Chain("in").Parallelism != 1 || plan.Chain("count").Parallelism != 3 {
+			t.Errorf("got %+v, want the upgrade's source with 1 subtask and count with 3", plan.Chains)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package jobmanager
 
 import (
+	"cmp"
 	"context"
 	"math"
 
@@ -30,21 +31,17 @@ func (m *Manager) RescaleWith(ctx context.Context, id dataflow.JobID, r Rescalin
 	if j == nil {
 		return checkpoint.Ref{}, m.noJob(id)
 	}
-	if err := m.checkAutoscale(r.Autoscale); err != nil {
-		return checkpoint.Ref{}, err
-	}
-	next, err := j.At(r.Autoscale.Clamp(r.Parallelism))
-	if err != nil {
+	if err := m.checkAutoscale(r.Autoscale, j.Plan.KeyGroups); err != nil {
 		return checkpoint.Ref{}, err
 	}
 	return m.ask(ctx, id, func(id int) job.Event {
-		return job.Rescale{ID: id, Plan: next.Plan, Autoscale: r.Autoscale, FromLast: r.FromLastCheckpoint}
+		return job.Rescale{ID: id, Parallelism: r.Parallelism, Autoscale: r.Autoscale, FromLast: r.FromLastCheckpoint}
 	})
 }
 
 // checkAutoscale refuses what the log would refuse only after the running attempt has ended.
-func (m *Manager) checkAutoscale(a *fsm.Autoscale) error {
-	if err := a.Validate(); err != nil || a == nil {
+func (m *Manager) checkAutoscale(a *fsm.Autoscale, keyGroups int) error {
+	if err := cmp.Or(a.Validate(), a.CheckKeyGroups(keyGroups)); err != nil || a == nil {
 		return err
 	}
 	return m.knows(fsm.Command{Rescale: &fsm.Rescale{Scaling: &fsm.Scaling{Bounds: a}}})

@@ -83,7 +83,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	if err := errors.Join(s.Options.Checkpoint.Validate(), s.Options.Restart.Validate()); err != nil {
 		return nil, err
 	}
-	if err := m.checkAutoscale(s.Options.Autoscale); err != nil {
+	if err := m.checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
 		return nil, err
 	}
 	if err := m.room(ctx, &plan, s.Together); err != nil {

@@ -534,7 +534,7 @@ func Span(text string) (time.Duration, error) {
 
 func (r *reader) parallelism(j *Job) func(*yaml.Node) {
 	return func(n *yaml.Node) {
-		if !strings.HasPrefix(n.Value, "auto") {
+		if _, err := strconv.Atoi(n.Value); err == nil {
 			r.whole(&j.Parallelism, 1)(n)
 			return
 		}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/dataflow"
 )
 
 // Autoscale lets the job manager choose the default parallelism of a job. A zero field means its default.
@@ -25,8 +27,18 @@ func (a *Autoscale) Validate() error {
 	case a == nil:
 	case a.Min < 0 || a.Max < 0 || a.Max > 0 && a.Max < a.Min:
 		return fmt.Errorf("autoscaling from %d to %d: want positive bounds, the lower one first", a.Min, a.Max)
+	case max(a.Min, a.Max) > dataflow.MaxKeyGroups:
+		return fmt.Errorf("autoscaling with a bound of %d: want at most %d", max(a.Min, a.Max), dataflow.MaxKeyGroups)
 	case a.Window != 0 && (a.Window < minWindow || a.Window > time.Hour):
 		return fmt.Errorf("autoscaling with a window of %v: want %v to 1h", a.Window, minWindow)
+	}
+	return nil
+}
+
+// CheckKeyGroups refuses a lower bound that a job with n key groups cannot reach. a may be nil.
+func (a *Autoscale) CheckKeyGroups(n int) error {
+	if a != nil && a.Min > n {
+		return fmt.Errorf("parallelism %v starts above the job's %d key groups: reduce the lower bound", a, n)
 	}
 	return nil
 }
@@ -60,6 +72,9 @@ var errParallelism = errors.New("want a number, auto, auto:MIN-MAX or auto:MIN-M
 func ParseAutoscale(text string) (*Autoscale, error) {
 	parts := strings.Split(text, ":")
 	a, valid, rest := new(Autoscale), parts[0] == "auto", parts[1:]
+	if !valid && strings.EqualFold(parts[0], "auto") {
+		return nil, errors.New("write auto in lower case")
+	}
 	bound := func(text string) int {
 		n, err := strconv.Atoi(text)
 		valid = valid && err == nil && n > 0

@@ -535,7 +535,14 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 		return Result{Err: err}
 	}
 	n := c.Job
-	m.s.Pipelines[j.Pipeline].note(handoverOf(j, at, &n.Plan, true))
+	h := handoverOf(j, at, &n.Plan, true)
+	if j.Options.Autoscale != nil && n.Options.Autoscale == nil {
+		if h.Text != "" {
+			h.Text += ": "
+		}
+		h.Text += AutoscalingOff
+	}
+	m.s.Pipelines[j.Pipeline].note(h)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
 	j.Settings = n.Settings
 	j.Scaling.Upgraded = j.Scaling.From != 0

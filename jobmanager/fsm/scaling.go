@@ -26,6 +26,9 @@ type ScalingLimit struct {
 	Reason string         `json:"reason"`
 }
 
+// AutoscalingOff is what a job's history says when a fixed parallelism has replaced autoscaling.
+const AutoscalingOff = "autoscaling was turned off"
+
 const notRescaled = "not rescaled"
 
 // HasNoted reports whether the history has a limit since the job's last handover.

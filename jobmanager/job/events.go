@@ -43,10 +43,11 @@ type (
 	}
 	// Rescale hands the job over to an attempt with another plan.
 	Rescale struct {
-		ID        int
-		Plan      dataflow.Plan
-		Autoscale *fsm.Autoscale // if set, it takes the place of Plan
-		FromLast  bool           // it need not wait for a stalled checkpoint
+		ID          int
+		Parallelism int            // the new default, for the graph that the job has when the request gets its turn
+		Autoscale   *fsm.Autoscale // if set, it takes the place of Parallelism
+		Plan        dataflow.Plan  // likewise, for simulations that rescale each operator separately
+		FromLast    bool           // it need not wait for a stalled checkpoint
 	}
 	// Upgrade hands the job over to other code and settings, those of Job, or with Trial tells
 	// whether the nodes could run them.

@@ -98,10 +98,18 @@ func (d *Driver) shrink() bool {
 func (d *Driver) rescale(ev Rescale) {
 	n := &handover{asked: ev.ID, job: *d.job, fromLast: ev.FromLast}
 	n.job.Plan, n.job.Options.Autoscale = ev.Plan, ev.Autoscale
+	if ev.Autoscale == nil && ev.Plan.Chains == nil {
+		next, err := d.job.At(ev.Parallelism)
+		if err != nil {
+			d.reply(ev.ID, checkpoint.Ref{}, err)
+			return
+		}
+		n.job.Plan = next.Plan
+	}
 	if ev.Autoscale != nil {
 		n.scaling = &fsm.Scaling{Bounds: ev.Autoscale, Reason: "the parallelism was set to " + ev.Autoscale.String()}
 	} else if d.job.Options.Autoscale != nil {
-		n.scaling = &fsm.Scaling{Reason: "autoscaling was turned off"}
+		n.scaling = &fsm.Scaling{Reason: fsm.AutoscalingOff}
 	}
 	d.handOverAsked(n)
 }

@@ -237,7 +237,8 @@ func TestPeriodicLoad(t *testing.T) {
 
 func TestAutoscalingAndOtherChanges(t *testing.T) {
 	s := newLoadSim(t, 1, workload{bounds: fsm.Autoscale{Max: 6}})
-	first := *s.job()
+	first, fixed := *s.job(), *s.job()
+	fixed.Options.Autoscale = nil
 	s.run(4000, 10*time.Minute)
 	for _, tt := range []struct {
 		name    string
@@ -249,7 +250,9 @@ func TestAutoscalingAndOtherChanges(t *testing.T) {
 		{"an upgrade that was planned earlier", job.Upgrade{ID: 1, Job: first}, 4000, 6, "upgraded: \n"},
 		{"a lower bound", job.Rescale{ID: 2, Autoscale: &fsm.Autoscale{Max: 5}}, 3000, 5, "6 to 5: the parallelism was set"},
 		{"a lost node", job.Nodes{Nodes: []job.Node{{Name: "b", Slots: 3}}}, 2000, 3, "5 to 3: the cluster has lost slots"},
-		{"a number", job.Rescale{ID: 3, Plan: first.Plan}, 4000, 1, "3 to 1: autoscaling was turned off"},
+		{"a number", job.Rescale{ID: 3, Parallelism: 1}, 4000, 1, "3 to 1: autoscaling was turned off"},
+		{"auto again", job.Rescale{ID: 4, Autoscale: &fsm.Autoscale{Max: 1}}, 0, 1, "was set to auto:1-1"},
+		{"an upgrade with a number", job.Upgrade{ID: 5, Job: fixed}, 0, 1, "upgraded: autoscaling was turned off"},
 	} {
 		s.step(tt.event)
 		s.run(tt.rate, 3*time.Minute)

@@ -182,7 +182,7 @@ func (r *reader) jobs(to map[string]Job) func(*yaml.Node) {
 
 func (r *reader) parallelism(j *Job) func(*yaml.Node) {
 	return func(n *yaml.Node) {
-		if !strings.HasPrefix(n.Value, "auto") {
+		if _, err := strconv.Atoi(n.Value); err == nil {
 			r.count(&j.Parallelism)(n)
 			return
 		}
