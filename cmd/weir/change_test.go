@@ -46,9 +46,12 @@ func TestFlowChanges(t *testing.T) {
 	}
 	version("shop", "sales: count()")
 	c.refuses(`there is no savepoint "23": give --restore the path`, "run", file, "-s", "23")
-	c.ok("run", file)
+	c.ok("run", file, "-p", "auto:1-1")
 	give(100)
-	c.ok("rescale", "shops", "-p", "3")
+	const off = "autoscaling of shops is now off"
+	if _, said, err := c.weir("rescale", "shops", "-p", "3"); err != nil || !strings.Contains(said, off) {
+		t.Fatalf("weir rescale said %q: %v", said, err)
+	}
 	give(40)
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); !strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("that rows of the folder waited is not noted: %q", notes)
@@ -56,7 +59,9 @@ func TestFlowChanges(t *testing.T) {
 	version("[shop, till]", "sales: count()")
 	c.refuses("operator \"hours\"", "upgrade", "shops", file)
 	version("shop", "sales: count(), last: max(till)")
-	c.ok("upgrade", "shops", file)
+	if _, said, err := c.weir("upgrade", "shops", file); err != nil || strings.Contains(said, off) {
+		t.Fatalf("weir upgrade said %q: %v", said, err)
+	}
 	give(60)
 	if notes := strings.Join(c.Jobs.Jobs()[0].Notes, "\n"); strings.Contains(notes, "attempt 2: ") {
 		t.Errorf("the upgrade is shown with notes of before: %q", notes)

@@ -1,8 +1,10 @@
 package job
 
 import (
+	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -90,6 +92,7 @@ now on. A number turns that off again.`,
 			if err != nil {
 				return err
 			}
+			noteFixedParallelism(cmd.Context(), c, string(s.Job), to.Parallelism)
 			return c.Print(s, func(w io.Writer) {
 				from := "its start"
 				if s.Epoch != 0 {
@@ -102,6 +105,17 @@ now on. A number turns that off again.`,
 	cli.AddFromLastCheckpoint(cmd.Flags(), &to.FromLastCheckpoint)
 	cli.AddParallelism(cmd.Flags(), &to.Parallelism, &auto, 0, "new default parallelism of operators")
 	return cmd
+}
+
+// noteFixedParallelism tells the user if the parallelism that a job has just been given has turned autoscaling off.
+func noteFixedParallelism(ctx context.Context, c *client.Conn, job string, parallelism int) {
+	if parallelism == 0 {
+		return
+	}
+	j, err := c.Job(ctx, job) // the change is made, so a failure here does not fail the command
+	if n := len(j.Handovers); err == nil && n > 0 && strings.HasSuffix(j.Handovers[n-1].Text, fsm.AutoscalingOff) {
+		c.Progress.Linef("autoscaling of %s is now off: weir rescale %[1]s -p auto:MIN-MAX turns it on again", j.Pipeline)
+	}
 }
 
 func checkpointCommand(c *client.Conn) *cobra.Command {

@@ -98,6 +98,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 				}
 				if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
 					c.Progress.Linef("%s is upgraded to this version and keeps its state", j.ID)
+					noteFixedParallelism(cmd.Context(), c, id, req.Parallelism)
 				} else if j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
 					c.Progress.Linef("%s %v", j.ID, j.Resumed)
 				}

@@ -38,6 +38,7 @@ in one commit. The command waits for that, but the rebuild also continues withou
 			session.Configure(args[1], &req)
 			made, err := session.Upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
 			if err == nil {
+				noteFixedParallelism(cmd.Context(), c, string(made.Job), req.Parallelism)
 				err = session.Reschedule(cmd.Context(), args[1], string(made.Job))
 			}
 			if err == nil && !detach {

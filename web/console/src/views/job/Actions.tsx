@@ -67,6 +67,7 @@ function Rescale({ job, onClose }: Props): ReactNode {
         The job takes a checkpoint, and continues from it with {plural(parallelism || now, "subtask")} for each step
         that has no fixed parallelism. Its state is spread over them.
       </p>
+      {job.options.autoscale && <Notice>A fixed parallelism turns autoscaling off for this job.</Notice>}
       {project && (
         <Notice>
           The job belongs to the project {project}. Set its parallelism in weir.yaml too, or a later weir apply may
