@@ -260,21 +260,32 @@ func (l *loader) configureJobs() {
 	for _, j := range l.Jobs {
 		shared, own := l.Config.Jobs[j.Name], l.Environment.Jobs[j.Name]
 		j.options = config.Job{CheckpointInterval: cmp.Or(own.CheckpointInterval, shared.CheckpointInterval)}
-		j.options.Parallelism, j.options.Autoscale = own.Parallelism, own.Autoscale
 		if own.Parallelism == 0 && own.Autoscale == nil {
-			j.options.Parallelism, j.options.Autoscale = shared.Parallelism, shared.Autoscale
+			own = shared
 		}
-		uses := map[string]bool{}
-		for _, d := range datasetsOf(j.Outputs) {
-			uses[cmp.Or(d.Connection, "default")] = uses[cmp.Or(d.Connection, "default")] || d.Kind != api.TableDataset
+		j.options.Parallelism, j.options.Autoscale = own.Parallelism, own.Autoscale
+		if auto := own.Autoscale; auto != nil && max(auto.Min, auto.Max) > dataflow.DefaultKeyGroups {
+			l.Warnings = append(l.Warnings, l.Config.Fault(own.Position, "parallelism %v exceeds the %d key groups "+
+				"that a job has by default: reduce it, unless %s was first run with a higher --max-parallelism",
+				auto, dataflow.DefaultKeyGroups, j.Name))
 		}
-		j.settings = map[string]string{}
-		for key, value := range l.Settings {
-			if parts := strings.SplitN(key, ".", 4); parts[0] == "connections" && uses[parts[2]] {
-				j.settings[key] = value
-			}
+		j.settings = j.connectionsIn(l.Settings)
+	}
+}
+
+// connectionsIn returns the settings of the connections that a job uses.
+func (j *Job) connectionsIn(settings map[string]string) map[string]string {
+	uses := map[string]bool{}
+	for _, d := range datasetsOf(j.Outputs) {
+		uses[cmp.Or(d.Connection, "default")] = uses[cmp.Or(d.Connection, "default")] || d.Kind != api.TableDataset
+	}
+	used := map[string]string{}
+	for key, value := range settings {
+		if parts := strings.SplitN(key, ".", 4); len(parts) > 2 && parts[0] == "connections" && uses[parts[2]] {
+			used[key] = value
 		}
 	}
+	return used
 }
 
 // lendKafka lets the broker of weir dev stand for the Kafka connections that the environment config.Dev lacks.

@@ -344,6 +344,11 @@ func (p *Plan) planRecord() {
 	if p.before.Revision > 0 {
 		s.Details = append(s.Details, changesOfSQL(p.before.SQL, now.SQL)...)
 	}
+	for _, j := range p.project.Jobs {
+		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.job == j && s.submit }) {
+			s.Details = append(s.Details, p.changedGoals(j)...)
+		}
+	}
 	switch {
 	case len(p.Steps) > 0 || s.Details != nil || len(now.Resources) == 0:
 	case p.before.State != api.Applied:
@@ -351,7 +356,7 @@ func (p *Plan) planRecord() {
 	case digestOf(p.before.SQL) != digestOf(now.SQL):
 		s.Details = []string{"the functions or the parameters of the SQL editor"}
 	case digestOf(p.before.Resources) != digestOf(now.Resources):
-		s.Details = []string{"the files, the lineage or the freshness goals of its resources"}
+		s.Details = []string{"the files or the lineage of its resources"}
 	}
 	if s.Details != nil {
 		p.add(s)
@@ -361,15 +366,9 @@ func (p *Plan) planRecord() {
 // changesOfSQL describes how the language of a project changes. Both may be nil.
 func changesOfSQL(before, now *api.ProjectSQL) (details []string) {
 	before, now = cmp.Or(before, new(api.ProjectSQL)), cmp.Or(now, new(api.ProjectSQL))
-	compare := func(key string, before, now any) {
-		if before != now {
-			details = append(details, fmt.Sprintf("%s changes from %v to %v", key, before, now))
-		}
-	}
-	compare("dialect", cmp.Or(before.Dialect, "none"), cmp.Or(now.Dialect, "none"))
-	compare("ansi", !before.NonANSI, !now.NonANSI)
-	compare("time_zone", cmp.Or(before.TimeZone, "UTC"), cmp.Or(now.TimeZone, "UTC"))
-	return details
+	details = appendChange(details, "dialect", cmp.Or(before.Dialect, "none"), cmp.Or(now.Dialect, "none"))
+	details = appendChange(details, "ansi", !before.NonANSI, !now.NonANSI)
+	return appendChange(details, "time_zone", cmp.Or(before.TimeZone, "UTC"), cmp.Or(now.TimeZone, "UTC"))
 }
 
 // record returns the record of the project, in which each resource has the digest that it had before.

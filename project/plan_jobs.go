@@ -27,6 +27,10 @@ func (p *Plan) planJobs(ctx context.Context) error {
 		if err := p.planJob(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
+		p.describeOptions(s)
+		if err := p.checkBounds(ctx, s); err != nil {
+			return fmt.Errorf("%s: %w", j.File, err)
+		}
 		p.takeOutputs(s)
 		p.moveOutputs(s)
 		if err := p.planRebuild(ctx, s); err != nil {
@@ -85,10 +89,8 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	case hasReadAll(running):
 	case !s.live:
 		s.Action, s.submit, s.Details = Start, true, append(s.Details, fmt.Sprintf("it is %s, and resumes from its last checkpoint if it has one", running.Phase))
-	case differs:
+	case differs || options != j.optionsDigest():
 		s.Action, s.submit = Change, true
-	case options != j.optionsDigest():
-		s.Action, s.submit, s.Details = Change, true, []string{"its connections or options have changed"}
 	}
 	if views := sqljob.Rebuilding(&running.Plan.Graph); views != nil && !differs {
 		s.Action, s.awaits, s.Details = Rebuild, true, append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
