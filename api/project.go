@@ -133,6 +133,7 @@ const (
 type Input struct {
 	Dataset     Dataset `json:"dataset"`
 	AppendsOnly bool    `json:"appends_only,omitempty" doc:"The job cannot read on when the rows of this table are replaced."`
+	Lookup      bool    `json:"lookup,omitempty" doc:"It is only looked up. Set only in projects with a freshness goal."`
 }
 
 // A ColumnLineage says which columns the values of an output's column are computed from.

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -49,6 +50,26 @@ func TestLagReachesAllDependents(t *testing.T) {
 			if got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
+		}
+	}
+}
+
+func TestLagLeavesOutLookupTables(t *testing.T) {
+	for lookup, want := range map[bool]time.Duration{false: time.Hour, true: 0} {
+		p, f := shop(), healthy()
+		silver := &p.Resources[2].Outputs[0]
+		silver.Inputs[0].Lookup = lookup
+		for name, j := range f.Jobs {
+			j.ID, j.Observed = dataflow.JobID(name), j.Changed
+			if name == "ingest" {
+				j.Phase = fsm.Canceled
+			}
+			f.Jobs[name] = j
+		}
+		rows := status.Lags([]*api.Project{p}, f, nil)
+		i := slices.IndexFunc(rows, func(d api.DatasetStatus) bool { return d.Dataset == silver.Dataset })
+		if got := *rows[i].EndToEndLag; got != want {
+			t.Errorf("with Lookup %t the lag is %v, want %v", lookup, got, want)
 		}
 	}
 }

@@ -2,9 +2,12 @@ package project
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/sqljob"
@@ -64,6 +67,30 @@ func TestRemovingAGoalResetsIntervalsAndRebuildsNothing(t *testing.T) {
 		new(Plan).resetInterval(s, applied)
 		if got := s.request.Options.Checkpoint.Interval; got != checkpoint.DefaultInterval || applied == j.optionsDigest() {
 			t.Errorf("%s gets the interval %v, and its options change from %q to %q", j.Name, got, applied, j.optionsDigest())
+		}
+	}
+}
+
+func TestLookupTablesTakeNoShareOfAGoal(t *testing.T) {
+	const view = `CREATE TABLE t (id BIGINT, now AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'orders');
+		CREATE MATERIALIZED VIEW v AS SELECT t.id FROM t JOIN ref.ids FOR SYSTEM_TIME AS OF t.now AS r ON r.id = t.id`
+	const flow = "flow: z\nsource: {delta: bronze.orders}\nsink: {delta: v}\n" +
+		"steps: [{name: e, enrich: {table: ref.ids, by: id, add: {n: long}}}, {select: [n]}]"
+	for _, tt := range []struct {
+		goal, file, text string
+		interval         time.Duration
+		marked           bool
+	}{
+		{"freshness: 1m", "z.sql", view, 54 * time.Second, true},
+		{"freshness: 1m", "z.yaml", flow, 54 * time.Second, true},
+		{"freshness: 1m", "z.sql", view + " UNION ALL SELECT id FROM ref.ids", 26 * time.Second, false},
+		{"", "z.sql", view, 0, false}, // older clusters refuse the mark
+	} {
+		const external = "external: {ref.ids: {columns: {id: long, n: long}}}\n"
+		p := mustLoad(t, files{config.FileName: projectFile + external + tt.goal, tt.file: tt.text})
+		marked := slices.ContainsFunc(p.Resources()[2].Outputs[0].Inputs, func(in api.Input) bool { return in.Lookup })
+		if got := p.Request(p.Jobs[1]).Options.Checkpoint.Interval; got != tt.interval || marked != tt.marked {
+			t.Errorf("got %v and %t, want %+v", got, marked, tt)
 		}
 	}
 }

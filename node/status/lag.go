@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -80,7 +81,9 @@ func (l *lags) of(d api.Dataset) lag {
 		if j := l.facts.Jobs[w.Resource.Name]; isStreamed(w) && !j.hasReadAll() {
 			found = found.and(l.within(w.Resource.Name, d))
 			for _, in := range l.graph.Inputs(w) {
-				found = found.and(l.of(in))
+				if !slices.ContainsFunc(w.Output.Inputs, func(i api.Input) bool { return i.Dataset == in && i.Lookup }) {
+					found = found.and(l.of(in))
+				}
 			}
 		}
 	}

@@ -60,6 +60,11 @@ type output struct {
 	job *job
 }
 
+// streamed returns the inputs whose changes reach an output. A change of a lookup table changes none of its rows.
+func streamed(o *api.Output) []api.Input {
+	return slices.DeleteFunc(slices.Clone(o.Inputs), func(in api.Input) bool { return in.Lookup })
+}
+
 // commitsWith reports whether o gets the rows of an input within its job, and not from a table.
 func (o *output) commitsWith(input *output) bool {
 	return input.job == o.job && input.Mode == api.WriteView
@@ -77,7 +82,8 @@ func Solve(jobs []Job) (choices []Choice, misses []Miss) {
 	s := newSolver(jobs)
 	goals := slices.DeleteFunc(slices.Clone(s.outputs), func(o *output) bool { return o.Freshness == 0 })
 	slices.SortStableFunc(goals, func(a, b *output) int { return cmp.Compare(a.Freshness, b.Freshness) })
-	served := s.upstream(goals...)
+	// An output that is looked up on the way to a goal does not count as one without a goal.
+	served := s.reach(goals, func(o *api.Output) []api.Input { return o.Inputs })
 	for o := range s.upstream(slices.DeleteFunc(slices.Clone(s.outputs), func(o *output) bool { return served[o] })...) {
 		o.job.most = min(o.job.most, model.DefaultCheckpointInterval)
 	}
@@ -120,7 +126,7 @@ func newSolver(jobs []Job) *solver {
 		j.follows = s.onlyWriter(j)
 	}
 	for _, o := range s.outputs {
-		for _, in := range o.Inputs {
+		for _, in := range streamed(o.Output) {
 			if in.Dataset.Kind == api.TableDataset && !slices.ContainsFunc(s.writers[in.Dataset], o.commitsWith) {
 				o.job.readsTables = true
 			}
@@ -132,7 +138,7 @@ func newSolver(jobs []Job) *solver {
 // onlyWriter returns the value of j.follows.
 func (s *solver) onlyWriter(j *job) (only *job) {
 	for _, o := range j.Outputs {
-		for _, in := range o.Inputs {
+		for _, in := range streamed(&o) {
 			switch writers := s.writers[in.Dataset]; {
 			case len(writers) != 1 || in.Dataset.Kind != api.TableDataset:
 				return nil
@@ -147,13 +153,16 @@ func (s *solver) onlyWriter(j *job) (only *job) {
 	return only
 }
 
-// upstream returns some outputs and all that they are computed from.
-func (s *solver) upstream(of ...*output) map[*output]bool {
+// upstream returns some outputs and all whose changes reach them.
+func (s *solver) upstream(of ...*output) map[*output]bool { return s.reach(of, streamed) }
+
+// reach returns some outputs and the writers of their inputs, recursively.
+func (s *solver) reach(of []*output, inputs func(*api.Output) []api.Input) map[*output]bool {
 	all := map[*output]bool{}
 	for next := slices.Clone(of); len(next) > 0; next = next[1:] {
 		if o := next[0]; !all[o] {
 			all[o] = true
-			for _, in := range o.Inputs {
+			for _, in := range inputs(o.Output) {
 				next = append(next, s.writers[in.Dataset]...)
 			}
 		}
@@ -218,7 +227,7 @@ func (s *solver) lag(of *output, interval func(*job) time.Duration) time.Duratio
 			own = commitTime
 		}
 		most = own
-		for _, in := range o.Inputs {
+		for _, in := range streamed(o.Output) {
 			isTable, writers := in.Dataset.Kind == api.TableDataset, s.writers[in.Dataset]
 			if isTable && writers == nil {
 				most = max(most, min(max(every, time.Second), longestPoll)+own)

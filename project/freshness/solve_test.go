@@ -10,7 +10,7 @@ import (
 )
 
 // jobsOf reads jobs that are separated by semicolons, with outputs "NAME INPUT.. [goal=D] [every=D]" that are separated
-// by commas. A job is named after its first output. Names in capitals are topics.
+// by commas. A job is named after its first output. Names in capitals are topics, and ?NAME is a lookup table.
 func jobsOf(text string) (jobs []Job) {
 	dataset := func(name string) (api.Dataset, api.WriteMode) {
 		if name == strings.ToUpper(name) {
@@ -32,8 +32,8 @@ func jobsOf(text string) (jobs []Job) {
 				case "every":
 					j.Interval = d
 				default:
-					in, _ := dataset(word)
-					o.Inputs = append(o.Inputs, api.Input{Dataset: in})
+					in, _ := dataset(strings.TrimPrefix(word, "?"))
+					o.Inputs = append(o.Inputs, api.Input{Dataset: in, Lookup: word[0] == '?'})
 				}
 			}
 			j.Outputs = append(j.Outputs, o)
@@ -53,6 +53,10 @@ func TestSolve(t *testing.T) {
 		{"a join waits again", "a T; b T; c a b goal=1m", "a=26s b=26s c=26s", ""},
 		{"an outside table is polled", "a x goal=1m", "a=26s", ""},
 		{"a view without a goal is not delayed", "a T; b a goal=1h; c a", "a=10s b=47m0s", ""},
+		{"an outside lookup table", "a T ?x goal=1m", "a=54s", ""},
+		{"a lookup table keeps its own goal", "a T; d U goal=1h; b a ?d goal=1m; c T ?d", "a=54s d=54m0s b=54s", ""},
+		{"a lookup table without a goal", "a T; d a; b a ?d goal=1m", "a=54s b=54s", ""},
+		{"a lookup table of the same job", "d U, b T ?d goal=1m", "d=54s", ""},
 		{"bounds", "a T goal=48h; U T goal=48h", "a=1h0m0s U=5m0s", ""},
 		{"an explicit interval that fits", "a T every=50s; b a goal=1m", "a=50s b=50s", ""},
 		{"a conflict", "a T every=5m; b a goal=1m", "a=5m0s b=54s", "5m1s, because of the checkpoint interval of a (5m0s)"},

@@ -48,13 +48,15 @@ func (o origins) member(name string) origins {
 	return union(refs)
 }
 
-// joinInputs returns inputs in order and each once. One takes only appends if any of its readers does.
+// joinInputs returns inputs in order and each once. One takes only appends if any of its readers does, and is a
+// lookup table if it is one for all of them.
 func joinInputs(all ...[]api.Input) (joined []api.Input) {
 	inputs := slices.Concat(all...)
 	slices.SortFunc(inputs, func(a, b api.Input) int { return a.Dataset.Compare(b.Dataset) })
 	for _, in := range inputs {
 		if last := len(joined) - 1; last >= 0 && joined[last].Dataset == in.Dataset {
 			joined[last].AppendsOnly = joined[last].AppendsOnly || in.AppendsOnly
+			joined[last].Lookup = joined[last].Lookup && in.Lookup
 		} else {
 			joined = append(joined, in)
 		}
@@ -67,6 +69,15 @@ func inputsOf(appendsOnly bool, datasets ...api.Dataset) (all []api.Input) {
 		all = append(all, api.Input{Dataset: d, AppendsOnly: appendsOnly})
 	}
 	return joinInputs(all)
+}
+
+// asLookups returns a copy of some inputs for a reader that only looks rows up in them.
+func asLookups(inputs []api.Input) []api.Input {
+	inputs = slices.Clone(inputs)
+	for i := range inputs {
+		inputs[i].Lookup = true
+	}
+	return inputs
 }
 
 // An outputSet has one output for each dataset, in the order in which they were first written.

@@ -147,8 +147,10 @@ func (t *tracer) compute(n *plan.Node) *rows {
 	case plan.Branch, plan.Contenders, plan.Deduplicate, plan.Expect, plan.Filter, plan.FirstRow, plan.Materialize, plan.Normalize,
 		plan.OnlyDeclared, plan.Repeat, plan.Route, plan.Sample, plan.Sort, plan.Spread, plan.Throttle, plan.Upserts, plan.Versions, plan.Write:
 		// These choose or repeat rows.
-	case plan.IntervalJoin, plan.Join, plan.LookupJoin, plan.TemporalJoin, plan.Union, plan.WindowJoin:
+	case plan.IntervalJoin, plan.Join, plan.TemporalJoin, plan.Union, plan.WindowJoin:
 		// The two sides of a join have no name in common.
+	case plan.LookupJoin:
+		out.inputs = joinInputs(t.input(n.Inputs[0]).inputs, asLookups(t.input(n.Inputs[1]).inputs))
 	case plan.Input, plan.Mirror, plan.Provenance, plan.Values:
 		// Their own columns come from no dataset.
 	case plan.Scan:
@@ -160,7 +162,7 @@ func (t *tracer) compute(n *plan.Node) *rows {
 		if op.Query != nil { // only the database knows which tables that reads
 			found = rowsOf(op.Add, false)
 		}
-		out.inputs = joinInputs(in.inputs, found.inputs)
+		out.inputs = joinInputs(in.inputs, asLookups(found.inputs))
 		maps.Copy(out.columns, found.columns)
 	case plan.Project:
 		for _, c := range op.Columns {

@@ -82,7 +82,7 @@ func (p *planner) add(table api.Dataset) {
 		case o.Mode == api.WriteDeadLetters:
 		case o.Dataset.Kind == api.TableDataset:
 			p.add(o.Dataset)
-		case slices.Contains(o.Inputs, api.Input{Dataset: table, AppendsOnly: true}):
+		case slices.ContainsFunc(o.Inputs, func(in api.Input) bool { return in.Dataset == table && in.AppendsOnly }):
 			p.refusals = append(p.refusals, CannotFollow(w.Resource.Name, o.Dataset.String(), table.String()))
 		default:
 			p.followers[o.Dataset] = true
