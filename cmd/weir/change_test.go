@@ -30,15 +30,9 @@ func TestFlowChanges(t *testing.T) {
 			fmt.Fprintf(&text, "{\"shop\":\"%c\",\"till\":%d,\"at\":\"2026-03-01T12:%02d:00Z\"}\n", 'a'+i%2, i, i%60)
 		}
 		name, then := filepath.Join(in, fmt.Sprint(n, ".jsonl")), time.Now().Add(-time.Minute)
-		if err := os.WriteFile(name+"x", []byte(text.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Chtimes(name+"x", then, then); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(name+"x", name); err != nil {
-			t.Fatal(err)
-		}
+		next := c.write("next", text.String()) // outside the folder that the job watches
+		c.must(os.Chtimes(next, then, then))
+		c.must(os.Rename(next, name))
 		c.eventually("the deletion of the input", func() bool {
 			_, err := os.Stat(name)
 			return os.IsNotExist(err)

@@ -9,7 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -100,16 +102,27 @@ func TestSilentJobManager(t *testing.T) {
 
 // One that answers, and knows of no leader, says more than those that are away, wherever it stands in the list.
 func TestNoMajority(t *testing.T) {
-	left := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		api.Errorf(api.Unavailable, "no job manager leads").Write(w)
-	}))
-	defer left.Close()
-	gone := httptest.NewServer(nil)
-	gone.Close()
-	c := connTo(left.URL+","+gone.URL, 300*time.Millisecond)
-	if err := c.Reach(t.Context()); !errors.Is(err, api.Unavailable) {
-		t.Errorf("error %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		o := api.Options{Addresses: []string{"left:1", "gone:1"}, Transport: lastJobManager("left:1")}
+		c := &client.Conn{Target: new(target.Target), API: must(api.NewClient(o))}
+		if err := c.Reach(t.Context()); !errors.Is(err, api.Unavailable) {
+			t.Errorf("error %v", err)
+		}
+	})
+}
+
+// A lastJobManager is a network on which only this address answers, and it knows no leader.
+type lastJobManager string
+
+func (address lastJobManager) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host != string(address) {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
+	w := httptest.NewRecorder()
+	api.Errorf(api.Unavailable, "no job manager leads").Write(w)
+	response := w.Result()
+	response.Request = r
+	return response, nil
 }
 
 // The port of members is told from that of users.

@@ -46,7 +46,11 @@ func TestJobsFollowRotatedSecrets(t *testing.T) {
 		}
 	}()
 	dir := t.TempDir()
-	put := func(name, value string) { rig.Check(t, os.WriteFile(filepath.Join(dir, name), []byte(value), 0o600)) }
+	put := func(name, value string) { // atomically, so that no job reads an empty secret
+		next := filepath.Join(dir, "next")
+		rig.Check(t, os.WriteFile(next, []byte(value), 0o600))
+		rig.Check(t, os.Rename(next, filepath.Join(dir, name)))
+	}
 	put("key", "first-value")
 	put("twin", "first-value")
 	c := startRig(t, node.Options{Secrets: secret.New(dir), CheckpointInterval: 100 * time.Millisecond})

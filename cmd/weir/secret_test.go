@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,15 +25,15 @@ import (
 )
 
 // canaryJob uses its password as jobs do that say too much: it is in the log, the description
-// of an operator and, after some checkpoints, a panic.
-func canaryJob(g *stream.Graph) error {
+// of an operator and, once fail is set, a panic.
+func canaryJob(g *stream.Graph, fail *atomic.Bool) error {
 	password := stream.Param(g, "password", "")
 	rows := stream.Read(g, "numbers", gen.Sequence(1<<40, saleOf, gen.Rate(1000))).Describe("logs in with " + password)
 	seen := stream.Map(rows, "log in", func(s sale) sale {
 		if s.Cents == 100 {
 			slog.Warn("logging in", "password", password, "url", "db://me:"+password+"@host")
 		}
-		if s.Cents == 2000 {
+		if s.Cents >= 2000 && fail.Load() {
 			panic("no login with " + password)
 		}
 		return s
@@ -63,7 +64,9 @@ func TestSecretsAreNotTold(t *testing.T) {
 // canaryRun returns where canary is after a run of canaryJob.
 func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 	settings := map[string]string{"connections.kafka.other.sasl.password": param}
-	c := newRig(t, node.Options{Jobs: map[string]node.Build{"canary": canaryJob}, Settings: settings})
+	var fail atomic.Bool
+	build := func(g *stream.Graph) error { return canaryJob(g, &fail) }
+	c := newRig(t, node.Options{Jobs: map[string]node.Build{"canary": build}, Settings: settings})
 	c.startLogging(secrets)
 	api, dir := c.api, c.dir
 	body, err := json.Marshal(jobmanager.Request{Pack: "canary", Params: map[string]string{"password": param}, Options: fsm.Options{MaxRestarts: -1, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
@@ -75,6 +78,8 @@ func canaryRun(t *testing.T, secrets, param, canary string) (places []string) {
 		t.Fatalf("POST /jobs: %d %s", w.Code, w.Body)
 	}
 	job := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
+	c.eventually("a checkpoint", func() bool { return len(job().Epochs) > 0 })
+	fail.Store(true)
 	c.eventually("the end of the job", func() bool { return job().Phase.Terminal() })
 	if j := job(); j.Phase != fsm.Failed || !strings.Contains(j.Reason, "no login with") || len(j.Epochs) == 0 {
 		t.Fatalf("the job is %s with %d checkpoints: %s", j.Phase, len(j.Epochs), j.Reason)
