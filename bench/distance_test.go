@@ -9,7 +9,10 @@ import (
 // The time of a processCluster has that of processes which others started, also when they are over.
 func TestClusterCPUTime(t *testing.T) {
 	const work = "i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done"
-	for name, script := range map[string]string{"one that lives": "sh -c '" + work + "; echo; read x' & wait", "one that is over": "sh -c '" + work + "'; echo; read x"} {
+	for name, script := range map[string]string{
+		"one that lives":   "sh -c '" + work + "; echo; read x'; true",
+		"one that is over": "sh -c '" + work + "'; echo; read x",
+	} {
 		cmd := exec.Command("sh", "-c", script)
 		in, err := cmd.StdinPipe()
 		if err != nil {

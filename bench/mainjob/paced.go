@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -74,7 +75,12 @@ func Pace(ctx context.Context, o PacedOptions) (l Latencies, err error) {
 	if o.Committed {
 		isolation = kgo.FetchIsolationLevel(kgo.ReadCommitted())
 	}
-	consumer, err := kgo.NewClient(brokers, kgo.WithHooks(&sent), kgo.ConsumeTopics(o.From), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), isolation,
+	// A consumer that looked for the end in the background could find it behind the first records.
+	ends, err := kadm.NewClient(producer).ListEndOffsets(ctx, o.From)
+	if err := errors.Join(err, ends.Error()); err != nil {
+		return l, err
+	}
+	consumer, err := kgo.NewClient(brokers, kgo.WithHooks(&sent), kgo.ConsumePartitions(ends.KOffsets()), isolation,
 		kgo.FetchMaxWait(500*time.Millisecond), kgo.FetchMinBytes(1))
 	if err != nil {
 		return l, err
