@@ -5,13 +5,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/test/rig"
 )
 
 // patience bounds one command, and the wait for one expected output.
-const patience = time.Minute
+const patience = testenv.Patience
 
 // noCluster is an address at which nothing can listen. It keeps commands away from a cluster at the default port.
 const noCluster = "127.0.0.1:0"

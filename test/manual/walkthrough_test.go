@@ -22,7 +22,9 @@ import (
 var walkthroughs = []string{"README.md", "docs/tutorial.md", "docs/guides/first-flow.md", "docs/guides/nightly-batch.md", "docs/guides/reprocess.md"}
 
 // queries are the commands that a reader repeats until the result is there. The walkthroughs change nothing with them.
-var queries = []string{"sql", "list", "why", "info", "status", "table show", "topic read", "errors list", "dag runs"}
+var queries = []string{
+	"sql", "list", "why", "info", "status", "table show", "topic read", "errors list", "dag runs", "apply --dry-run",
+}
 
 // The commands of each walkthrough succeed, and print what the page says.
 func TestWalkthroughs(t *testing.T) {
