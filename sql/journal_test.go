@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -26,8 +27,9 @@ func TestHistory(t *testing.T) {
 	lake := t.TempDir()
 	first := begin(t, Options{Lake: lake, Who: "ann", Threads: 1})
 	ask(t, first, "create table a.t as select i from range(10) t(i); select * from a.t where i < 3")
-	if err := first.Run(t.Context(), "select * from 's3://b/x?secret_access_key=abc'", &record{}); err == nil {
-		t.Error("there is no such bucket")
+	options := fakeBucket(t, func(*http.Request) bool { return true })
+	if err := first.Run(t.Context(), "select * from 's3://b/x"+options+"'", &record{}); err == nil {
+		t.Error("a bucket that denies everything was read")
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- first.Run(t.Context(), endless, &record{}) }()
@@ -47,7 +49,9 @@ func TestHistory(t *testing.T) {
 		"select * from 's3://b/x?…'|failed|0|0 " + endless + "|failed|0|0"
 	got := ""
 	testenv.Eventually(t, "its end to be written", func() bool {
-		got = strings.Join(ask(t, second, "select statement, state, rows, case when bytes > 0 then 'true' else '0' end from information_schema.statements where who = 'ann' order by id"), " ")
+		got = strings.Join(ask(t, second, "select statement, state, rows, "+
+			"case when bytes > 0 then 'true' else '0' end "+
+			"from information_schema.statements where who = 'ann' order by began"), " ")
 		return strings.Contains(got, endless+"|failed")
 	})
 	if got != want {
