@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
 )
@@ -35,6 +36,8 @@ func options() preview.Options {
 	return preview.Options{
 		Options: jobfile.Options{ReadFile: jobfile.FilesWithin("")}.ForFlow(builtin.Connectors()), Settings: map[string]string{}, Secrets: secret.New(""), Programs: true,
 		MayRead: func(_ context.Context, table string) error { return errors.New(table + " is closed") },
+
+		ReadTimeout: testenv.Patience,
 	}
 }
 

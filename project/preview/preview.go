@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/flow"
@@ -35,6 +36,8 @@ type Options struct {
 
 	Programs bool // scripts and Python functions may run
 	Sealed   bool // nothing outside the text may be read, not even a secret
+
+	ReadTimeout time.Duration // for the sources, which are read at the same time; 4s
 }
 
 // DefaultLimit is the number of records of each source, unless a request has another.

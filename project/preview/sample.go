@@ -19,10 +19,9 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-const (
-	readTimeout = 4 * time.Second       // for the sources, which are read at the same time
-	pollEvery   = 10 * time.Millisecond // a reader does not wake its caller when it finds nothing
-)
+const pollEvery = 10 * time.Millisecond // a reader does not wake its caller when it finds nothing
+
+func (o *Options) readTimeout() time.Duration { return cmp.Or(o.ReadTimeout, 4*time.Second) }
 
 // A sample is the input of one source.
 type sample struct {
@@ -36,7 +35,7 @@ type sample struct {
 
 // sampleAll returns a sample for each source. These are the first stages.
 func (r *run) sampleAll(ctx context.Context, job spi.Job) []sample {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.readTimeout())
 	defer cancel()
 	sources := slices.DeleteFunc(slices.Clone(r.draft.Stages), func(s flow.Stage) bool { return s.Role != flow.SourceRole })
 	samples := make([]sample, len(sources))
@@ -94,7 +93,7 @@ func (r *run) read(ctx context.Context, job spi.Job, stage flow.Stage) (sample, 
 	}
 	defer reader.Close()
 	s := sample{records: runner.NewBatch(r.limit)}
-	err = s.poll(ctx, reader, source.Preview, r.limit)
+	err = s.poll(ctx, reader, source.Preview, r.limit, r.readTimeout())
 	s.records, s.rejected = newest(s.records, r.limit), s.rejected[max(0, len(s.rejected)-r.limit):]
 	return s, err
 }
@@ -125,7 +124,9 @@ func (r *run) connectorOf(ctx context.Context, in *spec.Input, c dataflow.Connec
 }
 
 // poll reads until there are enough records, or no more.
-func (s *sample) poll(ctx context.Context, reader spi.Reader, how *spec.Preview, limit int) error {
+func (s *sample) poll(
+	ctx context.Context, reader spi.Reader, how *spec.Preview, limit int, timeout time.Duration,
+) error {
 	for ctx.Err() == nil {
 		room := limit - s.records.Len() - len(s.rejected)
 		if how.Newest {
@@ -153,7 +154,7 @@ func (s *sample) poll(ctx context.Context, reader spi.Reader, how *spec.Preview,
 		}
 		_ = clock.Sleep(ctx, clock.Wall(), pollEvery) // the loop notices the end of ctx
 	}
-	return fmt.Errorf("it took longer than %v", readTimeout)
+	return fmt.Errorf("it took longer than %v", timeout)
 }
 
 func isDry(reader spi.Reader) bool {
