@@ -141,7 +141,7 @@ func (j *JobManager) rival(ctx context.Context) error {
 				j.opts.Dir, address, objstore.Redact(j.opts.Checkpoints))
 		}
 	}
-	return nil
+	return ctx.Err() // an interrupted start has not waited for their answers
 }
 
 // noteManagers keeps sharedManagers up to date while this job manager leads.

@@ -37,8 +37,9 @@ func (c *council) addresses() (all []string) {
 func (c *council) refuses(name, want string) {
 	c.t.Helper()
 	testenv.Within(c.t, testenv.Patience, "the refusal "+want, func() error {
-		ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Second)
+		ctx, cancel := context.WithCancel(c.t.Context())
 		defer cancel()
+		defer time.AfterFunc(3*time.Second, cancel).Stop()
 		c.ctx = ctx
 		j, err := c.start(name, "")
 		if c.ctx = c.t.Context(); err == nil {
@@ -65,6 +66,13 @@ func TestFirstLosesItsFolder(t *testing.T) {
 	c.lose(0, "0")
 
 	c.join = []string{}
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	c.ctx = interrupted
+	if j, err := c.start("0", ""); err == nil {
+		c.all = append(c.all, j)
+		t.Fatal("an interrupted start begins a second cluster")
+	}
 	c.refuses("0", "say --join 127.0.0.1:")
 	c.join = list
 	c.refuses("0", "say weir nodes remove node-1 and start it again")
