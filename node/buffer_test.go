@@ -2,7 +2,6 @@ package node
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,29 +17,42 @@ import (
 
 	"github.com/weirstream/weir/connectors/seal"
 	"github.com/weirstream/weir/flow"
-	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // Rows of files that are gone wait on the disk, encrypted, while their sink is away, also through a kill; then it gets
-// each once.
+// each once. The kill interrupts a request, which is repeated with the same idempotency key.
 func TestRowsWaitOnDisk(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
-	got, away := map[int]int{}, true
+	got, keys, away := map[int]int{}, map[string]int{}, true
+	refused, interrupted := false, ""
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var rows []struct{ N int }
 		text, err := io.ReadAll(r.Body)
+		key := r.Header.Get("Idempotency-Key")
 		mu.Lock()
+		if away && refused { // the sink waits for this answer, so it has no other request in flight at the kill
+			interrupted = key
+			mu.Unlock()
+			select {
+			case <-r.Context().Done():
+			case <-t.Context().Done():
+			}
+			panic(http.ErrAbortHandler)
+		}
 		defer mu.Unlock()
 		if away || err != nil || json.Unmarshal(text, &rows) != nil {
+			refused = true
 			http.Error(w, "later", http.StatusServiceUnavailable)
 			return
 		}
+		keys[key]++
 		for _, row := range rows {
 			got[row.N]++
 		}
 	}))
-	defer server.Close()
+	t.Cleanup(server.Close)
 	dir, in := t.TempDir(), filepath.Join(t.TempDir(), "in.jsonl")
 	var text strings.Builder
 	for n := range 1000 {
@@ -67,11 +79,11 @@ sink: {http: {url: "URL"}}
 	if _, err := c.Run(t.Context(), RunRequest{Pack: "edge"}); err != nil {
 		t.Fatal(err)
 	}
-	ctx, gone := context.WithCancel(t.Context())
-	_ = c.Wait(ctx, 10*time.Millisecond, func([]jobmanager.Info) { // until the file is gone
-		if _, err := os.Stat(in); err != nil {
-			gone()
-		}
+	testenv.Eventually(t, "the file to be deleted and a request to hang", func() bool {
+		_, err := os.Stat(in)
+		mu.Lock()
+		defer mu.Unlock()
+		return err != nil && interrupted != ""
 	})
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
@@ -98,6 +110,11 @@ sink: {http: {url: "URL"}}
 	defer c.Close()
 	if err := c.Wait(t.Context(), 10*time.Millisecond, nil); err != nil {
 		t.Fatal(err)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if keys[interrupted] != 1 {
+		t.Errorf("the requests had the keys %v, want %s once", keys, interrupted)
 	}
 	for n := range 1000 {
 		if got[n] != 1 {
