@@ -35,6 +35,7 @@ func (s *site) bundledDAG(c *Cluster, file string) schedule.DAG {
 func TestBundlesAreCollectedAndRecovered(t *testing.T) {
 	t.Parallel()
 	s, ctx := newSite(t), t.Context()
+	s.lease = time.Minute // each deletion has half of it
 	old := s.start("old")
 	ran, replaced, current := s.bundledDAG(old, "ran"), s.bundledDAG(old, "replaced"), s.bundledDAG(old, "current")
 	s.must(old.tidySchedules(ctx, time.Now().Add(-time.Hour))) // new uploads stay

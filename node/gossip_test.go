@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -34,6 +33,7 @@ func TestJobManagersAreReplaced(t *testing.T) {
 	}
 	there := func(want ...string) func() bool {
 		return func() bool {
+			_, lead := c.leader()
 			var names []string
 			for _, n := range lead.Jobs.Nodes() {
 				name, _, _ := strings.Cut(n.Name, ".")
@@ -54,14 +54,10 @@ func TestJobManagersAreReplaced(t *testing.T) {
 		}
 		c.all = append(c.all, j)
 	}
-	testenv.Eventually(t, "all vote", func() bool {
-		voters, err := c.all[0].JobManagers()
-		return err == nil && len(voters) == 3 && !slices.ContainsFunc(voters, func(v cluster.Voter) bool { return v.Standby })
-	})
+	c.awaitVoters()
 	if err := c.all[0].Close(); err != nil {
 		t.Error(err)
 	}
 	c.all = c.all[1:]
-	_, lead = c.leader()
 	testenv.Eventually(t, "both are with the next one", there("a", "b"))
 }

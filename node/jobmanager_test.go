@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,12 +27,13 @@ import (
 
 // A council is a cluster of several job managers that ask each other for keys.
 type council struct {
-	t    *testing.T
-	dir  string
-	jobs map[string]Build
-	keys *cluster.Keys
-	all  []*JobManager
-	ctx  context.Context // of starts
+	t     *testing.T
+	dir   string
+	jobs  map[string]Build
+	keys  *cluster.Keys
+	all   []*JobManager
+	ctx   context.Context // of starts
+	lease time.Duration   // 0: the default
 
 	listen string           // of the next one that starts; "": anywhere
 	join   []string         // of those that start from now on; nil: the first
@@ -40,7 +42,12 @@ type council struct {
 
 func newCouncil(t *testing.T, n int, jobs map[string]Build) *council {
 	t.Helper()
-	c := &council{t: t, dir: t.TempDir(), jobs: jobs, ctx: t.Context()}
+	return newCouncilWithLease(t, n, jobs, 0)
+}
+
+func newCouncilWithLease(t *testing.T, n int, jobs map[string]Build, lease time.Duration) *council {
+	t.Helper()
+	c := &council{t: t, dir: t.TempDir(), jobs: jobs, ctx: t.Context(), lease: lease}
 	ca := filepath.Join(c.dir, "ca")
 	a, err := cluster.OpenAuthority(ca, time.Now())
 	if err != nil {
@@ -59,14 +66,21 @@ func newCouncil(t *testing.T, n int, jobs map[string]Build) *council {
 		}
 		c.all = append(c.all, j)
 	}
-	testenv.Eventually(t, "all vote", func() bool {
-		voters, err := c.all[0].JobManagers()
-		for _, v := range voters {
-			err = cmp.Or(err, map[bool]error{true: context.Canceled}[v.Standby])
-		}
-		return err == nil && len(voters) == n
-	})
+	c.awaitVoters()
 	return c
+}
+
+// awaitVoters waits until each job manager knows that all vote. The leader knows it first, and if it left then, the
+// others could not elect the next one.
+func (c *council) awaitVoters() {
+	c.t.Helper()
+	standby := func(v cluster.Voter) bool { return v.Standby }
+	for _, j := range c.all {
+		testenv.Eventually(c.t, "all to vote", func() bool {
+			voters, err := j.log.Voters()
+			return err == nil && len(voters) == len(c.all) && !slices.ContainsFunc(voters, standby)
+		})
+	}
 }
 
 // start starts a job manager that joins the first, which may keep checkpoints elsewhere.
@@ -76,6 +90,7 @@ func (c *council) start(name, checkpoints string) (*JobManager, error) {
 	}}
 	o.Options = Options{Dir: filepath.Join(c.dir, "jm"+name), Checkpoints: cmp.Or(checkpoints, filepath.Join(c.dir, "checkpoints")), Lake: filepath.Join(c.dir, "lake"),
 		Slots: -1, TaskManagers: cmp.Or(c.listen, "127.0.0.1:0"), Jobs: c.jobs, Log: testLog(c.t).With("jm", name), speaks: c.speaks}
+	o.Lease = c.lease
 	if o.Join = c.join; c.join == nil && len(c.all) > 0 {
 		o.Join = []string{c.all[0].Address()}
 	}
@@ -113,9 +128,10 @@ func TestJobManagers(t *testing.T) {
 		made.Store(i, nil)
 		return event{User: string(rune('a' + i%8)), Price: i}
 	}
-	c := newCouncil(t, 3, map[string]Build{"count": func(g *stream.Graph) error {
+	const lease = 32 * time.Second // a leader that stalls for an eighth of it is deposed
+	c := newCouncilWithLease(t, 3, map[string]Build{"count": func(g *stream.Graph) error {
 		return counts(stream.Read(g, "events", gen.Sequence(gen.Forever, row, gen.Rate(6000), gen.Splits(4))))
-	}})
+	}}, lease)
 	defer func() { c.close() }()
 	at, lead := c.leader()
 	for _, name := range []string{"a", "b", "c"} {
@@ -212,12 +228,7 @@ func TestJobManagerIsRefused(t *testing.T) {
 		t.Errorf("it joins %v: %v", j, err)
 	}
 	c.keys = nil
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // it would try for a minute
-	defer cancel()
-	c.ctx = ctx
-	if j, err := c.start("stranger", ""); err == nil || !strings.Contains(err.Error(), "--tls-ca") {
-		t.Errorf("it joins %v: %v", j, err)
-	}
+	c.refuses("stranger", "--tls-ca")
 }
 
 // What the leader answers without reading a long body reaches who asked another job manager.

@@ -183,7 +183,7 @@ func TestUpsertJob(t *testing.T) {
 }
 
 // runUntil starts a cluster, and in an empty one the job of a pack, and closes it when done
-// says so.
+// says so or the job has ended. On a slow machine, it ends after few checkpoints.
 func runUntil(ctx context.Context, t *testing.T, opts Options, pack string, parallelism int, done func(jobmanager.Info) bool) {
 	t.Helper()
 	c, err := Start(ctx, opts)
@@ -195,7 +195,10 @@ func runUntil(ctx context.Context, t *testing.T, opts Options, pack string, para
 			t.Fatal(err)
 		}
 	}
-	testenv.Eventually(t, "the job", func() bool { return done(c.Jobs.Jobs()[0]) })
+	testenv.Eventually(t, "the job", func() bool {
+		i := c.Jobs.Jobs()[0]
+		return done(i) || i.Phase.Terminal()
+	})
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}

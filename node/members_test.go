@@ -50,13 +50,38 @@ func steadyJob(n int64) Build {
 	}
 }
 
+// endlessJob counts n events like steadyJob, and then drops all further ones. So it cannot end before a test has acted.
+func endlessJob(n int64) Build {
+	return func(g *stream.Graph) error {
+		row := func(i int64) event { return event{User: string(rune('a' + i%8)), Price: i} }
+		events := stream.Read(g, "events", gen.Sequence(gen.Forever, row, gen.Rate(8000), gen.Splits(4)))
+		return counts(stream.Filter(events, "first", func(e event) bool { return e.Price < n }))
+	}
+}
+
+// drainAfter ends an endlessJob once it has committed n rows and a new checkpoint.
+func drainAfter(t *testing.T, c *Cluster, n int64) {
+	t.Helper()
+	id := c.Jobs.Jobs()[0].ID
+	testenv.Eventually(t, "all rows", func() bool { return rowsIn(t, c.opts.Dir, "gold/totals") >= n })
+	testenv.Within(t, testenv.Patience, "a checkpoint", func() error { // which shows that it has recovered
+		_, err := c.Jobs.Checkpoint(t.Context(), id, false)
+		return err
+	})
+	if _, err := c.Jobs.Stop(t.Context(), id, true); err != nil {
+		t.Fatal(err)
+	}
+	testenv.Eventually(t, "the end", func() bool { return c.Jobs.Jobs()[0].Phase.Terminal() })
+}
+
 // A job over several task managers counts every event once, though one of them dies
 // while it runs and another takes its place.
 func TestTaskManagerIsLost(t *testing.T) {
 	t.Parallel()
 	const n = 20_000
 	dir, log := t.TempDir(), testLog(t)
-	c, err := Start(t.Context(), Options{Dir: dir, Log: log, Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(n)}})
+	c, err := Start(t.Context(), Options{Dir: dir, Log: log, Slots: -1, TaskManagers: "127.0.0.1:0",
+		Jobs: map[string]Build{"count": endlessJob(n)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +106,7 @@ func TestTaskManagerIsLost(t *testing.T) {
 	testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
 	kill()
 	taskManager(t, c, "c", 2)
-	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
+	drainAfter(t, c, n)
 	if i := info(); i.Phase != fsm.Finished || i.Restarts == 0 {
 		t.Fatalf("the job is %s after %d restarts: %s", i.Phase, i.Restarts, i.Reason)
 	}

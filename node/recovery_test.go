@@ -25,10 +25,12 @@ type site struct {
 	root string
 	job  Build
 	rows int64
+
+	lease time.Duration // of its clusters; a short one lets them notice a takeover soon
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, root: t.TempDir()}
+	s := &site{t: t, root: t.TempDir(), lease: 200 * time.Millisecond}
 	s.must(os.Mkdir(filepath.Join(s.root, "in"), 0o700))
 	f, err := flow.Parse("f.yaml", []byte(`
 flow: f
@@ -52,7 +54,8 @@ func (s *site) must(err error) {
 func (s *site) start(dir string) *Cluster {
 	s.t.Helper()
 	c, err := Start(s.t.Context(), Options{Dir: filepath.Join(s.root, dir), Checkpoints: filepath.Join(s.root, "store"), Lake: filepath.Join(s.root, "lake"),
-		CheckpointInterval: 20 * time.Millisecond, Lease: 200 * time.Millisecond, Log: testLog(s.t), Jobs: map[string]Build{"f": s.job}})
+		CheckpointInterval: 20 * time.Millisecond, Lease: s.lease, Log: testLog(s.t),
+		Jobs: map[string]Build{"f": s.job}})
 	s.must(err)
 	return c
 }

@@ -67,7 +67,8 @@ func someEvents(g *stream.Graph, name string, n int64) stream.Stream[event] {
 // twoFor returns a cluster that has a job, and two task managers with two slots each.
 func twoFor(t *testing.T, dir string, job Build, settings map[string]string) *Cluster {
 	t.Helper()
-	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"job": job}, Settings: settings})
+	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0",
+		Lease: time.Minute, Jobs: map[string]Build{"job": job}, Settings: settings})
 	if err != nil {
 		t.Fatal(err)
 	}

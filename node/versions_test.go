@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,8 +69,13 @@ func TestNeighbouringVersions(t *testing.T) {
 	}
 	refused(2, control.Versions{Least: 1, Most: now}, fmt.Sprintf("version %d by now", next.Most))
 	const far = "this job manager speaks versions 98 to 99 of weir's protocol, the one at "
-	refused(2, control.Versions{Least: 98, Most: 99}, far)
-	testenv.Eventually(t, "users see it", func() bool { all := refusals(); return len(all) > 0 && strings.HasPrefix(all[len(all)-1].Reason, far) })
+	testenv.Eventually(t, "users to see the refusal", func() bool { // only the leader of the moment is told
+		c.leader()
+		refused(2, control.Versions{Least: 98, Most: 99}, far)
+		return slices.ContainsFunc(refusals(), func(r jobmanager.Refusal) bool {
+			return strings.HasPrefix(r.Reason, far)
+		})
+	})
 	if j, err := c.start("new", ""); err == nil || !strings.Contains(err.Error(), far) {
 		t.Errorf("another one joins %v: %v", j, err)
 	}

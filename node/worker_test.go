@@ -75,6 +75,7 @@ func TestMain(m *testing.M) {
 			}
 		}
 		jobs := map[string]Build{"": workedJob, "broken": brokenJob, "copy": copyJob, "span": spanJob, "talking": talkingJob, "parent": parentJob, "count": countJob}
+		jobs["endless"] = endlessJob(workedRows)
 		if err := RunJob(jobs[os.Getenv("WEIR_TEST_JOB")], os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, "weir:", err)
 			os.Exit(1)
@@ -229,13 +230,14 @@ func TestWorkerDiesBeforeItsChild(t *testing.T) {
 func TestWorkersExchangeRows(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, Lease: time.Minute, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"worked": workedJob}})
+	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Slots: -1, Lease: time.Minute,
+		TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"worked": endlessJob(workedRows)}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
 	pids := filepath.Join(dir, "pids")
-	command := workerCommand("WEIR_TEST_PIDS=" + pids)
+	command := workerCommand("WEIR_TEST_JOB=endless", "WEIR_TEST_PIDS="+pids)
 	for _, name := range []string{"a", "b"} {
 		taskManagerWith(t, c, TaskManagerOptions{Name: name, Slots: 1, Jobs: c.opts.Jobs, command: command})
 	}
@@ -261,7 +263,7 @@ func TestWorkersExchangeRows(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
+	drainAfter(t, c, workedRows)
 	if i := info(); i.Phase != fsm.Finished || i.Restarts != 1 {
 		t.Errorf("the job is %s after %d restarts: %s", i.Phase, i.Restarts, i.Reason)
 	}
