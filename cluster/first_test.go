@@ -56,7 +56,7 @@ func (c *copying) StoreLogs(l []*raft.Log) error {
 // opens starts a log in dir, appends to it, and does so once more.
 func opens(t *testing.T, dir string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // else a log without voters waits for ever
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // else a log without voters waits for ever
 	defer cancel()
 	for range 2 {
 		l, err := OpenLog(ctx, LogOptions{Dir: dir}, &lines{})

@@ -50,9 +50,10 @@ func TestVotesTakeLong(t *testing.T) {
 		return one != other && all[1].Leader() == all[2].Leader()
 	})
 	for _, v := range all[1:] {
-		if c := v.raft.ReloadableConfig(); c.ElectionTimeout != electionAfter || c.HeartbeatTimeout != electionAfter {
-			t.Errorf("with a leader the time-outs are %v and %v, want %v", c.HeartbeatTimeout, c.ElectionTimeout, electionAfter)
-		}
+		testenv.Eventually(t, "the usual time-outs", func() bool {
+			c := v.raft.ReloadableConfig()
+			return c.ElectionTimeout == electionAfter && c.HeartbeatTimeout == electionAfter
+		})
 		defer v.close(t)
 	}
 }

@@ -134,7 +134,7 @@ func TestFullDisk(t *testing.T) {
 	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Within(t, 20*time.Second, "an append when there is room again", func() error {
+	testenv.Within(t, testenv.Patience, "an append when there is room again", func() error {
 		_, err := l.Append(entry)
 		return err
 	})

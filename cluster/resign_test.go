@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
@@ -11,22 +12,27 @@ import (
 // under way hold nothing up.
 func TestBusyLeaderResigns(t *testing.T) {
 	all := openThree(t, func(s logStore) logStore { return s })
-	first := all[0]
-	var writers sync.WaitGroup
-	for range 16 {
-		writers.Go(func() {
-			for {
-				if _, err := first.Append([]byte("much")); err != nil {
-					return // it leads no more
+	asLeader(t, all, "a busy leader to resign", func(leader voter) error {
+		var writers sync.WaitGroup
+		var stop atomic.Bool
+		defer writers.Wait()
+		defer stop.Store(true)
+		before := len(leader.got.read())
+		for range 16 {
+			writers.Go(func() {
+				for !stop.Load() {
+					if _, err := leader.Append([]byte("much")); err != nil {
+						stop.Store(true) // it leads no more
+					}
 				}
-			}
-		})
-	}
-	testenv.Eventually(t, "much is there", func() bool { return len(all[2].got.read()) > 500 })
-	if err := first.Resign(); err != nil {
-		t.Error(err)
-	}
-	writers.Wait()
+			})
+		}
+		testenv.Eventually(t, "many entries", func() bool { return stop.Load() || len(leader.got.read()) > before+500 })
+		if stop.Load() {
+			return ErrNotLeader
+		}
+		return leader.Resign() // which has only electionAfter
+	})
 	for _, v := range all {
 		v.close(t)
 	}

@@ -7,22 +7,19 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/testenv"
 )
 
 // A leader that only a standby still hears does not take itself for one.
 func TestStandbyVerifiesNothing(t *testing.T) {
 	all := openThree(t, func(s logStore) logStore { return s })
-	leader, standby := all[0], openVoter(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster)
-	defer leader.close(t)
+	standby := openVoter(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster)
 	defer standby.close(t)
-	if err := leader.Admit(standby.Self().Node, standby.port.Address()); err != nil {
-		t.Fatal(err)
-	}
-	testenv.Eventually(t, "it keeps up", standby.KeepsUp)
-	testenv.Eventually(t, "one is verified", func() bool { return all[0].Verify() == nil || all[1].Verify() == nil || all[2].Verify() == nil })
-	all[1].close(t)
-	all[2].close(t)
+	admit(t, all, standby)
+	at := asLeader(t, all, "a verified leader", voter.Verify)
+	leader := all[at]
+	defer leader.close(t)
+	all[(at+1)%3].close(t)
+	all[(at+2)%3].close(t)
 	for range 10 { // a connection that is closing may answer once more
 		if leader.Verify() != nil {
 			return

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -47,13 +48,13 @@ func openVoterOn(t *testing.T, dir, listen, cluster string, disk func(logStore) 
 	return v
 }
 
-// openThree opens three voters, of which the first leads.
+// openThree opens three voters, like openVoters.
 func openThree(t *testing.T, disk func(logStore) logStore) []voter {
 	t.Helper()
 	return openVoters(t, 3, disk)
 }
 
-// openVoters opens n voters, of which the first leads.
+// openVoters opens n voters. The first one leads, unless a stall has caused an election.
 func openVoters(t *testing.T, n int, disk func(logStore) logStore) (all []voter) {
 	t.Helper()
 	all = []voter{openVoterOn(t, t.TempDir(), "127.0.0.1:0", "", disk)}
@@ -61,20 +62,50 @@ func openVoters(t *testing.T, n int, disk func(logStore) logStore) (all []voter)
 		t.Fatal(err)
 	}
 	for range n - 1 {
-		v := openVoterOn(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster, disk)
-		if err := all[0].Admit(v.Self().Node, v.port.Address()); err != nil {
-			t.Fatal(err)
-		}
-		testenv.Eventually(t, "it keeps up", v.KeepsUp)
-		if err := all[0].Promote(v.Self().Node, v.port.Address()); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, v)
+		all = addVoter(t, all, openVoterOn(t, t.TempDir(), "127.0.0.1:0", all[0].Self().Cluster, disk))
 	}
+	return all
+}
+
+// asLeader calls do with the leader until it succeeds, and returns that leader's index. Any stall of electionAfter
+// deposes a leader, so no test may rely on who leads.
+func asLeader(t *testing.T, all []voter, what string, do func(leader voter) error) (at int) {
+	t.Helper()
+	testenv.Within(t, testenv.Patience, what, func() error {
+		at = slices.IndexFunc(all, func(v voter) bool { _, leads := v.Leads(); return leads })
+		if at < 0 {
+			return ErrNotLeader
+		}
+		return do(all[at])
+	})
+	return at
+}
+
+// admit makes v follow the log of the others.
+func admit(t *testing.T, others []voter, v voter) {
+	t.Helper()
+	asLeader(t, append(slices.Clip(others), v), "a replica to keep up", func(leader voter) error {
+		if err := leader.Admit(v.Self().Node, v.port.Address()); err != nil {
+			return err
+		}
+		if !v.KeepsUp() {
+			return errors.New("it is behind")
+		}
+		return leader.raft.Barrier(0).Error() // an earlier try may have left the admission uncommitted
+	})
+}
+
+// addVoter gives v a vote, and appends it to all.
+func addVoter(t *testing.T, all []voter, v voter) []voter {
+	t.Helper()
+	admit(t, all, v)
+	all = append(all, v)
+	at := asLeader(t, all, "a promotion", func(l voter) error { return l.Promote(v.Self().Node, v.port.Address()) })
+	want := all[at].raft.GetConfiguration().Configuration().Servers
 	// A promotion is committed before every follower has it. One that lacks it refuses the new voter its vote.
 	for _, v := range all {
 		testenv.Eventually(t, "all to know all voters", func() bool {
-			return slices.Equal(v.raft.GetConfiguration().Configuration().Servers, all[0].raft.GetConfiguration().Configuration().Servers)
+			return slices.Equal(v.raft.GetConfiguration().Configuration().Servers, want)
 		})
 	}
 	return all
@@ -114,58 +145,40 @@ func TestVoters(t *testing.T) {
 	}
 	all := []voter{first}
 	for _, dir := range dirs[1:] {
-		v := openVoter(t, dir, "127.0.0.1:0", first.Self().Cluster)
-		if err := first.Admit(v.Self().Node, v.port.Address()); err != nil {
-			t.Fatal(err)
-		}
-		testenv.Eventually(t, "it keeps up", v.KeepsUp)
-		if err := first.Promote(v.Self().Node, v.port.Address()); err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, v)
+		all = addVoter(t, all, openVoter(t, dir, "127.0.0.1:0", first.Self().Cluster))
 	}
-	if _, err := all[1].Append([]byte("of a follower")); err != ErrNotLeader {
-		t.Errorf("a follower appends: %v", err)
+	write := func(to []voter, entry string) int {
+		return asLeader(t, to, entry, func(l voter) error { _, err := l.Append([]byte(entry)); return err })
 	}
-	if _, err := first.Append([]byte("of the first")); err != nil {
-		t.Fatal(err)
+	at := write(all, "of the first")
+	lost, others := all[at], slices.Delete(slices.Clone(all), at, at+1)
+	if !slices.ContainsFunc(others, func(v voter) bool { // one of them may have been elected since
+		_, err := v.Append([]byte("of the first"))
+		return err == ErrNotLeader
+	}) {
+		t.Error("followers append")
 	}
-	first.close(t)
-	var next voter
-	testenv.Eventually(t, "another leads", func() bool {
-		for _, v := range all[1:] {
-			if _, ok := v.Leads(); ok {
-				next = v
+	lost.close(t)
+	write(others, "of the next")
+	misses := func(want string) func(voter) error {
+		return func(leader voter) error {
+			voters, err := leader.Voters()
+			if slices.ContainsFunc(voters, func(v Voter) bool { return v.Missing != (v.Node == want) }) {
+				return fmt.Errorf("the voters are %+v", voters)
 			}
+			return err
 		}
-		return next.Log != nil
-	})
-	if err := next.Lead(t.Context()); err != nil {
-		t.Fatal(err)
 	}
-	if _, err := next.Append([]byte("of the next")); err != nil {
-		t.Fatal(err)
-	}
-	missing := func() (out string) {
-		all, _ := next.Voters()
-		for _, v := range all {
-			if v.Missing {
-				out += v.Node
-			}
-		}
-		return out
-	}
-	testenv.Eventually(t, "the first is missing", func() bool { return missing() == first.Self().Node })
-	again := openVoter(t, dirs[0], "127.0.0.1:0", "") // at another address
-	if err := next.Admit(again.Self().Node, again.port.Address()); err != nil {
-		t.Fatal(err)
-	}
+	asLeader(t, others, "the former leader to be missing", misses(lost.Self().Node))
+	all[at] = openVoter(t, dirs[at], "127.0.0.1:0", "") // at another address
+	admit(t, others, all[at])
 	want := []string{"of before", "of the first", "of the next"}
-	all[0] = again
-	for _, v := range all {
-		testenv.Eventually(t, fmt.Sprintf("%s has all entries", v.Self().Node), func() bool { return slices.Equal(v.got.read(), want) })
+	for _, v := range all { // an entry that was tried again after an election may be there twice
+		testenv.Eventually(t, v.Self().Node+" to have all entries", func() bool {
+			return slices.Equal(slices.Compact(v.got.read()), want)
+		})
 	}
-	testenv.Eventually(t, "none is missing", func() bool { return missing() == "" })
+	asLeader(t, all, "none to be missing", misses(""))
 	for _, v := range all {
 		v.close(t)
 	}
@@ -179,7 +192,7 @@ func TestVoters(t *testing.T) {
 	if err := last.Lead(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got := last.got.read(); !slices.Equal(got, want) {
+	if got := slices.Compact(last.got.read()); !slices.Equal(got, want) {
 		t.Errorf("the last voter has %q, want %q", got, want)
 	}
 	if voters, err := last.Voters(); err != nil || len(voters) != 1 {
