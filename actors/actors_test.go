@@ -400,16 +400,14 @@ func TestCommitRetry(t *testing.T) {
 	mu.Unlock()
 	s.gen.Rows = 2000
 	b = s.start(t, rt, 2, 1000, nil)
-	b.a.Trigger(1001)
-	b.mu.Lock()
-	for len(b.failed) == 0 {
-		if b.finished == 1001 { // nothing was in the first epoch
-			b.mu.Unlock()
-			b.a.Trigger(1002)
-			b.mu.Lock()
-		}
-		b.cond.Wait()
+	for e, failed := dataflow.Epoch(1001), false; !failed; e++ { // the first epochs may be empty
+		b.a.Trigger(e)
+		b.wait("an epoch", func() bool {
+			failed = len(b.failed) > 0
+			return failed || b.finished == e
+		})
 	}
+	b.mu.Lock()
 	if !b.stop || !strings.Contains(b.failed[0].Error(), "table gone") {
 		t.Errorf("failure %v, stop %v", b.failed, b.stop)
 	}

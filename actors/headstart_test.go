@@ -19,9 +19,17 @@ func TestHeadStart(t *testing.T) {
 	defer rt.Close()
 	s := &setup{job: job(2), gen: &fake.Gen{Splits: 4, Rows: 100_000, Keys: 500}, table: &fake.Table{}, world: &fake.World{}}
 	s.plan = plan(t, s.job, 2)
+	triggered := make(chan struct{}) // rows wait for it, or the old attempt might leave none for the next
+	s.job.Runners["even"] = func() spi.Runner {
+		return &fake.Each{F: func(r fake.Row, at int64, emit func(fake.Row, int64)) {
+			<-triggered
+			emit(r, at)
+		}}
+	}
 	old := s.start(t, rt, 1, 0, nil)
 	old.a.(*actors.Attempt).Leave(1)
 	old.a.Trigger(1)
+	close(triggered)
 	old.wait("the last epoch", func() bool { return old.finished == 1 })
 	if err := old.a.Stop(t.Context()); err != nil {
 		t.Fatal(err)

@@ -131,7 +131,6 @@ func TestDirect(t *testing.T) {
 					t.Fatal(err)
 				}
 				t.Cleanup(func() { _ = h.Close() })
-				h.SetSilence(2 * time.Second)
 				h.direct = !tt.refuses
 				hosts[i], workers[i] = h, lend(t, h, key)
 			}

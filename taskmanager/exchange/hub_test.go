@@ -206,6 +206,7 @@ func TestLostConnectionFailsAttempts(t *testing.T) {
 // A network that drops packets without a word fails the attempts at both ends, with the
 // names of both.
 func TestDeadLinkFailsAttempts(t *testing.T) {
+	t.Parallel() // it waits for the default silence, because a short one could end before the first message
 	here, there := hub(t, ""), hub(t, "")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -232,8 +233,6 @@ func TestDeadLinkFailsAttempts(t *testing.T) {
 	wire.Attach(sender)
 	there.Open(key, places(here, there), far).Attach(to)
 	where[far] = exchange.Peer{Node: "b.2", Address: l.Addr().String()}
-	here.SetSilence(200 * time.Millisecond)
-	there.SetSilence(200 * time.Millisecond)
 	link, err := wire.Dial(far)
 	if err != nil {
 		t.Fatal(err)
@@ -242,7 +241,8 @@ func TestDeadLinkFailsAttempts(t *testing.T) {
 	to.wait(t, 1)
 	dead.Store(true)
 	for _, h := range []*heap{sender, to} {
-		if err := <-h.failed; !strings.Contains(err.Error(), "a.1 (") || !strings.Contains(err.Error(), "b.2 (") || !strings.Contains(err.Error(), "nothing was heard for 200ms") {
+		if err := <-h.failed; !strings.Contains(err.Error(), "a.1 (") || !strings.Contains(err.Error(), "b.2 (") ||
+			!strings.Contains(err.Error(), "nothing was heard for 4s") {
 			t.Errorf("an end heard %v", err)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
@@ -38,7 +37,7 @@ func TestBudgetIsDivided(t *testing.T) {
 	hears := func(budget string) {
 		t.Helper()
 		want := `{"state_budget":` + budget + "}\n"
-		testenv.Within(t, 20*time.Second, "the budget", func() error {
+		testenv.Within(t, testenv.Patience, "the budget", func() error {
 			b, _ := os.ReadFile(told)
 			i := strings.Index(string(b[heard:]), want)
 			if i < 0 {
