@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -266,8 +267,12 @@ func firstDifference(got, want map[fact]int) string {
 // runWay runs manyJob to its end and returns what its sinks have.
 func runWay(t *testing.T, w way, params map[string]string) map[string][]fact {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+	// The limit is for each checkpoint, because batches of one row take minutes under the race detector.
+	const limit = 4 * time.Minute
+	stalled := time.AfterFunc(limit, cancel)
+	defer stalled.Stop()
 	out := t.TempDir()
 	c, err := Start(ctx, Options{Dir: t.TempDir(), Log: testLog(t), Slots: 4, StateBudget: w.budget, batchRows: w.batch, Jobs: map[string]Build{"many": manyJob}})
 	if err != nil {
@@ -279,7 +284,15 @@ func runWay(t *testing.T, w way, params map[string]string) map[string][]fact {
 		t.Fatal(err)
 	}
 	var last jobmanager.Info
-	if err := c.Wait(ctx, 5*time.Millisecond, func(all []jobmanager.Info) { last = all[0] }); err != nil || last.Phase != fsm.Finished || last.Restarts > 0 {
+	var newest dataflow.Epoch
+	err = c.Wait(ctx, 50*time.Millisecond, func(all []jobmanager.Info) {
+		last = all[0]
+		if n := len(last.Epochs); n > 0 && last.Epochs[n-1].Epoch > newest {
+			newest = last.Epochs[n-1].Epoch
+			stalled.Reset(limit)
+		}
+	})
+	if err != nil || last.Phase != fsm.Finished || last.Restarts > 0 {
 		t.Fatalf("the job is %s after %d restarts (%s): %v", last.Phase, last.Restarts, last.Reason, err)
 	}
 	got := map[string][]fact{}

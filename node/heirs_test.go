@@ -85,6 +85,7 @@ func TestKeysThatStayKeepTheirMemory(t *testing.T) {
 	to := func(parallelism int) func() error {
 		return func() error { _, err := c.Jobs.Rescale(t.Context(), id, parallelism); return err }
 	}
+	testenv.Eventually(t, "the job to run", func() bool { return c.Jobs.Jobs()[0].Phase == fsm.Running })
 	book.since(t, keys)
 	for _, tt := range []struct {
 		name  string

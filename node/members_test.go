@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/test/rig"
 )
 
 // taskManager starts one that joins the cluster, and returns what kills it.
@@ -122,7 +123,11 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		const n = 40_000
 		dir, log := t.TempDir(), testLog(t)
-		o := Options{Dir: dir, Log: log, Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{"count": steadyJob(n)}}
+		o := Options{Dir: dir, Log: log, Slots: -1, TaskManagers: rig.FreeAddress(t)}
+		o.Jobs = map[string]Build{"count": endlessJob(n)}
+		if !lost { // otherwise the next job manager waits it out
+			o.Lease = time.Minute
+		}
 		c, err := Start(t.Context(), o)
 		if err != nil {
 			t.Fatal(err)
@@ -136,7 +141,6 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 		info := func() jobmanager.Info { return c.Jobs.Jobs()[0] }
 		testenv.Eventually(t, "a checkpoint", func() bool { return len(info().Epochs) > 1 })
 		before := info()
-		o.TaskManagers, _ = c.Members()
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +160,7 @@ func TestNextJobManagerTakesOver(t *testing.T) {
 		if now := info(); (now.Attempt != before.Attempt) != lost {
 			t.Errorf("lost %v: attempt %d after %d: %s", lost, now.Attempt, before.Attempt, now.Reason)
 		}
-		testenv.Eventually(t, "the end", func() bool { return info().Phase.Terminal() })
+		drainAfter(t, c, n)
 		if i := info(); i.Phase != fsm.Finished {
 			t.Fatalf("the job is %s: %s", i.Phase, i.Reason)
 		}

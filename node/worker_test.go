@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,12 +25,6 @@ import (
 
 // workedRows is how many rows the job of a worker's test makes.
 const workedRows = 30_000
-
-// workedJob makes rows for about two seconds.
-func workedJob(g *stream.Graph) error {
-	rows := gen.Sequence(workedRows, func(i int64) event { return event{User: string(rune('a' + i%8)), Price: i} }, gen.Rate(15_000), gen.Splits(2))
-	return counts(stream.Read(g, "events", rows))
-}
 
 func brokenJob(g *stream.Graph) error {
 	rows := stream.Read(g, "events", gen.Sequence(10, func(i int64) event { return event{Price: i} }))
@@ -74,7 +67,7 @@ func TestMain(m *testing.M) {
 				fmt.Fprintln(f, os.Getpid())
 			}
 		}
-		jobs := map[string]Build{"": workedJob, "broken": brokenJob, "copy": copyJob, "span": spanJob, "talking": talkingJob, "parent": parentJob, "count": countJob}
+		jobs := map[string]Build{"broken": brokenJob, "copy": copyJob, "span": spanJob, "talking": talkingJob, "parent": parentJob, "count": countJob}
 		jobs["endless"] = endlessJob(workedRows)
 		if err := RunJob(jobs[os.Getenv("WEIR_TEST_JOB")], os.Args[1:]); err != nil {
 			fmt.Fprintln(os.Stderr, "weir:", err)
@@ -96,8 +89,8 @@ func workerCommand(env ...string) func(string) ([]string, error) {
 func startWorked(t *testing.T, env ...string) (*Cluster, string) {
 	t.Helper()
 	dir := t.TempDir()
-	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Jobs: map[string]Build{"worked": workedJob, "broken": brokenJob, "parent": parentJob},
-		command: workerCommand(env...)})
+	jobs := map[string]Build{"worked": endlessJob(workedRows), "broken": brokenJob, "parent": parentJob}
+	c, err := Start(t.Context(), Options{Dir: dir, Log: testLog(t), Jobs: jobs, command: workerCommand(env...)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -108,35 +101,30 @@ func startWorked(t *testing.T, env ...string) (*Cluster, string) {
 // leaves no process and no folder behind.
 func TestWorkerIsKilled(t *testing.T) {
 	testenv.Part(t, "full-size", "race")
-	c, dir := startWorked(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	id, err := c.Run(ctx, RunRequest{Pack: "worked", Parallelism: 2, Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}})
+	c, dir := startWorked(t, "WEIR_TEST_JOB=endless")
+	options := fsm.Options{Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond}}
+	id, err := c.Run(t.Context(), RunRequest{Pack: "worked", Parallelism: 2, Options: options})
 	if err != nil {
 		t.Fatal(err)
 	}
-	killed := 0
-	var last jobmanager.Info
-	for !last.Phase.Terminal() {
-		if err := clock.Sleep(ctx, clock.Wall(), 10*time.Millisecond); err != nil {
-			t.Fatalf("%s is %s (%s): %v", id, last.Phase, last.Reason, err)
+	const kills = 2
+	for killed := range kills {
+		testenv.Eventually(t, "a running job with checkpoints", func() bool {
+			i := c.Jobs.Jobs()[0]
+			e := i.Epochs
+			return i.Restarts == killed && i.Phase == fsm.Running && len(e) > 0 && int(e[len(e)-1].Epoch) > 3*killed
+		})
+		pid := c.agent.Pid(id)
+		if pid == 0 {
+			t.Fatal("the job has no worker")
 		}
-		last = c.Jobs.Jobs()[0]
-		if e := last.Epochs; killed == last.Restarts && killed < 2 && last.Phase == fsm.Running && len(e) > 0 && int(e[len(e)-1].Epoch) > 3*killed {
-			pid := c.agent.Pid(id)
-			if pid == 0 {
-				continue // it has just ended
-			}
-			if err := syscall.Kill(pid, syscall.SIGKILL); err == nil {
-				killed++
-			} else if !errors.Is(err, syscall.ESRCH) {
-				t.Fatal(err)
-			}
+		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
+			t.Fatal(err)
 		}
 	}
-	// The last kill may have met a process that had told its end already.
-	if last.Phase != fsm.Finished || last.Restarts == 0 || last.Restarts > killed {
-		t.Errorf("%s is %s after %d kills and %d restarts: %s", id, last.Phase, killed, last.Restarts, last.Reason)
+	drainAfter(t, c, workedRows)
+	if i := c.Jobs.Jobs()[0]; i.Phase != fsm.Finished || i.Restarts != kills {
+		t.Errorf("%s is %s after %d kills and %d restarts: %s", id, i.Phase, kills, i.Restarts, i.Reason)
 	}
 	if rows := tableRows(t, dir); rows != workedRows {
 		t.Errorf("the table has %d rows, want %d", rows, workedRows)
