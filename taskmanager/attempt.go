@@ -220,6 +220,7 @@ func (a *attempt) close() {
 		a.remove(filepath.Dir(store))
 	}
 	if a.final {
+		a.endHeadStarts()
 		a.remove(filepath.Dir(a.m.localDir(a.deploy))) // the job's
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -187,6 +188,20 @@ func (a *attempt) dropFormer() {
 		}
 		a.remove(dir)
 	})
+}
+
+// endHeadStarts cancels the attempts that have a head start on this one, and waits until their stores are closed.
+// Those are in the job's folder, and Pebble reports a file that is removed under it as corrupt.
+func (a *attempt) endHeadStarts() {
+	a.m.mu.Lock()
+	all := slices.Collect(maps.Keys(a.m.mu.unclosed))
+	a.m.mu.Unlock()
+	for _, b := range all {
+		if d := &b.deploy; d.Job == a.deploy.Job && d.Beside != nil && d.Beside.Attempt == a.deploy.Attempt {
+			b.inbox.Put(decide.Message{Message: control.Cancel{To: d.To}})
+			<-b.closed
+		}
+	}
 }
 
 // confirm lets an attempt with a head start open the rest. Those before it are over.

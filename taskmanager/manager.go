@@ -101,6 +101,7 @@ type Manager struct {
 		sync.Mutex
 		roster   decide.Roster
 		attempts map[control.To]*attempt
+		unclosed map[*attempt]bool              // those, and the ones that are over but still close their stores
 		former   map[dataflow.JobID][]string    // store folders of attempts that are over, whose files the next one may link
 		expiries map[dataflow.JobID]clock.Timer // that remove the folder of a job for which no attempt comes
 		soon     map[dataflow.JobID]*ahead
@@ -139,6 +140,7 @@ func New(opts Options) (*Manager, error) {
 	m.budget.Store(opts.StateBudget)
 	m.mu.attempts, m.mu.former, m.mu.soon = map[control.To]*attempt{}, map[dataflow.JobID][]string{}, map[dataflow.JobID]*ahead{}
 	m.mu.expiries = map[dataflow.JobID]clock.Timer{}
+	m.mu.unclosed = map[*attempt]bool{}
 	return m, nil
 }
 
@@ -182,7 +184,7 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 			a.before = b
 		}
 	}
-	m.mu.attempts[d.To] = a
+	m.mu.attempts[d.To], m.mu.unclosed[a] = a, true
 	m.wg.Go(func() {
 		for _, b := range before {
 			<-b.over
@@ -207,6 +209,9 @@ func (m *Manager) deploy(d control.Deploy, former []control.To) {
 		if !a.final {
 			a.close()
 		}
+		m.mu.Lock()
+		delete(m.mu.unclosed, a)
+		m.mu.Unlock()
 	})
 }
 
