@@ -36,7 +36,7 @@ func (m *Monitor) recordTrends() (stop func()) {
 	})
 	running.Go(func() { // apart, so that a store that hangs costs no sample
 		for failing := false; ctx.Err() == nil; {
-			err := m.saveTrends(ctx, saveTrendsEvery)
+			err := saveWithin(ctx, saveTrendsEvery, m.trends.Save)
 			if err != nil && !failing && ctx.Err() == nil {
 				m.opts.Log.Warn("the trends of jobs are only in memory for now", "err", err)
 			}
@@ -50,12 +50,12 @@ func (m *Monitor) recordTrends() (stop func()) {
 	return sync.OnceFunc(func() {
 		cancel()
 		running.Wait()
-		_ = m.saveTrends(context.Background(), lastSaveWithin) // it fails if another job manager leads, and then a minute is lost
+		_ = saveWithin(context.Background(), lastSaveWithin, m.trends.Flush) // it fails if another job manager leads
 	})
 }
 
-func (m *Monitor) saveTrends(ctx context.Context, limit time.Duration) error {
+func saveWithin(ctx context.Context, limit time.Duration, save func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return m.trends.Save(ctx)
+	return save(ctx)
 }

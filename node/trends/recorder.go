@@ -39,7 +39,7 @@ type Recorder struct {
 	mu        sync.Mutex // guards all below; it is not held during I/O
 	pipelines map[dataflow.Pipeline]*pipeline
 	counters  map[dataflow.JobID]*counters
-	unsaved   map[span]bool
+	unsaved   map[span]bool // true if it is to be written before it is over
 }
 
 // A pipeline has a series of each resolution. The coarse one has summaries of the fine one.
@@ -66,7 +66,7 @@ func (r *Recorder) Sample(jobs []jobmanager.Info) {
 		if j := &jobs[i]; !j.Phase.Terminal() && !api.IsReplay(j.Pipeline) {
 			p, next := sample(j, r.counters[j.ID], now)
 			p.At = now.Round(Interval).Unix()
-			r.add(j.Pipeline, p)
+			r.add(j.Pipeline, p, j.Idle() && p.Figures[RowsIn] == 0 && p.Figures[Restarts] == 0)
 			all[j.ID] = &next
 		}
 	}
@@ -79,14 +79,15 @@ func (r *Recorder) Add(name dataflow.Pipeline, points ...Point) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range points {
-		r.add(name, p)
+		r.add(name, p, false)
 	}
 }
 
-func (r *Recorder) add(name dataflow.Pipeline, p Point) {
+func (r *Recorder) add(name dataflow.Pipeline, p Point, idle bool) {
 	p.At = floor(p.At, resolutions[fine].step)
 	r.put(name, fine, p)
-	r.unsaved[span{fine, floor(p.At, resolutions[fine].span)}] = true
+	s := span{fine, floor(p.At, resolutions[fine].span)}
+	r.unsaved[s] = r.unsaved[s] || !idle
 	r.summarize(name, p.At)
 }
 
@@ -102,7 +103,7 @@ func (r *Recorder) summarize(name dataflow.Pipeline, at int64) {
 	step := resolutions[coarse].step
 	at = floor(at, step)
 	r.put(name, coarse, r.pipelines[name][fine].within(at, step).summary(at))
-	r.unsaved[span{coarse, floor(at, resolutions[coarse].span)}] = true
+	r.unsaved[span{coarse, floor(at, resolutions[coarse].span)}] = false
 }
 
 func (r *Recorder) trim(now int64) {

@@ -41,8 +41,13 @@ func spanOf(cluster, key string) (s span, ok bool) {
 }
 
 // Save reads the points of earlier leaders unless it has done so, writes the new ones, and deletes old objects. After a
-// failure, the next call does what is left.
-func (r *Recorder) Save(ctx context.Context) error {
+// failure, the next call does what is left. While all jobs are idle, their points wait until their span is over.
+func (r *Recorder) Save(ctx context.Context) error { return r.save(ctx, false) }
+
+// Flush is Save that also writes the newest points of idle jobs.
+func (r *Recorder) Flush(ctx context.Context) error { return r.save(ctx, true) }
+
+func (r *Recorder) save(ctx context.Context, flush bool) error {
 	r.storing.Lock()
 	defer r.storing.Unlock()
 	cluster := r.opts.Cluster()
@@ -56,7 +61,7 @@ func (r *Recorder) Save(ctx context.Context) error {
 		r.loaded = cluster
 	}
 	now := r.opts.Clock.Now()
-	for _, s := range r.due(now.Unix()) {
+	for _, s := range r.due(now.Unix(), flush) {
 		if err := r.write(ctx, cluster, s); err != nil {
 			return err
 		}
@@ -72,12 +77,13 @@ func (r *Recorder) Save(ctx context.Context) error {
 }
 
 // due returns the spans to write. A coarse one waits until it is over, because the fine ones have its points until then.
-func (r *Recorder) due(now int64) []span {
+func (r *Recorder) due(now int64, flush bool) []span {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.trim(now)
 	return slices.DeleteFunc(slices.Collect(maps.Keys(r.unsaved)), func(s span) bool {
-		return s.resolution == coarse && now < s.start+resolutions[coarse].span
+		urgent := r.unsaved[s] || flush && s.resolution == fine
+		return !urgent && now < s.start+resolutions[s.resolution].span
 	})
 }
 

@@ -78,7 +78,10 @@ func (r *rig) save(rec *Recorder) {
 func (r *rig) run(rec *Recorder, length time.Duration) {
 	for n := 1; n <= int(length/Interval); n++ {
 		_ = clock.Sleep(r.Context(), clock.Wall(), Interval) // it ends early only with the test
-		if r.job.Operators[0].Out += 100; rec == nil {
+		if !r.job.Idle() {
+			r.job.Operators[0].Out += 100
+		}
+		if rec == nil {
 			continue
 		}
 		if rec.Sample([]jobmanager.Info{r.job}); n%6 == 0 {
@@ -134,6 +137,23 @@ func TestADayOfPointsOutlivesItsLeaderInFewObjects(t *testing.T) {
 		}
 		if n := len(r.keys()); n > 27 || r.store.writes > 27*70 {
 			t.Errorf("there are %d objects after %d writes", n, r.store.writes)
+		}
+	})
+}
+
+func TestIdleJobsAreWrittenOnceForEachSpan(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.job.IdleAsOf, r.job.Operators[0].OutRate = clock.Wall().Now(), 0
+		rec := r.leader("a")
+		r.run(rec, 35*time.Minute)
+		if r.store.writes != 3 {
+			t.Errorf("%d writes in 35 minutes, want 3", r.store.writes)
+		}
+		if err := rec.Flush(r.Context()); err != nil {
+			r.Fatal(err)
+		}
+		if got := runs(r.of(r.leader("a"), 35*time.Minute).RowsIn); got != "210×0" {
+			t.Errorf("the next leader has %s", got)
 		}
 	})
 }
