@@ -95,6 +95,30 @@ func (j *job) idle(d time.Duration) (checkpoints int) {
 	return checkpoints
 }
 
+// withOptions is a view whose committer reads the log when it opens, to look for credentials.
+var withOptions = view.Declaration{Definition: "CREATE TABLE events (k INT) WITH ('connector' = 'kafka')"}
+
+// Requests take most of the CPU time with which a job of many views starts.
+func TestCostOfAStart(t *testing.T) {
+	l, m := newLake(t), meter.New(0)
+	l.store = meter.Table(m, l.store)
+	u := &load{l.run(withOptions), m, rand.New(rand.NewPCG(1, 2)), make([]fact, 1), make([]view.RowID, 1)}
+	u.change(1)
+	if n := len(m.Take()); n > 23 {
+		t.Errorf("%d requests until the view has rows, want at most 23", n)
+	}
+}
+
+func TestDropBeforeTheFirstCommit(t *testing.T) {
+	l := newLake(t)
+	j := l.run(withOptions)
+	check(t, l.store.Delete(t.Context(), "_delta_log/00000000000000000000.json"))
+	j.at(0)
+	j.checkpoint()
+	_, err := deltalake.Open(t.Context(), l.store, deltalake.TableOptions{})
+	check(t, err)
+}
+
 // The costs of a checkpoint include compaction, Delta checkpoints and sweeps, which begin after the first hour.
 func TestCostOfACheckpoint(t *testing.T) {
 	testenv.Part(t, "views")

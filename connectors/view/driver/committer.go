@@ -42,6 +42,8 @@ type committer struct {
 	active  *log
 	written time.Time // of the newest committed file; files of later checkpoints are younger
 	garbage []string  // objects that no version names
+
+	inspected *log // the view's log as reportExposed has read it, until the first commit
 }
 
 func (c *committer) lock()   { c.busy <- struct{}{} }
@@ -53,9 +55,9 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if err != nil {
 		return nil, err
 	}
-	t.reportExposed(ctx)
 	c := &committer{target: t, busy: make(chan struct{}, 1)}
 	c.addTasks(maintenance.NewScheduler(ctx, t.location, s.Clock, env.Log))
+	c.reportExposed(ctx)
 	return c, nil
 }
 
@@ -138,7 +140,11 @@ func (c *committer) current(ctx context.Context, l *log, store deltalake.Store) 
 
 // logOf returns the log that a checkpoint goes to.
 func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err error) {
-	if c.main, err = c.current(ctx, c.main, c.store); err != nil {
+	inspected := c.inspected
+	c.inspected = nil
+	if inspected != nil && inspected.refresh(ctx) == nil { // it fails if the table has been dropped since
+		c.main = inspected
+	} else if c.main, err = c.current(ctx, c.main, c.store); err != nil {
 		return nil, err
 	}
 	c.announce(ctx, c.main)
@@ -147,13 +153,12 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 		return c.main, err
 	}
 	store := c.stagingStore(cp.build)
-	if c.staging, err = c.current(ctx, c.staging, store); err != nil || c.staging != nil {
-		return c.staging, err
+	errIfMissing := continues(nil, cp.before)
+	if c.staging == nil && errIfMissing == nil {
+		c.staging, err = c.createLog(ctx, store)
+	} else if c.staging, err = c.current(ctx, c.staging, store); err == nil && c.staging == nil {
+		err = errIfMissing
 	}
-	if err := continues(nil, cp.before); err != nil {
-		return nil, err
-	}
-	c.staging, err = c.createLog(ctx, store)
 	return c.staging, err
 }
 

@@ -44,7 +44,7 @@ func (t *target) openLog(ctx context.Context, store deltalake.Store) (*log, erro
 	if err != nil {
 		return nil, err
 	}
-	return newLog(ctx, table)
+	return newLog(table)
 }
 
 // createLog is openLog that creates an empty table if there is none.
@@ -53,13 +53,14 @@ func (t *target) createLog(ctx context.Context, store deltalake.Store) (*log, er
 	if err != nil {
 		return nil, err
 	}
-	return newLog(ctx, table)
+	return newLog(table)
 }
 
-func newLog(ctx context.Context, table *deltalake.Table) (*log, error) {
+// newLog returns the log of a table that has just been opened or created.
+func newLog(table *deltalake.Table) (*log, error) {
 	l := &log{table: table}
 	_, l.staging = table.Store().(delta.StagingStore)
-	return l, l.refresh(ctx)
+	return l, l.moveTo(table.Latest())
 }
 
 // refresh reads the commits that were not made through l, or whose outcome was unknown.
@@ -68,6 +69,10 @@ func (l *log) refresh(ctx context.Context) error {
 	if err != nil || l.snap != nil && snap.Version() == l.snap.Version() {
 		return err
 	}
+	return l.moveTo(snap)
+}
+
+func (l *log) moveTo(snap *deltalake.Snapshot) error {
 	record, err := stored.RecordOf(snap)
 	if err != nil {
 		return stop("%w", err)

@@ -17,19 +17,20 @@ func (t *target) exposed(l *log) string {
 }
 
 // reportExposed tells the view's owner which credentials to rotate. The first commit cleans the definition.
-func (t *target) reportExposed(ctx context.Context) {
-	if !strings.Contains(t.Definition, "'") { // it has no options
+func (c *committer) reportExposed(ctx context.Context) {
+	if !strings.Contains(c.Definition, "'") { // it has no options
 		return
 	}
-	main, err := t.openLog(ctx, t.store)
+	main, err := c.openLog(ctx, c.store)
 	if err != nil || main == nil { // the first commit reports a log that cannot be opened
 		return
 	}
-	if exposed := t.exposed(main); exposed != "" {
-		advice := viewscript.Advice(view.WithoutQuery(t.path), exposed)
-		t.env.Log.Warn(advice)
-		if t.env.Note != nil {
-			t.env.Note(advice)
+	c.inspected = main
+	if exposed := c.exposed(main); exposed != "" {
+		advice := viewscript.Advice(view.WithoutQuery(c.path), exposed)
+		c.env.Log.Warn(advice)
+		if c.env.Note != nil {
+			c.env.Note(advice)
 		}
 	}
 }
