@@ -281,7 +281,7 @@ func (s *sumFile) Write(p []byte) error {
 	s.sum = crc32.Update(s.sum, castagnoli, p)
 	s.length += int64(len(p))
 	if s.buf == nil {
-		s.buf = make([]byte, 0, sumFileBuffer)
+		s.buf = sumBuffers.Get().(*[sumFileBuffer]byte)[:0]
 	}
 	for len(p) > 0 {
 		n := min(cap(s.buf)-len(s.buf), len(p))
@@ -305,6 +305,10 @@ func (s *sumFile) flush() error {
 // Finish is part of objstorage.Writable.
 func (s *sumFile) Finish() error {
 	err := s.flush()
+	if s.buf != nil {
+		sumBuffers.Put((*[sumFileBuffer]byte)(s.buf[:sumFileBuffer]))
+		s.buf = nil
+	}
 	if cerr := s.f.Close(); err == nil {
 		err = cerr
 	}
@@ -314,7 +318,7 @@ func (s *sumFile) Finish() error {
 // Abort is part of objstorage.Writable.
 func (s *sumFile) Abort() { s.f.Close() }
 
-// sumBuffers are those of sumOf: a restore has hundreds of files, most of them smaller than one.
+// sumBuffers are those of sumFile and sumOf. A checkpoint may have hundreds of files, most of them smaller than one.
 var sumBuffers = sync.Pool{New: func() any { return new([sumFileBuffer]byte) }}
 
 // sumOf returns the length and checksum of a file on disk. After each read it calls read with
