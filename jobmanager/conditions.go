@@ -113,7 +113,8 @@ func flowsBetween(r reports) map[dataflow.OperatorID]flow {
 		operator dataflow.OperatorID
 		index    int
 	}
-	before, sums := map[subtask]flow{}, map[dataflow.OperatorID]flow{}
+	before := make(map[subtask]flow, len(r.before.Operators))
+	sums := make(map[dataflow.OperatorID]flow, len(r.now.Operators))
 	for _, o := range r.before.Operators {
 		before[subtask{o.Operator, o.Subtask.Index}] = flowOf(&o)
 	}

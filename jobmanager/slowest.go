@@ -52,6 +52,10 @@ func (v *view) merged(at time.Time) (now, before control.Report) {
 		if r.At.After(to.At) {
 			to.At = r.At
 		}
+		if len(v.reports) == 1 { // a stored report never changes, so it needs no copy
+			to.Operators, to.Edges = r.Operators, r.Edges
+			return
+		}
 		to.Operators, to.Edges = append(to.Operators, r.Operators...), append(to.Edges, r.Edges...)
 	}
 	for _, node := range slices.Sorted(maps.Keys(v.reports)) {

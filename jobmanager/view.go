@@ -338,7 +338,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 }
 
 func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorInfo, int64) {
-	sum, awake := map[dataflow.OperatorID]*OperatorInfo{}, map[dataflow.OperatorID]bool{}
+	sum := make(map[dataflow.OperatorID]*OperatorInfo, len(plan.Graph.Operators))
+	awake := make(map[dataflow.OperatorID]bool, len(plan.Graph.Operators))
 	for _, r := range now.Operators {
 		awake[r.Operator] = awake[r.Operator] || !r.Idle && r.Watermark != dataflow.MaxTime
 	}
@@ -374,7 +375,7 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 			o.InRate, o.OutRate = max(0, (o.InRate+float64(o.In))/dt), max(0, (o.OutRate+float64(o.Out))/dt)
 		}
 	}
-	var out []OperatorInfo
+	out := slices.Grow([]OperatorInfo(nil), len(sum))
 	low := dataflow.MaxTime
 	if len(sum) == 0 { // nobody has said anything yet
 		low = dataflow.MinTime

@@ -210,6 +210,9 @@ func shorten(row string) string {
 // say makes a text one that can be read far from this node: without secrets, and with the name
 // of the node where that is what it is about.
 func (a *agent) say(text string) string {
+	if text == "" { // as most texts of a report are
+		return ""
+	}
 	text = a.secrets.Redact(text)
 	if !strings.Contains(text, syscall.ENOSPC.Error()) || !strings.Contains(text, a.dir) {
 		return text

@@ -2,6 +2,7 @@ package taskmanager
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/actors"
@@ -41,6 +42,11 @@ func (a *attempt) report() {
 		stats = append(stats, live.Snapshot()...)
 	}
 	r := control.Report{To: a.deploy.To, At: a.m.opts.Clock.Now(), Tables: a.tables.Report()}
+	operators := 0
+	for i := range stats {
+		operators += len(stats[i].Operators)
+	}
+	r.Operators = slices.Grow(r.Operators, operators)
 	for _, s := range stats {
 		now := shares{s.Busy, s.Blocked, s.Busy + s.Blocked + s.Idle, a.m.opts.Clock.Monotonic(), s.Operators}
 		was := a.spent[s.Subtask]

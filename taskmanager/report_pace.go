@@ -11,10 +11,10 @@ import (
 
 const (
 	// idleReportEvery is how often an idle attempt repeats a report that has not changed.
-	idleReportEvery = 20 * time.Second
+	idleReportEvery = time.Minute
 	// idleCollectEvery is how often it collects its figures while no subtask gets a message. Connectors can change
 	// some of them, such as the server that they wait for, without waking their subtask.
-	idleCollectEvery = 5 * time.Second
+	idleCollectEvery = 10 * time.Second
 )
 
 // A reportPace leaves out the reports of an idle attempt that say nothing new. They would be most of its CPU time.

@@ -9,7 +9,7 @@ import (
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
 
-// An attempt is probed at second 0, and something happens at second 43. want has the seconds of its reports until 48.
+// An attempt is probed at second 0, and something happens at second 63. want has the seconds of its reports until 73.
 func TestReportPace(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
@@ -18,21 +18,22 @@ func TestReportPace(t *testing.T) {
 		figures  control.OperatorReport
 		want     string
 	}{
-		{"nothing", decide.Repeat{}, 0, control.OperatorReport{}, "[1 2 22 42]"},
-		{"another probe", decide.Probed{}, 1, control.OperatorReport{Busy: 0.001}, "[1 2 22 42]"},
-		{"a row", decide.Repeat{}, 1, control.OperatorReport{In: 1}, "[1 2 22 42 43 44]"},
-		{"an outage", decide.Repeat{}, 0, control.OperatorReport{Outside: "the broker"}, "[1 2 22 42 47 48]"},
-		{"a backlog", decide.Repeat{}, 1, control.OperatorReport{Lag: 1}, "[1 2 22 42 43 44 45 46 47 48]"},
+		{"nothing", decide.Repeat{}, 0, control.OperatorReport{}, "[1 2 62]"},
+		{"another probe", decide.Probed{}, 1, control.OperatorReport{Busy: 0.001}, "[1 2 62]"},
+		{"a row", decide.Repeat{}, 1, control.OperatorReport{In: 1}, "[1 2 62 63 64]"},
+		{"an outage", decide.Repeat{}, 0, control.OperatorReport{Outside: "the broker"}, "[1 2 62 72 73]"},
+		{"a backlog", decide.Repeat{}, 1, control.OperatorReport{Lag: 1},
+			"[1 2 62 63 64 65 66 67 68 69 70 71 72 73]"},
 		{"a new leader", decide.Message{Message: control.Start{}}, 0, control.OperatorReport{},
-			"[1 2 22 42 43 44 45 46 47 48]"},
+			"[1 2 62 63 64 65 66 67 68 69 70 71 72 73]"},
 	} {
 		var p reportPace
 		var figures control.OperatorReport
 		var sent []int
 		messages, promised := int64(0), reportEvery
 		p.see(decide.Message{Message: control.Probe{}})
-		for second := 1; second <= 48; second++ {
-			if second == 43 {
+		for second := 1; second <= 73; second++ {
+			if second == 63 {
 				p.see(tt.event)
 				figures, messages = tt.figures, tt.messages
 			}
