@@ -32,7 +32,7 @@ func TestTextKeysKeepTheirBytes(t *testing.T) {
 			if got := keyOf(r); string(got) != part+part || got.String() != s.Text()+", "+s.Text() {
 				t.Errorf("the key of the %s %s is %q", typ, s.Text(), string(got))
 			}
-			if n := testing.AllocsPerRun(3, func() { keyOf(r) }); n > 1 {
+			if n := testing.AllocsPerRun(100, func() { keyOf(r) }); n > 1 {
 				t.Errorf("the key of the %s %s takes %v allocations", typ, s.Text(), n)
 			}
 		}

@@ -38,6 +38,7 @@ type talk struct {
 		fmt.Stringer
 		start(said io.Writer) (*program, error)
 	}
+	firstDoubt time.Duration // 0: the constant of that name
 
 	mu  sync.Mutex // held while a line is written: whoever hands out answers never waits for it
 	now *speaker   // nil: it does not run
@@ -226,7 +227,7 @@ func (t *talk) listen(s *speaker) {
 		} else if !isReply.Match(line) {
 			err = fmt.Errorf("it says %.100q, which is no answer: %s", line, useStderr)
 		} else if open == 1 {
-			err = s.doubt(said)
+			err = s.doubt(said, cmp.Or(t.firstDoubt, firstDoubt))
 		}
 		if err != nil {
 			s.kill()
@@ -281,12 +282,12 @@ func tooMuch(line []byte) error {
 }
 
 // doubt waits whether the program says more than the answer to the only open question.
-func (s *speaker) doubt(said <-chan []byte) error {
+func (s *speaker) doubt(said <-chan []byte, first time.Duration) error {
 	within := laterDoubt
 	select {
 	case <-s.proven:
 	default:
-		within = firstDoubt
+		within = first
 	}
 	rest := clock.Wall().NewTimer(within)
 	defer rest.Stop()

@@ -78,6 +78,9 @@ func TestStrayLines(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			all := &talk{with: &command{args: []string{"sh", "-c", tt.script}, dir: "/"}}
+			if tt.right == 0 { // the line that shows the mistake must be in time, however busy the machine is
+				all.firstDoubt = time.Minute
+			}
 			var wg sync.WaitGroup
 			var right atomic.Int32
 			for i := range 20 {
