@@ -69,8 +69,16 @@ func (c *Catalog) Lock(ctx context.Context, database, name, by string, last time
 	if errors.Is(err, deltalake.ErrExists) {
 		return false, nil
 	}
-	if err == nil && n > keptRights { // one who is slow must not find his number free
+	if err == nil && n > keptRights {
 		_ = c.store.Delete(ctx, at(n-keptRights))
+	}
+	if err != nil || last < 0 { // after Unlock, any number of holds may follow
+		return err == nil, err
+	}
+	newest, _, err := c.newest(ctx, table)
+	if err == nil && !isKept(n+1, newest) {
+		_ = c.store.Delete(ctx, at(n+1)) // one that stays does no harm
+		return false, nil
 	}
 	return err == nil, err
 }

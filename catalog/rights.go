@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // A Right is what somebody may do in a database. Their names are stored: they never change.
@@ -217,9 +218,22 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 		if old := r.version - keptRights; old > 0 {
 			c.expireRights(ctx, old)
 		}
-		return c.awaitLeases(ctx)
+		if c.folder == "" { // minRightsAge protects a slow writer
+			return clock.Sleep(ctx, clock.Wall(), rightsLease) // until every process uses the new rights
+		}
+		newest, err := c.listRights(ctx)
+		if err != nil || isKept(r.version+1, newest.version) {
+			return err
+		}
+		if r.version+1 < newest.version {
+			c.expireRights(ctx, r.version+1)
+		}
 	}
 }
+
+// isKept reports whether a version of the rights or of a lock is recent enough not to have been deleted. Otherwise, a
+// slow writer may have found its number free for that reason alone, and nobody reads what it wrote.
+func isKept(version, newest int64) bool { return version <= newest && newest-version <= keptRights }
 
 func rightsPath(version int64) string { return fmt.Sprintf("%s%020d.json", rightsDir, version) }
 

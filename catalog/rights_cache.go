@@ -92,14 +92,6 @@ func (c *Catalog) listRights(ctx context.Context) (*Rights, error) {
 	}
 }
 
-// awaitLeases returns when every process uses the rights that are in the store now.
-func (c *Catalog) awaitLeases(ctx context.Context) error {
-	if c.folder != "" {
-		return nil
-	}
-	return clock.Sleep(ctx, clock.Wall(), rightsLease)
-}
-
 // expireRights deletes an old version. One that stays does no harm.
 func (c *Catalog) expireRights(ctx context.Context, version int64) {
 	info, err := c.store.Stat(ctx, rightsPath(version))
