@@ -60,6 +60,15 @@ func (o *Operator) Pressure(more int64) bool {
 	return o != nil && (o.account.pressure(more) || o.account.pool.pressure(more))
 }
 
+// Allowance returns how much one holder may pin in order to be faster: a quarter of the job's limit, and at most a
+// sixteenth of what the process has left, so that many such holders still leave room. It is 0 if no limit is known.
+func (o *Operator) Allowance() int64 {
+	if !o.Limited() {
+		return 0
+	}
+	return min(o.account.limit/4, o.account.pool.Room()/16)
+}
+
 // SpillDir returns a local folder for temporary folders, or "" if there is none. It may not exist yet.
 func (o *Operator) SpillDir() string {
 	if o == nil {

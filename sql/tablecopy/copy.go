@@ -28,7 +28,7 @@ type Options struct {
 	Duplicate func(key string) error
 
 	Dir        string           // where it makes its folder; "": it stays in memory
-	SpillBytes int64            // from which it moves to Dir; 64 MiB
+	SpillBytes int64            // from which it moves to Dir, unless Memory allows more; 64 MiB
 	Memory     *jobmem.Operator // counts its memory; may be nil
 }
 
@@ -97,18 +97,17 @@ type View struct {
 // Version identifies the version of the table.
 func (v *View) Version() deltalake.Fingerprint { return v.version.fingerprint }
 
-// Get calls yield with the value of each row of a key, until it returns false. The values may be kept.
+// Get calls yield with the value of each row of a key, until it returns false. A value that is kept may
+// keep its neighbours in memory.
 func (v *View) Get(key []byte, yield func(value string) bool) error {
 	if v.iter == nil {
-		for i := v.store.chains[string(key)].first; i != 0; {
-			e := &v.store.entries[i-1]
-			if !v.version.has(e.position) {
-				v.skipped++
-			} else if !yield(e.value) {
-				break
+		v.store.hashed.get(key, func(e entry) bool {
+			if v.version.has(e.position) {
+				return yield(e.value)
 			}
-			i = e.next
-		}
+			v.skipped++
+			return true
+		})
 		return nil
 	}
 	v.upper = append(append(v.upper[:0], key...), 0xff) // no position begins with that byte

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"iter"
 	"math/rand/v2"
 	"os"
@@ -192,7 +193,7 @@ func TestCopyEqualsScan(t *testing.T) {
 	for seed := range testenv.Seeds(24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			r := newRig(t, Options{SpillBytes: []int64{0, 1, 1500}[seed%3]})
+			r := newRig(t, Options{SpillBytes: []int64{0, 1, 600}[seed%3]})
 			r.follow()
 			want, oldest := r.scan(), int64(0)
 			r.onBatch = func() error {
@@ -280,31 +281,47 @@ func TestSpillsUnderPressure(t *testing.T) {
 	}
 }
 
-// BenchmarkGet compares both stores with a plain map.
-func BenchmarkGet(b *testing.B) {
-	const n = 10_000
-	plain, probes := map[string]string{}, [][]byte{}
-	for _, k := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
-		probes = append(probes, keyOf(int64(k)))
-		plain[string(keyOf(int64(k)))] = "value"
-	}
-	found := func(value string) bool { return value != "" }
-	b.Run("map", func(b *testing.B) {
-		for i := 0; b.Loop(); i++ {
-			found(plain[string(probes[i%n])])
+// A copy beyond SpillBytes stays in memory if both its job and the process have plenty.
+func TestStaysWithinAllowance(t *testing.T) {
+	for limits, want := range map[jobmem.Limits]bool{
+		{}: true, {Process: 1 << 30}: false, {Job: 1 << 20, Process: 1 << 30}: true, {Job: 1 << 30, Process: 4 << 20}: true,
+	} {
+		account := jobmem.NewPool(limits, "").Open(func(err error) { t.Error(err) })
+		r := newRig(t, Options{SpillBytes: 1, Memory: account.Operator("lookup", 0)})
+		r.padding = strings.Repeat("x", 40<<10)
+		r.append(upTo(keys)...)
+		r.follow()
+		if spilled := r.store.db != nil; spilled != want {
+			t.Errorf("with %+v, spilled is %v", limits, spilled)
 		}
-	})
-	for name, spill := range map[string]int64{"memory": 0, "pebble": 1} {
-		b.Run(name, func(b *testing.B) {
-			r := newRig(b, Options{SpillBytes: spill})
-			r.append(upTo(n)...)
-			r.follow()
-			r.ok(nil, r.Read(func(v *View) (err error) {
-				for i := 0; err == nil && b.Loop(); i++ {
-					err = v.Get(probes[i%n], found)
-				}
-				return err
-			}))
-		})
+	}
+}
+
+// A hash table returns the entries of a key in order, also if they are empty or large, or another key has their hash.
+func TestHashTable(t *testing.T) {
+	table, names := newHashTable(), []string{""}
+	for i, seen := 0, map[uint32]string{}; len(names) == 1; i++ {
+		name := fmt.Sprint(i)
+		hash := uint32(maphash.String(table.seed, name))
+		if other, ok := seen[hash]; ok {
+			names = append(names, name, other)
+		}
+		seen[hash] = name
+	}
+	var all []entry
+	for i := range 24 {
+		value := strings.Repeat("x", []int{0, 1, 200, blockBytes + 1}[i%4])
+		all = append(all, entry{names[i%3], value, position{fileID(i), int64(i) << 40}})
+		table.add(all[i])
+	}
+	for _, name := range append(names, "absent") {
+		var got []entry
+		table.get([]byte(name), func(e entry) bool { got = append(got, e); return true })
+		if !slices.Equal(got, slices.DeleteFunc(slices.Clone(all), func(e entry) bool { return e.key != name })) {
+			t.Errorf("the %d entries of %q are wrong", len(got), name)
+		}
+	}
+	if !slices.Equal(slices.Collect(table.all()), all) {
+		t.Error("a scan differs from what was added")
 	}
 }

@@ -1,10 +1,14 @@
 package tablecopy
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,7 +21,7 @@ import (
 )
 
 const (
-	entryBytes    = 112      // that an entry takes in memory besides its key and value
+	positionBytes = 16       // at the end of a key in Pebble
 	cacheBytes    = 32 << 20 // of Pebble, which takes its memtables out of that
 	memTableBytes = 8 << 20
 	// diskReserve stays free. A full disk would stall Pebble, and fail the other jobs of the node.
@@ -33,7 +37,6 @@ type position struct {
 type entry struct {
 	key, value string
 	position
-	next int32 // in memory: the number of the next entry of the key, or 0
 }
 
 func newEntry(key, value []byte, at position) entry {
@@ -48,12 +51,9 @@ func (e *entry) appendKey(b []byte) []byte {
 }
 
 func splitKey(b []byte) (key []byte, at position) {
-	n := len(b) - 16
+	n := len(b) - positionBytes
 	return b[:n], position{fileID(binary.BigEndian.Uint64(b[n:])), int64(binary.BigEndian.Uint64(b[n+8:]))}
 }
-
-// A chain has the numbers of the first and the last entry of a key, counted from 1.
-type chain struct{ first, last int32 }
 
 // A store holds entries in memory until it spills, and then in Pebble. Only updates change it.
 type store struct {
@@ -61,10 +61,9 @@ type store struct {
 	readers sync.Locker // excludes them
 	memory  *jobmem.Reservation
 
-	entries []entry
-	chains  map[string]chain
-	db      *pebble.DB
-	dir     string
+	hashed *hashTable // nil once it has spilled
+	db     *pebble.DB
+	dir    string
 
 	count, bytes int64
 	counted      int64        // of bytes, in memory
@@ -75,49 +74,42 @@ type store struct {
 func (c *Copy) newStore() *store {
 	// It is pinned, because only an update can spill it, and none may come.
 	memory := c.opts.Memory.Pinned(jobmem.Use{What: "the copy of its table", Cure: "Look up fewer tables in one job"})
-	return &store{opts: &c.opts, readers: &c.mu, memory: memory, chains: map[string]chain{}}
+	return &store{opts: &c.opts, readers: &c.mu, memory: memory, hashed: newHashTable()}
 }
 
-func (s *store) add(entries []entry) error {
+func (s *store) add(ctx context.Context, entries []entry) error {
 	s.count += int64(len(entries))
-	for _, e := range entries {
-		s.bytes += int64(len(e.key) + len(e.value) + entryBytes)
-	}
 	if s.db != nil {
-		return errors.Join(write(s.db, s.dir, entries), s.fit())
+		for _, e := range entries {
+			s.bytes += int64(len(e.key) + len(e.value) + positionBytes)
+		}
+		return errors.Join(write(ctx, s.db, s.dir, slices.Values(entries)), s.fit(ctx))
 	}
 	s.readers.Lock()
 	for _, e := range entries {
-		e.next = 0
-		s.entries = append(s.entries, e)
-		c, number := s.chains[e.key], int32(len(s.entries))
-		if c.first == 0 {
-			c.first = number
-		} else {
-			s.entries[c.last-1].next = number
-		}
-		s.chains[e.key] = chain{c.first, number}
+		s.hashed.add(e)
 	}
+	s.bytes = s.hashed.bytes()
 	s.readers.Unlock()
-	return s.fit()
+	return s.fit(ctx)
 }
 
 // fit counts the store's memory, and moves it to Pebble if it is too large or memory is short.
-func (s *store) fit() error {
+func (s *store) fit(ctx context.Context) error {
 	if s.db == nil {
 		pressed := s.bytes > memTableBytes && s.opts.Memory.Pressure(s.bytes-s.counted)
-		if s.opts.Dir == "" || !pressed && s.bytes <= s.opts.SpillBytes {
+		if s.opts.Dir == "" || !pressed && s.bytes <= max(s.opts.SpillBytes, s.opts.Memory.Allowance()) {
 			s.counted = s.bytes
 			return s.memory.Resize(s.bytes)
 		}
-		if err := s.spill(); err != nil {
+		if err := s.spill(ctx); err != nil {
 			return fmt.Errorf("its local copy: %w", err)
 		}
 	}
 	return s.memory.Resize(min(s.bytes, cacheBytes))
 }
 
-func (s *store) spill() error {
+func (s *store) spill(ctx context.Context) error {
 	if err := os.MkdirAll(s.opts.Dir, 0o755); err != nil {
 		return err
 	}
@@ -134,32 +126,37 @@ func (s *store) spill() error {
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(dir))
 	}
-	if err := write(db, dir, s.entries); err != nil {
+	if err := write(ctx, db, dir, s.hashed.all()); err != nil {
 		return errors.Join(err, db.Close(), os.RemoveAll(dir))
 	}
 	s.readers.Lock()
 	defer s.readers.Unlock()
-	s.db, s.dir, s.entries, s.chains = db, dir, nil, nil
+	s.db, s.dir, s.hashed = db, dir, nil
 	return nil
 }
 
-func write(db *pebble.DB, dir string, entries []entry) error {
+func write(ctx context.Context, db *pebble.DB, dir string, entries iter.Seq[entry]) error {
+	var key, value []byte
+	b := db.NewBatch()
+	for e := range entries {
+		if b.Len() >= memTableBytes/16 {
+			if err := cmp.Or(commit(b, dir), ctx.Err()); err != nil {
+				return err
+			}
+			b = db.NewBatch()
+		}
+		key, value = e.appendKey(key[:0]), append(value[:0], e.value...)
+		_ = b.Set(key, value, nil) // only an indexed batch can fail
+	}
+	return commit(b, dir)
+}
+
+func commit(b *pebble.Batch, dir string) error {
 	if disk, err := vfs.Default.GetDiskUsage(dir); err == nil && disk.AvailBytes < diskReserve {
 		return fmt.Errorf("the disk of %s has less than %d MiB free: make room, or look up fewer columns: %w",
 			dir, diskReserve>>20, syscall.ENOSPC)
 	}
-	var key, value []byte
-	for len(entries) > 0 {
-		b := db.NewBatch()
-		for ; len(entries) > 0 && b.Len() < memTableBytes/16; entries = entries[1:] {
-			key, value = entries[0].appendKey(key[:0]), append(value[:0], entries[0].value...)
-			_ = b.Set(key, value, nil) // only an indexed batch can fail
-		}
-		if err := errors.Join(b.Commit(pebble.NoSync), b.Close()); err != nil {
-			return err
-		}
-	}
-	return nil
+	return errors.Join(b.Commit(pebble.NoSync), b.Close())
 }
 
 func (s *store) read(of version, f func(*View) error) (err error) {
@@ -179,10 +176,12 @@ func (s *store) read(of version, f func(*View) error) (err error) {
 func (s *store) each(f func(entry) error) error {
 	return s.read(version{}, func(v *View) (err error) {
 		if v.iter == nil {
-			for i := 0; err == nil && i < len(s.entries); i++ {
-				err = f(s.entries[i])
+			for e := range s.hashed.all() {
+				if err := f(e); err != nil {
+					return err
+				}
 			}
-			return err
+			return nil
 		}
 		for ok := v.iter.First(); ok && err == nil; ok = v.iter.Next() {
 			key, at := splitKey(v.iter.Key())

@@ -112,7 +112,7 @@ func (c *Copy) advance(ctx context.Context, snap *deltalake.Snapshot) error {
 	}
 	before := u.to.count
 	o := deltalake.ScanOptions{Columns: columns, Positions: true, BatchRows: batchRows}
-	err := snap.ReadFiles(ctx, u.added, o, u.add)
+	err := snap.ReadFiles(ctx, u.added, o, func(b *deltalake.Batch) error { return u.add(ctx, b) })
 	switch {
 	case err == nil:
 		u.to.dead += u.dying
@@ -177,7 +177,7 @@ func isSubset(a, b deltalake.RowBitmap) bool {
 }
 
 // add stores the entries of a batch.
-func (u *update) add(b *deltalake.Batch) error {
+func (u *update) add(ctx context.Context, b *deltalake.Batch) error {
 	n := len(b.Columns) - 2 // the positions come last
 	files, rows := b.Columns[n].Ints, b.Columns[n+1].Longs
 	schema := &column.Schema{Fields: slices.Clip(b.Schema.Fields[:n])}
@@ -194,7 +194,7 @@ func (u *update) add(b *deltalake.Batch) error {
 	if err != nil {
 		return err
 	}
-	return u.to.add(entries)
+	return u.to.add(ctx, entries)
 }
 
 // checkUnique refuses entries whose keys the next version has already.
@@ -220,7 +220,7 @@ func (c *Copy) tidy(ctx context.Context) error {
 	const skipsPerWrite = 16
 	from := c.store
 	if from.dead == 0 || 2*from.dead < from.count && from.skipped.Load() < skipsPerWrite*from.count {
-		return from.fit()
+		return from.fit(ctx)
 	}
 	to := c.newStore()
 	var live []entry
@@ -229,13 +229,13 @@ func (c *Copy) tidy(ctx context.Context) error {
 			live = append(live, e)
 		}
 		if len(live) == batchRows {
-			err = errors.Join(ctx.Err(), to.add(live))
+			err = errors.Join(ctx.Err(), to.add(ctx, live))
 			live = live[:0]
 		}
 		return err
 	})
 	if err == nil {
-		err = to.add(live)
+		err = to.add(ctx, live)
 	}
 	if err != nil {
 		return errors.Join(err, to.close())
