@@ -62,6 +62,9 @@ func (k Keys[S, Out]) SetExpiry(at time.Time) { k.b.SetExpiry(at.UnixMicro()) }
 // so a call may emit any number of rows.
 func (k Keys[S, Out]) Emit(v Out) { kernel.Emit(k.r, v) }
 
+// Reserve counts the memory of rows that are about to be emitted, as Emitter.Reserve does.
+func (k Keys[S, Out]) Reserve(bytes int64) bool { return k.r.Reserve(bytes) }
+
 // Scope returns what state handles and KeyOf take. It stays valid for the subtask.
 func (k Keys[S, Out]) Scope() Scope { return Context[Out]{k.r} }
 

@@ -3,7 +3,7 @@ package exec
 import (
 	"errors"
 
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // rowOverhead is the memory of an emitted row besides its values: its handle, its time and its positions.
@@ -15,7 +15,7 @@ var errNoMemory = errors.New("the job has exceeded its memory limit")
 // An expansion counts the result of an operator that makes any number of rows of one, before that is allocated. A nil
 // expansion counts nothing.
 type expansion struct {
-	out             stream.Emitter[Row]
+	out             spi.Reserver
 	bytes, reserved int64
 }
 

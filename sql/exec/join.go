@@ -117,7 +117,14 @@ func pairCondition(residual *term, pairs *column.Schema, left, right *joinSide) 
 
 func unpackPairs[T any](results stream.Stream[T], n *plan.Node, left, right *joinSide, kind func(T) stream.ChangeKind, pairOf func(*T) *pair) Rows {
 	split := len(left.schema.Fields)
-	return unpack(results, n.Name, n.Schema, kind, func(to []*column.Vector, results []T) error {
+	bytes := func(results []T) (sum int64) {
+		for i := range results {
+			p := pairOf(&results[i])
+			sum += int64(len(p.Left) + len(p.Right))
+		}
+		return sum
+	}
+	return unpackCounted(results, n.Name, n.Schema, kind, bytes, func(to []*column.Vector, results []T) error {
 		err := unpackEach(to[:split], left.layout, results, func(r *T) column.Packed { return pairOf(r).Left })
 		if err != nil || len(to) == split { // a semi or anti join
 			return err

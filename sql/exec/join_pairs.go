@@ -26,10 +26,14 @@ func (p *pairRows) take(to []*column.Vector, j *unboundedJoin, side int) (err er
 	if len(columns[1-side]) > 0 {
 		err = j.sides[1-side].layout.Unpack(columns[1-side], p.stored...)
 	}
+	p.reset()
+	return err
+}
+
+func (p *pairRows) reset() {
 	clear(p.rows)
 	clear(p.stored)
 	p.rows, p.stored = p.rows[:0], p.stored[:0]
-	return err
 }
 
 // A joinOutput collects the results of one call of a joiner into batches.
@@ -79,13 +83,31 @@ func (o *joinOutput) emit(r Row, stored column.Packed, n int64) {
 	}
 }
 
+// bytes returns the size of the collected results, each of which has its own copy of its rows.
+func (o *joinOutput) bytes() (n int64) {
+	for i, r := range o.rows {
+		if o.join.pairs || o.side == 0 {
+			n += r.Bytes()
+		}
+		if o.join.pairs || o.side == 1 {
+			n += int64(len(o.stored[i]))
+		}
+	}
+	return n
+}
+
 // flush emits what was collected, and returns the first error so far.
 func (o *joinOutput) flush() error {
 	if len(o.kinds) == 0 {
 		return o.err
 	}
+	if o.err != nil || !(&expansion{out: o.keys}).add(1, o.bytes()) {
+		o.reset()
+		o.kinds = o.kinds[:0]
+		return cmp.Or(o.err, errNoMemory)
+	}
 	out := column.NewBatch(o.join.out)
-	err := cmp.Or(o.err, o.take(out.Columns, o.join, o.side))
+	err := o.take(out.Columns, o.join, o.side)
 	if err == nil {
 		emitBatch(o.keys, out, o.kinds)
 	}

@@ -45,7 +45,18 @@ func pack[T any](rows Rows, name string, f func(p *rowPacker, r Row) (T, bool)) 
 // unpack adds the operator that turns the results of a keyed operator into columns. fill adds a row for each result.
 // kind may be nil for results that are only added.
 func unpack[T any](results stream.Stream[T], name string, schema *column.Schema, kind func(T) stream.ChangeKind, fill func(to []*column.Vector, results []T) error) Rows {
+	return unpackCounted(results, name, schema, kind, func([]T) int64 { return 0 }, fill)
+}
+
+// unpackCounted is unpack for results that share their memory, so that their columns can be much larger. bytes returns
+// the size of those columns.
+func unpackCounted[T any](results stream.Stream[T], name string, schema *column.Schema, kind func(T) stream.ChangeKind,
+	bytes func([]T) int64, fill func(to []*column.Vector, results []T) error,
+) Rows {
 	return stream.ProcessMany(results, name+" rows", func(out stream.Emitter[Row], results []T) error {
+		if !(&expansion{out: out}).add(1, bytes(results)) {
+			return errNoMemory
+		}
 		batch := column.NewBatch(schema)
 		batch.Len = len(results)
 		if err := fill(batch.Columns, results); err != nil {

@@ -87,6 +87,12 @@ func (c *Core) CountLate() {
 // Count adds n to a counter of the operator.
 func (c *Core) Count(metric string, n int64) { c.host.Count(metric, n) }
 
+// Reserve implements spi.Reserver.
+func (c *Core) Reserve(bytes int64) bool {
+	r, limited := c.host.(spi.Reserver)
+	return !limited || r.Reserve(bytes)
+}
+
 // SetTimer sets the named timer of the current key. Times are microseconds.
 func (c *Core) SetTimer(name string, at int64) {
 	if c.queue == nil {
