@@ -295,6 +295,7 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 		return err
 	}
 	env.Skips, env.Watched = spi.SkipsOf(op.Name, a.opts.Skips), c.Watchers != nil
+	ctx = jobmem.NewContext(ctx, d.memory(op.Name))
 	c.Reader, err = a.opts.Sources[op.Connector.Kind].Open(ctx, env, c.Splits, gen)
 	with.reader = c.Reader
 	return err

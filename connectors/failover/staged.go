@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -124,7 +125,9 @@ func (s *chain) writer(ctx context.Context, env spi.Env, objectBytes int64, pend
 	if err != nil {
 		return nil, err
 	}
-	stager := outbox.NewStager(box, env, outbox.Staging{Who: s.sinks[0].Name, Extension: ".rows", Pending: pending, Quota: s.most / 2})
+	stager := outbox.NewStager(box, env, outbox.Staging{
+		Who: s.sinks[0].Name, Extension: ".rows", Pending: pending, Quota: s.most / 2, Memory: jobmem.FromContext(ctx),
+	})
 	return &writer{Stager: stager, box: box, rows: new(rowBatch), most: objectBytes}, nil
 }
 

@@ -3,6 +3,7 @@ package view_test
 import (
 	"encoding/hex"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/connectors/view"
@@ -31,5 +32,19 @@ func TestAppendsUnderMemoryPressure(t *testing.T) {
 		if files := l.newest().NumFiles(); files > 1 != early || rows != int64(len(facts)) || j.memory.Bytes() != 0 {
 			t.Errorf("limit %d: %d rows in %d files, and %d bytes are still counted", limit, rows, files, j.memory.Bytes())
 		}
+	}
+}
+
+// A view that retracts counts the rows that it holds, until its writer is closed.
+func TestEditsAreCounted(t *testing.T) {
+	const size = 100 << 10
+	j := newLake(t).job("job", view.Declaration{Retracts: true})
+	j.memory = jobmem.NewPool(jobmem.Limits{}, "").Open(nil).Operator("out", 0)
+	check(t, j.start())
+	j.step(fact{K: 1, V: strings.Repeat("x", size)})
+	held := j.memory.Bytes()
+	j.stop()
+	if held < size || j.memory.Bytes() != 0 {
+		t.Errorf("%d bytes were counted, and %d still are", held, j.memory.Bytes())
 	}
 }

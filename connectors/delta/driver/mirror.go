@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -117,7 +118,9 @@ func (s Mirror) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]
 		return nil, fmt.Errorf("%s: %w", mirrorWho, err)
 	}
 	// There is no quota: the commit of a snapshot takes long, and the database would have to keep its log meanwhile.
-	w.Stager = outbox.NewStager(box, env, outbox.Staging{Who: mirrorWho, Extension: ".rows", Pending: mirrorAway})
+	w.Stager = outbox.NewStager(box, env, outbox.Staging{
+		Who: mirrorWho, Extension: ".rows", Pending: mirrorAway, Memory: jobmem.FromContext(ctx),
+	})
 	return w, nil
 }
 

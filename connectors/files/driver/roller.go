@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 )
 
 // A subtask's memory does not depend on how many partitions are open. Only a few have an encoder. The rows of the others
@@ -66,6 +67,8 @@ type roller struct {
 	buckets         map[partition]*bucket
 	open            int
 	buffer, scratch *column.Batch
+	peak            int64               // bytes of buffer, which keeps its capacity
+	memory          *jobmem.Reservation // of peak
 	spool           spool
 	closing         errgroup.Group
 	broken          atomic.Bool // closing has an error
@@ -104,10 +107,26 @@ func (r *roller) add(pieces []piece) error {
 	switch {
 	case len(r.buckets) >= maxPartitions, r.spool.entries >= maxSpoolEntries, r.spool.size >= maxSpoolBytes, r.spool.Count >= maxSegments:
 		return r.rollUntil(dataflow.MaxTime)
-	case r.buffer != nil && r.buffer.Bytes()+8*int64(r.buffer.Len) >= r.cfg.bufferSize:
-		return r.spill()
+	case r.buffer != nil:
+		return r.fitBuffer()
 	}
 	return nil
+}
+
+// fitBuffer spills the buffer if it is full. If memory is short, it also frees it.
+func (r *roller) fitBuffer() error {
+	bytes := r.buffer.Bytes() + 8*int64(r.buffer.Len)
+	r.peak = max(r.peak, bytes)
+	short := r.memory.Report(r.peak)
+	if !short && bytes < r.cfg.bufferSize {
+		return nil
+	}
+	err := r.spill()
+	if short && err == nil {
+		r.buffer, r.peak = column.NewBatch(r.buffer.Schema), 0
+		r.memory.Release()
+	}
+	return err
 }
 
 // fill adds the first n rows of a piece, as many as fit the bucket's file.

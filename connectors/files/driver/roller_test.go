@@ -23,6 +23,7 @@ import (
 	filesdecl "github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/stores"
 	"github.com/weirstream/weir/internal/testenv"
@@ -65,6 +66,7 @@ type sinkJob struct {
 	committer spi.Committer
 	handles   []dataflow.CommitHandle // of the epochs since the last commit
 	states    map[int][]byte
+	memory    *jobmem.Operator
 }
 
 func newSinkJob(t *testing.T, to stream.Sink) *sinkJob {
@@ -97,7 +99,7 @@ func (j *sinkJob) start(parallelism int) *sinkJob {
 			j.committer = must(j.sink.OpenCommitter(j.t.Context(), env))
 			check(j.t, j.commit())
 		}
-		j.writers = append(j.writers, must(j.sink.OpenWriter(j.t.Context(), env, j.states)))
+		j.writers = append(j.writers, must(j.sink.OpenWriter(jobmem.NewContext(j.t.Context(), j.memory), env, j.states)))
 		check(j.t, j.writers[i].Start(j.t.Context()))
 	}
 	return j

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/formats"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/rowtype"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -119,6 +120,7 @@ func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	stem := fmt.Sprintf("%s%d~", pendingStem(env.Pipeline, env.Operator, env.Index), env.Attempt)
 	w.files = roller{cfg: cfg, format: cfg.fileFormat, stem: stem, buckets: map[partition]*bucket{}}
 	w.files.ctx, w.cancel = context.WithCancel(context.Background())
+	w.files.memory = jobmem.FromContext(ctx).Spillable()
 	w.files.closing.SetLimit(transfers)
 	w.more = sync.NewCond(&w.mu)
 	go w.run()
@@ -317,6 +319,7 @@ func (w *writer) Close() error {
 	interrupt(w.cfg.disk)
 	interrupt(w.cfg.from)
 	<-w.ended
+	w.files.memory.Release()
 	return w.cfg.close()
 }
 

@@ -9,6 +9,7 @@ package outbox
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -37,6 +39,8 @@ type Writer struct {
 	most int // rows of a batch
 	body []byte
 	rows int
+
+	held *jobmem.Reservation // of body
 }
 
 // Open opens the outbox of a sink whose name begins its faults. o has the options of option.Outbox.
@@ -46,8 +50,11 @@ func Open(ctx context.Context, stores objstore.Openers, who, to string, env spi.
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", who, err)
 	}
-	stager := NewStager(box, env, Staging{Who: who, Extension: ".json", Pending: waitingBatches, Quota: o.Size("quota")})
-	return &Writer{Stager: stager, to: to, most: int(o.Whole("batch"))}, nil
+	stager := NewStager(box, env, Staging{
+		Who: who, Extension: ".json", Pending: waitingBatches, Quota: o.Size("quota"), Memory: jobmem.FromContext(ctx),
+	})
+	held := jobmem.FromContext(ctx).Pinned(jobmem.Use{What: "one batch of rows", Cure: "Lower the sink's option batch"})
+	return &Writer{Stager: stager, to: to, most: int(o.Whole("batch")), held: held}, nil
 }
 
 // Start removes what former attempts left: everything that a manifest names was sent before.
@@ -85,7 +92,7 @@ func (s *Writer) Write(b spi.Batch, from int) (consumed int, err error) {
 		}
 		consumed++
 	}
-	return consumed, s.Err()
+	return consumed, cmp.Or(s.Err(), s.held.Resize(int64(cap(s.body))))
 }
 
 // check returns why the system can never take row i, which has this text.
@@ -123,6 +130,7 @@ func (s *Writer) flush() {
 	}
 	s.Add(s.rows, int64(len(body)), func() ([]byte, error) { return body, nil })
 	s.body, s.rows = nil, 0
+	s.held.Release()
 }
 
 // Prepare answers when all batches are in the store.
@@ -133,3 +141,9 @@ func (s *Writer) Prepare(e dataflow.Epoch, _ bool, done func(spi.Prepared, error
 
 // NeedsCheckpoint implements spi.Idler. A commit succeeds only when it has sent all its batches.
 func (*Writer) NeedsCheckpoint() bool { return false }
+
+// Close implements spi.Writer.
+func (s *Writer) Close() error {
+	s.held.Release()
+	return s.Stager.Close()
+}

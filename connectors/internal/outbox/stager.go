@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -24,6 +25,8 @@ type Staging struct {
 	Extension string // of the objects' names, with the dot
 	Pending   int    // objects of a subtask that may be in memory before Ready returns false
 	Quota     int64  // bytes of all subtasks that may wait for their commit; 0 means no limit
+
+	Memory *jobmem.Operator // counts the objects that are not uploaded; may be nil
 }
 
 // A Stager uploads the objects of one subtask in the background. A sink's writer embeds it, and adds the encoding.
@@ -53,6 +56,9 @@ type Stager struct {
 	pending int        // objects that are not uploaded
 	waiting bool       // the last call of Ready returned false
 	failure error
+
+	pendingBytes int64
+	memory       *jobmem.Reservation // of pendingBytes
 }
 
 // A stage has the objects of one epoch.
@@ -67,6 +73,7 @@ type stage struct {
 func NewStager(box *Box, env spi.Env, cfg Staging) *Stager {
 	s := &Stager{box: box, env: env, cfg: cfg, slots: make(chan struct{}, parallelUploads), answered: make(chan struct{}), open: new(stage)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.memory = cfg.Memory.Spillable()
 	close(s.answered)
 	return s
 }
@@ -101,7 +108,7 @@ func (s *Stager) Ready() bool {
 	full := s.overQuota()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting = full || s.pending >= s.cfg.Pending
+	s.waiting = full || s.pending >= s.cfg.Pending || s.memory.Report(s.pendingBytes)
 	return !s.waiting
 }
 
@@ -128,7 +135,7 @@ func (s *Stager) Add(rows int, estimate int64, encode func() ([]byte, error)) st
 	in.handles = append(in.handles, h)
 	in.uploads.Add(1)
 	s.mu.Lock()
-	s.pending++
+	s.addPending(1, estimate)
 	in.bytes += estimate
 	s.bytes += estimate
 	s.mu.Unlock()
@@ -136,7 +143,7 @@ func (s *Stager) Add(rows int, estimate int64, encode func() ([]byte, error)) st
 		defer in.uploads.Done()
 		err := s.upload(h, encode)
 		s.mu.Lock()
-		s.pending--
+		s.addPending(-1, -estimate)
 		in.bytes += h.Bytes - estimate
 		s.bytes += h.Bytes - estimate
 		if err != nil && s.failure == nil {
@@ -149,6 +156,13 @@ func (s *Stager) Add(rows int, estimate int64, encode func() ([]byte, error)) st
 		}
 	})
 	return object
+}
+
+// addPending needs mu.
+func (s *Stager) addPending(objects int, bytes int64) {
+	s.pending += objects
+	s.pendingBytes += bytes
+	s.memory.Report(s.pendingBytes)
 }
 
 func (s *Stager) upload(h *Handle, encode func() ([]byte, error)) error {

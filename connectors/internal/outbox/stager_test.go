@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -154,5 +155,24 @@ func TestCleanDividesObjects(t *testing.T) {
 		if fmt.Sprint(left) != want {
 			t.Errorf("after subtask %d, %v is left, want %s", index, left, want)
 		}
+	}
+}
+
+// When memory is short, backpressure begins before the number of objects is reached.
+func TestStagerUnderMemoryPressure(t *testing.T) {
+	for limit, want := range map[int64]int{16 << 20: 2, 1 << 30: 6} {
+		synctest.Test(t, func(t *testing.T) {
+			memory := jobmem.NewPool(jobmem.Limits{Job: limit}, "").Open(nil).Operator("out", 0)
+			s, store, wakes := gated(t, Staging{Pending: 6, Memory: memory})
+			n := 0
+			for ; s.Ready(); n++ {
+				s.Add(1, 8<<20, sized(1))
+			}
+			close(store.gate)
+			synctest.Wait()
+			if n != want || wakes.Load() == 0 || memory.Bytes() != 0 || !s.Ready() {
+				t.Errorf("limit %d: %d objects, %d wakes, %d bytes left", limit, n, wakes.Load(), memory.Bytes())
+			}
+		})
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
+
+	"github.com/weirstream/weir/internal/jobmem"
 )
 
 // The statements that control transactions. The server writes them itself, always in this form.
@@ -56,6 +58,23 @@ type mark struct {
 func (b *buffer) hold(e *replication.BinlogEvent) {
 	b.events = append(b.events, e)
 	b.bytes += len(e.RawData)
+}
+
+var heldEvents = jobmem.Use{
+	What: "transactions that may still be rolled back",
+	Cure: "A restart reads them again. Keep XA transactions smaller and start the job with --fresh",
+}
+
+func totalBytes(buffers map[string]buffer) (n int) {
+	for _, b := range buffers {
+		n += b.bytes
+	}
+	return n
+}
+
+// countMemory counts the prepared transactions, and so many bytes of other events.
+func (r *reader) countMemory(bytes int) error {
+	return r.memory.Resize(int64(totalBytes(r.prepared) + bytes))
 }
 
 // control applies what a statement of controlOf means for the buffer.

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -55,6 +56,20 @@ func TestUnknownEvent(t *testing.T) {
 		err := r.event(t.Context(), &replication.BinlogEvent{Header: &header, Event: new(replication.GenericEvent)})
 		if errors.Is(err, spi.ErrStop) != stops || stops && !strings.Contains(err.Error(), "orders") {
 			t.Errorf("%+v: got %v", header, err)
+		}
+	}
+}
+
+// An open XA transaction counts against the memory limit, together with the prepared ones.
+func TestXAIsCounted(t *testing.T) {
+	const size = 64 << 10
+	memory := jobmem.NewPool(jobmem.Limits{Process: 3 * size}, "").Open(func(error) {}).Operator("in", 0)
+	r := &reader{prepared: map[string]buffer{"a": {bytes: size}}, memory: memory.Pinned(heldEvents)}
+	r.tx.xa = true
+	for i, want := range []bool{false, false, true} {
+		err := r.add(t.Context(), &replication.BinlogEvent{RawData: make([]byte, size)})
+		if errors.As(err, new(*jobmem.ExceededError)) != want {
+			t.Errorf("event %d: got %v", i, err)
 		}
 	}
 }

@@ -39,6 +39,7 @@ func (r *reader) syncer(number uint32) *replication.BinlogSyncer {
 		Host: r.cfg.host, Port: r.cfg.port, User: r.cfg.login.Reveal(), Password: r.cfg.password.Reveal(), TLSConfig: r.cfg.tls,
 		TimestampStringLocation: time.UTC, RenderJSONAsMySQLText: true, DisableRetrySync: true, HeartbeatPeriod: 10 * time.Second, ReadTimeout: time.Minute, Logger: r.Env.Log,
 		DiscardGTIDSet: true, VerifyChecksum: true, RowsEventDecodeFunc: deferDecoding,
+		EventCacheCount: 256, // events that are read ahead, each of which has at least one whole row
 	})
 }
 
@@ -58,6 +59,7 @@ func (r *reader) follow(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer r.memory.Release()
 	r.tx.open = false
 	r.Dry()
 	return r.each(ctx, log, func(e *replication.BinlogEvent) error { return r.event(ctx, e) })
@@ -250,7 +252,7 @@ func (r *reader) query(ctx context.Context, e *replication.BinlogEvent, q *repli
 func (r *reader) add(ctx context.Context, e *replication.BinlogEvent) error {
 	r.tx.hold(e)
 	if r.tx.xa || len(r.tx.savepoints) > 0 && r.tx.bytes < savepointBytes {
-		return nil
+		return r.countMemory(r.tx.bytes)
 	}
 	return r.flush(ctx)
 }
@@ -294,6 +296,9 @@ func (r *reader) end(ctx context.Context) error {
 	}
 	r.tx.open = false
 	delete(r.prepared, r.tx.resolves)
+	if err := r.countMemory(0); err != nil {
+		return err
+	}
 	if len(r.tx.stale) > 0 {
 		return r.snapshotAgain(ctx)
 	}

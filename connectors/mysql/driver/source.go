@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connectors/mysql/mysqlspec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -61,10 +62,11 @@ type reader struct {
 	cfg    *config
 	server *server
 
-	position mysql.GTIDSet     // the transactions that were read
-	file     string            // of the log, which is being read
-	tx       transaction       // the one that was begun last
-	prepared map[string]buffer // XA transactions that wait for their outcome, by id
+	position mysql.GTIDSet       // the transactions that were read
+	file     string              // of the log, which is being read
+	tx       transaction         // the one that was begun last
+	prepared map[string]buffer   // XA transactions that wait for their outcome, by id
+	memory   *jobmem.Reservation // of the events in tx and prepared
 
 	charsets charsets
 	keys     foreignKeys
@@ -95,7 +97,7 @@ func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.Spl
 		return nil, err
 	}
 	r := &reader{cfg: cfg, server: &server{cfg: cfg}, prepared: map[string]buffer{}, schemas: map[string]*schema{}, shapes: map[shapeKey]*shape{}}
-	r.warned = map[string]time.Duration{}
+	r.warned, r.memory = map[string]time.Duration{}, jobmem.FromContext(ctx).Pinned(heldEvents)
 	if r.Reader, err = changes.NewReader(who, logServer{r.server, r}, cfg.Options, env, restored, gen, cmp.Or(s.Clock, clock.Wall())); err != nil || !r.Owned() {
 		return r, err
 	}

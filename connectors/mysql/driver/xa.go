@@ -110,9 +110,10 @@ func (r *reader) pendingIn(ctx context.Context, file string) (map[string]buffer,
 		default:
 			if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT && !onePhase(e) {
 				pending[b.xid] = b
+				b = buffer{}
 			}
 		}
-		return nil
+		return r.countMemory(totalBytes(pending) + b.bytes)
 	})
 	if !errors.Is(err, errSearched) {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/jobmem"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -39,6 +40,8 @@ type editBuffer struct {
 	open   openSegment
 	// toggled has, by segment, the slot of each Delete and Restore outside the open segment since the last barrier.
 	toggled map[int64][]int32
+	toggles int64               // that take has added to toggled
+	memory  *jobmem.Reservation // of open and toggled
 }
 
 // An openSegment holds the rows of the newest segment.
@@ -53,8 +56,25 @@ type slot struct {
 	deleted        bool
 }
 
-func newEditBuffer(t *target) *editBuffer {
-	return &editBuffer{target: t, layout: column.NewLayout(t.Schema), toggled: map[int64][]int32{}}
+var heldEdits = jobmem.Use{
+	What: "the changed rows of a view that are not written yet",
+	Cure: "Shorten the checkpoint interval or lower the parallelism",
+}
+
+func (s *openSegment) bytes() int64 {
+	return int64(cap(s.data) + cap(s.slots)*int(unsafe.Sizeof(slot{})))
+}
+
+func newEditBuffer(ctx context.Context, t *target) *editBuffer {
+	memory := jobmem.FromContext(ctx).Pinned(heldEdits)
+	return &editBuffer{target: t, layout: column.NewLayout(t.Schema), toggled: map[int64][]int32{}, memory: memory}
+}
+
+func (e *editBuffer) countMemory() error { return e.memory.Resize(e.open.bytes() + 4*e.toggles) }
+
+func (e *editBuffer) release() error {
+	e.memory.Release()
+	return nil
 }
 
 func (e *editBuffer) take(b spi.Batch, from int) (int, task, error) {
@@ -72,6 +92,7 @@ func (e *editBuffer) take(b spi.Batch, from int) (int, task, error) {
 			return i, nil, fmt.Errorf("the edit %d is unknown", op)
 		case id.Segment != s.id:
 			e.toggled[id.Segment] = append(e.toggled[id.Segment], id.Slot)
+			e.toggles++
 		case op == view.Put && int(id.Slot) <= len(s.slots):
 			s.put(id.Slot, edits[i].Row)
 		case int(id.Slot) < len(s.slots):
@@ -80,7 +101,7 @@ func (e *editBuffer) take(b spi.Batch, from int) (int, task, error) {
 			return i, nil, fmt.Errorf("row %d of a segment came before row %d: the sink needs the parallelism of the operator before it", id.Slot, len(s.slots))
 		}
 	}
-	return len(edits), nil, nil
+	return len(edits), nil, e.countMemory()
 }
 
 func (s *openSegment) put(i int32, row column.Packed) {
@@ -112,6 +133,11 @@ func (e *editBuffer) closeSegment(atBarrier bool) task {
 		}
 	}
 	return func(ctx context.Context, to *handle) error {
+		memory := jobmem.FromContext(ctx).Pinned(heldEdits)
+		defer memory.Release()
+		if err := memory.Resize(2 * s.bytes()); err != nil { // the rows and their files
+			return err
+		}
 		partitions, err := e.partitions(&s, kept)
 		if err != nil {
 			return err
@@ -200,7 +226,8 @@ func (e *editBuffer) writeFile(ctx context.Context, s *openSegment, p *partition
 
 func (e *editBuffer) seal() task {
 	write, toggled := e.closeSegment(true), e.toggled
-	e.toggled = map[int64][]int32{}
+	e.toggled, e.toggles = map[int64][]int32{}, 0
+	_ = e.countMemory() // an error has already failed the attempt
 	return func(ctx context.Context, to *handle) (err error) {
 		if err := write(ctx, to); err != nil {
 			return err

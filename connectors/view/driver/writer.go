@@ -81,9 +81,10 @@ func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 			return nil, t.explain(err)
 		}
 	}
-	release := func() error { return nil }
+	var release func() error
 	if t.Retracts {
-		w.rows, w.backlog = newEditBuffer(t), 1
+		edits := newEditBuffer(ctx, t)
+		w.rows, w.backlog, release = edits, 1, edits.release
 	} else {
 		appends := newAppendBuffer(t)
 		w.rows, w.backlog, release = appends, 4, appends.abort
