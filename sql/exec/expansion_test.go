@@ -58,7 +58,7 @@ func TestJoinsCountTheirResults(t *testing.T) {
 		p := &testPlan{t: t}
 		wide := p.add("wide", plan.Project{Columns: []plan.Column{
 			{Name: "ak", Value: plan.Col("ak")}, {Name: "aat", Value: plan.Col("aat")},
-			{Name: "text", Value: p.expr("repeat('x', 50000)")},
+			{Name: "text", Value: p.expr("'" + strings.Repeat("x", 50000) + "'")},
 		}}, p.add("a", plan.Input{Schema: factSchema("a"), Time: "aat"}))
 		p.add("joined", op, wide, p.add("b", plan.Input{Schema: factSchema("b"), Time: "bat"}))
 		for _, order := range [][]string{{"a", "b"}, {"b", "a"}} {
