@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -96,28 +97,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 				if err != nil {
 					return err
 				}
-				if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
-					c.Progress.Linef("%s is upgraded to this version and keeps its state", j.ID)
-					noteFixedParallelism(cmd.Context(), c, id, req.Parallelism)
-				} else if j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
-					c.Progress.Linef("%s %v", j.ID, j.Resumed)
-				}
-				for _, op := range slices.Sorted(maps.Keys(req.State)) {
-					c.Progress.Linef("%s has the state of operator %q from %s", j.ID, op, savepoint.Public(req.State[op]))
-				}
-				if len(req.State) > 0 && req.Restore == "" && j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
-					c.Progress.Linef("%s reads its sources from %s %d on: a table from an earlier checkpoint lacks the rows in between", j.ID, j.Resumed.Kind, j.Resumed.Epoch)
-				}
-				if kept := deploy.KeptParameters(j.Params, req.Params); kept != "" {
-					c.Progress.Linef("%s %s", j.ID, kept)
-				}
-				for _, n := range j.Notes {
-					c.Progress.Linef("%s %s", j.ID, n)
-				}
-				deploy.SayRebuilding(c, &j)
-				if when := firstOutput(&j); when != "" {
-					c.Progress.Linef("%s", when)
-				}
+				reportStart(cmd.Context(), c, &j, &req)
 			}
 			return c.Print(map[string]string{"jobid": id}, func(w io.Writer) { fmt.Fprintln(w, id) })
 		},
@@ -141,6 +121,32 @@ started. A batch SQL script runs as with weir sql -f.`,
 	addJobOptions(f, &req.Options)
 	cli.AddFlinkConfig(f)
 	return cmd
+}
+
+// reportStart tells the user what a job that is now running has started from.
+func reportStart(ctx context.Context, c *client.Conn, j *jobmanager.Info, req *jobmanager.Request) {
+	if len(j.Handovers) > 0 { // it ran before, and what it resumed from is long ago
+		c.Progress.Linef("%s is upgraded to this version and keeps its state", j.ID)
+		noteFixedParallelism(ctx, c, string(j.ID), req.Parallelism)
+	} else if j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
+		c.Progress.Linef("%s %v", j.ID, j.Resumed)
+	}
+	for _, op := range slices.Sorted(maps.Keys(req.State)) {
+		c.Progress.Linef("%s has the state of operator %q from %s", j.ID, op, savepoint.Public(req.State[op]))
+	}
+	if len(req.State) > 0 && req.Restore == "" && j.Resumed != nil && j.Resumed.Kind != statetable.Bootstrapped {
+		c.Progress.Linef("%s reads its sources from %s %d on: a table from an earlier checkpoint lacks the rows in between", j.ID, j.Resumed.Kind, j.Resumed.Epoch)
+	}
+	if kept := deploy.KeptParameters(j.Params, req.Params); kept != "" {
+		c.Progress.Linef("%s %s", j.ID, kept)
+	}
+	for _, n := range j.Notes {
+		c.Progress.Linef("%s %s", j.ID, n)
+	}
+	deploy.SayRebuilding(c, j)
+	if when := firstOutput(j); when != "" {
+		c.Progress.Linef("%s", when)
+	}
 }
 
 // addJobOptions adds the flags for the checkpoints and the restarts of a job.
