@@ -117,7 +117,7 @@ test-faults-flows: $(BIN)/faults.wj ## 130 kills of flows, and sinks that stall 
 
 test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers and of the retail jobs
 	WEIR_FAULTS=full $(PART) -v
-	$(SLOW_STORE) $(TEST) -timeout 30m -part faults-quick -parallel 4
+	$(SLOW_STORE) $(TEST) -part faults-quick -timeout 30m -parallel 4
 
 test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild, and 100 under chained views on S3
 	WEIR_FAULTS=full $(WITH) s3 -- $(PART) -v
