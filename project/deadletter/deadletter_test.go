@@ -65,3 +65,18 @@ func TestAQueueBeyondItsLimitIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestLettersOfASplitAreInTheOrderOfTheirOffsets(t *testing.T) {
+	letters := []flowjob.Refusal{
+		{ID: "z4", Split: "z", Offset: 4}, {ID: "delete"}, {ID: "a1", Split: "a", Offset: 1},
+		{ID: "z2", Split: "z", Offset: 2}, {ID: "insert"}, {ID: "other", Source: "other", Split: "z"},
+	}
+	sortWithinSplits(letters)
+	var ids []string
+	for _, x := range letters {
+		ids = append(ids, x.ID)
+	}
+	if got, want := strings.Join(ids, " "), "z2 delete a1 z4 insert other"; got != want {
+		t.Errorf("the order is %q, want %q", got, want)
+	}
+}

@@ -153,9 +153,29 @@ func (q *Queue) Read(ctx context.Context) error {
 		_, marked := slices.BinarySearch(marks, x.ID)
 		return marked
 	})
+	if from, _ := q.sink(); from.Kind == delta.Kind { // readSinks has reported an error
+		sortWithinSplits(q.Pending)
+	}
 	sum := sha256.Sum256([]byte(strings.Join(marks, " ")))
 	q.marks = hex.EncodeToString(sum[:4])
 	return nil
+}
+
+// sortWithinSplits orders the letters of each split by offset, because the files of a table have no order. Each split
+// keeps its places in the list.
+func sortWithinSplits(letters []flowjob.Refusal) {
+	splitOf := func(x flowjob.Refusal) [2]string { return [2]string{x.Source, x.Split} }
+	splits := map[[2]string][]flowjob.Refusal{}
+	for _, x := range letters {
+		splits[splitOf(x)] = append(splits[splitOf(x)], x)
+	}
+	for _, some := range splits {
+		slices.SortStableFunc(some, func(a, b flowjob.Refusal) int { return cmp.Compare(a.Offset, b.Offset) })
+	}
+	for i, x := range letters {
+		rest := splits[splitOf(x)]
+		letters[i], splits[splitOf(x)] = rest[0], rest[1:]
+	}
 }
 
 // Select returns a copy of the pending letters that match a filter. Letters that it names come in its order.
