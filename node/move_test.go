@@ -34,7 +34,10 @@ var restartsSoon = fsm.Options{Checkpoint: checkpoint.Options{Interval: 100 * ti
 // withProcesses starts a job manager, and returns what adds a task manager that runs the job in a process of its own.
 func withProcesses(t *testing.T, name string, job Build) (c *Cluster, join func(name string, slots int) (kill func())) {
 	t.Helper()
-	c, err := Start(t.Context(), Options{Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{name: job}})
+	c, err := Start(t.Context(), Options{
+		Dir: t.TempDir(), Log: testLog(t), Slots: -1, TaskManagers: "127.0.0.1:0", Jobs: map[string]Build{name: job},
+		StayPut: true, // a spare task manager stays idle until another is lost, however long that takes
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
