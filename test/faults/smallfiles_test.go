@@ -43,9 +43,7 @@ func TestSmallFiles(t *testing.T) {
 	}
 }
 
-// history counts the table's commits with rows, the merges of small files, and the files
-// that are left.
-func (w *world) history() (epochs, merges, files int) {
+func (w *world) commits() (*deltalake.Table, []deltalake.HistoryEntry) {
 	w.t.Helper()
 	table, err := deltalake.Open(context.Background(), deltalake.NewFolderStore(w.at), deltalake.TableOptions{})
 	if err != nil {
@@ -55,6 +53,14 @@ func (w *world) history() (epochs, merges, files int) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
+	return table, history
+}
+
+// history counts the table's commits with rows, the merges of small files, and the files
+// that are left.
+func (w *world) history() (epochs, merges, files int) {
+	w.t.Helper()
+	table, history := w.commits()
 	for _, h := range history {
 		switch h.Info.Operation {
 		case "STREAMING UPDATE":

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -166,7 +168,7 @@ func (s *storm) killOne() {
 // zombie lets a process stand still at a fault point until others have gone on without it.
 func (s *storm) zombie() {
 	points := failpoint.Points()
-	s.zombieAt(points[s.r.IntN(len(points))], func() bool { return true })
+	s.zombieAt(points[s.r.IntN(len(points))], func(int) bool { return true })
 }
 
 // stopAt makes the next process that reaches a point stop itself there, and returns its id.
@@ -197,7 +199,7 @@ func (s *storm) awaitStop(point failpoint.Point) (self int) {
 }
 
 // zombieAt lets it stand still at a point, at least until something has happened.
-func (s *storm) zombieAt(point failpoint.Point, happened func() bool) {
+func (s *storm) zombieAt(point failpoint.Point, happened func(pid int) bool) {
 	s.w.t.Helper()
 	self := s.stopAt(point)
 	name, still := "a worker", []int{self}
@@ -218,7 +220,7 @@ func (s *storm) zombieAt(point failpoint.Point, happened func() bool) {
 	s.w.t.Logf("%s stands still at %s", name, point)
 	since := time.Now()
 	s.progress("a process stands still")
-	s.until("its lease is over", func() bool { return time.Since(since) > s.lease && happened() })
+	s.until("its lease is over", func() bool { return time.Since(since) > s.lease && happened(self) })
 	signal(syscall.SIGCONT)
 	s.w.t.Logf("%s goes on after %v", name, time.Since(since).Round(time.Millisecond))
 }
@@ -265,13 +267,25 @@ func TestZombieIsSeen(t *testing.T) {
 	s.w.startFeed(1000, 0)
 	s.submit()
 	s.progress("the start")
-	before := -1
-	s.zombieAt(failpoint.DeltaBeforePut, func() bool {
-		_, merges, _ := s.w.history()
+	before, merged := -1, false
+	s.zombieAt(failpoint.DeltaBeforePut, func(worker int) bool {
+		epochs, _, _ := s.w.history()
 		if before < 0 {
-			before = merges
+			before = epochs
 		}
-		return merges > before+1
+		if !merged && epochs > before { // the sink's own compaction leaves a file until there are others of its size
+			table, _ := s.w.commits()
+			_, err := table.Optimize(t.Context(), deltalake.OptimizeOptions{})
+			if merged = !errors.As(err, new(*deltalake.ConflictError)); merged && err != nil {
+				t.Fatal(err)
+			}
+		}
+		if !merged {
+			return false
+		}
+		// The worker goes on first, or its task manager might end it before it has committed.
+		_ = syscall.Kill(worker, syscall.SIGCONT) // it may have ended since
+		return s.w.committedAnEpochTwice()
 	})
 	s.progress("the zombie's return")
 	n := s.w.finishFeed(true)
@@ -285,4 +299,17 @@ func TestZombieIsSeen(t *testing.T) {
 			t.Errorf("%s; want the zombie's rows twice", v)
 		}
 	}
+}
+
+func (w *world) committedAnEpochTwice() bool {
+	seen := map[string]bool{}
+	_, history := w.commits()
+	for _, c := range history {
+		epoch := c.Info.OperationParameters["epochId"]
+		if c.Info.Operation == "STREAMING UPDATE" && seen[epoch] {
+			return true
+		}
+		seen[epoch] = true
+	}
+	return false
 }
