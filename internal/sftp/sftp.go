@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"os"
 	"path"
 	"slices"
@@ -154,9 +155,11 @@ func (s *Server) do(f func(l *link) error) error {
 	return err
 }
 
-// isLost tells whether a request failed with its connection. One that is sent when that was closed has io.EOF.
+// isLost reports whether a request failed with its connection. A request that is sent before the client has noticed
+// the loss gets the error of the socket.
 func isLost(err error) bool {
-	return errors.Is(err, sftp.ErrSSHFxConnectionLost) || errors.Is(err, io.EOF)
+	return errors.Is(err, sftp.ErrSSHFxConnectionLost) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.As(err, new(*net.OpError))
 }
 
 // named adds the path to an error, as those of package os have it.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -120,5 +121,32 @@ func TestReadOverCuts(t *testing.T) {
 	s.Cut()
 	if _, err := f.ReadAt(make([]byte, 10), 0); err == nil || !strings.Contains(err.Error(), "written anew") {
 		t.Errorf("of another file: %v", err)
+	}
+}
+
+func TestErrorsOfTheSocketAreRetried(t *testing.T) {
+	s := sftptest.Start(t, 1)
+	c := New(Options{
+		Address: s.Address, User: sftptest.User, Password: secret.Plain(sftptest.Password), HostKey: s.HostKey,
+		Backoff: objstore.Backoff{First: 1},
+	})
+	defer c.Close()
+	for cause, retried := range map[error]bool{
+		&net.OpError{Op: "read", Err: syscall.ECONNRESET}: true,
+		&net.OpError{Op: "write", Err: syscall.EPIPE}:     true,
+		io.ErrUnexpectedEOF:                               true,
+		os.ErrPermission:                                  false,
+	} {
+		var first *link
+		err := c.do(func(l *link) error {
+			if first != nil && l != first {
+				return nil
+			}
+			first = l
+			return named("read", "in", cause)
+		})
+		if (err == nil) != retried {
+			t.Errorf("after %q: got %v, want a new connection: %t", cause, err, retried)
+		}
 	}
 }
