@@ -92,6 +92,8 @@ type parser struct {
 	hinted   map[int]bool // the tokens before which hints were read
 	err      *Error
 
+	beforeKeys bool // in the source of AUTO CDC, where KEYS is no alias
+
 	variables []Ident // the parameters of the enclosing lambdas of Spark
 }
 

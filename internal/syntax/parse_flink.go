@@ -212,6 +212,9 @@ func (p *parser) atWatermark() bool { return p.at("WATERMARK") && plainName(p.ah
 
 // atTableClause reports whether the next word starts a clause after a table, and so is no alias.
 func (p *parser) atTableClause() bool {
+	if p.beforeKeys && p.at("KEYS (") {
+		return true
+	}
 	return p.dialect != DuckDB && (p.at("MATCH_RECOGNIZE (") || p.atWatermark() || p.atDistribution())
 }
 

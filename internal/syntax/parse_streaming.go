@@ -12,9 +12,11 @@ func (p *parser) streamingStatement() Statement {
 		p.refuseStreaming()
 		return nil
 	}
-	p.refuse("USE CATALOG", "USE MODULES", "LOAD MODULE", "UNLOAD MODULE", "ADD JAR", "REMOVE JAR", "CALL", "APPLY CHANGES",
+	p.refuse("USE CATALOG", "USE MODULES", "LOAD MODULE", "UNLOAD MODULE", "ADD JAR", "REMOVE JAR", "CALL",
 		"COMPILE PLAN", "EXECUTE PLAN", "STOP JOB", "DROP FUNCTION", "DROP CATALOG", "ALTER FUNCTION", "ALTER CATALOG")
 	switch {
+	case p.atFlow():
+		return p.createFlow()
 	case p.at("CREATE"):
 		return p.streamingCreate()
 	case p.oneOf("EXECUTE STATEMENT SET BEGIN", "STATEMENT SET BEGIN", "BEGIN STATEMENT SET") != "":
@@ -40,7 +42,7 @@ func (p *parser) streamingStatement() Statement {
 // refuseStreaming fails at a statement of streaming SQL, so that it is neither passed to DuckDB nor misread.
 func (p *parser) refuseStreaming() {
 	start, from := p.i, p.pos()
-	form := p.oneOf("BEGIN STATEMENT SET", "EXECUTE STATEMENT SET")
+	form := p.oneOf("BEGIN STATEMENT SET", "EXECUTE STATEMENT SET", "CREATE FLOW", "AUTO CDC", "APPLY CHANGES")
 	if form == "" && p.accept("CREATE") {
 		p.oneOf("OR REPLACE", "OR REFRESH")
 		p.oneOf("TEMPORARY", "TEMP")
@@ -328,6 +330,10 @@ func (p *parser) createMaterialized(s *CreateMaterialized) Statement {
 			s.Schedule = finish(p, from, p.schedule())
 		case s.Freshness == nil && p.oneOf("FRESHNESS", "TARGET_LAG") != "":
 			s.Freshness = p.freshness()
+		case s.Streaming && p.accept("FLOW"):
+			s.Flows = append(s.Flows, p.flow(nil))
+		case s.Streaming && p.atEnd():
+			return s
 		default:
 			p.expect("AS")
 			s.Query = p.query()

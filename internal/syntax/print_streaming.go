@@ -29,6 +29,8 @@ func (p *printer) streamingStatement(statement Statement) {
 		p.declareTable(s)
 	case *CreateMaterialized:
 		p.createMaterialized(s)
+	case *CreateFlow:
+		p.createFlow(s)
 	case *CreateFunction:
 		p.createFunction(s)
 	case *StatementSet:
@@ -81,7 +83,10 @@ func (p *printer) createMaterialized(s *CreateMaterialized) {
 	list(p, " TBLPROPERTIES (", s.Properties, ")")
 	p.clause(" FRESHNESS = ", s.Freshness)
 	p.clause(" ", s.Schedule)
-	p.write(" AS ", s.Query)
+	for _, f := range s.Flows {
+		p.write(" FLOW ", f)
+	}
+	p.clause(" AS ", s.Query)
 }
 
 // streamingPart writes the nodes of streaming SQL that occur only within others.
@@ -105,6 +110,12 @@ func (p *printer) streamingPart(node Node) {
 		p.when(n.Cron == nil, "SCHEDULE EVERY ", strconv.FormatInt(n.Every, 10), " ", n.Unit)
 		p.clause("SCHEDULE CRON ", n.Cron)
 		p.clause(" AT TIME ZONE ", n.Zone)
+	case *Flow:
+		p.flow(n, nil)
+	case *AutoCDC:
+		p.autoCDC(n)
+	case *ColumnSet:
+		p.columnSet(n)
 	case *Hint:
 		p.write(n.Name)
 		list(p, "(", n.Args, ")")

@@ -62,8 +62,9 @@ type (
 		Options      []*Option // of WITH
 		Properties   []*Option // of TBLPROPERTIES
 		Schedule     *Schedule
-		Freshness    Expr // of FRESHNESS or TARGET_LAG; the word DOWNSTREAM becomes a string
-		Query        *Query
+		Freshness    Expr    // of FRESHNESS or TARGET_LAG; the word DOWNSTREAM becomes a string
+		Flows        []*Flow // of the FLOW clauses of a streaming table
+		Query        *Query  // nil for a streaming table that only flows write
 	}
 
 	// Expectation is CONSTRAINT name EXPECT (condition) [ON VIOLATION action].

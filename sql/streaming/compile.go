@@ -73,7 +73,7 @@ func Compile(file, text string, o Options) (*Job, error) {
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
 	written := c.parse(text)
 	c.readSettings(written)
-	statements := c.withValues(written)
+	statements := c.attachFlows(c.withValues(written))
 	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
 	for _, s := range statements {
 		c.attempt(func() { c.statement(s) })

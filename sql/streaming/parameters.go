@@ -77,6 +77,8 @@ func References(tree syntax.Node) (all []*syntax.Error) {
 			return false
 		case *syntax.CreateMaterialized:
 			comments[n.Comment] = true
+		case *syntax.CreateFlow:
+			comments[n.Comment] = true
 		case *syntax.CreateView:
 			comments[n.Comment] = true
 		case *syntax.DeclareTable:

@@ -15,6 +15,7 @@ type (
 	Alteration         = syntax.Alteration
 	AsOf               = syntax.AsOf
 	Assignment         = syntax.Assignment
+	AutoCDC            = syntax.AutoCDC
 	Between            = syntax.Between
 	Binary             = syntax.Binary
 	Bound              = syntax.Bound
@@ -31,12 +32,14 @@ type (
 	Collate            = syntax.Collate
 	Column             = syntax.Column
 	ColumnDef          = syntax.ColumnDef
+	ColumnSet          = syntax.ColumnSet
 	Control            = syntax.Control
 	Convert            = syntax.Convert
 	Copy               = syntax.Copy
 	CopyInto           = syntax.CopyInto
 	CreateDatabase     = syntax.CreateDatabase
 	CreateFileView     = syntax.CreateFileView
+	CreateFlow         = syntax.CreateFlow
 	CreateFunction     = syntax.CreateFunction
 	CreateMaterialized = syntax.CreateMaterialized
 	CreateSQLFunction  = syntax.CreateSQLFunction
@@ -61,6 +64,7 @@ type (
 	Extract            = syntax.Extract
 	Field              = syntax.Field
 	GenerateManifest   = syntax.GenerateManifest
+	Flow               = syntax.Flow
 	Grant              = syntax.Grant
 	GroupingSets       = syntax.GroupingSets
 	Hint               = syntax.Hint
