@@ -69,7 +69,7 @@ func (o *world) commit(s *Session, definition, rows string, appendOnly bool, wat
 	table, err := deltalake.CreateFrom(ctx, store, deltalake.CreateOptions{Schema: r.Schema, Properties: properties,
 		Table: matview.TableOptions}, r.All, deltalake.WriteOptions{})
 	o.must(err)
-	record := view.Record{Format: view.Format, Version: 1, Watermark: &watermark,
+	record := view.Record{Format: view.Format, Version: 1, Progress: view.Progress{Watermark: &watermark},
 		Inputs: json.RawMessage(sqltext.JSON(inputs))}
 	_, err = table.Commit(ctx, deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain,
 		Configuration: sqltext.JSON(record)}}})

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // The table properties of a view, besides deltalake.ViewOwnerProperty.
@@ -62,6 +63,9 @@ const Domain = "weir.view"
 // Format is the version of the stored form.
 const Format = 1
 
+// Progress is the part of a Record that the commits of other tables have too.
+type Progress = progress.Record
+
 // A Record is what each commit of a view's job says about the version that it makes.
 type Record struct {
 	Format  int   `json:"format"`
@@ -72,15 +76,10 @@ type Record struct {
 	Build    string   `json:"build"`
 	Replaced []string `json:"replaced,omitempty"`
 
-	Job     string `json:"job"`
-	Epoch   uint64 `json:"epoch"`             // the checkpoint of Job
+	Progress
 	Changed uint64 `json:"changed,omitempty"` // identifies the last checkpoint of the build that changed rows; it only grows
 	Swept   int64  `json:"swept,omitempty"`   // the files of the versions before this one may have been deleted
 	Staged  bool   `json:"staged,omitempty"`  // in a staging log: the job decides when the build is published
-
-	// Watermark is the event time, in microseconds, up to which all windows and timers have reached the view. It is nil
-	// before the first watermark, and math.MaxInt64 when all inputs have ended.
-	Watermark *int64 `json:"watermark,omitempty"`
 
 	// One of these has the inputs. Use ReadInputs.
 	Inputs     json.RawMessage `json:"inputs,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // The messages by which commits drive the jobs that read them. They exist since version Fleets. A node gets a Notice
@@ -50,4 +51,7 @@ type TableWrite struct {
 	Table   string              `json:"table"`
 	Sink    dataflow.OperatorID `json:"sink"`
 	Version int64               `json:"version"`
+	// Progress exists since version Rounds. It is nil before the attempt's first commit, while a view is staged, and for
+	// a sink that records none. Its Version may be behind, as after a compaction.
+	Progress *progress.Report `json:"progress,omitempty"`
 }

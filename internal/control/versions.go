@@ -16,8 +16,9 @@ type Versions struct {
 // since 9 the checkpoint store decides a pipeline's history and its owner, since 10 there are SQL jobs,
 // since 11 there are projects and rebuilds, since 12 tasks can be marked,
 // since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features,
-// since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves.
-func Speaks() Versions { return Versions{1, Fleets} }
+// since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves,
+// since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds.
+func Speaks() Versions { return Versions{1, Rounds} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -33,6 +34,7 @@ const (
 	Marks          = 12
 	Airflow        = 13
 	Fleets         = 14
+	Rounds         = 15
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -115,11 +115,15 @@ const (
 	Journal   Guard = "journal"   // the checkpoint store decides a pipeline's history and its owner
 	Publish   Guard = "publish"   // a job that ends or changes publishes or keeps the output of its complete checkpoints
 	Secrets   Guard = "secrets"   // stored text keeps its references, and messages lose the values of secrets
+
+	TableWatermarks Guard = "table-watermarks" // the reader of a table follows the watermark of its writer
 )
 
 // Guards returns every guard.
 func Guards() []Guard {
-	return []Guard{TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets}
+	return []Guard{
+		TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets, TableWatermarks,
+	}
 }
 
 // A Field is one key=value of the line that is logged before death.

@@ -293,8 +293,9 @@ func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx *transactio
 		return err
 	}
 	r := stored.Record{
-		Build: cp.build, Replaced: replaced, Job: c.job(), Epoch: uint64(cp.epoch), Changed: cp.after, Watermark: cp.watermark,
-		Staged: l.staging && (c.Staged || l.record.Staged), Inputs: inputs,
+		Build: cp.build, Replaced: replaced, Changed: cp.after,
+		Progress: stored.Progress{Job: c.job(), Epoch: uint64(cp.epoch), Watermark: cp.watermark},
+		Staged:   l.staging && (c.Staged || l.record.Staged), Inputs: inputs,
 	}
 	if len(inputs) > inlineInputs {
 		r.Inputs, r.InputsFile = nil, inputsDir+uuid.NewString()+".json"
