@@ -117,12 +117,13 @@ const (
 	Secrets   Guard = "secrets"   // stored text keeps its references, and messages lose the values of secrets
 
 	TableWatermarks Guard = "table-watermarks" // the reader of a table follows the watermark of its writer
+	Rounds          Guard = "rounds"           // the jobs of a diamond checkpoint at the same versions of its tables
 )
 
 // Guards returns every guard.
 func Guards() []Guard {
 	return []Guard{
-		TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets, TableWatermarks,
+		TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets, TableWatermarks, Rounds,
 	}
 }
 
