@@ -20,3 +20,27 @@ func Replace[N Node](n N, with func(Node) Node) N {
 	})
 	return clone.Interface().(N)
 }
+
+// Relocate gives all nodes and names of a tree one span, in place. It is for a tree that was parsed from generated
+// text, whose errors belong to the clause that it stands for.
+func Relocate(n Node, to Span) { relocate(reflect.ValueOf(n), reflect.ValueOf(to)) }
+
+func relocate(v, span reflect.Value) {
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		relocate(v.Elem(), span)
+	case reflect.Slice:
+		for i := range v.Len() {
+			relocate(v.Index(i), span)
+		}
+	case reflect.Struct:
+		if v.Type() == span.Type() {
+			v.Set(span)
+			return
+		}
+		for i := range v.NumField() {
+			relocate(v.Field(i), span)
+		}
+	default: // a scalar, or what a nil pointer points to
+	}
+}

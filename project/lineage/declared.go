@@ -99,7 +99,7 @@ func (s *session) refresh(n *syntax.RefreshView) {
 			columns := s.query(d.Query).renamed(syntax.Names(d.Columns))
 			s.temporary[temporaryName(d.View)] = &temporary{columns: columns, inputs: s.takeInputs()}
 		case *syntax.CreateMaterialized:
-			if i == len(statements)-1 { // the others are read from their tables
+			if i == len(statements)-1 && d.Query != nil { // the others are read from their tables
 				s.create(d.View, api.WriteReplace, s.query(d.Query).renamed(definedNames(d.Columns)))
 			}
 		default:

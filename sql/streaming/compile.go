@@ -244,14 +244,19 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 
 // checkStream refuses STREAM t if the rows of t can change.
 func (c *compiler) checkStream(name *syntax.TableName, rows *plan.Node) {
-	if !name.Stream || rows.Mode == plan.Append {
-		return
-	}
-	p, err := optimize.Plan([]*plan.Node{rows}, optimize.Options{})
-	c.check(name, err)
-	if p.Nodes[len(p.Nodes)-1].Mode != plan.Append {
+	if name.Stream && !c.onlyAppends(name, rows) {
 		c.refuse(name, "STREAM reads rows that are only added, and those of %s are also updated or deleted: remove STREAM to follow all changes", name.Name)
 	}
+}
+
+// onlyAppends reports whether the rows of a logical node are only added, once it is optimized.
+func (c *compiler) onlyAppends(at syntax.Node, rows *plan.Node) bool {
+	if rows.Mode == plan.Append {
+		return true
+	}
+	p, err := optimize.Plan([]*plan.Node{rows}, optimize.Options{})
+	c.check(at, err)
+	return p.Nodes[len(p.Nodes)-1].Mode == plan.Append
 }
 
 // bind binds the query of a statement, with the clauses that concern the file: hints, and watermarks after tables.
@@ -275,7 +280,7 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 	}))
 }
 
-func definesCTE(q *syntax.Query, name syntax.Name) (found bool) {
+func definesCTE(q syntax.Node, name syntax.Name) (found bool) {
 	syntax.Walk(q, func(n syntax.Node) bool {
 		cte, ok := n.(*syntax.CTE)
 		found = found || ok && strings.EqualFold(cte.Name.Name, name.String())

@@ -86,7 +86,7 @@ type Table struct {
 // A View is a materialized view or a streaming table.
 type View struct {
 	Name   string
-	Syntax *syntax.CreateMaterialized
+	Syntax *syntax.CreateMaterialized // with one query in place of its flows
 	// Script is what the refresh of a view with a SCHEDULE runs: Definition with the file's credentials in plain text.
 	Script string
 	// Definition is a script that ends with the view, after all that it needs of the file. It has no secret values.

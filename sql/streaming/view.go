@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/sql/udf"
 )
 
-// named returns the objects of the file that a query and its SQL functions name, as they are defined now.
-func (c *compiler) named(q *syntax.Query) (all []*object) {
+// named returns the objects of the file that a statement and its SQL functions name, as they are defined now.
+func (c *compiler) named(q syntax.Node) (all []*object) {
 	visit := func(n syntax.Node) bool {
 		if t, ok := n.(*syntax.TableName); ok {
 			if o := c.objects[strings.ToLower(t.Name.String())]; o != nil && o.statement != nil && !slices.Contains(all, o) {
@@ -54,10 +54,10 @@ func (c *compiler) temporaryView(s *syntax.CreateView) {
 var violations = map[string]plan.Violation{"": plan.KeepRow, "DROP ROW": plan.DropRow, "FAIL UPDATE": plan.FailJob}
 
 func (c *compiler) materialize(s *syntax.CreateMaterialized) {
-	v, reads := &View{Name: s.View.String(), Syntax: s}, c.named(s.Query)
+	v, reads := &View{Name: s.View.String(), Syntax: s}, c.named(s)
 	var rows *relation
 	if s.Schedule == nil {
-		c.attempt(func() { rows = c.bind(s.Query) })
+		c.attempt(func() { rows = c.bindView(v) })
 	}
 	o := c.define(s, s.View, false, s.IfNotExists)
 	if o == nil {
@@ -73,7 +73,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		c.job.Views = append(c.job.Views, v)
 		return
 	}
-	n := c.viewColumns(s, rows)
+	n := c.viewColumns(v.Syntax, rows)
 	v.Query = n
 	c.warnOfClockFilters(n, map[*plan.Node]clockColumns{})
 	if v.Update {
@@ -81,19 +81,25 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		c.check(s, err)
 		n = open
 	}
+	n = c.expectations(v.Name, v.Syntax.Expectations, n)
+	v.Node, o.rows = c.add(s, op, n), relationOf(n)
+	c.job.ViewRows[n] = v.Name
+	c.job.Views, c.outputs.views = append(c.job.Views, v), append(c.outputs.views, v)
+}
+
+// expectations adds a node for each constraint of a view.
+func (c *compiler) expectations(view string, all []*syntax.Expectation, n *plan.Node) *plan.Node {
 	seen := map[string]bool{}
-	for _, e := range s.Expectations {
+	for _, e := range all {
 		if seen[strings.ToLower(e.Name.Name)] {
 			c.fail(e, syntax.Duplicate, "two constraints are named %s", e.Name.Name)
 		}
 		seen[strings.ToLower(e.Name.Name)] = true
 		n = c.add(e, plan.Expect{Name: e.Name.Name, Condition: c.rowValue(e.Condition, n.Schema), OnViolation: violations[e.OnViolation]}, n)
-		n.Name = c.nodeName(v.Name+" expects "+e.Name.Name, "again") // its metric has this name
+		n.Name = c.nodeName(view+" expects "+e.Name.Name, "again") // its metric has this name
 		n.Step = n.Name
 	}
-	v.Node, o.rows = c.add(s, op, n), relationOf(n)
-	c.job.ViewRows[n] = v.Name
-	c.job.Views, c.outputs.views = append(c.job.Views, v), append(c.outputs.views, v)
+	return n
 }
 
 // viewOptions reads the clauses of a view other than its columns and its query.
@@ -108,6 +114,9 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 	}
 	if s.Schedule != nil && s.Schedule.Cron == nil && s.Schedule.Every < 1 {
 		c.fail(s.Schedule, resolve.Invalid, "a schedule is EVERY 1 %s or more", s.Schedule.Unit)
+	}
+	if s.Schedule != nil && (s.Query == nil || s.Flows != nil) {
+		c.refuse(s.Schedule, "a table that flows write is updated continuously: remove its SCHEDULE")
 	}
 	v.Freshness = c.freshness(s)
 	var given []*syntax.Option

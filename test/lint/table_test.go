@@ -113,6 +113,7 @@ var restrictions = []restriction{
 	{path: "sql/resolve", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql/callback", never: within("=sql")},
+	{path: "sql/scd", never: append(within("stream"), io...)},
 	{path: "sql/optimize", never: append(within("stream"), io...)},
 	{path: "sql/plan", never: append(within("stream"), io...)},
 	{path: "sql/replay", never: append(within("=sql"), engine...)},
