@@ -50,7 +50,7 @@ type Machine struct {
 	progress   bool // an operator consumed or emitted something in this piece of work
 	returned   bool // calls of some operator came back
 	yields     bool // answers of calls were sent last and more wait, so other work comes first
-	releasing  bool // the head is sending the results that it held back
+	releasing  *op  // it is sending the results that it held back; nil: none is
 	stalled    bool // dirty memory is over the budget while a file is being written
 
 	aside *aside // nil: no input has a twin
@@ -303,8 +303,8 @@ func (m *Machine) proceed() bool {
 	if !m.drain() {
 		return m.progress // rows wait for room: nothing may follow them
 	}
-	if m.releasing {
-		return m.releaseHeld()
+	if m.releasing != nil {
+		return m.releaseHeld(m.releasing)
 	}
 	if len(m.cfg.Replays) > 0 && m.phase == running {
 		m.replay()
@@ -314,8 +314,8 @@ func (m *Machine) proceed() bool {
 		if m.open != nil && m.open.spill || m.early {
 			return false // until the spilled file is written, and the sinks have their rows
 		}
-		if m.holding() {
-			return m.releaseHeld()
+		if o := m.holder(); o != nil {
+			return m.releaseHeld(o)
 		}
 		m.barrier()
 		m.tendOverflow()
@@ -386,7 +386,7 @@ func (m *Machine) clear() bool {
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing {
+	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil {
 		return true
 	}
 	for i, in := range m.ins {

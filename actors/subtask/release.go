@@ -2,26 +2,36 @@ package subtask
 
 import "github.com/weirstream/weir/stream/spi"
 
-// holding reports whether the head has results that must be sent before a barrier.
-func (m *Machine) holding() bool {
-	r, ok := m.ops[0].cfg.Runner.(spi.Releaser)
-	return ok && r.Holding()
+// holder returns the first operator that has results which must be sent before a barrier, or nil. An operator comes
+// after its parent, so it releases only when it has all rows of the epoch.
+func (m *Machine) holder() *op {
+	for _, o := range m.ops {
+		if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
+			return o
+		}
+	}
+	return nil
 }
 
-// releaseHeld lets the head send some of those results, and reports whether it did. Once it has begun, nothing else
+// releaseHeld lets an operator send some of those results, and reports whether it did. Once it has begun, nothing else
 // happens until all are sent, even if the epoch is given up: the runner may be paused.
-func (m *Machine) releaseHeld() (moved bool) {
-	head := m.ops[0]
-	if !head.hasRoom() {
+func (m *Machine) releaseHeld(o *op) (moved bool) {
+	if !o.hasRoom() {
 		return false
 	}
-	was := m.enter(0)
+	was := m.enter(o.i)
 	m.place = "" // held results have none
-	done, err := head.cfg.Runner.(spi.Releaser).Release()
+	done, err := o.cfg.Runner.(spi.Releaser).Release()
 	m.leave(was)
 	if err != nil {
-		m.fail(0, m.ofCode(err))
+		m.fail(o.i, m.ofCode(err))
 	}
-	m.releasing = !done
+	m.releasing = o
+	if done {
+		m.releasing = nil
+	}
 	return true
 }
+
+// SpillDir implements spi.Spiller.
+func (h host) SpillDir() string { return h.o.cfg.Memory.SpillDir() }

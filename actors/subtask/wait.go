@@ -136,12 +136,15 @@ func (o *op) paused() bool { return o.pauser != nil && o.pauser.Paused() }
 // paused reports whether some operator is: its state cannot be frozen.
 func (m *Machine) paused() bool { return slices.ContainsFunc(m.ops, (*op).paused) }
 
-// GiveUp ends what is paused and releases the memory. The machine is not used any more.
+// GiveUp ends what is paused and releases memory and files. The machine is not used any more.
 func (m *Machine) GiveUp() {
 	for _, o := range m.ops {
 		o.memory.release()
 		if o.paused() {
 			o.pauser.GiveUp()
+		}
+		if r, ok := o.cfg.Runner.(interface{ Close() }); ok {
+			r.Close()
 		}
 	}
 }

@@ -27,12 +27,12 @@ type Ticker interface {
 }
 
 // A Releaser is a Runner that holds results back, to emit one for many changes. They are part of no checkpoint, so
-// the host lets it release them before each barrier. It is the head of its chain.
+// the host lets it release them before each barrier, after the operators before it in its chain.
 type Releaser interface {
 	Runner
 	// Holding reports whether Release would emit anything. It is not asked while the Runner is paused.
 	Holding() bool
-	// Release emits what is held; done is as for Advance. Nothing else is called until it is done.
+	// Release emits what is held; done is as for Advance. The head of a chain gets no other call until it is done.
 	Release() (done bool, err error)
 }
 
@@ -42,4 +42,10 @@ type Follower interface {
 	// Follows reports whether it does. The caller of Watermark must then report every split as Waiting
 	// whenever it cannot be sure that the source is caught up.
 	Follows() bool
+}
+
+// A Spiller is a Host that has a folder on the local disk for temporary files.
+type Spiller interface {
+	// SpillDir returns that folder, which may not exist yet, or "" for that of the system.
+	SpillDir() string
 }

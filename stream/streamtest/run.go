@@ -42,6 +42,9 @@ type channelState struct {
 // Checkpoint takes a checkpoint: Restart goes back to it.
 func (h *Harness) Checkpoint() {
 	h.t.Helper()
+	for h.release(true) {
+		h.settle()
+	}
 	h.taken = h.snapshot()
 }
 

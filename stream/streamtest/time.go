@@ -32,20 +32,25 @@ func (t *task) silent() int64 {
 	return high
 }
 
-// release emits the results that the operator holds back, and reports whether there were any.
-func (t *task) release() bool {
-	r, ok := t.runner.(spi.Releaser)
-	if !ok || !r.Holding() {
-		return false
+// release lets the first operator that holds results back emit them, and reports whether there was one. An operator
+// without processing-time timers does so only at a barrier.
+func (h *Harness) release(barrier bool) bool {
+	for _, n := range h.order {
+		for _, t := range n.tasks {
+			_, ticks := t.runner.(spi.Ticker)
+			if r, ok := t.runner.(spi.Releaser); ok && (ticks || barrier) && r.Holding() {
+				t.until("release", r.Release)
+				return true
+			}
+		}
 	}
-	t.until("release", r.Release)
-	return true
+	return false
 }
 
 // goOn releases results that are held back, or else moves event time where the silence of sources lets it, or else
 // fires processing-time timers; false if none of that happens anywhere.
 func (h *Harness) goOn() bool {
-	if slices.ContainsFunc(h.order, func(n *node) bool { return slices.ContainsFunc(n.tasks, (*task).release) }) {
+	if h.release(false) {
 		return true
 	}
 	if len(h.calls) > 0 {
