@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/sql/internal/netchange"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -21,7 +22,7 @@ type keyChange struct {
 
 func keyOfKeyChange(c keyChange) string { return c.Key }
 
-// A packedChange is a result of the operators of this file.
+// A packedChange is a result of a keyed operator whose rows change.
 type packedChange struct {
 	Kind stream.ChangeKind
 	Row  column.Packed
@@ -114,7 +115,23 @@ func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error
 	})
 	versions := stream.NewValue[[]version]("rows", stream.TTL(b.ttl))
 	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *upserter { return &upserter{versions: versions, expires: b.ttl > 0} }, versions)
-	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared)), n, layout), nil
+	changes = changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared))
+	if b.nets(n) {
+		return stream.ProcessBuffered(changes, n.Name+" rows", func(dir string) stream.BufferedProcessor[upsert, Row] {
+			return netUpserts{newNetBuffer(n, netchange.Options{Dir: dir}), b.ttl > 0}
+		}), nil
+	}
+	kind := func(c upsert) stream.ChangeKind { return c.Kind }
+	return unpack(changes, n.Name, n.Schema, kind, func(to []*column.Vector, results []upsert) error {
+		return unpackEach(to, layout, results, func(c *upsert) column.Packed { return c.Row })
+	}), nil
+}
+
+// An upsert replaces or deletes the row of a key. Before is empty if the key had none, or if that has expired.
+type upsert struct {
+	Kind        stream.ChangeKind
+	Key         string
+	Before, Row column.Packed
 }
 
 // A version is one of the rows that a key has. Count is negative while retractions are ahead of their rows.
@@ -140,13 +157,13 @@ func newest(all []version) (row column.Packed, ok bool) {
 }
 
 // Receive implements stream.Actor.
-func (a *upserter) Receive(ctx stream.Context[packedChange], c keyChange) {
+func (a *upserter) Receive(ctx stream.Context[upsert], c keyChange) {
 	all, _ := a.versions.Get(ctx)
 	before, had := newest(all)
 	at := slices.IndexFunc(all, func(v version) bool { return v.Steady == c.Steady && (c.Steady != "" || v.Row == c.Row) })
 	if at < 0 && c.Gone && a.expires { // its row has expired here, but not in the sink
 		if !had {
-			ctx.Emit(packedChange{stream.Delete, c.Row})
+			ctx.Emit(upsert{stream.Delete, c.Key, "", c.Row})
 		}
 		return
 	}
@@ -167,9 +184,9 @@ func (a *upserter) Receive(ctx stream.Context[packedChange], c keyChange) {
 	all = slices.DeleteFunc(all, func(v version) bool { return v.Count == 0 })
 	switch after, has := newest(all); {
 	case had && !has:
-		ctx.Emit(packedChange{stream.Delete, before})
+		ctx.Emit(upsert{stream.Delete, c.Key, before, before})
 	case has && (!had || after != before):
-		ctx.Emit(packedChange{stream.UpdateAfter, after})
+		ctx.Emit(upsert{stream.UpdateAfter, c.Key, before, after})
 	}
 	if len(all) == 0 {
 		ctx.Clear()

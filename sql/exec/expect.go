@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -20,7 +21,7 @@ func (b *builder) expect(n *plan.Node, op plan.Expect, rows Rows) (Rows, error) 
 	if err != nil {
 		return rows, err
 	}
-	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+	check := func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		met, err := t.program.Rows(run.Pick(t.need))
 		if err != nil {
 			return err
@@ -47,5 +48,76 @@ func (b *builder) expect(n *plan.Node, op plan.Expect, rows Rows) (Rows, error) 
 			}
 		}
 		return nil
-	}), nil
+	}
+	if !b.nets(n) {
+		return b.byRuns(rows, n.Name, check), nil
+	}
+	process := b.eachRun(check)
+	open := func(dir string) rowProcessor { return &netConstraint{newNetRows(n, dir, process), t, op.OnViolation} }
+	return b.rejecting(stream.ProcessBuffered(rows, n.Name, open, b.uses()...)), nil
+}
+
+// A netConstraint is a plan.Expect over rows that change. A row that meets the condition passes at once. Any other is
+// a violation only if it has not been retracted by the next checkpoint.
+type netConstraint struct {
+	*netRows
+	condition *term
+	action    plan.Violation
+}
+
+// Process implements stream.BufferedProcessor.
+func (c *netConstraint) Process(out stream.Emitter[Row], rows []Row) error {
+	for from, run := range record.Runs(rows) {
+		if err := c.processRun(out, rows, from, run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *netConstraint) processRun(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
+	met, err := c.condition.program.Rows(run.Pick(c.condition.need))
+	switch half := len(run.At) / 2; {
+	case err == nil:
+	case udf.IsFailure(err):
+		return err
+	case half == 0: // the error counts only if the row stays
+		out.For(from)
+		return c.hold(rows[from], out.Time(), true)
+	default:
+		if err := c.processRun(out, rows, from, record.Run{Batch: run.Batch, At: run.At[:half]}); err != nil {
+			return err
+		}
+		return c.processRun(out, rows, from+half, record.Run{Batch: run.Batch, At: run.At[half:]})
+	}
+	for i, r := range rows[from : from+len(run.At)] {
+		out.For(from + i)
+		meets := len(met) > 0 && int(met[0]) == i
+		if meets {
+			met = met[1:]
+		} else if err := c.hold(r, out.Time(), c.action == plan.FailJob || c.action == plan.RejectRow); err != nil {
+			return err
+		}
+		if meets || c.action == plan.KeepRow {
+			out.Emit(r)
+		}
+	}
+	return nil
+}
+
+// Release implements stream.BufferedProcessor.
+func (c *netConstraint) Release(out stream.Emitter[Row], room int) (bool, error) {
+	violations, done, err := c.Drain(room)
+	if err != nil {
+		return false, err
+	}
+	failing := violations[:0]
+	for _, v := range violations {
+		if v.Row != "" {
+			failing = append(failing, v)
+		} else if !v.Gone {
+			out.Count(ViolationsMetric, 1)
+		}
+	}
+	return done, c.release(out, failing)
 }

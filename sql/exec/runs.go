@@ -12,8 +12,16 @@ import (
 // A runFunc processes a run of rows, the first of which is rows[from]. It emits nothing if it returns an error.
 type runFunc func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error
 
+// A rowsFunc processes the rows that an operator has at hand.
+type rowsFunc = func(out stream.Emitter[Row], rows []Row) error
+
 // byRuns adds an operator that calls f for each run of its input. Where f fails, the rows at fault are rejected.
 func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) Rows {
+	return b.rejecting(stream.ProcessMany(rows, name, b.eachRun(f), append(b.uses(), uses...)...))
+}
+
+// eachRun returns the function of that operator.
+func (b *builder) eachRun(f runFunc) rowsFunc {
 	step := b.step
 	var process runFunc
 	process = func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
@@ -31,14 +39,14 @@ func (b *builder) byRuns(rows Rows, name string, f runFunc, uses ...stream.Use) 
 		}
 		return process(out, rows, from+half, record.Run{Batch: run.Batch, At: run.At[half:]})
 	}
-	return b.rejecting(stream.ProcessMany(rows, name, func(out stream.Emitter[Row], rows []Row) error {
+	return func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			if err := process(out, rows, from, run); err != nil {
 				return err
 			}
 		}
 		return nil
-	}, append(b.uses(), uses...)...))
+	}
 }
 
 // keep adds an operator that emits the rows whose positions in a run are returned by which. changes may be nil.

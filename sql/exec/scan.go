@@ -42,6 +42,9 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 		if in, err = in.Follow(op.Columns, op.Follow == plan.FollowChanges); err != nil {
 			return err
 		}
+		if b.needsWholeSnapshot(n) {
+			in.Options[spec.WholeSnapshotOption] = "true"
+		}
 	}
 	s := source{Scan: op, node: n, input: in}
 	if s.rule, err = s.timeRule(); err != nil {

@@ -45,7 +45,7 @@ func (b *builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 			return rows, err
 		}
 	}
-	return b.byRuns(rows, n.Name+" encoded", func(out stream.Emitter[Row], rows []Row, from int, run record.Run) (err error) {
+	encode := func(out stream.Emitter[Row], rows []Row, from int, run record.Run) (err error) {
 		own, batch := rows[from:from+len(run.At)], &column.Batch{Schema: schema, Len: len(run.At)}
 		var text []byte
 		for k, f := range formats {
@@ -71,5 +71,11 @@ func (b *builder) encode(n *plan.Node, op plan.Write, rows Rows) (Rows, error) {
 			out.Emit(derived(r, batch, i))
 		}
 		return nil
-	}), nil
+	}
+	if !b.nets(n) {
+		return b.byRuns(rows, n.Name+" encoded", encode), nil
+	}
+	process := b.eachRun(encode)
+	open := func(dir string) rowProcessor { return newNetRows(n.Inputs[0], dir, process) }
+	return b.rejecting(stream.ProcessBuffered(rows, n.Name+" encoded", open, b.uses()...)), nil
 }

@@ -74,3 +74,33 @@ func (o Expect) derive(n *Node) error {
 	n.keepRows()
 	return checkCondition(o.Condition, n.Schema)
 }
+
+// VolatileColumns returns the columns that may differ between a row and its retraction. Only the last projections of a
+// result can have any.
+func (n *Node) VolatileColumns() (names []string) {
+	for _, name := range n.Names() {
+		if isVolatile(n, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func isVolatile(n *Node, name string) bool {
+	switch op := n.Op.(type) {
+	case Expect:
+		return isVolatile(n.Inputs[0], name)
+	case Project:
+		if n.Mode == Append {
+			return false
+		}
+		for read := range Reads(op.Value(name)) {
+			if isVolatile(n.Inputs[0], read) {
+				return true
+			}
+		}
+		return op.Value(name).Volatile()
+	default:
+		return false
+	}
+}

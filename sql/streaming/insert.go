@@ -269,38 +269,11 @@ func (c *compiler) write(s *sink) *plan.Node {
 		n = c.notNull(s.at, n, s.table.Name, s.schema.Fields)
 	}
 	if s.key != nil {
-		op := plan.Upserts{Key: s.key}
-		for _, name := range n.Names() {
-			if isVolatile(n, name) {
-				op.Volatile = append(op.Volatile, name)
-			}
-		}
-		n = c.add(s.at, op, n)
+		n = c.add(s.at, plan.Upserts{Key: s.key, Volatile: n.VolatileColumns()}, n)
 	}
 	n = c.add(s.at, s.op, n)
 	n.Name, s.node = s.name, n
 	return n
-}
-
-// isVolatile reports whether a column may differ between a row and its retraction. Only the last projections of a
-// result can have such a column.
-func isVolatile(n *plan.Node, name string) bool {
-	switch op := n.Op.(type) {
-	case plan.Expect:
-		return isVolatile(n.Inputs[0], name)
-	case plan.Project:
-		if n.Mode == plan.Append {
-			return false
-		}
-		for read := range plan.Reads(op.Value(name)) {
-			if isVolatile(n.Inputs[0], read) {
-				return true
-			}
-		}
-		return op.Value(name).Volatile()
-	default:
-		return false
-	}
 }
 
 // finishSink checks the node of a sink in the plan, where it is known whether its rows change.

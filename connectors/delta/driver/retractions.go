@@ -21,6 +21,7 @@ func (r *reading) readFollowing(o option.Set, starts bool) error {
 	if r.follow = o.Text(spec.FollowOption); r.retracts() && (starts || r.changes != "fail" || r.most != weight{}) {
 		return errors.New("a query that follows updates and deletes reads all rows and whole commits: remove the options start, start_version, start_time, changes, max_files and max_bytes, or read only appends with STREAM")
 	}
+	r.atomic = o.Has(spec.WholeSnapshotOption) && r.most == weight{}
 	if !o.Has(spec.ColumnsOption) {
 		return nil
 	}
@@ -103,6 +104,9 @@ func explainFollowing(err error) error {
 
 // Within implements spi.Transactor for a query. A limit on the files of a checkpoint needs checkpoints within commits.
 func (r *reader) Within() bool {
+	if r.cfg.atomic && r.Partial() {
+		return true
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.cfg.follow != "" && r.cfg.most == weight{} && r.log != nil && r.log.begun() && !r.log.Initial

@@ -132,3 +132,22 @@ func TestNetChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckpointsCanWaitForTheWholeSnapshot(t *testing.T) {
+	for _, follow := range []string{"changes", "appends"} {
+		s := newStage(t)
+		s.add(s.lake(nil), items(0, 30))
+		r := openReader[record.Row](s, queryEnv(s, follow, `["id"]`, "whole_snapshot", "true"), nil).(*reader)
+		rows := batchOf[record.Row]()
+		for r.Within() {
+			_, n, err := r.Poll(rows, 7, nil)
+			if must(n, err) == 0 && r.Within() {
+				<-s.wake
+			}
+		}
+		if rows.Len() != 30 {
+			t.Errorf("%s: a checkpoint may come after %d of 30 rows", follow, rows.Len())
+		}
+		must(0, r.Close())
+	}
+}

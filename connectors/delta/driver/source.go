@@ -55,6 +55,7 @@ type reading struct {
 	static   bool          // rows are those of delta.Static
 	refresh  time.Duration // of a static table; 0: it is read once
 	follow   string        // how a query reads the table, as spec.FollowOption; "" for flows and Go jobs
+	atomic   bool          // the first snapshot is, as spec.WholeSnapshotOption says
 	columns  []string      // that a query reads; nil: all
 	most     weight        // of what is read between two checkpoints; 0: no limit
 
