@@ -52,6 +52,9 @@ func (k Keys[S, Out]) Change(i int) *S { return (*S)(k.b.Change(i)) }
 // already.
 func (k Keys[S, Out]) Hold() bool { return k.b.Hold() }
 
+// Held reports whether the current key is held.
+func (k Keys[S, Out]) Held() bool { return k.b.Held() }
+
 // Drop removes the state of the current key, which must not be held. The entries of state handles stay.
 func (k Keys[S, Out]) Drop() { k.b.Drop() }
 
@@ -79,6 +82,9 @@ type KeyedSpec[S, In, Out any] struct {
 	New     func() KeyedProcessor[S, In, Out] // called for each subtask
 	Expires bool                              // the processor calls Keys.SetExpiry
 	Uses    []Use                             // its state handles
+
+	// UntilBarrier holds keys beyond 200 ms, until the next checkpoint or until the processor is full.
+	UntilBarrier bool
 }
 
 // ProcessKeyed is Actors for code that gains from many rows at once, as code that computes over columns does. It can
@@ -91,7 +97,7 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 	}
 	bind := func(of *kernel.BlockSpec) {
 		p := spec.New()
-		of.Full = p.Full
+		of.Full, of.UntilBarrier = p.Full, spec.UntilBarrier
 		of.Process = func(r *kernel.Run, b *kernel.Block, port int, rows spi.Batch) error {
 			return p.Process(Keys[S, Out]{r, b}, port, rows.(*kernel.Rows[In]).Values)
 		}

@@ -29,6 +29,8 @@ type stateConfig struct{ ttl time.Duration }
 // TTL lets values expire when d of processing time has passed since they were
 // last written. Expired values are never returned; their rows are dropped little
 // by little with each checkpoint.
+//
+// With math.MaxInt64 nothing expires, not even what was written under a shorter TTL.
 func TTL(d time.Duration) StateOption { return func(c *stateConfig) { c.ttl = d } }
 
 func configOf(opts []StateOption) (c stateConfig) {

@@ -31,6 +31,10 @@ func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.St
 		return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("all columns")
 	}
 	spec := stream.KeyedSpec[keyRows, change, Edit]{New: func() stream.KeyedProcessor[keyRows, change, Edit] { return new(byKey) }}
+	if d.Expires {
+		spec.UntilBarrier = true
+		spec.New = func() stream.KeyedProcessor[keyRows, change, Edit] { return &newestOfKey{byKey{exact: !d.Volatile}} }
+	}
 	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("by " + strings.Join(d.Key, ", "))
 }
 
@@ -158,6 +162,7 @@ type byKey struct {
 	segment
 	guesses map[string][]guess // since the last barrier
 	guessed int
+	exact   bool // a guess hides no row, and only waits for its own
 }
 
 // Barrier is called by stream.ProcessKeyed.
@@ -171,7 +176,7 @@ func (m *byKey) Process(keys stream.Keys[keyRows, Edit], _ int, changes []change
 	var out editor = keys
 	for i := range changes {
 		a := keys.Change(i)
-		if m.apply(out, a, &changes[i]); a.First == (placed{}) {
+		if m.apply(out, a, &changes[i]); a.First == (placed{}) && !keys.Held() {
 			keys.Drop()
 		}
 	}
@@ -192,7 +197,7 @@ func (m *byKey) apply(out editor, a *keyRows, c *change) {
 		}
 		guesses = slices.Delete(guesses, i, i+1)
 	}
-	for i := 0; i < len(guesses) && a.First != (placed{}); i++ {
+	for i := 0; i < len(guesses) && a.First != (placed{}) && !m.exact; i++ {
 		if g := &guesses[i]; g.hid == (placed{}) {
 			g.hid = a.take(0)
 			out.Emit(Edit{ID: g.hid.ID, Op: Delete})

@@ -31,6 +31,11 @@ type Declaration struct {
 	Key      []string       `json:"key"` // nil: the rows are a multiset; empty: there is at most one
 	Retracts bool           `json:"retracts,omitempty"`
 
+	// Expires says that the query's state does, so a new row of a key replaces one that is not retracted. A retraction
+	// that equals no row then removes one only if a column is Volatile. The sink needs neither field.
+	Expires  bool `json:"-"`
+	Volatile bool `json:"-"`
+
 	PartitionBy []string          `json:"partition_by,omitempty"`
 	Comment     string            `json:"comment,omitempty"`
 	Properties  map[string]string `json:"properties,omitempty"`

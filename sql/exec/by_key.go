@@ -3,6 +3,7 @@ package exec
 import (
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -60,9 +61,18 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 		}
 		return c, r.Change != stream.UpdateBefore // the row that follows it replaces the one in the state
 	})
-	row := stream.NewValue[column.Packed]("row", stream.TTL(b.ttl))
+	row := stream.NewValue[column.Packed]("row", b.neverExpires())
 	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer { return &normalizer{row: row} }, row)
 	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
+}
+
+// neverExpires is for the state by which a source retracts its rows. If that expired, an update would double its key
+// and a delete would be lost. Released versions gave it the plan's TTL, so it keeps the layout of state that has one.
+func (b *builder) neverExpires() stream.StateOption {
+	if b.ttl == 0 {
+		return stream.TTL(0)
+	}
+	return stream.TTL(math.MaxInt64)
 }
 
 // A normalizer is the actor of a key of plan.Normalize.

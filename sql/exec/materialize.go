@@ -24,6 +24,7 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		PartitionBy: n.Schema.Spelled(op.PartitionBy), Comment: op.Comment, Properties: op.Properties,
 		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]views.Source{},
 	}
+	d.Expires, d.Volatile = b.ttl > 0, n.Inputs[0].VolatileColumns() != nil
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}

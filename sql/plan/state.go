@@ -28,7 +28,7 @@ func (n *Node) State() State {
 		return State{}
 	case Scan, Mirror, Values:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {
-			return State{Keeps: "its position in the input, and each key", Freed: "when the key is deleted", Expires: true}
+			return State{Keeps: "its position in the input, and each key", Freed: "when the key is deleted"}
 		}
 		return State{Keeps: "its position in the input", Freed: never}
 	case Materialize:
@@ -39,7 +39,7 @@ func (n *Node) State() State {
 	case Aggregate:
 		return op.state(n)
 	case Normalize:
-		return State{Keeps: "the row of each key", Freed: "when the key is deleted", Expires: true}
+		return State{Keeps: "the row of each key", Freed: "when the key is deleted"}
 	case Upserts:
 		if n.Inputs[0].Mode == Append {
 			return State{}
@@ -140,6 +140,9 @@ func (o TopN) state(n *Node) State {
 // StateOf returns the state of one of the plan's nodes, with the effect of the plan's TTL.
 func (p *Plan) StateOf(n *Node) State {
 	s := n.State()
+	if w := n.closedWindows(); w != nil && w.Lateness > 0 {
+		s.Freed += fmt.Sprint(" by ", w.Lateness)
+	}
 	if s.Expires && p.TTL > 0 {
 		expiry := fmt.Sprint(p.TTL, " after the last change of its key")
 		if _, isJoin := n.Op.(Join); isJoin {

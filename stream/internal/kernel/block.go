@@ -60,10 +60,13 @@ func (b *Block) Hold() bool {
 	return true
 }
 
+// Held reports whether the current key is.
+func (b *Block) Held() bool { return (*head)(b.core.entry).ref == pinned }
+
 // Drop removes the state of the current key, but not what state handles have of it.
 func (b *Block) Drop() {
 	c := b.core
-	if (*head)(c.entry).ref == pinned {
+	if b.Held() {
 		panic("stream: Drop of a key that is held: drop it in Release")
 	}
 	c.tab.touch(c.entry, c.id)

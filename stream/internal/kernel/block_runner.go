@@ -24,6 +24,8 @@ type BlockSpec struct {
 	Barrier func()                       // nil: nothing happens at a barrier
 	Idler   spi.Idler                    // nil: it needs every checkpoint if it has Barrier
 	States  []Handle
+
+	UntilBarrier bool // HoldMicros does not apply
 }
 
 // blocks is the runner of such an operator. It is an actor operator whose timers follow the clock, and each of whose
@@ -146,7 +148,7 @@ func (x *blocks) Release() (done bool, err error) {
 
 // releaseAt returns when the held keys are due.
 func (x *blocks) releaseAt() int64 {
-	if !x.Holding() {
+	if !x.Holding() || x.of.UntilBarrier {
 		return dataflow.MaxTime
 	}
 	return x.block.since + HoldMicros

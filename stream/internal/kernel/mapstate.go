@@ -129,7 +129,7 @@ func (x *cells) alive(p unsafe.Pointer, id uint32) bool {
 	if (*head)(p).flags&flagAbsent != 0 {
 		return false
 	}
-	if x.ttl > 0 && x.timersOf(p).at <= x.core.host.Now() {
+	if x.expires() && x.timersOf(p).at <= x.core.host.Now() {
 		x.touch(p, id)
 		x.kill(p, id)
 		return false
@@ -171,7 +171,7 @@ func (x *cells) open(blind bool) (s unsafe.Pointer, fresh bool) {
 	hd := (*head)(p)
 	if x.ttl > 0 {
 		now := x.core.host.Now()
-		if hd.flags&flagAbsent == 0 && x.timersOf(p).at <= now {
+		if x.expires() && hd.flags&flagAbsent == 0 && x.timersOf(p).at <= now {
 			x.kill(p, id)
 		}
 		x.timersOf(p).at = expiryOf(now, x.ttl)
@@ -180,6 +180,11 @@ func (x *cells) open(blind bool) (s unsafe.Pointer, fresh bool) {
 	x.revive(hd)
 	return x.stateOf(p), fresh
 }
+
+// endlessTTL is the longest time.Duration. Under it, rows have an expiry time, which is ignored.
+const endlessTTL = math.MaxInt64 / 1000
+
+func (x *cells) expires() bool { return x.ttl > 0 && x.ttl < endlessTTL }
 
 func expiryOf(now, ttl int64) int64 {
 	if now > math.MaxInt64-ttl {
@@ -338,7 +343,7 @@ func (x *cells) thaw(err error) {
 		written = len(x.frozen.refs)
 	}
 	x.table.thaw(err)
-	if err == nil && x.ttl > 0 {
+	if err == nil && x.expires() {
 		x.sweeps = max(sweepSlices, 2*written/sweepRows)
 	}
 }
