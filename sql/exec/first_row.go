@@ -18,7 +18,7 @@ type deduplication struct {
 
 func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, error) {
 	in, first := n.Inputs[0], op.Order[0].Column
-	k, err := newRanking(plan.TopN{Order: op.Order, N: 1}, in)
+	k, err := newRanking(plan.TopN{Order: op.Order, N: 1, Ties: op.Ties}, in)
 	if err != nil {
 		return rows, err
 	}
@@ -66,7 +66,8 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 			ctx.Clear()
 		}
 	case !f.Emitted:
-		if row := d.ranked(d.appendSortKey(make([]byte, 0, 64), r), r); f.Best.Row == "" || row.compare(f.Best) < 0 {
+		row := d.ranked(d.appendSortKey(make([]byte, 0, 64), r), r)
+		if f.Best.Row == "" || d.beats(row, f.Best) {
 			f.Best = row
 			ctx.SetTimer("first", ctx.Time())
 		}

@@ -184,6 +184,9 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 		return nil
 	}
 	rows, err := b.node(n, in)
+	if err == nil {
+		rows, err = whenDue(n, rows)
+	}
 	if err == nil && endsStep(p, n) {
 		rows = b.sampled(rows)
 	}

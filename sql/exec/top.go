@@ -38,6 +38,24 @@ func (r rankedRow) compare(other rankedRow) int {
 	return cmp.Or(cmp.Compare(r.Sort, other.Sort), cmp.Compare(r.Row, other.Row))
 }
 
+// beats reports whether a row comes before one that has arrived earlier.
+func (k *ranking) beats(r, earlier rankedRow) bool {
+	if k.Ties != plan.ByValues && r.Sort == earlier.Sort {
+		return k.Ties == plan.LastArrival
+	}
+	return r.compare(earlier) < 0
+}
+
+// winner returns the first in order of some rows, which are in the order of their arrival.
+func (k *ranking) winner(rows []rankedRow) []rankedRow {
+	for _, r := range rows {
+		if k.beats(r, rows[0]) {
+			rows[0] = r
+		}
+	}
+	return slices.Delete(rows, 1, len(rows))
+}
+
 func (k *ranking) appendSortKey(key []byte, r Row) []byte {
 	for i, c := range k.order {
 		key = r.Batch.Columns[c].AppendSortKey(key, int(r.At), k.Order[i].Order)
@@ -73,6 +91,9 @@ func (b *bestRows) keep(k *ranking, rows ...rankedRow) {
 }
 
 func (b *bestRows) cut(k *ranking) {
+	if k.Ties != plan.ByValues {
+		b.Rows = k.winner(b.Rows)
+	}
 	slices.SortFunc(b.Rows, rankedRow.compare)
 	if n := k.N; len(b.Rows) >= n {
 		b.Bound = b.Rows[n-1].Sort
@@ -143,7 +164,7 @@ func (b *builder) topN(n *plan.Node, op plan.TopN, rows Rows) (Rows, error) {
 	late := lateRows{b, n.Name, in.Schema}
 	w := windowsOf(in, op.Window)
 	partitions := stream.KeyBy(b.tried(w, b.inWindows(n, w, rows)), binaryKeyOf(partition))
-	if op.Window.Open {
+	if op.Window.Changes() {
 		return k.openWindows(n, partitions, late), nil
 	}
 	panes := stream.Windowed(partitions, n.Name, w.Window,

@@ -44,6 +44,11 @@ func (c contender) key() []byte     { return c[contenderBytes:] }
 func (c contender) sortKey() []byte { return c.key()[:page(c).number(counterBytes)] }
 func (c contender) row() []byte     { return c.key()[len(c.sortKey()):] }
 
+// splitKey returns the key of a contender as a row that shares its memory.
+func splitKey(key []byte, sortLen int) rankedRow {
+	return rankedRow{view(key[:sortLen]), column.Packed(view(key[sortLen:]))}
+}
+
 // A leader is a row of the result. Its number is 0 unless that is a column.
 type leader struct {
 	contender
@@ -92,7 +97,7 @@ func (t *ranker) Process(keys partitionKeys, _ int, rows []Row) error {
 		}
 		t.key = t.layout.Append(t.key, r.Batch.Columns, int(r.At))
 		replaces := last != nil && !t.Rank
-		if replaces && bytes.Compare(t.key, last.key()) >= 0 {
+		if replaces && !t.beats(splitKey(t.key, sortLen), splitKey(last.key(), len(last.sortKey()))) {
 			continue
 		}
 		s := t.open(keys, i)

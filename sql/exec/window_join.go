@@ -43,7 +43,7 @@ func (b *builder) windowJoin(n *plan.Node, op plan.WindowJoin, in []Rows) (Rows,
 	right := m.right.sidedRows(in[1], n.Name, timeColumn{m.right.keys[op.End], shift}, true, padsRight)
 	both := stream.KeyBy(stream.Union(left, right), func(r sidedRow) string { return r.Key })
 	late := lateRows{b: b, step: n.Name}
-	if op.Open {
+	if n.Mode == plan.Retract {
 		return m.openWindowJoin(n, both, late), nil
 	}
 	windows := stream.Windowed(both, n.Name, assignedWindows, (*windowRows).add, (*windowRows).merge,

@@ -212,6 +212,8 @@ func (l *openLeaders) Receive(ctx stream.Context[placeChange], r Row) {
 	l.changed = true
 	row := l.of.ranked(l.of.appendSortKey(make([]byte, 0, 64), r), r)
 	switch i, found := slices.BinarySearchFunc(l.Rows, row, rankedRow.compare); {
+	case l.of.Ties != plan.ByValues:
+		l.Rows = l.of.winner(append(l.Rows, row))
 	case !r.Gone():
 		l.Rows = slices.Insert(l.Rows, i, row)
 	case found:

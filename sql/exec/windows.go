@@ -80,7 +80,7 @@ func (w windows) appendBounds(to []*column.Vector, start, end int64) []*column.V
 func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregation, rows Rows) Rows {
 	late, w := lateRows{b, n.Name, a.in}, windowsOf(n.Inputs[0], op.Window)
 	// In an SQL job, the state is the same with and without a dead-letter queue, so that an upgrade can add one.
-	twoPhases := a.fixed() && !op.TextKeys && !w.of.Open && (!late.kept() || w.of.Time != "")
+	twoPhases := a.fixed() && !op.TextKeys && !w.of.Changes() && (!late.kept() || w.of.Time != "")
 	if twoPhases && w.readsColumn() {
 		b.shifts[n.Name] = timeShift{w.of.Time, time.Duration(w.shift) * time.Microsecond}
 		rows = b.timedValues(a, w, rows, late.schema(a.values))
@@ -92,7 +92,7 @@ func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregat
 	switch {
 	case op.TextKeys:
 		return a.flowWindows(rows, w.Window, late)
-	case w.of.Open:
+	case w.of.Changes():
 		return a.openWindows(n, rows, w, late)
 	case !twoPhases:
 		return slotWindows(byBytes)

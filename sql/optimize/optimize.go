@@ -22,6 +22,8 @@ const NotStreamable syntax.Code = "streaming"
 type Options struct {
 	// Update applies OpenWindows to all roots.
 	Update bool
+	// TiesByArrival lets the order of arrival decide between the tied rows of a deduplication.
+	TiesByArrival bool
 }
 
 // Plan returns a plan that computes the roots. The node of the last root is its last node. An error is a
@@ -40,6 +42,9 @@ func Plan(roots []*plan.Node, o Options) (p *plan.Plan, err error) {
 	g = g.pushFilters()
 	g = g.rewrite(chooseTopN)
 	g = g.rewrite(useTime)
+	if o.TiesByArrival {
+		g = g.rewrite(breakTiesByArrival)
+	}
 	g = g.pruneColumns()
 	g = g.rewrite(mergeProjects)
 	g = g.share()

@@ -25,7 +25,8 @@ func timedJoin(n *plan.Node, op plan.Join) *plan.Node {
 			}
 		}
 		above := liftResidual(&op)
-		return pick(filter(with(n, plan.WindowJoin{Join: op, End: i, Open: l.Open || r.Open}, left, right), above), n.Names())
+		join := plan.WindowJoin{Join: op, End: i, Open: l.Open || r.Open, Lateness: max(l.Lateness, r.Lateness)}
+		return pick(filter(with(n, join, left, right), above), n.Names())
 	}
 	return intervalJoin(n, op)
 }

@@ -79,3 +79,22 @@ func upperBound(e *expr.Expr) (name string, limit int, exact bool) {
 	}
 	return number.Name[0], int(value.Int), op != "=" || value.Int == 1
 }
+
+// breakTiesByArrival makes a deduplication keep the first of tied rows to arrive, or the last if it asks for the latest
+// timestamp.
+func breakTiesByArrival(_ *graph, n *plan.Node) *plan.Node {
+	order, ties := n.DeduplicatesBy(), plan.FirstArrival
+	if order == nil || n.Inputs[0].Mode != plan.Append {
+		return n
+	}
+	if order[0].Descending && isTimestamp(n, order[0].Column) {
+		ties = plan.LastArrival
+	}
+	if op, ok := n.Op.(plan.FirstRow); ok {
+		op.Ties = ties
+		return with(n, op, n.Inputs...)
+	}
+	op := n.Op.(plan.TopN)
+	op.Ties = ties
+	return with(n, op, n.Inputs...)
+}

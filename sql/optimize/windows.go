@@ -59,7 +59,8 @@ func closing(in *plan.Node, keys, taken []string) (*plan.Window, *plan.Node, []s
 			in, keys = add(in, plan.Pick(in.Names(), plan.Column{Name: key, Value: end}), in), append(slices.Clip(keys), key)
 		}
 		if t := in.TimeAttribute(key); t.EndsWindow() {
-			return &plan.Window{Time: key, Assigned: true, Open: t.Open || in.Mode != plan.Append}, in, keys
+			open := t.Open || in.Mode != plan.Append && t.Lateness == 0
+			return &plan.Window{Time: key, Assigned: true, Open: open, Lateness: t.Lateness}, in, keys
 		}
 	}
 	return nil, in, keys

@@ -10,6 +10,7 @@ import (
 type FirstRow struct {
 	Partition []string  `plan:"Partition"`
 	Order     []SortKey `plan:"Order"`
+	Ties      Ties      `plan:"Ties"`
 }
 
 func (o FirstRow) String() string { return o.Signature() }
@@ -18,7 +19,7 @@ func (FirstRow) arity() int { return 1 }
 
 func (o FirstRow) derive(n *Node) error {
 	in := n.Inputs[0]
-	if err := (TopN{Partition: o.Partition, Order: o.Order, N: 1}).derive(n); err != nil {
+	if err := (TopN{Partition: o.Partition, Order: o.Order, N: 1, Ties: o.Ties}).derive(n); err != nil {
 		return err
 	}
 	if !o.Fits(in) {

@@ -111,6 +111,7 @@ func TestStoredNumbersAreFrozen(t *testing.T) {
 	for _, constants := range [][]any{
 		{Append, Upsert, Retract},
 		{Fail, Drop, DeadLetter},
+		{ByValues, FirstArrival, LastArrival},
 		{KeepRow, DropRow, FailJob, RejectRow},
 		{Follow(0), FollowAppends, FollowChanges},
 		{InnerJoin, LeftJoin, RightJoin, FullJoin, SemiJoin, AntiJoin},

@@ -97,6 +97,9 @@ func (w *Window) Signature() string {
 	if w.Open {
 		text += ", also open ones"
 	}
+	if w.Lateness != 0 {
+		text += fmt.Sprint(", allowed lateness ", w.Lateness)
+	}
 	return text
 }
 
@@ -122,12 +125,17 @@ func (o TopN) Signature() string {
 	if o.Window != nil {
 		text += " " + o.Window.Signature()
 	}
-	return text
+	return text + o.Ties.suffix()
+}
+
+func (t Ties) suffix() string {
+	return [...]string{"", ", ties by first arrival", ", ties by last arrival"}[t]
 }
 
 // Signature implements Signed.
 func (o FirstRow) Signature() string {
-	return fmt.Sprintf("FirstRow, order by %s, for each (%s)", signatures(o.Order), nameList(o.Partition))
+	text := fmt.Sprintf("FirstRow, order by %s, for each (%s)", signatures(o.Order), nameList(o.Partition))
+	return text + o.Ties.suffix()
 }
 
 // Signature implements Signed.
@@ -146,7 +154,7 @@ func (o Join) Signature() string {
 
 // Signature implements Signed.
 func (o WindowJoin) Signature() string {
-	w := Window{Time: o.Join.LeftKeys[o.End], Assigned: true, Open: o.Open}
+	w := o.window(o.Join.LeftKeys[o.End])
 	return "Window" + o.Join.Signature() + ", " + w.Signature()
 }
 

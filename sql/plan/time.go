@@ -33,6 +33,8 @@ type TimeAttribute struct {
 	Lag time.Duration
 	// Open says that the column follows the end of a window whose results are visible before it closes.
 	Open bool
+	// Lateness is the part of Lag for which that window takes late rows.
+	Lateness time.Duration
 
 	windows []*Node       // if the column follows the end of a window, the nodes that made that window
 	before  time.Duration // the end of that window minus the column
@@ -243,6 +245,7 @@ func unionTimes(inputs []*Node) timeAttributes {
 	for _, in := range inputs[1:] {
 		for name, t := range all {
 			other := in.times[name]
+			t.Lateness = max(t.Lateness, other.Lateness)
 			if t.Lag, t.Open = max(t.Lag, other.Lag), t.Open || other.Open; t.windows == nil || other.windows == nil || t.before != other.before {
 				t.windows = nil
 			} else if !slices.Equal(t.windows, other.windows) {
@@ -258,7 +261,8 @@ func unionTimes(inputs []*Node) timeAttributes {
 
 // windowEnd returns the attribute of the end of the windows that a node makes of a column of its input.
 func (n *Node) windowEnd(w *Window) TimeAttribute {
-	return TimeAttribute{Kind: EventTimeKind, Lag: w.Lag(n.Inputs[0]), Open: w.Open, windows: []*Node{n}}
+	lag := w.Lag(n.Inputs[0])
+	return TimeAttribute{Kind: EventTimeKind, Lag: lag, Open: w.Open, Lateness: w.Lateness, windows: []*Node{n}}
 }
 
 func (o Windows) times(n *Node) timeAttributes {

@@ -36,6 +36,8 @@ type WindowJoin struct {
 	Join Join `plan:"Join"`
 	End  int  `plan:"End"` // the position of the ends among the keys
 	Open bool `plan:"Open"`
+
+	Lateness time.Duration `plan:"Lateness"` // as that of a Window
 }
 
 func (o WindowJoin) String() string { return o.Signature() }
@@ -56,7 +58,7 @@ func (o WindowJoin) derive(n *Node) error {
 	}
 	for side, keys := range [][]string{o.Join.LeftKeys, o.Join.RightKeys} {
 		var err error
-		if n.Mode, err = (&Window{Time: keys[o.End], Assigned: true, Open: o.Open}).mode(n.Inputs[side]); err != nil {
+		if n.Mode, err = o.window(keys[o.End]).mode(n.Inputs[side]); err != nil {
 			return err
 		}
 	}
@@ -69,7 +71,8 @@ func (o WindowJoin) times(n *Node) timeAttributes {
 	for side, end := range []string{o.Join.LeftKeys[o.End], o.Join.RightKeys[o.End]} {
 		in := n.Inputs[side]
 		for name, t := range in.timesWith(end, lag-in.TimeAttribute(end).Lag) {
-			if t.windows, t.Open = []*Node{n}, o.Open; side == 0 && left || side == 1 && right {
+			t.windows, t.Open, t.Lateness = []*Node{n}, o.Open, o.Lateness
+			if side == 0 && left || side == 1 && right {
 				all[name] = t
 			}
 		}

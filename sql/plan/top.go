@@ -11,7 +11,7 @@ import (
 // the start and the end of the window if Window names them, and the number if it has a name.
 //
 // With a window, the rows are emitted once, when the watermark has passed it. Without one, the result changes as rows
-// come and go. row_number orders tied rows by their bytes, so the result does not depend on which came first.
+// come and go. Ties says how row_number orders tied rows.
 type TopN struct {
 	Partition []string  `plan:"Partition"`
 	Order     []SortKey `plan:"Order"`
@@ -20,6 +20,33 @@ type TopN struct {
 	Number    string    `plan:"Number"` // the name of the column with the number; "": there is none
 	Window    *Window   `plan:"Window"`
 	Integer   bool      `plan:"Integer"` // the number is an integer, as in Spark, and not a long
+	Ties      Ties      `plan:"Ties"`
+}
+
+// Ties says which of the rows that an order does not tell apart comes first. Arrival can decide only where one row of
+// each partition is kept, and rows are only added.
+type Ties uint8
+
+// These numbers are stored, so they never change.
+const (
+	ByValues     Ties = 0 // the one with the lowest bytes, whenever it arrived
+	FirstArrival Ties = 1
+	LastArrival  Ties = 2
+)
+
+// DeduplicatesBy returns the order by which a node keeps one row of each partition, if rows can tie in it, or else nil.
+func (n *Node) DeduplicatesBy() []SortKey {
+	switch op := n.Op.(type) {
+	case TopN:
+		if op.N == 1 && !op.Rank {
+			return op.Order
+		}
+	case FirstRow:
+		if n.Inputs[0].TimeOf(op.Order[0].Column) != ProcessingTime {
+			return op.Order
+		}
+	}
+	return nil
 }
 
 // NumberType returns the type of the column Number.
@@ -48,6 +75,9 @@ func (o TopN) derive(n *Node) error {
 	in := n.Inputs[0]
 	if o.N < 1 || len(o.Order) == 0 {
 		return errors.New("a top-n needs an order, and an n of at least 1")
+	}
+	if o.Ties > LastArrival || o.Ties != ByValues && (o.N > 1 || o.Rank || in.Mode != Append) {
+		return errors.New("arrival breaks ties only for the first row of rows that are only added")
 	}
 	compared := slices.Clone(o.Partition)
 	for _, k := range o.Order {

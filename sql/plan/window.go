@@ -30,6 +30,8 @@ type Window struct {
 
 	// Open makes the result of a window visible, and changing, before the window closes.
 	Open bool `plan:"Open"`
+	// Lateness closes a window so much later. Its result appears at its end as before, and late rows then change it.
+	Lateness time.Duration `plan:"Lateness"`
 
 	// The names of the added columns. In an Aggregate they are "start" and "end" by default.
 	Start string `plan:"Start"`
@@ -116,6 +118,7 @@ func (w *Window) bounds(in *Node) ([]column.Field, error) {
 // with its last microsecond, while a session still takes a row at its very end.
 func (w *Window) Lag(in *Node) time.Duration {
 	t := in.TimeAttribute(w.Time)
+	t.Lag += max(0, w.Lateness-t.Lateness)
 	if t.Kind == EventTimeKind && w.Gap == 0 {
 		return t.Lag - time.Microsecond
 	}
@@ -127,10 +130,10 @@ func (w *Window) mode(in *Node) (Mode, error) {
 	if w.Time != "" && in.TimeOf(w.Time) == NotTime {
 		return Append, fmt.Errorf("windows by %s never close, because no watermark bounds that column", w.Time)
 	}
-	if w.Open && w.Gap == 0 {
+	if w.Changes() && w.Gap == 0 {
 		return Retract, needMode(in, "a window", Append, Retract)
 	}
-	if w.Open {
+	if w.Changes() {
 		return Retract, needMode(in, "a session", Append)
 	}
 	return Append, needMode(in, "a window", Append)
@@ -173,7 +176,7 @@ func (o Windows) derive(n *Node) error {
 		return err
 	}
 	switch {
-	case w.Gap != 0 && (w.Open || !o.Closes(in)):
+	case w.Gap != 0 && (w.Changes() || !o.Closes(in)):
 		n.Mode = Retract
 	case w.Gap == 0 && !w.Tumbles() && n.Key != nil:
 		n.Key = append(append([]string{}, n.Key...), added[1].Name)

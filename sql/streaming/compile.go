@@ -358,6 +358,7 @@ func (c *compiler) plan(o *outputs) *plan.Plan {
 		n.Step = n.Name
 	}
 	p := c.optimized(roots)
+	c.warnOfTies(p)
 	p.Errors, p.TTL = c.settings.errors, c.settings.ttl
 	for _, n := range p.Nodes {
 		for _, v := range o.views {
@@ -376,7 +377,7 @@ func (c *compiler) plan(o *outputs) *plan.Plan {
 
 // optimized returns the plan of those roots that can run, and reports the others.
 func (c *compiler) optimized(roots []*plan.Node) *plan.Plan {
-	p, err := optimize.Plan(roots, optimize.Options{})
+	p, err := optimize.Plan(roots, optimize.Options{TiesByArrival: c.settings.tiesByArrival})
 	if err == nil {
 		return p
 	}

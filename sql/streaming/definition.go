@@ -33,7 +33,9 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 		set(dialect.ANSIKey, "false")
 	}
 	set(dialect.ZoneKey, c.scope.Zone)
-	set(ttlSetting, c.job.Settings[ttlSetting])
+	for _, key := range []string{ttlSetting, tiesSetting, latenessSetting} {
+		set(key, c.job.Settings[key])
+	}
 	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result
 		set(errorsSetting, "drop")
 	}

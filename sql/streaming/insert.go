@@ -262,6 +262,7 @@ func (c *compiler) write(s *sink) *plan.Node {
 	if len(s.rows) > 1 {
 		n = c.add(s.at, plan.Union{}, s.rows...)
 	}
+	n = c.withLateness(s.at, n, c.settings.lateness)
 	if s.table == nil {
 		s.name = c.nodeName("select", "again")
 	} else {
@@ -291,6 +292,9 @@ func (c *compiler) finishSink(s *sink, n *plan.Node, explained bool) {
 	cure := "use a materialized view, or a table with a PRIMARY KEY whose connector applies changes, such as upsert-kafka, delta or postgres"
 	if t := s.table.sink; t.Deletes && !t.Log {
 		cure = "give it a PRIMARY KEY"
+	}
+	if c.settings.lateness > 0 {
+		cure += "; with '" + latenessSetting + "', windows update their rows too"
 	}
 	c.report(errorAt(s.at.Pos().From, expr.Unsupported, "the query updates and deletes its rows, and %s can only add rows: %s", insert.Table, cure))
 }

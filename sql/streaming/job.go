@@ -93,6 +93,7 @@ type View struct {
 	Definition string
 	Functions  udf.Bundle    // that Definition calls
 	Update     bool          // it shows open windows too
+	Lateness   time.Duration // that its windows allow
 	Freshness  time.Duration // its goal; 0: none
 
 	// Node is its plan.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a

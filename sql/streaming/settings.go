@@ -37,6 +37,9 @@ type settings struct {
 	errors    plan.Errors
 	ttl, idle time.Duration
 	defaults  map[string]string // of parameters
+
+	lateness      time.Duration
+	tiesByArrival bool
 }
 
 // parse reads the statements of the file in its dialect.
@@ -167,6 +170,14 @@ func (c *compiler) setting(o *syntax.Option) {
 		c.job.Name = o.Value
 	case o.Key == ttlSetting:
 		c.settings.ttl, err = parseDuration(o.Value)
+	case o.Key == tiesSetting:
+		c.settings.tiesByArrival, err = parseTies(o.Value)
+	case o.Key == latenessSetting:
+		c.settings.lateness, err = parseLateness(o.Value)
+	case o.Key == lateFireSetting:
+		err = c.checkLateFire(o.Value)
+	case o.Key == lateFireDelaySetting:
+		c.warn(o, "the setting '%s' is ignored: a late row updates its window at once", o.Key)
 	case o.Key == idleSetting:
 		c.settings.idle, err = parseDuration(o.Value)
 	case o.Key == "execution.runtime-mode":
@@ -182,7 +193,7 @@ func (c *compiler) setting(o *syntax.Option) {
 		}
 		known := []string{
 			dialectSetting, VersionSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
-			nameSetting, ttlSetting, idleSetting, errorsSetting,
+			nameSetting, ttlSetting, idleSetting, errorsSetting, tiesSetting, latenessSetting,
 		}
 		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))
 	}

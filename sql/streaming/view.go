@@ -76,6 +76,11 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	n := c.viewColumns(v.Syntax, rows)
 	v.Query = n
 	c.warnOfClockFilters(n, map[*plan.Node]clockColumns{})
+	late := c.withLateness(s, n, v.Lateness)
+	if late == n && v.Lateness != c.settings.lateness && v.Lateness > 0 {
+		c.warn(s, "'%s' has no effect, because the query of %s has no window of event time", latenessOption, v.Name)
+	}
+	n = late
 	if v.Update {
 		open, err := optimize.OpenWindows(n)
 		c.check(s, err)
@@ -124,7 +129,7 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 		given = append(given, c.resolved(o))
 	}
 	for _, p := range s.Properties {
-		if p = c.resolved(p); p.Key == "output.mode" {
+		if p = c.resolved(p); p.Key == "output.mode" || p.Key == latenessOption {
 			given = append(given, p)
 			continue
 		}
@@ -135,6 +140,7 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 	}
 	o := newOptionSet(s, "a view", given)
 	v.Update = o.choice("output.mode", "append", "update") == "update"
+	v.Lateness = c.viewLateness(o)
 	o.refuseRest()
 	c.report(o.mistakes...)
 	return op
