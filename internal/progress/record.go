@@ -61,4 +61,7 @@ type Report struct {
 	Table   string `json:"table"`          // the id of the table
 	Version int64  `json:"version"`        // has the writer's rows up to the checkpoint, and no later ones
 	Idle    bool   `json:"idle,omitempty"` // all sources of the sink are idle
+
+	// Inputs has the sources upstream of the sink that follow a table and have read a whole version, by their names.
+	Inputs map[string]Input `json:"inputs,omitempty"`
 }

@@ -1,0 +1,267 @@
+package rounds
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
+)
+
+// A Board has the rounds of a cluster. It ignores what it is told about a job that SetJobs has not named. The zero
+// value has no jobs.
+type Board struct {
+	jobs    map[dataflow.JobID]*jobState
+	groups  map[string]*group // by shape
+	changed []*group          // since they last advanced
+	touched map[dataflow.JobID]bool
+}
+
+type jobState struct {
+	units     []*unit
+	uncovered []string
+	results   map[string]progress.Report // by sink; they stay true when the attempt ends
+
+	// Of the attempt.
+	runs     bool
+	targets  progress.Targets         // of its newest epoch
+	gates    map[string]progress.Gate // by source
+	notified bool                     // TakeDue has returned it since that epoch
+}
+
+// position returns a version that a source has read or is about to, and whether it stops there.
+func (j *jobState) position(source string) (at progress.Version, stopped bool) {
+	if gate, ok := j.gates[source]; ok {
+		return gate.Limit, true
+	}
+	for _, result := range j.results {
+		if in, ok := result.Inputs[source]; ok && in.Includes(at) {
+			at, stopped = in.Version, in.Last
+		}
+	}
+	return at, stopped
+}
+
+// Governed returns the targets with which an attempt of one of some jobs is deployed.
+func Governed(jobs []Job, id dataflow.JobID) progress.Targets {
+	units, _ := findUnits(jobs)
+	return repeat(slices.DeleteFunc(units, func(u *unit) bool { return u.job != id }), nil)
+}
+
+// repeat returns the last targets of the sources of some units, or nil if they have no sources.
+func repeat(units []*unit, last progress.Targets) (targets progress.Targets) {
+	for _, u := range units {
+		for _, s := range u.sources {
+			if targets == nil {
+				targets = progress.Targets{}
+			}
+			targets[s.name] = last[s.name]
+		}
+	}
+	return targets
+}
+
+// SetJobs replaces the graph. Diamonds that it does not change keep their rounds.
+func (b *Board) SetJobs(jobs []Job) {
+	before := *b
+	*b = Board{jobs: map[dataflow.JobID]*jobState{}, groups: map[string]*group{}, touched: map[dataflow.JobID]bool{}}
+	for _, job := range jobs {
+		j := before.jobs[job.ID]
+		if j == nil {
+			j = &jobState{results: map[string]progress.Report{}, gates: map[string]progress.Gate{}}
+		}
+		maps.DeleteFunc(j.results, func(sink string, _ progress.Report) bool {
+			return !slices.ContainsFunc(job.Views, func(v View) bool { return v.Sink == sink })
+		})
+		j.units, j.uncovered = nil, nil
+		b.jobs[job.ID], b.touched[job.ID] = j, true
+	}
+	units, uncovered := findUnits(jobs)
+	for _, n := range uncovered {
+		b.jobs[n.job].uncovered = append(b.jobs[n.job].uncovered, n.view.Sink)
+	}
+	for _, g := range groupsOf(units) {
+		shape := g.shape()
+		if same := before.groups[shape]; same != nil {
+			g = same
+		}
+		b.groups[shape], b.changed = g, append(b.changed, g)
+		for _, u := range g.units {
+			u.state = b.jobs[u.job]
+			if u.state != nil {
+				u.state.units = append(u.state.units, u)
+			}
+		}
+	}
+}
+
+// change notes that the rounds of a job have to advance.
+func (b *Board) change(id dataflow.JobID) {
+	b.touched[id] = true
+	for _, u := range b.jobs[id].units {
+		if !slices.Contains(b.changed, u.group) {
+			b.changed = append(b.changed, u.group)
+		}
+	}
+}
+
+func (b *Board) advance() {
+	for _, g := range b.changed {
+		g.advance()
+		for _, u := range g.units {
+			b.touched[u.job] = true
+		}
+	}
+	b.changed = nil
+}
+
+// SetAttempt says that an attempt has ended, or that one runs, which has some targets in the log.
+func (b *Board) SetAttempt(id dataflow.JobID, runs bool, logged progress.Targets) {
+	if j := b.jobs[id]; j != nil {
+		j.runs, j.targets, j.notified = runs, logged, false
+		clear(j.gates)
+		b.change(id)
+	}
+}
+
+// SetGate takes the report of a source of the running attempt. It is zero while the source reads freely.
+func (b *Board) SetGate(id dataflow.JobID, source string, gate progress.Gate) {
+	j := b.jobs[id]
+	if j == nil || j.gates[source] == gate {
+		return
+	}
+	j.gates[source] = gate
+	if gate == (progress.Gate{}) {
+		delete(j.gates, source)
+	}
+	b.change(id)
+}
+
+// SetResult takes the result of a view's checkpoint. stored says that it comes from the view's last commit, which does
+// not know the inputs that have been read since without changing a row.
+func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report, stored bool) {
+	j := b.jobs[id]
+	if j == nil {
+		return
+	}
+	if have, ok := j.results[sink]; ok && have.Table == result.Table {
+		if stored && (result.Epoch == have.Epoch || result.Version == have.Version) {
+			result.Inputs, result.Reflects = have.Inputs, have.Reflects
+		}
+		result.Version = max(result.Version, have.Version)
+		same := result.Epoch == have.Epoch && result.Version == have.Version && maps.Equal(result.Inputs, have.Inputs)
+		if same || result.Epoch < have.Epoch {
+			return
+		}
+	}
+	j.results[sink] = result
+	b.change(id)
+}
+
+// maxTaken is how many checkpoints of a job can be without a result: one that is pending, and three complete ones.
+const maxTaken = 4
+
+// Open returns the targets for the next epoch of a running attempt, or nil if rounds govern none of its sources.
+// A retry keeps them, so that a backlog which has made a checkpoint time out does not grow.
+func (b *Board) Open(id dataflow.JobID, retry bool) progress.Targets {
+	j := b.jobs[id]
+	if j == nil {
+		return nil
+	}
+	b.advance()
+	targets := repeat(j.units, j.targets)
+	for _, u := range j.units {
+		r := u.next()
+		if r == nil || retry {
+			continue
+		}
+		if !slices.Contains(u.taken, r) {
+			u.taken = append(u.taken[max(0, len(u.taken)+1-maxTaken):], r)
+		}
+		for _, s := range u.sources {
+			targets[s.name] = r.versions[s.table]
+		}
+	}
+	j.targets, j.notified = targets, false
+	maps.DeleteFunc(j.gates, func(source string, _ progress.Gate) bool { return !j.governs(source) })
+	b.change(id)
+	return targets
+}
+
+func (j *jobState) governs(name string) bool {
+	return slices.ContainsFunc(j.units, func(u *unit) bool {
+		return slices.ContainsFunc(u.sources, func(s source) bool { return s.name == name })
+	})
+}
+
+// due reports whether a checkpoint would let a source read on.
+func (j *jobState) due() bool {
+	for source := range j.gates {
+		if !j.governs(source) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(j.units, func(u *unit) bool {
+		r := u.next()
+		return r != nil && !u.aimsAt(r)
+	})
+}
+
+// TakeDue returns the jobs whose sources wait for a checkpoint. It returns a job only once between two of its epochs.
+func (b *Board) TakeDue() (due []dataflow.JobID) {
+	b.advance()
+	for id := range b.touched {
+		if j := b.jobs[id]; j != nil && j.runs && !j.notified && j.due() {
+			j.notified, due = true, append(due, id)
+		}
+	}
+	clear(b.touched)
+	slices.Sort(due)
+	return due
+}
+
+// Notified reports whether TakeDue has returned a job since its last epoch was opened.
+func (b *Board) Notified(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].notified }
+
+// Members returns the jobs that are in a diamond, sorted.
+func (b *Board) Members() []dataflow.JobID {
+	outside := func(id dataflow.JobID) bool { return b.jobs[id].units == nil }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.jobs)), outside)
+}
+
+// Unreported returns the sinks of a member whose results others need, and which no running attempt has reported.
+func (b *Board) Unreported(member dataflow.JobID) (sinks []string) {
+	j := b.jobs[member]
+	for _, u := range j.units {
+		for _, v := range u.outputs {
+			if _, known := j.results[v.Sink]; !known || !j.runs {
+				sinks = append(sinks, v.Sink)
+			}
+		}
+	}
+	return sinks
+}
+
+// A Wait says that a source is held back by the view of a job that does not run.
+type Wait struct {
+	Source string
+	Job    dataflow.JobID
+	Sink   string
+}
+
+// Status returns what holds a job back, and the sinks whose diamonds are left out because jobs read each other.
+func (b *Board) Status(id dataflow.JobID) (waits []Wait, uncovered []string) {
+	j := b.jobs[id]
+	if j == nil {
+		return nil, nil
+	}
+	for _, u := range j.units {
+		r := u.group.newest()
+		i := slices.IndexFunc(u.feeders, func(f *unit) bool { return f.state != nil && !f.state.runs && !r.finished[f] })
+		k := slices.IndexFunc(u.sources, func(s source) bool { return r.versions[s.table].Table == "" })
+		if i >= 0 && k >= 0 {
+			waits = append(waits, Wait{u.sources[k].name, u.feeders[i].job, u.feeders[i].outputs[0].Sink})
+		}
+	}
+	return waits, j.uncovered
+}

@@ -1,0 +1,210 @@
+package rounds
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Job is the newest job of a pipeline. If two have a view in the same table, the later one in a list writes it.
+type Job struct {
+	ID       dataflow.JobID
+	Views    []View
+	Canceled bool // its views need no rounds, but their readers may
+}
+
+// A View is the sink of a materialized view. Tables have any names that are unique in the cluster.
+type View struct {
+	Sink     string
+	Table    string
+	Sources  map[string]string // the table of each source upstream of it that follows one version by version
+	Staged   bool              // it does not write Table yet
+	Eventual bool              // it has opted out
+}
+
+// A node is a view, a source, a job, or a table that is no view. Edges lead upstream.
+type node struct {
+	job    dataflow.JobID
+	view   *View
+	source string
+	table  string // that a source reads
+
+	next   []*node // the sources of a view, or the table of a source
+	writer *node   // the job of a view
+}
+
+// buildGraph returns the views that may close a diamond.
+func buildGraph(jobs []Job) (joins []*node) {
+	var sources []*node
+	tables := map[string]*node{}
+	for _, j := range jobs {
+		writer, byName := new(node), map[string]*node{}
+		for _, v := range j.Views {
+			n := &node{job: j.ID, view: &v}
+			if !v.Staged {
+				tables[v.Table] = n
+			}
+			if v.Eventual {
+				continue
+			}
+			n.writer = writer
+			for _, name := range slices.Sorted(maps.Keys(v.Sources)) {
+				if byName[name] == nil {
+					byName[name] = &node{job: j.ID, source: name, table: v.Sources[name]}
+					sources = append(sources, byName[name])
+				}
+				n.next = append(n.next, byName[name])
+			}
+			if len(n.next) > 1 && !j.Canceled {
+				joins = append(joins, n)
+			}
+		}
+	}
+	for _, s := range sources {
+		if tables[s.table] == nil {
+			tables[s.table] = new(node)
+		}
+		s.next = []*node{tables[s.table]}
+	}
+	return joins
+}
+
+// A link puts a view into one unit with another view of its job, or with a source, which is then governed.
+type link [2]*node
+
+// diamondLinks returns the links of all diamonds that a view closes.
+//
+// A node is a fork if two disjoint paths lead to it, which is if nothing but the view dominates it. That is so if its
+// predecessors have different branches, where the branch of a node is its first dominator after the view.
+func diamondLinks(join *node) (links []link) {
+	upstream := func(n *node) []*node {
+		if n == join || n.writer == nil {
+			return n.next
+		}
+		return append(slices.Clip(n.next), n.writer)
+	}
+	order, _ := postorder([]*node{join}, upstream)
+	branch, toFork := map[*node]*node{}, map[*node]bool{} // toFork: it is a fork, or leads to one
+	for _, n := range slices.Backward(order) {
+		for _, up := range upstream(n) {
+			switch {
+			case n == join:
+				branch[up] = up
+			case branch[up] == nil:
+				branch[up] = branch[n]
+			case branch[up] != branch[n]:
+				branch[up], toFork[up] = up, true
+			}
+		}
+	}
+	firstView := map[*node]*node{}
+	for _, n := range order {
+		for _, up := range upstream(n) {
+			toFork[n] = toFork[n] || toFork[up]
+			switch {
+			case n.view == nil || !toFork[up]:
+			case up.source != "" && toFork[up.next[0]]:
+				links = append(links, link{n, up})
+			case firstView[up] == nil:
+				firstView[up] = n
+			default:
+				links = append(links, link{n, firstView[up]})
+			}
+		}
+	}
+	return links
+}
+
+// findUnits returns the units of some jobs, each after those that it reads, and the views whose diamonds are left out
+// because units would wait for each other.
+func findUnits(jobs []Job) (units []*unit, uncovered []*node) {
+	joins := buildGraph(jobs)
+	var links []link
+	for _, join := range joins {
+		links = append(links, diamondLinks(join)...)
+	}
+	if all, cyclic := unitsOf(links); !cyclic {
+		return all, nil
+	}
+	links = nil
+	for _, join := range joins {
+		more := append(links, diamondLinks(join)...)
+		if all, cyclic := unitsOf(more); cyclic {
+			uncovered = append(uncovered, join)
+		} else {
+			links, units = more, all
+		}
+	}
+	return units, uncovered
+}
+
+func unitsOf(links []link) (units []*unit, cyclic bool) {
+	sets, byRoot := partition[*node]{}, map[*node]*unit{}
+	for _, l := range links {
+		sets.join(l[0], l[1])
+	}
+	for _, l := range links {
+		if root := sets.find(l[0]); byRoot[root] == nil {
+			byRoot[root] = &unit{job: root.job}
+			units = append(units, byRoot[root])
+		}
+	}
+	seen := map[*node]bool{}
+	for _, l := range links {
+		s := l[1]
+		if s.source == "" || seen[s] {
+			continue
+		}
+		table := s.next[0]
+		if byRoot[sets.find(table)] == nil {
+			byRoot[table] = &unit{table: s.table}
+		}
+		reader, writer := byRoot[sets.find(s)], byRoot[sets.find(table)]
+		if writer.job != "" && !seen[table] {
+			writer.outputs = append(writer.outputs, *table.view)
+		}
+		seen[s], seen[table] = true, true
+		reader.sources = append(reader.sources, source{s.source, s.table})
+		if !slices.Contains(reader.inputs, writer) {
+			reader.inputs = append(reader.inputs, writer)
+		}
+	}
+	return postorder(units, inputsOf)
+}
+
+// postorder returns all that can be reached from some roots, each after what it leads to.
+func postorder[T comparable](roots []T, next func(T) []T) (order []T, cyclic bool) {
+	done := map[T]bool{}
+	var visit func([]T)
+	visit = func(all []T) {
+		for _, n := range all {
+			if finished, seen := done[n]; seen {
+				cyclic = cyclic || !finished
+				continue
+			}
+			done[n] = false
+			visit(next(n))
+			done[n], order = true, append(order, n)
+		}
+	}
+	visit(roots)
+	return order, cyclic
+}
+
+// A partition is a union-find structure. It has the parent of each element that has one.
+type partition[T comparable] map[T]T
+
+func (p partition[T]) find(x T) T {
+	if parent, ok := p[x]; ok {
+		p[x] = p.find(parent)
+		return p[x]
+	}
+	return x
+}
+
+func (p partition[T]) join(a, b T) {
+	if a, b := p.find(a), p.find(b); a != b {
+		p[b] = a
+	}
+}

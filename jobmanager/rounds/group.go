@@ -1,0 +1,135 @@
+package rounds
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/progress"
+)
+
+// A group is the units that are connected through their tables, with their rounds.
+type group struct {
+	units  []*unit  // each after those that it reads
+	rounds []*round // oldest first; never empty
+	begun  int
+}
+
+// groupsOf divides units, which are in the order of findUnits.
+func groupsOf(units []*unit) (groups []*group) {
+	sets := partition[*unit]{}
+	for _, u := range units {
+		u.feeders, _ = postorder(u.inputs, inputsOf)
+		for _, f := range u.feeders {
+			f.feeds = append(f.feeds, u)
+			sets.join(f, u)
+		}
+	}
+	for _, u := range units {
+		root := sets.find(u)
+		if root.group == nil {
+			root.group = new(group)
+			root.group.begin()
+			groups = append(groups, root.group)
+		}
+		u.group = root.group
+		u.group.units = append(u.group.units, u)
+	}
+	return groups
+}
+
+// shape returns a text that is equal for groups of the same units.
+func (g *group) shape() string {
+	var lines []string
+	for _, u := range g.units {
+		for _, s := range u.sources {
+			lines = append(lines, fmt.Sprintln(u.job, u.sources[0], s))
+		}
+		for _, v := range u.outputs {
+			lines = append(lines, fmt.Sprintln(u.job, u.sources, u.outputs[0].Sink, v))
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
+}
+
+func (g *group) newest() *round { return g.rounds[len(g.rounds)-1] }
+
+func (g *group) begin() {
+	g.begun++
+	g.rounds = append(g.rounds, &round{g.begun, map[string]progress.Target{}, map[*unit]bool{}})
+}
+
+// advance brings the rounds up to date with what the jobs have reported.
+func (g *group) advance() {
+	g.findNewestVersions()
+	if slices.ContainsFunc(g.units, g.outdates) {
+		g.begin()
+	}
+	for _, u := range g.units {
+		for _, r := range g.rounds {
+			if !r.after(u.finished) {
+				continue
+			}
+			if versions, ok := u.results(r); ok {
+				maps.Copy(r.versions, versions)
+				r.finished[u], u.finished = true, r
+			}
+		}
+		u.movePin()
+	}
+	g.dropUnused()
+}
+
+// findNewestVersions asks the readers of the shared tables. Only a running one can tell that a table was replaced.
+func (g *group) findNewestVersions() {
+	for _, u := range g.units {
+		for _, s := range u.sources {
+			i := slices.IndexFunc(u.inputs, func(in *unit) bool { return in.table == s.table })
+			if i < 0 {
+				continue
+			}
+			seen, _ := u.state.position(s.name)
+			gate, runs := u.state.gates[s.name]
+			seen.Number = max(seen.Number, gate.Newest)
+			if shared := u.inputs[i]; seen.Includes(shared.newest) || runs && seen.Table != shared.newest.Table {
+				shared.newest = seen
+			}
+		}
+	}
+}
+
+// outdates reports whether u would now finish the newest round with other versions than it has.
+func (g *group) outdates(u *unit) bool {
+	r := g.newest()
+	if !r.finished[u] {
+		return false
+	}
+	versions, _ := u.results(r)
+	for table, now := range versions {
+		if now.Version != r.versions[table].Version {
+			return true
+		}
+	}
+	return false
+}
+
+// dropUnused keeps a few rounds for each unit, however long another one is stopped.
+func (g *group) dropUnused() {
+	used := map[*round]bool{g.newest(): true}
+	for _, u := range g.units {
+		u.taken = slices.DeleteFunc(u.taken, func(r *round) bool { return !r.after(u.finished) })
+		used[u.finished], used[u.pin] = true, true
+		for _, r := range u.taken {
+			used[r] = true
+		}
+		for _, r := range slices.Backward(g.rounds) {
+			if u.ready(r) {
+				used[r] = true
+				break
+			}
+		}
+	}
+	g.rounds = slices.DeleteFunc(g.rounds, func(r *round) bool { return !used[r] })
+}

@@ -1,0 +1,144 @@
+package rounds
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
+)
+
+// A unit is some views of one job that advance together, or a shared table, of which every version will do.
+type unit struct {
+	table  string // of a shared table
+	newest progress.Version
+
+	job     dataflow.JobID
+	state   *jobState // nil for a shared table
+	sources []source  // those that are governed
+	outputs []View    // those that a governed source reads
+
+	group   *group
+	inputs  []*unit
+	feeders []*unit // all units upstream of it
+	feeds   []*unit // all units downstream of it
+
+	finished *round   // the newest
+	taken    []*round // by its last checkpoints, whose results may be yet to come
+	pin      *round   // that its feeders must not skip
+}
+
+type source struct{ name, table string }
+
+func inputsOf(u *unit) []*unit { return u.inputs }
+
+// A round has the versions of the tables of those units that have finished it. An entry never changes.
+type round struct {
+	number   int
+	versions map[string]progress.Target
+	finished map[*unit]bool
+}
+
+func (r *round) after(other *round) bool { return other == nil || r.number > other.number }
+
+// ready reports whether a round has all inputs of u.
+func (u *unit) ready(r *round) bool {
+	return !slices.ContainsFunc(u.inputs, func(in *unit) bool { return !r.finished[in] })
+}
+
+// results returns the versions with which u can finish a round now, or false if it cannot.
+func (u *unit) results(r *round) (map[string]progress.Target, bool) {
+	if u.state == nil {
+		return map[string]progress.Target{u.table: {Version: u.newest}}, u.newest.Table != ""
+	}
+	if !u.ready(r) {
+		return nil, false
+	}
+	all := map[string]progress.Target{}
+	for _, v := range u.outputs {
+		result, ok := u.state.results[v.Sink]
+		if !ok || result.Epoch != u.state.results[u.outputs[0].Sink].Epoch {
+			return nil, false
+		}
+		reflects := map[string]int64{}
+		for id, versions := range result.Reflects {
+			if versions.Min == versions.Max {
+				reflects[id] = versions.Max
+			}
+		}
+		for _, s := range u.sources {
+			if _, reads := v.Sources[s.name]; !reads {
+				continue
+			}
+			have, want := result.Inputs[s.name], r.versions[s.table]
+			if have.Version != want.Version && !(have.Last && want.Includes(have.Version)) {
+				return nil, false
+			}
+			reflects[want.Table] = want.Number
+			for id, number := range want.Reflects {
+				reflects[id] = max(reflects[id], number)
+			}
+		}
+		version := progress.Version{Table: result.Table, Number: result.Version}
+		all[v.Table] = progress.Target{Version: version, Reflects: reflects}
+	}
+	return all, true
+}
+
+// passed reports whether a source of u is known to be beyond its version in a round.
+func (u *unit) passed(r *round) bool {
+	return slices.ContainsFunc(u.sources, func(s source) bool {
+		want, known := r.versions[s.table]
+		at, _ := u.state.position(s.name)
+		return known && !(want.Includes(at) && want.Includes(u.state.targets[s.name].Version))
+	})
+}
+
+// aimsAt reports whether the targets of u are those of a round.
+func (u *unit) aimsAt(r *round) bool {
+	return u.ready(r) && !slices.ContainsFunc(u.sources, func(s source) bool {
+		return u.state.targets[s.name].Version != r.versions[s.table].Version
+	})
+}
+
+// next returns the round for the next checkpoint of u, or nil if that is to repeat its targets.
+func (u *unit) next() *round {
+	for _, s := range u.sources {
+		if _, stopped := u.state.position(s.name); !stopped {
+			return nil
+		}
+	}
+	for _, r := range slices.Backward(u.group.rounds) {
+		skipsPin := func(reader *unit) bool { return reader.pin != nil && !reader.pin.finished[u] && r.after(reader.pin) }
+		if u.ready(r) && !u.passed(r) && !slices.ContainsFunc(u.feeds, skipsPin) {
+			return r
+		}
+	}
+	return nil
+}
+
+// awaits reports whether a round is not ready for u, and can still become so.
+func (u *unit) awaits(r *round) bool {
+	return !u.ready(r) && !slices.ContainsFunc(u.feeders, func(f *unit) bool {
+		return !r.finished[f] && (!r.after(f.finished) || f.passed(r))
+	})
+}
+
+// movePin pins the newest round that u can wait for without wasting what its feeders have done for the pinned one.
+func (u *unit) movePin() {
+	wanted := len(u.inputs) > 1 && u.state.runs
+	if u.pin != nil && !(wanted && u.awaits(u.pin)) {
+		u.pin = nil
+	}
+	for _, r := range slices.Backward(u.group.rounds) {
+		if !wanted || r == u.pin || u.ready(r) {
+			return
+		}
+		wasted := func(f *unit) bool {
+			return !r.finished[f] && (u.pin.finished[f] || len(f.sources) > 0 && f.aimsAt(u.pin))
+		}
+		if u.awaits(r) && (u.pin == nil || !slices.ContainsFunc(u.feeders, wasted)) {
+			u.pin = r
+			return
+		}
+	}
+}
