@@ -208,6 +208,9 @@ func (o *Options) defaults() {
 	if o.Topology == nil && o.Plan != nil {
 		o.Topology = subtask.NewTopology(o.Plan)
 	}
+	if o.Topology != nil {
+		o.Topology = o.Topology.WithHooks(o.Job)
+	}
 	if o.MemoryBudget == nil {
 		o.MemoryBudget = func() int64 { return 64 << 20 }
 	}

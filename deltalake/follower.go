@@ -207,6 +207,19 @@ func (c *Commits) Added(version int64, on OnChange) ([]*AddFile, error) {
 	return added, nil
 }
 
+// Info returns the description of one of the commits, which is zero if it has none. Do not change it.
+func (c *Commits) Info(version int64) *CommitInfo { return c.entries[version-c.First].info() }
+
+// Domain returns the configuration that one of the commits sets for a metadata domain.
+func (c *Commits) Domain(version int64, name string) (configuration string, ok bool) {
+	for _, a := range c.entries[version-c.First].actions {
+		if d := a.Domain; d != nil && d.Domain == name && !d.Removed {
+			return d.Configuration, true
+		}
+	}
+	return "", false
+}
+
 // dataFiles returns the files that the commit removes and adds, unless it says that this changes no data.
 func (e *logEntry) dataFiles() (removed, added []*AddFile) {
 	for i := range e.actions {

@@ -48,6 +48,7 @@ type cut struct {
 	spill    bool
 	part     dataflow.Part
 	source   spi.Progress
+	idleAt   int64
 	ops      []int // operators with frozen rows
 	frozen   []spi.Frozen
 	writing  bool
@@ -203,7 +204,7 @@ func (m *Machine) barrier() {
 	}
 	m.lastCut, m.young, m.changed, m.unproven.Since = e, false, false, 0
 	begin := m.cfg.Monotonic()
-	c := &cut{epoch: e, part: dataflow.Part{
+	c := &cut{epoch: e, idleAt: m.idleAt(), part: dataflow.Part{
 		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended,
 		Operators: map[dataflow.OperatorID]dataflow.OpState{},
 	}}

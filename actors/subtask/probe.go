@@ -31,6 +31,7 @@ type baseline struct {
 	ended    bool
 	source   dataflow.OpState
 	progress spi.Progress
+	idleAt   int64
 }
 
 // shrinkBytes is the least size of state files that is worth a checkpoint only to make them smaller.
@@ -80,7 +81,7 @@ func (m *Machine) Allows() control.Allowance {
 
 // remember keeps what a probe needs of a part that is acknowledged.
 func (m *Machine) remember(c *cut, p *dataflow.Part) {
-	m.acked = baseline{epoch: c.epoch, ended: p.Finished, progress: c.source}
+	m.acked = baseline{epoch: c.epoch, ended: p.Finished, progress: c.source, idleAt: c.idleAt}
 	if m.src != nil {
 		m.acked.source = p.Operators[m.ops[0].cfg.Name]
 	}
@@ -94,7 +95,7 @@ func (m *Machine) Probe(id control.ProbeID, finished bool) {
 	if finished && m.committed < id.Since {
 		m.Finished(id.Since)
 	}
-	changed := !m.restsAt(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.shrunk()
+	changed := !m.restsAt(id.Since) || m.wantsCheckpoint() || m.sourceMoved() || m.becameIdle() || m.shrunk()
 	if !changed {
 		m.unproven, m.askedOnce = id, false
 	}

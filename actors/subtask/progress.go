@@ -8,12 +8,24 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-func wantsProgress(op *dataflow.Operator) bool {
-	return op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Options[spi.ProgressOption] == "true"
+// wantsProgress reports whether an operator is a sink that asks for it. job may be nil.
+func wantsProgress(op *dataflow.Operator, job spi.Job) bool {
+	if op.Kind != dataflow.KindSink || op.Connector == nil {
+		return false
+	}
+	asks := func(h spi.Hook) bool { return h.Name == spi.ProgressOption }
+	return op.Connector.Options[spi.ProgressOption] == "true" || job != nil && slices.ContainsFunc(job.Hooks(op.Name), asks)
+}
+
+// WithHooks returns a topology in which the sinks that ask for progress with a hook get it too.
+func (t *Topology) WithHooks(job spi.Job) *Topology {
+	hooked := *t
+	hooked.watchers = watchers(t.PlanIndex, job)
+	return &hooked
 }
 
 // watchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
-func watchers(x *dataflow.PlanIndex) map[dataflow.OperatorID][]dataflow.OperatorID {
+func watchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]dataflow.OperatorID {
 	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
 	var watch func(op, sink dataflow.OperatorID)
 	watch = func(op, sink dataflow.OperatorID) {
@@ -26,7 +38,7 @@ func watchers(x *dataflow.PlanIndex) map[dataflow.OperatorID][]dataflow.Operator
 		}
 	}
 	for i := range g.Operators {
-		if op := &g.Operators[i]; wantsProgress(op) {
+		if op := &g.Operators[i]; wantsProgress(op, job) {
 			watch(op.Name, op.Name)
 		}
 	}
@@ -57,6 +69,31 @@ func (s *source) progress() spi.Progress {
 	return spi.Progress{CaughtUp: s.caughtUp, Partial: ok && r.Partial()}
 }
 
+// idleAt returns spi.Progress.IdleAt for the sinks of the chain that want it, or awake. As for an announcement to the
+// outputs, they must have all rows that the watermark has released.
+func (m *Machine) idleAt() int64 {
+	if !m.idle || m.phase != running || m.sources.untold || m.holds() {
+		return awake
+	}
+	at := int64(awake)
+	for _, o := range m.ops {
+		if o.cfg.Watchers == nil || o.cfg.Source != nil {
+			continue
+		}
+		if o.told < m.ops[0].target {
+			return awake
+		}
+		at = m.sources.High()
+	}
+	return at
+}
+
+// becameIdle reports whether a sink has to learn that its sources are idle, which lets its table's watermark advance.
+func (m *Machine) becameIdle() bool {
+	at := m.idleAt()
+	return at != awake && at != m.acked.idleAt
+}
+
 // progressHandles returns the handles that tell watching sinks of a cut, whose writers have prepared. Unlike other
 // handles they are not carried into a later epoch.
 func (m *Machine) progressHandles(c *cut) (handles []dataflow.CommitHandle) {
@@ -67,6 +104,8 @@ func (m *Machine) progressHandles(c *cut) (handles []dataflow.CommitHandle) {
 		p, st := spi.Progress{}, c.part.Operators[o.cfg.Name]
 		if o.cfg.Source != nil {
 			p = c.source
+		} else if c.idleAt != awake {
+			p.IdleAt = new(max(c.idleAt, st.Watermark))
 		}
 		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, c.part.Finished, o.writer.state, st.Splits
 		data, _ := json.Marshal(p) // plain data cannot fail

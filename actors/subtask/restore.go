@@ -19,7 +19,7 @@ type Topology struct {
 // NewTopology returns that of a plan, which must not change afterwards.
 func NewTopology(plan *dataflow.Plan) *Topology {
 	x := plan.Index()
-	return &Topology{x, Hearing(plan), watchers(x)}
+	return &Topology{x, Hearing(plan), watchers(x, nil)}
 }
 
 // Restore is Topology.Restore for a single subtask.
@@ -121,7 +121,7 @@ func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, 
 	for _, k := range t.Out(name) {
 		c.Outs = max(c.Outs, g.Edges[k].Port+1)
 	}
-	if op.Kind == dataflow.KindSource || wantsProgress(op) {
+	if op.Kind == dataflow.KindSource || slices.Contains(t.watchers[name], name) {
 		c.Watchers = t.watchers[name]
 	}
 	switch op.Kind {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -36,6 +37,8 @@ type Scan struct {
 	Zone              string // of times that name none, unless there is a Format; "" for UTC
 
 	Time *EventTime // nil if the rows have no event time
+	// TimeColumn, unless it is nil, makes the source of a table follow the watermarks of the table's writers.
+	TimeColumn *progress.Column
 
 	// Changes gives rows their change kind. A delete may then lack any field, and a truncation is rejected.
 	Changes bool
@@ -116,6 +119,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	}
 	for _, name := range s.avroMetadata() {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.MetadataHook + name, Elem: reflect.TypeFor[T]()})
+	}
+	if s.TimeColumn != nil {
+		source.Hooks = append(source.Hooks, spec.TimeColumnHook(reflect.TypeFor[T](), *s.TimeColumn))
 	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {

@@ -28,18 +28,26 @@ const decodingHook = "decoding"
 const SkippedMetric = "unparsed_records_total"
 
 // Hook returns the hook for a source with rows of a type.
-func (d Decoding) Hook(elem reflect.Type) (spi.Hook, error) {
-	text, err := json.Marshal(d)
+func (d Decoding) Hook(elem reflect.Type) (spi.Hook, error) { return valueHook(decodingHook, elem, d) }
+
+// valueHook returns a hook that carries a value, which readValueHook reads.
+func valueHook(name string, elem reflect.Type, value any) (spi.Hook, error) {
+	text, err := json.Marshal(value)
 	bytes := func(dst []byte, _ spi.Pointer) []byte { return append(dst, text...) }
-	return spi.Hook{Name: decodingHook, Elem: elem, Bytes: bytes}, err
+	return spi.Hook{Name: name, Elem: elem, Bytes: bytes}, err
 }
 
 // DecodingOf returns the Decoding of a source. That of a Go job is zero.
 func DecodingOf(env spi.Env) (d Decoding, err error) {
+	err = readValueHook(env, decodingHook, &d)
+	return d, err
+}
+
+func readValueHook(env spi.Env, name string, to any) error {
 	for _, h := range env.Hooks {
-		if h.Name == decodingHook {
-			err = json.Unmarshal(h.Bytes(nil, nil), &d)
+		if h.Name == name {
+			return json.Unmarshal(h.Bytes(nil, nil), to)
 		}
 	}
-	return d, err
+	return nil
 }

@@ -53,9 +53,10 @@ type Source struct {
 }
 
 // Write adds the sink name, and the operators before it, that keep a table equal to the rows.
-func Write(rows stream.Stream[record.Row], name, table string, d Declaration) {
+func Write(rows stream.Stream[record.Row], name, table string, d Declaration, hooks ...stream.Hook) {
 	text, err := json.Marshal(d)
 	to := stream.Sink{Kind: Kind, Options: map[string]string{TableOption: table, DeclarationOption: string(text), spi.ProgressOption: "true"}, Err: err}
+	to.Hooks = hooks
 	if d.Retracts {
 		stream.Write(edits(rows, name, d), name, to)
 	} else {

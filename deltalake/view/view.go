@@ -92,9 +92,14 @@ func RecordOf(s *deltalake.Snapshot) (*Record, error) {
 	if !ok {
 		return nil, nil
 	}
+	return ParseRecord(text, s.Version())
+}
+
+// ParseRecord returns the record that a version has in its Domain.
+func ParseRecord(text string, version int64) (*Record, error) {
 	r := new(Record)
 	if err := json.Unmarshal([]byte(text), r); err != nil {
-		return nil, fmt.Errorf("the metadata domain %s of version %d is damaged: %w", Domain, s.Version(), err)
+		return nil, fmt.Errorf("the metadata domain %s of version %d is damaged: %w", Domain, version, err)
 	}
 	if r.Format != Format {
 		return nil, fmt.Errorf("the view has the format %d, and this weir knows only format %d: use a newer weir", r.Format, Format)

@@ -15,6 +15,9 @@ type (
 		To
 		Interval time.Duration           `json:"interval_ns"` // of the job's checkpoints; never 0
 		Tables   map[string]Announcement `json:"tables,omitempty"`
+		// Progress has the reports of all running writers of some tables, for TableRead.Timed. They are facts, but a reader
+		// that misses them only advances its watermark later.
+		Progress map[string][]progress.Report `json:"progress,omitempty"`
 	}
 	// TablesChanged brings those entries of Report.Tables that should not wait for the next report.
 	TablesChanged struct {
@@ -44,6 +47,9 @@ type TableRead struct {
 	Version int64               `json:"version"`          // the newest whose rows have all entered the job; -1: none
 	Changed int64               `json:"changed"`          // the newest of those that had rows; -1: none
 	Heard   Announcement        `json:"heard,omitzero"`   // of the last Notice, so that a lost one is sent again
+
+	Timed  bool   `json:"timed,omitempty"`  // since version Rounds: it follows watermarks, and wants Notice.Progress
+	Digest uint64 `json:"digest,omitempty"` // of the reports that it has
 }
 
 // A TableWrite is the newest version of a table that a sink knows of.

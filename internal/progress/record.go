@@ -4,8 +4,8 @@ import "math"
 
 // The watermarks that are no times.
 const (
-	None  int64 = math.MinInt64 // there is no watermark yet
-	Ended int64 = math.MaxInt64 // no row follows
+	None      int64 = math.MinInt64 // there is no watermark yet
+	EndOfTime int64 = math.MaxInt64 // all inputs have ended
 )
 
 // A Record describes the rows of a table as of one complete checkpoint of their writer. Times are in microseconds.
@@ -15,9 +15,10 @@ type Record struct {
 	Epoch uint64 `json:"epoch"` // its checkpoint
 
 	// Watermark is the event time up to which all windows and timers have reached the table. It is nil before the first
-	// watermark, and Ended when all inputs have ended.
+	// watermark, and EndOfTime when all inputs have ended.
 	Watermark *int64 `json:"watermark,omitempty"`
 	Times
+	Ended bool `json:"ended,omitempty"` // only with Lags: no row follows
 
 	Clock    int64    `json:"clock,omitempty"` // the value of now() in the filters of the query; 0 if it has none
 	Reflects Versions `json:"reflects,omitempty"`

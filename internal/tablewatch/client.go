@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // A Watcher holds what a process knows of the tables that its jobs follow.
@@ -33,10 +34,11 @@ type Client struct {
 }
 
 type write struct {
-	table   string
-	sink    dataflow.OperatorID
-	version func() int64
-	sent    int64
+	table    string
+	sink     dataflow.OperatorID
+	version  func() int64
+	sent     int64
+	progress *progress.Report
 }
 
 // NewClient returns a Client for an attempt. It needs no closing.
@@ -76,6 +78,7 @@ func (c *Client) Notice(n control.Notice) {
 	defer c.w.mu.Unlock()
 	c.interval = n.Interval
 	for _, f := range c.followers {
+		f.takeProgress(n)
 		a, ok := n.Tables[f.read.Table]
 		if !ok {
 			continue
@@ -120,7 +123,9 @@ func (c *Client) collect(all bool) *control.Tables {
 	for _, w := range c.writes {
 		if version := w.version(); all || version != w.sent {
 			w.sent = version
-			out.Writes = append(out.Writes, control.TableWrite{Table: w.table, Sink: w.sink, Version: version})
+			out.Writes = append(out.Writes, control.TableWrite{
+				Table: w.table, Sink: w.sink, Version: version, Progress: w.progress,
+			})
 		}
 	}
 	if out.Reads == nil && out.Writes == nil {

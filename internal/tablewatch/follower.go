@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 const (
@@ -55,6 +56,9 @@ type Follower struct {
 
 	read   control.TableRead
 	unsent bool
+
+	reports    []progress.Report
+	onProgress func()
 
 	asked, promised int64 // the argument and the result of the last Wait
 }

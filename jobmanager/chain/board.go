@@ -24,6 +24,7 @@ type table struct {
 	announced control.Announcement
 	writers   map[*part]int64 // the version that each knows
 	readers   []*reader
+	reports   reports
 }
 
 // A part is the subtasks of an attempt on one node.
@@ -107,6 +108,7 @@ func (p *Pipeline) RunsOn(runs func(node string) bool) []control.Notice {
 		at.keepReaders(nil)
 		for _, key := range slices.Sorted(maps.Keys(at.writes)) {
 			delete(p.board.tables[key].writers, at)
+			p.board.tables[key].dropReports(at, &out)
 			p.board.announce(key, &out)
 			p.board.release(key)
 		}
@@ -133,6 +135,7 @@ func (p *Pipeline) Update(
 	}
 	for _, read := range said.Reads {
 		at.read(now, read)
+		p.board.tables[read.Table].repeatReports(at.readers[read.ID], &out)
 		if a := p.board.tables[read.Table].announced; all && (read.Heard != a || !said.Noticed) {
 			out.to(at).Tables[read.Table] = a
 		}
@@ -178,6 +181,7 @@ func (at *part) wrote(now time.Time, w control.TableWrite, out *outbox) {
 			}
 		}
 	}
+	t.setReport(at, w.Progress, out)
 	b.announce(w.Table, out)
 }
 

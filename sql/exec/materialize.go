@@ -29,7 +29,7 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
 	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
-	views.Write(rows, n.Name, op.Table, d)
+	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)
 	return nil
 }
 

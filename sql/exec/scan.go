@@ -66,6 +66,7 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	if s.rule != nil {
 		rule := *s.rule
 		rule.Accept, reader.Time = b.trial.accepts(own), &rule
+		reader.TimeColumn = b.timeColumn(s)
 	}
 	if b.action != plan.Fail {
 		step := name

@@ -68,6 +68,7 @@ func (b *builder) write(n *plan.Node, op plan.Write, rows Rows) error {
 	if err != nil {
 		return err
 	}
+	b.recordProgress(n, chain[0], &to)
 	written := stream.Write(rows, n.Name, to)
 	if sink.BadRecords && (b.action == plan.DeadLetter || drops) && (to.Driver == nil || legacy) {
 		b.collectRejects(written.Rejects(), n.Name, "", "")

@@ -40,6 +40,7 @@ type Node struct {
 	Identity []string
 
 	times timeAttributes
+	delay *time.Duration // see WatermarkDelay
 }
 
 // An Op is a relational operator. The types of this package are all that there are.
@@ -94,7 +95,7 @@ func (n *Node) With(op Op, inputs ...*Node) (*Node, error) {
 	if err := op.derive(other); err != nil {
 		return nil, err
 	}
-	other.times = other.deriveTimes()
+	other.times, other.delay = other.deriveTimes(), other.deriveDelay()
 	return other, nil
 }
 

@@ -5,6 +5,7 @@ import "github.com/weirstream/weir/dataflow"
 // ProgressOption is the stored option by which a sink asks how far its inputs have come. If it is "true", the sink's
 // Committer is called for every epoch. Besides what its writers prepared, it gets a handle with the Seq ProgressSeq from
 // each subtask of the sink, and of every source upstream of it. The Data of such a handle is a Progress as JSON.
+// A Hook of this name has the same effect.
 const ProgressOption = "progress"
 
 // ProgressSeq is the dataflow.CommitHandle.Seq of a Progress.
@@ -16,7 +17,8 @@ type Progress struct {
 	Watermark int64               `json:"watermark"`
 	Ended     bool                `json:"ended,omitempty"`
 
-	Writer []byte `json:"writer,omitempty"` // of a sink: Prepared.Writer
+	Writer []byte `json:"writer,omitempty"`  // of a sink: Prepared.Writer
+	IdleAt *int64 `json:"idle_at,omitempty"` // of a sink whose sources are all idle: their highest watermark
 
 	Splits   []dataflow.SplitState `json:"splits,omitempty"`    // of a source
 	CaughtUp bool                  `json:"caught_up,omitempty"` // at some moment of this attempt, it had nothing left to read

@@ -49,3 +49,17 @@ type Spiller interface {
 	// SpillDir returns that folder, which may not exist yet, or "" for that of the system.
 	SpillDir() string
 }
+
+// A Steerable is a SourceRunner whose Reader may know the watermark better than the rows tell it.
+type Steerable interface {
+	SourceRunner
+	// Steer decides the watermark of the reader's first split until the next call. It may be called only from Poll.
+	Steer(Steering)
+}
+
+// A Steering is what a Reader knows about the watermark of a split, which never goes back.
+type Steering struct {
+	On        bool // if not, the watermark follows the rows, including those that were read meanwhile
+	Watermark int64
+	Idle      bool // the split is idle as soon as it is dry
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/jobmem"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -37,6 +38,7 @@ type committer struct {
 	merging  *jobmem.Reservation // of the upsert that is running
 	upkeep   *upkeep
 	compacts bool
+	ended    bool // the last record said so
 }
 
 // OpenCommitter opens or creates the table.
@@ -84,13 +86,21 @@ type commitNote struct {
 	Files    string `json:"files"` // digest of the paths added
 }
 
-// Commit adds the files of an epoch, unless the table has the epoch already.
-func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
+// A progressNote is the whole user metadata of a commit.
+type progressNote struct {
+	commitNote
+	Progress *progress.Record `json:"progress,omitempty"`
+}
+
+// commit is Commit with the record of the epoch, which may be nil.
+func (c *committer) commit(
+	ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle, record *progress.Record,
+) (string, error) {
 	var adds []*deltalake.AddFile
 	var prepared []files
 	rows, bytes := int64(0), int64(0)
 	for _, h := range handles {
-		if h.Seq == spi.ProgressSeq { // of a rebuild
+		if h.Seq == spi.ProgressSeq {
 			continue
 		}
 		var f files
@@ -100,14 +110,15 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 		adds, prepared = append(adds, f.Adds...), append(prepared, f)
 		rows += f.Rows
 	}
-	if len(adds) == 0 && rows == 0 {
+	empty := len(adds) == 0 && rows == 0
+	if empty && !c.owesEnd(record) {
 		return "nothing to commit", nil
 	}
 	for _, a := range adds {
 		bytes += a.Size
 	}
 	note := commitNote{string(c.env.Pipeline), string(c.env.Operator), uint64(epoch), digest(adds)}
-	text, err := json.Marshal(note)
+	text, err := json.Marshal(progressNote{note, record})
 	if err != nil {
 		return "", err
 	}
@@ -122,7 +133,7 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	hit := []failpoint.Field{failpoint.Int("epoch", int64(epoch)), failpoint.Int("records", rows)}
 	failpoint.Hit(failpoint.DeltaBeforePut, hit...)
 	put := c.put
-	if len(c.cfg.key) > 0 {
+	if len(c.cfg.key) > 0 && !empty {
 		put = c.upsert
 	}
 	if c.cfg.expansion != nil {

@@ -58,7 +58,13 @@ func (r *reader) read() error {
 		if err := r.reportShares(); err != nil {
 			return err
 		}
-		return r.put(piece{share: -1, over: r.cfg.once})
+		ends := r.endsWithView()
+		if ends {
+			if err := r.awaitEndOfView(); err != nil {
+				return err
+			}
+		}
+		return r.put(piece{share: -1, over: r.cfg.once || ends})
 	case at.Static:
 		return r.static(at)
 	case at.Retract:
@@ -76,6 +82,9 @@ func (r *reader) initial(mine map[int]place) error {
 		version, last = p.Version, k
 	}
 	s, err := r.table.At(r.ctx, version)
+	if err == nil {
+		err = r.trackSnapshot(s)
+	}
 	if err != nil {
 		return err
 	}
@@ -125,7 +134,7 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 	if at.Until != nil {
 		last = *at.Until
 	}
-	for to := last; at.Version <= last; {
+	for to := last; at.Version <= last && !r.tracker.queued.ended; {
 		c, err := log.Read(r.ctx, to)
 		if err == nil && c.End > c.First {
 			err = read(at, c)
@@ -134,7 +143,7 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 		if err != nil {
 			return err
 		}
-		if !c.Newest && at.Version <= to || at.Version > last {
+		if !c.Newest && at.Version <= to || at.Version > last || r.tracker.queued.ended {
 			continue
 		}
 		r.announce(false, 0)
@@ -146,6 +155,9 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 		if newest >= at.Version && r.watch.Announced(newest) { // no request has to find the end of the log
 			to = min(newest, last)
 		}
+	}
+	if at.Until == nil { // the view is finished
+		at.Until = new(at.Version - 1)
 	}
 	return r.put(piece{share: -1, next: at, over: true})
 }
@@ -162,6 +174,9 @@ func (r *reader) appended(at place, c *deltalake.Commits) error {
 		return err
 	}
 	for _, files := range added {
+		if err := r.trackCommit(c, at.Version); err != nil {
+			return err
+		}
 		r.mu.Lock()
 		r.backlog.set(at.Version, max(0, liveRows(files...)-at.Row))
 		r.mu.Unlock()
@@ -312,6 +327,7 @@ func (r *reader) put(p piece) error {
 		return err
 	}
 	r.countQueued(p)
+	p.upstream = r.tracker.queued
 	if p.rows != nil {
 		r.held += p.rows.Len()
 	} else if last := len(r.queue) - 1; last >= 0 && r.queue[last].rows == nil && !r.queue[last].end {

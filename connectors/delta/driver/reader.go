@@ -27,6 +27,7 @@ type reader struct {
 
 	sharedRows int64
 	shared     sharedSnapshot // fixed once the reader is open
+	tracker    tracker
 
 	// Of the goroutine that follows.
 	schema *deltalake.Schema // that load is for
@@ -72,6 +73,8 @@ type piece struct {
 	of    *weight // the file or version that rows are of
 	end   bool    // of a commit that had rows, or of all shares
 	over  bool    // nothing follows
+
+	upstream upstream // as of its commit
 }
 
 // Splits names two: the rows, and what stands in for those of a commit that were not
@@ -104,13 +107,17 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	defer r.steer()
 	r.between = false
 	for len(r.queue) > 0 {
 		p := &r.queue[0]
+		if p.rows != nil && !r.step.takes(p.of, r.cfg.most) {
+			return 0, 0, nil
+		}
+		if err := r.takeUpstream(p.upstream); err != nil {
+			return 0, 0, err
+		}
 		if p.rows != nil {
-			if !r.step.takes(p.of, r.cfg.most) {
-				return 0, 0, nil
-			}
 			n = min(most, p.rows.Len()-p.from)
 			b.Append(p.rows, p.from, p.from+n)
 			p.from, r.held = p.from+n, r.held-n
@@ -183,18 +190,18 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 	}
 	r.step = step{}
 	seen := r.table.Latest().Fingerprint()
-	add := func(split string, p place) {
+	add := func(split string, p position) {
 		p.Seen = &seen
 		b, _ := json.Marshal(p) // numbers and a string cannot fail
 		out = append(out, dataflow.SplitState{Split: split, Position: b})
 	}
 	for k := range shares {
 		if p, ok := r.shares[k]; ok {
-			add(strconv.Itoa(k), p)
+			add(strconv.Itoa(k), position{place: p})
 		}
 	}
 	if r.log != nil {
-		add(commits, *r.log)
+		add(commits, position{*r.log, r.tracker.taken})
 	}
 	return out
 }

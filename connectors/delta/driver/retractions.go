@@ -52,6 +52,9 @@ func (r *reader) retractions(at place) error {
 	return r.followLog(at.then(version+1), func(at place, c *deltalake.Commits) error {
 		for x, err := range c.Transitions(r.ctx, s) {
 			if err == nil {
+				err = r.trackCommit(c, x.To.Version())
+			}
+			if err == nil {
 				err = r.transition(at.then(x.To.Version()), x)
 			}
 			if err != nil {
@@ -65,6 +68,9 @@ func (r *reader) retractions(at place) error {
 
 // snapshotRows reads the files of a version from a place on.
 func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
+	if err := r.trackSnapshot(s); err != nil {
+		return err
+	}
 	files := s.Files()
 	files = files[min(at.File, len(files)):]
 	r.announce(true, liveRows(files...)-at.Row)

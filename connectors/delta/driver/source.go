@@ -129,14 +129,21 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return nil, err
 	}
 	r.gen = gen
-	if err := r.restore(ctx, restored); err != nil {
+	err = r.restore(ctx, restored)
+	if err == nil {
+		err = r.openTracker(restored)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, err)
 	}
 	r.changed = sync.NewCond(&r.mu)
 	r.ctx, r.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	r.notes.start(ctx, r)
 	r.watchLog(ctx)
-	if r.has() {
+	if r.log != nil && r.tracker.column != nil {
+		r.watch.Subscribe(env.Wake)
+	}
+	if r.has() || r.endsWithView() {
 		r.wg.Go(r.follow)
 	}
 	return r, nil

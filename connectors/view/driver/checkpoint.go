@@ -6,9 +6,11 @@ import (
 	"maps"
 	"slices"
 
+	delta "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -20,7 +22,7 @@ type checkpoint struct {
 
 	before, after uint64 // the stamps of the last change of rows, without and with changes
 	ended         bool   // no row follows
-	watermark     *int64
+	progress      progress.Report
 
 	inputs   []stored.Input
 	caughtUp bool // all sources have
@@ -30,7 +32,7 @@ type checkpoint struct {
 func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*checkpoint, error) {
 	cp := &checkpoint{epoch: epoch, ended: true, caughtUp: true}
 	before := map[int]uint64{} // by subtask
-	progress := map[dataflow.OperatorID][]spi.Progress{}
+	reported := map[dataflow.OperatorID][]spi.Progress{}
 	for _, h := range handles { // ordered by epoch
 		if h.Seq != spi.ProgressSeq {
 			var c handle
@@ -52,7 +54,7 @@ func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitH
 		if err != nil {
 			return nil, stop("the input positions of checkpoint %d are damaged: %w", h.Epoch, err)
 		}
-		if progress[p.Operator] = append(progress[p.Operator], p); p.Operator != t.env.Operator {
+		if reported[p.Operator] = append(reported[p.Operator], p); p.Operator != t.env.Operator {
 			cp.caughtUp, cp.partial = cp.caughtUp && p.CaughtUp, cp.partial || p.Partial
 			continue
 		}
@@ -64,13 +66,15 @@ func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitH
 	if cp.build == "" {
 		return nil, stop("checkpoint %d does not say which build it belongs to", epoch)
 	}
-	cp.before, cp.watermark = slices.Max(slices.Collect(maps.Values(before))), lowestWatermark(progress[t.env.Operator])
-	delete(progress, t.env.Operator)
+	cp.before = slices.Max(slices.Collect(maps.Values(before)))
+	delete(reported, t.env.Operator)
 	cp.inputs = []stored.Input{}
-	for _, name := range slices.Sorted(maps.Keys(progress)) {
-		cp.inputs = append(cp.inputs, t.input(string(name), progress[name]))
+	for _, name := range slices.Sorted(maps.Keys(reported)) {
+		cp.inputs = append(cp.inputs, t.input(string(name), reported[name]))
 	}
-	return cp, nil
+	var err error
+	cp.progress, err = delta.ReadProgress(t.env, epoch, handles)
+	return cp, err
 }
 
 // input joins what the subtasks of a source report.

@@ -126,6 +126,7 @@ func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result st
 		c.orphans.Schedule(time.Minute) // well before the view that it replaces looks for orphans
 	} else {
 		c.active, result = c.main, fmt.Sprintf("version %d", c.main.snap.Version())
+		c.announceProgress(ctx, c.main, cp)
 	}
 	return result, c.active.snap != before, nil
 }
@@ -198,7 +199,8 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	if err != nil {
 		return err
 	}
-	moved := string(inputs) != l.inputs || !reflect.DeepEqual(cp.watermark, l.record.Watermark)
+	moved := string(inputs) != l.inputs || !reflect.DeepEqual(cp.progress.Watermark, l.record.Watermark) ||
+		cp.progress.Ended != l.record.Ended
 	due := cp.ended || c.now().Sub(l.snap.Timestamp()) >= positionsEvery
 	if len(cp.changes) == 0 && tx.Metadata == nil && l.record.Build != "" && !(moved && due) {
 		if moved {
@@ -293,9 +295,8 @@ func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx *transactio
 		return err
 	}
 	r := stored.Record{
-		Build: cp.build, Replaced: replaced, Changed: cp.after,
-		Progress: stored.Progress{Job: c.job(), Epoch: uint64(cp.epoch), Watermark: cp.watermark},
-		Staged:   l.staging && (c.Staged || l.record.Staged), Inputs: inputs,
+		Build: cp.build, Replaced: replaced, Changed: cp.after, Progress: cp.progress.Record,
+		Staged: l.staging && (c.Staged || l.record.Staged), Inputs: inputs,
 	}
 	if len(inputs) > inlineInputs {
 		r.Inputs, r.InputsFile = nil, inputsDir+uuid.NewString()+".json"

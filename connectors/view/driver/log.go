@@ -136,3 +136,11 @@ func (t *target) announce(ctx context.Context, l *log) {
 		delta.Announce(ctx, t.env.Operator, t.location, l.table)
 	}
 }
+
+// announceProgress tells the readers of the view of a checkpoint that its log has, unless that has a later one too.
+func (t *target) announceProgress(ctx context.Context, l *log, cp *checkpoint) {
+	later := l.record.Job == t.job() && l.record.Epoch > uint64(cp.epoch)
+	if l.record.Changed == cp.after && !later {
+		delta.AnnounceProgress(ctx, t.env.Operator, t.location, l.table, l.snap.Version(), cp.progress)
+	}
+}

@@ -66,6 +66,9 @@ type source[T any] struct {
 	aside  *Rows[T]
 	order  []int // scratch of newestCounted
 
+	steering spi.Steering
+	byRows   int64 // the watermark that the rows would have given the first split while it was steered
+
 	// The clock by which splits are idle: processing time, but it never goes back.
 	clock int64
 	now   int64 // processing time of the last tick; 0 before the first
@@ -79,7 +82,7 @@ type split struct {
 
 // NewSource returns the typed half of one source subtask.
 func NewSource[T any](o SourceOptions[T]) spi.SourceRunner {
-	return &source[T]{o: o, out: dataflow.MinTime, most: cmp.Or(o.Ahead, defaultAhead)}
+	return &source[T]{o: o, out: dataflow.MinTime, byRows: dataflow.MinTime, most: cmp.Or(o.Ahead, defaultAhead)}
 }
 
 // Unbounded lets rows move time however far ahead of the clock they are, unless the job
@@ -147,13 +150,17 @@ func (s *source[T]) Stamp(n int, b spi.Batch, from int, now int64) error {
 	if s.o.Watermarks && newest > now && newest-now > s.most {
 		newest = s.future(rows, from, now+s.most)
 	}
+	mark := &s.splits[n].mark
+	if s.steering.On && n == 0 {
+		mark = &s.byRows
+	}
 	if s.o.Only != nil && s.o.Punctuation == nil {
-		newest = s.newestCounted(rows, from, s.splits[n].mark+s.o.Lag+1, newest)
+		newest = s.newestCounted(rows, from, *mark+s.o.Lag+1, newest)
 	}
 	// A watermark of w promises that no row of time w or less follows; rows of the
 	// newest time less the lag still may.
 	if s.o.Watermarks && s.o.Punctuation == nil && newest > dataflow.MinTime+s.o.Lag+1 {
-		s.splits[n].mark = max(s.splits[n].mark, newest-s.o.Lag-1)
+		*mark = max(*mark, newest-s.o.Lag-1)
 	}
 	return nil
 }
@@ -192,6 +199,17 @@ func (s *source[T]) future(rows *Rows[T], from int, limit int64) (newest int64) 
 	}
 	rows.Truncate(kept)
 	return newest
+}
+
+// Steer implements spi.Steerable.
+func (s *source[T]) Steer(to spi.Steering) {
+	s.steering = to
+	if !to.On {
+		to.Watermark = s.byRows
+	}
+	if p := &s.splits[0]; to.Watermark > p.mark {
+		p.mark, p.seen = to.Watermark, s.clock
+	}
 }
 
 // Mark implements spi.SourceRunner.
@@ -256,10 +274,11 @@ func (s *source[T]) Watermark(now int64, supply []spi.Supply) spi.EventTime {
 // idle tells whether time goes on without a dry split.
 func (s *source[T]) idle(p *split) bool {
 	after := s.o.Idle
-	if after == 0 && p.mark == dataflow.MinTime {
+	steered := s.steering.On && p == &s.splits[0]
+	if after == 0 && p.mark == dataflow.MinTime && !steered {
 		after = emptyIdle
 	}
-	return after > 0 && s.clock-p.seen >= after
+	return steered && s.steering.Idle || after > 0 && s.clock-p.seen >= after
 }
 
 // settled returns where an idle split lets time go: when it was silent for as long as its

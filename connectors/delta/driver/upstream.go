@@ -1,0 +1,232 @@
+package driver
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// The source of a query takes the progress records of its table's writers along with their rows.
+//
+// The goroutine that reads ahead folds each record into an upstream, and attaches that to all pieces of the commit.
+// So the source's watermark is set from the first row of a commit on, and no row can move it further. It takes effect
+// only after the last row, because Supply holds event time back within a commit and within the first snapshot.
+
+// recentCommits is how many commits are searched for the writers of a first snapshot, unless it is that of a view.
+const recentCommits = 32
+
+// An upstream is what the commits up to some version say about the progress of their writers. Its maps never change.
+type upstream struct {
+	progress.Writers
+	Reflects progress.Versions `json:"reflects,omitempty"` // of the newest record
+	Build    string            `json:"build,omitempty"`    // of a view whose watermark is followed
+
+	ended bool // that view is finished
+}
+
+// A position is what a checkpoint has of a split. Only that of the log has an upstream.
+type position struct {
+	place
+	upstream
+}
+
+// A tracker is the part of a reader that knows the progress of the table's writers.
+type tracker struct {
+	column *progress.Column // nil if the source follows no watermark
+	runner spi.Steerable    // likewise
+
+	queued upstream // as of the last piece that was queued; it belongs to the goroutine that reads ahead
+	taken  upstream // as of the last piece that was handed out; reader.mu guards it
+}
+
+// openTracker is called when the reader has its places.
+func (r *reader) openTracker(restored []dataflow.SplitState) error {
+	column, err := spec.TimeColumnOf(r.env)
+	if err != nil {
+		return err
+	}
+	t, latest := &r.tracker, r.table.Latest()
+	if runner, ok := r.gen.(spi.Steerable); ok && column != nil && !failpoint.Off(failpoint.TableWatermarks) {
+		column.Table = latest.Metadata().ID
+		t.column, t.runner = column, runner
+	}
+	if r.log == nil {
+		return nil
+	}
+	if i := slices.IndexFunc(restored, func(s dataflow.SplitState) bool { return s.Split == commits }); i >= 0 {
+		if err := json.Unmarshal(restored[i].Position, &t.queued); err != nil {
+			return err
+		}
+	}
+	if reflects := t.queued.Reflects; latest.Protocol().IsView() && latest.Version() == r.log.Version-1 {
+		err = r.trackSnapshot(latest) // older checkpoints have no upstream, and none has its end
+		if reflects != nil {
+			t.queued.Reflects = reflects
+		}
+	}
+	t.taken = t.queued
+	return err
+}
+
+func (r *reader) tracks() bool { return r.cfg.follow != "" || r.tracker.column != nil }
+
+// trackSnapshot is called before the rows of a whole version are queued.
+func (r *reader) trackSnapshot(s *deltalake.Snapshot) error {
+	t := &r.tracker
+	if !r.tracks() {
+		return nil
+	}
+	if !s.Protocol().IsView() {
+		return r.trackRecentCommits(s.Version())
+	}
+	record, err := view.RecordOf(s)
+	if record != nil {
+		t.addView(s.Version(), record)
+	} else if t.column != nil && s.NumFiles() == 0 { // its job may take long for the first result
+		t.queued.Followed = map[string]progress.Writer{"": {Watermark: progress.None}}
+	}
+	return err
+}
+
+func (r *reader) trackRecentCommits(last int64) error {
+	if r.tracker.column == nil {
+		return nil
+	}
+	for next := max(0, last-recentCommits+1); next <= last; {
+		c, err := r.table.NewFollower(next).Read(r.ctx, last)
+		if cleaned, ok := errors.AsType[*deltalake.VersionError](err); ok && cleaned.Gone {
+			next++
+			continue
+		}
+		for ; err == nil && next < c.End; next++ {
+			err = r.trackCommit(c, next)
+		}
+		if err != nil || c.Newest {
+			return err
+		}
+	}
+	return nil
+}
+
+// trackCommit is called before the rows of a commit are queued.
+func (r *reader) trackCommit(c *deltalake.Commits, version int64) error {
+	if !r.tracks() {
+		return nil
+	}
+	if text, ok := c.Domain(version, view.Domain); ok {
+		record, err := view.ParseRecord(text, version)
+		if err == nil {
+			r.tracker.addView(version, record)
+		}
+		return err
+	}
+	info := c.Info(version)
+	added, _ := c.Added(version, deltalake.AppendsOnly) // that refuses nothing
+	commit := progress.Commit{Version: version, Millis: info.Timestamp, Rows: len(added) > 0}
+	var note progressNote
+	if info.EngineInfo == "weir" && json.Unmarshal([]byte(info.UserMetadata), &note) == nil {
+		commit.Writer, commit.Record = progress.WriterName(note.Pipeline, note.Sink), note.Progress
+	}
+	r.tracker.add(commit)
+	return nil
+}
+
+func (t *tracker) add(c progress.Commit) {
+	if c.Record != nil {
+		t.queued.Reflects = c.Record.Reflects
+	}
+	if t.column != nil {
+		t.queued.Writers = t.queued.After(*t.column, c)
+	}
+}
+
+func (t *tracker) addView(version int64, record *view.Record) {
+	t.add(progress.Commit{Version: version, Record: &record.Progress})
+	follows := t.column != nil && t.column.Follows(&record.Progress)
+	if follows || t.queued.Build != "" {
+		t.queued.Build = record.Build
+	}
+	t.queued.ended = follows && record.Ended
+}
+
+// takeUpstream is called before a piece is handed out. r.mu is held.
+//
+// A rebuild usually stops the source because it removes rows, but the watermark also advances while a view is empty.
+func (r *reader) takeUpstream(next upstream) error {
+	t := &r.tracker
+	rebuilt := t.taken.Build != "" && next.Build != t.taken.Build
+	if rebuilt && r.cfg.follow != "" && r.gen.Mark(0) != dataflow.MinTime {
+		return fmt.Errorf("%s: the view %q was rebuilt, and its new rows would be late for the watermark that this job "+
+			"has followed: start the job with weir run --fresh: %w", readWho, r.cfg.path, spi.ErrStop)
+	}
+	t.taken = next
+	return nil
+}
+
+// steer gives the source the watermark of the table's writers. It is called at the end of each Poll. r.mu is held.
+func (r *reader) steer() {
+	t := &r.tracker
+	if t.column == nil {
+		return
+	}
+	var version int64
+	var reports []progress.Report
+	if r.log != nil {
+		version, reports = r.log.Version-1, r.watch.Reports()
+	}
+	watermark, idle, follows := t.taken.Watermark(*t.column, version, reports)
+	t.runner.Steer(spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0})
+}
+
+// endsWithView reports whether the source ends when its table does, as the operators behind a view in its own job do.
+// A watermark at the end of time would not do, because it would close the windows of another input that is only idle.
+func (r *reader) endsWithView() bool {
+	return r.tracker.column != nil && !r.cfg.once && r.table.Latest().Protocol().IsView()
+}
+
+// awaitEndOfView is for a subtask that does not read the log. It makes no request while the view's job reports.
+func (r *reader) awaitEndOfView() error {
+	f, changed := Watch(r.ctx, r.clock, "", r.cfg.location, r.table), make(chan struct{}, 1)
+	defer f.Close()
+	f.Subscribe(func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	})
+	finished := func(p *progress.Record) bool { return p.Ended && r.tracker.column.Follows(p) }
+	for s := r.table.Latest(); ; {
+		record, err := view.RecordOf(s)
+		if err != nil || record != nil && finished(&record.Progress) {
+			return err
+		}
+		if r.cfg.fixedPoll {
+			err = clock.Sleep(r.ctx, r.clock, r.cfg.every)
+		} else {
+			_, err = f.Wait(r.ctx, s.Version())
+		}
+		for all := f.Reports(); err == nil && len(all) > 0 && !finished(&all[0].Record); all = f.Reports() {
+			select {
+			case <-changed:
+			case <-r.ctx.Done():
+				err = r.ctx.Err()
+			}
+		}
+		if err == nil {
+			s, err = r.table.Refresh(r.ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package exec
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/spec"
+	views "github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+// Sources and sinks of tables learn of event time through hooks, which are derived from the stored plan at each start.
+// So the jobs of earlier releases record and follow watermarks too.
+
+// timeHooks returns the hook that tells the sink of a node which columns its watermark bounds, or nil if it bounds none.
+func timeHooks(n *plan.Node) []stream.Hook {
+	t := progress.Times{Lags: map[string]int64{}, Delay: n.WatermarkDelay().Microseconds()}
+	for name, lag := range n.Inputs[0].Lags() {
+		t.Lags[name] = lag.Microseconds()
+	}
+	if len(t.Lags) == 0 {
+		return nil
+	}
+	return []stream.Hook{spec.ProgressHook(t)}
+}
+
+// recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink
+// that keeps rows across checkpoints records none, because its table is behind its watermark.
+func (b *builder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink) {
+	if !b.sql || b.Test || b.Replay != nil || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
+		return
+	}
+	hooks, sources := timeHooks(n), map[string]views.Source{}
+	b.describeSources(n, map[*plan.Node]bool{}, sources)
+	for _, s := range sources {
+		if hooks == nil && s.Connector == delta.Kind {
+			hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
+		}
+	}
+	to.Hooks = slices.Concat(to.Hooks, hooks)
+}
+
+// timeColumn returns the column of a table that is the event time of an SQL job's source, or nil.
+func (b *builder) timeColumn(s source) *progress.Column {
+	if !b.sql || s.Time == nil || !s.input.Source.Versioned || s.node.Mode != plan.Append {
+		return nil
+	}
+	col, shift, _ := plan.Shifted(cmp.Or(s.Time.Value, plan.Col(s.Time.Field)))
+	if col == nil {
+		return nil
+	}
+	name := strings.ToLower(strings.Join(col.Name, "."))
+	return &progress.Column{Name: name, Shift: shift.Microseconds(), Delay: s.Time.Lag.Microseconds()}
+}
