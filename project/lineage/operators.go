@@ -188,6 +188,7 @@ func (t *tracer) compute(n *plan.Node) *rows {
 		for _, m := range op.Measures {
 			out.set(m.Name, in.read(m.Argument, m.Filter))
 		}
+	case plan.Watermark: // it changes no value
 	case plan.CurrentWatermark:
 		out.set(op.Name, in.named(op.Of))
 	case plan.Explode:

@@ -55,6 +55,15 @@ func nullTimeError(column string) error {
 	return fmt.Errorf("the time column %s is null: filter such rows out with IS NOT NULL, or give them a time", column)
 }
 
+// watermark adds the operators of a plan.Watermark, if it needs any.
+func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
+	if !op.Assigns(n.Inputs[0]) {
+		return rows
+	}
+	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
+	return stream.AssignTime(b.stamp(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
+}
+
 // currentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still
 // come, which is a microsecond after the engine's.
 func currentWatermark(n *plan.Node, op plan.CurrentWatermark, rows Rows) Rows {

@@ -291,6 +291,8 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return b.contenders(n, op, in[0])
 	case plan.CurrentWatermark:
 		return currentWatermark(n, op, in[0]), nil
+	case plan.Watermark:
+		return b.watermark(n, op, in[0]), nil
 	case plan.Sort:
 		return b.sort(n, op, in[0])
 	case plan.Versions:

@@ -40,12 +40,15 @@ func (s source) timeRule() (*scan.EventTime, error) {
 		}
 		value = plan.Col(t.Field)
 	}
+	if t.Where != nil {
+		value = plan.Apply("case", t.Where, value, plan.Null(s.node.Schema.Fields[len(s.Columns.Fields)].Type))
+	}
 	rule.Reads = &column.Schema{Fields: s.fieldsRead(value)}
 	program, err := plan.Compile(value, rule.Reads)
 	if err != nil {
 		return nil, err
 	}
-	if !s.Changes && !s.Retracts { // a delete needs no time
+	if !s.Changes && !s.Retracts && t.Where == nil { // a delete needs no time
 		rule.Missing = missingTime(value)
 	}
 	rule.Compute = func(row *column.Batch) time.Time {
@@ -128,7 +131,7 @@ func (b *builder) finishRows(s source, rows Rows, name string) Rows {
 		times := column.NewVector(field.Type)
 		for i := range run.At {
 			out.For(from + i)
-			if out.Time().Equal(noTime) && !rows[from+i].Gone() {
+			if out.Time().Equal(noTime) && !rows[from+i].Gone() && s.Time.Where == nil {
 				return missingTime(s.Time.Value)
 			}
 			times.AppendLong(out.Time().UnixMicro())

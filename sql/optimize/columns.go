@@ -130,6 +130,8 @@ func narrow(n *plan.Node, wanted names) (plan.Op, names) {
 		return op, wanted.with(op.Partition...).sorting(op.Order)
 	case plan.CurrentWatermark:
 		return op, wanted.with(op.Of)
+	case plan.Watermark:
+		return op, wanted.with(op.Column)
 	case plan.Sort:
 		return op, wanted.sorting(op.Order)
 	case plan.LookupTable:

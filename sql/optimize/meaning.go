@@ -69,6 +69,9 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 		m.unfiltered = Hash(append([]string{m.unfiltered}, op.PartitionBy...)...)
 	case plan.Aggregate:
 		m = known.ofAggregate(n, op)
+	case plan.Watermark:
+		op.Idle = 0
+		m = known.passing(n, op)
 	case plan.Explode:
 		op.Discard = false
 		m = known.passing(n, op)

@@ -41,6 +41,11 @@ func useTime(_ *graph, n *plan.Node) *plan.Node {
 		return temporalJoin(n, op)
 	case plan.LookupJoin:
 		return lookupJoin(n, op)
+	case plan.Watermark:
+		if in := n.Inputs[0]; in.Mode != plan.Append && op.Assigns(in) {
+			refuse(n, "a watermark needs rows that are only added, and these are also updated or deleted: "+
+				"declare it before the aggregate or join, or read the tables with STREAM")
+		}
 	case plan.Match:
 		if err := op.CheckInput(n.Inputs[0]); err != nil {
 			refuse(n, "%v", err)

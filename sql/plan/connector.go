@@ -73,6 +73,8 @@ type EventTime struct {
 	// If not 0, replaces Idle: after this silence the watermark follows the clock.
 	FollowClock time.Duration `plan:"FollowClock"`
 	MaxAhead    time.Duration `plan:"MaxAhead"` // of the clock; 0 for the default
+	// Where, with a Value, says which rows advance the watermark. The others, and those without a time, pass all the same.
+	Where *expr.Expr `plan:"Where"`
 }
 
 func (o Scan) String() string { return "Scan " + o.Source.Name }

@@ -17,11 +17,7 @@ func (n *Node) Lags() map[string]time.Duration {
 	}
 	all := map[string]time.Duration{}
 	add := func(path ...string) {
-		t := n.TimeAttributeOf(Col(path...))
-		if t.Kind != EventTimeKind {
-			t = n.windowStart(Col(path...))
-		}
-		if t.Kind == EventTimeKind {
+		if t := n.boundOf(Col(path...)); t.Kind == EventTimeKind {
 			all[strings.ToLower(strings.Join(path, "."))] = t.Lag
 		}
 	}
@@ -32,6 +28,15 @@ func (n *Node) Lags() map[string]time.Duration {
 		}
 	}
 	return all
+}
+
+// boundOf is TimeAttributeOf that also knows the starts of fixed windows.
+func (n *Node) boundOf(e *expr.Expr) TimeAttribute {
+	if t := n.TimeAttributeOf(e); t.Kind == EventTimeKind {
+		return t
+	}
+	t := n.windowStart(e)
+	return TimeAttribute{Kind: t.Kind, Lag: t.Lag, Open: t.Open}
 }
 
 // windowStart returns the attribute that an expression, which may be nil, would have as the start of a fixed window.
@@ -107,6 +112,9 @@ func (n *Node) WatermarkDelay() time.Duration {
 func (n *Node) deriveDelay() (least *time.Duration) {
 	if op, ok := n.Op.(Scan); ok && op.Time != nil {
 		return &op.Time.Lag
+	}
+	if op, ok := n.Op.(Watermark); ok && (op.Assigns(n.Inputs[0]) || op.Delay > n.Inputs[0].WatermarkDelay()) {
+		return &op.Delay
 	}
 	for _, in := range n.Inputs {
 		if least == nil || in.delay != nil && *in.delay < *least {

@@ -48,6 +48,7 @@ var storedOps = map[string]reflect.Type{
 	"Upserts":          reflect.TypeFor[Upserts](),
 	"Values":           reflect.TypeFor[Values](),
 	"Versions":         reflect.TypeFor[Versions](),
+	"Watermark":        reflect.TypeFor[Watermark](),
 	"WindowJoin":       reflect.TypeFor[WindowJoin](),
 	"Windows":          reflect.TypeFor[Windows](),
 	"Write":            reflect.TypeFor[Write](),

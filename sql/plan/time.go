@@ -189,6 +189,8 @@ func (n *Node) deriveTimes() timeAttributes {
 			}
 			all[name] = t
 		}
+	case Watermark:
+		return op.times(n.Inputs[0])
 	case Union:
 		return unionTimes(n.Inputs)
 	case Windows:

@@ -77,6 +77,10 @@ func (b *Behavior) node(n *plan.Node) {
 	switch op := n.Op.(type) {
 	case plan.Scan:
 		b.Scans = append(b.Scans, n)
+	case plan.Watermark:
+		if op.Assigns(n.Inputs[0]) {
+			b.Doubt = fmt.Sprintf("the watermark of %s depends on the order of arrival, so any row may have been late", op.Column)
+		}
 	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
 	case plan.Lookup, plan.LookupJoin:

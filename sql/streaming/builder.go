@@ -30,6 +30,8 @@ type builder struct {
 	table func(t *syntax.TableName) *relation
 	// asOf, unless it is nil, returns the rows of a table as a temporal join or a lookup join reads them.
 	asOf func(at syntax.Node, rows *plan.Node, lookup bool) *plan.Node
+	// addWatermark, unless it is nil, returns some rows with a column as their event time.
+	addWatermark func(w *syntax.Watermarked, rows *plan.Node, field string) *plan.Node
 	// output is the query whose rows leave the job one by one, so that their order can be seen.
 	output syntax.Span
 

@@ -38,6 +38,7 @@ type compiler struct {
 	objects    map[string]*object          // by name in lower case
 	defined    []*object                   // all, in their order
 	watermarks map[int]*syntax.Watermarked // by the position of the name of their table
+	scanOf     map[*plan.Node]*scanned
 	outputs    outputs
 	nodeNames  map[string]bool
 }
@@ -71,6 +72,7 @@ func Compile(file, text string, o Options) (*Job, error) {
 		objects: map[string]*object{}, watermarks: map[int]*syntax.Watermarked{}, nodeNames: map[string]bool{},
 	}
 	c.table, c.asOf = c.relationNamed, c.tableAsOf
+	c.addWatermark, c.scanOf = c.watermarkOn, map[*plan.Node]*scanned{}
 	written := c.parse(text)
 	c.readSettings(written)
 	statements := c.attachFlows(c.withValues(written))
@@ -235,8 +237,6 @@ func (c *compiler) relationNamed(name *syntax.TableName) *relation {
 		c.stop(o.mistakes...)
 	case name.Hints != nil:
 		c.refuse(name.Hints[0], "%s is a view, and a hint is for a declared table", o.name)
-	case c.watermarks[name.From] != nil:
-		c.refuse(c.watermarks[name.From], "%s is a view of this file: give the watermark to the table that it reads", o.name)
 	}
 	c.checkStream(name, o.rows.node)
 	return o.rows
@@ -267,7 +267,7 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 			c.queryHints(n.Hints)
 			n.Hints = nil
 		case *syntax.Watermarked:
-			if name, ok := n.Table.(*syntax.TableName); ok && !definesCTE(q, name.Name) {
+			if name, ok := n.Table.(*syntax.TableName); ok && !definesCTE(q, name.Name) && !c.isOwnView(name.Name) {
 				c.watermarks[name.From] = n
 				return name
 			}
@@ -358,6 +358,7 @@ func (c *compiler) plan(o *outputs) *plan.Plan {
 		n.Step = n.Name
 	}
 	p := c.optimized(roots)
+	c.warnOfAssignedWatermarks(p)
 	c.warnOfTies(p)
 	p.Errors, p.TTL = c.settings.errors, c.settings.ttl
 	for _, n := range p.Nodes {

@@ -196,8 +196,8 @@ func (b *builder) lower(r resolve.Relation, d *domain) *block {
 		return s
 	case *resolve.Match:
 		return b.match(r, d)
-	case *resolve.Watermarked: // the compiler has taken those of tables
-		b.cannotStream(r.Syntax, "a watermark advances where a source is read: give it to the table of that source")
+	case *resolve.Watermarked:
+		return b.watermarked(r, d)
 	}
 	panic(fmt.Sprintf("streaming: unhandled relation %T", r))
 }

@@ -51,6 +51,8 @@ type scanned struct {
 	input      *spec.Input
 	scan, rows *plan.Node
 	lookup     lookupOptions
+	clock      clockOptions
+	timed      []*plan.Node // copies of scan for the watermarks of subqueries and views
 }
 
 // clockOptions say how the watermark goes on while a source is silent.
@@ -143,12 +145,12 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		c.eventTime(t, how.time, stored, &op)
 		op.Time.Idle, op.Time.FollowClock, op.Time.MaxAhead = e.clock.idle, e.clock.follow, e.clock.maxAhead
 	}
-	s := &scanned{input: input, scan: c.add(t.at, op), lookup: e.lookup}
+	s := &scanned{input: input, scan: c.add(t.at, op), lookup: e.lookup, clock: e.clock}
 	if s.rows = s.scan; op.Changes {
 		s.rows = c.add(t.at, plan.Normalize{Key: t.Key}, s.rows)
 	}
 	s.rows = c.add(t.at, t.projection(how.time, stored, op), c.add(t.at, withTime(stored, op), s.rows))
-	t.scans[key] = s
+	t.scans[key], c.scanOf[s.scan] = s, s
 	return s
 }
 
