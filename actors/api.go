@@ -136,8 +136,10 @@ type Options struct {
 	// LastEpoch is the newest epoch number ever opened for the pipeline; files that
 	// are spilled before the first barrier are numbered after it.
 	LastEpoch dataflow.Epoch
-	Abandoned dataflow.Epoch // see spi.Env
-	Periodic  bool           // see spi.Env.PeriodicCheckpoints
+	// StartClock is the job's clock, in microseconds, for subtasks that restore none.
+	StartClock int64
+	Abandoned  dataflow.Epoch // see spi.Env
+	Periodic   bool           // see spi.Env.PeriodicCheckpoints
 	// Restored is nil on a fresh start.
 	Restored *Restored
 	// Ahead says that the attempt has a head start: no subtask is opened before RunAhead or

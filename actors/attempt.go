@@ -178,6 +178,16 @@ func (a *Attempt) Flush(e dataflow.Epoch, flush spi.Flush) {
 	}
 }
 
+// OrderClock tells the subtasks the clock of an epoch, before its Trigger.
+func (a *Attempt) OrderClock(e dataflow.Epoch, c dataflow.Clock) {
+	if c.Micros == 0 {
+		return
+	}
+	for _, d := range a.drivers {
+		a.send(d, clockOrder{e, c})
+	}
+}
+
 // Probe asks every subtask whether it needs a checkpoint. Each answers Events.Probed.
 func (a *Attempt) Probe(p control.Probe) {
 	for _, d := range a.drivers {

@@ -190,8 +190,13 @@ func (d *driver) file(msg message) {
 		d.look(msg)
 	case order:
 		d.obey(msg)
+	case clockOrder:
+		if d.m != nil {
+			d.m.OrderClock(msg.epoch, msg.clock)
+		}
 	case probe:
 		if d.m != nil {
+			d.m.ProbeClock(msg.Clock)
 			d.m.Probe(msg.ID, msg.Finished)
 		}
 	case opened:

@@ -51,6 +51,11 @@ type (
 		verb  verb
 		epoch dataflow.Epoch
 	}
+	// clockOrder comes before the trigger of its epoch.
+	clockOrder struct {
+		epoch dataflow.Epoch
+		clock dataflow.Clock
+	}
 	// probe asks whether the subtask needs a checkpoint.
 	probe control.Probe
 	// items are what one turn of a sender put on one channel. Pooled.
@@ -87,22 +92,23 @@ type (
 	turn struct{}
 )
 
-func (opened) subtaskMessage()    {}
-func (arrived) subtaskMessage()   {}
-func (confirmed) subtaskMessage() {}
-func (attached) subtaskMessage()  {}
-func (started) subtaskMessage()   {}
-func (probe) subtaskMessage()     {}
-func (order) subtaskMessage()     {}
-func (*items) subtaskMessage()    {}
-func (*framed) subtaskMessage()   {}
-func (*credit) subtaskMessage()   {}
-func (written) subtaskMessage()   {}
-func (prepared) subtaskMessage()  {}
-func (returned) subtaskMessage()  {}
-func (wake) subtaskMessage()      {}
-func (died) subtaskMessage()      {}
-func (turn) subtaskMessage()      {}
+func (opened) subtaskMessage()     {}
+func (arrived) subtaskMessage()    {}
+func (confirmed) subtaskMessage()  {}
+func (attached) subtaskMessage()   {}
+func (started) subtaskMessage()    {}
+func (probe) subtaskMessage()      {}
+func (order) subtaskMessage()      {}
+func (clockOrder) subtaskMessage() {}
+func (*items) subtaskMessage()     {}
+func (*framed) subtaskMessage()    {}
+func (*credit) subtaskMessage()    {}
+func (written) subtaskMessage()    {}
+func (prepared) subtaskMessage()   {}
+func (returned) subtaskMessage()   {}
+func (wake) subtaskMessage()       {}
+func (died) subtaskMessage()       {}
+func (turn) subtaskMessage()       {}
 
 // verb is what the job manager orders.
 type verb uint8

@@ -48,6 +48,9 @@ func (d *driver) prepareConfig(ctx context.Context, was Restored, o *opened, wit
 	if a.opts.Ahead {
 		cfg.LastEpoch = max(cfg.LastEpoch, was.Epoch)
 	}
+	if cfg.JobClock.Micros == 0 {
+		cfg.JobClock.Micros = a.opts.StartClock
+	}
 	cfg.Monotonic = func() int64 { return int64(a.rt.clock.Monotonic()) }
 	cfg.Crowded = a.opts.Crowded
 	cfg.Probed = func(id control.ProbeID, changed bool) { a.opts.Events.Probed(d.id, id, changed) }

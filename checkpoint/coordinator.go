@@ -136,6 +136,9 @@ func (c *Coordinator) Finished(e dataflow.Epoch) bool {
 	return len(c.unfinished) == 0 || c.unfinished[0].Epoch > e
 }
 
+// HasEnded reports whether a subtask has nothing left to do.
+func (c *Coordinator) HasEnded(s dataflow.SubtaskID) bool { return c.ended[s] }
+
 // Step advances the coordinator by one event and returns what the caller must
 // do, in order. It never blocks. The same history yields the same effects.
 func (c *Coordinator) Step(now time.Time, ev Event) []Effect {

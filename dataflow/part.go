@@ -73,6 +73,7 @@ type Part struct {
 	// HeldNanos is how long the epoch kept the subtask from its rows: fixing state,
 	// asking sinks, and letting go of what was frozen. For people.
 	HeldNanos int64 `json:"held_ns,omitempty"`
+	Clock     Clock `json:"clock,omitzero"`
 }
 
 // Clone returns a part whose files, operators and commits may be replaced without touching p.

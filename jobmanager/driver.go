@@ -65,7 +65,8 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 	}
 	d := &driver{m: m, id: j.ID, pipeline: j.Pipeline, log: m.opts.Log.With("job", j.ID, "pipeline", j.Pipeline), inbox: queue.New[any](), done: make(chan struct{}), left: make(chan struct{}),
 		entries: queue.New[func()](), objects: queue.New[func()](), replies: map[int]chan answer{}, view: new(view), stopCopy: func() {},
-		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.jitter.next},
+		Driver: job.New(job.Options{Nodes: m.Nodes(), Term: m.term, KeepJobs: m.opts.KeepJobs, Lease: m.opts.Lease, Claim: claim, StayPut: m.opts.StayPut, Journal: true, Jitter: m.jitter.next,
+			ViewClock: m.opts.ViewClock},
 			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
 	d.ctx, d.cancel = context.WithCancel(d.counting(context.Background()))
 	d.entry = boardEntry{d: d, read: map[dataflow.OperatorID]int64{}}

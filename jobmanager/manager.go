@@ -39,6 +39,8 @@ type Options struct {
 	Slots   int            // of the task manager behind Down; 6
 	Lease   time.Duration  // objects of given-up epochs live twice as long; 8s
 	StayPut bool           // running jobs do not spread over task managers that join
+	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
+	ViewClock func() time.Time
 	// KeepJobs is how many jobs that are over are remembered, the newest; 50; negative: all.
 	KeepJobs int
 	// Outlived says that task managers go on for a lease when their job manager is gone: jobs

@@ -78,7 +78,9 @@ type Options struct {
 	Lease        time.Duration // after which one that is silent is lost, and stops what it runs; 8s
 	StayPut      bool          // running jobs do not spread over those that join
 	Build        string        // checksum of this binary
-	Version      string        // of this binary, for people
+	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
+	ViewClock func() time.Time
+	Version   string // of this binary, for people
 
 	// Held reports whether the job of a pipeline, which the last cluster in Dir left live, waits for
 	// Jobs.Continue or for a newer pack; nil: all go on at once.
@@ -268,7 +270,8 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if others == nil {
 		c.level = decided.level.Known
 	}
-	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level}, decided.jobs, log, down); err != nil {
+	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level,
+		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
 		return err
 	}
 	c.monitor = monitor.New(monitor.Options{

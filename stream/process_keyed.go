@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/internal/kernel"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -28,7 +29,7 @@ type KeyedProcessor[S, In, Out any] interface {
 	// each checkpoint, at the end of the input, and 200 ms after the first of them was held.
 	Release(keys Keys[S, Out]) error
 
-	// Expire is called with one key whose Keys.SetExpiry has come. It must not emit.
+	// Expire is called with one key whose Keys.SetExpiry has come. It may emit only with KeyedSpec.Clocked.
 	Expire(key Keys[S, Out])
 }
 
@@ -74,6 +75,9 @@ func (k Keys[S, Out]) Scope() Scope { return Context[Out]{k.r} }
 // ProcessingTime is as that of a Context.
 func (k Keys[S, Out]) ProcessingTime() time.Time { return Context[Out]{k.r}.ProcessingTime() }
 
+// Clock returns the time of the job's last checkpoint, or in Expire of the next. It needs KeyedSpec.Clocked.
+func (k Keys[S, Out]) Clock() time.Time { return time.UnixMicro(k.r.Clock()).UTC() }
+
 // Count is as that of a Context.
 func (k Keys[S, Out]) Count(metric string, n int64) { Context[Out]{k.r}.Count(metric, n) }
 
@@ -85,6 +89,11 @@ type KeyedSpec[S, In, Out any] struct {
 
 	// UntilBarrier holds keys beyond 200 ms, until the next checkpoint or until the processor is full.
 	UntilBarrier bool
+
+	// Clocked is Expires by the job's clock in place of processing time. That clock has one value for each checkpoint,
+	// in all subtasks, and keys expire just before the barrier. The operator runs until all sources of the job have
+	// ended. In streamtest, Harness.Wait moves the clock, and Stress has none.
+	Clocked bool
 }
 
 // ProcessKeyed is Actors for code that gains from many rows at once, as code that computes over columns does. It can
@@ -106,14 +115,14 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 			of.Barrier = b.Barrier
 		}
 		of.Idler, _ = p.(spi.Idler)
-		if spec.Expires {
+		if spec.Expires || spec.Clocked {
 			of.Expire = func(r *kernel.Run, b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }
 		}
 	}
 	if spec.New == nil {
 		bind = nil
 	}
-	g, of := first.s.g, kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out]()}
+	g, of := first.s.g, kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out](), Clocked: spec.Clocked}
 	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, spec.Expires, spec.Uses)}
 }
 
@@ -121,6 +130,9 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 func (g *Graph) addKeyedProcess(name string, ins []*edge, of kernel.BlockSpec, bind func(*kernel.BlockSpec),
 	expires bool, uses []Use) *edge {
 	op := &opSpec{name: name, typ: "keyed process"}
+	if of.Clocked {
+		op.typ, expires = dataflow.ClockedType, true
+	}
 	for _, e := range ins {
 		in := e.keyedIn(name)
 		op.ins, of.Keys = append(op.ins, in), append(of.Keys, in.keys)

@@ -143,6 +143,7 @@ func (a *attempt) open() error {
 		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		Tables:     a.tables,
 		Requests:   &a.requests,
+		StartClock: d.Clock,
 		OlderPeers: !d.SameBuild,
 		Gathers:    func() bool { return a.thrift.gathers(&a.m.opts) },
 		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },
@@ -364,6 +365,7 @@ func order(live *actors.Attempt, m control.Message) {
 			live.Start()
 		}
 	case control.Trigger:
+		live.OrderClock(m.Epoch, m.Clock)
 		live.Flush(m.Epoch, spi.Flush(m.Flush))
 		if m.Moves {
 			live.Move(m.Epoch)

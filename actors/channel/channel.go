@@ -76,6 +76,8 @@ type Item struct {
 	Moves bool
 	// Flush is what a Barrier asks of sinks. The barrier carries it because it may overtake the trigger.
 	Flush spi.Flush
+	// Clock is that of a Barrier's epoch, for the same reason.
+	Clock dataflow.Clock
 }
 
 // A Credit travels against the items.

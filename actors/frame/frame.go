@@ -192,6 +192,12 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 		if it.Moves {
 			flags |= 1
 		}
+		if it.Clock.Micros != 0 {
+			p = binary.LittleEndian.AppendUint64(p, uint64(it.Clock.Micros))
+		}
+		if it.Clock.Final {
+			flags |= finalClock
+		}
 		if flags != 0 {
 			p = append(p, flags)
 		}
@@ -201,6 +207,9 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 	}
 	return frames(p, start, Frame{Type: Type(it.Kind), Channel: ch, Attempt: it.Attempt, Seq: it.Seq}), nil
 }
+
+// finalClock is the flag of a barrier for dataflow.Clock.Final.
+const finalClock = 8
 
 // frames makes frames of dst[start:], which is room for a header and then the payload of them all.
 func frames(dst []byte, start int, f Frame) []byte {
@@ -349,8 +358,12 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 		want = 16
 	case channel.Barrier:
 		want = 16
-		if len(p) == 17 && p[16] != 0 && spi.Flush(p[16]>>1) <= spi.FlushQueues {
-			it.Moves, it.Flush = p[16]&1 != 0, spi.Flush(p[16]>>1)
+		if len(p) >= 24 && binary.LittleEndian.Uint64(p[16:]) != 0 {
+			it.Clock.Micros, want = int64(binary.LittleEndian.Uint64(p[16:])), 24
+		}
+		if len(p) == want+1 && p[want] != 0 && spi.Flush(p[want]&^finalClock>>1) <= spi.FlushQueues {
+			flags := p[want]
+			it.Moves, it.Flush, it.Clock.Final = flags&1 != 0, spi.Flush(flags&^finalClock>>1), flags&finalClock != 0
 			want++
 		}
 	case channel.End:

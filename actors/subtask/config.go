@@ -147,6 +147,9 @@ type Config struct {
 	Source    int            // number of this one, if its head is a source or a retimer (see Hearing)
 	Alike     bool           // all subtasks of the chain hear of the same sources
 
+	JobClock dataflow.Clock // of the restored checkpoint, or else of the deployment
+	Clocked  bool           // the head is a spi.Clocked
+
 	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none
 	// waits for others.
 	Drift int64

@@ -12,8 +12,11 @@ func (m *Machine) checkEnd() {
 	if m.align.Live() > 0 || m.phase != running {
 		return
 	}
-	m.phase = ending
 	m.due = max(m.due, m.triggered)
+	if m.awaitsClock() {
+		return
+	}
+	m.phase = ending
 	m.ops[0].mark(dataflow.MaxTime)
 }
 

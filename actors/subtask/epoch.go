@@ -131,6 +131,7 @@ func (m *Machine) Complete(e dataflow.Epoch) {
 		return
 	}
 	m.completed = e
+	m.completeClock(e)
 	m.untrace(e > m.cfg.LastEpoch) // else it is the one that was restored
 	m.handles = slices.DeleteFunc(m.handles, func(h held) bool { return h.acked != 0 && h.acked <= e })
 	if m.cfg.Store != nil {
@@ -177,6 +178,7 @@ func (m *Machine) arrived(i int) {
 		m.Move(e)
 	}
 	m.Flush(e, it.Flush)
+	m.OrderClock(e, it.Clock)
 	done, gone := m.align.Barrier(i, e)
 	if gone != 0 {
 		m.decline(gone, fmt.Errorf("epoch %d came before it was aligned", e))
@@ -205,7 +207,7 @@ func (m *Machine) barrier() {
 	m.lastCut, m.young, m.changed, m.unproven.Since = e, false, false, 0
 	begin := m.cfg.Monotonic()
 	c := &cut{epoch: e, idleAt: m.idleAt(), part: dataflow.Part{
-		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended,
+		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended, Clock: m.clock.Clock,
 		Operators: map[dataflow.OperatorID]dataflow.OpState{},
 	}}
 	if m.phase >= ended && m.endEpoch == 0 {
@@ -245,6 +247,7 @@ func (m *Machine) barrier() {
 	for _, out := range m.outs {
 		out.broadcast(channel.Item{
 			Kind: channel.Barrier, Epoch: e, Complete: m.completed, Moves: e == m.moves, Flush: m.flushOf(e),
+			Clock: m.clockOf(e),
 		})
 	}
 	m.write(c)

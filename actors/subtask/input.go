@@ -288,6 +288,9 @@ func (m *Machine) updateWatermark() {
 		}
 		wm = m.sources.High()
 	}
+	if m.awaitsClock() {
+		wm = min(wm, dataflow.MaxTime-1)
+	}
 	m.ops[0].mark(wm)
 }
 

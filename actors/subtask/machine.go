@@ -61,6 +61,7 @@ type Machine struct {
 	moving
 	epochState
 	probeState
+	clockState
 	memoryState
 	overflowState
 	speedState
@@ -94,6 +95,7 @@ func New(cfg Config) (*Machine, error) {
 	m.trace()
 	m.current.Store(-1)
 	m.lastCut = cfg.LastEpoch
+	m.clock.Clock, m.clockStopped = cfg.JobClock, cfg.JobClock.Final
 	m.window = m.cfg.Window
 	if bounded { // the limit of the head makes the slow start
 		m.window.Rows = max(m.window.Rows, sparseRows)
@@ -306,6 +308,9 @@ func (m *Machine) proceed() bool {
 	if m.releasing != nil {
 		return m.releaseHeld(m.releasing)
 	}
+	if m.advancing {
+		return m.advanceClock()
+	}
 	if len(m.cfg.Replays) > 0 && m.phase == running {
 		m.replay()
 		return true
@@ -313,6 +318,9 @@ func (m *Machine) proceed() bool {
 	if m.due != 0 && (m.phase != ending || !m.endBegun) && !m.paused() && !m.defers() {
 		if m.open != nil && m.open.spill || m.early {
 			return false // until the spilled file is written, and the sinks have their rows
+		}
+		if m.takeClock() {
+			return true
 		}
 		if o := m.holder(); o != nil {
 			return m.releaseHeld(o)
@@ -386,7 +394,7 @@ func (m *Machine) clear() bool {
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil {
+	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil || m.advancing {
 		return true
 	}
 	for i, in := range m.ins {

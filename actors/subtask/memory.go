@@ -38,7 +38,8 @@ func (m *Machine) tendMemory() {
 		m.leave(was)
 	}
 	m.total, m.dirty = total, dirty
-	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.coming == nil && m.cfg.Store != nil && (m.due == 0 || m.defers()) && !m.paused() {
+	cutsSoon := m.due != 0 && !m.defers() && !m.advancing
+	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.coming == nil && m.cfg.Store != nil && !cutsSoon && !m.paused() {
 		m.spill()
 	}
 	m.stalled = (m.open != nil || m.coming != nil) && dirty > m.cfg.MemoryBudget

@@ -108,6 +108,7 @@ func (m *Machine) progressHandles(c *cut) (handles []dataflow.CommitHandle) {
 			p.IdleAt = new(max(c.idleAt, st.Watermark))
 		}
 		p.Operator, p.Watermark, p.Ended, p.Writer, p.Splits = o.cfg.Name, st.Watermark, c.part.Finished, o.writer.state, st.Splits
+		p.Clock = c.part.Clock.Micros
 		data, _ := json.Marshal(p) // plain data cannot fail
 		for _, sink := range o.cfg.Watchers {
 			if o.cfg.Source == nil && sink != o.cfg.Name { // it only gets the rows that this sink rejects

@@ -142,6 +142,8 @@ type (
 		Records Records `json:"records,omitzero"`
 		// Periodic is spi.Env.PeriodicCheckpoints. Older job managers do not say it.
 		Periodic bool `json:"periodic,omitempty"`
+		// Clock is the dataflow.Clock, in microseconds, of subtasks that restore none.
+		Clock int64 `json:"clock_us,omitempty"`
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
 	// and from there to every node of the one with a head start. Files may be on the disk of
@@ -183,6 +185,7 @@ type (
 		Followed bool           `json:"followed,omitempty"` // one may follow: until the next Trigger files are only added to
 		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
 		Flush    uint8          `json:"flush,omitempty"`    // an spi.Flush
+		Clock    dataflow.Clock `json:"clock,omitzero"`
 	}
 	// Abort gives an epoch up.
 	Abort struct {

@@ -35,8 +35,9 @@ type (
 	// Finished if that was sent, because no Trigger may follow to repeat them.
 	Probe struct {
 		To
-		ID       ProbeID `json:"id"`
-		Finished bool    `json:"finished,omitempty"`
+		ID       ProbeID        `json:"id"`
+		Finished bool           `json:"finished,omitempty"`
+		Clock    dataflow.Clock `json:"clock,omitzero"` // that a checkpoint would have now
 	}
 	// Probed answers a Probe. It is sent again with Changed when rows wait for a proof of ownership.
 	Probed struct {

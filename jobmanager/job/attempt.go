@@ -93,6 +93,7 @@ func (d *Driver) send(m *checkpoint.Manifest) {
 	msg := d.deployOf()
 	msg.Restored, msg.Parts = d.origin(m)
 	msg.Abandoned = d.abandoned(m)
+	d.clock.observe(msg.Parts...)
 	d.restored, d.regions, d.left, d.lagging = msg.Restored, nil, nil, nil
 	if msg.To, msg.Confirms = d.to(""), d.confirms; !d.confirms {
 		var err error
@@ -112,7 +113,7 @@ func (d *Driver) deployOf() control.Deploy {
 	j := d.job
 	return control.Deploy{Pipeline: j.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings,
 		Plan: j.Plan, States: d.pipe.States, LastEpoch: d.pipe.Epoch, Trace: d.trace,
-		Periodic: j.Options.Checkpoint.Interval >= 0}
+		Periodic: j.Options.Checkpoint.Interval >= 0, Clock: d.readClock(&j.Plan)}
 }
 
 // origin returns what subtasks are told of the checkpoint that they begin at, or of none.

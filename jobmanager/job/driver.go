@@ -31,6 +31,8 @@ type Options struct {
 	Times   Times
 	// AnySinkLate lets the finished record wait for all sinks that allow it, and not only for views. It is for tests.
 	AnySinkLate bool
+	// ViewClock replaces the time that the time filters of views see. It is for tests, and may be nil.
+	ViewClock func() time.Time
 }
 
 // Times are how long a Driver waits for what.
@@ -111,6 +113,7 @@ type Driver struct {
 	job     *fsm.Job      // as of the newest answer of the log
 	pipe    *fsm.Pipeline // likewise
 	coord   *checkpoint.Coordinator
+	clock   jobClock
 	journal journal
 	scaling scaling
 

@@ -17,6 +17,9 @@ func (d *Driver) step(ev checkpoint.Event) {
 	if d.stage != running {
 		return
 	}
+	if ack, ok := ev.(checkpoint.Acked); ok {
+		ev = d.clock.check(ack)
+	}
 	for _, e := range d.coord.Step(d.now, ev) {
 		d.act(e)
 	}
@@ -41,8 +44,8 @@ func (d *Driver) act(e checkpoint.Effect) {
 			})
 		})
 	case checkpoint.Probe:
-		finished := d.durablyFinished(e.ID.Since)
-		d.tell(func(to control.To) control.Message { return control.Probe{To: to, ID: e.ID, Finished: finished} })
+		p := control.Probe{ID: e.ID, Finished: d.durablyFinished(e.ID.Since), Clock: d.epochClock()}
+		d.tell(func(to control.To) control.Message { p.To = to; return p })
 	case checkpoint.Skipped:
 		d.journal.unproven = !d.coord.Allows().Has(control.AllowUnprovenWrites)
 	case checkpoint.Trigger:
@@ -51,6 +54,8 @@ func (d *Driver) act(e checkpoint.Effect) {
 		}
 		t := d.triggerOf(e)
 		t.Flush = uint8(d.flushOf(e))
+		t.Clock = d.epochClock()
+		d.clock.ordered = t.Clock
 		d.tell(func(to control.To) control.Message { t.To = to; return t })
 	case checkpoint.PublishManifest:
 		d.publish(e)

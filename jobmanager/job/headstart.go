@@ -145,7 +145,7 @@ func (d *Driver) beside(n *handover, attempt dataflow.Attempt, m *checkpoint.Man
 	j := &n.job
 	d.early = &headStart{placed: n.placed, passed: map[dataflow.SubtaskID]bool{}, deploy: control.Deploy{
 		To: control.To{Job: j.ID, Attempt: attempt}, Pipeline: d.job.Pipeline, Term: d.opts.Term, Pack: j.Pack, Params: j.Params, Settings: j.Settings, Plan: j.Plan,
-		States: d.pipe.StatesWith(&j.Plan.Graph), Periodic: j.Options.Checkpoint.Interval >= 0,
+		States: d.pipe.StatesWith(&j.Plan.Graph), Periodic: j.Options.Checkpoint.Interval >= 0, Clock: d.readClock(&j.Plan),
 	}}
 	heirs, stay, all := d.heirsOf(n)
 	d.note(Info, "the next attempt gets a head start", "attempt", attempt)

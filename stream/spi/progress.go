@@ -16,6 +16,7 @@ type Progress struct {
 	Operator  dataflow.OperatorID `json:"operator"`
 	Watermark int64               `json:"watermark"`
 	Ended     bool                `json:"ended,omitempty"`
+	Clock     int64               `json:"clock,omitempty"` // the Micros of the dataflow.Clock
 
 	Writer []byte `json:"writer,omitempty"`  // of a sink: Prepared.Writer
 	IdleAt *int64 `json:"idle_at,omitempty"` // of a sink whose sources are all idle: their highest watermark

@@ -3,6 +3,7 @@ package streamtest
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 
@@ -44,6 +45,9 @@ func (w *worker) open(plan *dataflow.Plan, parts []dataflow.Part, how limits) er
 	cfg.Attempt, cfg.LastEpoch, cfg.Effects, cfg.Store = c.attempt, c.epoch, w, w
 	cfg.BatchRows, cfg.Window, cfg.MemoryBudget = how.batch, how.window, how.memory
 	cfg.Clock = func() int64 { return c.beat().now }
+	if cfg.Clocked {
+		return errors.New("it has KeyedSpec.Clocked, which only a Harness can test")
+	}
 	w.groups, w.states = cfg.Groups, map[dataflow.StateID]bool{}
 	for i := range cfg.Ops {
 		op := &cfg.Ops[i]

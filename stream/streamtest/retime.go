@@ -38,6 +38,22 @@ func (t *task) tick() bool {
 	return true
 }
 
+// Clock implements spi.ClockHost.
+func (t *task) Clock() int64 { return t.h.now - t.h.now%1000 }
+
+// advanceClock lets a clocked operator emit what is due. The harness moves that clock without a checkpoint.
+func (t *task) advanceClock() {
+	r, ok := t.runner.(spi.Clocked)
+	if !ok || t.ended {
+		return
+	}
+	if due, err := r.DueAt(t.Clock()); err != nil {
+		t.fail("clock", err)
+	} else if due {
+		t.until("clock", func() (bool, error) { return r.AdvanceClock(t.h.o.budget()) })
+	}
+}
+
 // unbound lets rows move time however far ahead of the made-up clock they are.
 func unbound(sourceOrRunner any) {
 	if s, ok := sourceOrRunner.(interface{ Unbounded() }); ok {

@@ -280,6 +280,7 @@ func (h *Harness) apply(e *entry) {
 				if t.source != nil {
 					h.mark(t)
 				}
+				t.advanceClock()
 			}
 		}
 		return

@@ -100,7 +100,7 @@ func frameHolds(f frame.Frame) string {
 		return fmt.Sprintf("source %d, at %s", binary.LittleEndian.Uint64(p), moment(int64(binary.LittleEndian.Uint64(p[8:]))))
 	case channel.Kind(f.Type) == channel.Awake && len(p) == 8:
 		return fmt.Sprintf("source %d", binary.LittleEndian.Uint64(p))
-	case channel.Kind(f.Type) == channel.Barrier && len(p) == 16:
+	case channel.Kind(f.Type) == channel.Barrier && len(p) >= 16:
 		return fmt.Sprintf("epoch %d, complete %d", binary.LittleEndian.Uint64(p), binary.LittleEndian.Uint64(p[8:]))
 	case len(p) == 0:
 		return ""

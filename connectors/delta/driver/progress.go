@@ -46,7 +46,7 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 		r.Times, r.Ended = *times, true
 	}
 	for _, p := range own {
-		r.Ended = r.Ended && p.Ended
+		r.Ended, r.Clock = r.Ended && p.Ended, p.Clock
 	}
 	return r, err
 }

@@ -21,6 +21,7 @@ type BlockSpec struct {
 	Full    func() bool                  // the keys that are held must be released now
 	Release func(r *Run, b *Block) error // b has the held keys, in the order in which they were held
 	Expire  func(r *Run, b *Block)       // b has one key; nil: keys do not expire
+	Clocked bool                         // keys expire by the job's clock
 	Barrier func()                       // nil: nothing happens at a barrier
 	Idler   spi.Idler                    // nil: it needs every checkpoint if it has Barrier
 	States  []Handle
@@ -50,6 +51,9 @@ func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
 	}
 	x.actors = newActors(spec, sides)
 	x.block.core = &x.Core
+	if of.Clocked {
+		return newClockedBlocks(x)
+	}
 	return x
 }
 
