@@ -202,7 +202,8 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	moved := string(inputs) != l.inputs || !reflect.DeepEqual(cp.progress.Watermark, l.record.Watermark) ||
 		cp.progress.Ended != l.record.Ended
 	due := cp.ended || c.now().Sub(l.snap.Timestamp()) >= positionsEvery
-	if len(cp.changes) == 0 && tx.Metadata == nil && l.record.Build != "" && !(moved && due) {
+	purges := l.files == nil && c.dropsVectors(l) // compaction starts only after a commit
+	if len(cp.changes) == 0 && !purges && tx.Metadata == nil && l.record.Build != "" && !(moved && due) {
 		if moved {
 			c.positionsDue.Store(l.snap.Timestamp().Add(positionsEvery).UnixMicro())
 		}
@@ -263,6 +264,9 @@ func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 	tx.Parameters = map[string]string{"queryId": c.job()}
 	if err := c.redefine(main, tx); err != nil {
 		return err
+	}
+	if c.dropsVectors(c.staging) { // its files may still have some
+		tx.Protocol = c.staging.snap.Protocol()
 	}
 	for _, a := range main.snap.Files() {
 		tx.remove(a, true)

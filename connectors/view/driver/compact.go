@@ -67,7 +67,7 @@ func (t *target) merges(x *fileIndex, fileBytes int64) (all []merge) {
 	}
 	tiers := map[tier][]*dataFile{}
 	for _, f := range x.files {
-		if f.stale() {
+		if f.stale() || f.live < f.rows && !t.usesVectors() {
 			all = append(all, mergeOf(f))
 		} else if !large(f.live, f.liveBytes(), 4) {
 			at := tier{f.add.PartitionKey(), (bits.Len64(uint64(f.live/tierRows)) + 2) / 3}
@@ -130,7 +130,7 @@ func (c *committer) compact(ctx context.Context) (time.Duration, error) {
 	return 0, err
 }
 
-// planCompaction returns nil if nothing is worth merging, or if no commit of this attempt has loaded the index.
+// planCompaction returns nil if there is nothing to do, or if no commit of this attempt has loaded the index.
 func (c *committer) planCompaction() (*compaction, error) {
 	c.lock()
 	defer c.unlock()
@@ -154,7 +154,7 @@ func (c *committer) planCompaction() (*compaction, error) {
 		}
 		p.merges, bytes = append(p.merges, m), bytes+m.bytes
 	}
-	if len(p.merges) == 0 {
+	if len(p.merges) == 0 && !c.dropsVectors(l) {
 		return nil, nil
 	}
 	return p, nil
@@ -197,7 +197,9 @@ func (c *committer) commitCompaction(ctx context.Context, p *compaction) error {
 		x.add(m.result)
 		results, copied = append(results, m.result), copied+m.rows
 	}
-	if len(results) == 0 {
+	if valid && c.dropsVectors(l) && !x.hasVectors() {
+		tx.Protocol = withoutVectors(l.snap.Protocol())
+	} else if len(results) == 0 {
 		return nil
 	}
 	tx.Metrics = map[string]string{

@@ -166,9 +166,6 @@ func (t *target) tableOptions() deltalake.TableOptions {
 	return o
 }
 
-// usesVectors reports whether rows are retracted with deletion vectors. Otherwise their files are rewritten.
-func (t *target) usesVectors() bool { return t.Retracts && t.Properties[vectorsProperty] != "false" }
-
 // creation describes the table.
 func (t *target) creation() deltalake.CreateOptions {
 	properties := map[string]string{retentionProperty: defaultRetention, "delta.feature.domainMetadata": "supported"}
