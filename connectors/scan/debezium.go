@@ -3,6 +3,7 @@ package scan
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -56,6 +57,9 @@ func (d *decoder[T]) truncation(to *column.Batch) error {
 	switch s := d.scan; {
 	case s.Positions:
 		return d.part(allColumns, true).json.Read([]byte("{}"), to)
+	case s.Events:
+		return errors.New("the table was truncated or is copied again, and no change names the rows that it lost: " +
+			"skip this record to keep them, or start from scratch with weir run --fresh")
 	case s.readsEvents():
 		return errors.New(cause + "give the table a PRIMARY KEY and the format's option 'apply-truncates' = 'true'")
 	case s.Input.Debezium:
@@ -75,12 +79,18 @@ func (d *decoder[T]) readEvent(rec *T, i int, out *decoded) error {
 	switch {
 	case err != nil:
 	case e.Truncates:
-		out.changes, err = append(out.changes, change{i, dataflow.Delete}), d.truncation(out.batch)
+		out.changes, err = append(out.changes, change{i, dataflow.Delete, nil}), d.truncation(out.batch)
+	case d.scan.Events:
+		changes = append(changes, e.Newest())
 	default:
 		changes, err = e.AppendChanges(changes, d.scan.ByKey)
 	}
+	var source []byte
+	if err == nil && d.scan.ByKey && slices.ContainsFunc(d.scan.Input.Metadata, readsSource) {
+		source = slices.Clone(e.Source())
+	}
 	for k := 0; k < len(changes) && err == nil; k++ {
-		out.changes, err = append(out.changes, change{i, changes[k].Kind}), d.readChange(changes[k], out.batch)
+		out.changes, err = append(out.changes, change{i, changes[k].Kind, source}), d.readChange(changes[k], out.batch)
 	}
 	if err != nil {
 		truncate(out.batch, before)
@@ -89,6 +99,10 @@ func (d *decoder[T]) readEvent(rec *T, i int, out *decoded) error {
 		out.addPositions(r, e.Source(), e.Truncates)
 	}
 	return err
+}
+
+func readsSource(m spec.MetadataColumn) bool {
+	return m.Name == spec.CommitTime || m.Name == spec.ChangeSource
 }
 
 func (d *decoder[T]) parseEvent(rec *T) (e debezium.Event, err error) {

@@ -47,6 +47,17 @@ type decoded struct {
 type change struct {
 	record int
 	kind   dataflow.ChangeKind
+	source []byte // as in spec.ChangeSourceHeader; nil unless metadata needs it
+}
+
+// describe returns the record r in scratch, with what only its decoded event says.
+func (c change) describe(r, scratch *spec.Record) *spec.Record {
+	*scratch = *r
+	scratch.Change = c.kind
+	if c.source != nil {
+		scratch.Headers = append(slices.Clip(r.Headers), spec.Header{Key: spec.ChangeSourceHeader, Value: c.source})
+	}
+	return scratch
 }
 
 // records returns how many records were decoded.
@@ -98,8 +109,12 @@ func (f form[T]) convert(s *Scan, records []T) (decoded, error) {
 			continue
 		}
 		v := column.NewVector(s.Schema.Fields[at].Type)
-		for _, i := range d.accepted() {
-			m.Append(v, f.describe(&records[i], &scratch))
+		for row, i := range d.accepted() {
+			r := f.describe(&records[i], &scratch)
+			if d.changes != nil {
+				r = d.changes[row].describe(r, &scratch)
+			}
+			m.Append(v, r)
 		}
 		d.batch.Columns[at] = v
 	}
@@ -207,7 +222,7 @@ func letterForm[T any](s *Scan, letter Letter[T]) form[T] {
 	}
 	f.describe = func(l *T, scratch *spec.Record) *spec.Record {
 		_, from := letter(l)
-		*scratch = spec.Record{Split: from.Split, Offset: from.Offset}
+		*scratch = spec.Record{Split: from.Split, Offset: from.Offset, Change: f.kind.of(l)}
 		if address, tick, ok := CutTick(from.Split); ok && s.Input.Source.Ticks {
 			scratch.Split, scratch.Time = address, tick.UnixMicro()
 		}

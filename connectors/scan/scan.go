@@ -45,6 +45,8 @@ type Scan struct {
 	// ByKey says that the events of the Format record.Debezium apply by key, so that an update needs no old row. Their
 	// rows always have change kinds.
 	ByKey bool
+	// Events, with Changes or ByKey, makes an insert of each change, and leaves out the old row of an update.
+	Events bool
 	// Positions appends PositionField to the rows of Debezium's events. A truncation is then a delete without values.
 	Positions bool
 	// Envelopes gives rows the key and the headers of their records.
@@ -139,7 +141,7 @@ func (s *Scan) avroMetadata() (names []string) {
 		names = append(names, m.Name)
 	}
 	if s.Positions {
-		names = append(names, "change_source")
+		names = append(names, spec.ChangeSource)
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -223,6 +225,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 				}
 			}
 			for row, i := range d.accepted() {
+				if s.Events && f.kind.of(&records[first+i]) == dataflow.UpdateBefore {
+					continue
+				}
 				out.For(first + i)
 				if s.Time != nil && s.Time.Missing != nil && out.Time().Equal(NoTime) {
 					if err := s.Reject(out, f.text(&records[first+i]), at(origins, first+i), s.Time.Missing); err != nil {
@@ -235,6 +240,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 					kind = d.changes[row].kind
 				} else if kind == spec.Truncate {
 					kind = dataflow.Delete
+				}
+				if s.Events {
+					kind = dataflow.Insert
 				}
 				out.Emit(record.Row{
 					Batch: d.batch, At: int32(row), Change: kind, Excluded: tombstones && kind == dataflow.Delete,

@@ -18,8 +18,11 @@ import (
 func (b *builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	reader := b.reader(in, s.Columns, s.Optional)
 	reader.Changes, reader.Format, reader.KeyFormat = s.Changes || s.Retracts || s.Follow == plan.FollowChanges, s.Format, s.KeyFormat
+	if s.Events {
+		reader.Changes, reader.Events = true, true
+	}
 	if s.readsEvents() { // the driver's tombstones are not changes
-		reader.Changes, reader.ByKey = false, s.Changes
+		reader.Changes, reader.ByKey = false, s.Changes || s.Events
 	}
 	reader.Zone = s.Zone
 	reader.Positions = b.appliesTruncates(s)
@@ -35,7 +38,7 @@ func (s source) timeRule() (*scan.EventTime, error) {
 	rule := &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead}
 	value := t.Value
 	if value == nil {
-		if !s.isMetadata(t.Field) && !s.readsEvents() {
+		if !s.isMetadata(t.Field) && !s.readsEvents() && !s.Events {
 			return rule, nil
 		}
 		value = plan.Col(t.Field)

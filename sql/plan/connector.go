@@ -51,6 +51,10 @@ type Scan struct {
 	TruncateKey []string `plan:"TruncateKey"`
 
 	Follow Follow `plan:"Follow"` // for a source with spec.Source.Versioned; it excludes Changes
+
+	// Events makes an insert of each change that is captured from a database, with the new row of an update. It excludes
+	// Changes and Retracts.
+	Events bool `plan:"Events"`
 }
 
 // Follow says how a Scan reads a table that has versions. It reads only its Columns, and no checkpoint has a part of a

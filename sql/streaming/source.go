@@ -20,7 +20,7 @@ import (
 // A reading is one way in which a query reads a table. Queries that read it in the same way share one scan.
 type reading struct {
 	hints   []*syntax.Option
-	appends bool // a table with versions is expected to get only appends
+	appends bool // a table with versions is expected to get only appends, or changes are read as events
 	time    *watermark
 }
 
@@ -73,6 +73,9 @@ func (c *compiler) read(t *table, name *syntax.TableName) *relation {
 		how.time = c.delay(t, w)
 	}
 	how.appends = name.Stream && t.connector == "delta" && !t.appendsOnly()
+	if name.Stream && t.Key != nil && t.metadataColumn(spec.Operation) != nil {
+		how.appends = true
+	}
 	s := c.scan(t, how)
 	rows := relationOf(s.rows)
 	rows.onRead = func() {
@@ -139,8 +142,11 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		}
 		op.Datasets = append(op.Datasets, d.Name)
 	}
-	c.chooseChanges(t, how, input, &op)
-	c.keyChangelog(t, e, &op)
+	c.chooseEvents(t, how, input, &op)
+	if !op.Events {
+		c.chooseChanges(t, how, input, &op)
+		c.keyChangelog(t, e, &op)
+	}
 	if how.time != nil {
 		c.eventTime(t, how.time, stored, &op)
 		op.Time.Idle, op.Time.FollowClock, op.Time.MaxAhead = e.clock.idle, e.clock.follow, e.clock.maxAhead
@@ -184,7 +190,10 @@ func (t *table) projection(w *watermark, stored plan.Project, scan plan.Scan) (p
 }
 
 // metadataNames has Weir's names for those of Flink's.
-var metadataNames = map[string]string{"file.path": "file"}
+var metadataNames = map[string]string{
+	"file.path": "file",
+	"op_ts":     spec.CommitTime, "source.timestamp": spec.CommitTime, "value.source.timestamp": spec.CommitTime,
+}
 
 func metadataKey(def *syntax.ColumnDef) string {
 	if def.Metadata.Key != nil {

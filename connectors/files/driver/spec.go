@@ -30,10 +30,10 @@ func Spec(stores objstore.Openers) spec.Spec {
 			Driver: Source{Stores: stores}, Declare: declareSource,
 			Bounded: true, Replayable: true, Columnar: true, Decodes: true, Records: true,
 			Preview: &spec.Preview{Doc: "the first records of the files", Adapt: adaptForPreview},
-			Metadata: []spec.Metadata{
+			Metadata: append([]spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
 				spec.OffsetMetadata("line", "The line in the file, or the row in a Parquet file, counted from 1."),
-			},
+			}, spec.DebeziumMetadata()...),
 		},
 		Sink: &spec.Sink{
 			Endpoint: spec.Endpoint{

@@ -40,15 +40,16 @@ type Feed struct {
 	// Durable is told the place of each complete checkpoint; nil: nobody cares.
 	Durable func(place json.RawMessage)
 
-	env    spi.Env
-	gen    spi.SourceRunner
-	split  string
-	json   spi.Codec // of records; nil: rows bring their columns
-	shape  located.Shape
-	number int64 // of the last row of where
-	where  string
-	text   []byte
-	arena  spi.Arena
+	env     spi.Env
+	gen     spi.SourceRunner
+	split   string
+	json    spi.Codec // of records; nil: rows bring their columns
+	shape   located.Shape
+	number  int64 // of the last row of where
+	where   string
+	text    []byte
+	arena   spi.Arena
+	commits commitCounter
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -131,6 +132,7 @@ func (f *Feed) Put(p Piece) error {
 			for i, kind := range p.Kinds {
 				records[i].Change = kind
 			}
+			f.commits.addHeaders(records, p.Rows)
 		}
 		q.bytes = p.Rows.Bytes()
 	}

@@ -18,7 +18,8 @@ func Spec(driver spi.SourceDriver, doc, guarantee string, own []spec.Option) *sp
 			ExactlyOnce: true, Guarantee: guarantee,
 		},
 		Driver: driver, Declare: declare, Bounded: true, Replayable: true, Deletes: true, RecordTime: true, Records: true,
-		Preview: &spec.Preview{Doc: "the first rows of a plain SELECT", Adapt: adaptForPreview},
+		Metadata: metadata,
+		Preview:  &spec.Preview{Doc: "the first rows of a plain SELECT", Adapt: adaptForPreview},
 	}
 }
 
@@ -70,6 +71,10 @@ func declare(in *spec.Input) {
 	}
 	if in.Deletes = in.Captured != nil; in.Deletes {
 		in.ChangeFields, in.Identity = []string{KindColumn, VersionColumn, TimeColumn, TableColumn}, []string{TableColumn}
+	}
+	for range v.Entries(spec.MetadataOption) {
+		in.NoMirror = &spec.Fault{Option: spec.MetadataOption,
+			Text: "a mirror has only the columns of its database: leave metadata out, or add steps"}
 	}
 	if v.Text("start") == "now" {
 		in.NoMirror = &spec.Fault{Option: "start", Text: "a table that is kept needs the rows that there are: leave start out, or add steps"}

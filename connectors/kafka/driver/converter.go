@@ -41,9 +41,10 @@ func newConverter(cfg *sourceConfig, env spi.Env) (c *converter, err error) {
 		return nil, nil
 	}
 	c = &converter{
-		keepsAvro:   env.Elem == spec.RecordType,
-		wantsJSON:   spec.HasHook(env, spec.MetadataHook+"value"),
-		wantsSource: spec.HasHook(env, spec.MetadataHook+"change_source"),
+		keepsAvro: env.Elem == spec.RecordType,
+		wantsJSON: spec.HasHook(env, spec.MetadataHook+"value"),
+		wantsSource: spec.HasHook(env, spec.MetadataHook+spec.ChangeSource) ||
+			spec.HasHook(env, spec.MetadataHook+spec.CommitTime),
 	}
 	if f.debezium {
 		c.changes = new(debezium.Decoder)

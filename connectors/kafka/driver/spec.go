@@ -168,7 +168,7 @@ func declareEnvelope(in *spec.Input) {
 	}
 }
 
-var metadata = []spec.Metadata{
+var metadata = append([]spec.Metadata{
 	{Name: "key", Type: column.Of(column.KindString), Doc: "The key of the record, as text.", Append: appendKey},
 	{Name: "key_bytes", Type: column.Of(column.KindBinary), Doc: "The key of the record, as bytes.", Append: appendKey},
 	{Name: "headers", Type: column.VariantType(), Doc: "The headers, as an object of texts. Of equal names the last one counts.", Append: appendHeaders},
@@ -197,8 +197,9 @@ var metadata = []spec.Metadata{
 			to.AppendNull()
 		}
 	}},
-	headerMetadata("change_source", spec.ChangeSourceHeader, "With `envelope`: the event's `source` as JSON, which names the table and the log position."),
-}
+	headerMetadata(spec.ChangeSource, spec.ChangeSourceHeader,
+		"With `envelope`: the event's `source` as JSON, which names the table and the log position."),
+}, spec.DebeziumMetadata()...)
 
 func headerMetadata(name, header, doc string) spec.Metadata {
 	return spec.Metadata{Name: name, Type: column.Of(column.KindString), Doc: doc, Append: func(to *column.Vector, r *spec.Record) {
