@@ -52,6 +52,11 @@ var situations = []situation{
 		lines: []string{"a 9 1", "b 5 1", "c 5 1", "d 5 1", "e 5 1", "f 1 1"}, columns: "k, n, r", rows: []string{"'e', 5, 2", "'b', 5, 3", "'a', 9, 1"}, wrong: "'f', 5, 2", allowed: "ties"},
 	{name: "ties of a limit", script: "CREATE MATERIALIZED VIEW v AS SELECT k FROM t ORDER BY n LIMIT 2",
 		lines: []string{"a 1 1", "b 2 1", "c 2 1", "d 2 1", "e 3 1"}, columns: "k", rows: []string{"'c'", "'a'"}, wrong: "'e'", allowed: "ties"},
+	{name: "a dimension", script: `CREATE STREAMING TABLE v (CONSTRAINT small EXPECT (n < 9) ON VIOLATION DROP ROW);
+			AUTO CDC INTO v FROM STREAM t KEYS (k) APPLY AS DELETE WHEN n = 0 SEQUENCE BY second(ts) COLUMNS k, n
+			STORED AS SCD TYPE 2`,
+		lines: []string{"a 0 7", "a 1 1", "a 9 2", "a 2 4"}, columns: "k, n, __START_AT, __END_AT",
+		rows: []string{"'a', 1, 1, 4", "'a', 2, 4, 7"}, wrong: "'a', 1, 1, 2"},
 	{name: "rows that wait", script: `CREATE MATERIALIZED VIEW v AS SELECT k FROM t WHERE n = 0 AND NOT EXISTS
 			(SELECT 1 FROM t p WHERE p.n = 1 AND p.k = t.k AND p.ts BETWEEN t.ts AND t.ts + INTERVAL '10' SECOND)`,
 		lines: []string{"a 0 1", "b 0 2", "b 1 3", "c 0 25", "d 0 30"}, watermark: 30, columns: "k", rows: []string{"'a'"}, wrong: "'b'", allowed: "wait for the watermark"},

@@ -47,7 +47,14 @@ func TestTotalsOfChangingTable(t *testing.T) {
 	request, err := b.request(`
 		CREATE TABLE orders (id INT PRIMARY KEY NOT ENFORCED, city STRING, n INT) WITH ('connector' = 'postgres', 'table' = 'orders', 'slot' = '`+database+`');
 		CREATE TABLE totals (city STRING PRIMARY KEY NOT ENFORCED, total BIGINT) WITH ('connector' = 'postgres', 'table' = 'totals');
-		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city`, false)
+		INSERT INTO totals SELECT city, sum(n) FROM orders GROUP BY city;
+
+		CREATE TABLE changes (id INT, n INT, operation STRING METADATA, commit_time TIMESTAMP METADATA,
+			log_position STRING METADATA) WITH ('connector' = 'postgres', 'table' = 'orders', 'slot' = '`+database+`_2');
+		CREATE STREAMING TABLE versions FLOW AUTO CDC FROM changes KEYS (id) APPLY AS DELETE WHEN operation = 'delete'
+			SEQUENCE BY named_struct('ts', commit_time, 'place', log_position) COLUMNS id, n STORED AS SCD TYPE 2;
+		INSERT INTO totals SELECT IF(__END_AT IS NULL, 'open', 'past'), sum(n) FROM versions
+			GROUP BY IF(__END_AT IS NULL, 'open', 'past')`, false)
 	rig.Check(t, err)
 	b.cluster.Submit(request)
 	await := func(want ...string) {
@@ -63,7 +70,9 @@ func TestTotalsOfChangingTable(t *testing.T) {
 			return nil
 		})
 	}
-	await("a3", "b4")
+	await("a3", "b4", "open7")
 	exec(db, "DELETE FROM orders WHERE id = 3; UPDATE orders SET id = 7, city = 'c' WHERE id = 1; UPDATE orders SET n = 8 WHERE id = 2")
-	await("a8", "c1")
+	await("a8", "c1", "open9", "past7")
+	exec(db, "DELETE FROM orders WHERE id = 2; INSERT INTO orders VALUES (2, 'a', 16)") // in one transaction
+	await("a16", "c1", "open17", "past15")
 }
