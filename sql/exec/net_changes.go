@@ -22,10 +22,8 @@ import (
 // changesAsRead reports whether each change of a node is that of a record in a source, and no intermediate result.
 func changesAsRead(n *plan.Node) bool {
 	switch n.Op.(type) {
-	case plan.Scan:
-		return true
-	case plan.Project, plan.Filter, plan.Expect, plan.Normalize:
-		return changesAsRead(n.Inputs[0])
+	case plan.Scan, plan.Normalize, plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Explode:
+		return !slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !changesAsRead(in) })
 	}
 	return false
 }
@@ -43,7 +41,8 @@ func (b *builder) nets(n *plan.Node) bool {
 			return slices.Contains(reader.Inputs, n) && b.writesExactlyOnce(reader)
 		})
 	case plan.Write:
-		return op.Format != nil && op.Format.Name == record.Debezium && !changesAsRead(n.Inputs[0]) && b.writesExactlyOnce(n)
+		logsChanges := op.Format != nil && op.Format.Name == record.Debezium
+		return logsChanges && !changesAsRead(n.Inputs[0]) && b.writesExactlyOnce(n)
 	}
 	return false
 }

@@ -36,7 +36,8 @@ func (b *builder) sessionRows(n *plan.Node, op plan.Windows, rows Rows) (Rows, e
 		return rows, err
 	}
 	s := &sessioning{
-		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time), gap: w.Gap.Microseconds(), lag: w.Lag(in).Microseconds(),
+		layout: column.NewLayout(in.Schema), time: in.Schema.Index(w.Time),
+		gap: w.Gap.Microseconds(), lag: w.Lag(in).Microseconds(),
 		closes: op.Closes(in), changes: n.Mode == plan.Retract, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl,
 	}
 	if in.TimeOf(w.Time) == plan.ProcessingTime {

@@ -95,7 +95,7 @@ func (b *Behavior) node(n *plan.Node) {
 	case plan.TopN:
 		b.window(n, op.Window)
 	case plan.WindowJoin:
-		b.closing(op.Open, op.Lag(n.Inputs[0], n.Inputs[1]))
+		b.closing(op.Open, op.Lag(n.Inputs[0], n.Inputs[1])-op.Lateness)
 	case plan.IntervalJoin:
 		b.intervalJoin(n, op)
 	case plan.TemporalJoin:
@@ -122,7 +122,8 @@ func (b *Behavior) window(n *plan.Node, w *plan.Window) {
 	if !w.Assigned {
 		b.lengths(n, w)
 	}
-	b.closing(w.Open, n.Inputs[0].TimeAttribute(w.Time).Lag)
+	t := n.Inputs[0].TimeAttribute(w.Time)
+	b.closing(w.Open, t.Lag-min(t.Lateness, w.Lateness)) // a result appears before its lateness has passed
 }
 
 func (b *Behavior) closing(open bool, lag time.Duration) {
