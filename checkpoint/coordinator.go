@@ -222,14 +222,14 @@ func (c *Coordinator) open(now time.Time) []Effect {
 		c.requests = c.requests[1:]
 	case now.Before(c.due(now)):
 		return nil
-	case !c.pace.early && c.maySkip(now):
+	case !c.pace.early && !c.pace.round && c.maySkip(now):
 		return c.probe(now)
 	default:
 		r, asked = request{kind: Periodic}, c.scheduled(now)
 	}
 	c.idle.mustTake()
 	r.before, c.last = c.last, asked
-	c.opening = &r
+	c.opening, c.pace.round = &r, false
 	return []Effect{OpenEpoch{Attempt: c.attempt, Kind: r.kind}}
 }
 
@@ -373,6 +373,9 @@ func (c *Coordinator) opened(now time.Time, ev Opened) []Effect {
 	}
 	c.pending, c.newest = p, ev.Epoch
 	c.pace.opened(c.last, r.kind, c.opts.Interval)
+	if c.pace.round { // it came after the targets of this epoch were chosen
+		c.pace.hurry(now, c.opts.Interval)
+	}
 	c.stats = append(c.stats, Stat{Epoch: ev.Epoch, Kind: r.kind, Status: "in_progress", Started: now})
 	if len(c.stats) > keepStats {
 		c.stats = slices.Delete(c.stats, 0, len(c.stats)-keepStats)

@@ -7,7 +7,11 @@ import (
 
 // InputRead says that the job has read a commit of a table. The next periodic checkpoint is then taken at once, if the
 // job can afford it. Later ones may be late by Slack each, until the average is one for each interval again.
-type InputRead struct{ Slack time.Duration }
+type InputRead struct {
+	Slack time.Duration
+	// Round says that sources wait for the targets of the next epoch. A probe would find them unchanged.
+	Round bool
+}
 
 func (InputRead) event() {}
 
@@ -22,22 +26,32 @@ type pacer struct {
 	slack   time.Duration // of the last InputRead, so a job without one is never late
 	refused bool
 	early   bool // a checkpoint is due now
+	round   bool // the next one must not be skipped
 }
 
 func maxDebt(interval time.Duration) time.Duration { return interval + interval/2 }
 
 func (c *Coordinator) inputRead(now time.Time, ev InputRead) []Effect {
 	p, every := &c.pace, c.opts.Interval
+	if ev.Round {
+		p.round, p.slack = true, ev.Slack
+	}
 	if every < 0 || c.opening != nil { // the barrier of that epoch is yet to come
 		return nil
 	}
+	p.slack = ev.Slack
+	p.hurry(now, every)
+	return c.open(now)
+}
+
+// hurry makes a checkpoint due now, if the debt allows it.
+func (p *pacer) hurry(now time.Time, every time.Duration) {
 	limit := maxDebt(every)
 	if p.refused {
 		limit = every
 	}
-	p.slack, p.refused = ev.Slack, p.paid.Sub(now) > limit
-	p.early = !p.refused
-	return c.open(now)
+	p.refused = p.paid.Sub(now) > limit
+	p.early = !p.refused && every > 0
 }
 
 // opened notes an epoch. Those that users ask for are free.
@@ -52,6 +66,9 @@ func (p *pacer) opened(at time.Time, kind Kind, every time.Duration) {
 func (p *pacer) postpone(due time.Time) time.Time {
 	return due.Add(min(max(0, p.paid.Sub(due)), p.slack))
 }
+
+// Retries reports whether the last checkpoint of the attempt was aborted.
+func (c *Coordinator) Retries() bool { return c.failures > 0 }
 
 // CommittedAsOf returns the last time up to which all that the job has read is known to be committed, or zero.
 func (c *Coordinator) CommittedAsOf() time.Time {

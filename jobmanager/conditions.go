@@ -226,6 +226,10 @@ func (v *view) conditions(g *dataflow.Graph, running bool, now time.Time) (all [
 			add(Behind, h.behind, 0, h.lag, " is far behind its input")
 		}
 	}
+	return sortConditions(all)
+}
+
+func sortConditions(all []Condition) []Condition {
 	kinds := ConditionKinds()
 	slices.SortStableFunc(all, func(a, b Condition) int {
 		return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind)
@@ -272,10 +276,10 @@ func (r *rejections) add(kind dataflow.OpKind, f flow, committed bool) bool {
 type backlog struct {
 	lag, read   int64
 	some, large onset
-	samples     []progress // one a second, back to longWindow
+	samples     []readSample // one a second, back to longWindow
 }
 
-type progress struct {
+type readSample struct {
 	at   time.Time
 	read int64
 }
@@ -286,14 +290,14 @@ func (b *backlog) add(lag, read int64, now time.Time) bool {
 	b.lag = lag
 	b.some.set(lag > 0, now)
 	b.large.set(lag >= largeLag, now)
-	b.samples = slices.DeleteFunc(b.samples, func(p progress) bool { return now.Sub(p.at) > longWindow })
+	b.samples = slices.DeleteFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) > longWindow })
 	if n := len(b.samples); n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
-		b.samples = append(b.samples, progress{now, b.read})
+		b.samples = append(b.samples, readSample{now, b.read})
 	}
 	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.some, longWindow, now)
 }
 
 func (b *backlog) exceeds(since onset, window time.Duration, now time.Time) bool {
-	first := slices.IndexFunc(b.samples, func(p progress) bool { return now.Sub(p.at) <= window })
+	first := slices.IndexFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) <= window })
 	return since.lasted(window, now) && b.lag > b.read-b.samples[first].read
 }

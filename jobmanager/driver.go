@@ -43,6 +43,7 @@ type driver struct {
 	lastID   int
 	view     *view
 	entry    boardEntry
+	rounds   roundsEntry
 	sweeping atomic.Bool
 	stopCopy context.CancelFunc
 }
@@ -69,12 +70,14 @@ func newDriver(m *Manager, j *fsm.Job) *driver {
 			ViewClock: m.opts.ViewClock},
 			m.opts.Clock.Now(), j, m.machine.pipeline(j.Pipeline))}
 	d.ctx, d.cancel = context.WithCancel(d.counting(context.Background()))
+	d.rounds = roundsEntry{diamonds: &m.diamonds, d: d}
 	d.entry = boardEntry{d: d, read: map[dataflow.OperatorID]int64{}}
 	return d
 }
 
 func (d *driver) run() {
 	defer close(d.done)
+	defer d.rounds.follow(nil, nil)
 	defer func() { d.entry.follow(nil, d.m.opts.Clock.Now()) }()
 	beside := make(chan struct{}, 2)
 	for _, q := range []*queue.Queue[func()]{d.entries, d.objects} {
@@ -133,6 +136,9 @@ func mayMoveSubtasks(ev any) bool {
 
 // step lets the job take one event, and begins what it wants done.
 func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool }) {
+	if d.rounds.outdated(ev) {
+		return
+	}
 	now, attempt := d.m.opts.Clock.Now(), d.Attempt()
 	if msg, ok := ev.(job.Message); ok && msg.Target().Attempt == attempt {
 		d.view.message(msg.Message, now)
@@ -150,7 +156,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 	if done, ok := ev.(job.Done); ok && done.Job != nil && done.Job.Phase == fsm.Running {
 		d.view.runs(done.Job.Attempt, now)
 	}
-	for _, e := range d.Step(now, ev) {
+	for _, e := range d.rounds.follow(ev, d.Step(now, ev)) {
 		switch e := e.(type) {
 		case job.Wake:
 			tick.Reset(e.At.Sub(now))

@@ -57,6 +57,8 @@ type Options struct {
 	Release func(context.Context, *fsm.Job)
 	// Runtime lets users skip and replay records; nil: they cannot.
 	Runtime Runtime
+	// Views lets the jobs of a diamond checkpoint in rounds; nil: they do not.
+	Views Views
 	// Loads returns what nodes are said to have as job.Node.Load, by address; nil: nobody says.
 	Loads func() map[string]float64
 	// Level returns the newest version whose entries all job managers know; nil: there is one.
@@ -82,6 +84,7 @@ type Manager struct {
 	members  atomic.Pointer[[]job.Node] // nil: Options.Slots
 	journals *journal.Cluster
 	board    board
+	diamonds diamonds
 	drains   sync.Mutex // held by who changes which of them are drained
 
 	mu struct {
@@ -167,6 +170,7 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.journals = m.newJournals()
 	m.board.Board = chain.NewBoard()
+	m.diamonds.m, m.diamonds.running = m, map[dataflow.JobID]*driver{}
 	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*view{}
 	return m, nil
 }

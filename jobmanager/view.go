@@ -303,6 +303,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if v == nil {
 		return i
 	}
+	held, notes := m.diamonds.status(j)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	at, halted := m.opts.Clock.Now(), v.mending
@@ -315,6 +316,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Bypassed = maps.Clone(v.bypassed)
 	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
+	i.Conditions, i.Notes = sortConditions(append(i.Conditions, held...)), append(i.Notes, notes...)
 	i.Scaling = v.scaling
 	now, before := v.merged(at)
 	if v.stalled != 0 && halted == "" {

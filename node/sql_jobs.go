@@ -146,15 +146,15 @@ func (j sqlJobs) succeed(
 }
 
 // sameTable reports whether two names, paths or URLs mean the same table.
-func (c *Cluster) sameTable(a, b string) bool {
-	placeOf := func(table string) string {
-		at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
-		if folders := c.lakeRoot().inLake(table); len(folders) > 0 {
-			at = strings.ToLower(filepath.Join(folders...))
-		}
-		return at
+func (c *Cluster) sameTable(a, b string) bool { return c.tablePlace(a) == c.tablePlace(b) }
+
+// tablePlace returns a text that is equal for all names and paths of a table.
+func (c *Cluster) tablePlace(table string) string {
+	at, _ := driver.Locate(view.WithoutQuery(table), c.opts.Lake) // its connector reports a path that is wrong
+	if folders := c.lakeRoot().inLake(table); len(folders) > 0 {
+		at = strings.ToLower(filepath.Join(folders...))
 	}
-	return placeOf(a) == placeOf(b)
+	return at
 }
 
 // appendReaders returns the sources of live jobs that cannot read on when the rows of some tables are replaced.

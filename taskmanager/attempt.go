@@ -84,6 +84,7 @@ func newAttempt(m *Manager, d control.Deploy) *attempt {
 	a.topology = subtask.NewTopology(&d.Plan)
 	a.ctx, a.cancel = context.WithCancel(objstore.WithCounter(context.Background(), &a.requests))
 	a.tables = m.tables.NewClient()
+	a.tables.SetTargets(0, d.Targets)
 	a.openAccount()
 	a.up, a.regions.as, a.regions.here = newUploader(a), map[dataflow.SubtaskID]dataflow.Attempt{}, d.Subtasks
 	return a
@@ -335,7 +336,10 @@ func (a *attempt) tidy(said control.Message) {
 
 // order passes a message of the job manager on to the subtasks.
 func (a *attempt) order(m control.Message) {
-	if _, ok := m.(control.Drain); ok {
+	if d, ok := m.(control.Drain); ok {
+		if d.Targets != nil { // or else those of the deployment hold
+			a.tables.SetTargets(d.Epoch, d.Targets)
+		}
 		a.drain.start()
 		return
 	}
@@ -344,6 +348,7 @@ func (a *attempt) order(m control.Message) {
 		return
 	}
 	if t, ok := m.(control.Trigger); ok {
+		a.tables.SetTargets(t.Epoch, t.Targets)
 		for _, st := range a.states.all() {
 			st.Hold(t.Followed)
 		}

@@ -22,6 +22,14 @@ const (
 	keyProperty         = "weir.view.key"
 )
 
+// ConsistencyProperty is the table property by which a view opts out of rounds. It is "strong" or "eventual".
+const ConsistencyProperty = "weir.consistency"
+
+// Eventual reports whether a view with some properties may mix versions of a table that reaches it on several paths.
+func Eventual(properties map[string]string) bool {
+	return properties[ConsistencyProperty] == "eventual"
+}
+
 // Info describes a materialized view.
 type Info struct {
 	Owner       string   // the name of the job that maintains it

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // Message is a control message.
@@ -144,6 +145,8 @@ type (
 		Periodic bool `json:"periodic,omitempty"`
 		// Clock is the dataflow.Clock, in microseconds, of subtasks that restore none.
 		Clock int64 `json:"clock_us,omitempty"`
+		// Targets names the sources that wait for a Trigger, since version Rounds.
+		Targets progress.Targets `json:"targets,omitempty"`
 	}
 	// Cut brings a part of the epoch of a Last Trigger, from the attempt that ends to the job manager
 	// and from there to every node of the one with a head start. Files may be on the disk of
@@ -186,6 +189,8 @@ type (
 		Since    dataflow.Epoch `json:"since,omitempty"`    // it holds this checkpoint, whose files a Cut may leave out
 		Flush    uint8          `json:"flush,omitempty"`    // an spi.Flush
 		Clock    dataflow.Clock `json:"clock,omitzero"`
+		// Targets are the versions up to which governed sources read before their barrier, since version Rounds.
+		Targets progress.Targets `json:"targets,omitempty"`
 	}
 	// Abort gives an epoch up.
 	Abort struct {
@@ -210,8 +215,13 @@ type (
 		To
 		Epoch dataflow.Epoch `json:"epoch"`
 	}
-	// Drain ends all sources as if their input had ended.
-	Drain struct{ To }
+	// Drain ends all sources as if their input had ended. It repeats the Targets of the newest Epoch, whose
+	// Trigger may have reached only some nodes.
+	Drain struct {
+		To
+		Epoch   dataflow.Epoch   `json:"epoch,omitempty"`
+		Targets progress.Targets `json:"targets,omitempty"`
+	}
 	// Cancel stops an attempt at once; nothing more is prepared or committed.
 	Cancel struct {
 		To

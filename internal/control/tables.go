@@ -50,7 +50,12 @@ type TableRead struct {
 
 	Timed  bool   `json:"timed,omitempty"`  // since version Rounds: it follows watermarks, and wants Notice.Progress
 	Digest uint64 `json:"digest,omitempty"` // of the reports that it has
+
+	Gate progress.Gate `json:"gate,omitzero"` // since version Rounds
 }
+
+// Governed reports whether the reader moves only with checkpoints.
+func (r TableRead) Governed() bool { return r.Gate != progress.Gate{} }
 
 // A TableWrite is the newest version of a table that a sink knows of.
 type TableWrite struct {

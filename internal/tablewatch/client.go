@@ -31,6 +31,9 @@ type Client struct {
 	followers []*Follower
 	lastID    int
 	writes    []*write
+
+	targets   progress.Targets
+	targetsOf dataflow.Epoch
 }
 
 type write struct {

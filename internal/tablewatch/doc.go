@@ -4,7 +4,8 @@
 // the job manager announces a version or a poll finds one. All followers of a table share their polls. The package
 // knows a table only by a key and a function that polls it.
 //
-// A version is only a hint: the reader finds out from the table what is there.
+// A version is only a hint: the reader finds out from the table what is there. A target is not: it comes with a
+// checkpoint, and names the version at which a reader in a diamond must stop.
 //
 // Concurrency: one mutex of the Watcher guards everything, and is never held during a request. There are no goroutines.
 // One goroutine at a time may call a Follower's Wait.

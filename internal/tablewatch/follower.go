@@ -3,6 +3,7 @@ package tablewatch
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -60,6 +61,9 @@ type Follower struct {
 	reports    []progress.Report
 	onProgress func()
 
+	target   atomic.Pointer[progress.Target]
+	onTarget func()
+
 	asked, promised int64 // the argument and the result of the last Wait
 }
 
@@ -109,7 +113,7 @@ func (f *Follower) Reached(version int64, rows bool) {
 	if rows {
 		f.read.Changed = version
 	}
-	if version >= f.table.newest {
+	if version >= f.table.newest || f.read.Governed() && version >= f.read.Gate.Limit.Number {
 		f.unsent = true
 		f.client.signal()
 	}

@@ -155,6 +155,10 @@ func (p *Pipeline) takeDue(now time.Time) bool {
 	var done []*reader
 	for _, s := range p.sources {
 		for _, r := range s.readers {
+			if r.Governed() { // rounds make its checkpoints due
+				r.gotRows = false
+				continue
+			}
 			if len(r.unread) > 0 && now.Sub(r.unread[0].added) < patience {
 				return false
 			}
@@ -198,7 +202,11 @@ func (at *part) read(now time.Time, read control.TableRead) {
 		}
 	}
 	origin := r.unread.pop(read.Version)
-	if s != nil && read.Changed > r.Changed {
+	switch {
+	case s == nil || read.Changed <= r.Changed:
+	case read.Governed(): // its rows are in the checkpoint that is being taken
+		s.uncommitted.push(now, earlier(origin, now), 0)
+	default:
 		r.gotRows = true
 		s.readVersion(now, origin)
 	}

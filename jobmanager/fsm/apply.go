@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // ErrStale reports a command of an attempt or term that is over. Its sender must
@@ -89,6 +90,8 @@ type (
 		// Keep is how many jobs that are over are remembered when this one is; 0: all.
 		Keep  int     `json:"keep_jobs,omitempty"`
 		Apart []Apart `json:"apart,omitempty" since:"4"` // of Restarting: all that the job avoids now; none: as before
+		// Spare are jobs that are remembered besides those of Keep, because they are in a diamond.
+		Spare []dataflow.JobID `json:"spare,omitempty" since:"15"`
 	}
 	// NewAttempt starts an attempt; the answer is its number.
 	NewAttempt struct {
@@ -108,6 +111,7 @@ type (
 	OpenEpoch struct {
 		Job     dataflow.JobID   `json:"job"`
 		Attempt dataflow.Attempt `json:"attempt"`
+		Targets progress.Targets `json:"targets,omitempty" since:"15"`
 	}
 	// CompleteEpoch makes an epoch complete, if it is of the newest term and attempt.
 	// It may be applied again.
@@ -408,14 +412,14 @@ func (m *Machine) phase(at int64, c *SetPhase) Result {
 		if p.Job == j.ID {
 			p.Job = ""
 		}
-		m.forgetJobs(c.Keep)
+		m.forgetJobs(c.Keep, c.Spare)
 	}
 	return Result{Job: j.ID, Attempt: j.Attempt}
 }
 
 // forgetJobs forgets those that were over first, but for the newest keep. A pipeline stays,
 // with the numbers that are never used again, unless it has used none.
-func (m *Machine) forgetJobs(keep int) {
+func (m *Machine) forgetJobs(keep int, spare []dataflow.JobID) {
 	var over []*Job
 	for _, id := range slices.Sorted(maps.Keys(m.s.Jobs)) {
 		if j := m.s.Jobs[id]; j.Phase.Terminal() {
@@ -427,6 +431,9 @@ func (m *Machine) forgetJobs(keep int) {
 	}
 	slices.SortStableFunc(over, func(a, b *Job) int { return cmp.Compare(a.Ended, b.Ended) })
 	for _, j := range over[:len(over)-keep] {
+		if slices.Contains(spare, j.ID) {
+			continue
+		}
 		delete(m.s.Jobs, j.ID)
 		p, used := m.s.Pipelines[j.Pipeline], false
 		for _, other := range m.s.Jobs {
@@ -463,7 +470,7 @@ func (m *Machine) attempt(at int64, c *NewAttempt) Result {
 	} else if c.Reserved != p.Attempt {
 		return Result{Err: fmt.Errorf("attempt %d of job %s is not its newest, that is %d: %w", c.Reserved, j.ID, p.Attempt, ErrStale)}
 	}
-	j.Attempt, j.Phase, j.Changed, j.Left = p.Attempt, Initializing, at, nil
+	j.Attempt, j.Phase, j.Changed, j.Left, j.Targets = p.Attempt, Initializing, at, nil, nil
 	if c.Restart {
 		j.Restarts++
 	}

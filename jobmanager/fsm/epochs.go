@@ -18,6 +18,13 @@ func (m *Machine) open(c *OpenEpoch) Result {
 	}
 	p := m.s.Pipelines[j.Pipeline]
 	p.Epoch++
+	targets := maps.Clone(c.Targets)
+	if j.Drain { // some sources may have ended, so the others must not move
+		for source := range targets {
+			targets[source] = j.Targets[source]
+		}
+	}
+	j.Targets = targets
 	return Result{Job: j.ID, Attempt: j.Attempt, Epoch: p.Epoch}
 }
 

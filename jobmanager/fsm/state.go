@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // A Job is one submission.
@@ -56,6 +57,8 @@ type Job struct {
 	Settings map[string]string `json:"settings,omitempty" since:"11"`
 
 	Scaling ScalingMemory `json:"scaling,omitzero" since:"14"`
+	// Targets are those of the attempt's newest epoch, which a new leader must repeat.
+	Targets progress.Targets `json:"targets,omitempty" since:"15"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

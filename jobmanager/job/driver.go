@@ -282,7 +282,7 @@ func (d *Driver) handle(ev Event) {
 		}
 		d.request(ev.Kind, false, func(ref checkpoint.Ref, reason string) { d.reply(ev.ID, ref, errorOf(reason)) })
 	case InputRead:
-		d.inputRead()
+		d.inputRead(ev)
 	case Disowned:
 		d.disowned(ev.Err)
 	case Garbage:
@@ -564,5 +564,6 @@ func (d *Driver) sayCancel() {
 
 func (d *Driver) sayDrain() {
 	d.told = d.now
-	d.tell(func(to control.To) control.Message { return control.Drain{To: to} })
+	drain := control.Drain{Epoch: d.pipe.Epoch, Targets: d.Targets()}
+	d.tell(func(to control.To) control.Message { drain.To = to; return drain })
 }

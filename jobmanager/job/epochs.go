@@ -54,6 +54,7 @@ func (d *Driver) act(e checkpoint.Effect) {
 		}
 		t := d.triggerOf(e)
 		t.Flush = uint8(d.flushOf(e))
+		t.Targets = d.Targets()
 		t.Clock = d.epochClock()
 		d.clock.ordered = t.Clock
 		d.tell(func(to control.To) control.Message { t.To = to; return t })

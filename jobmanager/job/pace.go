@@ -6,10 +6,13 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 // InputRead says that the job has read new rows of a table, up to its last announced commit.
-type InputRead struct{}
+type InputRead struct {
+	Round bool // the rows wait for the checkpoint, whose targets let them in
+}
 
 func (InputRead) event() {}
 
@@ -22,7 +25,10 @@ func (d *Driver) Runs() bool { return d.stage == running }
 // Interval returns that of the job's checkpoints. It is negative if they are only taken on demand.
 func (d *Driver) Interval() time.Duration { return d.job.Options.Checkpoint.WithDefaults().Interval }
 
-func (d *Driver) inputRead() {
+// Targets returns those of the attempt's newest epoch in the log.
+func (d *Driver) Targets() progress.Targets { return d.job.Targets }
+
+func (d *Driver) inputRead(ev InputRead) {
 	mayExpire := func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSink && op.Connector.Kind != checkpoint.ViewKind && op.Connector.Kind != "delta"
 	}
@@ -30,5 +36,5 @@ func (d *Driver) inputRead() {
 	if slack > mostSlack && slices.ContainsFunc(d.Graph().Operators, mayExpire) {
 		slack = mostSlack
 	}
-	d.step(checkpoint.InputRead{Slack: slack})
+	d.step(checkpoint.InputRead{Slack: slack, Round: ev.Round})
 }

@@ -23,6 +23,8 @@ type Node struct {
 	Foreign bool    // it runs another weir than the job manager
 	Address string  // where other task managers reach it
 	Load    float64 // threads that run or wait for each processor of its machine; hearsay
+
+	NoRounds bool // it speaks an older protocol than control.Rounds
 }
 
 // Process names the process of a node, which may lose its place and get another name.

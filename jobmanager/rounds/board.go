@@ -36,10 +36,10 @@ func (j *jobState) position(source string) (at progress.Version, stopped bool) {
 	}
 	for _, result := range j.results {
 		if in, ok := result.Inputs[source]; ok && in.Includes(at) {
-			at, stopped = in.Version, in.Last
+			at = in.Version
 		}
 	}
-	return at, stopped
+	return at, false
 }
 
 // Governed returns the targets with which an attempt of one of some jobs is deployed.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -132,6 +133,9 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 		if p = c.resolved(p); p.Key == "output.mode" || p.Key == latenessOption {
 			given = append(given, p)
 			continue
+		}
+		if p.Key == stored.ConsistencyProperty && p.Value != "strong" && p.Value != "eventual" {
+			c.fail(p, BadOption, "'%s' is 'strong' or 'eventual', not '%s'", p.Key, p.Value)
 		}
 		if op.Properties == nil {
 			op.Properties = map[string]string{}

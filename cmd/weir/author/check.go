@@ -10,11 +10,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 func checkCommand() *cobra.Command {
@@ -73,8 +75,9 @@ checked as a whole, with the values of the environment that --env names.`,
 // A checker is one run of weir check.
 type checker struct {
 	*examiner
-	loaded     map[string]error // the outcome for each Python function, by its ID
-	needs      []string         // what only a cluster has
+	loaded     map[string]error        // the outcome for each Python function, by its ID
+	needs      []string                // what only a cluster has
+	outputs    map[string][]api.Output // of the jobs so far, by their names; nil if there is only one file
 	notes      []string
 	incomplete bool // the current file has statements that nothing has parsed
 }
@@ -83,6 +86,9 @@ type checker struct {
 func (c *checker) check(ctx context.Context, found source.Search) error {
 	for _, path := range found.Scripts {
 		c.warnOfSkipped(ctx, path)
+	}
+	if len(found.Files) > 1 {
+		c.outputs = map[string][]api.Output{}
 	}
 	all, asJSON := flow.Faults{}, c.format == "json"
 	for _, path := range found.Files {
@@ -113,6 +119,7 @@ func (c *checker) check(ctx context.Context, found source.Search) error {
 			c.notes = append(c.notes, note.Error())
 		}
 	}
+	c.notes = append(c.notes, lineage.NoteSharedTopics(c.outputs)...)
 	if len(all) == 0 {
 		c.printNotes()
 	}

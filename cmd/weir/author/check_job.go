@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/udf"
@@ -52,6 +53,9 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 			return err
 		}
 		faults = append(faults, c.take(report)...)
+		if c.outputs != nil {
+			c.outputs[d.Pipeline()], _ = lineage.OfPlan(p, d.Connectors()) // the report has its mistakes
+		}
 	}
 	return orNoFaults(faults)
 }

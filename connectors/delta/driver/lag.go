@@ -104,7 +104,7 @@ func (r *reader) countQueued(p piece) {
 }
 
 // Lag returns the rows that are left to read, or -1 if nothing is known yet. The commits of a static table count only
-// once their refresh is due.
+// once their refresh is due, and those of a governed reader once a round lets it read.
 func (r *reader) Lag() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,6 +113,9 @@ func (r *reader) Lag() int64 {
 	if follows && !r.watch.waiting && !b.surveying && r.clock.Monotonic()-b.checked >= r.cfg.every+surveyEvery {
 		b.surveying = true
 		r.wg.Go(r.survey)
+	}
+	if r.awaitsRound() {
+		return 0
 	}
 	lag := int64(r.held) + max(r.left, 0) + b.total()
 	if lag == 0 && r.unsure {
@@ -133,6 +136,7 @@ func (r *reader) survey() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.backlog.checked, r.backlog.surveying = r.clock.Monotonic(), false
+	r.reportGate()
 }
 
 // listCommits finds the end of the log, and returns the versions whose rows are to be counted.

@@ -34,8 +34,10 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 			sources[p.Operator] = append(sources[p.Operator], p.Splits...)
 		}
 	}
-	for _, splits := range sources {
+	r.Inputs = map[string]progress.Input{}
+	for name, splits := range sources {
 		if p, ok := wholeVersion(splits); ok {
+			r.Inputs[string(name)] = p.input()
 			r.Reflects.Merge(p.Reflects)
 			r.Reflects.Merge(progress.Versions{p.Table: {Min: p.Version - 1, Max: p.Version - 1}})
 		}

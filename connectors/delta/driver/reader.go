@@ -57,6 +57,7 @@ type reader struct {
 	left    int64         // rows of a snapshot, or of a static table's refresh, that are not queued
 	backlog backlog
 	watch   logWatch
+	gate    gate
 	last    place // of the last row handed out; rows count from 1
 	step    step  // what was handed out since the last checkpoint
 	ended   bool
@@ -108,10 +109,13 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	defer r.steer()
+	if r.log != nil {
+		defer r.afterPoll(r.log.Version)
+	}
 	r.between = false
 	for len(r.queue) > 0 {
 		p := &r.queue[0]
-		if p.rows != nil && !r.step.takes(p.of, r.cfg.most) {
+		if r.holds(p) || p.rows != nil && !r.step.takes(p.of, r.cfg.most) {
 			return 0, 0, nil
 		}
 		if err := r.takeUpstream(p.upstream); err != nil {
@@ -201,7 +205,7 @@ func (r *reader) Snapshot() (out []dataflow.SplitState) {
 		}
 	}
 	if r.log != nil {
-		add(commits, position{*r.log, r.tracker.taken})
+		add(commits, r.logPosition())
 	}
 	return out
 }

@@ -49,6 +49,7 @@ func (r *reader) retractions(at place) error {
 	if err := r.awaitShares(); err != nil {
 		return err
 	}
+	r.sharesCheckpointed()
 	return r.followLog(at.then(version+1), func(at place, c *deltalake.Commits) error {
 		for x, err := range c.Transitions(r.ctx, s) {
 			if err == nil {
@@ -110,18 +111,23 @@ func explainFollowing(err error) error {
 
 // Within implements spi.Transactor for a query. A limit on the files of a checkpoint needs checkpoints within commits.
 func (r *reader) Within() bool {
-	if r.cfg.atomic && r.Partial() {
-		return true
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.cfg.atomic && r.withinVersion() || r.belowTarget() {
+		return true
+	}
 	return r.cfg.follow != "" && r.cfg.most == weight{} && r.log != nil && r.log.begun() && !r.log.Initial
 }
 
-// Partial implements spi.VersionedReader.
+// Partial implements spi.VersionedReader. A governed reader is also partial outside a round, so that a new view is not
+// published before its first one.
 func (r *reader) Partial() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return r.withinVersion() || r.target() != nil && r.inRound() == nil && !r.ended
+}
+
+func (r *reader) withinVersion() bool {
 	return len(r.shares) > 0 || r.log != nil && (r.log.Initial || r.log.begun())
 }
 
@@ -129,7 +135,7 @@ func (r *reader) Partial() bool {
 func (r *reader) CaughtUp() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.shares) == 0 && (r.log == nil || r.coming == 0 && r.newest)
+	return len(r.shares) == 0 && (r.log == nil || r.coming == 0 && r.newest || r.inRound() != nil)
 }
 
 // begun reports whether some rows of the version were handed out.

@@ -73,6 +73,7 @@ func (r *reader) watchLog(ctx context.Context) {
 	default:
 		r.watch.Follower = Watch(ctx, r.clock, r.env.Operator, r.cfg.location, r.table)
 		r.reportProgress()
+		r.openGate()
 	}
 }
 
@@ -85,10 +86,17 @@ func (r *reader) reportProgress() {
 }
 
 // wait returns when it is time to look for a commit after a version, as tablewatch.Follower.Wait does. With
-// look_interval, that alone decides.
+// look_interval, only that and a target decide.
 func (r *reader) wait(after int64) (newest int64, err error) {
 	if r.cfg.fixedPoll {
-		return after, clock.Sleep(r.ctx, r.clock, r.cfg.every)
+		timer := r.clock.NewTimer(r.cfg.every)
+		defer timer.Stop()
+		select {
+		case <-timer.C():
+		case <-r.gate.changed:
+		case <-r.ctx.Done():
+		}
+		return after, r.ctx.Err()
 	}
 	setWaiting := func(waiting bool) {
 		r.mu.Lock()

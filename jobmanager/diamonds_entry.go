@@ -1,0 +1,133 @@
+package jobmanager
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/jobmanager/job"
+)
+
+// A roundsEntry connects one job with the rounds of the cluster. It belongs to the goroutine of the job's driver.
+type roundsEntry struct {
+	*diamonds
+	d       *driver
+	attempt dataflow.Attempt // that the board has as running; 0: none
+}
+
+// outdated reports whether an event asks for a checkpoint that has been opened since.
+func (e *roundsEntry) outdated(ev job.Event) (outdated bool) {
+	if read, _ := ev.(job.InputRead); read.Round {
+		e.update(func() { outdated = !e.board.Notified(e.d.id) })
+	}
+	return outdated
+}
+
+// follow is called after the job has taken an event, and adds targets to the effects. ev is nil when the driver ends.
+func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
+	if e.m.opts.Views == nil || e.m.ctx.Err() != nil && ev == nil {
+		return effects
+	}
+	var attempt dataflow.Attempt
+	if ev != nil && e.d.Runs() && !e.d.Over() {
+		attempt = e.d.Attempt()
+	}
+	if attempt != e.attempt || ev == nil {
+		e.attempt = attempt
+		e.update(e.setAttempt)
+	}
+	if msg, ok := ev.(job.Message); ok && attempt != 0 && msg.Target().Attempt == attempt {
+		e.hear(msg.Message)
+	}
+	var deploy control.Deploy // the last one, whose targets serve all nodes of its attempt
+	for i, effect := range effects {
+		switch effect := effect.(type) {
+		case job.Send:
+			if next, ok := effect.Message.(control.Deploy); ok {
+				next.Targets = deploy.Targets
+				if next.Attempt != deploy.Attempt {
+					next.Targets = e.governed(&next)
+				}
+				deploy, effects[i] = next, job.Send{Message: next}
+			}
+		case job.Append:
+			if open := effect.Command.Open; open != nil {
+				e.update(func() { open.Targets = e.open() })
+			}
+			if phase := effect.Command.Phase; phase != nil && phase.Phase.Terminal() {
+				e.update(func() {
+					e.loadGraph()
+					phase.Spare = append(phase.Spare, e.board.Members()...)
+				})
+			}
+		}
+	}
+	return effects
+}
+
+func (e *roundsEntry) setAttempt() {
+	id := e.d.id
+	e.loadGraph()
+	e.board.SetAttempt(id, e.attempt != 0, e.d.Targets())
+	e.running[id] = e.d
+	if e.attempt == 0 {
+		delete(e.running, id)
+	}
+	if slices.Contains(e.board.Members(), id) {
+		e.wantStored()
+	}
+}
+
+func (e *roundsEntry) open() progress.Targets {
+	if e.attempt == 0 {
+		return e.d.Targets()
+	}
+	if e.on != e.possible() {
+		e.loadGraph()
+		e.wantStored()
+	}
+	return e.board.Open(e.d.id, e.d.Coordinator().Retries())
+}
+
+func (e *roundsEntry) hear(msg control.Message) {
+	switch m := msg.(type) {
+	case control.Report:
+		e.hearTables(m.Node, m.Tables)
+	case control.TablesChanged:
+		e.hearTables(m.Node, &m.Tables)
+	case control.Acked:
+		if !m.Part.Finished {
+			return
+		}
+		for source := range e.d.Targets() { // one that was restored after its end has no reader to report it
+			if in, ok := e.m.opts.Views.Input(m.Part.Operators[dataflow.OperatorID(source)].Splits); ok {
+				e.update(func() { e.board.SetGate(e.d.id, source, progress.Gate{Limit: in.Version}) })
+			}
+		}
+	}
+}
+
+func (e *roundsEntry) hearTables(node string, said *control.Tables) {
+	if said == nil || !e.d.entry.runsOn(node) {
+		return
+	}
+	e.update(func() {
+		for _, read := range said.Reads {
+			if read.Governed() { // its own look at the log ends when its buffer is full
+				read.Gate.Newest = max(read.Gate.Newest, read.Heard.Version)
+			}
+			e.board.SetGate(e.d.id, string(read.Source), read.Gate)
+		}
+		for _, w := range said.Writes {
+			if w.Progress == nil || w.Progress.Sink != "" { // the latter is no view
+				continue
+			}
+			result := *w.Progress
+			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) { // a compaction
+				result.Version = w.Version
+			}
+			e.board.SetResult(e.d.id, string(w.Sink), result, false)
+		}
+	})
+}

@@ -1,0 +1,78 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strconv"
+
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/rounds"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// lakeViews implements jobmanager.Views.
+type lakeViews struct{ c *Cluster }
+
+func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
+	followed := map[string]string{}
+	for _, op := range g.Operators { // sources come before their sinks
+		if op.Connector == nil || op.Connector.Own {
+			continue
+		}
+		o := op.Connector.Options
+		if op.Connector.Kind == delta.Kind && readsWholeVersions(o) {
+			followed[string(op.Name)] = l.c.tablePlace(o[view.TableOption]) // which the Delta source calls the same
+		}
+		var d view.Declaration
+		if op.Connector.Kind != view.Kind || json.Unmarshal([]byte(o[view.DeclarationOption]), &d) != nil {
+			continue
+		}
+		v := rounds.View{
+			Sink: string(op.Name), Table: l.c.tablePlace(o[view.TableOption]), Sources: map[string]string{},
+			Staged: d.Staged, Eventual: stored.Eventual(d.Properties),
+		}
+		for name := range d.Sources {
+			if table := followed[name]; table != "" {
+				v.Sources[name] = table
+			}
+		}
+		views = append(views, v)
+	}
+	return views
+}
+
+// readsWholeVersions reports whether a Delta source with some stored options follows its table without an end, and has a
+// whole version at each checkpoint.
+func readsWholeVersions(o map[string]string) bool {
+	bounded, _ := strconv.ParseBool(o["once"])
+	return o[spec.FollowOption] != "" && !bounded && o["max_files"] == "" && o["max_bytes"] == ""
+}
+
+func (lakeViews) Input(splits []dataflow.SplitState) (progress.Input, bool) {
+	return driver.InputOf(splits)
+}
+
+func (l lakeViews) Stored(ctx context.Context, j *fsm.Job, sink dataflow.OperatorID) (*progress.Report, bool, error) {
+	reader, ok := l.c.opts.connectors().SinkDrivers()[view.Kind].(interface {
+		StoredResult(context.Context, spi.Env) (*progress.Report, bool, error)
+	})
+	if !ok || j.Plan.Graph.Operator(sink) == nil {
+		return nil, false, errors.New("the job has no such view any more")
+	}
+	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
+	s.Settings = j.Settings
+	env, err := l.c.connectorEnv(s, sink)
+	if err != nil {
+		return nil, false, err
+	}
+	return reader.StoredResult(ctx, env)
+}
