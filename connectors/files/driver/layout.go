@@ -40,6 +40,8 @@ type layout struct {
 	unit           time.Duration // of the templates
 	timeColumn     string
 	clock          bool
+	end            template // of the time at which a folder's period ends; nil if that follows from its time escapes
+	endsAtCommit   bool     // the period of a folder ends when it gets a file, by the clock
 	zone           *time.Location
 	round, within  time.Duration // times are rounded down to a multiple of round within the minute, hour or day
 }
@@ -77,8 +79,13 @@ func readLayout(o option.Set, fail faultFunc) *layout {
 		}
 	}
 	l.unit = both.unit()
+	l.endsAtCommit = o.Text("success_time") == "clock"
+	if !l.endsAtCommit {
+		l.end = parse("success_time")
+	}
+	l.checkEnd(o, fail)
 	for _, name := range []string{"time", "time_column", "time_zone", "time_round"} {
-		if o.Has(name) && l.unit == forever {
+		if o.Has(name) && l.unit == forever && (name != "time_zone" || l.end == nil) {
 			fail(name, "%s needs a time escape in folder or file_prefix, such as folder: day=%%Y-%%m-%%d", name)
 		}
 	}
@@ -99,6 +106,36 @@ func readLayout(o option.Set, fail faultFunc) *layout {
 		fail("time_round", "time_round is %s: want 1 to 60 seconds, 1 to 60 minutes, or 1 to 24 hours", l.round)
 	}
 	return l
+}
+
+// checkEnd applies the rules of the option success_time.
+func (l *layout) checkEnd(o option.Set, fail faultFunc) {
+	if o.Has("success_time") && (!o.Has("success_file") || min(l.folder.unit(), l.end.unit()) != forever) {
+		fail("success_time", "success_time needs success_file, and neither it nor folder can have a time escape")
+	}
+	for _, k := range l.end {
+		same := func(other token) bool { return strings.EqualFold(other.column, k.column) }
+		if k.column != "" && !slices.ContainsFunc(l.folder, same) {
+			fail("success_time", "the time of a folder names %s, which is not one of its partition columns", k.column)
+		}
+	}
+}
+
+// endIn returns the end of a folder's period as the values of a row spell it.
+func (l *layout) endIn(row record.Row) (int64, error) {
+	text := ""
+	for _, k := range l.end {
+		if k.column != "" {
+			k.text = row.Value(row.Batch.Schema.Index(k.column)).Text()
+		}
+		text += k.text
+	}
+	for _, form := range []string{"2006-1-2 15:4:5", "2006-1-2 15:4", "2006-1-2", time.RFC3339} {
+		if end, err := time.ParseInLocation(form, text, l.zone); err == nil {
+			return end.UnixMicro(), nil
+		}
+	}
+	return 0, fmt.Errorf("the time of its folder is %.40q: want one such as 2026-01-31 or 2026-01-31 12:00:00", text)
 }
 
 // A localTime is a reading of the wall clock in the layout's zone.
@@ -164,6 +201,9 @@ func (l *layout) partitionOf(row record.Row, t localTime) (p partition, err erro
 		err = fmt.Errorf("its path %.60q is too long: the limits are %d bytes for a folder's name, %d for all folders and %d for the prefix", path.Join(p.Folder, p.Prefix), maxNameBytes, maxFolderBytes, maxPrefixBytes)
 	}
 	p.End = l.periodEnd(t)
+	if l.end != nil && err == nil {
+		p.End, err = l.endIn(row)
+	}
 	return p, err
 }
 

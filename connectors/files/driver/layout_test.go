@@ -104,6 +104,30 @@ func TestSuccessFiles(t *testing.T) {
 	}
 }
 
+func TestSuccessTime(t *testing.T) {
+	const hour = 3600e6
+	for _, end := range []string{"clock", "1970-01-01 {shop}:00"} {
+		dir := t.TempDir()
+		sink := filesdecl.Sink(dir, "json", filesdecl.PartitionBy("shop"), filesdecl.SuccessFile("_SUCCESS", time.Hour))
+		sink.Options["success_time"] = end
+		j := newSinkJob(t, sink).start(1)
+		send(j, 0, visitRow{Shop: "2"})
+		start, watermark := j.now, int64(2*hour)
+		for _, passed := range []int64{0, hour - 1, hour} {
+			if end == "clock" {
+				j.now = start + passed
+			} else {
+				watermark = 2*hour + passed
+			}
+			j.checkpoint(false, watermark)
+			if _, err := os.Stat(dir + "/shop=2/_SUCCESS"); (err == nil) != (passed == hour) {
+				t.Errorf("%s, after %d microseconds: %v", end, passed, err)
+			}
+			j.start(1)
+		}
+	}
+}
+
 func TestOthersReadTheFiles(t *testing.T) {
 	testenv.Part(t, "readers")
 	dir, shops := t.TempDir(), []string{"a/b", "x=1", "50%", "%2F", "Köln Süd", "a+b", "..", "q?#:*[\"'\\", ""}

@@ -40,6 +40,8 @@ type markers struct {
 
 type activity struct{ watermark, since int64 }
 
+func (m *markers) byClock() bool { return m.cfg.layout.clock || m.cfg.layout.endsAtCommit }
+
 func (m *markers) notes() string {
 	return filepath.Join(m.cfg.folder, pendingFolder, fmt.Sprintf("unmarked-%.8x", sha256.Sum256([]byte(pendingStem(m.env.Pipeline, m.env.Operator, 0)))))
 }
@@ -116,7 +118,7 @@ func (m *markers) completeUntil(handles []dataflow.CommitHandle) (int64, error) 
 		}
 		switch {
 		case p.Ended:
-		case m.cfg.layout.clock:
+		case m.byClock():
 			active = append(active, state.Now)
 		case state.LastRow == 0 && noSplits[subtask], state.Now-max(state.LastRow, m.subtasks[subtask].since) >= idleAfter.Microseconds():
 			idle = append(idle, p.Watermark)
@@ -147,6 +149,13 @@ func (m *markers) commit(ctx context.Context, files []handle, handles []dataflow
 	for _, h := range files {
 		if _, noted := m.waiting[path.Dir(h.To)]; !noted && h.End != nil {
 			changed[path.Dir(h.To)] = *h.End
+		}
+	}
+	if m.cfg.layout.endsAtCommit {
+		now := m.env.Now()
+		until = max(until, m.cfg.delayed(now))
+		for folder := range changed {
+			changed[folder] = now
 		}
 	}
 	for folder, end := range m.waiting {
@@ -181,7 +190,7 @@ func (m *markers) commit(ctx context.Context, files []handle, handles []dataflow
 // With event time, that is so until all subtasks have become idle.
 func (m *markers) due() bool {
 	next := m.next.Load()
-	return next != nil && (!m.cfg.layout.clock || *next <= m.cfg.delayed(m.env.Now()))
+	return next != nil && (!m.byClock() || *next <= m.cfg.delayed(m.env.Now()))
 }
 
 func (m *markers) replace(name, content string) error {

@@ -147,8 +147,8 @@ func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig
 	if c.textColumn != "" && format != "raw" {
 		fail("column", "column belongs to format: text")
 	}
-	if c.markerDelay > 0 && (c.marker == "" || c.layout.folder.unit() == forever) {
-		fail("success_delay", "success_delay needs success_file and a time escape in folder")
+	if c.markerDelay > 0 && (c.marker == "" || c.layout.folder.unit() == forever && !o.Has("success_time")) {
+		fail("success_delay", "success_delay needs success_file and a time escape in folder, or success_time")
 	}
 	if c.bufferSize > maxBufferSize {
 		fail("buffer_size", "buffer_size is %s: want at most 1GiB", o.Text("buffer_size"))

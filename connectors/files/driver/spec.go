@@ -207,6 +207,8 @@ var layoutOptions = []spec.Option{
 	{Name: "max_file_rows", Type: spec.Integer, Min: 1, Doc: "The number of rows at which a file is closed."},
 	{Name: "roll_interval", Type: spec.Duration, Doc: "Collects rows across checkpoints until the oldest has this age. Without it, each checkpoint closes all files."},
 	{Name: "success_file", Doc: "The name of an empty file that marks a folder as complete, such as `_SUCCESS`."},
+	{Name: "success_time", Type: spec.Template,
+		Doc: "When the period of a folder without time escapes ends: `clock`, or a template such as `{day} {hour}:00`."},
 	{Name: "success_delay", Type: spec.Duration, AllowZero: true, Doc: "How long after the end of its period a folder is complete."},
 	{Name: "buffer_size", Type: spec.Size, Min: 64 << 10, Default: "64MiB", Doc: "Each subtask's memory for rows whose file is not open, at most 1 GiB. More rows spill to disk."},
 }
@@ -279,6 +281,9 @@ func (s Sink) declare(out *spec.Output) {
 // declareTime says which options depend on event time.
 func declareTime(out *spec.Output, cfg *sinkConfig) {
 	l := cfg.layout
+	if l.end != nil {
+		out.WatermarkBy = "success_file"
+	}
 	if l.clock || l.unit == forever {
 		return
 	}
