@@ -54,9 +54,7 @@ func (s Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (sp
 	if err != nil {
 		return nil, err
 	}
-	if o.Has("id") {
-		w.Key = []string{o.Text("id")}
-	}
+	w.Key = o.List("id")
 	return w, nil
 }
 
@@ -210,9 +208,14 @@ func (p *poster) head(key string, i int, text json.RawMessage, deleted bool) ([]
 	if err := json.Unmarshal(text, &row); err != nil {
 		return nil, err
 	}
-	if l.ID = outbox.Member(row, p.Text("id")); l.ID == "" || l.ID == "null" {
-		return nil, fmt.Errorf("it has no %s, which is its id", p.Text("id"))
+	parts := p.List("id")
+	for k, name := range parts {
+		parts[k] = outbox.Member(row, name)
+		if parts[k] == "" || parts[k] == "null" {
+			return nil, fmt.Errorf("it has no %s, which is its id", name)
+		}
 	}
+	l.ID = strings.Join(parts, p.Text("id_separator"))
 	op, name := "index", p.Text("version")
 	if deleted {
 		op = "delete"

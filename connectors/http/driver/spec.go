@@ -254,7 +254,8 @@ func declareSink(out *spec.Output) {
 var bulkOptions = slices.Concat([]spec.Option{
 	{Name: "url", Required: true, Doc: "The server."},
 	{Name: "index", Required: true, Dataset: "index", Doc: "The index, in lower case."},
-	{Name: "id", Type: spec.Column, Doc: "The column that holds the document ID. A row replaces the document with its ID."},
+	{Name: "id", Type: spec.Columns, Doc: "The columns of the document ID. A row replaces the document with its ID."},
+	{Name: "id_separator", Default: "_", Doc: "The text between the values of an `id` that has several columns."},
 	{Name: "newest_by", Stored: "version", Type: spec.Column, Doc: "With `id`: a positive integer or a timestamp. An older row never replaces a newer one."},
 	spec.ChangesOption,
 }, option.Outbox(bulkBatch), requestOptions)
