@@ -79,7 +79,7 @@ func (e *Endpoint) Datasets(options map[string]string) (all []Dataset) {
 	stored, connection := StoredOptions(e.Options), ""
 	for _, o := range stored {
 		if o.Name == ConnectionOption || o.Name == "url" && o.Dataset == "" {
-			connection = cmp.Or(options[o.Name], o.Default)
+			connection = cmp.Or(options[o.Name], o.Default, connection)
 		}
 	}
 	for _, o := range stored {

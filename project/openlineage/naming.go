@@ -101,7 +101,7 @@ func location(at string) name {
 func (n namer) database(kind, connection, databaseKey, defaultPort string) (server, database string) {
 	prefix := "connections." + kind + "." + connection + "."
 	host, port, database := n.setting(prefix+"host"), n.setting(prefix+"port"), n.setting(prefix+databaseKey)
-	u, err := url.Parse(n.setting(prefix + "url"))
+	u, err := url.Parse(cmp.Or(n.setting(prefix+"url"), connection)) // a connector may have a URL in place of a name
 	if err == nil && u.Host != "" {
 		host, port, database = cmp.Or(host, u.Hostname()), cmp.Or(port, u.Port()), cmp.Or(database, strings.TrimPrefix(u.Path, "/"))
 	}

@@ -39,7 +39,7 @@ var sourceOptions = []spec.Option{
 	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing` or `repeat`."},
 	{Name: "repeat", Type: spec.Duration, Doc: "Runs `query` again at this interval, and emits all its rows each time."},
 	cron.Option, cron.Zone,
-	option.Connection,
+	option.Connection, option.DatabaseURL, option.User, option.Password,
 	{Name: "growing", Doc: "An incremental column of one table or a query, to poll in place of the log. Deletes are not seen."},
 	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the snapshot and reads only later changes."},

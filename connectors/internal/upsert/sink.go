@@ -11,8 +11,8 @@ import (
 
 // A Database is a kind of them. Its zero value is ready to use.
 type Database interface {
-	// Who names the sink, for people.
-	Who() string
+	// Kind is the name of the connector, and of its kind of connections.
+	Kind() string
 	// Dialect returns what a connection of the settings needs. It asks no server.
 	Dialect(connection string, settings map[string]string, log *slog.Logger) (Dialect, error)
 }
@@ -26,13 +26,17 @@ type Sink[D Database] struct {
 
 // Check refuses unknown options, wrong types and connections that are not set up.
 func (s Sink[D]) Check(c dataflow.Connector, settings map[string]string) error {
-	_, _, err := s.read(c, settings, nil)
+	_, _, err := s.read(spi.Env{Connector: c, Settings: settings})
 	return err
 }
 
-func (s Sink[D]) read(c dataflow.Connector, settings map[string]string, log *slog.Logger) (o Options, d Dialect, err error) {
-	if o, err = readOptions(s.database.Who(), c); err == nil {
-		d, err = s.database.Dialect(o.Connection, settings, log)
+func (s Sink[D]) read(env spi.Env) (o Options, d Dialect, err error) {
+	o, err = readOptions(s.database.Kind()+" sink", env.Connector)
+	if err == nil {
+		o.Connection, env.Settings, err = o.set.In(env).Database(s.database.Kind())
+	}
+	if err == nil {
+		d, err = s.database.Dialect(o.Connection, env.Settings, env.Log)
 	}
 	o.stores = s.Stores
 	return o, d, err
@@ -40,7 +44,7 @@ func (s Sink[D]) read(c dataflow.Connector, settings map[string]string, log *slo
 
 // OpenWriter looks whether the table takes the rows.
 func (s Sink[D]) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
-	o, d, err := s.read(env.Connector, env.Settings, env.Log)
+	o, d, err := s.read(env)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +53,7 @@ func (s Sink[D]) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) 
 
 // OpenCommitter connects to the database.
 func (s Sink[D]) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
-	o, d, err := s.read(env.Connector, env.Settings, env.Log)
+	o, d, err := s.read(env)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ func Spec(driver spi.SinkDriver, product string) *spec.Sink {
 
 var sinkOptions = append([]spec.Option{
 	{Name: "table", Required: true, Dataset: spec.DatabaseTable, Doc: "An existing table that has the columns of the rows."},
-	option.Connection,
+	option.Connection, option.DatabaseURL, option.User, option.Password,
 	{Name: "key", Type: spec.Columns, Doc: "A primary or unique key, for an upsert. Within a checkpoint, the last row of a key wins."},
 	{Name: "match_columns", Type: spec.Boolean, Default: "false", Doc: "Inserts undeclared fields too, matching names without regard to case and underscores. Columns without a field get their defaults. Excludes `key`."},
 	{Name: "extra_fields", Type: spec.Choice, Choices: []string{"refuse", "ignore"}, Default: "refuse", Doc: "With `match_columns`: whether a field without a column makes a bad record."},

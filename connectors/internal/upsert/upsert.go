@@ -55,7 +55,7 @@ func readOptions(who string, c dataflow.Connector) (Options, error) {
 	if err == nil {
 		err = checkMatching(c.Options)
 	}
-	return Options{Who: who, Connection: o.Text("connection"), Table: o.Text("table"), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
+	return Options{Who: who, Table: o.Text("table"), Key: o.List("key"), Columns: o.List("columns"), set: o}, err
 }
 
 // A target is the table with the columns that rows bring.
@@ -63,14 +63,15 @@ type target struct {
 	Options
 	dialect  Dialect
 	rel      *changes.Relation
-	columns  []changes.Column
-	matcher  *matcher // nil without match_columns
-	matchKey []string // nil if the option statement is insert
+	columns  []changes.Column  // under the names that the rows have
+	inTable  map[string]string // their names in the table, which may differ in letter case
+	matcher  *matcher          // nil without match_columns
+	matchKey []string          // nil if the option statement is insert
 }
 
 // open finds the table and refuses rows that do not fit it.
 func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, changes.Session, error) {
-	t := &target{Options: o, dialect: d}
+	t := &target{Options: o, dialect: d, inTable: map[string]string{}}
 	if !codec.IsRow(env.Elem) {
 		cols, err := rowtype.Columns(env.Elem)
 		if err != nil {
@@ -92,12 +93,14 @@ func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, chan
 		if err != nil {
 			break
 		}
-		i := slices.IndexFunc(t.rel.Columns, func(c changes.Column) bool { return c.Name == name })
+		i := t.rel.ColumnIndex(name)
 		if i < 0 {
 			err = changes.Stop("table %s has no column %s, which the rows have: add it, or leave it out of the rows", o.Table, name)
 			break
 		}
-		t.columns = append(t.columns, t.rel.Columns[i])
+		col := t.rel.Columns[i]
+		t.inTable[name], col.Name = col.Name, name
+		t.columns = append(t.columns, col)
 	}
 	for _, k := range o.Key {
 		if err == nil && !slices.Contains(t.Columns, k) {

@@ -2,6 +2,7 @@ package upsert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -34,7 +35,7 @@ type writing struct {
 func (c *Committer) writing() *writing {
 	var all, key, others []string
 	for _, col := range c.columns {
-		name := c.dialect.Quote(col.Name)
+		name := c.dialect.Quote(cmp.Or(c.inTable[col.Name], col.Name))
 		if all = append(all, name); slices.Contains(c.Key, col.Name) {
 			key = append(key, name)
 		} else {

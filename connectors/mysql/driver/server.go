@@ -110,7 +110,9 @@ func (s *server) connect(ctx context.Context) (*session, error) {
 	if strings.Contains(strings.ToLower(c.GetServerVersion()), "mariadb") {
 		own.flavor = mysql.MariaDBFlavor
 	}
-	s.flavor = own.flavor
+	if !s.cfg.Once { // only the log needs it, and queries connect concurrently
+		s.flavor = own.flavor
+	}
 	mode := map[bool]string{true: "STRICT_ALL_TABLES"}[s.strict]
 	// The server's defaults for these could cut results short, hide keys or keep a transaction and its locks open.
 	settings := "SET time_zone = '+00:00', sql_mode = '" + mode + "', autocommit = 1, sql_select_limit = 18446744073709551615, sql_quote_show_create = 1"

@@ -21,8 +21,8 @@ type Sink = upsert.Sink[target]
 // A target is the upsert.Database.
 type target struct{}
 
-// Who implements upsert.Database.
-func (target) Who() string { return "mysql sink" }
+// Kind implements upsert.Database.
+func (target) Kind() string { return "mysql" }
 
 // Dialect returns what MySQL writes its own way.
 func (target) Dialect(name string, settings map[string]string, _ *slog.Logger) (upsert.Dialect, error) {
@@ -67,7 +67,7 @@ func (s *server) checkKey(ctx context.Context, c changes.Session, table string, 
 	}
 	for _, col := range columns {
 		for _, part := range parts {
-			if part[1] == col.name && strings.Contains(col.extra, "AUTO_INCREMENT") && !slices.Contains(written, col.name) {
+			if part[1] == col.name && strings.Contains(col.extra, "AUTO_INCREMENT") && !column.ContainsFold(written, col.name) {
 				delete(keys, part[0])
 			}
 		}

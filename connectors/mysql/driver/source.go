@@ -34,15 +34,19 @@ type Source struct {
 	Clock clock.Clock // nil: the wall clock
 }
 
-func read(c dataflow.Connector, settings map[string]string) (*config, error) {
-	o, set, err := changes.ReadOptions(who, c, mysqlspec.SourceOptions)
+func read(env spi.Env) (*config, error) {
+	o, set, err := changes.ReadOptions(who, env.Connector, mysqlspec.SourceOptions)
 	if err != nil {
 		return nil, err
 	}
 	if o.Query != "" && o.Growing != "" {
 		return nil, fmt.Errorf("%s: rows of a query cannot wait for transactions that are open: name the table whose column %s grows", who, o.Growing)
 	}
-	cfg, err := connection(o.Connection, settings)
+	o.Connection, env.Settings, err = set.In(env).Database(target{}.Kind())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
+	}
+	cfg, err := connection(o.Connection, env.Settings)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +56,7 @@ func read(c dataflow.Connector, settings map[string]string) (*config, error) {
 
 // Check refuses unknown options, wrong types and connections that are not set up.
 func (Source) Check(c dataflow.Connector, settings map[string]string) error {
-	_, err := read(c, settings)
+	_, err := read(spi.Env{Connector: c, Settings: settings})
 	return err
 }
 
@@ -92,7 +96,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 }
 
 func (s Source) reader(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (*reader, error) {
-	cfg, err := read(env.Connector, env.Settings)
+	cfg, err := read(env)
 	if err != nil {
 		return nil, err
 	}

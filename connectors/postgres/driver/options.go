@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 const who = "postgres source"
@@ -37,8 +38,11 @@ func read(c dataflow.Connector, settings map[string]string, pipeline dataflow.Pi
 	if !slotName.MatchString(cfg.slot) {
 		return nil, fmt.Errorf("%s: slot is %q: PostgreSQL takes small letters, digits and _, 63 at most", who, cfg.slot)
 	}
-	cfg.settings = settings
-	cfg.server, err = connection(o.Connection, settings)
+	cfg.Connection, cfg.settings, err = set.In(spi.Env{Settings: settings, Operator: op}).Database(target{}.Kind())
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", who, err)
+	}
+	cfg.server, err = connection(cfg.Connection, cfg.settings)
 	return cfg, err
 }
 

@@ -18,8 +18,8 @@ type Sink = upsert.Sink[target]
 // A target is the upsert.Database.
 type target struct{}
 
-// Who implements upsert.Database.
-func (target) Who() string { return "postgres sink" }
+// Kind implements upsert.Database.
+func (target) Kind() string { return "postgres" }
 
 // Dialect returns what PostgreSQL writes its own way.
 func (target) Dialect(name string, settings map[string]string, log *slog.Logger) (upsert.Dialect, error) {
