@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,8 +111,8 @@ func confine(job *sqljob.Job, mayRead func(table string) error) error {
 		case plan.Scan:
 			err = checkSource(op.Source, mayRead)
 		case plan.LookupTable:
-			if op.URL != "" {
-				err = otherConnector("http")
+			if op.Table == "" {
+				err = otherConnector(cmp.Or(op.Database.Name, "http"))
 			} else {
 				err = checkSource(plan.Connector{Name: "delta", Options: spec.Values{"table": {op.Table}}}, mayRead)
 			}

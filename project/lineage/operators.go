@@ -156,6 +156,9 @@ func (t *tracer) compute(n *plan.Node) *rows {
 	case plan.Scan:
 		return t.scan(n, op)
 	case plan.LookupTable:
+		if op.Database.Name != "" {
+			return t.scan(n, plan.Scan{Source: op.Database, Columns: op.Columns})
+		}
 		return rowsOf(op.Columns.Fields, false, lookedUp(op.Table, "", op.URL))
 	case plan.Lookup:
 		found := rowsOf(op.Add, false, lookedUp(op.Table, op.File, op.URL))

@@ -24,6 +24,8 @@ func (b *builder) lookupJoin(n *plan.Node, op plan.LookupJoin, in []Rows) (Rows,
 	switch table, asks := plan.AskedTable(n.Inputs[1]); {
 	case asks && table.URL != "":
 		return b.serviceLookup(n, op.Join, table, in[0])
+	case asks && table.Database.Name != "":
+		return b.databaseLookup(n, op.Join, table, in[0])
 	case asks:
 		return b.tableLookup(n, op.Join, table, in[0])
 	}

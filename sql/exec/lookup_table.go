@@ -104,27 +104,36 @@ func declaredColumns(in *column.Batch, want *column.Schema) (*column.Batch, erro
 	return out, nil
 }
 
-// A tableJoin joins runs of left rows with the copy of a table.
+// A tableJoin joins runs of left rows with the rows that a table has for their keys.
 type tableJoin struct {
 	*matcher
 	schema   *column.Schema
 	residual *term // nil if there is none
 }
 
-// tableLookup adds the operator of a lookup join with a Delta table.
-func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+// newTableJoin also returns the function that makes right rows of those of the table.
+func newTableJoin(n *plan.Node, op plan.Join, table plan.LookupTable) (*tableJoin, tablecopy.EncodeFunc, error) {
 	m, err := newMatcher(n, op)
 	if err != nil {
-		return rows, err
+		return nil, nil, err
 	}
 	j := &tableJoin{matcher: m, schema: n.Schema}
 	above, _, err := compileAbove(n.Inputs[1])
 	if op.Residual != nil && err == nil {
 		j.residual, err = compile(op.Residual, n.Schema)
 	}
+	return j, encodeRight(table.Columns, above, m.right), err
+}
+
+// tableLookup adds the operator of a lookup join with a Delta table.
+func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable, rows Rows) (Rows, error) {
+	j, encode, err := newTableJoin(n, op, table)
+	if err != nil {
+		return rows, err
+	}
 	// A subtask takes over an update that is at most a quarter of the TTL old, and keeps it for the rest.
 	shared := b.copyOf(table.Table, table.Columns.Fields, table.Keep/4, tablecopy.Options{
-		Encode: encodeRight(table.Columns, above, m.right), Volatile: volatileAbove(n.Inputs[1]),
+		Encode: encode, Volatile: volatileAbove(n.Inputs[1]),
 	})
 	if table.Keep == 0 {
 		shared.fresh = plan.MaxDuration
@@ -136,20 +145,19 @@ func (b *builder) tableLookup(n *plan.Node, op plan.Join, table plan.LookupTable
 		}
 		return c, nil
 	}
-	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.process), err
+	return stream.ProcessFresh(rows, n.Name, load, table.Keep-table.Keep/4, j.process), nil
 }
 
 func (j *tableJoin) process(out stream.Emitter[Row], table *tablecopy.Copy, rows []Row) error {
 	size := &expansion{out: out}
 	return table.Read(func(v *tablecopy.View) error {
 		for from, run := range record.Runs(rows) {
-			made, lefts, err := j.join(v, run, size)
+			m, err := j.find(v, run, size)
+			if err == nil {
+				err = j.emit(out, rows, from, run, m)
+			}
 			if err != nil {
 				return err
-			}
-			for i, left := range lefts {
-				out.For(from + int(left))
-				out.Emit(derived(rows[from+int(left)], made, i))
 			}
 		}
 		return nil
@@ -204,20 +212,26 @@ func (j *tableJoin) find(v *tablecopy.View, run record.Run, size *expansion) (ma
 	return m, nil
 }
 
-// join returns the results of a run, and for each the position of its left row in the run.
-func (j *tableJoin) join(v *tablecopy.View, run record.Run, size *expansion) (*column.Batch, []int32, error) {
-	m, err := j.find(v, run, size)
-	if err == nil && j.residual != nil && len(m.lefts) > 0 {
+// emit emits the results of the run that starts at rows[from], given the pairs whose keys are equal.
+func (j *tableJoin) emit(out stream.Emitter[Row], rows []Row, from int, run record.Run, m matches) (err error) {
+	if j.residual != nil && len(m.lefts) > 0 {
 		m, err = j.filter(run, m)
 	}
 	if err == nil && j.kind == plan.LeftJoin {
 		m = m.padded(len(run.At), j.right.nulls)
 	}
 	if err != nil || len(m.lefts) == 0 {
-		return nil, nil, err
+		return err
 	}
 	made, err := j.pairs(run, m)
-	return made, m.lefts, err
+	if err != nil {
+		return err
+	}
+	for i, left := range m.lefts {
+		out.For(from + int(left))
+		out.Emit(derived(rows[from+int(left)], made, i))
+	}
+	return nil
 }
 
 // filter returns the pairs for which the residual condition holds.

@@ -79,7 +79,7 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 		plan.Windows, plan.WindowJoin, plan.IntervalJoin, plan.TemporalJoin, plan.LookupJoin, plan.Versions, plan.FirstRow, plan.Contenders, plan.Sort:
 		m = known.passing(n, op)
 	default: // it may depend on all its columns, and change any of them
-		m.unfiltered = Hash(plan.Fingerprint(op), known.inputs(n, nil))
+		m.unfiltered = Hash(plan.Fingerprint(withoutLogin(op)), known.inputs(n, nil))
 		for _, name := range n.Names() {
 			m.columns = append(m.columns, Hash(m.unfiltered, name))
 		}
@@ -88,6 +88,17 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 	m.All = Hash(m.Rows, m.describe(n, nil), fmt.Sprintf("%v %q", n.Key == nil, n.Key))
 	m.layout, m.table = known.layoutOf(n, m.Rows), known.tableOf(n)
 	return m
+}
+
+// withoutLogin returns an operator without the login of a lookup table's database, which does not change its rows.
+func withoutLogin(op plan.Op) plan.Op {
+	table, ok := op.(plan.LookupTable)
+	if !ok || table.Database.Name == "" {
+		return op
+	}
+	options := table.Database.Options
+	table.Database.Options = map[string][]string{"url": options["url"], "table": options["table"]}
+	return table
 }
 
 func scanMeaning(n *plan.Node, op plan.Scan) (m Meaning) {

@@ -168,7 +168,13 @@ func lookupJoin(n *plan.Node, op plan.LookupJoin) *plan.Node {
 	var inputs []*plan.Node
 	op.Join, inputs = withKeys(n, op.Join, n.Inputs[0], n.Inputs[1], func(*expr.Expr) bool { return true })
 	above := liftResidual(&op.Join)
-	if table, _ := plan.AskedTable(inputs[1]); table.URL != "" {
+	table, _ := plan.AskedTable(inputs[1])
+	queried, _ := plan.QueriedKeys(op.Join, inputs[1])
+	if table.Database.Name != "" && (queried == nil || op.Join.NullsMatch != nil) {
+		refuse(n, "a lookup in a database needs = with one of the table's strings, integers, decimals or dates, "+
+			"and no null-safe equality: CAST the other side to the type of that column")
+	}
+	if table.URL != "" {
 		keys := op.Join.RightKeys
 		if len(keys) != 1 || op.Join.NullsMatch != nil || op.Join.Residual != nil || inputs[1].Origin(keys[0]) == "" {
 			refuse(n, "a lookup in an HTTP service needs one equality with a column of that table, of the same type: put other conditions into WHERE")

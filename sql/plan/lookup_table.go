@@ -21,18 +21,21 @@ type LookupTable struct {
 	Parameter string `plan:"Parameter"`
 	Bearer    string `plan:"Bearer"` // a token, or a reference to a secret
 
+	// Database is a source with a table and a url in place of these. It is queried for the rows of each key.
+	Database Connector `plan:"Database"`
+
 	Keep time.Duration `plan:"Keep"` // after which the table is loaded again, or an answer is asked for again
 }
 
 func (o LookupTable) String() string {
-	return fmt.Sprintf("LookupTable %s, cached for %v", cmp.Or(o.Table, "of an HTTP service"), o.Keep)
+	return fmt.Sprintf("LookupTable %s, cached for %v", cmp.Or(o.Table, o.Database.Name, "of an HTTP service"), o.Keep)
 }
 
 func (LookupTable) arity() int { return 0 }
 
 func (o LookupTable) derive(n *Node) error {
-	if n.Schema = o.Columns; (o.Table == "") == (o.URL == "") {
-		return errors.New("a lookup table is either a Delta table or an HTTP service")
+	if n.Schema = o.Columns; (o.Table == "") == (o.URL == "") && o.Database.Name == "" {
+		return errors.New("a lookup table is a Delta table, a table of a database or an HTTP service")
 	}
 	return nil
 }
@@ -47,6 +50,22 @@ func AskedTable(n *Node) (LookupTable, bool) {
 	default:
 		return LookupTable{}, false
 	}
+}
+
+// QueriedKeys returns the keys of a lookup join by which a database is queried, as columns of the left input and of
+// the table. Their types are those whose text means the same in every database.
+func QueriedKeys(j Join, right *Node) (left, table []string) {
+	for i, key := range j.RightKeys {
+		switch right.Schema.Fields[right.Schema.Index(key)].Type.Kind {
+		case column.KindString, column.KindByte, column.KindShort, column.KindInteger, column.KindLong,
+			column.KindDecimal, column.KindDate:
+			if origin := right.Origin(key); origin != "" {
+				left, table = append(left, j.LeftKeys[i]), append(table, origin)
+			}
+		default:
+		}
+	}
+	return left, table
 }
 
 // Origin returns the column of the node below all filters and projections that a column of n passes on, or "".
