@@ -18,7 +18,7 @@ func (p *parser) batchStatement() Statement {
 		}
 		return &Reset{Key: p.optionText("the name of a setting")}
 	case p.dialect == Flink:
-		return nil
+		return p.clientStatement()
 	case p.at("CREATE"):
 		return p.batchCreate()
 	case p.accept("REPLACE TABLE"):

@@ -2,6 +2,36 @@ package syntax
 
 import "strings"
 
+// FlinkCatalog is the name of Flink's default catalog.
+const FlinkCatalog = "default_catalog"
+
+// clientStatement is batchStatement for the statements with which scripts prepare a session of Flink's SQL client.
+func (p *parser) clientStatement() Statement {
+	switch from := p.pos(); {
+	case strings.EqualFold(p.ahead(2).Text, FlinkCatalog) && p.accept("USE CATALOG"):
+		return &UseCatalog{Catalog: p.ident("the name of a catalog")}
+	case p.accept("DROP TEMPORARY TABLE"):
+		return &Drop{Kind: "TEMPORARY TABLE", IfExists: p.accept("IF EXISTS"), Name: p.tableName()}
+	case p.accept("DROP TEMPORARY VIEW"):
+		return &Drop{Kind: "TEMPORARY VIEW", IfExists: p.accept("IF EXISTS"), Name: p.tableName()}
+	case p.accept("ADD JAR"): // it is read as the setting with the same effect
+		o := &Option{Key: "pipeline.jars", ValueAt: p.pos(), Value: p.optionText("a path in quotes")}
+		return &Set{Option: finish(p, from, o)}
+	case p.at("SET"):
+		return p.clientSetting()
+	}
+	return nil
+}
+
+// clientSetting reads SET, whose value may be the rest of its line without quotes.
+func (p *parser) clientSetting() Statement {
+	s := p.setting().(*Set)
+	if o := s.Option; p.err == nil && o.Value == p.src[o.ValueAt:o.To] && strings.Contains(o.Value, "\n") {
+		p.fail(Unexpected, o.ValueAt, "expected a semicolon at the end of this line")
+	}
+	return s
+}
+
 // flinkArguments returns the rule for the arguments of a function that has a syntax of its own in Flink, or nil.
 func flinkArguments(function string) func(*parser) []Expr {
 	switch function {

@@ -142,7 +142,7 @@ func (p *parser) database() bool { return p.oneOf("DATABASE", "SCHEMA", "NAMESPA
 
 func (p *parser) databaseName() Ident {
 	name := p.name("the name of a database")
-	if len(name) == 2 && IsSessionCatalog(name[0].Name) {
+	if len(name) == 2 && (IsSessionCatalog(name[0].Name) || p.dialect == Flink && name[0].Name == FlinkCatalog) {
 		name = name[1:]
 	}
 	if len(name) > 1 {

@@ -61,6 +61,7 @@ type (
 	}
 
 	// Drop is DROP TABLE, VIEW, MATERIALIZED VIEW, DATABASE, FUNCTION, TEMPORARY FUNCTION or TEMPORARY VARIABLE.
+	// Flink also has TEMPORARY TABLE and TEMPORARY VIEW.
 	Drop struct {
 		Span
 		Kind     string
