@@ -263,7 +263,7 @@ func (l *loader) reportWaiting(waiting map[api.Dataset][]*Job) {
 func viewsIn(text []byte) (all []api.Dataset) {
 	for _, dialect := range []syntax.Dialect{syntax.Spark, syntax.Flink} {
 		statements, _ := syntax.ParseScript(string(text), dialect)
-		for _, s := range statements {
+		for _, s := range streaming.Qualify(statements, dialect) {
 			if view, ok := s.(*syntax.CreateMaterialized); ok {
 				all = append(all, lineage.Table(view.View.String()))
 			}

@@ -162,7 +162,8 @@ func KindOf(text []byte) Kind {
 		case len(opening) < longestOpening && pipelineStatement.MatchString(opening):
 			return Writer
 		case t.Is("=") && before.Kind == syntax.StringToken:
-			streams = streams || first.Is("CREATE") && before.Text == "connector" || first.Is("SET") && before.Text == "pipeline.name"
+			declares := first.Is("CREATE") && (before.Text == "connector" || before.Text == "connector.type")
+			streams = streams || declares || first.Is("SET") && before.Text == "pipeline.name"
 		case before.Is("INSERT") && !first.Is("EXPLAIN"):
 			inserts = true
 		}

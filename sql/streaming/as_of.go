@@ -1,6 +1,7 @@
 package streaming
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -14,9 +15,14 @@ import (
 type lookupOptions struct {
 	keep      time.Duration
 	parameter string // makes a table of the connector http a service that is asked for each key
+	table     string // of a jdbc table, whose database is queried for each key
 }
 
 func (e *endpoint) readLookup(t *table) {
+	if t.connector == "jdbc" {
+		e.readJDBCCache()
+		return
+	}
 	e.lookup.keep = e.duration("lookup.cache.ttl", time.Minute)
 	if t.connector == "http" {
 		e.lookup.parameter = e.text("lookup.parameter", "")
@@ -74,6 +80,12 @@ func (c *compiler) lookupTable(at syntax.Node, op plan.Scan, s *scanned) (plan.L
 	asked := plan.LookupTable{Columns: s.scan.Schema, Keep: s.lookup.keep}
 	if op.Follow != 0 {
 		asked.Table = values.Text("table")
+		return asked, true
+	}
+	if s.lookup.table != "" {
+		asked.Database = plan.Connector{Name: op.Source.Name, Options: maps.Clone(values)}
+		delete(asked.Database.Options, "query") // it limits only a scan
+		asked.Database.Options["table"] = []string{s.lookup.table}
 		return asked, true
 	}
 	for name := range values {

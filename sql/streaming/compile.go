@@ -39,6 +39,7 @@ type compiler struct {
 	defined    []*object                   // all, in their order
 	watermarks map[int]*syntax.Watermarked // by the position of the name of their table
 	scanOf     map[*plan.Node]*scanned
+	drops      []*syntax.Drop // of names that were not defined then
 	outputs    outputs
 	nodeNames  map[string]bool
 }
@@ -75,12 +76,13 @@ func Compile(file, text string, o Options) (*Job, error) {
 	c.addWatermark, c.scanOf = c.watermarkOn, map[*plan.Node]*scanned{}
 	written := c.parse(text)
 	c.readSettings(written)
-	statements := c.attachFlows(c.withValues(written))
+	statements := c.attachFlows(Qualify(c.withValues(written), c.settings.lexing))
 	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
 	for _, s := range statements {
 		c.attempt(func() { c.statement(s) })
 	}
 	c.checkUnused()
+	c.warnOfDrops()
 	c.job.Plan = c.plan(&c.outputs)
 	c.checkReferences(written)
 	if len(c.mistakes) > 0 {
@@ -156,6 +158,13 @@ func (c *compiler) statement(statement syntax.Statement) {
 		}
 	case *syntax.Query:
 		c.print(s)
+	case *syntax.CreateDatabase: // a database of the lake is created with its first table
+	case *syntax.Drop:
+		c.drop(s)
+	case *syntax.Reset:
+		c.reset(s)
+	case *syntax.Show, *syntax.Describe:
+		c.warn(s, "this statement is ignored, because a job has no session to show its answer in")
 	case *syntax.Explain:
 		c.explain(s)
 	default:

@@ -19,6 +19,7 @@ type flavor struct {
 	tuning    []string // prefixes of options that do not change a result
 	formatted bool     // its records have one of Flink's formats
 	upserts   bool     // a record replaces or deletes the row of its key
+	captures  bool     // it is one of Flink CDC's, which only read
 }
 
 // A rename is an option of Flink's that a Spec has under another name.
@@ -74,7 +75,9 @@ var (
 		{from: "sink.semantic", to: "guarantee", sink: true, convert: guarantees},
 		{from: "sink.transactional-id-prefix", to: "transactional_id_prefix", sink: true},
 	}
-	kafkaTuning = []string{"sink.buffer-flush.", "sink.transaction-naming-strategy"}
+	kafkaTuning = []string{"sink.buffer-flush.", "sink.transaction-naming-strategy", "properties.zookeeper.",
+		"properties.auto.commit.interval.ms", "properties.session.timeout.ms", "properties.heartbeat.interval.ms",
+		"properties.max.poll.interval.ms", "properties.allow.auto.create.topics"}
 
 	// The client properties that only a consumer or only a producer takes. A table that is read and written has both.
 	consumerProperties = regexp.MustCompile(`^properties\.(group\.id|auto\.offset\.reset|isolation\.level|enable\.auto\.commit|max\.poll\.|fetch\.|max\.partition\.fetch|check\.crcs|client\.rack)`)
@@ -89,8 +92,16 @@ var flavors = map[string]flavor{
 			{from: "source.monitor-interval", to: "watch"},
 			{from: "parquet.compression", to: "compression", sink: true, convert: oneOf("snappy", "snappy", "zstd", "zstd", "uncompressed", "none")},
 		},
-		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.", "source.report-statistics"},
+		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.", "source.report-statistics",
+			"parquet.block.size", "parquet.page.size", "parquet.enable.dictionary"},
 	},
+	"jdbc":         {tuning: jdbcTuning}, // its URL decides
+	"postgres-cdc": {connector: "postgres", tuning: cdcTuning, captures: true},
+	"mysql-cdc":    {connector: "mysql", tuning: cdcTuning, captures: true},
+
+	"opensearch": searchFlavor, "opensearch-2": searchFlavor, "elasticsearch": searchFlavor,
+	"elasticsearch-6": searchFlavor, "elasticsearch-7": searchFlavor, "elasticsearch-8": searchFlavor,
+
 	"datagen": {connector: "datagen", renames: []rename{{from: "rows-per-second", to: "rows_per_second"}, {from: "number-of-rows", to: "number_of_rows"}}},
 	"print": {connector: "console", renames: []rename{
 		{from: "print-identifier", to: "prefix", sink: true}, {from: "standard-error", to: "standard_error", sink: true},
@@ -99,31 +110,30 @@ var flavors = map[string]flavor{
 
 // commonTuning are the prefixes of options that any table of Flink's may have, and that do not change a result.
 var commonTuning = []string{"scan.parallelism", "sink.parallelism", "scan.watermark.emit.strategy", "scan.watermark.alignment.",
-	"lookup.cache.max-rows", "lookup.max-retries", "lookup.async"}
-
-// elsewhere has what takes the place of Flink's other connectors.
-var elsewhere = map[string]string{
-	"postgres-cdc": "'postgres', with 'table' and a 'connection'", "mysql-cdc": "'mysql', with 'table' and a 'connection'",
-	"jdbc": "'postgres' or 'mysql', with 'table' and a 'connection'", "faker": "'datagen'", "elasticsearch-7": "'opensearch'", "opensearch-2": "'opensearch'",
-}
+	"lookup.cache.max-rows", "lookup.max-retries", "lookup.async", "source.parallelism"}
 
 // chooseConnector finds the connector that a declaration names.
 func (c *compiler) chooseConnector(t *table) {
-	i := slices.IndexFunc(t.Syntax.Options, func(o *syntax.Option) bool { return o.Key == "connector" })
-	if i < 0 {
+	o := optionOf(t.Syntax.Options, "connector")
+	if o == nil {
 		c.fail(t.at, BadOption, "the table %s needs a connector: add WITH ('connector' = 'kafka', ..)", t.Name)
 	}
-	o := t.Syntax.Options[i]
 	t.connector, t.flavor = o.Value, flavor{connector: o.Value}
 	if f, ok := flavors[o.Value]; ok {
 		t.flavor = f
 	}
+	if t.connector == "jdbc" {
+		t.flavor.connector = c.jdbcConnector(t)
+	}
 	t.source, t.sink = c.Connectors.Source(t.flavor.connector), c.Connectors.Sink(t.flavor.connector)
+	if t.flavor.captures {
+		t.sink, t.Syntax.Columns = nil, withSourceNames(t.Syntax)
+	}
 	if t.source != nil || t.sink != nil {
 		return
 	}
-	if other := elsewhere[o.Value]; other != "" {
-		c.stop(errorAt(o.ValueAt, BadOption, "the connector '%s' is not supported: use %s", o.Value, other))
+	if o.Value == "faker" {
+		c.stop(errorAt(o.ValueAt, BadOption, "the connector 'faker' is not supported: use 'datagen'"))
 	}
 	known := slices.Collect(maps.Keys(flavors))
 	for _, s := range c.Connectors.Sources() {
@@ -143,6 +153,15 @@ type endpoint struct {
 	formats
 	clock  clockOptions
 	lookup lookupOptions
+
+	documentTimes string // the standard in which Flink's search connectors write timestamps; empty for other connectors
+}
+
+// move takes an option that the Spec has under another name.
+func (e *endpoint) move(from, to string) {
+	if o := e.take(from); o != nil {
+		e.set(e.values, to, o, e.valueOf(spec.Option{}, o)...)
+	}
 }
 
 // endpoint reads the options of a table for one direction. Those of hints replace those of the declaration.
@@ -150,11 +169,7 @@ func (c *compiler) endpoint(t *table, hints []*syntax.Option, sink bool) *endpoi
 	all := overwritten(t.Syntax.Options, hints)
 	e := &endpoint{optionSet: newOptionSet(t.at, "the connector "+t.connector, all), values: newValues()}
 	e.take("connector")
-	for _, o := range e.takeAll(func(o *syntax.Option) bool {
-		return slices.ContainsFunc(slices.Concat(commonTuning, t.flavor.tuning), func(prefix string) bool { return strings.HasPrefix(o.Key, prefix) })
-	}) {
-		c.warn(o, "the option '%s' is ignored", o.Key)
-	}
+	e.ignore(slices.Concat(commonTuning, t.flavor.tuning)...)
 	e.readClock(c.settings.idle)
 	e.readLookup(t)
 	if t.flavor.formatted {
@@ -189,19 +204,32 @@ func (c *compiler) endpoint(t *table, hints []*syntax.Option, sink bool) *endpoi
 			e.set(e.values, r.to, o, e.valueOf(known, &converted)...)
 		}
 	}
+	c.job.Warnings = append(c.job.Warnings, e.warnings...)
 	return e
 }
 
 // translate takes the options of Flink's that are more than a rename.
 func (e *endpoint) translate(t *table, sink bool) {
+	if t.flavor.connector == searchFlavor.connector {
+		e.translateSearch(t)
+	}
 	switch t.connector {
+	case "jdbc":
+		e.translateJDBC(t, sink)
+	case "postgres-cdc", "mysql-cdc":
+		e.translateCDC(t)
 	case "kafka", "upsert-kafka":
+		if o := optionOf(e.unread, "properties.enable.auto.commit"); o != nil && o.Value == "true" {
+			e.ignore(o.Key) // offsets are committed with checkpoints, as in Flink
+		}
 		foreign := producerProperties
 		if sink {
 			foreign = consumerProperties
 		}
 		e.takeAll(func(o *syntax.Option) bool { return foreign.MatchString(o.Key) })
 	case "filesystem":
+		e.translateCommit(t, sink)
+		e.choice("parquet.utc-timezone", "true")
 		if o := e.take("path"); o != nil {
 			path, _ := strings.CutPrefix(o.Value, "file://")
 			e.set(e.values, "path", o, e.valueOf(spec.Option{}, &syntax.Option{Span: o.Span, Key: o.Key, Value: path})...)

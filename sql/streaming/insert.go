@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -23,7 +24,8 @@ type sink struct {
 	schema *column.Schema // of the columns that are written
 	key    []string       // by which it applies changes, if it does
 	// retractions says that it takes a changing result as it is.
-	retractions bool
+	retractions   bool
+	documentTimes string // as in endpoint
 
 	rows []*plan.Node
 	name string     // of its node
@@ -52,6 +54,7 @@ func (c *compiler) openSink(t *table, hints []*syntax.Option) *sink {
 		}
 		s.schema.Fields = append(s.schema.Fields, f)
 	}
+	s.documentTimes = e.documentTimes
 	s.chooseKey(e)
 	s.setColumnOptions(e)
 	_, err := t.sink.Open(e.Values, spec.Rows{Schema: s.op.Encoded(s.schema), Changes: s.op.Changes, Ordered: s.op.Changes})
@@ -119,8 +122,6 @@ func (c *compiler) insert(s *syntax.Insert) {
 		c.refuse(s, "a streaming job cannot replace the rows of a table: write INSERT INTO, or CREATE MATERIALIZED VIEW")
 	case s.EvolveSchema:
 		c.refuse(s, "a streaming job does not change the columns of a table: leave out WITH SCHEMA EVOLUTION")
-	case s.Partition != nil:
-		c.refuse(s.Partition[0], "PARTITION is not supported: select the values of the partition columns like the others")
 	}
 	query := s.Query
 	if s.With != nil {
@@ -148,18 +149,26 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 	if rows == nil {
 		return
 	}
-	targets := c.targets(s, to, rows)
+	static := c.staticPartitions(s, to)
+	targets := c.targets(s, to, rows, static)
 	var p plan.Project
 	for _, f := range to.schema.Fields {
 		value := plan.Null(f.Type)
 		if i := slices.Index(targets, f.Name); i >= 0 {
 			value = c.assigned(s, rows, rows.columns[i], f)
+		} else if static[f.Name] != nil {
+			value = static[f.Name]
 		} else if !f.Nullable {
 			c.fail(s, resolve.Invalid, "the column %s of %s is NOT NULL, and gets no value: add it to the list of columns", f.Name, t.Name)
 		}
-		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
+		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: c.inDocument(s, to, f, value)})
 	}
 	node := c.add(s, p, rows.node)
+	if t.legacy && t.Key == nil && t.sink.Deletes && !t.sink.Log && node.Mode != plan.Append {
+		t = new(*t)
+		t.Key = keyOfQuery(rows, targets)
+		to = c.openSink(t, c.hintOptions(t, s.Hints))
+	}
 	i := slices.IndexFunc(c.outputs.sinks, func(other *sink) bool { return other.table == t && other.hints == to.hints })
 	if i < 0 {
 		to.at, i, c.outputs.sinks = s, len(c.outputs.sinks), append(c.outputs.sinks, to)
@@ -167,8 +176,8 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 	c.outputs.sinks[i].rows = append(c.outputs.sinks[i].rows, node)
 }
 
-// targets returns the column of a sink for each column of a query.
-func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation) (targets []string) {
+// targets returns the column of a sink for each column of a query. The query has none of the static ones.
+func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation, static map[string]*expr.Expr) (targets []string) {
 	names := s.Columns
 	for _, col := range rows.columns {
 		if s.ByName && s.Columns == nil {
@@ -177,13 +186,13 @@ func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation) (targets 
 	}
 	for _, name := range names {
 		i := to.schema.Index(name.Name)
-		if i < 0 || slices.Contains(targets, to.schema.Fields[i].Name) {
+		if i < 0 || slices.Contains(targets, to.schema.Fields[i].Name) || static[to.schema.Fields[i].Name] != nil {
 			c.fail(&name, expr.UnknownColumn, "%s has no column %s that can be written, or it gets two values", to.table.Name, name.Name)
 		}
 		targets = append(targets, to.schema.Fields[i].Name)
 	}
 	for _, f := range to.schema.Fields {
-		if names == nil {
+		if names == nil && static[f.Name] == nil {
 			targets = append(targets, f.Name)
 		}
 	}
@@ -247,10 +256,14 @@ func (c *compiler) print(q *syntax.Query) {
 
 // notNull returns a node that rejects the rows with a null in a column that cannot have one.
 func (c *compiler) notNull(at syntax.Node, n *plan.Node, table string, fields []column.Field) *plan.Node {
+	action := plan.RejectRow
+	if _, isInsert := at.(*syntax.Insert); isInsert && c.settings.dropsNulls {
+		action = plan.DropRow
+	}
 	for _, f := range fields {
 		if !f.Nullable {
 			why := fmt.Sprintf("the column %s of %s cannot be null", f.Name, table)
-			n = c.add(at, plan.Expect{Name: why, Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(f.Name))), OnViolation: plan.RejectRow}, n)
+			n = c.add(at, plan.Expect{Name: why, Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(f.Name))), OnViolation: action}, n)
 		}
 	}
 	return n
@@ -263,6 +276,11 @@ func (c *compiler) write(s *sink) *plan.Node {
 		n = c.add(s.at, plan.Union{}, s.rows...)
 	}
 	n = c.withLateness(s.at, n, c.settings.lateness)
+	if c.settings.earlyFire {
+		open, err := optimize.OpenWindows(n)
+		c.check(s.at, err)
+		n = open
+	}
 	if s.table == nil {
 		s.name = c.nodeName("select", "again")
 	} else {

@@ -20,6 +20,7 @@ type optionSet struct {
 	unread   []*syntax.Option
 	known    []string // the keys that were asked for
 	mistakes []*syntax.Error
+	warnings []*syntax.Error
 }
 
 func newOptionSet(at syntax.Node, owner string, all []*syntax.Option) *optionSet {
@@ -44,6 +45,49 @@ func (s *optionSet) takeAll(match func(*syntax.Option) bool) (found []*syntax.Op
 		return match(o)
 	})
 	return found
+}
+
+// optionOf returns the option of a key, or nil.
+func optionOf(all []*syntax.Option, key string) *syntax.Option {
+	if i := slices.IndexFunc(all, func(o *syntax.Option) bool { return o.Key == key }); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+func hasPrefix(prefixes ...string) func(*syntax.Option) bool {
+	return func(o *syntax.Option) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(o.Key, prefix) })
+	}
+}
+
+// require returns the option of a key. If that is missing, it notes a mistake and returns an empty one.
+func (s *optionSet) require(key string) *syntax.Option {
+	o := s.take(key)
+	if o == nil {
+		s.fail(nil, "%s needs the option '%s'", s.owner, key)
+	}
+	return cmp.Or(o, &syntax.Option{Span: s.at.Pos(), Key: key})
+}
+
+// ignore takes the options whose keys have one of some prefixes, with a warning for each.
+func (s *optionSet) ignore(prefixes ...string) {
+	for _, o := range s.takeAll(hasPrefix(prefixes...)) {
+		s.warn(o, "the option '%s' is ignored", o.Key)
+	}
+}
+
+func (s *optionSet) warn(o *syntax.Option, format string, args ...any) {
+	s.warnings = append(s.warnings, errorAt(o.From, Ignored, format, args...))
+}
+
+// firstHost returns the first of a list of servers in an option.
+func (s *optionSet) firstHost(o *syntax.Option, list string) string {
+	hosts := splitList(list)
+	if len(hosts) > 1 {
+		s.warn(o, "'%s' has several hosts, and only the first is used: for failover, name a load balancer", o.Key)
+	}
+	return cmp.Or(hosts...)
 }
 
 // fail notes a mistake at an option, or at the owner if that is nil.

@@ -38,6 +38,8 @@ type settings struct {
 	ttl, idle time.Duration
 	defaults  map[string]string // of parameters
 
+	earlyFire, dropsNulls bool // of INSERT statements
+
 	lateness      time.Duration
 	tiesByArrival bool
 }
@@ -101,15 +103,6 @@ func hasFlinkSyntax(s syntax.Statement) (found bool) {
 	return found
 }
 
-// tuning are the settings of Flink and Spark that do not change a result, or the prefixes of such, with advice.
-var tuning = map[string]string{
-	"table.exec.mini-batch.": "", "table.optimizer.": "", "table.exec.async-state.": "", "table.dynamic-table-options.enabled": "",
-	"sql-client.": "", "pipeline.operator-chaining": "", "pipeline.object-reuse": "", "pipeline.auto-watermark-interval": "",
-	"state.backend": "", "spark.sql.shuffle.partitions": "", "table.dml-sync": "",
-	"parallelism.default":      ": set it with weir run --parallelism",
-	"execution.checkpointing.": ": checkpoints are configured when the job is started",
-}
-
 func (c *compiler) readSettings(statements []syntax.Statement) {
 	c.settings.defaults, c.scope.Settings = map[string]string{}, c.Session
 	if c.scope.Dialect == dialect.Flink { // the default of the mode is for files in Spark's dialect
@@ -122,7 +115,13 @@ func (c *compiler) readSettings(statements []syntax.Statement) {
 			continue
 		}
 		o := s.Option
-		if old, twice := c.job.Settings[o.Key]; twice && old != o.Value {
+		_, ignored := tuningAdvice(o.Key)
+		switch old, twice := c.job.Settings[o.Key]; {
+		case !twice, old == o.Value, ignored:
+		case o.Key == nameSetting: // Flink makes a job of each INSERT
+			c.warn(o, "this name is ignored: the whole file is one job, named '%s'", old)
+			continue
+		default:
 			c.report(errorAt(o.From, syntax.Duplicate, "'%s' is set to two values, and a setting holds for the whole file: keep one", o.Key))
 		}
 		c.job.Settings[o.Key] = o.Value
@@ -180,16 +179,12 @@ func (c *compiler) setting(o *syntax.Option) {
 		c.warn(o, "the setting '%s' is ignored: a late row updates its window at once", o.Key)
 	case o.Key == idleSetting:
 		c.settings.idle, err = parseDuration(o.Value)
-	case o.Key == "execution.runtime-mode":
-		if !strings.EqualFold(o.Value, "streaming") {
-			err = errors.New("only 'streaming' is supported")
-		}
+	case supportedValues[o.Key] != nil:
+		err = c.settings.applyFlink(o)
 	default:
-		for prefix, advice := range tuning {
-			if strings.HasPrefix(o.Key, prefix) {
-				c.warn(o, "the setting '%s' is ignored%s", o.Key, advice)
-				return
-			}
+		if advice, ignored := tuningAdvice(o.Key); ignored {
+			c.warn(o, "the setting '%s' is ignored%s", o.Key, advice)
+			return
 		}
 		known := []string{
 			dialectSetting, VersionSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,

@@ -255,6 +255,7 @@ func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *p
 		op.Follow = plan.FollowAppends
 	case follows:
 		op.Follow = plan.FollowChanges
+	case t.connector == "jdbc": // it reads its rows once
 	case t.flavor.upserts, debezium && t.Key != nil:
 		op.Changes = true
 	case debezium, input.Deletes && input.Encoding == spec.ColumnBatches: // a change feed has whole rows

@@ -23,6 +23,7 @@ type table struct {
 	source    *spec.Source // nil if the connector has none
 	sink      *spec.Sink   // likewise
 
+	legacy    bool // it has the options of Flink 1.10, where a sink takes its key from the query
 	inherited bool // by the LIKE of another table, which may add the options that it lacks
 
 	physical []column.Field // the columns that records have
@@ -86,6 +87,9 @@ func (c *compiler) declare(written *syntax.DeclareTable) {
 		c.columnsOfQuery(&s, rows)
 	}
 	t := &table{Table: Table{Name: o.name, Syntax: &s}, at: &s.Table[0], scans: map[string]*scanned{}}
+	if optionOf(s.Options, legacyConnector) != nil {
+		t.legacy, s.Options = true, c.modernOptions(&s)
+	}
 	c.chooseConnector(t)
 	c.readColumns(t)
 	t.notRead = c.capture(func() {

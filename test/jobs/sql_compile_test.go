@@ -33,7 +33,7 @@ func TestMistakes(t *testing.T) {
 		{x + kafka + ", ^'scan.startup.mod' = 'a', 'format' = ^'orc'); SELECT * FROM x", "did you mean 'scan.startup.mode'?", "'orc': that format is not supported"},
 		{x + kafka + ", 'scan.startup.mode' = ^'soon'); SELECT a FROM x; SELECT ^b FROM t", "want one of earliest-offset", "b"},
 		{x + "'connector' = ^'kafak'); SELECT * FROM x; INSERT INTO x VALUES (1)", "did you mean 'kafka'?"},
-		{x + "'connector' = ^'mysql-cdc')", "use 'mysql'"},
+		{x + "'connector' = ^'faker')", "use 'datagen'"},
 		{"CREATE TABLE ^x (a INT) WITH ('connector' = 'kafka')", "kafka needs topic"},
 		{"CREATE TABLE ^x (a INT) WITH ('connector' = 'postgres', 'table' = 'x'); SELECT * FROM x", "add PRIMARY KEY"},
 		{"CREATE TABLE ^x (a INT) WITH ('connector' = 'print'); SELECT * FROM x", "only writes"},

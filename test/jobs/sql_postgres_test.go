@@ -57,10 +57,10 @@ func TestTotalsOfChangingTable(t *testing.T) {
 			GROUP BY IF(__END_AT IS NULL, 'open', 'past')`, false)
 	rig.Check(t, err)
 	b.cluster.Submit(request)
-	await := func(want ...string) {
+	await := func(table string, want ...string) {
 		t.Helper()
 		testenv.Within(t, testenv.Patience, fmt.Sprint("the totals ", want), func() error {
-			rows, err := db.Query(t.Context(), "SELECT city || total FROM totals ORDER BY 1")
+			rows, err := db.Query(t.Context(), "SELECT city || total FROM "+table+" ORDER BY 1")
 			rig.Check(t, err)
 			got, err := pgx.CollectRows(rows, pgx.RowTo[string])
 			rig.Check(t, err)
@@ -70,9 +70,40 @@ func TestTotalsOfChangingTable(t *testing.T) {
 			return nil
 		})
 	}
-	await("a3", "b4", "open7")
+	await("totals", "a3", "b4", "open7")
 	exec(db, "DELETE FROM orders WHERE id = 3; UPDATE orders SET id = 7, city = 'c' WHERE id = 1; UPDATE orders SET n = 8 WHERE id = 2")
-	await("a8", "c1", "open9", "past7")
+	await("totals", "a8", "c1", "open9", "past7")
 	exec(db, "DELETE FROM orders WHERE id = 2; INSERT INTO orders VALUES (2, 'a', 16)") // in one transaction
-	await("a16", "c1", "open17", "past15")
+	await("totals", "a16", "c1", "open17", "past15")
+
+	// The same through Flink's connectors, with a lookup that finds no row, one row or several.
+	exec(db, `CREATE TABLE sums (LIKE totals INCLUDING ALL); CREATE TABLE copied (LIKE totals);
+		CREATE TABLE found (LIKE totals); CREATE TABLE rates (city text, n int);
+		INSERT INTO rates VALUES ('a', 1), ('a', 2), ('a', 3), ('b', 4)`)
+	jdbc := func(table string) string {
+		return fmt.Sprintf("WITH ('connector' = 'jdbc', 'url' = 'jdbc:postgresql://%s/%s?user=%s', 'table-name' = '%s');",
+			server.Host, database, server.User.Username(), table)
+	}
+	b.write("in/1.json", `{"city":"a","n":1}`, `{"city":"b","n":0}`, `{"city":"z","n":0}`, `{"n":0}`)
+	request, err = b.request(inFlink+tableWith("(id INT PRIMARY KEY NOT ENFORCED, city STRING, n INT)", fmt.Sprintf(
+		"connector=postgres-cdc hostname=%s port=%s username=%s database-name=%s schema-name=public table-name=orders "+
+			"slot.name=%[4]s_flink", server.Hostname(), server.Port(), server.User.Username(), database))+`
+		CREATE TABLE sums (City STRING PRIMARY KEY NOT ENFORCED, Total BIGINT) `+jdbc("sums")+`
+		CREATE TABLE rates (City STRING, n BIGINT) `+jdbc("rates")+`
+		CREATE TABLE copied (city STRING, total BIGINT) `+jdbc("copied")+`
+		CREATE TABLE found (city STRING, total BIGINT) `+jdbc("found")+`
+		CREATE TABLE i (city STRING, n INT, p AS PROCTIME()) `+files("in", "json", "'source.monitor-interval' = '50'")+`;
+		INSERT INTO sums SELECT city, sum(n) FROM x GROUP BY city;
+		INSERT INTO copied SELECT * FROM rates;
+		INSERT INTO found SELECT coalesce(i.city, 'none'), coalesce(r.n, 0)
+		FROM i LEFT JOIN rates FOR SYSTEM_TIME AS OF i.p AS r ON i.city = r.City AND r.n > i.n`, false)
+	rig.Check(t, err)
+	b.cluster.Submit(request)
+	await("sums", "a16", "c1")
+	await("copied", "a1", "a2", "a3", "b4")
+	await("found", "a2", "a3", "b4", "none0", "z0")
+	exec(db, "DELETE FROM orders WHERE id = 7; INSERT INTO rates VALUES ('z', 5)")
+	b.write("in/2.json", `{"city":"z","n":0}`)
+	await("sums", "a16")
+	await("found", "a2", "a3", "b4", "none0", "z0", "z5")
 }

@@ -1,0 +1,194 @@
+package jobs
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/test/rig"
+)
+
+// tableWith declares the table x. Its options are written as key=value, with white space between them.
+func tableWith(columns, options string) string {
+	var all []string
+	for option := range strings.FieldsSeq(options) {
+		all = append(all, "'"+strings.Replace(option, "=", "' = '", 1)+"'")
+	}
+	return fmt.Sprintf("CREATE TABLE x %s WITH (%s);", columns, strings.Join(all, ", "))
+}
+
+func connectorText(c plan.Connector) string {
+	text := c.Name
+	for _, name := range slices.Sorted(maps.Keys(c.Options)) {
+		text += " " + name + "=" + strings.Join(c.Options[name], ",")
+	}
+	return text
+}
+
+func compileFlink(t *testing.T, text string) *streaming.Job {
+	t.Helper()
+	job, err := compile(inFlink + declared + text)
+	rig.Check(t, err)
+	return job
+}
+
+const (
+	plainColumns = "(k STRING, n BIGINT)"
+	keyedColumns = "(k STRING, n BIGINT, PRIMARY KEY (k) NOT ENFORCED)"
+	jdbcOptions  = "connector=jdbc table-name=a url=jdbc:mysql://db.invalid/shop"
+	cdcOptions   = " hostname=db.invalid database-name=shop table-name=a "
+	readX        = "SELECT * FROM x"
+	countIntoX   = "INSERT INTO x SELECT k, count(*) FROM t GROUP BY k"
+	lookUpX      = "SELECT x.n FROM (SELECT *, PROCTIME() AS p FROM t) l JOIN x FOR SYSTEM_TIME AS OF l.p ON "
+)
+
+func TestFlinkConnectors(t *testing.T) {
+	for _, c := range []struct{ columns, options, statement, want string }{
+		{plainColumns, jdbcOptions + "?useSSL=true&useUnicode=true username=ann password=${secret:db}", readX,
+			"mysql password=secret:db table=a until_end=true url=mysql://db.invalid/shop?ssl-mode=REQUIRED user=ann"},
+		{plainColumns, jdbcOptions + " scan.partition.column=n scan.partition.lower-bound=5 scan.partition.upper-bound=9",
+			readX, "mysql query=SELECT * FROM `a` WHERE `n` BETWEEN 5 AND 9 until_end=true url=mysql://db.invalid/shop"},
+		{keyedColumns, "connector=jdbc table-name=a url=jdbc:postgresql://db.invalid:1/shop?currentSchema=s&user=ann",
+			countIntoX, "postgres key=k table=s.a url=postgres://db.invalid:1/shop user=ann"},
+		{keyedColumns, "connector=postgres-cdc" + cdcOptions + "schema-name=s slot.name=f decoding.plugin.name=pgoutput",
+			readX, "postgres slot=f table=s.a url=postgres://db.invalid:5432/shop"},
+		{"(k STRING PRIMARY KEY, table_name STRING METADATA VIRTUAL)",
+			"connector=mysql-cdc" + cdcOptions + "scan.startup.mode=latest-offset server-time-zone=+01:00",
+			readX, "mysql start=now table=a url=mysql://db.invalid:3306/shop"},
+		{keyedColumns, "connector=opensearch hosts=http://es.invalid index=a connection.path-prefix=/v1",
+			countIntoX, "opensearch id=k index=a url=http://es.invalid/v1"},
+		{plainColumns, `connector.type=kafka connector.version=universal connector.topic=a update-mode=append
+			connector.startup-mode=latest-offset connector.properties.0.key=group.id connector.properties.0.value=g
+			connector.properties.zookeeper.connect=z format.type=csv format.field-delimiter=| format.fields.0.name=k`,
+			readX, "kafka properties.group.id=g start=latest topic=a"},
+		{plainColumns, "connector.type=jdbc connector.url=jdbc:mysql://db.invalid/shop connector.table=a",
+			countIntoX, "mysql key=k table=a url=mysql://db.invalid/shop"},
+		{plainColumns, `connector.type=elasticsearch connector.version=6 connector.hosts=http://es.invalid
+			connector.index=a connector.document-type=d format.type=json`,
+			countIntoX, "opensearch id=k index=a url=http://es.invalid/a/d"},
+	} {
+		p := compileFlink(t, tableWith(c.columns, c.options)+c.statement).Plan
+		got := opsOf[plan.Write](p)[0].Sink
+		if c.statement == readX {
+			got = opsOf[plan.Scan](p)[0].Source
+		}
+		if connectorText(got) != c.want {
+			t.Errorf("%s:\ngot  %s\nwant %s", c.options, connectorText(got), c.want)
+		}
+	}
+}
+
+func TestFlinkRefusals(t *testing.T) {
+	const timed = "(k STRING PRIMARY KEY, ts TIMESTAMP(3))"
+	for want, text := range map[string]string{
+		"supports PostgreSQL": tableWith(plainColumns, "connector=jdbc url=jdbc:oracle:thin:ann/hunter2@db"),
+		"sessionVariables":    tableWith(plainColumns, jdbcOptions+"?sessionVariables=a&password=hunter2"),
+		"give it a PRIMARY":   tableWith(plainColumns, jdbcOptions) + countIntoX,
+		"needs = with":        tableWith(plainColumns, jdbcOptions) + lookUpX + "l.k < x.k",
+		"UNION ALL":           tableWith(keyedColumns, "connector=mysql-cdc hostname=h database-name=d table-name=a.*"),
+		"only reads":          tableWith(keyedColumns, "connector=mysql-cdc"+cdcOptions) + countIntoX,
+		"as TIMESTAMP_LTZ":    tableWith(timed, "connector=mysql-cdc"+cdcOptions+"server-time-zone=Asia/Tokyo"),
+		"dynamic index":       tableWith(keyedColumns, "connector=elasticsearch-7 hosts=http://es.invalid index=a-{k}"),
+		"never drops":         "DROP TABLE gold.revenue",
+		"with weir sql":       "CREATE MATERIALIZED VIEW v AS TABLE t; DROP TABLE IF EXISTS v",
+		"drop that first":     "CREATE VIEW v AS TABLE t; DROP TABLE t",
+		"no table or view t":  "DROP TABLE t; SELECT * FROM t",
+		"only 'disabled'":     "SET 'table.exec.legacy-cast-behaviour' = 'enabled'",
+		"after RESET":         "SET 'table.exec.state.ttl' = '1 h'; RESET 'table.exec.state.ttl'",
+		"a semicolon":         "SET parallelism.default = 2\nSELECT * FROM t",
+	} {
+		_, err := compile(inFlink + declared + text)
+		if said := fmt.Sprint(err); !strings.Contains(said, want) || strings.Contains(said, "hunter2") {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestJDBCLookupPlan(t *testing.T) {
+	lookup := func(options string) (plan.LookupTable, []string) {
+		job := compileFlink(t, tableWith(plainColumns, jdbcOptions+options)+
+			"CREATE MATERIALIZED VIEW v AS "+lookUpX+"l.k = x.k")
+		if strings.Contains(job.Views[0].Definition+job.Plan.Explain(), "hunter") {
+			t.Errorf("%s: the password is shown", options)
+		}
+		var names []string
+		for _, n := range job.Plan.Nodes {
+			names = append(names, n.Name)
+		}
+		return opsOf[plan.LookupTable](job.Plan)[0], names
+	}
+	plain, before := lookup(" password=hunter2")
+	_, after := lookup(" password=hunter3")
+	cached, _ := lookup(" lookup.cache=PARTIAL lookup.partial-cache.expire-after-write=2min")
+	if plain.Keep != 0 || cached.Keep != 2*time.Minute || !slices.Equal(before, after) {
+		t.Errorf("the caches keep rows for %v and %v, and the nodes are %q and %q", plain.Keep, cached.Keep, before, after)
+	}
+}
+
+func TestFlinkSettings(t *testing.T) {
+	job := compileFlink(t, `SET 'pipeline.name' = 'first'; SET 'pipeline.name' = 'second'; ADD JAR 'a'; ADD JAR 'b';
+		SET table.exec.emit.early-fire.enabled = true; SHOW TABLES;
+		SELECT count(*) FROM t GROUP BY TUMBLE(ts, INTERVAL '1' HOUR)`)
+	if job.Name != "first" || len(job.Warnings) != 4 || job.Inserts[0].Node.Mode != plan.Retract {
+		t.Errorf("the job %s has the warnings %v and the plan\n%s", job.Name, job.Warnings, job.Plan.Explain())
+	}
+}
+
+func TestUseAndDrop(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.write("a.csv", "1")
+	b.write("b.csv", "20")
+	b.run(inFlink + `USE CATALOG default_catalog; CREATE TABLE i (n INT) ` + files("a.csv", "csv") + `;
+		CREATE DATABASE IF NOT EXISTS shop; USE shop;
+		DROP TABLE IF EXISTS i; CREATE TABLE i (n INT) ` + files("a.csv", "csv") + `;
+		DROP TABLE i; CREATE TABLE i (n INT) ` + files("b.csv", "csv") + `;
+		CREATE MATERIALIZED VIEW v AS WITH i AS (SELECT n * 2 AS n FROM i)
+		SELECT i.n FROM i UNION ALL SELECT n FROM default_catalog.default_database.i`)
+	b.run(inFlink + "USE shop; DROP TABLE IF EXISTS v; CREATE TABLE o " + files("out", "csv") + " AS SELECT n FROM v")
+	same(t, b.lines("out"), "1", "40")
+	same(t, b.rows("shop.v"), `{"n": 1}`, `{"n": 40}`)
+}
+
+func TestPartitionCommit(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.run(inFlink + `SET 'table.exec.sink.not-null-enforcer' = 'DROP';
+		CREATE TABLE o (n INT NOT NULL, dt STRING, h INT) PARTITIONED BY (dt, h) ` + files("out", "csv",
+		"'sink.partition-commit.policy.kind' = 'success-file'", "'sink.partition-commit.trigger' = 'partition-time'",
+		"'sink.partition-commit.delay' = '1 h'", "'partition.time-extractor.timestamp-pattern' = '$dt $h:00:00'") + `;
+		INSERT INTO o PARTITION (dt = '2026-01-31') VALUES (1, 9), (NULL, 9)`)
+	same(t, b.lines("out/dt=2026-01-31/h=9"), "1")
+	_, err := os.Stat(b.dir + "/out/dt=2026-01-31/h=9/_SUCCESS")
+	rig.Check(t, err)
+}
+
+func TestElasticsearchDocument(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var request []byte
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		request, _ = io.ReadAll(r.Body) // a part of it fails the comparison
+		fmt.Fprint(w, `{"items": [{"index": {"status": 201}}]}`)
+	}))
+	t.Cleanup(server.Close)
+	newBench(t).run(inFlink + tableWith("(k STRING, n INT, ts TIMESTAMP(3), PRIMARY KEY (k, n) NOT ENFORCED)",
+		"connector=elasticsearch-7 index=a document-id.key-delimiter=: hosts="+server.URL) +
+		"INSERT INTO x VALUES ('k', 7, TIMESTAMP '2026-01-31 12:00:00')")
+	mu.Lock()
+	defer mu.Unlock()
+	same(t, strings.Split(strings.TrimSpace(string(request)), "\n"),
+		`{"index":{"_index":"a","_id":"k:7"}}`, `{"k":"k","n":7,"ts":"2026-01-31 12:00:00"}`)
+}
