@@ -92,8 +92,8 @@ var flavors = map[string]flavor{
 			{from: "source.monitor-interval", to: "watch"},
 			{from: "parquet.compression", to: "compression", sink: true, convert: oneOf("snappy", "snappy", "zstd", "zstd", "uncompressed", "none")},
 		},
-		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.", "source.report-statistics",
-			"parquet.block.size", "parquet.page.size", "parquet.enable.dictionary"},
+		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.",
+			"source.report-statistics", "parquet.block.size", "parquet.page.size", "parquet.enable.dictionary"},
 	},
 	"jdbc":         {tuning: jdbcTuning}, // its URL decides
 	"postgres-cdc": {connector: "postgres", tuning: cdcTuning, captures: true},

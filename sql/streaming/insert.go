@@ -177,7 +177,8 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 }
 
 // targets returns the column of a sink for each column of a query. The query has none of the static ones.
-func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation, static map[string]*expr.Expr) (targets []string) {
+func (c *compiler) targets(s *syntax.Insert, to *sink, rows *relation, static map[string]*expr.Expr) []string {
+	var targets []string
 	names := s.Columns
 	for _, col := range rows.columns {
 		if s.ByName && s.Columns == nil {
@@ -263,7 +264,8 @@ func (c *compiler) notNull(at syntax.Node, n *plan.Node, table string, fields []
 	for _, f := range fields {
 		if !f.Nullable {
 			why := fmt.Sprintf("the column %s of %s cannot be null", f.Name, table)
-			n = c.add(at, plan.Expect{Name: why, Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(f.Name))), OnViolation: action}, n)
+			present := plan.Apply("not", plan.Apply("isnull", plan.Col(f.Name)))
+			n = c.add(at, plan.Expect{Name: why, Condition: present, OnViolation: action}, n)
 		}
 	}
 	return n

@@ -18,7 +18,8 @@ func TestDatabaseURL(t *testing.T) {
 	name, own, err := set.In(spi.Env{Operator: "in", Settings: settings}).Database("mysql")
 	rotate("second")
 	got := strings.ReplaceAll(fmt.Sprint(secret.Current(own, prefix)), prefix, "")
-	if err != nil || name != "db.invalid" || got != "map[database:shop host:db.invalid password:second ssl-mode:REQUIRED]" {
+	const want = "map[database:shop host:db.invalid password:second ssl-mode:REQUIRED]"
+	if err != nil || name != "db.invalid" || got != want {
 		t.Errorf("got %q, %s, %v", name, got, err)
 	}
 	for _, values := range []map[string]string{

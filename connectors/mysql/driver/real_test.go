@@ -266,7 +266,8 @@ func TestKilled(t *testing.T) {
 // checkLookup reads the table of batchtest.Bound through a URL.
 func (d *database) checkLookup() {
 	of := func(name string) string { return d.settings["connections.mysql.default."+name] }
-	options := map[string]string{"url": "mysql://" + of("host") + ":" + of("port") + "/" + of("database"), "tables": "bound"}
+	server := "mysql://" + of("host") + ":" + of("port") + "/" + of("database")
+	options := map[string]string{"url": server, "tables": "bound"}
 	lookup, err := Source{}.Lookup(dataflow.Connector{Options: options}, []string{"NAME", "day"}, []string{"day"})
 	found := ""
 	if err == nil {
