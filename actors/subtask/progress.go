@@ -14,7 +14,8 @@ func wantsProgress(op *dataflow.Operator, job spi.Job) bool {
 		return false
 	}
 	asks := func(h spi.Hook) bool { return h.Name == spi.ProgressOption }
-	return op.Connector.Options[spi.ProgressOption] == "true" || job != nil && slices.ContainsFunc(job.Hooks(op.Name), asks)
+	return op.Connector.Options[spi.ProgressOption] == "true" ||
+		job != nil && slices.ContainsFunc(job.Hooks(op.Name), asks)
 }
 
 // WithHooks returns a topology in which the sinks that ask for progress with a hook get it too.

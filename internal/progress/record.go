@@ -31,6 +31,8 @@ type Times struct {
 	Lags map[string]int64 `json:"lags,omitempty"`
 	// Delay is the least by which the watermarks of the writer's sources trail their rows.
 	Delay int64 `json:"delay,omitempty"`
+	// Timeouts says that each of those sources has an idle timeout or follows the clock.
+	Timeouts bool `json:"timeouts,omitempty"`
 }
 
 // Versions has the versions of the tables that some rows were computed from, directly or not, by the ids of the tables.
@@ -54,7 +56,7 @@ func (v Versions) Merge(other Versions) {
 	}
 }
 
-// A Report is the Record of the newest checkpoint that a running sink has committed, whether or not that made a version.
+// A Report is the Record of the newest checkpoint that a running sink has committed, with or without a version.
 // It is not stored: the first checkpoint of each attempt makes it again.
 type Report struct {
 	Record

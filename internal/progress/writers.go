@@ -83,7 +83,7 @@ func (w Writers) After(c Column, commit Commit) Writers {
 	if c.Follows(commit.Record) && !commit.Record.Ended {
 		next.Followed[commit.Writer] = Writer{c.watermark(commit.Record), commit.Version, commit.Millis}
 	} else {
-		next.Others = len(next.Followed) > 0
+		next.Others = true
 	}
 	return next
 }

@@ -238,7 +238,9 @@ func (p *parser) stream() Table {
 	return t
 }
 
-func (p *parser) atWatermark() bool { return p.at("WATERMARK") && plainName(p.ahead(1)) }
+func (p *parser) atWatermark() bool {
+	return p.at("WATERMARK") && plainName(p.ahead(1)) || p.at("WATERMARK WINDOW .") || p.at("WATERMARK CAST (")
+}
 
 // atTableClause reports whether the next word starts a clause after a table, and so is no alias.
 func (p *parser) atTableClause() bool {

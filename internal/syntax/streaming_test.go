@@ -39,6 +39,10 @@ var streamingTexts = []struct{ text, want string }{
 	{"select * from hop(data => (select 1), timecol => descriptor(ts)), lateral table(f(a)) as g(b), unnest(c) with ordinality",
 		"SELECT * FROM hop(data => TABLE (SELECT 1), timecol => descriptor(ts)), LATERAL f(a) AS g(b), unnest(c) WITH ORDINALITY"},
 	{"SELECT /*+ STATE_TTL('a' = '1d'), BROADCAST('r') */ * FROM a JOIN r /*+ OPTIONS('k' = 'v') */ FOR SYSTEM_TIME AS OF a.ts AS r ON a.k = r.k", ""},
+	{"select * from t watermark window.end as e delay of interval 1 hour",
+		"SELECT * FROM t WATERMARK `window`.`end` AS e DELAY OF INTERVAL 1 HOUR"},
+	{"select * from t watermark cast(s as timestamp) as e delay of interval 1 hour",
+		"SELECT * FROM t WATERMARK CAST(s AS timestamp) AS e DELAY OF INTERVAL 1 HOUR"},
 	{"select * from stream t watermark ts delay of interval 10 seconds x", "SELECT * FROM STREAM(t) AS x WATERMARK ts DELAY OF INTERVAL 10 SECOND"},
 	{"SELECT * FROM t MATCH_RECOGNIZE (PARTITION BY k ORDER BY ts MEASURES FINAL LAST(a.x) AS final, RUNNING count(b.*) AS n ALL ROWS PER MATCH WITH UNMATCHED ROWS " +
 		"AFTER MATCH SKIP TO FIRST b PATTERN (^ a+? (b | c d){2,3} e{2,} f?? (g*){4} {- h -} PERMUTE(i, j) [^k] $) WITHIN INTERVAL '1' HOUR SUBSET u = (a, b) " +

@@ -16,7 +16,7 @@ import (
 // Sources and sinks of tables learn of event time through hooks, which are derived from the stored plan at each start.
 // So the jobs of earlier releases record and follow watermarks too.
 
-// timeHooks returns the hook that tells the sink of a node which columns its watermark bounds, or nil if it bounds none.
+// timeHooks returns the hook that tells the sink of a node which columns its watermark bounds, if any.
 func timeHooks(n *plan.Node) []stream.Hook {
 	t := progress.Times{Lags: map[string]int64{}, Delay: n.WatermarkDelay().Microseconds()}
 	for name, lag := range n.Inputs[0].Lags() {
@@ -25,7 +25,20 @@ func timeHooks(n *plan.Node) []stream.Hook {
 	if len(t.Lags) == 0 {
 		return nil
 	}
+	t.Timeouts = !waitsForSilentSource(n, map[*plan.Node]bool{})
 	return []stream.Hook{spec.ProgressHook(t)}
+}
+
+// waitsForSilentSource reports whether some watermark that reaches a node stands still while its source is silent.
+func waitsForSilentSource(n *plan.Node, seen map[*plan.Node]bool) bool {
+	seen[n] = true
+	if op, ok := n.Op.(plan.Scan); ok && op.Time != nil {
+		return op.Time.Idle == 0 && op.Time.FollowClock == 0
+	}
+	if op, ok := n.Op.(plan.Watermark); ok && op.Assigns(n.Inputs[0]) {
+		return op.Idle == 0
+	}
+	return slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !seen[in] && waitsForSilentSource(in, seen) })
 }
 
 // recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink

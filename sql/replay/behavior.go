@@ -79,7 +79,7 @@ func (b *Behavior) node(n *plan.Node) {
 		b.Scans = append(b.Scans, n)
 	case plan.Watermark:
 		if op.Assigns(n.Inputs[0]) {
-			b.Doubt = fmt.Sprintf("the watermark of %s depends on the order of arrival, so any row may have been late", op.Column)
+			b.Doubt = fmt.Sprintf("the watermark of %s follows the order of arrival, so any row may be late", op.Column)
 		}
 	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"

@@ -62,4 +62,5 @@ type Steering struct {
 	On        bool // if not, the watermark follows the rows, including those that were read meanwhile
 	Watermark int64
 	Idle      bool // the split is idle as soon as it is dry
+	NoTimeout bool // the idle timeout of the source does not apply
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// ReadProgress returns what the commit handles of a checkpoint say about the progress of a sink, without its Sink, Table
-// and Version.
+// ReadProgress returns what the commit handles of a checkpoint say about the progress of a sink, without its Sink,
+// Table and Version.
 func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (progress.Report, error) {
 	var r progress.Report
 	r.Job, r.Epoch, r.Reflects = string(env.Pipeline), uint64(epoch), progress.Versions{}

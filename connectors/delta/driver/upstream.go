@@ -47,6 +47,10 @@ type tracker struct {
 
 	queued upstream // as of the last piece that was queued; it belongs to the goroutine that reads ahead
 	taken  upstream // as of the last piece that was handed out; reader.mu guards it
+
+	// timeouts says that the writers that reported last have idle timeouts. The source's own would only mistake a slow
+	// or stopped writer for an idle one. reader.mu guards it.
+	timeouts bool
 }
 
 // openTracker is called when the reader has its places.
@@ -184,8 +188,11 @@ func (r *reader) steer() {
 	if r.log != nil {
 		version, reports = r.log.Version-1, r.watch.Reports()
 	}
+	if len(reports) > 0 {
+		t.timeouts = !slices.ContainsFunc(reports, func(r progress.Report) bool { return !r.Timeouts })
+	}
 	watermark, idle, follows := t.taken.Watermark(*t.column, version, reports)
-	t.runner.Steer(spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0})
+	t.runner.Steer(spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0, NoTimeout: t.timeouts})
 }
 
 // endsWithView reports whether the source ends when its table does, as the operators behind a view in its own job do.

@@ -275,10 +275,13 @@ func (s *source[T]) Watermark(now int64, supply []spi.Supply) spi.EventTime {
 func (s *source[T]) idle(p *split) bool {
 	after := s.o.Idle
 	steered := s.steering.On && p == &s.splits[0]
+	if steered && (s.steering.Idle || s.steering.NoTimeout) {
+		return s.steering.Idle
+	}
 	if after == 0 && p.mark == dataflow.MinTime && !steered {
 		after = emptyIdle
 	}
-	return steered && s.steering.Idle || after > 0 && s.clock-p.seen >= after
+	return after > 0 && s.clock-p.seen >= after
 }
 
 // settled returns where an idle split lets time go: when it was silent for as long as its

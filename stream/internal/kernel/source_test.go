@@ -127,3 +127,29 @@ func BenchmarkSource(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/row")
 }
+
+// Rows do not move a steered split, and it is idle only by its reader's word or by a declared timeout.
+func TestSteer(t *testing.T) {
+	s := NewSource(SourceOptions[int64]{At: time.UnixMicro, Watermarks: true, KeepLag: true}).(*source[int64])
+	s.Assign([]string{"a"}, nil)
+	s.Steer(spi.Steering{On: true, Watermark: dataflow.MinTime})
+	stamped(t, s, 0, 1, 500)
+	for i, step := range []struct {
+		to            spi.Steering
+		timeout, want int64
+		idle          bool
+	}{
+		{spi.Steering{On: true, Watermark: dataflow.MinTime}, 0, dataflow.MinTime, false},
+		{spi.Steering{On: true, Watermark: 100}, 0, 100, false},
+		{spi.Steering{On: true, Watermark: 50, NoTimeout: true}, 1, 100, false},
+		{spi.Steering{On: true, Watermark: 100}, 1, 100, true},
+		{spi.Steering{On: true, Watermark: 200, Idle: true}, 0, 200, true},
+		{spi.Steering{}, 0, 499, false},
+	} {
+		s.o.Idle = step.timeout
+		s.Steer(step.to)
+		if got := s.Watermark(int64(i+2)*emptyIdle, []spi.Supply{spi.Dry}); got.High != step.want || got.Idle != step.idle {
+			t.Errorf("step %d: event time is %+v, want %d and idle %t", i, got, step.want, step.idle)
+		}
+	}
+}
