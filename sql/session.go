@@ -383,14 +383,3 @@ func (s *Session) renewed(ctx context.Context) error {
 	}
 	return s.db.Scanner.Reset()
 }
-
-// Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
-// differ to out. A negative version is the newest.
-func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (v Verification, err error) {
-	err = s.noted(ctx, "weir verify "+name, out, func(ctx context.Context, out Output) (err error) {
-		defer s.python.begin(ctx)()
-		v, err = s.checker.Verify(ctx, name, version, out)
-		return err
-	})
-	return v, err
-}

@@ -65,16 +65,24 @@ var situations = []situation{
 // commit makes a version of the view v.
 func (o *world) commit(s *Session, definition, rows string, appendOnly bool, watermark int64, inputs ...view.Input) {
 	o.t.Helper()
-	ctx, store := o.t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.Root, "v"))
+	info := view.Info{Owner: "job", Definition: definition, AppendOnly: appendOnly}
+	o.commitView(s, "v", info.Properties(), rows, view.Progress{Watermark: &watermark}, inputs...)
+}
+
+// commitView makes a view whose version 1 has a record.
+func (o *world) commitView(
+	s *Session, name string, properties map[string]string, rows string, progress view.Progress, inputs ...view.Input,
+) {
+	o.t.Helper()
+	ctx, store := o.t.Context(), deltalake.NewFolderStore(filepath.Join(s.lake.Root, name))
 	o.must(os.RemoveAll(store.Root()))
 	r, err := s.db.Spool(ctx, duck.Query{Text: rows})
 	o.must(err)
-	properties := view.Info{Owner: "job", Definition: definition, AppendOnly: appendOnly}.Properties()
 	properties["delta.feature.domainMetadata"] = "supported"
 	table, err := deltalake.CreateFrom(ctx, store, deltalake.CreateOptions{Schema: r.Schema, Properties: properties,
 		Table: matview.TableOptions}, r.All, deltalake.WriteOptions{})
 	o.must(err)
-	record := view.Record{Format: view.Format, Version: 1, Progress: view.Progress{Watermark: &watermark},
+	record := view.Record{Format: view.Format, Version: 1, Progress: progress,
 		Inputs: json.RawMessage(sqltext.JSON(inputs))}
 	_, err = table.Commit(ctx, deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain,
 		Configuration: sqltext.JSON(record)}}})

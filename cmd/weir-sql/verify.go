@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
@@ -23,27 +24,30 @@ type exitStatus int
 
 func (e exitStatus) Error() string { return fmt.Sprint("exit status ", int(e)) }
 
-var verdictStatus = map[sql.Verdict]error{sql.Different: exitStatus(3), sql.Unverifiable: exitStatus(4)}
-
 func verifyCommand() *cobra.Command {
 	var o sql.Options
 	var version int64
 	var kafka connections
 	var as cli.Format
 	cmd := &cobra.Command{
-		Use: "weir verify VIEW", Short: "Check a materialized view against a batch computation of its query", Args: cobra.ExactArgs(1),
-		SilenceUsage: true, SilenceErrors: true,
+		Use: "weir verify [VIEW]", Short: "Check materialized views against a batch computation of their queries",
+		Args: cobra.MaximumNArgs(1), SilenceUsage: true, SilenceErrors: true,
 		Long: `Reads the inputs of a materialized view up to the positions that its last commit reflects, computes
 its query with DuckDB, and prints the rows that differ. It allows for bad records, late rows, open
 windows, floating-point rounding and ties.
 
-The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cannot be verified, and
-1 after any other error.`,
-		Example: `  weir verify gold.revenue
+Without VIEW, it checks all views of the project or the lake, from the first to the last.
+
+The exit status is 0 if all rows are equal, 3 if some differ, otherwise 4 if a view cannot be
+verified, and 1 after any other error.`,
+		Example: `  weir verify
+  weir verify gold.revenue
   weir verify gold.revenue --version 120 -o json`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if !cmd.Flags().Changed("version") {
 				version = -1
+			} else if len(args) == 0 {
+				return errors.New("--version is a version of one view: name that view")
 			} else if version < 0 {
 				return errors.New("--version is the number of a version, from 0 on: DESCRIBE HISTORY lists them")
 			}
@@ -59,23 +63,16 @@ The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cann
 			if err != nil {
 				return err
 			}
-			rows := &printer{w: cmd.OutOrStdout(), as: "table"}
-			if as == "json" {
-				rows.as = "json"
+			all := &verdicts{w: cmd.OutOrStdout(), asJSON: as == "json", counts: map[sql.Verdict]int{}}
+			if len(args) == 0 {
+				err = all.verifyProject(cmd, s)
+			} else {
+				err = all.verifyView(cmd, s, args[0], version)
 			}
-			v, err := s.Verify(cmd.Context(), args[0], version, rows)
 			if err = errors.Join(err, s.Close()); err != nil {
 				return err
 			}
-			if as == "json" {
-				err = json.NewEncoder(cmd.OutOrStdout()).Encode(v)
-			} else {
-				err = sayVerdict(cmd.OutOrStdout(), args[0], v)
-			}
-			if err != nil {
-				return err
-			}
-			return verdictStatus[v.Verdict]
+			return all.status()
 		},
 	}
 	f := cmd.Flags()
@@ -91,19 +88,104 @@ The exit status is 0 if the rows are equal, 3 if they differ, 4 if the view cann
 	return cmd
 }
 
-func sayVerdict(w io.Writer, name string, v sql.Verification) error {
-	text := fmt.Sprintf("%s: version %d of %s", v.Verdict, v.Version, name)
-	switch v.Verdict {
-	case sql.Equal:
+// projectViews returns the views of the project as it was applied to a named cluster, whose lake other projects may
+// share. Elsewhere it returns nil, which stands for all views of the lake.
+func projectViews(cmd *cobra.Command) (names []string, err error) {
+	t := target.Find(cmd, ".")
+	if t.Project == nil || !t.Named {
+		return nil, nil
+	}
+	client, err := t.UserClient(0)
+	if err == nil {
+		err = target.Connect(cmd.Context(), client)
+	}
+	if err != nil {
+		return nil, err
+	}
+	applied, err := client.Project(cmd.Context(), t.Project.Name)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the views of the project %s: %w", t.Project.Name, err)
+	}
+	for _, r := range applied.Resources {
+		for _, o := range r.Outputs {
+			if r.Kind == api.JobResource && o.Mode == api.WriteView {
+				names = append(names, o.Dataset.Name)
+			}
+		}
+	}
+	if names == nil {
+		return nil, fmt.Errorf("no job of the project %s has a materialized view on this cluster", t.Project.Name)
+	}
+	return names, nil
+}
+
+// verdicts prints and counts the outcomes of one command.
+type verdicts struct {
+	w      io.Writer
+	asJSON bool
+	counts map[sql.Verdict]int
+}
+
+// rows returns the output for the rows that differ.
+func (all *verdicts) rows() sql.Output {
+	if all.asJSON {
+		return &printer{w: all.w, as: "json"}
+	}
+	return &printer{w: all.w, as: "table"}
+}
+
+func (all *verdicts) verifyView(cmd *cobra.Command, s *sql.Session, name string, version int64) error {
+	v, err := s.Verify(cmd.Context(), name, version, all.rows())
+	if err != nil {
+		return err
+	}
+	return all.add(v)
+}
+
+func (all *verdicts) verifyProject(cmd *cobra.Command, s *sql.Session) error {
+	names, err := projectViews(cmd)
+	if err != nil {
+		return err
+	}
+	if err := s.VerifyAll(cmd.Context(), names, all.rows(), all.add); err != nil || all.asJSON {
+		return err
+	}
+	_, err = fmt.Fprintf(all.w, "%d equal, %d different, %d not verified\n",
+		all.counts[sql.Equal], all.counts[sql.Different], all.counts[sql.Unverifiable])
+	return err
+}
+
+func (all *verdicts) add(v sql.Verification) error {
+	all.counts[v.Verdict]++
+	if all.asJSON {
+		return json.NewEncoder(all.w).Encode(v)
+	}
+	text := fmt.Sprintf("%s: version %d of %s", v.Verdict, v.Version, v.Name)
+	switch {
+	case v.Version < 0: // it could not be opened
+		text = fmt.Sprintf("%s: %s", v.Verdict, v.Name)
+	case v.Verdict == sql.Equal:
 		text += fmt.Sprintf(" has the %d rows of its query", v.Rows)
-	case sql.Different:
+	case v.Verdict == sql.Different:
 		text += fmt.Sprintf(" has %d rows, and %d differ from those of its query", v.Rows, v.Differences)
-	case sql.Unverifiable:
+	}
+	if v.Reason != "" {
 		text += ": " + v.Reason
 	}
 	if v.Allowed != nil {
 		text += "\nallowed for: " + strings.Join(v.Allowed, "; ")
 	}
-	_, err := fmt.Fprintln(w, text)
+	_, err := fmt.Fprintln(all.w, text)
 	return err
+}
+
+// status returns the exit status of the worst verdict.
+func (all *verdicts) status() error {
+	switch {
+	case all.counts[sql.Different] > 0:
+		return exitStatus(3)
+	case all.counts[sql.Unverifiable] > 0:
+		return exitStatus(4)
+	}
+	return nil
 }

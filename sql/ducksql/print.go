@@ -206,7 +206,9 @@ type Replay struct {
 	SkipBadRows bool
 	// ClosedAt, if it is not nil, leaves out the windows that end after this time, in microseconds.
 	ClosedAt *int64
-	Ties     Ties
+	// Now, if it is not 0, is the time that now() and current_date read, in microseconds.
+	Now  int64
+	Ties Ties
 	// TiesByValue makes min_by and max_by take the least or the greatest of the values whose keys tie.
 	TiesByValue bool
 }

@@ -56,7 +56,12 @@ func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
 		}
 		return &c
 	}
-	in.volatile = strings.TrimPrefix(e.Op, "fn:")
+	now := micros("now()")
+	if in.Replay.Now != 0 && (e.Op == "fn:current_timestamp" || e.Op == "fn:current_date") {
+		now = fmt.Sprint(in.Replay.Now)
+	} else {
+		in.volatile = strings.TrimPrefix(e.Op, "fn:")
+	}
 	if e.Externals() != nil {
 		return in.perRow(at, e)
 	}
@@ -65,7 +70,7 @@ func (in *inputs) pinned(at syntax.Node, e *expr.Expr) *expr.Expr {
 	v := value{typ: t, traits: isRandom}
 	switch {
 	case len(e.Args) == 0 && isMoment(t):
-		v.text, v.traits = fromMicros(micros("now()"), t), readsClock
+		v.text, v.traits = fromMicros(now, t), readsClock
 	case len(e.Args) == 0 && t.Kind == column.KindDouble:
 		v.text = "random()"
 	case len(e.Args) == 0 && e.Op == "fn:uuid":

@@ -55,16 +55,6 @@ func Examine(result *plan.Node) Behavior {
 	if b.Closes && b.open {
 		b.Doubt = "it shows some of its windows while they are open, and others only when they close"
 	}
-	for _, n := range b.Scans {
-		op := n.Op.(plan.Scan)
-		switch t := op.Time; {
-		case t == nil || !b.Timed:
-		case t.Idle > 0 || t.FollowClock > 0:
-			b.Doubt = fmt.Sprintf("the watermark of %s moves on while it is idle, so any of its rows may have been late", n.Name)
-		case !Readable(op.Source.Name):
-			b.Doubt = fmt.Sprintf("the order in which the rows of %s were read is not known, so any of them may have been late", n.Name)
-		}
-	}
 	return b
 }
 

@@ -51,6 +51,9 @@ tasks:
 
 	f.answers(want, "SELECT * FROM gold.answer")
 	f.Weir("verify", "gold.answer")
+	if out := f.Weir("verify"); !strings.Contains(out, "of silver.orders has") || !strings.Contains(out, " 0 different") {
+		t.Errorf("weir verify of the project prints:\n%s", out)
+	}
 	f.answers(want, query)
 	f.answers(want, "SELECT DISTINCT * FROM gold.of_flow")
 	must(c.StartRun(ctx, "answer", api.RunRequest{}))(t)

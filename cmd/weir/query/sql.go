@@ -33,9 +33,10 @@ With --follow, weir itself prints the changes of a streaming query until it is i
 // VerifyCommand is a command of weir-sql's.
 func VerifyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "verify VIEW", Short: "Check a materialized view against a batch computation of its query", DisableFlagParsing: true,
-		Long:    `Recomputes a materialized view in the separate program weir-sql. weir verify --help lists its flags.`,
-		Example: `  weir verify gold.revenue`,
+		Use: "verify [VIEW]", Short: "Check materialized views against a batch computation of their queries",
+		DisableFlagParsing: true,
+		Long:               `Recomputes views in the separate program weir-sql. weir verify --help lists its flags.`,
+		Example:            `  weir verify gold.revenue`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return process.RunSQL(cmd, append([]string{"verify-view"}, args...))
 		},

@@ -178,7 +178,11 @@ func DeltaName(scan *plan.Node) syntax.Name {
 	if op.Follow == 0 {
 		return nil
 	}
-	name := op.Source.Options["table"][0]
+	return TableName(op.Source.Options["table"][0])
+}
+
+// TableName returns the name by which a query reads a table of the lake, or the Delta table at a path or a URL.
+func TableName(name string) syntax.Name {
 	if strings.Contains(name, "/") {
 		return syntax.NewName("delta", name)
 	}

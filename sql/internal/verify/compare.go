@@ -27,6 +27,7 @@ type judge struct {
 	*verifier
 	results     string // the table with the rows of the view and of each result
 	count       int    // of results
+	plain       int    // the number of the result without late rows
 	query       *ducksql.Query
 	differences string // the table that the last check has made
 	skipBadRows bool
@@ -72,11 +73,15 @@ func (v *verifier) compare(ctx context.Context, out result.Output) error {
 	for i, f := range v.schema.Fields {
 		items[i] = fmt.Sprintf("c%d AS %s", i, sqltext.Ident(f.Name))
 	}
-	if err := v.checker.session.Answer(ctx,
-		duck.Query{Text: fmt.Sprintf(`SELECT CASE WHEN seen > most THEN 'unexpected' ELSE 'missing' END AS difference,
-		greatest(seen - most, fewest - seen) AS times, %s FROM %s ORDER BY %s, 1 LIMIT %d`,
-			strings.Join(items, ", "), c.differences, c.columns(nil), shownDifferences)}, out); err != nil {
-		return err
+	named := strings.Join(items, ", ")
+	v.expected = fmt.Sprintf("(SELECT %s FROM %s WHERE result = %d)", named, c.results, c.plain)
+	if out != nil {
+		text := fmt.Sprintf(`SELECT CASE WHEN seen > most THEN 'unexpected' ELSE 'missing' END AS difference,
+			greatest(seen - most, fewest - seen) AS times, %s FROM %s ORDER BY %s, 1 LIMIT %d`,
+			named, c.differences, c.columns(nil), shownDifferences)
+		if err := v.checker.session.Answer(ctx, duck.Query{Text: text}, out); err != nil {
+			return err
+		}
 	}
 	if v.Verdict = Different; v.behavior.Doubt != "" {
 		return cannot("%d rows differ, which may be no fault, because %s", v.Differences, v.behavior.Doubt)
@@ -140,6 +145,7 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	c.plain = first
 	n, err := c.check(ctx, theView, exactlyAs(first), nil, nil)
 	if n > 0 && c.columns(c.isFloat) != "" {
 		exactly := n
@@ -168,6 +174,11 @@ func (c *judge) search(ctx context.Context) (int64, error) {
 
 // searchVariants is search for a view that differs from the result without late rows.
 func (c *judge) searchVariants(ctx context.Context, base variant, first int) (int64, error) {
+	if c.behavior.Timed {
+		if err := c.traceWatermarks(ctx, nil); err != nil {
+			c.behavior.Doubt = err.Error()
+		}
+	}
 	variants, complete, err := c.lateVariants(ctx, base)
 	if err != nil {
 		return 0, err

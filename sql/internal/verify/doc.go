@@ -1,4 +1,8 @@
 // Package verify recomputes a materialized view from the inputs that it reflects, and compares the rows.
 //
+// A view is first compared with its query over its direct inputs. Two checks then look further upstream: consistency.go
+// repeats the comparison over one version of each shared table, and lateness.go finds out which rows of another job's
+// view can have been late.
+//
 // Concurrency: a Checker belongs to the goroutine of its session. Durability: none; it only reads.
 package verify

@@ -3,7 +3,6 @@ package verify
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -21,7 +20,6 @@ import (
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/matview"
 	"github.com/weirstream/weir/sql/internal/result"
-	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
@@ -40,10 +38,11 @@ const (
 // A Verification is the outcome of Verify.
 type Verification struct {
 	Verdict     Verdict  `json:"verdict"`
+	Name        string   `json:"view"`
 	Version     int64    `json:"version"`
 	Rows        int64    `json:"rows"`                  // of the view
 	Differences int64    `json:"differences,omitempty"` // distinct rows that are missing or unexpected
-	Reason      string   `json:"reason,omitempty"`      // why it cannot be verified
+	Reason      string   `json:"reason,omitempty"`      // why it cannot be verified, or the versions that it mixes
 	Allowed     []string `json:"allowed,omitempty"`     // what it has allowed for
 }
 
@@ -57,13 +56,10 @@ func cannot(format string, args ...any) error { return obstacle{fmt.Errorf(forma
 func (checker *Checker) Verify(
 	ctx context.Context, name string, version int64, out result.Output,
 ) (Verification, error) {
-	v := &verifier{checker: checker, inputs: map[string]*external.Input{}}
-	err := v.open(ctx, name, version)
-	if err == nil {
-		err = v.load(ctx)
-	}
-	if err == nil {
-		err = v.compare(ctx, out)
+	v := checker.newVerifier(name, version)
+	err := v.run(ctx, out)
+	if err == nil && v.Verdict == Equal {
+		err = v.checkConsistency(ctx, out)
 	}
 	if why, ok := errors.AsType[obstacle](err); ok && ctx.Err() == nil &&
 		!errors.As(why.error, new(*catalog.DeniedError)) {
@@ -79,65 +75,67 @@ type verifier struct {
 	*matview.Definition
 	behavior replay.Behavior
 
+	stored    *storedVersion
 	from      string // the version, as an item of FROM
 	schema    *deltalake.Schema
 	info      view.Info
 	watermark int64
-	positions []view.Input
 
-	inputs map[string]*external.Input // by the name of the table
+	replaced map[string]replacement     // the inputs that are not read at their recorded versions, by table id
+	inputs   map[string]*external.Input // by the name of the table
+	followed map[string]TableVersion    // those of inputs that are Delta tables
+	expected string                     // if the view differs, the query's rows as an item of FROM
+}
+
+func (checker *Checker) newVerifier(name string, version int64) *verifier {
+	return &verifier{
+		Verification: Verification{Name: name, Version: version}, checker: checker,
+		inputs: map[string]*external.Input{}, followed: map[string]TableVersion{},
+	}
+}
+
+// run compares the version with its query over its direct inputs. out may be nil.
+func (v *verifier) run(ctx context.Context, out result.Output) error {
+	if err := v.open(ctx); err != nil {
+		return err
+	}
+	switch {
+	case v.Plan.TTL > 0:
+		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
+	case v.behavior.Obstacle != "":
+		return cannot("%s", v.behavior.Obstacle)
+	}
+	if err := v.load(ctx); err != nil {
+		return err
+	}
+	return v.compare(ctx, out)
 }
 
 // open reads the view's definition and the positions of its inputs.
-func (v *verifier) open(ctx context.Context, name string, version int64) error {
-	parts := syntax.NewName(strings.Split(name, ".")...)
-	if strings.Contains(name, "/") {
-		parts = syntax.NewName("delta", name)
-	}
-	r := stmt.Ref{Path: stmt.InLake(parts.Parts())}
-	if err := v.checker.lake.May(ctx, r.Path, catalog.Select); err != nil {
+func (v *verifier) open(ctx context.Context) (err error) {
+	name := v.Name
+	if v.stored, err = v.checker.readVersion(ctx, TableVersion{Name: name, Version: v.Version}); err != nil {
 		return err
 	}
-	t, err := v.checker.lake.Existing(ctx, r.Path)
-	if err != nil {
-		return err
-	}
-	snap := t.Latest()
-	if v.Version = version; version >= 0 {
-		snap, err = t.At(ctx, version)
-	}
-	if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
-		return obstacle{err}
-	} else if err != nil {
-		return err
-	}
+	snap, record := v.stored.snapshot, v.stored.record
 	v.Version, v.schema = snap.Version(), snap.Schema()
-	v.from = fmt.Sprint(syntax.Print(&syntax.TableName{Name: parts}, syntax.DuckDB), " VERSION AS OF ", v.Version)
+	table := syntax.Print(&syntax.TableName{Name: external.TableName(name)}, syntax.DuckDB)
+	v.from = fmt.Sprint(table, " VERSION AS OF ", v.Version)
 	if v.info, err = lake.MaterializedInfo(name, snap); err != nil {
 		return err
 	}
 	if v.Definition, err = v.plannedDefinition(ctx, name); err != nil {
 		return obstacle{err}
 	}
-	record, err := view.RecordOf(snap)
 	switch {
 	case v.View.Node == nil:
 		return cannot("it is refreshed in full by a batch query, which records no input positions")
-	case err != nil:
-		return err
 	case record == nil:
 		return cannot("its job has not committed a result yet")
-	case v.Plan.TTL > 0:
-		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
 	}
-	if v.behavior = replay.Examine(v.View.Node); v.behavior.Obstacle != "" {
-		return cannot("%s", v.behavior.Obstacle)
-	}
+	v.behavior = replay.Examine(v.View.Node)
 	if v.watermark = math.MinInt64 / 2; record.Watermark != nil {
 		v.watermark = max(v.watermark, *record.Watermark)
-	}
-	if v.positions, err = record.ReadInputs(ctx, t.Store()); err != nil {
-		return obstacle{err}
 	}
 	return nil
 }
@@ -147,12 +145,16 @@ func (v *verifier) load(ctx context.Context) error {
 	for _, scan := range v.behavior.Scans {
 		table := tableOfScan(scan.Name)
 		others := func(name string) bool { return !strings.EqualFold(tableOfScan(name), table) }
-		recorded := slices.DeleteFunc(slices.Clone(v.positions), func(in view.Input) bool { return others(in.Name) })
+		recorded := slices.DeleteFunc(slices.Clone(v.stored.positions), func(in view.Input) bool { return others(in.Name) })
+		recorded = slices.CompactFunc(recorded, atSameVersion)
+		if _, done := v.followed[table]; done {
+			continue
+		}
 		at := slices.IndexFunc(v.Tables, func(t *streaming.Table) bool { return !others(t.Name) && t.Rows != nil })
 		if len(recorded) != 1 || at < 0 || v.inputs[table] != nil {
 			return cannot("the job reads %s in %d ways, and one position in it is needed", table, len(recorded))
 		}
-		in, err := v.read(ctx, v.Tables[at], scan, recorded[0].Splits)
+		in, err := v.read(ctx, v.Tables[at], scan, recorded[0])
 		if err != nil {
 			return cannot("%s cannot be read as the job read it: %w", table, err)
 		}
@@ -170,33 +172,33 @@ func (v *verifier) load(ctx context.Context) error {
 func tableOfScan(name string) string { return strings.ToLower(streaming.TableOfScan(name)) }
 
 func (v *verifier) read(
-	ctx context.Context, t *streaming.Table, scan *plan.Node, splits []view.Split,
+	ctx context.Context, t *streaming.Table, scan *plan.Node, position view.Input,
 ) (*external.Input, error) {
 	name := external.DeltaName(scan)
 	if name == nil {
 		until := []dataflow.SplitState{}
-		for _, split := range splits {
+		for _, split := range position.Splits {
 			until = append(until, dataflow.SplitState{Split: split.Name, Position: split.Position})
 		}
 		return v.checker.loader.Scan(ctx, t, scan, until, true)
 	}
-	var at struct {
-		deltalake.Cursor
-		Row int64 `json:"row"`
-	}
-	if len(splits) != 1 || json.Unmarshal(splits[0].Position, &at) != nil || at.Initial || at.File+int(at.Row) > 0 || at.Version == 0 {
+	at, whole := versionOf(position)
+	if !whole {
 		return nil, errors.New("the view reflects only a part of one of its commits: verify another version")
 	}
-	in, id, err := v.checker.loader.Delta(ctx, t, name, at.Version-1)
+	instead := v.replaced[at.id]
+	at.Name, at.Version = scan.Op.(plan.Scan).Source.Options["table"][0], max(at.Version, instead.version)
+	in, id, err := v.checker.loader.Delta(ctx, t, name, at.Version)
 	if err != nil {
 		return nil, err
 	}
-	if at.Table != "" && at.Table != id {
+	if at.id != "" && at.id != id {
 		return nil, errors.New("it was replaced by another table")
 	}
 	if _, err := v.checker.session.PrepareText(ctx, "FROM "+in.From); err != nil { // which opens the files
-		return nil, fmt.Errorf("its version %d may have been vacuumed: %w", at.Version-1, duck.WithoutLine(err))
+		return nil, fmt.Errorf("its version %d may have been vacuumed: %w", at.Version, duck.WithoutLine(err))
 	}
+	in.From, v.followed[tableOfScan(scan.Name)] = cmp.Or(instead.rows, in.From), at
 	return in, nil
 }
 
@@ -208,6 +210,7 @@ type variant struct {
 
 // print returns the view's query. The other views of its file are part of it, as they are in the job.
 func (v *verifier) print(how variant) (*ducksql.Query, error) {
+	how.Now = v.stored.record.Clock
 	q, _ := v.RowsOf(v.View.Syntax)
 	printed, err := v.Definition.Print(q, how.Replay, func(x syntax.Table) (*ducksql.Table, error) {
 		for _, other := range v.Views {

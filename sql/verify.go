@@ -1,0 +1,45 @@
+package sql
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/sql/internal/verify"
+)
+
+// Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
+// differ to out. A negative version is the newest.
+func (s *Session) Verify(ctx context.Context, name string, version int64, out Output) (v Verification, err error) {
+	err = s.noted(ctx, "weir verify "+name, out, func(ctx context.Context, out Output) (err error) {
+		defer s.python.begin(ctx)()
+		v, err = s.checker.Verify(ctx, name, version, out)
+		return err
+	})
+	return v, err
+}
+
+// VerifyAll verifies materialized views, each after those that it reads, and reports each outcome. Without names, it
+// takes all views of the lake that jobs maintain. It checks the newest version of each view, and the earlier ones that
+// the last views were computed from. A view for which Verify fails is reported as Unverifiable.
+func (s *Session) VerifyAll(ctx context.Context, names []string, out Output, report func(Verification) error) error {
+	var all []verify.TableVersion
+	err := s.noted(ctx, "weir verify", out, func(ctx context.Context, _ Output) (err error) {
+		all, err = s.checker.Plan(ctx, names)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, at := range all {
+		v, err := s.Verify(ctx, at.Name, at.Version, out)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if err != nil {
+			v = Verification{Verdict: Unverifiable, Name: at.Name, Version: at.Version, Reason: err.Error()}
+		}
+		if err := report(v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
