@@ -1,0 +1,391 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
+)
+
+// Each seed is a graph of views in several jobs, with a history of records, commits, stops, kills and jumps of the
+// clock. Every version of every view must be DuckDB's answer over one version of each table, and every view must catch
+// up unless it depends on a stopped job. The seed decides the graph and the history, but not the timing.
+func TestRandomViewGraphs(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	for seed := range seeds(t, 8) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			r := rand.New(rand.NewPCG(seed, 5))
+			w := newGraphWorld(t, randomGraph(r))
+			w.logf("WEIR_VIEW_SEEDS=%d-%[1]d repeats this graph and this history", seed)
+			w.playRandom(r)
+			rig.Check(t, w.finish())
+			if seed%16 == 0 {
+				w.verify(nil)
+			}
+		})
+	}
+}
+
+// controlGraph plays a history, which must have no fault. It then plays it without a guard, and both the oracle and
+// weir verify must find the fault in the last view. Guards are those of the process, so its callers are not parallel.
+func controlGraph(t *testing.T, g *viewGraph, guard failpoint.Guard, fault error, play func(*graphWorld)) {
+	t.Run("guarded", func(t *testing.T) {
+		w := newGraphWorld(t, g)
+		play(w)
+		w.catchUp()
+		rig.Check(t, w.finish())
+		w.verify(nil)
+	})
+	t.Run("negative control", func(t *testing.T) {
+		t.Cleanup(failpoint.SwitchOff(guard))
+		w := newGraphWorld(t, g)
+		play(w)
+		if err := w.finish(); !errors.Is(err, fault) {
+			t.Errorf("the oracle says %v, want %v", err, fault)
+		}
+		w.verify(g.views[len(g.views)-1])
+	})
+}
+
+func TestViewGraphNeedsRounds(t *testing.T) {
+	testenv.Part(t, "views")
+	g := newViewGraph(1)
+	shared := g.tables[0]
+	gap := g.add(1, gapShape, shared, g.add(0, groupShape, shared))
+	controlGraph(t, g, failpoint.Rounds, errMixed, func(w *graphWorld) {
+		w.write(shared, graphRow{1, 1, 0})
+		w.catchUp()
+		w.stop(0)
+		w.write(shared, graphRow{1, 1, 0}, graphRow{1, 5, 0})
+		if failpoint.Off(failpoint.Rounds) {
+			w.awaitRow(gap, "0,5,")
+		}
+		w.checkpoint(1)
+	})
+}
+
+func TestViewGraphNeedsWatermarks(t *testing.T) {
+	testenv.Part(t, "views")
+	g := newViewGraph(0)
+	bronze := g.add(0, filterShape, g.topic)
+	sums := g.add(1, tumbleShape, bronze)
+	controlGraph(t, g, failpoint.TableWatermarks, errWrongRows, func(w *graphWorld) {
+		w.catchUp()
+		w.send(0, graphRow{1, 10, 150})
+		w.await(bronze)
+		if failpoint.Off(failpoint.TableWatermarks) {
+			w.awaitRow(sums, "0,")
+		}
+		w.checkpoint(1)
+		w.send(1, graphRow{2, 20, 30}, graphRow{2, 40, 300}) // the partition that lags
+		if failpoint.Off(failpoint.TableWatermarks) {
+			w.awaitRow(sums, "1,10,")
+		}
+	})
+}
+
+// A graphWorld runs the jobs of a graph in one process, and tells an oracle of their input.
+type graphWorld struct {
+	*graphOracle
+	t       *testing.T
+	broker  *cluster.Broker
+	cluster *cluster.Cluster
+	clock   *clock.Fake
+
+	running []dataflow.JobID // of the jobs that have been started; empty while one is stopped
+	latest  [2]int           // the second of the latest record in each partition
+	kills   int
+	history []string
+}
+
+func newGraphWorld(t *testing.T, g *viewGraph) *graphWorld {
+	w := &graphWorld{graphOracle: newGraphOracle(g, newLake(t)), t: t, clock: clock.NewFake(graphOrigin)}
+	t.Cleanup(func() {
+		if t.Failed() {
+			for job := range g.jobs {
+				t.Log("\n" + g.file(job))
+			}
+			t.Log("\n" + strings.Join(w.history, "\n"))
+		}
+	})
+	w.broker = cluster.StartBroker(t, int32(len(w.latest)), g.topic.name)
+	w.cluster = cluster.Start(t, node.Options{
+		Dir: w.lake.dir, Slots: 16, Settings: w.broker.Settings(),
+		CheckpointInterval: 100 * time.Millisecond, ViewClock: w.clock.Now,
+	})
+	for _, table := range g.tables {
+		w.lake.create(table.name, graphColumns, nil)
+	}
+	for partition := range w.latest { // the watermark waits only a minute for a partition without records
+		w.send(partition, graphRow{0, 1, 0})
+	}
+	return w
+}
+
+func (w *graphWorld) logf(format string, args ...any) {
+	w.history = append(w.history, fmt.Sprintf(format, args...))
+}
+
+// playRandom plays a history, at whose end all views have caught up.
+func (w *graphWorld) playRandom(r *rand.Rand) {
+	randomRow := func(second int) graphRow { return graphRow{r.IntN(3), r.IntN(10), second} }
+	parallelism := func() int { return pick(r, 1, 1, 1, 2) }
+	stored := map[*relation][]graphRow{}
+	for step := range 24 {
+		if next := len(w.running); next < w.jobs && (step == 0 || r.IntN(2) == 0) {
+			w.start(next, parallelism())
+		}
+		job := r.IntN(len(w.running))
+		switch action := r.IntN(24); {
+		case action < 6:
+			partition := pick(r, 0, 0, 1) // the second one lags
+			second := w.latest[partition] + r.IntN(70)
+			w.send(partition, randomRow(second), randomRow(second-r.IntN(4)))
+		case action < 11:
+			table := pick(r, w.tables...)
+			kept := slices.DeleteFunc(stored[table], func(graphRow) bool { return r.IntN(4) == 0 })
+			stored[table] = append(kept, randomRow(r.IntN(180)), randomRow(r.IntN(180)))
+			w.write(table, stored[table]...)
+		case action < 14:
+			w.advance(time.Duration(1+r.IntN(200)) * 500 * time.Millisecond)
+		case action < 15:
+			w.kill(time.Duration(r.IntN(150)) * time.Millisecond)
+		case w.running[job] == "":
+			w.start(job, parallelism())
+		case action < 17:
+			w.stop(job)
+		case action < 19:
+			w.checkpoint(job)
+		default:
+			w.awaitJob(job)
+		}
+	}
+	// The partition that lags catches up. Filters drop these records, so the watermark also has to advance without rows.
+	end := slices.Max(w.latest[:]) + 180
+	w.send(1, randomRow(w.latest[1]), graphRow{0, 0, end})
+	w.send(0, graphRow{0, 0, end})
+	w.catchUp()
+	w.advance(time.Minute)
+	w.catchUp()
+}
+
+// graphTable describes the rows of a graph to table.json.
+var graphTable = table{fields: []field{{name: "k"}, {name: "n"}, {name: "ts"}}}
+
+func (r graphRow) values() row {
+	return row{strconv.Itoa(r.k), strconv.Itoa(r.n), strconv.Quote(r.time().Format(time.RFC3339Nano))}
+}
+
+func (w *graphWorld) send(partition int, rows ...graphRow) {
+	split := fmt.Sprint(w.topic.name, "/", partition)
+	w.logf("send %v to %s at %d", rows, split, w.head[split])
+	var records []*kgo.Record
+	for _, r := range rows {
+		value := []byte(graphTable.json(r.values()))
+		records = append(records, &kgo.Record{Topic: w.topic.name, Partition: int32(partition), Value: value})
+		w.note(split, w.head[split], r)
+		w.head[split]++
+		w.latest[partition] = max(w.latest[partition], r.second)
+	}
+	w.broker.Produce(records...)
+	watermark := graphRow{second: slices.Min(w.latest[:])}.time().Add(-eventDelay)
+	for _, v := range w.views {
+		w.head[v.name+" closed"] = closedMinute(watermark)
+	}
+}
+
+// write replaces the rows of a table, as a writer outside the cluster.
+func (w *graphWorld) write(table *relation, rows ...graphRow) {
+	var values []row
+	for _, r := range rows {
+		values = append(values, r.values())
+	}
+	version := w.lake.overwrite(w.lake.open(table.name), graphTable, values)
+	w.logf("write %v as version %d of %s", rows, version, table.name)
+	w.note(table.name, version, rows...)
+	w.head[table.name] = version
+}
+
+func (w *graphWorld) advance(by time.Duration) {
+	w.clock.Advance(by)
+	w.clocks = append(w.clocks, w.clock.Now())
+	w.head["clock"]++
+	w.logf("move the clock to %s", timeLiteral(w.clock.Now()))
+}
+
+// start resumes a job, or starts the next one.
+func (w *graphWorld) start(job, parallelism int) {
+	w.logf("start job%d with %d subtasks", job, parallelism)
+	pack := filepath.Join(w.lake.dir, fmt.Sprint("job", job, ".wj"))
+	if job == len(w.running) {
+		w.lake.build(w.file(job))
+		rig.Check(w.t, os.Rename(packIn(w.lake.dir), pack))
+		w.running = append(w.running, "")
+	}
+	w.running[job] = w.cluster.Submit(node.RunRequest{Pack: pack, Parallelism: parallelism, KeyGroups: 4})
+	for _, v := range w.views {
+		if v.job == job { // the next job is planned with its columns
+			w.cluster.Eventually("the table of "+v.name, func() bool { return w.cluster.Table(v.name) != nil })
+		}
+	}
+}
+
+// insist repeats a request, which is refused while its job is being deployed.
+func (w *graphWorld) insist(what string, request func(context.Context) error) {
+	w.logf("%s", what)
+	ctx, cancel := context.WithTimeout(w.t.Context(), testenv.Patience)
+	defer cancel()
+	testenv.Within(w.t, testenv.Patience, what, func() error {
+		w.checkJobs()
+		return request(ctx)
+	})
+}
+
+func (w *graphWorld) stop(job int) {
+	id := w.running[job]
+	w.insist(fmt.Sprint("stop job", job), func(ctx context.Context) error {
+		_, err := w.cluster.Jobs.Stop(ctx, id, false)
+		return err
+	})
+	w.cluster.Eventually("the end of the job", func() bool { return w.cluster.Job(id).Phase.Terminal() })
+	w.running[job] = ""
+}
+
+func (w *graphWorld) checkpoint(job int) {
+	w.insist(fmt.Sprint("checkpoint job", job), func(ctx context.Context) error {
+		_, err := w.cluster.Jobs.Checkpoint(ctx, w.running[job], false)
+		return err
+	})
+}
+
+// kill ends the job manager and all jobs without a checkpoint, and starts them again. The delay only varies the moment.
+func (w *graphWorld) kill(after time.Duration) {
+	w.logf("kill the cluster after %v", after)
+	rig.Check(w.t, clock.Sleep(w.t.Context(), clock.Wall(), after))
+	w.kills++
+	w.cluster.Restart()
+}
+
+// checkJobs ends the test if a job has failed by itself.
+func (w *graphWorld) checkJobs() {
+	for _, j := range w.cluster.Jobs.Jobs() {
+		if j.Restarts > w.kills || j.Phase == fsm.Failed {
+			w.t.Fatalf("%s is %s after %d restarts: %s %s", j.Pipeline, j.Phase, j.Restarts, j.Reason, j.Trouble)
+		}
+	}
+}
+
+// awaitRows waits until the rows of a view are as wanted. It requests no checkpoint.
+func (w *graphWorld) awaitRows(v *relation, want any, holds func(rows []string) bool) {
+	w.logf("await %s", v.name)
+	table, seen := w.lake.open(v.name), int64(-1)
+	var rows []string
+	testenv.Within(w.t, testenv.Patience, v.name+" to catch up", func() error {
+		w.checkJobs()
+		snap, err := table.Refresh(w.t.Context())
+		rig.Check(w.t, err)
+		if snap.Version() != seen {
+			rows, seen = w.lake.rows(snap), snap.Version()
+		}
+		if seen == 0 || !holds(rows) { // version 0 comes before the first result
+			return fmt.Errorf("version %d has\n%v, want\n%v", seen, rows, want)
+		}
+		return nil
+	})
+}
+
+func (w *graphWorld) awaitRow(v *relation, prefix string) {
+	w.awaitRows(v, prefix, func(rows []string) bool {
+		return slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, prefix) })
+	})
+}
+
+// await waits until a view has the rows that the whole graph gives as one query over all input so far.
+func (w *graphWorld) await(v *relation) {
+	want := w.answer(w.query(v, w.head))
+	w.awaitRows(v, want, func(rows []string) bool { return slices.Equal(rows, want) })
+}
+
+// awaitJob awaits the views of a job, unless it depends on one that is stopped.
+func (w *graphWorld) awaitJob(job int) {
+	for other, id := range w.running {
+		if id == "" && w.dependsOn(job, other) {
+			return
+		}
+	}
+	for _, v := range w.views {
+		if v.job == job {
+			w.await(v)
+		}
+	}
+}
+
+// catchUp runs all jobs and awaits all views.
+func (w *graphWorld) catchUp() {
+	for job := range w.jobs {
+		if job == len(w.running) || w.running[job] == "" {
+			w.start(job, 1)
+		}
+	}
+	for _, v := range w.views {
+		w.await(v)
+	}
+}
+
+// finish ends the cluster, and returns the first fault in any version.
+func (w *graphWorld) finish() error {
+	w.cluster.Stop()
+	err, versions := w.check(), 0
+	for _, all := range w.versions {
+		versions += len(all) - 1
+	}
+	w.t.Logf("%d views, %d jobs, %d kills, %d versions", len(w.views), w.jobs, w.kills, versions)
+	return err
+}
+
+// verify does what weir verify does without a name. Only the wrong view, if there is one, must differ.
+func (w *graphWorld) verify(wrong *relation) {
+	settings := func(context.Context) (map[string]string, error) { return w.broker.Settings(), nil }
+	s, err := sql.New(w.t.Context(), sql.Options{
+		Lake:     filepath.Join(w.lake.dir, "lake"),
+		External: sql.External{Connectors: builtin.Connectors(), Settings: settings},
+	})
+	rig.Check(w.t, err)
+	defer func() { rig.Check(w.t, s.Close()) }()
+	seen := map[string]bool{}
+	rig.Check(w.t, s.VerifyAll(w.t.Context(), nil, discarded{}, func(v sql.Verification) error {
+		want := sql.Equal
+		if wrong != nil && v.Name == wrong.name {
+			want = sql.Different
+		}
+		if seen[v.Name] = true; v.Verdict != want {
+			w.t.Errorf("weir verify says %+v, want %s", v, want)
+		}
+		return nil
+	}))
+	if len(seen) != len(w.views) {
+		w.t.Errorf("weir verify has checked only %v", seen)
+	}
+}
