@@ -74,7 +74,7 @@ func TestVerifyFindsMixedCheckpoints(t *testing.T) {
 		Inputs: []byte("[]")}
 	c := deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain, Configuration: sqltext.JSON(emptied)}}}
 	for _, file := range a.Latest().Files() {
-		c.Removes = append(c.Removes, &deltalake.Remove{Path: file.Path, DataChange: true})
+		c.Removes = append(c.Removes, &deltalake.RemoveFile{Path: file.Path, DataChange: true})
 	}
 	_, err := a.Commit(t.Context(), c)
 	o.must(err)

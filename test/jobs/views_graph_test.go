@@ -380,7 +380,8 @@ func (w *graphWorld) verify(wrong *relation) {
 		if wrong != nil && v.Name == wrong.name {
 			want = sql.Different
 		}
-		if seen[v.Name] = true; v.Verdict != want {
+		seen[v.Name] = true
+		if v.Verdict != want {
 			w.t.Errorf("weir verify says %+v, want %s", v, want)
 		}
 		return nil

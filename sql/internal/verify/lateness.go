@@ -55,6 +55,9 @@ func (v *verifier) writersRecords(
 	if err := writer.open(ctx); err != nil {
 		return "", err
 	}
+	if writer.behavior.Doubt != "" {
+		return "", errors.New(writer.behavior.Doubt)
+	}
 	untimed := func(scan *plan.Node) bool { return scan.Op.(plan.Scan).Time == nil }
 	writer.behavior.Scans = slices.DeleteFunc(writer.behavior.Scans, untimed)
 	if err := writer.load(ctx); err != nil {
