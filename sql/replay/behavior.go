@@ -3,6 +3,7 @@ package replay
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,6 +24,8 @@ type Behavior struct {
 	// Closes says that windows appear only when the watermark is Lag after their end.
 	Closes bool
 	Lag    time.Duration
+	// Ahead says that some windows do not read all scans, so their watermark can be ahead of that of the result.
+	Ahead bool
 	// Waits says that other rows appear only when the watermark has passed them, by at most Delay.
 	Waits bool
 	Delay time.Duration
@@ -31,24 +34,35 @@ type Behavior struct {
 	Step, Span time.Duration
 
 	open, irregular bool
+	closers         int // the number of operators whose windows appear when they close
 }
 
 // Examine returns the behavior of the plan that ends with a node.
 func Examine(result *plan.Node) Behavior {
 	var b Behavior
-	seen := map[*plan.Node]bool{}
+	var closers []*plan.Node
+	scansOf := map[*plan.Node]map[*plan.Node]bool{}
 	var visit func(n *plan.Node)
 	visit = func(n *plan.Node) {
-		if seen[n] {
+		if scansOf[n] != nil {
 			return
 		}
-		seen[n] = true
+		scansOf[n] = map[*plan.Node]bool{}
+		if _, isScan := n.Op.(plan.Scan); isScan {
+			scansOf[n][n] = true
+		}
 		for _, in := range n.Inputs {
 			visit(in)
+			maps.Copy(scansOf[n], scansOf[in])
 		}
+		before := b.closers
 		b.node(n)
+		if b.closers > before {
+			closers = append(closers, n)
+		}
 	}
 	visit(result)
+	b.Ahead = slices.ContainsFunc(closers, func(n *plan.Node) bool { return len(scansOf[n]) < len(b.Scans) })
 	if b.irregular {
 		b.Step, b.Span = 0, 0
 	}
@@ -118,6 +132,9 @@ func (b *Behavior) window(n *plan.Node, w *plan.Window) {
 
 func (b *Behavior) closing(open bool, lag time.Duration) {
 	b.Timed, b.open, b.Closes, b.Lag = true, b.open || open, b.Closes || !open, max(b.Lag, lag)
+	if !open {
+		b.closers++
+	}
 }
 
 func (b *Behavior) waiting(delay time.Duration) {

@@ -186,6 +186,9 @@ func (c *judge) searchVariants(ctx context.Context, base variant, first int) (in
 	if b := c.behavior; base.ClosedAt != nil && b.Lag > 0 { // not all windows may have that lag
 		variants = append(variants, variant{Replay: ducksql.Replay{ClosedAt: &c.watermark}})
 	}
+	if base.ClosedAt != nil && c.behavior.Ahead {
+		variants = append(variants, c.aheadVariants()...)
+	}
 	ties, err := c.tiesMatter(ctx, base)
 	if err != nil {
 		return 0, err
@@ -214,6 +217,17 @@ func (c *judge) searchVariants(ctx context.Context, base variant, first int) (in
 		whole.lower, untied.lower, c.Allowed = append(whole.lower, due), append(untied.lower, due), append(c.Allowed, "rows that wait for the watermark")
 	}
 	return c.checkAll(ctx, whole, untied, ties, complete)
+}
+
+// aheadVariants close the windows at each watermark of an input that is ahead of the view's.
+func (c *judge) aheadVariants() (all []variant) {
+	for _, in := range c.stored.positions {
+		if w := in.Watermark; w != nil && *w > c.watermark && *w != math.MaxInt64 {
+			all = append(all, variant{Replay: ducksql.Replay{ClosedAt: new(*w - c.behavior.Lag.Microseconds())}})
+			c.behavior.Doubt = cmp.Or(c.behavior.Doubt, "its windows close by the watermarks of only some of its inputs")
+		}
+	}
+	return all
 }
 
 // checkAll compares all columns, and then fewer and fewer. Unless the variants are complete, a row that depends on
