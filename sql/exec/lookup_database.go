@@ -73,8 +73,12 @@ func (b *builder) databaseLookup(n *plan.Node, op plan.Join, table plan.LookupTa
 			return nil, nil
 		}
 		request := appendPart(nil, appendKey(nil, r.Batch.Columns, j.left.keys, int(r.At)))
-		for _, name := range leftKeys {
-			request = appendPart(request, []byte(r.Value(left.Index(name)).Text()))
+		for i, name := range leftKeys {
+			value, fits := r.Value(left.Index(name)).Cast(table.Columns.Fields[table.Columns.Index(tableKeys[i])].Type)
+			if !fits { // no row has it, and PostgreSQL would refuse the query
+				return nil, nil
+			}
+			request = appendPart(request, []byte(value.Text()))
 		}
 		return find(ctx, string(request))
 	}, append(b.lookupTries(askTimeout), stream.Capacity(queriesAtOnce))...)
