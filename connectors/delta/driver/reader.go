@@ -96,6 +96,8 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 			return append(to, spi.Waiting, spi.Over)
 		}
 		return append(to, spi.Dry, spi.Over)
+	case !r.ended && r.coming > 0 && r.awaitsRound(): // it stands between two commits, but must not become idle
+		return append(to, spi.Waiting, spi.Over)
 	case !r.ended && r.has() && !r.between && (r.unsure || r.coming > 0):
 		return append(to, spi.Waiting, spi.Waiting)
 	case !r.ended && r.log != nil: // who reads the log holds time between commits
