@@ -141,9 +141,11 @@ func (e *endpoint) setServer(t *table, at *syntax.Option, server url.URL, parame
 		case mysql && key == "sslmode":
 			own.Set("ssl-mode", strings.ToUpper(value))
 		case mysql && (key == "usessl" || key == "requiressl" || key == "verifyservercertificate"):
-			if on && key == "verifyservercertificate" {
+			switch {
+			case !on, parameters.Has("sslMode"), strings.EqualFold(parameters.Get("useSSL"), "false"):
+			case key == "verifyservercertificate": // it comes last; Weir also verifies the name of the host
 				own.Set("ssl-mode", "VERIFY_IDENTITY")
-			} else if on && !own.Has("ssl-mode") {
+			default:
 				own.Set("ssl-mode", "REQUIRED")
 			}
 		case !mysql && key == "ssl":

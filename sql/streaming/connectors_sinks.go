@@ -112,6 +112,9 @@ func (c *compiler) staticPartitions(s *syntax.Insert, to *sink) map[string]*expr
 			continue
 		}
 		f, value := to.schema.Fields[to.schema.Index(p.Column.String())], c.rowValue(p.Value, none)
+		if values[f.Name] != nil {
+			c.fail(p, syntax.Duplicate, "the column %s gets two values", f.Name)
+		}
 		value, err := c.scope.Convert(p, value, c.typeOf(p, value, none), f.Type)
 		c.check(p, err)
 		values[f.Name] = value

@@ -90,6 +90,9 @@ func (c *compiler) published(n syntax.Node, t *table, redact bool) syntax.Node {
 		o.Value = redacted
 	}
 	o.Value = secret.WithoutPasswords(o.Value)
+	if jdbcURL.MatchString(o.Value) {
+		o.Value = secret.WithoutCredentials(o.Value)
+	}
 	return o
 }
 

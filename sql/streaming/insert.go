@@ -165,13 +165,17 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 	}
 	node := c.add(s, p, rows.node)
 	if t.legacy && t.Key == nil && t.sink.Deletes && !t.sink.Log && node.Mode != plan.Append {
-		t = new(*t)
-		t.Key = keyOfQuery(rows, targets)
-		to = c.openSink(t, c.hintOptions(t, s.Hints))
+		keyed := *t
+		keyed.Key = keyOfQuery(rows, targets)
+		to = c.openSink(&keyed, c.hintOptions(t, s.Hints))
+		to.table = t
 	}
 	i := slices.IndexFunc(c.outputs.sinks, func(other *sink) bool { return other.table == t && other.hints == to.hints })
 	if i < 0 {
 		to.at, i, c.outputs.sinks = s, len(c.outputs.sinks), append(c.outputs.sinks, to)
+	}
+	if !slices.Equal(c.outputs.sinks[i].key, to.key) {
+		c.refuse(s, "the inserts into %s have different keys: give the table a PRIMARY KEY", t.Name)
 	}
 	c.outputs.sinks[i].rows = append(c.outputs.sinks[i].rows, node)
 }

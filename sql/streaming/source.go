@@ -2,6 +2,7 @@ package streaming
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -139,6 +140,9 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	for _, d := range input.Datasets() {
 		if d.Kind != spec.Address { // the query of another URL has only options and credentials
 			d.Name = view.WithoutQuery(d.Name)
+		}
+		if d.Kind == spec.DatabaseTable && e.Has("url") { // another database has other rows, and another host need not
+			d.Name = path.Base(view.WithoutQuery(d.Connection)) + "." + d.Name
 		}
 		op.Datasets = append(op.Datasets, d.Name)
 	}

@@ -128,10 +128,19 @@ func TestJDBCLookupPlan(t *testing.T) {
 		return opsOf[plan.LookupTable](job.Plan)[0], names
 	}
 	plain, before := lookup(" password=hunter2")
-	_, after := lookup(" password=hunter3")
+	_, after := lookup("?password=hunter3")
 	cached, _ := lookup(" lookup.cache=PARTIAL lookup.partial-cache.expire-after-write=2min")
 	if plain.Keep != 0 || cached.Keep != 2*time.Minute || !slices.Equal(before, after) {
 		t.Errorf("the caches keep rows for %v and %v, and the nodes are %q and %q", plain.Keep, cached.Keep, before, after)
+	}
+}
+
+func TestLegacyPropertyIsRedacted(t *testing.T) {
+	job := compileFlink(t, tableWith(plainColumns, `connector.type=kafka connector.topic=a
+		connector.properties.0.key=sasl.password connector.properties.0.value=hunter2`)+
+		"CREATE MATERIALIZED VIEW v AS "+readX)
+	if script := job.Views[0].Definition; strings.Contains(script, "hunter2") {
+		t.Errorf("the definition is\n%s", script)
 	}
 }
 

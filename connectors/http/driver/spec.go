@@ -262,6 +262,9 @@ var bulkOptions = slices.Concat([]spec.Option{
 
 func declareBulk(out *spec.Output) {
 	out.Check("", httpdecl.Bulk(out.Values.Text("url"), out.Values.Text("index")).Err)
+	if len(out.Values["id"]) > 1 && out.Options["id_separator"] == "" {
+		out.Options["id_separator"] = "_" // an older worker refuses it, and would take the list for one column otherwise
+	}
 	if out.Values.Has("newest_by") && !out.Values.Has("id") {
 		out.Fail("newest_by", "newest_by compares rows that have the same id: name the column, id: sku")
 	}
