@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 )
 
 // pacedEpochs runs a job that never skips a checkpoint, in ticks of a second. It returns the ticks of its epochs.
@@ -68,5 +69,44 @@ func TestInputsDriveCheckpoints(t *testing.T) {
 		if opened := pacedEpochs(-1, inputs, ticks); opened != nil {
 			t.Fatalf("seed %d: a job that checkpoints on demand has the epochs %v", seed, opened)
 		}
+	}
+}
+
+// A round gets its checkpoint although a probe would find no change, also if it comes while an epoch is being opened
+// and the job cannot afford an early one.
+func TestARoundIsNeverSkipped(t *testing.T) {
+	const rounds = 6
+	c, now, epoch := NewCoordinator(Options{Interval: time.Minute}), time.Unix(0, 0), dataflow.Epoch(0)
+	var step func(Event)
+	step = func(ev Event) {
+		for _, e := range c.Step(now, ev) {
+			switch e := e.(type) {
+			case Probe:
+				step(Probed{ID: e.ID, Unchanged: []dataflow.SubtaskID{{}}})
+			case OpenEpoch:
+				epoch++
+				opened := epoch
+				if opened < rounds {
+					step(InputRead{Round: true})
+				}
+				step(Opened{Attempt: 1, Epoch: opened})
+				step(Acked{Epoch: opened, Allows: control.AllowAll})
+				step(Completed{Epoch: opened})
+			case RecordFinished:
+				step(FinishRecorded{Epoch: e.Epoch})
+			}
+		}
+	}
+	step(Deployed{Attempt: 1, Subtasks: []dataflow.SubtaskID{{}}})
+	step(InputRead{Round: true})
+	if epoch != 2 {
+		t.Errorf("%d epochs were taken at once, want 2", epoch)
+	}
+	for range 3 * rounds {
+		now = now.Add(time.Minute)
+		step(Tick{})
+	}
+	if epoch != rounds {
+		t.Errorf("%d epochs were taken for %d rounds", epoch, rounds)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"strconv"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -53,8 +52,7 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 // readsWholeVersions reports whether a Delta source with some stored options follows its table without an end, and has a
 // whole version at each checkpoint.
 func readsWholeVersions(o map[string]string) bool {
-	bounded, _ := strconv.ParseBool(o["once"])
-	return o[spec.FollowOption] != "" && !bounded && o["max_files"] == "" && o["max_bytes"] == ""
+	return o[spec.FollowOption] != "" && o["once"] != "true" && o["max_files"] == "" && o["max_bytes"] == ""
 }
 
 func (lakeViews) Input(splits []dataflow.SplitState) (progress.Input, bool) {

@@ -109,6 +109,9 @@ func newCopyCluster(t *testing.T, properties map[string]string) *copyCluster {
 		"slow":    c.copyJob("bronze", "slow", plan.FollowAppends, nil),
 		"unnamed": c.copyJob("bronze", "unnamed", plan.FollowAppends, nil),
 		"appends": c.copyJob("bronze", "appends", plan.FollowAppends, nil),
+
+		"strong":   unionJob("strong"),
+		"eventual": unionJob("eventual"),
 	}})
 	return c
 }
