@@ -49,8 +49,8 @@ func (l lakeViews) Describe(g *dataflow.Graph) (views []rounds.View) {
 	return views
 }
 
-// readsWholeVersions reports whether a Delta source with some stored options follows its table without an end, and has a
-// whole version at each checkpoint.
+// readsWholeVersions reports whether a Delta source with some stored options follows its table without an end, and
+// has a whole version at each checkpoint.
 func readsWholeVersions(o map[string]string) bool {
 	return o[spec.FollowOption] != "" && o["once"] != "true" && o["max_files"] == "" && o["max_bytes"] == ""
 }

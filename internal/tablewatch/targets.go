@@ -5,8 +5,8 @@ import (
 	"github.com/weirstream/weir/internal/progress"
 )
 
-// SetTargets gives the sources the targets of an epoch, which is 0 for those of the deployment. It must be called before
-// they are told to cut that epoch. Sources without an entry read freely.
+// SetTargets gives the sources the targets of an epoch, which is 0 for those of the deployment. It must be called
+// before they are told to cut that epoch. Sources without an entry read freely.
 func (c *Client) SetTargets(epoch dataflow.Epoch, targets progress.Targets) {
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()

@@ -28,7 +28,8 @@ func (s Sink) StoredResult(ctx context.Context, env spi.Env) (result *progress.R
 		return nil, true, t.explain(err)
 	}
 	result = &progress.Report{
-		Record: l.record.Progress, Table: l.snap.Metadata().ID, Version: l.snap.Version(), Inputs: map[string]progress.Input{},
+		Record: l.record.Progress, Table: l.snap.Metadata().ID, Version: l.snap.Version(),
+		Inputs: map[string]progress.Input{},
 	}
 	for _, in := range inputs {
 		var splits []dataflow.SplitState
