@@ -317,6 +317,9 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
 	i.Conditions, i.Notes = sortConditions(append(i.Conditions, held...)), append(i.Notes, notes...)
+	if i.Trouble == "" && held != nil {
+		i.Trouble = describeConditions(held)
+	}
 	i.Scaling = v.scaling
 	now, before := v.merged(at)
 	if v.stalled != 0 && halted == "" {

@@ -70,7 +70,10 @@ func (u *unit) results(r *round) (map[string]progress.Target, bool) {
 				continue
 			}
 			have, want := result.Inputs[s.name], r.versions[s.table]
-			if have.Version != want.Version && !(have.Last && want.Includes(have.Version)) {
+			if have.Version != want.Version {
+				if have.Last && want.Includes(have.Version) { // the source has ended with its view
+					continue
+				}
 				return nil, false
 			}
 			reflects[want.Table] = want.Number

@@ -92,7 +92,7 @@ func TestADiamondIsConsistent(t *testing.T) {
 	c.Eventually("the control", func() bool { return c.mixedVersions("eventual") > 0 })
 	c.Eventually("the status", func() bool {
 		job, err := c.Jobs.Job(string(id))
-		return err == nil && strings.Contains(job.Trouble, `job "gold" is not running`)
+		return err == nil && strings.Contains(job.HeldUp(), `job "gold" is not running`)
 	})
 	stop("strong") // its savepoint does not wait
 	c.run("strong", false)
