@@ -90,6 +90,7 @@ type DatasetStatus struct {
 	FreshnessGoal time.Duration  `json:"freshness_goal_ns,omitempty" doc:"The end-to-end lag that it should stay below."`
 
 	Unknown string `json:"unknown,omitempty" doc:"Why a figure could not be read."`
+	Note    string `json:"note,omitempty" doc:"What its owner should decide, although nothing is broken."`
 }
 
 // ProjectStatus says what is broken in a project, and how fresh its datasets are.

@@ -97,8 +97,15 @@ func (j sqlJobs) succeed(
 		return nil, err
 	}
 	next, err := j.open(ctx, s.PackHash)
+	lake := func(context.Context) (string, error) { return j.c.Lake() }
 	if err == nil {
-		next, err = next.With(ctx, s.Params, func(context.Context) (string, error) { return j.c.Lake() })
+		next, err = next.With(ctx, s.Params, lake)
+	}
+	if err == nil {
+		next, err = next.KeepingFrozenFilters(ctx, lake)
+	}
+	if err == nil && next.FollowsClock() {
+		err = j.c.checkSpeaks(ctx, control.Rounds, "keep a condition on now() up to date")
 	}
 	if err == nil && interval == 0 {
 		err = j.followGoals(ctx, s, next)

@@ -220,7 +220,7 @@ func (s *Session) definition(tables streaming.Lake, name, script string) (*matvi
 	} else if err != nil {
 		return nil, err
 	}
-	o := streaming.Options{Version: streaming.VersionOf(script), Lake: tables}
+	o := streaming.Options{Version: streaming.VersionOf(script), TimeFilters: streaming.OnArrival, Lake: tables}
 	job, err := s.compile("the definition of "+name, script, o)
 	if err != nil {
 		return nil, err

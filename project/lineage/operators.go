@@ -192,6 +192,12 @@ func (t *tracer) compute(n *plan.Node) *rows {
 			out.set(m.Name, in.read(m.Argument, m.Filter))
 		}
 	case plan.Watermark: // it changes no value
+	case plan.During, plan.Stamp:
+		// The time comes from no dataset.
+	case plan.Periods:
+		for _, c := range op.Tests {
+			out.set(c.Name, in.read(c.Value))
+		}
 	case plan.CurrentWatermark:
 		out.set(op.Name, in.named(op.Of))
 	case plan.Explode:

@@ -35,7 +35,8 @@ type Options struct {
 	Session  dialect.Settings  // the mode and the time zone for a file that does not set them
 	Library  *udf.Library      // the functions of the project; may be nil
 
-	version streaming.Version // for a file that names none; 0 if it is to be found
+	version     streaming.Version // for a file that names none; 0 if it is to be found
+	timeFilters streaming.TimeFilters
 }
 
 var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
@@ -50,7 +51,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 		o.Existing = o.Tables
 	}
 	Expect(o.Existing, sql)
-	compiled, version1, err := compileVersions(path, sql, o)
+	compiled, version1, err := compileTimeFilters(path, sql, o)
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
 		return nil, faults(path, mistakes.All)
 	}
@@ -114,6 +115,11 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
+	return j.planAgain(ctx, all, lake)
+}
+
+// planAgain compiles the job's text with the values of all its parameters.
+func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake) (*Job, error) {
 	routines, err := udf.ParseRoutines(j.Routines)
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ func compileVersions(path, sql string, o Options) (chosen *streaming.Job, versio
 	compile := func(v streaming.Version) (*streaming.Job, error) {
 		return streaming.Compile(path, sql, streaming.Options{
 			Connectors: o.Connectors, Dialect: o.Dialect, Version: v, Session: o.Session,
-			Lake: tables, Params: o.Params, Library: o.Library,
+			Lake: tables, Params: o.Params, Library: o.Library, TimeFilters: o.timeFilters,
 		})
 	}
 	next, err := compile(o.version)

@@ -235,6 +235,12 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return rows, nil
 	case plan.Values:
 		return b.constantRows(n, op)
+	case plan.Periods:
+		return b.periods(n, in[0])
+	case plan.During:
+		return b.during(n, op, in[0])
+	case plan.Stamp:
+		return b.stampArrivals(n, in[0]), nil
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:

@@ -73,6 +73,15 @@ func (f *forest) find(t *tree, key []byte) []byte {
 	return nil
 }
 
+// first returns the first entry of a tree that is not empty, for reading.
+func (f *forest) first(t *tree) []byte {
+	p := t.Root
+	for range t.Height {
+		p = f.read(t, childAt(p, 0))
+	}
+	return p.entry(0)
+}
+
 // last returns the last entry of a tree that is not empty, for reading.
 func (f *forest) last(t *tree) []byte {
 	p := t.Root

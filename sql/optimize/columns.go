@@ -109,6 +109,13 @@ func narrow(n *plan.Node, wanted names) (plan.Op, names) {
 		return op, nil
 	case plan.Filter, plan.Expect:
 		return op, wanted.reading(op)
+	case plan.Periods:
+		if tests, _ := split(op.Tests, func(c plan.Column) bool { return wanted.has(c.Name) }); tests != nil {
+			op.Tests = tests
+		}
+		return op, wanted.reading(op)
+	case plan.During:
+		return op, wanted.with(op.From, op.Until)
 	case plan.Normalize:
 		return op, wanted.with(op.Key...)
 	case plan.Project:

@@ -76,9 +76,9 @@ func source(n *plan.Node, name string) *expr.Expr {
 		if e := op.Value(name); e.Op == "col" {
 			return e
 		}
-	case plan.Union, plan.Repeat:
+	case plan.During, plan.Union, plan.Repeat:
 		passes = true
-	case plan.Explode:
+	case plan.Explode, plan.Periods:
 		passes = n.Inputs[0].Schema.Index(name) >= 0
 	case plan.Aggregate:
 		passes = column.ContainsFold(op.Keys, name)

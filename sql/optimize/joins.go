@@ -6,12 +6,17 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/timefilter"
 )
 
 // join is push for a join that has only a condition. The result may have further columns, in any order.
 func (p *pusher) join(n *plan.Node, op plan.Join, above []*expr.Expr) *plan.Node {
 	left, right := n.Inputs[0], n.Inputs[1]
 	on := conjuncts(op.Residual)
+	if slices.ContainsFunc(on, timefilter.CallsClock) {
+		refuse(n, "a join tests its condition again when a row changes, and now() is the time of arrival here: %s",
+			followClock)
+	}
 	if slices.ContainsFunc(on, (*expr.Expr).Volatile) {
 		refuse(n, "a join tests its condition again when a row changes, so that must give the same result each time: "+
 			"compute the value in a view of one side")

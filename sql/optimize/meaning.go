@@ -76,6 +76,7 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 		op.Discard = false
 		m = known.passing(n, op)
 	case plan.TopN, plan.Join, plan.Union, plan.Repeat, plan.Over, plan.Expect, plan.Normalize,
+		plan.Periods, plan.During, plan.Stamp,
 		plan.Windows, plan.WindowJoin, plan.IntervalJoin, plan.TemporalJoin, plan.LookupJoin, plan.Versions, plan.FirstRow, plan.Contenders, plan.Sort:
 		m = known.passing(n, op)
 	default: // it may depend on all its columns, and change any of them

@@ -49,6 +49,7 @@ func Plan(roots []*plan.Node, o Options) (p *plan.Plan, err error) {
 	g = g.rewrite(mergeProjects)
 	g = g.share()
 	g = g.rewrite(keepContenders)
+	g = g.stampArrivals()
 	g.checkVolatile()
 	return &plan.Plan{Nodes: g.named().nodes}, nil
 }

@@ -24,7 +24,7 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark:
+		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark:
 		return State{}
 	case Scan, Mirror, Values:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {
@@ -45,6 +45,10 @@ func (n *Node) State() State {
 			return State{}
 		}
 		return State{Keeps: "the rows of each key", Freed: "when a row is retracted", Expires: true}
+	case During:
+		return State{Keeps: "the rows that time will add or remove", Freed: "when the clock has passed their last change"}
+	case Stamp:
+		return State{Keeps: "each row with its time of arrival", Freed: "when the row is retracted"}
 	case Deduplicate:
 		return State{Keeps: "each key", Freed: fmt.Sprint("when the watermark is ", op.Within, " past its first row")}
 	case Join:

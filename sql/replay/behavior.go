@@ -85,6 +85,8 @@ func (b *Behavior) node(n *plan.Node) {
 		if op.Assigns(n.Inputs[0]) {
 			b.Doubt = fmt.Sprintf("the watermark of %s follows the order of arrival, so any row may be late", op.Column)
 		}
+	case plan.Stamp:
+		b.Obstacle = "current_timestamp() is not deterministic"
 	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
 	case plan.Lookup, plan.LookupJoin:

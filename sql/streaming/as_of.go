@@ -103,6 +103,10 @@ func (c *compiler) checkEnds(at syntax.Node, n *plan.Node, seen map[*plan.Node]b
 		return
 	}
 	seen[n] = true
+	if _, ok := n.Op.(plan.During); ok {
+		c.refuse(at, "a lookup join waits until its table is loaded, and a view with a condition on now() keeps "+
+			"changing: define that view in another file, or use a regular join")
+	}
 	if t, s := c.scannedBy(n); s != nil && !spec.Ends(t.source.Driver, dataflow.Connector{Kind: t.source.Kind, Options: s.input.Options}) {
 		c.refuse(at, "a lookup join waits until its table is loaded, and %s has no end: make it end, give it a key and a watermark and join AS OF an event time, or let another job write it to a materialized view and look that up", t.Name)
 	}

@@ -1,71 +1,148 @@
 package streaming
 
 import (
-	"slices"
+	"errors"
+	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A clockUse says how a value depends on the current time.
-type clockUse int
+// TimeFilters says when the conditions on the current time in a materialized view are evaluated.
+type TimeFilters string
 
+// The values of TimeFiltersSetting.
 const (
-	noClock       clockUse = iota
-	readsClock             // as now() AS loaded_at
-	comparesClock          // as ts > now() - INTERVAL 1 DAY
+	Continuous TimeFilters = "continuous" // at each commit
+	// OnArrival evaluates them once for each row. So does a stored definition that lacks the setting.
+	OnArrival TimeFilters = "arrival"
 )
 
-// clockColumns has the use of each column, by its name in lower case.
-type clockColumns map[string]clockUse
+// TimeFiltersSetting is the key by which a file names its TimeFilters.
+const TimeFiltersSetting = "sql.time-filters"
 
-func (columns clockColumns) useOf(all ...*expr.Expr) (most clockUse) {
-	for _, e := range all {
-		use := columns.useOf(e.Args...)
-		switch {
-		case e.Op == "col":
-			use = columns[strings.ToLower(e.Name[0])]
-		case e.Op == "fn:current_timestamp" || e.Op == "fn:current_date":
-			use = readsClock
-		case use != noClock && slices.Contains([]string{"<", "<=", "=", ">=", ">", "between", "in", "case"}, e.Op):
-			use = comparesClock
-		}
-		most = max(most, use)
+func parseTimeFilters(text string) (TimeFilters, error) {
+	if mode := TimeFilters(strings.ToLower(text)); mode == Continuous || mode == OnArrival {
+		return mode, nil
 	}
-	return most
+	return "", errors.New("want continuous or arrival")
 }
 
-// warnOfClockFilters warns of each condition below a node of a view that depends on the current time. A job evaluates
-// it once for each row, so the view drifts away from the result of its query. seen has the nodes that are done.
-func (c *compiler) warnOfClockFilters(n *plan.Node, seen map[*plan.Node]clockColumns) clockColumns {
-	if columns, ok := seen[n]; ok {
-		return columns
+// TimeFiltersOf returns the value that the definition of a view names, or "".
+func TimeFiltersOf(definition string) TimeFilters {
+	if o := leadingSettings(definition)[TimeFiltersSetting]; o != nil {
+		return TimeFilters(o.Value)
 	}
-	columns := clockColumns{}
-	for _, in := range n.Inputs {
-		for name, use := range c.warnOfClockFilters(in, seen) {
-			columns[name] = max(columns[name], use)
+	return ""
+}
+
+// FrozenFilterNote tells the owner of a view that it has OnArrival without asking for it.
+func FrozenFilterNote(view string) string {
+	return fmt.Sprintf("%s has a frozen time filter: now() and current_date are read only when a row arrives, "+
+		"so old rows never leave. SET '%s' = '%s' rebuilds it to follow the clock, and '%s' keeps it without this note",
+		view, TimeFiltersSetting, Continuous, OnArrival)
+}
+
+// timeFilters returns the mode of the file.
+func (c *compiler) timeFilters() TimeFilters {
+	switch {
+	case c.settings.timeFilters != "":
+		return c.settings.timeFilters
+	case c.scope.Dialect == dialect.Flink, c.TimeFilters == OnArrival:
+		return OnArrival
+	}
+	return Continuous
+}
+
+// storedTimeFilters returns the setting for the definition of an object. It is empty where the text that earlier
+// releases stored has the right meaning.
+func (c *compiler) storedTimeFilters(o *object) TimeFilters {
+	switch {
+	case !o.hasTimeFilter(map[*object]bool{}):
+		return ""
+	case c.timeFilters() == Continuous:
+		return Continuous
+	}
+	return c.settings.timeFilters
+}
+
+// hasTimeFilter reports whether the object, or one that it reads, is a materialized view with such a condition.
+func (o *object) hasTimeFilter(seen map[*object]bool) bool {
+	seen[o] = true
+	for _, read := range o.reads {
+		if !seen[read] && read.hasTimeFilter(seen) {
+			return true
 		}
 	}
-	seen[n] = columns
-	filters := false
-	switch op := n.Op.(type) {
-	case plan.Project:
-		seen[n] = clockColumns{}
-		for _, col := range op.Columns {
-			seen[n][strings.ToLower(col.Name)] = columns.useOf(col.Value)
+	return o.filtersByTime
+}
+
+// clockUses examines the queries of outputs, down to the tables and the stored views that they read.
+func (c *compiler) clockUses() *optimize.ClockUses {
+	tables := map[*plan.Node]bool{}
+	for _, o := range c.defined {
+		if o.table != nil {
+			for _, s := range o.table.scans {
+				tables[s.rows] = true
+			}
 		}
-	case plan.Filter, plan.Join:
-		filters = columns.useOf(plan.Exprs(op)...) != noClock
-	default: // such as count_if(day = current_date)
-		filters = columns.useOf(plan.Exprs(op)...) == comparesClock
 	}
-	if filters {
-		c.job.Warnings = append(c.job.Warnings, errorAt(n.Pos, Ignored,
-			"a condition on now(), current_timestamp or current_date is evaluated only when a row arrives, "+
-				"so old rows never leave the view: filter by time in the query that reads the view, "+
-				"or give the view a SCHEDULE"))
+	return optimize.NewClockUses(func(n *plan.Node) bool { return tables[n] || c.job.ViewRows[n] != "" })
+}
+
+// withTimeFilters returns the rows of a view, whose conditions on the current time follow the clock if they should.
+func (c *compiler) withTimeFilters(v *View) *plan.Node {
+	n, uses := v.Query, c.clockUses()
+	switch filters := uses.Filters(n); {
+	case filters == nil:
+	case v.Syntax.Streaming:
+		c.warnOfArrival(filters, v.Name)
+		return n
+	case c.timeFilters() == OnArrival:
+		v.TimeFilters = OnArrival
+		if c.settings.timeFilters == "" {
+			c.warnAtEach(filters, FrozenFilterNote(v.Name))
+		}
+		return n
+	default:
+		v.TimeFilters, n = Continuous, c.followClock(v, uses)
 	}
-	return seen[n]
+	if derived := uses.Derived(n); derived != nil {
+		c.warn(v.Syntax, "%s of %s is derived from now() or current_date when its row is computed, and does not "+
+			"change as time passes: compute it in the query that reads the view", strings.Join(derived, ", "), v.Name)
+	}
+	return n
+}
+
+func (c *compiler) followClock(v *View, uses *optimize.ClockUses) *plan.Node {
+	n, unclosed, err := uses.Follow(v.Query)
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		e.Message += fmt.Sprintf("; or give the view a SCHEDULE, or SET '%s' = '%s' to test each row only once",
+			TimeFiltersSetting, OnArrival)
+		c.stop(e)
+	}
+	if c.settings.ttl > 0 {
+		c.warn(v.Syntax, "the time filter of %s cannot remove a row from an aggregate or a join whose state has "+
+			"expired: remove '%s', because the filter frees that state itself", v.Name, ttlSetting)
+	}
+	c.warnAtEach(unclosed, "these windows never close, because a condition on now() or current_date adds and removes "+
+		"their rows: put the condition into HAVING to keep recent windows, or into a streaming table to test rows once")
+	return n
+}
+
+// warnOfArrival warns of the conditions on the current time of an output that is no materialized view.
+func (c *compiler) warnOfArrival(filters []*plan.Node, output string) {
+	if c.settings.timeFilters != OnArrival {
+		c.warnAtEach(filters, "a condition on now() or current_date is evaluated only when a row arrives, so old rows "+
+			"never leave "+output+": put it into a materialized view if they should")
+	}
+}
+
+func (c *compiler) warnAtEach(nodes []*plan.Node, text string) {
+	for _, n := range nodes {
+		c.job.Warnings = append(c.job.Warnings, errorAt(n.Pos, Ignored, "%s", text))
+	}
 }

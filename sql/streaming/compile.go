@@ -55,6 +55,8 @@ type object struct {
 	// mistakes are those of a temporary view. They do not count if the view only serves full refreshes.
 	mistakes []*syntax.Error
 	used     bool
+
+	filtersByTime bool // View.TimeFilters is set
 }
 
 // scheduled reports whether the object is a view that is refreshed in full.

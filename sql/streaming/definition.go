@@ -33,6 +33,7 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 		set(dialect.ANSIKey, "false")
 	}
 	set(dialect.ZoneKey, c.scope.Zone)
+	set(TimeFiltersSetting, string(c.storedTimeFilters(view)))
 	for _, key := range []string{ttlSetting, tiesSetting, latenessSetting} {
 		set(key, c.job.Settings[key])
 	}

@@ -294,6 +294,7 @@ func (c *compiler) write(s *sink) *plan.Node {
 		n = c.notNull(s.at, n, s.table.Name, s.schema.Fields)
 	}
 	if s.key != nil {
+		c.warnOfArrival(c.clockUses().Filters(n), s.table.Name)
 		n = c.add(s.at, plan.Upserts{Key: s.key, Volatile: n.VolatileColumns()}, n)
 	}
 	n = c.add(s.at, s.op, n)

@@ -21,6 +21,8 @@ type Options struct {
 	Dialect string
 	// Version is that of the dialect spark for a file that names none. 0 is the newest.
 	Version Version
+	// TimeFilters is for a file that does not name them. If it is empty, they are Continuous except in Flink's dialect.
+	TimeFilters TimeFilters
 	// Session has the mode and the time zone for a file that does not set them.
 	Session dialect.Settings
 	Lake    Lake              // nil if there is none
@@ -95,6 +97,8 @@ type View struct {
 	Update     bool          // it shows open windows too
 	Lateness   time.Duration // that its windows allow
 	Freshness  time.Duration // its goal; 0: none
+	// TimeFilters is empty unless it is a materialized view with a condition on the current time.
+	TimeFilters TimeFilters
 
 	// Node is its plan.Materialize in the plan, which has its schema and key. It is nil if Syntax has a Schedule: such a
 	// view is refreshed in full, and its query is not bound.

@@ -42,6 +42,7 @@ type settings struct {
 
 	lateness      time.Duration
 	tiesByArrival bool
+	timeFilters   TimeFilters // as they were named, or empty
 }
 
 // parse reads the statements of the file in its dialect.
@@ -169,6 +170,8 @@ func (c *compiler) setting(o *syntax.Option) {
 		c.job.Name = o.Value
 	case o.Key == ttlSetting:
 		c.settings.ttl, err = parseDuration(o.Value)
+	case o.Key == TimeFiltersSetting:
+		c.settings.timeFilters, err = parseTimeFilters(o.Value)
 	case o.Key == tiesSetting:
 		c.settings.tiesByArrival, err = parseTies(o.Value)
 	case o.Key == latenessSetting:
@@ -188,7 +191,7 @@ func (c *compiler) setting(o *syntax.Option) {
 		}
 		known := []string{
 			dialectSetting, VersionSetting, dialect.ANSIKey, dialect.ZoneKey, dialect.FlinkZoneKey,
-			nameSetting, ttlSetting, idleSetting, errorsSetting, tiesSetting, latenessSetting,
+			nameSetting, ttlSetting, idleSetting, errorsSetting, tiesSetting, latenessSetting, TimeFiltersSetting,
 		}
 		c.fail(o, BadOption, "there is no setting '%s': %s", o.Key, suggestion(o.Key, known))
 	}

@@ -68,15 +68,18 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	if o.reads = reads; s.Schedule == nil && rows == nil {
 		c.stop()
 	}
+	var n *plan.Node
+	if s.Schedule == nil {
+		v.Query = c.viewColumns(v.Syntax, rows)
+		n = c.withTimeFilters(v)
+		o.filtersByTime = v.TimeFilters != ""
+	}
 	v.Definition, v.Functions = c.definition(o, true)
 	if op.Definition = v.Definition; s.Schedule != nil {
 		v.Script, _ = c.definition(o, false)
 		c.job.Views = append(c.job.Views, v)
 		return
 	}
-	n := c.viewColumns(v.Syntax, rows)
-	v.Query = n
-	c.warnOfClockFilters(n, map[*plan.Node]clockColumns{})
 	late := c.withLateness(s, n, v.Lateness)
 	if late == n && v.Lateness != c.settings.lateness && v.Lateness > 0 {
 		c.warn(s, "'%s' has no effect, because the query of %s has no window of event time", latenessOption, v.Name)

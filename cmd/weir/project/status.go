@@ -232,6 +232,11 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 			unknown[d.Unknown] = append(unknown[d.Unknown], d.Dataset.String())
 		}
 	}
+	for _, d := range s.Datasets {
+		if d.Note != "" {
+			fmt.Fprintf(w, "Note: %s\n", d.Note)
+		}
+	}
 	if len(s.IdleJobs) > 0 {
 		fmt.Fprintf(w, "Idle jobs, which have no new input: %s\n", someNames(s.IdleJobs))
 	}
