@@ -90,6 +90,7 @@ type parser struct {
 	inQuery  bool         // reserved words are not names of columns
 	inMatch  bool         // RUNNING and FINAL are operators
 	hinted   map[int]bool // the tokens before which hints were read
+	pipeline *Pipeline    // nil outside of ParsePipeline
 	err      *Error
 
 	beforeKeys bool // in the source of AUTO CDC, where KEYS is no alias

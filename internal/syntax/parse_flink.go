@@ -228,12 +228,18 @@ func (p *parser) atStream() bool {
 func (p *parser) stream() Table {
 	t := &TableName{Stream: true}
 	p.take()
+	var call *Call
 	p.maybeInParens(func() {
 		t.Name = p.tableName()
-		if p.at("(") {
+		if p.at("(") && p.extension() {
+			call = p.call(t.Name)
+		} else if p.at("(") {
 			p.fail(Refused, t.Name[0].From, "STREAM takes the name of a table, not the function %s: declare a table with CREATE TABLE .. WITH", t.Name)
 		}
 	})
+	if call != nil { // a job follows every input, so STREAM adds nothing
+		return &TableFunc{Call: call, Alias: p.tableAlias()}
+	}
 	t.Hints, t.Alias = p.hints(), p.tableAlias()
 	return t
 }

@@ -12,11 +12,17 @@ const MaxMistakes = 100
 // ParseScript reads the statements of a file. It returns those that it could read, and the first mistake of each of
 // the others. All positions are offsets in text. A hint in a place that takes none is a mistake.
 func ParseScript(text string, d Dialect) (statements []Statement, mistakes []*Error) {
-	for toks := Lex(text, d); len(toks) > 1 && len(mistakes) < MaxMistakes; {
+	return parseStatements(text, d, Lex(text, d), nil)
+}
+
+func parseStatements(text string, d Dialect, toks []Token, in *Pipeline) (statements []Statement, mistakes []*Error) {
+	for len(toks) > 1 && len(mistakes) < MaxMistakes {
 		n := statementLength(toks)
 		if n > 0 {
 			end := Token{Span: Span{toks[n].From, toks[n].From}}
-			s, err := parseAll(newParser(text, d, append(slices.Clone(toks[:n]), end)), (*parser).scriptStatement)
+			p := newParser(text, d, append(slices.Clone(toks[:n]), end))
+			p.pipeline = in
+			s, err := parseAll(p, (*parser).scriptStatement)
 			if e, ok := errors.AsType[*Error](err); ok {
 				mistakes = append(mistakes, e)
 			} else {

@@ -7,6 +7,9 @@ func (p *parser) statement() Statement {
 	if s := p.createFunction(); s != nil {
 		return finish(p, from, s)
 	}
+	if s := p.pipelineStatement(); s != nil {
+		return finish(p, from, s)
+	}
 	if s := p.batchStatement(); s != nil {
 		return finish(p, from, s)
 	}

@@ -215,6 +215,7 @@ func (p *parser) keyOf(key *[]Ident, columns func() []Ident) bool {
 	}
 	*key = columns()
 	p.accept("NOT ENFORCED")
+	p.oneOf("RELY", "NORELY")
 	return true
 }
 
@@ -315,7 +316,7 @@ func (p *parser) createMaterialized(s *CreateMaterialized) Statement {
 		p.expect(")")
 	}
 	for {
-		p.refuse("CLUSTER BY", "LOCATION", "WITH ROW FILTER", "TRIGGER ON UPDATE")
+		p.refuse("LOCATION", "WITH ROW FILTER", "TRIGGER ON UPDATE")
 		switch from := p.pos(); {
 		case s.Comment == nil && p.accept("COMMENT"):
 			s.Comment = p.comment()
@@ -325,6 +326,8 @@ func (p *parser) createMaterialized(s *CreateMaterialized) Statement {
 			s.Options = p.options()
 		case s.Properties == nil && p.accept("TBLPROPERTIES"):
 			s.Properties = p.options()
+		case s.ClusterBy == nil && p.accept("CLUSTER BY"):
+			s.ClusterBy = finish(p, from, p.clustering())
 		case p.accept("USING DELTA"):
 		case s.Schedule == nil && p.accept("SCHEDULE"):
 			s.Schedule = finish(p, from, p.schedule())
@@ -346,7 +349,7 @@ func (p *parser) viewElements(s *CreateMaterialized) {
 	seen := map[string]bool{}
 	for more := true; more; more = p.accept(",") {
 		switch from, next := p.pos(), p.ahead(1); {
-		case p.primaryKey(&s.PrimaryKey):
+		case p.primaryKey(&s.PrimaryKey), p.foreignKey():
 		case p.accept("CONSTRAINT"):
 			s.Expectations = append(s.Expectations, finish(p, from, p.expectation()))
 		case next.Is(",") || next.Is(")") || next.Is("COMMENT"):
@@ -358,7 +361,7 @@ func (p *parser) viewElements(s *CreateMaterialized) {
 			s.Columns = append(s.Columns, finish(p, from, c))
 		default:
 			c := p.definition(precArrow, func(c *ColumnDef) bool {
-				return p.keyOf(&s.PrimaryKey, func() []Ident { return []Ident{c.Name} })
+				return p.foreignKey() || p.keyOf(&s.PrimaryKey, func() []Ident { return []Ident{c.Name} })
 			})
 			p.once(seen, c.Name.Name, from)
 			s.Columns = append(s.Columns, c)

@@ -80,6 +80,7 @@ func (p *printer) createMaterialized(s *CreateMaterialized) {
 	p.clause(" COMMENT ", s.Comment)
 	list(p, " PARTITIONED BY (", s.PartitionBy, ")")
 	list(p, " WITH (", s.Options, ")")
+	p.clause(" ", s.ClusterBy)
 	list(p, " TBLPROPERTIES (", s.Properties, ")")
 	p.clause(" FRESHNESS = ", s.Freshness)
 	p.clause(" ", s.Schedule)

@@ -58,6 +58,7 @@ type (
 		PrimaryKey   []Ident
 		Expectations []*Expectation
 		PartitionBy  []Ident
+		ClusterBy    *ClusterBy // AUTO is read as NONE
 		Comment      *Literal
 		Options      []*Option // of WITH
 		Properties   []*Option // of TBLPROPERTIES
