@@ -143,6 +143,9 @@ func columnForm(s *Scan) form[record.Row] {
 	}
 	f.describe = func(row *record.Row, scratch *spec.Record) *spec.Record {
 		scratch.Split, scratch.Offset = row.From.Split, row.From.Offset
+		if row.From.Headers != nil {
+			scratch.Headers = *row.From.Headers
+		}
 		return scratch
 	}
 	if s.Input.Options[spec.FollowOption] == spec.FollowChanges {

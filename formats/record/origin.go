@@ -17,6 +17,9 @@ type Origin struct {
 	// Of is a record of the sample that went into a window's result, and has the next one there. It does not travel
 	// between processes.
 	Of *Origin
+
+	// Headers, which may be nil, are those that a driver of rows gives its metadata. Only the scan reads them.
+	Headers *[]Header
 }
 
 // originFields are the columns that hold the origins of rows between processes, behind the

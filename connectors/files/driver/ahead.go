@@ -79,6 +79,7 @@ type rows struct {
 	told  bool       // the text was decoded as the user said
 
 	described map[*avro.Type][]spec.Header // of an Avro file; only the turn uses it
+	headers   *[]spec.Header               // of each record; may be nil
 }
 
 // read reads the files one after the other until the reader closes.
@@ -169,7 +170,8 @@ type visit struct {
 	ahead  int  // bytes to read at once: records are about as long
 	waited bool // for a file that was written just now
 
-	endsWithObject bool // what follows the last line end is a JSON object
+	endsWithObject bool           // what follows the last line end is a JSON object
+	headers        *[]spec.Header // for rows
 }
 
 // findAndRun reads the split's file under the name that it has now.
@@ -214,6 +216,9 @@ func (v *visit) run() error {
 		}
 		return v.anew()
 	}
+	if err := v.readStamp(file); err != nil {
+		return errors.Join(err, file.Close())
+	}
 	if v.rowJSON != nil {
 		return v.batches(file)
 	}
@@ -254,7 +259,7 @@ func (v *visit) run() error {
 	if err != nil {
 		return v.fault(err, v.final || !whole)
 	}
-	v.rows = &rows{form: form, cells: cells, told: text.Told()}
+	v.rows = &rows{form: form, cells: cells, told: text.Told(), headers: v.headers}
 	if err := v.resume(); errors.Is(err, errAnew) {
 		return v.rewritten()
 	} else if err != nil {

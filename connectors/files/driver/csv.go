@@ -27,6 +27,8 @@ var errNoHeader = errors.New("the file has no header yet")
 // cellReader returns the reader of the records in a CSV file, or nil for another format.
 func (v *visit) cellReader(form *textfile.Form) (cellReader, error) {
 	switch {
+	case v.columns != nil && v.columns.rescued != "":
+		return v.columns.rescuerFor(form), nil
 	case v.columns != nil:
 		return v.columns.forFile(form), nil
 	case v.asJSON.row != nil:
@@ -47,6 +49,8 @@ type csvColumns struct {
 	format *record.Format // of a SQL table
 	rules  csvcodec.Rules // of a flow
 	count  func(metric string, n int64)
+
+	rescued string // see rescuedOption
 
 	batch   *column.Batch
 	origins []record.Origin // for the rows to come

@@ -20,7 +20,7 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		defer r.mu.Unlock()
 		return 0, 0, r.failure
 	}
-	index := r.head.split.at
+	index, file := r.head.split.at, r.head.rows
 	switch {
 	case r.head.batch != nil:
 		n = r.handOut(b, most)
@@ -30,6 +30,9 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		err = r.note(bad)
 	default:
 		n, err = r.decode(b, most, bad)
+	}
+	if n > 0 && file.headers != nil {
+		addHeaders(b, n, file.headers)
 	}
 	if err == nil && n == 0 {
 		r.env.Wake() // what was read held no row, but there may be more
@@ -184,7 +187,10 @@ func (r *reader) row(rows *rows, record []byte, p unsafe.Pointer) (empty bool, e
 		return rows.cells.Decode(record, p, r.arena)
 	case r.spaces && record[0] <= ' ' && len(bytes.TrimSpace(record)) == 0:
 		return true, nil
-	case r.shares:
+	case r.rescuer != nil:
+		record = r.rescuer.rewrite(record)
+	}
+	if r.shares {
 		*(*[]byte)(p) = record[:len(record):len(record)]
 		return false, nil
 	}

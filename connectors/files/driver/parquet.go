@@ -35,6 +35,7 @@ func (v *visit) batches(file textfile.File) error {
 func (v *visit) readByRows(size int64, queue func() error) error {
 	s := v.split
 	v.size, v.at, v.line, v.rows = size, s.from, s.fromLine, &rows{described: map[*avro.Type][]spec.Header{}}
+	v.rows.headers = v.headers
 	if v.line < 0 {
 		return v.fault(errors.New("an older release began to read it, and did not count its rows"), true)
 	}

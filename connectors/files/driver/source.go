@@ -139,12 +139,15 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.over = o.Text("suffix"); r.after == afterRename {
 		r.over = r.suffix
 	}
-	r.readerSchema = o.Text("reader_schema")
+	r.readerSchema, r.stamps = o.Text("reader_schema"), o.Switch(stampsOption)
 	if r.form, err = formOptions(o); err != nil {
 		return nil, err
 	}
 	r.named, r.shape = o.Named(), located.ShapeOf(env.Elem)
 	if err := r.codec(o.Text("columns")); err != nil {
+		return nil, err
+	}
+	if err := r.rescueIn(o.Text(rescuedOption)); err != nil {
 		return nil, err
 	}
 	r.clock = cmp.Or(r.clock, clock.Wall())
@@ -284,7 +287,9 @@ type split struct {
 
 // A reader is the spi.Reader of one subtask.
 type reader struct {
-	readerSchema string // of Avro files
+	readerSchema string       // of Avro files
+	rescuer      *jsonRescuer // nil without rescuedOption, and for CSV
+	stamps       bool         // see stampsOption
 
 	outside.State
 

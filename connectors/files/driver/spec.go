@@ -33,6 +33,8 @@ func Spec(stores objstore.Openers) spec.Spec {
 			Metadata: append([]spec.Metadata{
 				spec.SplitMetadata("file", "The path of the file."),
 				spec.OffsetMetadata("line", "The line in the file, or the row in a Parquet file, counted from 1."),
+				stampMetadata(sizeName, column.KindLong, "The size of the file in bytes when the record was read."),
+				stampMetadata(modifiedName, column.KindTimestamp, "The modification time of the file at that moment."),
 			}, spec.DebeziumMetadata()...),
 		},
 		Sink: &spec.Sink{
@@ -84,6 +86,8 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "dates", Type: spec.Choice, Choices: []string{"day-first", "month-first"}, Doc: "For `csv`: what 03/04/2026 means, if it is not to be detected."},
 	{Name: "header", Type: spec.Boolean, Doc: "For `csv`: whether files name their columns, if it is not to be detected."},
 	{Name: "extra_columns", Type: spec.Choice, Choices: []string{"ignore", "refuse"}, Default: "ignore", Doc: "For `csv`: what to do with undeclared columns."},
+	{Name: rescuedOption, Doc: "For `json` and `csv`: a declared string field that gets, as a JSON object, " +
+		"undeclared fields and values of the wrong type."},
 	{Name: "infer_types", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: reads values such as `7`, `2.5` and `true` as numbers and booleans."},
 	{Name: "trim", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: removes the white space around names and values."},
 	{Name: "header_names", Type: spec.List, Doc: "For `csv` without `fields`: the names of the columns in their order, in place of those in the header."},
@@ -102,6 +106,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 }, accountOptions, []spec.Option{
 	{Name: "content", Type: spec.Choice, Choices: []string{"text", "xml", "parquet", avroFormat, csvObjects, jsonArray, wholeFormat}, Default: "text", Internal: true}, // from format and as
 	{Name: "columns", Internal: true}, // the schema of the declared fields
+	{Name: stampsOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,
 })
 
@@ -144,6 +149,8 @@ func declareSource(in *spec.Input) {
 	} else if v.Has("reader_schema") {
 		in.Check("reader_schema", avro.Check(v.Text("reader_schema")))
 	}
+	checkRescued(in)
+	declareStamps(in)
 	in.Check("repeat", checkRepeat(in.Options))
 	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {
 		in.Fail("after", "after: move and move_to: FOLDER belong together")
