@@ -126,10 +126,16 @@ func scanOf(scan *Scan) source {
 	return source{scan, namesOf(scan.Columns)}
 }
 
+// NoSuchTable returns the mistake of a name that Options.Table does not know.
+func NoSuchTable(x *syntax.TableName) error {
+	return mistake(x, UnknownTable,
+		"there is no table or view %s: declare it with CREATE TABLE before this statement", x.Name)
+}
+
 func (r *resolver) unknownTable(x syntax.Table, outer *scope) source {
 	switch x := x.(type) {
 	case *syntax.TableName:
-		fail(x, UnknownTable, "there is no table or view %s: declare it with CREATE TABLE before this statement", x.Name)
+		pass(NoSuchTable(x))
 	case *syntax.TableFunc:
 		if r.Partial != nil {
 			return r.scope(nil, outer).followFunction(x.Call, x.Alias)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/pipeline"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 	"github.com/weirstream/weir/sql/udf"
@@ -34,6 +35,9 @@ type compiler struct {
 	python   python
 	finder   RoutineFinder
 	mistakes []*syntax.Error
+
+	script     *pipeline.Script // nil unless the file is that of a Databricks pipeline
+	unbindable []*syntax.Error  // a query that has the position of one is not bound
 
 	objects    map[string]*object          // by name in lower case
 	defined    []*object                   // all, in their order
@@ -78,13 +82,15 @@ func Compile(file, text string, o Options) (*Job, error) {
 	c.addWatermark, c.scanOf = c.watermarkOn, map[*plan.Node]*scanned{}
 	written := c.parse(text)
 	c.readSettings(written)
-	statements := c.attachFlows(Qualify(c.withValues(written), c.settings.lexing))
+	statements := c.attachFlows(c.declareFiles(Qualify(c.withValues(written), c.settings.lexing)))
 	c.readFunctions(udf.Source{File: filepath.Base(file), Text: text}, statements)
-	for _, s := range statements {
+	for _, s := range c.ordered(statements) {
+		c.adapt(s)
 		c.attempt(func() { c.statement(s) })
 	}
 	c.checkUnused()
 	c.warnOfDrops()
+	c.checkNames(statements)
 	c.job.Plan = c.plan(&c.outputs)
 	c.checkReferences(written)
 	if len(c.mistakes) > 0 {
@@ -272,6 +278,7 @@ func (c *compiler) onlyAppends(at syntax.Node, rows *plan.Node) bool {
 
 // bind binds the query of a statement, with the clauses that concern the file: hints, and watermarks after tables.
 func (c *compiler) bind(q *syntax.Query) *relation {
+	c.checkBindable(q)
 	return c.query(syntax.Rewrite(q, func(n syntax.Node) syntax.Node {
 		switch n := n.(type) {
 		case *syntax.Select:
@@ -283,7 +290,8 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 				return name
 			}
 		case *syntax.TableName:
-			if (n.Stream || n.Hints != nil) && definesCTE(q, n.Name) {
+			same := func(t *syntax.TableName) bool { return t.From == n.From }
+			if (n.Stream || n.Hints != nil) && !slices.ContainsFunc(pipeline.Tables(q), same) {
 				c.refuse(n, "%s is a common table expression: put STREAM or the hint at the table that it reads", n.Name)
 			}
 		}

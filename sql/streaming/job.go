@@ -28,6 +28,9 @@ type Options struct {
 	Lake    Lake              // nil if there is none
 	Params  map[string]string // the values of ${name} in options and of :name in queries
 
+	Files    FileSampler // nil if the author of the text may not read files here
+	Existing Lake        // has the views whose inferred columns stay; may be nil
+
 	Library *udf.Library // the functions of the project; may be nil
 	Runtime *udf.Runtime // in which the plan's expressions compute them; nil for a plan that is only stored or shown
 }

@@ -58,7 +58,7 @@ func (c *compiler) parse(text string) []syntax.Statement {
 	default:
 		c.report(errorAt(named.ValueAt, BadOption, "the dialect of a job is spark or flink, not %q", named.Value))
 	}
-	statements, mistakes := syntax.ParseScript(text, c.settings.lexing)
+	statements, mistakes := c.parseScript(text)
 	c.report(mistakes...)
 	for _, e := range mistakes {
 		c.defineBroken(text, e.Pos)
@@ -72,6 +72,8 @@ func (c *compiler) parse(text string) []syntax.Statement {
 
 // defineBroken defines the name in a CREATE that has a syntax error at an offset, so that its uses are no further mistakes.
 func (c *compiler) defineBroken(text string, at int) {
+	cell := max(strings.LastIndex(text[:at], syntax.CellSeparator), 0)
+	text, at = text[cell:], at-cell
 	spans := syntax.Split(text[:at], c.settings.lexing)
 	if len(spans) == 0 {
 		return

@@ -80,6 +80,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 		c.job.Views = append(c.job.Views, v)
 		return
 	}
+	c.checkLayout(v.Syntax, rows, n.Schema)
 	late := c.withLateness(s, n, v.Lateness)
 	if late == n && v.Lateness != c.settings.lateness && v.Lateness > 0 {
 		c.warn(s, "'%s' has no effect, because the query of %s has no window of event time", latenessOption, v.Name)
@@ -139,6 +140,10 @@ func (c *compiler) viewOptions(v *View) plan.Materialize {
 		}
 		if p.Key == stored.ConsistencyProperty && p.Value != "strong" && p.Value != "eventual" {
 			c.fail(p, BadOption, "'%s' is 'strong' or 'eventual', not '%s'", p.Key, p.Value)
+		}
+		if layoutProperty.MatchString(p.Key) {
+			c.warn(p, "the property '%s' is ignored: Weir chooses the files and the table features of a view", p.Key)
+			continue
 		}
 		if op.Properties == nil {
 			op.Properties = map[string]string{}

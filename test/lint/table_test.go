@@ -117,6 +117,7 @@ var restrictions = []restriction{
 	{path: "sql/ducksql/callback", never: within("=sql")},
 	{path: "sql/scd", never: append(within("stream"), io...)},
 	{path: "sql/optimize", never: append(within("stream"), io...)},
+	{path: "sql/pipeline", only: within("internal/syntax"), never: io},
 	{path: "sql/plan", never: append(within("stream"), io...)},
 	{path: "sql/replay", never: append(within("=sql"), engine...)},
 	{path: "sql/streaming", never: append(within("=sql"), engine...)},
