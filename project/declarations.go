@@ -106,7 +106,7 @@ func parseType(text string) (*column.Type, error) {
 
 // readAlerts finds the jobs and the datasets that alerts name.
 func (l *loader) readAlerts() {
-	if l.Config.Alerts == nil {
+	if l.Config.Alerts == nil || l.hasUnplanned() { // its datasets are not known
 		return
 	}
 	jobs, datasets := map[string]bool{}, map[string]api.Dataset{}

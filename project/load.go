@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	SecretFile string
 	// SkipBroken accepts a project whose only mistakes are Airflow files that cannot be read. See Project.Broken.
 	SkipBroken bool
+	// AllowUnplanned accepts jobs that are Job.Unplanned. Such a project can be checked, and must not be applied.
+	AllowUnplanned bool
 
 	// Lake has the tables whose columns the project does not know.
 	Lake streaming.Lake
@@ -45,6 +48,8 @@ const maxFaults = 100
 // A loader has the state of one Load.
 type loader struct {
 	*Project
+	pipelines
+	sampler   streaming.FileSampler
 	options   Options
 	ctx       context.Context
 	functions *python.Library
@@ -73,7 +78,7 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 		files: map[fileKind][]source{}, used: map[string]bool{},
 		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{},
 	}
-	l.loader, l.connectors = l, connectors
+	l.loader, l.connectors, l.sampler = l, connectors, sqljob.SampleFiles(ctx, connectors, c.Dir)
 	for name, value := range env.Parameters {
 		l.Params[name] = value.Value
 	}
@@ -103,6 +108,7 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 		l.configureJobs()
 		l.followGoals()
 	}
+	l.locate(l.faults, l.Warnings)
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -231,7 +237,7 @@ func (l *loader) checkParameters() {
 		}
 	}
 	for name := range l.Params {
-		if taken[name] || l.Broken != nil { // a broken file may have it
+		if taken[name] || l.Broken != nil || l.hasUnplanned() { // such a file may have it
 			continue
 		}
 		near := didYouMean(name, slices.Sorted(maps.Keys(taken)))

@@ -48,15 +48,19 @@ func (l *loader) readJobs() {
 	waiting := map[api.Dataset][]*Job{}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
 		j, tables := queue[0], &tableFinder{loader: l}
+		if l.linked == nil && jobfile.IsSQL(j.File) { // the tables of the other jobs are known now
+			l.linkPipelines()
+		}
 		err := l.compile(j, tables)
-		if err != nil && tables.missing != nil {
-			waiting[tables.missing[0]] = append(waiting[tables.missing[0]], j)
+		if d := l.awaited(tables.missing); err != nil && d.Name != "" {
+			waiting[d] = append(waiting[d], j)
 			continue
 		}
-		if l.failed(j.source, err) {
-			continue
+		outputs, unplanned := l.addUnplanned(j, err)
+		if !unplanned && !l.failed(j.source, err) {
+			outputs = l.addJob(j)
 		}
-		for _, written := range l.addJob(j) {
+		for _, written := range outputs {
 			queue = append(queue, waiting[written]...)
 			delete(waiting, written)
 		}
@@ -76,7 +80,7 @@ func compareBools(a, b bool) int {
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
 	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
-		Params: l.Params, Tables: tables, Existing: l.options.Lake,
+		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler,
 	}.In(l.functions))
 	if err != nil {
 		return err
@@ -197,6 +201,8 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	switch declared := f.declared[d]; {
 	case declared.schema != nil:
 		return &streaming.LakeTable{Schema: declared.schema}, nil
+	case f.unplanned[d] != nil:
+		return nil, f.unavailable(d)
 	case planned != nil:
 		return planned, nil
 	case !written && !declared.external:
@@ -234,7 +240,7 @@ func (l *loader) reportWaiting(waiting map[api.Dataset][]*Job) {
 	}
 	for _, s := range l.files[jobFile] {
 		if j := l.byPath[s.Path]; jobfile.IsSQL(s.File) {
-			for _, view := range viewsIn(s.text) {
+			for _, view := range l.viewsOf(j) {
 				writers[view] = j
 			}
 		}
@@ -243,7 +249,7 @@ func (l *loader) reportWaiting(waiting map[api.Dataset][]*Job) {
 	for _, j := range stuck {
 		switch d := needs[j]; {
 		case writers[d] == j:
-			l.report(j.fault(spellings(d), "%s is read before this file defines it, or by its own query: a view can read only those above it", d))
+			l.report(j.fault(spellings(d), "%s is read by its own query, or by a view that it reads: remove that cycle", d))
 		case writers[d] == nil && !otherMistakes && len(l.faults) < maxFaults:
 			l.report(j.fault(spellings(d), "%s", l.whyUnknown(d, slices.Collect(maps.Keys(writers)))))
 		}

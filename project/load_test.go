@@ -61,7 +61,7 @@ func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 	}{
 		"a cycle of views": {"", files{"a.sql": viewOf("g.a", "g.b"), "b.sql": viewOf("g.b", "g.a"), "c.sql": viewOf("g.c", "g.b")},
 			"b.sql:3:16: the jobs form a cycle, so none can start first: b.sql reads g.a from a.sql, and a.sql reads g.b from b.sql"},
-		"a view of itself": {"", files{"a.sql": viewOf("g.a", "g.a")}, "a.sql:2:26: g.a is read before this file defines it"},
+		"a view of itself": {"", files{"a.sql": viewOf("g.a", "g.a")}, "a.sql:2:26: g.a is read by its own query"},
 		"a cycle through a topic": {"", files{"back.yaml": "flow: back\nsource: {delta: bronze.orders}\nsink: {kafka: orders}\n"},
 			"back.yaml:2:17: the datasets form a cycle, in which rows would go round for ever: topic:orders is computed from bronze.orders is computed from topic:orders"},
 		"two jobs write a table": {"", files{"second.yaml": flowOf("second", "orders", "bronze/orders")},

@@ -72,6 +72,8 @@ type Job struct {
 	Pack       string             // the file of a Go job's pack
 	Params     map[string]string  // the values that the environment gives it
 	Outputs    []api.Output
+	// Unplanned says which files, columns or parameters a pipeline lacks here. The job then has only its Name.
+	Unplanned yamlfile.Faults
 
 	sum      string            // of the pack of a Go job
 	graph    dataflow.Graph    // of a Go job

@@ -91,7 +91,7 @@ func TestCheckRefusesWhatItCannotParse(t *testing.T) {
 	t.Setenv("PATH", filepath.Dir(testenv.Weir(t))+":"+os.Getenv("PATH"))
 	inFolder(t, map[string]string{
 		"jobs/good.sql": ridesWith("") + "CREATE MATERIALIZED VIEW v AS SELECT km FROM rides",
-		"jobs/live.sql": "CREATE OR REFRESH LIVE TABLE t AS SELECT 1",
+		"jobs/live.sql": "CREATE OR REFRESH LIVE TABLE t WITH ROW FILTER f ON (a) AS SELECT 1 AS a",
 		"jobs/typo.sql": "CREATE MATERIALISED VIEW v AS SELECT 1",
 		"stream.sql":    "CREATE TEMPORARY VIEW v AS SELECT * FROM STREAM bronze.rides",
 		"duckdb.sql":    "CREATE TEMP MACRO m(x) AS x; CREATE TABLE p USING delta AS PIVOT `t` VERSION AS OF 1 ON k USING sum(n + :n)",

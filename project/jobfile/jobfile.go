@@ -107,7 +107,8 @@ func Read(
 		return nil, err
 	}
 	tables := sqljob.TablesOf(ctx, connectors.LakeStores(), lake)
-	return Compile(ctx, connectors, path, text, Options{Params: params, Tables: tables}.In(functions))
+	o := Options{Params: params, Tables: tables, Files: sqljob.SampleFiles(ctx, connectors, ".")}
+	return Compile(ctx, connectors, path, text, o.In(functions))
 }
 
 // Options are what a file needs from its surroundings.
@@ -119,6 +120,7 @@ type Options struct {
 	Language  schedule.Language // of the project
 
 	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
+	Files    streaming.FileSampler             // as sqljob.Options has it
 }
 
 // In returns the options with the functions and the language of a project, which may be nil.
@@ -139,7 +141,7 @@ func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
 func Compile(ctx context.Context, connectors *spec.Registry, path string, text []byte, o Options) (Definition, error) {
 	if IsSQL(path) {
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
-			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params,
+			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
 		}))
 	}

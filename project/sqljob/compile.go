@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/pipeline"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
 )
@@ -34,12 +35,12 @@ type Options struct {
 	Dialect  string            // for a file that sets none; may be empty
 	Session  dialect.Settings  // the mode and the time zone for a file that does not set them
 	Library  *udf.Library      // the functions of the project; may be nil
+	// Files infers the columns of read_files. It is nil if the author of the text may not read files here.
+	Files streaming.FileSampler
 
 	version     streaming.Version // for a file that names none; 0 if it is to be found
 	timeFilters streaming.TimeFilters
 }
-
-var notInName = regexp.MustCompile(`^[^A-Za-z0-9]+|[^A-Za-z0-9_.-]+`)
 
 // Compile makes a job of the text of the file at a path. Mistakes in the text are flowjob.Faults.
 func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
@@ -53,7 +54,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	Expect(o.Existing, sql)
 	compiled, version1, err := compileTimeFilters(path, sql, o)
 	if mistakes, ok := errors.AsType[*streaming.Mistakes](err); ok {
-		return nil, faults(path, mistakes.All)
+		return nil, compileError(path, mistakes.All)
 	}
 	if err != nil {
 		return nil, err
@@ -86,15 +87,11 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	return j, nil
 }
 
-func nameOfFile(path string) string {
-	stem := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
-	return strings.TrimPrefix(notInName.ReplaceAllString(stem, "_"), "_")
-}
+func nameOfFile(path string) string { return pipeline.JobName(filepath.Base(path)) }
 
 // NameOf returns the name of the job in a text, as it is written there or follows from the path.
 func NameOf(path string, text []byte) string {
-	statements, _ := syntax.ParseScript(string(text), syntax.Spark) // Compile reports the mistakes
-	for _, statement := range statements {
+	for _, statement := range syntax.ParsePipeline(string(text), nil).Statements { // Compile reports the mistakes
 		if s, ok := statement.(*syntax.Set); ok && s.Option.Key == "pipeline.name" {
 			return s.Option.Value
 		}
@@ -127,6 +124,7 @@ func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake) (
 	o := Options{
 		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
+		Files: SampleFiles(ctx, j.connectors, "."),
 	}
 	if j.version1 == nil {
 		o.version = max(j.DialectVersion, streaming.Version1)
@@ -155,7 +153,8 @@ func KindOf(text []byte) Kind {
 	var streams, inserts, explains bool
 	var opening string // the first words of the statement
 	before, first := syntax.Token{}, syntax.Token{}
-	for t := range syntax.Tokens(strings.TrimPrefix(string(text), "\ufeff"), syntax.Flink) {
+	sql := strings.ReplaceAll(strings.TrimPrefix(string(text), "\ufeff"), "\n"+syntax.CellSeparator, "\n;--")
+	for t := range syntax.Tokens(sql, syntax.Flink) {
 		if before.Is(";") || before == (syntax.Token{}) {
 			first, opening = t, ""
 		}

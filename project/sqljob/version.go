@@ -29,10 +29,12 @@ const leaveVersion1 = "SET '" + streaming.VersionSetting + "' = '2' moves it to 
 // compileVersions returns the compiled file, and its plan in version 1 if it may still need that.
 func compileVersions(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
 	tables := &rememberedTables{lake: o.Tables, known: map[string]foundTable{}, functions: map[string]foundFunction{}}
+	existing := &rememberedTables{lake: o.Existing, known: map[string]foundTable{}}
 	compile := func(v streaming.Version) (*streaming.Job, error) {
 		return streaming.Compile(path, sql, streaming.Options{
 			Connectors: o.Connectors, Dialect: o.Dialect, Version: v, Session: o.Session,
 			Lake: tables, Params: o.Params, Library: o.Library, TimeFilters: o.timeFilters,
+			Files: o.Files, Existing: existing,
 		})
 	}
 	next, err := compile(o.version)
@@ -47,7 +49,7 @@ func compileVersions(path, sql string, o Options) (chosen *streaming.Job, versio
 		e := syntax.Error{Code: streaming.Ignored, Pos: pos, Message: fmt.Sprintf(format, args...)}
 		j.Warnings = append(j.Warnings, e.In(sql))
 	}
-	found, lakeErr := versionOfTables(o.Existing, old, next)
+	found, lakeErr := versionOfTables(existing, old, next)
 	refusal, refused := errors.AsType[*syntax.Error](err)
 	switch {
 	case refused && found != streaming.Version2:

@@ -20,7 +20,7 @@ import (
 )
 
 func checkCommand() *cobra.Command {
-	var x examiner
+	x := examiner{allowUnplanned: true}
 	var asJSON, schema bool
 	cmd := &cobra.Command{
 		Use: "check [FILE | DIR]...", Short: "Validate jobs, SQL scripts and DAGs",

@@ -19,6 +19,13 @@ import (
 // checkJob checks a flow or an SQL job.
 func (c *checker) checkJob(ctx context.Context, path string) error {
 	d, err := c.job(ctx, path)
+	if e, ok := errors.AsType[*sqljob.UnavailableError](err); ok {
+		for _, f := range e.Faults {
+			c.notes = append(c.notes, f.Error())
+		}
+		c.incomplete = true
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@ type examiner struct {
 	named  []string          // the arguments, in contrast to the files that were found in a folder
 	params map[string]string // of the command line
 	used   map[string]bool   // those of params that some file has
+
+	allowUnplanned bool // as project.Options has it
 }
 
 // addFlags gives cmd the flags that the three commands share.
@@ -165,6 +167,7 @@ func (x *examiner) warnUnused() {
 func (x *examiner) enterProject() (files []string, whole bool, done func(), err error) {
 	at, stderr := append(slices.Clone(x.named), ".")[0], x.cmd.ErrOrStderr()
 	reader := source.ProjectReader{Env: target.Find(x.cmd, ".").Env, Params: x.params, Lake: x.jobs.Lake, Secrets: target.Find(x.cmd, ".").SecretsDir(), Stderr: stderr}
+	reader.AllowUnplanned = x.allowUnplanned
 	if dir, found := config.Locate(at); found {
 		reader.Lake = target.Find(x.cmd, dir).RevealedLake
 	}

@@ -65,6 +65,8 @@ func (c Compiler) Read(ctx context.Context, path string) (jobfile.Definition, er
 		return nil, err
 	} else if j != nil && j.Definition != nil {
 		return j.Definition, nil
+	} else if j != nil && j.Unplanned != nil {
+		return nil, &sqljob.UnavailableError{Faults: j.Unplanned}
 	}
 	d, err := jobfile.Read(ctx, builtin.Connectors(), path, c.Params, c.Lake)
 	if j, ok := d.(*sqljob.Job); ok && err == nil {

@@ -23,9 +23,10 @@ type ProjectReader struct {
 	KeyFile string      // signs the packs of Go jobs
 	Stderr  io.Writer
 
-	Secrets    string // as project.Options has them
-	SecretFile string
-	SkipBroken bool
+	Secrets        string // as project.Options has them
+	SecretFile     string
+	SkipBroken     bool
+	AllowUnplanned bool
 }
 
 // Load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
@@ -46,6 +47,7 @@ func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.P
 	built := 0
 	p, err = project.Load(ctx, builtin.Connectors(), c, project.Options{
 		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, builtin.Openers(), r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
+		AllowUnplanned: r.AllowUnplanned,
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

@@ -1,0 +1,114 @@
+package project
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/internal/yamlfile"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/pipeline"
+)
+
+// pipelines is what a loader knows of the files of Databricks pipelines.
+type pipelines struct {
+	linked    map[string]*pipeline.File // by path; nil before linkPipelines
+	unplanned map[api.Dataset]*Job      // the views of the jobs that are Unplanned
+}
+
+// linkPipelines gives the SQL jobs of a pipeline the statements that they need from its other files.
+func (l *loader) linkPipelines() {
+	l.linked, l.unplanned = map[string]*pipeline.File{}, map[api.Dataset]*Job{}
+	var files []*pipeline.File
+	sources := map[*pipeline.File]source{}
+	for _, s := range slices.Concat(l.files[jobFile], l.files[strayFile]) { // a stray file may have only views
+		if jobfile.IsSQL(s.File) && (l.byPath[s.Path] != nil || !l.used[s.Path]) && l.Config.Language.Dialect != "flink" {
+			f := &pipeline.File{Name: s.File, Text: strings.TrimPrefix(string(s.text), "\ufeff")}
+			f.OnlyLends = l.byPath[s.Path] == nil
+			files, sources[f] = append(files, f), s
+		}
+	}
+	pipeline.Link(files, l.Params, func(name string) bool { return l.isKnown(lineage.Table(name)) })
+	for f, s := range sources {
+		if f.InPipeline && f.OnlyLends {
+			l.used[s.Path] = true
+		} else if f.InPipeline {
+			l.linked[s.Path], l.byPath[s.Path].text = f, []byte(f.Text)
+		}
+	}
+}
+
+// locate moves the faults in statements that a job has from another file to that file.
+func (l *loader) locate(lists ...yamlfile.Faults) {
+	for _, faults := range lists {
+		for i, fault := range faults {
+			if f := l.linked[fault.File]; f != nil {
+				name, line := f.Locate(fault.Line)
+				faults[i].File, faults[i].Line = l.Config.Path(name), line
+			}
+		}
+	}
+}
+
+// viewsOf returns the materialized views of an SQL job that may not compile.
+func (l *loader) viewsOf(j *Job) (all []api.Dataset) {
+	if l.linked[j.Path] == nil {
+		return viewsIn(j.text)
+	}
+	for _, name := range l.linked[j.Path].Views {
+		all = append(all, lineage.Table(name))
+	}
+	return all
+}
+
+// awaited returns the table that a job waits for, of those that it has missed. The compiler asks for both live.t and t,
+// and a pipeline means the second.
+func (l *loader) awaited(missing []api.Dataset) api.Dataset {
+	isView := func(d api.Dataset) bool {
+		return slices.ContainsFunc(l.files[jobFile], func(s source) bool {
+			return jobfile.IsSQL(s.File) && slices.Contains(l.viewsOf(l.byPath[s.Path]), d)
+		})
+	}
+	for _, d := range missing {
+		name, live := strings.CutPrefix(d.Name, "live.")
+		if !live || isView(d) || !isView(lineage.Table(name)) {
+			return d
+		}
+	}
+	return api.Dataset{}
+}
+
+// addUnplanned notes a job that lacks only what this machine need not have, if the options allow that. It returns the
+// job's views.
+func (l *loader) addUnplanned(j *Job, err error) (written []api.Dataset, ok bool) {
+	e, ok := errors.AsType[*sqljob.UnavailableError](err)
+	if !ok || !l.options.AllowUnplanned || j.inTask || e.Parameters && l.Environment.Name != config.Dev {
+		return nil, false
+	}
+	j.Name, j.Unplanned, written = sqljob.NameOf(j.Path, j.text), e.Faults, l.viewsOf(j)
+	l.locate(j.Unplanned)
+	for _, d := range written {
+		if _, taken := l.tables[d]; taken && l.unplanned[d] != j {
+			l.report(j.fault(spellings(d), "%s has two writers: give one of them another table", d))
+		}
+		l.tables[d], l.unplanned[d] = nil, j
+	}
+	l.jobs = append(l.jobs, j)
+	return written, true
+}
+
+func (l *loader) hasUnplanned() bool {
+	return slices.ContainsFunc(l.jobs, func(j *Job) bool { return j.Unplanned != nil })
+}
+
+// unavailable returns the error of reading a view of an unplanned job.
+func (p *pipelines) unavailable(d api.Dataset) error {
+	message := fmt.Sprintf("the columns of %s are not known, because %s was not planned", d, p.unplanned[d].File)
+	return &syntax.Error{Code: pipeline.Unavailable, Message: message}
+}
