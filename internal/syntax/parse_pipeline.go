@@ -28,8 +28,8 @@ var (
 	cellComment        = regexp.MustCompile(`(?m)^(` + CellSeparator + `[ \r]*$|-- MAGIC +%(py|sql|scala|r|sh|fs)\w*)`)
 )
 
-// ParsePipeline is ParseScript for Spark's dialect with the extensions of Databricks pipelines: notebook cells, ${name},
-// live tables and views, and STREAM before a function. value may be nil.
+// ParsePipeline is ParseScript for Spark's dialect with the extensions of Databricks pipelines: notebook cells,
+// ${name}, live tables and views, and STREAM before a function. value may be nil.
 func ParsePipeline(text string, value Substitution) *Pipeline {
 	out := new(Pipeline)
 	toks := out.substitute(text, out.splitCells(text, Lex(text, Spark)), value)

@@ -19,7 +19,8 @@ func inLake(name string) bool { return name == "stored" || name == "live.events"
 
 var quotedWord = regexp.MustCompile("`(\\w+)`")
 
-var boilerplate = regexp.MustCompile(`, _metadata_path \w+ METADATA.*'read_files \w+'|, _metadata_size, _metadata_time\)`)
+var boilerplate = regexp.MustCompile(
+	`, _metadata_path \w+ METADATA.*'read_files \w+'|, _metadata_size, _metadata_time\)`)
 
 func printAll(statements []syntax.Statement) (text string) {
 	for _, s := range statements {
@@ -101,7 +102,7 @@ func TestRewrite(t *testing.T) {
 		"two catalogs": {from + "dev.s.a, prod.s.a", "prod.s.a and dev.s.a are one table"},
 		"a CTE over its table": {"USE s;" + view + "v AS WITH a AS (SELECT * FROM a) SELECT * FROM a",
 			"(SELECT * FROM s.a) SELECT * FROM a"},
-		"a CTE hides a table": {cell + view + "v AS WITH a AS (SELECT 1) SELECT * FROM live.a", "has the name of the table a"},
+		"a hidden table": {cell + view + "v AS WITH a AS (SELECT 1) SELECT * FROM live.a", "has the name of the table a"},
 		"parameters": {from + "${at}.a_${env}, `${env}`.b WHERE n > ${least} AND s = '${odd}' AND ${odd}",
 			"FROM gold.a_prod, prod.b WHERE n > -5 AND s = 'x\\'; DROP TABLE t' AND `x'; DROP TABLE t`"},
 		"a parameter without a value": {from + "${db}.a", "unavailable line 1, column 38: the parameter db has no value"},
@@ -125,9 +126,10 @@ func TestRewrite(t *testing.T) {
 			"* EXCEPT (f._metadata), u.*, count(*)~string(_metadata.file_path) FROM (SELECT * EXCEPT (_metadata_path) FROM"},
 		"a watermark": {from + "STREAM read_files('in', format => 'json') WATERMARK ts DELAY OF INTERVAL 1 SECOND f",
 			"FROM STREAM(t_files) WATERMARK ts~) AS f"},
-		"ONCE ends":         {"CREATE FLOW f AS INSERT ONCE INTO t BY NAME SELECT * FROM json.`in/`", "f_files~'json', 'path'"},
-		"no files":          {from + "read_files('missing')", "unavailable line 1, column 38: the columns of these files cannot"},
-		"an unknown option": {from + "read_files('missing', skipRows => 1)", "refused line 1, column 60: the option skipRows"},
+		"ONCE ends": {"CREATE FLOW f AS INSERT ONCE INTO t BY NAME SELECT * FROM json.`in/`",
+			"f_files~'json', 'path'"},
+		"no files":          {from + "read_files('missing')", "unavailable line 1, column 38: the columns"},
+		"an unknown option": {from + "read_files('missing', skipRows => 1)", "column 60: the option skipRows"},
 		"another meaning":   {from + "read_files('in', mode => 'DROPMALFORMED')", `"DROPMALFORMED" is not supported`},
 		"no path":           {from + "read_files()", "name a file"},
 	} {

@@ -74,7 +74,7 @@ func (r *jsonRescuer) fits(x *jsoncodec.RowReader, object []byte) bool {
 	return x.Read(object, r.scratch) == nil
 }
 
-// rewrite returns a record as it is if it fits or is no object. A struct with an unknown field is both kept and rescued.
+// rewrite returns a record as it is if it fits or is no object. A struct with an unknown field is kept and rescued.
 func (r *jsonRescuer) rewrite(record []byte) []byte {
 	if r.fits(r.strict, record) {
 		return record
