@@ -23,6 +23,14 @@ func (c *Cluster) frozenViews(ctx context.Context, p dataflow.Pipeline) []string
 	return job.FrozenViews()
 }
 
+// FrozenViewNotes returns a note for each view of a pipeline's running job whose time filter is frozen.
+func (c *Cluster) FrozenViewNotes(ctx context.Context, p dataflow.Pipeline) (notes []string) {
+	for _, view := range c.frozenViews(ctx, p) {
+		notes = append(notes, streaming.FrozenFilterNote(view))
+	}
+	return notes
+}
+
 // noteFrozenViews adds a note to each dataset of a status that is such a view.
 func (c *Cluster) noteFrozenViews(ctx context.Context, p *api.Project, datasets []api.DatasetStatus) {
 	notes := map[api.Dataset]string{}

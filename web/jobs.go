@@ -16,7 +16,7 @@ func (s *server) jobOperations() []operation {
 	return []operation{
 		{name: "Jobs", route: "GET /jobs", role: token.Viewer, viewer: jobList.view, handler: plain(s.listJobs),
 			summary: "List all jobs, oldest first"},
-		{name: "Job", route: "GET /jobs/{id}", role: token.Viewer, viewer: jobFields.view, handler: ofJob(s, jobOf),
+		{name: "Job", route: "GET /jobs/{id}", role: token.Viewer, viewer: jobFields.view, handler: plain(s.getJob),
 			summary: "Get a job with its plan, its operators' figures and its checkpoints"},
 		{name: "Checkpoints", route: "GET /jobs/{id}/checkpoints", role: token.Viewer, handler: ofJob(s, checkpointsOf),
 			viewer:  fields{"history": checkpointFields.filter}.showing("completed").view,
@@ -57,6 +57,17 @@ func ofJob[Out any](s *server, part func(api.JobInfo) Out) handler {
 		}
 		return part(i), nil
 	})
+}
+
+func (s *server) getJob(r *http.Request) (api.Job, error) {
+	i, err := s.job(r)
+	if err != nil {
+		return api.Job{}, err
+	}
+	if !i.Phase.Terminal() {
+		i.Notes = append(i.Notes, s.cluster.FrozenViewNotes(r.Context(), i.Pipeline)...)
+	}
+	return jobOf(i), nil
 }
 
 func (s *server) listJobs(*http.Request) (api.Jobs, error) {
