@@ -229,23 +229,3 @@ func TestStateDoesNotDependOnTheErrorPolicy(t *testing.T) {
 		t.Errorf("only %d operators have state", len(without))
 	}
 }
-
-func TestWarnsOfClockFilters(t *testing.T) {
-	const view = "CREATE TABLE t (id INT, ts TIMESTAMP, day DATE) WITH ('connector' = 'files', 'path' = 't');\n" +
-		"CREATE MATERIALIZED VIEW v AS\n"
-	for query, want := range map[string]int{
-		"SELECT id FROM t WHERE ts > now() - INTERVAL 3 DAYS":                                1,
-		"SELECT id FROM t WHERE unix_timestamp(ts) > unix_timestamp() - 60":                  1,
-		"SELECT id FROM (SELECT *, datediff(current_date, day) AS age FROM t) WHERE age < 7": 1,
-		"SELECT a.id FROM t a JOIN t b ON a.id = b.id WHERE b.day = current_date":            1,
-		"SELECT count_if(day = current_date()) AS n FROM t":                                  1,
-		"SELECT id, now() AS loaded FROM t WHERE id > 0":                                     0,
-		"SELECT max(now()) AS loaded FROM t":                                                 0,
-		"SELECT id FROM t WHERE rand() < 0.5":                                                0,
-	} {
-		got := compile(t, view+query).Warnings()
-		if len(got) != want || want > 0 && (got[0].Line != 3 || !strings.Contains(got[0].Text, "never leave")) {
-			t.Errorf("%s: got %v, want %d warnings", query, got, want)
-		}
-	}
-}

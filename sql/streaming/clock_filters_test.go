@@ -149,6 +149,28 @@ func TestTimeFiltersFollowTheClock(t *testing.T) {
 	}
 }
 
+// Only rows with a change ahead have state, however many leave at once.
+func TestTimeFiltersFreeTheirState(t *testing.T) {
+	q := startWithClock(t, "SELECT * FROM a WHERE k < 0 OR ts > CUTOFF")
+	i := slices.IndexFunc(q.plan.Nodes, func(n *plan.Node) bool { return plan.StoredName(n.Op) == "During" })
+	expect := func(rows int, state bool) {
+		t.Helper()
+		if got, kept := len(q.rows()), q.State(q.plan.Nodes[i].Name); got != rows || (kept > 0) != state {
+			t.Fatalf("%d rows and %d of state, want %d and %v", got, kept, rows, state)
+		}
+	}
+	q.push("a", "-1,2026-01-01", "1,2020-01-01", "1,null", "2,2026-01-01", "-|2,2026-01-01")
+	expect(1, false)
+	var rows []string
+	for k := range 10_000 { // more than one page in each bucket
+		rows = append(rows, fmt.Sprint(k, ",2026-01-01"))
+	}
+	q.push("a", rows...)
+	expect(10_001, true)
+	q.Wait(48 * time.Hour)
+	expect(1, false)
+}
+
 // A retraction has the time of its row, even if it comes first.
 func TestNowOverChangingRows(t *testing.T) {
 	q := startWithClock(t, "SELECT k, hour(now()) AS h FROM a")

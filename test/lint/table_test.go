@@ -116,6 +116,7 @@ var restrictions = []restriction{
 	{path: "sql/ducksql", never: append(within("=sql"), append(io, "github.com/duckdb")...)},
 	{path: "sql/ducksql/callback", never: within("=sql")},
 	{path: "sql/scd", never: append(within("stream"), io...)},
+	{path: "sql/timefilter", never: append(within("stream"), io...)},
 	{path: "sql/optimize", never: append(within("stream"), io...)},
 	{path: "sql/pipeline", only: within("internal/syntax"), never: io},
 	{path: "sql/plan", never: append(within("stream"), io...)},
