@@ -53,7 +53,8 @@ func (c *compiler) applyChanges(s *syntax.CreateMaterialized, flows []*flow) *re
 	at := changes.Span
 	kept := &syntax.Select{Span: at, From: []syntax.Table{derivedTable(changes)}, Where: accepted}
 	kept.Items = []*syntax.SelectItem{{Span: at, X: &syntax.Star{Span: at}}}
-	cte := &syntax.CTE{Span: at, Name: syntax.Ident{Span: at, Name: scd.Changes}, Query: &syntax.Query{Span: at, Body: kept}}
+	cte := &syntax.CTE{Span: at, Name: syntax.Ident{Span: at, Name: scd.Changes}}
+	cte.Query = &syntax.Query{Span: at, Body: kept}
 	s.Query = &syntax.Query{Span: q.Span, With: &syntax.With{Span: at, CTEs: []*syntax.CTE{cte}}, Body: q.Body}
 
 	defer func(tables func(*syntax.TableName) *relation) { c.table = tables }(c.table)

@@ -299,7 +299,7 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 	}))
 }
 
-func definesCTE(q syntax.Node, name syntax.Name) (found bool) {
+func definesCTE(q *syntax.Query, name syntax.Name) (found bool) {
 	syntax.Walk(q, func(n syntax.Node) bool {
 		cte, ok := n.(*syntax.CTE)
 		found = found || ok && strings.EqualFold(cte.Name.Name, name.String())

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/pipeline"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -37,12 +38,12 @@ func (c *compiler) attachFlows(written []syntax.Statement) (statements []syntax.
 			c.report(errorAt(f.Name[0].From, syntax.Duplicate, "two flows are named %s: rename one", f.Name))
 		}
 		names[name] = true
-		if t == nil {
+		if t != nil {
+			t.Flows = append(slices.Clip(t.Flows), f.Flow)
+		} else if c.objects[strings.ToLower(f.Target.String())] == nil { // or else its statement has a syntax error
 			c.report(errorAt(f.Target[0].From, resolve.UnknownTable,
-				"%s is not a streaming table of this file: define it with CREATE STREAMING TABLE %[1]s", f.Target))
-			continue
+				"%s is not a streaming table: define it with CREATE STREAMING TABLE %[1]s", f.Target))
 		}
-		t.Flows = append(slices.Clip(t.Flows), f.Flow)
 	}
 	return statements
 }
@@ -82,46 +83,51 @@ type flow struct {
 	written []string // the columns of the table that it writes
 }
 
-func (c *compiler) bindFlow(s *syntax.Flow) *flow {
-	if s.Once {
-		s = c.untilEnd(s)
+func (c *compiler) bindFlow(written *syntax.Flow) *flow {
+	f := &flow{Flow: syntax.Rewrite(written, func(n syntax.Node) syntax.Node { return n })} // a copy
+	if f.Once {
+		c.untilEnd(f.Flow)
 	}
-	f := &flow{Flow: s}
-	if s.Changes == nil {
-		f.from = derivedTable(s.Query)
+	if f.Changes == nil {
+		f.from = derivedTable(f.Query)
 	} else {
-		f.from = s.Changes.Source
+		f.from = f.Changes.Source
 	}
+	var source *table // of AUTO CDC, unless that is a query or a view of this file
 	if name, ok := f.from.(*syntax.TableName); ok {
-		if o := c.lookup(name.Name); o != nil && o.table != nil && o.table.connector == "delta" {
-			stream := *name
-			stream.Stream, f.from = true, &stream // AUTO CDC implies it
+		if o := c.lookup(name.Name); o != nil && o.table != nil {
+			source, name.Stream = o.table, name.Stream || o.table.connector == "delta"
 		}
 	}
-	all := selectFrom(f.from, &syntax.SelectItem{Span: s.Span, X: &syntax.Star{Span: s.Span}})
-	rows := c.result(s, c.bind(all))
+	all := selectFrom(f.from, &syntax.SelectItem{Span: f.Span, X: &syntax.Star{Span: f.Span}})
+	c.followChanges(all)
+	rows := c.result(f, c.bind(all))
 	f.columns = rows.Names()
-	if s.Once {
-		c.warnOfEndlessInput(s, rows, map[*plan.Node]bool{})
-	} else if s.Changes != nil && !c.onlyAppends(s, rows) {
-		c.refuse(f.from, "AUTO CDC reads changes that are only added, and these rows are also updated or deleted: "+
-			"read tables of change events, each with STREAM")
+	switch {
+	case f.Once:
+		c.warnOfEndlessInput(f.Flow, rows, map[*plan.Node]bool{})
+	case f.Changes == nil, c.onlyAppends(f, rows):
+	case source != nil && source.lake == nil:
+		c.refuse(f.from, "AUTO CDC reads change events, and the rows of %s are also updated or deleted: "+
+			"declare it without a primary key, and with a column for the operation", source.Name)
+	default:
+		c.warn(f.from, "AUTO CDC applies the rows that its source has now: "+
+			"a row that is updated or deleted there leaves no history")
 	}
 	return f
 }
 
 // untilEnd makes a flow read its tables only up to the end that they have when it starts. It leaves out views, which
 // may still be empty then.
-func (c *compiler) untilEnd(f *syntax.Flow) *syntax.Flow {
+func (c *compiler) untilEnd(f *syntax.Flow) {
 	const option = "until_end"
-	return syntax.Rewrite(f, func(n syntax.Node) syntax.Node {
-		name, ok := n.(*syntax.TableName)
-		if !ok || name.AsOf != nil || definesCTE(f, name.Name) {
-			return n
+	for _, name := range pipeline.Tables(f) {
+		if name.AsOf != nil {
+			continue
 		}
 		o := c.lookup(name.Name)
 		if o == nil || o.table == nil || o.table.source == nil || o.table.lake != nil && o.table.lake.View {
-			return n
+			continue
 		}
 		t := o.table
 		name.Stream = name.Stream || t.connector == "delta" // one version has no updates
@@ -131,8 +137,7 @@ func (c *compiler) untilEnd(f *syntax.Flow) *syntax.Flow {
 				Args: []*syntax.Option{{Span: name.Span, Key: option, Value: "true", ValueAt: name.From}},
 			})
 		}
-		return n
-	})
+	}
 }
 
 func ends(in *spec.Input) bool {
@@ -157,7 +162,7 @@ func (c *compiler) warnOfEndlessInput(f *syntax.Flow, n *plan.Node, seen map[*pl
 	}
 }
 
-// appendFlows returns the UNION ALL of flows that insert. A flow without BY NAME has the table's columns in their order.
+// appendFlows returns the UNION ALL of flows that insert. Without BY NAME, columns are matched by position.
 func (c *compiler) appendFlows(s *syntax.CreateMaterialized, flows []*flow) *syntax.Query {
 	for i, f := range flows {
 		f.written = f.columns
@@ -218,7 +223,8 @@ func columnAt(at syntax.Node, name string) syntax.Expr {
 func nullAt(at syntax.Node) syntax.Expr { return &syntax.Literal{Span: at.Pos(), Kind: syntax.Null} }
 
 func derivedTable(q *syntax.Query) syntax.Table {
-	return &syntax.DerivedTable{Span: q.Span, Query: q, Alias: syntax.Alias{Name: syntax.Ident{Span: q.Span, Name: "flow"}}}
+	alias := syntax.Alias{Name: syntax.Ident{Span: q.Span, Name: "flow"}}
+	return &syntax.DerivedTable{Span: q.Span, Query: q, Alias: alias}
 }
 
 func selectFrom(t syntax.Table, items ...*syntax.SelectItem) *syntax.Query {

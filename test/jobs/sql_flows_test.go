@@ -61,6 +61,15 @@ func TestOnceEndsItsInputs(t *testing.T) {
 	}
 }
 
+func TestAutoCDCFollowsAViewThatChanges(t *testing.T) {
+	job, err := compile(declared + `CREATE VIEW v AS SELECT t.k, ts, u.n FROM t LEFT JOIN u ON t.k = u.k;
+		CREATE STREAMING TABLE s FLOW AUTO CDC FROM STREAM v KEYS (k) SEQUENCE BY ts`)
+	rig.Check(t, err)
+	if !strings.Contains(fmt.Sprint(job.Warnings), "leaves no history") {
+		t.Errorf("the warnings are %v", job.Warnings)
+	}
+}
+
 func TestMistakesInFlows(t *testing.T) {
 	const table, cdc = "CREATE STREAMING TABLE s;", "AUTO CDC INTO s FROM t KEYS (k) SEQUENCE BY ts "
 	const insert, type2 = "CREATE FLOW f AS INSERT INTO s BY NAME TABLE t;", "STORED AS SCD TYPE 2"
