@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/queue"
+	"github.com/weirstream/weir/internal/tablewatch"
 	"github.com/weirstream/weir/state"
 	decide "github.com/weirstream/weir/taskmanager/attempt"
 )
@@ -74,6 +75,7 @@ func newUploadTest(t *testing.T) *uploadTest {
 	ut.a = &attempt{m: m, log: m.opts.Log, inbox: queue.New[decide.Event](), states: &stateTable{stores: map[string]*state.Store{}},
 		deploy: control.Deploy{To: control.To{Job: "j", Attempt: 4}, Pipeline: "p", Subtasks: []dataflow.SubtaskID{{Chain: "c", Index: 0}, {Chain: "c", Index: 1}}}}
 	ut.a.ctx, ut.a.cancel = context.WithCancel(context.Background())
+	ut.a.tables = tablewatch.New(m.opts.Clock).NewClient()
 	ut.a.Machine, ut.a.up = decide.New(ut.a.deploy, m.opts.Node), newUploader(ut.a)
 	t.Cleanup(func() { ut.a.cancel(); ut.a.up.close() })
 	return ut

@@ -239,6 +239,9 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Lease || g == failpoint.Verify || g == failpoint.Journal { // between processes, and so in test/faults
 			continue
 		}
+		if g == failpoint.Rounds || g == failpoint.TableWatermarks { // between jobs: the view graphs of test/jobs
+			continue
+		}
 		if g == failpoint.Publish || g == failpoint.Secrets { // TestEndings and TestCanaries in cmd/weir have their controls
 			continue
 		}
