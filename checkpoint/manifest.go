@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // ManifestVersion is the format written; readers refuse newer ones.
@@ -156,10 +157,24 @@ func (m *Manifest) Bytes() (total, fresh int64) {
 // ViewKind is the kind of the sink of a materialized view.
 const ViewKind = "materialized_view"
 
+// Output returns the commit handles of the sinks whose commit may publish something. That is not so for a sink that
+// only gets progress to record along with its rows, and has none.
+func (m *Manifest) Output() map[dataflow.OperatorID][]dataflow.CommitHandle {
+	handles := HandlesOf(m.Parts)
+	prepared := func(h dataflow.CommitHandle) bool { return h.Seq != spi.ProgressSeq }
+	for _, op := range m.Plan.Graph.Operators {
+		commitsProgress := op.Connector != nil && op.Connector.Options[spi.ProgressOption] == "true"
+		if !commitsProgress && !slices.ContainsFunc(handles[op.Name], prepared) {
+			delete(handles, op.Name)
+		}
+	}
+	return handles
+}
+
 // OnlyViewsCommit reports whether m is a periodic checkpoint whose prepared output is all that of materialized views.
 // A view refuses state that is ahead of its table, so a restore need not know whether that output was committed.
 func (m *Manifest) OnlyViewsCommit() bool {
-	handles := HandlesOf(m.Parts)
+	handles := m.Output()
 	return m.Kind == Periodic && !slices.ContainsFunc(m.Plan.Graph.Operators, func(op dataflow.Operator) bool {
 		return len(handles[op.Name]) > 0 && (op.Connector == nil || op.Connector.Kind != ViewKind)
 	})

@@ -74,7 +74,7 @@ func Sweep(ctx context.Context, o checkpoint.Objects, e job.Sweep) (done []dataf
 // copying tells how far the copy of a savepoint has come.
 func (d *driver) copying(e job.Adopt) func(checkpoint.Copying) {
 	m := e.Manifest
-	if sinks := slices.Sorted(maps.Keys(checkpoint.HandlesOf(m.Parts))); len(sinks) > 0 && !d.committed(m, e.From) {
+	if sinks := slices.Sorted(maps.Keys(m.Output())); len(sinks) > 0 && !d.committed(m, e.From) {
 		d.log.Warn("sinks prepared output for this epoch that only its own cluster commits: if that ended before it did, these rows are missing from them, so compare them before going on", "pipeline", m.Pipeline, "epoch", m.Epoch, "sinks", sinks)
 	}
 	return func(c checkpoint.Copying) {

@@ -82,7 +82,7 @@ func (d *Driver) restore() {
 			d.failed(control.Failed{Reason: "restore refused: " + err.Error(), Stop: true})
 			return
 		}
-		d.prepared = len(checkpoint.HandlesOf(m.Parts)) > 0
+		d.prepared = len(m.Output()) > 0
 		d.send(m)
 	})
 }
