@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +32,16 @@ func (n *Node) Lags() map[string]time.Duration {
 	return all
 }
 
+// Column returns the source's column that the event time is, named as in Node.Lags, and the least that is added to it.
+// The name is empty if the time is computed in another way.
+func (t *EventTime) Column() (name string, shift time.Duration) {
+	col, shift, _ := Shifted(cmp.Or(t.Value, Col(t.Field)))
+	if col == nil {
+		return "", 0
+	}
+	return strings.ToLower(strings.Join(col.Name, ".")), shift
+}
+
 // boundOf is TimeAttributeOf that also knows the starts of fixed windows.
 func (n *Node) boundOf(e *expr.Expr) TimeAttribute {
 	if t := n.TimeAttributeOf(e); t.Kind == EventTimeKind {
@@ -48,8 +60,14 @@ func (n *Node) windowStart(e *expr.Expr) (none TimeAttribute) {
 	switch op := n.Op.(type) {
 	case Project:
 		return n.Inputs[0].windowStart(fieldValue(op.Value(e.Name[0]), e.Name[1:]))
-	case Filter, Expect, Contenders:
-		return n.Inputs[0].windowStart(e)
+	case Filter, Stamp, Expect, Contenders, Explode, LookupJoin:
+		if n.Inputs[0].Covers(e) {
+			return n.Inputs[0].windowStart(e)
+		}
+	case Union:
+		return unionBound(n.Inputs, e)
+	case WindowJoin:
+		return op.windowStart(n, e)
 	case Windows:
 		w = &op.Window
 	case Aggregate:
@@ -73,6 +91,37 @@ func (n *Node) windowStart(e *expr.Expr) (none TimeAttribute) {
 		return t
 	}
 	return none
+}
+
+// unionBound returns the bound of a column that all inputs have one for.
+func unionBound(inputs []*Node, e *expr.Expr) TimeAttribute {
+	all := TimeAttribute{Kind: EventTimeKind, Lag: math.MinInt64}
+	for _, in := range inputs {
+		t := in.boundOf(e)
+		if t.Kind != EventTimeKind {
+			return TimeAttribute{}
+		}
+		all.Lag, all.Open = max(all.Lag, t.Lag), all.Open || t.Open
+	}
+	return all
+}
+
+// windowStart is Node.windowStart for the start of the joined window, on a side that is never null.
+func (o WindowJoin) windowStart(n *Node, e *expr.Expr) (none TimeAttribute) {
+	left, right := o.Join.Kind.hasAll()
+	in, end, present := n.Inputs[0], o.Join.LeftKeys[o.End], left
+	if !in.Covers(e) {
+		in, end, present = n.Inputs[1], o.Join.RightKeys[o.End], right
+	}
+	if !present || !in.Covers(e) {
+		return none
+	}
+	t := in.windowStart(e)
+	if !slices.Equal(t.windows, in.TimeAttribute(end).windows) {
+		return none
+	}
+	t.Lag, t.Open, t.windows = o.Lag(n.Inputs[0], n.Inputs[1])+t.before, o.Open, []*Node{n}
+	return t
 }
 
 // longest returns the most time that a fixed window spans, which in local time can be more than its size.

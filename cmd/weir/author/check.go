@@ -78,6 +78,7 @@ type checker struct {
 	loaded     map[string]error        // the outcome for each Python function, by its ID
 	needs      []string                // what only a cluster has
 	outputs    map[string][]api.Output // of the jobs so far, by their names; nil if there is only one file
+	watermarks lineage.Watermarks
 	notes      []string
 	incomplete bool // the current file has statements that nothing has parsed
 }
@@ -118,6 +119,9 @@ func (c *checker) check(ctx context.Context, found source.Search) error {
 		for _, note := range l.Notes {
 			c.notes = append(c.notes, note.Error())
 		}
+	}
+	for _, w := range c.watermarks.Warnings() {
+		c.warn(w)
 	}
 	c.notes = append(c.notes, lineage.NoteSharedTopics(c.outputs)...)
 	if len(all) == 0 {

@@ -63,6 +63,9 @@ func (c *checker) checkJob(ctx context.Context, path string) error {
 		if c.outputs != nil {
 			c.outputs[d.Pipeline()], _ = lineage.OfPlan(p, d.Connectors()) // the report has its mistakes
 		}
+		if _, isSQL := d.(*sqljob.Job); isSQL && len(faults) == 0 {
+			return c.watermarks.Add(path, d, params)
+		}
 	}
 	return orNoFaults(faults)
 }
