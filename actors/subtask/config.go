@@ -86,6 +86,8 @@ type Op struct {
 
 	// Watchers are the sinks that get the spi.Progress of this source or sink.
 	Watchers []dataflow.OperatorID
+	// PublishesWatermark says that this is a sink with spi.WatermarkHook.
+	PublishesWatermark bool
 
 	// Memory counts what the runner holds; nil if nothing does.
 	Memory *jobmem.Operator

@@ -273,16 +273,21 @@ func (m *Machine) updateWatermark() {
 		}
 		live = true
 		// One at the end of time is about to end.
-		if in.wm < dataflow.MaxTime && m.sources.Holds(i) && (m.last < 0 || in.wm < wm) {
+		over := in.wm == dataflow.MaxTime || in.wm == spi.FinalWatermark
+		if !over && m.sources.Holds(i) && (m.last < 0 || in.wm < wm) {
 			wm, m.last = in.wm, i
 		}
 	}
 	m.idle = live && m.last < 0
+	final := m.idle && m.inputsAreFinal()
 	if m.retiming != nil && live {
 		m.retiming.input(wm, m.idle)
+		m.retiming.final = final
 		return
 	}
-	if m.idle {
+	if final {
+		wm = spi.FinalWatermark
+	} else if m.idle {
 		if !m.cfg.Alike {
 			return
 		}

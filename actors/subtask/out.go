@@ -354,7 +354,8 @@ func (e *out) broadcast(it channel.Item) {
 			continue
 		}
 		e.flush(c)
-		if it.Kind != channel.Barrier && e.wm > c.wm {
+		// In a checkpoint, either all receivers have the final watermark or none has.
+		if (it.Kind != channel.Barrier || e.wm == spi.FinalWatermark) && e.wm > c.wm {
 			e.sendMark(c)
 		}
 		e.m.fx.Send(c.i, c.send.Stamp(it))

@@ -117,6 +117,29 @@ func TestProbeFindsChanges(t *testing.T) {
 	}
 }
 
+// Idleness is worth one checkpoint, and only to a sink that publishes its watermark.
+func TestProbeAfterIdleness(t *testing.T) {
+	for _, publishes := range []bool{false, true} {
+		changed := false
+		b := newBench(t, 1, &fake.Each{F: pass}, func(c *subtask.Config) {
+			c.Probed = func(_ control.ProbeID, c bool) { changed = c }
+			c.Ops[0].Watchers, c.Ops[0].PublishesWatermark = []dataflow.OperatorID{"view"}, publishes
+		})
+		for i, want := range []bool{publishes, false} {
+			e := dataflow.Epoch(i + 1)
+			b.m.Trigger(e)
+			b.give(0, barrier(e))
+			b.rest()
+			b.give(0, idle(0, dataflow.MinTime))
+			b.rest()
+			b.m.Probe(control.ProbeID{Since: e, Seq: 1}, true)
+			if changed != want {
+				t.Errorf("publishes=%v: the probe after epoch %d says %v, want %v", publishes, e, changed, want)
+			}
+		}
+	}
+}
+
 // rest lets the machine do all that it can.
 func (b *bench) rest() {
 	b.m.Wake()

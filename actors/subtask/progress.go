@@ -8,39 +8,41 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// wantsProgress reports whether an operator is a sink that asks for it. job may be nil.
-func wantsProgress(op *dataflow.Operator, job spi.Job) bool {
-	if op.Kind != dataflow.KindSink || op.Connector == nil {
-		return false
-	}
-	asks := func(h spi.Hook) bool { return h.Name == spi.ProgressOption }
-	return op.Connector.Options[spi.ProgressOption] == "true" ||
-		job != nil && slices.ContainsFunc(job.Hooks(op.Name), asks)
+// hasHook reports whether an operator of a job, which may be nil, has a hook.
+func hasHook(job spi.Job, op dataflow.OperatorID, name string) bool {
+	return job != nil && slices.ContainsFunc(job.Hooks(op), func(h spi.Hook) bool { return h.Name == name })
 }
 
 // WithHooks returns a topology in which the sinks that ask for progress with a hook get it too.
 func (t *Topology) WithHooks(job spi.Job) *Topology {
 	hooked := *t
-	hooked.watchers = watchers(t.PlanIndex, job)
+	hooked.job, hooked.watchers = job, watchers(t.PlanIndex, job)
 	return &hooked
 }
 
 // watchers returns the sinks with spi.ProgressOption that each operator leads to, or is, in the order of the graph.
 func watchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]dataflow.OperatorID {
 	g, all := &x.Plan.Graph, map[dataflow.OperatorID][]dataflow.OperatorID{}
-	var watch func(op, sink dataflow.OperatorID)
-	watch = func(op, sink dataflow.OperatorID) {
+	var watch func(op, sink dataflow.OperatorID, onlyKind string)
+	watch = func(op, sink dataflow.OperatorID, onlyKind string) {
+		if c := x.Operator(op).Connector; onlyKind != "" && c != nil && c.Kind != onlyKind {
+			return
+		}
 		if n := len(all[op]); n > 0 && all[op][n-1] == sink {
 			return
 		}
 		all[op] = append(all[op], sink)
 		for _, k := range x.In(op) {
-			watch(g.Edges[k].From, sink)
+			watch(g.Edges[k].From, sink, onlyKind)
 		}
 	}
 	for i := range g.Operators {
-		if op := &g.Operators[i]; wantsProgress(op, job) {
-			watch(op.Name, op.Name)
+		switch sink := &g.Operators[i]; {
+		case sink.Kind != dataflow.KindSink || sink.Connector == nil:
+		case sink.Connector.Options[spi.ProgressOption] == "true":
+			watch(sink.Name, sink.Name, "")
+		case hasHook(job, sink.Name, spi.ProgressOption) || hasHook(job, sink.Name, spi.WatermarkHook):
+			watch(sink.Name, sink.Name, sink.Connector.Kind)
 		}
 	}
 	return all
@@ -92,7 +94,8 @@ func (m *Machine) idleAt() int64 {
 // becameIdle reports whether a sink has to learn that its sources are idle, which lets its table's watermark advance.
 func (m *Machine) becameIdle() bool {
 	at := m.idleAt()
-	return at != awake && at != m.acked.idleAt
+	publishes := func(o *op) bool { return o.cfg.PublishesWatermark }
+	return at != awake && at != m.acked.idleAt && slices.ContainsFunc(m.ops, publishes)
 }
 
 // progressHandles returns the handles that tell watching sinks of a cut, whose writers have prepared. Unlike other

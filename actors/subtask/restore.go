@@ -14,12 +14,13 @@ type Topology struct {
 	*dataflow.PlanIndex
 	hearing  *dataflow.Hearing
 	watchers map[dataflow.OperatorID][]dataflow.OperatorID
+	job      spi.Job // nil before WithHooks
 }
 
 // NewTopology returns that of a plan, which must not change afterwards.
 func NewTopology(plan *dataflow.Plan) *Topology {
 	x := plan.Index()
-	return &Topology{x, Hearing(plan), watchers(x, nil)}
+	return &Topology{x, Hearing(plan), watchers(x, nil), nil}
 }
 
 // Restore is Topology.Restore for a single subtask.
@@ -123,7 +124,7 @@ func (w formers) restore(t *Topology, chain *dataflow.Chain, i, index int) (Op, 
 		c.Outs = max(c.Outs, g.Edges[k].Port+1)
 	}
 	if op.Kind == dataflow.KindSource || slices.Contains(t.watchers[name], name) {
-		c.Watchers = t.watchers[name]
+		c.Watchers, c.PublishesWatermark = t.watchers[name], hasHook(t.job, name, spi.WatermarkHook)
 	}
 	switch op.Kind {
 	case dataflow.KindSource:

@@ -31,6 +31,7 @@ type retiming struct {
 	runner spi.Retimer
 	in     spi.EventTime // of the inputs
 	idle   bool          // of the output
+	final  bool          // no row follows on any input
 }
 
 // input files where the inputs stand: at wm, unless they are idle.
@@ -55,6 +56,9 @@ func (r *retiming) work() bool {
 	was := m.enter(0)
 	t := r.runner.Retime(r.in, supply)
 	m.leave(was)
+	if r.final || t.Low == spi.FinalWatermark {
+		t = finalTime(t)
+	}
 	before, wasIdle := head.target, r.idle
 	r.idle = t.Idle
 	m.originate(t)

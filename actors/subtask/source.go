@@ -177,6 +177,9 @@ func (s *source) placeOf(split int) (place string) {
 // mark moves event time to where the splits are.
 func (s *source) mark() {
 	t := s.gen.Watermark(s.m.now, s.supplies())
+	if t.Low == spi.FinalWatermark {
+		t = finalTime(t)
+	}
 	s.m.idle, s.m.last = t.Idle, t.Last
 	if t.Aside != nil {
 		s.m.ops[0].rowsIn += int64(t.Aside.Len())
@@ -197,7 +200,7 @@ func (m *Machine) originate(t spi.EventTime) {
 	wm, at := t.Low, int64(awake)
 	if t.Idle {
 		at = min(t.High, dataflow.MaxTime-1)
-		if m.cfg.Alike {
+		if m.cfg.Alike && wm != spi.FinalWatermark {
 			wm = t.High
 		}
 	}

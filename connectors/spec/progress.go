@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"errors"
 	"reflect"
 
 	"github.com/weirstream/weir/formats/record"
@@ -12,13 +13,17 @@ const timeColumnHook = "time column"
 
 // ProgressHook returns the hook that makes the sink of a table record its progress.
 func ProgressHook(t progress.Times) spi.Hook {
-	hook, _ := valueHook(spi.ProgressOption, reflect.TypeFor[record.Row](), t) // plain data cannot fail
+	name := spi.ProgressOption
+	if t.Lags != nil {
+		name = spi.WatermarkHook
+	}
+	hook, _ := valueHook(name, reflect.TypeFor[record.Row](), t) // plain data cannot fail
 	return hook
 }
 
 // TimesOf returns what ProgressHook was given, or nil if the sink has no such hook.
 func TimesOf(env spi.Env) (t *progress.Times, err error) {
-	err = readValueHook(env, spi.ProgressOption, &t)
+	err = errors.Join(readValueHook(env, spi.ProgressOption, &t), readValueHook(env, spi.WatermarkHook, &t))
 	return t, err
 }
 

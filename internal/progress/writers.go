@@ -13,6 +13,7 @@ type Column struct {
 	Shift int64  // the event time is the column's value plus at least this
 	Delay int64  // that the reader declares for its watermark
 	Table string // the id of the table
+	Alone bool   // the job has no other source
 }
 
 // Follows reports whether the watermark of a record, which may be nil, bounds the column. It does not if the writer

@@ -1,9 +1,7 @@
 package exec
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/spec"
@@ -62,10 +60,10 @@ func (b *builder) timeColumn(s source) *progress.Column {
 	if !b.sql || s.Time == nil || !s.input.Source.Versioned || s.node.Mode != plan.Append {
 		return nil
 	}
-	col, shift, _ := plan.Shifted(cmp.Or(s.Time.Value, plan.Col(s.Time.Field)))
-	if col == nil {
+	name, shift := s.Time.Column()
+	if name == "" {
 		return nil
 	}
-	name := strings.ToLower(strings.Join(col.Name, "."))
-	return &progress.Column{Name: name, Shift: shift.Microseconds(), Delay: s.Time.Lag.Microseconds()}
+	alone := !slices.ContainsFunc(b.nodes, func(n *plan.Node) bool { return len(n.Inputs) == 0 && n != s.node })
+	return &progress.Column{Name: name, Shift: shift.Microseconds(), Delay: s.Time.Lag.Microseconds(), Alone: alone}
 }

@@ -5,8 +5,12 @@ import "github.com/weirstream/weir/dataflow"
 // ProgressOption is the stored option by which a sink asks how far its inputs have come. If it is "true", the sink's
 // Committer is called for every epoch. Besides what its writers prepared, it gets a handle with the Seq ProgressSeq from
 // each subtask of the sink, and of every source upstream of it. The Data of such a handle is a Progress as JSON.
-// A Hook of this name has the same effect.
+// A Hook of this name asks for the same, but only of the sources that have the sink's kind of connector.
 const ProgressOption = "progress"
+
+// WatermarkHook is like the Hook named ProgressOption, for a sink that publishes its watermark. Such a sink also gets a
+// checkpoint when its sources have become idle.
+const WatermarkHook = "watermark"
 
 // ProgressSeq is the dataflow.CommitHandle.Seq of a Progress.
 const ProgressSeq = -1

@@ -64,3 +64,7 @@ type Steering struct {
 	Idle      bool // the split is idle as soon as it is dry
 	NoTimeout bool // the idle timeout of the source does not apply
 }
+
+// FinalWatermark is the watermark of a Steering which says that no row follows in any subtask of the source, once the
+// others are idle. Windows close as at the end of the input, but the job keeps running.
+const FinalWatermark int64 = 1<<62 - 1

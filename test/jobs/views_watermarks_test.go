@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -19,6 +20,7 @@ import (
 type splitBench struct {
 	*bench
 	writer, reader dataflow.JobID
+	written        node.RunRequest // of the writer
 }
 
 const bronzeView, bronzeTable = "CREATE MATERIALIZED VIEW bronze",
@@ -29,16 +31,40 @@ func newSplitBench(t *testing.T, bronze, settings string) *splitBench {
 	b := &splitBench{bench: newBench(t, "t")}
 	b.send(0, 1, "00:00")
 	b.send(1, 1, "00:00")
-	b.writer = b.launch(settings + `CREATE TABLE t (v INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '10' MINUTE)
-		WITH ('connector' = 'kafka', 'topic' = 't');` + bronze + " AS SELECT * FROM t WHERE v > 0")
+	b.startWriter(bronze, settings)
 	b.awaitCount("bronze", 2)
-	b.reader = b.launch(`
-		CREATE MATERIALIZED VIEW seen AS SELECT * FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES;
-		CREATE MATERIALIZED VIEW hourly AS SELECT window.start AS since, sum(v) AS n FROM seen GROUP BY window(ts, '1 hour')`)
+	b.startReader()
 	b.awaitCount("seen", 2)
 	b.send(0, 1, "00:30", "01:30", "02:30", "03:30")
 	b.awaitCount("seen", 6)
 	return b
+}
+
+const timedTopic = `CREATE TABLE t (v INT, ts TIMESTAMP, WATERMARK FOR ts AS ts - INTERVAL '10' MINUTE)
+	WITH ('connector' = 'kafka', 'topic' = 't');`
+
+func (b *splitBench) startWriter(bronze, settings string) {
+	var err error
+	b.written, err = b.request(settings+timedTopic+bronze+" AS SELECT * FROM t WHERE v > 0", false)
+	rig.Check(b.t, err)
+	b.writer = b.cluster.Submit(b.written)
+}
+
+func (b *splitBench) drainWriter() {
+	_, err := b.cluster.Jobs.Stop(b.t.Context(), b.writer, true)
+	rig.Check(b.t, err)
+	b.cluster.AwaitPhase(b.writer, fsm.Finished)
+}
+
+func (b *splitBench) rerunWriter() {
+	b.written.Fresh = true
+	b.writer = b.cluster.Submit(b.written)
+}
+
+func (b *splitBench) startReader() {
+	b.reader = b.launch(`
+		CREATE MATERIALIZED VIEW seen AS SELECT * FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES;
+		CREATE MATERIALIZED VIEW hourly AS SELECT window.start AS since, sum(v) AS n FROM seen GROUP BY window(ts, '1 hour')`)
 }
 
 func (b *splitBench) launch(text string) dataflow.JobID {
@@ -95,11 +121,55 @@ func TestWatermarksCrossViews(t *testing.T) {
 		}
 	}
 
-	_, err = b.cluster.Jobs.Stop(t.Context(), b.writer, true)
-	rig.Check(t, err)
-	b.cluster.AwaitPhase(third, fsm.Finished)
+	b.drainWriter()
 	b.expectHours(4, 2, 2, 1)
+	b.awaitCount("wide", 2)
 	same(t, b.rows("wide"), `{"n": 6}`, `{"n": 3}`)
+
+	// The readers keep running, so they notice that the view is computed again.
+	b.cluster.Restart()
+	b.cluster.AwaitPhase(third, fsm.Running)
+	b.rerunWriter()
+	b.cluster.AwaitPhase(b.reader, fsm.Failed)
+	if reason := b.cluster.Job(b.reader).Reason; !strings.Contains(reason, "--fresh") {
+		t.Errorf("the reader has failed with %q, which names no cure", reason)
+	}
+}
+
+func TestAReaderOutlivesAnEmptyView(t *testing.T) {
+	t.Parallel()
+	b := &splitBench{bench: newBench(t, "t")}
+	b.startWriter(bronzeView, "")
+	b.cluster.AwaitPhase(b.writer, fsm.Running)
+	b.drainWriter()
+	b.startReader()
+	b.cluster.Eventually("the first result", func() bool {
+		s := b.snapshot("seen")
+		return s != nil && s.Version() > 0
+	})
+	b.send(0, 1, "00:30", "01:30")
+	b.send(1, 1, "00:30", "01:30")
+	b.rerunWriter()
+	b.expectHours(2)
+}
+
+// The windows of a finished view close, but not those that it shares with a topic which is only idle.
+func TestAFinishedViewMakesNoOtherInputLate(t *testing.T) {
+	t.Parallel()
+	b := &splitBench{bench: newBench(t, "t")}
+	b.send(0, 1, "00:10")
+	b.startWriter(bronzeView, "")
+	b.awaitCount("bronze", 1)
+	b.launch("SET 'table.exec.source.idle-timeout' = '1 ms';" + timedTopic + `
+		CREATE VIEW past AS SELECT * FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 10 MINUTES;
+		CREATE MATERIALIZED VIEW seen AS SELECT * FROM past UNION ALL SELECT * FROM t;
+		CREATE MATERIALIZED VIEW own AS SELECT sum(v) AS n FROM past GROUP BY window(ts, '1 hour');
+		CREATE MATERIALIZED VIEW hourly AS SELECT window.start AS since, sum(v) AS n FROM seen GROUP BY window(ts, '1 hour')`)
+	b.awaitCount("seen", 2)
+	b.drainWriter()
+	b.awaitCount("own", 1)
+	b.send(0, 1, "00:20", "01:30")
+	b.expectHours(3)
 }
 
 // An INSERT commits no progress without rows, so only the job manager can have closed the last window.
@@ -127,7 +197,13 @@ func TestWithoutTableWatermarksRowsAreLate(t *testing.T) {
 
 func TestLagsOfAView(t *testing.T) {
 	const end, hours = -time.Microsecond, "TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR)"
+	const sums = "(SELECT window_start AS s, window_end AS e FROM " + hours + " GROUP BY window_start, window_end)"
+	const joined = sums + " a LEFT JOIN " + sums + " b ON a.s = b.s AND a.e = b.e"
 	for query, want := range map[string]map[string]time.Duration{
+		"SELECT a.s, b.s AS padded FROM " + joined:                                {"s": time.Hour + end},
+		"SELECT ts FROM t UNION ALL SELECT s FROM " + sums:                        {"ts": time.Hour + end},
+		"SELECT s FROM " + sums + " UNION ALL SELECT timestamp_seconds(n) FROM t": nil,
+
 		"SELECT ts AS A, ts - INTERVAL '1' HOUR AS b, timestamp_seconds(n) AS c FROM t": {"a": 0, "b": time.Hour},
 		"SELECT window, count(*) AS n FROM t GROUP BY window(ts, '1 hour')": {
 			"window.start": time.Hour + end, "window.end": end,

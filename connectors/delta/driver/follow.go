@@ -58,13 +58,7 @@ func (r *reader) read() error {
 		if err := r.reportShares(); err != nil {
 			return err
 		}
-		ends := r.endsWithView()
-		if ends {
-			if err := r.awaitEndOfView(); err != nil {
-				return err
-			}
-		}
-		return r.put(piece{share: -1, over: r.cfg.once || ends})
+		return r.put(piece{share: -1, over: r.cfg.once})
 	case at.Static:
 		return r.static(at)
 	case at.Retract:
@@ -134,7 +128,7 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 	if at.Until != nil {
 		last = *at.Until
 	}
-	for to := last; at.Version <= last && !r.tracker.queued.ended; {
+	for to := last; at.Version <= last; {
 		c, err := log.Read(r.ctx, to)
 		if err == nil && c.End > c.First {
 			err = read(at, c)
@@ -143,7 +137,7 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 		if err != nil {
 			return err
 		}
-		if !c.Newest && at.Version <= to || at.Version > last || r.tracker.queued.ended {
+		if !c.Newest && at.Version <= to || at.Version > last {
 			continue
 		}
 		r.announce(false, 0)
@@ -155,9 +149,6 @@ func (r *reader) followLog(at place, read func(place, *deltalake.Commits) error)
 		if newest >= at.Version && r.watch.Announced(newest) { // no request has to find the end of the log
 			to = min(newest, last)
 		}
-	}
-	if at.Until == nil { // the view is finished
-		at.Until = new(at.Version - 1)
 	}
 	return r.put(piece{share: -1, next: at, over: true})
 }

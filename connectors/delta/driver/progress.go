@@ -43,12 +43,16 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 		}
 	}
 	r.Watermark, r.Idle = sinkWatermark(own)
+	final := r.Watermark != nil && *r.Watermark == spi.FinalWatermark
+	if final {
+		*r.Watermark = progress.EndOfTime
+	}
 	times, err := spec.TimesOf(env)
 	if times != nil && times.Lags != nil && len(own) >= env.Parallelism { // older releases send none for a Delta sink
 		r.Times, r.Ended = *times, true
 	}
 	for _, p := range own {
-		r.Ended, r.Clock = r.Ended && p.Ended, p.Clock
+		r.Ended, r.Clock = r.Ended && (p.Ended || final), p.Clock
 	}
 	return r, err
 }

@@ -120,7 +120,7 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 		if r.holds(p) || p.rows != nil && !r.step.takes(p.of, r.cfg.most) {
 			return 0, 0, nil
 		}
-		if err := r.takeUpstream(p.upstream); err != nil {
+		if err := r.takeUpstream(p); err != nil {
 			return 0, 0, err
 		}
 		if p.rows != nil {

@@ -143,7 +143,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if r.log != nil && r.tracker.column != nil {
 		r.watch.Subscribe(env.Wake)
 	}
-	if r.has() || r.endsWithView() {
+	if r.has() {
 		r.wg.Go(r.follow)
 	}
 	return r, nil

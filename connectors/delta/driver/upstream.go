@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream/spi"
@@ -30,8 +29,7 @@ type upstream struct {
 	progress.Writers
 	Reflects progress.Versions `json:"reflects,omitempty"` // of the newest record
 	Build    string            `json:"build,omitempty"`    // of a view whose watermark is followed
-
-	ended bool // that view is finished
+	Ended    int64             `json:"ended,omitempty"`    // the version with which that view has finished
 }
 
 // A position is what a checkpoint has of a split. Only that of the log has an upstream.
@@ -73,7 +71,7 @@ func (r *reader) openTracker(restored []dataflow.SplitState) error {
 		}
 	}
 	if reflects := t.queued.Reflects; latest.Protocol().IsView() && latest.Version() == r.log.Version-1 {
-		err = r.trackSnapshot(latest) // older checkpoints have no upstream, and none has its end
+		err = r.trackSnapshot(latest) // older checkpoints have no upstream
 		if reflects != nil {
 			t.queued.Reflects = reflects
 		}
@@ -95,7 +93,7 @@ func (r *reader) trackSnapshot(s *deltalake.Snapshot) error {
 	}
 	record, err := view.RecordOf(s)
 	if record != nil {
-		t.addView(s.Version(), record)
+		r.trackView(s.Version(), record)
 	} else if t.column != nil && s.NumFiles() == 0 { // its job may take long for the first result
 		t.queued.Followed = map[string]progress.Writer{"": {Watermark: progress.None}}
 	}
@@ -130,7 +128,7 @@ func (r *reader) trackCommit(c *deltalake.Commits, version int64) error {
 	if text, ok := c.Domain(version, view.Domain); ok {
 		record, err := view.ParseRecord(text, version)
 		if err == nil {
-			r.tracker.addView(version, record)
+			r.trackView(version, record)
 		}
 		return err
 	}
@@ -154,26 +152,34 @@ func (t *tracker) add(c progress.Commit) {
 	}
 }
 
-func (t *tracker) addView(version int64, record *view.Record) {
+func (r *reader) trackView(version int64, record *view.Record) {
+	t := &r.tracker
 	t.add(progress.Commit{Version: version, Record: &record.Progress})
-	follows := t.column != nil && t.column.Follows(&record.Progress)
+	if t.column == nil || r.cfg.changes != "fail" { // such a source reads on after a rebuild
+		return
+	}
+	follows := t.column.Follows(&record.Progress)
 	if follows || t.queued.Build != "" {
 		t.queued.Build = record.Build
 	}
-	t.queued.ended = follows && record.Ended
+	noWindows := t.column.Alone && record.Changed == 0 // so the job can wait for another run of the view
+	if follows && record.Ended && t.queued.Ended == 0 && !noWindows {
+		t.queued.Ended = version
+	}
 }
 
 // takeUpstream is called before a piece is handed out. r.mu is held.
 //
 // A rebuild usually stops the source because it removes rows, but the watermark also advances while a view is empty.
-func (r *reader) takeUpstream(next upstream) error {
-	t := &r.tracker
-	rebuilt := t.taken.Build != "" && next.Build != t.taken.Build
-	if rebuilt && r.cfg.follow != "" && r.gen.Mark(0) != dataflow.MinTime {
-		return fmt.Errorf("%s: the view %q was rebuilt, and its new rows would be late for the watermark that this job "+
-			"has followed: start the job with weir run --fresh: %w", readWho, r.cfg.path, spi.ErrStop)
+func (r *reader) takeUpstream(p *piece) error {
+	was := &r.tracker.taken
+	rebuilt := was.Build != "" && p.upstream.Build != was.Build && r.gen.Mark(0) != dataflow.MinTime
+	resumed := was.Ended != 0 && p.rows != nil && p.at.Version > was.Ended
+	if rebuilt || resumed {
+		return fmt.Errorf("%s: the view %q was rebuilt or restored, and its new rows would be late for the watermark that "+
+			"this job has followed: start the job with weir run --fresh: %w", readWho, r.cfg.path, spi.ErrStop)
 	}
-	t.taken = next
+	*was = p.upstream
 	return nil
 }
 
@@ -181,6 +187,10 @@ func (r *reader) takeUpstream(next upstream) error {
 func (r *reader) steer() {
 	t := &r.tracker
 	if t.column == nil {
+		return
+	}
+	if r.log != nil && t.taken.Ended != 0 && !r.cfg.once {
+		t.runner.Steer(spi.Steering{On: true, Watermark: spi.FinalWatermark, NoTimeout: true})
 		return
 	}
 	var version int64
@@ -193,47 +203,4 @@ func (r *reader) steer() {
 	}
 	watermark, idle, follows := t.taken.Watermark(*t.column, version, reports)
 	t.runner.Steer(spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0, NoTimeout: t.timeouts})
-}
-
-// endsWithView reports whether the source ends when its table does, as the operators behind a view in its own job do.
-// A watermark at the end of time would not do, because it would close the windows of another input that is only idle.
-func (r *reader) endsWithView() bool {
-	return r.tracker.column != nil && !r.cfg.once && r.table.Latest().Protocol().IsView()
-}
-
-// awaitEndOfView is for a subtask that does not read the log. It makes no request while the view's job reports.
-func (r *reader) awaitEndOfView() error {
-	f, changed := Watch(r.ctx, r.clock, "", r.cfg.location, r.table), make(chan struct{}, 1)
-	defer f.Close()
-	f.Subscribe(func() {
-		select {
-		case changed <- struct{}{}:
-		default:
-		}
-	})
-	finished := func(p *progress.Record) bool { return p.Ended && r.tracker.column.Follows(p) }
-	for s := r.table.Latest(); ; {
-		record, err := view.RecordOf(s)
-		if err != nil || record != nil && finished(&record.Progress) {
-			return err
-		}
-		if r.cfg.fixedPoll {
-			err = clock.Sleep(r.ctx, r.clock, r.cfg.every)
-		} else {
-			_, err = f.Wait(r.ctx, s.Version())
-		}
-		for all := f.Reports(); err == nil && len(all) > 0 && !finished(&all[0].Record); all = f.Reports() {
-			select {
-			case <-changed:
-			case <-r.ctx.Done():
-				err = r.ctx.Err()
-			}
-		}
-		if err == nil {
-			s, err = r.table.Refresh(r.ctx)
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

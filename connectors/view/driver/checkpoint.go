@@ -98,7 +98,9 @@ func (t *target) input(name string, subtasks []spi.Progress) stored.Input {
 func lowestWatermark(subtasks []spi.Progress) *int64 {
 	lowest := dataflow.MaxTime
 	for _, p := range subtasks {
-		lowest = min(lowest, p.Watermark)
+		if p.Watermark != spi.FinalWatermark {
+			lowest = min(lowest, p.Watermark)
+		}
 	}
 	if lowest == dataflow.MinTime {
 		return nil
