@@ -97,6 +97,7 @@ type pending struct {
 	epoch      dataflow.Epoch
 	req        request
 	opened     time.Time
+	advanced   time.Time // when it was opened, or a source last came closer to its barrier
 	waiting    map[dataflow.SubtaskID]bool
 	parts      []dataflow.Part
 	allows     control.Allowance // by all of parts
@@ -159,6 +160,11 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 	case DoNotSkip:
 		c.idle.mustTake()
 		return nil
+	case Advanced:
+		if c.pending != nil {
+			c.pending.advanced = now
+		}
+		return nil
 	case Request:
 		c.requests = append(c.requests, request{id: ev.ID, kind: ev.Kind, last: ev.Last})
 		return c.tick(now)
@@ -197,7 +203,7 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 }
 
 func (c *Coordinator) tick(now time.Time) (out []Effect) {
-	if p := c.pending; p != nil && !p.publishing && now.Sub(p.opened) >= c.opts.Timeout {
+	if p := c.pending; p != nil && !p.publishing && now.Sub(p.advanced) >= c.opts.Timeout {
 		out = append(out, c.abort(now, fmt.Sprintf("timed out after %v waiting for %v", c.opts.Timeout, slices.SortedFunc(maps.Keys(p.waiting), compareSubtasks)))...)
 	}
 	out = append(out, c.sendCommit(now, false)...)
@@ -367,7 +373,8 @@ func (c *Coordinator) opened(now time.Time, ev Opened) []Effect {
 		c.last = r.before // tried again at the next tick
 		return answer(r, 0, "", ev.Err.Error())
 	}
-	p := &pending{epoch: ev.Epoch, req: r, opened: now, allows: control.AllowAll, waiting: map[dataflow.SubtaskID]bool{}}
+	p := &pending{epoch: ev.Epoch, req: r, opened: now, advanced: now, allows: control.AllowAll}
+	p.waiting = map[dataflow.SubtaskID]bool{}
 	for _, s := range c.subtasks {
 		p.waiting[s] = true
 	}

@@ -54,6 +54,9 @@ type (
 	PutOff struct{ For time.Duration }
 	// DoNotSkip lets the next periodic checkpoint be taken even if nothing has changed.
 	DoNotSkip struct{}
+	// Advanced says that a source has come closer to the version at which it emits the pending barrier. The timeout
+	// starts again.
+	Advanced struct{}
 	// Request asks for an epoch; its outcome comes as the Answer with the same ID.
 	// Last: once it is complete the attempt opens no other, for the job is to stop
 	// there and its output must not go beyond.
@@ -133,6 +136,7 @@ type Running struct {
 func (Tick) event()           {}
 func (Deployed) event()       {}
 func (DoNotSkip) event()      {}
+func (Advanced) event()       {}
 func (PutOff) event()         {}
 func (Stopped) event()        {}
 func (Hold) event()           {}

@@ -110,3 +110,23 @@ func TestARoundIsNeverSkipped(t *testing.T) {
 		t.Errorf("%d epochs were taken for %d rounds", epoch, rounds)
 	}
 }
+
+// The timeout of a checkpoint counts from when its sources last advanced.
+func TestABacklogDoesNotTimeOut(t *testing.T) {
+	c, now := NewCoordinator(Options{Interval: time.Second, Timeout: time.Minute}), time.Unix(0, 0)
+	for _, ev := range []Event{Deployed{Subtasks: []dataflow.SubtaskID{{}}}, Request{ID: "r"}, Opened{Epoch: 1}} {
+		c.Step(now, ev)
+	}
+	for range 10 {
+		c.Step(now, Advanced{})
+		now = now.Add(50 * time.Second)
+		c.Step(now, Tick{})
+	}
+	if c.Pending() != 1 || !c.AdvancedWithin(now, time.Minute) || c.AdvancedWithin(now, time.Second) {
+		t.Fatalf("while its sources advance: %+v", c.Stats())
+	}
+	c.Step(now.Add(10*time.Second), Tick{})
+	if !c.Retries() {
+		t.Error("it does not time out when they stand still")
+	}
+}

@@ -16,3 +16,9 @@ func (c *Coordinator) Waited(now time.Time) time.Duration {
 	}
 	return waited
 }
+
+// AdvancedWithin reports whether the pending epoch has had an Advanced event in the last d.
+func (c *Coordinator) AdvancedWithin(now time.Time, d time.Duration) bool {
+	p := c.pending
+	return p != nil && p.advanced.After(p.opened) && now.Sub(p.advanced) < d
+}

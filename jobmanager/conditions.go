@@ -91,6 +91,7 @@ type gauges struct {
 	lag, unmatched, early int64
 	outside               string
 	aligning, lagKnown    bool
+	awaitsRound           bool
 }
 
 // flow counts the records that an operator has processed, and those that it has rejected.
@@ -128,9 +129,10 @@ func flowsBetween(r reports) map[dataflow.OperatorID]flow {
 	return sums
 }
 
-func addGauges(sums map[dataflow.OperatorID]gauges, all []control.OperatorReport) {
-	for _, o := range all {
+func addGauges(sums map[dataflow.OperatorID]gauges, r control.Report) {
+	for _, o := range r.Operators {
 		g := sums[o.Operator]
+		g.awaitsRound = g.awaitsRound || r.AwaitsRound(&o)
 		g.lag += max(o.Lag, 0)
 		g.lagKnown = g.lagKnown || o.Lag >= 0
 		g.unmatched += o.Counts[spi.UnmatchedRetractions]
@@ -157,7 +159,7 @@ func (v *view) observe(g *dataflow.Graph, node string, now time.Time) {
 	}
 	flows, sums := flowsBetween(v.reports[node]), map[dataflow.OperatorID]gauges{}
 	for _, node := range slices.Sorted(maps.Keys(v.reports)) {
-		addGauges(sums, v.reports[node].now.Operators)
+		addGauges(sums, v.reports[node].now)
 	}
 	for i := range g.Operators {
 		op := &g.Operators[i]
@@ -197,6 +199,9 @@ func (h *operatorHistory) update(op *dataflow.Operator, g gauges, f flow, now ti
 	lag := model.LagInRecords(op.Connector, g.lag)
 	if g.aligning || op.Connector.Kind == "gen" { // it waits on purpose, or its records do not exist yet
 		lag = 0
+	}
+	if g.awaitsRound { // it has caught up with what it may read
+		h.backlog.some, h.backlog.large = onset{}, onset{}
 	}
 	h.behind.set(h.backlog.add(lag, f.processed+f.rejected, now), now)
 }

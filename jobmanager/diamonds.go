@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -11,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -25,16 +27,15 @@ import (
 type Views interface {
 	// Describe returns the views of a graph, without I/O.
 	Describe(g *dataflow.Graph) []rounds.View
-	// Input returns the version that a source with some splits has read, or false if that is no whole one.
-	Input(splits []dataflow.SplitState) (progress.Input, bool)
-	// Stored reads the result of a view's last commit. It is nil if there is none. exists is false if the table is gone,
-	// or is no longer a view of the job.
-	Stored(ctx context.Context, j *fsm.Job, sink dataflow.OperatorID) (result *progress.Report, exists bool, err error)
+	// Stored returns the newest version of a view, or nil if the table is gone or is no longer a view of the job. It has
+	// Inputs only if its rows are those of the checkpoint with some commit handles.
+	Stored(ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle) (*progress.Report, error)
 }
 
 // diamonds is the rounds.Board that all drivers share, with the graph that it has from the log.
 type diamonds struct {
-	m *Manager
+	m     *Manager
+	began time.Time // to lead
 
 	mu        sync.Mutex // guards the rest, and comes before the lock of the replica
 	board     rounds.Board
@@ -42,7 +43,7 @@ type diamonds struct {
 	jobs      []rounds.Job
 	described map[dataflow.JobID]description
 	running   map[dataflow.JobID]*driver
-	reading   bool // readStored is running
+	reading   bool // the goroutine of wantStored is running
 	readAgain bool
 }
 
@@ -85,6 +86,23 @@ func newestJobs(all []*fsm.Job) []*fsm.Job {
 	return slices.DeleteFunc(all, func(j *fsm.Job) bool { return newest[j.Pipeline] != j })
 }
 
+// isFinal reports whether a job has ended in a way from which it cannot resume.
+func isFinal(j *fsm.Job) bool { return j.Phase == fsm.Canceled || j.Phase == fsm.Finished && j.Drain }
+
+// describe returns the views of a graph of a job. Tasks that run their jobs in turns would never meet at one version,
+// and would hold their readers back between their runs, so they take no part.
+func (s *diamonds) describe(j *fsm.Job, g *dataflow.Graph) []rounds.View {
+	if j == nil || j.UntilIdle {
+		return nil
+	}
+	return s.m.opts.Views.Describe(g)
+}
+
+// knows reports whether the board is up to date with the graph of a job. mu is held.
+func (s *diamonds) knows(id dataflow.JobID, g *dataflow.Graph) bool {
+	return len(g.Operators) > 0 && s.described[id].of == &g.Operators[0] && s.on == s.possible()
+}
+
 // loadGraph gives the board the jobs of the log, if they have changed. mu is held.
 func (s *diamonds) loadGraph() {
 	var jobs []rounds.Job
@@ -93,13 +111,13 @@ func (s *diamonds) loadGraph() {
 	for _, j := range newestJobs(s.m.machine.jobs()) {
 		d := before[j.ID]
 		if ops := j.Plan.Graph.Operators; len(ops) > 0 && d.of != &ops[0] {
-			d = description{&ops[0], s.m.opts.Views.Describe(&j.Plan.Graph)}
+			d = description{&ops[0], s.describe(j, &j.Plan.Graph)}
 		}
 		s.described[j.ID] = d
 		switch {
 		case len(d.views) == 0:
 		case s.on:
-			jobs = append(jobs, rounds.Job{ID: j.ID, Views: d.views, Canceled: j.Phase == fsm.Canceled})
+			jobs = append(jobs, rounds.Job{ID: j.ID, Views: d.views, Final: isFinal(j)})
 		default: // the board still has to know its attempt
 			jobs = append(jobs, rounds.Job{ID: j.ID})
 		}
@@ -112,13 +130,14 @@ func (s *diamonds) loadGraph() {
 
 // governed returns the targets of a deployment. The log does not have its graph yet if it is a head start.
 func (s *diamonds) governed(d *control.Deploy) (targets progress.Targets) {
-	views := s.m.opts.Views.Describe(&d.Plan.Graph)
-	if !slices.ContainsFunc(views, func(v rounds.View) bool { return len(v.Sources) > 0 }) {
-		return nil
-	}
+	g := &d.Plan.Graph
 	s.update(func() {
-		s.loadGraph()
-		if s.on {
+		if !s.knows(d.Job, g) {
+			s.loadGraph()
+		}
+		if s.knows(d.Job, g) {
+			targets = s.board.Governed(d.Job)
+		} else if views := s.describe(s.m.machine.job(d.Job), g); s.on && views != nil {
 			others := slices.DeleteFunc(slices.Clone(s.jobs), func(j rounds.Job) bool { return j.ID == d.Job })
 			targets = rounds.Governed(append(others, rounds.Job{ID: d.Job, Views: views}), d.Job)
 		}
@@ -127,76 +146,90 @@ func (s *diamonds) governed(d *control.Deploy) (targets progress.Targets) {
 }
 
 const (
-	storedWithin = 30 * time.Second // for reading one view
+	storedWithin = 30 * time.Second // for reading the views of one job
 	storedAgain  = 30 * time.Second // after a failure
 )
 
 // wantStored has the tables read of those views whose results no attempt reports. mu is held.
 func (s *diamonds) wantStored() {
 	s.readAgain = true
-	if !s.reading {
-		s.reading = true
-		s.m.wg.Go(s.readStored)
+	if s.reading {
+		return
 	}
-}
-
-func (s *diamonds) readStored() {
-	for s.m.ctx.Err() == nil {
-		wanted, failed := map[dataflow.JobID][]string{}, false
-		s.update(func() {
-			if s.readAgain {
-				for _, id := range s.board.Members() {
-					wanted[id] = s.board.Unreported(id)
-				}
+	s.reading = true
+	again := func() (again bool) {
+		s.update(func() { again, s.reading, s.readAgain = s.readAgain, s.readAgain, false })
+		return again
+	}
+	s.m.wg.Go(func() {
+		for ctx := s.m.ctx; ctx.Err() == nil && again(); {
+			if !s.readStored(ctx) && clock.Sleep(ctx, s.m.opts.Clock, storedAgain) == nil {
+				s.update(s.wantStored)
 			}
-			s.reading, s.readAgain = len(wanted) > 0, false
-		})
-		if len(wanted) == 0 {
-			return
-		}
-		for _, id := range slices.Sorted(maps.Keys(wanted)) {
-			for _, sink := range wanted[id] {
-				if err := s.readView(id, sink); err != nil && s.m.ctx.Err() == nil {
-					failed = true
-					s.m.opts.Log.Warn("a view that other jobs may wait for cannot be read; this is retried",
-						"job", id, "view", sink, "err", err)
-				}
-			}
-		}
-		if failed && clock.Sleep(s.m.ctx, s.m.opts.Clock, storedAgain) == nil {
-			s.update(s.wantStored)
-		}
-	}
-}
-
-// readView gives the board the result of a view's last commit. That is the result of the newest complete checkpoint if
-// all sinks had committed that before the table was read, and no other has completed since.
-func (s *diamonds) readView(id dataflow.JobID, sink string) error {
-	j := s.m.machine.job(id)
-	if j == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(s.m.ctx, storedWithin)
-	defer cancel()
-	before := s.m.machine.pipeline(j.Pipeline)
-	result, exists, err := s.m.opts.Views.Stored(ctx, j, dataflow.OperatorID(sink))
-	if err != nil {
-		return err
-	}
-	s.update(func() {
-		switch {
-		case !exists && j.Phase.Terminal():
-			d := s.described[id]
-			d.views = slices.DeleteFunc(slices.Clone(d.views), func(v rounds.View) bool { return v.Sink == sink })
-			s.described[id] = d
-			s.loadGraph()
-		case result == nil, before == nil, j.Fresh && result.Epoch <= uint64(j.After): // the job has yet to publish it
-		case len(before.Uncommitted(j, nil)) == 0 && s.isNewest(j.Pipeline, uint64(before.Completed)):
-			result.Epoch = uint64(before.Completed)
-			s.board.SetResult(id, sink, *result, true)
 		}
 	})
-	return nil
+}
+
+// readStored reads those views once, and reports whether it could.
+func (s *diamonds) readStored(ctx context.Context) (ok bool) {
+	wanted := map[dataflow.JobID][]string{}
+	s.update(func() {
+		for _, id := range s.board.Members() {
+			wanted[id] = s.board.Unreported(id)
+		}
+	})
+	ok = true
+	for _, id := range slices.Sorted(maps.Keys(wanted)) {
+		if err := s.readViews(ctx, id, wanted[id]); err != nil && ctx.Err() == nil {
+			ok = false
+			s.m.opts.Log.Warn("a view that other jobs may wait for cannot be read; this is retried", "job", id, "err", err)
+		}
+	}
+	return ok
+}
+
+// readViews gives the board the results of a job's newest checkpoint, for those views that have committed it. Unlike
+// the last commit of a view, the checkpoint knows the versions that were read without changing a row.
+func (s *diamonds) readViews(ctx context.Context, id dataflow.JobID, sinks []string) (failure error) {
+	j := s.m.machine.job(id)
+	if j == nil || sinks == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storedWithin)
+	defer cancel()
+	p := cmp.Or(s.m.machine.pipeline(j.Pipeline), new(fsm.Pipeline))
+	ref := p.RestoreRef(j, nil)
+	var handles map[dataflow.OperatorID][]dataflow.CommitHandle
+	if ref != nil && ref.Epoch == p.Completed && j.Phase != fsm.Canceled {
+		m, err := s.m.objects().Load(ctx, *ref)
+		if err != nil {
+			return err
+		}
+		handles = checkpoint.HandlesOf(m.Parts)
+	} else if !j.Phase.Terminal() {
+		return nil
+	}
+	for _, sink := range sinks {
+		result, err := s.m.opts.Views.Stored(ctx, j, dataflow.OperatorID(sink), handles[dataflow.OperatorID(sink)])
+		switch {
+		case err != nil:
+			failure = errors.Join(failure, fmt.Errorf("%s: %w", sink, err))
+		case result == nil && j.Phase.Terminal():
+			s.update(func() { s.dropView(id, sink) })
+		case result != nil && (result.Inputs != nil || handles == nil || isFinal(j)):
+			result.Epoch = uint64(p.Completed)
+			s.update(func() { s.board.SetResult(id, sink, *result) })
+		}
+	}
+	return failure
+}
+
+// dropView takes a view of an ended job out of the graph. mu is held.
+func (s *diamonds) dropView(id dataflow.JobID, sink string) {
+	d := s.described[id]
+	d.views = slices.DeleteFunc(slices.Clone(d.views), func(v rounds.View) bool { return v.Sink == sink })
+	s.described[id] = d
+	s.loadGraph()
 }
 
 // isNewest reports whether no later epoch is complete, so that no sink can have committed one.
@@ -205,33 +238,31 @@ func (s *diamonds) isNewest(name dataflow.Pipeline, epoch uint64) bool {
 	return p != nil && uint64(p.Completed) == epoch
 }
 
-// status returns a condition for each stopped job that holds a running one back, and notes on views without rounds.
-func (s *diamonds) status(j *fsm.Job) (held []Condition, notes []string) {
-	if j.Phase != fsm.Running {
-		return nil, nil
-	}
-	s.mu.Lock()
-	waits, uncovered := s.board.Status(j.ID)
-	s.mu.Unlock()
-	for _, w := range waits {
-		input := s.m.machine.job(w.Job)
-		if input == nil || !isDown(input) {
-			continue
-		}
-		held = append(held, Condition{
-			Kind: Blocked, Operator: dataflow.OperatorID(w.Source), Since: time.UnixMicro(input.Changed).UTC(),
-			Text: fmt.Sprintf("%s: waits for the view %s, whose job %q is not running: run that job, or let the waiting "+
-				"view mix versions with TBLPROPERTIES ('weir.consistency' = 'eventual')", w.Source, w.Sink, input.Pipeline),
-		})
-	}
-	for _, sink := range uncovered {
-		notes = append(notes, fmt.Sprintf("the view %s may mix versions of its inputs, because their jobs read each "+
-			"other's views: move the views of that cycle into one job, or each into its own", sink))
-	}
-	return held, notes
+// InDiamonds returns the jobs that checkpoint in rounds, each after those whose views it reads.
+func (m *Manager) InDiamonds() (ids []dataflow.JobID) {
+	m.diamonds.update(func() { ids = slices.Clone(m.diamonds.board.Members()) })
+	return ids
 }
 
-// isDown reports whether a job is neither running nor in an orderly start or handover.
-func isDown(j *fsm.Job) bool {
-	return j.Phase.Terminal() || j.Phase == fsm.Suspended || j.Phase == fsm.Restarting && !j.Planned
+func (s *diamonds) governs(id dataflow.JobID) (governs bool) {
+	s.update(func() { governs = s.board.Governed(id) != nil })
+	return governs
+}
+
+// catchUp takes the checkpoints that let a job read all that its inputs have finished. That is one, unless a pinned
+// round comes first, or the sources have yet to report where they stand. It waits for no other job.
+func (s *diamonds) catchUp(ctx context.Context, id dataflow.JobID) (checkpoint.Ref, error) {
+	const mostCheckpoints, mostPauses, pause = 3, 100, 50 * time.Millisecond
+	for taken := 1; ; taken++ {
+		ref, err := s.m.take(ctx, id, checkpoint.OnDemand)
+		if err != nil || taken == mostCheckpoints {
+			return ref, err
+		}
+		for pauses, short, due := 0, false, false; !due; pauses++ {
+			s.update(func() { short, due = s.board.Short(id), s.board.Notified(id) })
+			if !short || pauses == mostPauses || clock.Sleep(ctx, s.m.opts.Clock, pause) != nil {
+				return ref, nil
+			}
+		}
+	}
 }

@@ -1,8 +1,6 @@
 package jobmanager
 
 import (
-	"slices"
-
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/progress"
@@ -57,7 +55,9 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 			}
 			if phase := effect.Command.Phase; phase != nil && phase.Phase.Terminal() {
 				e.update(func() {
-					e.loadGraph()
+					if !e.knows(e.d.id, e.d.Graph()) {
+						e.loadGraph()
+					}
 					phase.Spare = append(phase.Spare, e.board.Members()...)
 				})
 			}
@@ -68,13 +68,15 @@ func (e *roundsEntry) follow(ev job.Event, effects []job.Effect) []job.Effect {
 
 func (e *roundsEntry) setAttempt() {
 	id := e.d.id
-	e.loadGraph()
+	if e.attempt == 0 && !e.board.Outside(id) || !e.knows(id, e.d.Graph()) {
+		e.loadGraph()
+	}
 	e.board.SetAttempt(id, e.attempt != 0, e.d.Targets())
 	e.running[id] = e.d
 	if e.attempt == 0 {
 		delete(e.running, id)
 	}
-	if slices.Contains(e.board.Members(), id) {
+	if !e.board.Outside(id) {
 		e.wantStored()
 	}
 }
@@ -96,15 +98,6 @@ func (e *roundsEntry) hear(msg control.Message) {
 		e.hearTables(m.Node, m.Tables)
 	case control.TablesChanged:
 		e.hearTables(m.Node, &m.Tables)
-	case control.Acked:
-		if !m.Part.Finished {
-			return
-		}
-		for source := range e.d.Targets() { // one that was restored after its end has no reader to report it
-			if in, ok := e.m.opts.Views.Input(m.Part.Operators[dataflow.OperatorID(source)].Splits); ok {
-				e.update(func() { e.board.SetGate(e.d.id, source, progress.Gate{Limit: in.Version}) })
-			}
-		}
 	}
 }
 
@@ -127,7 +120,7 @@ func (e *roundsEntry) hearTables(node string, said *control.Tables) {
 			if w.Version > result.Version && e.isNewest(e.d.pipeline, result.Epoch) { // a compaction
 				result.Version = w.Version
 			}
-			e.board.SetResult(e.d.id, string(w.Sink), result, false)
+			e.board.SetResult(e.d.id, string(w.Sink), result)
 		}
 	})
 }

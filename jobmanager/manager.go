@@ -170,7 +170,7 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.journals = m.newJournals()
 	m.board.Board = chain.NewBoard()
-	m.diamonds.m, m.diamonds.running = m, map[dataflow.JobID]*driver{}
+	m.diamonds = diamonds{m: m, began: m.opts.Clock.Now(), running: map[dataflow.JobID]*driver{}}
 	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*view{}
 	return m, nil
 }
@@ -357,15 +357,29 @@ func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 // Stop ends a job with a savepoint and returns where it lies. With drain its
 // sources end first, all windows and timers fire, and the job finishes.
 func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (checkpoint.Ref, error) {
+	if drain && m.diamonds.governs(id) { // its sources end at their last targets
+		if j := m.machine.job(id); j != nil && j.Phase == fsm.Running {
+			m.diamonds.readStored(ctx) // an input may have been drained just now
+			if _, err := m.diamonds.catchUp(ctx, id); err != nil {
+				return checkpoint.Ref{}, fmt.Errorf("the checkpoint before the drain has failed: %w", err)
+			}
+		}
+	}
 	return m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Drain: drain} })
 }
 
 // Checkpoint takes a checkpoint now, or a savepoint that retention never touches.
 func (m *Manager) Checkpoint(ctx context.Context, id dataflow.JobID, savepoint bool) (checkpoint.Ref, error) {
-	kind := checkpoint.OnDemand
 	if savepoint {
-		kind = checkpoint.Savepoint
+		return m.take(ctx, id, checkpoint.Savepoint)
 	}
+	if m.diamonds.governs(id) {
+		return m.diamonds.catchUp(ctx, id)
+	}
+	return m.take(ctx, id, checkpoint.OnDemand)
+}
+
+func (m *Manager) take(ctx context.Context, id dataflow.JobID, kind checkpoint.Kind) (checkpoint.Ref, error) {
 	return m.ask(ctx, id, func(id int) job.Event { return job.Take{ID: id, Kind: kind} })
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -28,6 +29,7 @@ type Submission struct {
 	Together    bool           // it runs in a process of an older weir, on one node
 	Replaces    dataflow.JobID // live job of the pipeline that goes on with this pack
 	Mark        string         // of the submission: the same twice makes one job; "": one is made up
+	UntilIdle   bool           // as in fsm.Job
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
@@ -91,6 +93,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	}
 	j := s.job(plan)
 	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.jitter.mark()))
+	j.UntilIdle = s.UntilIdle && (m.opts.Level == nil || m.opts.Level() >= control.Rounds)
 	var states []dataflow.StateInfo
 	if s.Fresh && s.Restore != "" {
 		return nil, errors.New("a job that begins without state restores nothing: drop --fresh or --restore")

@@ -232,6 +232,19 @@ func (v *view) outside() string {
 	return strings.Join(slices.Compact(all), "; ")
 }
 
+// nextRound returns model.Hints.NextRound. Called with mu held.
+func (v *view) nextRound() map[dataflow.OperatorID]int64 {
+	rows := map[dataflow.OperatorID]int64{}
+	for _, r := range v.reports {
+		for i := range r.now.Operators {
+			if o := &r.now.Operators[i]; o.Lag > 0 && r.now.AwaitsRound(o) {
+				rows[o.Operator] = o.Lag
+			}
+		}
+	}
+	return rows
+}
+
 // Jobs returns every job, oldest first.
 func (m *Manager) Jobs() []Info {
 	var out []Info
@@ -303,7 +316,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 	if v == nil {
 		return i
 	}
-	held, notes := m.diamonds.status(j)
+	rounds := m.diamonds.status(j)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	at, halted := m.opts.Clock.Now(), v.mending
@@ -316,10 +329,11 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Bypassed = maps.Clone(v.bypassed)
 	i.Hints.OfCommits, i.Hints.OfSources = halted == "" && v.ofCommits, cmp.Or(halted, v.trouble, v.standby()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
-	i.Conditions, i.Notes = sortConditions(append(i.Conditions, held...)), append(i.Notes, notes...)
-	if i.Trouble == "" && held != nil {
-		i.Trouble = describeConditions(held)
+	i.Conditions, i.Notes = sortConditions(append(i.Conditions, rounds.held...)), append(i.Notes, rounds.notes...)
+	if i.Trouble == "" {
+		i.Trouble = describeConditions(rounds.held)
 	}
+	i.Hints.Waits, i.Hints.NextRound = rounds.waits, v.nextRound()
 	i.Scaling = v.scaling
 	now, before := v.merged(at)
 	if v.stalled != 0 && halted == "" {

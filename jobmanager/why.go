@@ -135,6 +135,10 @@ func why(j *Info, all []SubtaskInfo, operator dataflow.OperatorID, first ...stri
 	default:
 		say("%s", j.Trouble)
 	}
+	out = append(out, j.Hints.Waits...)
+	if j.Trouble == "" && j.Hints.Waits == nil && len(j.Hints.NextRound) > 0 {
+		say("the job reads the new versions of its shared tables with its next checkpoint")
+	}
 	if len(own) == 0 {
 		say("%s has not reported since the job's last restart", operator)
 		return out

@@ -6,7 +6,6 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/connectors/delta"
-	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
@@ -55,22 +54,20 @@ func readsWholeVersions(o map[string]string) bool {
 	return o[spec.FollowOption] != "" && o["once"] != "true" && o["max_files"] == "" && o["max_bytes"] == ""
 }
 
-func (lakeViews) Input(splits []dataflow.SplitState) (progress.Input, bool) {
-	return driver.InputOf(splits)
-}
-
-func (l lakeViews) Stored(ctx context.Context, j *fsm.Job, sink dataflow.OperatorID) (*progress.Report, bool, error) {
+func (l lakeViews) Stored(
+	ctx context.Context, j *fsm.Job, sink dataflow.OperatorID, of []dataflow.CommitHandle,
+) (*progress.Report, error) {
 	reader, ok := l.c.opts.connectors().SinkDrivers()[view.Kind].(interface {
-		StoredResult(context.Context, spi.Env) (*progress.Report, bool, error)
+		StoredResult(context.Context, spi.Env, []dataflow.CommitHandle) (*progress.Report, error)
 	})
 	if !ok || j.Plan.Graph.Operator(sink) == nil {
-		return nil, false, errors.New("the job has no such view any more")
+		return nil, errors.New("the job has no such view any more")
 	}
 	s := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
 	s.Settings = j.Settings
 	env, err := l.c.connectorEnv(s, sink)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	return reader.StoredResult(ctx, env)
+	return reader.StoredResult(ctx, env, of)
 }

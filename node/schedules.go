@@ -172,7 +172,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
-	sub.Mark = mark
+	sub.Mark, sub.UntilIdle = mark, !j.Endless
 	if _, err = s.c.Jobs.Submit(ctx, sub); errors.As(err, new(*fsm.DrainedError)) {
 		return errors.New("the last run read its sources to their end for good: let them wait for more (watch: 10s for the files of a flow), so that each run reads what is new, or say fresh: true to read all of it in each run")
 	}
@@ -223,7 +223,7 @@ func (i *idleness) is(j *jobmanager.Info, now time.Duration) bool {
 		if at >= 0 && sqljob.EmittedConstants(&op, j.Operators[at].Watermark) {
 			continue
 		}
-		if at < 0 || !j.Operators[at].LagKnown || j.Operators[at].Lag > 0 {
+		if at < 0 || !j.Operators[at].LagKnown || j.Operators[at].Lag > j.Hints.NextRound[op.Name] {
 			idle = false
 			break
 		}

@@ -57,6 +57,25 @@ type TableRead struct {
 // Governed reports whether the reader moves only with checkpoints.
 func (r TableRead) Governed() bool { return r.Gate != progress.Gate{} }
 
+// AwaitsRound reports whether the reader is governed, and has read all that it may.
+func (r TableRead) AwaitsRound() bool { return r.Governed() && r.Version >= r.Gate.Limit.Number }
+
+// Governed returns the reader of one of the Operators, or nil if that subtask has none that is governed.
+func (r *Report) Governed(o *OperatorReport) *TableRead {
+	for i := 0; r.Tables != nil && i < len(r.Tables.Reads); i++ {
+		if t := &r.Tables.Reads[i]; t.Governed() && t.Source == o.Operator && t.Gate.Subtask == o.Subtask.Index {
+			return t
+		}
+	}
+	return nil
+}
+
+// AwaitsRound reports whether one of the Operators has a reader that awaits a round.
+func (r *Report) AwaitsRound(o *OperatorReport) bool {
+	t := r.Governed(o)
+	return t != nil && t.AwaitsRound()
+}
+
 // A TableWrite is the newest version of a table that a sink knows of.
 type TableWrite struct {
 	Table   string              `json:"table"`

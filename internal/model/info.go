@@ -171,6 +171,10 @@ type Hints struct {
 	OfConditions bool     // Trouble repeats Conditions, none of which is Blocked
 	OfSources    bool     // Trouble repeats what sources wait for
 	OfSteps      bool     // the operators stand for steps: see jobmanager.WhyOfStep
+
+	Waits []string // for other jobs of a diamond that are at work, a sentence each
+	// NextRound has the part of each source's lag that only a later checkpoint lets it read, because it is in a diamond.
+	NextRound map[dataflow.OperatorID]int64
 }
 
 // Memory returns the bytes that count against the job's memory limit, on all its task managers together.

@@ -66,5 +66,5 @@ type Report struct {
 	Idle    bool   `json:"idle,omitempty"` // all sources of the sink are idle
 
 	// Inputs has the sources upstream of the sink that follow a table and have read a whole version, by their names.
-	Inputs map[string]Input `json:"inputs,omitempty"`
+	Inputs map[string]Version `json:"inputs,omitempty"`
 }

@@ -11,12 +11,6 @@ func (v Version) Includes(other Version) bool {
 	return other.Table == "" || v.Table == other.Table && v.Number >= other.Number
 }
 
-// An Input is the version of a table that a source has read.
-type Input struct {
-	Version
-	Last bool `json:"last,omitempty"` // the source reads no later one
-}
-
 // A Target is the version of its table at which a source cuts a checkpoint. With the zero value, it stays where it is.
 type Target struct {
 	Version
@@ -31,6 +25,7 @@ type Targets map[string]Target
 
 // A Gate is what a governed source reports once it has read its first snapshot.
 type Gate struct {
-	Limit  Version `json:"limit"`  // it stops there until it gets a later target
-	Newest int64   `json:"newest"` // the newest version that it knows to exist
+	Limit   Version `json:"limit"`             // it stops there until it gets a later target
+	Newest  int64   `json:"newest"`            // the newest version that it knows to exist
+	Subtask int     `json:"subtask,omitempty"` // the index of the one that reads the log
 }

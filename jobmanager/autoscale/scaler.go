@@ -93,6 +93,9 @@ func (s *Scaler) Observe(r control.Report) {
 		}
 		if m := s.bySubtask[rest[0].Subtask]; m != nil && n == len(m.chain.Operators) {
 			m.add(r.At, rest[:n])
+			if r.AwaitsRound(&rest[0]) { // more subtasks would not shorten that wait
+				m.standing = 0
+			}
 		}
 		rest = rest[n:]
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/progress"
 )
 
 func second(n int) time.Time { return time.Unix(int64(n), 0) }
@@ -68,6 +69,27 @@ func TestAReaderOfTwoTablesCheckpointsOnce(t *testing.T) {
 	if len(b.tables)+len(b.pipelines) > 0 {
 		t.Errorf("left behind: %v and %v", b.tables, b.pipelines)
 	}
+}
+
+// Rows that a governed source has read are pending until their checkpoint is committed, however long that takes.
+func TestABacklogInARoundIsPending(t *testing.T) {
+	p := begin(NewBoard(), "reader")
+	report := func(now int, version, limit, read, waiting int64) {
+		r := control.TableRead{Table: "t", Source: "in", Version: version, Changed: version}
+		r.Gate.Limit = progress.Version{Table: "t", Number: limit}
+		p.Update(second(now), control.To{}, control.Tables{Reads: []control.TableRead{r}}, true)
+		p.Observe(second(now), "in", read, waiting)
+	}
+	report(1, 0, 0, 0, 0)
+	p.Committed(second(2))
+	report(10, 0, 0, 0, 100)
+	p.Committed(second(11))
+	report(20, 0, 0, 0, 200)
+	report(30, 1, 2, 100, 100)
+	report(40, 2, 2, 100, 0)
+	pending(t, p, 10)
+	p.Committed(second(25))
+	pending(t, p, 0)
 }
 
 func TestInputKeepsItsOrigin(t *testing.T) {

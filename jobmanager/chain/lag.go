@@ -76,6 +76,12 @@ func (p *Pipeline) Observe(now time.Time, name dataflow.OperatorID, read, waitin
 		s.backlog.push(now, origin, s.read+waiting)
 	}
 	done, readAt := s.backlog.pop(upTo), now
+	if len(s.readers) > 0 && s.readers[0].Governed() { // it reads during a checkpoint, which may be committed already
+		if !done.IsZero() && (len(s.uncommitted) > 0 || !s.readers[0].AwaitsRound()) {
+			s.uncommitted.push(now, done, 0)
+		}
+		return
+	}
 	if len(s.readers) > 0 { // they report their rows at once, and a checkpoint may have followed already
 		readAt = s.lastRows
 	} else if read > 0 {

@@ -59,6 +59,8 @@ type Job struct {
 	Scaling ScalingMemory `json:"scaling,omitzero" since:"14"`
 	// Targets are those of the attempt's newest epoch, which a new leader must repeat.
 	Targets progress.Targets `json:"targets,omitempty" since:"15"`
+	// UntilIdle says that a task has started it, and stops it when it has caught up.
+	UntilIdle bool `json:"until_idle,omitempty" since:"15"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

@@ -114,6 +114,7 @@ type Driver struct {
 	pipe    *fsm.Pipeline // likewise
 	coord   *checkpoint.Coordinator
 	clock   jobClock
+	read    map[dataflow.OperatorID]sourceProgress // of governed sources, at their last reports
 	journal journal
 	scaling scaling
 
@@ -419,6 +420,7 @@ func (d *Driver) message(m control.Message) {
 		}
 	case control.TablesChanged: // InputRead follows if it matters
 	case control.Report:
+		d.noteAdvance(m)
 		d.autoscale(m)
 	default:
 		panic(fmt.Sprintf("job: a node sent %T", m))

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -23,9 +25,31 @@ const StallCure = "with --from-last-checkpoint, weir upgrade, rescale and apply 
 // SkipsCheckpoint is the Note that a handover does not wait for a stalled checkpoint.
 const SkipsCheckpoint = "the job is changed from its last completed checkpoint"
 
-// Stalled returns the pending epoch if it has waited for Times.Stall, and otherwise 0.
+type sourceProgress struct{ version, rows int64 }
+
+// noteAdvance tells the coordinator if a governed source has read on. Such a source reads its whole backlog before its
+// barrier, so its checkpoint has neither stalled nor timed out while it does. It cannot read beyond its target.
+func (d *Driver) noteAdvance(r control.Report) {
+	for i := range r.Operators {
+		t := r.Governed(&r.Operators[i])
+		if t == nil {
+			continue
+		}
+		if d.read == nil {
+			d.read = map[dataflow.OperatorID]sourceProgress{}
+		}
+		if now := (sourceProgress{t.Version, r.Operators[i].Out}); now != d.read[t.Source] {
+			d.read[t.Source] = now
+			d.step(checkpoint.Advanced{})
+		}
+	}
+}
+
+func (d *Driver) waitedLong() bool { return d.coord.Waited(d.now) >= d.opts.Times.Stall }
+
+// Stalled returns the pending epoch if it has waited for Times.Stall without advancing, and otherwise 0.
 func (d *Driver) Stalled() dataflow.Epoch {
-	if d.coord.Waited(d.now) < d.opts.Times.Stall {
+	if !d.waitedLong() || d.coord.AdvancedWithin(d.now, d.opts.Times.Stall) {
 		return 0
 	}
 	return d.coord.Pending()
@@ -39,7 +63,7 @@ func (d *Driver) maySkipStalled(n *handover) bool {
 		upgrade, _ := ev.(Upgrade)
 		return rescale.FromLast || upgrade.FromLast
 	}
-	return d.Stalled() != 0 && n.ready() && !n.trial && !d.stopping && !d.needsFlush(n) &&
+	return d.waitedLong() && n.ready() && !n.trial && !d.stopping && !d.needsFlush(n) &&
 		(n.fromLast || slices.ContainsFunc(d.held, consents))
 }
 
@@ -51,8 +75,8 @@ func (d *Driver) needsFlush(n *handover) bool {
 }
 
 func (d *Driver) skipStalled() {
-	d.note(Warn, SkipsCheckpoint, "stalled", d.Stalled())
-	reason := fmt.Sprintf("checkpoint %d has stalled, so %s", d.Stalled(), SkipsCheckpoint)
+	d.note(Warn, SkipsCheckpoint, "stalled", d.coord.Pending())
+	reason := fmt.Sprintf("checkpoint %d has stalled, so %s", d.coord.Pending(), SkipsCheckpoint)
 	d.end(ending{phase: fsm.Restarting, reason: reason, atOnce: true})
 }
 

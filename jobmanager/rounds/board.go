@@ -12,6 +12,7 @@ import (
 // value has no jobs.
 type Board struct {
 	jobs    map[dataflow.JobID]*jobState
+	members []dataflow.JobID
 	groups  map[string]*group // by shape
 	changed []*group          // since they last advanced
 	touched map[dataflow.JobID]bool
@@ -20,6 +21,7 @@ type Board struct {
 type jobState struct {
 	units     []*unit
 	uncovered []string
+	final     bool
 	results   map[string]progress.Report // by sink; they stay true when the attempt ends
 
 	// Of the attempt.
@@ -27,22 +29,31 @@ type jobState struct {
 	targets  progress.Targets         // of its newest epoch
 	gates    map[string]progress.Gate // by source
 	notified bool                     // TakeDue has returned it since that epoch
+	short    bool                     // that epoch does not reach the newest ready round
 }
 
-// position returns a version that a source has read or is about to, and whether it stops there.
-func (j *jobState) position(source string) (at progress.Version, stopped bool) {
+// position returns a version that a source has read or is about to.
+func (j *jobState) position(source string) (at progress.Version) {
 	if gate, ok := j.gates[source]; ok {
-		return gate.Limit, true
+		return gate.Limit
 	}
 	for _, result := range j.results {
 		if in, ok := result.Inputs[source]; ok && in.Includes(at) {
-			at = in.Version
+			at = in
 		}
 	}
-	return at, false
+	return at
 }
 
-// Governed returns the targets with which an attempt of one of some jobs is deployed.
+// Governed returns the targets with which an attempt of a job is deployed.
+func (b *Board) Governed(id dataflow.JobID) progress.Targets {
+	if j := b.jobs[id]; j != nil {
+		return repeat(j.units, nil)
+	}
+	return nil
+}
+
+// Governed is Board.Governed for a graph that no Board has yet.
 func Governed(jobs []Job, id dataflow.JobID) progress.Targets {
 	units, _ := findUnits(jobs)
 	return repeat(slices.DeleteFunc(units, func(u *unit) bool { return u.job != id }), nil)
@@ -73,7 +84,7 @@ func (b *Board) SetJobs(jobs []Job) {
 		maps.DeleteFunc(j.results, func(sink string, _ progress.Report) bool {
 			return !slices.ContainsFunc(job.Views, func(v View) bool { return v.Sink == sink })
 		})
-		j.units, j.uncovered = nil, nil
+		j.units, j.uncovered, j.final = nil, nil, job.Final
 		b.jobs[job.ID], b.touched[job.ID] = j, true
 	}
 	units, uncovered := findUnits(jobs)
@@ -93,6 +104,18 @@ func (b *Board) SetJobs(jobs []Job) {
 			}
 		}
 	}
+	b.members, _ = postorder(slices.DeleteFunc(slices.Sorted(maps.Keys(b.jobs)), b.Outside), b.inputJobs)
+}
+
+func (b *Board) inputJobs(id dataflow.JobID) (inputs []dataflow.JobID) {
+	for _, u := range b.jobs[id].units {
+		for _, in := range u.inputs {
+			if in.state != nil {
+				inputs = append(inputs, in.job)
+			}
+		}
+	}
+	return inputs
 }
 
 // change notes that the rounds of a job have to advance.
@@ -137,15 +160,14 @@ func (b *Board) SetGate(id dataflow.JobID, source string, gate progress.Gate) {
 	b.change(id)
 }
 
-// SetResult takes the result of a view's checkpoint. stored says that it comes from the view's last commit, which does
-// not know the inputs that have been read since without changing a row.
-func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report, stored bool) {
+// SetResult takes the result of a view's checkpoint. Its Inputs are nil if they are not known.
+func (b *Board) SetResult(id dataflow.JobID, sink string, result progress.Report) {
 	j := b.jobs[id]
 	if j == nil {
 		return
 	}
 	if have, ok := j.results[sink]; ok && have.Table == result.Table {
-		if stored && (result.Epoch == have.Epoch || result.Version == have.Version) {
+		if result.Inputs == nil && result.Version == have.Version {
 			result.Inputs, result.Reflects = have.Inputs, have.Reflects
 		}
 		result.Version = max(result.Version, have.Version)
@@ -170,8 +192,10 @@ func (b *Board) Open(id dataflow.JobID, retry bool) progress.Targets {
 	}
 	b.advance()
 	targets := repeat(j.units, j.targets)
+	j.short = false
 	for _, u := range j.units {
 		r := u.next()
+		j.short = j.short || len(u.sources) > 0 && (retry || !u.stopped() || r != u.newestReady(nil))
 		if r == nil || retry {
 			continue
 		}
@@ -223,11 +247,14 @@ func (b *Board) TakeDue() (due []dataflow.JobID) {
 // Notified reports whether TakeDue has returned a job since its last epoch was opened.
 func (b *Board) Notified(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].notified }
 
-// Members returns the jobs that are in a diamond, sorted.
-func (b *Board) Members() []dataflow.JobID {
-	outside := func(id dataflow.JobID) bool { return b.jobs[id].units == nil }
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.jobs)), outside)
-}
+// Short reports whether the newest epoch of a job may have left rows unread that wait for no other job.
+func (b *Board) Short(id dataflow.JobID) bool { return b.jobs[id] != nil && b.jobs[id].short }
+
+// Outside reports whether a job is in no diamond.
+func (b *Board) Outside(id dataflow.JobID) bool { return b.jobs[id] == nil || b.jobs[id].units == nil }
+
+// Members returns the jobs that are in a diamond, each after those that it reads. The caller must not change them.
+func (b *Board) Members() []dataflow.JobID { return b.members }
 
 // Unreported returns the sinks of a member whose results others need, and which no running attempt has reported.
 func (b *Board) Unreported(member dataflow.JobID) (sinks []string) {
@@ -240,28 +267,4 @@ func (b *Board) Unreported(member dataflow.JobID) (sinks []string) {
 		}
 	}
 	return sinks
-}
-
-// A Wait says that a source is held back by the view of a job that does not run.
-type Wait struct {
-	Source string
-	Job    dataflow.JobID
-	Sink   string
-}
-
-// Status returns what holds a job back, and the sinks whose diamonds are left out because jobs read each other.
-func (b *Board) Status(id dataflow.JobID) (waits []Wait, uncovered []string) {
-	j := b.jobs[id]
-	if j == nil {
-		return nil, nil
-	}
-	for _, u := range j.units {
-		r := u.group.newest()
-		i := slices.IndexFunc(u.feeders, func(f *unit) bool { return f.state != nil && !f.state.runs && !r.finished[f] })
-		k := slices.IndexFunc(u.sources, func(s source) bool { return r.versions[s.table].Table == "" })
-		if i >= 0 && k >= 0 {
-			waits = append(waits, Wait{u.sources[k].name, u.feeders[i].job, u.feeders[i].outputs[0].Sink})
-		}
-	}
-	return waits, j.uncovered
 }

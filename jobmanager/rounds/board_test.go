@@ -53,7 +53,7 @@ func TestGoverned(t *testing.T) {
 			jobs, got := parseJobs(tt.jobs), ""
 			b.SetJobs(jobs)
 			for _, j := range jobs {
-				_, uncovered := b.Status(j.ID)
+				uncovered := b.Status(j.ID).Uncovered
 				got += fmt.Sprint(slices.Sorted(maps.Keys(Governed(jobs, j.ID)))) + strings.Join(uncovered, " ")
 			}
 			if got != tt.want {
@@ -84,11 +84,11 @@ func (s *script) gate(id dataflow.JobID, table string, limit, newest int64) {
 }
 
 // result reports a version of a view of the table t.
-func (s *script) result(id dataflow.JobID, view string, version, of int64, stored bool) {
+func (s *script) result(id dataflow.JobID, view string, version, of int64) {
 	s.epoch++
-	inputs := map[string]progress.Input{"t": {Version: progress.Version{Table: "t", Number: of}}}
+	inputs := map[string]progress.Version{"t": {Table: "t", Number: of}}
 	record := progress.Record{Epoch: s.epoch}
-	s.SetResult(id, view, progress.Report{Record: record, Table: view, Version: version, Inputs: inputs}, stored)
+	s.SetResult(id, view, progress.Report{Record: record, Table: view, Version: version, Inputs: inputs})
 	s.advance()
 }
 
@@ -103,16 +103,15 @@ func TestStoppedInput(t *testing.T) {
 	s := newScript(t, "a=t; gap=a,t")
 	s.gate("2", "t", 3, 3)
 	s.gate("2", "a", 1, 1)
-	s.result("1", "a", 1, 3, false)
+	s.result("1", "a", 1, 3)
 	s.SetAttempt("1", false, nil)
-	s.result("1", "a", 1, 2, true) // the commit is older than the report
 	s.want(s.TakeDue(), "[2]")
 	const round = "map[a:{{a 1} map[t:3]} t:{{t 3} map[]}]"
 	s.want(s.Open("2", false), round)
-	s.want(fmt.Sprint(s.Status("2")), "[] []")
+	s.want(s.Status("2").Waits, "[]")
 	s.gate("2", "t", 3, 4)
 	s.want(s.TakeDue(), "[]")
-	s.want(fmt.Sprint(s.Status("2")), "[{a 1 a}] []")
+	s.want(s.Status("2").Waits, "[{a 1 a true}]")
 	s.want(s.Open("2", false), round)
 
 	s.SetJobs(parseJobs("; gap=a,t")) // the view is dropped
@@ -127,22 +126,64 @@ func TestMergedRounds(t *testing.T) {
 	for version := range int64(5) {
 		s.gate("1", "t", version, version+1)
 		s.want(s.Open("1", false)["t"].Number, fmt.Sprint(version+1))
-		s.result("1", "a", version, version+1, false)
+		s.result("1", "a", version, version+1)
 	}
 	s.gate("2", "t", 0, 9)
 	s.SetJobs(parseJobs("a=t; b=t; c=a,b; other=u"))
 	s.want(s.Open("2", false)["t"].Number, "5")
+	s.want(s.Short("2"), "true")
 }
 
 // Jobs that have run without rounds join at the first one that none of their sources has passed.
 func TestJoining(t *testing.T) {
 	s := newScript(t, "a=t; gap=a,t")
-	s.result("1", "a", 1, 3, false)
+	s.result("1", "a", 1, 3)
 	const stay = "map[a:{{ 0} map[]} t:{{ 0} map[]}]"
 	s.want(s.Open("2", false), stay)
 	s.gate("2", "a", 1, 1)
 	s.gate("2", "t", 5, 5)
 	s.want(s.Open("2", false), stay)
-	s.result("1", "a", 2, 5, false)
+	s.result("1", "a", 2, 5)
 	s.want(s.Open("2", false), "map[a:{{a 2} map[t:5]} t:{{t 5} map[]}]")
+}
+
+// A new leader lets a reader catch up with a stopped input, although the shared table has moved on.
+func TestRoundOfAStoppedInputIsRestored(t *testing.T) {
+	s := newScript(t, "a=t; gap=a,t")
+	s.SetAttempt("1", false, nil)
+	s.gate("2", "t", 3, 7)
+	s.gate("2", "a", 1, 1)
+	s.result("1", "a", 1, 5)
+	s.want(s.TakeDue(), "[2]")
+	s.want(s.Open("2", false), "map[a:{{a 1} map[t:5]} t:{{t 5} map[]}]")
+	s.want(s.Short("2"), "false")
+}
+
+// All inputs that hold a view are named, and one that cannot resume holds nobody.
+func TestFinalInput(t *testing.T) {
+	const graph = "gap=a,c,t; c=b; a=t; b=t"
+	s := newScript(t, graph)
+	s.want(s.Members(), "[3 4 2 1]")
+	s.result("3", "a", 1, 3)
+	s.SetAttempt("3", false, nil)
+	s.gate("1", "t", 3, 4)
+	s.want(s.Status("1"), "{[{a 3 a true} {c 4 b false}] [] []}")
+	jobs := parseJobs(graph)
+	jobs[2].Final = true
+	s.SetJobs(jobs)
+	s.advance()
+	s.want(s.Status("1"), "{[{c 4 b false}] [{a 3 a true}] []}")
+}
+
+// BenchmarkSetJobs measures what the submission of a job costs beside 500 diamonds of two jobs.
+func BenchmarkSetJobs(b *testing.B) {
+	var text strings.Builder
+	for i := range 500 {
+		fmt.Fprintf(&text, "a%d=t%[1]d; gap%[1]d=a%[1]d,t%[1]d;", i)
+	}
+	board, jobs := Board{}, parseJobs(text.String())
+	for b.Loop() {
+		board.SetJobs(jobs)
+		board.TakeDue()
+	}
 }

@@ -9,9 +9,10 @@ import (
 
 // A Job is the newest job of a pipeline. If two have a view in the same table, the later one in a list writes it.
 type Job struct {
-	ID       dataflow.JobID
-	Views    []View
-	Canceled bool // its views need no rounds, but their readers may
+	ID    dataflow.JobID
+	Views []View
+	// Final says that it was cancelled or drained, so it cannot resume. No reader waits for its views to change.
+	Final bool
 }
 
 // A View is the sink of a materialized view. Tables have any names that are unique in the cluster.
@@ -56,7 +57,7 @@ func buildGraph(jobs []Job) (joins []*node) {
 				}
 				n.next = append(n.next, byName[name])
 			}
-			if len(n.next) > 1 && !j.Canceled {
+			if len(n.next) > 1 && !j.Final {
 				joins = append(joins, n)
 			}
 		}

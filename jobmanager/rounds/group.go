@@ -13,7 +13,6 @@ import (
 type group struct {
 	units  []*unit  // each after those that it reads
 	rounds []*round // oldest first; never empty
-	begun  int
 }
 
 // groupsOf divides units, which are in the order of findUnits.
@@ -29,8 +28,7 @@ func groupsOf(units []*unit) (groups []*group) {
 	for _, u := range units {
 		root := sets.find(u)
 		if root.group == nil {
-			root.group = new(group)
-			root.group.begin()
+			root.group = &group{rounds: []*round{newRound(1)}}
 			groups = append(groups, root.group)
 		}
 		u.group = root.group
@@ -56,16 +54,15 @@ func (g *group) shape() string {
 
 func (g *group) newest() *round { return g.rounds[len(g.rounds)-1] }
 
-func (g *group) begin() {
-	g.begun++
-	g.rounds = append(g.rounds, &round{g.begun, map[string]progress.Target{}, map[*unit]bool{}})
+func newRound(number int) *round {
+	return &round{number, map[string]progress.Target{}, map[*unit]bool{}}
 }
 
 // advance brings the rounds up to date with what the jobs have reported.
 func (g *group) advance() {
 	g.findNewestVersions()
 	if slices.ContainsFunc(g.units, g.outdates) {
-		g.begin()
+		g.rounds = append(g.rounds, newRound(g.newest().number+1))
 	}
 	for _, u := range g.units {
 		for _, r := range g.rounds {
@@ -77,9 +74,33 @@ func (g *group) advance() {
 				r.finished[u], u.finished = true, r
 			}
 		}
+		g.restoreRound(u)
 		u.movePin()
 	}
 	g.dropUnused()
+}
+
+// restoreRound adds the round at which a stopped unit stands, if its shared tables had moved on before this group
+// began, as after a leader change. Readers that are further behind can then still catch up with it.
+func (g *group) restoreRound(u *unit) {
+	if u.finished != nil || u.state == nil || u.state.runs || u.outputs == nil {
+		return
+	}
+	r := newRound(g.rounds[0].number - 1)
+	for _, shared := range g.units {
+		if shared.state == nil && shared.newest.Table != "" {
+			r.versions[shared.table], r.finished[shared] = progress.Target{Version: shared.newest}, true
+		}
+	}
+	for _, s := range u.sources {
+		r.versions[s.table] = progress.Target{Version: u.state.position(s.name)}
+	}
+	unknown := func(s source) bool { return r.versions[s.table].Table == "" }
+	if versions, ok := u.results(r); ok && !slices.ContainsFunc(u.sources, unknown) {
+		maps.Copy(r.versions, versions)
+		r.finished[u], u.finished = true, r
+		g.rounds = slices.Insert(g.rounds, 0, r)
+	}
 }
 
 // findNewestVersions asks the readers of the shared tables. Only a running one can tell that a table was replaced.
@@ -90,7 +111,7 @@ func (g *group) findNewestVersions() {
 			if i < 0 {
 				continue
 			}
-			seen, _ := u.state.position(s.name)
+			seen := u.state.position(s.name)
 			gate, runs := u.state.gates[s.name]
 			seen.Number = max(seen.Number, gate.Newest)
 			if shared := u.inputs[i]; seen.Includes(shared.newest) || runs && seen.Table != shared.newest.Table {

@@ -60,8 +60,8 @@ type simJob struct {
 	runs, due, pending, whole bool
 	epoch                     uint64
 	logged                    progress.Targets
-	inputs                    map[string]progress.Input // of the newest epoch
-	commits                   []View                    // that it has yet to make
+	inputs                    map[string]progress.Version // of the newest epoch
+	commits                   []View                      // that it has yet to make
 }
 
 type simulation struct {
@@ -199,15 +199,15 @@ func (s *simulation) trigger(j *simJob, src *simSource) {
 		return
 	}
 	j.epoch++
-	j.pending, j.commits, j.inputs = false, j.Views, map[string]progress.Input{}
+	j.pending, j.commits, j.inputs = false, j.Views, map[string]progress.Version{}
 	for _, src := range j.sources {
 		src.restored = src.at
-		j.inputs[src.name] = progress.Input{Version: progress.Version{Table: src.table.name, Number: src.at}}
+		j.inputs[src.name] = progress.Version{Table: src.table.name, Number: src.at}
 	}
 }
 
 func (s *simulation) commit(j *simJob, v View) {
-	t, rows, inputs := s.tables[v.Table], content{}, map[string]progress.Input{}
+	t, rows, inputs := s.tables[v.Table], content{}, map[string]progress.Version{}
 	if t.newest() == 0 && !j.whole && s.bug != earlyPublication {
 		return
 	}
@@ -233,7 +233,7 @@ func (s *simulation) commit(j *simJob, v View) {
 		t.result.Epoch = j.epoch
 	}
 	if s.IntN(8) > 0 {
-		s.board.SetResult(j.ID, v.Sink, t.result, false)
+		s.board.SetResult(j.ID, v.Sink, t.result)
 	}
 }
 
@@ -246,7 +246,7 @@ func (s *simulation) report(j *simJob) {
 	}
 	for _, v := range j.Views {
 		if result := s.tables[v.Table].result; result.Table != "" {
-			s.board.SetResult(j.ID, v.Sink, result, false)
+			s.board.SetResult(j.ID, v.Sink, result)
 		}
 	}
 }

@@ -70,8 +70,8 @@ func (u *unit) results(r *round) (map[string]progress.Target, bool) {
 				continue
 			}
 			have, want := result.Inputs[s.name], r.versions[s.table]
-			if have.Version != want.Version {
-				if have.Last && want.Includes(have.Version) { // the source has ended with its view
+			if have != want.Version {
+				if u.state.final && !have.Includes(want.Version) { // it will never get there
 					continue
 				}
 				return nil, false
@@ -91,7 +91,7 @@ func (u *unit) results(r *round) (map[string]progress.Target, bool) {
 func (u *unit) passed(r *round) bool {
 	return slices.ContainsFunc(u.sources, func(s source) bool {
 		want, known := r.versions[s.table]
-		at, _ := u.state.position(s.name)
+		at := u.state.position(s.name)
 		return known && !(want.Includes(at) && want.Includes(u.state.targets[s.name].Version))
 	})
 }
@@ -103,16 +103,24 @@ func (u *unit) aimsAt(r *round) bool {
 	})
 }
 
+// stopped reports whether all sources of u are known to wait for targets.
+func (u *unit) stopped() bool {
+	return !slices.ContainsFunc(u.sources, func(s source) bool { return u.state.gates[s.name] == progress.Gate{} })
+}
+
 // next returns the round for the next checkpoint of u, or nil if that is to repeat its targets.
 func (u *unit) next() *round {
-	for _, s := range u.sources {
-		if _, stopped := u.state.position(s.name); !stopped {
-			return nil
-		}
+	if !u.stopped() {
+		return nil
 	}
+	return u.newestReady(u.feeds)
+}
+
+// newestReady returns the newest round that u can take without skipping the pin of one of some readers, or nil.
+func (u *unit) newestReady(readers []*unit) *round {
 	for _, r := range slices.Backward(u.group.rounds) {
 		skipsPin := func(reader *unit) bool { return reader.pin != nil && !reader.pin.finished[u] && r.after(reader.pin) }
-		if u.ready(r) && !u.passed(r) && !slices.ContainsFunc(u.feeds, skipsPin) {
+		if u.ready(r) && !u.passed(r) && !slices.ContainsFunc(readers, skipsPin) {
 			return r
 		}
 	}

@@ -91,7 +91,9 @@ func (c *copyCluster) copyJob(from, to string, follow plan.Follow, key []string)
 					panic("a crash for the test")
 				}
 				return r
-			}), "out", to, view.Declaration{Schema: factSchema, Key: key, Retracts: true})
+			}), "out", to, view.Declaration{
+				Schema: factSchema, Key: key, Retracts: true, Sources: map[string]view.Source{"in": {Connector: "delta"}},
+			})
 		}
 		return err
 	}

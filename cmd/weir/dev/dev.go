@@ -510,21 +510,29 @@ func capturePrints(jobs *joblog.Recorder) (restore func(), err error) {
 	return func() { stdout(); stderr() }, nil
 }
 
-// drain ends every live job with all its output committed.
+// drain ends every live job with all its output committed. The jobs of diamonds come last, and each after its inputs.
 func (d *dev) drain(ctx context.Context, infos []jobmanager.Info) error {
 	d.out.Linef("all input is read: draining")
 	errs := make([]error, len(infos))
+	drain := func(n int) {
+		if n < 0 || infos[n].Phase.Terminal() {
+			return
+		}
+		if _, err := d.cluster.Jobs.Stop(ctx, infos[n].ID, true); err != nil && !d.ended(infos[n].ID) {
+			errs[n] = err
+		}
+	}
+	ordered := d.cluster.Jobs.InDiamonds()
 	var wg sync.WaitGroup
 	for n, i := range infos {
-		if !i.Phase.Terminal() {
-			wg.Go(func() {
-				if _, err := d.cluster.Jobs.Stop(ctx, i.ID, true); err != nil && !d.ended(i.ID) {
-					errs[n] = err
-				}
-			})
+		if !slices.Contains(ordered, i.ID) {
+			wg.Go(func() { drain(n) })
 		}
 	}
 	wg.Wait()
+	for _, id := range ordered {
+		drain(slices.IndexFunc(infos, func(i jobmanager.Info) bool { return i.ID == id }))
+	}
 	return errors.Join(errs...)
 }
 

@@ -310,7 +310,7 @@ func (r *reader) announce(any bool, rows int64) {
 // put queues a piece when there is room for it.
 func (r *reader) put(p piece) error {
 	r.mu.Lock()
-	for r.held >= aheadRows && r.ctx.Err() == nil {
+	for max(r.held, len(r.queue)) >= aheadRows && r.ctx.Err() == nil {
 		r.changed.Wait()
 	}
 	if err := r.ctx.Err(); err != nil {

@@ -3,7 +3,6 @@ package driver
 import (
 	"maps"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/progress"
 )
 
@@ -100,6 +99,7 @@ func (r *reader) reportGate() {
 	if target := r.target(); target != nil && !r.loading() {
 		now.Limit = progress.Version{Table: r.log.Table, Number: r.limit(target)}
 		now.Newest = max(r.table.Latest().Version(), r.backlog.end-1)
+		now.Subtask = r.env.Index
 	}
 	if now != r.gate.reported {
 		r.gate.reported = now
@@ -126,16 +126,4 @@ func (r *reader) logPosition() position {
 		}
 	}
 	return p
-}
-
-// InputOf returns the version that a source has read, given all its splits. It returns false if that is no whole
-// version of a Delta table.
-func InputOf(splits []dataflow.SplitState) (progress.Input, bool) {
-	p, ok := wholeVersion(splits)
-	return p.input(), ok
-}
-
-func (p place) input() progress.Input {
-	last := p.Until != nil && *p.Until < p.Version
-	return progress.Input{Version: progress.Version{Table: p.Table, Number: p.Version - 1}, Last: last}
 }

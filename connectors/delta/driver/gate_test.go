@@ -46,7 +46,8 @@ func obeyTargets(t *testing.T, options []string) {
 			_, n, err := r.Poll(batchOf[record.Row](), 100, nil)
 			rows += must(n, err)
 		}
-		if in, _ := InputOf(r.Snapshot()); rows != want || in.Version != at || r.Partial() != partial || r.Within() {
+		in, _ := wholeVersion(r.Snapshot())
+		if rows != want || in.Version-1 != at.Number || r.Partial() != partial || r.Within() {
 			t.Fatalf("%d rows up to %v, partial %t, within %t; want %d up to %v", rows, in, r.Partial(), r.Within(), want, at)
 		}
 	}
@@ -66,7 +67,7 @@ func obeyTargets(t *testing.T, options []string) {
 		t.Error("the barrier does not wait for the target")
 	}
 	read(6, target.Version, false)
-	if p, _ := wholeVersion(r.Snapshot()); p.Reflects["upstream"].Min != 7 || r.Lag() != 0 || !r.CaughtUp() {
+	if p, _ := wholeVersion(r.Snapshot()); p.Reflects["upstream"].Min != 7 || r.Lag() != 1 || !r.CaughtUp() {
 		t.Errorf("in the round, it reflects %v, has a lag of %d, and has caught up: %t", p.Reflects, r.Lag(), r.CaughtUp())
 	}
 	if gate := client.Report().Reads[0].Gate; gate.Limit != target.Version || gate.Newest != newest().Number {

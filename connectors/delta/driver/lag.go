@@ -104,7 +104,7 @@ func (r *reader) countQueued(p piece) {
 }
 
 // Lag returns the rows that are left to read, or -1 if nothing is known yet. The commits of a static table count only
-// once their refresh is due, and those of a governed reader once a round lets it read.
+// once their refresh is due.
 func (r *reader) Lag() int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -114,9 +114,7 @@ func (r *reader) Lag() int64 {
 		b.surveying = true
 		r.wg.Go(r.survey)
 	}
-	if r.awaitsRound() {
-		return 0
-	}
+	r.reportGate() // a source that watermark alignment has paused is not polled
 	lag := int64(r.held) + max(r.left, 0) + b.total()
 	if lag == 0 && r.unsure {
 		return -1

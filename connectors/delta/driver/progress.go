@@ -34,10 +34,10 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 			sources[p.Operator] = append(sources[p.Operator], p.Splits...)
 		}
 	}
-	r.Inputs = map[string]progress.Input{}
+	r.Inputs = map[string]progress.Version{}
 	for name, splits := range sources {
 		if p, ok := wholeVersion(splits); ok {
-			r.Inputs[string(name)] = p.input()
+			r.Inputs[string(name)] = progress.Version{Table: p.Table, Number: p.Version - 1}
 			r.Reflects.Merge(p.Reflects)
 			r.Reflects.Merge(progress.Versions{p.Table: {Min: p.Version - 1, Max: p.Version - 1}})
 		}

@@ -79,7 +79,8 @@ func AllRead(infos []jobmanager.Info, held map[string]int64) bool {
 			for _, topic := range strings.Split(op.Connector.Options["topics"], ",") {
 				want += held[topic]
 			}
-			if o.Lag > 0 || !o.LagKnown || i.Restarts == 0 && i.Attempt == 1 && o.Out < want {
+			unread := o.Lag - i.Hints.NextRound[op.Name] // the drain reads those
+			if unread > 0 || !o.LagKnown || i.Restarts == 0 && i.Attempt == 1 && o.Out < want {
 				return false
 			}
 		}

@@ -1,0 +1,80 @@
+package jobmanager
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/jobmanager/rounds"
+)
+
+// A roundsStatus says how the other jobs of its diamonds affect a job.
+type roundsStatus struct {
+	held  []Condition // one for each source whose inputs will not advance soon
+	waits []string    // for inputs that are at work
+	notes []string
+}
+
+func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
+	if j.Phase != fsm.Running {
+		return out
+	}
+	s.mu.Lock()
+	status := s.board.Status(j.ID)
+	s.mu.Unlock()
+	for _, w := range status.Waits {
+		input := s.m.machine.job(w.Job)
+		if input == nil {
+			continue
+		}
+		cause, holds := s.causeOfWait(j, input, w)
+		text := fmt.Sprintf("waits for the view %s, whose job %q %s", w.Sink, input.Pipeline, cause)
+		source := dataflow.OperatorID(w.Source)
+		switch i := slices.IndexFunc(out.held, func(c Condition) bool { return c.Operator == source }); {
+		case !holds:
+			out.waits = append(out.waits, w.Source+" "+text)
+		case i >= 0:
+			out.held[i].Text += "; it also " + text
+		default:
+			since := time.UnixMicro(max(input.Changed, j.Changed)).UTC()
+			out.held = append(out.held, Condition{Kind: Blocked, Operator: source, Since: since, Text: w.Source + ": " + text})
+		}
+	}
+	if n := len(out.held); n > 0 {
+		out.held[n-1].Text += "; a view with TBLPROPERTIES ('weir.consistency' = 'eventual') does not wait"
+	}
+	for _, in := range status.Final {
+		out.notes = append(out.notes, fmt.Sprintf("%s may be older than the job's other inputs, because the job of the "+
+			"view %s was cancelled or drained: run that job with --fresh", in.Source, in.Sink))
+	}
+	for _, sink := range status.Uncovered {
+		out.notes = append(out.notes, fmt.Sprintf("the view %s may mix versions of its inputs, because their jobs read "+
+			"each other's views: move the views of that cycle into one job, or each into its own", sink))
+	}
+	return out
+}
+
+// causeOfWait says why an input has not finished a round, and whether that holds its reader up for long.
+func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause string, holds bool) {
+	long := s.m.opts.Clock.Now().Sub(time.UnixMicro(max(input.Changed, s.began.UnixMicro()))) >= job.StallAfter
+	switch {
+	case isFinal(input):
+		return "has ended, and whose table the job manager has yet to read", long
+	case input.Phase.Terminal(), input.Phase == fsm.Suspended:
+		return "is not running: run that job", true
+	case input.Phase == fsm.Created:
+		return "is queued", long
+	case input.Phase != fsm.Running:
+		return "is " + string(input.Phase), long || input.Phase == fsm.Restarting && !input.Planned
+	case onDemand(input):
+		return "checkpoints only on demand: run weir checkpoint " + string(input.Pipeline), !onDemand(reader)
+	case !w.Published:
+		return "is still building it", long
+	}
+	return "has yet to commit the same versions of the tables that they share", false
+}
+
+func onDemand(j *fsm.Job) bool { return j.Options.Checkpoint.Interval < 0 }
