@@ -50,7 +50,9 @@ func TestConditions(t *testing.T) {
 			t.Errorf("%s: %s", text, got)
 		}
 	}
-	if got := strings.Join(ask(t, s, "select x, at > now() - interval 1 hour, day = current_date from a.t"), " "); got != "11|true|true" {
+	// Midnight may have passed since the update.
+	const recent = "select x, at > now() - interval 1 hour, day in (current_date, current_date - 1) from a.t"
+	if got := strings.Join(ask(t, s, recent), " "); got != "11|true|true" {
 		t.Errorf("the row is %s", got)
 	}
 	if got := strings.Join(ask(t, s, "delete from a.t o where o.at < now() and round(o.x) = 11"), " "); !strings.Contains(got, "1 rows deleted") {
