@@ -3,6 +3,7 @@
 // It solves no equations. Extract accepts a comparison if the clock reaches it only through monotonic functions, so
 // that its value changes at most once. A Splitter then finds that millisecond by bisection, with the evaluator that a
 // batch query uses. Calendar arithmetic is monotonic only piecewise, so each piece near the change is searched too.
+// The search begins with a guess, which is right for a column and a fixed interval.
 //
 // Concurrency: a Splitter is safe for concurrent use.
 //

@@ -2,7 +2,6 @@ package timefilter
 
 import (
 	"fmt"
-	"math/bits"
 	"slices"
 	"strings"
 
@@ -27,6 +26,7 @@ type test struct {
 	reads     map[string]bool
 	program   *expr.Program
 	calendars []*calendar
+	guess     *guess // may be nil
 
 	// The parts that do not read the clock are computed once for a search. rest reads them as further columns.
 	parts      []*expr.Program
@@ -43,8 +43,11 @@ func compileTest(e *expr.Expr, in *column.Schema) (_ *test, err error) {
 		return nil, err
 	}
 	rest := t.hoist(e)
-	t.rest, err = plan.Compile(rest, t.restSchema)
-	return t, err
+	if t.rest, err = plan.Compile(rest, t.restSchema); err != nil {
+		return nil, err
+	}
+	t.guess = guessFor(t, in)
+	return t, nil
 }
 
 // hoist replaces the parts of an expression by columns.
@@ -72,7 +75,7 @@ func (t *test) search(in *column.Batch) (first []int8, changes []span, err error
 	if first, changes, err = t.bisect(in, all); err != nil || t.calendars == nil {
 		return first, changes, err
 	}
-	var sure, pieces []span
+	sure, pieces := changes[:0], []span(nil)
 	reach := int64(len(t.calendars)) * recovery
 	for _, c := range changes {
 		from, to := max(c.from-reach, 0), c.to+reach
@@ -98,6 +101,7 @@ func (t *test) search(in *column.Batch) (first []int8, changes []span, err error
 }
 
 // bisect returns the truth at the start of each span. It narrows those in which the test changes to one millisecond.
+// It overwrites spans.
 func (t *test) bisect(in *column.Batch, spans []span) (first []int8, changes []span, err error) {
 	rows, clock := t.rowsOf(in, spans)
 	var ends [2][]int8
@@ -109,17 +113,23 @@ func (t *test) bisect(in *column.Batch, spans []span) (first []int8, changes []s
 			return nil, nil, err
 		}
 	}
-	longest := int64(1)
+	changes = spans[:0]
 	for i, s := range spans {
 		if s.before, s.after = ends[0][i], ends[1][i]; s.before != s.after {
-			changes, longest = append(changes, s), max(longest, s.to-s.from)
+			changes = append(changes, s)
 		}
 	}
-	rows, clock = t.rowsOf(in, changes)
+	if len(changes) < len(spans) {
+		rows, clock = t.rowsOf(in, changes)
+	}
 	rows, program := t.withParts(rows)
-	for range bits.Len64(uint64(longest - 1)) {
+	for step := 0; slices.ContainsFunc(changes, func(s span) bool { return s.to-s.from > 1 }); step++ {
 		for i, s := range changes {
-			clock[i] = (s.from + s.to) / 2 * 1000
+			at := (s.from + s.to) / 2
+			if t.guess != nil && step < guessSteps {
+				at = max(s.from, min(max(t.guess.at(rows, i), s.from+1), s.to-1))
+			}
+			clock[i] = at * 1000
 		}
 		truths, err := program.Truths(rows)
 		if err != nil {
@@ -127,9 +137,9 @@ func (t *test) bisect(in *column.Batch, spans []span) (first []int8, changes []s
 		}
 		for i, truth := range truths {
 			if s := &changes[i]; truth == s.before {
-				s.from = (s.from + s.to) / 2
+				s.from = clock[i] / 1000
 			} else {
-				s.to = (s.from + s.to) / 2
+				s.to = clock[i] / 1000
 			}
 		}
 	}

@@ -41,7 +41,7 @@ type change struct {
 // Split returns the periods of some rows, by row and time, and for each period the position of its row.
 func (s *Splitter) Split(in *column.Batch) (out *column.Batch, rows []int32, err error) {
 	truths := make([][]int8, len(s.tests))
-	var changes []change
+	changes := make([]change, 0, len(s.tests)*in.Len)
 	for i, t := range s.tests {
 		var spans []span
 		if truths[i], spans, err = t.search(in); err != nil {
@@ -54,6 +54,10 @@ func (s *Splitter) Split(in *column.Batch) (out *column.Batch, rows []int32, err
 	slices.SortFunc(changes, func(a, b change) int { return cmp.Or(cmp.Compare(a.row, b.row), cmp.Compare(a.to, b.to)) })
 	out = column.NewBatch(s.out)
 	width := len(out.Columns) - len(s.tests) - 2
+	rows = make([]int32, 0, in.Len+len(changes))
+	for _, v := range out.Columns[width:] {
+		v.Reserve(cap(rows))
+	}
 	add := func(row int32, from, until int64) {
 		added := out.Columns[width:]
 		for i, v := range added[:len(truths)] {

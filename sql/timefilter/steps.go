@@ -15,7 +15,7 @@ const (
 	sampleEvery = 15 * 60 * 1000 // less than the smallest step back, which is half an hour
 	blockLength = 1024 * sampleEvery
 	// recovery is more than a time needs to catch up after its steps back: from March 28 to April 1.
-	recovery = 5 * 24 * 60 * 60 * 1000
+	recovery = 5 * millisPerDay
 )
 
 // A calendar finds the milliseconds at which an expression of the clock alone steps back.

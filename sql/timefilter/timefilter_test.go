@@ -178,14 +178,41 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// The common forms need no bisection.
+func TestGuessesAreRight(t *testing.T) {
+	for _, text := range []string{
+		"ts BETWEEN now() - INTERVAL 30 DAYS AND now() + INTERVAL 1 MINUTE", "now() < ts + INTERVAL 1 HOUR",
+		"d = current_date()", "d > now() - INTERVAL 7 DAYS",
+	} {
+		_, _, n, err := periodsOf(text, dialect.Settings{})
+		in := awkwardRows(rand.New(rand.NewPCG(1, 2)))
+		for _, test := range must(NewSplitter(must(n, err))).tests {
+			_, changes, err := test.search(in)
+			for _, c := range must(changes, err) {
+				if off := c.to - test.guess.at(in, int(c.row)); off < -1 || off > 1 {
+					t.Errorf("%s: the guess for row %d is off by %d ms", text, c.row, off)
+				}
+			}
+		}
+	}
+}
+
 func BenchmarkSplit(b *testing.B) {
-	_, _, n, err := periodsOf("ts > now() - INTERVAL 30 DAYS", dialect.Settings{})
-	s, in := must(NewSplitter(must(n, err))), column.NewBatch(events)
+	in := column.NewBatch(events)
 	for r := rand.New(rand.NewPCG(1, 2)); in.Len < 1024; {
 		in.Gather(awkwardRows(r), column.AllRows(4))
 	}
-	for b.Loop() {
-		out, _, err := s.Split(in)
-		must(out, err)
+	for name, text := range map[string]string{
+		"guess": "ts > now() - INTERVAL 30 DAYS", "bisection": "ts >= current_date() - 30",
+	} {
+		b.Run(name, func(b *testing.B) {
+			_, _, n, err := periodsOf(text, dialect.Settings{})
+			s := must(NewSplitter(must(n, err)))
+			for b.Loop() {
+				out, _, err := s.Split(in)
+				must(out, err)
+			}
+			b.ReportMetric(float64(b.Elapsed())/float64(b.N*in.Len), "ns/row")
+		})
 	}
 }
