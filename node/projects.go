@@ -56,7 +56,7 @@ func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, 
 // ProjectStatus says what is broken in a project. It does not count dead letters.
 func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
 	s, err := c.monitor.ProjectStatus(ctx, p)
-	c.noteFrozenViews(ctx, p, s.Datasets)
+	sqlJobs{c}.noteTimeFilters(ctx, p, s.Datasets)
 	s.Cost = bill.OfProjects(c.Billing(), c.Jobs.Jobs(), p)
 	return s, err
 }

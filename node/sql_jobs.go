@@ -102,10 +102,7 @@ func (j sqlJobs) succeed(
 		next, err = next.With(ctx, s.Params, lake)
 	}
 	if err == nil {
-		next, err = next.KeepingFrozenFilters(ctx, lake)
-	}
-	if err == nil && next.FollowsClock() {
-		err = j.c.checkSpeaks(ctx, control.Rounds, "keep a condition on now() up to date")
+		next, err = j.settleTimeFilters(ctx, next, lake)
 	}
 	if err == nil && interval == 0 {
 		err = j.followGoals(ctx, s, next)

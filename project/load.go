@@ -64,11 +64,19 @@ type loader struct {
 	tables   map[api.Dataset]*streaming.LakeTable // those that the project writes; nil if the columns are not known
 	writers  map[api.Dataset]*writer              // the first of each table
 	mirrors  []string                             // the names with mirrorMark among them
+
+	appendReaders appendReaders
 }
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them
 // serves only to look at the jobs that could be compiled.
 func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Options) (*Project, error) {
+	return loadWith(ctx, connectors, c, o, appendReaders{})
+}
+
+func loadWith(
+	ctx context.Context, connectors *spec.Registry, c *config.Config, o Options, readers appendReaders,
+) (*Project, error) {
 	env, err := c.Environment(o.Environment)
 	if err != nil {
 		return nil, err
@@ -76,7 +84,7 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 	l := &loader{
 		Project: &Project{Config: c, Environment: env, Settings: maps.Clone(env.Settings), Params: map[string]string{}, byPath: map[string]*Job{}}, options: o, ctx: ctx,
 		files: map[fileKind][]source{}, used: map[string]bool{},
-		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{},
+		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{}, appendReaders: readers,
 	}
 	l.loader, l.connectors, l.sampler = l, connectors, sqljob.SampleFiles(ctx, connectors, c.Dir)
 	for name, value := range env.Parameters {
@@ -93,6 +101,9 @@ func Load(ctx context.Context, connectors *spec.Registry, c *config.Config, o Op
 	l.readDeclarations()
 	l.readDAGs()
 	l.readJobs()
+	if l.findAppendReaders() {
+		return loadWith(ctx, connectors, c, o, readers)
+	}
 	if !o.SkipBroken {
 		l.faults = append(l.faults, l.Broken...)
 	}

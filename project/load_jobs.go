@@ -59,6 +59,8 @@ func (l *loader) readJobs() {
 		outputs, unplanned := l.addUnplanned(j, err)
 		if !unplanned && !l.failed(j.source, err) {
 			outputs = l.addJob(j)
+		} else if !unplanned {
+			j.refusedOver = tables.found
 		}
 		for _, written := range outputs {
 			queue = append(queue, waiting[written]...)
@@ -80,7 +82,7 @@ func compareBools(a, b bool) int {
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
 	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
-		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler,
+		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler, AppendReader: l.appendReaders.of,
 	}.In(l.functions))
 	if err != nil {
 		return err
@@ -191,6 +193,7 @@ func tableOf(o api.Output) *streaming.LakeTable {
 type tableFinder struct {
 	*loader
 	missing []api.Dataset // that it was asked for, and that nothing is known to write
+	found   []api.Dataset // that it was asked for, and that a job writes
 }
 
 // Table implements streaming.Lake.
@@ -204,6 +207,7 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	case f.unplanned[d] != nil:
 		return nil, f.unavailable(d)
 	case planned != nil:
+		f.found = append(f.found, d)
 		return planned, nil
 	case !written && !declared.external:
 		f.missing = append(f.missing, d)

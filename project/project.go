@@ -83,6 +83,8 @@ type Job struct {
 	after    []*Job            // those whose outputs it reads
 	inTask   bool              // a DAG runs it
 	byGoal   bool              // a freshness goal has set its checkpoint interval
+
+	refusedOver []api.Dataset // the project's tables that it reads, if it could not be compiled
 }
 
 // A DAG is one from a file, or the one that refreshes a scheduled view.

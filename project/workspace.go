@@ -72,7 +72,8 @@ func (w *Workspace) Describe() (d api.Workspace, err error) {
 func (p *Project) CompileOptions(lake streaming.Lake) jobfile.Options {
 	l := *p.loader
 	l.options.Lake = lake
-	return jobfile.Options{Params: p.Params, Tables: knownTables{&l}, Existing: lake}.In(l.functions)
+	o := jobfile.Options{Params: p.Params, Tables: knownTables{&l}, Existing: lake, AppendReader: l.appendReaders.of}
+	return o.In(l.functions)
 }
 
 // knownTables says why the project does not have a table, where Load would wait for a job that writes it.

@@ -64,9 +64,7 @@ func (s *server) getJob(r *http.Request) (api.Job, error) {
 	if err != nil {
 		return api.Job{}, err
 	}
-	if !i.Phase.Terminal() {
-		i.Notes = append(i.Notes, s.cluster.FrozenViewNotes(r.Context(), i.Pipeline)...)
-	}
+	i.Notes = append(i.Notes, s.cluster.TimeFilterNotes(r.Context(), i.Pipeline, i.ID)...)
 	return jobOf(i), nil
 }
 

@@ -37,9 +37,12 @@ type Options struct {
 	Library  *udf.Library      // the functions of the project; may be nil
 	// Files infers the columns of read_files. It is nil if the author of the text may not read files here.
 	Files streaming.FileSampler
+	// AppendReader returns a file that needs the rows of a view to be only added, or "". It may be nil.
+	AppendReader func(view string) string
 
 	version     streaming.Version // for a file that names none; 0 if it is to be found
 	timeFilters streaming.TimeFilters
+	olderNodes  bool // the cluster cannot follow the clock yet
 }
 
 // Compile makes a job of the text of the file at a path. Mistakes in the text are flowjob.Faults.
@@ -112,11 +115,11 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
-	return j.planAgain(ctx, all, lake)
+	return j.planAgain(ctx, all, lake, false)
 }
 
 // planAgain compiles the job's text with the values of all its parameters.
-func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake) (*Job, error) {
+func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake, olderNodes bool) (*Job, error) {
 	routines, err := udf.ParseRoutines(j.Routines)
 	if err != nil {
 		return nil, err
@@ -124,7 +127,7 @@ func (j *Job) planAgain(ctx context.Context, all map[string]string, lake Lake) (
 	o := Options{
 		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
-		Files: SampleFiles(ctx, j.connectors, "."),
+		Files: SampleFiles(ctx, j.connectors, "."), olderNodes: olderNodes,
 	}
 	if j.version1 == nil {
 		o.version = max(j.DialectVersion, streaming.Version1)

@@ -53,12 +53,12 @@ func (j *Job) ExplainPlans() string {
 	return strings.Join(texts, "\n")
 }
 
-// Warnings returns those of the compiler, and one for each node whose state grows without bound.
+// Warnings returns those of the compiler, of time filters that will stop, and of state that grows without bound.
 func (j *Job) Warnings() flowjob.Faults {
 	if j.Compiled == nil {
 		return nil
 	}
-	all := slices.Clone(j.Compiled.Warnings)
+	all := slices.Concat(j.Compiled.Warnings, j.stoppedClockWarnings())
 	endless := map[*plan.Node]bool{}
 	for _, n := range j.plan.Nodes {
 		endless[n] = j.isEndless(n) || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return endless[in] })

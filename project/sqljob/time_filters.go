@@ -3,7 +3,10 @@ package sqljob
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/regex"
@@ -16,10 +19,12 @@ import (
 // Earlier releases evaluated a condition on now() once for each row. Following the clock rebuilds such a view and
 // removes rows from it, so its file keeps that frozen filter until it has streaming.TimeFiltersSetting. The definition
 // in the view's table tells. A pack may have been built without the lake, so the job manager asks again.
+//
+// A new file without the setting also gets frozen filters if it cannot run otherwise, because those releases ran it.
 
 var namesClock = regex.Lazy(`(?i)\b(now|current_\w+|curdate|localtimestamp|unix_timestamp|today|yesterday|tomorrow)\b`)
 
-// compileTimeFilters is compileVersions with the time filters that the file's existing views have.
+// compileTimeFilters is compileVersions with the time filters that suit the file's existing views and their readers.
 func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, version1 *plan.Plan, err error) {
 	next, version1, err := compileVersions(path, sql, o)
 	if err == nil && (!followsClock(next.Plan) || next.Settings[streaming.TimeFiltersSetting] != "") {
@@ -27,15 +32,45 @@ func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, ver
 	}
 	o.timeFilters = streaming.OnArrival
 	old, oldVersion1, oldErr := compileVersions(path, sql, o)
+	existing := map[streaming.TimeFilters]bool{}
 	for _, v := range cmp.Or(next, old, new(streaming.Job)).Views {
-		if v.TimeFilters == "" {
-			continue
-		}
-		if frozen, _ := isFrozen(v.Name, o); frozen { // KeepingFrozenFilters reports a lake that cannot be read
-			return old, oldVersion1, oldErr
+		if v.TimeFilters != "" {
+			mode, _ := existingTimeFilters(v.Name, o) // KeepingFrozenFilters reports a lake that cannot be read
+			existing[mode] = true
 		}
 	}
+	if oldErr == nil && len(existing) > 0 && !existing[streaming.Continuous] {
+		if why := whyFrozen(next, err, old, o); why != nil {
+			why.Code, why.Message = streaming.Ignored, "the time filters of this file are frozen, because "+why.Message
+			old.Warnings = append(old.Warnings, why.In(sql))
+			return old, oldVersion1, nil
+		}
+	}
+	if existing[streaming.OnArrival] {
+		return old, oldVersion1, oldErr
+	}
 	return next, version1, err
+}
+
+// whyFrozen returns what keeps a file from following the clock, or nil. next and err are the outcome of compiling it
+// so, and old is the file with frozen filters.
+func whyFrozen(next *streaming.Job, err error, old *streaming.Job, o Options) *syntax.Error {
+	if refusal, ok := errors.AsType[*syntax.Error](err); ok {
+		return &syntax.Error{Pos: refusal.Pos, Message: "'continuous' would refuse this: " + refusal.Message}
+	}
+	if o.olderNodes {
+		return &syntax.Error{Message: "a node of the cluster runs an older weir: upgrade it"}
+	}
+	if err != nil || o.AppendReader == nil {
+		return nil
+	}
+	for i, v := range old.Views {
+		if reader := o.AppendReader(v.Name); reader != "" && v.Node != nil && v.Node.Mode != next.Views[i].Node.Mode {
+			return &syntax.Error{Pos: v.Syntax.From, Message: fmt.Sprintf("%s needs the rows of %s to be only added: "+
+				"let it take updates and deletes too, or make %[2]s a streaming table", reader, v.Name)}
+		}
+	}
+	return nil
 }
 
 func followsClock(p *plan.Plan) bool {
@@ -48,40 +83,73 @@ func followsClock(p *plan.Plan) bool {
 // FollowsClock reports whether rows of the job's views change as time passes.
 func (j *Job) FollowsClock() bool { return followsClock(j.plan) }
 
-// isFrozen reports whether a view exists, and evaluates a condition on the current time only when a row arrives.
-func isFrozen(view string, o Options) (bool, error) {
-	t, err := o.Existing.Table(view)
-	if err != nil || t == nil || !namesClock().MatchString(t.Definition) {
-		return false, err
+// ClockedViews returns those views.
+func (j *Job) ClockedViews() (views []string) {
+	if !j.FollowsClock() {
+		return nil
 	}
-	if mode := streaming.TimeFiltersOf(t.Definition); mode != "" {
-		return mode == streaming.OnArrival, nil
+	for _, o := range outputsOf(j.plan) {
+		if o.view && followsClock(only(j.plan, o.Node)) {
+			views = append(views, o.table)
+		}
+	}
+	return views
+}
+
+// StoppedClockNote tells the owner of one of the ClockedViews that it stands still when its job has finished.
+func StoppedClockNote(view string) string {
+	return "old rows no longer leave " + view + " once its job has read all input and finished: " +
+		"give the view a SCHEDULE, or store the input in a table and define the view on that in another file"
+}
+
+// stoppedClockWarnings has that note for a job that will finish.
+func (j *Job) stoppedClockWarnings() (all []*syntax.Error) {
+	clocked := j.ClockedViews()
+	if clocked == nil || slices.ContainsFunc(j.plan.Nodes, j.isEndless) {
+		return nil
+	}
+	for _, v := range j.Compiled.Views {
+		if slices.Contains(clocked, v.Name) {
+			e := syntax.Error{Pos: v.Syntax.From, Message: StoppedClockNote(v.Name)}
+			all = append(all, e.In(j.SQL))
+		}
+	}
+	return all
+}
+
+// existingTimeFilters returns those of a view in the lake, or "" if there is no such view or it has none.
+func existingTimeFilters(view string, o Options) (streaming.TimeFilters, error) {
+	t, err := o.Existing.Table(view)
+	if err != nil || t == nil {
+		return "", err
+	}
+	if !mayBeFrozen(t.Definition) {
+		return streaming.TimeFiltersOf(t.Definition), nil
 	}
 	stored, err := streaming.Compile(view, t.Definition, streaming.Options{
 		Connectors: o.Connectors, Lake: o.Existing, Library: o.Library,
 		Version: streaming.VersionOf(t.Definition), TimeFilters: streaming.OnArrival,
 	})
-	frozen := func(v *streaming.View) bool { return v.TimeFilters != "" }
-	return err != nil || slices.ContainsFunc(stored.Views, frozen), nil // in doubt, it needs consent
+	if err != nil || slices.ContainsFunc(stored.Views, func(v *streaming.View) bool { return v.TimeFilters != "" }) {
+		return streaming.OnArrival, nil // in doubt, it needs consent
+	}
+	return "", nil
 }
 
-// KeepingFrozenFilters plans the job again, with the lake, if it would make a view with a frozen filter follow the
-// clock. Then it does so only with consent.
-func (j *Job) KeepingFrozenFilters(ctx context.Context, lake Lake) (*Job, error) {
-	if !j.FollowsClock() || j.Generation > 0 || j.Replay != nil { // the job manager has made those plans itself
+// KeepingFrozenFilters plans a job that follows the clock again, with the lake, if one of its views has a frozen filter
+// or the cluster has older nodes. Then it follows the clock only with consent, or if it has no other plan.
+func (j *Job) KeepingFrozenFilters(ctx context.Context, lake Lake, olderNodes bool) (*Job, error) {
+	if j.Generation > 0 || j.Replay != nil { // the job manager has made those plans itself
 		return j, nil
 	}
 	tables := TablesOf(ctx, j.connectors.LakeStores(), lake)
 	o := Options{Connectors: j.connectors, Existing: tables, Library: j.Used.Library()}
-	for _, out := range outputsOf(j.plan) {
-		if !out.view || !followsClock(only(j.plan, out.Node)) {
-			continue
-		}
-		switch frozen, err := isFrozen(out.table, o); {
+	for _, view := range j.ClockedViews() {
+		switch mode, err := existingTimeFilters(view, o); {
 		case err != nil:
 			return nil, err
-		case frozen:
-			return j.planAgain(ctx, j.Params, lake)
+		case mode == streaming.OnArrival || olderNodes:
+			return j.planAgain(ctx, j.Params, lake, olderNodes)
 		}
 	}
 	return j, nil
@@ -103,35 +171,43 @@ func MayHaveFrozenViews(g *dataflow.Graph) bool {
 // FrozenViews returns the materialized views of the stored plan that keep a frozen filter for want of consent.
 func (j *Job) FrozenViews() (views []string) {
 	var candidates []output
-	onArrival := map[*plan.Node]bool{} // by the definition of a streaming table
+	streamingTables := map[string]*plan.Node{} // by their statements
 	for _, o := range outputsOf(j.plan) {
 		op, _ := o.Op.(plan.Materialize)
-		switch {
-		case o.staged || !mayBeFrozen(op.Definition):
-		case endsWithStreamingTable(op.Definition):
-			for _, n := range only(j.plan, o.Node).Nodes {
-				onArrival[n] = true
-			}
-		default:
+		if o.staged || !mayBeFrozen(op.Definition) {
+			continue
+		}
+		if statement := streamingTableOf(op.Definition); statement != "" {
+			streamingTables[statement] = o.Node
+		} else {
 			candidates = append(candidates, o)
 		}
 	}
-	uses := optimize.NewClockUses(func(n *plan.Node) bool { return onArrival[n] })
 	for _, o := range candidates {
-		if uses.Filters(o.Node) != nil {
+		var read []*plan.Node // the filters of a streaming table are meant to test each row once
+		for statement, n := range streamingTables {
+			if strings.Contains(o.Op.(plan.Materialize).Definition, statement) {
+				read = append(read, only(j.plan, n).Nodes...)
+			}
+		}
+		if optimize.NewClockUses(func(n *plan.Node) bool { return slices.Contains(read, n) }).Filters(o.Node) != nil {
 			views = append(views, o.table)
 		}
 	}
 	return views
 }
 
-func endsWithStreamingTable(definition string) (is bool) {
+// streamingTableOf returns the last statement of a definition from STREAMING TABLE on, or "" for a materialized view.
+func streamingTableOf(definition string) (statement string) {
 	var before syntax.Token
 	for t := range syntax.Tokens(definition, syntax.Spark) {
-		if before.Is("STREAMING") && t.Is("TABLE") || before.Is("MATERIALIZED") && t.Is("VIEW") {
-			is = t.Is("TABLE")
+		switch {
+		case before.Is("STREAMING") && t.Is("TABLE"):
+			statement = definition[before.From:]
+		case before.Is("MATERIALIZED") && t.Is("VIEW"):
+			statement = ""
 		}
 		before = t
 	}
-	return is
+	return statement
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -78,12 +79,54 @@ func TestFrozenFiltersNeedConsent(t *testing.T) {
 			}
 		}
 	}
-	cyclic := viewOfVisits + "SELECT id FROM t WHERE hour(ts) = hour(now())"
-	if _, err := tryCompile(t, cyclic); err == nil || beside(t, compileSpark(t, cyclic, released), cyclic).FollowsClock() {
-		t.Error("a filter that cannot follow the clock must be refused, unless its view exists")
+	tested := visits + "CREATE STREAMING TABLE s AS " + recentVisits + "CREATE MATERIALIZED VIEW v AS SELECT id FROM s"
+	if got := compile(t, tested).FrozenViews(); got != nil {
+		t.Errorf("the filter of a streaming table freezes %v", got)
 	}
 	unfiltered := compileSpark(t, viewOfVisits+"SELECT id, now() AS loaded FROM t", released)
 	if !beside(t, unfiltered, viewOfVisits+recentVisits).FollowsClock() {
 		t.Error("the first filter of an existing view is frozen")
+	}
+}
+
+// What earlier releases ran is refused only if the file or its existing view asks for the clock.
+func TestFiltersThatCannotFollowTheClock(t *testing.T) {
+	following := compile(t, viewOfVisits+recentVisits).Compiled.Views[0].Definition
+	o := Options{Connectors: registry.WithoutMySQLDrivers(nil), Tables: fakeLake{}}
+	o.Existing = fakeLake{"v": {View: true, Definition: following}}
+	for text, cure := range map[string]string{
+		"SELECT id FROM t WHERE hour(ts) = hour(now());":                      "compare whole times",
+		recentVisits + "CREATE STREAMING TABLE s AS SELECT id FROM STREAM v;": "remove STREAM",
+		recentVisits + tables + "INSERT INTO copies SELECT id FROM v;":        "PRIMARY KEY",
+	} {
+		text = viewOfVisits + text
+		j := compile(t, text)
+		if got := fmt.Sprint(j.Warnings()); j.FollowsClock() || !strings.Contains(got, cure) || j.FrozenViews() == nil {
+			t.Errorf("%s\nfollows the clock: %v, warnings: %s", text, j.FollowsClock(), got)
+		}
+		_, named := tryCompile(t, text+"SET 'sql.time-filters' = 'continuous';")
+		_, exists := Compile(t.Context(), "shop.sql", []byte(text), o)
+		if !strings.Contains(fmt.Sprint(named), cure) || !strings.Contains(fmt.Sprint(exists), cure) {
+			t.Errorf("%s\nwith the setting: %v\nwith an existing view: %v", text, named, exists)
+		}
+	}
+}
+
+func TestOlderNodesFreezeFilters(t *testing.T) {
+	for setting, follows := range map[string]bool{"": false, "SET 'sql.time-filters' = 'continuous';": true} {
+		j, err := compile(t, setting+viewOfVisits+recentVisits).KeepingFrozenFilters(t.Context(), nil, true)
+		if err != nil || j.FollowsClock() != follows {
+			t.Errorf("with %q it should follow the clock: %v (%v)", setting, follows, err)
+		}
+	}
+}
+
+func TestWarnsOfAClockThatWillStop(t *testing.T) {
+	const text = viewOfVisits + recentVisits
+	bounded := strings.Replace(text, "'topic'", "'scan.bounded.mode' = 'latest-offset', 'topic'", 1)
+	for text, want := range map[string]bool{text: false, bounded: true} {
+		if got := fmt.Sprint(compile(t, text).Warnings()); strings.Contains(got, StoppedClockNote("v")) != want {
+			t.Errorf("%s\nhas the warnings %s", text, got)
+		}
 	}
 }

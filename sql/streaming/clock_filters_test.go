@@ -171,6 +171,23 @@ func TestTimeFiltersFreeTheirState(t *testing.T) {
 	expect(1, false)
 }
 
+// The operators after a time filter free the rows that have left too.
+func TestTimeFiltersFreeTheStateOfTheirReaders(t *testing.T) {
+	q := startWithClock(t, `SELECT k, count(DISTINCT b.ts) AS n, max(datediff(now(), a.ts)) AS age
+		FROM a JOIN b USING (k) WHERE a.ts > CUTOFF AND b.ts > CUTOFF GROUP BY k`)
+	q.push("a", "1,2026-01-01", "2,2026-01-01")
+	q.push("b", "1,2026-01-01", "3,2026-01-01")
+	for _, keeps := range []bool{true, false} {
+		q.Rescale(3)
+		for _, n := range q.plan.Nodes {
+			if n.State().Keeps != "" && q.State(n.Name) > 0 != keeps {
+				t.Errorf("at %v, %s has %d of state", q.Now(), n.Name, q.State(n.Name))
+			}
+		}
+		q.Wait(48 * time.Hour)
+	}
+}
+
 // A retraction has the time of its row, even if it comes first.
 func TestNowOverChangingRows(t *testing.T) {
 	q := startWithClock(t, "SELECT k, hour(now()) AS h FROM a")
