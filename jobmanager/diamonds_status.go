@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -31,7 +32,7 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 			continue
 		}
 		cause, holds := s.causeOfWait(j, input, w)
-		text := fmt.Sprintf("waits for the view %s, whose job %q %s", w.Sink, input.Pipeline, cause)
+		text := fmt.Sprintf("waits for the view %s, whose job %q %s", w.Table, input.Pipeline, cause)
 		source := dataflow.OperatorID(w.Source)
 		switch i := slices.IndexFunc(out.held, func(c Condition) bool { return c.Operator == source }); {
 		case !holds:
@@ -48,13 +49,23 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 	}
 	for _, in := range status.Final {
 		out.notes = append(out.notes, fmt.Sprintf("%s may be older than the job's other inputs, because the job of the "+
-			"view %s was cancelled or drained: run that job with --fresh", in.Source, in.Sink))
+			"view %s was cancelled or drained: run that job with --fresh", in.Source, in.Table))
 	}
-	for _, sink := range status.Uncovered {
+	for _, view := range status.Uncovered {
 		out.notes = append(out.notes, fmt.Sprintf("the view %s may mix versions of its inputs, because their jobs read "+
-			"each other's views: move the views of that cycle into one job, or each into its own", sink))
+			"each other's views: move the views of that cycle into one job, or each into its own", view))
 	}
 	return out
+}
+
+const (
+	inputStopped  = "is not running: run that job"
+	inputOnDemand = "checkpoints only on demand: run weir checkpoint "
+)
+
+// AwaitsUser reports whether a condition says that a source waits for a job which only a user can advance.
+func AwaitsUser(c Condition) bool {
+	return c.Kind == Blocked && (strings.Contains(c.Text, inputStopped) || strings.Contains(c.Text, inputOnDemand))
 }
 
 // causeOfWait says why an input has not finished a round, and whether that holds its reader up for long.
@@ -64,13 +75,13 @@ func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause st
 	case isFinal(input):
 		return "has ended, and whose table the job manager has yet to read", long
 	case input.Phase.Terminal(), input.Phase == fsm.Suspended:
-		return "is not running: run that job", true
+		return inputStopped, true
 	case input.Phase == fsm.Created:
 		return "is queued", long
 	case input.Phase != fsm.Running:
 		return "is " + string(input.Phase), long || input.Phase == fsm.Restarting && !input.Planned
 	case onDemand(input):
-		return "checkpoints only on demand: run weir checkpoint " + string(input.Pipeline), !onDemand(reader)
+		return inputOnDemand + string(input.Pipeline), !onDemand(reader)
 	case !w.Published:
 		return "is still building it", long
 	}

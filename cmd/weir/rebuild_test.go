@@ -313,3 +313,26 @@ func TestPlanKeepsTheLastParameters(t *testing.T) {
 		r.says("rebuilt", "plan", file, "--against", "v", "--forget", "topic")
 	}
 }
+
+// The command waits until the view of a diamond is replaced, but not for a job that is stopped.
+func TestRebuildInADiamond(t *testing.T) {
+	testenv.Part(t, "readers")
+	t.Parallel()
+	r := newRebuildRig(t)
+	const (
+		sums = "CREATE MATERIALIZED VIEW sums AS SELECT k, sum(n) AS n FROM base GROUP BY k;"
+		pair = "CREATE MATERIALIZED VIEW pair AS SELECT %d * n AS n FROM base UNION ALL SELECT n FROM sums;"
+	)
+	r.run("base.yaml", copyFlow("base", "n", "sink: {delta: {table: base, commit_interval: 50ms}}"), "base", 20)
+	r.run("sums.sql", sums, "sums", 20)
+	r.run("pair.sql", fmt.Sprintf(pair, 1), "pair", 40)
+	r.says("", "upgrade", "pair", r.write("pair.sql", fmt.Sprintf(pair, 2)))
+	r.is("pair", 25, 60)
+
+	r.says("", "stop", "sums")
+	r.add(10)
+	r.holds("base", 30)
+	r.refuses(`sums, whose job "sums" is not running`, "upgrade", "pair", r.write("pair.sql", fmt.Sprintf(pair, 3)))
+	r.is("pair", 25, 60)
+	r.run("sums.sql", sums, "pair", 120)
+}

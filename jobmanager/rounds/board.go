@@ -89,7 +89,7 @@ func (b *Board) SetJobs(jobs []Job) {
 	}
 	units, uncovered := findUnits(jobs)
 	for _, n := range uncovered {
-		b.jobs[n.job].uncovered = append(b.jobs[n.job].uncovered, n.view.Sink)
+		b.jobs[n.job].uncovered = append(b.jobs[n.job].uncovered, n.view.Table)
 	}
 	for _, g := range groupsOf(units) {
 		shape := g.shape()

@@ -10,14 +10,14 @@ import (
 type Status struct {
 	Waits     []Input  // that owe the newest round, unless they run and only wait for others
 	Final     []Input  // that no longer follow the shared tables
-	Uncovered []string // the job's sinks whose diamonds are left out, because jobs read each other
+	Uncovered []string // the job's views whose diamonds are left out, because jobs read each other
 }
 
 // An Input is a view upstream of a source.
 type Input struct {
 	Source    string
 	Job       dataflow.JobID
-	Sink      string
+	Table     string
 	Published bool // its job has a result for it
 }
 
@@ -51,7 +51,7 @@ func (u *unit) inputFrom(f *unit) Input {
 	}
 	in := Input{Source: u.sources[slices.IndexFunc(u.sources, reads)].name, Job: f.job}
 	for _, v := range f.outputs {
-		in.Sink = v.Sink
+		in.Table = v.Table
 		if _, in.Published = f.state.results[v.Sink]; !in.Published {
 			break
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/rebuild/drive"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -75,6 +76,7 @@ func newestEpoch(j *jobmanager.Info) (last dataflow.Epoch) {
 // awaitJob reads a job that rebuilds views again and again, until done reports true.
 func awaitJob(ctx context.Context, c *client.Conn, j *jobmanager.Info, done func() bool) (err error) {
 	epoch, restarts := newestEpoch(j), j.Restarts
+	var inputs drive.InputWatch
 	for id, said := string(j.ID), j.Reason; !done(); said = j.Reason {
 		if newest := newestEpoch(j); newest != epoch || j.Restarts < restarts {
 			epoch, restarts = newest, j.Restarts
@@ -84,6 +86,9 @@ func awaitJob(ctx context.Context, c *client.Conn, j *jobmanager.Info, done func
 		}
 		if j.Phase.Terminal() {
 			return fmt.Errorf("%s is %s before it has replaced its views, and weir run continues from its last checkpoint: %s", id, j.Phase, j.Reason)
+		}
+		if err := inputs.Check(j); err != nil {
+			return err
 		}
 		if err := clock.Sleep(ctx, clock.Wall(), 100*time.Millisecond); err != nil {
 			return err

@@ -24,13 +24,18 @@ type checkpoint struct {
 	ended         bool   // no row follows
 	progress      progress.Report
 
-	inputs   []stored.Input
-	caughtUp bool // all sources have
-	partial  bool // some source is
+	inputs    []stored.Input
+	caughtUp  bool // all sources have
+	partial   bool // some source is within a version of its table
+	unaligned bool // some source of a diamond has a whole version, but not that of a round
 }
 
 func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*checkpoint, error) {
 	cp := &checkpoint{epoch: epoch, ended: true, caughtUp: true}
+	var err error
+	if cp.progress, err = delta.ReadProgress(t.env, epoch, handles); err != nil {
+		return nil, err
+	}
 	before := map[int]uint64{} // by subtask
 	reported := map[dataflow.OperatorID][]spi.Progress{}
 	for _, h := range handles { // ordered by epoch
@@ -55,7 +60,9 @@ func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitH
 			return nil, stop("the input positions of checkpoint %d are damaged: %w", h.Epoch, err)
 		}
 		if reported[p.Operator] = append(reported[p.Operator], p); p.Operator != t.env.Operator {
-			cp.caughtUp, cp.partial = cp.caughtUp && p.CaughtUp, cp.partial || p.Partial
+			_, whole := cp.progress.Inputs[string(p.Operator)]
+			cp.caughtUp = cp.caughtUp && p.CaughtUp
+			cp.partial, cp.unaligned = cp.partial || p.Partial && !whole, cp.unaligned || p.Partial && whole
 			continue
 		}
 		if _, ok := before[h.Subtask]; !ok {
@@ -72,9 +79,7 @@ func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitH
 	for _, name := range slices.Sorted(maps.Keys(reported)) {
 		cp.inputs = append(cp.inputs, t.input(string(name), reported[name]))
 	}
-	var err error
-	cp.progress, err = delta.ReadProgress(t.env, epoch, handles)
-	return cp, err
+	return cp, nil
 }
 
 // input joins what the subtasks of a source report.

@@ -163,10 +163,11 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 	return c.staging, err
 }
 
-// ready reports whether a staged build is to be published.
+// ready reports whether a staged build is to be published. One that was built beside the old view has caught up and
+// reached a round before that was removed.
 func (c *committer) ready(cp *checkpoint) bool {
 	first := c.main == nil || c.main.record.Build == "" && c.main.snap.NumFiles() == 0
-	return !c.Staged && !cp.partial && (first || cp.caughtUp || c.staging.record.Staged)
+	return !c.Staged && !cp.partial && (c.staging.record.Staged || !cp.unaligned && (first || cp.caughtUp))
 }
 
 // hasCheckpoint reports whether the log has a checkpoint already. It refuses one that does not follow the log.

@@ -69,6 +69,7 @@ type rebuildWatch struct {
 	published bool           // the job was seen without a staged sink
 	newest    dataflow.Epoch // until then, the newest checkpoint
 	restarts  int            // of the job when that was first seen
+	inputs    InputWatch
 }
 
 func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
@@ -90,5 +91,5 @@ func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
 		return false, errors.New(string(j.ID) + " keeps failing, and its old tables stay until it runs: " + firstLine(j.Reason))
 	}
 	w.published = !w.ends && !stagesViews && !delta.Replaces(&j.Plan.Graph)
-	return false, nil
+	return false, w.inputs.Check(j)
 }
