@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,24 @@ import (
 const csvObjects = "csv_objects"
 
 var errNoHeader = errors.New("the file has no header yet")
+
+// quotingOf returns the syntax for the options quote and escape, which may be empty.
+func quotingOf(quote, escape string) (textfile.Syntax, error) {
+	if quote == "" && escape == "" {
+		return textfile.Syntax{}, nil
+	}
+	d, err := textfile.NewDialect(",", cmp.Or(quote, `"`), escape)
+	return textfile.Syntax{Quote: d.Quote, Escape: d.Escape}, err
+}
+
+// csvRules returns the rules of flows with the option null_value.
+func (r *reader) csvRules() csvcodec.Rules {
+	rules := csvcodec.FlowRules()
+	if r.cellRules.null != "" {
+		rules.Nulls = append(rules.Nulls, r.cellRules.null)
+	}
+	return rules
+}
 
 // cellReader returns the reader of the records in a CSV file, or nil for another format.
 func (v *visit) cellReader(form *textfile.Form) (cellReader, error) {
@@ -58,7 +77,7 @@ type csvColumns struct {
 
 // readColumns prepares the reader for the columns of a SQL table, or else for the declared ones.
 func (r *reader) readColumns(d spec.Decoding, declared string) error {
-	c := &csvColumns{schema: column.NewSchema(d.Fields...), format: d.CSV, rules: csvcodec.FlowRules(), count: r.env.Count}
+	c := &csvColumns{schema: column.NewSchema(d.Fields...), format: d.CSV, rules: r.csvRules(), count: r.env.Count}
 	r.columns, c.rules.Zone, c.rules.Base64 = c, sqlformat.Zone(d.Zone), true
 	if d.CSV != nil {
 		r.form = sqlformat.CSVOptions(d.CSV, r.form)

@@ -42,7 +42,7 @@ func (s Source) Infer(ctx context.Context, format string, options map[string]str
 	if err != nil {
 		return out, err
 	}
-	r := &reader{named: o.Named(), mayBeEmpty: true}
+	r := &reader{named: o.Named(), mayBeEmpty: true, cellRules: cellRules{null: o.Text("null_value")}}
 	if r.form, err = formOptions(o); err != nil {
 		return out, err
 	}
@@ -200,7 +200,7 @@ func (r *reader) sampleText(ctx context.Context, text *textfile.Text, to *infer.
 		for i := range cmp.Or(len(csvcodec.WithoutPadding(scan.Form.Header)), scan.Form.Width) {
 			schema.Fields = append(schema.Fields, column.Col(cellName(scan.Form, i), column.Of(column.KindString)))
 		}
-		cells, decoder := column.NewBatch(schema), csvcodec.NewDecoder(scan.Form, csvcodec.FlowRules(), schema, nil)
+		cells, decoder := column.NewBatch(schema), csvcodec.NewDecoder(scan.Form, r.csvRules(), schema, nil)
 		read = func(record []byte) error { return decoder.Read(record, cells) }
 		defer to.AddCells(cells, scan.Form.Style)
 	}

@@ -35,6 +35,8 @@ func TestInfer(t *testing.T) {
 	for _, c := range []struct{ path, format, header, want string }{
 		{"json/**", "", "true", "json struct<more:string,n:double,s:struct<a:array<boolean>>,day:date>"},
 		{"json/day=2026-03-02/**", "", "true", "json struct<more:string,n:double>"},
+		{"json/day=*2/**", "", "true", "json struct<more:string,n:double,day:date>"},
+		{"a.av*/**", "", "true", "avro struct<id:long>"},
 		{"csv/**", "", "true", "csv struct<_c0:long,zip:string,Order Date:date>"},
 		{"bare/**", "csv", "false", "csv struct<_c0:long,_c1:string>"},
 		{"*.parquet", "", "true", "parquet struct<id:long>"},
@@ -111,6 +113,20 @@ func TestRescuedJSON(t *testing.T) {
 		if wantStamp(t, records[i].Headers, len(text)); string(records[i].Value) != c[1] {
 			t.Errorf("got %s, want %s", records[i].Value, c[1])
 		}
+	}
+}
+
+func TestQuotesNullsAndSkippedLines(t *testing.T) {
+	const text = "n,s\n0,a preamble\nn,s\nnone,'a,\\'b\n'\n2,none\n"
+	values := spec.Values{
+		"format": {"csv"}, "header": {"true"}, "quote": {"'"}, "escape": {`\`}, "null_value": {"none"}, "skip_lines": {"2"},
+	}
+	got := ""
+	for _, row := range readRescuing[record.Row](t, text, column.Of(column.KindString), values) {
+		got += row.String()
+	}
+	if want := `{"n": null, "s": "a,'b\n", "rest": null}{"n": 2, "s": null, "rest": null}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

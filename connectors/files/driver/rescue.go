@@ -18,8 +18,8 @@ import (
 
 const rescuedOption = "rescued_column"
 
-func checkRescued(in *spec.Input) {
-	name, format := in.Values.Text(rescuedOption), in.Values.Text("format")
+func checkRescued(in *spec.Input, format string) {
+	name := in.Values.Text(rescuedOption)
 	switch i := column.FieldIndex(in.Fields, name); {
 	case name == "":
 	case format != "" && format != "json" && format != "csv":

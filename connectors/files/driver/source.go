@@ -92,6 +92,10 @@ func formOptions(o option.Set) (f textfile.Options, err error) {
 	if err := f.SetStyle(o.Text("decimal"), o.Text("dates")); err != nil {
 		return f, fmt.Errorf("%s: %w", sourceWho, err)
 	}
+	if f.Syntax, err = quotingOf(o.Text("quote"), o.Text("escape")); err != nil {
+		return f, fmt.Errorf("%s: %w", sourceWho, err)
+	}
+	f.SkipLines = int(o.Whole("skip_lines"))
 	f.Only, f.Sheet = o.Text("extra_columns") == "refuse", o.Text("sheet")
 	switch o.Text("header") {
 	case "true":

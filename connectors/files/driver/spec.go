@@ -82,6 +82,9 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "repeat", Type: spec.Duration, Doc: "In place of `watch`: how often to read all files again from their start."},
 	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "text", "csv", "excel", "xml", "parquet", avroFormat, jsonArray}, Default: "json", Doc: "The format of the files."},
 	{Name: "separator", Doc: "For `csv`: the field separator, if it is not to be detected."},
+	{Name: "quote", Doc: "For `csv`: the character that quotes a value, in place of the double quote."},
+	{Name: "escape", Doc: "For `csv`: a character, such as a backslash, that escapes a quote within quotes."},
+	{Name: "skip_lines", Type: spec.Integer, Doc: "For `csv`: the number of lines to skip at the start of each file."},
 	{Name: "decimal", Type: spec.Choice, Choices: []string{".", ","}, Doc: "For `csv`: `\".\"` for 1,234.5 or `\",\"` for 1.234,5, if it is not to be detected."},
 	{Name: "dates", Type: spec.Choice, Choices: []string{"day-first", "month-first"}, Doc: "For `csv`: what 03/04/2026 means, if it is not to be detected."},
 	{Name: "header", Type: spec.Boolean, Doc: "For `csv`: whether files name their columns, if it is not to be detected."},
@@ -91,7 +94,7 @@ var sourceOptions = slices.Concat([]spec.Option{
 	{Name: "infer_types", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: reads values such as `7`, `2.5` and `true` as numbers and booleans."},
 	{Name: "trim", Type: spec.Boolean, Default: "false", Doc: "For `csv` without `fields`: removes the white space around names and values."},
 	{Name: "header_names", Type: spec.List, Doc: "For `csv` without `fields`: the names of the columns in their order, in place of those in the header."},
-	{Name: "null_value", Doc: "For `csv` without `fields`: a text that means null, as an empty value does."},
+	{Name: "null_value", Doc: "For `csv`: a text that means null, as an empty value does."},
 	{Name: "encoding", Doc: "The character encoding, such as `windows-1252`, if it is not to be detected."},
 	{Name: "sheet", Doc: "For `excel`: the sheet to read, if several have data."},
 	{Name: "element", Doc: "For `xml`, where it is required: the element that forms one record."},
@@ -128,7 +131,7 @@ func declareSource(in *spec.Input) {
 			in.Fail("format", "XML files need element, the name of the element that is a record")
 		}
 	}
-	for _, name := range []string{"header", "extra_columns"} {
+	for _, name := range []string{"header", "extra_columns", "quote", "escape", "skip_lines", "null_value"} {
 		if v.Has(name) && in.Tabular == "" {
 			in.Fail(name, "%s belongs to format: csv or excel", name)
 		}
@@ -139,7 +142,7 @@ func declareSource(in *spec.Input) {
 			in.Fail("as", "a whole file has no format: leave format out")
 		}
 	}
-	for _, name := range []string{"infer_types", "trim", "header_names", "null_value"} {
+	for _, name := range []string{"infer_types", "trim", "header_names"} {
 		if v.Has(name) && in.Options["content"] != csvObjects {
 			in.Fail(name, "%s belongs to format: csv without fields", name)
 		}
@@ -149,7 +152,7 @@ func declareSource(in *spec.Input) {
 	} else if v.Has("reader_schema") {
 		in.Check("reader_schema", avro.Check(v.Text("reader_schema")))
 	}
-	checkRescued(in)
+	checkRescued(in, v.Text("format"))
 	declareStamps(in)
 	in.Check("repeat", checkRepeat(in.Options))
 	if (v.Text("move_to") != "") != (v.Text("after") == afterMove) {
@@ -163,6 +166,8 @@ func declareSource(in *spec.Input) {
 	}
 	_, err := textfile.ParseSeparator(in.Options["separator"])
 	in.Check("separator", err)
+	_, err = quotingOf(v.Text("quote"), v.Text("escape"))
+	in.Check("", err)
 }
 
 func adaptForPreview(options map[string]string, _ int) error {
