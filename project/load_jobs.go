@@ -83,6 +83,7 @@ func compareBools(a, b bool) int {
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
 	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
 		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler, AppendReader: l.appendReaders.of,
+		Peers: l.peersOf(j),
 	}.In(l.functions))
 	if err != nil {
 		return err

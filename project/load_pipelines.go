@@ -67,6 +67,13 @@ func (l *loader) viewsOf(j *Job) (all []api.Dataset) {
 	return all
 }
 
+func (p *pipelines) peersOf(j *Job) []string {
+	if f := p.linked[j.Path]; f != nil {
+		return f.Peers
+	}
+	return nil
+}
+
 // awaited returns the table that a job waits for, of those that it has missed. The compiler asks for both live.t and t,
 // and a pipeline means the second.
 func (l *loader) awaited(missing []api.Dataset) api.Dataset {

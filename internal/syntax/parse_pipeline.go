@@ -37,17 +37,22 @@ func ParsePipeline(text string, value Substitution) *Pipeline {
 	return out
 }
 
-// splitCells adds a semicolon for each cell separator.
+// splitCells adds a semicolon for each cell separator that follows none. In a text that ParseScript reads, a separator
+// stays a comment.
 func (out *Pipeline) splitCells(text string, written []Token) (toks []Token) {
 	comments := cellComment.FindAllStringIndex(text, -1)
+	if comments == nil {
+		return written
+	}
+	_, mistakes := parseStatements(text, Spark, written, nil)
 	for _, t := range written {
 		for ; len(comments) > 0 && comments[0][0] < t.To; comments = comments[1:] {
 			switch at := (Span{comments[0][0], comments[0][1]}); {
 			case at.From > t.From: // within a string
-			case strings.HasPrefix(at.Of(text), CellSeparator):
-				toks, out.Extended = append(toks, Token{at, SymbolToken, ";"}), true
-			default:
+			case !strings.HasPrefix(at.Of(text), CellSeparator):
 				out.note(at.From, "this cell is skipped, because a pipeline runs no magic commands")
+			case mistakes != nil && toks != nil && !toks[len(toks)-1].Is(";"):
+				toks, out.Extended = append(toks, Token{at, SymbolToken, ";"}), true
 			}
 		}
 		toks = append(toks, t)

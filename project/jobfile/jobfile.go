@@ -116,6 +116,7 @@ type Options struct {
 	Params    map[string]string // may have more than the file has
 	Tables    streaming.Lake    // that an SQL job reads without declaring them
 	Existing  streaming.Lake    // as sqljob.Options has it
+	Peers     []string          // likewise
 	Functions *udf.Library      // of the project; may be nil
 	Language  schedule.Language // of the project
 
@@ -145,7 +146,7 @@ func Compile(ctx context.Context, connectors *spec.Registry, path string, text [
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
-			AppendReader: o.AppendReader,
+			AppendReader: o.AppendReader, Peers: o.Peers,
 		}))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))

@@ -37,6 +37,7 @@ type Options struct {
 	Library  *udf.Library      // the functions of the project; may be nil
 	// Files infers the columns of read_files. It is nil if the author of the text may not read files here.
 	Files streaming.FileSampler
+	Peers []string // as streaming.Options has them
 	// AppendReader returns a file that needs the rows of a view to be only added, or "". It may be nil.
 	AppendReader func(view string) string
 
@@ -153,10 +154,14 @@ const longestOpening = 64
 
 // KindOf tells jobs from batch scripts by their words, so that it also works for a text with mistakes.
 func KindOf(text []byte) Kind {
+	sql := strings.TrimPrefix(string(text), "\ufeff")
+	return max(kindOf(sql), kindOf(strings.ReplaceAll(sql, "\n"+syntax.CellSeparator, "\n;--")))
+}
+
+func kindOf(sql string) Kind {
 	var streams, inserts, explains bool
 	var opening string // the first words of the statement
 	before, first := syntax.Token{}, syntax.Token{}
-	sql := strings.ReplaceAll(strings.TrimPrefix(string(text), "\ufeff"), "\n"+syntax.CellSeparator, "\n;--")
 	for t := range syntax.Tokens(sql, syntax.Flink) {
 		if before.Is(";") || before == (syntax.Token{}) {
 			first, opening = t, ""

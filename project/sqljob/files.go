@@ -4,7 +4,6 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -29,9 +28,9 @@ func SampleFiles(ctx context.Context, connectors *spec.Registry, dir string) str
 		if !filepath.IsAbs(f.Path) && !strings.Contains(f.Path, "://") {
 			f.Path = filepath.Join(dir, f.Path)
 		}
-		found, err := driver.Source{Stores: connectors.LakeStores()}.Infer(ctx, f.Format, map[string]string{
-			"path": f.Path, "header": strconv.FormatBool(f.Header), "separator": f.Separator, "encoding": f.Encoding,
-		})
+		options := f.Options()
+		options["path"] = f.Path
+		found, err := driver.Source{Stores: connectors.LakeStores()}.Infer(ctx, f.Format, options)
 		return streaming.FileSample(found), err
 	}
 	known := map[pipeline.Files]func() (streaming.FileSample, error){}

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
@@ -25,6 +25,8 @@ type Schemas struct {
 	Infer func(Files) (Sample, error)
 	// Definition returns the stored definition of a view, or "" if the view does not exist.
 	Definition func(view string) (string, error)
+	// Peers are views of other jobs, whose definitions count after those of the file's own views.
+	Peers []string
 }
 
 const metadataColumn = "_metadata"
@@ -39,7 +41,7 @@ const metadataColumns = `_metadata_path STRING METADATA FROM 'file', _metadata_s
 const partitionColumn = `%s AS CAST(nullif(nullif(
 	url_decode(replace(regexp_extract(_metadata_path, %s, 1), '+', '%%2B')), ''), '__HIVE_DEFAULT_PARTITION__') AS %s)`
 
-// A declarer is one call of DeclareFiles.
+// A declarer is one call of DeclareSources.
 type declarer struct {
 	*Script
 	Schemas
@@ -48,13 +50,21 @@ type declarer struct {
 	out   []syntax.Statement
 }
 
-// DeclareFiles returns statements with a declared table in place of each read_files, cloud_files and format.`path`.
-// One that has an error stays.
+// IsSource reports whether a node is an item of FROM that reads files, a topic or a Delta table by its location.
+func IsSource(n syntax.Node) bool { return readsFiles(n) || readsKafka(n) || readsDelta(n) }
+
+func readsDelta(n syntax.Node) bool {
+	t, ok := n.(*syntax.TableName)
+	return ok && len(t.Name) == 2 && key(t.Name[:1]) == "delta" && strings.ContainsAny(t.Name[1].Name, "/{")
+}
+
+// DeclareSources returns statements with a table in place of each node for which IsSource is true. One that has an
+// error stays.
 //
 //	CREATE STREAMING TABLE t AS SELECT * FROM STREAM read_files('in') f
 //	=> CREATE TABLE t_files (..) WITH ('connector' = ..);
 //	   CREATE STREAMING TABLE t AS SELECT * FROM (SELECT * EXCEPT (_metadata, ..) FROM STREAM t_files) f
-func (s *Script) DeclareFiles(statements []syntax.Statement, schemas Schemas) []syntax.Statement {
+func (s *Script) DeclareSources(statements []syntax.Statement, schemas Schemas) []syntax.Statement {
 	d := &declarer{Script: s, Schemas: schemas, taken: map[string]bool{}}
 	for _, statement := range statements {
 		d.taken[key(defined(statement))] = true
@@ -87,11 +97,23 @@ func (d *declarer) rewrite(statement syntax.Statement) syntax.Statement {
 			}
 		case *syntax.Select:
 			showMetadata(n, queries)
+		case *syntax.AutoCDC:
+			if showMetadata(n, queries) {
+				n.Columns = exceptMetadata(n)
+			}
+		case *syntax.TableName: // the lake finds a table by its path too, and batch SQL knows the prefix
+			if readsDelta(n) && !isScheduled(statement) && d.errorIn(n) == nil {
+				n.Name = syntax.Name{{Span: n.Name[1].Span, Name: mounted(n.Name[1].Name), Quoted: true}}
+			}
+		case *syntax.TableFunc:
+			if readsKafka(n) {
+				return d.declareTopic(n, d.tableName(statement, "kafka"))
+			}
 		}
 		if !readsFiles(n) {
 			return n
 		}
-		name := d.tableName(statement)
+		name := d.tableName(statement, "files")
 		if err := d.declare(name, n, statement); err != nil {
 			d.Errors = append(d.Errors, err)
 			return n
@@ -122,8 +144,20 @@ func aliasOf(files syntax.Node) syntax.Alias {
 	return files.(*syntax.TableFunc).Alias
 }
 
-// showMetadata lets a SELECT name the column _metadata of the files in its FROM, but keeps it out of its stars.
-func showMetadata(s *syntax.Select, queries map[syntax.Table]*syntax.Select) {
+// exceptMetadata returns the columns that AUTO CDC stores. Only a list can have _metadata.
+func exceptMetadata(x *syntax.AutoCDC) *syntax.ColumnSet {
+	set := cmp.Or(x.Columns, &syntax.ColumnSet{Span: x.Span, Except: true})
+	if set.Except && !slices.ContainsFunc(set.Columns, isMetadata) {
+		set.Columns = append(slices.Clip(set.Columns), syntax.Ident{Span: x.Span, Name: metadataColumn})
+	}
+	return set
+}
+
+func isMetadata(name syntax.Ident) bool { return strings.EqualFold(name.Name, metadataColumn) }
+
+// showMetadata lets a SELECT or AUTO CDC name the column _metadata of the files in its FROM, but keeps it out of its
+// stars. It reports whether the column is named.
+func showMetadata(s syntax.Node, queries map[syntax.Table]*syntax.Select) bool {
 	var tables []*syntax.DerivedTable
 	var stars []*syntax.Star
 	var fileNames []*syntax.Call
@@ -139,7 +173,9 @@ func showMetadata(s *syntax.Select, queries map[syntax.Table]*syntax.Select) {
 		case *syntax.Star:
 			stars = append(stars, n)
 		case *syntax.Column:
-			named = named || slices.Contains(strings.Split(key(n.Name), "."), metadataColumn)
+			named = named || slices.ContainsFunc(n.Name, isMetadata)
+		case *syntax.ColumnSet:
+			named = named || slices.ContainsFunc(n.Columns, isMetadata)
 		case *syntax.Call:
 			if key(n.Name) == "input_file_name" && len(n.Args) == 0 {
 				fileNames, named = append(fileNames, n), true
@@ -150,7 +186,7 @@ func showMetadata(s *syntax.Select, queries map[syntax.Table]*syntax.Select) {
 	})
 	named = named || slices.ContainsFunc(stars, func(star *syntax.Star) bool { return key(star.Table) == metadataColumn })
 	if !named || tables == nil {
-		return
+		return false
 	}
 	for _, call := range fileNames {
 		call.Name = syntax.NewName("string")
@@ -165,17 +201,18 @@ func showMetadata(s *syntax.Select, queries map[syntax.Table]*syntax.Select) {
 			}
 		}
 	}
+	return true
 }
 
-// tableName returns a new name for files that a statement reads. It names the source and its state.
-func (d *declarer) tableName(reader syntax.Statement) string {
+// tableName returns a new name for a table that a statement reads. It names the source and its state.
+func (d *declarer) tableName(reader syntax.Statement, suffix string) string {
 	owner := defined(reader)
 	if f, ok := reader.(*syntax.CreateFlow); ok {
 		if owner = f.Name; owner == nil {
 			owner = f.Target
 		}
 	}
-	base := strings.ToLower(strings.Join(append(owner.Parts(), "files"), "_"))
+	base := strings.ToLower(strings.Join(append(owner.Parts(), suffix), "_"))
 	name := base
 	for n := 2; d.taken[name]; n++ {
 		name = fmt.Sprint(base, "_", n)
@@ -191,8 +228,8 @@ func (d *declarer) declare(name string, files syntax.Node, reader syntax.Stateme
 	if mistake != nil {
 		return mistake
 	}
-	if i := slices.IndexFunc(d.Errors, func(e *syntax.Error) bool { return e.Pos >= at.From && e.Pos < at.To }); i >= 0 {
-		return d.Errors[i] // a parameter has no value
+	if missing := d.errorIn(files); missing != nil {
+		return missing
 	}
 	table, err := d.columnsOf(c, name)
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
@@ -202,16 +239,41 @@ func (d *declarer) declare(name string, files syntax.Node, reader syntax.Stateme
 		return errorAt(at.From, Unavailable, "the columns of these files cannot be inferred: %v; "+
 			"correct the path, or name the format and the schema", err)
 	}
-	if f, ok := reader.(*syntax.CreateFlow); !ok || !f.Flow.Once {
+	if !isReadOnce(at, reader) {
 		table.Options = append(table.Options, &syntax.Option{Key: "watch", Value: c.watch})
 	}
 	table.Options = append(table.Options, &syntax.Option{Key: "path", Value: c.Path})
+	d.add(table, at)
+	return nil
+}
+
+// add puts a declaration before the current statement. Its mistakes are reported at the call that it stands for.
+func (d *declarer) add(table *syntax.DeclareTable, at syntax.Span) {
 	syntax.Relocate(table, at)
 	for _, o := range table.Options {
 		o.ValueAt = at.From
 	}
 	d.out = append(d.out, table)
+}
+
+// errorIn returns the first error within a node, such as a parameter without a value, or nil.
+func (s *Script) errorIn(n syntax.Node) *syntax.Error {
+	for _, e := range s.Errors {
+		if at := n.Pos(); e.Pos >= at.From && e.Pos < at.To {
+			return e
+		}
+	}
 	return nil
+}
+
+// isReadOnce reports whether a part of a statement is in a flow with ONCE.
+func isReadOnce(at syntax.Span, statement syntax.Statement) (once bool) {
+	syntax.Walk(statement, func(n syntax.Node) bool {
+		f, ok := n.(*syntax.Flow)
+		once = once || ok && f.Once && f.From <= at.From && at.To <= f.To
+		return !ok
+	})
+	return once
 }
 
 // columnsOf returns the declaration of a call, without the options path and watch.
@@ -237,8 +299,8 @@ func (d *declarer) columnsOf(c *fileCall, name string) (*syntax.DeclareTable, er
 // checksum identifies the options that decide the columns. It is stored, so its text never changes.
 func (c *fileCall) checksum() string {
 	location, _, _ := strings.Cut(c.Path, "?")
-	text := fmt.Sprintf("%q %t %t %t %q", []string{location, c.Format, c.Separator, c.Encoding, c.rescued},
-		c.Header, c.typed, c.partitions == nil, c.partitions)
+	text := fmt.Sprintf("%q %q %t %t %q", []string{location, c.Format, c.rescued}, c.Options(),
+		c.typed, c.partitions == nil, c.partitions)
 	for _, def := range slices.Concat(c.schema, c.hints) {
 		text += " " + syntax.Print(def, syntax.Spark)
 	}
@@ -246,7 +308,7 @@ func (c *fileCall) checksum() string {
 }
 
 func (d *declarer) storedTable(name, checksum string) (*syntax.DeclareTable, error) {
-	for _, view := range d.views {
+	for _, view := range slices.Concat(d.views, d.Peers) {
 		definition, err := d.Definition(view)
 		if err != nil {
 			return nil, err
@@ -267,17 +329,17 @@ func (d *declarer) storedTable(name, checksum string) (*syntax.DeclareTable, err
 
 // declaration returns the text of a CREATE TABLE.
 func (c *fileCall) declaration(name string, sample Sample) string {
-	options := []string{"connector", "filesystem", "format", sample.Format}
+	files := c.Files
+	files.Format = sample.Format
+	options := files.Options()
+	options["connector"], options["format"] = "filesystem", sample.Format
 	switch sample.Format {
 	case "csv": // as in flows, which match columns by the header
-		options[1] = "files"
-		options = append(options, "header", strconv.FormatBool(c.Header), "separator", c.Separator)
-		fallthrough
+		options["connector"], options["rescued_column"] = "files", c.rescued
 	case "json":
-		options = append(options, "encoding", c.Encoding, "rescued_column", c.rescued)
+		options["rescued_column"] = c.rescued
 	case "text":
-		options[3], sample.Columns = "raw", []*syntax.ColumnDef{stringColumn("value")}
-		options = append(options, "encoding", c.Encoding)
+		options["format"], sample.Columns = "raw", []*syntax.ColumnDef{stringColumn("value")}
 	}
 	var columns, pairs []string
 	defs, partitions := c.columns(sample)
@@ -289,9 +351,9 @@ func (c *fileCall) declaration(name string, sample Sample) string {
 		}
 		columns = append(columns, text)
 	}
-	for pair := range slices.Chunk(options, 2) {
-		if pair[1] != "" {
-			pairs = append(pairs, quoteString(pair[0])+" = "+quoteString(pair[1]))
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		if options[name] != "" {
+			pairs = append(pairs, quoteString(name)+" = "+quoteString(options[name]))
 		}
 	}
 	return fmt.Sprintf("CREATE TABLE %s (%s) COMMENT '%s' WITH (%s)", quoteName(name),

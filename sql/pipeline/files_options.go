@@ -1,10 +1,11 @@
 package pipeline
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,8 +18,28 @@ type Files struct {
 	Path   string // as the connector files takes it
 	Format string // empty if the names of the files are to show it
 
-	Header              bool // of CSV
-	Separator, Encoding string
+	names, encoding string
+
+	// The rest is for CSV.
+	header                                           bool
+	separator, quote, escape, null, skipLines, dates string
+}
+
+// Options returns the options of the connector files, other than the path and the format.
+func (f Files) Options() map[string]string {
+	all := map[string]string{}
+	if f.Format == "csv" || f.Format == "" {
+		all = map[string]string{
+			"header": strconv.FormatBool(f.header), "separator": f.separator, "quote": f.quote, "escape": f.escape,
+			"null_value": f.null, "skip_lines": f.skipLines, "dates": f.dates,
+		}
+	}
+	if f.Format != "parquet" && f.Format != "avro" {
+		all["encoding"] = f.encoding
+	}
+	all["names"] = f.names
+	maps.DeleteFunc(all, func(_, value string) bool { return value == "" })
+	return all
 }
 
 // A fileCall is read_files(..), cloud_files(..) or format.`path` with its options read.
@@ -90,7 +111,8 @@ func arguments(call *syntax.Call) (all []argument, err *syntax.Error) {
 			all = append(all, argument{x, []string{"path", "format"}[i], text(x)})
 		case isCall && key(pairs.Name) == "map" && len(pairs.Args)%2 == 0:
 			for pair := range slices.Chunk(pairs.Args, 2) {
-				all = append(all, argument{pair[0], text(pair[0]), text(pair[1])})
+				at := &syntax.Option{Span: syntax.Span{From: pair[0].Pos().From, To: pair[1].Pos().To}}
+				all = append(all, argument{at, text(pair[0]), text(pair[1])})
 			}
 		default:
 			err = errorAt(x.Pos().From, syntax.Refused, "write an option as name => 'value', or in map('name', 'value')")
@@ -101,7 +123,7 @@ func arguments(call *syntax.Call) (all []argument, err *syntax.Error) {
 
 // readCall returns the options of a node for which readsFiles is true, with the defaults of Databricks.
 func (s *Script) readCall(n syntax.Node) (*fileCall, *syntax.Error) {
-	c := &fileCall{typed: true, watch: "10s"}
+	c := &fileCall{Files: Files{escape: `\`}, typed: true, watch: "10s"}
 	var args []argument
 	var err *syntax.Error
 	given := func(key string) string {
@@ -117,13 +139,16 @@ func (s *Script) readCall(n syntax.Node) (*fileCall, *syntax.Error) {
 		return nil, err
 	} else {
 		c.typed = key(n.(*syntax.TableFunc).Call.Name) == "read_files"
-		c.Header = c.typed || given("schema") == ""
+		c.header = c.typed || given("schema") == ""
 		evolution := strings.ToLower(given("schemaevolutionmode"))
 		if evolution == "rescue" || evolution != "none" && given("schema") == "" {
 			c.rescued = "_rescued_data"
 		}
 	}
 	for _, a := range args {
+		if s.errorIn(a.at) != nil && a.key() != "path" { // its value is not known
+			continue
+		}
 		if err := s.setOption(c, a); err != nil {
 			return nil, errorAt(a.at.Pos().From, syntax.Refused, "the option %s: %v", a.name, err)
 		}
@@ -131,11 +156,14 @@ func (s *Script) readCall(n syntax.Node) (*fileCall, *syntax.Error) {
 	if strings.EqualFold(given("mode"), "FAILFAST") && c.rescued != "" {
 		s.note(n, "a value of another type goes to %s and does not fail the job, despite FAILFAST", c.rescued)
 	}
-	names := cmp.Or(given("pathglobfilter"), given("filenamepattern"))
-	if c.Path == "" || strings.Contains(strings.ReplaceAll(c.Path+names, "${", ""), "{") {
+	if c.dates != "" && c.Format != "csv" {
+		return nil, errorAt(n.Pos().From, syntax.Refused,
+			"only the format csv has dates that do not start with the year: name it, or read a string and call to_timestamp")
+	}
+	if c.Path == "" || strings.Contains(strings.ReplaceAll(c.Path, "${", ""), "{") {
 		return nil, errorAt(n.Pos().From, syntax.Refused, "name a file, a folder or a pattern without {a,b}")
 	}
-	c.Path = searchPattern(c.Path, names)
+	c.Path = searchPattern(c.Path)
 	return c, nil
 }
 
@@ -145,9 +173,10 @@ var tuningOptions = strings.Fields(`schemalocation maxfilespertrigger maxbytespe
 
 // impliedOptions have the values with which they say what the connector does anyway.
 var impliedOptions = map[string][]string{
-	"multiline": {"true", "false"}, "mergeschema": {"true", "false"}, "recursivefilelookup": {"true", "false"},
+	"multiline": {"true", "false"}, "mergeschema": {"true", "false"}, "linesep": {"\n", "\r\n"},
 	"includeexistingfiles": {"true"}, "allowoverwrites": {"false"}, "ignorecorruptfiles": {"false"},
-	"readercasesensitive": {"false"}, "wholetext": {"false"}, "quote": {`"`}, "escape": {`"`}, "nullvalue": {""},
+	"readercasesensitive": {"false"}, "wholetext": {"false"},
+	"ignoreleadingwhitespace": {"false"}, "ignoretrailingwhitespace": {"false"},
 	"mode": {"permissive", "failfast"}, "schemaevolutionmode": {"rescue", "none", "addnewcolumns"},
 }
 
@@ -165,13 +194,32 @@ func (s *Script) setOption(c *fileCall, a argument) (err error) {
 			return fmt.Errorf("%s is not supported: use %s", a.value, strings.Join(fileFormats, ", "))
 		}
 	case "header":
-		flag(&c.Header)
+		flag(&c.header)
 	case "infercolumntypes", "inferschema":
 		flag(&c.typed)
 	case "sep", "delimiter":
-		c.Separator = a.value
+		c.separator = a.value
 	case "encoding", "charset":
-		c.Encoding = a.value
+		c.encoding = a.value
+	case "quote":
+		if c.quote = a.value; a.value == "" {
+			return errors.New("quotes cannot be turned off: name a character that the files do not have")
+		}
+	case "escape":
+		c.escape = a.value
+	case "nullvalue":
+		c.null = a.value
+	case "skiprows":
+		c.skipLines = a.value
+	case "dateformat", "timestampformat":
+		return c.setDates(a.value)
+	case "recursivefilelookup":
+		var recursive bool
+		if flag(&recursive); !recursive {
+			s.note(a.at, "subfolders are read despite %s: to leave them out, end the path in a pattern such as *.csv", a.name)
+		} else if c.partitions == nil {
+			c.partitions = []string{}
+		}
 	case "schema":
 		c.schema, err = syntax.ParseColumns(a.value, syntax.Spark)
 	case "schemahints":
@@ -182,7 +230,8 @@ func (s *Script) setOption(c *fileCall, a argument) (err error) {
 		c.rescued = a.value
 	case "watch":
 		c.watch = a.value
-	case "pathglobfilter", "filenamepattern": // part of the path
+	case "pathglobfilter", "filenamepattern":
+		c.names, err = globExpression(a.value)
 	default:
 		switch values := impliedOptions[name]; {
 		case slices.Contains(tuningOptions, name):
@@ -198,28 +247,82 @@ func (s *Script) setOption(c *fileCall, a argument) (err error) {
 	return err
 }
 
-// searchPattern returns the path by which the connector reads a folder with its subfolders, as Databricks does. A last
-// segment with a dot or a wildcard stands for files. names is a pattern for the names of the files, or empty.
-func searchPattern(location, names string) string {
-	if rest, ok := strings.CutPrefix(location, "dbfs:"); ok { // as Databricks mounts it
-		location = "/" + strings.TrimLeft(rest, "/")
-		if !strings.HasPrefix(location, "/Volumes/") {
-			location = "/dbfs" + location
-		}
-	} else if rest, ok := strings.CutPrefix(location, "file:"); ok {
-		location = "/" + strings.TrimLeft(rest, "/")
+// timePattern matches the patterns of dates and timestamps whose values the connector reads. Its groups are the dates
+// that start with the day and with the month.
+var timePattern = regexp.MustCompile(`^(?:yyyy-MM-dd|(dd?[./-]MM?[./-]yyyy)|(MM?[./-]dd?[./-]yyyy))` +
+	`(?:(?: |'T')HH?:mm(?::ss(?:\.S+)?)?(?:X+|Z|'Z')?)?$`)
+
+// setDates takes the order of the day and the month from a pattern.
+func (f *Files) setDates(pattern string) error {
+	order := f.dates
+	switch m := timePattern.FindStringSubmatch(pattern); {
+	case m == nil:
+		return fmt.Errorf("%q is not supported: read a string, and call to_timestamp with this pattern", pattern)
+	case m[1] != "":
+		order = "day-first"
+	case m[2] != "":
+		order = "month-first"
 	}
-	query := ""
+	if f.dates != "" && f.dates != order {
+		return errors.New("dates and timestamps must have the day and the month in the same order: read one as a string")
+	}
+	f.dates = order
+	return nil
+}
+
+var globPart = regexp.MustCompile(`\[[^]]+]|\{[^{}]*}|\\?.`)
+
+// globExpression returns the regular expression for a pattern of file names, such as *.{csv,tsv}.
+func globExpression(pattern string) (string, error) {
+	var convert func(part string) string
+	convert = func(part string) string {
+		switch {
+		case part == "*":
+			return ".*"
+		case part == "?":
+			return "."
+		case len(part) > 1 && part[0] == '[':
+			return strings.Replace(part, "[!", "[^", 1)
+		case len(part) > 1 && part[0] == '{':
+			return "(" + strings.ReplaceAll(globPart.ReplaceAllStringFunc(part[1:len(part)-1], convert), ",", "|") + ")"
+		}
+		return regexp.QuoteMeta(strings.TrimPrefix(part, `\`))
+	}
+	expression := globPart.ReplaceAllStringFunc(pattern, convert)
+	if _, err := regexp.Compile(expression); err != nil || strings.Contains(pattern, "/") {
+		return "", errors.New("want a pattern for names without their folders, such as *.csv")
+	}
+	return expression, nil
+}
+
+// mounted returns a location with the local path at which Databricks has dbfs: and file:.
+func mounted(location string) string {
+	scheme, rest, ok := strings.Cut(location, ":")
+	if !ok || scheme != "dbfs" && scheme != "file" {
+		return location
+	}
+	rest = "/" + strings.TrimLeft(rest, "/")
+	if scheme == "dbfs" && !strings.HasPrefix(rest, "/Volumes/") {
+		return "/dbfs" + rest
+	}
+	return rest
+}
+
+// searchPattern returns the path by which the connector reads folders with their subfolders, as Databricks does. After
+// a wildcard, /** finds both the files and the folders that match. A plain name with a dot is taken for a file.
+func searchPattern(location string) string {
+	location, query := mounted(location), ""
 	if i := strings.Index(location, "?"); i >= 0 && strings.Contains(location, "://") {
 		location, query = location[:i], location[i:]
 	}
-	switch folder, last := path.Split(location); {
+	scheme, _, _ := strings.Cut(location, "://")
+	folder, last := path.Split(location)
+	switch wildcard := strings.ContainsAny(last, "*?["); {
 	case strings.Trim(last, "*") == "":
-		location = folder
-	case names == "" && strings.ContainsAny(last, ".*?["):
+		return folder + "**" + query
+	case !wildcard && strings.Contains(last, "."),
+		wildcard && slices.Contains([]string{"sftp", "ftp", "ftps"}, scheme): // there, /** finds only folders
 		return location + query
-	default:
-		location += "/"
 	}
-	return location + path.Join("**", names) + query
+	return location + "/**" + query
 }

@@ -20,6 +20,7 @@ type File struct {
 	// The rest is set by Link.
 	InPipeline bool
 	Views      []string // the materialized views and streaming tables of Text, if InPipeline
+	Peers      []string // those of the other jobs that have a copy of one of its views
 
 	written  string
 	script   *Script
@@ -57,7 +58,7 @@ func Link(files []*File, params map[string]string, isTable func(name string) boo
 	for i, f := range files {
 		f.written, parsed[i] = f.Text, syntax.ParsePipeline(f.Text, nil)
 		f.mayJoin = !slices.ContainsFunc(parsed[i].Statements, isForeign) && !(f.OnlyLends && parsed[i].Mistakes != nil)
-		f.InPipeline = !f.OnlyLends && hasPipelineSyntax(parsed[i]) && !slices.ContainsFunc(parsed[i].Statements, setsFlink)
+		f.InPipeline = !f.OnlyLends && isPipeline(parsed[i], params) && !slices.ContainsFunc(parsed[i].Statements, setsFlink)
 	}
 	if !slices.ContainsFunc(files, func(f *File) bool { return f.InPipeline }) {
 		return
@@ -89,6 +90,14 @@ func Link(files []*File, params map[string]string, isTable func(name string) boo
 	for _, f := range files {
 		f.write()
 		f.nameJob(files)
+	}
+	for _, f := range files {
+		shared := func(u *unit) bool { return slices.Contains(f.job, u) }
+		for _, other := range files {
+			if other != f && slices.ContainsFunc(other.job, shared) {
+				f.Peers = append(f.Peers, other.Views...)
+			}
+		}
 	}
 }
 
@@ -228,7 +237,7 @@ func (f *File) write() {
 			f.Text = f.Text[:at.From] + strings.Map(blank, at.Of(f.Text)) + f.Text[at.To:]
 		}
 	}
-	f.Text += "\n" + syntax.CellSeparator + "\n" // by which Read knows a pipeline
+	f.Text += "\n;SET '" + syntaxSetting + "' = '" + pipelineSyntax + "';\n"
 	from := f
 	for _, u := range f.job {
 		if view, ok := u.Statement.(*syntax.CreateMaterialized); ok {
@@ -251,7 +260,7 @@ func (f *File) write() {
 const nameSetting = "pipeline.name"
 
 // ownSettings do not follow a statement into the job of another file.
-var ownSettings = []string{nameSetting, "sql.dialect"}
+var ownSettings = []string{nameSetting, "sql.dialect", schemaParameter}
 
 func blank(r rune) rune {
 	if r == '\n' {

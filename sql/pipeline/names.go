@@ -52,7 +52,7 @@ func walkTables(tree syntax.Node, ctes []string, visit func(t *syntax.TableName,
 			}
 			return false
 		case *syntax.TableName:
-			if !slices.Contains(ctes, key(n.Name)) && !readsFiles(n) {
+			if !slices.Contains(ctes, key(n.Name)) && !IsSource(n) {
 				visit(n, ctes)
 			}
 		}
@@ -88,17 +88,16 @@ func needsShortNames(statements []syntax.Statement, exists func(name string) boo
 	return false
 }
 
-// resolveNames gives each table its name in the lake, and removes the USE statements.
+// resolveNames gives each table its name in the lake, and removes the USE statements. schema holds until the first.
 //
 //	USE SCHEMA silver; .. FROM LIVE.a, b, main.gold.c   =>   .. FROM silver.a, silver.b, gold.c
-func (s *Script) resolveNames() {
+func (s *Script) resolveNames(schema string) {
 	local := map[string]bool{} // the names that are in no schema
 	for _, statement := range s.Statements {
 		if view, ok := statement.(*syntax.CreateView); ok && view.Temporary || usesConnectors(statement) {
 			local[key(defined(statement))] = true
 		}
 	}
-	schema := defaultSchema
 	resolve := func(name *syntax.Name) {
 		if local[key(*name)] {
 			return

@@ -55,7 +55,7 @@ func rewritten(t *testing.T, text string) string {
 	if s == nil {
 		return "no pipeline"
 	}
-	statements, cycles := Order(s.DeclareFiles(s.Statements, sampleOf("id INT, s STRUCT<a: INT>", "")))
+	statements, cycles := Order(s.DeclareSources(s.Statements, sampleOf("id INT, s STRUCT<a: INT>", "")))
 	out := printAll(statements)
 	if _, mistakes := syntax.ParseScript(out, syntax.Spark); mistakes != nil {
 		t.Errorf("the result cannot be stored as a definition: %v\n%s", mistakes[0], out)
@@ -82,6 +82,8 @@ func TestOtherJobsKeepTheirMeaning(t *testing.T) {
 		"CREATE VIEW f AS SELECT * FROM read_files('in'); CREATE MATERIALIZED VIEW v SCHEDULE EVERY 1 HOUR AS TABLE f",
 		"CREATE MATERIALIZED VIEW v AS SELECT '" + cell + "' AS s",
 		"CREATE TEMPORARY VIEW v COMMENT 'c' AS SELECT 1; SET pipeline.name = v",
+		cell + "CREATE VIEW u AS SELECT '${env}';" + cell + "CREATE MATERIALIZED VIEW v AS TABLE live.events" + cell,
+		"CREATE MATERIALIZED VIEW v AS SELECT '${env}' AS s" + cell + "FROM live.events",
 		"USE db; CREATE TABLE t (a INT) WITH ('connector' = '${env}')",
 	} {
 		expect(t, rewritten(t, text), "no pipeline")
@@ -99,10 +101,13 @@ func TestRewrite(t *testing.T) {
 		"LIVE alone": {view + "v AS SELECT live.stored.a FROM live.stored", "SELECT stored.a FROM stored"},
 		"schemas": {"USE CATALOG c; USE SCHEMA s;" + from + "v, c.g.a, c.default.b, live.d; CREATE LIVE VIEW v AS SELECT 1",
 			"TEMPORARY VIEW v~s.t AS SELECT * FROM v, g.a, b, s.d"},
-		"two catalogs": {from + "dev.s.a, prod.s.a", "prod.s.a and dev.s.a are one table"},
+		"cells alone":        {"SET a = 1" + cell + view + "v AS SELECT '${a}' AS a", "SELECT '1' AS a"},
+		"the default schema": {"SET pipelines.schema = s;" + from + "c.s.u;" + view + "u AS SELECT 1", "VIEW s.u~VIEW s.t"},
+		"two catalogs":       {from + "dev.s.a, prod.s.a", "prod.s.a and dev.s.a are one table"},
 		"a CTE over its table": {"USE s;" + view + "v AS WITH a AS (SELECT * FROM a) SELECT * FROM a",
 			"(SELECT * FROM s.a) SELECT * FROM a"},
-		"a hidden table": {cell + view + "v AS WITH a AS (SELECT 1) SELECT * FROM live.a", "has the name of the table a"},
+		"a hidden table": {"SET 'sql.syntax' = 'pipeline';" + view + "v AS WITH a AS (SELECT 1) SELECT * FROM live.a",
+			"has the name of the table a"},
 		"parameters": {from + "${at}.a_${env}, `${env}`.b WHERE n > ${least} AND s = '${odd}' AND ${odd}",
 			"FROM gold.a_prod, prod.b WHERE n > -5 AND s = 'x\\'; DROP TABLE t' AND `x'; DROP TABLE t`"},
 		"a parameter without a value": {from + "${db}.a", "unavailable line 1, column 38: the parameter db has no value"},
@@ -116,7 +121,7 @@ func TestRewrite(t *testing.T) {
 		"read_files": {from + "STREAM(read_files('in/' || '${env}', format => 'json'))",
 			"TABLE t_files (id int, s struct<~>, _rescued_data string) WITH~'watch' = '10s', 'path' = 'in/prod/**'"},
 		"cloud_files": {from + "cloud_files('in', 'csv', map('sep', ';', 'cloudFiles.schemaHints', 'n DATE'))",
-			"(id string, s string, n date, _rescued_data string)~'header' = 'true', 'separator' = ';'"},
+			"(id string, s string, n date, _rescued_data string)~'header' = 'true', ~'separator' = ';'"},
 		"a schema needs no files": {from + "cloud_files('missing', 'csv', map('schema', 'a INT'))",
 			"(a int) WITH~'header' = 'false', 'watch'"},
 		"a nested hint": {from + "read_files('in', format => 'json', schemaHints => 's.a DATE')", "s struct<a~date>"},
@@ -129,21 +134,35 @@ func TestRewrite(t *testing.T) {
 		"ONCE ends": {"CREATE FLOW f AS INSERT ONCE INTO t BY NAME SELECT * FROM json.`in/`",
 			"f_files~'json', 'path'"},
 		"no files":          {from + "read_files('missing')", "unavailable line 1, column 38: the columns"},
-		"an unknown option": {from + "read_files('missing', skipRows => 1)", "column 60: the option skipRows"},
-		"another meaning":   {from + "read_files('in', mode => 'DROPMALFORMED')", `"DROPMALFORMED" is not supported`},
-		"no path":           {from + "read_files()", "name a file"},
+		"an unknown option": {from + "read_files('missing', locale => 'de')", "column 60: the option locale"},
+		"ONCE in a clause":  {"CREATE STREAMING TABLE t FLOW INSERT ONCE BY NAME SELECT * FROM json.`in/`", "'json', 'path'"},
+		"_metadata in AUTO CDC": {"AUTO CDC INTO t FROM json.`in/` KEYS (id) SEQUENCE BY _metadata.file_name",
+			"(SELECT * EXCEPT (_metadata_path) FROM~COLUMNS * EXCEPT (_metadata)"},
+		"options of CSV": {from + "read_files('in', 'csv', nullValue => '-', skipRows => 2, dateFormat => 'd/M/yyyy')",
+			"'dates' = 'day-first'~'null_value' = '-'~'skip_lines' = '2'"},
+		"an unknown pattern": {from + "read_files('in', 'csv', dateFormat => 'yyyyddMM')", "call to_timestamp"},
+		"dates in JSON":      {from + "read_files('in', 'json', dateFormat => 'd/M/yyyy')", "only the format csv"},
+		"names":              {from + "read_files('in', 'csv', pathGlobFilter => '[!a]?*{c,t*}sv')", "'names' = '[^a]..*(c|t.*)sv'"},
+		"no recursion":       {from + "read_files('days', 'csv', recursiveFileLookup => false)", "day AS~subfolders are read"},
+		"delta":              {view + "v AS SELECT * FROM delta.`dbfs:/${env}/t` d", "FROM `/dbfs/prod/t` AS d"},
+		"read_kafka": {from + "STREAM read_kafka(subscribe => '${env}', `kafka.client.id` => 'c') k",
+			"'topic' = 'prod', 'properties.client.id' = 'c'~FROM t_kafka AS k~starts at the earliest"},
+		"offsets in JSON": {from + "read_kafka(startingOffsets => '{}')", "column 49: read_kafka does not support"},
+		"another meaning": {from + "read_files('in', mode => 'DROPMALFORMED')", `"DROPMALFORMED" is not supported`},
+		"no path":         {from + "read_files()", "name a file"},
 	} {
 		t.Run(name, func(t *testing.T) { expect(t, rewritten(t, c[0]), c[1]) })
 	}
 }
 
 func TestSearchPattern(t *testing.T) {
-	for _, c := range [][3]string{
-		{"in/*", "", "in/**"}, {"in/a.csv", "", "in/a.csv"}, {"in/a_*", "", "in/a_*"}, {"v1.2/", "", "v1.2/**"},
-		{"dbfs:/Volumes/a", "*.csv", "/Volumes/a/**/*.csv"}, {"s3://b/in?region=x", "", "s3://b/in/**?region=x"},
+	for location, want := range map[string]string{
+		"in/*": "in/**", "in/a.csv": "in/a.csv", "in/day=*": "in/day=*/**", "v1.2/": "v1.2/**",
+		"dbfs:/Volumes/a": "/Volumes/a/**", "s3://b/in?region=x": "s3://b/in/**?region=x",
+		"sftp://host/in/a_*": "sftp://host/in/a_*",
 	} {
-		if got := searchPattern(c[0], c[1]); got != c[2] {
-			t.Errorf("searchPattern(%q, %q) = %q, want %q", c[0], c[1], got, c[2])
+		if got := searchPattern(location); got != want {
+			t.Errorf("searchPattern(%q) = %q, want %q", location, got, want)
 		}
 	}
 }
@@ -151,10 +170,10 @@ func TestSearchPattern(t *testing.T) {
 func TestInferredColumnsStayUntilTheCallChanges(t *testing.T) {
 	declare := func(options, columns, definition string) string {
 		s := Read("CREATE LIVE TABLE t AS SELECT * FROM read_files('days', format => 'csv'"+options+")", nil, inLake)
-		return printAll(s.DeclareFiles(s.Statements, sampleOf(columns, definition)))
+		return printAll(s.DeclareSources(s.Statements, sampleOf(columns, definition)))
 	}
 	first := declare("", "a INT", "")
-	expect(t, first, "COMMENT 'read_files 4a7dfbb9'") // it is stored
+	expect(t, first, "COMMENT 'read_files 7272b18b'") // it is stored
 	if again := declare("", "a STRING, b INT", first); again != first {
 		t.Errorf("other files changed the definition to\n%s", again)
 	}
@@ -197,6 +216,21 @@ func TestLink(t *testing.T) {
 	if name, line := files[2].Locate(at.Line); name != "flow.sql" || line != 3 || at.Column != 3 {
 		t.Errorf("the flow is at %s:%d:%d", name, line, at.Column)
 	}
+}
+
+func TestReadersOfAViewShareItsInferredColumns(t *testing.T) {
+	files := []*File{
+		{Name: "a.sql", Text: "CREATE LIVE VIEW v AS SELECT * FROM json.`in/`; CREATE LIVE TABLE a AS TABLE v"},
+		{Name: "b.sql", Text: "CREATE LIVE TABLE b AS TABLE v"},
+	}
+	Link(files, nil, inLake)
+	stored := map[string]string{}
+	for i, columns := range []string{"n INT", "n STRING"} {
+		s, schemas := Read(files[i].Text, nil, inLake), sampleOf(columns, "")
+		schemas.Peers, schemas.Definition = files[i].Peers, func(view string) (string, error) { return stored[view], nil }
+		stored[files[i].Views[0]] = printAll(s.DeclareSources(s.Statements, schemas))
+	}
+	expect(t, stored["b"], "(n int,")
 }
 
 // A text that ends anywhere gets an answer and no panic.

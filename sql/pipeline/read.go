@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -15,6 +16,16 @@ const Unavailable syntax.Code = "unavailable"
 
 // parameterPrefix begins the setting that gives a parameter its default.
 const parameterPrefix = "parameter."
+
+// schemaParameter names the schema of the tables that name none, as the settings of a pipeline do in Databricks.
+const schemaParameter = "pipelines.schema"
+
+// With SET syntaxSetting = pipelineSyntax, any file is read as a pipeline's.
+const syntaxSetting, pipelineSyntax = "sql.syntax", "pipeline"
+
+func asksForPipeline(o *syntax.Option) bool {
+	return o.Key == syntaxSetting && o.Value == pipelineSyntax
+}
 
 // A Script is a file whose parameters and names are resolved.
 type Script struct {
@@ -42,7 +53,7 @@ func (s *Script) note(at syntax.Node, format string, args ...any) {
 // could not be such a job: it has syntax that those lack, or a name that exists only without its first part.
 func Read(text string, params map[string]string, exists func(name string) bool) *Script {
 	written := syntax.ParsePipeline(text, nil)
-	if !hasPipelineSyntax(written) && !needsShortNames(written.Statements, exists) {
+	if !isPipeline(written, params) && !needsShortNames(written.Statements, exists) {
 		return nil
 	}
 	s := read(text, written, params)
@@ -73,7 +84,11 @@ func read(text string, written *syntax.Pipeline, params map[string]string) *Scri
 		}
 	}
 	s.Pipeline = syntax.ParsePipeline(text, value)
-	s.resolveNames()
+	schema := defaultSchema
+	if params[schemaParameter] != "" || defaults[schemaParameter] != "" {
+		schema, _ = value(schemaParameter, 0)
+	}
+	s.resolveNames(cmp.Or(schema, defaultSchema))
 	return s
 }
 
@@ -96,6 +111,7 @@ func (s *Script) isIgnored(statement syntax.Statement) bool {
 			s.note(o, "the setting '%s' is ignored", o.Key)
 			return true
 		}
+		return asksForPipeline(o)
 	}
 	return false
 }
@@ -103,12 +119,12 @@ func (s *Script) isIgnored(statement syntax.Statement) bool {
 // jobSetting matches the settings that stay settings if the text also reads them as parameters.
 var jobSetting = regexp.MustCompile(`^(spark\.sql\.|sql\.|table\.exec\.|pipeline\.name$)`)
 
-// hasPipelineSyntax reports whether a text has something that only pipelines have.
-func hasPipelineSyntax(p *syntax.Pipeline) bool {
+// isPipeline reports whether a text or its parameters have something that only pipelines have.
+func isPipeline(p *syntax.Pipeline, params map[string]string) bool {
 	// The query of a view with a schedule is batch SQL, which has a read_files of its own. So may the views below it.
 	scheduled := slices.ContainsFunc(p.Statements, isScheduled)
 	onlyViews := slices.ContainsFunc(p.Statements, isStored) && !slices.ContainsFunc(p.Statements, usesConnectors)
-	found := p.Extended
+	found := p.Extended || params[schemaParameter] != "" && onlyViews && !scheduled
 	for _, statement := range p.Statements {
 		switch s := statement.(type) {
 		case *syntax.CreateFlow:
@@ -116,13 +132,13 @@ func hasPipelineSyntax(p *syntax.Pipeline) bool {
 		case *syntax.UseCatalog, *syntax.Use:
 			found = found || onlyViews
 		case *syntax.Set:
-			found = found || databricksSetting.MatchString(s.Option.Key)
+			found = found || asksForPipeline(s.Option) || databricksSetting.MatchString(s.Option.Key)
 		default:
 			if _, isView := s.(*syntax.CreateView); isScheduled(s) || isView && scheduled {
 				continue
 			}
 			syntax.Walk(s, func(n syntax.Node) bool {
-				found = found || readsFiles(n)
+				found = found || IsSource(n)
 				return !found
 			})
 		}

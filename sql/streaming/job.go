@@ -30,6 +30,7 @@ type Options struct {
 
 	Files    FileSampler // nil if the author of the text may not read files here
 	Existing Lake        // has the views whose inferred columns stay; may be nil
+	Peers    []string    // the views of other jobs with which this one shares inferred columns
 
 	Library *udf.Library // the functions of the project; may be nil
 	Runtime *udf.Runtime // in which the plan's expressions compute them; nil for a plan that is only stored or shown

@@ -51,12 +51,13 @@ func (c *compiler) mayBeInLake(name string) bool {
 	return t != nil || err != nil
 }
 
-// declareFiles gives the files that a pipeline reads their tables.
+// declareFiles gives the files and topics that a pipeline reads their tables.
 func (c *compiler) declareFiles(statements []syntax.Statement) []syntax.Statement {
 	if c.script == nil {
 		return statements
 	}
-	statements = c.script.DeclareFiles(statements, pipeline.Schemas{Infer: c.inferColumns, Definition: c.storedDefinition})
+	schemas := pipeline.Schemas{Infer: c.inferColumns, Definition: c.storedDefinition, Peers: c.Peers}
+	statements = c.script.DeclareSources(statements, schemas)
 	c.unbindable = c.script.Errors
 	for _, note := range c.script.Notes {
 		c.job.Warnings = append(c.job.Warnings, errorAt(note.Pos, Ignored, "%s", note.Message))
@@ -138,7 +139,7 @@ func (c *compiler) checkNames(statements []syntax.Statement) {
 // checkTableFunction refuses the functions by which Databricks reads other systems.
 func (c *compiler) checkTableFunction(t *syntax.TableFunc) {
 	name := strings.ToLower(t.Call.Name.String())
-	if strings.HasPrefix(name, "read_") && name != "read_files" && c.routines[name] == nil {
+	if strings.HasPrefix(name, "read_") && !pipeline.IsSource(t) && c.routines[name] == nil {
 		c.attempt(func() {
 			_, err := c.findTable(t)
 			c.check(t, err)
