@@ -159,7 +159,7 @@ func KindOf(text []byte) Kind {
 }
 
 func kindOf(sql string) Kind {
-	var streams, inserts, explains bool
+	var streams, inserts, explains, namesDialect bool
 	var opening string // the first words of the statement
 	before, first := syntax.Token{}, syntax.Token{}
 	for t := range syntax.Tokens(sql, syntax.Flink) {
@@ -175,7 +175,10 @@ func kindOf(sql string) Kind {
 		case len(opening) < longestOpening && pipelineStatement.MatchString(opening):
 			return Writer
 		case t.Is("=") && before.Kind == syntax.StringToken:
-			declares := first.Is("CREATE") && (before.Text == "connector" || before.Text == "connector.type")
+			// Releases skipped the files of Flink 1.10, so such a file is a job only if it names its dialect.
+			namesDialect = namesDialect || first.Is("SET") && before.Text == "sql.dialect"
+			declares := first.Is("CREATE") &&
+				(before.Text == "connector" || namesDialect && before.Text == "connector.type")
 			streams = streams || declares || first.Is("SET") && before.Text == "pipeline.name"
 		case before.Is("INSERT") && !first.Is("EXPLAIN"):
 			inserts = true

@@ -126,6 +126,7 @@ func TestStoredJobIsNotPlannedAgain(t *testing.T) {
 }
 
 func TestKindOf(t *testing.T) {
+	const legacy = "CREATE TABLE t (a INT) WITH ('connector.type' = 'kafka'); INSERT INTO t VALUES (1)"
 	for text, want := range map[string]Kind{
 		"":                                     Script,
 		"INSERT INTO t SELECT 'connector' = x": Script,
@@ -134,6 +135,8 @@ func TestKindOf(t *testing.T) {
 		"SELECT 1; apply changes into t FROM STREAM(s)":          Writer,
 		"CREATE FLOW f AS AUTO CDC INTO t":                       Writer,
 		"CREATE TABLE live AS SELECT flow FROM streaming":        Script,
+		"SELECT 1;" + legacy:                                     Script,
+		"SET 'sql.dialect' = 'flink';" + legacy:                  Writer,
 		"REFRESH MATERIALIZED VIEW v":                            Script,
 		tables + "SELECT * FROM orders":                          Query,
 		"EXPLAIN INSERT INTO t SELECT 1":                         Query,

@@ -116,6 +116,9 @@ func (c *checker) checkScript(ctx context.Context, path string) error {
 		}
 		c.warn(fmt.Errorf("%w: run this script with weir sql --dialect spark", faults[0]))
 	}
+	if at := strings.Index(s.text, "'connector.type'"); at >= 0 {
+		c.warn(s.fault(at, "this file is checked as a batch script: SET 'sql.dialect' = 'flink' makes it a job"))
+	}
 	return c.checkCalls(ctx, path, s)
 }
 
