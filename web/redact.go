@@ -3,8 +3,13 @@ package web
 import (
 	"bytes"
 	"encoding/json"
+	"maps"
+	"slices"
 
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // hidden stands in for what a viewer does not get to see.
@@ -95,6 +100,27 @@ func (f fields) view(body []byte) ([]byte, error) {
 	}
 	out, err := json.Marshal(f.filter(v))
 	return append(out, '\n'), err
+}
+
+// passwordOptions has the option with the password, for the kinds of connectors to which Flink's scripts give one.
+var passwordOptions = map[string]string{
+	"postgres": "password", "mysql": "password", "http-bulk": "password", "kafka": "sasl.password",
+}
+
+// withoutPasswords returns a copy of a job's operators for any role. References to secrets stay.
+func withoutPasswords(operators []dataflow.Operator) []dataflow.Operator {
+	operators = slices.Clone(operators)
+	for i, op := range operators {
+		if op.Connector == nil || model.IsQueue(&op) { // weir errors opens a dead-letter queue with these options
+			continue
+		}
+		c, name := *op.Connector, passwordOptions[op.Connector.Kind]
+		if c.Options[name] != "" && !secret.Refers(c.Options[name]) {
+			c.Options = maps.Clone(c.Options)
+			c.Options[name], operators[i].Connector = secret.Redacted, &c
+		}
+	}
+	return operators
 }
 
 // seesData reports whether a caller may see rows and credentials.

@@ -11,12 +11,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/gen"
 	httpsource "github.com/weirstream/weir/connectors/http"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
@@ -79,6 +82,18 @@ func markedCluster(t *testing.T) (*token.Keeper, http.Handler) {
 		return ready && all[0].Phase.Terminal() && (len(all[1].Operators) > 0 || all[1].Reason != "")
 	})
 	return keeper, h
+}
+
+func TestNoRoleSeesDatabasePasswords(t *testing.T) {
+	for given, want := range map[string]string{"hunter2": secret.Redacted, "secret:db": "secret:db"} {
+		var info api.JobInfo
+		running := &dataflow.Connector{Kind: "mysql", Options: map[string]string{"password": given}}
+		info.Plan.Graph.Operators = []dataflow.Operator{{Connector: running}, {}}
+		shown := jobOf(info).Plan.Graph.Operators[0].Connector.Options["password"]
+		if kept := info.Plan.Graph.Operators[0].Connector.Options["password"]; shown != want || kept != given {
+			t.Errorf("%s is shown as %s, and the job keeps %s", given, shown, kept)
+		}
+	}
 }
 
 // missingFields lists the fields of full that shown lacks. A hidden result has none.
