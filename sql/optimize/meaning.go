@@ -230,7 +230,7 @@ func (known meanings) layoutOf(n *plan.Node, rows string) string {
 	case plan.Project, plan.Aggregate: // other columns do not reach them
 		return Hash(rows, plan.Fingerprint(n.Op), known.inputs(n, namedBy(n.Op)))
 	}
-	parts := []string{rows, plan.Fingerprint(n.Op)}
+	parts := []string{rows, plan.Fingerprint(withoutLogin(n.Op))}
 	for _, in := range n.Inputs {
 		parts = append(parts, known[in].All)
 	}

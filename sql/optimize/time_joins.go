@@ -165,6 +165,10 @@ func withKeys(n *plan.Node, op plan.Join, left, right *plan.Node, isKey func(rig
 }
 
 func lookupJoin(n *plan.Node, op plan.LookupJoin) *plan.Node {
+	if n.Inputs[0].Mode != plan.Append {
+		refuse(n, "a lookup join cannot take rows that are updated or deleted, because it never revises a result: "+
+			"use a regular join")
+	}
 	var inputs []*plan.Node
 	op.Join, inputs = withKeys(n, op.Join, n.Inputs[0], n.Inputs[1], func(*expr.Expr) bool { return true })
 	above := liftResidual(&op.Join)

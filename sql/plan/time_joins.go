@@ -205,5 +205,6 @@ func (o LookupJoin) derive(n *Node) error {
 	if o.Join.Kind > LeftJoin {
 		return errors.New("FOR SYSTEM_TIME AS OF needs an INNER or a LEFT JOIN")
 	}
-	return cmp.Or(o.Join.logical(n), needMode(n.Inputs[0], "a lookup join", Append), needMode(n.Inputs[1], "a lookup join", Append, Retract))
+	// The optimizer checks the left rows, which may yet become final, as those of windows do.
+	return cmp.Or(o.Join.logical(n), needMode(n.Inputs[1], "a lookup join", Append, Retract))
 }
