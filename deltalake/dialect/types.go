@@ -35,6 +35,8 @@ func (s Scope) Type(t *syntax.Type) (*column.Type, error) {
 			t.Name = "timestamp_ntz"
 		}
 		switch {
+		case t.Name == "varchar" && len(t.Args) == 1 && t.Args[0] == "2147483647": // as Flink prints STRING
+			t.Name, t.Args = "string", nil
 		case t.Name == "multiset":
 			t.Name, t.Key, t.Elem = "map", t.Elem, &syntax.Type{Name: "int"}
 		case t.Name == "bytes" || t.Name == "binary" || t.Name == "varbinary":

@@ -62,7 +62,7 @@ func (c *compiler) tableAsOf(at syntax.Node, n *plan.Node, lookup bool) *plan.No
 			return n
 		}
 		if asked, ok := c.lookupTable(at, op, s); ok {
-			return c.add(at, asked)
+			return c.withComputedTime(at, op, c.add(at, asked))
 		}
 	}
 	if lookup {
@@ -71,9 +71,21 @@ func (c *compiler) tableAsOf(at syntax.Node, n *plan.Node, lookup bool) *plan.No
 	return n
 }
 
+// withComputedTime adds to the rows of a lookup table the event time that its scan would have computed.
+func (c *compiler) withComputedTime(at syntax.Node, scan plan.Scan, rows *plan.Node) *plan.Node {
+	if scan.Time == nil || scan.Time.Value == nil {
+		return rows
+	}
+	p := plan.Project{Columns: []plan.Column{{Name: computedTime, Value: scan.Time.Value}}}
+	for _, name := range rows.Names() {
+		p.Columns = append(p.Columns, plan.Column{Name: name, Value: plan.Col(name)})
+	}
+	return c.add(at, p, rows)
+}
+
 // lookupTable returns the table that takes the place of a scan in a lookup join, or false if that reads it as a stream.
 func (c *compiler) lookupTable(at syntax.Node, op plan.Scan, s *scanned) (plan.LookupTable, bool) {
-	if s == nil || op.Time != nil && op.Time.Value != nil {
+	if s == nil || op.Time != nil && op.Time.Value != nil && s.lookup.table == "" {
 		return plan.LookupTable{}, false
 	}
 	values := spec.Values(op.Source.Options)
@@ -83,6 +95,7 @@ func (c *compiler) lookupTable(at syntax.Node, op plan.Scan, s *scanned) (plan.L
 		return asked, true
 	}
 	if s.lookup.table != "" {
+		asked.Columns = op.Columns
 		asked.Database = plan.Connector{Name: op.Source.Name, Options: maps.Clone(values)}
 		delete(asked.Database.Options, "query") // it limits only a scan
 		asked.Database.Options["table"] = []string{s.lookup.table}

@@ -221,7 +221,7 @@ func (c *compiler) define(s syntax.Statement, name syntax.Name, replace, ifNotEx
 // lookup returns the object of a name, which may be a table of the lake, or nil.
 func (c *compiler) lookup(name syntax.Name) *object {
 	key := strings.ToLower(name.String())
-	if o := c.objects[key]; o != nil || c.Lake == nil {
+	if o := c.objectNamed(name); o != nil || c.Lake == nil {
 		return o
 	}
 	t := c.lakeTable(name)
@@ -317,7 +317,7 @@ var planHints = []string{
 func (c *compiler) queryHints(hints []*syntax.Hint) {
 	for _, h := range hints {
 		switch name := strings.ToUpper(h.Name.Name); {
-		case slices.Contains(planHints, name):
+		case slices.Contains(planHints, name), name == "LOOKUP" && optionOf(h.Args, "retry-predicate") == nil:
 			c.warn(h, "the hint %s is ignored: it does not change the result", name)
 		case name == "STATE_TTL":
 			c.refuse(h, "the hint STATE_TTL is not supported: SET '%s' gives all state of the job a time to live", ttlSetting)

@@ -77,11 +77,15 @@ var (
 	}
 	kafkaTuning = []string{"sink.buffer-flush.", "sink.transaction-naming-strategy", "properties.zookeeper.",
 		"properties.auto.commit.interval.ms", "properties.session.timeout.ms", "properties.heartbeat.interval.ms",
-		"properties.max.poll.interval.ms", "properties.allow.auto.create.topics"}
+		"properties.max.poll.interval.ms", "properties.allow.auto.create.topics", "properties.retries",
+		"properties.max.block.ms", "properties.default.api.timeout.ms", "properties.reconnect.backoff.",
+		"properties.receive.buffer.bytes", "properties.send.buffer.bytes", "properties.client.dns.lookup",
+		"properties.partition.discovery.", "properties.flink.partition-discovery.",
+		"properties.acks", "properties.key.deserializer", "properties.value.deserializer"}
 
 	// The client properties that only a consumer or only a producer takes. A table that is read and written has both.
 	consumerProperties = regexp.MustCompile(`^properties\.(group\.id|auto\.offset\.reset|isolation\.level|enable\.auto\.commit|max\.poll\.|fetch\.|max\.partition\.fetch|check\.crcs|client\.rack)`)
-	producerProperties = regexp.MustCompile(`^properties\.(acks|enable\.idempotence|linger\.ms|batch\.size|max\.request\.size|buffer\.memory|compression\.type|delivery\.timeout|retries|max\.in\.flight|transaction\.timeout)`)
+	producerProperties = regexp.MustCompile(`^properties\.(enable\.idempotence|linger\.ms|batch\.size|max\.request\.size|buffer\.memory|compression\.type|delivery\.timeout|max\.in\.flight|transaction\.timeout)`)
 )
 
 var flavors = map[string]flavor{
@@ -155,6 +159,7 @@ type endpoint struct {
 	lookup lookupOptions
 
 	documentTimes string // the standard in which Flink's search connectors write timestamps; empty for other connectors
+	serverZone    string // of a mysql-cdc table; empty for UTC
 }
 
 // move takes an option that the Spec has under another name.

@@ -13,12 +13,11 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
 var (
-	jdbcURL = regexp.MustCompile(`^jdbc:(postgres|mysql|mariadb)(?:ql)?://([^/?@]+)/([^/?]+)(?:\?(.*))?$`)
+	jdbcURL = regexp.MustCompile(`^jdbc:(postgres|mysql|mariadb)(?:ql)?://([^/?@=]+)/([^/?@=]+)(?:\?(.*))?$`)
 
 	jdbcTuning = []string{
 		"sink.buffer-flush.", "sink.max-retries", "connection.max-retry-timeout", "scan.fetch-size", "scan.auto-commit",
@@ -28,7 +27,8 @@ var (
 	driverTuning = regexp.MustCompile(`^((useunicode|allowpublickeyretrieval|autoreconnect|failoverreadonly|` +
 		`maxreconnects|rewritebatched\w+|allowmultiqueries|usecursorfetch|usecompression|\w*prepstmt\w+|preparethreshold|` +
 		`\w+timeout|tcpkeepalive|default(row)?fetchsize|applicationname|stringtype|uselegacydatetimecode)=.*|` +
-		`characterencoding=utf-?8(mb4)?|zerodatetimebehavior=convert_?to_?null|tinyint1isbit=false)$`)
+		`(usejdbccomplianttimezoneshift|nullcatalogmeanscurrent|createdatabaseifnotexist|useaffectedrows)=.*|` +
+		`character(encoding|setresults)=utf-?8(mb4)?|zerodatetimebehavior=convert_?to_?null|tinyint1isbit=false)$`)
 	utcName = regexp.MustCompile(`(?i)^((etc/)?(utc|gmt)|z|\+00:00)$`)
 
 	cdcTuning = []string{
@@ -79,6 +79,7 @@ func (e *endpoint) translateJDBC(t *table, sink bool) {
 		e.set(e.values, "table", nil, name)
 	}
 	if !sink {
+		e.needsFields = true // a column that the table lacks is a mistake, and not null
 		e.set(e.values, "until_end", nil, "true")
 	}
 }
@@ -189,8 +190,8 @@ func (e *endpoint) translateCDC(t *table) {
 	if t.flavor.connector == "postgres" {
 		table, port = name("schema-name")+"."+table, "5432"
 		e.readReplication()
-	} else {
-		e.checkServerZone(t)
+	} else if o := e.take("server-time-zone"); o != nil && !utcName.MatchString(o.Value) {
+		e.serverZone = o.Value
 	}
 	server := url.URL{Host: net.JoinHostPort(host.Value, e.text("port", port)), Path: name("database-name")}
 	e.setServer(t, host, server, parameters)
@@ -216,16 +217,6 @@ func (e *endpoint) readReplication() {
 		e.set(e.values, "publication", nil, e.text(key, "dbz_publication"))
 	} else if o := e.take(key); o != nil {
 		e.warn(o, "the option '%s' is ignored, and Weir creates a publication: name an existing one in 'publication'", key)
-	}
-}
-
-// checkServerZone refuses a zone in which Flink would show the values of MySQL's TIMESTAMP columns.
-func (e *endpoint) checkServerZone(t *table) {
-	o := e.take("server-time-zone")
-	i := slices.IndexFunc(t.recorded, func(f column.Field) bool { return f.Type.Kind == column.KindTimestampNTZ })
-	if o != nil && i >= 0 && !utcName.MatchString(o.Value) {
-		e.fail(o, "Weir reads MySQL's TIMESTAMP values in UTC: remove '%s', and declare %s as TIMESTAMP_LTZ "+
-			"unless it is a DATETIME in MySQL", o.Key, t.recorded[i].Name)
 	}
 }
 

@@ -39,8 +39,8 @@ func (e *endpoint) translateSearch(t *table) {
 		path = append(path, index.Value, kind)
 	}
 	address, err := url.JoinPath(e.firstHost(hosts, e.valueOf(spec.Option{}, hosts)[0]), path...)
-	if err != nil {
-		e.fail(hosts, "'hosts' needs a URL such as http://HOST:9200")
+	if err != nil || strings.Contains(hosts.Value, "@") {
+		e.fail(hosts, "'hosts' needs a URL such as http://HOST:9200, with the login in 'username' and 'password'")
 	}
 	e.set(e.values, "url", hosts, address)
 	e.set(e.values, "index", index, index.Value)

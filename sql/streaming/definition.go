@@ -121,5 +121,5 @@ func isSecret(o *syntax.Option, t *table) bool {
 	if t.flavor.connector == "kafka" { // most of its properties only say where the topic is
 		return known.Secret && secretName.MatchString(o.Key)
 	}
-	return known.Secret
+	return known.Secret || t.flavor.captures && secretName.MatchString(o.Key) // as in jdbc.properties.password
 }

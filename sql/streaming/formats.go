@@ -35,9 +35,9 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 	}
 	prefix, named := "", e.take("format")
 	if t.flavor.connector == "kafka" {
-		if other := e.take("value.format"); other != nil && named != nil {
+		if other := e.take("value.format"); other != nil && named != nil && other.Value != named.Value {
 			e.fail(other, "'format' and 'value.format' exclude each other")
-		} else if other != nil {
+		} else if other != nil && named == nil {
 			prefix, named = "value.", other
 		}
 	}

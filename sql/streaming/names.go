@@ -1,6 +1,7 @@
 package streaming
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -70,8 +71,9 @@ func (ns *namespace) apply(tree syntax.Node, ctes []string) {
 	})
 	switch n := tree.(type) {
 	case *syntax.TableName:
-		if !column.ContainsFold(ctes, n.Name.String()) {
-			n.Name = ns.resolve(n.Name)
+		resolved := ns.resolve(n.Name) // without its default database, it could become the name of one of ctes
+		if !column.ContainsFold(ctes, n.Name.String()) && !column.ContainsFold(ctes, resolved.String()) {
+			n.Name = resolved
 		}
 	case *syntax.Insert:
 		n.Table = ns.resolve(n.Table)
@@ -110,6 +112,13 @@ func (ns *namespace) resolve(name syntax.Name) syntax.Name {
 		return name[1:]
 	}
 	return name
+}
+
+// objectNamed returns the object that the file has under a name, with or without Flink's default catalog and database.
+func (c *compiler) objectNamed(name syntax.Name) *object {
+	key := strings.ToLower(name.String())
+	short := strings.TrimPrefix(strings.TrimPrefix(key, syntax.FlinkCatalog+"."), "default_database.")
+	return cmp.Or(c.objects[key], c.objects[short])
 }
 
 // drop makes the file forget a declared table or a temporary view. It never drops stored data.

@@ -128,7 +128,7 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 			format.Zone = c.scope.Zone
 		}
 	}
-	stored := c.metadataColumns(t, e, op.Columns)
+	stored := c.sourceColumns(t, e, op.Columns)
 	op.Source = plan.Connector{Name: t.source.Name, Options: e.Values}
 	input, err := t.source.Open(e.Values, t.physical)
 	if e.faults(err, e.values); e.mistakes != nil {
@@ -189,58 +189,6 @@ func (t *table) projection(w *watermark, stored plan.Project, scan plan.Scan) (p
 	}
 	if w != nil && w.added != nil {
 		p.Columns = append(p.Columns, plan.Column{Name: w.column, Value: plan.Col(computedTime)})
-	}
-	return p
-}
-
-// metadataNames has Weir's names for those of Flink's.
-var metadataNames = map[string]string{
-	"file.path": "file",
-	"op_ts":     spec.CommitTime, "source.timestamp": spec.CommitTime, "value.source.timestamp": spec.CommitTime,
-}
-
-func metadataKey(def *syntax.ColumnDef) string {
-	if def.Metadata.Key != nil {
-		return def.Metadata.Key.Value
-	}
-	return def.Name.Name
-}
-
-func isTimestamp(t *column.Type) bool {
-	return t.Kind == column.KindTimestamp || t.Kind == column.KindTimestampNTZ
-}
-
-// metadataColumns asks the source for the metadata that a table declares, and gives these columns of read the source's
-// types. It returns the projection of read to the declared types.
-func (c *compiler) metadataColumns(t *table, e *endpoint, read *column.Schema) plan.Project {
-	var names []string
-	for _, m := range t.source.Metadata {
-		names = append(names, m.Name)
-	}
-	var p plan.Project
-	for _, def := range t.Syntax.Columns {
-		if def.Computed != nil {
-			continue
-		}
-		f, value := &read.Fields[len(p.Columns)], plan.Col(def.Name.Name)
-		if def.Metadata != nil {
-			key := metadataKey(def)
-			i := slices.IndexFunc(names, func(name string) bool { return name == key || name == metadataNames[key] })
-			switch {
-			case names == nil:
-				c.fail(def.Metadata, BadOption, "the connector %s has no metadata", t.connector)
-			case i < 0:
-				c.fail(def.Metadata, BadOption, "the connector %s has no metadata '%s': %s", t.connector, key, suggestion(key, names))
-			}
-			e.set(e.values, spec.MetadataOption+"."+f.Name, nil, names[i])
-			if own := t.source.Metadata[i].Type; !own.Equal(f.Type) && !(isTimestamp(own) && isTimestamp(f.Type)) {
-				converted, err := c.scope.Convert(def, value, own, f.Type)
-				c.check(def, err)
-				value, f.Type = converted, own
-			}
-			f.Nullable = true
-		}
-		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: value})
 	}
 	return p
 }

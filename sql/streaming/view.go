@@ -17,7 +17,7 @@ import (
 func (c *compiler) named(q syntax.Node) (all []*object) {
 	visit := func(n syntax.Node) bool {
 		if t, ok := n.(*syntax.TableName); ok {
-			if o := c.objects[strings.ToLower(t.Name.String())]; o != nil && o.statement != nil && !slices.Contains(all, o) {
+			if o := c.objectNamed(t.Name); o != nil && o.statement != nil && !slices.Contains(all, o) {
 				all = append(all, o)
 			}
 		}

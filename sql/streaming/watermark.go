@@ -2,7 +2,6 @@ package streaming
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -39,7 +38,7 @@ func (b *builder) watermarked(r *resolve.Watermarked, d *domain) *block {
 
 // isOwnView reports whether the rows of a name come from a query of the file, and not from a scan.
 func (c *compiler) isOwnView(name syntax.Name) bool {
-	o := c.objects[strings.ToLower(name.String())]
+	o := c.objectNamed(name)
 	return o != nil && o.table == nil && !o.scheduled()
 }
 

@@ -107,7 +107,7 @@ SELECT /*+ BROADCAST(t) */ a FROM t`, streaming.Options{Connectors: builtin.Conn
 	if !reflect.DeepEqual(scan.Source.Options, want) || scan.Time.Lag != 65*time.Second || scan.Time.Idle != 2*time.Minute {
 		t.Errorf("the scan has %v and %+v", scan.Source.Options, scan.Time)
 	}
-	if job.Name != "orders-test" || job.Plan.TTL != 36*time.Hour || len(job.Warnings) != 3 || job.Warnings[1].Line != 5 {
+	if job.Name != "orders-test" || job.Plan.TTL != 36*time.Hour || len(job.Warnings) != 4 || job.Warnings[1].Line != 5 {
 		t.Errorf("the job %s has the TTL %v and the warnings %v", job.Name, job.Plan.TTL, job.Warnings)
 	}
 }

@@ -71,6 +71,10 @@ func TestFlinkConnectors(t *testing.T) {
 			connector.startup-mode=latest-offset connector.properties.0.key=group.id connector.properties.0.value=g
 			connector.properties.zookeeper.connect=z format.type=csv format.field-delimiter=| format.fields.0.name=k`,
 			readX, "kafka properties.group.id=g start=latest topic=a"},
+		{plainColumns, "connector=kafka topic=a format=debezium-json properties.acks=1 properties.retries=3",
+			countIntoX, "kafka topic=a value=" + plan.ValueColumn},
+		{"(k STRING PRIMARY KEY, s STRING METADATA FROM 'value.source.table')",
+			"connector=kafka topic=a format=debezium-json", readX, "kafka metadata.s=change_source topic=a"},
 		{plainColumns, "connector.type=jdbc connector.url=jdbc:mysql://db.invalid/shop connector.table=a",
 			countIntoX, "mysql key=k table=a url=mysql://db.invalid/shop"},
 		{plainColumns, `connector.type=elasticsearch connector.version=6 connector.hosts=http://es.invalid
@@ -97,15 +101,20 @@ func TestFlinkRefusals(t *testing.T) {
 		"needs = with":        tableWith(plainColumns, jdbcOptions) + lookUpX + "l.k < x.k",
 		"UNION ALL":           tableWith(keyedColumns, "connector=mysql-cdc hostname=h database-name=d table-name=a.*"),
 		"only reads":          tableWith(keyedColumns, "connector=mysql-cdc"+cdcOptions) + countIntoX,
-		"as TIMESTAMP_LTZ":    tableWith(timed, "connector=mysql-cdc"+cdcOptions+"server-time-zone=Asia/Tokyo"),
-		"dynamic index":       tableWith(keyedColumns, "connector=elasticsearch-7 hosts=http://es.invalid index=a-{k}"),
-		"never drops":         "DROP TABLE gold.revenue",
-		"with weir sql":       "CREATE MATERIALIZED VIEW v AS TABLE t; DROP TABLE IF EXISTS v",
-		"drop that first":     "CREATE VIEW v AS TABLE t; DROP TABLE t",
-		"no table or view t":  "DROP TABLE t; SELECT * FROM t",
-		"only 'disabled'":     "SET 'table.exec.legacy-cast-behaviour' = 'enabled'",
-		"after RESET":         "SET 'table.exec.state.ttl' = '1 h'; RESET 'table.exec.state.ttl'",
-		"a semicolon":         "SET parallelism.default = 2\nSELECT * FROM t",
+		"Asia/Nowhere":        tableWith(timed, "connector=mysql-cdc"+cdcOptions+"server-time-zone=Asia/Nowhere"),
+		"HOST:PORT/DATABASE":  tableWith(plainColumns, jdbcOptions+";password=hunter2"),
+		"with the login in":   tableWith(plainColumns, "connector=opensearch index=a hosts=http://a:hunter2@es.invalid"),
+		"the hint LOOKUP":     "SELECT /*+ LOOKUP('table' = 't', 'retry-predicate' = 'lookup_miss') */ * FROM t",
+		"use a regular join": tableWith(plainColumns, jdbcOptions) +
+			strings.Replace(lookUpX, "FROM t", "FROM (SELECT k, count(*) FROM t GROUP BY k)", 1) + "l.k = x.k",
+		"dynamic index":      tableWith(keyedColumns, "connector=elasticsearch-7 hosts=http://es.invalid index=a-{k}"),
+		"never drops":        "DROP TABLE gold.revenue",
+		"with weir sql":      "CREATE MATERIALIZED VIEW v AS TABLE t; DROP TABLE IF EXISTS v",
+		"drop that first":    "CREATE VIEW v AS TABLE t; DROP TABLE t",
+		"no table or view t": "DROP TABLE t; SELECT * FROM t",
+		"only 'disabled'":    "SET 'table.exec.legacy-cast-behaviour' = 'enabled'",
+		"after RESET":        "SET 'table.exec.state.ttl' = '1 h'; RESET 'table.exec.state.ttl'",
+		"a semicolon":        "SET parallelism.default = 2\nSELECT * FROM t",
 	} {
 		_, err := compile(inFlink + declared + text)
 		if said := fmt.Sprint(err); !strings.Contains(said, want) || strings.Contains(said, "hunter2") {
@@ -135,13 +144,54 @@ func TestJDBCLookupPlan(t *testing.T) {
 	}
 }
 
-func TestLegacyPropertyIsRedacted(t *testing.T) {
-	job := compileFlink(t, tableWith(plainColumns, `connector.type=kafka connector.topic=a
-		connector.properties.0.key=sasl.password connector.properties.0.value=hunter2`)+
-		"CREATE MATERIALIZED VIEW v AS "+readX)
-	if script := job.Views[0].Definition; strings.Contains(script, "hunter2") {
-		t.Errorf("the definition is\n%s", script)
+// The event time of a table does not turn its lookups into one scan.
+func TestJDBCLookupWithComputedTime(t *testing.T) {
+	const columns = "(k VARCHAR(2147483647), n BIGINT, e AS TO_TIMESTAMP_LTZ(n, 3), WATERMARK FOR e AS e)"
+	p := compileFlink(t, tableWith(columns, jdbcOptions)+lookUpX+"l.k = x.k AND x.e < l.ts").Plan
+	if len(opsOf[plan.LookupTable](p)) != 1 {
+		t.Errorf("the plan is\n%s", p.Explain())
 	}
+}
+
+func TestLookupAfterWindow(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.write("i.csv", "a,2026-01-01 00:00:00", "a,2026-01-01 00:00:01", "a,2026-01-01 02:00:00", "b,2026-01-01 02:00:00")
+	b.write("x.csv", "a,10")
+	b.run(inFlink + `CREATE TABLE i (k STRING, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ` + files("i.csv", "csv") + `;
+		CREATE TABLE x (k STRING, n INT) ` + files("x.csv", "csv") + `;
+		CREATE TABLE o ` + files("out", "csv") + ` AS SELECT c * n AS total
+		FROM (SELECT k, count(*) AS c, PROCTIME() AS p FROM i GROUP BY k, TUMBLE(ts, INTERVAL '1' HOUR)) l
+		JOIN x FOR SYSTEM_TIME AS OF l.p ON l.k = x.k`)
+	same(t, b.lines("out"), "10", "20")
+}
+
+func TestFlinkPasswordsAreRedacted(t *testing.T) {
+	for options, columns := range map[string]string{
+		`connector.type=kafka connector.topic=a
+			connector.properties.0.key=sasl.password connector.properties.0.value=hunter2`: plainColumns,
+		`connector.type=jdbc connector.url=jdbc:mysql://db.invalid/shop connector.table=a
+			connector.password=hunter2`: plainColumns,
+		jdbcOptions + "?useUnicode=true&PASSWORD=hunter2":                         plainColumns,
+		"connector=mysql-cdc" + cdcOptions + "jdbc.properties.password=hunter2":   keyedColumns,
+		"connector=mysql-cdc" + cdcOptions + "debezium.database.password=hunter2": keyedColumns,
+	} {
+		job := compileFlink(t, tableWith(columns, options)+"CREATE MATERIALIZED VIEW v AS "+readX)
+		datasets := job.Tables[len(job.Tables)-1].Input.Datasets()
+		shown := fmt.Sprint(job.Views[0].Definition, job.Plan.Explain(), job.Warnings, datasets)
+		if strings.Contains(shown, "hunter2") {
+			t.Errorf("the password is in\n%s", shown)
+		}
+	}
+}
+
+func TestFlinkFileMetadata(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.write("in/a.csv", "1")
+	b.run(inFlink + `CREATE TABLE i (n INT, f STRING METADATA FROM 'file.name', s BIGINT METADATA FROM 'file.size') ` +
+		files("in", "csv") + "; CREATE MATERIALIZED VIEW v AS TABLE default_catalog.default_database.i")
+	same(t, b.rows("v"), `{"n": 1, "f": "a.csv", "s": 2}`)
 }
 
 func TestFlinkSettings(t *testing.T) {

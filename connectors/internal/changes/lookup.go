@@ -37,7 +37,8 @@ func (q *Querier) Lookup(table string, columns, keys []string, marker func(n int
 				if i < 0 {
 					return fmt.Errorf("table %s has no column %s: remove it from the declaration", table, name)
 				}
-				list = append(list, rel.Attributes[i].SQL+" AS "+q.Server.Quote(name))
+				value := strings.TrimSuffix(rel.Attributes[i].SQL, " AS "+q.Server.Quote(rel.Columns[i].Name))
+				list = append(list, value+" AS "+q.Server.Quote(name))
 			}
 			for i, name := range keys {
 				conditions = append(conditions, q.Server.Quote(rel.Columns[rel.ColumnIndex(name)].Name)+" = "+marker(i+1))

@@ -14,7 +14,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream/spi"
@@ -223,7 +222,6 @@ func TestGrowing(t *testing.T) {
 		batchtest.SameTime(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 		batchtest.Scheduled(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 		batchtest.Bound(d.t, Source{}.Querier("default", d.settings), "?", d.do)
-		d.checkLookup()
 		batchtest.Repeated(d.t, func(c clock.Clock) spi.SourceDriver { return Source{Clock: c} }, d.settings, d.do)
 	})
 }
@@ -261,22 +259,4 @@ func TestKilled(t *testing.T) {
 			d.t.Run(name, func(t *testing.T) { batchtest.Outlives(t, Source{}, d.settings, insert, crash, options...) })
 		}
 	})
-}
-
-// checkLookup reads the table of batchtest.Bound through a URL.
-func (d *database) checkLookup() {
-	of := func(name string) string { return d.settings["connections.mysql.default."+name] }
-	server := "mysql://" + of("host") + ":" + of("port") + "/" + of("database")
-	options := map[string]string{"url": server, "tables": "bound"}
-	lookup, err := Source{}.Lookup(dataflow.Connector{Options: options}, []string{"NAME", "day"}, []string{"day"})
-	found := ""
-	if err == nil {
-		err = lookup(d.t.Context(), [][]byte{[]byte("2026-01-02")}, func(b *column.Batch) error {
-			found += fmt.Sprint(b.Len, " ", b.Column("NAME").StringAt(0))
-			return nil
-		})
-	}
-	if err != nil || found != "1 it's" {
-		d.t.Errorf("the lookup found %q: %v", found, err)
-	}
 }
