@@ -42,3 +42,18 @@ func ProcessBuffered[In, Out any](s Stream[In], name string, open func(dir strin
 	}
 	return Stream[Out]{g: s.g, edge: s.g.addOp(op, out, tags)}
 }
+
+// Place describes the source record of the current row. It is "" unless the job is looking for the cause of a failure.
+func (e Emitter[Out]) Place() string {
+	if t, ok := e.e.Host.(spi.Tracer); ok {
+		return t.Place()
+	}
+	return ""
+}
+
+// SetPlace restores the Place of a row that is released, so that a failure says which record to skip.
+func (e Emitter[Out]) SetPlace(place string) {
+	if t, ok := e.e.Host.(spi.Tracer); ok {
+		t.SetPlace(place)
+	}
+}

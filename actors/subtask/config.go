@@ -88,6 +88,8 @@ type Op struct {
 	Watchers []dataflow.OperatorID
 	// PublishesWatermark says that this is a sink with spi.WatermarkHook.
 	PublishesWatermark bool
+	// CatchUp says that a source with Watchers has the spi.CatchUpHook.
+	CatchUp bool
 
 	// Memory counts what the runner holds; nil if nothing does.
 	Memory *jobmem.Operator

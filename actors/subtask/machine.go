@@ -367,9 +367,9 @@ func (m *Machine) proceed() bool {
 	return m.readInput()
 }
 
-// defers reports whether a barrier waits for the end of what the source's reader is within.
+// defers reports whether a barrier waits for the end of what the source's reader is within, or of its backlog.
 func (m *Machine) defers() bool {
-	return m.due != 0 && m.src != nil && m.phase == running && m.src.within()
+	return m.due != 0 && m.src != nil && m.phase == running && (m.src.within() || m.src.catchingUp())
 }
 
 // drain gives every waiting row its chance, the last operator first. It reports

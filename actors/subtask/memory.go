@@ -1,5 +1,7 @@
 package subtask
 
+import "github.com/weirstream/weir/stream/spi"
+
 // memoryState is what a machine knows of its memory.
 type memoryState struct{ total, dirty int64 }
 
@@ -28,7 +30,7 @@ func (m *Machine) tendMemory() {
 		t, d := o.cfg.Runner.Memory()
 		o.countMemory(t)
 		total, dirty = total+t, dirty+d
-		if t-d > most {
+		if _, buffers := o.cfg.Runner.(spi.Buffer); t-d > most && !buffers {
 			most, fattest = t-d, o.i
 		}
 	}

@@ -20,13 +20,13 @@ func (m *Machine) releaseHeld(o *op) (moved bool) {
 		return false
 	}
 	was := m.enter(o.i)
-	m.place = "" // held results have none
+	m.place = "" // unless the operator has kept one
 	done, err := o.cfg.Runner.(spi.Releaser).Release()
 	m.leave(was)
 	if err != nil {
 		m.fail(o.i, m.ofCode(err))
 	}
-	m.releasing = o
+	m.releasing, m.place = o, ""
 	if done {
 		m.releasing = nil
 	}

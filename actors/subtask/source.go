@@ -36,6 +36,8 @@ type source struct {
 	caughtUp bool   // see spi.Progress
 	asked    int64  // when it last asked whether it is, µs
 	moved    int64  // when it last read rows or moved its watermark, µs
+
+	catchUpBy int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
@@ -156,7 +158,7 @@ func (s *source) fill(rows int) (n int, err error) {
 			return n, err
 		}
 		n, s.gave = s.batch.Len(), true // Stamp may have put rows aside
-		if s.m.due != 0 && !s.within() {
+		if s.m.due != 0 && !s.m.defers() {
 			break
 		}
 	}
@@ -262,7 +264,7 @@ func (s *source) quiet() (again int64) {
 	if s.m.now-s.moved > restedMicros {
 		again += (restedTick - (again-idlePhase)%restedTick) % restedTick
 	}
-	if s.m.idle {
+	if s.m.idle && s.m.due == 0 { // a reader does not tell when it has caught up
 		again = math.MaxInt64
 	}
 	if s.pace.off && !s.held && !s.dry {

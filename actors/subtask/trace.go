@@ -47,6 +47,12 @@ func (m *Machine) enterRow(b spi.Batch) {
 
 func (m *Machine) leaveRow(b spi.Batch) { b.Head().Place = m.place }
 
+// Place implements spi.Tracer.
+func (h host) Place() string { return h.o.m.place }
+
+// SetPlace implements spi.Tracer.
+func (h host) SetPlace(place string) { h.o.m.place = place }
+
 // from completes what an operator was at.
 func (m *Machine) from(more bool) string {
 	switch {

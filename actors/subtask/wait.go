@@ -143,8 +143,8 @@ func (m *Machine) GiveUp() {
 		if o.paused() {
 			o.pauser.GiveUp()
 		}
-		if r, ok := o.cfg.Runner.(interface{ Close() }); ok {
-			r.Close()
+		if r, ok := o.cfg.Runner.(spi.Buffer); ok {
+			r.Discard()
 		}
 	}
 }

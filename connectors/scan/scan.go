@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // A Scan says what is wanted of a source.
@@ -51,6 +52,8 @@ type Scan struct {
 	Positions bool
 	// Envelopes gives rows the key and the headers of their records.
 	Envelopes bool
+	// CatchUp gives the source the spi.CatchUpHook.
+	CatchUp bool
 
 	Provenance bool            // rows get their Origin
 	Sample     func(n int) int // returns how many of the next n rows are sampled; may be nil
@@ -124,6 +127,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	}
 	if s.TimeColumn != nil {
 		source.Hooks = append(source.Hooks, spec.TimeColumnHook(reflect.TypeFor[T](), *s.TimeColumn))
+	}
+	if s.CatchUp {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {

@@ -68,8 +68,6 @@ const (
 const (
 	FollowOption  = "follow"
 	ColumnsOption = "columns" // a JSON array
-	// WholeSnapshotOption, if it is there, makes checkpoints wait for the end of the first snapshot.
-	WholeSnapshotOption = "whole_snapshot"
 )
 
 // The values of FollowOption.

@@ -118,10 +118,16 @@ func (q *query) plan(s *step, in *shape) *shape {
 func (q *query) add(s *step, name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
 	name = s.name + " " + name
 	n := s.add(q.text, name, name, op, inputs...)
-	if n != nil && s.compiled.plan.StateOf(n).Unbounded {
-		s.warnings = append(s.warnings, Fault{File: s.File, Line: q.text.Line, Column: q.text.Column, Text: fmt.Sprintf(
-			"the state of %q grows without bound, because it keeps %s: bound it with a window, or plan for its size",
-			name, n.State().Keeps)})
+	if n == nil {
+		return nil
+	}
+	warning := s.compiled.plan.TTLWarning(n)
+	if s.compiled.plan.StateOf(n).Unbounded {
+		warning = fmt.Sprintf("the state of %q grows without bound, because it keeps %s: "+
+			"bound it with a window, or plan for its size", name, n.State().Keeps)
+	}
+	if warning != "" {
+		s.warnings = append(s.warnings, Fault{File: s.File, Line: q.text.Line, Column: q.text.Column, Text: warning})
 	}
 	return n
 }

@@ -53,7 +53,7 @@ func (j *Job) ExplainPlans() string {
 	return strings.Join(texts, "\n")
 }
 
-// Warnings returns those of the compiler, of time filters that will stop, and of state that grows without bound.
+// Warnings returns those of the compiler, of time filters that will stop, of the TTL, and of unbounded state.
 func (j *Job) Warnings() flowjob.Faults {
 	if j.Compiled == nil {
 		return nil
@@ -62,9 +62,12 @@ func (j *Job) Warnings() flowjob.Faults {
 	endless := map[*plan.Node]bool{}
 	for _, n := range j.plan.Nodes {
 		endless[n] = j.isEndless(n) || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return endless[in] })
-		if s := j.plan.StateOf(n); s.Unbounded && endless[n] {
-			e := syntax.Error{Pos: n.Pos, Message: fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
-				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)}
+		e := syntax.Error{Pos: n.Pos, Message: j.plan.TTLWarning(n)}
+		if s := j.plan.StateOf(n); s.Unbounded && e.Message == "" {
+			e.Message = fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
+				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)
+		}
+		if e.Message != "" && endless[n] {
 			all = append(all, e.In(j.SQL))
 		}
 	}

@@ -167,6 +167,30 @@ func TestWarnsOfUnboundedState(t *testing.T) {
 	}
 }
 
+func TestWarnsOfTheLimitsOfATTL(t *testing.T) {
+	const events = "CREATE TABLE e (id BIGINT, n BIGINT, ts TIMESTAMP, WATERMARK FOR ts AS ts) " +
+		"WITH ('connector' = 'kafka', 'topic' = 'e'); CREATE TABLE keyed (id BIGINT PRIMARY KEY) " +
+		"WITH ('connector' = 'upsert-kafka', 'topic' = 'k', 'key.format' = 'json');" +
+		"CREATE VIEW f AS SELECT * FROM e QUALIFY row_number() OVER (PARTITION BY id ORDER BY ts) = 1;"
+	const view = "CREATE MATERIALIZED VIEW v AS SELECT "
+	for text, want := range map[string]string{
+		view + "id FROM keyed":                    "must find the row of its key",
+		view + "id, n FROM f":                     "its view would get a key twice",
+		view + "n FROM f":                         "v has no key",
+		view + "count(*) AS c FROM e GROUP BY id": "v has no key",
+		"INSERT INTO copies SELECT id FROM f":     "PRIMARY KEY",
+		"INSERT INTO keyed SELECT id FROM f":      "",
+		view + "DISTINCT id FROM e":               "",
+
+		view + "window.start, count(*) AS c FROM f GROUP BY window(ts, '1 hour')": "",
+	} {
+		got := compile(t, tables+events+text+"; SET 'table.exec.state.ttl' = '1 h'; SET 'sql.dialect' = 'spark'").Warnings()
+		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].Text, want) {
+			t.Errorf("%s: got %v, want %q", text, got, want)
+		}
+	}
+}
+
 func TestReplayOnlyWhereItIsRight(t *testing.T) {
 	const queue, copies = "SET 'errors' = 'files'; SET 'errors.path' = 'bad';" + tables, "INSERT INTO copies SELECT id FROM orders;"
 	for text, refusal := range map[string]string{

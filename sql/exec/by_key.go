@@ -3,8 +3,10 @@ package exec
 import (
 	"fmt"
 	"hash/crc32"
+	"log/slog"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
@@ -62,7 +64,11 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 		return c, r.Change != stream.UpdateBefore // the row that follows it replaces the one in the state
 	})
 	row := stream.NewValue[column.Packed]("row", b.neverExpires())
-	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer { return &normalizer{row: row} }, row)
+	warn := b.ttlWarner(n)
+	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer {
+		warn()
+		return &normalizer{row: row}
+	}, row)
 	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
 }
 
@@ -73,6 +79,16 @@ func (b *builder) neverExpires() stream.StateOption {
 		return stream.TTL(0)
 	}
 	return stream.TTL(math.MaxInt64)
+}
+
+// ttlWarner returns a function whose first call logs that a node is exempt from the TTL, if it is. Nobody checks a job
+// that runs on from a release in which that state expired.
+func (b *builder) ttlWarner(n *plan.Node) func() {
+	return sync.OnceFunc(func() {
+		if why := b.plan.TTLWarning(n); why != "" && !b.Test {
+			slog.Warn("some state does not expire", "pipeline", b.Pipeline, "reason", why)
+		}
+	})
 }
 
 // A normalizer is the actor of a key of plan.Normalize.

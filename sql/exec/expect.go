@@ -83,7 +83,7 @@ func (c *netConstraint) processRun(out stream.Emitter[Row], rows []Row, from int
 		return err
 	case half == 0: // the error counts only if the row stays
 		out.For(from)
-		return c.hold(rows[from], out.Time(), true)
+		return c.hold(out, rows[from], true)
 	default:
 		if err := c.processRun(out, rows, from, record.Run{Batch: run.Batch, At: run.At[:half]}); err != nil {
 			return err
@@ -95,7 +95,7 @@ func (c *netConstraint) processRun(out stream.Emitter[Row], rows []Row, from int
 		meets := len(met) > 0 && int(met[0]) == i
 		if meets {
 			met = met[1:]
-		} else if err := c.hold(r, out.Time(), c.action == plan.FailJob || c.action == plan.RejectRow); err != nil {
+		} else if err := c.hold(out, r, c.action == plan.FailJob || c.action == plan.RejectRow); err != nil {
 			return err
 		}
 		if meets || c.action == plan.KeepRow {

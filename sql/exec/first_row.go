@@ -27,10 +27,18 @@ func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, err
 		return rows, err
 	}
 	d := &deduplication{k, in.TimeOf(first) == plan.ProcessingTime, lateRows{b, n.Name, in.Schema}, b.ttl}
+	if b.plan.ExemptFromTTL(n) {
+		d.ttl = 0
+	}
+	warn := b.ttlWarner(n)
+	newActor := func() *firstRow {
+		warn()
+		return &firstRow{of: d}
+	}
 	if !d.byArrival {
 		rows, _ = b.byTime(rows, n.Name, in, first)
 	}
-	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, func() *firstRow { return &firstRow{of: d} }, d.late.tags()...)
+	results := stream.Actors(stream.KeyBy(rows, binaryKeyOf(partition)), n.Name, newActor, d.late.tags()...)
 	collectLate(d.late, results.Keeps(fmt.Sprint(op.Signature(), ", ", layoutOf(in.Schema))))
 	return unpackChanges(results, n, k.layout), nil
 }
@@ -84,5 +92,7 @@ func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Ti
 
 // OnProcessingTimer implements stream.ProcessingTimed.
 func (f *firstRow) OnProcessingTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
-	ctx.Clear()
+	if f.of.ttl > 0 { // or else the timer was restored from a job in which this state expired
+		ctx.Clear()
+	}
 }

@@ -89,7 +89,7 @@ func (b *builder) build(p *plan.Plan) error {
 type builder struct {
 	Options
 	g       *stream.Graph
-	nodes   []*plan.Node
+	plan    *plan.Plan
 	rows    map[*plan.Node]Rows
 	outputs map[*plan.Node]map[string]Rows // of a Route or a Spread
 	sources []spec.NamedInput
@@ -130,7 +130,7 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
 	}
-	b.nodes, b.ttl = p.Nodes, p.TTL
+	b.plan, b.ttl = p, p.TTL
 	if o.Test {
 		b.action, b.retry.Within = plan.DeadLetter, 0
 	}

@@ -37,7 +37,7 @@ func (b *builder) nets(n *plan.Node) bool {
 	case plan.Expect: // a bad record is rejected at once, while its position in the source is known
 		return op.OnViolation != plan.RejectRow || !changesAsRead(n)
 	case plan.Upserts:
-		return slices.ContainsFunc(b.nodes, func(reader *plan.Node) bool {
+		return slices.ContainsFunc(b.plan.Nodes, func(reader *plan.Node) bool {
 			return slices.Contains(reader.Inputs, n) && b.writesExactlyOnce(reader)
 		})
 	case plan.Write:
@@ -57,20 +57,40 @@ func (b *builder) writesExactlyOnce(n *plan.Node) bool {
 	return out != nil && out.ExactlyOnce
 }
 
-// needsWholeSnapshot reports whether a checkpoint within the first snapshot of a scan could fail a constraint, or show
-// a constraint or a sink rows whose partners have not been read yet.
-func (b *builder) needsWholeSnapshot(scan *plan.Node) bool {
-	reached, padded := map[*plan.Node]bool{scan: true}, map[*plan.Node]bool{}
-	for _, n := range b.nodes {
+// The ways in which the rows of a scan reach a node.
+const (
+	inAnyWay  = 1 << iota
+	asPartner // an outer join pads other rows while they are missing
+	asPadded  // an outer join pads them
+)
+
+// delaysCheckpoints reports whether checkpoints must wait for the first snapshot or the backlog of a scan, because a
+// part of it could violate a FAIL UPDATE. A snapshot must also not leave rows padded for another constraint or a sink.
+//
+// A stream whose own rows are padded does not wait, because it would read on to rows that are newer than the partners.
+func (b *builder) delaysCheckpoints(scan *plan.Node, snapshot bool) bool {
+	ways := map[*plan.Node]int{scan: inAnyWay}
+	for _, n := range b.plan.Nodes {
 		join, _ := n.Op.(plan.Join)
 		padsLeft, padsRight := join.Kind.Pads()
 		for side, in := range n.Inputs {
-			reached[n] = reached[n] || reached[in]
-			padded[n] = padded[n] || padded[in] || reached[in] && (side == 1 && padsLeft || side == 0 && padsRight)
+			ways[n] |= ways[in]
+			switch {
+			case ways[in] == 0:
+			case side == 1 && padsLeft, side == 0 && padsRight:
+				ways[n] |= asPartner
+			case padsLeft || padsRight:
+				ways[n] |= asPadded
+			}
 		}
 		constraint, _ := n.Op.(plan.Expect)
-		fails := reached[n] && constraint.OnViolation == plan.FailJob && !changesAsRead(n)
-		if (padded[n] || fails) && b.nets(n) {
+		fails := ways[n] != 0 && constraint.OnViolation == plan.FailJob
+		partner := ways[n]&asPartner != 0
+		waits := fails && (partner || ways[n]&asPadded == 0)
+		if snapshot {
+			waits = partner || fails && !changesAsRead(n)
+		}
+		if waits && b.nets(n) {
 			return true
 		}
 	}
@@ -113,7 +133,7 @@ func (u netUpserts) Process(out stream.Emitter[Row], changes []upsert) error {
 	for i, c := range changes {
 		out.For(i)
 		err := u.Add(netchange.Change{
-			Key: c.Key, Before: string(c.Before), Row: string(c.Row),
+			Key: c.Key, Before: string(c.Before), Row: string(c.Row), Place: out.Place(),
 			Gone: c.Kind == stream.Delete, Time: out.Time().UnixMicro(),
 		})
 		if err != nil {
@@ -145,6 +165,7 @@ func (u netUpserts) Release(out stream.Emitter[Row], room int) (bool, error) {
 	}
 	for i, r := range rows {
 		out.SetTime(time.UnixMicro(changes[i].Time))
+		out.SetPlace(changes[i].Place)
 		out.Emit(r)
 	}
 	return done, nil
@@ -167,7 +188,7 @@ func newNetRows(of *plan.Node, dir string, process rowsFunc) *netRows {
 }
 
 // hold buffers a row. Without its values, it can only be counted.
-func (b *netRows) hold(r Row, at time.Time, values bool) error {
+func (b *netRows) hold(out stream.Emitter[Row], r Row, values bool) error {
 	compared := r.Batch
 	if len(b.compared.Fields) < len(b.schema.Fields) {
 		compared = r.Batch.Project(b.compared)
@@ -176,14 +197,16 @@ func (b *netRows) hold(r Row, at time.Time, values bool) error {
 	if values {
 		b.row = b.layout.Append(b.row, r.Batch.Columns, int(r.At))
 	}
-	return b.Add(netchange.Change{Key: view(b.key), Row: view(b.row), Gone: r.Gone(), Time: at.UnixMicro()})
+	return b.Add(netchange.Change{
+		Key: view(b.key), Row: view(b.row), Place: out.Place(), Gone: r.Gone(), Time: out.Time().UnixMicro(),
+	})
 }
 
 // Process implements stream.BufferedProcessor.
 func (b *netRows) Process(out stream.Emitter[Row], rows []Row) error {
 	for i, r := range rows {
 		out.For(i)
-		if err := b.hold(r, out.Time(), true); err != nil {
+		if err := b.hold(out, r, true); err != nil {
 			return err
 		}
 	}
@@ -199,14 +222,15 @@ func (b *netRows) Release(out stream.Emitter[Row], room int) (bool, error) {
 	return done, b.release(out, changes)
 }
 
-// release processes changes, together as far as they have the same event time.
+// release processes changes, together as far as they have the same event time and place.
 func (b *netRows) release(out stream.Emitter[Row], changes []netchange.Change) error {
 	rows, err := b.rowsOf(changes, stream.Insert)
 	for from, to := 0, 0; err == nil && from < len(rows); from = to {
-		for to < len(rows) && changes[to].Time == changes[from].Time {
+		for to < len(rows) && changes[to].Time == changes[from].Time && changes[to].Place == changes[from].Place {
 			to++
 		}
 		out.SetTime(time.UnixMicro(changes[from].Time))
+		out.SetPlace(changes[from].Place)
 		err = b.process(out, rows[from:to])
 	}
 	return err

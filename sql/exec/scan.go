@@ -42,9 +42,6 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 		if in, err = in.Follow(op.Columns, op.Follow == plan.FollowChanges); err != nil {
 			return err
 		}
-		if b.needsWholeSnapshot(n) {
-			in.Options[spec.WholeSnapshotOption] = "true"
-		}
 	}
 	s := source{Scan: op, node: n, input: in}
 	if s.rule, err = s.timeRule(); err != nil {
@@ -63,6 +60,7 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), newSourceTrial()
 	reader.Envelopes = s.Envelopes
+	reader.CatchUp = b.delaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule
 		rule.Accept, reader.Time = b.trial.accepts(own), &rule

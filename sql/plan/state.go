@@ -144,6 +144,7 @@ func (o TopN) state(n *Node) State {
 // StateOf returns the state of one of the plan's nodes, with the effect of the plan's TTL.
 func (p *Plan) StateOf(n *Node) State {
 	s := n.State()
+	s.Expires = s.Expires && !p.ExemptFromTTL(n)
 	if w := n.closedWindows(); w != nil && w.Lateness > 0 {
 		s.Freed += fmt.Sprint(" by ", w.Lateness)
 	}

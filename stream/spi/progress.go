@@ -12,6 +12,10 @@ const ProgressOption = "progress"
 // checkpoint when its sources have become idle.
 const WatermarkHook = "watermark"
 
+// CatchUpHook names a Hook of a source. A VersionedReader then takes no barrier within its first snapshot. Any other
+// source whose progress is watched delays the first barrier of an attempt until it has caught up, by up to a minute.
+const CatchUpHook = "catch up"
+
 // ProgressSeq is the dataflow.CommitHandle.Seq of a Progress.
 const ProgressSeq = -1
 

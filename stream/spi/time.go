@@ -36,6 +36,13 @@ type Releaser interface {
 	Release() (done bool, err error)
 }
 
+// A Buffer is a Releaser without state. It bounds its own memory, none of which Evict can free.
+type Buffer interface {
+	Releaser
+	// Discard frees its files when the attempt has ended.
+	Discard()
+}
+
 // A Follower is a SourceRunner whose watermark may follow the clock.
 type Follower interface {
 	SourceRunner
@@ -68,3 +75,11 @@ type Steering struct {
 // FinalWatermark is the watermark of a Steering which says that no row follows in any subtask of the source, once the
 // others are idle. Windows close as at the end of the input, but the job keeps running.
 const FinalWatermark int64 = 1<<62 - 1
+
+// A Tracer is a Host that can name the source record of the current row in an error, as a Placer describes it.
+type Tracer interface {
+	// Place returns that description. It is "" unless the previous attempt has failed in the job's code.
+	Place() string
+	// SetPlace restores it for a row that was held back.
+	SetPlace(place string)
+}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/builtin"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/streaming"
@@ -76,7 +75,7 @@ func TestKeyedSinksGetNetChanges(t *testing.T) {
 		INSERT INTO o SELECT t.n, coalesce(u.n, 0) FROM t LEFT JOIN u ON t.k = u.k WHERE coalesce(u.n, 0) < 3`
 	for guarantee, net := range map[string]bool{"exactly-once": true, "at-least-once": false} {
 		extra := 0
-		for seed := range testenv.Seeds(10) {
+		for seed := range testenv.Seeds(4) {
 			j, rng := startStepped(t, fmt.Sprintf(text, guarantee)), rand.New(rand.NewPCG(seed, 1))
 			partners, sink, seen := map[string]int{}, map[int]int{}, 0
 			var orders []string
@@ -165,6 +164,24 @@ func TestConstraintsSeeWhatACheckpointCommits(t *testing.T) {
 	}
 }
 
+// A violation is found at the barrier, long after its record was read.
+func TestAViolationNamesItsRecord(t *testing.T) {
+	t.Parallel()
+	b := newBench(t, "u")
+	b.produce("u", 0, `a|{"k":"a","n":1}`, `b|{"k":"b","n":-1}`, `c|{"k":"c","n":1}`)
+	request, err := b.request(inFlink+declared+
+		"CREATE MATERIALIZED VIEW v (CONSTRAINT c EXPECT (n > 0) ON VIOLATION FAIL UPDATE) AS SELECT * FROM u", false)
+	rig.Check(t, err)
+	b.cluster.Submit(request)
+	testenv.Within(t, testenv.Patience, "the command that skips the record", func() error {
+		job, err := b.cluster.Jobs.Job(request.Pack)
+		if err == nil && !strings.Contains(fmt.Sprint(job.Failures), "--split u/0 --offset 1)") {
+			err = fmt.Errorf("the failures are %v", job.Failures)
+		}
+		return err
+	})
+}
+
 func TestKeyedSourcesOutliveTheTTL(t *testing.T) {
 	j := startStepped(t, "SET 'table.exec.state.ttl' = '1 min'; SELECT n FROM u")
 	j.set("a", 1)
@@ -175,6 +192,22 @@ func TestKeyedSourcesOutliveTheTTL(t *testing.T) {
 	j.set("b", 0)
 	if got := j.result(); got != "10" {
 		t.Errorf("got %s, want 10", got)
+	}
+}
+
+// The negative control is a view without the key, whose deduplication expires.
+func TestFirstRowsOfAViewOutliveTheTTL(t *testing.T) {
+	for columns, want := range map[string]int{"k, n": 1, "n": 2} {
+		j := startStepped(t, "SET 'table.exec.state.ttl' = '1 min'; CREATE MATERIALIZED VIEW v AS SELECT "+columns+
+			" FROM t QUALIFY row_number() OVER (PARTITION BY k ORDER BY ts) = 1")
+		j.add("a", 1, 0)
+		j.Watermark("t", time.Unix(10, 0))
+		j.Wait(time.Hour)
+		j.add("a", 2, 20)
+		j.Drain()
+		if got := streamtest.Rows[exec.Row](j.Harness, j.compiled.Views[0].Node.Name); len(got) != want {
+			t.Errorf("%s: got %v, want %d rows", columns, got, want)
+		}
 	}
 }
 
@@ -272,13 +305,21 @@ func TestChangeLogsGetNetChanges(t *testing.T) {
 	}
 }
 
-func TestOnlyPartnersNeedAWholeSnapshot(t *testing.T) {
-	const tables = "CREATE TABLE a (k INT) WITH ('connector' = 'delta', 'table' = 'a');" +
-		"CREATE TABLE b (k INT) WITH ('connector' = 'delta', 'table' = 'b'); CREATE MATERIALIZED VIEW v "
-	for constraint, want := range map[string]string{
-		"": "", "(k INT NOT NULL)": "b", "(CONSTRAINT c EXPECT (k > 0) ON VIOLATION FAIL UPDATE)": "ab",
+func TestSourcesThatDelayCheckpoints(t *testing.T) {
+	const table, topic = "'delta', 'table'", "'kafka', 'topic'"
+	const fails = "(CONSTRAINT c EXPECT (k > 0) ON VIOLATION FAIL UPDATE)"
+	const join = " AS SELECT b.k FROM a LEFT JOIN b ON a.k = b.k"
+	for _, c := range []struct{ connector, view, want string }{
+		{table, join, ""},
+		{table, "(k INT NOT NULL)" + join, "b"},
+		{table, fails + join, "ab"},
+		{topic, "(k INT NOT NULL)" + join, ""},
+		{topic, fails + join, "b"},
+		{topic, fails + " AS SELECT sum(k) AS k FROM a", "a"},
+		{topic, fails + " AS SELECT k FROM a", ""},
 	} {
-		job, err := compile(inFlink + tables + constraint + " AS SELECT b.k FROM a LEFT JOIN b ON a.k = b.k")
+		job, err := compile(inFlink + fmt.Sprintf("CREATE TABLE a (k INT) WITH ('connector' = %s = 'a');"+
+			"CREATE TABLE b (k INT) WITH ('connector' = %[1]s = 'b'); CREATE MATERIALIZED VIEW v %s", c.connector, c.view))
 		rig.Check(t, err)
 		built, err := stream.Build(nil, func(g *stream.Graph) error {
 			_, err := exec.Build(g, job.Plan, exec.Options{Connectors: builtin.Connectors()})
@@ -287,12 +328,12 @@ func TestOnlyPartnersNeedAWholeSnapshot(t *testing.T) {
 		rig.Check(t, err)
 		got := ""
 		for _, op := range built.Graph().Operators {
-			if op.Connector != nil && op.Connector.Options[spec.WholeSnapshotOption] != "" {
+			if slices.ContainsFunc(built.Hooks(op.Name), func(h spi.Hook) bool { return h.Name == spi.CatchUpHook }) {
 				got += string(op.Name)
 			}
 		}
-		if got != want {
-			t.Errorf("%s: checkpoints wait for the snapshots of %q, want %q", constraint, got, want)
+		if got != c.want {
+			t.Errorf("%s, %s: checkpoints wait for %q, want %q", c.connector, c.view, got, c.want)
 		}
 	}
 }

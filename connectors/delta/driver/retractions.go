@@ -21,7 +21,6 @@ func (r *reading) readFollowing(o option.Set, starts bool) error {
 	if r.follow = o.Text(spec.FollowOption); r.retracts() && (starts || r.changes != "fail" || r.most != weight{}) {
 		return errors.New("a query that follows updates and deletes reads all rows and whole commits: remove the options start, start_version, start_time, changes, max_files and max_bytes, or read only appends with STREAM")
 	}
-	r.atomic = o.Has(spec.WholeSnapshotOption) && r.most == weight{}
 	if !o.Has(spec.ColumnsOption) {
 		return nil
 	}

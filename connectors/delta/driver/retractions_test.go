@@ -137,7 +137,9 @@ func TestCheckpointsCanWaitForTheWholeSnapshot(t *testing.T) {
 	for _, follow := range []string{"changes", "appends"} {
 		s := newStage(t)
 		s.add(s.lake(nil), items(0, 30))
-		r := openReader[record.Row](s, queryEnv(s, follow, `["id"]`, "whole_snapshot", "true"), nil).(*reader)
+		env := queryEnv(s, follow, `["id"]`)
+		env.Hooks = append(env.Hooks, spi.Hook{Name: spi.CatchUpHook})
+		r := openReader[record.Row](s, env, nil).(*reader)
 		rows := batchOf[record.Row]()
 		for r.Within() {
 			_, n, err := r.Poll(rows, 7, nil)

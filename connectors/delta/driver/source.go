@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -55,7 +56,7 @@ type reading struct {
 	static   bool          // rows are those of delta.Static
 	refresh  time.Duration // of a static table; 0: it is read once
 	follow   string        // how a query reads the table, as spec.FollowOption; "" for flows and Go jobs
-	atomic   bool          // the first snapshot is, as spec.WholeSnapshotOption says
+	atomic   bool          // the first snapshot is, as spi.CatchUpHook says
 	columns  []string      // that a query reads; nil: all
 	most     weight        // of what is read between two checkpoints; 0: no limit
 
@@ -129,6 +130,7 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		return nil, err
 	}
 	r.gen = gen
+	r.cfg.atomic = spec.HasHook(env, spi.CatchUpHook) && r.cfg.follow != "" && r.cfg.most == weight{}
 	err = r.restore(ctx, restored)
 	if err == nil {
 		err = r.openTracker(restored)

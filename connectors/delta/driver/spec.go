@@ -65,7 +65,6 @@ var sourceOptions = []spec.Option{
 	{Name: "refresh", Type: spec.Duration, Internal: true}, // of delta.Static
 	{Name: spec.FollowOption, Type: spec.Choice, Choices: []string{spec.FollowAppends, spec.FollowChanges}, Internal: true},
 	{Name: spec.ColumnsOption, Internal: true},
-	{Name: spec.WholeSnapshotOption, Internal: true},
 }
 
 func declareSource(in *spec.Input) {

@@ -13,6 +13,7 @@ type Change struct {
 	Key    string
 	Before string
 	Row    string
+	Place  string // of its record in the source, if that is known
 	Time   int64
 	Gone   bool
 
@@ -21,12 +22,14 @@ type Change struct {
 }
 
 // changeBytes is about the memory of a buffered change without its strings.
-const changeBytes = 128
+const changeBytes = 144
 
-func (c *Change) bytes() int64 { return int64(changeBytes + len(c.Key) + len(c.Before) + len(c.Row)) }
+func (c *Change) bytes() int64 {
+	return int64(changeBytes + len(c.Key) + len(c.Before) + len(c.Row) + len(c.Place))
+}
 
 func (c *Change) combine(next *Change) {
-	c.Row, c.Time, c.Gone, c.seq = next.Row, next.Time, next.Gone, next.seq
+	c.Row, c.Place, c.Time, c.Gone, c.seq = next.Row, next.Place, next.Time, next.Gone, next.seq
 	c.count += next.count
 }
 

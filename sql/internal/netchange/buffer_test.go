@@ -53,6 +53,7 @@ func TestRandomChanges(t *testing.T) {
 			for i := range rng.Int64N(200) {
 				key := strings.Repeat("k", rng.IntN(40))
 				c := Change{Key: key, Before: fmt.Sprint(-i), Row: fmt.Sprint(i), Time: -i, Gone: rng.IntN(2) == 0}
+				c.Place = c.Row + key
 				add(t, keyed, c)
 				add(t, multiset, c)
 				counts[key] += signs[c.Gone]

@@ -128,21 +128,23 @@ func (s *sorter) close() {
 	}
 }
 
-// appendChange appends seven varints, of which the first three are the lengths of the strings that follow.
+// appendChange appends eight varints, of which the first four are the lengths of the strings that follow.
 func appendChange(b []byte, c *Change) []byte {
-	header := [...]int64{int64(len(c.Key)), int64(len(c.Before)), int64(len(c.Row)), c.Time, c.count, c.seq, 0}
+	header := [...]int64{
+		int64(len(c.Key)), int64(len(c.Before)), int64(len(c.Row)), int64(len(c.Place)), c.Time, c.count, c.seq, 0,
+	}
 	if c.Gone {
-		header[6] = 1
+		header[7] = 1
 	}
 	for _, x := range header {
 		b = binary.AppendVarint(b, x)
 	}
-	return append(append(append(b, c.Key...), c.Before...), c.Row...)
+	return append(append(append(append(b, c.Key...), c.Before...), c.Row...), c.Place...)
 }
 
 // readChange returns nil at the end of a run.
 func readChange(r *bufio.Reader) (_ *Change, err error) {
-	var header [7]int64
+	var header [8]int64
 	for i := range header {
 		header[i], err = binary.ReadVarint(r)
 		if i == 0 && err == io.EOF {
@@ -151,13 +153,13 @@ func readChange(r *bufio.Reader) (_ *Change, err error) {
 			return nil, err
 		}
 	}
-	before, row := header[0], header[0]+header[1]
-	b := make([]byte, row+header[2])
+	before, row, place := header[0], header[0]+header[1], header[0]+header[1]+header[2]
+	b := make([]byte, place+header[3])
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, err
 	}
 	return &Change{
-		Key: string(b[:before]), Before: string(b[before:row]), Row: string(b[row:]),
-		Time: header[3], count: header[4], seq: header[5], Gone: header[6] == 1,
+		Key: string(b[:before]), Before: string(b[before:row]), Row: string(b[row:place]), Place: string(b[place:]),
+		Time: header[4], count: header[5], seq: header[6], Gone: header[7] == 1,
 	}, nil
 }

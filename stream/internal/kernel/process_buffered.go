@@ -56,5 +56,9 @@ func (p *processBuffered) End() (done bool, err error) { return p.Release() }
 // Memory implements spi.Runner. None of it is dirty, because no freeze would free it.
 func (p *processBuffered) Memory() (total, dirty int64) { return p.buffer.Bytes(), 0 }
 
-// Close is called when the attempt has ended.
-func (p *processBuffered) Close() { p.buffer.Close() }
+// Discard implements spi.Buffer.
+func (p *processBuffered) Discard() {
+	if p.buffer.Close != nil { // it was opened
+		p.buffer.Close()
+	}
+}
