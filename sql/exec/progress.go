@@ -64,6 +64,6 @@ func (b *builder) timeColumn(s source) *progress.Column {
 	if name == "" {
 		return nil
 	}
-	alone := !slices.ContainsFunc(b.nodes, func(n *plan.Node) bool { return len(n.Inputs) == 0 && n != s.node })
+	alone := !slices.ContainsFunc(b.plan.Nodes, func(n *plan.Node) bool { return len(n.Inputs) == 0 && n != s.node })
 	return &progress.Column{Name: name, Shift: shift.Microseconds(), Delay: s.Time.Lag.Microseconds(), Alone: alone}
 }
