@@ -102,7 +102,8 @@ func flowOf(r *control.OperatorReport) flow {
 	if _, calls := r.Counts["calls_started_total"]; calls {
 		f.processed = r.Counts["calls_finished_total"]
 	}
-	if r.Counts["expectation_violations_total"] > 0 { // a constraint may keep or drop the rows that violate it
+	// A constraint may keep or drop the rows that violate it, and may count them only at the next checkpoint.
+	if _, isConstraint := r.Counts["expectation_violations_total"]; isConstraint {
 		f.rejected = max(f.rejected, r.In-r.Out)
 	}
 	return f

@@ -43,6 +43,9 @@ func TestConditions(t *testing.T) {
 		{"a constraint drops all", step, func(int64) report {
 			return report{In: 12, Counts: map[string]int64{"expectation_violations_total": 12}}
 		}, "3:records_rejected"},
+		{"a constraint counts at the checkpoint", step, func(s int64) report {
+			return report{In: 70, Out: 36, Counts: map[string]int64{"expectation_violations_total": 4 * min(1, s/5)}}
+		}, ""},
 		{"a constraint only counts", step, func(int64) report {
 			return report{In: 12, Out: 12, Counts: map[string]int64{"expectation_violations_total": 12}}
 		}, ""},

@@ -67,6 +67,7 @@ type netConstraint struct {
 
 // Process implements stream.BufferedProcessor.
 func (c *netConstraint) Process(out stream.Emitter[Row], rows []Row) error {
+	out.Count(ViolationsMetric, 0) // by this counter, the job manager knows a constraint
 	for from, run := range record.Runs(rows) {
 		if err := c.processRun(out, rows, from, run); err != nil {
 			return err
