@@ -154,6 +154,10 @@ type Config struct {
 	JobClock dataflow.Clock // of the restored checkpoint, or else of the deployment
 	Clocked  bool           // the head is a spi.Clocked
 
+	// FeedsView says that the chain leads to a materialized view. Its barriers then overtake no timer and no watermark,
+	// so that each version has exactly the windows that its watermark has closed.
+	FeedsView bool
+
 	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none
 	// waits for others.
 	Drift int64

@@ -319,6 +319,10 @@ func (m *Machine) proceed() bool {
 		if m.open != nil && m.open.spill || m.early {
 			return false // until the spilled file is written, and the sinks have their rows
 		}
+		if m.awaitsTimers() {
+			_, moved := m.settle()
+			return moved
+		}
 		if m.takeClock() {
 			return true
 		}

@@ -285,6 +285,29 @@ func TestBarrierBetweenTimers(t *testing.T) {
 	b.turn(0, 9, "0: 2 rows")
 }
 
+// On its way to a view, a barrier follows all timers that are due, and their watermark.
+func TestBarrierOfAViewAwaitsTimers(t *testing.T) {
+	b := newBench(t, 1, &fake.Counter{Every: 100}, func(c *subtask.Config) {
+		c.Window, c.FeedsView = channel.Window{Rows: 1, Bytes: 1 << 20}, true
+	})
+	b.give(0, rows(10, 11, 12))
+	b.turn(0, 9)
+	b.give(0, mark(100))
+	b.turn(0, 9, "0: 1 rows")
+	b.give(0, barrier(1))
+	b.give(0, mark(101))
+	b.turn(0, 9)
+	b.m.Credit(0, channel.Credit{Rows: 5, Bytes: 1000, Timer: dataflow.MaxTime})
+	b.turn(0, 9, "0: 2 rows", "0: barrier 1", "write 1.0", "wake at 1005000")
+	b.write()
+	b.expect("ack 1 files 1 commits 0 finished false")
+	if got := b.acks[0].Operators["op"].Watermark; got != 100 {
+		t.Errorf("the part holds watermark %d, want 100", got)
+	}
+	b.give(0, barrier(2))
+	b.turn(0, 9, "0: watermark 101", "0: barrier 2", "ack 2 files 1 commits 0 finished false")
+}
+
 // A machine that was restored between two timers fires those that are left before
 // the first row: one that is late must not be taken for one in time, after what it
 // belongs to was emitted.

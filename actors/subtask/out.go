@@ -354,8 +354,8 @@ func (e *out) broadcast(it channel.Item) {
 			continue
 		}
 		e.flush(c)
-		// In a checkpoint, either all receivers have the final watermark or none has.
-		if (it.Kind != channel.Barrier || e.wm == spi.FinalWatermark) && e.wm > c.wm {
+		// In a checkpoint, either all receivers have the final watermark or none has. A view needs that of every one.
+		if (it.Kind != channel.Barrier || e.wm == spi.FinalWatermark || e.m.cfg.FeedsView) && e.wm > c.wm {
 			e.sendMark(c)
 		}
 		e.m.fx.Send(c.i, c.send.Stamp(it))

@@ -48,6 +48,19 @@ func watchers(x *dataflow.PlanIndex, job spi.Job) map[dataflow.OperatorID][]data
 	return all
 }
 
+// feedsView reports whether a chain leads to a view. Other sinks ask for progress only with a hook.
+func (t *Topology) feedsView(chain *dataflow.Chain) bool {
+	isView := func(sink dataflow.OperatorID) bool {
+		return t.Operator(sink).Connector.Options[spi.ProgressOption] == "true"
+	}
+	return slices.ContainsFunc(t.watchers[chain.Operators[0]], isView)
+}
+
+// awaitsTimers reports whether a barrier has to wait until all operators have reached their watermarks.
+func (m *Machine) awaitsTimers() bool {
+	return m.cfg.FeedsView && slices.ContainsFunc(m.ops, func(o *op) bool { return o.finite > o.reached })
+}
+
 // noteCaughtUp finds out whether the source has nothing left to read, unless that was so before or nobody asks.
 func (s *source) noteCaughtUp() {
 	if s.caughtUp || s.m.ops[0].cfg.Watchers == nil {
