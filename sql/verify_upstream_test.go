@@ -64,6 +64,26 @@ func TestVerifyFindsMixedVersions(t *testing.T) {
 	o.verify(s, Equal, "")
 }
 
+// The view v agrees with its direct inputs, but w records an older version of t.
+func TestVerifyIsNotEqualWithoutARecomputation(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	s := begin(t, o.options())
+	ask(t, s, "CREATE TABLE t AS SELECT 1 AS n; INSERT INTO t VALUES (5)")
+	gap := definedAs("CREATE MATERIALIZED VIEW v AS SELECT (SELECT sum(n) FROM t) - (SELECT sum(n) FROM w) AS n")
+	round := progress.Versions{o.openView(s, "t").Latest().Metadata().ID: {Min: 1, Max: 1}}
+	for query, says := range map[string]string{
+		"SELECT first(n) AS n FROM t":                          "versions 0 and 1 of t, and w cannot be recomputed",
+		"SELECT max(n) AS n FROM t WHERE n < unix_timestamp()": "unless the clock or another input of w",
+	} {
+		o.commitView(s, "w", definedAs("SET 'sql.time-filters' = 'continuous'; CREATE MATERIALIZED VIEW w AS "+query),
+			"SELECT 1 AS n", view.Progress{Job: "first", Clock: 10e6}, o.reflecting(s, "t", 0))
+		o.commitView(s, "v", gap, "SELECT 5 AS n", view.Progress{Job: "second", Reflects: round},
+			o.reflecting(s, "t", 1), o.reflecting(s, "w", 1))
+		o.verify(s, Unverifiable, says)
+	}
+}
+
 func TestVerifyFindsMixedCheckpoints(t *testing.T) {
 	t.Parallel()
 	o := newWorld(t)
@@ -76,6 +96,7 @@ func TestVerifyFindsMixedCheckpoints(t *testing.T) {
 	for _, file := range a.Latest().Files() {
 		c.Removes = append(c.Removes, &deltalake.RemoveFile{Path: file.Path, DataChange: true})
 	}
+	c.Base = a.Latest()
 	_, err := a.Commit(t.Context(), c)
 	o.must(err)
 	for epoch, want := range map[uint64]Verdict{2: Equal, 3: Different} {

@@ -3,10 +3,12 @@ package verify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/sql/internal/result"
 )
 
@@ -25,7 +27,9 @@ type cut struct {
 
 	replaced map[string]replacement // by id, for the tables that recompute has visited
 	mixed    []string               // describes the recorded versions that are behind the cut
-	allowed  []string               // describes what could not be checked
+	doubts   []string               // the views whose recomputed rows may never have been due
+	unknown  []string               // describes the versions that are gone, or that the user may not read
+	err      error                  // of any other version that could not be read
 }
 
 // A replacement is what a view reads in place of the recorded version of a table.
@@ -58,15 +62,18 @@ func (c *cut) add(ctx context.Context, s *storedVersion) {
 	}
 }
 
-// read takes a version that it cannot read as one of a first table. The user may lack the right, or it may have been
-// cleaned up. A record has a URL without the options that are needed to open it.
+// read takes a version that it cannot read as one of a first table. That includes a table with a URL, which a record
+// has without the options that are needed to open it.
 func (c *cut) read(ctx context.Context, at TableVersion) *storedVersion {
 	if !strings.Contains(at.Name, "://") {
-		s, err := c.checker.readVersion(ctx, at)
-		if err == nil {
+		switch s, err := c.checker.readVersion(ctx, at); {
+		case err == nil:
 			return s
+		case errors.As(err, new(obstacle)) || errors.As(err, new(*catalog.DeniedError)):
+			c.unknown = append(c.unknown, fmt.Sprintf("unknown inputs of %s (%v)", at.Name, err))
+		default:
+			c.err = err
 		}
-		c.allowed = append(c.allowed, fmt.Sprintf("unknown inputs of %s (%v)", at.Name, err))
 	}
 	return &storedVersion{TableVersion: at}
 }
@@ -118,19 +125,21 @@ func (c *cut) hasRead(s *storedVersion, input TableVersion) bool {
 
 // recompute compares a view with its query over the cut, after doing so for the views that it reads. It returns nil if
 // there is nothing to compare, as when the view has recorded exactly the cut.
-func (c *cut) recompute(ctx context.Context, s *storedVersion, out result.Output) *verifier {
+func (c *cut) recompute(ctx context.Context, s *storedVersion, out result.Output) (*verifier, error) {
 	if _, visited := c.replaced[s.id]; visited {
-		return nil
+		return nil, nil
 	}
 	c.replaced[s.id] = replacement{version: s.Version}
 	if !s.isConsistent() {
-		return nil
+		return nil, nil
 	}
 	var behind []string
 	rowsDiffer, accounted := false, s != c.last
 	for _, in := range s.tables {
 		input := c.tables[in.id]
-		c.recompute(ctx, input, nil)
+		if _, err := c.recompute(ctx, input, nil); err != nil {
+			return nil, err
+		}
 		rowsDiffer = rowsDiffer || c.replaced[in.id].rows != ""
 		if in.Version < input.Version {
 			behind = append(behind, fmt.Sprintf("versions %d and %d of %s", in.Version, input.Version, in.Name))
@@ -139,34 +148,52 @@ func (c *cut) recompute(ctx context.Context, s *storedVersion, out result.Output
 		}
 	}
 	if behind == nil && !rowsDiffer {
-		return nil
+		return nil, nil
 	}
 	v := c.checker.newVerifier(s.Name, s.Version)
 	v.replaced = c.replaced
-	switch err := v.run(ctx, out); {
-	case err != nil:
-		c.allowed = append(c.allowed, fmt.Sprintf("older inputs of %s, which cannot be recomputed (%v)", s.Name, err))
-		return nil
-	case v.Verdict == Equal:
-	case accounted && !rowsDiffer && (len(s.positions) > 1 || s.record.Clock != 0):
-		// The clock or another input may have moved in the same checkpoint and cancelled the change. Nothing records that.
-		c.allowed = append(c.allowed, fmt.Sprintf("inputs of %s that advanced without a commit", s.Name))
-	default:
-		c.replaced[s.id] = replacement{s.Version, v.expected}
-		c.mixed = append(c.mixed, behind...)
+	err := v.run(ctx, out)
+	if errors.As(err, new(obstacle)) || errors.As(err, new(*catalog.DeniedError)) {
+		return nil, cannot("its inputs record %s, and %s cannot be recomputed from the newer: %s",
+			strings.Join(distinct(append(behind, c.mixed...)), ", "), s.Name, err.Error())
 	}
-	return v
+	if err != nil || v.Verdict == Equal {
+		return v, err
+	}
+	c.replaced[s.id], c.mixed = replacement{s.Version, v.expected}, append(c.mixed, behind...)
+	if accounted && !rowsDiffer && s.movingInputs() > 1 {
+		// The clock or another input may have moved in the same checkpoint and cancelled the change. Nothing records that.
+		c.doubts = append(c.doubts, s.Name)
+	}
+	return v, nil
 }
 
 // checkConsistency changes the verdict of a view that agrees with its direct inputs, but not with its query over one
 // version of each table upstream of it.
 func (v *verifier) checkConsistency(ctx context.Context, out result.Output) error {
 	c := v.checker.cutOf(ctx, v.stored)
-	if again := c.recompute(ctx, v.stored, out); again != nil && again.Verdict == Different {
+	if c.err != nil {
+		return c.err
+	}
+	again, err := c.recompute(ctx, v.stored, out)
+	if err != nil {
+		return err
+	}
+	if again != nil && again.Verdict == Different {
 		v.Verification = again.Verification
 		v.Reason = "it mixes " + strings.Join(distinct(c.mixed), ", ")
+		if c.doubts != nil {
+			return cannot("%s, unless the clock or another input of %s cancelled that change without a commit",
+				v.Reason, strings.Join(c.doubts, " or "))
+		}
+		return nil
 	}
-	v.Allowed = append(v.Allowed, distinct(c.allowed)...)
+	for _, r := range v.stored.record.Reflects {
+		if r.Min < r.Max && c.unknown != nil {
+			return cannot("it records several versions of a table, and has %s", c.unknown[0])
+		}
+	}
+	v.Allowed = append(v.Allowed, distinct(c.unknown)...)
 	return context.Cause(ctx)
 }
 

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/syntax"
-	"github.com/weirstream/weir/sql/internal/lake"
 )
 
 // Plan returns the versions whose verification covers some views from their first inputs on: the newest of each, and
@@ -74,8 +72,7 @@ func (checker *Checker) listViews(ctx context.Context) ([]string, error) {
 	names = slices.DeleteFunc(names, func(name string) bool {
 		t, err := checker.lake.Open(ctx, pathOf(name))
 		if err != nil {
-			return errors.Is(err, deltalake.ErrNotFound) ||
-				errors.As(err, new(*lake.ViewError)) || errors.As(err, new(*lake.NotDeltaError))
+			return isNoTable(err)
 		}
 		info, isView := view.Describe(t.Latest().Protocol(), t.Latest().Metadata())
 		return !isView || isScheduled(info.Definition)

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
@@ -62,6 +63,9 @@ func (checker *Checker) readVersion(ctx context.Context, at TableVersion) (*stor
 	}
 	t, err := checker.lake.Existing(ctx, pathOf(at.Name))
 	if err != nil {
+		if _, cause := checker.lake.Open(ctx, pathOf(at.Name)); at.id != "" && isNoTable(cause) {
+			err = obstacle{err}
+		}
 		return nil, err
 	}
 	snap := t.Latest()
@@ -90,6 +94,25 @@ func (checker *Checker) readVersion(ctx context.Context, at TableVersion) (*stor
 		}
 	}
 	return s, nil
+}
+
+// isNoTable reports whether an error says that the lake has no Delta table with a name.
+func isNoTable(err error) bool {
+	return errors.Is(err, deltalake.ErrNotFound) ||
+		errors.As(err, new(*lake.ViewError)) || errors.As(err, new(*lake.NotDeltaError))
+}
+
+// movingInputs counts the inputs of a view that have not ended. The clock is one of them.
+func (s *storedVersion) movingInputs() (n int) {
+	for _, in := range s.positions {
+		if !in.Ended {
+			n++
+		}
+	}
+	if s.record.Clock != 0 {
+		n++
+	}
+	return n
 }
 
 // isConsistent reports whether the version is one of a view that promises to reflect one version of each table.

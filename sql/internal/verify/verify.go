@@ -64,6 +64,8 @@ func (checker *Checker) Verify(
 	if why, ok := errors.AsType[obstacle](err); ok && ctx.Err() == nil &&
 		!errors.As(why.error, new(*catalog.DeniedError)) {
 		v.Verdict, v.Reason, err = Unverifiable, why.Error(), nil
+	} else if err != nil {
+		v.Verdict = Unverifiable
 	}
 	return v.Verification, err
 }
