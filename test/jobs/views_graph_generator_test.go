@@ -117,13 +117,13 @@ func (g *viewGraph) add(job int, shape viewShape, inputs ...*relation) *relation
 	return v
 }
 
-// randomGraph returns three to six views in up to four jobs.
+// randomGraph returns three to five views in up to four jobs, with a diamond or a watermark that crosses jobs.
 func randomGraph(r *rand.Rand) *viewGraph {
 	g := newViewGraph(1 + r.IntN(2))
 	if r.IntN(2) == 0 {
 		g.add(0, filterShape, g.topic)
 	}
-	for size := 3 + r.IntN(4); len(g.views) < size; {
+	for size := pick(r, 3, 3, 3, 3, 4, 4, 5); len(g.views) < size; {
 		shape := pick(r, viewShapes...)
 		candidates := slices.Concat([]*relation{g.topic}, g.tables, g.views, g.views, g.views)
 		if shape.needsTime {
@@ -133,15 +133,39 @@ func randomGraph(r *rand.Rand) *viewGraph {
 		if strings.Contains(shape.query, "$B") {
 			// Those that share an input with the first make a diamond.
 			related := slices.DeleteFunc(slices.Clone(candidates), func(other *relation) bool {
-				isShared := func(x *relation) bool { return x != g.topic && slices.Contains(inputs[0].upstream(nil), x) }
-				return other == inputs[0] || !slices.ContainsFunc(other.upstream(nil), isShared)
+				return other == inputs[0] || !g.shareTable(inputs[0], other)
 			})
 			inputs = append(inputs, pick(r, slices.Concat(candidates, slices.Repeat(related, 8))...))
 		}
 		job := max(inputs[0].job, inputs[len(inputs)-1].job) + pick(r, 0, 1, 1, 2)
 		g.add(min(max(job, 0), g.jobs, 3), shape, inputs...)
 	}
+	if !slices.ContainsFunc(g.views, g.crossesJobs) {
+		return randomGraph(r)
+	}
+	g.tables = slices.DeleteFunc(g.tables, func(table *relation) bool { return !g.reads(table) })
 	return g
+}
+
+// shareTable reports whether a table or a view is upstream of two relations.
+func (g *viewGraph) shareTable(a, b *relation) bool {
+	isShared := func(r *relation) bool { return r != g.topic && slices.Contains(a.upstream(nil), r) }
+	return slices.ContainsFunc(b.upstream(nil), isShared)
+}
+
+// crossesJobs reports whether a view needs the watermark of another job, or closes a diamond through one.
+func (g *viewGraph) crossesJobs(v *relation) bool {
+	a, b := v.inputs[0], v.inputs[len(v.inputs)-1]
+	isForeign := func(in *relation) bool { return in.job >= 0 && in.job != v.job }
+	return (isForeign(a) || isForeign(b)) && (v.needsTime || a != b && g.shareTable(a, b))
+}
+
+func (g *viewGraph) reads(input *relation) bool {
+	return slices.ContainsFunc(g.views, func(v *relation) bool { return slices.Contains(v.inputs, input) })
+}
+
+func followsClock(v *relation) bool {
+	return strings.Contains(v.query, "now()") || strings.Contains(v.query, "current_date")
 }
 
 // withInputs puts the names of one or two inputs into a query.
@@ -182,14 +206,10 @@ func (g *viewGraph) file(job int) string {
 }
 
 // batchQuery returns the query of a view for DuckDB.
-func (r *relation) batchQuery(now, closed time.Time) string {
-	var names []string
-	for _, in := range r.inputs {
-		names = append(names, in.name)
-	}
+func (r *relation) batchQuery(inputs []string, now, closed time.Time) string {
 	return strings.NewReplacer(
 		"now()", timeLiteral(now), "current_date", timeLiteral(now)+"::DATE", "$CLOSED", timeLiteral(closed),
-	).Replace(withInputs(cmp.Or(r.batch, r.query), names))
+	).Replace(withInputs(cmp.Or(r.batch, r.query), inputs))
 }
 
 func timeLiteral(t time.Time) string {

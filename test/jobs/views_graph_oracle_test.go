@@ -7,8 +7,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -38,8 +41,11 @@ type viewVersion struct {
 // Weir's planner nor any row that Weir has written.
 type graphOracle struct {
 	*viewGraph
-	duck *oracle
 	lake *lake
+	duck *graphDatabase
+
+	// known has the rows of each version of a table or a view, and the record at each offset of a partition.
+	known map[string][][]string
 
 	head     graphPosition // of the topic, the tables and the clock
 	clocks   []time.Time
@@ -47,59 +53,85 @@ type graphOracle struct {
 	versions map[*relation][]viewVersion
 }
 
-func newGraphOracle(g *viewGraph, l *lake) *graphOracle {
-	o := &graphOracle{
-		viewGraph: g, duck: newOracle(l.t), lake: l, head: graphPosition{}, clocks: []time.Time{graphOrigin},
-		ids: map[string]string{}, versions: map[*relation][]viewVersion{},
-	}
-	o.duck.exec("CREATE TABLE history (name TEXT, pos BIGINT, %s)", graphColumns)
-	return o
+// A graphDatabase is a DuckDB without tables, which many graphs share.
+type graphDatabase struct {
+	*oracle
+	answers sync.Map // by query
 }
 
-// note records a row of a version of a table, or the record at an offset of a partition.
-func (o *graphOracle) note(name string, position int64, rows ...graphRow) {
-	var values []string
+func newGraphDatabase(t *testing.T) *graphDatabase {
+	duck := &graphDatabase{oracle: newOracle(t)}
+	duck.exec("PRAGMA disable_optimizer") // it would cost more than the queries
+	return duck
+}
+
+func newGraphOracle(t *testing.T, duck *graphDatabase, g *viewGraph) *graphOracle {
+	return &graphOracle{
+		viewGraph: g, lake: newLake(t), duck: duck, known: map[string][][]string{}, head: graphPosition{},
+		clocks: []time.Time{graphOrigin}, ids: map[string]string{}, versions: map[*relation][]viewVersion{},
+	}
+}
+
+// note records the next version of a table, or the next record of a partition.
+func (o *graphOracle) note(name string, rows ...graphRow) {
+	var lines []string
 	for _, r := range rows {
-		values = append(values, fmt.Sprintf("('%s', %d, %d, %d, %s)", name, position, r.k, r.n, timeLiteral(r.time())))
+		lines = append(lines, line([]any{int64(r.k), int64(r.n), r.time()}))
 	}
-	if values != nil {
-		o.duck.exec("INSERT INTO history VALUES %s", strings.Join(values, ", "))
-	}
+	o.known[name] = append(o.known[name], lines)
 }
 
+// closedMinute is -1 before the origin, where the first window ends.
 func closedMinute(watermark time.Time) int64 {
-	return max(0, int64(watermark.Sub(graphOrigin)/time.Minute))
+	if watermark.Before(graphOrigin) {
+		return -1
+	}
+	return int64(watermark.Sub(graphOrigin) / time.Minute)
 }
 
-// query returns the query of a view at a position. It computes the views too that the position has no version of.
-func (o *graphOracle) query(v *relation, at graphPosition) string {
-	isStored := func(r *relation) bool {
-		_, has := at[r.name]
-		return has || r.inputs == nil
-	}
-	var parts []string
-	for _, r := range v.upstream(isStored) {
-		query := "SELECT k, n, ts FROM history WHERE "
-		switch {
-		case r == o.topic:
-			query += fmt.Sprintf("name = 'events/0' AND pos < %d OR name = 'events/1' AND pos < %d",
-				at["events/0"], at["events/1"])
-		case isStored(r):
-			query += fmt.Sprintf("name = '%s' AND pos = %d", r.name, at[r.name])
+// compute returns the rows of a view at a position. It computes the views too that the position has no version of.
+func (o *graphOracle) compute(v *relation, at graphPosition) []string {
+	var inputs []string
+	for _, in := range v.inputs {
+		var rows []string
+		switch version, isStored := at[in.name]; {
+		case in == o.topic:
+			for _, split := range []string{"events/0", "events/1"} {
+				rows = append(rows, slices.Concat(o.known[split][:at[split]]...)...)
+			}
+		case isStored || in.inputs == nil:
+			rows = o.known[in.name][version]
 		default:
-			query = r.batchQuery(o.clocks[at["clock"]], graphOrigin.Add(time.Duration(at[r.name+" closed"])*time.Minute))
+			rows = o.compute(in, at)
 		}
-		parts = append(parts, r.name+" AS ("+query+")")
+		list := ""
+		if rows != nil {
+			list = "(" + strings.Join(rows, "), (") + ")"
+		}
+		inputs = append(inputs, fmt.Sprintf("(SELECT unnest('[%s]'::STRUCT(%s)[], recursive := true))", list, graphColumns))
 	}
-	return "WITH " + strings.Join(parts, ",\n  ") + " SELECT * FROM " + v.name
-}
-
-func (o *graphOracle) answer(query string) []string {
+	closed := graphOrigin.Add(time.Duration(at[v.name+" closed"]) * time.Minute)
+	query := v.batchQuery(inputs, o.clocks[at["clock"]], closed)
+	if rows, ok := o.duck.answers.Load(query); ok {
+		return rows.([]string)
+	}
 	rows, err := o.duck.answer(query)
 	if err != nil {
 		o.lake.t.Fatalf("%v\n%s", err, query)
 	}
+	o.duck.answers.Store(query, rows)
 	return rows
+}
+
+// snapshots returns all versions of a view.
+func (o *graphOracle) snapshots(v *relation) (all []*deltalake.Snapshot) {
+	table := o.lake.open(v.name)
+	for version := range table.Latest().Version() + 1 {
+		snap, err := table.At(o.lake.t.Context(), version)
+		rig.Check(o.lake.t, err)
+		all = append(all, snap)
+	}
+	return all
 }
 
 // check returns the first fault in any version of any view.
@@ -108,17 +140,13 @@ func (o *graphOracle) check() error {
 		o.ids[t.name] = o.lake.open(t.name).Latest().Metadata().ID
 	}
 	for _, v := range o.views {
-		table := o.lake.open(v.name)
-		o.ids[v.name] = table.Latest().Metadata().ID
-		for version := range table.Latest().Version() + 1 {
-			snap, err := table.At(o.lake.t.Context(), version)
-			rig.Check(o.lake.t, err)
+		for version, snap := range o.snapshots(v) {
+			o.ids[v.name] = snap.Metadata().ID
 			record, err := view.RecordOf(snap)
 			rig.Check(o.lake.t, err)
 			o.versions[v] = append(o.versions[v], viewVersion{o.lake.rows(snap), record, graphPosition{}})
-			if err := o.checkVersion(v, version); err != nil {
-				text, _ := snap.Domain(view.Domain)
-				return fmt.Errorf("version %d of %s: %w\nits record: %s", version, v.name, err, text)
+			if err := o.checkVersion(v, int64(version)); err != nil {
+				return fmt.Errorf("version %d of %s: %w", version, v.name, err)
 			}
 		}
 	}
@@ -132,17 +160,17 @@ func (o *graphOracle) checkVersion(v *relation, version int64) error {
 		if c.rows != nil {
 			return fmt.Errorf("%w: it has rows and no positions", errWrongRows)
 		}
+		o.note(v.name)
 		return nil
 	}
 	if err := o.readPosition(v, c); err != nil {
 		return err
 	}
-	query := o.query(v, c.at)
-	want := o.answer(fmt.Sprintf("INSERT INTO history SELECT '%s', %d, * FROM (%s) RETURNING k, n, ts",
-		v.name, version, query))
+	want := o.compute(v, c.at)
 	if !slices.Equal(c.rows, want) {
-		return fmt.Errorf("%w at %v\n got %v\nwant %v\n%s", errWrongRows, c.at, c.rows, want, query)
+		return fmt.Errorf("%w at %v\n got %v\nwant %v", errWrongRows, c.at, c.rows, want)
 	}
+	o.known[v.name] = append(o.known[v.name], want)
 	return o.checkCut(v, version)
 }
 
@@ -153,6 +181,8 @@ func (o *graphOracle) readPosition(v *relation, c viewVersion) error {
 	for _, in := range inputs {
 		if in.Connector == "kafka" {
 			c.at["events/0"], c.at["events/1"] = 0, 0
+		} else if in.Connector != "delta" { // the constant row of an aggregate without groups
+			continue
 		}
 		for _, split := range in.Splits {
 			var next struct{ Next, Version int64 }
@@ -164,6 +194,9 @@ func (o *graphOracle) readPosition(v *relation, c viewVersion) error {
 			name := in.Datasets[0]
 			if other, twice := c.at[name]; twice && other != next.Version-1 {
 				return fmt.Errorf("%w: it reads %s at %d and %d", errMixed, name, other, next.Version-1)
+			}
+			if next.Version < 1 || next.Version > int64(len(o.known[name])) {
+				return fmt.Errorf("it records a version that %s never had", name)
 			}
 			c.at[name] = next.Version - 1
 		}
@@ -179,7 +212,7 @@ func (o *graphOracle) readPosition(v *relation, c viewVersion) error {
 		if w.job != v.job || !strings.Contains(w.batch, "$CLOSED") {
 			continue
 		}
-		c.at[w.name+" closed"] = 0
+		c.at[w.name+" closed"] = closedMinute(time.Time{})
 		if r := o.versions[w][o.versionAt(w, c.record.Epoch)].record; r != nil && r.Watermark != nil {
 			c.at[w.name+" closed"] = closedMinute(time.UnixMicro(*r.Watermark))
 		}
@@ -257,7 +290,7 @@ func (o *graphOracle) checkCut(last *relation, version int64) error {
 		}
 		if !maps.Equal(from, c.at) && !o.hasRowsBetween(v, c.rows, from, to) {
 			return fmt.Errorf("%w: version %d of %s records %v, and does not hold at %v\n got %v\nwant %v",
-				errMixed, number, v.name, c.at, from, c.rows, o.answer(o.query(v, from)))
+				errMixed, number, v.name, c.at, from, c.rows, o.compute(v, from))
 		}
 	}
 	return nil
@@ -282,7 +315,7 @@ func (o *graphOracle) nextChange(v *relation, version int64) graphPosition {
 func (o *graphOracle) hasRowsBetween(v *relation, rows []string, from, to graphPosition) bool {
 	queued := map[string]bool{}
 	for queue := []graphPosition{from}; len(queue) > 0; queue = queue[1:] {
-		if slices.Equal(rows, o.answer(o.query(v, queue[0]))) {
+		if slices.Equal(rows, o.compute(v, queue[0])) {
 			return true
 		}
 		for key := range from {

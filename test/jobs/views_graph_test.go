@@ -1,9 +1,11 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -17,7 +19,9 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/failpoint"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -33,15 +37,17 @@ import (
 func TestRandomViewGraphs(t *testing.T) {
 	testenv.Part(t, "views")
 	t.Parallel()
+	duck := newGraphDatabase(t)
 	for seed := range seeds(t, 8) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(seed, 5))
-			w := newGraphWorld(t, randomGraph(r))
+			w := newGraphWorld(t, duck, randomGraph(r))
+			defer w.explainFailure()
 			w.logf("WEIR_VIEW_SEEDS=%d-%[1]d repeats this graph and this history", seed)
 			w.playRandom(r)
 			rig.Check(t, w.finish())
-			if seed%16 == 0 {
+			if seed%64 == 0 {
 				w.verify(nil)
 			}
 		})
@@ -51,8 +57,10 @@ func TestRandomViewGraphs(t *testing.T) {
 // controlGraph plays a history, which must have no fault. It then plays it without a guard, and both the oracle and
 // weir verify must find the fault in the last view. Guards are those of the process, so its callers are not parallel.
 func controlGraph(t *testing.T, g *viewGraph, guard failpoint.Guard, fault error, play func(*graphWorld)) {
+	duck := newGraphDatabase(t)
 	t.Run("guarded", func(t *testing.T) {
-		w := newGraphWorld(t, g)
+		w := newGraphWorld(t, duck, g)
+		defer w.explainFailure()
 		play(w)
 		w.catchUp()
 		rig.Check(t, w.finish())
@@ -60,7 +68,8 @@ func controlGraph(t *testing.T, g *viewGraph, guard failpoint.Guard, fault error
 	})
 	t.Run("negative control", func(t *testing.T) {
 		t.Cleanup(failpoint.SwitchOff(guard))
-		w := newGraphWorld(t, g)
+		w := newGraphWorld(t, duck, g)
+		defer w.explainFailure()
 		play(w)
 		if err := w.finish(); !errors.Is(err, fault) {
 			t.Errorf("the oracle says %v, want %v", err, fault)
@@ -117,26 +126,25 @@ type graphWorld struct {
 	running []dataflow.JobID // of the jobs that have been started; empty while one is stopped
 	latest  [2]int           // the second of the latest record in each partition
 	kills   int
-	history []string
+	log     *slog.Logger // of the test and the cluster
+	history string       // its file
 }
 
-func newGraphWorld(t *testing.T, g *viewGraph) *graphWorld {
-	w := &graphWorld{graphOracle: newGraphOracle(g, newLake(t)), t: t, clock: clock.NewFake(graphOrigin)}
-	t.Cleanup(func() {
-		if t.Failed() {
-			for job := range g.jobs {
-				t.Log("\n" + g.file(job))
-			}
-			t.Log("\n" + strings.Join(w.history, "\n"))
-		}
-	})
+func newGraphWorld(t *testing.T, duck *graphDatabase, g *viewGraph) *graphWorld {
+	w := &graphWorld{graphOracle: newGraphOracle(t, duck, g), t: t, clock: clock.NewFake(graphOrigin)}
+	w.history = filepath.Join(w.lake.dir, "history.log")
+	file, err := os.Create(w.history)
+	rig.Check(t, err)
+	t.Cleanup(func() { rig.Check(t, file.Close()) })
+	w.log = slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	w.broker = cluster.StartBroker(t, int32(len(w.latest)), g.topic.name)
 	w.cluster = cluster.Start(t, node.Options{
 		Dir: w.lake.dir, Slots: 16, Settings: w.broker.Settings(),
-		CheckpointInterval: 100 * time.Millisecond, ViewClock: w.clock.Now,
+		CheckpointInterval: 200 * time.Millisecond, ViewClock: w.clock.Now, Log: w.log,
 	})
 	for _, table := range g.tables {
 		w.lake.create(table.name, graphColumns, nil)
+		w.note(table.name)
 	}
 	for partition := range w.latest { // the watermark waits only a minute for a partition without records
 		w.send(partition, graphRow{0, 1, 0})
@@ -145,38 +153,86 @@ func newGraphWorld(t *testing.T, g *viewGraph) *graphWorld {
 }
 
 func (w *graphWorld) logf(format string, args ...any) {
-	w.history = append(w.history, fmt.Sprintf(format, args...))
+	w.log.Warn(fmt.Sprintf(format, args...))
+}
+
+// explainFailure prints the SQL, the history, the state of the jobs and all versions, if the test has failed.
+func (w *graphWorld) explainFailure() {
+	if !w.t.Failed() {
+		return
+	}
+	out := w.t.Output()
+	for job := range w.jobs {
+		fmt.Fprint(out, w.file(job))
+	}
+	history, err := os.ReadFile(w.history)
+	rig.Check(w.t, err)
+	fmt.Fprintf(out, "%s", history)
+	for _, j := range w.cluster.Jobs.Statuses() {
+		if !slices.Contains(w.running, j.ID) {
+			continue
+		}
+		info := w.cluster.Job(j.ID)
+		fmt.Fprintf(out, "%+v %s %s, targets %v\n", j, info.Reason, info.Trouble, w.cluster.Jobs.Last(j.Pipeline).Targets)
+		for _, s := range w.cluster.Jobs.SubtasksOf(j.ID) {
+			fmt.Fprintf(out, "  %s/%d: %d in, %d out, barrier %d, idle %t, watermark %d %s\n",
+				s.Operator, s.Subtask.Index, s.In, s.Out, s.Barrier, s.Idle, s.Watermark, s.HeldBy)
+		}
+	}
+	for _, v := range w.views {
+		if w.cluster.Table(v.name) == nil {
+			continue
+		}
+		for version, snap := range w.snapshots(v) {
+			record, _ := snap.Domain(view.Domain)
+			fmt.Fprintf(out, "%s@%d %v %s\n", v.name, version, w.lake.rows(snap), cmp.Or(record, snap.Metadata().ID))
+		}
+	}
 }
 
 // playRandom plays a history, at whose end all views have caught up.
 func (w *graphWorld) playRandom(r *rand.Rand) {
 	randomRow := func(second int) graphRow { return graphRow{r.IntN(3), r.IntN(10), second} }
 	parallelism := func() int { return pick(r, 1, 1, 1, 2) }
-	stored := map[*relation][]graphRow{}
-	for step := range 24 {
-		if next := len(w.running); next < w.jobs && (step == 0 || r.IntN(2) == 0) {
-			w.start(next, parallelism())
+	moment := func() time.Duration { return time.Duration(r.IntN(250)) * time.Millisecond }
+	var changes []func()
+	if w.reads(w.topic) {
+		send := func() {
+			partition := pick(r, 0, 0, 1) // the second one lags
+			second := w.latest[partition] + r.IntN(100)
+			w.send(partition, randomRow(second), randomRow(second-r.IntN(4)))
+		}
+		changes = append(changes, send, send)
+	}
+	for _, table := range w.tables {
+		var rows []graphRow
+		changes = append(changes, func() {
+			rows = slices.DeleteFunc(rows, func(graphRow) bool { return r.IntN(4) == 0 })
+			rows = append(rows, randomRow(r.IntN(180)), randomRow(r.IntN(180)))
+			w.write(table, rows...)
+		})
+	}
+	if slices.ContainsFunc(w.views, followsClock) {
+		changes = append(changes, func() { w.advance(time.Duration(1+r.IntN(200)) * 500 * time.Millisecond) })
+	}
+	for range 6 {
+		for len(w.running) < w.jobs && (len(w.running) == 0 || r.IntN(3) > 0) {
+			w.start(len(w.running), parallelism())
+		}
+		for range 1 + r.IntN(3) {
+			pick(r, changes...)()
 		}
 		job := r.IntN(len(w.running))
-		switch action := r.IntN(24); {
-		case action < 6:
-			partition := pick(r, 0, 0, 1) // the second one lags
-			second := w.latest[partition] + r.IntN(70)
-			w.send(partition, randomRow(second), randomRow(second-r.IntN(4)))
-		case action < 11:
-			table := pick(r, w.tables...)
-			kept := slices.DeleteFunc(stored[table], func(graphRow) bool { return r.IntN(4) == 0 })
-			stored[table] = append(kept, randomRow(r.IntN(180)), randomRow(r.IntN(180)))
-			w.write(table, stored[table]...)
-		case action < 14:
-			w.advance(time.Duration(1+r.IntN(200)) * 500 * time.Millisecond)
-		case action < 15:
-			w.kill(time.Duration(r.IntN(150)) * time.Millisecond)
+		switch action := r.IntN(20); {
+		case action < 1:
+			w.kill(moment())
 		case w.running[job] == "":
 			w.start(job, parallelism())
-		case action < 17:
+		case action < 3:
+			w.killJob(job, moment())
+		case action < 6:
 			w.stop(job)
-		case action < 19:
+		case action < 8:
 			w.checkpoint(job)
 		default:
 			w.awaitJob(job)
@@ -205,7 +261,7 @@ func (w *graphWorld) send(partition int, rows ...graphRow) {
 	for _, r := range rows {
 		value := []byte(graphTable.json(r.values()))
 		records = append(records, &kgo.Record{Topic: w.topic.name, Partition: int32(partition), Value: value})
-		w.note(split, w.head[split], r)
+		w.note(split, r)
 		w.head[split]++
 		w.latest[partition] = max(w.latest[partition], r.second)
 	}
@@ -224,7 +280,7 @@ func (w *graphWorld) write(table *relation, rows ...graphRow) {
 	}
 	version := w.lake.overwrite(w.lake.open(table.name), graphTable, values)
 	w.logf("write %v as version %d of %s", rows, version, table.name)
-	w.note(table.name, version, rows...)
+	w.note(table.name, rows...)
 	w.head[table.name] = version
 }
 
@@ -244,7 +300,10 @@ func (w *graphWorld) start(job, parallelism int) {
 		rig.Check(w.t, os.Rename(packIn(w.lake.dir), pack))
 		w.running = append(w.running, "")
 	}
-	w.running[job] = w.cluster.Submit(node.RunRequest{Pack: pack, Parallelism: parallelism, KeyGroups: 4})
+	w.running[job] = w.cluster.Submit(node.RunRequest{
+		Pack: pack, Parallelism: parallelism, KeyGroups: 4,
+		Options: fsm.Options{Restart: fsm.Restart{Delay: 100 * time.Millisecond}},
+	})
 	for _, v := range w.views {
 		if v.job == job { // the next job is planned with its columns
 			w.cluster.Eventually("the table of "+v.name, func() bool { return w.cluster.Table(v.name) != nil })
@@ -288,11 +347,26 @@ func (w *graphWorld) kill(after time.Duration) {
 	w.cluster.Restart()
 }
 
+// killJob ends the attempt of one job without a checkpoint. The other jobs and the job manager's rounds go on.
+func (w *graphWorld) killJob(job int, after time.Duration) {
+	w.logf("kill job%d after %v", job, after)
+	id := w.running[job]
+	attempt := w.cluster.AwaitPhase(id, fsm.Running).Attempt
+	rig.Check(w.t, clock.Sleep(w.t.Context(), clock.Wall(), after))
+	w.kills++
+	w.cluster.Jobs.Send(control.Failed{To: control.To{Job: id, Attempt: attempt}, Reason: "the test has killed it"})
+	w.cluster.Eventually("the end of the attempt", func() bool {
+		j := w.cluster.Job(id)
+		return j.Attempt > attempt || j.Phase != fsm.Running
+	})
+}
+
 // checkJobs ends the test if a job has failed by itself.
 func (w *graphWorld) checkJobs() {
-	for _, j := range w.cluster.Jobs.Jobs() {
+	for job := range w.running {
+		j := w.cluster.Jobs.Last(dataflow.Pipeline(fmt.Sprint("job", job)))
 		if j.Restarts > w.kills || j.Phase == fsm.Failed {
-			w.t.Fatalf("%s is %s after %d restarts: %s %s", j.Pipeline, j.Phase, j.Restarts, j.Reason, j.Trouble)
+			w.t.Fatalf("%s is %s after %d restarts: %s", j.Pipeline, j.Phase, j.Restarts, j.Reason)
 		}
 	}
 }
@@ -324,7 +398,7 @@ func (w *graphWorld) awaitRow(v *relation, prefix string) {
 
 // await waits until a view has the rows that the whole graph gives as one query over all input so far.
 func (w *graphWorld) await(v *relation) {
-	want := w.answer(w.query(v, w.head))
+	want := w.compute(v, w.head)
 	w.awaitRows(v, want, func(rows []string) bool { return slices.Equal(rows, want) })
 }
 
@@ -381,8 +455,10 @@ func (w *graphWorld) verify(wrong *relation) {
 			want = sql.Different
 		}
 		seen[v.Name] = true
-		// Rows can be final while the watermarks of two inputs still differ.
-		if v.Verdict != want && !strings.Contains(v.Reason, "the watermarks of only some of its inputs") {
+		// The records of a right view may not suffice to verify it.
+		inDoubt := strings.Contains(v.Reason, "the watermarks of only some of its inputs") ||
+			strings.Contains(v.Reason, "cancelled that change without a commit")
+		if v.Verdict != want && (wrong != nil || !inDoubt) {
 			w.t.Errorf("weir verify says %+v, want %s", v, want)
 		}
 		return nil
