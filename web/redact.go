@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/secret"
 )
 
@@ -102,22 +101,17 @@ func (f fields) view(body []byte) ([]byte, error) {
 	return append(out, '\n'), err
 }
 
-// passwordOptions has the option with the password, for the kinds of connectors to which Flink's scripts give one.
-var passwordOptions = map[string]string{
-	"postgres": "password", "mysql": "password", "http-bulk": "password", "kafka": "sasl.password",
-}
-
-// withoutPasswords returns a copy of a job's operators for any role. References to secrets stay.
+// withoutPasswords returns a copy of a job's operators without the plain-text passwords of databases, which Flink's
+// scripts usually have. Clients may rely on the options of other connectors, which operators have always seen.
 func withoutPasswords(operators []dataflow.Operator) []dataflow.Operator {
 	operators = slices.Clone(operators)
 	for i, op := range operators {
-		if op.Connector == nil || model.IsQueue(&op) { // weir errors opens a dead-letter queue with these options
+		if op.Connector == nil || op.Connector.Kind != "postgres" && op.Connector.Kind != "mysql" {
 			continue
 		}
-		c, name := *op.Connector, passwordOptions[op.Connector.Kind]
-		if c.Options[name] != "" && !secret.Refers(c.Options[name]) {
+		if c := *op.Connector; c.Options["password"] != "" && !secret.Refers(c.Options["password"]) {
 			c.Options = maps.Clone(c.Options)
-			c.Options[name], operators[i].Connector = secret.Redacted, &c
+			c.Options["password"], operators[i].Connector = secret.Redacted, &c
 		}
 	}
 	return operators
