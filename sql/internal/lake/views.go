@@ -91,7 +91,7 @@ type jobLake struct {
 }
 
 func (l jobLake) Table(name string) (*streaming.LakeTable, error) {
-	_, snap, err := l.lake.Snapshot(l.ctx, stmt.Ref{Path: stmt.InLake(strings.Split(name, "."))})
+	_, snap, err := l.lake.Snapshot(l.ctx, InputOfJob(name))
 	if errors.Is(err, deltalake.ErrNotFound) || errors.As(err, new(*ViewError)) {
 		return nil, nil
 	}
@@ -100,6 +100,14 @@ func (l jobLake) Table(name string) (*streaming.LakeTable, error) {
 	}
 	info, isView := view.Describe(snap.Protocol(), snap.Metadata())
 	return &streaming.LakeTable{Schema: snap.Schema(), View: isView, AppendOnly: info.AppendOnly}, nil
+}
+
+// InputOfJob returns the table that a job's query names, which it may do by an absolute path or a URL.
+func InputOfJob(name string) stmt.Ref {
+	if strings.HasPrefix(name, "/") || strings.Contains(name, "://") {
+		return stmt.Ref{Path: []string{"delta", name}}
+	}
+	return stmt.Ref{Path: stmt.InLake(strings.Split(name, "."))}
 }
 
 // ForJobs returns the lake as the compiler of jobs sees it.

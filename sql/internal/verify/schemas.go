@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/matview"
-	"github.com/weirstream/weir/sql/internal/stmt"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 )
@@ -100,7 +99,7 @@ func (l *earlierLake) olderAges() (all []map[string]int, err error) {
 // history returns the schemas of a table, newest first. It finds their changes by bisection. For the versions that the
 // log no longer has, it assumes that columns were added at the end.
 func (l *earlierLake) history(name string) (all []*deltalake.Schema, err error) {
-	t, snap, err := l.now.Snapshot(l.ctx, stmt.Ref{Path: stmt.InLake(strings.Split(name, "."))})
+	t, snap, err := l.now.Snapshot(l.ctx, lake.InputOfJob(name))
 	if err != nil {
 		return nil, err
 	}
