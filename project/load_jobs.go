@@ -45,6 +45,15 @@ func (l *loader) readJobs() {
 			sqljob.Expect(l.options.Lake, string(j.text))
 		}
 	}
+	// live.t stands for t only if nothing writes live.t, which is not known before all other jobs are compiled.
+	waiting := slices.Concat(slices.Collect(maps.Values(l.compileInOrder(queue, false)))...)
+	queue = slices.DeleteFunc(queue, func(j *Job) bool { return !slices.Contains(waiting, j) })
+	l.reportWaiting(l.compileInOrder(queue, true))
+}
+
+// compileInOrder compiles each job once its inputs are known, and returns the others by the table that they wait for.
+// With shorten, a job may read a table under its name without LIVE or a catalog.
+func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*Job {
 	waiting := map[api.Dataset][]*Job{}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
 		j, tables := queue[0], &tableFinder{loader: l}
@@ -52,8 +61,14 @@ func (l *loader) readJobs() {
 			l.linkPipelines()
 		}
 		err := l.compile(j, tables)
-		if d := l.awaited(tables.missing); err != nil && d.Name != "" {
-			waiting[d] = append(waiting[d], j)
+		missing := slices.DeleteFunc(tables.missing, func(d api.Dataset) bool {
+			if l.hasShortName(d) {
+				return shorten
+			}
+			return err == nil
+		})
+		if len(missing) > 0 {
+			waiting[missing[0]] = append(waiting[missing[0]], j)
 			continue
 		}
 		outputs, unplanned := l.addUnplanned(j, err)
@@ -67,7 +82,7 @@ func (l *loader) readJobs() {
 			delete(waiting, written)
 		}
 	}
-	l.reportWaiting(waiting)
+	return waiting
 }
 
 func compareBools(a, b bool) int {

@@ -74,21 +74,16 @@ func (p *pipelines) peersOf(j *Job) []string {
 	return nil
 }
 
-// awaited returns the table that a job waits for, of those that it has missed. The compiler asks for both live.t and t,
-// and a pipeline means the second.
-func (l *loader) awaited(missing []api.Dataset) api.Dataset {
-	isView := func(d api.Dataset) bool {
-		return slices.ContainsFunc(l.files[jobFile], func(s source) bool {
-			return jobfile.IsSQL(s.File) && slices.Contains(l.viewsOf(l.byPath[s.Path]), d)
-		})
+// hasShortName reports whether the project has a table under the name that a pipeline means by live.t or catalog.db.t.
+func (l *loader) hasShortName(d api.Dataset) bool {
+	first, rest, _ := strings.Cut(d.Name, ".")
+	if first != "live" && !strings.Contains(rest, ".") || strings.Contains(d.Name, "/") {
+		return false
 	}
-	for _, d := range missing {
-		name, live := strings.CutPrefix(d.Name, "live.")
-		if !live || isView(d) || !isView(lineage.Table(name)) {
-			return d
-		}
-	}
-	return api.Dataset{}
+	short := lineage.Table(rest)
+	return l.isKnown(short) || slices.ContainsFunc(l.files[jobFile], func(s source) bool {
+		return jobfile.IsSQL(s.File) && slices.Contains(l.viewsOf(l.byPath[s.Path]), short)
+	})
 }
 
 // addUnplanned notes a job that lacks only what this machine need not have, if the options allow that. It returns the

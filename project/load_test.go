@@ -51,6 +51,19 @@ func load(t *testing.T, env string, more files) (*Project, error) {
 	return Load(t.Context(), builtin.Connectors(), c, Options{Environment: env, Lake: emptyLake{}})
 }
 
+func TestLiveIsADatabaseIfAJobWritesIt(t *testing.T) {
+	all := files{
+		"a.sql": viewOf("events", "shop.bronze.orders"),
+		"b.sql": viewOf("reader", "live.events"),
+	}
+	mustLoad(t, all)
+	all["a.sql"] = viewOf("events", "bronze.orders")
+	all["c.sql"] = "CREATE MATERIALIZED VIEW live.events AS SELECT id AS other FROM bronze.orders"
+	if _, err := load(t, "", all); !strings.Contains(fmt.Sprint(err), "b.sql:3:8: there is no column id") {
+		t.Errorf("b.sql does not read live.events: %v", err)
+	}
+}
+
 func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 	const withProd = projectFile + "environments:\n  dev: {parameters: {least: 1}}\n  prod: {cluster: a}\n"
 	least := "flow: least\nparameters:\n  least: 5\nsource: {kafka: {topic: orders, fields: {id: long}}}\nsteps: [{where: id > :least}]\nsink: {console: {}}\n"
