@@ -31,7 +31,7 @@ func (f Files) Options() map[string]string {
 	if f.Format == "csv" || f.Format == "" {
 		all = map[string]string{
 			"header": strconv.FormatBool(f.header), "separator": f.separator, "quote": f.quote, "escape": f.escape,
-			"null_value": f.null, "skip_lines": f.skipLines, "dates": f.dates,
+			"null_value": f.null, "skip_lines": f.skipLines, "dates": f.dates, "decimal": ".",
 		}
 	}
 	if f.Format != "parquet" && f.Format != "avro" {

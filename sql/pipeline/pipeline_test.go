@@ -173,7 +173,7 @@ func TestInferredColumnsStayUntilTheCallChanges(t *testing.T) {
 		return printAll(s.DeclareSources(s.Statements, sampleOf(columns, definition)))
 	}
 	first := declare("", "a INT", "")
-	expect(t, first, "COMMENT 'read_files 7272b18b'") // it is stored
+	expect(t, first, "COMMENT 'read_files f228e54d'") // it is stored
 	if again := declare("", "a STRING, b INT", first); again != first {
 		t.Errorf("other files changed the definition to\n%s", again)
 	}
