@@ -49,11 +49,14 @@ func TestPipelineMatchesColumnsAndFollowsChanges(t *testing.T) {
 			SELECT DISTINCT * FROM cloud_files('in', 'json', map('schema', 'a INT, b INT'))`,
 		"p.test.yaml": "tests:\n  - name: by name\n    given: {first_files: [{a: 5, b: 2}, {a: 5, b: 2}]}\n" +
 			"    expect: {first: [{a: 5, b: 2}], last: [{a: 5, b: 2, c: 3}]}\n",
+		"cdc.sql": `CREATE STREAMING TABLE d
+			FLOW AUTO CDC FROM STREAM read_kafka(subscribe => 't') KEYS (key) SEQUENCE BY timestamp STORED AS SCD TYPE 2`,
 		"plain.sql": "CREATE MATERIALIZED VIEW v (b INT, a INT) AS SELECT 1 AS a, 2 AS b",
 	})
 	expectLines(t, [][2]string{
 		{"test p.sql", ""},
 		{"check p.sql", "STREAM follows its updates"},
+		{"check cdc.sql", "the state of d keeps every change"},
 		{"check plain.sql", "b gets the column a of the query"},
 	})
 }

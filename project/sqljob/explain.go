@@ -66,12 +66,16 @@ func (j *Job) Warnings() flowjob.Faults {
 		if s := j.plan.StateOf(n); s.Unbounded && e.Message == "" {
 			e.Message = fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
 				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)
+			if keeps, ok := j.Compiled.Dimensions[n.Pos]; ok {
+				e.Message = keeps + ", because older changes may still arrive: plan for its size"
+			}
 		}
 		if e.Message != "" && endless[n] {
 			all = append(all, e.In(j.SQL))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *syntax.Error) int { return a.Pos - b.Pos })
+	all = slices.CompactFunc(all, func(a, b *syntax.Error) bool { return a.Pos == b.Pos && a.Message == b.Message })
 	return faults(j.path, all)
 }
 

@@ -48,6 +48,7 @@ func (c *compiler) applyChanges(s *syntax.CreateMaterialized, flows []*flow) *re
 	q, err := syntax.ParseQuery(d.describe(n, names).Query(), syntax.Spark)
 	c.check(d.first, err)
 	syntax.Relocate(q, d.first.Span)
+	d.describeState()
 	q = selectFrom(derivedTable(q), d.selectList(names)...)
 
 	at := changes.Span
@@ -60,6 +61,17 @@ func (c *compiler) applyChanges(s *syntax.CreateMaterialized, flows []*flow) *re
 	defer func(tables func(*syntax.TableName) *relation) { c.table = tables }(c.table)
 	c.table = func(*syntax.TableName) *relation { return relationOf(n) }
 	return c.query(q)
+}
+
+func (d *dimension) describeState() {
+	keeps := "a row for each key, also after a delete"
+	if d.first.Type == 2 {
+		keeps = "every change"
+	}
+	if d.job.Dimensions == nil {
+		d.job.Dimensions = map[int]string{}
+	}
+	d.job.Dimensions[d.first.From] = "the state of " + d.view.View.String() + " keeps " + keeps
 }
 
 // checkFlow checks the clauses of a flow, and sets the columns that it writes.

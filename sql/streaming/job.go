@@ -74,6 +74,9 @@ type Job struct {
 
 	// ViewRows has the name of a view for each node that stands for its rows in the Query of another view or an insert.
 	ViewRows map[*plan.Node]string
+
+	// Dimensions says what the state of each AUTO CDC keeps, by the position of its nodes.
+	Dimensions map[int]string
 }
 
 // A Table is an input or output of a job.
