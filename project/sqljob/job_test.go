@@ -176,15 +176,15 @@ func TestWarnsOfTheLimitsOfATTL(t *testing.T) {
 	for text, want := range map[string]string{
 		view + "id FROM keyed":                    "must find the row of its key",
 		view + "id, n FROM f":                     "its view would get a key twice",
-		view + "n FROM f":                         "v has no key",
-		view + "count(*) AS c FROM e GROUP BY id": "v has no key",
+		view + "n FROM f":                         "has no key",
+		view + "count(*) AS c FROM e GROUP BY id": "has no key",
 		"INSERT INTO copies SELECT id FROM f":     "PRIMARY KEY",
 		"INSERT INTO keyed SELECT id FROM f":      "",
 		view + "DISTINCT id FROM e":               "",
 
 		view + "window.start, count(*) AS c FROM f GROUP BY window(ts, '1 hour')": "",
 	} {
-		got := compile(t, tables+events+text+"; SET 'table.exec.state.ttl' = '1 h'; SET 'sql.dialect' = 'spark'").Warnings()
+		got := compile(t, "SET 'table.exec.state.ttl' = '1 h'; SET 'sql.dialect' = 'spark';"+tables+events+text).Warnings()
 		if len(got) != min(len(want), 1) || want != "" && !strings.Contains(got[0].Text, want) {
 			t.Errorf("%s: got %v, want %q", text, got, want)
 		}

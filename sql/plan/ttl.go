@@ -89,8 +89,8 @@ func (p *Plan) repeatsKeys(output *Node, cure string) string {
 	}
 	for _, n := range keyOrigins(output) {
 		if p.StateOf(n).Expires {
-			return fmt.Sprintf("%s has no key, so it gets a second row when a key of %s returns after the state TTL: "+
-				"remove the TTL, or %s", output.Name, n.Name, cure)
+			return fmt.Sprintf("this output has no key, so it gets a second row when a key of %s returns after the state TTL: "+
+				"remove the TTL, or %s", n.Name, cure)
 		}
 	}
 	return ""
