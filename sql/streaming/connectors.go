@@ -85,7 +85,8 @@ var (
 
 	// The client properties that only a consumer or only a producer takes. A table that is read and written has both.
 	consumerProperties = regexp.MustCompile(`^properties\.(group\.id|auto\.offset\.reset|isolation\.level|enable\.auto\.commit|max\.poll\.|fetch\.|max\.partition\.fetch|check\.crcs|client\.rack)`)
-	producerProperties = regexp.MustCompile(`^properties\.(enable\.idempotence|linger\.ms|batch\.size|max\.request\.size|buffer\.memory|compression\.type|delivery\.timeout|max\.in\.flight|transaction\.timeout)`)
+	producerProperties = regexp.MustCompile(`^properties\.(enable\.idempotence|linger\.ms|batch\.size|max\.request\.size|` +
+		`buffer\.memory|compression\.type|delivery\.timeout|max\.in\.flight|transaction\.timeout)`)
 )
 
 var flavors = map[string]flavor{
@@ -96,7 +97,7 @@ var flavors = map[string]flavor{
 			{from: "source.monitor-interval", to: "watch"},
 			{from: "parquet.compression", to: "compression", sink: true, convert: oneOf("snappy", "snappy", "zstd", "zstd", "uncompressed", "none")},
 		},
-		tuning: []string{"sink.rolling-policy.", "sink.shuffle-by-partition.", "auto-compaction", "compaction.",
+		tuning: []string{"sink.shuffle-by-partition.", "auto-compaction", "compaction.",
 			"source.report-statistics", "parquet.block.size", "parquet.page.size", "parquet.enable.dictionary"},
 	},
 	"jdbc":         {tuning: jdbcTuning}, // its URL decides
@@ -233,6 +234,9 @@ func (e *endpoint) translate(t *table, sink bool) {
 		}
 		e.takeAll(func(o *syntax.Option) bool { return foreign.MatchString(o.Key) })
 	case "filesystem":
+		for _, o := range e.takeAll(hasPrefix("sink.rolling-policy.")) {
+			e.warn(o, "the option '%s' is ignored: use 'roll_interval' and 'target_file_size'", o.Key)
+		}
 		e.translateCommit(t, sink)
 		e.choice("parquet.utc-timezone", "true")
 		if o := e.take("path"); o != nil {

@@ -192,14 +192,10 @@ func (e *endpoint) readEncodings(prefix string, f *plan.Format) {
 	}
 }
 
-// keyChangelog gives the scan of Debezium's events its table's key, or warns that there is none.
-func (c *compiler) keyChangelog(t *table, e *endpoint, op *plan.Scan) {
-	switch {
-	case op.Format == nil || op.Format.Name != record.Debezium:
-	case t.Key == nil:
+// warnOfKeylessChangelog warns of a query that reads Debezium's events as retractions.
+func (c *compiler) warnOfKeylessChangelog(t *table, op plan.Scan) {
+	if op.Retracts && op.Format != nil && op.Format.Name == record.Debezium {
 		c.warn(t.at, "the changelog %s has no key, so an event that Debezium repeats counts twice, "+
 			"and a TRUNCATE is a bad record: add PRIMARY KEY (..) NOT ENFORCED", t.Name)
-	case e.truncates:
-		op.TruncateKey = t.Key
 	}
 }

@@ -78,6 +78,7 @@ func (c *compiler) read(t *table, name *syntax.TableName) *relation {
 		how.appends = true
 	}
 	s := c.scan(t, how)
+	c.warnOfKeylessChangelog(t, s.scan.Op.(plan.Scan))
 	rows := relationOf(s.rows)
 	rows.onRead = func() {
 		if s.scan.Name == "" {
@@ -149,7 +150,9 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 	c.chooseEvents(t, how, input, &op)
 	if !op.Events {
 		c.chooseChanges(t, how, input, &op)
-		c.keyChangelog(t, e, &op)
+		if e.truncates {
+			op.TruncateKey = t.Key
+		}
 	}
 	if how.time != nil {
 		c.eventTime(t, how.time, stored, &op)

@@ -194,6 +194,15 @@ func TestFlinkFileMetadata(t *testing.T) {
 	same(t, b.rows("v"), `{"n": 1, "f": "a.csv", "s": 2}`)
 }
 
+func TestKeylessChangelogWarnsOnlyItsReaders(t *testing.T) {
+	for _, statement := range []string{readX, countIntoX} {
+		job := compileFlink(t, tableWith(plainColumns, "connector=kafka topic=a format=debezium-json")+statement)
+		if strings.Contains(fmt.Sprint(job.Warnings), "has no key") != (statement == readX) {
+			t.Errorf("%s has the warnings %v", statement, job.Warnings)
+		}
+	}
+}
+
 func TestFlinkSettings(t *testing.T) {
 	job := compileFlink(t, `SET 'pipeline.name' = 'first'; SET 'pipeline.name' = 'second'; ADD JAR 'a'; ADD JAR 'b';
 		SET table.exec.emit.early-fire.enabled = true; SHOW TABLES;
