@@ -35,7 +35,12 @@ func TestReadersOfAppendsFreezeTimeFilters(t *testing.T) {
 			t.Errorf("%s\nhas the warnings %s", tt.text, got)
 		}
 	}
-	if _, err := load(t, "", all("SET 'sql.time-filters' = 'continuous';", "a.sql", insert)); err == nil {
+	const continuous = "SET 'sql.time-filters' = 'continuous';"
+	p, err := load(t, "", all(continuous, "a.sql", viewOf("g.a", "STREAM g.recent")))
+	if err != nil || !strings.Contains(fmt.Sprint(p.Warnings), "g.a takes only the rows that are added to g.recent") {
+		t.Errorf("STREAM of a view that follows the clock gets no warning: %v", err)
+	}
+	if _, err := load(t, "", all(continuous, "a.sql", insert)); err == nil {
 		t.Error("an appending INSERT reads a view that follows the clock")
 	}
 }

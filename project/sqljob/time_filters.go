@@ -41,8 +41,7 @@ func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, ver
 	}
 	if oldErr == nil && len(existing) > 0 && !existing[streaming.Continuous] {
 		if why := whyFrozen(next, err, old, o); why != nil {
-			why.Code, why.Message = streaming.Ignored, "the time filters of this file are frozen, because "+why.Message
-			old.Warnings = append(old.Warnings, why.In(sql))
+			warnOfFreezing(old, why.In(sql))
 			return old, oldVersion1, nil
 		}
 	}
@@ -50,6 +49,22 @@ func compileTimeFilters(path, sql string, o Options) (chosen *streaming.Job, ver
 		return old, oldVersion1, oldErr
 	}
 	return next, version1, err
+}
+
+// warnOfFreezing replaces the notes of a job's frozen views, whose advice would not work, by one with the reason.
+func warnOfFreezing(j *streaming.Job, why *syntax.Error) {
+	var views []string
+	for _, v := range j.Views {
+		if v.TimeFilters != "" {
+			isNote := func(e *syntax.Error) bool { return e.Message == streaming.FrozenFilterNote(v.Name) }
+			j.Warnings, views = slices.DeleteFunc(j.Warnings, isNote), append(views, v.Name)
+		}
+	}
+	why.Code = streaming.Ignored
+	why.Message = fmt.Sprintf("old rows never leave %s: the time filters of this file are frozen, as with "+
+		"SET '%s' = '%s', because %s", strings.Join(views, ", "), streaming.TimeFiltersSetting, streaming.OnArrival,
+		why.Message)
+	j.Warnings = append(j.Warnings, why)
 }
 
 // whyFrozen returns what keeps a file from following the clock, or nil. next and err are the outcome of compiling it

@@ -35,10 +35,11 @@ func TestMeaningsOfNow(t *testing.T) {
 		{"SET 'sql.dialect' = 'flink';" + viewOfVisits + recentVisits, false, "never leave"},
 		{"SET 'sql.time-filters' = 'arrival';" + viewOfVisits + recentVisits, false, ""},
 		{"SET 'table.exec.state.ttl' = '1 h';" + viewOfVisits + recentVisits, true, "has expired"},
+		{viewOfVisits + "SELECT id FROM t WHERE month(ts) = month(now())", false, "old rows never leave v"},
 	} {
 		j := compile(t, tt.text)
 		got := j.Compiled.Warnings
-		warns := (len(got) > 0) == (tt.warning != "") && strings.Contains(fmt.Sprint(got), tt.warning)
+		warns := len(got) == min(len(tt.warning), 1) && strings.Contains(fmt.Sprint(got), tt.warning)
 		if j.FollowsClock() != tt.follows || !warns {
 			t.Errorf("%s\nfollows the clock: %v, warnings: %v", tt.text, j.FollowsClock(), got)
 		}
