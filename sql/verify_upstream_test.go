@@ -149,3 +149,24 @@ func TestVerifyUsesTheRecordedClock(t *testing.T) {
 		o.verify(s, want, "")
 	}
 }
+
+func TestVerifySkipsOnlyColumnsWithTheTimeOfArrival(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	s := begin(t, o.options())
+	ask(t, s, "CREATE TABLE t AS SELECT 1 AS n")
+	for _, tt := range []struct {
+		query string
+		want  Verdict
+		says  string
+	}{
+		{"SELECT n, year(now()) AS Seen FROM t JOIN range(3) ON n = id", Equal, "any value of Seen"},
+		{"SELECT n + 1 AS n, year(now()) AS Seen FROM t", Different, "missing|1|2"},
+		{"SELECT n, 7 AS Seen FROM STREAM t WHERE n < year(now())", Unverifiable, "not deterministic"},
+		{"SELECT DISTINCT n, year(now()) AS Seen FROM STREAM t", Unverifiable, "not deterministic"},
+	} {
+		o.commitView(s, "v", definedAs("CREATE MATERIALIZED VIEW v AS "+tt.query), `SELECT 1 AS n, 7 AS "Seen"`,
+			view.Progress{}, o.reflecting(s, "t", 0))
+		o.verify(s, tt.want, tt.says)
+	}
+}

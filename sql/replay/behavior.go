@@ -8,7 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/timefilter"
 )
 
 // A Behavior says how the rows of a job depend on more than its inputs.
@@ -18,6 +20,9 @@ type Behavior struct {
 	// Obstacle says why no batch query gives the job's rows. Doubt says why a difference may be no fault, and LateDoubt
 	// why it may be none if rows came late. Each is empty if there is no such reason.
 	Obstacle, Doubt, LateDoubt string
+
+	// Stamped has the columns of the result that are derived from the time at which a row was computed.
+	Stamped []string
 
 	Timed bool // the watermark decides which rows count
 
@@ -33,13 +38,14 @@ type Behavior struct {
 	// If the only operators in time are fixed windows, these end at multiples of Step and are at most Span long.
 	Step, Span time.Duration
 
+	stamped         map[*plan.Node][]string
 	open, irregular bool
 	closers         int // the number of operators whose windows appear when they close
 }
 
 // Examine returns the behavior of the plan that ends with a node.
 func Examine(result *plan.Node) Behavior {
-	var b Behavior
+	b := Behavior{stamped: map[*plan.Node][]string{}}
 	var closers []*plan.Node
 	scansOf := map[*plan.Node]map[*plan.Node]bool{}
 	var visit func(n *plan.Node)
@@ -62,6 +68,7 @@ func Examine(result *plan.Node) Behavior {
 		}
 	}
 	visit(result)
+	b.Stamped = b.stamped[result]
 	b.Ahead = slices.ContainsFunc(closers, func(n *plan.Node) bool { return len(scansOf[n]) < len(b.Scans) })
 	if b.irregular {
 		b.Step, b.Span = 0, 0
@@ -73,11 +80,7 @@ func Examine(result *plan.Node) Behavior {
 }
 
 func (b *Behavior) node(n *plan.Node) {
-	for _, e := range plan.Exprs(n.Op) {
-		if e.Volatile() {
-			b.Obstacle = fmt.Sprintf("%s is not deterministic", e.Format())
-		}
-	}
+	b.traceStamps(n)
 	switch op := n.Op.(type) {
 	case plan.Scan:
 		b.Scans = append(b.Scans, n)
@@ -85,8 +88,6 @@ func (b *Behavior) node(n *plan.Node) {
 		if op.Assigns(n.Inputs[0]) {
 			b.Doubt = fmt.Sprintf("the watermark of %s follows the order of arrival, so any row may be late", op.Column)
 		}
-	case plan.Stamp:
-		b.Obstacle = "current_timestamp() is not deterministic"
 	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
 	case plan.Lookup, plan.LookupJoin:
@@ -119,6 +120,48 @@ func (b *Behavior) node(n *plan.Node) {
 		}
 	default: // its result follows from its inputs
 	}
+}
+
+// traceStamps finds the columns of a node that are derived from now(). Only a projection may compute with them.
+func (b *Behavior) traceStamps(n *plan.Node) {
+	var stamped []string
+	for _, in := range n.Inputs {
+		stamped = append(stamped, b.stamped[in]...)
+	}
+	varies := func(e *expr.Expr) bool {
+		reads := plan.Reads(e)
+		return e.Volatile() || slices.ContainsFunc(stamped, func(name string) bool { return reads[strings.ToLower(name)] })
+	}
+	var keys []string
+	switch op := n.Op.(type) {
+	case plan.Stamp:
+		stamped = append(stamped, op.Name)
+	case plan.Aggregate:
+		keys = op.Keys
+	case plan.Join:
+		keys = slices.Concat(op.LeftKeys, op.RightKeys)
+	case plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Materialize:
+	default:
+		if stamped != nil {
+			b.Doubt = cmp.Or(b.Doubt, "its rows may depend on the times at which they were computed")
+		}
+	}
+	used := plan.Exprs(n.Op)
+	for _, key := range keys {
+		used = append(used, plan.Col(key))
+	}
+	project, projects := n.Op.(plan.Project)
+	for _, e := range used {
+		if varies(e) && (!projects || timefilter.ReplaceClock(e, plan.ClockColumn).Volatile()) {
+			b.Obstacle = fmt.Sprintf("%s is not deterministic", e.Format())
+		}
+	}
+	b.stamped[n] = slices.DeleteFunc(n.Names(), func(name string) bool {
+		if projects {
+			return !varies(project.Value(name))
+		}
+		return !slices.Contains(stamped, name)
+	})
 }
 
 func (b *Behavior) window(n *plan.Node, w *plan.Window) {

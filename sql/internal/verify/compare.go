@@ -65,6 +65,9 @@ func (v *verifier) compare(ctx context.Context, out result.Output) error {
 	if v.Rows, err = c.number(ctx, "SELECT count(*) FROM "+c.results); err != nil {
 		return err
 	}
+	if stamped := v.behavior.Stamped; len(stamped) > 0 {
+		v.Allowed = append(v.Allowed, "any value of "+strings.Join(stamped, ", ")+" (derived from now())")
+	}
 	if v.Differences, err = c.search(ctx); err != nil || v.Differences == 0 {
 		v.Verdict = Equal
 		return err
@@ -336,7 +339,7 @@ func (c *judge) check(ctx context.Context, result int, b bounds, keep, group fun
 	}
 	items := make([]string, len(c.schema.Fields))
 	for i := range items {
-		items[i] = fmt.Sprintf("CASE WHEN %t THEN c%d END AS c%[2]d", keep == nil || keep(i), i)
+		items[i] = fmt.Sprintf("CASE WHEN %t THEN c%d END AS c%[2]d", !c.isStamped(i) && (keep == nil || keep(i)), i)
 	}
 	all, partition := c.columns(nil), c.columns(group)
 	var err error
@@ -358,6 +361,10 @@ func hasFloats(t *column.Type) bool {
 		slices.ContainsFunc(t.Fields, func(f column.Field) bool { return hasFloats(f.Type) }))
 }
 
+func (c *judge) isStamped(i int) bool {
+	return slices.Contains(c.behavior.Stamped, c.schema.Fields[i].Name)
+}
+
 func (c *judge) isFloat(i int) bool {
 	return c.schema.Fields[i].Type.Primitive() && hasFloats(c.schema.Fields[i].Type)
 }
@@ -366,7 +373,7 @@ func (c *judge) isFloat(i int) bool {
 // in rows that are otherwise equal, becomes its smallest number.
 func (c *judge) compared() string {
 	from := c.results
-	others := cmp.Or(c.columns(func(i int) bool { return !c.isFloat(i) }), "true")
+	others := cmp.Or(c.columns(func(i int) bool { return !c.isFloat(i) && !c.isStamped(i) }), "true")
 	for i, f := range c.schema.Fields {
 		if !c.rounded || !c.isFloat(i) {
 			continue

@@ -153,6 +153,9 @@ func (c *cut) recompute(ctx context.Context, s *storedVersion, out result.Output
 	v := c.checker.newVerifier(s.Name, s.Version)
 	v.replaced = c.replaced
 	err := v.run(ctx, out)
+	if err == nil && v.Verdict == Different && s != c.last && len(v.behavior.Stamped) > 0 {
+		err = cannot("its rows differ there, and %s is derived from now()", v.behavior.Stamped[0])
+	}
 	if errors.As(err, new(obstacle)) || errors.As(err, new(*catalog.DeniedError)) {
 		return nil, cannot("its inputs record %s, and %s cannot be recomputed from the newer: %s",
 			strings.Join(distinct(append(behind, c.mixed...)), ", "), s.Name, err.Error())

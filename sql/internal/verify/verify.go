@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -212,9 +213,13 @@ type variant struct {
 
 // print returns the view's query. The other views of its file are part of it, as they are in the job.
 func (v *verifier) print(how variant) (*ducksql.Query, error) {
-	how.Now = v.stored.record.Clock
+	how.Now = cmp.Or(v.stored.record.Clock, 1) // without a clock, only columns that are not compared depend on it
 	q, _ := v.RowsOf(v.View.Syntax)
 	printed, err := v.Definition.Print(q, how.Replay, func(x syntax.Table) (*ducksql.Table, error) {
+		if f, ok := x.(*syntax.TableFunc); ok && strings.EqualFold(f.Call.Name.String(), "range") {
+			from := "(FROM " + syntax.Print(f.Call, syntax.DuckDB) + " AS r(id))"
+			return &ducksql.Table{From: from, Columns: []column.Field{column.Col("id", column.Of(column.KindLong))}}, nil
+		}
 		for _, other := range v.Views {
 			if matview.NamesTable(x, other.Name) && other.Syntax.Schedule == nil {
 				q, _ := v.RowsOf(other.Syntax)
