@@ -12,6 +12,9 @@ import (
 	"github.com/weirstream/weir/jobmanager/rounds"
 )
 
+// WaitsForJob is in each sentence that names the job for which a source of a diamond waits.
+const WaitsForJob = "waits because the job"
+
 // A roundsStatus says how the other jobs of its diamonds affect a job.
 type roundsStatus struct {
 	held  []Condition // one for each source whose inputs will not advance soon
@@ -32,7 +35,7 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 			continue
 		}
 		cause, holds := s.causeOfWait(j, input, w)
-		text := fmt.Sprintf("waits for the view %s, whose job %q %s", w.Table, input.Pipeline, cause)
+		text := fmt.Sprintf("%s %q %s", WaitsForJob, input.Pipeline, cause)
 		source := dataflow.OperatorID(w.Source)
 		switch i := slices.IndexFunc(out.held, func(c Condition) bool { return c.Operator == source }); {
 		case !holds:
@@ -48,8 +51,10 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 		out.held[n-1].Text += "; a view with TBLPROPERTIES ('weir.consistency' = 'eventual') does not wait"
 	}
 	for _, in := range status.Final {
-		out.notes = append(out.notes, fmt.Sprintf("%s may be older than the job's other inputs, because the job of the "+
-			"view %s was cancelled or drained: run that job with --fresh", in.Source, in.Table))
+		if input := s.m.machine.job(in.Job); input != nil {
+			out.notes = append(out.notes, fmt.Sprintf("%s may be older than the other inputs, because the job %q was "+
+				"cancelled or drained: run that job with --fresh", in.Source, input.Pipeline))
+		}
 	}
 	for _, view := range status.Uncovered {
 		out.notes = append(out.notes, fmt.Sprintf("the view %s may mix versions of its inputs, because their jobs read "+
@@ -73,7 +78,7 @@ func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause st
 	long := s.m.opts.Clock.Now().Sub(time.UnixMicro(max(input.Changed, s.began.UnixMicro()))) >= job.StallAfter
 	switch {
 	case isFinal(input):
-		return "has ended, and whose table the job manager has yet to read", long
+		return "has ended, and the job manager has yet to read its views", long
 	case input.Phase.Terminal(), input.Phase == fsm.Suspended:
 		return inputStopped, true
 	case input.Phase == fsm.Created:
@@ -83,7 +88,7 @@ func (s *diamonds) causeOfWait(reader, input *fsm.Job, w rounds.Input) (cause st
 	case onDemand(input):
 		return inputOnDemand + string(input.Pipeline), !onDemand(reader)
 	case !w.Published:
-		return "is still building it", long
+		return "is still building its views", long
 	}
 	return "has yet to commit the same versions of the tables that they share", false
 }

@@ -332,7 +332,7 @@ func TestRebuildInADiamond(t *testing.T) {
 	r.says("", "stop", "sums")
 	r.add(10)
 	r.holds("base", 30)
-	r.refuses(`sums, whose job "sums" is not running`, "upgrade", "pair", r.write("pair.sql", fmt.Sprintf(pair, 3)))
+	r.refuses(`job "sums" is not running`, "upgrade", "pair", r.write("pair.sql", fmt.Sprintf(pair, 3)))
 	r.is("pair", 25, 60)
 	r.run("sums.sql", sums, "pair", 120)
 }

@@ -111,7 +111,7 @@ func TestStoppedInput(t *testing.T) {
 	s.want(s.Status("2").Waits, "[]")
 	s.gate("2", "t", 3, 4)
 	s.want(s.TakeDue(), "[]")
-	s.want(s.Status("2").Waits, "[{a 1 a true}]")
+	s.want(s.Status("2").Waits, "[{a 1 true}]")
 	s.want(s.Open("2", false), round)
 
 	s.SetJobs(parseJobs("; gap=a,t")) // the view is dropped
@@ -167,12 +167,12 @@ func TestFinalInput(t *testing.T) {
 	s.result("3", "a", 1, 3)
 	s.SetAttempt("3", false, nil)
 	s.gate("1", "t", 3, 4)
-	s.want(s.Status("1"), "{[{a 3 a true} {c 4 b false}] [] []}")
+	s.want(s.Status("1"), "{[{a 3 true} {c 4 false}] [] []}")
 	jobs := parseJobs(graph)
 	jobs[2].Final = true
 	s.SetJobs(jobs)
 	s.advance()
-	s.want(s.Status("1"), "{[{c 4 b false}] [{a 3 a true}] []}")
+	s.want(s.Status("1"), "{[{c 4 false}] [{a 3 true}] []}")
 }
 
 // BenchmarkSetJobs measures what the submission of a job costs beside 500 diamonds of two jobs.

@@ -13,12 +13,11 @@ type Status struct {
 	Uncovered []string // the job's views whose diamonds are left out, because jobs read each other
 }
 
-// An Input is a view upstream of a source.
+// An Input is a unit upstream of a source.
 type Input struct {
 	Source    string
 	Job       dataflow.JobID
-	Table     string
-	Published bool // its job has a result for it
+	Published bool // all its views have results
 }
 
 // Status returns that of a job.
@@ -43,18 +42,12 @@ func (b *Board) Status(id dataflow.JobID) (s Status) {
 	return s
 }
 
-// inputFrom describes a feeder of u by its first view without a result, or else by its last view.
+// inputFrom describes a feeder of u.
 func (u *unit) inputFrom(f *unit) Input {
 	via := u.inputs[slices.IndexFunc(u.inputs, func(in *unit) bool { return in == f || slices.Contains(in.feeders, f) })]
 	reads := func(s source) bool {
 		return slices.ContainsFunc(via.outputs, func(v View) bool { return v.Table == s.table })
 	}
-	in := Input{Source: u.sources[slices.IndexFunc(u.sources, reads)].name, Job: f.job}
-	for _, v := range f.outputs {
-		in.Table = v.Table
-		if _, in.Published = f.state.results[v.Sink]; !in.Published {
-			break
-		}
-	}
-	return in
+	staged := func(v View) bool { return f.state.results[v.Sink].Table == "" }
+	return Input{u.sources[slices.IndexFunc(u.sources, reads)].name, f.job, !slices.ContainsFunc(f.outputs, staged)}
 }

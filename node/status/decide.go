@@ -18,7 +18,7 @@ func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Regist
 	s := api.ProjectStatus{Project: p.Name, Environment: p.Environment, Commit: p.Commit, Applied: p.At, At: f.Now}
 	_, s.Problems, s.Datasets = decide([]*api.Project{p}, others, f, connectors)
 	for _, r := range p.Resources {
-		if j := f.Jobs[r.Name]; r.Kind == api.JobResource && j.Idle() {
+		if j := f.Jobs[r.Name]; r.Kind == api.JobResource && j.Idle() && len(j.Hints.NextRound) == 0 {
 			s.IdleJobs = append(s.IdleJobs, r.Name)
 		}
 	}

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/jobmanager"
 )
 
 func whyCommand(c *client.Conn) *cobra.Command {
@@ -67,9 +69,13 @@ If one hot key accounts for most rows of a subtask, users with the operator role
 			return c.Print(all, func(out io.Writer) {
 				slow := func(w waits) bool { return slices.Contains(j.Slowest, dataflow.OperatorID(w.Operator)) }
 				first := slices.DeleteFunc(slices.Clone(all), func(w waits) bool { return !slow(w) })
+				said := map[string]bool{} // a wait for another job is the same for all operators
 				for _, w := range append(first, slices.DeleteFunc(all, slow)...) {
 					for _, r := range w.Reasons {
-						fmt.Fprintf(out, "%s\t%s\n", w.Operator, r)
+						if !said[r] {
+							fmt.Fprintf(out, "%s\t%s\n", w.Operator, r)
+						}
+						said[r] = strings.Contains(r, jobmanager.WaitsForJob)
 					}
 				}
 			})
