@@ -44,6 +44,8 @@ func TestGoverned(t *testing.T) {
 		{"a reader opts out", "a=t; ~gap=a,t", "[][]"},
 		{"an input opts out", "~a=t; gap=a,t", "[][]"},
 		{"a staged view writes nothing", "a=u +a=t; gap=a,t", "[][]"},
+		{"the same in the other order", "+a=t a=u; gap=a,t", "[][]"},
+		{"a staged view without the old one", "+a=t; b=t; c=a,b", "[t][t][a b]"},
 		{"a staged view reads", "a=t; gap=u +gap=a,t", "[t][a t]"},
 		{"jobs that read each other", "a=t c=b,t; b=a; d=u,u'", "[]c[][u u']"},
 		{"the same with separate scans", "a=t c=b,t'; b=a", "[b t t'][a]"},

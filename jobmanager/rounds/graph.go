@@ -43,7 +43,8 @@ func buildGraph(jobs []Job) (joins []*node) {
 		writer, byName := new(node), map[string]*node{}
 		for _, v := range j.Views {
 			n := &node{job: j.ID, view: &v}
-			if !v.Staged {
+			// If the old view does not run beside a staged one, its readers wait for the new one.
+			if old := tables[v.Table]; !v.Staged || old == nil || old.job != j.ID {
 				tables[v.Table] = n
 			}
 			if v.Eventual {
