@@ -227,7 +227,7 @@ func checkDimension(t *testing.T, seed uint64, history bool, order func([]custom
 
 func TestDimensionsEqualBatch(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Seeds(12) {
+	for seed := range testenv.Seeds(32) {
 		rig.Check(t, checkDimension(t, seed, true, inSequence))
 		rig.Check(t, checkDimension(t, seed, false, inSequence))
 	}
