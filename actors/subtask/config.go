@@ -150,6 +150,8 @@ type Config struct {
 	Sources   int            // subtasks of sources in the plan
 	Source    int            // number of this one, if its head is a source or a retimer (see Hearing)
 	Alike     bool           // all subtasks of the chain hear of the same sources
+	// SourceRanges has the half-open range of those numbers for the subtasks of each source operator.
+	SourceRanges [][2]int
 
 	JobClock dataflow.Clock // of the restored checkpoint, or else of the deployment
 	Clocked  bool           // the head is a spi.Clocked

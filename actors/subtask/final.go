@@ -10,27 +10,52 @@ import (
 // A source that will have no more rows, but keeps running, emits spi.FinalWatermark and then stays idle. For event time
 // that is the same as its end: the watermark does not pass an operator that has another input, even an idle one.
 
+// idleForGood is the watermark at which such a source is idle. It is no time.
+const idleForGood = dataflow.MinTime + 1
+
 // inputsAreFinal reports whether no row follows on any input, although some have not ended. No input may hold time.
 //
 // One subtask of a source speaks for the others, which are only idle. An input that shares a source with a final one
-// becomes final too, but may have windows to close first.
+// becomes final too, but may have windows to close first. In a union of several sources, perhaps no subtask is final.
 func (m *Machine) inputsAreFinal() bool {
-	if !slices.ContainsFunc(m.ins, func(in *input) bool { return in.wm == spi.FinalWatermark }) {
+	isFinal := func(in *input) bool { return in.wm == spi.FinalWatermark }
+	if !slices.ContainsFunc(m.ins, isFinal) && !slices.Contains(m.sources.all, idleForGood) {
 		return false
 	}
 	final := map[int]dataflow.Ear{} // by edge
 	for i, in := range m.cfg.Ins {
-		if m.ins[i].wm == spi.FinalWatermark {
+		if isFinal(m.ins[i]) {
 			final[in.Channel.Edge] = in.Ear
 		}
 	}
 	for i, in := range m.cfg.Ins {
 		sources, ok := final[in.Channel.Edge]
-		if !m.ins[i].ended && m.ins[i].wm < spi.FinalWatermark && (!ok || shareSource(sources, in.Ear)) {
+		spokenFor := ok && !shareSource(sources, in.Ear)
+		if !m.ins[i].ended && m.ins[i].wm < spi.FinalWatermark && !spokenFor && !m.areFinal(in.Ear) {
 			return false
 		}
 	}
 	return true
+}
+
+// areFinal reports whether the operator of each of some sources has a subtask that is idle for good.
+func (m *Machine) areFinal(sources dataflow.Ear) bool {
+	for _, op := range m.cfg.SourceRanges {
+		if slices.Contains(sources[op[0]:op[1]], true) && !slices.Contains(m.sources.all[op[0]:op[1]], idleForGood) {
+			return false
+		}
+	}
+	return m.cfg.SourceRanges != nil
+}
+
+// sourceRanges returns Config.SourceRanges.
+func sourceRanges(plan *dataflow.Plan, h *dataflow.Hearing) (all [][2]int) {
+	for _, c := range plan.Chains {
+		if first := h.Number(dataflow.SubtaskID{Chain: c.ID}); first >= 0 {
+			all = append(all, [2]int{first, first + c.Parallelism})
+		}
+	}
+	return all
 }
 
 func shareSource(a, b dataflow.Ear) bool {
@@ -44,7 +69,7 @@ func shareSource(a, b dataflow.Ear) bool {
 
 // finalTime returns the event time of a source or a retimer that will have no more rows.
 func finalTime(t spi.EventTime) spi.EventTime {
-	t.Low, t.High, t.Idle, t.Last = spi.FinalWatermark, dataflow.MinTime, true, -1
+	t.Low, t.High, t.Idle, t.Last = spi.FinalWatermark, idleForGood, true, -1
 	return t
 }
 

@@ -128,7 +128,7 @@ func (d *Idleness) Holds(i int) bool { return d.ins[i].awake > 0 }
 func (d *Idleness) High() int64 {
 	high := dataflow.MinTime
 	for _, at := range d.all {
-		if at != awake {
+		if at != awake && at != idleForGood {
 			high = max(high, at)
 		}
 	}

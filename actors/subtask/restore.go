@@ -14,13 +14,15 @@ type Topology struct {
 	*dataflow.PlanIndex
 	hearing  *dataflow.Hearing
 	watchers map[dataflow.OperatorID][]dataflow.OperatorID
-	job      spi.Job // nil before WithHooks
+	sources  [][2]int // as Config.SourceRanges
+	job      spi.Job  // nil before WithHooks
 }
 
 // NewTopology returns that of a plan, which must not change afterwards.
 func NewTopology(plan *dataflow.Plan) *Topology {
 	x := plan.Index()
-	return &Topology{x, Hearing(plan), watchers(x, nil), nil}
+	h := Hearing(plan)
+	return &Topology{PlanIndex: x, hearing: h, watchers: watchers(x, nil), sources: sourceRanges(plan, h)}
 }
 
 // Restore is Topology.Restore for a single subtask.
@@ -68,6 +70,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 	c.FeedsView = t.feedsView(chain)
 	h := t.hearing
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
+	c.SourceRanges = t.sources
 	for _, ch := range t.Inputs(s) {
 		edge := plan.Edges[ch.Edge]
 		ear := h.Ear(dataflow.SubtaskID{Chain: edge.From, Index: ch.From})

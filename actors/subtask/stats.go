@@ -83,7 +83,8 @@ func (m *Machine) Stats() Stats {
 			next = o.cfg.Runner.NextTimer()
 		}
 		s.Ops = append(s.Ops, OpStats{Name: o.cfg.Name, RowsIn: o.rowsIn, RowsOut: o.rowsOut, Waiting: o.waiting.len(),
-			Watermark: shownWatermark(o.reached), Timer: next, Worked: o.worked, Saturated: o.saturatedUntilNow()})
+			Watermark: shownWatermark(o.reached), Timer: shownWatermark(next),
+			Worked: o.worked, Saturated: o.saturatedUntilNow()})
 	}
 	s.Ops[0].HotKey, s.Ops[0].HotShare = m.hot.hottest()
 	for _, e := range m.outs {

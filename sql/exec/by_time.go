@@ -61,7 +61,11 @@ func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 		return rows
 	}
 	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
-	return stream.AssignTime(b.stamp(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
+	rows = stream.AssignTime(b.stamp(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
+	if b.readsTable(n) { // one subtask reads its commits, and the others would hold the watermark back for ever
+		return rows.Parallelism(1)
+	}
+	return rows
 }
 
 // currentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // A timeline follows time for a partition whose rows are processed in its order.
@@ -23,6 +24,8 @@ func advance[T any](ctx stream.Context[T], o *ordering, t *timeline) {
 	now := later(reached(ctx), -o.lag)
 	if o.time == plan.ProcessingTime && !ctx.Ended() {
 		now = ctx.ProcessingTime().UnixMicro()
+	} else if reached(ctx) >= spi.FinalWatermark {
+		now = never
 	}
 	if !t.Begun || now > t.Now {
 		t.Now, t.Begun = now, true
@@ -62,10 +65,13 @@ func stayAlive[T any](ctx stream.Context[T], o *ordering) {
 
 // wake sets the timer of a partition that follows time. At the end of the input it fires in any case.
 func wake[T any](ctx stream.Context[T], o *ordering, at int64) {
-	if o.time == plan.ProcessingTime && at != never {
+	switch {
+	case o.time != plan.ProcessingTime:
+		ctx.SetTimer("next", time.UnixMicro(min(later(at, o.lag), spi.FinalWatermark)))
+	case at == never:
+		ctx.SetTimer("next", time.UnixMicro(never))
+	default:
 		ctx.SetProcessingTimer("next", time.UnixMicro(at))
-	} else {
-		ctx.SetTimer("next", time.UnixMicro(later(at, o.lag)))
 	}
 }
 

@@ -45,14 +45,23 @@ func (b *builder) recordProgress(n *plan.Node, out *spec.Output, to *stream.Sink
 	if !b.sql || b.Test || b.Replay != nil || to.Kind != delta.Kind || to.Driver != nil || out.HeldBy != "" {
 		return
 	}
-	hooks, sources := timeHooks(n), map[string]views.Source{}
-	b.describeSources(n, map[*plan.Node]bool{}, sources)
-	for _, s := range sources {
-		if hooks == nil && s.Connector == delta.Kind {
-			hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
-		}
+	hooks := timeHooks(n)
+	if hooks == nil && b.readsTable(n) {
+		hooks = []stream.Hook{spec.ProgressHook(progress.Times{})}
 	}
 	to.Hooks = slices.Concat(to.Hooks, hooks)
+}
+
+// readsTable reports whether a source upstream of a node reads a Delta table.
+func (b *builder) readsTable(n *plan.Node) bool {
+	sources := map[string]views.Source{}
+	b.describeSources(n, map[*plan.Node]bool{}, sources)
+	for _, s := range sources {
+		if s.Connector == delta.Kind {
+			return true
+		}
+	}
+	return false
 }
 
 // timeColumn returns the column of a table that is the event time of an SQL job's source, or nil.

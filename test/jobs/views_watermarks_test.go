@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/test/rig"
 )
 
@@ -133,6 +134,30 @@ func TestWatermarksCrossViews(t *testing.T) {
 	b.cluster.AwaitPhase(b.reader, fsm.Failed)
 	if reason := b.cluster.Job(b.reader).Reason; !strings.Contains(reason, "--fresh") {
 		t.Errorf("the reader has failed with %q, which names no cure", reason)
+	}
+}
+
+// The logs of the two views are read by different subtasks.
+func TestReadersOfFinishedViewsEmitAllResults(t *testing.T) {
+	t.Parallel()
+	b := &splitBench{bench: newBench(t, "t")}
+	if spi.OwnsSplit("bx", 0, 0, 2) == spi.OwnsSplit("by2", 0, 0, 2) {
+		t.Fatal("the views need other names")
+	}
+	b.send(0, 1, "00:10", "00:20")
+	b.run(timedTopic + "CREATE MATERIALIZED VIEW bx AS SELECT * FROM t; CREATE MATERIALIZED VIEW by2 AS SELECT * FROM t")
+	b.launch(`SET 'sql.dialect' = 'spark';
+		CREATE VIEW x AS SELECT * FROM STREAM bx WATERMARK ts DELAY OF INTERVAL 10 MINUTES;
+		CREATE VIEW y AS SELECT * FROM STREAM by2 WATERMARK ts DELAY OF INTERVAL 10 MINUTES;
+		CREATE MATERIALIZED VIEW merged AS
+			SELECT count(*) AS n FROM (SELECT * FROM x UNION ALL SELECT * FROM y) GROUP BY window(ts, '1 hour');
+		CREATE MATERIALIZED VIEW assigned AS SELECT count(*) AS n
+			FROM (SELECT explode(array(ts)) AS e FROM x) WATERMARK e DELAY OF INTERVAL 1 DAY GROUP BY window(e, '1 hour');
+		CREATE MATERIALIZED VIEW greedy AS SELECT n FROM x MATCH_RECOGNIZE (PARTITION BY v ORDER BY ts
+			MEASURES count(A.v) AS n AFTER MATCH SKIP PAST LAST ROW PATTERN (A+) DEFINE A AS A.v > 0)`)
+	for name, want := range map[string]string{"merged": `{"n": 4}`, "assigned": `{"n": 2}`, "greedy": `{"n": 2}`} {
+		b.awaitCount(name, 1)
+		same(t, b.rows(name), want)
 	}
 }
 
