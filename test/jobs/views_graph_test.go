@@ -354,8 +354,8 @@ func (w *graphWorld) killJob(job int, after time.Duration) {
 	attempt := w.cluster.AwaitPhase(id, fsm.Running).Attempt
 	rig.Check(w.t, clock.Sleep(w.t.Context(), clock.Wall(), after))
 	w.kills++
-	w.cluster.Jobs.Send(control.Failed{To: control.To{Job: id, Attempt: attempt}, Reason: "the test has killed it"})
 	w.cluster.Eventually("the end of the attempt", func() bool {
+		w.cluster.Jobs.Send(control.Failed{To: control.To{Job: id, Attempt: attempt}, Reason: "the test has killed it"})
 		j := w.cluster.Job(id)
 		return j.Attempt > attempt || j.Phase != fsm.Running
 	})
