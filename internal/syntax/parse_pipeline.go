@@ -2,6 +2,7 @@ package syntax
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -44,14 +45,18 @@ func (out *Pipeline) splitCells(text string, written []Token) (toks []Token) {
 	if comments == nil {
 		return written
 	}
-	_, mistakes := parseStatements(text, Spark, written, nil)
+	statements, mistakes := parseStatements(text, Spark, written, nil)
+	needed := mistakes != nil || slices.ContainsFunc(statements, func(s Statement) bool {
+		set, ok := s.(*Set) // a value without quotes has taken in the next cell
+		return ok && strings.Contains(set.Option.Value, "\n"+CellSeparator)
+	})
 	for _, t := range written {
 		for ; len(comments) > 0 && comments[0][0] < t.To; comments = comments[1:] {
 			switch at := (Span{comments[0][0], comments[0][1]}); {
 			case at.From > t.From: // within a string
 			case !strings.HasPrefix(at.Of(text), CellSeparator):
 				out.note(at.From, "this cell is skipped, because a pipeline runs no magic commands")
-			case mistakes != nil && toks != nil && !toks[len(toks)-1].Is(";"):
+			case needed && toks != nil && !toks[len(toks)-1].Is(";"):
 				toks, out.Extended = append(toks, Token{at, SymbolToken, ";"}), true
 			}
 		}
