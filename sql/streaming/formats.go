@@ -158,6 +158,9 @@ func (e *endpoint) readCSV(prefix string, f *plan.Format, named *syntax.Option) 
 	if f.Delimiter == "" || len(f.Quote) > 1 || f.Quote == f.Delimiter {
 		e.fail(named, "csv needs a field delimiter, and another character as its quote")
 	}
+	if !e.kafka && e.flag(prefix+"ignore-first-line") && !e.writes { // of Flink 1.10
+		e.set(e.values, "skip_lines", nil, "1")
+	}
 	if o := e.take(prefix + "null-literal"); o != nil {
 		f.Null = &o.Value
 	}

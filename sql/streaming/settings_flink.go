@@ -26,7 +26,7 @@ var tuning = map[string][]string{
 		"pipeline.max-parallelism", "pipeline.time-characteristic", "state.backend", "taskmanager.", "jobmanager.", "rest.",
 		"metrics.", "heartbeat.", "high-availability", "yarn.", "kubernetes.", "classloader.", "env.java.",
 		"akka.", "pekko.", "cluster.", "web.", "table.planner", "execution.planner", "pipeline.generic-types",
-		"execution.savepoint.ignore-unclaimed-state", "spark.sql.shuffle.partitions",
+		"execution.savepoint.ignore-unclaimed-state", "execution.detached", "spark.sql.shuffle.partitions",
 	},
 	": set it with weir run --parallelism": {"parallelism.default", "table.exec.resource.default-parallelism"},
 	": set it with weir run -D":            {"restart-strategy"},

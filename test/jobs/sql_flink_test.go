@@ -185,6 +185,16 @@ func TestFlinkPasswordsAreRedacted(t *testing.T) {
 	}
 }
 
+func TestFlinkIgnoresFirstLine(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.write("in/1.csv", "first,0", "a,1")
+	b.write("in/2.csv", "n,k", "b,2")
+	b.run(inFlink + tableWith(plainColumns, "connector.type=filesystem format.type=csv format.ignore-first-line=true "+
+		"connector.path="+b.dir+"/in") + "CREATE MATERIALIZED VIEW v AS " + readX)
+	same(t, b.rows("v"), `{"k": "a", "n": 1}`, `{"k": "b", "n": 2}`)
+}
+
 func TestFlinkFileMetadata(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

@@ -132,7 +132,8 @@ func declareSource(in *spec.Input) {
 		}
 	}
 	for _, name := range []string{"header", "extra_columns", "quote", "escape", "skip_lines", "null_value"} {
-		if v.Has(name) && in.Tabular == "" {
+		ofLines := name == "skip_lines" && !v.Has("format") // the format of an SQL table is not among these values
+		if v.Has(name) && in.Tabular == "" && !ofLines {
 			in.Fail(name, "%s belongs to format: csv or excel", name)
 		}
 	}
