@@ -137,6 +137,22 @@ func TestVerifyFindsRowsLostBetweenJobs(t *testing.T) {
 	}
 }
 
+// A job that only drops rows makes no commit, so its view still agrees with the version that it records.
+func TestVerifyFindsRowsLostAfterTheLastCommit(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	s := begin(t, o.options())
+	o.commitView(s, "bronze", map[string]string{}, "SELECT to_timestamp(s) AS ts FROM (VALUES (1), (15)) v(s)",
+		view.Progress{Watermark: new(int64(1e6))})
+	counts := definedAs("CREATE MATERIALIZED VIEW v AS SELECT count(*) AS n " +
+		"FROM STREAM bronze WATERMARK ts DELAY OF INTERVAL 0 SECONDS GROUP BY window(ts, '10 seconds')")
+	o.commitView(s, "v", counts, "SELECT 1 AS n", view.Progress{Watermark: new(int64(15e6))}, o.reflecting(s, "bronze", 1))
+	ask(t, s, "INSERT INTO bronze VALUES (to_timestamp(12))") // its window is open
+	o.verify(s, Equal, "")
+	ask(t, s, "INSERT INTO bronze VALUES (to_timestamp(2))")
+	o.verify(s, Unverifiable, "1 later rows of that view are late")
+}
+
 func TestVerifyUsesTheRecordedClock(t *testing.T) {
 	t.Parallel()
 	o := newWorld(t)

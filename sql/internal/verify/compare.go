@@ -294,15 +294,11 @@ func (c *judge) tiesMatter(ctx context.Context, how variant) (bool, error) {
 // they have every combination that matters for one row of the result.
 func (c *judge) lateVariants(ctx context.Context, base variant) (all []variant, complete bool, err error) {
 	b, time, sequence := &c.behavior, sqltext.Ident(external.TimeColumn), sqltext.Ident(ducksql.SequenceColumn)
-	closes := time
-	if step := b.Step.Microseconds(); step > 0 { // the end of its first window
-		closes = fmt.Sprintf("%[1]s - (%[1]s %% %[2]d + %[2]d) %% %[2]d + %[2]d", time, step)
-	}
 	var behind []string
 	for _, in := range c.inputs {
 		if in.Loaded && b.Timed {
 			behind = append(behind, fmt.Sprintf("SELECT %s AS sequence, %s AS time FROM %s WHERE %s <= %s",
-				sequence, time, in.From, closes, sqltext.Ident(external.WatermarkColumn)))
+				sequence, time, in.From, c.lateFrom(time), sqltext.Ident(external.WatermarkColumn)))
 		}
 	}
 	if all = []variant{base}; behind == nil {

@@ -2,11 +2,14 @@ package verify
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -108,4 +111,58 @@ func (v *verifier) addWatermarks(ctx context.Context, in *external.Input, column
 	}
 	in.From, in.Loaded = traced, true
 	return nil
+}
+
+// checkLaterRows returns an obstacle if the watermark ran ahead of that of a view which the job reads, and that view
+// has since got rows behind it. Dropping those makes no commit, so the recorded positions do not show the loss.
+func (v *verifier) checkLaterRows(ctx context.Context) error {
+	for _, scan := range v.behavior.Scans {
+		t, table := scan.Op.(plan.Scan).Time, tableOfScan(scan.Name)
+		at, isDelta := v.followed[table]
+		if !v.behavior.Timed || t == nil || t.Value != nil || !isDelta || strings.Contains(at.Name, "://") ||
+			!v.ignoresWriter(table) {
+			continue
+		}
+		s, err := v.checker.readVersion(ctx, at)
+		if err != nil {
+			return err
+		}
+		if s.record == nil || s.record.Watermark == nil || *s.record.Watermark >= v.watermark || s.Version == s.newest {
+			continue
+		}
+		behind := func(version int64) string {
+			return fmt.Sprintf("(SELECT count(*) FROM %s WHERE %s <= %d)",
+				fromVersion(at.Name, version), v.lateFrom("epoch_us("+sqltext.Ident(t.Field)+")"), v.watermark)
+		}
+		q, err := v.checker.session.PrepareText(ctx, "SELECT "+behind(s.newest)+" - "+behind(s.Version))
+		if err != nil {
+			return err
+		}
+		var n int64
+		if err := v.checker.db.Conn.QueryRowContext(ctx, q.Text).Scan(&n); err != nil {
+			return err
+		}
+		if n > 0 {
+			return cannot("its watermark ran ahead of that of %s, and %d later rows of that view are late for it: "+
+				"start its job with weir run --fresh to count them", at.Name, n)
+		}
+	}
+	return nil
+}
+
+// ignoresWriter reports whether the job still read a table, and derived the watermark from its rows.
+func (v *verifier) ignoresWriter(table string) bool {
+	return !slices.ContainsFunc(v.stored.positions, func(in view.Input) bool {
+		var writers progress.Writers
+		follows := len(in.Splits) == 1 && json.Unmarshal(in.Splits[0].Position, &writers) == nil && len(writers.Followed) > 0
+		return tableOfScan(in.Name) == table && (follows || in.Ended)
+	})
+}
+
+// lateFrom returns an expression for the watermark from which on a row with some time is late.
+func (v *verifier) lateFrom(time string) string {
+	if step := v.behavior.Step.Microseconds(); step > 0 { // the end of its first window
+		return fmt.Sprintf("%[1]s - (%[1]s %% %[2]d + %[2]d) %% %[2]d + %[2]d", time, step)
+	}
+	return time
 }

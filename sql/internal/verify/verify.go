@@ -62,6 +62,9 @@ func (checker *Checker) Verify(
 	if err == nil && v.Verdict == Equal {
 		err = v.checkConsistency(ctx, out)
 	}
+	if err == nil && v.Verdict == Equal {
+		err = v.checkLaterRows(ctx)
+	}
 	if why, ok := errors.AsType[obstacle](err); ok && ctx.Err() == nil &&
 		!errors.As(why.error, new(*catalog.DeniedError)) {
 		v.Verdict, v.Reason, err = Unverifiable, why.Error(), nil
@@ -122,8 +125,7 @@ func (v *verifier) open(ctx context.Context) (err error) {
 	}
 	snap, record := v.stored.snapshot, v.stored.record
 	v.Version, v.schema = snap.Version(), snap.Schema()
-	table := syntax.Print(&syntax.TableName{Name: external.TableName(name)}, syntax.DuckDB)
-	v.from = fmt.Sprint(table, " VERSION AS OF ", v.Version)
+	v.from = fromVersion(name, v.Version)
 	if v.info, err = lake.MaterializedInfo(name, snap); err != nil {
 		return err
 	}
@@ -141,6 +143,12 @@ func (v *verifier) open(ctx context.Context) (err error) {
 		v.watermark = max(v.watermark, *record.Watermark)
 	}
 	return nil
+}
+
+// fromVersion returns a version of a table as an item of FROM.
+func fromVersion(name string, version int64) string {
+	table := syntax.Print(&syntax.TableName{Name: external.TableName(name)}, syntax.DuckDB)
+	return fmt.Sprint(table, " VERSION AS OF ", version)
 }
 
 // load reads each input up to its position.
