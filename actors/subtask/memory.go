@@ -40,7 +40,7 @@ func (m *Machine) tendMemory() {
 		m.leave(was)
 	}
 	m.total, m.dirty = total, dirty
-	cutsSoon := m.due != 0 && !m.defers() && !m.advancing
+	cutsSoon := m.due != 0 && !m.defers() && !m.advancing && !m.awaitsTimers()
 	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.coming == nil && m.cfg.Store != nil && !cutsSoon && !m.paused() {
 		m.spill()
 	}
