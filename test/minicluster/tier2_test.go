@@ -245,9 +245,6 @@ func TestTier2FindsPlantedBugs(t *testing.T) {
 		if g == failpoint.Publish || g == failpoint.Secrets { // TestEndings and TestCanaries in cmd/weir have their controls
 			continue
 		}
-		if g == failpoint.TableWatermarks { // between jobs, and so in test/jobs
-			continue
-		}
 		t.Run(string(g), func(t *testing.T) {
 			defer failpoint.SwitchOff(g)()
 			for seed := uint64(1); seed <= 150; seed++ {
