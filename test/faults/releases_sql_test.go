@@ -109,6 +109,7 @@ func TestReleasedStatements(t *testing.T) {
 func compareStatements(t *testing.T, text string, old, now *sqlSession, mayWarn bool) {
 	var watch string
 	var same, warned, corrected int
+	floatType := regexp.MustCompile(`\bfloat\b`)
 	for line := range strings.SplitSeq(text, "\n") {
 		if line == "" || line[0] == ' ' || line[0] == '#' {
 			continue
@@ -125,6 +126,8 @@ func compareStatements(t *testing.T, text string, old, now *sqlSession, mayWarn 
 		if err != nil {
 			continue // and today's tables stay equal to the release's
 		}
+		// The SQL server's float used to lose digits. docs/upgrading.md says to write real for that type.
+		statements[0] = floatType.ReplaceAllString(statements[0], "real")
 		got, err := now.run(statements...)
 		if got != want {
 			watch = "" // the tables differ from here on
