@@ -18,6 +18,16 @@ type (
 	JobInfo = model.Info
 	// A Preview says what an upgrade would do to a job's state.
 	Preview = model.Preview
+	// An OutputChange says what an upgrade does with one view or INSERT.
+	OutputChange = model.OutputChange
+	// An OutputVersion is the query of an output with its columns.
+	OutputVersion = model.OutputVersion
+	// An OutputColumn is a column of an output.
+	OutputColumn = model.OutputColumn
+	// An InputRead estimates how much of an input an upgrade reads.
+	InputRead = model.InputRead
+	// A Way is how an output gets from its old query to its new one.
+	Way = model.Way
 	// A RefusedNode is a process that could not join the cluster.
 	RefusedNode = model.Refusal
 	// A SkipRequest names a record that a source is to skip.
@@ -26,6 +36,17 @@ type (
 	Skip = model.SkipAnswer
 	// A ReplayRequest gives dead letters back to a Go job.
 	ReplayRequest = model.ReplayRequest
+)
+
+// The ways of an output.
+const (
+	WayKeep        = model.WayKeep
+	WayDerive      = model.WayDerive
+	WayCreate      = model.WayCreate
+	WayRebuild     = model.WayRebuild
+	WayContinue    = model.WayContinue
+	WayLoseHistory = model.WayLoseHistory
+	WayRemove      = model.WayRemove
 )
 
 // A Job is a JobInfo with the fields of Flink's API beside it. Their times are in milliseconds.

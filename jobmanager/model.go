@@ -12,6 +12,7 @@ type (
 	Info          = model.Info
 	NodeFate      = model.NodeFate
 	OperatorInfo  = model.OperatorInfo
+	OutputChange  = model.OutputChange
 	Preview       = model.Preview
 	Reader        = model.Reader
 	Refusal       = model.Refusal

@@ -27,7 +27,7 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	if err != nil {
 		return nil, err
 	}
-	p := &Preview{Job: id, Nodes: s.Nodes, Readers: s.Readers}
+	p := &Preview{Job: id, Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers}
 	if from != nil {
 		p.Epoch = ref.Epoch
 	} else {

@@ -32,6 +32,7 @@ type Submission struct {
 	UntilIdle   bool           // as in fsm.Job
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
+	Changes     []OutputChange // likewise
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
 	tookOver    bool           // the pipeline is known from its journal alone
 

@@ -413,8 +413,10 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	}
 	r.Name = string(old.Pipeline)
 	s, err := c.plannedSubmission(ctx, r)
-	if err != nil && s.Nodes != nil {
-		return &jobmanager.Preview{Job: old.ID, Refused: err.Error(), Nodes: s.Nodes, Readers: s.Readers}, nil
+	if err != nil && (s.Nodes != nil || s.Changes != nil) {
+		return &jobmanager.Preview{
+			Job: old.ID, Refused: err.Error(), Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers,
+		}, nil
 	}
 	c.sharing.RLock()
 	defer c.sharing.RUnlock()

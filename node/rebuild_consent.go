@@ -27,28 +27,30 @@ func (r *rereads) checkConsent(
 	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool {
 		return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return r.c.sameTable(named, table) })
 	})
-	if scan.Replaces == "" || len(tables) == 0 {
+	if len(tables) == 0 {
 		return nil
 	}
-	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
-	if err != nil {
-		return err
-	}
-	source, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(lossFinder)
-	if !ok {
-		return nil
-	}
-	read, err := r.positions(ctx, env, scan.Replaces)
-	if err != nil {
-		return err
-	}
-	lost, err := source.LostHistory(ctx, env, read, scan.ByKey)
+	lost, err := r.lostHistory(ctx, s, scan)
 	if err != nil || lost == "" {
 		return err
 	}
 	return fmt.Errorf("rebuilding %s would lose rows for good, because the source %q would not read %s: "+
 		"keep the table and write the new result under another name, or accept the loss with --lose-history %s",
 		strings.Join(tables, " and "), scan.Table, lost, strings.Join(tables, ","))
+}
+
+// lostHistory describes the records that the replaced scan has read and the new one would not get, or returns "".
+func (r *rereads) lostHistory(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (string, error) {
+	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	source, ok := jobRuntime{r.c}.Source(env.Connector.Kind).(lossFinder)
+	if err != nil || !ok || scan.Replaces == "" {
+		return "", err
+	}
+	read, err := r.positions(ctx, env, scan.Replaces)
+	if err != nil {
+		return "", err
+	}
+	return source.LostHistory(ctx, env, read, scan.ByKey)
 }
 
 // positions returns how far a source of the previous version has read. env is that of its successor.

@@ -137,16 +137,16 @@ func (j sqlJobs) succeed(
 		}
 		return nil, j.keep(ctx, s, next)
 	}
-	u, err := next.After(previous, s.SkipState)
+	u, err := next.Upgrade(previous, j.facts(ctx, s, next.InVersionOf(previous), from))
 	for _, f := range u.Fates {
 		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
 	}
-	s.Readers = j.appendReaders(u.Replaced)
+	s.Changes, s.Readers = u.Changes, j.appendReaders(u.Replaced)
 	if err != nil {
 		return nil, err
 	}
 	s.SkipState = s.SkipState || u.Drops
-	return &rereads{j.c, u.Rereads, from}, j.keep(ctx, s, u.Job)
+	return &rereads{c: j.c, from: from}, j.keep(ctx, s, u.Job)
 }
 
 // sameTable reports whether two names, paths or URLs mean the same table.
@@ -223,8 +223,11 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 		return err
 	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
-	if again, ok := source.(spi.Rereadable); !ok || !again.Rereadable(env.Connector) {
-		return fmt.Errorf("its %s source does not keep its records for a second reader: store them in a table first, and read that", env.Connector.Kind)
+	if !rereadable(source, env.Connector) {
+		return spec.HistoryGap{
+			Cause: fmt.Sprintf("its %s source does not keep its records for a second reader", env.Connector.Kind),
+			Cure:  "store them in a table first, and read that",
+		}
 	}
 	history, ok := source.(historyChecker)
 	if !ok {

@@ -17,8 +17,9 @@ type Versions struct {
 // since 11 there are projects and rebuilds, since 12 tasks can be marked,
 // since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features,
 // since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves,
-// since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds.
-func Speaks() Versions { return Versions{1, Rounds} }
+// since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
+// since 16 a changed output can be derived, continued or renamed.
+func Speaks() Versions { return Versions{1, Changes} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -35,6 +36,7 @@ const (
 	Airflow        = 13
 	Fleets         = 14
 	Rounds         = 15
+	Changes        = 16
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -21,9 +21,10 @@ type Preview struct {
 	// Refused says why it could not go on, or not without a loss; "": it could.
 	Refused string `json:"refused,omitempty"`
 
-	// Nodes and Readers are those of an SQL job.
-	Nodes   []NodeFate `json:"nodes,omitempty"`
-	Readers []Reader   `json:"append_only_readers,omitempty"`
+	// Changes, Nodes and Readers are those of an SQL job.
+	Changes []OutputChange `json:"changes,omitempty"`
+	Nodes   []NodeFate     `json:"nodes,omitempty"`
+	Readers []Reader       `json:"append_only_readers,omitempty"`
 }
 
 // A NodeFate says whether the state of a node of an SQL job is reused, rebuilt, retired, empty or dropped.
@@ -79,6 +80,12 @@ type Request struct {
 
 	// LoseHistory names the tables that may be rebuilt without rows whose input can no longer be read.
 	LoseHistory []string `json:"lose_history,omitempty"`
+
+	// Ways has the way that a preview has shown for each output of an SQL job. A worse one is refused.
+	Ways map[string]Way `json:"ways,omitempty"`
+
+	// ReplacedInputs names the tables whose rows are replaced. The views that read only their appends are computed again.
+	ReplacedInputs []string `json:"replaced_inputs,omitempty"`
 
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`

@@ -16,7 +16,7 @@ func (j *Job) Rebuild(previous *Job, id string, views []string, force bool) (Upg
 	j = j.InVersionOf(previous)
 	h := j.header
 	h.RebuildID = id
-	p := newPlanner(h, j.ownPlan(), previous, force)
+	p := newPlanner(h, j.ownPlan(), previous, Facts{Force: force})
 	p.again = map[string]int{}
 	// Views that do not share their sources now never will, because they may read one column with different types.
 	generations := map[int]int{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -18,6 +19,8 @@ import (
 type Upgrade struct {
 	Job   *Job // that runs; nil if the upgrade is refused
 	Fates []Fate
+	// Changes has a record for each output of either version. It is empty if the previous plan stays.
+	Changes []model.OutputChange
 	// Rereads are the scans that must read again what the previous version has read.
 	Rereads []Reread
 	// Replaced are the views whose rows will be replaced.
@@ -37,15 +40,19 @@ type Reread struct {
 	ByKey bool
 }
 
-// After returns how the job takes over from a previous version. If the text is the same, the previous plan stays.
-// force accepts that state is lost, and that the state of a changed INSERT starts empty. With an error, the Upgrade
-// still has the fates of the nodes.
-func (j *Job) After(previous *Job, force bool) (u Upgrade, err error) {
+// After is Upgrade for inputs that can be replayed.
+func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
+	return j.Upgrade(previous, Facts{Force: force})
+}
+
+// Upgrade returns how the job takes over from a previous version. If the text is the same, the previous plan stays,
+// unless an input is replaced. With an error, the Upgrade still has the changes and the fates of the nodes.
+func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 	next := j.InVersionOf(previous)
-	if next.sameText(previous) {
+	if next.sameText(previous) && len(facts.Replaced) == 0 {
 		u = Upgrade{Job: previous, Fates: reusedFates(previous.plan)}
 	} else {
-		u, err = newPlanner(next.header, next.ownPlan(), previous, force).upgrade()
+		u, err = newPlanner(next.header, next.ownPlan(), previous, facts).upgrade()
 	}
 	if next != j {
 		if o := firstDifference(next.plan, j.plan); o != nil {
@@ -68,9 +75,17 @@ func (j *Job) ownPlan() *plan.Plan {
 	return j.plan
 }
 
+// Alone returns the job with the plan of its text only, whose scans are those that Facts.Inputs is asked about.
+func (j *Job) Alone() (*Job, error) {
+	if j.target == nil {
+		return j, nil
+	}
+	return store(j.connectors, j.header, j.target)
+}
+
 // Published returns the job in which the rebuilt views have replaced the old ones.
 func (j *Job) Published() (*Job, error) {
-	p := newPlanner(j.header, j.ownPlan(), j, false)
+	p := newPlanner(j.header, j.ownPlan(), j, Facts{})
 	p.publish = true
 	u, err := p.upgrade()
 	return u.Job, err
@@ -121,7 +136,7 @@ type planner struct {
 	header
 	next     *plan.Plan
 	previous *Job
-	force    bool
+	facts    Facts
 	publish  bool // the staged views have caught up
 	// again has the views that are computed again although their queries have not changed, each with its new generation.
 	again map[string]int
@@ -133,11 +148,13 @@ type planner struct {
 	started  map[string]string // the outputs that start from the beginning, with the reason
 	retired  map[*plan.Node]bool
 	refusals []error
+	changes  []*model.OutputChange
+	change   *model.OutputChange // of the output that is being placed
 }
 
-func newPlanner(h header, next *plan.Plan, previous *Job, force bool) *planner {
+func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner {
 	p := &planner{
-		header: h, next: next, previous: previous, force: force,
+		header: h, next: next, previous: previous, facts: facts,
 		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
 		stored:   map[string]*plan.Node{}, started: map[string]string{}, retired: map[*plan.Node]bool{},
 	}
@@ -151,15 +168,16 @@ func newPlanner(h header, next *plan.Plan, previous *Job, force bool) *planner {
 func (p *planner) upgrade() (u Upgrade, err error) {
 	old := outputsOf(p.previous.plan)
 	for _, o := range outputsOf(p.next) {
-		isSame := func(was output) bool { return was.table == o.table && was.view == o.view }
+		isSame := func(was output) bool { return p.succeeds(o, was) }
 		p.place(o, slices.DeleteFunc(slices.Clone(old), func(was output) bool { return !isSame(was) }))
 		old = slices.DeleteFunc(old, isSame)
 	}
 	for _, removed := range old {
 		if !removed.staged {
-			p.refuseUnlessForced("the job no longer writes %s, so its state would be dropped", removed.table)
+			p.remove(removed)
 		}
 	}
+	u.Changes = p.records()
 	logical, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
 	if err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
@@ -182,48 +200,6 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	return u, err
 }
 
-func (p *planner) refuseUnlessForced(format string, args ...any) {
-	if !p.force {
-		p.refusals = append(p.refusals, fmt.Errorf(format+": --allow-non-restored-state accepts that", args...))
-	}
-}
-
-// place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
-// one that is visible, and one that is staged.
-func (p *planner) place(o output, was []output) {
-	var visible, same *output
-	for i := range was {
-		if !was[i].staged {
-			visible = &was[i]
-		}
-		if p.meanings[was[i].Node].All == p.meanings[o.Node].All && (same == nil || was[i].staged) {
-			same = &was[i]
-		}
-	}
-	if slices.ContainsFunc(was, p.cannotRestore) {
-		p.restart(o)
-		return
-	}
-	if generation, ok := p.again[o.table]; ok && o.view {
-		p.rebuild(o, generation, visible)
-		return
-	}
-	staged := same != nil && same.staged && !p.publish || same == nil && o.view
-	switch {
-	case same != nil:
-		p.keep(o, *same, staged)
-	case visible == nil:
-		p.start(o, o.table+" is new")
-	case o.view:
-		p.start(o, "the query of "+o.table+" has changed")
-	default:
-		p.changeInsert(o, *visible)
-	}
-	if staged && visible != nil {
-		p.retire(*visible)
-	}
-}
-
 // retire places an old view, which runs on until the staged one replaces it.
 func (p *planner) retire(old output) {
 	p.outputs = append(p.outputs, placement{name: old.Name, op: old.Op, input: old.Inputs[0], stored: true})
@@ -237,14 +213,6 @@ func (p *planner) cannotRestore(was output) bool {
 		_, joins := n.Op.(plan.Join)
 		return joins
 	})
-}
-
-// restart places an output whose old nodes cannot run on. Its old view is not updated until it is replaced.
-func (p *planner) restart(o output) {
-	if !o.view {
-		p.refuseUnlessForced("adding or removing the TTL changes the state of the joins of INSERT INTO %s, which would read and write all rows again", o.table)
-	}
-	p.start(o, "adding or removing the TTL changes the state of the joins of "+o.table)
 }
 
 // generationOf returns the generation of the nodes below an output.
@@ -280,52 +248,6 @@ func (p *planner) start(o output, why string) {
 	p.Generation = p.previous.Generation + 1
 	at := placed(o, p.Generation, true)
 	p.outputs, p.started[at.name] = append(p.outputs, at), why
-}
-
-// changeInsert places an INSERT with another query. The rows that it has written cannot be taken back, so it continues
-// where the old query is, and may have no state that this lacks.
-func (p *planner) changeInsert(o, was output) {
-	now, before := only(p.next, o.Node).Nodes, only(p.previous.plan, was.Node).Nodes
-	readsOnAnyInput := slices.ContainsFunc(now, func(n *plan.Node) bool { return isScan(n) && p.twinAmong(before, n) != nil })
-	if !readsOnAnyInput {
-		p.refuseUnlessForced("INSERT INTO %s reads other inputs now, so its positions in the old ones would be dropped", o.table)
-		p.start(o, "INSERT INTO "+o.table+" reads other inputs")
-		return
-	}
-	at := placed(o, generationOf(was), false)
-	p.outputs = append(p.outputs, at)
-	for _, n := range now {
-		stored := p.stored[at.nameOf(n)]
-		switch {
-		case isScan(n) && stored != nil && (p.meanings[stored].Rows != p.meanings[n].Rows || !sameTypes(stored, n) && p.hasViews()):
-			p.refusals = append(p.refusals, fmt.Errorf("INSERT INTO %s cannot continue, because the table %s has another source, time column or column type: give that table another name", o.table, n.Name))
-		case !isScan(n) && stored == nil && n.State().Keeps != "":
-			p.refuseUnlessForced("the changed INSERT INTO %s has the new state %q, which would start empty in the middle of its input; a materialized view would be rebuilt instead", o.table, n.Name)
-		}
-	}
-	for _, n := range before {
-		if n.State().Keeps != "" && !slices.ContainsFunc(now, func(kept *plan.Node) bool { return at.nameOf(kept) == n.Name }) {
-			p.refuseUnlessForced("the changed INSERT INTO %s no longer has the state %q", o.table, n.Name)
-		}
-	}
-	if o.Mode != plan.Append || was.Mode != plan.Append {
-		p.refuseUnlessForced("the changed INSERT INTO %s updates rows, and those of the old query would stay in the table", o.table)
-	}
-}
-
-// hasViews reports whether the previous plan has a view, which may go on reading a table with its old types.
-func (p *planner) hasViews() bool {
-	return slices.ContainsFunc(outputsOf(p.previous.plan), func(o output) bool { return o.view })
-}
-
-// sameTypes reports whether the columns that two nodes have in common have the same types.
-func sameTypes(a, b *plan.Node) bool {
-	for _, f := range a.Schema.Fields {
-		if i := b.Schema.Index(f.Name); i >= 0 && !b.Schema.Fields[i].Type.Equal(f.Type) {
-			return false
-		}
-	}
-	return true
 }
 
 // twinAmong returns the scan among some nodes that has the rows of another scan, or nil.
@@ -367,11 +289,11 @@ func (p *planner) rereads(logical *plan.Plan, o output) (all []Reread) {
 	return all
 }
 
-// replacedScan returns the scan with the same input, or else the same name, below the view that an output replaces.
+// replacedScan returns the scan with the same input, or else the same name, below the old version of an output.
 func (p *planner) replacedScan(o output, scan *plan.Node) (name string) {
 	now := scan.Op.(plan.Scan)
 	for _, old := range outputsOf(p.previous.plan) {
-		if !o.view || !old.view || old.staged || old.table != o.table {
+		if old.staged || !p.succeeds(o, old) {
 			continue
 		}
 		for _, n := range only(p.previous.plan, old.Node).Nodes {

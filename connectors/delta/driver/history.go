@@ -2,9 +2,9 @@ package driver
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/stream/spi"
@@ -14,7 +14,10 @@ import (
 // that was cleaned up is refused when the reader is opened.
 func (Source) CheckHistory(_ context.Context, env spi.Env, _ []dataflow.SplitState) error {
 	if env.Connector.Options["start"] == "now" {
-		return errors.New("its start is now, so a new reader skips the rows that were read: start at the beginning, at a version or at a time")
+		return spec.HistoryGap{
+			Cause: "its start is now, so a new reader skips the rows that were read",
+			Cure:  "start at the beginning, at a version or at a time",
+		}
 	}
 	return nil
 }

@@ -2,9 +2,9 @@ package driver
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -19,7 +19,7 @@ func (s Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.S
 	slices.Sort(paths)
 	for _, st := range read {
 		if _, exists := slices.BinarySearch(paths, st.Split); !exists {
-			return fmt.Errorf("the file %s, which was read, is gone: put it back", st.Split)
+			return spec.HistoryGap{Cause: "the file " + st.Split + ", which was read, is gone", Cure: "put it back"}
 		}
 	}
 	return nil

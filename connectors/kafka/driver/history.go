@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -22,7 +23,10 @@ func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.Spl
 	}
 	defer r.client.Close()
 	if start := r.cfg.start; start == "latest" || start == "committed" {
-		return fmt.Errorf("its start is %s, so a new reader skips the records that were read: start at earliest, at a timestamp or at specific offsets", start)
+		return spec.HistoryGap{
+			Cause: fmt.Sprintf("its start is %s, so a new reader skips the records that were read", start),
+			Cure:  "start at earliest, at a timestamp or at specific offsets",
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
@@ -40,7 +44,7 @@ func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.Spl
 		topic, partition, _ := parseSplit(st.Split)
 		now, exists := topics[topic]
 		if !exists || p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id {
-			return fmt.Errorf("the topic %q was deleted since it was read", topic)
+			return spec.HistoryGap{Cause: fmt.Sprintf("the topic %q was deleted since it was read", topic)}
 		}
 		if err := ask.checkKept(newSplit(topic, int(partition), now.id)); err != nil {
 			return err
@@ -59,9 +63,12 @@ func (a *asker) checkKept(s *split) error {
 	if _, named := a.r.cfg.startOffs[s.id]; err != nil || start > oldest || named && start == oldest {
 		return err
 	}
-	return fmt.Errorf("%s no longer reaches back to its start, because the records before offset %d were deleted: "+
-		"to do without them, start at a later timestamp or at specific offsets; a table that has their rows loses them, "+
-		"which needs --lose-history", s.id, oldest)
+	return spec.HistoryGap{
+		Cause: fmt.Sprintf("%s no longer reaches back to its start, because the records before offset %d were deleted",
+			s.id, oldest),
+		Cure: "to do without them, start at a later timestamp or at specific offsets; " +
+			"a table that has their rows loses them, which needs --lose-history",
+	}
 }
 
 // LostHistory describes records that an earlier reader has read and a new one would not get, or returns "". byKey says

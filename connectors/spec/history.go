@@ -1,0 +1,18 @@
+package spec
+
+// A HistoryGap is the error of a source that has examined its input, and found that a new reader would miss records. Any
+// other error leaves that open.
+type HistoryGap struct {
+	Cause string
+	Cure  string // may be empty
+}
+
+func (g HistoryGap) Error() string {
+	if g.Cure == "" {
+		return g.Cause
+	}
+	return g.Cause + ": " + g.Cure
+}
+
+// An InputSize estimates how much a new reader has to read to catch up. A figure is zero if it is not known.
+type InputSize struct{ Records, Bytes, Files int64 }

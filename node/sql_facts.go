@@ -1,0 +1,105 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// facts returns what the planner needs to know to upgrade the pipeline of a submission to the job next. from is the
+// checkpoint that it would restore, or nil.
+func (j sqlJobs) facts(
+	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, from *checkpoint.Manifest,
+) sqljob.Facts {
+	return sqljob.Facts{
+		Inputs:      (&rereads{c: j.c, from: from}).examiner(ctx, *s, next),
+		Force:       s.SkipState,
+		LoseHistory: s.LoseHistory,
+		Replaced:    s.ReplacedInputs,
+		Planned:     s.Ways,
+		SameTable:   j.c.sameTable,
+		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
+	}
+}
+
+// examiner returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,
+// and only if the submitter may run the job.
+func (r *rereads) examiner(
+	ctx context.Context, s jobmanager.Submission, job *sqljob.Job,
+) func([]sqljob.Reread) ([]sqljob.Input, error) {
+	describe := sync.OnceValue(func() error {
+		alone, err := job.Alone()
+		if err == nil {
+			err = r.c.withPlan(ctx, &s, alone)
+		}
+		if err != nil {
+			return err
+		}
+		return r.c.mayTouch(ctx, &s)
+	})
+	answers := map[sqljob.Reread]func() (sqljob.Input, error){}
+	return func(scans []sqljob.Reread) ([]sqljob.Input, error) {
+		if err := describe(); err != nil {
+			return nil, err
+		}
+		inputs := make([]sqljob.Input, len(scans))
+		var checks tableChecks
+		for i, scan := range scans {
+			if scan.Output = ""; answers[scan] == nil {
+				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examine(ctx, &s, scan) })
+			}
+			checks.add(func() (err error) {
+				if inputs[i], err = answers[scan](); err != nil {
+					return fmt.Errorf("%s: %w; try again when it can be reached", scan.Table, err)
+				}
+				return nil
+			})
+		}
+		return inputs, r.c.opts.Secrets.HideError(checks.run())
+	}
+}
+
+// An inputSizer is a source driver that can tell how much a new reader has to read.
+type inputSizer interface {
+	InputSize(ctx context.Context, env spi.Env) (spec.InputSize, error)
+}
+
+// examine finds out what a new reader of a scan would get.
+func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) (sqljob.Input, error) {
+	var in sqljob.Input
+	env, err := r.c.connectorEnv(s, dataflow.OperatorID(scan.Scan))
+	if err != nil {
+		return in, err
+	}
+	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	err = r.checkScan(ctx, s, scan)
+	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
+		in.Missing, in.Exclusive, err = gap.Cause, !rereadable(source, env.Connector), nil
+	} else if err == nil {
+		if in.Missing, err = r.lostHistory(ctx, s, scan); in.Missing != "" {
+			in.Missing = "a new reader would not get " + in.Missing
+		}
+	}
+	if in.Missing != "" {
+		in.Missing = r.c.opts.Secrets.HideError(errors.New(in.Missing)).Error()
+	}
+	if sizer, ok := source.(inputSizer); ok && err == nil {
+		size, _ := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
+		in.Records, in.Bytes, in.Files = size.Records, size.Bytes, size.Files
+	}
+	return in, err
+}
+
+func rereadable(source any, c dataflow.Connector) bool {
+	again, ok := source.(spi.Rereadable)
+	return ok && again.Rereadable(c)
+}

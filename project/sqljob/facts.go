@@ -1,0 +1,73 @@
+package sqljob
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/model"
+)
+
+// Facts are what the planner of an upgrade is told about the world. With the zero value, every input can be replayed,
+// and nothing may be lost.
+type Facts struct {
+	// Inputs returns what a new reader would get of each of some scans. An error refuses the upgrade. It may be nil.
+	Inputs func([]Reread) ([]Input, error)
+	// Force accepts every loss but that of history.
+	Force bool
+	// LoseHistory names the outputs that may be rebuilt from what is left of their inputs.
+	LoseHistory []string
+	// Replaced names the tables of the lake whose rows are replaced, so that a reader of their appends cannot continue.
+	Replaced []string
+	// SameTable reports whether two names or paths mean the same table. If it is nil, they must be equal.
+	SameTable func(a, b string) bool
+	// Renames has the previous name of each renamed output, by its new name.
+	Renames map[string]string
+	// Failing says that the previous version cannot run.
+	Failing bool
+	// OlderNodes says that a node of the cluster can only keep and rebuild.
+	OlderNodes bool
+	// Planned has the way that a plan has shown for each output. A worse one is refused.
+	Planned map[string]model.Way
+}
+
+// An Input is what a new reader of a table would get.
+type Input struct {
+	model.InputRead
+	// Exclusive says that the source cannot have a second reader at all. Missing then says why.
+	Exclusive bool
+}
+
+// names reports whether a list has a table.
+func (f Facts) names(list []string, table string) bool {
+	return slices.ContainsFunc(list, func(named string) bool {
+		return named == table || f.SameTable != nil && f.SameTable(named, table)
+	})
+}
+
+// A replay is what an output would get if it read its inputs from their start.
+type replay struct {
+	reads     []model.InputRead
+	gap       string // why that is not their full history, or ""
+	exclusive bool   // it cannot read them beside the previous version
+}
+
+// replayOf asks about the inputs of an output of the new plan. If there is no answer, it refuses the upgrade and
+// reports no gap, so that an input which cannot be reached is never a reason to continue.
+func (p *planner) replayOf(o output) (r replay) {
+	scans := p.rereads(p.next, o)
+	inputs := make([]Input, len(scans))
+	if p.facts.Inputs != nil {
+		var err error
+		if inputs, err = p.facts.Inputs(scans); err != nil {
+			p.refuse("the inputs of %s cannot be examined: %w", o.table, err)
+			return r
+		}
+	}
+	for i, in := range inputs {
+		in.Input = scans[i].Table
+		r.reads = append(r.reads, in.InputRead)
+		if in.Missing != "" && (r.gap == "" || in.Exclusive) {
+			r.gap, r.exclusive = in.Input+" cannot be replayed: "+in.Missing, in.Exclusive
+		}
+	}
+	return r
+}

@@ -1,0 +1,133 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
+// one that is visible, and one that is staged.
+func (p *planner) place(o output, was []output) {
+	var visible, same *output
+	for i := range was {
+		if !was[i].staged {
+			visible = &was[i]
+		}
+		if p.meanings[was[i].Node].All == p.meanings[o.Node].All && (same == nil || was[i].staged) {
+			same = &was[i]
+		}
+	}
+	p.begin(&o, visible)
+	generation, again := p.again[o.table]
+	switch replaced := p.replacedInput(was); {
+	case slices.ContainsFunc(was, p.cannotRestore):
+		p.restart(o, visible)
+	case again && o.view:
+		p.take(model.WayRebuild, "a rebuild was requested")
+		p.rebuild(o, generation, visible)
+	case replaced != "" && o.view:
+		p.recompute(o, visible, "it reads only the appends of "+replaced+", whose rows are replaced", false)
+	case same != nil && same.staged && !p.publish:
+		p.take(model.WayRebuild, "an earlier change is still computing it")
+		p.keep(o, *same, true)
+		p.runBeside(visible)
+	case same != nil:
+		p.take(model.WayKeep, "its rows do not change")
+		p.keep(o, *same, false)
+	case visible == nil:
+		p.create(o)
+	case o.view:
+		p.recompute(o, visible, "the query of "+o.table+" has changed", true)
+	default:
+		p.take(model.WayContinue, "the rows that an INSERT has written stay")
+		p.changeInsert(o, *visible)
+	}
+}
+
+// replacedInput returns a table whose appends some outputs of the previous plan read and whose rows are replaced, or "".
+func (p *planner) replacedInput(outputs []output) string {
+	for _, o := range outputs {
+		for _, n := range only(p.previous.plan, o.Node).Nodes {
+			if !readsAppends(n) {
+				continue
+			}
+			for _, table := range n.Op.(plan.Scan).Source.Options["table"] {
+				if p.facts.names(p.facts.Replaced, table) {
+					return table
+				}
+			}
+		}
+	}
+	return ""
+}
+
+// create places an output that the previous version does not have.
+func (p *planner) create(o output) {
+	r := p.replayOf(o)
+	if r.exclusive {
+		p.take(model.WayContinue, "it is new, and "+r.gap)
+		p.continueOutput(o, nil, r)
+		return
+	}
+	p.take(model.WayCreate, "it is new")
+	if p.change.Reads = r.reads; r.gap != "" {
+		p.note("it starts with the records that there are, because %s", r.gap)
+	}
+	p.start(o, o.table+" is new")
+}
+
+// recompute places a view whose rows must be computed again. usable says that the nodes of the old view can run on.
+func (p *planner) recompute(o output, old *output, why string, usable bool) {
+	r := p.replayOf(o)
+	switch {
+	case r.gap == "":
+		p.take(model.WayRebuild, why+", and its inputs can be replayed in full")
+	case !r.exclusive && p.facts.names(p.facts.LoseHistory, o.table):
+		p.take(model.WayLoseHistory, why+", and --lose-history names it")
+		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
+	default:
+		p.take(model.WayContinue, why+", and "+r.gap)
+		p.continueOutput(o, old, r)
+		return
+	}
+	p.change.Reads = r.reads
+	p.start(o, why)
+	if usable {
+		p.runBeside(old)
+	}
+}
+
+// restart places an output whose old nodes cannot run on. Its old view is not updated until it is replaced.
+func (p *planner) restart(o output, old *output) {
+	const cause = "adding or removing the TTL changes the state of the joins of "
+	if o.view {
+		p.recompute(o, old, cause+o.table, false)
+		return
+	}
+	p.create(o)
+	p.change.Why = cause + o.table
+	p.refuseUnlessForced(cause+"INSERT INTO %s, which would read and write all rows again", o.table)
+}
+
+// take records the way of the output that is being placed. The last call counts.
+func (p *planner) take(way model.Way, why string) { p.change.Way, p.change.Why = way, why }
+
+// note records a consequence for the output that is being placed, which needs no consent.
+func (p *planner) note(format string, args ...any) {
+	p.change.Notes = append(p.change.Notes, fmt.Sprintf(format, args...))
+}
+
+// refuseUnlessForced records a loss of the output that is being placed, which needs consent.
+func (p *planner) refuseUnlessForced(format string, args ...any) {
+	loss := fmt.Sprintf(format, args...)
+	if p.change.Loses = append(p.change.Loses, loss); !p.facts.Force {
+		p.refuse("%s: --allow-non-restored-state accepts that", loss)
+	}
+}
+
+func (p *planner) refuse(format string, args ...any) {
+	p.refusals = append(p.refusals, fmt.Errorf(format, args...))
+}
