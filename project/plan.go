@@ -45,6 +45,9 @@ type Step struct {
 	Loses   []string         `json:"loses,omitempty"`   // a step with any needs consent
 	Refused string           `json:"refused,omitempty"` // a plan with any is not applied
 
+	// Datasets says what becomes of each output of a job.
+	Datasets []api.OutputChange `json:"datasets,omitempty"`
+
 	Done   bool   `json:"done,omitempty"`
 	Failed string `json:"failed,omitempty"`
 
@@ -77,6 +80,8 @@ type Plan struct {
 	Project     string  `json:"project"`
 	Environment string  `json:"environment"`
 	Steps       []*Step `json:"steps"`
+	// LeftOut names the resources that have changed, and that Project.Select does not select.
+	LeftOut []string `json:"left_out,omitempty"`
 
 	// Cost is what the jobs are expected to cost afterwards, and what they cost now. It is nil for local folders.
 	Cost      *api.ProjectCost   `json:"cost,omitempty"`

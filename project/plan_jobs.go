@@ -208,6 +208,7 @@ func (p *Plan) preview(ctx context.Context, s *Step, previous *sqljob.Job) error
 			s.Loses = append(s.Loses, lostState(answer, cause))
 		}
 	}
+	s.Datasets = answer.Changes
 	if s.Refused = answer.Refused; err != nil || s.Refused != "" {
 		return err
 	}
