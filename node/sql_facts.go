@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// facts returns what the planner needs to know to upgrade the pipeline of a submission to the job next. from is the
-// checkpoint that it would restore, or nil.
+// facts returns what the planner needs to know to upgrade the pipeline of a submission to the job next. before is its
+// graph so far, and from the checkpoint that it would restore, or nil.
 func (j sqlJobs) facts(
-	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, from *checkpoint.Manifest,
+	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, before *dataflow.Graph, from *checkpoint.Manifest,
 ) sqljob.Facts {
 	return sqljob.Facts{
 		Inputs:      (&rereads{c: j.c, from: from}).examiner(ctx, *s, next),
@@ -28,6 +28,10 @@ func (j sqlJobs) facts(
 		Planned:     s.Ways,
 		SameTable:   j.c.sameTable,
 		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
+		Ends: func(scan string) bool {
+			op := before.Operator(dataflow.OperatorID(scan))
+			return op != nil && spec.Ends(jobRuntime{j.c}.Source(op.Connector.Kind), *op.Connector)
+		},
 	}
 }
 

@@ -137,7 +137,7 @@ func (j sqlJobs) succeed(
 		}
 		return nil, j.keep(ctx, s, next)
 	}
-	u, err := next.Upgrade(previous, j.facts(ctx, s, next.InVersionOf(previous), from))
+	u, err := next.Upgrade(previous, j.facts(ctx, s, next.InVersionOf(previous), &graph, from))
 	for _, f := range u.Fates {
 		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
 	}

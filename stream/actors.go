@@ -94,6 +94,7 @@ type actorType struct {
 	out                        kernel.RowType
 	init                       func() unsafe.Pointer
 	onTimer, onProcessingTimer kernel.TimerCall
+	seed                       kernel.SeedCall
 	onBundle                   func(a unsafe.Pointer, r *kernel.Run)
 }
 
@@ -121,13 +122,18 @@ func actorTypeOf[Out, A any](init func() A) *actorType {
 			any(*(*A)(unsafe.Pointer(&a))).(Bundled[Out]).OnBundle(Context[Out]{r})
 		}
 	}
+	if _, ok := any(zero).(seededActor[Out]); ok {
+		t.seed = func(a unsafe.Pointer, r *kernel.Run, part string) {
+			any(*(*A)(unsafe.Pointer(&a))).(seededActor[Out]).Seed(Context[Out]{r}, part)
+		}
+	}
 	return t
 }
 
 // addActors adds an actor operator.
 func (g *Graph) addActors(name, typ string, t *actorType, uses []Use, ports ...actorPort) *edge {
 	op := &opSpec{name: name, typ: typ}
-	spec := kernel.ActorSpec{Out: t.out, Init: t.init, Timer: t.onTimer, RawKeys: g.hasRawKeys(name)}
+	spec := kernel.ActorSpec{Out: t.out, Init: t.init, Timer: t.onTimer, Seed: t.seed, RawKeys: g.hasRawKeys(name)}
 	for _, p := range ports {
 		in := p.edge.keyedIn(name)
 		op.ins = append(op.ins, in)

@@ -114,6 +114,9 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 		if b, ok := p.(interface{ Barrier() }); ok {
 			of.Barrier = b.Barrier
 		}
+		if s, ok := p.(seededProcessor[S, Out]); ok {
+			of.Seed = func(r *kernel.Run, b *kernel.Block, part string) error { return s.Seed(Keys[S, Out]{r, b}, part) }
+		}
 		of.Idler, _ = p.(spi.Idler)
 		if spec.Expires || spec.Clocked {
 			of.Expire = func(r *kernel.Run, b *kernel.Block) { p.Expire(Keys[S, Out]{r, b}) }

@@ -31,6 +31,9 @@ func (o *op) resume() error {
 	if r, ok := o.cfg.Runner.(spi.Ticker); ok {
 		o.m.ticking = &ticking{m: o.m, runner: r}
 	}
+	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() { // it emits its restored state before it takes rows
+		o.m.releasing, o.m.changed = o, true
+	}
 	if len(o.cfg.Loose) == 0 {
 		return nil
 	}

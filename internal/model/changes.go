@@ -34,6 +34,8 @@ type OutputChange struct {
 	Before *OutputVersion `json:"before,omitempty"`
 	After  *OutputVersion `json:"after,omitempty"`
 
+	// DerivedFrom names the outputs whose retained state or rows a derived one is computed from.
+	DerivedFrom []string `json:"derived_from,omitempty"`
 	// Reads are the inputs that are read from their start.
 	Reads []InputRead `json:"reads,omitempty"`
 	// Loses says what is lost. Each loss needs consent.

@@ -1,20 +1,27 @@
 package sqljob
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/timefilter"
 )
 
 // begin starts the record of an output. now is nil if it is removed, and was if it is new.
 func (p *planner) begin(now, was *output) {
 	c := new(model.OutputChange)
 	if was != nil {
-		c.Name, c.View, c.Before = was.table, was.view, versionOf(*was)
+		c.Name, c.View, c.Before = was.table, was.view, p.previous.versionOf(*was)
 	}
 	if now != nil {
-		c.Name, c.View, c.After = now.table, now.view, versionOf(*now)
+		c.Name, c.View, c.After = now.table, now.view, p.versionOf(*now)
 	}
 	if now != nil && was != nil {
 		if was.table != now.table {
@@ -27,10 +34,12 @@ func (p *planner) begin(now, was *output) {
 	p.change, p.changes = c, append(p.changes, c)
 }
 
-func versionOf(o output) *model.OutputVersion {
+func (h header) versionOf(o output) *model.OutputVersion {
 	v := new(model.OutputVersion)
 	if view, ok := o.Op.(plan.Materialize); ok {
 		v.SQL = view.Definition
+	} else {
+		v.SQL = statementAt(h.SQL, o.Pos)
 	}
 	for _, f := range o.Inputs[0].Schema.Fields {
 		v.Columns = append(v.Columns, model.OutputColumn{Name: f.Name, Type: f.Type.String()})
@@ -38,15 +47,81 @@ func versionOf(o output) *model.OutputVersion {
 	return v
 }
 
-// predecessors returns for each column of an output the column of its old version that it succeeds, or "".
+// statementAt returns the statement of a text that an offset is in.
+func statementAt(text string, offset int) string {
+	start := -1
+	for t := range syntax.Tokens(text, syntax.Flink) {
+		switch {
+		case t.Is(";") && t.From >= offset && start >= 0:
+			return text[start:t.To]
+		case t.Is(";"):
+			start = -1
+		case start < 0:
+			start = t.From
+		}
+	}
+	return text[max(start, 0):]
+}
+
+// predecessors returns for each column of an output the column of its old version that it succeeds, or "". That is the
+// one which is computed in the same way, or else the one with its name, unless that was renamed.
 func (p *planner) predecessors(now, was output) []string {
-	from := now.Inputs[0].Names()
-	for i, name := range from {
-		if was.Inputs[0].Schema.Index(name) < 0 {
-			from[i] = ""
+	n, old := now.Inputs[0], was.Inputs[0]
+	from := make([]string, len(n.Schema.Fields))
+	for _, renamed := range []bool{false, true} {
+		for i, f := range n.Schema.Fields {
+			if name := p.sameColumn(n, i, old); name != f.Name == renamed && !slices.Contains(from, name) {
+				from[i] = name
+			}
+		}
+	}
+	for i, f := range n.Schema.Fields {
+		if k := old.Schema.Index(f.Name); from[i] == "" && k >= 0 && !slices.Contains(from, old.Schema.Fields[k].Name) {
+			from[i] = old.Schema.Fields[k].Name
 		}
 	}
 	return from
+}
+
+// noteRewrites records why the rows of an output may differ from those that it had, if some nodes compute them again.
+func (p *planner) noteRewrites(nodes []*plan.Node) {
+	c := p.change
+	for _, n := range nodes {
+		if why := p.rewrittenBy(n); why != "" && c.Before != nil && !slices.Contains(c.Rewrites, why) {
+			c.Rewrites = append(c.Rewrites, why)
+		}
+	}
+}
+
+// rewrittenBy returns why a node gives old records other results when it gets them again, or "".
+func (p *planner) rewrittenBy(n *plan.Node) string {
+	const arrival = "old records get the current time in place of their time of arrival"
+	switch op := n.Op.(type) {
+	case plan.LookupTable:
+		table := cmp.Or(view.WithoutQuery(op.Table), strings.Join(op.Database.Options["table"], ", "), "the lookup table")
+		return "old records are looked up in " + table + " as it is now, and not as it was when they arrived"
+	case plan.Lookup:
+		return "old records are looked up again, and get the current answers"
+	case plan.TemporalJoin:
+		for _, below := range only(p.next, n.Inputs[1]).Nodes {
+			if isScan(below) && below.Mode != plan.Append {
+				return "old records are joined only with the versions that " + optimize.BaseName(below.Name) + " still has"
+			}
+		}
+	case plan.Stamp:
+		return arrival
+	case plan.CurrentWatermark:
+		return "old records get other values of CURRENT_WATERMARK"
+	}
+	switch all := plan.Exprs(n.Op); {
+	case slices.ContainsFunc(all, timefilter.CallsClock):
+		return arrival
+	case slices.ContainsFunc(all, (*expr.Expr).Volatile):
+		return "old records get other values of the functions that are not deterministic"
+	case p.previous.plan.TTL > 0 && p.next.StateOf(n).Expires:
+		return "records that the state TTL had expired count again"
+	}
+	return ""
 }
 
 // records returns the records of all outputs, and refuses a way that is worse than the planned one.

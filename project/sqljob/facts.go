@@ -23,6 +23,8 @@ type Facts struct {
 	Renames map[string]string
 	// Failing says that the previous version cannot run.
 	Failing bool
+	// Ends reports whether a scan of the previous plan ends by itself. It may be nil.
+	Ends func(scan string) bool
 	// OlderNodes says that a node of the cluster can only keep and rebuild.
 	OlderNodes bool
 	// Planned has the way that a plan has shown for each output. A worse one is refused.

@@ -62,6 +62,8 @@ func (p *planner) fate(n *plan.Node, user output) (fate, why string) {
 		return Reused, "it continues at its position"
 	case p.stored[n.Name] != nil:
 		return Reused, "its operator and its input have not changed"
+	case p.derived[user.Name]:
+		return Rebuilt, "it is computed from retained state"
 	case started == "" && isScan(n):
 		return Empty, "INSERT INTO " + user.table + " did not read it before"
 	case started == "":

@@ -54,6 +54,8 @@ type header struct {
 	Generation int `json:"generation,omitempty"`
 	// RebuildID names the last Job.Rebuild, until the text changes.
 	RebuildID string `json:"rebuild,omitempty"`
+	// Partial names the nodes whose state lacks rows, because it has expired or began in the middle of their input.
+	Partial []string `json:"partial_state,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flowjob.Refusal `json:"replay,omitempty"`
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
@@ -239,24 +241,27 @@ func outputsOf(p *plan.Plan) (all []output) {
 	return all
 }
 
-// only returns a plan with the nodes that some of its nodes need, and no others.
+// only returns a plan with the nodes that some nodes need, and no others. Those that are not in p come last.
 func only(p *plan.Plan, wanted ...*plan.Node) *plan.Plan {
 	needed := map[*plan.Node]bool{}
-	for _, n := range wanted {
-		needed[n] = true
+	var reached []*plan.Node
+	var visit func(nodes []*plan.Node)
+	visit = func(nodes []*plan.Node) {
+		for _, n := range nodes {
+			if !needed[n] {
+				visit(n.Inputs)
+				needed[n], reached = true, append(reached, n)
+			}
+		}
 	}
+	visit(wanted)
 	part := *p
 	part.Nodes = nil
-	for _, n := range slices.Backward(p.Nodes) {
-		if !needed[n] {
-			continue
-		}
-		part.Nodes = append(part.Nodes, n)
-		for _, in := range n.Inputs {
-			needed[in] = true
+	for _, n := range slices.Concat(p.Nodes, reached) {
+		if needed[n] {
+			needed[n], part.Nodes = false, append(part.Nodes, n)
 		}
 	}
-	slices.Reverse(part.Nodes)
 	return &part
 }
 

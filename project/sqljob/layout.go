@@ -149,6 +149,11 @@ func (l *layout) add(o placement, below []*plan.Node) error {
 // node returns the node with a name, and adds it if it is not there yet. It is a copy of original.
 func (l *layout) node(name string, op plan.Op, original *plan.Node, inputs ...*plan.Node) (*plan.Node, error) {
 	if n := l.nodes[name]; n != nil {
+		_, expects := op.(plan.Expect) // its name says nothing about its rows
+		if expects && (n.Inputs[0] != inputs[0] || plan.Fingerprint(n.Op) != plan.Fingerprint(op)) {
+			name = optimize.InGeneration(optimize.BaseName(name)+" again", optimize.GenerationOf(name))
+			return l.node(name, op, original, inputs...)
+		}
 		return n, nil
 	}
 	n, err := l.plan.Add(name, op, inputs...)

@@ -142,10 +142,12 @@ type planner struct {
 	again map[string]int
 
 	meanings map[*plan.Node]optimize.Meaning // of the nodes of both plans
+	values   map[*plan.Node]optimize.Meaning // likewise, whatever their columns are called
 	stored   map[string]*plan.Node           // of the previous plan, by name
 
 	outputs  []placement
 	started  map[string]string // the outputs that start from the beginning, with the reason
+	derived  map[string]bool   // the outputs that are computed from retained state
 	retired  map[*plan.Node]bool
 	refusals []error
 	changes  []*model.OutputChange
@@ -158,6 +160,7 @@ func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner 
 		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
 		stored:   map[string]*plan.Node{}, started: map[string]string{}, retired: map[*plan.Node]bool{},
 	}
+	p.values, p.derived = optimize.Values(slices.Concat(p.next.Nodes, p.previous.plan.Nodes)), map[string]bool{}
 	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
 	for _, n := range previous.plan.Nodes {
 		p.stored[n.Name] = n
@@ -182,7 +185,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	if err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
 	}
-	u.Fates = p.fates(logical)
+	u.Fates, p.Partial = p.fates(logical), p.partialState(logical)
 	u.Drops = slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
 	var target *plan.Plan
 	for _, o := range outputsOf(logical) {
@@ -229,12 +232,32 @@ func (p *planner) missing(o output, generation int) *plan.Node {
 	return nil
 }
 
+// hasStateOf reports whether the nodes of an output can take the place of those of its old version.
+func (p *planner) hasStateOf(o, was output) bool {
+	generation, before := generationOf(was), only(p.previous.plan, was.Node).Nodes
+	seeding := !p.publish && slices.ContainsFunc(before, isSeed)
+	foreign := slices.ContainsFunc(only(p.next, o.Inputs[0]).Nodes, func(n *plan.Node) bool {
+		return n.State().Keeps != "" && !slices.Contains(before, p.stored[inGeneration(n.Name, generation)])
+	})
+	return !seeding && !foreign && p.missing(o, generation) == nil
+}
+
+// trimmed returns the input of an old output without what only other outputs needed.
+func (p *planner) trimmed(was output) *plan.Node {
+	n, err := optimize.Trim(was.Inputs[0], p.publish)
+	if err != nil {
+		return was.Inputs[0] // which has the same rows
+	}
+	return n
+}
+
 // keep places an output whose rows have not changed. Its nodes may have, if it shares them with one that has: then it
 // runs on with those of the previous plan.
 func (p *planner) keep(o, was output, staged bool) {
 	at := placed(o, generationOf(was), staged)
-	if at.name = was.Name; p.missing(o, at.generation) != nil {
-		at.input, at.stored = was.Inputs[0], true
+	at.name = was.Name
+	if !p.hasStateOf(o, was) {
+		at.input, at.stored = p.trimmed(was), true
 	}
 	if view, ok := at.op.(plan.Materialize); ok {
 		view.Fingerprint = was.Op.(plan.Materialize).Fingerprint // a later version may compute another one
@@ -266,6 +289,13 @@ func (p *planner) newOptions() map[*plan.Node]plan.Scan {
 	for _, n := range p.previous.plan.Nodes {
 		if now := p.twinAmong(p.next.Nodes, n); isScan(n) && now != nil {
 			options[n] = now.Op.(plan.Scan)
+		}
+	}
+	for _, at := range p.outputs { // their trimmed copies
+		for _, n := range only(p.next, at.input).Nodes {
+			if op, ok := options[p.stored[n.Name]]; ok && at.stored {
+				options[n] = op
+			}
 		}
 	}
 	return options

@@ -16,7 +16,7 @@ func (p *planner) place(o output, was []output) {
 		if !was[i].staged {
 			visible = &was[i]
 		}
-		if p.meanings[was[i].Node].All == p.meanings[o.Node].All && (same == nil || was[i].staged) {
+		if p.sameRows(o, was[i]) && (same == nil || was[i].staged) {
 			same = &was[i]
 		}
 	}
@@ -31,7 +31,7 @@ func (p *planner) place(o output, was []output) {
 	case replaced != "" && o.view:
 		p.recompute(o, visible, "it reads only the appends of "+replaced+", whose rows are replaced", false)
 	case same != nil && same.staged && !p.publish:
-		p.take(model.WayRebuild, "an earlier change is still computing it")
+		p.take(model.WayKeep, "an earlier change is still computing it")
 		p.keep(o, *same, true)
 		p.runBeside(visible)
 	case same != nil:
@@ -45,6 +45,18 @@ func (p *planner) place(o output, was []output) {
 		p.take(model.WayContinue, "the rows that an INSERT has written stay")
 		p.changeInsert(o, *visible)
 	}
+	if way := p.change.Way; way == model.WayRebuild || way == model.WayLoseHistory {
+		p.noteRewrites(only(p.next, o.Node).Nodes)
+	}
+}
+
+// sameRows reports whether an output has the rows of an old one, whose nodes can run on.
+func (p *planner) sameRows(o, was output) bool {
+	if p.meanings[was.Node].All == p.meanings[o.Node].All && p.hasStateOf(o, was) {
+		return true
+	}
+	same := p.meanings[was.Node].All == p.meanings[o.Node].All || p.values[was.Node].All == p.values[o.Node].All
+	return same && (p.publish || !o.view || !p.readsStaleColumn(p.trimmed(was)))
 }
 
 // replacedInput returns a table whose appends some outputs of the previous plan read and whose rows are replaced, or "".
@@ -66,7 +78,13 @@ func (p *planner) replacedInput(outputs []output) string {
 
 // create places an output that the previous version does not have.
 func (p *planner) create(o output) {
+	if o.view && p.derive(o, nil) {
+		return
+	}
 	r := p.replayOf(o)
+	if !o.view && r.gap != "" && p.derive(o, nil) { // otherwise its sink gets every change
+		return
+	}
 	if r.exclusive {
 		p.take(model.WayContinue, "it is new, and "+r.gap)
 		p.continueOutput(o, nil, r)
@@ -81,6 +99,10 @@ func (p *planner) create(o output) {
 
 // recompute places a view whose rows must be computed again. usable says that the nodes of the old view can run on.
 func (p *planner) recompute(o output, old *output, why string, usable bool) {
+	if usable && p.derive(o, old) {
+		p.runBeside(old)
+		return
+	}
 	r := p.replayOf(o)
 	switch {
 	case r.gap == "":

@@ -69,6 +69,7 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 		warn()
 		return &normalizer{row: row}
 	}, row)
+	b.seeds[n] = func(seed *plan.Node) Rows { return unpackChanges(stream.Seed(changes, seed.Name, ""), seed, layout) }
 	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
 }
 

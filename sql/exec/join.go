@@ -96,9 +96,12 @@ func (b *builder) join(n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
 		return join(residual), nil
 	}
 	// A filter over columns costs less than a test of each pair, and follows the error policy.
-	return b.keep(join(nil), n.Name+" condition", nil, func(run record.Run) ([]int32, error) {
-		return residual.program.Rows(run.Pick(residual.need))
-	}), nil
+	all := join(nil)
+	holds := func(run record.Run) ([]int32, error) { return residual.program.Rows(run.Pick(residual.need)) }
+	b.seeds[n] = func(seed *plan.Node) Rows {
+		return b.keep(stream.Seed(all, seed.Name, ""), seed.Name+" condition", nil, holds)
+	}
+	return b.keep(all, n.Name+" condition", nil, holds), nil
 }
 
 // pairCondition returns a residual condition as a function of two rows. An error in it fails the job.

@@ -110,6 +110,9 @@ type builder struct {
 	shifts       map[string]timeShift // by the name of a node
 	totalColumns map[*plan.Node]totalColumns
 
+	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.
+	seeds map[*plan.Node]func(seed *plan.Node) Rows
+
 	replayed map[string]stream.Stream[DeadLetter]  // by the step that they enter
 	wanted   func(split string, offset int64) bool // of Read; nil in a job
 
@@ -130,7 +133,7 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
 	}
-	b.plan, b.ttl = p, p.TTL
+	b.plan, b.ttl, b.seeds = p, p.TTL, map[*plan.Node]func(*plan.Node) Rows{}
 	if o.Test {
 		b.action, b.retry.Within = plan.DeadLetter, 0
 	}
@@ -241,6 +244,8 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return b.during(n, op, in[0])
 	case plan.Stamp:
 		return b.stampArrivals(n, in[0]), nil
+	case plan.Seed:
+		return b.seed(n, in[0]), nil
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:

@@ -62,7 +62,7 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 		for _, c := range op.Columns {
 			m.columns = append(m.columns, known.value(c.Value, n.Inputs))
 		}
-	case plan.Write:
+	case plan.Write, plan.Seed:
 		m = known[n.Inputs[0]]
 	case plan.Materialize:
 		m = known[n.Inputs[0]]
@@ -85,6 +85,11 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 			m.columns = append(m.columns, Hash(m.unfiltered, name))
 		}
 	}
+	return known.complete(n, m)
+}
+
+// complete adds the hashes that follow from the rows and the columns.
+func (known meanings) complete(n *plan.Node, m Meaning) Meaning {
 	m.Rows = Hash(append([]string{m.unfiltered}, m.filters...)...)
 	m.All = Hash(m.Rows, m.describe(n, nil), fmt.Sprintf("%v %q", n.Key == nil, n.Key))
 	m.layout, m.table = known.layoutOf(n, m.Rows), known.tableOf(n)

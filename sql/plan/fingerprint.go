@@ -15,10 +15,15 @@ import (
 //
 // The text is a stored format (docs/format/sql-job.md): its hash is in the names of state and in the tables of views.
 func Fingerprint(op Op) string {
+	return FingerprintWith(op, func(_ string, value any) any { return value })
+}
+
+// FingerprintWith is Fingerprint with other values in place of the operator's expressions and scalars.
+func FingerprintWith(op Op, replace func(path string, value any) any) string {
 	var b strings.Builder
 	b.WriteString(StoredName(op))
 	visitFields(reflect.ValueOf(op), func(path string, value any) {
-		fmt.Fprintf(&b, " %s=%q", path, leafText(value))
+		fmt.Fprintf(&b, " %s=%q", path, leafText(replace(path, value)))
 	}, "")
 	return b.String()
 }

@@ -24,7 +24,8 @@ const (
 func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
-		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark:
+		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark,
+		Seed:
 		return State{}
 	case Scan, Mirror, Values:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {

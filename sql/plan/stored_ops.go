@@ -40,6 +40,7 @@ var storedOps = map[string]reflect.Type{
 	"Sample":           reflect.TypeFor[Sample](),
 	"Scan":             reflect.TypeFor[Scan](),
 	"Script":           reflect.TypeFor[Script](),
+	"Seed":             reflect.TypeFor[Seed](),
 	"Sort":             reflect.TypeFor[Sort](),
 	"Spread":           reflect.TypeFor[Spread](),
 	"Stamp":            reflect.TypeFor[Stamp](),

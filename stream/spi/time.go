@@ -28,6 +28,7 @@ type Ticker interface {
 
 // A Releaser is a Runner that holds results back, to emit one for many changes. They are part of no checkpoint, so
 // the host lets it release them before each barrier, after the operators before it in its chain.
+// One that is Holding when it is opened releases before it gets any other call.
 type Releaser interface {
 	Runner
 	// Holding reports whether Release would emit anything. It is not asked while the Runner is paused.

@@ -137,6 +137,9 @@ func (h *Harness) start(s *snapshot) {
 			h.open(t, s.nodes[n.op.Name], rescaled)
 		}
 	}
+	for seeding := true; seeding; {
+		seeding = h.release(true)
+	}
 	h.settle()
 }
 

@@ -153,6 +153,7 @@ type ActorSpec struct {
 	// Bundle is called for every key whose rows were handled, behind a bundle of rows and
 	// before a checkpoint can come: it tells what they changed on the whole. nil: nothing.
 	Bundle func(a unsafe.Pointer, r *Run)
+	Seed   SeedCall     // nil: it can have no Seed
 	Inputs []ActorInput // the first has keys
 	States []Handle     // in the order of the operator call
 	// RawKeys says that the keys of maps are stored as they come, not normalized.
@@ -174,6 +175,9 @@ type actors struct {
 	ids    []uint32
 	lookup keyBlock
 	miss   misses
+
+	seeds *seeding                // nil: it has none
+	visit func(part string) error // emits a seed's rows for the keys ids
 }
 
 // NewActors makes the runner of one subtask.
@@ -184,6 +188,9 @@ func newActors(spec ActorSpec, sides *Sides) *actors {
 	x.passed, x.timer, x.asleep.woken = dataflow.MinTime, newTimerQueue(), dataflow.MinTime
 	x.Sides, x.rawKeys = sides, spec.RawKeys
 	x.out = NewPort(0, spec.Out)
+	if spec.Seed != nil {
+		x.visit = x.visitActors
+	}
 	return x
 }
 
@@ -191,6 +198,12 @@ func newActors(spec ActorSpec, sides *Sides) *actors {
 func (x *actors) Open(h spi.Host, extra []byte) error {
 	x.host, x.extra = h, extra
 	defer func() { x.extra = nil }()
+	if x.seeds != nil {
+		x.host = x.seeds
+		if err := x.seeds.open(h, extra); err != nil {
+			return err
+		}
+	}
 	id, _, codec, err := h.State(ActorState)
 	if err != nil {
 		return err
@@ -431,6 +444,9 @@ func (x *actors) thaw(err error) {
 
 // Extra implements spi.Runner.
 func (x *actors) Extra() []byte {
+	if x.seeds != nil {
+		return x.seeds.extra()
+	}
 	for _, b := range x.handles {
 		if r, ok := b.impl.(interface{ extra() []byte }); ok { // at most one: see stream.WithBroadcast
 			return r.extra()

@@ -26,6 +26,8 @@ type BlockSpec struct {
 	Idler   spi.Idler                    // nil: it needs every checkpoint if it has Barrier
 	States  []Handle
 
+	Seed func(r *Run, b *Block, part string) error // nil: it can have no Seed
+
 	UntilBarrier bool // HoldMicros does not apply
 }
 
@@ -51,6 +53,9 @@ func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
 	}
 	x.actors = newActors(spec, sides)
 	x.block.core = &x.Core
+	if of.Seed != nil && !of.Clocked {
+		x.visit = func(part string) error { return of.Seed(&x.Run, x.over(x.ids), part) }
+	}
 	if of.Clocked {
 		return newClockedBlocks(x)
 	}
@@ -138,10 +143,13 @@ func (x *blocks) expire(unsafe.Pointer, *Run, string, int64) {
 }
 
 // Holding implements spi.Releaser.
-func (x *blocks) Holding() bool { return len(x.block.held) > 0 }
+func (x *blocks) Holding() bool { return len(x.block.held) > 0 || x.actors.Holding() }
 
 // Release implements spi.Releaser.
 func (x *blocks) Release() (done bool, err error) {
+	if x.actors.Holding() {
+		return x.actors.Release()
+	}
 	defer x.flush()
 	if !x.resume() || x.Holding() && !x.call(x.release) {
 		return false, x.err
@@ -152,7 +160,7 @@ func (x *blocks) Release() (done bool, err error) {
 
 // releaseAt returns when the held keys are due.
 func (x *blocks) releaseAt() int64 {
-	if !x.Holding() || x.of.UntilBarrier {
+	if len(x.block.held) == 0 || x.of.UntilBarrier {
 		return dataflow.MaxTime
 	}
 	return x.block.since + HoldMicros

@@ -83,7 +83,7 @@ func regrouped[T any](was []T, from int, owned dataflow.KeyGroups, fresh func(gr
 func always[T any](v T) func(int) T { return func(int) T { return v } }
 
 // Movable implements spi.Mover.
-func (x *actors) Movable() bool { return !slices.ContainsFunc(x.tables(), sheds) }
+func (x *actors) Movable() bool { return x.seeds == nil && !slices.ContainsFunc(x.tables(), sheds) }
 
 // Move implements spi.Mover.
 func (x *actors) Move(h spi.Host) { x.host, x.moving = h, true }

@@ -1,0 +1,204 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// A derivation connects the upper nodes of a new query to the state of the previous plan. With a looser HAVING and
+// without one of its aggregates,
+//
+//	Filter(n > 5, Aggregate(count, sum))  =>  Filter(n > 1, Project(count, Seed(Aggregate(count, sum))))
+//
+// The new nodes join the generation of the old ones. Once the view is published, it runs with the nodes of its own
+// text wherever these have the same state.
+type derivation struct {
+	*planner
+	donors   []output     // whose state may be used
+	used     []string     // the tables of those whose state is
+	computed []*plan.Node // the nodes of the new plan that get all their rows again
+	made     map[*plan.Node]*plan.Node
+}
+
+// derive places an output whose rows can be computed from retained state, and reports whether it did. old is its
+// visible version, or nil.
+func (p *planner) derive(o output, old *output) bool {
+	input, used := p.fromState(o, old)
+	if input == nil {
+		return false
+	}
+	p.take(model.WayDerive, "it is computed from what the job has retained for "+strings.Join(used, " and "))
+	p.change.DerivedFrom = used
+	at := placed(o, p.Generation, true)
+	at.input, at.stored = input, true
+	p.outputs, p.derived[at.name] = append(p.outputs, at), true
+	return true
+}
+
+// donors returns the outputs whose state a new version of an old one, which may be nil, can be derived from. Another
+// view may know less of an input's history if it has a scan of its own.
+func (p *planner) donors(old *output) (all []output) {
+	var own []*plan.Node
+	if old != nil {
+		all, own = append(all, *old), only(p.previous.plan, old.Node).Nodes
+	}
+	apart := func(n *plan.Node) bool {
+		return isScan(n) && p.twinAmong(own, n) != nil && !slices.Contains(own, n)
+	}
+	for _, o := range outputsOf(p.previous.plan) {
+		if o.view && !o.staged && !slices.ContainsFunc(only(p.previous.plan, o.Node).Nodes, apart) {
+			all = append(all, o)
+		}
+	}
+	return all
+}
+
+// fromState returns a node for a stored placement that emits all rows of an output without reading an input again, and
+// the donors that it needs. It returns nil if their state is not enough.
+func (p *planner) fromState(o output, old *output) (input *plan.Node, used []string) {
+	if p.facts.OlderNodes {
+		return nil, nil
+	}
+	d := &derivation{planner: p, donors: p.donors(old), made: map[*plan.Node]*plan.Node{}}
+	if input = d.node(o.Inputs[0]); input == nil || d.used == nil {
+		return nil, nil
+	}
+	p.Generation = max(p.Generation, p.previous.Generation+1)
+	p.noteRewrites(d.computed)
+	slices.Sort(d.used)
+	return input, slices.Compact(d.used)
+}
+
+// node returns a node with all rows of one of the new plan, or nil.
+func (d *derivation) node(n *plan.Node) *plan.Node {
+	made, known := d.made[n]
+	if !known {
+		if made = d.seed(n); made == nil {
+			made = d.compute(n)
+		}
+		d.made[n] = made
+	}
+	return made
+}
+
+// seed returns the result of an old node that has the rows and all columns of a new one, or nil.
+func (d *derivation) seed(n *plan.Node) *plan.Node {
+	if !n.RetainsResult() {
+		return nil
+	}
+	for _, donor := range d.donors {
+		for _, was := range only(d.previous.plan, donor.Node).Nodes {
+			if !was.RetainsResult() {
+				continue
+			}
+			columns, ok := d.columnsFrom(was, n)
+			if !ok {
+				continue
+			}
+			if old := d.reusable(was, n); old != nil {
+				d.used = append(d.used, donor.table)
+				return d.add("columns", columns, n, d.add("seed", plan.Seed{}, old, old))
+			}
+		}
+	}
+	return nil
+}
+
+// columnsFrom returns the projection that makes the rows of a new node of those of an old one, if there is one.
+func (p *planner) columnsFrom(was, n *plan.Node) (columns plan.Project, ok bool) {
+	if p.values[was].Rows != p.values[n].Rows || was.Mode != n.Mode {
+		return columns, false
+	}
+	for i, f := range n.Schema.Fields {
+		from := p.sameColumn(n, i, was)
+		if from == "" {
+			return columns, false
+		}
+		columns.Columns = append(columns.Columns, plan.Column{Name: f.Name, Value: plan.Col(from)})
+	}
+	return columns, true
+}
+
+// sameColumn returns the column of an old node that is computed like column i of a new one, or "". It prefers the one
+// with the same name.
+func (p *planner) sameColumn(n *plan.Node, i int, was *plan.Node) (name string) {
+	f, value := n.Schema.Fields[i], p.values[n].Columns()[i]
+	for k, old := range was.Schema.Fields {
+		if p.values[was].Columns()[k] == value && old.Type.Equal(f.Type) && (name == "" || old.Name == f.Name) {
+			name = old.Name
+		}
+	}
+	return name
+}
+
+// compute returns a copy of a new node over derived inputs, or nil.
+func (d *derivation) compute(n *plan.Node) *plan.Node {
+	if !ignoresOrder(n) {
+		return nil
+	}
+	var inputs []*plan.Node
+	for _, in := range n.Inputs {
+		inputs = append(inputs, d.node(in))
+	}
+	d.computed = append(d.computed, n)
+	made := d.add(optimize.BaseName(n.Name), n.Op, n, inputs...)
+	if made == nil || n.State().Keeps == "" || inputs == nil {
+		return made
+	}
+	generation := optimize.GenerationOf(made.Name)
+	mixed := slices.ContainsFunc(only(d.next, made).Nodes, func(below *plan.Node) bool {
+		return isScan(below) && optimize.GenerationOf(below.Name) != generation
+	})
+	shared := len(outputsOf(&plan.Plan{Nodes: fedBy(d.next, n)})) > 1 // another output may start it empty
+	if own := inGeneration(n.Name, generation); d.stored[own] == nil && !mixed && !shared {
+		made.Name = own
+	}
+	return made
+}
+
+// add returns a node with the key and the position of another, under a name that no earlier plan has used. It returns
+// nil if an input is nil or does not fit.
+func (d *derivation) add(label string, op plan.Op, like *plan.Node, inputs ...*plan.Node) *plan.Node {
+	if slices.Contains(inputs, nil) {
+		return nil
+	}
+	n, err := like.With(op, inputs...)
+	if err != nil || n.Mode != like.Mode {
+		return nil
+	}
+	generation, parts := 0, []string{fmt.Sprint(d.previous.Generation), plan.Fingerprint(op)}
+	for _, in := range inputs {
+		generation, parts = max(generation, optimize.GenerationOf(in.Name)), append(parts, in.Name)
+	}
+	n.Name = optimize.InGeneration(label+"_"+optimize.Hash(parts...)[:optimize.ShortHash], generation)
+	n.Key = like.Key
+	return n
+}
+
+// ignoresOrder reports whether the result of a node depends only on which rows its inputs have, and not on when or in
+// which order these arrived. State does not remember that.
+func ignoresOrder(n *plan.Node) bool {
+	switch op := n.Op.(type) {
+	case plan.Filter, plan.Project, plan.Union, plan.Explode, plan.Repeat, plan.Expect, plan.Values, plan.Join:
+		return true
+	case plan.Aggregate:
+		return op.Window == nil && !slices.ContainsFunc(op.Calls, func(c plan.Call) bool {
+			return slices.Contains([]string{"first", "last", "earliest", "latest", "collect_list"}, c.Function)
+		})
+	case plan.TopN:
+		return op.Window == nil && op.Ties == plan.ByValues
+	case plan.Over, plan.Upserts:
+		return n.Inputs[0].Mode == plan.Retract
+	}
+	return false
+}
+
+func isSeed(n *plan.Node) bool {
+	_, ok := n.Op.(plan.Seed)
+	return ok
+}
