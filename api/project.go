@@ -18,6 +18,10 @@ type Project struct {
 	By     string     `json:"applied_by,omitempty" doc:"The name of the token. The server sets it."`
 	At     time.Time  `json:"applied,omitzero" doc:"The server sets it."`
 
+	Files    string `json:"files,omitempty" doc:"The hash of the stored files of the apply."`
+	Partial  bool   `json:"partial,omitempty" doc:"The apply left out some changes of those files."`
+	Restores int64  `json:"restores,omitempty" doc:"The revision to which the apply went back."`
+
 	Resources []Resource `json:"resources" doc:"In the order of their dependencies."`
 	// Settings are the project's connections and alert channels, with the keys of cluster settings.
 	Settings    map[string]string `json:"settings,omitempty"`

@@ -33,6 +33,9 @@ type ProjectRevision struct {
 	At          time.Time  `json:"applied"`
 	Resources   int        `json:"resources" doc:"How many there are."`
 	Rebuilds    int        `json:"rebuilds,omitempty" doc:"How many had not finished."`
+	Files       string     `json:"files,omitempty"`
+	Partial     bool       `json:"partial,omitempty"`
+	Restores    int64      `json:"restores,omitempty"`
 }
 
 // Projects returns the newest record of each project that has resources.

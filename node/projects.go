@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/node/projects"
 	"github.com/weirstream/weir/node/trends"
 	"github.com/weirstream/weir/project/bill"
+	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // Projects returns the records of the cluster's projects. New ones go through PutProject.
@@ -43,6 +45,27 @@ func (c *Cluster) settleConnections(ctx context.Context, s *jobmanager.Submissio
 // PutProject stores the next record of a project, if the cluster can use its settings and its alert rules.
 func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, error) {
 	return c.settings.PutProject(ctx, p)
+}
+
+// PutProjectFiles stores the files of an apply, once all job managers accept a record that names them.
+func (c *Cluster) PutProjectFiles(ctx context.Context, project string, files api.ProjectFiles) (string, error) {
+	if err := c.checkLevel(ctx, control.Changes, "store the files of a project"); err != nil {
+		return "", err
+	}
+	return c.Projects().PutFiles(ctx, project, files)
+}
+
+// ProjectFiles returns stored files. With signed, one of the cluster's signers must have signed them, if it has any.
+func (c *Cluster) ProjectFiles(ctx context.Context, project, hash string, signed bool) (api.ProjectFiles, error) {
+	f, err := c.Projects().Files(ctx, project, hash)
+	if err != nil || !signed || !c.RequiresSignatures() {
+		return f, err
+	}
+	if !slices.Contains(c.opts.Signers, f.SignedBy) || pack.VerifyDAG(f.SignedBy, f.Signature, f.SignedBytes()) != nil {
+		return api.ProjectFiles{}, api.Errorf(api.Refused, "no key of --signers has signed the stored files, so they "+
+			"must not be signed now: check out their commit, and apply that")
+	}
+	return f, nil
 }
 
 // KafkaSettings returns the Kafka connections of the cluster and of its projects. Secrets remain references.

@@ -19,6 +19,11 @@ type Version struct {
 	Commit string
 	Dirty  bool
 	User   string
+
+	// These are as in api.Project. A cluster that stores no files accepts none of them.
+	Files    string
+	Partial  bool
+	Restores int64
 }
 
 // ErrStepsFailed reports an apply in which some steps say why they failed.
@@ -47,6 +52,7 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	}
 	a := &application{Plan: p, record: p.record(), finished: finished, stepOf: map[*Job]*Step{}, starting: map[*Step]string{}}
 	a.record.Commit, a.record.Dirty, a.record.User = v.Commit, v.Dirty, v.User
+	a.record.Files, a.record.Partial, a.record.Restores = v.Files, v.Partial, v.Restores
 	for _, s := range p.Steps {
 		if a.stepOf[s.job] = s; s.disowns() {
 			a.record.Resources = append(a.record.Resources, p.owned[key{s.Kind, s.Name}])

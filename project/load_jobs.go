@@ -3,6 +3,8 @@ package project
 import (
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -96,14 +98,21 @@ func compareBools(a, b bool) int {
 }
 
 func (l *loader) compile(j *Job, tables streaming.Lake) error {
+	var attached []string
 	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
 		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler, AppendReader: l.appendReaders.of,
 		Peers: l.peersOf(j),
+		ReadFile: func(path string) ([]byte, error) {
+			attached = append(attached, path)
+			return os.ReadFile(path)
+		},
 	}.In(l.functions))
 	if err != nil {
 		return err
 	}
-	return l.define(j, d)
+	err = l.define(j, d)
+	j.attached = attached
+	return err
 }
 
 func (l *loader) define(j *Job, d jobfile.Definition) (err error) {
@@ -116,7 +125,10 @@ func (l *loader) define(j *Job, d jobfile.Definition) (err error) {
 // readPack reads a pack, or builds that of a Go job.
 func (l *loader) readPack(j *Job, kind fileKind) (err error) {
 	open := func(params map[string]string) (m *pack.Manifest, err error) {
-		if j.Pack = j.Path; kind == goFolder {
+		j.Pack = j.Path
+		if kind == goFolder && l.Config.Restored {
+			j.Pack = filepath.Join(j.Path, storedPack)
+		} else if kind == goFolder {
 			if j.Pack, err = l.options.BuildGo(l.ctx, j.Path, params); err != nil {
 				return nil, err
 			}

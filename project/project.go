@@ -78,6 +78,7 @@ type Job struct {
 	sum      string            // of the pack of a Go job
 	graph    dataflow.Graph    // of a Go job
 	declared map[string]string // its parameters
+	attached []string          // the paths of the modules that a flow has read
 	options  config.Job
 	settings map[string]string // of the connections that it uses
 	after    []*Job            // those whose outputs it reads

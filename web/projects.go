@@ -39,7 +39,7 @@ var (
 		"resources":   fields{"outputs": outputFields.filter, "checks": namesDataset.filter}.showing("kind", "name", "file", "digest", "submitted").filter,
 		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
 		"rebuilds":    fields{"error": masked}.showing("id", "kind", "name", "tables").filter,
-	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied")
+	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "files")
 )
 
 func (s *server) projectOperations() []operation {
@@ -56,6 +56,12 @@ func (s *server) projectOperations() []operation {
 			summary: "Get what is broken in a project, and the freshness, lag, dead letters and late rows of its datasets"},
 		{name: "PutProject", route: "POST /projects", role: token.Submitter, maxBytes: maxProjectBytes, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.putProject),
 			summary: "Store the next record of a project"},
+		{name: "PutProjectFiles", route: "POST /projects/{project}/files", role: token.Submitter,
+			maxBytes: maxProjectBytes, handler: withBody(s.putProjectFiles),
+			summary: "Store the files of an apply, so that a later one can go back to them"},
+		{name: "ProjectFiles", route: "GET /projects/{project}/files/{hash}", role: token.Submitter,
+			fails: []api.Code{api.Refused}, handler: withQuery(s.projectFiles),
+			summary: "Get the stored files of an apply"},
 		{name: "RebuildDatasets", route: "POST /rebuilds", role: token.Submitter, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.rebuildDatasets),
 			summary: "Compute tables of a project and all that depend on them again, in the background"},
 		{name: "ApplyDatasets", route: "POST /datasets", role: token.Submitter, maxBytes: maxProjectBytes, fails: slow, handler: withBody(s.applyDatasets),
@@ -86,6 +92,16 @@ func (s *server) project(r *http.Request) (*api.Project, error) {
 func (s *server) projectHistory(r *http.Request) (api.ProjectHistory, error) {
 	all, err := s.cluster.Projects().History(r.Context(), r.PathValue("project"))
 	return api.ProjectHistory{Revisions: all}, err
+}
+
+func (s *server) putProjectFiles(r *http.Request, files api.ProjectFiles) (api.ProjectFilesRef, error) {
+	hash, err := s.cluster.PutProjectFiles(r.Context(), r.PathValue("project"), files)
+	note(r, "files", hash)
+	return api.ProjectFilesRef{Hash: hash}, err
+}
+
+func (s *server) projectFiles(r *http.Request, p api.ProjectFilesParams) (api.ProjectFiles, error) {
+	return s.cluster.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
 }
 
 func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project, err error) {

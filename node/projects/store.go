@@ -284,7 +284,8 @@ func (s *Store) History(ctx context.Context, name string) (all []api.ProjectRevi
 			return nil, err
 		}
 		r := api.ProjectRevision{Revision: revision, Environment: p.Environment, State: p.State, Commit: p.Commit, Dirty: p.Dirty,
-			User: p.User, By: p.By, At: p.At, Resources: len(p.Resources), Rebuilds: len(p.Rebuilds)}
+			User: p.User, By: p.By, At: p.At, Resources: len(p.Resources), Rebuilds: len(p.Rebuilds),
+			Files: p.Files, Partial: p.Partial, Restores: p.Restores}
 		s.revisions.Store(keyOf(name, revision), r)
 		all = append(all, r)
 	}

@@ -35,6 +35,9 @@ const (
 type Config struct {
 	Dir  string // the project's folder, as it was given
 	Name string
+	Text []byte // of the file
+	// Restored says that Dir has the stored files of an earlier apply.
+	Restored bool
 	// Language is the default of all SQL in the project.
 	Language schedule.Language
 	// Freshness is the goal of all outputs of its jobs, or 0.

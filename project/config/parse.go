@@ -29,7 +29,7 @@ var (
 // Parse reads the text of the project file in a folder. The error is yamlfile.Faults.
 func Parse(dir string, text []byte) (*Config, error) {
 	c := &Config{
-		Dir: dir, Airflow: "3", Jobs: map[string]Job{}, Environments: map[string]*Environment{},
+		Dir: dir, Text: text, Airflow: "3", Jobs: map[string]Job{}, Environments: map[string]*Environment{},
 		Python: Python{Functions: Pinned{Value: "functions"}, Requirements: Pinned{Value: "requirements.txt"}},
 	}
 	r := &reader{Reader: yamlfile.Reader{File: filepath.Join(dir, FileName)}, c: c}

@@ -16,6 +16,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
@@ -27,6 +28,7 @@ import (
 
 // A Library is the functions of a project. A nil Library is that of a file outside of all projects.
 type Library struct {
+	files        []string
 	functions    udf.Library
 	requirements string // the file's path in the project
 	language     schedule.Language
@@ -48,9 +50,15 @@ func Load(c *config.Config) (*Library, error) {
 	}
 	text, err := os.ReadFile(c.Path(l.requirements))
 	check(c.Python.Requirements, l.requirements, err)
+	if err == nil {
+		l.files = append(l.files, l.requirements)
+	}
 	faults = append(faults, l.require(c.Path(l.requirements), string(text))...)
 	scripts, err := l.list()
 	check(c.Python.Functions, l.functions.Folder, err)
+	for _, name := range slices.Concat(scripts, l.functions.Paths) {
+		l.files = append(l.files, path.Join(l.functions.Folder, name))
+	}
 	for _, name := range scripts {
 		faults = append(faults, l.declare(c, path.Join(l.functions.Folder, name))...)
 	}
@@ -151,6 +159,9 @@ func (l *Library) Language() schedule.Language {
 	}
 	return l.language
 }
+
+// Files returns the paths in the project of all files that the library consists of.
+func (l *Library) Files() []string { return l.files }
 
 // Owns reports whether a path in the project is the requirements file, the functions folder, or something in that.
 func (l *Library) Owns(relativePath string) bool {
