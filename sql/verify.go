@@ -3,6 +3,8 @@ package sql
 import (
 	"context"
 
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/sql/internal/verify"
 )
 
@@ -42,4 +44,17 @@ func (s *Session) VerifyAll(ctx context.Context, names []string, out Output, rep
 		}
 	}
 	return nil
+}
+
+// Diff says how a change of views would change their rows. It writes nothing, not even to the history of statements.
+func (s *Session) Diff(ctx context.Context, views []viewdiff.View) (all []viewdiff.Result, err error) {
+	s.began = clock.Wall().Now()
+	s.lake.Begin()
+	s.declared.begin()
+	err = Unbroken(func() error {
+		defer s.python.begin(ctx)()
+		all = s.checker.Diff(ctx, views)
+		return context.Cause(ctx)
+	})
+	return all, err
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
@@ -41,6 +42,10 @@ func main() {
 	name := "weir sql"
 	if len(os.Args) > 1 && os.Args[1] == verifyArg {
 		cmd, name = verifyCommand(), "weir verify"
+		cmd.SetArgs(os.Args[2:])
+	}
+	if len(os.Args) > 1 && os.Args[1] == viewdiff.Arg {
+		cmd, name = diffCommand(), "weir apply --diff"
 		cmd.SetArgs(os.Args[2:])
 	}
 	var err error

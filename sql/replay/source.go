@@ -30,6 +30,8 @@ type Source struct {
 
 	// Until has the positions of a job, before which reading ends. If it is nil, all that is there now is read.
 	Until []dataflow.SplitState
+	// AllowGaps accepts that records before those positions are gone.
+	AllowGaps bool
 	// Warn, if set, gets the notes of the connector, such as the files that it skips.
 	Warn func(text string)
 }
@@ -177,7 +179,7 @@ func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Rea
 	}
 	env.Pipeline, env.Settings, env.Wake = "weir-sql", s.Settings, wake
 	env.Note = s.Warn
-	if h, ok := driver.(historian); ok && s.Until != nil {
+	if h, ok := driver.(historian); ok && s.Until != nil && !s.AllowGaps {
 		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
 			return nil, err
 		}
@@ -203,6 +205,8 @@ func (s Source) poll(ctx context.Context, c *chain, ends map[string]int64) error
 		case err != nil:
 			return err
 		case moved:
+		case reader.Ended() && s.AllowGaps:
+			return nil
 		case reader.Ended():
 			return reached(reader, ends)
 		default:

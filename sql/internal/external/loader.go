@@ -122,6 +122,18 @@ type Input struct {
 func (l *Loader) Scan(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState, skip bool,
 ) (*Input, error) {
+	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until}, skip)
+}
+
+// ScanRemains is Scan for an input that may have lost some of its records. It skips bad ones.
+func (l *Loader) ScanRemains(
+	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState,
+) (*Input, error) {
+	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, AllowGaps: true}, true)
+}
+
+func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Source, skip bool) (*Input, error) {
+	scan := source.Scan
 	connector := scan.Op.(plan.Scan).Source
 	if !replay.Readable(connector.Name) {
 		return nil, fmt.Errorf("the connector %s cannot be read again from its start: batch queries read kafka, files and Delta tables", connector.Name)
@@ -130,8 +142,7 @@ func (l *Loader) Scan(
 	if err != nil {
 		return nil, err
 	}
-	source := replay.Source{Scan: scan, Connectors: l.systems.Connectors, Settings: settings, Reveal: l.systems.Reveal,
-		Until: until}
+	source.Connectors, source.Settings, source.Reveal = l.systems.Connectors, settings, l.systems.Reveal
 	source.Warn = l.systems.Warn
 	if l.db.Confined || source.Reveal == nil {
 		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }

@@ -121,9 +121,8 @@ func (c *judge) compute(ctx context.Context, how variant) (result int, err error
 	c.count++
 	err = c.checker.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("INSERT INTO %s SELECT %d, * FROM (%s)",
 		c.results, c.count, q.Text)})
-	failure, ok := errors.AsType[*duckdb.Error](err)
 	switch {
-	case !ok || !slices.Contains([]duckdb.ErrorType{duckdb.ErrorTypeInvalidInput, duckdb.ErrorTypeConversion, duckdb.ErrorTypeOutOfRange}, failure.Type):
+	case !isBadRow(err):
 	case c.skipBadRows:
 		return 0, cannot("its query fails in batch: %w", duck.CleanError(err))
 	default: // also under the policy fail: the job may never have computed the expression for that row
@@ -131,6 +130,13 @@ func (c *judge) compute(ctx context.Context, how variant) (result int, err error
 		return c.compute(ctx, how)
 	}
 	return c.count, duck.CleanError(err)
+}
+
+// isBadRow reports whether a query has failed because an expression has no value for some row.
+func isBadRow(err error) bool {
+	failure, ok := errors.AsType[*duckdb.Error](err)
+	kinds := []duckdb.ErrorType{duckdb.ErrorTypeInvalidInput, duckdb.ErrorTypeConversion, duckdb.ErrorTypeOutOfRange}
+	return ok && slices.Contains(kinds, failure.Type)
 }
 
 // search returns the number of rows that differ, whatever the job may have done.

@@ -4,5 +4,7 @@
 // repeats the comparison over one version of each shared table, and lateness.go finds out which rows of another job's
 // view can have been late.
 //
+// forecast.go computes a changed query at the same positions, and diff.go counts what that does to the rows.
+//
 // Concurrency: a Checker belongs to the goroutine of its session. Durability: none; it only reads.
 package verify

@@ -105,16 +105,24 @@ func (v *verifier) run(ctx context.Context, out result.Output) error {
 	if err := v.open(ctx); err != nil {
 		return err
 	}
+	if err := v.checkBatchForm(); err != nil {
+		return err
+	}
+	if err := v.load(ctx); err != nil {
+		return err
+	}
+	return v.compare(ctx, out)
+}
+
+// checkBatchForm returns an obstacle if no batch query gives the rows of the job.
+func (v *verifier) checkBatchForm() error {
 	switch {
 	case v.Plan.TTL > 0:
 		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
 	case v.behavior.Obstacle != "":
 		return cannot("%s", v.behavior.Obstacle)
 	}
-	if err := v.load(ctx); err != nil {
-		return err
-	}
-	return v.compare(ctx, out)
+	return nil
 }
 
 // open reads the view's definition and the positions of its inputs.
@@ -182,16 +190,21 @@ func (v *verifier) load(ctx context.Context) error {
 // tableOfScan returns the name of the table that a scan of a job reads.
 func tableOfScan(name string) string { return strings.ToLower(streaming.TableOfScan(name)) }
 
+// splitsOf never returns nil, which would stand for the end of the input.
+func splitsOf(position view.Input) []dataflow.SplitState {
+	splits := []dataflow.SplitState{}
+	for _, split := range position.Splits {
+		splits = append(splits, dataflow.SplitState{Split: split.Name, Position: split.Position})
+	}
+	return splits
+}
+
 func (v *verifier) read(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, position view.Input,
 ) (*external.Input, error) {
 	name := external.DeltaName(scan)
 	if name == nil {
-		until := []dataflow.SplitState{}
-		for _, split := range position.Splits {
-			until = append(until, dataflow.SplitState{Split: split.Name, Position: split.Position})
-		}
-		return v.checker.loader.Scan(ctx, t, scan, until, true)
+		return v.checker.loader.Scan(ctx, t, scan, splitsOf(position), true)
 	}
 	at, whole := versionOf(position)
 	if !whole {
