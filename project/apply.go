@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/project/advice"
 )
 
 // A Version says whose files are applied.
@@ -86,7 +87,7 @@ func (a *application) end(ctx context.Context, s *Step, err error) error {
 		return fmt.Errorf("%s %s: %w", s.Kind, s.Name, err)
 	}
 	if s.Done = err == nil; err != nil {
-		s.Failed = err.Error()
+		s.Failed = advice.For(&a.record, s.Name).Adapt(err.Error())
 		if s.request.Pack != "" {
 			s.Failed = strings.ReplaceAll(s.Failed, s.request.Pack, s.File) // the cluster knows only its own copy
 		}

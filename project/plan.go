@@ -124,6 +124,7 @@ func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Ope
 	}
 	p.planRecord()
 	p.estimateCost()
+	p.adaptAdvice()
 	return p, nil
 }
 

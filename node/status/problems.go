@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -36,6 +37,9 @@ func (in *inspection) add(p api.Problem) *problem {
 		p.Help += " --env " + in.Environment
 	}
 	p.Cause, _, _ = strings.Cut(p.Cause, "\n") // a stack may follow
+	if in.Name != "" {
+		p.Cause = advice.For(in.Project, p.Job).Adapt(p.Cause)
+	}
 	in.found = append(in.found, &problem{Problem: p})
 	return in.found[len(in.found)-1]
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/schedule/alert"
 )
@@ -119,6 +120,9 @@ func (w watched) judge(p *api.Project, f Facts) (verdict, alert.Alert) {
 		a.Kind, a.Dataset, a.Reason = alert.Late, w.dataset.String(), "it "+noRowsFor(w.limit)
 	}
 	a.Reason, _, _ = strings.Cut(a.Reason, "\n")
+	if p.Name != "" && v == bad {
+		a.Reason = advice.For(p, w.job).Adapt(a.Reason)
+	}
 	return v, a
 }
 

@@ -149,7 +149,9 @@ func CheckSigned(path, name string, keys []string) error {
 	case err != nil:
 		return err
 	case by == "":
-		return fmt.Errorf("job %s is not signed, and this cluster runs signed packs only: build it with weir build --sign KEY, using a key that the job managers' --signers name, then start or upgrade the job with weir run PACK.wj (weir apply deploys no signed packs)", name)
+		return fmt.Errorf("job %s is not signed, and this cluster runs signed packs only: in a project use "+
+			"weir apply --sign KEY, and otherwise build it with weir build --sign KEY and run that pack; "+
+			"the job managers' --signers must name the key", name)
 	case !slices.Contains(keys, by):
 		return fmt.Errorf("job %s is signed by %s, which this cluster does not trust: sign it with another key, or add that one to --signers of the job managers", name, by)
 	}

@@ -39,10 +39,12 @@ func TestSigned(t *testing.T) {
 	}
 	changed(t, at("ours.wj"), at("changed.wj"))
 	for file, want := range map[string]string{
-		"ours.wj":     "",
-		"unsigned.wj": "job shop is not signed, and this cluster runs signed packs only: build it with weir build --sign KEY, using a key that the job managers' --signers name, then start or upgrade the job with weir run PACK.wj",
-		"theirs.wj":   "job shop is signed by " + names["theirs"] + ", which this cluster does not trust",
-		"changed.wj":  "was changed after " + names["ours"] + " signed it",
+		"ours.wj": "",
+		"unsigned.wj": "job shop is not signed, and this cluster runs signed packs only: in a project use " +
+			"weir apply --sign KEY, and otherwise build it with weir build --sign KEY and run that pack; " +
+			"the job managers' --signers must name the key",
+		"theirs.wj":  "job shop is signed by " + names["theirs"] + ", which this cluster does not trust",
+		"changed.wj": "was changed after " + names["ours"] + " signed it",
 	} {
 		err := CheckSigned(at(file), "shop", []string{names["ours"]})
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/advice"
 )
 
 func listCommand(c *client.Conn) *cobra.Command {
@@ -38,7 +40,7 @@ and number of late rows. The last column says why a job is failing or waiting.`,
 			}
 			return c.Print(jobs, func(w io.Writer) {
 				fmt.Fprintln(w, "JOB\tPIPELINE\tPHASE\tATTEMPT\tRESTARTS\tCHECKPOINT\tWATERMARK\tLATE\tSINCE\tREASON")
-				for _, j := range jobs {
+				for _, j := range withAdvice(cmd.Context(), c, jobs...) {
 					last := "-"
 					if own := j.Own(); len(own) > 0 {
 						last = fmt.Sprint(own[len(own)-1].Epoch)
@@ -62,9 +64,30 @@ each operator. It also lists the job's recent checkpoints, failures and savepoin
 			if err != nil {
 				return err
 			}
-			return c.Print(j, func(w io.Writer) { printInfo(w, j) })
+			return c.Print(j, func(w io.Writer) { printInfo(w, withAdvice(cmd.Context(), c, j)[0]) })
 		},
 	}
+}
+
+// withAdvice lets the failures of jobs that belong to a project advise its commands.
+func withAdvice(ctx context.Context, c *client.Conn, jobs ...jobmanager.Info) []jobmanager.Info {
+	if !slices.ContainsFunc(jobs, func(j jobmanager.Info) bool { return j.Reason != "" || j.Trouble != "" }) {
+		return jobs
+	}
+	all, _ := c.API.Projects(ctx) // without them, the messages stay as they are
+	for _, p := range all.Projects {
+		for i, j := range jobs {
+			in := advice.For(&p, string(j.Pipeline))
+			if in.Job == "" {
+				continue
+			}
+			jobs[i].Reason, jobs[i].Trouble = in.Adapt(j.Reason), in.Adapt(j.Trouble)
+			for n, f := range j.Failures {
+				j.Failures[n].Reason = in.Adapt(f.Reason)
+			}
+		}
+	}
+	return jobs
 }
 
 // whyNot is why a job does not run, though it is not done. What had stopped one that runs again

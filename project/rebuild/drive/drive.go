@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -70,7 +71,8 @@ func (d Driver) Finish(ctx context.Context, plan *Plan) error {
 			err = d.save(ctx, plan, plan.Steps[i+1:])
 		}
 		if err != nil {
-			return fmt.Errorf("rebuilding %s: %w; the same command or weir apply finishes the rebuild", strings.Join(s.Tables, ", "), err)
+			return plan.adapt(s, fmt.Errorf("rebuilding %s: %w; the same command or weir apply finishes the rebuild",
+				strings.Join(s.Tables, ", "), err))
 		}
 		if s.Kind == api.DAGResource && len(s.Runs) == 0 {
 			d.say("%s keeps its old rows until the DAG %s runs: weir dag run %[2]s starts it now", strings.Join(s.Tables, ", "), s.Name)
@@ -80,6 +82,13 @@ func (d Driver) Finish(ctx context.Context, plan *Plan) error {
 		d.say("replaced %s", strings.Join(s.Tables, ", "))
 	}
 	return nil
+}
+
+// adapt lets the error of a step advise commands of the project, other than the rebuild that has just failed.
+func (p *Plan) adapt(s *Step, err error) error {
+	c := advice.For(&p.record, s.Name)
+	c.Tables = nil
+	return c.AdaptError(err)
 }
 
 // Failed returns the project's next record after Finish has failed. The step at which that stopped has the cause.

@@ -109,7 +109,7 @@ func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
 	}
 	var errs []error
 	for i := range plan.Steps {
-		errs = append(errs, d.checkStep(ctx, plan, &plan.Steps[i]))
+		errs = append(errs, plan.adapt(&plan.Steps[i], d.checkStep(ctx, plan, &plan.Steps[i])))
 	}
 	return plan, errors.Join(errs...)
 }
