@@ -307,10 +307,10 @@ func TestPlanKeepsTheLastParameters(t *testing.T) {
 	r.says("", "run", file, "--param", "topic=in")
 	for _, command := range []string{"checkpoint", "stop"} {
 		r.says("", command, "v")
-		if out := must(r.try("plan", file, "--against", "v")); strings.Contains(out, "rebuilt") {
+		if out := must(r.try("plan", file, "--against", "v")); !strings.HasPrefix(out, "unchanged: ") {
 			t.Errorf("after weir %s, the same file has this plan:\n%s", command, out)
 		}
-		r.says("rebuilt", "plan", file, "--against", "v", "--forget", "topic")
+		r.says("v: rebuild", "plan", file, "--against", "v", "--forget", "topic")
 	}
 }
 

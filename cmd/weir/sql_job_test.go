@@ -151,7 +151,7 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	})
 
 	r.write("shop.sql", checkoutsTable+strings.Replace(countsView, "AS n", "AS n, max(user_id) AS last", 1)+totalView)
-	r.says("rebuilt  it reads from the start, because the query of gold.counts has changed", "plan", file, "--against", "shop")
+	r.says("gold.counts: rebuild", "plan", file, "--against", "shop")
 	r.says("is upgraded", "upgrade", "shop", file)
 	r.checkouts(30)
 	kill()
@@ -178,7 +178,8 @@ func TestViewIsRebuiltBesideTheOldOne(t *testing.T) {
 	if !slices.ContainsFunc(seen, func(v viewState) bool { return v.columns == 2 && v.n > 300 }) {
 		t.Error("the old view was not updated during the rebuild")
 	}
-	if out, err := r.try("plan", r.write("shop.sql", "-- a comment\n"+string(must(os.ReadFile(file)))), "--against", "shop"); err != nil || strings.Count(out, " reused ") != strings.Count(out, "\n")-1 {
+	if out, err := r.try("plan", r.write("shop.sql", "-- a comment\n"+string(must(os.ReadFile(file)))), "--against", "shop"); err != nil ||
+		!strings.HasPrefix(out, "unchanged: ") || strings.Count(out, "\n") != 1 {
 		t.Errorf("the next version does not reuse all state: %v\n%s", err, out)
 	}
 }

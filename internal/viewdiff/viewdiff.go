@@ -16,7 +16,7 @@ type Request struct {
 // A View is one that changes, or that reads one which does.
 type View struct {
 	Name       string
-	Live       string // the name of its table now; empty for a new view
+	Live       string // the name of its table now, if it has one
 	Definition string // after the change
 	Way        model.Way
 	From       map[string]string // the live column that each new one succeeds; nil if they have the same names

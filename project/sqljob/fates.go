@@ -16,6 +16,9 @@ const (
 	Dropped = "dropped"
 )
 
+// DialectNode stands for a node in the Fate which says that a job stays on an earlier version of its dialect.
+const DialectNode = "SQL dialect"
+
 // A Fate says what an upgrade does with the state of a node, and why.
 type Fate struct{ Node, Fate, Why string }
 

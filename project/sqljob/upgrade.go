@@ -56,7 +56,7 @@ func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 	}
 	if next != j {
 		if o := firstDifference(next.plan, j.plan); o != nil {
-			u.Fates = append(u.Fates, Fate{"SQL dialect", Reused, staysOnVersion1(o)})
+			u.Fates = append(u.Fates, Fate{DialectNode, Reused, staysOnVersion1(o)})
 		}
 	}
 	return u, err

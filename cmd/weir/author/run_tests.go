@@ -163,10 +163,14 @@ func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, 
 	if err != nil {
 		return nil, err
 	}
+	return runCases(d, path, x.jobs.Params)
+}
+
+func runCases(d jobfile.Definition, path string, params map[string]string) (all []testResult, err error) {
 	if jobfile.IsSQL(path) {
 		path = sqljob.TestFile(path)
 	}
-	results, err := flowtest.RunJob(jobWithParams{d, d.Given(x.jobs.Params)})
+	results, err := flowtest.RunJob(jobWithParams{d, d.Given(params)})
 	for _, r := range results {
 		status := testPassed
 		if r.Says != "" {

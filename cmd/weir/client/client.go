@@ -45,7 +45,9 @@ func (c *Conn) bind(commands []*cobra.Command, reachFirst bool) []*cobra.Command
 			continue
 		}
 		target.AddFlags(cmd)
-		cli.AddFormat(cmd, &c.Format)
+		if cmd.Flags().Lookup("output") == nil { // or it has more formats
+			cli.AddFormat(cmd, &c.Format)
+		}
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
 			c.Out, c.Progress = cmd.OutOrStdout(), cli.NewProgress(cmd.ErrOrStderr(), 5*time.Second)
 			defer c.Progress.Wipe()

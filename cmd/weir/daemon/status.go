@@ -16,6 +16,9 @@ import (
 
 // A Status shows the jobs of a weir dev.
 type Status struct {
+	// Adapt, if it is set, rewrites the failure of a job before it is shown.
+	Adapt func(job, message string) string
+
 	*cli.Progress
 	Out  io.Writer                 // where it tells
 	told map[dataflow.JobID]string // why each job last started again, or what it waits for
@@ -46,11 +49,11 @@ func (s *Status) ShowJobs(started time.Time, infos []jobmanager.Info, feed *load
 	for _, i := range infos {
 		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != s.told[i.ID] {
 			s.told[i.ID] = i.Reason
-			s.Linef("%s failed and is restarting: %s", i.Pipeline, i.Reason)
+			s.tell(i.Pipeline, " failed and is restarting: "+i.Reason)
 		}
 		if i.Phase == fsm.Running && i.Trouble != "" && i.Trouble != s.told[i.ID] {
 			s.told[i.ID] = i.Trouble
-			s.Linef("%s: %s", i.Pipeline, i.Trouble)
+			s.tell(i.Pipeline, ": "+i.Trouble)
 		}
 	}
 	if !s.Due(now) {
@@ -70,6 +73,13 @@ func (s *Status) ShowJobs(started time.Time, infos []jobmanager.Info, feed *load
 		return
 	}
 	s.Progress.Show(now, fmt.Sprintf("%4.0fs  %s", now.Sub(started).Seconds(), strings.Join(parts, "  |  ")))
+}
+
+func (s *Status) tell(job dataflow.Pipeline, message string) {
+	if s.Adapt != nil {
+		message = s.Adapt(string(job), message)
+	}
+	s.Linef("%s%s", job, message)
 }
 
 func jobStatus(i jobmanager.Info) string {

@@ -3,6 +3,7 @@ package deploy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -34,24 +36,45 @@ func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFil
 	return plan, client.OrTooOld(err)
 }
 
-// NameOfStep returns the name of a step's resource as users write it.
-func NameOfStep(s *project.Step) string {
-	if s.Kind == api.TopicResource {
-		return strings.TrimPrefix(s.Name, api.TopicDataset+":")
+// Apply stores the files of a project, and carries out its plan. restored is nil unless they are stored already.
+func Apply(
+	ctx context.Context, c *client.Conn, p *project.Project, plan *project.Plan, keyFile string, restored *project.Restored,
+) (err error) {
+	v := versionOf(ctx, p.Config)
+	if restored != nil {
+		restored.Version.User = v.User
+		v = restored.Version
+	} else if len(plan.Steps) > 0 && len(plan.Refused()) == 0 {
+		v.Files, err = storeFiles(ctx, c, p, keyFile)
 	}
-	return s.Name
+	if err != nil && ctx.Err() == nil && !errors.Is(err, api.NoRoute) {
+		c.Progress.Linef("warning: the files are not stored, so --revision cannot go back to this apply: %v", err)
+	}
+	v.Partial = v.Files != "" && len(plan.LeftOut) > 0
+	return plan.Apply(ctx, v, func(s *project.Step) { c.Progress.Linef("%s", outcomeOf(s)) })
 }
 
-// OutcomeOf returns the line that reports a finished step.
-func OutcomeOf(s *project.Step) string {
+func storeFiles(ctx context.Context, c *client.Conn, p *project.Project, keyFile string) (hash string, err error) {
+	files, err := p.Snapshot()
+	if err == nil && keyFile != "" {
+		files.SignedBy, files.Signature, err = pack.SignDAG(keyFile, files.SignedBytes())
+	}
+	if err != nil {
+		return "", err
+	}
+	return c.API.PutProjectFiles(ctx, p.Config.Name, files)
+}
+
+// outcomeOf returns the line that reports a finished step.
+func outcomeOf(s *project.Step) string {
 	if s.Failed != "" {
-		return fmt.Sprintf("failed: %s %s %s: %s", s.Action, s.Kind, NameOfStep(s), s.Failed)
+		return fmt.Sprintf("failed: %s %s %s: %s", s.Action, s.Kind, review.NameOfStep(s), s.Failed)
 	}
-	return fmt.Sprintf("done: %s %s %s", s.Action, s.Kind, NameOfStep(s))
+	return fmt.Sprintf("done: %s %s %s", s.Action, s.Kind, review.NameOfStep(s))
 }
 
-// VersionOf returns the commit of a project and its user. A folder that is not in git has no commit.
-func VersionOf(ctx context.Context, c *config.Config) (v project.Version) {
+// versionOf returns the commit of a project and its user. A folder that is not in git has no commit.
+func versionOf(ctx context.Context, c *config.Config) (v project.Version) {
 	git := func(args ...string) string {
 		out, err := exec.CommandContext(ctx, "git", append([]string{"-C", c.Dir}, args...)...).Output()
 		if err != nil {

@@ -21,10 +21,12 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/config"
 )
 
@@ -65,6 +67,17 @@ func enterProject(flags *pflag.FlagSet, o *devOptions, args []string) (bool, err
 	return true, chooseAddresses(flags, usualAddresses)
 }
 
+// adapt lets a message about a job advise the commands of its project, if it has one.
+func (d *dev) adapt(job, message string) string {
+	all, _ := d.cluster.Projects().All(context.Background()) // without them, the message stays as it is
+	for _, p := range all {
+		if c := advice.For(p, job); c.Job != "" {
+			return c.Adapt(message)
+		}
+	}
+	return message
+}
+
 // reloadEvery is the time between two looks at a project's files.
 const reloadEvery = 300 * time.Millisecond
 
@@ -103,6 +116,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
+	d.out.Adapt = d.adapt
 	out := lineWriter{ctx, d.lines}
 	own := target.OfDev(d.running, d.opts.secrets)
 	own.Keys = cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}
@@ -179,14 +193,14 @@ func (r *reloader) apply(ctx context.Context) error {
 		return err
 	}
 	for _, s := range plan.Steps {
-		for _, lost := range s.Loses {
-			fmt.Fprintf(r.out, "%s %s: %s\n", s.Kind, deploy.NameOfStep(s), lost)
-		}
-		if s.Refused != "" {
-			fmt.Fprintf(r.out, "%s: %s (weir dev --fresh starts from scratch)\n", s.File, s.Refused)
+		if s.Action != project.Create || s.Loses != nil || s.Refused != "" {
+			(&review.Page{W: r.out}).Step(s)
 		}
 	}
-	err = plan.Apply(ctx, deploy.VersionOf(ctx, c), func(s *project.Step) { fmt.Fprintln(r.out, deploy.OutcomeOf(s)) })
+	if len(plan.Refused()) > 0 {
+		fmt.Fprintln(r.out, "weir apply in another terminal takes --lose-history, and weir dev --fresh deletes all data")
+	}
+	err = deploy.Apply(ctx, r.conn, p, plan, "", nil)
 	if err != nil && !errors.Is(err, project.ErrStepsFailed) {
 		return err
 	}

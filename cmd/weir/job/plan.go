@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +13,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 func planCommand(c *client.Conn) *cobra.Command {
@@ -22,7 +25,7 @@ func planCommand(c *client.Conn) *cobra.Command {
 		Use: "plan FLOW.yaml | JOB.sql | PACK | FOLDER --against JOB [-- KEY=VALUE ...]", Short: "Check whether a new version of a job can restore its state", Args: cobra.MinimumNArgs(1),
 		Long: `Compares a new version of a job with the newest checkpoint of the version that is running or ran
 last. It lists the state that would be kept, evolved, dropped and added, and starts nothing. For an SQL
-job it says of each node whether its state is reused or rebuilt, and why.
+job it says of each view and INSERT what changes, which way it takes, and what is read or lost.
 
 The command fails if the new version would lose state or could not resume.`,
 		Example: `  weir plan orders.yaml --against orders
@@ -53,7 +56,7 @@ The command fails if the new version would lose state or could not resume.`,
 }
 
 func printPlan(w io.Writer, p *jobmanager.Preview) {
-	if p.Nodes != nil {
+	if p.Nodes != nil || p.Changes != nil {
 		printNodes(w, p)
 		return
 	}
@@ -72,9 +75,15 @@ func printPlan(w io.Writer, p *jobmanager.Preview) {
 
 // printNodes prints the preview of an SQL job.
 func printNodes(w io.Writer, p *jobmanager.Preview) {
-	fmt.Fprintln(w, "NODE\tSTATE\tWHY")
+	(&review.Page{W: w}).Datasets(p.Changes)
+	changes := slices.ContainsFunc(p.Nodes, func(n jobmanager.NodeFate) bool { return n.Fate != sqljob.Reused })
+	if p.Changes == nil && !changes {
+		fmt.Fprintln(w, "unchanged: all outputs keep their state")
+	}
 	for _, n := range p.Nodes {
-		fmt.Fprintf(w, "%s\t%s\t%s\n", n.Node, n.Fate, n.Why)
+		if n.Node == sqljob.DialectNode || p.Changes == nil && changes { // an older job manager tells only this
+			fmt.Fprintf(w, "%s\t%s\t%s\n", n.Node, n.Fate, n.Why)
+		}
 	}
 	for _, r := range p.Readers {
 		fmt.Fprintf(w, "\nThe source %q of the job %s takes only the appends of %s, so it cannot follow the replacement: run that job with --fresh afterwards.\n", r.Source, r.Pipeline, r.Table)

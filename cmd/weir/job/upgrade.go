@@ -6,10 +6,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/jobfile"
 )
 
 func upgradeCommand(c *client.Conn) *cobra.Command {
@@ -21,8 +24,8 @@ func upgradeCommand(c *client.Conn) *cobra.Command {
 upgrade for which weir plan reports lost state. The parallelism and the parameters stay as they are
 unless you give new ones.
 
-A changed or added view of an SQL job is rebuilt from its inputs beside the old one, and replaces it
-in one commit. The command waits for that, but the rebuild also continues without it.`,
+For an SQL job it shows the plan, in which each changed view is derived, rebuilt or continued. The
+command waits until the views have changed, but that also continues without it.`,
 		Example: `  weir upgrade orders orders.yaml
   weir upgrade revenue revenue.sql
   weir upgrade shop shop.wj -p 8 -- region=south`,
@@ -36,6 +39,14 @@ in one commit. The command waits for that, but the rebuild also continues withou
 			}
 			defer done()
 			session.Configure(args[1], &req)
+			if jobfile.IsSQL(args[1]) {
+				p, _ := session.Preview(cmd.Context(), io.Discard, args[0], args[1], req) // the upgrade reports what is wrong
+				(&review.Page{W: cmd.ErrOrStderr()}).Datasets(p.Changes)
+				req.Ways = map[string]api.Way{}
+				for _, change := range p.Changes {
+					req.Ways[change.Name] = change.Way
+				}
+			}
 			made, err := session.Upgrade(cmd.Context(), cmd.ErrOrStderr(), args[0], args[1], req)
 			if err == nil {
 				noteFixedParallelism(cmd.Context(), c, string(made.Job), req.Parallelism)

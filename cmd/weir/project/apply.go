@@ -57,7 +57,9 @@ those that have changed. One that is invalid, would lose state or fails to start
 others. DAGs and other files are named and skipped, and nothing is removed. An omitted parameter
 then keeps the value that it was last given, unless --forget names it.`,
 		Example: `  weir apply --env prod --dry-run
+  weir apply --env prod --dry-run --diff -o markdown
   weir apply --env prod
+  weir apply --env prod --revision previous
   weir apply flows --param region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := ""
@@ -72,9 +74,9 @@ then keeps the value that it was last given, unless --forget names it.`,
 			if err != nil {
 				return err
 			}
-			if cfg != nil {
+			if cfg != nil || o.revision != "" {
 				o.params, o.fromLastCheckpoint = params, req.FromLastCheckpoint
-				return applyProject(cmd, c, cfg, o)
+				return o.run(cmd, c, cfg)
 			}
 			all, err := jobsIn(cmd.Context(), deploy.New(c).Compiler(cmd.ErrOrStderr()).With(params), dir)
 			if err != nil {
@@ -135,6 +137,7 @@ then keeps the value that it was last given, unless --forget names it.`,
 		},
 	}
 	cmd.Flags().BoolVar(&o.dry, "dry-run", false, "show what would change, and change nothing")
+	o.addReviewFlags(cmd, c)
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "consent to the steps of a project's plan that lose state or stop a job")
 	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
 	cli.AddParams(cmd, "the jobs and DAGs")

@@ -4,18 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/cmd/weir/author"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // applyOptions is what the command line of weir apply says of a project.
@@ -26,16 +28,50 @@ type applyOptions struct {
 
 	loseHistory        []string
 	fromLastCheckpoint bool
+
+	diff              bool
+	revision, project string
+	restored          *project.Restored // of that revision, once it is read
+}
+
+func (o *applyOptions) addReviewFlags(cmd *cobra.Command, c *client.Conn) {
+	f := cmd.Flags()
+	f.BoolVar(&o.diff, "diff", false, "with --dry-run, compute the changed views in batch, and show how their rows differ")
+	f.StringVar(&o.revision, "revision", "",
+		"go back to the stored files of an earlier apply: previous, or a number from weir status --history")
+	f.StringVar(&o.project, "project", "", "with --revision, the name of the project, instead of that of the folder")
+	cli.AddFormatWith(cmd, &c.Format, review.Markdown, "a pull request")
+}
+
+// run applies a project or one of its revisions. cfg may be nil for the latter.
+func (o applyOptions) run(cmd *cobra.Command, c *client.Conn, cfg *config.Config) (err error) {
+	switch {
+	case o.diff && !o.dry:
+		return errors.New("--diff shows the rows before anything is deployed: add --dry-run")
+	case o.revision == "":
+		err = applyProject(cmd, c, cfg, o)
+	case len(o.params) > 0:
+		return errors.New("a revision has its own parameters: remove --param, or apply a checkout")
+	default:
+		err = applyRevision(cmd, c, cfg, o)
+	}
+	return advice.Context{Environment: c.Target.Env}.AdaptError(err)
 }
 
 // chooseProject returns the project that weir apply is for, or nil, and locates its cluster. dir may be empty.
 func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Config, error) {
 	top, found := config.Locate(cmp.Or(dir, "."))
 	switch flags := cmd.Flags(); {
+	case (flags.Changed("project") || flags.Changed("revision")) && cmd.Flag("revision").Value.String() == "":
+		return nil, errors.New("say which apply to go back to: give --revision previous, or --revision and a number")
+	case !found && flags.Changed("revision"):
+		return nil, nil
 	case !found && dir == "":
 		return nil, fmt.Errorf("this folder is not in a project, which has a %s: name a folder, or create a project with weir init", config.FileName)
 	case !found && flags.Changed("sign"):
 		return nil, fmt.Errorf("--sign is for a project, and %s has no %s", dir, config.FileName)
+	case !found && (flags.Changed("diff") || c.Format == review.Markdown):
+		return nil, fmt.Errorf("--diff and -o markdown are for a project, and %s has no %s", dir, config.FileName)
 	case !found:
 		return nil, nil
 	case dir != "" && !config.IsProject(dir):
@@ -56,6 +92,10 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 		Env: c.Target.Env, Params: o.params, Lake: c.Lake, KeyFile: o.keyFile,
 		Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, SkipBroken: true, Stderr: stderr,
 	}
+	report := review.Report{}
+	if o.restored != nil {
+		reader.Env, report.Restores = o.restored.Environment, &o.restored.ProjectRevision
+	}
 	p, remove, err := reader.Load(ctx, cfg)
 	if err != nil {
 		return err
@@ -67,11 +107,18 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	if err != nil {
 		return err
 	}
-	asText := c.Format != "json"
-	if asText {
-		if err := c.Print(plan, func(w io.Writer) { printProjectPlan(w, plan, c.API.Address()) }); err != nil {
+	report.Plan, report.Address = plan, c.API.Address()
+	if len(plan.Steps) > 0 && o.restored == nil { // stored files lack the data of tests
+		report.FailedTests = author.FailedTests(ctx, p, plan, sqljob.TablesOf(ctx, builtin.Openers(), c.Lake))
+	}
+	if o.diff {
+		if report.Diff, err = diffViews(cmd, c, p, plan); err != nil {
 			return err
 		}
+	}
+	asText := c.Format != "json"
+	if asText {
+		(&review.Page{W: c.Out, Markdown: c.Format == review.Markdown}).Report(report)
 	}
 	switch {
 	case len(plan.Refused()) > 0:
@@ -80,54 +127,13 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	case len(plan.Destructive()) > 0 && !o.yes && !cli.Consents(cmd):
 		err = errors.New("nothing was changed, because the plan loses something: read it, and give --yes to apply it")
 	default:
-		err = plan.Apply(ctx, deploy.VersionOf(ctx, cfg), func(s *project.Step) { c.Progress.Linef("%s", deploy.OutcomeOf(s)) })
+		err = deploy.Apply(ctx, c, p, plan, o.keyFile, o.restored)
 	}
 	if p.Broken != nil {
 		err = errors.Join(err, fmt.Errorf("these Airflow files are left out, and their DAGs stay as they were:\n%s", p.Broken.Error()))
 	}
 	if !asText {
-		err = errors.Join(err, c.Print(plan, nil))
+		err = errors.Join(err, c.Print(report, nil))
 	}
 	return err
-}
-
-func printProjectPlan(w io.Writer, p *project.Plan, address string) {
-	defer printCost(w, p.Cost)
-	defer printIntervals(w, p)
-	if len(p.Steps) == 0 {
-		fmt.Fprintf(w, "%s is up to date in %s at %s\n", p.Project, p.Environment, address)
-		return
-	}
-	fmt.Fprintf(w, "The plan for %s in %s at %s:\n", p.Project, p.Environment, address)
-	for _, s := range p.Steps {
-		fmt.Fprintf(w, "%-8s %-7s %s (%s)\n", s.Action, s.Kind, deploy.NameOfStep(s), s.File)
-		for _, line := range notesOf(s) {
-			fmt.Fprintf(w, "    %s\n", strings.ReplaceAll(line, "\n", "\n    "))
-		}
-	}
-}
-
-// printIntervals shows what the freshness goals of a project lead to.
-func printIntervals(w io.Writer, p *project.Plan) {
-	if p.Freshness != nil {
-		fmt.Fprintln(w, "\nJOB\tCHECKPOINT INTERVAL\tFOR\tGOAL\tEXPECTED LAG")
-	}
-	for _, c := range p.Freshness {
-		interval := c.Interval.String()
-		if c.Explicit {
-			interval += " (explicit)"
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%v\t%v\n", c.Job, interval, c.For, c.Goal, c.Lag)
-	}
-}
-
-func notesOf(s *project.Step) []string {
-	notes := slices.Clone(s.Details)
-	for _, lost := range s.Loses {
-		notes = append(notes, "needs consent: "+lost)
-	}
-	if s.Refused != "" {
-		notes = append(notes, "refused: "+s.Refused)
-	}
-	return notes
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -58,13 +59,21 @@ func showApplies(ctx context.Context, c *client.Conn, name string) error {
 		return err
 	}
 	return c.Print(h, func(w io.Writer) {
-		fmt.Fprintln(w, "REVISION\tAT\tENVIRONMENT\tSTATE\tCOMMIT\tUSER\tTOKEN\tRESOURCES")
+		fmt.Fprintln(w, "REVISION\tAT\tENVIRONMENT\tSTATE\tCOMMIT\tUSER\tTOKEN\tRESOURCES\tFILES")
 		for _, r := range slices.Backward(h.Revisions) {
 			commit := fmt.Sprintf("%.12s", cmp.Or(r.Commit, "-"))
 			if r.Dirty {
 				commit += " with changes"
 			}
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\n", r.Revision, r.At.Format(time.RFC3339), r.Environment, r.State, commit, cmp.Or(r.User, "-"), cmp.Or(r.By, "-"), r.Resources)
+			files := fmt.Sprintf("%.8s", cmp.Or(r.Files, "-"))
+			if r.Restores != 0 {
+				files += fmt.Sprintf(" of revision %d", r.Restores)
+			}
+			if r.Partial {
+				files += " in part"
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", r.Revision, r.At.Format(time.RFC3339), r.Environment,
+				r.State, commit, cmp.Or(r.User, "-"), cmp.Or(r.By, "-"), r.Resources, files)
 		}
 	})
 }
@@ -200,7 +209,7 @@ func printStatus(w io.Writer, s api.ProjectStatus) {
 		fmt.Fprint(w, "Nothing is broken.\n\n")
 	}
 	printDatasets(w, s)
-	printCost(w, s.Cost)
+	(&review.Page{W: w}).Cost(s.Cost)
 }
 
 func printDatasets(w io.Writer, s api.ProjectStatus) {

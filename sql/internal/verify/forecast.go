@@ -85,7 +85,7 @@ func (f *forecast) Table(name string) (*streaming.LakeTable, error) {
 		return f.now.Table(name)
 	}
 	if c.compiled == nil {
-		return nil, c.err
+		return nil, fmt.Errorf("its input %s changes, and is not computed", name)
 	}
 	n := c.compiled.View.Node
 	t := &streaming.LakeTable{Schema: new(column.Schema), View: true, AppendOnly: n.Mode != plan.Retract}
@@ -101,11 +101,10 @@ func (f *forecast) rows(ctx context.Context, c *changedView, version int64) (r *
 		return nil, c.err
 	}
 	r = &futureRows{changedView: c}
-	if c.Live != "" {
-		r.live = f.checker.newVerifier(c.Live, version)
-		if err := r.live.open(ctx); err != nil {
-			return nil, err
-		}
+	if r.live, err = f.openLive(ctx, c.Live, version); err != nil {
+		return nil, err
+	}
+	if r.live != nil {
 		version = r.live.Version
 	}
 	at := TableVersion{Name: c.Name, Version: version}
@@ -128,6 +127,19 @@ func (f *forecast) rows(ctx context.Context, c *changedView, version int64) (r *
 		f.computed[at] = r
 	}
 	return r, err
+}
+
+// openLive returns nil for a view that does not exist, or whose job has never committed a result.
+func (f *forecast) openLive(ctx context.Context, name string, version int64) (*verifier, error) {
+	if t, err := f.now.Table(name); t == nil {
+		return nil, err
+	}
+	v := f.checker.newVerifier(name, version)
+	err := v.open(ctx)
+	if err != nil && version < 0 && v.Definition != nil && v.View.Node != nil && v.stored.record == nil {
+		return nil, nil
+	}
+	return v, err
 }
 
 func (c *changedView) fields() []column.Field { return c.compiled.View.Node.Schema.Fields }

@@ -4,6 +4,7 @@ import { Badge } from "../../ui/Badge";
 import { List } from "../../ui/List";
 import { Notice } from "../../ui/States";
 import { Name } from "../../ui/Text";
+import { Changes } from "./Changes";
 import type { Plan } from "./plan";
 
 export function Faults({ faults, tone = "bad" }: { faults?: Schema["Fault"][]; tone?: "bad" | "warn" }): ReactNode {
@@ -24,13 +25,12 @@ const names = (datasets?: Schema["Dataset"][]): string | undefined =>
   datasets?.map(({ kind, name }) => `the ${kind} ${name}`).join(", ");
 
 function Fates({ preview }: { preview: Schema["JobmanagerPreview"] }): ReactNode {
-  const fates =
-    preview.nodes?.map(({ node, fate, why }) => ({ name: node, fate, note: why })) ??
-    (preview.states ?? []).map(({ operator, state, fate, added, dropped }) => ({
-      name: state ? `${operator}: ${state}` : operator,
-      fate,
-      note: [added && `adds ${added.join(", ")}`, dropped && `drops ${dropped.join(", ")}`].filter(Boolean).join("; "),
-    }));
+  if (preview.nodes ?? preview.changes) return <Changes changes={preview.changes ?? []} />;
+  const fates = (preview.states ?? []).map(({ operator, state, fate, added, dropped }) => ({
+    name: state ? `${operator}: ${state}` : operator,
+    fate,
+    note: [added && `adds ${added.join(", ")}`, dropped && `drops ${dropped.join(", ")}`].filter(Boolean).join("; "),
+  }));
   return (
     <List
       label="What happens to the state"
@@ -41,7 +41,7 @@ function Fates({ preview }: { preview: Schema["JobmanagerPreview"] }): ReactNode
         {
           title: "Is",
           cell: ({ fate }) => (
-            <Badge state={fate} tone={/kept|reused/.test(fate) ? "ok" : /new|empty/.test(fate) ? "neutral" : "warn"} />
+            <Badge state={fate} tone={fate === "kept" ? "ok" : /new|empty/.test(fate) ? "neutral" : "warn"} />
           ),
         },
         { title: "Note", kind: "text", cell: ({ note }) => note },

@@ -1,0 +1,70 @@
+package project
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/viewdiff"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+)
+
+// ChangedViews returns the outputs that the plan changes and those downstream of them, each after its inputs. Those
+// that cannot be computed in batch say why.
+func (p *Plan) ChangedViews() (all []viewdiff.View) {
+	steps := map[*Job]*Step{}
+	for _, s := range p.Steps {
+		steps[s.job] = s
+	}
+	changed := map[api.Dataset]bool{} // the datasets whose present rows may change
+	isChanged := func(in api.Input) bool { return changed[in.Dataset] }
+	for _, j := range p.project.Jobs {
+		s := cmp.Or(steps[j], new(Step))
+		for _, o := range j.Outputs {
+			c := api.OutputChange{Way: api.WayKeep}
+			if i := slices.IndexFunc(s.Datasets, func(c api.OutputChange) bool {
+				return c.Way != api.WayRemove && lineage.Table(c.Name) == o.Dataset
+			}); i >= 0 {
+				c = s.Datasets[i]
+			}
+			if c.Way == api.WayKeep && slices.ContainsFunc(o.Inputs, isChanged) {
+				c.Way = api.WayDerive // it follows the changes of its input
+			}
+			changed[o.Dataset] = c.ReplacesRows || c.Way != api.WayKeep && c.Way != api.WayContinue
+			v := viewdiff.View{Name: o.Dataset.String(), Definition: j.definitionOf(o.Dataset), Way: c.Way}
+			v.Live = cmp.Or(c.RenamedFrom, v.Name)
+			switch {
+			case o.Mode == api.WriteDeadLetters:
+				continue
+			case s.Refused != "":
+				v.Unknown, changed[o.Dataset] = "the step of its job is refused", true
+			case !changed[o.Dataset] && (v.Definition == "" || c.Way == api.WayKeep && c.RenamedFrom == ""):
+				continue
+			case v.Definition == "":
+				v.Unknown = "it is not a materialized view, so it records no positions"
+			case slices.Contains(p.LeftOut, j.Name):
+				v.Unknown = "its job has changes that are not selected"
+			case c.Before != nil && c.After != nil:
+				v.From = map[string]string{}
+				for _, column := range c.After.Columns {
+					v.From[column.Name] = column.From
+				}
+			}
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// definitionOf returns the script of a view that the job maintains, or "".
+func (j *Job) definitionOf(d api.Dataset) string {
+	if job, ok := j.Definition.(*sqljob.Job); ok {
+		for _, v := range job.Compiled.Views {
+			if v.Node != nil && lineage.Table(v.Name) == d {
+				return v.Definition
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,252 @@
+package jobs
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/review"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/internal/viewdiff"
+	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/test/rig"
+)
+
+func shows(t testing.TB, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing from\n%s", part, text)
+		}
+	}
+}
+
+func TestPlanAsTextAndMarkdown(t *testing.T) {
+	change := api.OutputChange{
+		Name: "gold.t", Way: api.WayLoseHistory, Why: "ask @ada <b>now</b>", Loses: []string{"old rows"},
+		Rewrites: []string{"a lookup"}, Reads: []api.InputRead{{Input: "sales", Records: 1234567, Bytes: 3 << 20}},
+		Before: &api.OutputVersion{SQL: "SELECT a, left(b, 1) AS b FROM t LEFT JOIN u USING (a);",
+			Columns: []api.OutputColumn{{Name: "a", Type: "integer"}, {Name: "b", Type: "string"}}},
+		After: &api.OutputVersion{SQL: "SELECT a AS c, '```' AS d FROM t LEFT JOIN u USING (a);",
+			Columns: []api.OutputColumn{{Name: "c", Type: "long", From: "a"}, {Name: "d", Type: "string"}}},
+	}
+	step := &project.Step{Action: project.Rebuild, Kind: api.JobResource, Name: "gold", File: "gold.sql",
+		Loses: change.Loses, Datasets: []api.OutputChange{change, {Name: "gold.same", Way: api.WayKeep}}}
+	report := review.Report{Plan: &project.Plan{Project: "shop", Environment: "prod", Steps: []*project.Step{step}}}
+	report.Diff = []viewdiff.Result{{View: "gold.t", Changed: 1, Columns: []viewdiff.Column{{Name: "d", Changed: 1}},
+		Samples: []viewdiff.Sample{{Before: []*string{nil}, After: []*string{new("a|b\n`c`")}}}}}
+	var text, markdown strings.Builder
+	(&review.Page{W: &text}).Report(report)
+	(&review.Page{W: &markdown, Markdown: true}).Report(report)
+	shows(t, text.String(), `
+rebuild  job     gold (gold.sql)
+    unchanged: gold.same
+    gold.t: lose history
+        why: ask @ada <b>now</b>
+        columns: renames a to c, changes c from integer to long, adds d string, drops b
+        reads: sales from its start, about 1,234,567 records, 3.0 MiB
+        needs consent: old rows
+        rewrites history: a lookup
+          SELECT
+        -   a,
+        -   left(b, 1) AS b
+        +   a AS c,
+`, "          FROM t\n          LEFT JOIN u USING (a);\n", "changed: d in 1 row\n")
+	shows(t, markdown.String(), "| rebuild | job gold | `gold.t`: lose history | rewrites history, needs consent |",
+		"- **why:** ask `@ada` `<b>now</b>`\n", "\n````diff\n", "| changed | NULL → `` a\\|b\\n`c` `` |")
+}
+
+// salesProject runs two jobs over a topic, whose table has a further option.
+func salesProject(t *testing.T, option string) folder {
+	f := newFolder(t)
+	f.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {sales: }\nenvironments: {prod: {cluster: %q}}\n",
+		startProduction(t)))
+	f.Write("silver.sql", `CREATE TABLE sales (id INT, shop STRING, n BIGINT)
+		WITH ('connector' = 'kafka', 'topic' = 'sales', `+option+`);
+		CREATE MATERIALIZED VIEW s.sales AS SELECT id, shop, n FROM sales WHERE id > 2;`)
+	f.Write("gold.sql", "CREATE MATERIALIZED VIEW s.shops AS SELECT shop, sum(n) AS total FROM s.sales GROUP BY shop")
+	f.Weir("apply", "--env", "prod")
+	f.Weir("checkpoint", "silver", "--env", "prod") // its source has its start by then
+	sell(f, 1, 12)
+	f.answers("75", "select sum(total) from s.shops", "--env", "prod")
+	return f
+}
+
+func sell(f folder, first, last int) {
+	var lines strings.Builder
+	for id := first; id <= last; id++ {
+		fmt.Fprintf(&lines, `{"id": %d, "shop": "s%d", "n": %[1]d}`+"\n", id, (id+1)/2)
+	}
+	_, err := f.Try(lines.String(), "topic", "write", "sales", "--env", "prod")
+	rig.Check(f, err)
+}
+
+// rowsByKey returns the values of a view by its first column, and then by column.
+func rowsByKey(f folder, view string) map[string]map[string]string {
+	all, lines := map[string]map[string]string{}, strings.Fields(f.Weir("sql", "from "+view, "-o", "csv", "--env", "prod"))
+	for _, line := range lines[1:] {
+		values := strings.Split(line, ",")
+		all[values[0]] = map[string]string{}
+		for i, name := range strings.Split(lines[0], ",") {
+			all[values[0]][name] = values[i]
+		}
+	}
+	return all
+}
+
+func rowDiff(f folder, flags ...string) []viewdiff.Result {
+	var r review.Report
+	out := f.Weir(append([]string{"apply", "--env", "prod", "--dry-run", "--diff", "-o", "json"}, flags...)...)
+	rig.Check(f, json.Unmarshal([]byte(out), &r))
+	return r.Diff
+}
+
+func figuresOfDiff(all ...viewdiff.Result) string {
+	var texts []string
+	for _, r := range all {
+		texts = append(texts, fmt.Sprintf("%s +%d -%d ~%d %v%s", r.View, r.Added, r.Removed, r.Changed, r.Columns, r.Unknown))
+	}
+	return strings.Join(texts, "; ")
+}
+
+// appliesAsShown checks the result of --diff, and then counts what the apply does to the rows.
+func appliesAsShown(f folder, want string, flags ...string) {
+	f.Helper()
+	shown, before := rowDiff(f, flags...), map[string]map[string]map[string]string{}
+	if got := figuresOfDiff(shown...); got != want {
+		f.Fatalf("--diff shows\n%s, want\n%s", got, want)
+	}
+	for _, r := range shown {
+		before[r.View] = rowsByKey(f, r.View)
+	}
+	f.Weir(append([]string{"apply", "--env", "prod", "--yes"}, flags...)...)
+	for _, r := range shown {
+		testenv.Within(f, testenv.Patience, "the rows of "+r.View, func() error {
+			old, now := before[r.View], rowsByKey(f, r.View)
+			done, changed := viewdiff.Result{View: r.View}, map[string]bool{}
+			for _, c := range r.Columns {
+				c.Changed, done.Added = 0, 0
+				for key, row := range now {
+					if old[key] == nil {
+						done.Added++
+					} else if old[key][c.Name] != row[c.Name] {
+						c.Changed, changed[key] = c.Changed+1, true
+					}
+				}
+				done.Columns = append(done.Columns, c)
+			}
+			done.Changed, done.Removed = int64(len(changed)), int64(len(old)-len(now))+done.Added
+			if figuresOfDiff(done) != figuresOfDiff(r) {
+				return fmt.Errorf("the apply did %s, and --diff showed %s", figuresOfDiff(done), figuresOfDiff(r))
+			}
+			return nil
+		})
+	}
+}
+
+func TestDiffEqualsTheApply(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := salesProject(t, "'scan.startup.mode' = 'earliest-offset'")
+	f.Write("gold.test.yaml", "tests: [{name: wrong, given: {s.sales: []}, expect: {s.shops: [{shop: a, total: 1}]}}]")
+	if plan := f.Weir("apply", "--env", "prod"); strings.Contains(plan, "wrong") {
+		t.Errorf("an unchanged project has run its tests:\n%s", plan)
+	}
+	f.Edit("silver.sql", "n FROM sales WHERE id > 2", "least(n, 7) AS n, id * 2 AS twice FROM sales WHERE id < 10")
+	plan := f.Weir("apply", "--env", "prod", "--dry-run", "--diff")
+	shows(t, plan, "s.sales: rebuild", "adds twice", "about 12 records", "+ WHERE id < 10", "gold.sql: wrong", "15 → 14")
+	if regexp.MustCompile(`_[0-9a-f]{6}`).MatchString(plan) {
+		t.Errorf("the plan names an operator:\n%s", plan)
+	}
+	appliesAsShown(f, "s.sales +2 -3 ~7 [{id 0} {shop 0} {n 2} {twice 7}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]")
+	appliesAsShown(f, "s.sales +3 -2 ~2 [{id 0} {shop 0} {n 2}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]",
+		"--revision", "previous")
+
+	f.Edit("silver.sql", "id < 10", "id > 2")
+	want := figuresOfDiff(rowDiff(f)...)
+	f.Weir("stop", "silver", "--env", "prod")
+	sell(f, 13, 20)
+	if got := figuresOfDiff(rowDiff(f)...); got != want {
+		t.Errorf("records that the live views lack have changed the difference from\n%s to\n%s", want, got)
+	}
+	f.Edit("silver.sql", "CREATE TABLE", "SET 'table.exec.state.ttl' = '1h'; CREATE TABLE")
+	shows(t, f.Weir("apply", "--env", "prod", "--dry-run", "--diff", "-o", "markdown"),
+		"`s.sales`: not computed", "time to live", "`s.shops`: not computed")
+}
+
+func TestDiffOfAContinuedView(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
+	f.Edit("silver.sql", "id > 2", "id > 1")
+	appliesAsShown(f, "s.sales +0 -0 ~0 [{id 0} {shop 0} {n 0}]")
+}
+
+func TestGoingBack(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f, address := starter(t)
+	f.Edit("weir.yaml", "inherit: prod", "inherit: prod, connections: {postgres: {db: {password: staging-only}}}")
+	f.Write("functions/twice.sql", "CREATE FUNCTION twice(x INT) RETURNS INT RETURN 2 * x;")
+	f.Write("secrets/db", "laptop-only")
+	f.Weir("apply", "--env", "prod", "--param", "least_price=2")
+	f.Refuses("no earlier apply", "apply", "--env", "prod", "--revision", "previous")
+	f.Refuses("weir status --env prod --history", "apply", "--env", "prod", "--revision", "99")
+
+	client, err := api.NewClient(api.Options{Addresses: []string{address}})
+	rig.Check(t, err)
+	record, err := client.Project(t.Context(), "shop")
+	rig.Check(t, err)
+	stored, err := client.ProjectFiles(t.Context(), "shop", record.Files, api.ProjectFilesParams{})
+	rig.Check(t, err)
+	const want = "[dags/nightly.yaml flows/orders.yaml functions/twice.sql sql/gold.sql sql/silver.sql weir.yaml]"
+	names, config := fmt.Sprint(slices.Sorted(maps.Keys(stored.Files))), string(stored.Files["weir.yaml"].Content)
+	if names != want || strings.Contains(config, "staging-only") {
+		t.Errorf("the cluster has %s, with\n%s", names, config)
+	}
+	if steps := f.steps("--revision", fmt.Sprint(record.Revision)); steps != "" {
+		t.Errorf("the stored files differ from what runs: %s", steps)
+	}
+
+	order := `{"id": 1, "shop": "North", "price": 5, "at": "2026-03-01T12:00:00Z"}`
+	_, err = f.Try(order, "topic", "write", "orders", "--env", "prod")
+	rig.Check(t, err)
+	f.answers("north,1,5.00", revenue, "--env", "prod")
+	f.Edit("sql/silver.sql", "lower(shop)", "upper(shop)")
+	rig.Check(t, os.Rename(f.Path("sql/silver.sql"), f.Path("sql/clean.sql")))
+	rig.Check(t, os.Remove(f.Path("sql/silver.test.yaml")))
+	f.Weir("apply", "--env", "prod")
+	f.answers("NORTH,1,5.00", revenue, "--env", "prod")
+
+	plan := newFolder(t).Weir("apply", "--revision", "previous", "--project", "shop", "--job-manager", address)
+	shows(t, plan, fmt.Sprint("the files of revision ", record.Revision), "+   lower(shop)", "least_price")
+	f.answers("north,1,5.00", revenue, "--env", "prod")
+	shows(t, f.Weir("status", "--history", "--env", "prod"), fmt.Sprint("of revision ", record.Revision))
+}
+
+func TestAdvisedCommandCuresAProject(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := salesProject(t, "'scan.startup.mode' = 'earliest-offset'")
+	f.Weir("stop", "gold", "--env", "prod")
+	f.Weir("sql", "DROP TABLE s.shops", "--env", "prod")
+	sell(f, 13, 13)
+	var advised string
+	testenv.Within(t, testenv.Patience, "an error with a cure", func() error {
+		_, err := f.Try("", "apply", "--env", "prod")
+		status, _ := f.Try("", "status", "--env", "prod")
+		advised = regexp.MustCompile(`weir rebuild --env prod [\w.]+`).FindString(fmt.Sprint(err, status))
+		if advised == "" {
+			return fmt.Errorf("the apply says %v, and the status is\n%s", err, status)
+		}
+		return nil
+	})
+	f.Weir(append(strings.Fields(advised)[1:], "--yes")...)
+	f.answers("88", "select sum(total) from s.shops", "--env", "prod")
+}
