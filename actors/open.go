@@ -298,6 +298,7 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 		return err
 	}
 	env.Skips, env.Watched = spi.SkipsOf(op.Name, a.opts.Skips), c.Watchers != nil
+	env.Until = c.Until
 	c.CatchUp = env.Watched && slices.ContainsFunc(env.Hooks, func(h spi.Hook) bool { return h.Name == spi.CatchUpHook })
 	ctx = jobmem.NewContext(ctx, d.memory(op.Name))
 	c.Reader, err = a.opts.Sources[op.Connector.Kind].Open(ctx, env, c.Splits, gen)

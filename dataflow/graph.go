@@ -85,6 +85,9 @@ type Operator struct {
 	Bounds string `json:"bounds,omitempty"`
 	// Layout is that of a keyed operator's state; nil if an older weir described or recorded the job.
 	Layout *StateLayout `json:"layout,omitempty" since:"9"`
+	// AlignWith names sources of the same input, including this one. If it is set, the source reads up to the latest of
+	// their restored positions and no further, so that one of them can take over from the others.
+	AlignWith []OperatorID `json:"align_with,omitempty" since:"16"`
 }
 
 // An Edge joins an output port to an input port.

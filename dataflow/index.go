@@ -93,3 +93,21 @@ func (x *PlanIndex) Outputs(s SubtaskID) (out []ChannelID) {
 	}
 	return out
 }
+
+// Upstream returns some operators and all that lead to them.
+func (g *Graph) Upstream(names ...OperatorID) map[OperatorID]bool {
+	x, reached := g.Index(), map[OperatorID]bool{}
+	var visit func(OperatorID)
+	visit = func(name OperatorID) {
+		if !reached[name] {
+			reached[name] = true
+			for _, k := range x.In(name) {
+				visit(g.Edges[k].From)
+			}
+		}
+	}
+	for _, name := range names {
+		visit(name)
+	}
+	return reached
+}

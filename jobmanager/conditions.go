@@ -281,24 +281,25 @@ func (r *rejections) add(kind dataflow.OpKind, f flow, committed bool) bool {
 // A backlog is the recent history of a source's lag.
 type backlog struct {
 	lag, read   int64
+	peak int64 // the largest lag
 	some, large onset
 	samples     []readSample // one a second, back to longWindow
 }
 
 type readSample struct {
 	at   time.Time
-	read int64
+	read, lag int64
 }
 
 // add notes the lag and the records read since the last call, and reports whether the source is behind.
 func (b *backlog) add(lag, read int64, now time.Time) bool {
 	b.read += max(read, b.lag-lag) // a source may read more than it emits
-	b.lag = lag
+	b.lag, b.peak = lag, max(b.peak, lag)
 	b.some.set(lag > 0, now)
 	b.large.set(lag >= largeLag, now)
 	b.samples = slices.DeleteFunc(b.samples, func(p readSample) bool { return now.Sub(p.at) > longWindow })
 	if n := len(b.samples); n == 0 || now.Sub(b.samples[n-1].at) >= time.Second {
-		b.samples = append(b.samples, readSample{now, b.read})
+		b.samples = append(b.samples, readSample{now, b.read, lag})
 	}
 	return b.exceeds(b.large, shortWindow, now) || b.exceeds(b.some, longWindow, now)
 }

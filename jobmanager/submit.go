@@ -36,6 +36,9 @@ type Submission struct {
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
 	tookOver    bool           // the pipeline is known from its journal alone
 
+	Abandoned string // as in fsm.Job
+	MergesSources bool // likewise
+
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool
 }
@@ -94,6 +97,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	}
 	j := s.job(plan)
 	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.jitter.mark()))
+	j.Abandoned, j.MergesSources = s.Abandoned, s.MergesSources
 	j.UntilIdle = s.UntilIdle && (m.opts.Level == nil || m.opts.Level() >= control.Rounds)
 	var states []dataflow.StateInfo
 	if s.Fresh && s.Restore != "" {

@@ -298,6 +298,7 @@ func (m *Manager) Job(id string) (Info, error) {
 func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
 		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
+	i.Abandoned = j.Abandoned
 	for _, f := range j.Failures {
 		i.Failures = append(i.Failures, Failure{Since: time.UnixMicro(f.Since).UTC(), Last: time.UnixMicro(f.Last).UTC(), Times: f.Times, Reason: f.Reason})
 	}
@@ -351,6 +352,7 @@ func (m *Manager) info(j *fsm.Job) Info {
 		o := &i.Operators[n]
 		o.In, o.Out = o.In+v.banked[o.Operator].in, o.Out+v.banked[o.Operator].out
 	}
+	i.Rebuild = v.monitor.rebuildProgress(&i, at)
 	i.Slowest = slowest(&j.Plan, i.Operators, now.Operators)
 	i.Edges = sumEdges(&i, now, before)
 	return i

@@ -183,7 +183,8 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 // its task goes on there.
 func (s scheduledJobs) State(ctx context.Context, mark string, endless bool) (over bool, err error) {
 	j := s.find(mark)
-	if j != nil && !endless && sqljob.Rebuilding(&j.Plan.Graph) == nil && s.c.idle.is(j, clock.Wall().Monotonic()) {
+	if j != nil && !endless && sqljob.Rebuilding(&j.Plan.Graph) == nil && !j.Unsettled() &&
+		s.c.idle.is(j, clock.Wall().Monotonic()) {
 		if err := s.c.Jobs.Rest(ctx, j.ID); err != nil && ctx.Err() == nil {
 			s.c.opts.Log.Warn("the job of a task goes on", "job", j.ID, "err", err)
 		}

@@ -12,7 +12,7 @@ const catchUpMicros = 60_000_000
 
 // catchingUp reports whether the barrier that is due waits for the backlog with which the attempt has started.
 func (s *source) catchingUp() bool {
-	if !s.m.ops[0].cfg.CatchUp {
+	if !s.m.ops[0].cfg.CatchUp || s.m.ops[0].cfg.Until != nil {
 		return false
 	}
 	if _, versioned := readerAs[spi.VersionedReader](s.reader); versioned {

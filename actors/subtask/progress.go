@@ -61,7 +61,7 @@ func (m *Machine) awaitsTimers() bool {
 	return m.cfg.FeedsView && slices.ContainsFunc(m.ops, func(o *op) bool { return o.finite > o.reached })
 }
 
-// noteCaughtUp finds out whether the source has nothing left to read, unless that was so before or nobody asks.
+// noteCaughtUp finds out whether the source has read its backlog, unless that was so before or nobody asks.
 func (s *source) noteCaughtUp() {
 	if s.caughtUp || s.m.ops[0].cfg.Watchers == nil {
 		return
@@ -76,13 +76,29 @@ func (s *source) noteCaughtUp() {
 	default:
 		s.caughtUp = s.reader.Lag() <= 0
 	}
+	if r, ok := readerAs[spi.BacklogReader](s.reader); ok && !s.caughtUp {
+		s.caughtUp = r.PastBacklog()
+	}
+	s.caughtUpAt = s.m.now
+}
+
+// settleMicros is the time that a watermark is given to reach the sinks after its source's idle timeout.
+const settleMicros = 3_000_000
+
+// settling returns spi.Progress.Settling.
+func (s *source) settling() bool {
+	timer, ok := s.gen.(spi.IdleTimer)
+	if !ok || !s.timed || s.m.phase != running {
+		return false
+	}
+	return !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply)+settleMicros
 }
 
 // progress returns what only the source knows of its spi.Progress.
 func (s *source) progress() spi.Progress {
 	s.noteCaughtUp()
 	r, ok := readerAs[spi.VersionedReader](s.reader)
-	return spi.Progress{CaughtUp: s.caughtUp, Partial: ok && r.Partial()}
+	return spi.Progress{CaughtUp: s.caughtUp, Partial: ok && r.Partial(), Settling: s.settling()}
 }
 
 // idleAt returns spi.Progress.IdleAt for the sinks of the chain that want it, or awake. As for an announcement to the

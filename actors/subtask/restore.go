@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/offsets"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -30,13 +31,19 @@ func Restore(plan *dataflow.Plan, s dataflow.SubtaskID, parts []dataflow.Part) (
 	return NewTopology(plan).Restore(s, parts)
 }
 
-// PartsByChain returns for each chain the parts that have one of its operators, in their order.
+// PartsByChain returns for each chain the parts that have one of its operators or a source that it is aligned with,
+// in their order.
 func (t *Topology) PartsByChain(parts []dataflow.Part) map[dataflow.OperatorID][]dataflow.Part {
 	by, last := map[dataflow.OperatorID][]dataflow.Part{}, map[*dataflow.Chain]*dataflow.Part{}
 	for i := range parts {
 		for _, op := range slices.Sorted(maps.Keys(parts[i].Operators)) {
-			if c := t.Chain(op); c != nil && last[c] != &parts[i] {
-				by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
+			if t.Chain(op) == nil {
+				continue
+			}
+			for _, user := range append([]dataflow.OperatorID{op}, t.Operator(op).AlignWith...) {
+				if c := t.Chain(user); last[c] != &parts[i] {
+					by[c.ID], last[c] = append(by[c.ID], parts[i]), &parts[i]
+				}
 			}
 		}
 	}
@@ -63,6 +70,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 			e := plan.Graph.Edges[t.In(name)[0]]
 			op.Parent, op.ParentPort, op.Port = position[e.From], e.Port, e.ToPort
 		}
+		op.Until = t.until(name, parts)
 		c.Ops = append(c.Ops, op)
 		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
 	}
@@ -96,6 +104,19 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		c.Outs = append(c.Outs, out)
 	}
 	return c, nil
+}
+
+// until returns spi.Env.Until for an operator.
+func (t *Topology) until(name dataflow.OperatorID, parts []dataflow.Part) offsets.Offsets {
+	sources := t.Operator(name).AlignWith
+	if sources == nil {
+		return nil
+	}
+	latest := offsets.Offsets{}
+	for _, source := range sources {
+		latest.Raise(offsets.In(parts, t.Operator(source)))
+	}
+	return latest
 }
 
 // formers are what the former subtasks of one operator left, by index.

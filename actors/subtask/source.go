@@ -38,6 +38,7 @@ type source struct {
 	moved    int64  // when it last read rows or moved its watermark, µs
 
 	catchUpBy int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
+	caughtUpAt int64 // µs
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
@@ -228,7 +229,7 @@ func (s *source) supplies() []spi.Supply {
 	if !s.timed {
 		return nil
 	}
-	if s.follows && s.unsure() {
+	if s.follows && s.unsure() || s.m.ops[0].cfg.Until != nil {
 		for range s.ids {
 			s.supply = append(s.supply, spi.Waiting)
 		}

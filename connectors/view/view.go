@@ -25,6 +25,9 @@ const (
 	DeclarationOption = "view" // a Declaration as JSON
 )
 
+// EventTimeHook names a hook of a sink whose query holds rows back until the watermark has passed them.
+const EventTimeHook = "event time"
+
 // A Declaration describes a view. plan.Materialize explains the fields that it has too.
 type Declaration struct {
 	Schema   *column.Schema `json:"schema"`

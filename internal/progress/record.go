@@ -68,3 +68,12 @@ type Report struct {
 	// Inputs has the sources upstream of the sink that follow a table and have read a whole version, by their names.
 	Inputs map[string]Version `json:"inputs,omitempty"`
 }
+
+// The results of a commit whose rows have not replaced those of the table yet.
+const (
+	Staged          = "staged"
+	AwaitsWatermark = "staged until the watermark has caught up"
+)
+
+// IsStaged reports whether the result of a commit is one of them.
+func IsStaged(result string) bool { return result == Staged || result == AwaitsWatermark }

@@ -551,7 +551,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 	}
 	m.s.Pipelines[j.Pipeline].note(h)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
-	j.Settings = n.Settings
+	j.Settings, j.Abandoned, j.MergesSources = n.Settings, n.Abandoned, n.MergesSources
 	j.Scaling.Upgraded = j.Scaling.From != 0
 	j.Together, j.Apart = n.Together, nil // what nodes failed of was the code before
 	j.Reason, j.Restarts, j.Changed = "", 0, at

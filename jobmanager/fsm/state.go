@@ -61,6 +61,10 @@ type Job struct {
 	Targets progress.Targets `json:"targets,omitempty" since:"15"`
 	// UntilIdle says that a task has started it, and stops it when it has caught up.
 	UntilIdle bool `json:"until_idle,omitempty" since:"15"`
+	// Abandoned says why the leader has gone back to the plan without the job's staged views.
+	Abandoned string `json:"abandoned,omitempty" since:"16"`
+	// MergesSources lets the leader merge the job's sources that read the same input.
+	MergesSources bool `json:"merges_sources,omitempty" since:"16"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

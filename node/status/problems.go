@@ -93,6 +93,12 @@ func (in *inspection) job(r *api.Resource) {
 	j, known := in.Jobs[r.Name]
 	failed, reason := j.lastFailure()
 	p := api.Problem{ID: "job/" + r.Name, Job: r.Name, Since: j.Changed, Datasets: lineage.Written(r, nil)}
+	if known && j.Abandoned != "" && !j.Phase.Terminal() {
+		undone := api.Problem{Kind: api.RebuildUnfinished, ID: p.ID + "/abandoned", Job: r.Name, Since: j.Changed}
+		undone.Summary = "job " + r.Name + " runs without the last change of its views"
+		undone.Cause, undone.Help = j.Abandoned, "log "+r.Name
+		in.add(undone)
+	}
 	switch {
 	case !known:
 		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"

@@ -29,7 +29,11 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
 	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
-	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)
+	hooks := timeHooks(n)
+	if waitsForWatermark(n, map[*plan.Node]bool{}) {
+		hooks = append(hooks, stream.Hook{Name: views.EventTimeHook})
+	}
+	views.Write(rows, n.Name, op.Table, d, hooks...)
 	return nil
 }
 
@@ -53,4 +57,20 @@ func (b *builder) describeSources(n *plan.Node, seen map[*plan.Node]bool, to map
 		}
 	}
 	to[n.Name] = s
+}
+
+// waitsForWatermark reports whether a node, or one upstream of it, may hold rows back until the watermark passes them.
+func waitsForWatermark(n *plan.Node, seen map[*plan.Node]bool) (waits bool) {
+	seen[n] = true
+	switch op := n.Op.(type) {
+	case plan.Windows, plan.WindowJoin, plan.IntervalJoin, plan.TemporalJoin, plan.Sort, plan.FirstRow, plan.Over,
+		plan.Match:
+		return true
+	case plan.Aggregate:
+		waits = op.Window != nil
+	case plan.TopN:
+		waits = op.Window != nil
+	}
+	upstream := func(in *plan.Node) bool { return !seen[in] && waitsForWatermark(in, seen) }
+	return waits || slices.ContainsFunc(n.Inputs, upstream)
 }

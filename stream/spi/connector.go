@@ -62,6 +62,9 @@ type Env struct {
 	// Watched tells a source that a sink with ProgressOption waits for it to catch up, so Supplier.Supply is asked even
 	// if the job takes no watermarks from it.
 	Watched bool
+	// Until, unless it is nil, has the offset of each split from which a Kafka, files or Delta source hands out nothing.
+	// A split that it lacks is not read at all. See dataflow.Operator.AlignWith.
+	Until map[string]int64
 	// Abandoned is the last complete checkpoint of the pipeline's earlier jobs if this attempt does not continue from
 	// it, and otherwise 0. A sink should publish what it had buffered until then, because the input may be gone.
 	Abandoned dataflow.Epoch

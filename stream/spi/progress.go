@@ -30,8 +30,22 @@ type Progress struct {
 	IdleAt *int64 `json:"idle_at,omitempty"` // of a sink whose sources are all idle: their highest watermark
 
 	Splits   []dataflow.SplitState `json:"splits,omitempty"`    // of a source
-	CaughtUp bool                  `json:"caught_up,omitempty"` // at some moment of this attempt, it had nothing left to read
+	CaughtUp bool                  `json:"caught_up,omitempty"` // it has read all that its input had at some moment of this attempt
 	Partial  bool                  `json:"partial,omitempty"`   // see VersionedReader
+	// Settling says that the source's watermark may still advance without new input, as when a split becomes idle.
+	Settling bool `json:"settling,omitempty"`
+}
+
+// A BacklogReader is a Reader that can catch up although it never runs out of rows.
+type BacklogReader interface {
+	// PastBacklog reports whether Poll has handed out all that the input was known to have at the first call.
+	PastBacklog() bool
+}
+
+// An IdleTimer is a SourceRunner whose watermark can advance when splits are silent.
+type IdleTimer interface {
+	// IdleTimeout returns the longest time, in microseconds, for which it waits before that.
+	IdleTimeout(supply []Supply) int64
 }
 
 // A VersionedReader is a Reader of a table that changes from version to version.

@@ -101,6 +101,7 @@ func (h *headStart) has(s dataflow.SubtaskID) bool {
 // knows reports whether parts have one of each former subtask of the operators of s.
 func (h *headStart) knows(s dataflow.SubtaskID, parts []dataflow.Part) bool {
 	mine := h.plan.Chain(s.Chain).Operators
+	mine = slices.Concat(mine, h.plan.Graph.Operator(mine[0]).AlignWith) // it needs their positions too
 	for _, was := range h.former.Subtasks() {
 		shares := slices.ContainsFunc(h.former.Chain(was.Chain).Operators, func(op dataflow.OperatorID) bool { return slices.Contains(mine, op) })
 		if shares && !hasPart(parts, was) {

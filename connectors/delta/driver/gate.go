@@ -32,7 +32,11 @@ func (r *reader) target() *progress.Target {
 	if r.watch.Follower == nil {
 		return nil
 	}
-	return r.watch.Target()
+	target := r.watch.Target()
+	if target != nil && r.env.Until != nil { // all governed sources of the job stay in the round that they are in
+		return new(progress.Target)
+	}
+	return target
 }
 
 // loading reports whether the first snapshot is being read, for which no barrier waits.
@@ -53,6 +57,9 @@ func (r *reader) limit(target *progress.Target) int64 {
 // holds reports whether a piece has to wait for a later target.
 func (r *reader) holds(p *piece) bool {
 	target := r.target()
+	if target == nil && r.env.Until != nil && r.log != nil && !r.cfg.static {
+		target = &progress.Target{Version: progress.Version{Table: r.log.Table, Number: r.env.Until[commits] - 1}}
+	}
 	switch {
 	case target == nil || p.share >= 0:
 		return false

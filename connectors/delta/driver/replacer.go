@@ -18,12 +18,15 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 const (
 	// replaceOption has the last epoch of the jobs whose rows the sink replaces.
 	replaceOption = "replace_after"
+	// watermarkOption has the watermark of those rows, if it is known.
+	watermarkOption = "replace_watermark"
 	rebuildsDir   = "_weir_rebuild/"
 )
 
@@ -53,10 +56,26 @@ func StartReplacing(c dataflow.Connector, after dataflow.Epoch) *dataflow.Connec
 	return &c
 }
 
+// SetOldWatermark gives a result of StartReplacing the watermark of the rows that it replaces. Without one, the sink
+// waits for the idle timeouts of its sources.
+func SetOldWatermark(c *dataflow.Connector, watermark int64) {
+	c.Options[watermarkOption] = strconv.FormatInt(watermark, 10)
+}
+
+// OldWatermark returns what SetOldWatermark has set, or else dataflow.MaxTime and false.
+func OldWatermark(c *dataflow.Connector) (int64, bool) {
+	watermark, err := strconv.ParseInt(c.Options[watermarkOption], 10, 64)
+	if err != nil {
+		return dataflow.MaxTime, false
+	}
+	return watermark, true
+}
+
 // EndReplacing returns the declaration for a sink that has replaced the rows of its table.
 func EndReplacing(c dataflow.Connector) *dataflow.Connector {
 	c.Options = maps.Clone(c.Options)
 	delete(c.Options, replaceOption)
+	delete(c.Options, watermarkOption)
 	delete(c.Options, spi.ProgressOption)
 	return &c
 }
@@ -140,7 +159,10 @@ func (r *replacer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []d
 		return "", err
 	}
 	if caughtUp, err := CaughtUp(handles); err != nil || !caughtUp {
-		return "staged", err
+		return progress.Staged, err
+	}
+	if old, _ := OldWatermark(&r.main.env.Connector); AwaitsWatermark(handles, old) {
+		return progress.AwaitsWatermark, nil
 	}
 	version, err := r.replace(ctx, epoch)
 	if err != nil {

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -135,6 +136,14 @@ func (r *reader) CaughtUp() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.shares) == 0 && (r.log == nil || r.coming == 0 && r.newest || r.inRound() != nil)
+}
+
+// PastBacklog implements spi.BacklogReader.
+func (r *reader) PastBacklog() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.goal = cmp.Or(r.goal, r.table.Latest().Version()+1)
+	return r.log != nil && !r.cfg.static && !r.loading() && r.log.Version >= r.goal
 }
 
 // begun reports whether some rows of the version were handed out.

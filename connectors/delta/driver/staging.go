@@ -16,8 +16,8 @@ import (
 
 const deltaLog = "_delta_log/"
 
-// CaughtUp reports whether the commit handles of a checkpoint tell of the progress of sources, and all of these have once
-// had nothing left to read. Staged rows are complete from then on.
+// CaughtUp reports whether the commit handles of a checkpoint tell of the progress of sources, and all of these have read
+// their backlog.
 func CaughtUp(handles []dataflow.CommitHandle) (bool, error) {
 	told := false
 	for _, h := range handles {
@@ -33,6 +33,25 @@ func CaughtUp(handles []dataflow.CommitHandle) (bool, error) {
 		}
 	}
 	return told, nil
+}
+
+// AwaitsWatermark reports whether a sink has yet to reach the watermark of the rows that it replaces, and may still do
+// so without new input. Until then it lacks windows that those rows have.
+func AwaitsWatermark(handles []dataflow.CommitHandle, old int64) bool {
+	var own []spi.Progress
+	settling := false
+	for _, h := range handles {
+		var p spi.Progress
+		if h.Seq != spi.ProgressSeq || json.Unmarshal(h.Data, &p) != nil { // ReadProgress and CaughtUp report damage
+			continue
+		}
+		if p.Operator == h.Sink {
+			own = append(own, p)
+		}
+		settling = settling || p.Settling
+	}
+	now, _ := sinkWatermark(own)
+	return settling && old != dataflow.MinTime && (now == nil || *now < old)
 }
 
 // A StagingStore is the folder of a table, with a staging log in place of the Delta log. Both logs name data files in

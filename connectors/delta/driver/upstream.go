@@ -171,9 +171,14 @@ func (r *reader) trackView(version int64, record *view.Record) {
 // takeUpstream is called before a piece is handed out. r.mu is held.
 //
 // A rebuild usually stops the source because it removes rows, but the watermark also advances while a view is empty.
+// The source continues only if the view is still empty, and its watermark has not gone back.
 func (r *reader) takeUpstream(p *piece) error {
 	was := &r.tracker.taken
 	rebuilt := was.Build != "" && p.upstream.Build != was.Build && r.gen.Mark(0) != dataflow.MinTime
+	if rebuilt && p.rows == nil && r.tracker.column != nil {
+		watermark, _, follows := p.upstream.Watermark(*r.tracker.column, p.next.Version-1, nil)
+		rebuilt = !follows || watermark < r.gen.Mark(0)
+	}
 	resumed := was.Ended != 0 && p.rows != nil && p.at.Version > was.Ended
 	if rebuilt || resumed {
 		return fmt.Errorf("%s: the view %q was rebuilt or restored, and its new rows would be late for the watermark that "+

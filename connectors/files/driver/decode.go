@@ -20,6 +20,12 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		defer r.mu.Unlock()
 		return 0, 0, r.failure
 	}
+	if r.env.Until != nil {
+		if most = r.limitHead(most); most == 0 {
+			r.env.Wake() // other files may follow
+			return 0, 0, nil
+		}
+	}
 	index, file := r.head.split.at, r.head.rows
 	switch {
 	case r.head.batch != nil:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/landing"
@@ -152,4 +153,33 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 		text += fmt.Sprintf(`,"file":%d,"born":%d`, id.Number, id.Born)
 	}
 	return fmt.Appendf(nil, `{"next":%d,"size":%d,"line":%d%s}`, next, s.size, s.line+1, text)
+}
+
+// limitHead drops what the head has from spi.Env.Until on, and returns how many of most rows may be handed out.
+func (r *reader) limitHead(most int) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h := &r.head
+	until := r.env.Until[h.split.path]
+	switch left := until - h.at; {
+	case h.split.next >= until, left < 0, left == 0 && !h.last:
+		r.head = chunk{}
+		return 0
+	case h.batch != nil || h.values != nil:
+		return int(min(int64(most), left))
+	case h.fault == nil && int64(len(h.data)) > left:
+		h.data = h.data[:left]
+	}
+	return most
+}
+
+// PastBacklog implements spi.BacklogReader.
+func (r *reader) PastBacklog() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.backlog == nil {
+		r.backlog = append([]*split{}, r.splits...)
+	}
+	r.backlog = slices.DeleteFunc(r.backlog, func(s *split) bool { return s.gone || s.done && !s.pending })
+	return len(r.backlog) == 0
 }

@@ -226,6 +226,14 @@ func (r *reader) Place(split int) string {
 	return fmt.Sprintf("topic %q partition %d offset %d", s.topic, s.partition, s.next-1) + r.env.SkipHint(s.id, s.next-1)
 }
 
+// endOf returns the first offset of a split that is not handed out, or -1.
+func (r *reader) endOf(s *split) int64 {
+	if r.env.Until == nil || s.end >= 0 {
+		return s.end
+	}
+	return max(s.next, r.env.Until[s.id])
+}
+
 // decode appends up to max rows of the head to b.
 func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err error) {
 	c := &r.head
@@ -238,10 +246,10 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	times := b.Head().Times[first:]
 	size := r.row.size
 	next, leader := c.split.next, c.split.leader
-	done := 0
+	done, end := 0, r.endOf(c.split)
 	for _, rec := range recs {
-		if c.split.end >= 0 && rec.Offset >= c.split.end {
-			next = c.split.end
+		if end >= 0 && rec.Offset >= end {
+			next = end
 			done = len(c.recs) - c.at // the rest is behind the end
 			break
 		}

@@ -159,3 +159,17 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 	}
 	return to
 }
+
+// PastBacklog implements spi.BacklogReader.
+func (r *reader) PastBacklog() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	past := true
+	for _, s := range r.splits {
+		if s.goal == nil && s.top >= 0 {
+			s.goal = new(s.top)
+		}
+		past = past && s.goal != nil && max(s.next, s.barren) >= *s.goal
+	}
+	return past
+}

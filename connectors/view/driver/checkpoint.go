@@ -17,6 +17,7 @@ import (
 // A checkpoint is what the commit handles of an epoch say.
 type checkpoint struct {
 	epoch   dataflow.Epoch
+	handles []dataflow.CommitHandle
 	build   string
 	changes []handle // of this epoch, and of aborted ones before it
 
@@ -31,7 +32,7 @@ type checkpoint struct {
 }
 
 func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*checkpoint, error) {
-	cp := &checkpoint{epoch: epoch, ended: true, caughtUp: true}
+	cp := &checkpoint{epoch: epoch, handles: handles, ended: true, caughtUp: true}
 	var err error
 	if cp.progress, err = delta.ReadProgress(t.env, epoch, handles); err != nil {
 		return nil, err

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/failpoint"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -35,6 +36,8 @@ type committer struct {
 	restored dataflow.Epoch
 	// positionsDue is when, in microseconds, input positions that have moved without rows are to be committed, or 0.
 	positionsDue atomic.Int64
+	// awaitsWatermark says that only its watermark keeps the staged build from being complete.
+	awaitsWatermark atomic.Bool
 
 	busy          chan struct{} // the lock of the rest, and of the logs
 	main, staging *log          // nil: there is none, or it was not opened yet
@@ -43,6 +46,7 @@ type committer struct {
 	written time.Time // of the newest committed file; files of later checkpoints are younger
 	garbage []string  // objects that no version names
 
+	oldWatermark *int64 // of the view, when the staged build had caught up
 	inspected *log // the view's log as reportExposed has read it, until the first commit
 }
 
@@ -76,7 +80,7 @@ func (c *committer) Close() error {
 // NeedsCheckpoint implements spi.Idler.
 func (c *committer) NeedsCheckpoint() bool {
 	due := c.positionsDue.Load()
-	return due != 0 && c.env.Now() >= due || c.tasks.NeedsCheckpoint()
+	return due != 0 && c.env.Now() >= due || c.awaitsWatermark.Load() || c.tasks.NeedsCheckpoint()
 }
 
 // Completed implements spi.Maintainer.
@@ -115,14 +119,21 @@ func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result st
 			err = c.apply(ctx, l, cp)
 		}
 	}
-	if err == nil && l.staging && c.ready(cp) {
+	ready := false
+	if err == nil && l.staging {
+		ready, err = c.ready(ctx, cp)
+	}
+	if ready {
 		err = c.publish(ctx, cp)
 	}
 	if err != nil {
 		return "", false, err
 	}
 	if c.staging != nil {
-		c.active, result = c.staging, "staged"
+		c.active, result = c.staging, progress.Staged
+		if c.awaitsWatermark.Load() {
+			result = progress.AwaitsWatermark
+		}
 		c.orphans.Schedule(time.Minute) // well before the view that it replaces looks for orphans
 	} else {
 		c.active, result = c.main, fmt.Sprintf("version %d", c.main.snap.Version())
@@ -161,13 +172,6 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 		err = errIfMissing
 	}
 	return c.staging, err
-}
-
-// ready reports whether a staged build is to be published. One that was built beside the old view has caught up and
-// reached a round before that was removed.
-func (c *committer) ready(cp *checkpoint) bool {
-	first := c.main == nil || c.main.record.Build == "" && c.main.snap.NumFiles() == 0
-	return !c.Staged && !cp.partial && (c.staging.record.Staged || !cp.unaligned && (first || cp.caughtUp))
 }
 
 // hasCheckpoint reports whether the log has a checkpoint already. It refuses one that does not follow the log.

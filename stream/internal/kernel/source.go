@@ -284,6 +284,20 @@ func (s *source[T]) idle(p *split) bool {
 	return after > 0 && s.clock-p.seen >= after
 }
 
+// IdleTimeout implements spi.IdleTimer.
+func (s *source[T]) IdleTimeout(supply []spi.Supply) int64 {
+	timeout := max(s.o.Idle, s.o.Follow)
+	if s.steering.On && !s.steering.Idle { // the table's writer may be waiting for an empty split of its own
+		return max(timeout, emptyIdle)
+	}
+	for i, p := range s.splits {
+		if p.mark == dataflow.MinTime && i < len(supply) && supply[i] != spi.Over {
+			return cmp.Or(timeout, emptyIdle)
+		}
+	}
+	return timeout
+}
+
 // settled returns where an idle split lets time go: when it was silent for as long as its
 // rows may be out of order, none comes any more that is older than its newest.
 func (s *source[T]) settled(p *split) int64 {

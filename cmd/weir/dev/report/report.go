@@ -60,7 +60,7 @@ func AllRead(infos []jobmanager.Info, held map[string]int64) bool {
 		if i.Phase.Terminal() {
 			continue
 		}
-		if i.Phase != "running" || sqljob.Rebuilding(&i.Plan.Graph) != nil {
+		if i.Phase != "running" || sqljob.Rebuilding(&i.Plan.Graph) != nil || i.Unsettled() {
 			return false
 		}
 		for _, op := range i.Plan.Graph.Operators {

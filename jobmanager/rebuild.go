@@ -1,0 +1,69 @@
+package jobmanager
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/progress"
+)
+
+// rebuildProgress returns Info.Rebuild for a job whose sinks and operators are filled in.
+func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress {
+	var p model.RebuildProgress
+	var sinks []dataflow.OperatorID
+	g := &i.Plan.Graph
+	for k := range g.Operators {
+		if op := &g.Operators[k]; model.Stages(op) || progress.IsStaged(i.Sinks[op.Name]) {
+			table, _, _ := strings.Cut(op.Connector.Options["path"], "?") // a query may hold credentials
+			sinks, p.Tables = append(sinks, op.Name), append(p.Tables, table)
+			p.AwaitsWatermark = p.AwaitsWatermark || i.Sinks[op.Name] == progress.AwaitsWatermark
+		}
+	}
+	if sinks == nil || i.Phase.Terminal() {
+		return nil
+	}
+	var lag, peak int64
+	var left time.Duration
+	upstream, shrinks := g.Upstream(sinks...), true
+	for _, o := range i.Operators {
+		h := m.operators[o.Operator]
+		if h == nil || !upstream[o.Operator] || g.Operator(o.Operator).Kind != dataflow.KindSource {
+			continue
+		}
+		p.Read, lag, peak = p.Read+o.Out, lag+h.backlog.lag, peak+h.backlog.peak
+		own, known := h.backlog.timeLeft(now)
+		left, shrinks = max(left, own), shrinks && known
+	}
+	p.Text = fmt.Sprintf("%d records read", p.Read)
+	if peak > 0 {
+		p.Percent = new(int(100 * (peak - lag) / peak))
+		p.Text += fmt.Sprintf(" (%d%%)", *p.Percent)
+	}
+	switch {
+	case p.AwaitsWatermark:
+		p.Text += ", waiting for the idle timeout to close the windows that the old rows have"
+	case lag > 0 && shrinks:
+		left = left.Truncate(time.Second) + time.Second
+		p.SecondsLeft = new(int64(left.Seconds()))
+		p.Text += fmt.Sprintf(", about %v left", left)
+	}
+	return &p
+}
+
+// timeLeft extrapolates how the lag has shrunk since its recent maximum, so it allows for records that keep arriving.
+func (b *backlog) timeLeft(now time.Time) (left time.Duration, known bool) {
+	const longest = 365 * 24 * time.Hour
+	if b.lag == 0 {
+		return 0, true
+	}
+	top := slices.MaxFunc(b.samples, func(x, y readSample) int { return cmp.Compare(x.lag, y.lag) })
+	if top.lag <= b.lag {
+		return 0, false
+	}
+	return time.Duration(min(float64(now.Sub(top.at))*float64(b.lag)/float64(top.lag-b.lag), float64(longest))), true
+}
