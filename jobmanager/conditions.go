@@ -281,13 +281,13 @@ func (r *rejections) add(kind dataflow.OpKind, f flow, committed bool) bool {
 // A backlog is the recent history of a source's lag.
 type backlog struct {
 	lag, read   int64
-	peak int64 // the largest lag
+	peak        int64 // the largest lag
 	some, large onset
 	samples     []readSample // one a second, back to longWindow
 }
 
 type readSample struct {
-	at   time.Time
+	at        time.Time
 	read, lag int64
 }
 

@@ -36,8 +36,8 @@ type Submission struct {
 	staged      *staged        // what Restore names, if SubmitFrom has copied it in
 	tookOver    bool           // the pipeline is known from its journal alone
 
-	Abandoned string // as in fsm.Job
-	MergesSources bool // likewise
+	Abandoned     string // as in fsm.Job
+	MergesSources bool   // likewise
 
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool

@@ -426,7 +426,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	if err != nil {
 		return nil, err
 	}
-	return c.Jobs.Preview(ctx, s, old.ID)
+	return c.previewUpgrade(ctx, s, old.ID)
 }
 
 // check asks the drivers whether they take the connectors of a submission, in a job with a

@@ -83,7 +83,7 @@ func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobm
 		return nil, err
 	}
 	isTable := func(op *dataflow.Operator) bool { return op.Connector.Kind != view.Kind }
-	if slices.ContainsFunc(sinks, isTable) || r.c.inputsEnd(&s.Graph) {
+	if slices.ContainsFunc(sinks, isTable) || r.c.inputsEnd(&s.Graph) || !r.live() && r.c.Jobs.Drained(s.Pipeline) {
 		return r.fromScratch(ctx, s)
 	}
 	return r.beside(ctx, s, sinks)
@@ -106,6 +106,7 @@ func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err erro
 		s, err = r.c.submission(ctx, req, r.last)
 	}
 	s.Fresh, s.Replaces = true, ""
+	s.Abandoned = ""
 	s.LoseHistory = slices.Concat(s.LoseHistory, r.LoseHistory)
 	return s, err
 }
@@ -200,7 +201,7 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 		if err := c.keepReplacing(ctx, &s, ""); err != nil {
 			return "", err
 		}
-		return c.Jobs.Submit(ctx, s)
+		return c.submitUpgrade(ctx, s)
 	}
 	// The last checkpoint stays until the new job has its own. A job that cannot take one is cancelled.
 	if r.live() && c.Jobs.Rest(ctx, r.last.ID) != nil && c.Jobs.Live(s.Pipeline) != nil {
@@ -209,6 +210,7 @@ func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.
 		}
 	}
 	r.startReplacing(&s.Graph, c.Jobs.Numbering(s.Pipeline).Epoch)
+	r.noteWatermarks(ctx, &s)
 	id, err := c.Jobs.Submit(ctx, s)
 	if err != nil {
 		return "", fmt.Errorf("%s is stopped, and its rebuild did not start: %w", s.Pipeline, err)
@@ -222,6 +224,26 @@ func (r rebuild) startReplacing(g *dataflow.Graph, after dataflow.Epoch) {
 	for i, op := range g.Operators {
 		if op.Kind == dataflow.KindSink && op.Connector != nil && op.Connector.Kind == delta.Kind && !r.keepsLetters(&op) {
 			g.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
+		}
+	}
+}
+
+// noteWatermarks tells the sinks that replace rows which watermark these have, unless an older weir may run them.
+func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
+	apart, _ := r.c.loader.command(s.Pack)
+	from, err := r.lastCheckpoint(ctx)
+	if err != nil || from == nil || apart != nil || r.c.checkSpeaks(ctx, control.Changes, "") != nil {
+		return
+	}
+	for _, op := range s.Graph.Operators {
+		var reached []int64
+		for _, part := range from.Parts {
+			if st, ok := part.Operators[op.Name]; ok {
+				reached = append(reached, st.Watermark)
+			}
+		}
+		if isReplacing(&op) && reached != nil {
+			driver.SetOldWatermark(op.Connector, slices.Min(reached))
 		}
 	}
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -18,23 +17,14 @@ import (
 )
 
 // rebuildsEvery is the time between two looks at the jobs that rebuild views.
-const (
-	rebuildsEvery = 250 * time.Millisecond
-	// rebuildsAgain is after how many looks a failed one is repeated. An idle job has no next checkpoint to wait for.
-	rebuildsAgain = 20
-)
+const rebuildsEvery = 250 * time.Millisecond
 
-var errUpgrading = errors.New("a user is upgrading the job")
-
-// rebuilds finishes the rebuilds of views and tables. When a checkpoint shows that the new nodes of views have caught up,
-// it upgrades the job to the plan without the old ones. When Delta sinks have replaced the rows of their tables, it
-// upgrades the job to ordinary sinks. It keeps nothing that matters, so the next leader continues where this one stops.
+// rebuilds gives each job that rebuilds tables, or has sources to merge, a rebuilder. It keeps nothing that matters, so
+// the next leader continues where this one stops.
 type rebuilds struct {
 	c     *Cluster
 	stop  func()   // nil before start
 	locks sync.Map // of *sync.Mutex, by pipeline
-	// examined has the newest committed checkpoint of each live job that was examined. Only the goroutine of start uses it.
-	examined map[dataflow.JobID]dataflow.Epoch
 }
 
 // planning returns the lock that is held from where the next plan of an SQL job is derived from its current one until
@@ -60,33 +50,51 @@ func (r *rebuilds) planningOf(req RunRequest) *sync.Mutex {
 func (r *rebuilds) start(c *Cluster) {
 	r.c = c
 	var revision uint64
-	var failed []dataflow.JobID
-	r.stop = background.Every(rebuildsEvery, func(ctx context.Context, n int) {
-		before := r.examined
-		if n%rebuildsAgain == 0 && failed != nil {
-			for _, id := range failed {
-				delete(before, id)
-			}
-			failed = nil
-		} else if revision == c.Jobs.Revision() {
+	var rebuilders sync.WaitGroup
+	var supervised sync.Map // by job
+	var examined map[jobmanager.Status]bool
+	stop := background.Every(rebuildsEvery, func(ctx context.Context, _ int) {
+		if revision == c.Jobs.Revision() {
 			return
 		}
-		revision = c.Jobs.Revision()
-		r.examined = map[dataflow.JobID]dataflow.Epoch{}
-		for _, s := range r.c.Jobs.Statuses() {
-			if r.examined[s.ID] = before[s.ID]; s.Phase != fsm.Running || s.Committed <= before[s.ID] {
+		before := examined
+		revision, examined = c.Jobs.Revision(), map[jobmanager.Status]bool{}
+		for _, s := range c.Jobs.Statuses() {
+			s.Checkpoint, s.Committed = 0, 0 // a new plan comes with a new attempt
+			if _, busy := supervised.Load(s.ID); busy {
+				examined[s] = before[s]
+				if !before[s] {
+					revision = 0 // its rebuilder may be about to return
+				}
 				continue
 			}
-			r.examined[s.ID] = s.Committed
-			err := r.finish(ctx, s)
-			if err != nil {
-				failed = append(failed, s.ID)
+			examined[s] = true
+			if before[s] || !needsRebuilder(r.job(s.Pipeline, s.ID)) {
+				continue
 			}
-			if err != nil && !errors.Is(err, errUpgrading) && ctx.Err() == nil {
-				r.c.opts.Log.Warn("a rebuild was not finished; this is retried", "job", s.ID, "err", err)
-			}
+			supervised.Store(s.ID, true)
+			rebuilders.Go(func() {
+				defer supervised.Delete(s.ID)
+				r.supervise(ctx, s.Pipeline, s.ID)
+			})
 		}
 	})
+	r.stop = func() {
+		stop()
+		rebuilders.Wait()
+	}
+}
+
+// job returns the newest job of a pipeline if that has an id, and otherwise nil.
+func (r *rebuilds) job(p dataflow.Pipeline, id dataflow.JobID) *fsm.Job {
+	j := r.c.Jobs.Live(p)
+	if j == nil {
+		j = r.c.Jobs.Last(p)
+	}
+	if j == nil || j.ID != id {
+		return nil
+	}
+	return j
 }
 
 // rebuilding reports whether a job, which may be nil, has sinks that replace the rows of tables, and returns its staged views.
@@ -97,52 +105,8 @@ func rebuilding(j *fsm.Job) (tables bool, views []string) {
 	return driver.Replaces(&j.Graph), sqljob.Rebuilding(&j.Graph)
 }
 
-// finish ends the rebuild of a job, if its newest committed checkpoint says that the sources have caught up. Tables come
-// first, because their sinks have replaced the rows at that checkpoint already.
-func (r *rebuilds) finish(ctx context.Context, status jobmanager.Status) error {
-	if tables, views := rebuilding(r.c.Jobs.Live(status.Pipeline)); !tables && views == nil {
-		return nil
-	}
-	planning := r.planning(status.Pipeline)
-	if !planning.TryLock() {
-		return errUpgrading
-	}
-	defer planning.Unlock()
-	live := r.c.Jobs.Live(status.Pipeline)
-	tables, views := rebuilding(live)
-	if !tables && views == nil || live.ID != status.ID {
-		return nil
-	}
-	at, err := r.c.Jobs.Source(ctx, live.Pipeline, status.Committed)
-	if err != nil || at.Manifest.Pack != live.PackHash {
-		return err
-	}
-	var handles []dataflow.CommitHandle
-	for _, part := range at.Manifest.Parts {
-		handles = append(handles, part.Commits...)
-	}
-	handles = slices.DeleteFunc(handles, func(h dataflow.CommitHandle) bool { return !tables && !sqljob.IsStaged(live.Graph.Operator(h.Sink)) })
-	if caughtUp, err := driver.CaughtUp(handles); err != nil || !caughtUp {
-		return err
-	}
-	r.c.sharing.RLock()
-	defer r.c.sharing.RUnlock()
-	s, err := r.c.continuation(ctx, live)
-	if err == nil && !tables {
-		err = r.c.withoutOldViews(ctx, &s)
-	}
-	if err == nil {
-		_, err = r.c.Jobs.Submit(ctx, s)
-	}
-	if err != nil || tables {
-		return err
-	}
-	r.c.opts.Log.Info("the rebuilt views have caught up, and replace the old ones", "job", live.ID, "views", views)
-	_, err = r.c.Jobs.Checkpoint(ctx, live.ID, false) // the old views are no longer updated
-	return err
-}
-
-// continuation returns the submission that replaces a job by the same one, whose Delta sinks only add to their tables.
+// continuation returns the submission that replaces a job by the same one, whose Delta sinks only add to their tables,
+// and whose sources are not held.
 func (c *Cluster) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Submission, err error) {
 	s.Pipeline, s.Pack, s.PackHash, s.Settings, s.Together = j.Pipeline, j.Pack, j.PackHash, j.Settings, j.Together
 	if j.PackHash != "" {
@@ -150,9 +114,10 @@ func (c *Cluster) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Su
 			return s, err
 		}
 	}
-	s.Graph = j.Graph
+	s.Graph, s.Abandoned, s.MergesSources = j.Graph, j.Abandoned, j.MergesSources
 	s.Graph.Operators = slices.Clone(j.Graph.Operators)
 	for i, op := range s.Graph.Operators {
+		s.Graph.Operators[i].AlignWith = nil
 		if _, ok := driver.Replacing(&op); ok {
 			s.Graph.Operators[i].Connector = driver.EndReplacing(*op.Connector)
 		}
@@ -199,6 +164,9 @@ func (c *Cluster) keepReplacing(ctx context.Context, s *jobmanager.Submission, r
 		was := before.Operator(op.Name)
 		if after, ok := driver.Replacing(was); ok && c.tableOf(&op) == c.tableOf(was) && op.Connector.Kind == was.Connector.Kind {
 			s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, after)
+			if watermark, known := driver.OldWatermark(was.Connector); known {
+				driver.SetOldWatermark(s.Graph.Operators[i].Connector, watermark)
+			}
 		}
 	}
 	return nil

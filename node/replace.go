@@ -22,6 +22,9 @@ func (c *Cluster) Upgrade(ctx context.Context, r RunRequest, job string) (datafl
 		return "", err
 	}
 	old := c.Jobs.Live(i.Pipeline)
+	if last := c.Jobs.Last(i.Pipeline); c.mayUpgradeFailed(ctx, last) {
+		old = last
+	}
 	switch {
 	case old == nil || old.ID != i.ID:
 		return "", fmt.Errorf("job %s is %s: weir run starts a new one, which goes on from its last checkpoint", i.ID, i.Phase)
@@ -60,9 +63,11 @@ func (c *Cluster) older(s *jobmanager.Submission) *fsm.Job {
 	return old
 }
 
-// succeed lets a submission take over a live job. What it does not say stays as it was.
+// succeed lets a submission take over from a job. What it does not say stays as it was.
 func succeed(s *jobmanager.Submission, old *fsm.Job) error {
-	s.Replaces = old.ID
+	if !old.Phase.Terminal() {
+		s.Replaces = old.ID
+	}
 	params := map[string]string{}
 	maps.Copy(params, old.Params)
 	for _, name := range s.Forget {

@@ -143,7 +143,7 @@ func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submiss
 	_, external := c.restoreKey(r.Restore)
 	switch {
 	case !external && len(s.State) == 0:
-		return c.Jobs.Submit(ctx, s)
+		return c.submitUpgrade(ctx, s)
 	case !external:
 		base, err := c.Jobs.StartOf(ctx, s)
 		if err != nil {

@@ -20,7 +20,10 @@ import (
 func (j sqlJobs) facts(
 	ctx context.Context, s *jobmanager.Submission, next *sqljob.Job, before *dataflow.Graph, from *checkpoint.Manifest,
 ) sqljob.Facts {
+	broken := j.c.brokenViews(s.Pipeline, from)
 	return sqljob.Facts{
+		Failing:     broken != nil,
+		Broken:      broken,
 		Inputs:      (&rereads{c: j.c, from: from}).examiner(ctx, *s, next),
 		Force:       s.SkipState,
 		LoseHistory: s.LoseHistory,

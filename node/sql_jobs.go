@@ -192,7 +192,8 @@ type rereads struct {
 	from  *checkpoint.Manifest // nil if the job has no checkpoint
 }
 
-// check refuses a submission, whose graph is known by now, if one of the scans would miss rows.
+// check refuses a submission, whose graph is known by now, if one of the scans would miss rows. Otherwise it
+// completes it.
 func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 	if r == nil {
 		return nil
@@ -207,11 +208,7 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 			return r.checkConsent(ctx, s, scan, scan.Output)
 		})
 	}
-	errs := []error{scans.run()}
-	if views := sqljob.Rebuilding(&s.Graph); views != nil && r.c.inputsEnd(&s.Graph) {
-		errs = append(errs, fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh, which rebuilds all its views", views[0]))
-	}
-	return r.c.opts.Secrets.HideError(errors.Join(errs...))
+	return r.c.opts.Secrets.HideError(errors.Join(scans.run(), r.c.prepareUpgrade(ctx, s, r.from)))
 }
 
 func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread) error {

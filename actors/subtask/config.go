@@ -104,7 +104,7 @@ type Op struct {
 	Loose     [][]byte              // rows that waited in former subtasks and are this one's now
 	Writers   map[int][]byte        // of a sink: states of all former writers by subtask
 	Marks     map[string]int64      // of a source: watermarks of all its splits, whoever reads them
-	Until map[string]int64 // as in spi.Env
+	Until     map[string]int64      // as in spi.Env
 	Unmatched int64                 // its share of the dataflow.OpState.Unmatched of its former subtasks
 	Rate      int64                 // of a sink: the lowest dataflow.OpState.Rate of its former subtasks; 0: none had one
 	Splits    []dataflow.SplitState // of a source: positions of all its splits; nil on a fresh start

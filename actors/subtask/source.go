@@ -37,7 +37,7 @@ type source struct {
 	asked    int64  // when it last asked whether it is, µs
 	moved    int64  // when it last read rows or moved its watermark, µs
 
-	catchUpBy int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
+	catchUpBy  int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
 	caughtUpAt int64 // µs
 }
 

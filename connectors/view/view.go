@@ -8,6 +8,7 @@ package view
 
 import (
 	"encoding/json"
+	"reflect"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -38,6 +39,8 @@ type Declaration struct {
 	// that equals no row then removes one only if a column is Volatile. The sink needs neither field.
 	Expires  bool `json:"-"`
 	Volatile bool `json:"-"`
+	// EventTime gives the sink the EventTimeHook.
+	EventTime bool `json:"-"`
 
 	PartitionBy []string          `json:"partition_by,omitempty"`
 	Comment     string            `json:"comment,omitempty"`
@@ -61,10 +64,17 @@ func Write(rows stream.Stream[record.Row], name, table string, d Declaration, ho
 	to := stream.Sink{Kind: Kind, Options: map[string]string{TableOption: table, DeclarationOption: string(text), spi.ProgressOption: "true"}, Err: err}
 	to.Hooks = hooks
 	if d.Retracts {
-		stream.Write(edits(rows, name, d), name, to)
+		write(edits(rows, name, d), name, to, d.EventTime)
 	} else {
-		stream.Write(rows, name, to)
+		write(rows, name, to, d.EventTime)
 	}
+}
+
+func write[T any](rows stream.Stream[T], name string, to stream.Sink, eventTime bool) {
+	if eventTime {
+		to.Hooks = append(to.Hooks, stream.Hook{Name: EventTimeHook, Elem: reflect.TypeFor[T]()})
+	}
+	stream.Write(rows, name, to)
 }
 
 // WithoutQuery returns a path or a URL without the URL's query, which may hold credentials.

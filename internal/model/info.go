@@ -118,8 +118,8 @@ type Info struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 	Observed   time.Time   `json:"-"` // since when this job manager has looked for conditions; zero: not yet
 
-	Rebuild *RebuildProgress `json:"rebuild,omitempty" doc:"It is missing unless the job has staged rows."`
-	Abandoned string `json:"abandoned,omitempty" doc:"Why the last change of its views was undone."`
+	Rebuild   *RebuildProgress `json:"rebuild,omitempty" doc:"It is missing unless the job has staged rows."`
+	Abandoned string           `json:"abandoned,omitempty" doc:"Why the last change of its views was undone."`
 
 	StoreRequests StoreRequests `json:"store_requests,omitzero"`
 	Scaling       Scaling       `json:"scaling,omitzero"`

@@ -168,6 +168,9 @@ func version(d Definition) []byte {
 	if j, ok := d.(*sqljob.Job); ok && j.Routines != nil {
 		text = fmt.Appendf(text, "\x00%q", j.Routines)
 	}
+	if j, ok := d.(*sqljob.Job); ok && j.Abandoned {
+		text = append(text, "\x00abandoned"...)
+	}
 	return text
 }
 

@@ -20,9 +20,11 @@ type Plan struct {
 	Followers []api.Dataset
 }
 
-// Of plans the rebuild of some datasets of a project. Its error names every output that stands in the way.
-func Of(p *api.Project, datasets []api.Dataset) (Plan, error) {
+// Of plans the rebuild of some datasets of a project. Its error names every output that stands in the way. The jobs named
+// fromScratch cannot resume, so they rebuild all their tables or none.
+func Of(p *api.Project, datasets []api.Dataset, fromScratch ...string) (Plan, error) {
 	r := planner{graph: lineage.NewGraph(p.Resources), tables: map[api.Dataset]bool{}, followers: map[api.Dataset]bool{}}
+	r.fromScratch = fromScratch
 	for _, d := range datasets {
 		writers := r.graph.Writers(d)
 		switch {
@@ -48,6 +50,8 @@ type planner struct {
 	tables    map[api.Dataset]bool // that are to be replaced
 	followers map[api.Dataset]bool
 	refusals  []error
+
+	fromScratch []string
 }
 
 func (p *planner) refuse(format string, args ...any) {
@@ -69,7 +73,7 @@ func (p *planner) add(table api.Dataset) {
 			if err := CheckTask(w.Resource.Name, w.Output); err != nil {
 				p.refusals = append(p.refusals, err)
 			}
-		} else if w.Output.Mode != api.WriteView { // its job starts from scratch
+		} else if w.Output.Mode != api.WriteView || slices.Contains(p.fromScratch, w.Resource.Name) {
 			for _, o := range w.Resource.Outputs {
 				if o.Dataset.Kind == api.TableDataset && (o.Mode != api.WriteDeadLetters || p.secondWriter(o.Dataset) == nil) {
 					p.add(o.Dataset)

@@ -1,8 +1,75 @@
 package sqljob
 
+import (
+	"slices"
+
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/sql/plan"
+)
+
 // runBeside decides what becomes of an old view, which may be nil, while its staged successor is computed.
 func (p *planner) runBeside(old *output) {
-	if old != nil && !p.facts.Failing {
+	switch {
+	case old == nil:
+	case slices.Contains(p.facts.Broken, view.WithoutQuery(old.table)):
+		p.note("its old query fails, so its old rows are not updated until they are replaced")
+	default:
 		p.retire(*old)
 	}
+}
+
+// isolate leaves unchanged outputs on the nodes of the previous plan while others are staged. Those of the new plan also
+// read and compute the columns of the staged outputs, and would fail with them. If an output is dropped, it is its
+// columns that may fail.
+func (p *planner) isolate() {
+	stages := slices.ContainsFunc(p.outputs, func(at placement) bool {
+		op, ok := at.op.(plan.Materialize)
+		return ok && op.Staged
+	})
+	drops := slices.ContainsFunc(outputsOf(p.previous.plan), func(was output) bool {
+		return !was.staged && !slices.ContainsFunc(p.outputs, func(at placement) bool { return at.name == was.Name })
+	})
+	if !stages || drops || p.facts.Failing {
+		return
+	}
+	for i := range p.outputs {
+		at := &p.outputs[i]
+		was := p.stored[at.name]
+		if at.stored || was == nil || len(was.Inputs) == 0 || p.started[at.name] != "" {
+			continue
+		}
+		in := was.Inputs[0]
+		if p.meanings[in].All == p.meanings[at.input].All && optimize.GenerationOf(in.Name) == at.generation {
+			at.input, at.stored = in, true
+		}
+	}
+}
+
+// WithoutOld returns the job in which the old queries of some staged views no longer run. Their rows stay.
+func (j *Job) WithoutOld(views []string) (*Job, error) {
+	u, err := newPlanner(j.header, j.ownPlan(), j, Facts{Failing: true, Broken: views}).upgrade()
+	return u.Job, err
+}
+
+// Abandon returns the job without its staged outputs. The next upgrade plans them again, even from the same text. It
+// returns nil if no output would be left, or if a staged one has the only copy of older state.
+func (j *Job) Abandon() (*Job, error) {
+	outputs := outputsOf(j.plan)
+	var kept []*plan.Node
+	for _, o := range outputs {
+		isOld := func(other output) bool { return !other.staged && other.table == o.table }
+		isOlder := func(n *plan.Node) bool { return optimize.GenerationOf(n.Name) != optimize.GenerationOf(o.Name) }
+		if !o.staged {
+			kept = append(kept, o.Node)
+		} else if !slices.ContainsFunc(outputs, isOld) && slices.ContainsFunc(only(j.plan, o.Node).Nodes, isOlder) {
+			return nil, nil
+		}
+	}
+	if kept == nil {
+		return nil, nil
+	}
+	h := j.header
+	h.Abandoned = true
+	return store(j.connectors, h, only(j.plan, kept...), j.target)
 }

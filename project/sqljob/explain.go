@@ -15,14 +15,14 @@ import (
 
 // Explain returns the job's sources and outputs with their delivery guarantees, and its error policy.
 func (j *Job) Explain(map[string]string) (parts []flowjob.Part, err error) {
-	ends, err := exec.EndpointsOf(j.plan, j.connectors)
+	ends, err := exec.EndpointsOf(j.running(), j.connectors)
 	if err != nil {
 		return nil, err
 	}
-	outputs := outputsOf(j.plan)
+	outputs := outputsOf(j.running())
 	for _, in := range ends.Inputs {
 		part := flowjob.Part{Name: in.Name, Kind: in.Source.Name, Does: "reads " + in.Source.Doc, Once: in.Source.ExactlyOnce, Why: in.Source.Guarantee}
-		reached := fedBy(j.plan, j.entry(in.Name))
+		reached := fedBy(j.running(), j.entry(in.Name))
 		for _, o := range outputs {
 			if slices.Contains(reached, o.Node) {
 				part.To = append(part.To, o.table)
@@ -45,7 +45,7 @@ func (j *Job) Explain(map[string]string) (parts []flowjob.Part, err error) {
 func (j *Job) ExplainPlans() string {
 	var texts []string
 	if len(j.plan.Nodes) > 0 {
-		texts = append(texts, j.plan.Explain())
+		texts = append(texts, j.running().Explain())
 	}
 	for i, p := range j.Compiled.Explained {
 		texts = append(texts, fmt.Sprintf("EXPLAIN statement %d:\n\n%s", i+1, p.Explain()))

@@ -23,6 +23,8 @@ type Facts struct {
 	Renames map[string]string
 	// Failing says that the previous version cannot run.
 	Failing bool
+	// Broken names the views of the previous version whose own nodes or sources fail.
+	Broken []string
 	// Ends reports whether a scan of the previous plan ends by itself. It may be nil.
 	Ends func(scan string) bool
 	// OlderNodes says that a node of the cluster can only keep and rebuild.

@@ -26,6 +26,8 @@ type Job struct {
 	plan *plan.Plan
 	// target is the plan of the text while views are rebuilt, and otherwise nil. plan then also runs the old views.
 	target *plan.Plan
+	// merged is plan with one node for the scans that share a source. It is nil if none do.
+	merged *plan.Plan
 	// version1 is the job in version 1 of the dialect spark, while it is open which version runs. It may be nil.
 	version1 *Job
 	stored   []byte
@@ -56,6 +58,10 @@ type header struct {
 	RebuildID string `json:"rebuild,omitempty"`
 	// Partial names the nodes whose state lacks rows, because it has expired or began in the middle of their input.
 	Partial []string `json:"partial_state,omitempty"`
+	// Readers has the name of the source operator of each scan that shares that of another generation.
+	Readers map[string]string `json:"readers,omitempty"`
+	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
+	Abandoned bool `json:"abandoned,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flowjob.Refusal `json:"replay,omitempty"`
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.
@@ -111,6 +117,9 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 	if j.plan, err = plan.Decode(s.Plan, callable); err == nil && s.Target != nil {
 		j.target, err = plan.Decode(s.Target, callable)
 	}
+	if err == nil && j.Readers != nil {
+		j.merged, err = j.mergeScans()
+	}
 	if err == nil && s.Version1 != nil && bothVersions {
 		s.DialectVersion = 0
 		j.version1, err = assemble(connectors, s.header, s.Version1)
@@ -129,6 +138,7 @@ var planMembers = [...]string{"plan", "target", "version_1_plan"}
 func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, err error) {
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
+	h.forgetReaders(plans[0])
 	encoded := make([][]byte, len(plans))
 	for i, p := range plans {
 		if p == nil {
@@ -196,7 +206,7 @@ func (j *Job) Parameters(given map[string]string) map[string]string {
 }
 
 // Plan returns the stored plan.
-func (j *Job) Plan(map[string]string) (*plan.Plan, error) { return j.plan, nil }
+func (j *Job) Plan(map[string]string) (*plan.Plan, error) { return j.running(), nil }
 
 // Configure gives the job the settings of the process that runs it.
 func (j *Job) Configure(settings map[string]string) error {
@@ -213,7 +223,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 		for _, name := range slices.Sorted(maps.Keys(j.Params)) {
 			stream.Param(g, name, j.Params[name])
 		}
-		_, err := exec.Build(g, j.plan, j.lowering())
+		_, err := exec.Build(g, j.running(), j.lowering())
 		return err
 	})
 }

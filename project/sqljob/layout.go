@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -19,6 +20,7 @@ type placement struct {
 	// plan, and it and all nodes below it are copied into a generation.
 	stored     bool
 	generation int
+	readers    map[string]string // as header.Readers
 }
 
 // nameOf returns the name that a node below the output gets.
@@ -27,6 +29,11 @@ func (p placement) nameOf(n *plan.Node) string {
 		return n.Name
 	}
 	return inGeneration(n.Name, p.generation)
+}
+
+// readerOf returns the name of the source operator that a scan below the output gets.
+func (p placement) readerOf(scan *plan.Node) string {
+	return cmp.Or(p.readers[p.nameOf(scan)], p.nameOf(scan))
 }
 
 // inGeneration returns the name of a node in a generation, whichever generation it is in now.
@@ -87,10 +94,10 @@ func (l *layout) noteScans(o placement, nodes []*plan.Node, options map[*plan.No
 				op.Format.Encodings = now.Format.Encodings
 			}
 		}
-		if other, ok := l.scans[o.nameOf(n)]; ok {
+		if other, ok := l.scans[o.readerOf(n)]; ok {
 			op = widened(other, op)
 		}
-		l.scans[o.nameOf(n)] = op
+		l.scans[o.readerOf(n)] = op
 	}
 }
 
@@ -125,7 +132,7 @@ func (l *layout) add(o placement, below []*plan.Node) error {
 		}
 		op := n.Op
 		if isScan(n) {
-			op = l.scans[o.nameOf(n)]
+			op = l.scans[o.readerOf(n)]
 		}
 		now, err := l.node(o.nameOf(n), op, n, inputs...)
 		if err == nil && isScan(n) {

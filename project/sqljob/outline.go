@@ -16,13 +16,13 @@ import (
 // added is part of the step before or after it, if no other step shares the rows between them.
 func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*exec.Step, error) {
 	readers, ofNode := map[*plan.Node][]*plan.Node{}, map[*plan.Node]*exec.Step{}
-	for _, n := range j.plan.Nodes {
+	for _, n := range j.running().Nodes {
 		for _, in := range n.Inputs {
 			readers[in] = append(readers[in], n)
 		}
 	}
 	forward := map[*plan.Node]bool{} // it joins the step after it, if it can
-	for _, n := range j.plan.Nodes {
+	for _, n := range j.running().Nodes {
 		forward[n] = servesReader(n) || servesInput(n)
 		if servesInput(n) && len(readers[n.Inputs[0]]) == 1 && !forward[n.Inputs[0]] {
 			forward[n] = false
@@ -41,12 +41,12 @@ func (j *Job) Outline(map[string]string) (map[dataflow.OperatorID]*exec.Step, er
 		}
 		ofNode[n] = s
 	}
-	for _, n := range slices.Backward(j.plan.Nodes) {
+	for _, n := range slices.Backward(j.running().Nodes) {
 		if forward[n] && len(readers[n]) == 1 {
 			ofNode[n] = ofNode[readers[n][0]]
 		}
 	}
-	return exec.StepsOf(j.plan, j.lowering(), ofNode)
+	return exec.StepsOf(j.running(), j.lowering(), ofNode)
 }
 
 // servesInput reports whether a node only changes the form of its input's rows.

@@ -18,7 +18,7 @@ func (j *Job) Rebuild(previous *Job, id string, views []string, force bool) (Upg
 	h.RebuildID = id
 	p := newPlanner(h, j.ownPlan(), previous, Facts{Force: force})
 	p.again = map[string]int{}
-	// Views that do not share their sources now never will, because they may read one column with different types.
+	// Views of different generations stay so, because they may read one column with different types.
 	generations := map[int]int{}
 	outputs := outputsOf(p.next)
 	for _, view := range views {
@@ -42,7 +42,7 @@ func (p *planner) rebuild(o output, generation int, old *output) {
 	at := placed(o, generation, true)
 	p.outputs, p.started[at.name] = append(p.outputs, at), o.table+" is rebuilt"
 	if old != nil && !slices.ContainsFunc(only(p.previous.plan, old.Node).Nodes, readsAppends) {
-		p.retire(*old)
+		p.runBeside(old)
 	}
 }
 

@@ -22,7 +22,7 @@ func (j *Job) Errors(map[string]string) (stream.Sink, error) {
 	if j.plan.Errors.Action != plan.DeadLetter {
 		return stream.Sink{}, fmt.Errorf("%s has no dead-letter queue: add SET 'errors' = 'files' and SET 'errors.path' = 'refused'", j.File)
 	}
-	ends, err := exec.EndpointsOf(j.plan, j.connectors)
+	ends, err := exec.EndpointsOf(j.running(), j.connectors)
 	if err != nil {
 		return stream.Sink{}, err
 	}
@@ -57,8 +57,8 @@ func (j *Job) Back(_ map[string]string, all []flowjob.Refusal, apart bool) (can 
 // generation, because the job that is replayed into may have been compiled from its file.
 func (j *Job) entry(step string) *plan.Node {
 	for _, name := range []string{step, optimize.BaseName(step)} {
-		if i := slices.IndexFunc(j.plan.Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
-			return j.plan.Nodes[i]
+		if i := slices.IndexFunc(j.running().Nodes, func(n *plan.Node) bool { return n.Name == name }); i >= 0 {
+			return j.running().Nodes[i]
 		}
 	}
 	return nil
@@ -76,8 +76,8 @@ func (j *Job) obstacle(step string) string {
 	case at.Name != step && isScan(at):
 		return "they were read a second time for a part of the job: name the job, and not its file, or " + resend
 	}
-	reached := fedBy(j.plan, at)
-	for _, o := range outputsOf(j.plan) {
+	reached := fedBy(j.running(), at)
+	for _, o := range outputsOf(j.running()) {
 		if o.view && slices.Contains(reached, o.Node) {
 			return fmt.Sprintf("they would reach the view %s, which only the running job may write: %s, or change the query so that it accepts them and let weir upgrade rebuild the view", o.table, resend)
 		}
@@ -90,7 +90,7 @@ func (j *Job) obstacle(step string) string {
 			return "an old change would undo later updates and deletes of its row: update the rows at the source"
 		}
 	}
-	for _, n := range only(j.plan, reached...).Nodes {
+	for _, n := range only(j.running(), reached...).Nodes {
 		if !isScan(n) && n.State().Keeps != "" {
 			return fmt.Sprintf("a replay would also run %q a second time: %s", n.Name, resend)
 		}
@@ -112,12 +112,12 @@ func (j *Job) Again(all []flowjob.Refusal) ([]byte, error) {
 			return nil, fmt.Errorf("%s has no node %q", j.File, r.Step)
 		}
 		if h.Replay[i].Step = at.Name; !reached[at] {
-			for _, n := range fedBy(j.plan, at) {
+			for _, n := range fedBy(j.running(), at) {
 				reached[n] = true
 			}
 		}
 	}
-	replay, err := store(j.connectors, h, only(j.plan, slices.Collect(maps.Keys(reached))...))
+	replay, err := store(j.connectors, h, only(j.running(), slices.Collect(maps.Keys(reached))...))
 	if err != nil {
 		return nil, err
 	}

@@ -2,11 +2,9 @@ package sqljob
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -64,7 +62,7 @@ func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 
 func (j *Job) sameText(other *Job) bool {
 	return j.SQL == other.SQL && j.Language == other.Language && j.Used.Equal(other.Used) &&
-		maps.Equal(j.Routines, other.Routines) && maps.Equal(j.Params, other.Params)
+		maps.Equal(j.Routines, other.Routines) && maps.Equal(j.Params, other.Params) && !other.Abandoned
 }
 
 // ownPlan returns the plan of the job's text.
@@ -77,10 +75,12 @@ func (j *Job) ownPlan() *plan.Plan {
 
 // Alone returns the job with the plan of its text only, whose scans are those that Facts.Inputs is asked about.
 func (j *Job) Alone() (*Job, error) {
-	if j.target == nil {
+	if j.target == nil && j.Readers == nil {
 		return j, nil
 	}
-	return store(j.connectors, j.header, j.target)
+	h := j.header
+	h.Readers = nil
+	return store(j.connectors, h, j.ownPlan())
 }
 
 // Published returns the job in which the rebuilt views have replaced the old ones.
@@ -89,35 +89,6 @@ func (j *Job) Published() (*Job, error) {
 	p.publish = true
 	u, err := p.upgrade()
 	return u.Job, err
-}
-
-// Restoring returns the job with its outputs in the generations that the graph of a checkpoint has them in. It is
-// for a checkpoint whose stored plan is not at hand, so nothing can be rebuilt.
-func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
-	j = j.inVersionOfGraph(g)
-	h := j.header
-	for _, op := range g.Operators {
-		h.Generation = max(h.Generation, optimize.GenerationOf(string(op.Name)))
-	}
-	var outputs []placement
-	for _, o := range outputsOf(j.plan) {
-		at := placed(o, h.Generation, false)
-		lacks := func(n *plan.Node) bool {
-			return n.State().Keeps != "" && g.Operator(dataflow.OperatorID(at.nameOf(n))) == nil
-		}
-		for at.generation > 0 && slices.ContainsFunc(only(j.plan, o.Node).Nodes, lacks) {
-			at = placed(o, at.generation-1, false)
-		}
-		if !force && slices.ContainsFunc(only(j.plan, o.Node).Nodes, lacks) {
-			return nil, fmt.Errorf("the checkpoint has no state for this query of %s, and its own plan is not on this cluster: restore it with the file that made it, and upgrade the job afterwards", o.table)
-		}
-		outputs = append(outputs, at)
-	}
-	plan, err := layOut(j.plan, nil, outputs, nil)
-	if err != nil {
-		return nil, err
-	}
-	return store(j.connectors, h, plan)
 }
 
 // placed returns the placement of an output of a new plan in a generation. The sink of an INSERT keeps its name, by
@@ -162,6 +133,7 @@ func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner 
 	}
 	p.values, p.derived = optimize.Values(slices.Concat(p.next.Nodes, p.previous.plan.Nodes)), map[string]bool{}
 	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
+	p.Readers, p.Abandoned = previous.Readers, false
 	for _, n := range previous.plan.Nodes {
 		p.stored[n.Name] = n
 	}
@@ -181,6 +153,8 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 		}
 	}
 	u.Changes = p.records()
+	p.isolate()
+	p.shareReaders()
 	logical, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
 	if err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
@@ -314,6 +288,7 @@ func (p *planner) rereads(logical *plan.Plan, o output) (all []Reread) {
 				r.Twin = was.Name
 			}
 		}
+		r.Twin, r.Replaces = p.previous.ReaderOf(r.Twin), p.previous.ReaderOf(r.Replaces)
 		all = append(all, r)
 	}
 	return all

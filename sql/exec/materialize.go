@@ -29,11 +29,8 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
 	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
-	hooks := timeHooks(n)
-	if waitsForWatermark(n, map[*plan.Node]bool{}) {
-		hooks = append(hooks, stream.Hook{Name: views.EventTimeHook})
-	}
-	views.Write(rows, n.Name, op.Table, d, hooks...)
+	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
+	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)
 	return nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // Submit builds and uploads the job at a path, starts it, and returns its id.
@@ -124,6 +125,12 @@ func AwaitRunning(ctx context.Context, c *client.Conn, id string) (j jobmanager.
 	for {
 		if j, err = c.Job(ctx, id); err != nil {
 			return j, err
+		}
+		if sqljob.BlameFor(&j.Plan.Graph, j.Reason).Curable() { // the leader takes the failing side out of the job
+			if err := AwaitViews(ctx, c, id); err != nil {
+				return j, err
+			}
+			return c.Job(ctx, string(j.Pipeline))
 		}
 		phase := j.Phase
 		if phase == fsm.Running && j.Restarts > 0 && j.Trouble != "" { // a region of it

@@ -95,7 +95,7 @@ func versionOf(ctx context.Context, c *config.Config) (v project.Version) {
 // RebuildDriver returns a driver of rebuilds that shows its progress. loseHistory is the value of --lose-history.
 func RebuildDriver(c *client.Conn, loseHistory []string) drive.Driver {
 	driver := drive.New(c.API, builtin.Connectors())
-	driver.During, driver.Say, driver.LoseHistory = c.During, c.Progress.Linef, loseHistory
+	driver.During, driver.Say, driver.LoseHistory = c.Progress.During, c.Progress.Linef, loseHistory
 	return driver
 }
 

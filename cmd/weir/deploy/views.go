@@ -1,21 +1,16 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"slices"
 	"strings"
-	"time"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
-	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
-	"github.com/weirstream/weir/project/rebuild/drive"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
 )
 
 // SayRebuilding tells which views a job is rebuilding, and returns their names. They are "" if there are none.
@@ -34,71 +29,23 @@ func AwaitViews(ctx context.Context, c *client.Conn, id string) error {
 	if err != nil {
 		return err
 	}
-	views := SayRebuilding(c, &j)
-	if views == "" || j.Options.Checkpoint.Interval < 0 {
+	views := cmp.Or(SayRebuilding(c, &j), unpublished(&j))
+	if j.Abandoned == "" && (views == "" || j.Options.Checkpoint.Interval < 0) {
 		return nil
 	}
-	return c.During("rebuilding "+views, func() error {
-		asked := clock.Wall().Monotonic()
-		caughtUp := func() bool { // only a checkpoint shows that, and a freshness goal may put it off for an hour
-			const every = checkpoint.DefaultInterval
-			if j.Options.Checkpoint.Interval > every && clock.Wall().Monotonic()-asked > every {
-				_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, it is asked for again
-				asked = clock.Wall().Monotonic()
-			}
-			return sqljob.Rebuilding(&j.Plan.Graph) == nil
-		}
-		if err := awaitJob(ctx, c, &j, caughtUp); err != nil {
-			return err
-		}
-		last := newestEpoch(&j) // the next one replaces the views
-		requested := false
-		return awaitJob(ctx, c, &j, func() bool {
-			if !requested || j.Idle() && newestEpoch(&j) == last { // an idle job takes none by itself
-				_, _ = c.API.TakeCheckpoint(ctx, id) // if it fails, another follows
-				requested = true
-			}
-			return slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > last && e.Finished })
-		})
-	})
+	return RebuildDriver(c, nil).Await(ctx, j.ID, views, false)
 }
 
-// hopelessRestarts is after how many restarts without a checkpoint a command no longer waits for a rebuild.
-const hopelessRestarts = 5
-
-func newestEpoch(j *jobmanager.Info) (last dataflow.Epoch) {
-	for _, e := range j.Epochs {
-		last = max(last, e.Epoch)
-	}
-	return last
-}
-
-// awaitJob reads a job that rebuilds views again and again, until done reports true.
-func awaitJob(ctx context.Context, c *client.Conn, j *jobmanager.Info, done func() bool) (err error) {
-	epoch, restarts := newestEpoch(j), j.Restarts
-	var inputs drive.InputWatch
-	for id, said := string(j.ID), j.Reason; !done(); said = j.Reason {
-		if newest := newestEpoch(j); newest != epoch || j.Restarts < restarts {
-			epoch, restarts = newest, j.Restarts
-		}
-		if j.Restarts-restarts >= hopelessRestarts {
-			return fmt.Errorf("%s keeps failing, so neither its new views nor its old ones are updated: correct its file or go back to the previous one, and deploy that: %s", id, j.Reason)
-		}
-		if j.Phase.Terminal() {
-			return fmt.Errorf("%s is %s before it has replaced its views, and weir run continues from its last checkpoint: %s", id, j.Phase, j.Reason)
-		}
-		if err := inputs.Check(j); err != nil {
-			return err
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), 100*time.Millisecond); err != nil {
-			return err
-		}
-		if *j, err = c.Job(ctx, id); err != nil {
-			return fmt.Errorf("%w; the rebuild continues without this command", err)
-		}
-		if j.Reason != said && j.Reason != "" {
-			c.Progress.Linef("%s failed and is restarting (an upgrade to the previous file ends the rebuild): %s", id, cli.FirstLine(j.Reason))
+// unpublished returns the views that may have yet to replace older rows although they are not staged, as in a job that
+// has started from scratch.
+func unpublished(j *jobmanager.Info) string {
+	var views []string
+	for _, op := range j.Plan.Graph.Operators {
+		result, committed := j.Sinks[op.Name]
+		replaces := optimize.GenerationOf(string(op.Name)) > 0 || j.Resumed == nil && j.After > 0
+		if op.Connector != nil && op.Connector.Kind == view.Kind && replaces && (!committed || progress.IsStaged(result)) {
+			views = append(views, view.WithoutQuery(op.Connector.Options[view.TableOption]))
 		}
 	}
-	return nil
+	return strings.Join(views, ", ")
 }

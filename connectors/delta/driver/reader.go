@@ -55,7 +55,7 @@ type reader struct {
 	coming  int           // commits whose rows were not all handed out
 	between bool          // the last Poll came to the end of a commit
 	left    int64         // rows of a snapshot, or of a static table's refresh, that are not queued
-	goal int64 // the version after the newest one at the first PastBacklog; 0 before
+	goal    int64         // the version after the newest one at the first PastBacklog; 0 before
 	backlog backlog
 	watch   logWatch
 	gate    gate

@@ -27,7 +27,7 @@ const (
 	replaceOption = "replace_after"
 	// watermarkOption has the watermark of those rows, if it is known.
 	watermarkOption = "replace_watermark"
-	rebuildsDir   = "_weir_rebuild/"
+	rebuildsDir     = "_weir_rebuild/"
 )
 
 // Replacing reports whether an operator is a Delta sink that is to replace the rows of its table, and returns the last

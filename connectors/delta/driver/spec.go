@@ -123,7 +123,7 @@ var sinkOptions = []spec.Option{
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true, Verbatim: true},      // the schema of rows that have no Go type
 	{Name: replaceOption, Type: spec.Integer, Internal: true},
-	{Name: watermarkOption, Type: spec.String, Internal: true},
+	{Name: watermarkOption, Type: spec.Text, Internal: true},
 	{Name: spi.ProgressOption, Type: spec.Boolean, Internal: true},
 	option.BadRecords,
 }

@@ -349,7 +349,7 @@ type reader struct {
 	known    map[string]*split // by path
 	away     []*split          // to be tidied
 	closed   bool
-	backlog []*split // that PastBacklog waits for; nil before its first call
+	backlog  []*split // that PastBacklog waits for; nil before its first call
 	todo     []task
 	queue    []chunk
 	held     int // bytes of queue

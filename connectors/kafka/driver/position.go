@@ -32,7 +32,7 @@ type split struct {
 
 	// Guarded by reader.mu: see supply.go.
 	top    int64         // end of the partition, whoever may read up to there; -1 unknown
-	goal *int64 // top, when PastBacklog first knew it
+	goal   *int64        // top, when PastBacklog first knew it
 	barren int64         // nothing is left to read before it
 	stood  int64         // next, when the split was last seen to move,
 	since  time.Duration // which was then

@@ -47,7 +47,7 @@ type committer struct {
 	garbage []string  // objects that no version names
 
 	oldWatermark *int64 // of the view, when the staged build had caught up
-	inspected *log // the view's log as reportExposed has read it, until the first commit
+	inspected    *log   // the view's log as reportExposed has read it, until the first commit
 }
 
 func (c *committer) lock()   { c.busy <- struct{}{} }

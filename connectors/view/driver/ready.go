@@ -31,7 +31,7 @@ func (c *committer) ready(ctx context.Context, cp *checkpoint) (_ bool, err erro
 	if !reached {
 		return false, err
 	}
-	c.oldWatermark = cmp.Or(c.oldWatermark, c.main.record.Watermark) // an old view that runs may stay ahead
+	c.oldWatermark = cmp.Or(c.oldWatermark, c.main.record.Watermark)   // an old view that runs may stay ahead
 	followed := c.main.snap.NumFiles() == 0 && cp.progress.Lags != nil // readers of an empty view keep its watermark
 	if c.oldWatermark != nil && (followed || spec.HasHook(c.env, view.EventTimeHook)) {
 		c.awaitsWatermark.Store(delta.AwaitsWatermark(cp.handles, *c.oldWatermark))

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/spec"
@@ -19,8 +20,9 @@ import (
 
 // A Driver rebuilds tables with the rights of a client.
 type Driver struct {
-	During func(what string, work func() error) error // calls work, and shows what is waited for; may be nil
-	Say    func(format string, args ...any)           // reports a step that has ended; may be nil
+	// During calls work, and meanwhile shows what is waited for. It may be nil.
+	During func(what func(time.Duration) string, work func() error) error
+	Say    func(format string, args ...any) // reports a step that has ended; may be nil
 
 	LoseHistory []string // the tables that may lose rows whose input can no longer be read
 
@@ -34,6 +36,10 @@ func New(client *api.Client, connectors *spec.Registry) Driver {
 }
 
 func (d Driver) during(what string, work func() error) error {
+	return d.showing(func(time.Duration) string { return what }, work)
+}
+
+func (d Driver) showing(what func(time.Duration) string, work func() error) error {
 	if d.During == nil {
 		return work()
 	}
@@ -115,7 +121,7 @@ func (d Driver) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest,
 		if err != nil || dry {
 			return err
 		}
-		return d.during("rebuilding "+strings.Join(r.Tables, ", "), func() error { return d.awaitRebuild(ctx, started) })
+		return d.Await(ctx, started.Job, strings.Join(r.Tables, ", "), started.Ends)
 	}
 	return fmt.Errorf("the %s %s has nothing to rebuild: only jobs and DAGs have", r.Kind, r.Name)
 }

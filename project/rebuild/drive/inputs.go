@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	delta "github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -13,13 +14,13 @@ import (
 // heldPolls is how many descriptions of a job in a row must say that it is held. A new leader may say so briefly.
 const heldPolls = 50
 
-// An InputWatch ends the wait for a rebuild that cannot finish until a user advances another job of its diamond.
-type InputWatch struct{ held int }
+// An inputWatch ends the wait for a rebuild that cannot finish until a user advances another job of its diamond.
+type inputWatch struct{ held int }
 
-// Check takes the next description of the job, and returns an error if the wait should end.
-func (w *InputWatch) Check(j *jobmanager.Info) error {
+// check takes the next description of the job, and returns an error if the wait should end.
+func (w *inputWatch) check(j *jobmanager.Info) error {
 	i := slices.IndexFunc(j.Conditions, func(c jobmanager.Condition) bool {
-		return jobmanager.AwaitsUser(c) && feedsRebuild(&j.Plan.Graph, c.Operator)
+		return jobmanager.AwaitsUser(c) && feedsRebuild(j, c.Operator)
 	})
 	w.held++
 	if i < 0 {
@@ -32,17 +33,12 @@ func (w *InputWatch) Check(j *jobmanager.Info) error {
 		j.Pipeline, j.Conditions[i].Text)
 }
 
-func feedsRebuild(g *dataflow.Graph, source dataflow.OperatorID) bool {
-	reached := []dataflow.OperatorID{source}
-	for i := 0; i < len(reached); i++ {
-		for _, e := range g.Edges {
-			if e.From == reached[i] && !slices.Contains(reached, e.To) {
-				reached = append(reached, e.To)
-			}
+func feedsRebuild(j *jobmanager.Info, source dataflow.OperatorID) bool {
+	var sinks []dataflow.OperatorID
+	for _, op := range j.Plan.Graph.Operators {
+		if model.Stages(&op) || sqljob.IsStaged(&op) || progress.IsStaged(j.Sinks[op.Name]) {
+			sinks = append(sinks, op.Name)
 		}
 	}
-	return slices.ContainsFunc(reached[1:], func(name dataflow.OperatorID) bool {
-		_, replacing := delta.Replacing(g.Operator(name))
-		return replacing || sqljob.IsStaged(g.Operator(name))
-	})
+	return j.Plan.Graph.Upstream(sinks...)[source]
 }

@@ -2,16 +2,21 @@ package drive
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	delta "github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
@@ -21,6 +26,8 @@ const (
 	pollEvery = 100 * time.Millisecond
 	// maxRestarts is after how many restarts without a checkpoint the wait for a rebuild ends.
 	maxRestarts = 5
+	// repairPolls is how much longer it lasts if the leader may take the failing nodes out of the job.
+	repairPolls = 150
 )
 
 func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) (started api.RebuildStarted, err error) {
@@ -37,59 +44,117 @@ func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobReq
 	return started, err
 }
 
-// awaitRebuild waits until a job has replaced the tables that it rebuilds. The job does that whether or not anybody
-// waits, at a checkpoint. This asks for checkpoints, at growing intervals, so that a short rebuild is over soon.
-func (d Driver) awaitRebuild(ctx context.Context, started api.RebuildStarted) error {
-	id, w := string(started.Job), rebuildWatch{ends: started.Ends, restarts: -1}
-	for round, next := 0, 2; ; round++ {
-		var j api.Job
-		err := d.client.AcrossLeaders(ctx, func() (err error) {
-			j, err = d.client.Job(ctx, id)
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("%w; the rebuild continues without this command", err)
+// Await waits until a job has replaced the tables that it rebuilds, and shows its progress. ends says that it has to
+// finish for that. The job does it whether or not anybody waits, at a checkpoint. Await asks for checkpoints, at growing
+// intervals, so that a short rebuild is over soon.
+func (d Driver) Await(ctx context.Context, id dataflow.JobID, tables string, ends bool) error {
+	var latest atomic.Pointer[model.RebuildProgress]
+	text := func(time.Duration) string {
+		if p := latest.Load(); p != nil {
+			return "rebuilding " + tables + ": " + p.Text
 		}
-		if done, err := w.step(&j.JobInfo); done || err != nil {
-			return err
-		}
-		if j.Phase == fsm.Running && !w.ends && (round >= next || w.published) {
-			next = round + min(max(round/2, 2), 100)
-			_, _ = d.client.TakeCheckpoint(ctx, id) // if it fails, the job takes another
-		}
-		if err := clock.Sleep(ctx, clock.Wall(), pollEvery); err != nil {
-			return err
-		}
+		return "rebuilding " + tables
 	}
+	return d.showing(text, func() error {
+		name, w := string(id), rebuildWatch{ends: ends}
+		var asking errgroup.Group // in the background, because a checkpoint may take as long as the rebuild
+		asking.SetLimit(1)
+		defer asking.Wait() // none fails
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		for round, next := 0, 2; ; round++ {
+			var j api.Job
+			err := d.client.AcrossLeaders(ctx, func() (err error) {
+				j, err = d.client.Job(ctx, name)
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("%w; the rebuild continues without this command", err)
+			}
+			latest.Store(j.Rebuild)
+			name = string(j.Pipeline) // the leader resumes a failed job under another id
+			if round > 0 && j.Reason != w.reason && j.Reason != "" {
+				d.say("%s has failed: %s", j.ID, firstLine(j.Reason))
+			}
+			wasPublished := w.published
+			if done, err := w.step(&j.JobInfo); done || err != nil {
+				return err
+			}
+			if w.published && !wasPublished {
+				round, next = 0, 0
+			}
+			take := func() error {
+				_, _ = d.client.TakeCheckpoint(ctx, string(j.ID)) // if it fails, another follows
+				return nil
+			}
+			if j.Phase == fsm.Running && !w.ends && round >= next && asking.TryGo(take) {
+				next = round + min(max(round/2, 2), 100)
+			}
+			if err := clock.Sleep(ctx, clock.Wall(), pollEvery); err != nil {
+				return err
+			}
+		}
+	})
 }
 
 // A rebuildWatch tells from successive descriptions of a job whether its rebuild is over.
 type rebuildWatch struct {
 	ends      bool           // the job ends by itself
 	published bool           // the job was seen without a staged sink
-	newest    dataflow.Epoch // until then, the newest checkpoint
-	restarts  int            // of the job when that was first seen
-	inputs    InputWatch
+	staged    dataflow.Epoch // the newest checkpoint until then
+
+	pack, reason string
+	newest       dataflow.Epoch
+	restarts     int // of the job when its newest checkpoint or its pack was first seen
+	hopeless     int // descriptions in a row in which it has failed, or keeps failing
+	inputs       inputWatch
+}
+
+func isDrained(j *jobmanager.Info) bool {
+	own := j.Own()
+	return j.Phase == fsm.Finished && len(own) > 0 && own[len(own)-1].Kind == checkpoint.Final
+}
+
+// hasStagedRows reports whether a view is not known to show its job's rows. A new leader knows that of none at first.
+func hasStagedRows(j *jobmanager.Info) bool {
+	return slices.ContainsFunc(j.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+		result, known := j.Sinks[op.Name]
+		return op.Connector != nil && op.Connector.Kind == view.Kind && (!known || progress.IsStaged(result))
+	})
 }
 
 func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
-	var last fsm.EpochRecord
+	newest := j.After
 	if own := j.Own(); len(own) > 0 {
-		last = own[len(own)-1]
+		newest = own[len(own)-1].Epoch
 	}
-	stagesViews := sqljob.Rebuilding(&j.Plan.Graph) != nil
+	if newest != w.newest || j.Pack != w.pack || j.Restarts < w.restarts {
+		w.restarts = j.Restarts
+	}
+	w.newest, w.pack, w.reason = newest, j.Pack, j.Reason
+	if !w.published {
+		w.staged = newest
+	}
+	g := &j.Plan.Graph
+	stagesViews := sqljob.Rebuilding(g) != nil
+	w.published = !w.ends && !stagesViews && !delta.Replaces(g)
+	committed := slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > w.staged && e.Finished })
+	w.hopeless++
+	if !j.Phase.Terminal() && j.Restarts-w.restarts < maxRestarts {
+		w.hopeless = 0
+	}
 	switch {
-	case j.Phase == fsm.Finished && last.Kind == checkpoint.Final && !stagesViews:
+	case j.Abandoned != "":
+		return false, fmt.Errorf("%s; the old rows stay, and %s runs without the change: correct the cause, and run the "+
+			"command again", j.Abandoned, j.Pipeline)
+	case isDrained(j) && !stagesViews:
 		return true, nil
+	case w.hopeless == 0:
+		return w.published && committed && !hasStagedRows(j), w.inputs.check(j)
+	case w.hopeless < repairPolls && sqljob.BlameFor(g, j.Reason).Curable():
+		return false, nil
 	case j.Phase.Terminal():
 		return false, fmt.Errorf("%s is %s before it has replaced its tables: %s", j.ID, j.Phase, firstLine(j.Reason))
-	case w.published && slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > w.newest && e.Finished }):
-		return true, nil // views are replaced by the first commit after their old nodes are gone
-	case !w.published && (last.Epoch > w.newest || w.restarts < 0):
-		w.newest, w.restarts = last.Epoch, j.Restarts
-	case j.Restarts-w.restarts >= maxRestarts:
-		return false, errors.New(string(j.ID) + " keeps failing, and its old tables stay until it runs: " + firstLine(j.Reason))
 	}
-	w.published = !w.ends && !stagesViews && !delta.Replaces(&j.Plan.Graph)
-	return false, w.inputs.Check(j)
+	return false, fmt.Errorf("%s keeps failing, and its old tables stay until it runs: %s", j.ID, firstLine(j.Reason))
 }

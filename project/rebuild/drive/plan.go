@@ -87,7 +87,7 @@ func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
 	if record.State == api.Applying {
 		return nil, fmt.Errorf("an apply of the project %s is running or was interrupted: let weir apply finish first", record.Name)
 	}
-	planned, err := rebuild.Of(&record, datasets)
+	planned, err := d.planSteps(ctx, &record, datasets)
 	if err != nil {
 		return nil, err
 	}
@@ -112,6 +112,26 @@ func (d Driver) Plan(ctx context.Context, t Target) (*Plan, error) {
 		errs = append(errs, plan.adapt(&plan.Steps[i], d.checkStep(ctx, plan, &plan.Steps[i])))
 	}
 	return plan, errors.Join(errs...)
+}
+
+// planSteps is rebuild.Of with the drained jobs among its steps, each of which may add further steps.
+func (d Driver) planSteps(ctx context.Context, record *api.Project, datasets []api.Dataset) (rebuild.Plan, error) {
+	var drained []string
+	for {
+		planned, err := rebuild.Of(record, datasets, drained...)
+		known := len(drained)
+		for _, s := range planned.Steps {
+			if s.Kind != api.JobResource || slices.Contains(drained, s.Name) {
+				continue
+			}
+			if j, err := d.client.Job(ctx, s.Name); err == nil && isDrained(&j.JobInfo) { // checkStep reports an error
+				drained = append(drained, s.Name)
+			}
+		}
+		if len(drained) == known {
+			return planned, err
+		}
+	}
 }
 
 // A Target is some datasets of one project that are to be rebuilt.

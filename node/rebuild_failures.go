@@ -1,0 +1,180 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// The old query of a view and its rebuild run in one job, so either could keep the other, and the job's other outputs,
+// from running. The failure names an operator, and the side that depends on it is taken out of the plan.
+
+const (
+	// repairAfter is the number of restarts without a checkpoint after which a failure is not taken to be transient.
+	repairAfter = 3
+	// reviveWithin keeps a new leader from starting jobs that failed long ago.
+	reviveWithin = time.Hour
+)
+
+// A failureCount counts the restarts of a job since its last checkpoint or upgrade.
+type failureCount struct {
+	pack     string
+	epoch    dataflow.Epoch
+	restarts int
+}
+
+func (f *failureCount) keepsFailing(j *jobmanager.Info) bool {
+	now := failureCount{pack: j.Pack, restarts: j.Restarts}
+	if n := len(j.Epochs); n > 0 {
+		now.epoch = j.Epochs[n-1].Epoch
+	}
+	if now.pack != f.pack || now.epoch != f.epoch || now.restarts < f.restarts {
+		*f = now
+	}
+	return j.Phase == fsm.Failed || now.restarts-f.restarts >= repairAfter
+}
+
+// mayRevive reports whether a job that has ended may be resumed without a user.
+func mayRevive(j *fsm.Job) bool {
+	return j.Phase == fsm.Failed && !j.UntilIdle && !j.Drain && clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
+}
+
+// repair takes the staged outputs out of a job that keeps failing, or else the old queries that fail.
+func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
+	if s.job.Phase.Terminal() {
+		result = stepsDone
+	}
+	s.failures = failureCount{}
+	blame := sqljob.BlameFor(&s.job.Graph, s.job.Reason)
+	if !blame.Curable() || s.job.Phase.Terminal() && s.job.Elsewhere() && s.info.Own() == nil {
+		return result, nil
+	}
+	job, err := sqlJobs{s.c}.open(ctx, s.job.PackHash)
+	abandoned := ""
+	switch {
+	case job == nil:
+	case !blame.Staged:
+		job, err = job.WithoutOld(blame.Old)
+	case s.c.checkSpeaks(ctx, control.Changes, "") != nil:
+		return result, nil
+	default:
+		job, err = job.Abandon()
+		cause, _, _ := strings.Cut(s.job.Reason, "\n")
+		abandoned = fmt.Sprintf("the rebuild of %s keeps failing: %s", strings.Join(sqljob.Rebuilding(&s.job.Graph), ", "), cause)
+	}
+	if err != nil || job == nil || pack.Sum(job.Text()) == s.job.PackHash {
+		return result, err
+	}
+	if blame.Staged {
+		s.c.opts.Log.Error("the job goes back to its old views", "job", s.job.ID, "reason", abandoned)
+	} else {
+		s.c.opts.Log.Warn("old queries fail, and stop until their views are replaced", "job", s.job.ID, "views", blame.Old)
+	}
+	return result, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
+		sub.Abandoned = abandoned
+		if err := s.c.withPlan(ctx, sub, job); err != nil {
+			return err
+		}
+		return s.c.keepReplacing(ctx, sub, "")
+	})
+}
+
+// brokenViews returns the views on which the last job of a pipeline has failed since its last checkpoint, which may be
+// nil. A failure that a staged output shares is not held against the old ones.
+func (c *Cluster) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []string {
+	j := c.Jobs.Last(p)
+	if j == nil || len(j.Failures) == 0 {
+		return nil
+	}
+	last := j.Failures[len(j.Failures)-1]
+	blame := sqljob.BlameFor(&j.Graph, last.Reason)
+	if j.Reason == "" || blame.Staged || from != nil && from.TimeMicros > last.Last {
+		return nil
+	}
+	return blame.Views
+}
+
+// leaveOutOld takes the old queries out of a submission that the nodes have refused because of them, as when a column of
+// their table is gone. It reports whether there were any.
+func (c *Cluster) leaveOutOld(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
+	old, before := sqljob.BlameFor(&s.Graph, refusal).Old, s.PackHash
+	if old == nil {
+		return false
+	}
+	job, err := sqlJobs{c}.open(ctx, s.PackHash)
+	if job != nil {
+		job, err = job.WithoutOld(old)
+	}
+	s.SkipState = true
+	return job != nil && err == nil && c.withPlan(ctx, s, job) == nil && c.keepReplacing(ctx, s, "") == nil &&
+		s.PackHash != before
+}
+
+// submitUpgrade is Jobs.Submit for a job that may stage views, in place of one that may be failing.
+func (c *Cluster) submitUpgrade(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
+	for {
+		id, err := c.Jobs.Submit(ctx, s)
+		if err == nil {
+			return id, nil
+		}
+		last := c.Jobs.Last(s.Pipeline)
+		if last != nil && last.ID == s.Replaces && c.mayUpgradeFailed(ctx, last) { // it has failed meanwhile
+			s.Replaces = ""
+		} else if !c.leaveOutOld(ctx, &s, err.Error()) {
+			return id, err
+		}
+	}
+}
+
+// previewUpgrade is Jobs.Preview for what submitUpgrade would do.
+func (c *Cluster) previewUpgrade(
+	ctx context.Context, s jobmanager.Submission, id dataflow.JobID,
+) (*jobmanager.Preview, error) {
+	for {
+		p, err := c.Jobs.Preview(ctx, s, id)
+		if err != nil || !c.leaveOutOld(ctx, &s, p.Refused) {
+			return p, err
+		}
+	}
+}
+
+// mayUpgradeFailed reports whether a job is an SQL job that has failed, and that an upgrade resumes as a new job.
+func (c *Cluster) mayUpgradeFailed(ctx context.Context, j *fsm.Job) bool {
+	if j == nil || j.Phase != fsm.Failed {
+		return false
+	}
+	info, err := c.Jobs.Job(string(j.ID))
+	job, _ := sqlJobs{c}.open(ctx, j.PackHash)
+	return err == nil && job != nil && (!j.Elsewhere() || info.Own() != nil)
+}
+
+// prepareUpgrade completes the submission of an SQL job that takes over state, once its graph is known.
+func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, from *checkpoint.Manifest) error {
+	last := c.Jobs.Last(s.Pipeline)
+	changed := last == nil || last.MergesSources || last.PackHash != s.PackHash
+	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && c.checkSpeaks(ctx, control.Changes, "") == nil
+	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
+		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
+	}
+	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }
+	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !c.inputsEnd(&s.Graph) {
+		return nil
+	}
+	// The job would end before the leader could publish its views, so they replace the old rows by themselves.
+	if err := c.withoutOldViews(ctx, s); err != nil || !slices.ContainsFunc(s.Graph.Operators, isStaged) {
+		return err
+	}
+	return fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh",
+		sqljob.Rebuilding(&s.Graph)[0])
+}

@@ -1,0 +1,185 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/offsets"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// Sources of the same input are merged in two upgrades. The first sets dataflow.Operator.AlignWith, so that each reads up
+// to the latest of their restored positions and stops. That limit is the same after every restart, because none of them
+// passes it. So once a checkpoint has them at equal positions, all later ones do, and the second upgrade can give the
+// consumers of all to one of them. Any other upgrade releases them.
+
+const (
+	// Held sources are released after alignFor, or when they have not moved for alignStuck.
+	alignFor, alignStuck = 30 * time.Second, 5 * time.Second
+	// The pause before the next try doubles from alignAgain to alignAgainMost.
+	alignAgain, alignAgainMost = 10 * time.Second, time.Hour
+)
+
+// An alignment has the times of a rebuilder's tries to merge sources.
+type alignment struct {
+	began, moved   time.Duration // of the current try; 0 before its first checkpoint
+	tried          bool          // to merge, in the current try
+	retryAt, pause time.Duration
+}
+
+// readsTwice reports whether a graph has sources of one table in several generations.
+func readsTwice(g *dataflow.Graph) bool {
+	seen := map[string]bool{}
+	for _, op := range g.Operators {
+		if table := optimize.BaseName(string(op.Name)); op.Kind == dataflow.KindSource {
+			if seen[table] {
+				return true
+			}
+			seen[table] = true
+		}
+	}
+	return false
+}
+
+// offsetsAt returns those of a source at a checkpoint, which may be nil.
+func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offsets {
+	if m == nil {
+		return nil
+	}
+	return offsets.In(m.Parts, m.Plan.Graph.Operator(source))
+}
+
+// gaining reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
+// The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
+func (s *rebuilder) gaining() bool {
+	var staged, sources []dataflow.OperatorID
+	for _, op := range s.job.Graph.Operators {
+		if op.Kind == dataflow.KindSource {
+			sources = append(sources, op.Name)
+		} else if sqljob.IsStaged(&op) {
+			staged = append(staged, op.Name)
+		}
+	}
+	upstream := s.job.Graph.Upstream(staged...)
+	for _, source := range sources {
+		for _, old := range sources {
+			if !upstream[source] || upstream[old] || !s.sameInput(source, old) {
+				continue
+			}
+			now, oldBefore := offsetsAt(s.at, source), offsetsAt(s.before, old)
+			gap := now.Behind(offsetsAt(s.at, old))
+			if gap > 0 && (s.before == nil || !now.Reached(oldBefore) && gap < offsetsAt(s.before, source).Behind(oldBefore)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
+	g, connectors := &s.job.Graph, s.c.opts.connectors()
+	return optimize.BaseName(string(a)) == optimize.BaseName(string(b)) &&
+		slices.Equal(connectors.Datasets(*g.Operator(a)), connectors.Datasets(*g.Operator(b)))
+}
+
+// mergeable returns the groups of sources that are left to merge when the old outputs are gone.
+func (s *rebuilder) mergeable() [][]dataflow.OperatorID {
+	if !s.job.MergesSources {
+		return nil
+	}
+	cannotAlign := func(source dataflow.OperatorID) bool {
+		op := s.job.Graph.Operator(source)
+		return op == nil || op.Connector == nil || !offsets.Comparable(op.Connector.Kind) ||
+			spec.Ends(jobRuntime{s.c}.Source(op.Connector.Kind), *op.Connector)
+	}
+	return slices.DeleteFunc(s.next.Mergeable(), func(group []dataflow.OperatorID) bool {
+		return slices.ContainsFunc(group, cannotAlign)
+	})
+}
+
+// reached reports whether each source of a group has read all that the others had read at a checkpoint.
+func (s *rebuilder) reached(group []dataflow.OperatorID, m *checkpoint.Manifest) bool {
+	for _, source := range group {
+		now := offsetsAt(s.at, source)
+		if slices.ContainsFunc(group, func(other dataflow.OperatorID) bool { return !now.Reached(offsetsAt(m, other)) }) {
+			return false
+		}
+	}
+	return true
+}
+
+// near returns the groups that would be held only briefly, because their sources are at most one checkpoint apart.
+func (s *rebuilder) near(groups [][]dataflow.OperatorID) (near [][]dataflow.OperatorID) {
+	for _, group := range groups {
+		if clock.Wall().Monotonic() >= s.alignment.retryAt && (s.reached(group, s.at) || s.reached(group, s.before)) {
+			near = append(near, group)
+		}
+	}
+	return near
+}
+
+// align holds some groups of sources. All other sources of tables are held too, or they would leave a diamond's round.
+func (s *rebuilder) align(ctx context.Context, groups [][]dataflow.OperatorID) error {
+	a := &s.alignment
+	a.pause = min(max(alignAgain, 2*a.pause), alignAgainMost)
+	a.began, a.tried, a.retryAt = 0, false, clock.Wall().Monotonic()+a.pause
+	return s.upgrade(ctx, func(sub *jobmanager.Submission) error {
+		for i, op := range sub.Graph.Operators {
+			if op.Kind == dataflow.KindSource && op.Connector.Options[spec.FollowOption] != "" {
+				sub.Graph.Operators[i].AlignWith = []dataflow.OperatorID{op.Name}
+			}
+		}
+		for _, group := range groups {
+			for _, source := range group {
+				sub.Graph.Operator(source).AlignWith = group
+			}
+		}
+		return nil
+	})
+}
+
+// merge ends an alignment when all groups have equal positions, or else when the time is up.
+func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, error) {
+	if s.at == nil {
+		return needsCheckpoint, nil
+	}
+	a, unequal := &s.alignment, false
+	if a.began == 0 {
+		a.began, a.moved = s.examinedAt, s.examinedAt
+	}
+	var equal [][]dataflow.OperatorID
+	for _, op := range s.job.Graph.Operators {
+		switch {
+		case len(op.AlignWith) < 2:
+		case !s.reached(op.AlignWith, s.at):
+			unequal = true
+			if !maps.Equal(offsetsAt(s.at, op.Name), offsetsAt(s.before, op.Name)) {
+				a.moved = s.examinedAt
+			}
+		case op.Name == op.AlignWith[0]:
+			equal = append(equal, op.AlignWith)
+		}
+	}
+	if unequal && s.examinedAt-a.began < alignFor && s.examinedAt-a.moved < alignStuck {
+		return needsCheckpoint, nil
+	}
+	if equal == nil || a.tried { // whatever stands in the way, the sources must not stay held
+		s.c.opts.Log.Warn("sources of the same input were not merged; this is retried", "job", s.job.ID)
+		return needsCheckpoint, s.publish(ctx, s.next, views)
+	}
+	a.tried = true
+	next, err := s.next.Merged(equal)
+	if err != nil {
+		return keepsWaiting, err
+	}
+	s.c.opts.Log.Info("sources of the same input are merged", "job", s.job.ID, "sources", equal)
+	return needsCheckpoint, s.publish(ctx, next, views)
+}

@@ -1,0 +1,54 @@
+package sqljob
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+)
+
+// A Blame says which outputs of a job depend on the operator that has failed.
+type Blame struct {
+	Staged bool     // a staged output does
+	Views  []string // the views that do and are not staged
+	Old    []string // those of them that a staged view is to replace
+}
+
+// Curable reports whether the job may run without some of the nodes of its rebuild.
+func (b Blame) Curable() bool { return b.Staged || b.Old != nil }
+
+// failedOperator matches how the engine names the origin of an error.
+var failedOperator = regexp.MustCompile(`operator ("(?:[^"\\]|\\.)*")`)
+
+// BlameFor examines why a job with a graph has failed or was refused. A lost node, for example, blames no output.
+func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
+	match := failedOperator.FindStringSubmatch(reason)
+	if match == nil {
+		return b
+	}
+	name, _ := strconv.Unquote(match[1])
+	index, reached := g.Index(), map[dataflow.OperatorID]bool{dataflow.OperatorID(name): true}
+	rebuilding := Rebuilding(&dataflow.Graph{
+		Operators: slices.DeleteFunc(slices.Clone(g.Operators), func(op dataflow.Operator) bool { return !IsStaged(&op) }),
+	})
+	for _, op := range g.Operators { // in topological order
+		if !reached[op.Name] {
+			continue
+		}
+		for _, edge := range index.Out(op.Name) {
+			reached[g.Edges[edge].To] = true
+		}
+		if IsStaged(&op) {
+			b.Staged = true
+		} else if _, isView := declarationOf(&op); isView {
+			table := view.WithoutQuery(op.Connector.Options[view.TableOption])
+			b.Views = append(b.Views, table)
+			if slices.Contains(rebuilding, table) {
+				b.Old = append(b.Old, table)
+			}
+		}
+	}
+	return b
+}
