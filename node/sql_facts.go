@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
@@ -31,11 +32,35 @@ func (j sqlJobs) facts(
 		Planned:     s.Ways,
 		SameTable:   j.c.sameTable,
 		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
+		Shows:       func(sink string) (bool, error) { return j.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
 			return op != nil && spec.Ends(jobRuntime{j.c}.Source(op.Connector.Kind), *op.Connector)
 		},
 	}
+}
+
+// shows is sqljob.Facts.Shows.
+func (j sqlJobs) shows(
+	ctx context.Context, s jobmanager.Submission, from *checkpoint.Manifest, sink dataflow.OperatorID,
+) (bool, error) {
+	views, ok := j.c.opts.connectors().SinkDrivers()[view.Kind].(interface {
+		Shows(context.Context, spi.Env, []byte) (bool, error)
+	})
+	if !ok || from == nil {
+		return false, nil
+	}
+	s.Graph = from.Plan.Graph
+	for _, part := range from.Parts {
+		if state := part.Operators[sink].Writer; state != nil && part.Subtask.Index == 0 {
+			env, err := j.c.connectorEnv(&s, sink)
+			if err == nil {
+				ok, err = views.Shows(ctx, env, state)
+			}
+			return ok && err == nil, j.c.opts.Secrets.HideError(err)
+		}
+	}
+	return false, nil
 }
 
 // examiner returns sqljob.Facts.Inputs for the scans of a job. It examines a scan once, however many outputs read it,

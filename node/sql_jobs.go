@@ -165,7 +165,7 @@ func (c *Cluster) tablePlace(table string) string {
 func (j sqlJobs) appendReaders(tables []string) (all []jobmanager.Reader) {
 	for _, job := range j.c.Jobs.Jobs() {
 		for _, op := range job.Plan.Graph.Operators {
-			if job.Phase.Terminal() || op.Kind != dataflow.KindSource {
+			if job.Phase.Terminal() || op.Kind != dataflow.KindSource || op.Connector.Options[spec.SeedOption] == "true" {
 				continue
 			}
 			for _, d := range j.c.opts.connectors().Datasets(op) {

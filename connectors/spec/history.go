@@ -16,3 +16,6 @@ func (g HistoryGap) Error() string {
 
 // An InputSize estimates how much a new reader has to read to catch up. A figure is zero if it is not known.
 type InputSize struct{ Records, Bytes, Files int64 }
+
+// SeedOption is "true" for a source that reads once what a view of its own job had when the source was added.
+const SeedOption = "seed"

@@ -191,7 +191,7 @@ func (t *tracer) compute(n *plan.Node) *rows {
 		for _, m := range op.Measures {
 			out.set(m.Name, in.read(m.Argument, m.Filter))
 		}
-	case plan.Watermark, plan.Seed: // they change no value
+	case plan.Watermark, plan.Seed, plan.ViewSeed: // they change no value
 	case plan.During, plan.Stamp:
 		// The time comes from no dataset.
 	case plan.Periods:

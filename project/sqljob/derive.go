@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -20,52 +21,78 @@ import (
 type derivation struct {
 	*planner
 	donors   []output     // whose state may be used
+	tables   []output     // the donors whose stored rows may be read
 	used     []string     // the tables of those whose state is
 	computed []*plan.Node // the nodes of the new plan that get all their rows again
 	made     map[*plan.Node]*plan.Node
 }
 
 // derive places an output whose rows can be computed from retained state, and reports whether it did. old is its
-// visible version, or nil.
-func (p *planner) derive(o output, old *output) bool {
-	input, used := p.fromState(o, old)
+// visible version, or nil. tables allows reading the stored rows of the views that its query names.
+func (p *planner) derive(o output, old *output, tables bool) bool {
+	input, used := p.fromRetained(o, old, tables)
 	if input == nil {
 		return false
 	}
 	p.take(model.WayDerive, "it is computed from what the job has retained for "+strings.Join(used, " and "))
 	p.change.DerivedFrom = used
+	for _, n := range only(p.next, input).Nodes {
+		if op, ok := n.Op.(plan.ViewSeed); ok {
+			p.change.Reads = append(p.change.Reads, model.InputRead{Input: op.Table})
+		}
+	}
 	at := placed(o, p.Generation, true)
 	at.input, at.stored = input, true
 	p.outputs, p.derived[at.name] = append(p.outputs, at), true
+	p.runBeside(old)
 	return true
 }
 
-// donors returns the outputs whose state a new version of an old one, which may be nil, can be derived from. Another
-// view may know less of an input's history if it has a scan of its own.
+// donors returns the outputs that a new version of an old one, which may be nil, can be derived from. Another view of
+// the same input may know less of its history, so it counts only if the old query was built on it.
 func (p *planner) donors(old *output) (all []output) {
 	var own []*plan.Node
 	if old != nil {
 		all, own = append(all, *old), only(p.previous.plan, old.Node).Nodes
 	}
-	apart := func(n *plan.Node) bool {
-		return isScan(n) && p.twinAmong(own, n) != nil && !slices.Contains(own, n)
-	}
+	sameInput := func(n *plan.Node) bool { return isScan(n) && p.twinAmong(own, n) != nil }
 	for _, o := range outputsOf(p.previous.plan) {
-		if o.view && !o.staged && !slices.ContainsFunc(only(p.previous.plan, o.Node).Nodes, apart) {
+		overlaps := slices.ContainsFunc(only(p.previous.plan, o.Node).Nodes, sameInput)
+		if o.view && !o.staged && (!overlaps || builtOn(*old, o)) {
 			all = append(all, o)
 		}
 	}
 	return all
 }
 
+// builtOn reports whether the query of a view reads another view of its plan.
+func builtOn(o, other output) bool {
+	view, _ := o.Op.(plan.Materialize)
+	below, ok := other.Op.(plan.Materialize)
+	last := statementAt(below.Definition, strings.LastIndex(below.Definition, ";"))
+	return ok && o.table != other.table && strings.Contains(view.Definition, last)
+}
+
 // fromState returns a node for a stored placement that emits all rows of an output without reading an input again, and
 // the donors that it needs. It returns nil if their state is not enough.
 func (p *planner) fromState(o output, old *output) (input *plan.Node, used []string) {
-	if p.facts.OlderNodes {
+	return p.fromRetained(o, old, false)
+}
+
+func (p *planner) fromRetained(o output, old *output, tables bool) (input *plan.Node, used []string) {
+	query, err := optimize.Trim(o.Inputs[0], false)
+	if err != nil || p.facts.OlderNodes {
 		return nil, nil
 	}
+	maps.Copy(p.values, optimize.Values(only(p.next, query).Nodes))
 	d := &derivation{planner: p, donors: p.donors(old), made: map[*plan.Node]*plan.Node{}}
-	if input = d.node(o.Inputs[0]); input == nil || d.used == nil {
+	for _, donor := range d.donors {
+		named := func(now output) bool { return now.table == donor.table && builtOn(o, now) }
+		if tables && donor.view && donor.Mode == plan.Append && slices.ContainsFunc(outputsOf(p.next), named) {
+			d.tables = append(d.tables, donor)
+		}
+	}
+	if input = d.node(query); input == nil || d.used == nil {
 		return nil, nil
 	}
 	p.Generation = max(p.Generation, p.previous.Generation+1)
@@ -79,6 +106,9 @@ func (d *derivation) node(n *plan.Node) *plan.Node {
 	made, known := d.made[n]
 	if !known {
 		if made = d.seed(n); made == nil {
+			made = d.storedRows(n)
+		}
+		if made == nil {
 			made = d.compute(n)
 		}
 		d.made[n] = made
@@ -107,6 +137,36 @@ func (d *derivation) seed(n *plan.Node) *plan.Node {
 		}
 	}
 	return nil
+}
+
+// storedRows returns the stored and the coming rows of a view that has the rows and all columns of a new node, or nil.
+func (d *derivation) storedRows(n *plan.Node) *plan.Node {
+	for _, donor := range d.tables {
+		was := donor.Inputs[0]
+		columns, ok := d.columnsFrom(was, n)
+		if !ok {
+			continue
+		}
+		read := plan.Reads(plan.Exprs(columns)...)
+		names := slices.DeleteFunc(was.Names(), func(name string) bool { return !read[strings.ToLower(name)] })
+		coming := d.add("columns", plan.Pick(names), &plan.Node{}, was)
+		if coming = d.reusable(coming, n); coming != nil && d.shows(donor) {
+			d.used = append(d.used, donor.table)
+			return d.add("columns", columns, n, d.add("rows", plan.ViewSeed{Table: donor.table}, coming, coming))
+		}
+	}
+	return nil
+}
+
+func (d *derivation) shows(view output) bool {
+	if d.facts.Shows == nil {
+		return true
+	}
+	shown, err := d.facts.Shows(view.Name)
+	if err != nil {
+		d.refuse("the table of %s cannot be examined: %w", view.table, err)
+	}
+	return shown
 }
 
 // columnsFrom returns the projection that makes the rows of a new node of those of an old one, if there is one.
@@ -154,7 +214,8 @@ func (d *derivation) compute(n *plan.Node) *plan.Node {
 	mixed := slices.ContainsFunc(only(d.next, made).Nodes, func(below *plan.Node) bool {
 		return isScan(below) && optimize.GenerationOf(below.Name) != generation
 	})
-	shared := len(outputsOf(&plan.Plan{Nodes: fedBy(d.next, n)})) > 1 // another output may start it empty
+	untrimmed := d.next.Nodes[slices.IndexFunc(d.next.Nodes, func(own *plan.Node) bool { return own.Name == n.Name })]
+	shared := len(outputsOf(&plan.Plan{Nodes: fedBy(d.next, untrimmed)})) > 1 // another output may start it empty
 	if own := inGeneration(n.Name, generation); d.stored[own] == nil && !mixed && !shared {
 		made.Name = own
 	}
@@ -199,6 +260,9 @@ func ignoresOrder(n *plan.Node) bool {
 }
 
 func isSeed(n *plan.Node) bool {
-	_, ok := n.Op.(plan.Seed)
-	return ok
+	switch n.Op.(type) {
+	case plan.Seed, plan.ViewSeed:
+		return true
+	}
+	return false
 }

@@ -25,6 +25,9 @@ type Facts struct {
 	Failing bool
 	// Broken names the views of the previous version whose own nodes or sources fail.
 	Broken []string
+	// Shows reports whether the table of a view's sink in the previous plan has that sink's rows, and not those of an
+	// earlier build. It may be nil.
+	Shows func(sink string) (bool, error)
 	// Ends reports whether a scan of the previous plan ends by itself. It may be nil.
 	Ends func(scan string) bool
 	// OlderNodes says that a node of the cluster can only keep and rebuild.

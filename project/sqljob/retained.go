@@ -21,7 +21,7 @@ func (p *planner) reusable(was, n *plan.Node) *plan.Node {
 		return nil
 	}
 	runs := slices.ContainsFunc(only(previous, was).Nodes, func(below *plan.Node) bool {
-		return isScan(below) && (p.facts.Ends == nil || !p.facts.Ends(below.Name))
+		return isScan(below) && (p.facts.Ends == nil || !p.facts.Ends(p.previous.ReaderOf(below.Name)))
 	})
 	old, err := optimize.Trim(was, false)
 	if err != nil || !runs || p.readsStaleColumn(old) || p.mayRejectMore(old, n) {

@@ -78,11 +78,11 @@ func (p *planner) replacedInput(outputs []output) string {
 
 // create places an output that the previous version does not have.
 func (p *planner) create(o output) {
-	if o.view && p.derive(o, nil) {
+	if o.view && p.derive(o, nil, false) {
 		return
 	}
 	r := p.replayOf(o)
-	if !o.view && r.gap != "" && p.derive(o, nil) { // otherwise its sink gets every change
+	if r.gap != "" && p.derive(o, nil, true) {
 		return
 	}
 	if r.exclusive {
@@ -99,8 +99,7 @@ func (p *planner) create(o output) {
 
 // recompute places a view whose rows must be computed again. usable says that the nodes of the old view can run on.
 func (p *planner) recompute(o output, old *output, why string, usable bool) {
-	if usable && p.derive(o, old) {
-		p.runBeside(old)
+	if usable && p.derive(o, old, false) {
 		return
 	}
 	r := p.replayOf(o)
@@ -110,6 +109,8 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	case !r.exclusive && p.facts.names(p.facts.LoseHistory, o.table):
 		p.take(model.WayLoseHistory, why+", and --lose-history names it")
 		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
+	case usable && p.derive(o, old, true):
+		return
 	default:
 		p.take(model.WayContinue, why+", and "+r.gap)
 		p.continueOutput(o, old, r)

@@ -246,6 +246,8 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return b.stampArrivals(n, in[0]), nil
 	case plan.Seed:
 		return b.seed(n, in[0]), nil
+	case plan.ViewSeed:
+		return b.viewSeed(n, op, in[0])
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:

@@ -62,7 +62,7 @@ func (known meanings) of(n *plan.Node) (m Meaning) {
 		for _, c := range op.Columns {
 			m.columns = append(m.columns, known.value(c.Value, n.Inputs))
 		}
-	case plan.Write, plan.Seed:
+	case plan.Write, plan.ViewSeed, plan.Seed:
 		m = known[n.Inputs[0]]
 	case plan.Materialize:
 		m = known[n.Inputs[0]]

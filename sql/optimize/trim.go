@@ -4,11 +4,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
 )
 
 // Trim returns a copy of a node of a named plan, whose scans, filters and projections lack the columns that only other
-// readers needed. All state keeps its name and its layout. With seeded, it also leaves out each plan.Seed.
+// readers needed. All state keeps its name and its layout. With seeded, it also leaves out the seeds.
 func Trim(root *plan.Node, seeded bool) (_ *plan.Node, err error) {
 	defer recoverRefusal(&err)
 	type request struct {
@@ -21,6 +22,9 @@ func Trim(root *plan.Node, seeded bool) (_ *plan.Node, err error) {
 		op, read := n.Op, names(nil)
 		switch n.Op.(type) {
 		case plan.Scan, plan.Filter, plan.Project:
+			if slices.ContainsFunc(plan.Exprs(op), (*expr.Expr).Volatile) { // a copy would compute other values
+				wanted = n.Names()
+			}
 			op, read = narrow(n, names{}.with(wanted...))
 		case plan.Aggregate:
 			wanted = n.Names()
@@ -29,6 +33,9 @@ func Trim(root *plan.Node, seeded bool) (_ *plan.Node, err error) {
 			wanted = n.Names()
 		}
 		if seed, ok := op.(plan.Seed); ok && seeded && plan.Fingerprint(seed) == plan.Fingerprint(plan.Seed{}) {
+			return trim(n.Inputs[0], wanted)
+		}
+		if _, ok := op.(plan.ViewSeed); ok && seeded {
 			return trim(n.Inputs[0], wanted)
 		}
 		key := request{n, Hash(wanted...)}

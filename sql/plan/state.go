@@ -27,7 +27,7 @@ func (n *Node) State() State {
 		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark,
 		Seed:
 		return State{}
-	case Scan, Mirror, Values:
+	case Scan, Mirror, Values, ViewSeed:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {
 			return State{Keeps: "its position in the input, and each key", Freed: "when the key is deleted"}
 		}

@@ -52,6 +52,7 @@ var storedOps = map[string]reflect.Type{
 	"Upserts":          reflect.TypeFor[Upserts](),
 	"Values":           reflect.TypeFor[Values](),
 	"Versions":         reflect.TypeFor[Versions](),
+	"ViewSeed":         reflect.TypeFor[ViewSeed](),
 	"Watermark":        reflect.TypeFor[Watermark](),
 	"WindowJoin":       reflect.TypeFor[WindowJoin](),
 	"Windows":          reflect.TypeFor[Windows](),

@@ -344,3 +344,12 @@ func (h *Harness) feed(t *task, e *entry) {
 		h.mark(other)
 	}
 }
+
+// Upgrade takes a checkpoint, and restarts from it with another version of the job. Operators find their state by name.
+// It cannot be combined with Stress.
+func (h *Harness) Upgrade(job spi.Job) {
+	h.t.Helper()
+	h.Checkpoint()
+	h.job, h.taken.chans = job, nil
+	h.Restart()
+}

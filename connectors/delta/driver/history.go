@@ -44,3 +44,26 @@ func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.Split
 	}
 	return "", err
 }
+
+// InputSize returns the size of the table's newest version, if a new reader starts with that.
+func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
+	cfg, err := readReading(env.Connector, env.Settings)
+	if err != nil {
+		return size, err
+	}
+	store, err := s.openStore(ctx, cfg, env.Settings)
+	if err != nil {
+		return size, err
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir", ForgetRemoved: true})
+	if err != nil {
+		return size, err
+	}
+	if start, err := cfg.from(ctx, t); err != nil || !start.Initial {
+		return size, err
+	}
+	for _, f := range t.Latest().Files() {
+		size.Records, size.Bytes, size.Files = size.Records+liveRows(f), size.Bytes+f.Size, size.Files+1
+	}
+	return size, nil
+}

@@ -122,6 +122,15 @@ func (s Source) Check(c dataflow.Connector, settings map[string]string) error {
 
 // Open opens the table, refuses rows that do not fit it, and starts to read.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
+	if env.Connector.Options[spec.SeedOption] == "true" {
+		return s.openSeed(ctx, env, restored, gen), nil
+	}
+	return s.open(ctx, env, restored, gen)
+}
+
+func (s Source) open(
+	ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner,
+) (spi.Reader, error) {
 	r, err := s.reader(ctx, env)
 	if errors.Is(err, deltalake.ErrNotFound) && len(restored) > 0 {
 		return nil, fmt.Errorf("%s: table %q, which the job was reading, was dropped, renamed or deleted: %s", readWho, tablePath(env.Connector.Options["path"]), sourceCure)

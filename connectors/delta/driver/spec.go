@@ -64,6 +64,7 @@ var sourceOptions = []spec.Option{
 	{Name: "rows", Type: spec.Choice, Choices: []string{"json", static}, Internal: true},
 	{Name: "refresh", Type: spec.Duration, Internal: true}, // of delta.Static
 	{Name: spec.FollowOption, Type: spec.Choice, Choices: []string{spec.FollowAppends, spec.FollowChanges}, Internal: true},
+	{Name: spec.SeedOption, Type: spec.Boolean, Internal: true},
 	{Name: spec.ColumnsOption, Internal: true},
 }
 

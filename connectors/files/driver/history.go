@@ -24,3 +24,12 @@ func (s Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.S
 	}
 	return nil
 }
+
+// InputSize returns the number and the size of the files that there are.
+func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
+	found, err := s.list(ctx, env)
+	for _, file := range found {
+		size.Files, size.Bytes = size.Files+1, size.Bytes+file.size
+	}
+	return size, err
+}

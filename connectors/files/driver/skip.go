@@ -16,6 +16,15 @@ import (
 
 // ListSplits implements spi.Skipper.
 func (s Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, err error) {
+	found, err := s.list(ctx, env)
+	for _, file := range found {
+		paths = append(paths, file.path)
+	}
+	return paths, err
+}
+
+// list returns the files that a new reader would find.
+func (s Source) list(ctx context.Context, env spi.Env) ([]*split, error) {
 	o, err := option.Read(sourceWho, sourceOptions, env.Connector.Options, nil)
 	if err != nil {
 		return nil, err
@@ -26,10 +35,7 @@ func (s Source) ListSplits(ctx context.Context, env spi.Env) (paths []string, er
 	}
 	r.pattern = r.whole(r.path)
 	found, err := r.search(ctx, skipList{})
-	for _, file := range found {
-		paths = append(paths, file.path)
-	}
-	return paths, errors.Join(err, r.closePlace())
+	return found, errors.Join(err, r.closePlace())
 }
 
 // Passed implements spi.Skipper.

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -137,4 +138,33 @@ func (a *asker) compacted(topics []string) string {
 		}
 	}
 	return ""
+}
+
+// InputSize returns the number of offsets between the start of a new reader and the ends of the partitions.
+func (Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
+	r, err := probe(env)
+	if err != nil {
+		return size, err
+	}
+	defer r.client.Close()
+	ctx, cancel := context.WithTimeout(ctx, probeWithin)
+	defer cancel()
+	topics, _, err := r.lookup(ctx)
+	if err != nil {
+		return size, err
+	}
+	r.admin = kadm.NewClient(r.client)
+	ask := &asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
+	for name, topic := range topics {
+		for partition := range topic.partitions {
+			s := newSplit(name, partition, topic.id)
+			start, startErr := r.startOf(ask, s, r.cfg.start)
+			end, endErr := ask.latest(s)
+			if err := cmp.Or(startErr, endErr); err != nil {
+				return spec.InputSize{}, err
+			}
+			size.Records += max(end-start, 0)
+		}
+	}
+	return size, nil
 }

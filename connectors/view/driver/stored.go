@@ -34,3 +34,17 @@ func (s Sink) StoredResult(ctx context.Context, env spi.Env, of []dataflow.Commi
 	result.Table, result.Version = l.snap.Metadata().ID, l.snap.Version()
 	return &result, nil
 }
+
+// Shows reports whether the table of a view has the rows of the build that the state of its first subtask belongs to.
+func (s Sink) Shows(ctx context.Context, env spi.Env, state []byte) (bool, error) {
+	var w writerState
+	if err := json.Unmarshal(state, &w); err != nil {
+		return false, err
+	}
+	t, err := s.open(ctx, env)
+	if err != nil {
+		return false, err
+	}
+	l, err := t.openLog(ctx, t.store)
+	return err == nil && l != nil && l.record.Build == w.Build, t.explain(err)
+}

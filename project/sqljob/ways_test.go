@@ -1,0 +1,138 @@
+package sqljob
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/model"
+)
+
+func afterRetention(scans []Reread) ([]Input, error) {
+	return slices.Repeat([]Input{{InputRead: model.InputRead{Records: 3, Missing: "7 are deleted"}}}, len(scans)), nil
+}
+
+func waysOf(u Upgrade) string {
+	var all []string
+	for _, c := range u.Changes {
+		all = append(all, string(c.Way))
+	}
+	return strings.Join(all, " ")
+}
+
+func TestTheCheapestRightWayIsTaken(t *testing.T) {
+	const (
+		view  = "CREATE MATERIALIZED VIEW "
+		stats = view + "s AS SELECT uid, count(*) AS n, sum(amount) AS total FROM orders GROUP BY uid HAVING count(*) > 5;"
+		above = view + "a AS SELECT total AS t, count(*) AS m FROM s GROUP BY total;"
+		log   = view + "l AS SELECT uid, amount * 2 AS twice FROM orders WHERE id > 0;"
+		onLog = view + "g AS SELECT uid, sum(twice) AS m FROM l GROUP BY uid;"
+		ttl   = "SET 'table.exec.state.ttl' = '1 d';"
+		sum   = ", sum(amount) AS total"
+	)
+	expired := Facts{Inputs: afterRetention, Force: true}
+	for _, c := range []struct {
+		name, before, old, now, want string
+		facts                        Facts
+	}{
+		{"comment", stats, "FROM", "-- why\n from", "keep", expired},
+		{"table alias", stats, "FROM orders", "FROM orders AS o", "keep", expired},
+		{"name of a CTE", view + "c AS WITH xx AS (SELECT id FROM orders) SELECT * FROM xx", "xx", "yy", "keep", expired},
+		{"option", stats, "= 'orders'", "= 'orders', 'properties.bootstrap.servers' = 'b:1'", "keep", expired},
+		{"unused columns", stats, "note STRING", "note INT, more STRING", "keep", expired},
+		{"alias", stats, "AS n", "AS m", "derive", expired},
+		{"looser HAVING", stats, "> 5", "> 1", "derive", expired},
+		{"expression", stats, "sum(amount)", "sum(amount) - count(*)", "derive", expired},
+		{"dropped aggregate", stats, sum, "", "derive", expired},
+		{"reordered aggregates", stats, ", count(*) AS n" + sum, sum + ", count(*) AS n", "derive", expired},
+		{"other aggregate of a join", totals, "sum(", "max(", "derive", expired},
+		{"new view on a view", stats, stats, stats + above, "keep derive", expired},
+		{"changed view on a view", stats + above, "count(*) AS m", "max(n) AS m", "keep derive", expired},
+		{"renamed column below state", stats + above, "total", "paid", "derive keep", expired},
+		{"new view on stored rows", log, log, log + onLog, "keep derive", expired},
+		{"changed view on stored rows", log + onLog, "sum(twice)", "max(twice)", "keep derive", expired},
+		{"new view", stats, stats, stats + log, "keep create", expired},
+		{"new insert", stats, stats, stats + copies, "keep create", expired},
+		{"new aggregate", stats, "sum(", "max(", "rebuild", Facts{}},
+		{"new aggregate after retention", stats, "sum(", "max(", "continue", expired},
+		{"consent", stats, "sum(", "max(", "lose_history", Facts{Inputs: afterRetention, LoseHistory: []string{"s"}}},
+		{"pruned column", totals, "sum(amount)", "sum(id)", "rebuild", Facts{}},
+		{"outer join", strings.Replace(totals, "JOIN", "LEFT JOIN", 1), "sum(", "max(", "rebuild", Facts{}},
+		{"TTL", ttl + stats, "> 5", "> 1", "rebuild", Facts{}},
+		{"dropped aggregate of a failing job", stats, sum, "", "rebuild", Facts{Failing: true}},
+		{"dropped aggregate that can fail", strings.Replace(stats, "(amount)", "(9 % id)", 1),
+			", sum(9 % id) AS total", "", "rebuild", Facts{}},
+		{"ended input", stats, "> 5", "> 1", "rebuild", Facts{Ends: func(string) bool { return true }}},
+		{"older nodes", stats, "> 5", "> 1", "rebuild", Facts{OlderNodes: true}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			next := compile(t, strings.ReplaceAll(tables+c.before, c.old, c.now))
+			u, err := next.Upgrade(compile(t, tables+c.before), c.facts)
+			if got := waysOf(u); got != c.want || err != nil {
+				t.Fatalf("got %q, %v; want %q", got, err, c.want)
+			}
+			if text := fmt.Sprint(u.Changes); hash.MatchString(text) {
+				t.Errorf("the record names a node: %s", text)
+			}
+			graphOf(t, u.Job)
+			published, err := u.Job.Published()
+			if err != nil {
+				t.Fatal(err)
+			}
+			again, err := compile(t, next.SQL+";-- again").After(published, false)
+			if err != nil || strings.Trim(waysOf(again), "kep ") != "" || summary(again.Fates) != "" {
+				t.Errorf("the next version takes %q with %q, %v", waysOf(again), summary(again.Fates), err)
+			}
+		})
+	}
+}
+
+func TestStateThatHasExpiredIsNotDerivedFrom(t *testing.T) {
+	u, err := compile(t, tables+counts).After(compile(t, tables+counts+"SET 'table.exec.state.ttl' = '1 d'"), true)
+	if err == nil {
+		u, err = compile(t, tables+strings.Replace(counts, "count(*)", "2 * count(*)", 1)).After(u.Job, false)
+	}
+	if err != nil || waysOf(u) != "rebuild" {
+		t.Errorf("got %q, %v", waysOf(u), err)
+	}
+}
+
+func TestWaysThatAreRefused(t *testing.T) {
+	before, next := compile(t, tables+counts), compile(t, tables+strings.Replace(counts, "count(*)", "max(id)", 1))
+	for want, facts := range map[string]Facts{
+		"no broker": {Force: true, Inputs: func([]Reread) ([]Input, error) { return nil, errors.New("no broker") }},
+		"new plan":  {Force: true, Inputs: afterRetention, Planned: map[string]model.Way{"counts": model.WayRebuild}},
+	} {
+		if u, err := next.Upgrade(before, facts); u.Job != nil || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestTheRecordOfAChange(t *testing.T) {
+	const view = `CREATE TABLE prices (item BIGINT, price BIGINT) WITH ('connector' = 'delta', 'table' = 'prices');
+CREATE MATERIALIZED VIEW sales AS SELECT %s, price, now() AS seen
+FROM (SELECT *, PROCTIME() AS p FROM orders) AS o JOIN prices FOR SYSTEM_TIME AS OF o.p ON id = item;`
+	next := compile(t, tables+fmt.Sprintf(view, "id AS sale, note, amount + 1 AS amount")+copies)
+	facts := Facts{Inputs: afterRetention, LoseHistory: []string{"sales"}}
+	u, err := next.Upgrade(compile(t, tables+fmt.Sprintf(view, "id, amount")), facts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sales, insert := u.Changes[0], u.Changes[1]
+	for want, got := range map[string]any{
+		"{sale long id} {note string } {amount long amount}": sales.After.Columns,
+		"{orders 3 0 0 7 are deleted}":                       sales.Reads,
+		"records that are gone":                              sales.Loses,
+		"looked up in prices as it is now":                   sales.Rewrites,
+		"time of arrival":                                    sales.Rewrites,
+		"starts with the records that there are":             insert.Notes,
+		copies:                                               insert.After.SQL,
+	} {
+		if !strings.Contains(fmt.Sprint(got), want) {
+			t.Errorf("%v lacks %q", got, want)
+		}
+	}
+}
