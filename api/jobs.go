@@ -26,6 +26,10 @@ type (
 	OutputColumn = model.OutputColumn
 	// An InputRead estimates how much of an input an upgrade reads.
 	InputRead = model.InputRead
+	// An InputChange describes a table as it is when the new version of its reader starts.
+	InputChange = model.InputChange
+	// A FreshStart says why a job must start without state, and what it would read.
+	FreshStart = model.FreshStart
 	// A Way is how an output gets from its old query to its new one.
 	Way = model.Way
 	// A RefusedNode is a process that could not join the cluster.

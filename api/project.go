@@ -2,6 +2,7 @@ package api
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -31,7 +32,21 @@ type Project struct {
 	// Writers outlasts the jobs, because their rows do.
 	Writers map[string]string `json:"writers,omitempty" doc:"For each table and topic that a job of the project has written, the last such job."`
 
+	Waiting []Wait `json:"waiting,omitempty" doc:"The jobs that cannot follow the change of a table before their step."`
+
 	SQL *ProjectSQL `json:"sql,omitempty" doc:"Only if the project has a dialect, a time zone or SQL functions."`
+}
+
+// A Wait says that a job is suspended when a table changes, until an apply upgrades it.
+type Wait struct {
+	Job      string `json:"job"`
+	Table    string `json:"table"`
+	Replaced bool   `json:"replaced,omitempty" doc:"The rows of the table are replaced."`
+}
+
+// Waits reports whether a job is among Waiting.
+func (p *Project) Waits(job string) bool {
+	return slices.ContainsFunc(p.Waiting, func(w Wait) bool { return w.Job == job })
 }
 
 // ProjectSQL is what a project gives to the statements that are sent to its cluster.
@@ -202,6 +217,10 @@ type TableDefinition struct {
 	Columns     []Column          `json:"columns"`
 	PartitionBy []string          `json:"partition_by,omitempty"`
 	Properties  map[string]string `json:"properties,omitempty"`
+
+	Rewrite     bool `json:"rewrite,omitempty" doc:"Rewrite the rows if the columns or the partitioning need that."`
+	LoseHistory bool `json:"lose_history,omitempty" doc:"The rewrite may drop columns and change values."`
+	Written     bool `json:"written,omitempty" doc:"The columns are those of a sink. The table may have more, or not exist."`
 }
 
 // DatasetChanges has one change for each topic and table of a request, in the order of the request.
@@ -216,4 +235,6 @@ type DatasetChange struct {
 	Alter   []string `json:"alter,omitempty" doc:"What is changed, in words."`
 	Loses   string   `json:"loses,omitempty" doc:"What may be lost by that, as with a shorter retention."`
 	Refused string   `json:"refused,omitempty" doc:"Why it cannot be made to match, or what failed."`
+
+	ReplacesRows bool `json:"replaces_rows,omitempty" doc:"All rows of the table are rewritten."`
 }

@@ -14,6 +14,7 @@ type Projects struct {
 	Development bool      `json:"development,omitempty" doc:"The cluster is that of weir dev."`
 	Channels    []string  `json:"channels,omitempty" doc:"The cluster's own alert channels."`
 	Billing     Billing   `json:"billing,omitzero"`
+	Protocol    int       `json:"protocol,omitempty" doc:"The newest protocol version that all nodes know."`
 }
 
 // A ProjectHistory lists the records that a cluster keeps of a project, newest first.

@@ -11,6 +11,7 @@ import (
 // Rest ends a job for now: the next one of its pipeline goes on where it stopped, and what it kept
 // for that goes with the next checkpoints.
 func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
+	m.wake(id)
 	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Rest: true} })
 	return err
 }
@@ -36,5 +37,17 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 func (m *Manager) Continue(id dataflow.JobID) {
 	if j := m.machine.job(id); j != nil && !j.Phase.Terminal() {
 		m.start(j)
+	}
+}
+
+// waits reports whether a job, which may be nil, is held until it is upgraded.
+func (m *Manager) waits(j *fsm.Job) bool {
+	return j != nil && j.Phase == fsm.Suspended && m.opts.Waits != nil && m.opts.Waits(m.ctx, j.Pipeline)
+}
+
+// wake gives a job that waits for an upgrade a driver, without which it cannot end.
+func (m *Manager) wake(id dataflow.JobID) {
+	if m.waits(m.machine.job(id)) {
+		m.Continue(id)
 	}
 }

@@ -65,6 +65,9 @@ type Options struct {
 	Level func() int
 	Clock clock.Clock  // the wall clock
 	Log   *slog.Logger // discards
+
+	// Waits reports whether the suspended job of a pipeline waits for an upgrade, also under a new leader. It may be nil.
+	Waits func(context.Context, dataflow.Pipeline) bool
 }
 
 // A Manager is a job manager that leads. The zero value is not usable.
@@ -347,6 +350,7 @@ func (m *Manager) driver(id dataflow.JobID) (*driver, error) {
 // Cancel stops a job at once. Its own checkpoints are dropped unless it retains them;
 // those of earlier jobs of its pipeline, which it may have resumed, stay.
 func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
+	m.wake(id)
 	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Cancel{ID: id} })
 	if err == nil {
 		m.releaseCanceled(ctx, id)
@@ -357,6 +361,7 @@ func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 // Stop ends a job with a savepoint and returns where it lies. With drain its
 // sources end first, all windows and timers fire, and the job finishes.
 func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (checkpoint.Ref, error) {
+	m.wake(id)
 	if drain && m.diamonds.governs(id) { // its sources end at their last targets
 		if j := m.machine.job(id); j != nil && j.Phase == fsm.Running {
 			m.diamonds.readStored(ctx) // an input may have been drained just now

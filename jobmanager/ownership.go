@@ -121,6 +121,7 @@ func (m *Manager) resume(name dataflow.Pipeline) error {
 // proceed starts the driver of a live job, unless the job is held.
 func (m *Manager) proceed(j *fsm.Job) error {
 	switch {
+	case m.waits(j):
 	case m.opts.Held == nil || j.Phase == fsm.Cancelling || !m.opts.Held(j.Pipeline):
 		m.start(j)
 	case j.Phase != fsm.Suspended: // its job manager was killed

@@ -12,10 +12,12 @@ import (
 )
 
 // Preview compares a submission with the state of a job, lets the nodes look at what it would read
-// and write if that runs, and starts nothing.
+// and write if that runs, and starts nothing. id is "" if the pipeline has no job that is remembered.
 func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) (*Preview, error) {
 	j := m.machine.job(id)
-	if j == nil {
+	if id == "" {
+		j = &fsm.Job{Pipeline: s.Pipeline, Plan: dataflow.Plan{KeyGroups: m.Numbering(s.Pipeline).KeyGroups}}
+	} else if j == nil {
 		return nil, m.noJob(id)
 	}
 	plan, err := dataflow.MakePlan(s.Graph, s.parallelism(), cmp.Or(s.KeyGroups, j.Plan.KeyGroups))
@@ -30,6 +32,8 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	p := &Preview{Job: id, Changes: s.Changes, Nodes: s.Nodes, Readers: s.Readers}
 	if from != nil {
 		p.Epoch = ref.Epoch
+	} else if id == "" {
+		return p, nil
 	} else {
 		from = &checkpoint.Manifest{Pipeline: j.Pipeline, Plan: j.Plan, States: m.machine.pipeline(j.Pipeline).States}
 	}
@@ -40,7 +44,8 @@ func (m *Manager) Preview(ctx context.Context, s Submission, id dataflow.JobID) 
 	}
 	if now := s.job(plan); err == nil && j.Phase == fsm.Running {
 		now.ID = id
-		if _, err = m.ask(ctx, id, func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true} }); errors.Is(err, job.ErrFailed) {
+		trial := func(q int) job.Event { return job.Upgrade{ID: q, Job: now, Trial: true, Unprobed: s.Unprobed} }
+		if _, err = m.ask(ctx, id, trial); errors.Is(err, job.ErrFailed) {
 			err = nil // there was nobody to look
 		}
 	}

@@ -47,6 +47,12 @@ func (m *Manager) LostCheckpoints(name dataflow.Pipeline) bool {
 	return p != nil && p.Completed > 0 && p.Latest() == nil
 }
 
+// Outdated reports whether the newest checkpoint of a pipeline is gone, and an older one is kept.
+func (m *Manager) Outdated(name dataflow.Pipeline) bool {
+	p := m.machine.pipeline(name)
+	return p != nil && p.Latest() != nil && p.Latest().Epoch != p.Completed
+}
+
 // Numbering is what a pipeline has numbered so far. It is zero for a new pipeline.
 type Numbering struct {
 	KeyGroups int

@@ -39,6 +39,9 @@ type Submission struct {
 	Abandoned     string // as in fsm.Job
 	MergesSources bool   // likewise
 
+	// Unprobed are the sources and sinks of Request.Pending, for a Preview.
+	Unprobed []dataflow.OperatorID
+
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool
 }

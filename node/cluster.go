@@ -272,6 +272,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	}
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level,
 		Views:     lakeViews{c},
+		Waits:     c.waitsForApply,
 		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
 		return err
 	}
@@ -398,20 +399,32 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 			return "", err
 		}
 	}
-	return c.submit(ctx, r, s)
+	var id dataflow.JobID
+	err = c.WhileChanging(ctx, c.changedAtOnce(&s), func() (err error) {
+		id, err = c.submit(ctx, r, s)
+		return err
+	})
+	return id, err
 }
 
 // Preview says what would become of the state of a job, named by its id or pipeline, if it
-// went on with the pack of a request. It starts nothing.
+// went on with the pack of a request. It starts nothing. If the request has the same name, the pipeline needs neither
+// a job nor a checkpoint.
 func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*jobmanager.Preview, error) {
 	old, err := c.Jobs.Job(against)
-	if err != nil {
+	named := r.Name == against
+	if err != nil && named {
+		old.Pipeline = dataflow.Pipeline(against)
+	} else if err != nil {
 		return nil, err
 	}
 	if _, external := c.restoreKey(r.Restore); external || len(r.State) > 0 {
 		return nil, errors.New("a plan compares only with the cluster's own checkpoints: leave out the savepoint and the tables")
 	}
 	r.Name = string(old.Pipeline)
+	if why := c.whyStateless(old.Pipeline); named && why != "" && !r.Fresh && r.Restore == "" {
+		return c.previewFreshStart(ctx, r, why)
+	}
 	s, err := c.plannedSubmission(ctx, r)
 	if err != nil && (s.Nodes != nil || s.Changes != nil) {
 		return &jobmanager.Preview{
@@ -426,6 +439,7 @@ func (c *Cluster) Preview(ctx context.Context, r RunRequest, against string) (*j
 	if err != nil {
 		return nil, err
 	}
+	s.Unprobed = c.operatorsOf(&s.Graph, r.Pending)
 	return c.previewUpgrade(ctx, s, old.ID)
 }
 

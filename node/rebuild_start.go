@@ -55,7 +55,12 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 			return started, c.opts.Secrets.HideError(err)
 		}
 		if started.Job = r.last.ID; s != nil {
-			started.Job, err = r.submit(ctx, *s)
+			err = c.WhileChanging(ctx, c.changedAtOnce(s), func() (err error) {
+				started.Job, err = r.submit(ctx, *s)
+				return err
+			})
+		} else {
+			c.Jobs.Continue(r.last.ID) // it may have waited for this step
 		}
 		if err == nil || !r.live() || try == rebuildTries || clock.Sleep(ctx, clock.Wall(), rebuildsEvery) != nil {
 			return started, c.opts.Secrets.HideError(err)

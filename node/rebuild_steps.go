@@ -215,7 +215,9 @@ func (s *rebuilder) caughtUp(counts func(*dataflow.Operator) bool, notReady stri
 
 // publish upgrades the job to a plan without its old outputs.
 func (s *rebuilder) publish(ctx context.Context, next *sqljob.Job, views []string) error {
-	err := s.upgrade(ctx, func(sub *jobmanager.Submission) error { return s.c.withPlan(ctx, sub, next) })
+	err := s.c.WhileChanging(ctx, views, func() error {
+		return s.upgrade(ctx, func(sub *jobmanager.Submission) error { return s.c.withPlan(ctx, sub, next) })
+	})
 	if err == nil && views != nil {
 		s.c.opts.Log.Info("the rebuilt views have caught up, and replace the old ones", "job", s.job.ID, "views", views)
 	}

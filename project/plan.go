@@ -10,10 +10,12 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/project/bill"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
 	"github.com/weirstream/weir/project/freshness"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // An Action is what a step does.
@@ -29,7 +31,6 @@ const (
 	Adopt   Action = "adopt"   // it exists as it should, and the project owns it from now on
 	Release Action = "release" // a topic or a table stays with its data, and the project no longer owns it
 	Retire  Action = "retire"  // a DAG loses its schedule and keeps its history, and the project no longer owns it
-	Stop    Action = "stop"    // a job cannot read on, and fails
 )
 
 // projectKind is the kind of a step that changes only the record.
@@ -56,8 +57,12 @@ type Step struct {
 	request api.JobRequest
 	rebuild *api.Rebuild
 	submit  bool // the job is started or upgraded with the request
+	sent    bool // the request may have arrived
 	live    bool // a version of the job is running
 	awaits  bool // its views are being rebuilt, or will be after the request
+
+	table *api.TableDefinition // of a table that is not altered together with the declared ones
+	waits []api.Wait           // the changes of tables that the job cannot follow before this step
 }
 
 // Operations are what the commands do to a cluster in several requests. The waiting ones end when their context does.
@@ -87,6 +92,9 @@ type Plan struct {
 	Cost      *api.ProjectCost   `json:"cost,omitempty"`
 	Freshness []freshness.Choice `json:"freshness,omitempty"` // as in Project
 
+	// Say reports what an apply waits for. It may be nil.
+	Say func(format string, args ...any) `json:"-"`
+
 	project *Project
 	cluster *api.Client
 	ops     Operations
@@ -96,7 +104,12 @@ type Plan struct {
 	owned    map[key]api.Resource
 	jobs     map[string]*api.Job // the live job of each pipeline, or else its last
 	rebuilds []api.Rebuild
-	replaced map[api.Dataset]bool // the tables whose rows this plan replaces
+	replaced map[api.Dataset]bool   // the tables whose rows this plan replaces
+	narrowed map[api.Dataset]bool   // the tables that lose a column, or in which one gets another type
+	pending  map[api.Dataset]*Step  // the first step that may create or change each dataset
+	deployed map[string]*sqljob.Job // the cluster's version of each SQL job whose pack is not the project's
+	older    bool                   // a node of the cluster is older than control.Changes
+	only     map[key]bool           // the resources that are selected; nil: all
 
 	sources map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
 	held    []api.Resource           // the DAGs of broken files
@@ -112,10 +125,22 @@ func keyOf(r api.Resource) key { return key{r.Kind, r.Name} }
 
 // NewPlan compares a project with a cluster. It uploads the packs of changed jobs, and changes nothing else.
 func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Operations) (*Plan, error) {
+	whole, err := planPart(ctx, project, cluster, ops, nil)
+	if err != nil || len(project.Select) == 0 {
+		return whole, err
+	}
+	return whole.selected(ctx)
+}
+
+// planPart plans for some resources, or for all if only is nil.
+func planPart(
+	ctx context.Context, project *Project, cluster *api.Client, ops Operations, only map[key]bool,
+) (*Plan, error) {
 	p := &Plan{
 		Project: project.Config.Name, Environment: project.Environment.Name, Steps: []*Step{},
 		project: project, cluster: cluster, ops: ops, Freshness: project.Freshness,
 		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
+		narrowed: map[api.Dataset]bool{}, pending: map[api.Dataset]*Step{}, only: only,
 	}
 	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
 		if err := part(ctx); err != nil {
@@ -167,7 +192,7 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	if p.Environment == config.Dev && !all.Development {
 		return fmt.Errorf("the cluster at %s is not one of weir dev, so it does not get the environment %s: name its environment with --env", p.cluster.Address(), config.Dev)
 	}
-	p.billing = all.Billing
+	p.billing, p.older = all.Billing, all.Protocol < control.Changes
 	others := map[key]string{}
 	for _, record := range all.Projects {
 		if record.Name == p.Project {
@@ -208,34 +233,6 @@ func (p *Plan) readJobs(ctx context.Context) error {
 	return err
 }
 
-func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
-	return api.DatasetsRequest{Topics: p.project.Topics, Tables: p.project.Tables, Settings: p.project.Settings, DryRun: dry}
-}
-
-func (p *Plan) planDatasets(ctx context.Context) error {
-	if p.project.Topics == nil && p.project.Tables == nil {
-		return nil
-	}
-	all, err := p.cluster.ApplyDatasets(ctx, p.datasetsRequest(true))
-	for _, c := range all.Changes {
-		s := &Step{Action: Change, Kind: api.ResourceKind(c.Dataset.Kind), Name: c.Dataset.String(), File: config.FileName, Details: c.Alter, Refused: c.Refused}
-		if c.Loses != "" {
-			s.Loses = []string{c.Loses}
-		}
-		switch _, owned := p.owned[key{s.Kind, s.Name}]; {
-		case c.Create:
-			s.Action = Create
-		case c.Alter != nil || c.Refused != "":
-		case owned:
-			continue
-		default:
-			s.Action = Adopt
-		}
-		p.add(s)
-	}
-	return err
-}
-
 // planRemovals handles what the project owns and no longer has. Readers go before their writers.
 func (p *Plan) planRemovals(context.Context) error {
 	kept := map[key]bool{}
@@ -255,7 +252,12 @@ func (p *Plan) planRemovals(context.Context) error {
 		case api.JobResource:
 			if s.live = j != nil && !j.Phase.Terminal(); s.live {
 				s.Loses = []string{"it stops, and its outputs are no longer updated; they stay, and so does its last checkpoint"}
+				s.waits = p.earlierWaits(r.Name)
 			}
+			if s.live && isFailing(j) {
+				s.Loses = append(s.Loses, "it is failing: if it cannot take a savepoint, it is cancelled and loses its state")
+			}
+			s.Datasets = removedOutputs(r.Outputs, nil)
 		default:
 			s.Refused = "a newer weir has applied it: use that version"
 		}
@@ -287,7 +289,7 @@ func (p *Plan) planDAGs(ctx context.Context) error {
 		default:
 			s.submit = false
 		}
-		if s.submit {
+		if s.submit && p.selects(s.Kind, s.Name) {
 			p.add(s)
 		}
 	}
@@ -307,7 +309,8 @@ func (p *Plan) unfinishedRebuilds() (early, late []api.Rebuild) {
 func (p *Plan) planLateRebuilds(context.Context) error {
 	_, late := p.unfinishedRebuilds()
 	for _, r := range late {
-		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.disowns() && s.Kind == r.Kind && s.Name == r.Name }) {
+		removes := func(s *Step) bool { return s.disowns() && s.Kind == r.Kind && s.Name == r.Name }
+		if p.selects(r.Kind, r.Name) && !slices.ContainsFunc(p.Steps, removes) {
 			p.rebuilds = append(p.rebuilds, r)
 			p.add(&Step{Action: Rebuild, Kind: r.Kind, Name: r.Name, File: p.owned[key{r.Kind, r.Name}].File, Details: []string{unfinished(r)}, rebuild: &r})
 		}
@@ -351,7 +354,8 @@ func (p *Plan) planRecord() {
 		s.Details = append(s.Details, changesOfSQL(p.before.SQL, now.SQL)...)
 	}
 	for _, j := range p.project.Jobs {
-		if !slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.job == j && s.submit }) {
+		submits := func(s *Step) bool { return s.job == j && s.submit }
+		if p.selects(api.JobResource, j.Name) && !slices.ContainsFunc(p.Steps, submits) {
 			s.Details = append(s.Details, p.changedGoals(j)...)
 		}
 	}
@@ -391,7 +395,7 @@ func (p *Plan) record() api.Project {
 	maps.Copy(r.Writers, p.before.Writers)
 	for _, j := range p.project.Jobs {
 		for _, o := range j.Outputs {
-			if isKept(o) {
+			if isKept(o) && p.selects(api.JobResource, j.Name) {
 				r.Writers[o.Dataset.String()] = j.Name
 			}
 		}
@@ -400,5 +404,9 @@ func (p *Plan) record() api.Project {
 		was := p.owned[keyOf(r.Resources[i])]
 		r.Resources[i].Digest, r.Resources[i].Submitted = was.Digest, was.Submitted
 	}
+	for _, s := range p.Steps {
+		r.Waiting = append(r.Waiting, s.waits...)
+	}
+	p.keepUnselected(&r)
 	return r
 }

@@ -27,7 +27,9 @@ func (p *Plan) readDAGSources(ctx context.Context) (err error) {
 }
 
 // resources returns what the project owns after the apply.
-func (p *Plan) resources() []api.Resource { return append(p.project.Resources(), p.held...) }
+func (p *Plan) resources() []api.Resource {
+	return p.withUnselected(append(p.project.Resources(), p.held...))
+}
 
 // planMissingDAG completes the step of a DAG that the project no longer has.
 func (p *Plan) planMissingDAG(s *Step) {

@@ -2,17 +2,19 @@ package project
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
 	"github.com/weirstream/weir/project/jobfile"
@@ -22,29 +24,66 @@ import (
 )
 
 func (p *Plan) planJobs(ctx context.Context) error {
+	if err := p.readDeployed(ctx); err != nil {
+		return err
+	}
 	for _, j := range p.project.Jobs {
+		if !p.selects(api.JobResource, j.Name) {
+			continue
+		}
 		s := &Step{Kind: api.JobResource, Name: j.Name, File: j.File, job: j, request: p.project.Request(j)}
 		if err := p.planJob(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
-		p.describeOptions(s)
-		if err := p.checkBounds(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", j.File, err)
-		}
-		p.takeOutputs(s)
-		p.moveOutputs(s)
-		if err := p.planRebuild(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", j.File, err)
-		}
 		if s.Action != "" {
-			p.add(s)
+			p.noteOutputs(p.add(s))
 		}
 	}
 	return nil
 }
 
-// planJob decides what brings one job in line with its file. It leaves the action empty if nothing is to be done.
+// planJob decides what brings one job in line with its file, and with its tables as the earlier steps leave them. It
+// leaves the action empty if nothing is to be done.
 func (p *Plan) planJob(ctx context.Context, s *Step) error {
+	differs := p.chooseAction(s)
+	if s.submit {
+		if err := p.planWrittenTables(ctx, s); err != nil {
+			return err
+		}
+	}
+	differs = p.followTables(s, differs) || differs
+	p.describeOptions(s)
+	if err := p.checkBounds(ctx, s); err != nil {
+		return err
+	}
+	p.takeOutputs(s)
+	resumes := s.submit && !s.live && !p.older && (s.Action != Create || p.hasWritten(s.Name))
+	if (differs || resumes) && !s.request.Fresh && s.Refused == "" {
+		if err := p.preview(ctx, s); err != nil {
+			return err
+		}
+	}
+	if err := p.planRebuild(ctx, s); err != nil {
+		return err
+	}
+	p.moveOutputs(s)
+	switch {
+	case s.Datasets != nil || !s.submit:
+	case s.Action == Create:
+		p.describeOutputs(s, api.WayCreate, "it is new")
+	case differs && !jobfile.IsSQL(s.File):
+		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
+	}
+	return nil
+}
+
+// hasWritten reports whether the project has had a job, which may have been removed and forgotten since.
+func (p *Plan) hasWritten(job string) bool {
+	return slices.Contains(slices.Collect(maps.Values(p.before.Writers)), job)
+}
+
+// chooseAction compares a job with the cluster's, and reports whether that has other code or parameters.
+func (p *Plan) chooseAction(s *Step) (differs bool) {
 	j, running := s.job, p.jobs[s.Name]
 	was, owned := p.owned[key{s.Kind, s.Name}]
 	code, options, _ := strings.Cut(was.Digest, "/")
@@ -55,19 +94,19 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 			s.Action, s.submit = Create, true
 		case !j.ends(p.project.connectors):
 			s.Action, s.submit = Start, true
+			return !p.older && !strings.HasPrefix(j.digest(), code)
 		case !strings.HasPrefix(j.digest(), code):
 			p.runAgain(s)
 		}
-		return nil
+		return false
 	}
-	previous, same, err := p.compare(ctx, j, running)
-	if err != nil {
-		return err
-	}
-	if !same && owned && changesOfSQL(p.before.SQL, new(p.project.SQL())) != nil {
+	switch same := p.hasCode(running, j); {
+	case !same && owned && changesOfSQL(p.before.SQL, new(p.project.SQL())) != nil:
 		s.Details = append(s.Details, "its code, or the dialect, mode or time zone that it takes, has changed")
-	} else if !same {
+	case !same:
 		s.Details = append(s.Details, "its code has changed")
+	case p.isOutgrown(j, code):
+		s.Details = append(s.Details, "the tables that it reads have changed")
 	}
 	if changed := changedParameters(j, running.Params); changed != nil {
 		s.Details = append(s.Details, "other values of "+strings.Join(changed, ", "))
@@ -77,31 +116,41 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 			s.request.Forget = append(s.request.Forget, name)
 		}
 	}
-	differs := s.Details != nil
+	differs = s.Details != nil
 	if differs && !owned {
 		s.Loses = append(s.Loses, "it replaces a job of that name which was started outside the project")
 	}
 	s.live = !running.Phase.Terminal()
-	switch {
-	case hasReadAll(running) && differs:
+	switch finished := hasReadAll(running) && (p.older || j.ends(p.project.connectors)); {
+	case finished && differs:
 		p.runAgain(s)
-		return nil
-	case hasReadAll(running):
+		return true
+	case finished:
 	case !s.live:
-		s.Action, s.submit, s.Details = Start, true, append(s.Details, fmt.Sprintf("it is %s, and resumes from its last checkpoint if it has one", running.Phase))
+		s.Action, s.submit, s.Details = Start, true, append(s.Details, resumesAfter(running))
 	case differs || options != j.optionsDigest():
 		s.Action, s.submit = Change, true
 	}
 	if views := sqljob.Rebuilding(&running.Plan.Graph); views != nil && !differs {
-		s.Action, s.awaits, s.Details = Rebuild, true, append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
+		s.Action, s.awaits = Rebuild, true
+		s.Details = append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
+		for _, view := range views {
+			p.replaced[lineage.Table(view)] = true
+		}
 	}
 	if s.Action == "" && !owned {
 		s.Action = Adopt
 	}
-	if !differs {
-		return nil
-	}
-	return p.preview(ctx, s, previous)
+	return differs
+}
+
+func resumesAfter(j *api.Job) string {
+	return fmt.Sprintf("it is %s, and resumes from its last checkpoint if it has one", j.Phase)
+}
+
+// isFailing reports whether a live job may be unable to take a savepoint.
+func isFailing(j *api.Job) bool {
+	return j.Phase == fsm.Running && j.HeldUp() != "" || j.Phase != fsm.Running && j.Restarts > 0
 }
 
 // hasReadAll reports whether a job has finished because its input has ended. It cannot resume.
@@ -109,53 +158,72 @@ func hasReadAll(j *api.Job) bool {
 	return j.Phase == fsm.Finished && len(j.Epochs) > 0 && j.Epochs[len(j.Epochs)-1].Kind == checkpoint.Final
 }
 
+// operators returns those of a job, or nil if it cannot be built. Starting it then says why.
+func (j *Job) operators() []dataflow.Operator {
+	if j.Definition == nil {
+		return j.graph.Operators
+	}
+	built, err := j.Definition.Build(j.Params)
+	if err != nil {
+		return nil
+	}
+	graph, _ := pack.Describe(built)
+	return graph.Operators
+}
+
 // ends reports whether all sources of a job end by themselves.
 func (j *Job) ends(connectors *spec.Registry) bool {
-	graph := j.graph
-	if j.Definition != nil {
-		built, err := j.Definition.Build(j.Params)
-		if err == nil {
-			graph, err = pack.Describe(built)
-		}
-		if err != nil { // starting it says why
-			return false
-		}
-	}
-	drivers := connectors.SourceDrivers()
-	return !slices.ContainsFunc(graph.Operators, func(op dataflow.Operator) bool {
+	operators, drivers := j.operators(), connectors.SourceDrivers()
+	return operators != nil && !slices.ContainsFunc(operators, func(op dataflow.Operator) bool {
 		return op.Kind == dataflow.KindSource && !spec.Ends(drivers[op.Connector.Kind], *op.Connector)
 	})
 }
 
-// runAgain plans a changed job that has finished.
-func (p *Plan) runAgain(s *Step) {
-	s.Action, s.submit, s.request.Fresh, s.request.Forget = Rebuild, true, true, nil
-	s.Details = append(s.Details, "it has finished, and reads its input again")
-	for _, o := range s.job.Outputs {
-		if o.Mode == api.WriteView {
-			p.replaced[o.Dataset] = true
-		} else if o.Mode != api.WriteDeadLetters {
-			s.Loses = append(s.Loses, fmt.Sprintf("%s keeps its rows, and gets them again", o.Dataset))
+// requestsAtOnce is how many requests a plan or an apply makes concurrently.
+const requestsAtOnce = 16
+
+// readDeployed fetches the SQL jobs whose packs are not the project's. Such a pack also depends on the job's past.
+func (p *Plan) readDeployed(ctx context.Context) error {
+	found := make([]*sqljob.Job, len(p.project.Jobs))
+	var g errgroup.Group
+	g.SetLimit(requestsAtOnce)
+	for i, j := range p.project.Jobs {
+		running := p.jobs[j.Name]
+		if running == nil || !jobfile.IsSQL(j.File) || hasPack(running, j) {
+			continue
 		}
+		g.Go(func() error {
+			stored, err := p.cluster.Flow(ctx, string(running.ID))
+			if !isLost(ctx, err) && !sqljob.IsStored(stored.Text) {
+				return nil // it is another kind of job, and the preview says what that means
+			}
+			if err == nil {
+				found[i], err = sqljob.OpenToRun(p.project.connectors, stored.Text)
+			}
+			if err != nil {
+				return fmt.Errorf("%s: %w", j.File, err)
+			}
+			return nil
+		})
 	}
+	err := g.Wait()
+	p.deployed = map[string]*sqljob.Job{}
+	for i, j := range p.project.Jobs {
+		p.deployed[j.Name] = found[i]
+	}
+	return err
 }
 
-// compare reports whether the cluster's job has the code of the project's. If not, it returns that code if it is SQL.
-func (p *Plan) compare(ctx context.Context, j *Job, running *api.Job) (previous *sqljob.Job, same bool, err error) {
-	if same = running.Pack == j.codeSum(); same || !jobfile.IsSQL(j.File) {
-		return nil, same, nil
+func hasPack(running *api.Job, j *Job) bool {
+	return j.Definition != nil && running.Pack == pack.Sum(j.Definition.Text()) || running.Pack == j.codeSum()
+}
+
+// hasCode reports whether the cluster's job runs what the user has written.
+func (p *Plan) hasCode(running *api.Job, j *Job) bool {
+	if previous := p.deployed[j.Name]; previous != nil {
+		return jobfile.Same(previous, j.Definition)
 	}
-	stored, err := p.cluster.Flow(ctx, string(running.ID)) // the pack of an SQL job also depends on its past
-	if isLost(ctx, err) {
-		return nil, false, err
-	}
-	if err != nil || !sqljob.IsStored(stored.Text) {
-		return nil, false, nil // it is another kind of job, and the preview says what that means
-	}
-	if previous, err = sqljob.Open(p.project.connectors, stored.Text); err != nil {
-		return nil, false, err
-	}
-	return previous, jobfile.Same(previous, j.Definition), nil
+	return hasPack(running, j)
 }
 
 // isLost reports whether a request got no verdict, as opposed to a refusal.
@@ -189,23 +257,28 @@ func (p *Plan) upload(ctx context.Context, s *Step) (err error) {
 	return err
 }
 
-// preview asks the cluster what becomes of the state of a changed job.
-func (p *Plan) preview(ctx context.Context, s *Step, previous *sqljob.Job) error {
-	ask := func() (api.Preview, error) {
-		if err := p.upload(ctx, s); err != nil {
-			return api.Preview{}, err
-		}
-		answer, err := p.cluster.PreviewUpgrade(ctx, s.Name, s.request)
-		if err != nil && !isLost(ctx, err) {
-			answer.Refused, err = strings.ReplaceAll(err.Error(), s.request.Pack, s.File), nil
-		}
-		return answer, err
+// ask returns what the cluster would do with the request of a step. Its error is only that of a lost request.
+func (p *Plan) ask(ctx context.Context, s *Step) (api.Preview, error) {
+	if err := p.upload(ctx, s); err != nil {
+		return api.Preview{}, err
 	}
-	answer, err := ask()
+	answer, err := p.cluster.PreviewUpgrade(ctx, s.Name, s.request)
+	if err != nil && !isLost(ctx, err) {
+		answer.Refused, err = strings.ReplaceAll(err.Error(), s.request.Pack, s.File), nil
+	}
+	return answer, err
+}
+
+// preview asks the cluster what becomes of the state and the outputs of a job, and what needs consent.
+func (p *Plan) preview(ctx context.Context, s *Step) error {
+	answer, err := p.ask(ctx, s)
+	if answer.Restart != nil {
+		return p.restart(ctx, s, answer.Restart)
+	}
 	if cause := answer.Refused; cause != "" {
 		s.request.SkipState = true
-		if answer, err = ask(); answer.Refused == "" {
-			s.Loses = append(s.Loses, lostState(answer, cause))
+		if answer, err = p.ask(ctx, s); answer.Refused == "" {
+			s.Loses = append(s.Loses, losses(answer, cause)...)
 		}
 	}
 	s.Datasets = answer.Changes
@@ -213,21 +286,43 @@ func (p *Plan) preview(ctx context.Context, s *Step, previous *sqljob.Job) error
 		return err
 	}
 	for _, r := range answer.Readers {
-		if !slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == string(r.Pipeline) }) {
+		p.replaced[lineage.Table(r.Table)] = true
+		if _, owned := p.owned[key{s.Kind, string(r.Pipeline)}]; !owned &&
+			!slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == string(r.Pipeline) }) {
 			s.Loses = append(s.Loses, fmt.Sprintf("the job %s reads only the appends of %s, and fails when that is replaced", r.Pipeline, r.Table))
 		}
 	}
-	if next, ok := s.job.Definition.(*sqljob.Job); ok && previous != nil {
-		u, err := next.After(previous, true)
-		if err != nil {
-			return err
-		}
-		for _, view := range u.Replaced {
-			p.replaced[lineage.Table(view)] = true
-			s.Action, s.awaits, s.Details = Rebuild, true, append(s.Details, view+" is computed from the start of its inputs")
-		}
+	rebuilds := slices.ContainsFunc(answer.Nodes, func(n model.NodeFate) bool { return n.Fate == sqljob.Rebuilt })
+	rebuilds = rebuilds && answer.Changes == nil // an older cluster has only the nodes
+	s.request.Ways = waysOf(answer)
+	for _, c := range answer.Changes {
+		rebuilds = rebuilds || c.Way == api.WayRebuild || c.Way == api.WayLoseHistory || c.Way == api.WayCreate && c.View
 	}
+	if rebuilds && s.Action != Create {
+		s.Action = Rebuild
+	}
+	s.awaits = s.awaits || rebuilds || answer.Changes != nil
 	return nil
+}
+
+// waysOf returns the ways of a preview, so that the upgrade takes no worse ones.
+func waysOf(answer api.Preview) map[string]api.Way {
+	ways := map[string]api.Way{}
+	for _, c := range answer.Changes {
+		ways[c.Name] = c.Way
+	}
+	return ways
+}
+
+// losses says what an upgrade loses. cause is why the cluster refuses it without consent.
+func losses(answer api.Preview, cause string) (all []string) {
+	for _, c := range answer.Changes {
+		all = append(all, c.Loses...)
+	}
+	if all == nil {
+		return []string{lostState(answer, cause)}
+	}
+	return all
 }
 
 // lostState says which state an upgrade drops. cause is why the cluster refuses it without consent.
@@ -251,90 +346,4 @@ func lostState(answer api.Preview, cause string) string {
 		return cause
 	}
 	return "the state of " + strings.Join(slices.Compact(lost), ", ") + " is lost"
-}
-
-// planRebuild lets a job compute again the outputs that it cannot keep up to date, because it reads only the appends of
-// a table that this plan replaces. It also continues a rebuild that an earlier command began.
-func (p *Plan) planRebuild(ctx context.Context, s *Step) error {
-	r := api.Rebuild{Kind: s.Kind, Name: s.Name}
-	early, _ := p.unfinishedRebuilds()
-	if i := slices.IndexFunc(early, func(r api.Rebuild) bool { return r.Name == s.Name }); i >= 0 {
-		r = early[i]
-	}
-	continued := r.ID
-	var detail string
-	switch outputs, cause := p.cannotFollow(s); {
-	case outputs != nil:
-		r.ID, r.Tables = rand.Text(), s.job.rebuiltWith(slices.Concat(r.Tables, outputs))
-		detail = fmt.Sprintf("it reads only the appends of %s, which is replaced, so it computes %s again", cause, strings.Join(r.Tables, ", "))
-	case r.ID == "":
-		return nil
-	default:
-		detail = unfinished(r)
-	}
-	if s.Refused != "" {
-		return nil
-	}
-	if err := p.upload(ctx, s); err != nil {
-		return err
-	}
-	err := p.ops.Rebuild(ctx, r, &s.request, true)
-	switch {
-	case isLost(ctx, err):
-		return err
-	case err != nil:
-		if s.Action == "" {
-			s.Action = Stop
-		}
-		s.Loses = append(s.Loses, fmt.Sprintf("%s; that is not possible, so the job fails until weir run --fresh starts it from scratch: %v", detail, err))
-		return nil
-	}
-	p.rebuilds = append(p.rebuilds, r)
-	s.Action, s.Details, s.rebuild = Rebuild, append(s.Details, detail), &r
-	for _, table := range r.Tables {
-		if r.ID != continued { // else the record has its readers too
-			p.replaced[lineage.Parse(table)] = true
-		}
-	}
-	return nil
-}
-
-// rebuiltWith returns the outputs that a rebuild of some takes along. For any but a view, the job starts from scratch.
-func (j *Job) rebuiltWith(names []string) []string {
-	if slices.ContainsFunc(j.Outputs, func(o api.Output) bool { return o.Mode != api.WriteView && slices.Contains(names, o.Dataset.String()) }) {
-		for _, o := range j.Outputs {
-			if o.Mode != api.WriteDeadLetters {
-				names = append(names, o.Dataset.String())
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// cannotFollow returns the outputs of a job that depend on the appends of a replaced table, and one such table.
-func (p *Plan) cannotFollow(s *Step) (outputs []string, cause api.Dataset) {
-	if len(p.replaced) == 0 || s.Action == Create || s.request.Fresh {
-		return nil, cause
-	}
-	own, affected := map[api.Dataset]bool{}, map[api.Dataset]bool{}
-	for _, o := range s.job.Outputs {
-		own[o.Dataset] = true
-	}
-	all := slices.Concat(p.owned[key{s.Kind, s.Name}].Outputs, s.job.Outputs) // the running version counts too
-	for grown := true; grown; {
-		grown = false
-		for _, o := range all {
-			for _, in := range o.Inputs {
-				breaks := in.AppendsOnly && p.replaced[in.Dataset] && !own[in.Dataset]
-				if breaks {
-					cause = in.Dataset
-				}
-				if (breaks || affected[in.Dataset]) && !affected[o.Dataset] && own[o.Dataset] && o.Mode != api.WriteDeadLetters {
-					affected[o.Dataset], grown, outputs = true, true, append(outputs, o.Dataset.String())
-				}
-			}
-		}
-	}
-	return outputs, cause
 }

@@ -27,6 +27,7 @@ func planChange(t *testing.T, before, now string) (steps string) {
 		t.Fatal(err)
 	}
 	p := &Plan{Project: "shop", cluster: client, owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}}
+	p.pending = map[api.Dataset]*Step{}
 	if before != "new" {
 		p.project = mustLoad(t, files{config.FileName: projectFile + before})
 		j, running := p.project.Jobs[0], new(api.Job)
@@ -34,6 +35,7 @@ func planChange(t *testing.T, before, now string) (steps string) {
 		running.Plan.KeyGroups = 16
 		running.Plan.Graph.Operators = []dataflow.Operator{{Parallelism: j.options.Parallelism}}
 		p.jobs[j.Name], p.before = running, p.record()
+		p.before.Writers = nil // so that its tables are not compared
 		p.before.Revision, p.before.State, p.before.Resources[1].Digest = 1, api.Applied, j.digest()
 		p.owned[key{api.JobResource, j.Name}] = p.before.Resources[1]
 	}

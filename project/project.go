@@ -43,6 +43,9 @@ type Project struct {
 	LoseHistory []string
 	// FromLastCheckpoint is that of the requests for its jobs.
 	FromLastCheckpoint bool
+	// Select limits a plan to some datasets, jobs, DAGs, files or folders. A + before or after a name adds all that is
+	// upstream or downstream of it. Without any, the whole project is planned.
+	Select []string
 
 	// Warnings are about what is valid but may not be meant, such as a file that is skipped.
 	Warnings yamlfile.Faults

@@ -39,7 +39,7 @@ func (m *Manager) probe(job spi.Job, p control.Prepare) error {
 			driver = sources[op.Connector.Kind]
 		}
 		look, ok := driver.(spi.Prober)
-		if !ok {
+		if !ok || slices.Contains(p.Unprobed, op.Name) {
 			continue
 		}
 		env := spi.Env{

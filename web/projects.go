@@ -20,6 +20,7 @@ import (
 const (
 	maxProjectBytes = 64 << 20
 	datasetsTimeout = 10 * time.Minute
+	rewriteTimeout  = 24 * time.Hour
 )
 
 // What a viewer gets of projects.
@@ -38,6 +39,7 @@ var (
 		"sql":         fields{}.showing("dialect", "time_zone").filter,
 		"resources":   fields{"outputs": outputFields.filter, "checks": namesDataset.filter}.showing("kind", "name", "file", "digest", "submitted").filter,
 		"alerts":      fields{"datasets": datasetFields.filter}.showing("jobs", "to").filter,
+		"waiting":     fields{"table": location}.showing("job").filter,
 		"rebuilds":    fields{"error": masked}.showing("id", "kind", "name", "tables").filter,
 	}.showing("project", "environment", "state", "commit", "user", "applied_by", "applied", "files")
 )
@@ -72,6 +74,7 @@ func (s *server) projectOperations() []operation {
 func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	records, err := s.cluster.Projects().All(r.Context())
 	all := api.Projects{Projects: []api.Project{}, Development: s.Development, Billing: s.cluster.Billing()}
+	all.Protocol = s.cluster.Protocol()
 	for _, p := range records {
 		all.Projects = append(all.Projects, *p)
 	}
@@ -129,7 +132,11 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 
 func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.DatasetChanges, error) {
 	changes := []api.DatasetChange{}
-	err := s.within(r, datasetsTimeout, func(ctx context.Context) error {
+	timeout := datasetsTimeout
+	if slices.ContainsFunc(req.Tables, func(t api.TableDefinition) bool { return t.Rewrite }) {
+		timeout = rewriteTimeout
+	}
+	err := s.within(r, timeout, func(ctx context.Context) error {
 		settings, err := s.cluster.SettingsWith(ctx, req.Settings)
 		if err != nil {
 			return err
@@ -138,7 +145,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		if err != nil {
 			return api.Wrap(api.Internal, err)
 		}
-		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun)
+		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, s.cluster.WhileChanging)
 		if err != nil {
 			return err
 		}

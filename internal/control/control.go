@@ -169,6 +169,8 @@ type (
 		Deploy
 		Probe bool `json:"probe,omitempty"` // its code is new: also what it reads and writes is looked at
 		Stays bool `json:"stays,omitempty"` // it has an Heir here, and so is to run in the process that the job has
+
+		Unprobed []dataflow.OperatorID `json:"unprobed,omitempty"` // their datasets have yet to be created or altered
 	}
 	// Start lets sources run. With Sample, which workers of older builds do not know, it asks for
 	// rows of an attempt that runs; a Report has them.

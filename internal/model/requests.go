@@ -21,10 +21,28 @@ type Preview struct {
 	// Refused says why it could not go on, or not without a loss; "": it could.
 	Refused string `json:"refused,omitempty"`
 
+	// Restart is set if the job has no state to resume from, and the request has its name.
+	Restart *FreshStart `json:"restart,omitempty"`
+
 	// Changes, Nodes and Readers are those of an SQL job.
 	Changes []OutputChange `json:"changes,omitempty"`
 	Nodes   []NodeFate     `json:"nodes,omitempty"`
 	Readers []Reader       `json:"append_only_readers,omitempty"`
+}
+
+// A FreshStart says why a job must start without state, and what it would read.
+type FreshStart struct {
+	Why   string      `json:"why"`
+	Reads []InputRead `json:"reads,omitempty"`
+}
+
+// An InputChange describes a table as it is when the new version of its reader starts.
+type InputChange struct {
+	Table string `json:"table"`
+	// Columns has the type of each column by its name in lower case. It is nil if they are not known.
+	Columns map[string]string `json:"columns,omitempty"`
+	// Replaced says that its rows are going to be replaced. A past replacement is found in the table's log.
+	Replaced bool `json:"replaced,omitempty"`
 }
 
 // A NodeFate says whether the state of a node of an SQL job is reused, rebuilt, retired, empty or dropped.
@@ -84,8 +102,11 @@ type Request struct {
 	// Ways has the way that a preview has shown for each output of an SQL job. A worse one is refused.
 	Ways map[string]Way `json:"ways,omitempty"`
 
-	// ReplacedInputs names the tables whose rows are replaced. The views that read only their appends are computed again.
-	ReplacedInputs []string `json:"replaced_inputs,omitempty"`
+	// Inputs are the tables of an SQL job that may have changed. The outputs that cannot follow are computed again,
+	// even if the job's text is the same.
+	Inputs []InputChange `json:"inputs,omitempty"`
+	// Pending names the datasets that earlier steps of a plan will create or alter. A preview does not probe them.
+	Pending []string `json:"pending,omitempty"`
 
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`

@@ -58,6 +58,8 @@ type (
 		Strict bool // it may lose nothing of what runs, whatever Job.SkipState says of older checkpoints
 
 		FromLast bool // as that of Rescale
+
+		Unprobed []dataflow.OperatorID // as that of control.Prepare
 	}
 	// Take takes a checkpoint or a savepoint now.
 	Take struct {

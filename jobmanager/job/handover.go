@@ -29,6 +29,8 @@ type handover struct {
 	fromLast bool         // it need not wait for a stalled checkpoint
 	scaling  *fsm.Scaling // what it changes about autoscaling; nil: nothing
 
+	unprobed []dataflow.OperatorID
+
 	placed []Placement
 	heard  map[string]bool // nodes that are prepared
 	told   time.Time       // when Prepare was said last
@@ -63,7 +65,9 @@ func (d *Driver) upgrade(ev Upgrade) {
 			return
 		}
 	}
-	d.handOverAsked(&handover{asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial, fromLast: ev.FromLast})
+	d.handOverAsked(&handover{
+		asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial, fromLast: ev.FromLast, unprobed: ev.Unprobed,
+	})
 }
 
 // handOver lets a running job go on as n says.
@@ -133,7 +137,7 @@ func (d *Driver) prepare(m *checkpoint.Manifest) {
 	heirs, _, _ := d.heirsOf(d.next)
 	for _, p := range d.next.placed {
 		msg.To, msg.Subtasks = control.To{Job: d.job.ID, Attempt: d.nextAttempt(), Node: p.Node}, p.Subtasks
-		d.do(Send{control.Prepare{Deploy: msg, Probe: d.next.code, Stays: inherits(p, heirs)}})
+		d.do(Send{control.Prepare{Deploy: msg, Probe: d.next.code, Stays: inherits(p, heirs), Unprobed: d.next.unprobed}})
 	}
 }
 

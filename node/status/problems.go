@@ -102,7 +102,7 @@ func (in *inspection) job(r *api.Resource) {
 	switch {
 	case !known:
 		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"
-	case j.hasReadAll():
+	case j.hasReadAll(), j.Phase == fsm.Suspended && in.State == api.Applying && in.Waits(r.Name):
 		return
 	case j.Phase == fsm.Failed:
 		p.Kind, p.Summary, p.Cause, p.Help = api.JobFailed, "has failed", j.Reason, "log "+r.Name

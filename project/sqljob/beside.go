@@ -14,6 +14,8 @@ func (p *planner) runBeside(old *output) {
 	case old == nil:
 	case slices.Contains(p.facts.Broken, view.WithoutQuery(old.table)):
 		p.note("its old query fails, so its old rows are not updated until they are replaced")
+	case p.unfitInput([]output{*old}) != "":
+		p.note("its old query cannot read the new columns, so its old rows are not updated until they are replaced")
 	default:
 		p.retire(*old)
 	}

@@ -15,8 +15,10 @@ type Facts struct {
 	Force bool
 	// LoseHistory names the outputs that may be rebuilt from what is left of their inputs.
 	LoseHistory []string
-	// Replaced names the tables of the lake whose rows are replaced, so that a reader of their appends cannot continue.
-	Replaced []string
+	// Tables are those of the job's inputs that may have changed.
+	Tables []model.InputChange
+	// Stuck reports whether a source of one of them cannot get from its position to the newest version. It may be nil.
+	Stuck func(source string) (bool, error)
 	// SameTable reports whether two names or paths mean the same table. If it is nil, they must be equal.
 	SameTable func(a, b string) bool
 	// Renames has the previous name of each renamed output, by its new name.

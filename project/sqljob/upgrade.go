@@ -44,13 +44,20 @@ func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
 }
 
 // Upgrade returns how the job takes over from a previous version. If the text is the same, the previous plan stays,
-// unless an input is replaced. With an error, the Upgrade still has the changes and the fates of the nodes.
+// unless an input has changed. With an error, the Upgrade still has the changes and the fates of the nodes.
 func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 	next := j.InVersionOf(previous)
-	if next.sameText(previous) && len(facts.Replaced) == 0 {
+	inputs, err := next.changesOfInputs(previous, facts)
+	if err != nil {
+		return u, err
+	}
+	follows := len(inputs.replaced)+len(inputs.unfit) == 0 && (facts.Tables == nil || !next.Outgrows(previous))
+	if next.sameText(previous) && follows {
 		u = Upgrade{Job: previous, Fates: reusedFates(previous.plan)}
 	} else {
-		u, err = newPlanner(next.header, next.ownPlan(), previous, facts).upgrade()
+		p := newPlanner(next.header, next.ownPlan(), previous, facts)
+		p.inputs = inputs
+		u, err = p.upgrade()
 	}
 	if next != j {
 		if o := firstDifference(next.plan, j.plan); o != nil {
@@ -108,6 +115,7 @@ type planner struct {
 	next     *plan.Plan
 	previous *Job
 	facts    Facts
+	inputs   inputChanges
 	publish  bool // the staged views have caught up
 	// again has the views that are computed again although their queries have not changed, each with its new generation.
 	again map[string]int

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/sql/plan"
 )
 
 // place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
@@ -30,6 +29,8 @@ func (p *planner) place(o output, was []output) {
 		p.rebuild(o, generation, visible)
 	case replaced != "" && o.view:
 		p.recompute(o, visible, "it reads only the appends of "+replaced+", whose rows are replaced", false)
+	case o.view && p.unfitInput(was) != "" && (same == nil || !p.hasStateOf(o, *same)):
+		p.recompute(o, visible, p.unfitInput(was), false)
 	case same != nil && same.staged && !p.publish:
 		p.take(model.WayKeep, "an earlier change is still computing it")
 		p.keep(o, *same, true)
@@ -57,23 +58,6 @@ func (p *planner) sameRows(o, was output) bool {
 	}
 	same := p.meanings[was.Node].All == p.meanings[o.Node].All || p.values[was.Node].All == p.values[o.Node].All
 	return same && (p.publish || !o.view || !p.readsStaleColumn(p.trimmed(was)))
-}
-
-// replacedInput returns a table whose appends some outputs of the previous plan read and whose rows are replaced, or "".
-func (p *planner) replacedInput(outputs []output) string {
-	for _, o := range outputs {
-		for _, n := range only(p.previous.plan, o.Node).Nodes {
-			if !readsAppends(n) {
-				continue
-			}
-			for _, table := range n.Op.(plan.Scan).Source.Options["table"] {
-				if p.facts.names(p.facts.Replaced, table) {
-					return table
-				}
-			}
-		}
-	}
-	return ""
 }
 
 // create places an output that the previous version does not have.

@@ -30,10 +30,16 @@ var writer = deltalake.TableOptions{Engine: "weir-apply"}
 type lake struct {
 	*browse.Lake
 	dryRun bool
+	guard  Guard
 }
 
+// A Guard calls change while the jobs that cannot follow the rewrite of some tables are suspended.
+type Guard func(ctx context.Context, tables []string, change func() error) error
+
 // Tables returns the change of each table of the lake at root, and makes it unless dryRun.
-func Tables(ctx context.Context, root string, who catalog.Person, all []api.TableDefinition, dryRun bool) ([]api.DatasetChange, error) {
+func Tables(
+	ctx context.Context, root string, who catalog.Person, all []api.TableDefinition, dryRun bool, guard Guard,
+) ([]api.DatasetChange, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
@@ -41,7 +47,7 @@ func Tables(ctx context.Context, root string, who catalog.Person, all []api.Tabl
 	if err != nil {
 		return nil, err
 	}
-	l := &lake{Lake: opened, dryRun: dryRun}
+	l := &lake{Lake: opened, dryRun: dryRun, guard: guard}
 	changes, seen := make([]api.DatasetChange, len(all)), map[string]bool{}
 	var g errgroup.Group
 	g.SetLimit(tablesAtOnce)
@@ -78,6 +84,8 @@ func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefi
 		head, err = deltalake.ReadHead(ctx, store, writer)
 	}
 	switch missing := errors.Is(err, api.NotFound) || errors.Is(err, deltalake.ErrNotFound); {
+	case missing && d.Written:
+		return nil
 	case missing && len(d.Columns) > 0:
 		change.Create = true
 		return l.create(ctx, database, name, deltalake.CreateOptions{Schema: schema, PartitionColumns: d.PartitionBy, Properties: d.Properties, Table: writer})
@@ -88,7 +96,19 @@ func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefi
 	case err != nil:
 		return err
 	}
+	if d.Written {
+		if head.Protocol.IsView() { // the sink says why it cannot write that
+			return nil
+		}
+		schema, d.PartitionBy = holding(head, schema, d.PartitionBy)
+	}
 	a, err := compare(head, schema, d)
+	if err != nil && d.Rewrite {
+		if err := errors.Join(l.May(database, catalog.Select), l.May(database, catalog.Modify)); err != nil {
+			return err
+		}
+		return l.rewrite(ctx, store, schema, d, change)
+	}
 	if err != nil {
 		return err
 	}
@@ -140,6 +160,7 @@ func schemaOf(columns []api.Column) (*deltalake.Schema, error) {
 // An alteration is what makes a table match its definition.
 type alteration struct {
 	columns    []column.Field
+	nullable   []string
 	properties map[string]*string
 	words      []string
 }
@@ -160,6 +181,8 @@ func compare(has *deltalake.Head, want *deltalake.Schema, d api.TableDefinition)
 			fault("column %s is %s, not %s: declare that type, or change it with ALTER TABLE in weir sql", f.Name, has.Schema.Fields[i].Type, f.Type)
 		case has.Schema.Fields[i].Nullable && !f.Nullable:
 			fault("column %s may be null: declare it so, or run ALTER TABLE %s ALTER COLUMN %[1]s SET NOT NULL in weir sql", f.Name, d.Dataset)
+		case !has.Schema.Fields[i].Nullable && f.Nullable && d.Rewrite:
+			a.nullable, a.words = append(a.nullable, f.Name), append(a.words, "allow nulls in column "+f.Name)
 		case !has.Schema.Fields[i].Nullable && f.Nullable:
 			fault("column %s is NOT NULL: declare it so, or run ALTER TABLE %s ALTER COLUMN %[1]s DROP NOT NULL in weir sql", f.Name, d.Dataset)
 		}
@@ -205,6 +228,11 @@ func (a alteration) commit(ctx context.Context, store deltalake.Store) error {
 	t, err := deltalake.Open(ctx, store, writer)
 	if err == nil && len(a.properties) > 0 { // first, because column mapping allows more names
 		_, err = t.SetProperties(ctx, a.properties)
+	}
+	for _, name := range a.nullable {
+		if err == nil {
+			_, err = t.ChangeColumn(ctx, name, deltalake.ColumnChange{Nullable: true})
+		}
 	}
 	if err == nil && a.columns != nil {
 		_, err = t.EvolveSchema(ctx, column.NewSchema(slices.Concat(t.Latest().Schema().Fields, a.columns)...))

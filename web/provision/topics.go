@@ -1,4 +1,4 @@
-// Package provision makes topics and tables match their definitions. It creates and alters them, and never deletes.
+// Package provision makes topics and tables match their definitions. It creates and alters them, and deletes none.
 //
 // Concurrency: any number of calls may run at a time. Durability: that of the brokers and of the lake. A call that was
 // interrupted can be repeated.

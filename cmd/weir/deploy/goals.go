@@ -5,17 +5,21 @@ import (
 	"io"
 	"time"
 
-	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/project/freshness"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
-// warnOfGoals names the freshness goals that the SQL job in a pack misses with an interval, which is 0 if they set it.
-// Whatever is wrong with the pack is left to the cluster to report.
-func warnOfGoals(w io.Writer, pack string, interval time.Duration) {
-	d, _ := jobfile.OpenPack(builtin.Connectors(), pack)
+// Warn prints the warnings of a job that is submitted with the default checkpoint interval.
+func Warn(w io.Writer, d jobfile.Definition) {
+	source.Compiler{Stderr: w}.Warn(d)
+	warnOfGoals(w, d, 0)
+}
+
+// warnOfGoals names the freshness goals that a job, which may be nil, misses with an interval. That is 0 if they set it.
+func warnOfGoals(w io.Writer, d jobfile.Definition, interval time.Duration) {
 	job, _ := d.(*sqljob.Job)
 	if job == nil || job.Freshness == nil {
 		return

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/source"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -58,7 +59,8 @@ func (s *Session) offer(ctx context.Context, said io.Writer, job string, req api
 	}
 	defer remove()
 	if jobfile.IsSQL(job) && s.project == nil { // a project has its own warnings
-		warnOfGoals(said, path, req.Options.Checkpoint.Interval)
+		d, _ := jobfile.OpenPack(builtin.Connectors(), path) // the cluster reports what is wrong with it
+		warnOfGoals(said, d, req.Options.Checkpoint.Interval)
 	}
 	if req.Pack, err = uploadPack(ctx, s.conn, path); err != nil {
 		return err

@@ -33,7 +33,17 @@ func PlanProject(ctx context.Context, c *client.Conn, p *project.Project, keyFil
 		plan, err = project.NewPlan(ctx, p, c.API, projectOperations{c, keyFile, p.LoseHistory})
 		return err
 	})
+	if err == nil {
+		plan.Say = c.Progress.Linef
+	}
 	return plan, client.OrTooOld(err)
+}
+
+// PlanFolder returns the steps for the jobs of a folder that is not a project, which are given by their files.
+func PlanFolder(
+	ctx context.Context, c *client.Conn, files map[string]jobfile.Definition, given api.JobRequest,
+) (*project.FolderPlan, error) {
+	return project.PlanFolder(ctx, builtin.Connectors(), files, given, c.API, projectOperations{c: c})
 }
 
 // Apply stores the files of a project, and carries out its plan. restored is nil unless they are stored already.

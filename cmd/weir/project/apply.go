@@ -3,6 +3,7 @@ package project
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -16,12 +17,11 @@ import (
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/cmd/weir/source"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
+	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
-	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // upgrades is how the JSON output names an upgrade. Scripts depend on the value.
@@ -37,9 +37,6 @@ type change struct {
 
 	flow   jobfile.Definition
 	params map[string]string // that the command gives it
-	forget []string          // parameters whose earlier values it discards
-	lose   []string          // tables that may lose their history
-	job    string            // the id of the one that was started; "": none
 }
 
 func applyCommand(c *client.Conn) *cobra.Command {
@@ -60,6 +57,7 @@ then keeps the value that it was last given, unless --forget names it.`,
   weir apply --env prod --dry-run --diff -o markdown
   weir apply --env prod
   weir apply --env prod --revision previous
+  weir apply --env prod --select silver.orders+
   weir apply flows --param region=north`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := ""
@@ -90,29 +88,12 @@ then keeps the value that it was last given, unless --forget names it.`,
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: no flow in %s has a parameter %q, so its value is not used\n", dir, name)
 				}
 			}
-			for i := range all {
-				x := &all[i]
-				x.forget, x.lose = slices.Clone(req.Forget), o.loseHistory
-				if x.Does == "" {
-					compare(cmd, c, x)
-				}
-				if !o.dry {
-					if err := applyChange(cmd, c, x, req); err != nil {
-						x.Does, x.Why = "failed", err.Error()
-					}
-				}
+			req.Params, req.LoseHistory = params, o.loseHistory
+			if err := applyFolder(cmd, c, all, req, o.dry); err != nil {
+				return err
 			}
 			bad := 0
-			for i := range all { // they start at the same time
-				x := &all[i]
-				if x.job != "" {
-					if _, err := deploy.AwaitRunning(cmd.Context(), c, x.job); err != nil {
-						x.Does, x.Why = "failed", err.Error()
-					}
-				}
-				if err := cmd.Context().Err(); err != nil {
-					return err
-				}
+			for _, x := range all {
 				if x.Does == "refused" || x.Does == "failed" {
 					bad++
 				}
@@ -140,6 +121,8 @@ then keeps the value that it was last given, unless --forget names it.`,
 	o.addReviewFlags(cmd, c)
 	cmd.Flags().BoolVarP(&o.yes, "yes", "y", false, "consent to the steps of a project's plan that lose state or stop a job")
 	cmd.Flags().StringVar(&o.keyFile, "sign", "", "sign a project's jobs and DAGs with the private key in this file, created by weir key new")
+	cmd.Flags().StringSliceVar(&o.selection, "select", nil,
+		"apply only these datasets, jobs, DAGs or files of a project; +NAME adds all upstream, NAME+ all downstream")
 	cli.AddParams(cmd, "the jobs and DAGs")
 	cmd.Flags().StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	cli.AddFromLastCheckpoint(cmd.Flags(), &req.FromLastCheckpoint)
@@ -175,101 +158,87 @@ func jobsIn(ctx context.Context, reader source.Compiler, dir string) (all []chan
 	return all, err
 }
 
-// compare finds out what is to be done with a flow.
-func compare(cmd *cobra.Command, c *client.Conn, x *change) {
-	listed, err := c.API.Jobs(cmd.Context())
-	if err != nil {
-		x.Does, x.Why = "failed", err.Error()
-		return
-	}
-	var j *jobmanager.Info // the flow's live job, or else its last
-	for i := range listed.Jobs {
-		if string(listed.Jobs[i].Pipeline) == x.Flow && (j == nil || j.Phase.Terminal()) {
-			j = &listed.Jobs[i].JobInfo
+// applyFolder plans the changes that are not refused already, and applies them unless dry.
+func applyFolder(cmd *cobra.Command, c *client.Conn, all []change, given api.JobRequest, dry bool) error {
+	ctx, files := cmd.Context(), map[string]jobfile.Definition{}
+	for _, x := range all {
+		if x.Does == "" {
+			files[x.File] = x.flow
 		}
 	}
-	if j == nil {
-		x.Does, x.Why = "start", "it is not running"
-		return
-	}
-	x.forget = slices.DeleteFunc(x.forget, func(name string) bool { _, had := j.Params[name]; return !had })
-	params := map[string]string{}
-	maps.Copy(params, j.Params)
-	maps.DeleteFunc(params, func(name, _ string) bool { return slices.Contains(x.forget, name) })
-	maps.Copy(params, x.params)
-	defer func() { // a value that overrides the file is never kept without a word
-		if kept := deploy.KeptParameters(x.flow.Given(params), x.flow.Parameters(x.params)); kept != "" && x.Does != "refused" {
-			x.Why += "; it " + kept
-		}
-	}()
-	switch {
-	case j.Phase.Terminal():
-		x.Does, x.Why = "start", "it is not running"
-		return
-	case maps.Equal(j.Params, params) && runsAlready(cmd.Context(), c, j, x.flow):
-		x.Does, x.Why = "nothing", "the running version matches the file"
-		return
-	}
-	req := api.JobRequest{Params: x.flow.Given(params), Forget: x.forget, LoseHistory: x.lose}
-	p, err := deploy.New(c).Preview(cmd.Context(), io.Discard, x.Flow, x.File, req)
+	plan, err := deploy.PlanFolder(ctx, c, files, given)
 	if err != nil {
-		p.Refused = err.Error()
+		return err
 	}
-	x.Preview = &p
-	loses := slices.ContainsFunc(p.States, func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 })
-	rebuilds := slices.ContainsFunc(p.Nodes, func(f jobmanager.NodeFate) bool { return f.Fate == sqljob.Rebuilt })
-	switch {
-	case p.Refused == "" && rebuilds:
-		x.Does, x.Why = upgrades, "another version is running, beside which the changed views are rebuilt"
-	case p.Refused == "":
-		x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"
-	case loses:
-		x.Does, x.Why = "refused", fmt.Sprintf("it would lose state, which only weir upgrade %s %s --allow-non-restored-state accepts: %s", x.Flow, x.File, p.Refused)
-	default:
-		x.Does, x.Why = "refused", p.Refused
-	}
-}
-
-// runsAlready reports whether a job runs what the user has written. The pack of an SQL job also depends on its past.
-func runsAlready(ctx context.Context, c *client.Conn, j *jobmanager.Info, d jobfile.Definition) bool {
-	if j.Pack == pack.Sum(d.Text()) {
-		return true
-	}
-	stored, err := c.API.Flow(ctx, string(j.ID))
-	if err != nil {
-		return false // the preview reports what is wrong
-	}
-	running, err := jobfile.Open(builtin.Connectors(), d.Pipeline(), stored.Text)
-	return err == nil && jobfile.Same(running, d)
-}
-
-// applyChange does what compare found.
-func applyChange(cmd *cobra.Command, c *client.Conn, x *change, req jobmanager.Request) error {
-	ctx, session := cmd.Context(), deploy.New(c)
-	switch x.Does {
-	case "start":
-		req.Params, req.Forget, req.LoseHistory = x.params, x.forget, x.lose
-		refreshes, hasJob, err := session.Compiler(io.Discard).With(x.params).Refreshes(ctx, x.File, x.Flow)
-		if err != nil {
-			return err
+	var steps []*project.FolderStep
+	for i := range all {
+		x, s := &all[i], plan.Steps[all[i].File]
+		if s == nil {
+			continue
 		}
-		if !hasJob {
+		x.describe(s)
+		for _, warning := range s.Details {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", x.File, warning)
+		}
+		switch scheduled := onlyScheduled(x.flow); {
+		case dry || s.Action == "" || s.Refused != "":
+		case scheduled != nil:
 			x.Why = "it has only scheduled views, whose DAGs are submitted"
-			return deploy.ScheduleViews(ctx, c, refreshes)
+			x.fail(deploy.ScheduleViews(ctx, c, scheduled))
+		default:
+			deploy.Warn(cmd.ErrOrStderr(), x.flow)
+			steps = append(steps, s)
 		}
-		if x.job, err = session.Submit(ctx, cmd.ErrOrStderr(), x.File, req); err != nil {
-			return err
+	}
+	if err := plan.Apply(ctx, steps); err != nil {
+		return err
+	}
+	for i, x := range all {
+		if s := plan.Steps[x.File]; s != nil && s.Failed != "" {
+			all[i].fail(errors.New(s.Failed))
+		} else if s != nil && s.Done {
+			all[i].fail(deploy.New(c).Reschedule(ctx, x.File, x.Flow))
 		}
-		return session.Reschedule(ctx, x.File, x.job)
-	case upgrades:
-		req = api.JobRequest{
-			Params: x.params, Forget: x.forget, LoseHistory: x.lose, FromLastCheckpoint: req.FromLastCheckpoint,
-		}
-		made, err := session.Upgrade(ctx, cmd.ErrOrStderr(), x.Flow, x.File, req)
-		if err != nil {
-			return err
-		}
-		return session.Reschedule(ctx, x.File, string(made.Job))
 	}
 	return nil
+}
+
+// onlyScheduled returns the scheduled views of a file that has no job beside them.
+func onlyScheduled(d jobfile.Definition) (all []sqljob.Refresh) {
+	if j, ok := d.(*sqljob.Job); ok && len(j.Compiled.Plan.Nodes) == 0 {
+		all, _ = j.Refreshes(j.Name) // its mistakes were reported when it was read
+	}
+	return all
+}
+
+func (x *change) fail(err error) {
+	if err != nil {
+		x.Does, x.Why = "failed", err.Error()
+	}
+}
+
+// describe puts a step into the words that scripts know.
+func (x *change) describe(s *project.FolderStep) {
+	x.Preview = s.Preview
+	loses := func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 }
+	rebuilds := func(f jobmanager.NodeFate) bool { return f.Fate == sqljob.Rebuilt }
+	switch {
+	case s.Action == project.Start:
+		x.Does, x.Why = "start", "it is not running"
+	case s.Action == "":
+		x.Does, x.Why = "nothing", "the running version matches the file"
+	case s.Refused == "" && slices.ContainsFunc(s.Preview.Nodes, rebuilds):
+		x.Does, x.Why = upgrades, "another version is running, beside which the changed views are rebuilt"
+	case s.Refused == "":
+		x.Does, x.Why = upgrades, "another version is running, whose state the new one takes over"
+	case slices.ContainsFunc(s.Preview.States, loses):
+		const text = "it would lose state, which only weir upgrade %s %s --allow-non-restored-state accepts: %s"
+		x.Does, x.Why = "refused", fmt.Sprintf(text, x.Flow, x.File, s.Refused)
+	default:
+		x.Does, x.Why = "refused", s.Refused
+	}
+	// A value that overrides the file is never kept without a word.
+	if kept := deploy.KeptParameters(x.flow.Given(s.Params), x.flow.Parameters(x.params)); kept != "" && s.Refused == "" {
+		x.Why += "; it " + kept
+	}
 }

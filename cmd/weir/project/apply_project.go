@@ -26,6 +26,7 @@ type applyOptions struct {
 	dry, yes bool
 	keyFile  string
 
+	selection          []string
 	loseHistory        []string
 	fromLastCheckpoint bool
 
@@ -72,6 +73,10 @@ func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Conf
 		return nil, fmt.Errorf("--sign is for a project, and %s has no %s", dir, config.FileName)
 	case !found && (flags.Changed("diff") || c.Format == review.Markdown):
 		return nil, fmt.Errorf("--diff and -o markdown are for a project, and %s has no %s", dir, config.FileName)
+	case !found && flags.Changed("select"):
+		return nil, fmt.Errorf("--select is for a project, and %s has no %s", dir, config.FileName)
+	case flags.Changed("select") && flags.Lookup("select").Value.String() == "[]":
+		return nil, errors.New("--select names nothing: leave it out to apply the whole project")
 	case !found:
 		return nil, nil
 	case dir != "" && !config.IsProject(dir):
@@ -103,6 +108,7 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	defer remove()
 	source.PrintWarnings(stderr, p)
 	p.LoseHistory, p.FromLastCheckpoint = o.loseHistory, o.fromLastCheckpoint
+	p.Select = o.selection
 	plan, err := deploy.PlanProject(ctx, c, p, o.keyFile)
 	if err != nil {
 		return err

@@ -25,6 +25,9 @@ type reader struct {
 	json   *objector // nil: rows have columns
 	clock  clock.Clock
 
+	openedAt   int64             // the newest version when the reader was opened
+	openedWith *deltalake.Schema // of that version
+
 	sharedRows int64
 	shared     sharedSnapshot // fixed once the reader is open
 	tracker    tracker

@@ -89,7 +89,7 @@ func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
 func (r *reader) transition(at place, x *deltalake.Transition) error {
 	r.announce(true, 0)
 	out := r.from(-1, at, x.To.Timestamp().UnixMicro())
-	removed, added := x.Rows(r.ctx, r.columns(x.To))
+	removed, added := r.changedRows(x)
 	err := netChanges(removed, added, netBytes, func(b *column.Batch, gone bool) error {
 		out.gone = gone
 		return out.put(b)

@@ -209,6 +209,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	}
 	r := &reader{env: env, cfg: cfg, table: t, cols: cols, offset: offset, json: json, clock: s.Clock, unsure: true}
 	r.clock, r.sharedRows = cmp.Or(r.clock, clock.Wall()), cmp.Or(s.sharedRows, sharedRows)
+	r.openedAt, r.openedWith = t.Latest().Version(), t.Latest().Schema()
 	if err := r.fit(t.Latest().Schema().Fields); err != nil {
 		return fail(err)
 	}

@@ -1,0 +1,183 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+const (
+	// patience is how long an apply waits for a lost node, and for a job that does not advance.
+	patience   = 2 * time.Minute
+	retryEvery = 500 * time.Millisecond
+	pollEvery  = 100 * time.Millisecond
+)
+
+// passingRefusal matches what a job manager says while a job recovers from the loss of a node.
+var passingRefusal = regexp.MustCompile(`task manager \S+ is lost|it cannot be changed now|was not prepared within|` +
+	`failed meanwhile|failed before its output was committed|when a job manager led again|the cluster has 0:`)
+
+func (p *Plan) say(format string, args ...any) {
+	if p.Say != nil {
+		p.Say(format, args...)
+	}
+}
+
+// retry repeats a step that fails while the leader or a task manager is lost.
+func (a *application) retry(ctx context.Context, step func() error) error {
+	wall := clock.Wall()
+	for deadline := time.Duration(0); ; {
+		began := wall.Monotonic()
+		err := step()
+		if err == nil || ctx.Err() != nil || a.impatient {
+			return err
+		}
+		leaderless := errors.Is(err, api.Unavailable) || errors.Is(err, api.Unreachable) || errors.Is(err, api.NoResponse)
+		passes := leaderless || passingRefusal.MatchString(err.Error())
+		if !passes && !a.lacksSlots(ctx) {
+			return err
+		}
+		if now := wall.Monotonic(); deadline == 0 || leaderless && now-began > patience {
+			deadline = now + patience
+			a.say("waiting up to %v for the cluster: %v", patience, err)
+		} else if now > deadline {
+			a.slots = 0 // later steps do not wait for the same task manager
+			return err
+		}
+		for again := true; again; again = !passes && wall.Monotonic() < deadline && a.lacksSlots(ctx) {
+			if clock.Sleep(ctx, wall, retryEvery) != nil {
+				return err
+			}
+		}
+		if leaderless {
+			_ = a.cluster.Connect(ctx) // it chooses a job manager that responds
+		}
+	}
+}
+
+// lacksSlots reports whether the cluster has lost a task manager since the apply began.
+func (a *application) lacksSlots(ctx context.Context) bool {
+	now, err := a.cluster.Overview(ctx)
+	return err == nil && now.Slots < a.slots
+}
+
+// settle waits until a job that this apply or an interrupted one has started has committed the input that there was.
+// Its readers would otherwise publish results of a part of it.
+func (a *application) settle(ctx context.Context, j *Job) error {
+	if err, done := a.settled[j]; done || a.older {
+		return err
+	}
+	s := a.stepOf[j]
+	started := s != nil && s.submit && (!s.live || slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool {
+		return c.Way == api.WayCreate && !c.View
+	}))
+	interrupted := a.before.State == api.Applying && a.selects(api.JobResource, j.Name) && a.jobs[j.Name] != nil
+	if started || interrupted {
+		a.settled[j] = a.retry(ctx, func() error { return a.catchUp(ctx, j.Name) })
+	}
+	return a.settled[j]
+}
+
+// catchUp waits until a job has read its backlog, and a checkpoint has committed that.
+func (a *application) catchUp(ctx context.Context, name string) error {
+	const hopelessRestarts = 4
+	wall, backlog, restarts := clock.Wall(), backlogWatch{}, math.MaxInt
+	var read int64
+	var covers dataflow.Epoch // from this one on, checkpoints have the backlog
+	for advanced, said := wall.Monotonic(), wall.Monotonic(); ; {
+		j, err := a.cluster.Job(ctx, name)
+		if err != nil || j.Phase == fsm.Finished {
+			return err
+		}
+		restarts = min(restarts, j.Restarts)
+		if j.Phase.Terminal() || j.Restarts >= restarts+hopelessRestarts {
+			return fmt.Errorf("it is %s: %s", j.Phase, j.Reason)
+		}
+		rows, done := backlog.step(&j)
+		if done && covers == 0 {
+			taken, _ := a.cluster.TakeCheckpoint(ctx, string(j.ID)) // if it fails, it is asked for again
+			covers = taken.Epoch
+		}
+		committed := func(e fsm.EpochRecord) bool { return e.Epoch >= covers && e.Finished }
+		switch now := wall.Monotonic(); {
+		case covers != 0 && slices.ContainsFunc(j.Epochs, committed):
+			return nil
+		case now-said > 10*time.Second:
+			a.say("waiting until %s has caught up with its input: it has read %d rows", name, rows)
+			_, _ = a.cluster.TakeCheckpoint(ctx, string(j.ID)) // some sources read on only at one
+			said = now
+		case rows > read:
+			read, advanced = rows, now
+		case now-advanced > patience:
+			return fmt.Errorf("it has not caught up with its input, and does not advance: weir why %s shows the cause", name)
+		}
+		if err := clock.Sleep(ctx, wall, pollEvery); err != nil {
+			return err
+		}
+	}
+}
+
+// A backlogWatch tells from successive descriptions of a job whether it has read what its inputs had at first.
+type backlogWatch struct {
+	attempt dataflow.Attempt
+	targets map[dataflow.OperatorID]int64 // the rows that each source has emitted by then
+}
+
+// step returns the rows that were read so far, and whether that is all.
+func (w *backlogWatch) step(j *api.Job) (rows int64, done bool) {
+	if w.targets == nil || w.attempt != j.Attempt {
+		w.attempt, w.targets = j.Attempt, map[dataflow.OperatorID]int64{}
+	}
+	done = j.Phase == fsm.Running
+	for _, op := range j.Plan.Graph.Operators {
+		if op.Kind != dataflow.KindSource || !slices.Contains([]string{"kafka", "delta", "files"}, op.Connector.Kind) {
+			continue // other sources have no backlog, or do not know it
+		}
+		i := slices.IndexFunc(j.Operators, func(o model.OperatorInfo) bool { return o.Operator == op.Name })
+		if i < 0 {
+			return 0, false
+		}
+		o := j.Operators[i]
+		if _, has := w.targets[op.Name]; !has && o.LagKnown {
+			w.targets[op.Name] = o.Out + o.Lag
+		}
+		rows += o.Out
+		ended := !o.LagKnown && o.Watermark == dataflow.MaxTime
+		done = done && (ended || o.LagKnown && (o.Lag == 0 || o.Out >= w.targets[op.Name]))
+	}
+	return rows, done
+}
+
+// awaitTables gives a job that has just started some seconds to create some tables. If it does not, the reader says so.
+func (a *application) awaitTables(ctx context.Context, writer *Job, read []api.Dataset) {
+	const tries = 100
+	var g errgroup.Group
+	g.SetLimit(requestsAtOnce)
+	for _, o := range writer.Outputs {
+		if o.Dataset.Kind != api.TableDataset || !isOwnable(o.Dataset) || !slices.Contains(read, o.Dataset) {
+			continue
+		}
+		g.Go(func() error {
+			for range tries {
+				_, err := a.table(ctx, o.Dataset)
+				if !errors.Is(err, api.NotFound) || clock.Sleep(ctx, clock.Wall(), pollEvery) != nil {
+					break
+				}
+			}
+			return nil
+		})
+	}
+	_ = g.Wait() // none fails
+}

@@ -1,0 +1,125 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// A FolderStep is the step of a job in a plain folder. Its action is Start, Change, or empty if it runs as it should.
+type FolderStep struct {
+	Step
+	Params  map[string]string // with those that the job keeps
+	Preview *api.Preview      // of a change
+}
+
+// A FolderPlan is the plan for a folder that is not a project. The cluster keeps no record of it, so nothing is removed
+// and nothing may be lost. Each job stands by itself, and keeps the parameters that it was last given.
+type FolderPlan struct {
+	Steps map[string]*FolderStep // by file
+	plan  *Plan
+}
+
+// PlanFolder compares the jobs in some files with a cluster. given has what the command line says of all of them.
+func PlanFolder(
+	ctx context.Context, connectors *spec.Registry, files map[string]jobfile.Definition, given api.JobRequest,
+	cluster *api.Client, ops Operations,
+) (*FolderPlan, error) {
+	p := &Plan{project: &Project{connectors: connectors}, cluster: cluster, ops: ops, jobs: map[string]*api.Job{}}
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		d := files[file]
+		j := &Job{source: source{File: file, Path: file}, Name: d.Pipeline(), Definition: d, Params: d.Given(given.Params)}
+		p.project.Jobs = append(p.project.Jobs, j)
+	}
+	if err := p.readJobs(ctx); err != nil {
+		return nil, err
+	}
+	_ = p.readDeployed(ctx) // the preview of such a job reports what is wrong
+	f := &FolderPlan{Steps: map[string]*FolderStep{}, plan: p}
+	for _, j := range p.project.Jobs {
+		f.Steps[j.File] = p.planFolderJob(ctx, j, given)
+	}
+	return f, ctx.Err()
+}
+
+func (p *Plan) planFolderJob(ctx context.Context, j *Job, given api.JobRequest) *FolderStep {
+	s := &FolderStep{Step: Step{Kind: api.JobResource, Name: j.Name, File: j.File, job: j, request: given}}
+	s.Params, s.request.Params, s.request.Forget = map[string]string{}, j.Params, nil
+	last := p.jobs[j.Name]
+	for name, value := range cmp.Or(last, new(api.Job)).Params {
+		if slices.Contains(given.Forget, name) {
+			s.request.Forget = append(s.request.Forget, name)
+		} else {
+			s.Params[name] = value
+		}
+	}
+	maps.Copy(s.Params, j.Params)
+	switch {
+	case last == nil || last.Phase.Terminal():
+		s.Action, s.submit = Start, true
+	case !maps.Equal(last.Params, s.Params) || !p.hasCode(last, j):
+		s.request.Parallelism, s.request.Options.Autoscale = 0, nil // they are for jobs that start
+		answer, err := p.ask(ctx, &s.Step)
+		if err != nil {
+			answer.Refused = err.Error()
+		}
+		s.Action, s.submit, s.Preview, s.Refused = Change, true, &answer, answer.Refused
+		s.request.Ways = waysOf(answer)
+	}
+	s.Details = p.twinsOf(j, s.Params)
+	return s
+}
+
+// twinsOf warns of the live jobs outside the folder that compute an output of a job from the same inputs.
+func (p *Plan) twinsOf(j *Job, params map[string]string) (warnings []string) {
+	built := Job{Definition: j.Definition, Params: j.Definition.Given(params)}
+	ends := func(operators []dataflow.Operator, kind dataflow.OpKind) (all []api.Dataset) {
+		for _, op := range operators {
+			if op.Kind == kind && !model.IsQueue(&op) {
+				all = append(all, lineage.OfOperator(op, p.project.connectors)...)
+			}
+		}
+		slices.SortFunc(all, api.Dataset.Compare)
+		return slices.Compact(all)
+	}
+	own := sync.OnceValue(built.operators)
+	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
+		other := p.jobs[name].Plan.Graph.Operators
+		if p.jobs[name].Phase.Terminal() || slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == name }) ||
+			!slices.Equal(ends(own(), dataflow.KindSource), ends(other, dataflow.KindSource)) {
+			continue
+		}
+		for _, d := range ends(own(), dataflow.KindSink) {
+			if slices.Contains(ends(other, dataflow.KindSink), d) {
+				warnings = append(warnings, fmt.Sprintf("the job %s, which is not in this folder, also writes %s from the "+
+					"same input: if %s is its new name, rows are written twice, so keep the old name or run weir stop %[1]s",
+					name, d, j.Name))
+			}
+		}
+	}
+	return warnings
+}
+
+// Apply starts or upgrades the jobs of some steps, at the same time. It does not wait for rebuilds.
+func (f *FolderPlan) Apply(ctx context.Context, steps []*FolderStep) error {
+	a := f.plan.newApplication(ctx, func(*Step) {})
+	a.impatient = true
+	for _, do := range []func(context.Context, *Step) error{a.applyJob, a.await} {
+		for _, s := range steps {
+			if err := do(ctx, &s.Step); err != nil {
+				s.Failed = err.Error()
+			}
+		}
+	}
+	return ctx.Err()
+}

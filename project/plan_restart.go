@@ -1,0 +1,174 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// runAgain plans a changed job that has finished.
+func (p *Plan) runAgain(s *Step) { p.startFresh(s, "it has finished, and reads its input again") }
+
+// startFresh plans a job that starts without state. It replaces its views, and writes all other rows again.
+func (p *Plan) startFresh(s *Step, why string) {
+	s.Action, s.submit, s.awaits, s.request.Fresh, s.request.Forget = Rebuild, true, true, true, nil
+	s.Details = append(s.Details, why)
+	p.describeOutputs(s, api.WayRebuild, why)
+	for i := range s.Datasets {
+		if c := &s.Datasets[i]; c.Way == api.WayRebuild && c.View {
+			c.ReplacesRows = true
+		} else if c.Way == api.WayRebuild {
+			c.Loses = []string{c.Name + " keeps its rows, and gets them again"}
+			s.Loses = append(s.Loses, c.Loses...)
+		}
+	}
+}
+
+// restart plans a job that has no state to resume from. It replaces the rows of its tables if it can.
+func (p *Plan) restart(ctx context.Context, s *Step, from *api.FreshStart) error {
+	if last := p.jobs[s.Name]; last != nil {
+		s.Details = slices.DeleteFunc(s.Details, func(d string) bool { return d == resumesAfter(last) })
+	}
+	why := "it starts without state, because " + from.Why
+	if i := slices.IndexFunc(s.job.Outputs, func(o api.Output) bool { return isKept(o) && o.Mode != api.WriteView }); i >= 0 {
+		tables := s.job.rebuiltWith([]string{s.job.Outputs[i].Dataset.String()})
+		err := p.tryRebuild(ctx, s, api.Rebuild{ID: rand.Text(), Kind: s.Kind, Name: s.Name, Tables: tables}, why)
+		if isLost(ctx, err) {
+			return err
+		}
+		if err == nil {
+			s.Loses = append(s.Loses, "the rows of "+strings.Join(tables, ", ")+" that the job does not write again are removed")
+		}
+	}
+	if s.rebuild == nil {
+		p.startFresh(s, why)
+	}
+	gap := slices.IndexFunc(from.Reads, func(r api.InputRead) bool { return r.Missing != "" })
+	var unnamed []string
+	for i := range s.Datasets {
+		c := &s.Datasets[i]
+		if c.After != nil {
+			c.Reads = from.Reads
+		}
+		if gap < 0 || !c.ReplacesRows {
+			continue
+		}
+		c.Way, c.Loses = api.WayLoseHistory, []string{"the rows of the records that are gone: " + from.Reads[gap].Missing}
+		if !p.mayLoseHistory(lineage.Parse(c.Name)) {
+			unnamed = append(unnamed, c.Name)
+		}
+	}
+	if unnamed != nil && s.rebuild == nil { // the cluster has checked a rebuild
+		s.Refused = fmt.Sprintf("%s, and %s cannot be replayed: %s: accept the loss of those rows with --lose-history %s",
+			why, from.Reads[gap].Input, from.Reads[gap].Missing, strings.Join(unnamed, ","))
+	}
+	return nil
+}
+
+// tryRebuild makes a rebuild part of a step, or returns why it is refused.
+func (p *Plan) tryRebuild(ctx context.Context, s *Step, r api.Rebuild, why string) error {
+	if err := p.upload(ctx, s); err != nil {
+		return err
+	}
+	if err := p.ops.Rebuild(ctx, r, &s.request, true); err != nil {
+		return err
+	}
+	p.rebuilds = append(p.rebuilds, r)
+	s.Action, s.Details, s.rebuild = Rebuild, append(s.Details, why), &r
+	others := slices.DeleteFunc(s.Datasets, func(c api.OutputChange) bool {
+		return slices.Contains(r.Tables, s.job.datasetOf(c).String())
+	})
+	p.describeOutputs(s, api.WayRebuild, why)
+	s.Datasets = slices.DeleteFunc(s.Datasets, func(c api.OutputChange) bool { return !slices.Contains(r.Tables, c.Name) })
+	for i := range s.Datasets {
+		s.Datasets[i].ReplacesRows = true
+	}
+	s.Datasets = append(s.Datasets, others...)
+	return nil
+}
+
+// planRebuild lets a job compute again the outputs that it cannot keep up to date, because it reads only the appends of
+// a table that this plan replaces. The upgrade of most SQL jobs does that by itself. It also continues a rebuild that
+// an earlier command began.
+func (p *Plan) planRebuild(ctx context.Context, s *Step) error {
+	if s.Refused != "" || s.request.Fresh || s.rebuild != nil {
+		return nil
+	}
+	r := api.Rebuild{Kind: s.Kind, Name: s.Name}
+	early, _ := p.unfinishedRebuilds()
+	if i := slices.IndexFunc(early, func(r api.Rebuild) bool { return r.Name == s.Name }); i >= 0 {
+		r = early[i]
+	}
+	r.Tables = slices.DeleteFunc(slices.Clone(r.Tables), func(name string) bool { // the files may have changed since
+		return !slices.ContainsFunc(s.job.Outputs, func(o api.Output) bool { return o.Dataset.String() == name })
+	})
+	why := unfinished(r)
+	outputs, cause := p.cannotFollow(s)
+	if outputs != nil && !p.upgradeFollows(s) {
+		r.ID, r.Tables = rand.Text(), slices.Concat(r.Tables, outputs)
+		why = fmt.Sprintf("it reads only the appends of %s, which is replaced", cause)
+	} else if outputs = nil; len(r.Tables) == 0 {
+		return nil
+	}
+	r.Tables = s.job.rebuiltWith(r.Tables)
+	err := p.tryRebuild(ctx, s, r, why)
+	isView := func(o api.Output) bool { return o.Mode == api.WriteView }
+	switch {
+	case err == nil || isLost(ctx, err):
+		return err
+	case outputs == nil && (p.upgradeFollows(s) || !slices.ContainsFunc(s.waits, isReplacement)):
+		s.Action, s.Loses = cmp.Or(s.Action, Change), append(s.Loses, fmt.Sprintf("%s, and that is given up: %v", why, err))
+	case slices.ContainsFunc(s.job.Outputs, isView): // without state, it could lose their history
+		s.Action, s.Refused = Rebuild, fmt.Sprintf("%s, but %v", why, err)
+	default:
+		p.rebuilds = append(p.rebuilds, r) // for the next plan, if this apply is interrupted
+		p.startFresh(s, fmt.Sprintf("%s; it starts without state, because its outputs cannot be replaced: %v", why, err))
+	}
+	return nil
+}
+
+// rebuiltWith returns the outputs that a rebuild of some takes along. For any but a view, the job starts from scratch.
+func (j *Job) rebuiltWith(names []string) []string {
+	if slices.ContainsFunc(j.Outputs, func(o api.Output) bool { return o.Mode != api.WriteView && slices.Contains(names, o.Dataset.String()) }) {
+		for _, o := range j.Outputs {
+			if o.Mode != api.WriteDeadLetters {
+				names = append(names, o.Dataset.String())
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// cannotFollow returns the outputs of a job that depend on the appends of a replaced table, and one such table.
+func (p *Plan) cannotFollow(s *Step) (outputs []string, cause api.Dataset) {
+	if len(p.replaced) == 0 || s.Action == Create || s.request.Fresh {
+		return nil, cause
+	}
+	own, affected := map[api.Dataset]bool{}, map[api.Dataset]bool{}
+	for _, o := range s.job.Outputs {
+		own[o.Dataset] = true
+	}
+	all := slices.Concat(p.owned[key{s.Kind, s.Name}].Outputs, s.job.Outputs) // the running version counts too
+	for grown := true; grown; {
+		grown = false
+		for _, o := range all {
+			for _, in := range o.Inputs {
+				breaks := in.AppendsOnly && p.replaced[in.Dataset] && !own[in.Dataset]
+				if breaks {
+					cause = in.Dataset
+				}
+				if (breaks || affected[in.Dataset]) && !affected[o.Dataset] && own[o.Dataset] && o.Mode != api.WriteDeadLetters {
+					affected[o.Dataset], grown, outputs = true, true, append(outputs, o.Dataset.String())
+				}
+			}
+		}
+	}
+	return outputs, cause
+}
