@@ -119,8 +119,12 @@ test-faults-nodes: $(BIN)/faults.wj ## kills of task managers, of job managers a
 	WEIR_FAULTS=full $(PART) -v
 	$(SLOW_STORE) $(TEST) -part faults-quick -timeout 30m -parallel 4
 
-test-faults-projects: build ## 50 kills of the client or the leader during weir apply and weir rebuild, and 100 under chained views on S3
+EDITS = $(TEST) -timeout 30m -v -parallel 5 -run '^TestRandomEdits$$' ./test/jobs
+test-faults-projects: build ## 50 kills during weir apply and rebuild, 100 under chained views on S3, and 30 edited projects
 	WEIR_FAULTS=full $(WITH) s3 -- $(PART) -v
+	WEIR_VIEW_SEEDS=3-22 $(EDITS)
+	WEIR_VIEW_SEEDS=23-27 $(SLOW_STORE) $(EDITS)
+	WEIR_VIEW_SEEDS=28-32 WEIR_EDIT_PROGRAM=$(abspath $(BIN))/weir $(WITH) postgres redis -- $(EDITS)
 
 # It runs in a network namespace, so everything is fetched and built first.
 OFFLINE = deploy/real/py.sh && $(GO) list -deps -test ./test/faults >/dev/null &&

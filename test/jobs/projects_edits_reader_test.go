@@ -1,0 +1,118 @@
+package jobs
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake"
+)
+
+var errHalfBuilt = errors.New("a reader has seen it empty or half-built")
+
+// The markers of one edit.
+const (
+	poisonMarker = iota // before the apply, after a query that fails at it
+	midMarker           // during the apply
+	lastMarker          // after the apply; the second partition gets the next one
+
+	markersPerEdit = lastMarker + 2
+)
+
+// marker returns the value of w in a marker of an edit. The records before the first apply belong to the edit -1.
+func marker(edit, which int) int64 { return 1 << ((edit+1)*markersPerEdit + which) }
+
+// A tableReader polls a table, and reads every version of it.
+type tableReader struct {
+	name    string
+	table   *deltalake.Table // nil until it exists
+	latest  *deltalake.Snapshot
+	rows    []string
+	markers []int64 // of each version since the last check
+}
+
+// poll reads the new versions. A table that was not seen yet may be missing.
+func (r *tableReader) poll(l *lake) (err error) {
+	ctx := l.t.Context()
+	if r.table == nil {
+		r.table, err = deltalake.Open(ctx, l.store(strings.ReplaceAll(r.name, ".", "/")), deltalake.TableOptions{})
+		if errors.Is(err, deltalake.ErrNotFound) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+	newest, err := r.table.Refresh(ctx)
+	for err == nil && (r.latest == nil || r.latest.Version() < newest.Version()) {
+		next := newest
+		if r.latest != nil && r.latest.Version()+1 < newest.Version() {
+			next, err = r.table.At(ctx, r.latest.Version()+1)
+		}
+		if err == nil {
+			err = r.read(l, next)
+		}
+	}
+	return err
+}
+
+func (r *tableReader) read(l *lake, version *deltalake.Snapshot) error {
+	var rows []string
+	var markers int64
+	for batch, err := range version.Scan(l.t.Context(), deltalake.ScanOptions{}) {
+		if err != nil {
+			return err
+		}
+		for i := range batch.Len {
+			row := map[string]string{}
+			for column, value := range strings.Split(lineAt(batch, i), ",") {
+				row[version.Schema().Fields[column].Name] = value
+			}
+			w, _ := strconv.ParseInt(row["w"], 10, 64) // it is null in the total of no rows, and the mirror has none
+			rows, markers = append(rows, namedLine(row)), markers+w
+		}
+	}
+	slices.Sort(rows)
+	r.latest, r.rows, r.markers = version, rows, append(r.markers, markers)
+	return nil
+}
+
+// check reports a version that lacks a marker which an earlier one had, and which the table is to keep.
+// A new table is empty until its first result.
+func (r *tableReader) check(kept int64) error {
+	var had int64
+	for i, has := range r.markers {
+		if had&kept&^has != 0 || had != 0 && has == 0 {
+			return fmt.Errorf("%s: %w: of the markers %x, those at %d are too few", r.name, errHalfBuilt, r.markers, i)
+		}
+		had |= has
+	}
+	r.markers = r.markers[len(r.markers)-1:]
+	return nil
+}
+
+// checkColumns compares the names of a view's columns, and the types that any table's query names.
+func (r *tableReader) checkColumns(d *dataset) error {
+	types := map[string]string{"INT": "integer", "BIGINT": "long"}
+	var got, want []string
+	for _, f := range r.latest.Schema().Fields {
+		got = append(got, f.Name)
+		for _, c := range d.columns {
+			has := f.Type.String()
+			if c.name == f.Name && c.cast != "" && has != types[c.cast] && !strings.EqualFold(has, c.cast) {
+				return fmt.Errorf("%s: the column %s has the type %s, and should have %s", d.name, c.name, has, c.cast)
+			}
+		}
+	}
+	for _, c := range d.columns {
+		want = append(want, c.name)
+	}
+	if d.windowed {
+		want = append(want, "window_start")
+	}
+	if d.kind == viewDataset && !slices.Equal(got, want) {
+		return fmt.Errorf("%s has the columns %v, and should have %v", d.name, got, want)
+	}
+	return nil
+}
