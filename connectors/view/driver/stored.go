@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/progress"
