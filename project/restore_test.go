@@ -1,11 +1,14 @@
 package project
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/project/config"
 )
 
 func TestPreviousRevision(t *testing.T) {
@@ -39,5 +42,49 @@ func TestPreviousRevision(t *testing.T) {
 		if got, err := findRevision(history, Previous); got.Revision != want || (err != nil) != (want == 0) {
 			t.Errorf("%s: got revision %d (%v), want %d", records, got.Revision, err, want)
 		}
+	}
+}
+
+func TestSnapshotHasTheSameJobsAndDAGs(t *testing.T) {
+	digests := func(c *config.Config, env string) (all []string, p *Project) {
+		p, err := Load(t.Context(), builtin.Connectors(), c, Options{Environment: env, Lake: emptyLake{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, j := range p.Jobs {
+			all = append(all, j.File, j.digest())
+		}
+		for _, d := range p.DAGs {
+			all = append(all, d.File, d.digest())
+		}
+		return append(all, digestOf(p.Topics, p.Tables, p.Settings, p.Alerts, p.Resources())), p
+	}
+	repeat := func(dir, env string) api.ProjectFiles {
+		c, err := config.Read(dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		want, p := digests(c, env)
+		stored, err := p.Snapshot()
+		if err == nil {
+			c, err = unpack(stored, env, t.TempDir())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := digests(c, env); !slices.Equal(got, want) {
+			t.Errorf("%s is restored as\n%v, want\n%v", dir, got, want)
+		}
+		return stored
+	}
+	repeat("../examples/lakehouse", config.Dev)
+	mustLoad(t, files{"data.csv": "private", ".env": "private", config.FileName: projectFile + `environments:
+  dev: {connections: {mysql: &shared {db: {host: h}}}} # private
+  prod: {cluster: a, connections: {postgres: {db: {password: private}}}, jobs: {orders: {parallelism: 3}}}
+  test: {cluster: b, inherit: prod, connections: {postgres: *shared}}`})
+	stored := repeat(".", "test")
+	if text := fmt.Sprint(stored.Settings, string(stored.Files[config.FileName].Content)); len(stored.Files) != 2 ||
+		strings.Contains(text, "private") {
+		t.Errorf("it has %d files, with %s", len(stored.Files), text)
 	}
 }

@@ -19,6 +19,7 @@ type View struct {
 	Live       string // the name of its table now, if it has one
 	Definition string // after the change
 	Way        model.Way
+	FromState  bool              // it continues from the state of its job, and not from its rows
 	From       map[string]string // the live column that each new one succeeds; nil if they have the same names
 	Unknown    string            // why it cannot be computed, if the plan tells that already
 }

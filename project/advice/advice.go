@@ -49,7 +49,8 @@ var (
 		`weir upgrade, rescale and apply|weir (?:upgrade(?: --forget \w+)?|run(?: FOLDER)?|dag submit)\b`)
 	// command matches the commands that would use the project's weir dev if they named no environment.
 	command = regexp.MustCompile(`\bweir (?:apply|rebuild|status|run|cancel|stop|rescale|checkpoint|savepoint|info|why|` +
-		`log|list|sql|verify|errors (?:list|show|skip|replay|done)|dag (?:runs?|logs|backfill|clear|resume))\b( --env )?`)
+		`log|list|history|recover|sql|verify|nodes(?: drain| remove)?|errors (?:list|show|skip|replay|done)|` +
+		`dag (?:runs?|logs|backfill|clear|resume|remove))\b( --env )?`)
 	plainWord = regexp.MustCompile(`^[\w./@-]+$`)
 )
 

@@ -116,8 +116,10 @@ func (f *forecast) rows(ctx context.Context, c *changedView, version int64) (r *
 		columns = append(columns, sqltext.Ident(field.Name)+" "+ducksql.TypeName(field.Type))
 	}
 	r.table, err = f.checker.db.CreateTemporary(ctx, "("+strings.Join(columns, ", ")+")")
-	switch {
+	switch stored := f.overStored(r); {
 	case err != nil:
+	case stored != nil:
+		err = f.project(ctx, r, stored)
 	case c.Way == model.WayContinue || c.Way == model.WayKeep:
 		err = f.carry(ctx, r)
 	default:
@@ -153,29 +155,6 @@ func (r *futureRows) predecessor(name string) *column.Field {
 		return nil
 	}
 	return &r.live.schema.Fields[r.live.schema.Index(name)]
-}
-
-// carry puts the live rows into the new columns.
-func (f *forecast) carry(ctx context.Context, r *futureRows) error {
-	if r.Way == model.WayContinue {
-		r.notes = append(r.notes, "the new query applies only to later input")
-	}
-	if r.live == nil {
-		return nil
-	}
-	var items []string
-	for _, field := range r.fields() {
-		value := "NULL"
-		if old := r.predecessor(field.Name); old != nil {
-			value = sqltext.Ident(old.Name)
-		}
-		items = append(items, fmt.Sprintf("TRY_CAST(%s AS %s)", value, ducksql.TypeName(field.Type)))
-	}
-	q, err := f.checker.session.PrepareText(ctx, "SELECT "+strings.Join(items, ", ")+" FROM "+r.live.from)
-	if err != nil {
-		return err
-	}
-	return f.insert(ctx, r, q)
 }
 
 func (f *forecast) insert(ctx context.Context, r *futureRows, q duck.Query) error {

@@ -1,0 +1,63 @@
+package sql
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/viewdiff"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+)
+
+func TestDiff(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	s := begin(t, o.options())
+	path := o.file("t.json", `{"k": "a", "n": 1}`, `{"k": "a", "n": 2}`, `{"k": "b", "n": 4}`, `{"k": "late", "n": 8}`)
+	table := "CREATE TABLE t (k STRING, n INT) WITH ('connector' = 'files', 'path' = '" + path + "');"
+	define := func(query string) string { return table + "CREATE MATERIALIZED VIEW v AS SELECT " + query }
+	const reader = "CREATE MATERIALIZED VIEW w AS SELECT max(total) AS most FROM v"
+	// The group old stands for history that the input no longer has.
+	o.commit(s, define("k, sum(n) AS total FROM t GROUP BY k"),
+		"FROM (VALUES ('a', 3::BIGINT), ('b', 4), ('old', 1)) v(k, total)", false, 0,
+		position("t", path, `{"next": 1, "line": 4}`))
+	o.commitView(s, "w", view.Info{Owner: "w", Definition: reader}.Properties(), "SELECT 4::BIGINT AS most",
+		view.Progress{}, position("v", "log", `{"version": 2}`))
+
+	for _, tt := range []struct {
+		way         model.Way
+		query, want string
+	}{
+		{model.WayRebuild, "k, sum(n * n) AS total FROM t GROUP BY k",
+			`v +0 -1 ~2 [{k 0} {total 2}] [k]; w +0 -0 ~1 [{most 1}] []; new +2 -0 ~0|{"before":["4"],"after":["16"]}`},
+		{model.WayLoseHistory, "k, n AS total FROM t", "v +2 -2 ~0|w +0 -0 ~0"},
+		{model.WayRebuild, "k, sum(n / 10) * 10 AS total FROM t GROUP BY k", "v +0 -1 ~0"},
+		{model.WayRebuild, "k, CAST(sum(n) AS STRING) AS total FROM t GROUP BY k", "v +0 -1 ~0"},
+		{model.WayRebuild, "k, sum(6 DIV (n - 1)) AS total FROM t GROUP BY k", "v +0 -1 ~2|fails for some rows"},
+		{model.WayRebuild, "k, n AS total, now() AS at FROM t WHERE n > 1", "v +0 -1 ~1 [{k 0} {total 1} {at 0}] [k]"},
+		{model.WayRebuild, "k, rand() AS total FROM t", "not deterministic|its input v cannot be read"},
+		{model.WayDerive, "k, sum(n) AS total, sum(n) * 2 AS twice FROM t GROUP BY k", "v +0 -0 ~3|{twice 3}"},
+		{model.WayContinue, "k, sum(n) AS total, count(*) AS c, max(n) AS m FROM t WHERE n > 3 GROUP BY k",
+			"v +0 -0 ~3 [{k 0} {total 0} {c 3} {m 0}]"},
+		{model.WayContinue, "k, sum(n) AS total FROM t WHERE n > 1 GROUP BY k HAVING sum(n) > 3", "the state of its job"},
+	} {
+		results, err := s.Diff(t.Context(), []viewdiff.View{
+			{Name: "v", Live: "v", Definition: define(tt.query), Way: tt.way, FromState: tt.way == model.WayContinue},
+			{Name: "w", Live: "w", Definition: reader, Way: model.WayDerive},
+			{Name: "new", Live: "new", Definition: "CREATE MATERIALIZED VIEW new AS SELECT k FROM v", Way: model.WayCreate},
+		})
+		o.must(err)
+		var got string
+		for _, r := range results {
+			got += fmt.Sprintf("%s +%d -%d ~%d %v %v%s; ", r.View, r.Added, r.Removed, r.Changed, r.Columns, r.Key, r.Unknown)
+		}
+		got += sqltext.JSON(results)
+		for want := range strings.SplitSeq(tt.want, "|") {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s %s: %q is missing from\n%s", tt.way, tt.query, want, got)
+			}
+		}
+	}
+}
