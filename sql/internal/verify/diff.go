@@ -156,7 +156,7 @@ func (d *differ) types(i int) (old, now *column.Type) {
 
 // comparable returns the two values of a column. If its type changes, all but numbers are compared as text.
 func (d *differ) comparable(i int) (old, now string) {
-	if a, b := d.types(i); a.Equal(b) || a.Numeric() && b.Numeric() {
+	if a, b := d.types(i); a.Equal(b) || isNumber(a) && isNumber(b) {
 		return fmt.Sprint("o", i), fmt.Sprint("n", i)
 	}
 	return fmt.Sprintf("CAST(o%d AS VARCHAR)", i), fmt.Sprintf("CAST(n%d AS VARCHAR)", i)
@@ -165,7 +165,7 @@ func (d *differ) comparable(i int) (old, now string) {
 // tolerance returns the relative difference that counts as rounding, or "" if the column is compared exactly.
 func (d *differ) tolerance(i int) string {
 	switch a, b := d.types(i); {
-	case !a.Numeric() || !b.Numeric():
+	case !isNumber(a) || !isNumber(b):
 	case a.Kind == column.KindFloat || b.Kind == column.KindFloat:
 		return "1e-6"
 	case a.Kind == column.KindDouble || b.Kind == column.KindDouble:
@@ -217,4 +217,9 @@ func (d *differ) samples(ctx context.Context, from string) (all []viewdiff.Sampl
 		all = append(all, s)
 	}
 	return all, rows.Err()
+}
+
+func isNumber(t *column.Type) bool {
+	return !t.IsInterval() && slices.Contains([]column.Kind{column.KindByte, column.KindShort, column.KindInteger,
+		column.KindLong, column.KindFloat, column.KindDouble, column.KindDecimal}, t.Kind)
 }
