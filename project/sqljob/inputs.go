@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,50 +77,64 @@ func (j *Job) Outgrows(previous *Job) bool {
 	})
 }
 
-// inputChanges are the nodes of a previous plan that cannot follow their tables.
-type inputChanges struct {
-	replaced map[*plan.Node]string // the position is of no use; the value is the table
-	unfit    map[*plan.Node]string // a column is gone; the value says which
+// changeOf returns what the facts say about a table.
+func (f Facts) changeOf(table string) (model.InputChange, bool) {
+	for _, t := range f.Tables {
+		if f.names([]string{t.Table}, table) {
+			return t, true
+		}
+	}
+	return model.InputChange{}, false
 }
 
-// changesOfInputs compares a previous version of a job with Facts.Tables.
-func (j *Job) changesOfInputs(previous *Job, f Facts) (c inputChanges, err error) {
-	c = inputChanges{map[*plan.Node]string{}, map[*plan.Node]string{}}
-	for _, r := range previous.TableReads() {
-		i := slices.IndexFunc(f.Tables, func(t model.InputChange) bool { return f.names([]string{t.Table}, r.Table) })
-		if i < 0 {
-			continue
-		}
-		if name := r.LostColumn(f.Tables[i], j.TableReads()); name != "" {
-			c.unfit[r.node] = fmt.Sprintf("the column %s of %s is dropped or gets another type", name, f.Tables[i].Table)
-		}
-		stuck := f.Tables[i].Replaced && r.Follow == plan.FollowAppends
-		if !stuck && f.Stuck != nil && !r.Lookup {
-			if stuck, err = f.Stuck(previous.ReaderOf(r.node.Name)); err != nil {
-				return c, fmt.Errorf("the log of %s cannot be read: %w", r.Table, err)
+// stuckScans returns the scans of a job that cannot follow their tables to the new rows, each with its table.
+func (j *Job) stuckScans(f Facts) (all map[*plan.Node]string, err error) {
+	all = map[*plan.Node]string{}
+	for _, r := range j.TableReads() {
+		change, named := f.changeOf(r.Table)
+		stuck := change.Replaced && r.Follow == plan.FollowAppends
+		if named && !stuck && f.Stuck != nil && !r.Lookup {
+			if stuck, err = f.Stuck(j.ReaderOf(r.node.Name)); err != nil {
+				return nil, fmt.Errorf("the log of %s cannot be read: %w", r.Table, err)
 			}
 		}
 		if stuck {
-			c.replaced[r.node] = f.Tables[i].Table
+			all[r.node] = change.Table
 		}
 	}
-	return c, nil
+	return all, nil
 }
 
-// below returns the text of the first node that some outputs of the previous plan depend on, or "".
-func (p *planner) below(outputs []output, texts map[*plan.Node]string) string {
-	for _, o := range outputs {
-		for _, n := range only(p.previous.plan, o.Node).Nodes {
-			if texts[n] != "" {
-				return texts[n]
-			}
+// lostColumn describes a column that an old plan reads, and that its table no longer has with that type, or returns "".
+func (f Facts) lostColumn(old, next *plan.Plan) string {
+	for _, r := range tableReads(old) {
+		change, _ := f.changeOf(r.Table)
+		if name := r.LostColumn(change, tableReads(next)); name != "" {
+			return fmt.Sprintf("the column %s of %s is dropped or gets another type", name, change.Table)
 		}
 	}
 	return ""
 }
 
+// lostColumnBelow is Facts.lostColumn for an old node.
+func (p *planner) lostColumnBelow(n *plan.Node) string {
+	return p.facts.lostColumn(only(p.previous.plan, n), p.next)
+}
+
 // replacedInput returns a table that some outputs of the previous plan cannot follow to its new rows, or "".
-func (p *planner) replacedInput(outputs []output) string { return p.below(outputs, p.inputs.replaced) }
+func (p *planner) replacedInput(outputs []output) (table string) {
+	for _, o := range outputs {
+		for _, n := range only(p.previous.plan, o.Node).Nodes {
+			table = cmp.Or(table, p.stuck[n])
+		}
+	}
+	return table
+}
 
 // unfitInput returns why the nodes of some outputs of the previous plan cannot read the new columns of a table, or "".
-func (p *planner) unfitInput(outputs []output) string { return p.below(outputs, p.inputs.unfit) }
+func (p *planner) unfitInput(outputs []output) (why string) {
+	for _, o := range outputs {
+		why = cmp.Or(why, p.lostColumnBelow(o.Node))
+	}
+	return why
+}

@@ -24,7 +24,7 @@ func (p *planner) reusable(was, n *plan.Node) *plan.Node {
 		return isScan(below) && (p.facts.Ends == nil || !p.facts.Ends(p.previous.ReaderOf(below.Name)))
 	})
 	old, err := optimize.Trim(was, false)
-	if err != nil || !runs || p.readsStaleColumn(old) || p.mayRejectMore(old, n) {
+	if err != nil || !runs || p.readsStaleColumn(old) || p.mayRejectMore(old, n) || p.lostColumnBelow(old) != "" {
 		return nil
 	}
 	return old

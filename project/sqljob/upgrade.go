@@ -47,16 +47,17 @@ func (j *Job) After(previous *Job, force bool) (Upgrade, error) {
 // unless an input has changed. With an error, the Upgrade still has the changes and the fates of the nodes.
 func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 	next := j.InVersionOf(previous)
-	inputs, err := next.changesOfInputs(previous, facts)
+	stuck, err := previous.stuckScans(facts)
 	if err != nil {
 		return u, err
 	}
-	follows := len(inputs.replaced)+len(inputs.unfit) == 0 && (facts.Tables == nil || !next.Outgrows(previous))
+	follows := facts.Tables == nil ||
+		len(stuck) == 0 && facts.lostColumn(previous.plan, next.plan) == "" && !next.Outgrows(previous)
 	if next.sameText(previous) && follows {
 		u = Upgrade{Job: previous, Fates: reusedFates(previous.plan)}
 	} else {
 		p := newPlanner(next.header, next.ownPlan(), previous, facts)
-		p.inputs = inputs
+		p.stuck = stuck
 		u, err = p.upgrade()
 	}
 	if next != j {
@@ -115,8 +116,8 @@ type planner struct {
 	next     *plan.Plan
 	previous *Job
 	facts    Facts
-	inputs   inputChanges
-	publish  bool // the staged views have caught up
+	stuck    map[*plan.Node]string // as stuckScans returns them
+	publish  bool                  // the staged views have caught up
 	// again has the views that are computed again although their queries have not changed, each with its new generation.
 	again map[string]int
 

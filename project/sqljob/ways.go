@@ -29,7 +29,7 @@ func (p *planner) place(o output, was []output) {
 		p.rebuild(o, generation, visible)
 	case replaced != "" && o.view:
 		p.recompute(o, visible, "it reads only the appends of "+replaced+", whose rows are replaced", false)
-	case o.view && p.unfitInput(was) != "" && (same == nil || !p.hasStateOf(o, *same)):
+	case o.view && p.unfitInput(was) != "" && (same == nil || p.lostColumnBelow(p.trimmed(*same)) != ""):
 		p.recompute(o, visible, p.unfitInput(was), false)
 	case same != nil && same.staged && !p.publish:
 		p.take(model.WayKeep, "an earlier change is still computing it")
@@ -94,6 +94,11 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 		p.take(model.WayLoseHistory, why+", and --lose-history names it")
 		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
 	case usable && p.derive(o, old, true):
+		return
+	case old != nil && p.replacedInput([]output{*old}) != "": // it has no position to continue at
+		p.take(model.WayLoseHistory, why+", and "+r.gap)
+		p.refuse("%s must be computed again, because %s: accept the loss of the older rows with --lose-history %[1]s",
+			o.table, p.change.Why)
 		return
 	default:
 		p.take(model.WayContinue, why+", and "+r.gap)

@@ -233,24 +233,42 @@ func TestDevReloads(t *testing.T) {
 	below.answers("5", "select count(*) from bronze.orders") // the sample was written once
 }
 
-// BenchmarkPlan runs weir apply --dry-run for generated projects, of which each five resources are a topic, a flow, two
-// views and a DAG. The last view joins that of the five before, whose file comes later in the folder.
+// largeProject returns a project of which each five resources are a topic, a flow, two views and a DAG. The last view
+// joins that of the five before, whose file comes later in the folder. depth is how many of those form a chain.
+func largeProject(b *testing.B, address string, n, depth int) folder {
+	f, topics := newFolder(b), ""
+	for i := range n / 5 {
+		topics += fmt.Sprintf("  t%d: {partitions: 1}\n", i)
+		f.Write(fmt.Sprintf("flows/f%d.yaml", i), fmt.Sprintf("flow: f%d\nsource: {kafka: {topic: t%[1]d, fields: {id: long, v: long}}}\nsteps: [{where: v > 0}, {select: [id, v]}]\nsink: {delta: bronze.t%[1]d}\n", i))
+		f.Write(fmt.Sprintf("sql/s%d.sql", i), fmt.Sprintf("CREATE MATERIALIZED VIEW silver.t%d AS SELECT id, sum(v) AS v FROM bronze.t%[1]d GROUP BY id", i))
+		before := fmt.Sprintf("gold.t%d", i-1)
+		if i%depth == 0 {
+			before = fmt.Sprint("bronze.t", i)
+		}
+		f.Write(fmt.Sprintf("sql/g%05d.sql", n-i), fmt.Sprintf("CREATE MATERIALIZED VIEW gold.t%d AS SELECT a.id, a.v + b.v AS v FROM silver.t%[1]d a JOIN %s b ON a.id = b.id", i, before))
+		f.Write(fmt.Sprintf("dags/d%d.yaml", i), fmt.Sprintf("dag: d%d\nschedule: '@daily'\ntasks: {copy: {sql: 'CREATE OR REPLACE TABLE night.t%[1]d AS SELECT * FROM gold.t%[1]d'}}\n", i))
+	}
+	f.Write("weir.yaml", fmt.Sprintf("project: large\nenvironments: {prod: {cluster: %q}}\ntopics:\n%s", address, topics))
+	return f
+}
+
+// BenchmarkUnchangedPlan runs weir apply --dry-run for 500 resources, against a cluster that runs them.
+func BenchmarkUnchangedPlan(b *testing.B) {
+	f := largeProject(b, startProduction(b), 500, 2)
+	f.Timeout *= 10
+	f.steps()
+	for b.Loop() {
+		if steps := f.steps("--dry-run"); steps != "" {
+			b.Fatalf("the plan has %s", steps)
+		}
+	}
+}
+
+// BenchmarkPlan runs weir apply --dry-run for projects that are not deployed.
 func BenchmarkPlan(b *testing.B) {
 	address := startProduction(b)
 	for _, n := range []int{500, 5000} {
-		f, topics := newFolder(b), ""
-		for i := range n / 5 {
-			topics += fmt.Sprintf("  t%d: {partitions: 1}\n", i)
-			f.Write(fmt.Sprintf("flows/f%d.yaml", i), fmt.Sprintf("flow: f%d\nsource: {kafka: {topic: t%[1]d, fields: {id: long, v: long}}}\nsteps: [{where: v > 0}, {select: [id, v]}]\nsink: {delta: bronze.t%[1]d}\n", i))
-			f.Write(fmt.Sprintf("sql/s%d.sql", i), fmt.Sprintf("CREATE MATERIALIZED VIEW silver.t%d AS SELECT id, sum(v) AS v FROM bronze.t%[1]d GROUP BY id", i))
-			before := fmt.Sprintf("gold.t%d", i-1)
-			if i == 0 {
-				before = "bronze.t0"
-			}
-			f.Write(fmt.Sprintf("sql/g%05d.sql", n-i), fmt.Sprintf("CREATE MATERIALIZED VIEW gold.t%d AS SELECT a.id, a.v + b.v AS v FROM silver.t%[1]d a JOIN %s b ON a.id = b.id", i, before))
-			f.Write(fmt.Sprintf("dags/d%d.yaml", i), fmt.Sprintf("dag: d%d\nschedule: '@daily'\ntasks: {copy: {sql: 'CREATE OR REPLACE TABLE night.t%[1]d AS SELECT * FROM gold.t%[1]d'}}\n", i))
-		}
-		f.Write("weir.yaml", fmt.Sprintf("project: large\nenvironments: {prod: {cluster: %q}}\ntopics:\n%s", address, topics))
+		f := largeProject(b, address, n, n)
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			f := f
 			f.TB = b

@@ -1,0 +1,462 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/cmd/weir/table"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project"
+)
+
+// A graphRig applies a project in the folder p, whose jobs read the topic "in".
+type graphRig struct{ *cliRig }
+
+const graphSource = "CREATE TABLE src (id BIGINT, v BIGINT, w STRING) WITH ('connector' = 'kafka', 'topic' = 'in');\n"
+
+func newGraphRig(t *testing.T) graphRig {
+	t.Parallel()
+	r := graphRig{newKafkaRig(t)}
+	r.options.CheckpointInterval, r.options.KeepJobs = 200*time.Millisecond, 2
+	r.start()
+	r.must(os.Mkdir(r.path("p"), 0o700))
+	r.declare("")
+	r.add(2)
+	return r
+}
+
+func (r graphRig) declare(more string) {
+	const text = "project: p\nexternal: ['topic:in', 'topic:letters']\nenvironments: {prod: {cluster: %q}}\n%s"
+	r.write("p/weir.yaml", fmt.Sprintf(text, r.url, more))
+}
+
+// add produces the records {1, 10, "w1"}, {2, 20, "w2"} and so on.
+func (r graphRig) add(n int) {
+	for range n {
+		r.produced++
+		r.produce(fmt.Sprintf(`{"id": %d, "v": %[1]d0, "w": "w%[1]d"}`, r.produced))
+	}
+}
+
+// define writes a job with one view of the same name.
+func (r graphRig) define(name, query string) {
+	text := "CREATE MATERIALIZED VIEW " + name + " AS " + query
+	if strings.Contains(query, "src") {
+		text = graphSource + text
+	}
+	r.write("p/"+name+".sql", text)
+}
+
+// flow writes the flow that fills the table raw.
+func (r graphRig) flow(fields, columns string) {
+	const text = "flow: load\nsource: {kafka: {topic: in, fields: {%s}}}\nsteps: [{select: [%s]}]\nsink: {delta: raw}\n"
+	r.write("p/load.yaml", fmt.Sprintf(text, fields, columns))
+}
+
+func (r graphRig) apply(more ...string) []string {
+	return append([]string{"apply", r.path("p"), "--env", "prod", "-o", "json"}, more...)
+}
+
+// steps runs weir apply, and returns the sorted names of its steps. A ! marks those that need consent.
+func (r graphRig) steps(more ...string) string {
+	r.Helper()
+	var plan project.Plan
+	r.must(json.Unmarshal([]byte(r.output(r.apply(more...)...)), &plan))
+	var names []string
+	for _, s := range plan.Steps {
+		names = append(names, s.Name+strings.Repeat("!", min(len(s.Loses), 1)))
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+// applies checks the steps of an apply, that no job has failed, and that nothing is left to do.
+func (r graphRig) applies(want string, more ...string) {
+	r.Helper()
+	before := time.Now()
+	if got := r.steps(append(more, "--yes")...); got != want {
+		r.Errorf("the steps are %q, want %q", got, want)
+	}
+	for _, j := range r.Jobs.Jobs() {
+		if n := len(j.Failures); n > 0 && j.Failures[n-1].Last.After(before) || j.Phase == fsm.Suspended {
+			r.Errorf("%s is %s, and has had the failures %v", j.Pipeline, j.Phase, j.Failures)
+		}
+	}
+	if got := r.steps(append(more, "--dry-run")...); got != "" {
+		r.Errorf("after %q, the plan has %q", want, got)
+	}
+}
+
+// rejects checks that an apply fails in spite of --yes.
+func (r graphRig) rejects(want string, more ...string) {
+	r.Helper()
+	if out, err := r.try(r.apply(append(more, "--yes")...)...); err == nil || !strings.Contains(out+err.Error(), want) {
+		r.Errorf("got %v, want a refusal with %q:\n%s", err, want, out)
+	}
+}
+
+// versions returns the sorted rows of each version of a table, such as "id:1 v:10, id:2 v:20".
+func (r graphRig) versions(name string) (all []string) {
+	t, err := table.Open(r.Context(), r.path("data/lake/"+name))
+	if err != nil {
+		return []string{err.Error()}
+	}
+	for version := range t.Latest().Version() + 1 {
+		var rows []string
+		for row, err := range must(t.At(r.Context(), version)).Rows(r.Context(), deltalake.ScanOptions{}) {
+			r.must(err)
+			rows = append(rows, strings.NewReplacer("map[", "", "]", "", "<nil>", "-").Replace(fmt.Sprint(row)))
+		}
+		slices.Sort(rows)
+		all = append(all, strings.Join(rows, ", "))
+	}
+	return slices.Compact(all)
+}
+
+// has waits for the rows of a table, and checks that it was never emptied.
+func (r graphRig) has(name, want string) {
+	r.Helper()
+	testenv.Within(r.T, testenv.Patience, "the rows of "+name, func() error {
+		if all := r.versions(name); all[len(all)-1] != want || slices.Contains(all[1:], "") {
+			return fmt.Errorf("its versions are %q, want %q last; %w", all, want, jobList{r.cliRig})
+		}
+		return nil
+	})
+}
+
+// interrupted runs an apply that is interrupted just before it sends a request.
+func (r graphRig) interrupted(path string) {
+	r.Helper()
+	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
+		if req.URL.Path == path {
+			http.Error(w, `{"code": "internal", "errors": ["interrupted"]}`, http.StatusInternalServerError)
+		}
+		return req.URL.Path == path
+	})
+	r.rejects("interrupted")
+	r.interceptor.Store(nil)
+}
+
+func TestGraphColumnsThroughAFlow(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.flow("id: long", "id")
+	r.define("star", "SELECT * FROM raw")
+	r.define("ids", "SELECT sum(id) AS n FROM star")
+	r.define("top", "SELECT max(id) AS id FROM star")
+	r.applies("ids load star top")
+	r.has("ids", "n:3")
+
+	r.flow("id: long, v: long", "id, v")
+	r.define("top", "SELECT max(v) AS v FROM star")
+	r.applies("load raw star top")
+	r.add(1)
+	r.has("star", "id:1 v:-, id:2 v:-, id:3 v:30")
+	r.has("top", "v:30")
+
+	r.flow("id: long, v: long", `id, "concat('x', CAST(v AS STRING)) AS v"`)
+	r.applies("load raw! star top")
+	r.add(1)
+	r.has("star", "id:1 v:-, id:2 v:-, id:3 v:30, id:4 v:x40")
+	r.has("top", "v:x40")
+
+	r.flow("id: long, v: long", "id, v")
+	r.rejects("--lose-history raw")
+	r.flow("id: long, v: long", "id, v AS u")
+	r.define("top", "SELECT max(u) AS u FROM star")
+	r.applies("load raw star top")
+	r.add(1)
+	r.has("top", "u:50")
+	r.has("ids", "n:15")
+}
+
+// The view c reads a on two paths, so the jobs checkpoint in rounds.
+func TestGraphColumnsThroughADiamond(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	for name, a := range map[string]string{
+		"appends": "SELECT id, %s FROM src",
+		"changes": "SELECT id, %s FROM (SELECT id, max(v) AS v, max(w) AS w FROM src GROUP BY id)",
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newGraphRig(t)
+			r.define("b", "SELECT * FROM a")
+			for _, step := range []struct{ columns, used, want string }{
+				{"v", "v", "m:30 n:3"},
+				{"v, w", "w", "m:w4 n:4"},
+				{"v, w AS x", "x", "m:w5 n:5"},
+				{"v, v + 1 AS x", "x", "m:61 n:6"},
+				{"v", "v", "m:70 n:7"},
+			} {
+				r.define("a", fmt.Sprintf(a, step.columns))
+				const both = "SELECT max(a.%s) AS m, count(*) AS n FROM a JOIN b ON a.%[1]s = b.%[1]s"
+				r.define("c", fmt.Sprintf(both, step.used))
+				r.applies("a b c")
+				r.add(1)
+				r.has("c", step.want)
+			}
+			if all := r.versions("c"); slices.Contains(all, "m:- n:0") {
+				t.Errorf("c was computed from an empty input: %q", all)
+			}
+		})
+	}
+}
+
+func TestGraphColumnsOfALookup(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	const query = "SELECT s.id, d.%s FROM (SELECT id, PROCTIME() AS arrived FROM src) s " +
+		"JOIN dim FOR SYSTEM_TIME AS OF s.arrived AS d ON s.id = d.id"
+	r.define("dim", "SELECT id, max(v) AS v FROM src GROUP BY id")
+	r.define("facts", fmt.Sprintf(query, "v"))
+	r.applies("dim facts")
+	r.has("facts", "id:1 v:10, id:2 v:20")
+	r.define("dim", "SELECT id, max(v) AS v, max(w) AS w FROM src GROUP BY id")
+	r.applies("dim")
+	r.define("dim", "SELECT id, max(w) AS x FROM src GROUP BY id")
+	r.define("facts", fmt.Sprintf(query, "x"))
+	r.applies("dim facts")
+	r.has("facts", "id:1 x:w1, id:2 x:w2")
+}
+
+func TestGraphColumnsOfADeclaredTable(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.declare("tables: {raw: {columns: {id: long, v: long}}}")
+	r.flow("id: long, v: long", "id, v")
+	r.define("star", "SELECT * FROM STREAM raw")
+	r.applies("load raw star")
+
+	r.flow("id: long, v: long", "id, v AS u")
+	r.rejects("the rows do not fit raw")
+	r.declare("tables: {raw: {columns: {id: long, u: long}, partition_by: [id]}}")
+	r.applies("load raw! star")
+	r.add(1)
+	r.has("star", "id:1 u:10, id:2 u:20, id:3 u:30")
+
+	r.declare("tables: {raw: {columns: {id: 'long?'}}}")
+	r.flow("id: long", "id")
+	r.rejects("--lose-history raw")
+	r.applies("load raw! star", "--lose-history", "raw")
+	r.add(1)
+	r.has("star", "id:1, id:2, id:3, id:4")
+}
+
+func TestGraphFlowsReadAReplacedView(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	const flow = "flow: %s\nsource: {delta: {table: a, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: %s\n"
+	r.define("a", "SELECT v FROM src")
+	r.write("p/copy.yaml", fmt.Sprintf(flow, "copy", "{delta: copied}"))
+	r.write("p/send.yaml", fmt.Sprintf(flow, "send", "{kafka: letters}"))
+	r.write("p/sent.sql", strings.Replace(graphSource, "'in'", "'letters'", 1)+
+		"CREATE MATERIALIZED VIEW sent AS SELECT v FROM src")
+	r.applies("a copy send sent")
+	r.has("copied", "v:10, v:20")
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.applies("a copy send!")
+	r.has("copied", "v:11, v:22")
+	r.has("sent", "v:10, v:11, v:20, v:22")
+}
+
+func TestGraphFromAnyState(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	for _, tt := range []struct {
+		name, command string
+		forgotten     bool
+		want          string
+	}{
+		{"stopped", "stop", false, "load total"},
+		{"cancelled", "cancel", false, "load! total"},
+		{"drained", "stop --drain", false, "load! total"},
+		{"stopped and forgotten", "stop", true, "load total"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			r := newGraphRig(t)
+			r.flow("id: long", "id")
+			r.define("total", "SELECT sum(id) AS n FROM raw")
+			r.applies("load total")
+			r.has("total", "n:3")
+			for _, job := range []string{"total", "load"} {
+				r.ok(append(strings.Fields(tt.command), job)...)
+			}
+			for i := 0; tt.forgotten && r.Jobs.Last("load") != nil; i++ {
+				name := fmt.Sprint("other", i)
+				r.ok("run", r.write(name+".sql", graphSource+"CREATE MATERIALIZED VIEW "+name+" AS SELECT id FROM src"))
+				r.ok("cancel", name)
+			}
+			r.add(1)
+			r.define("total", "SELECT sum(2 * id) AS n FROM raw")
+			r.applies(tt.want)
+			r.has("raw", "id:1, id:2, id:3")
+			r.has("total", "n:12")
+		})
+	}
+}
+
+func TestGraphCancelledAfterRetention(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.define("a", "SELECT id FROM src")
+	r.applies("a")
+	r.has("a", "id:1, id:2")
+	r.ok("cancel", "a")
+	cl := must(kgo.NewClient(kgo.SeedBrokers(r.broker.Addr)))
+	defer cl.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset("in", 0, 1, -1)
+	r.must(must(kadm.NewClient(cl).DeleteRecords(r.Context(), offsets)).Error())
+	r.rejects("--lose-history a")
+	r.applies("a", "--lose-history", "a")
+	r.has("a", "id:2")
+}
+
+// Outside an apply, nothing suspends the reader, so it fails. That is the negative control of the other tests.
+func TestGraphRepairsAFailedReader(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.define("a", "SELECT v FROM src")
+	r.define("b", "SELECT sum(v) AS n FROM a")
+	r.applies("a b")
+	r.has("b", "n:30")
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.ok("upgrade", "a", r.path("p/a.sql"), "--env", "prod")
+	r.eventually("the reader has failed", func() bool { return r.Jobs.Last("b").Phase == fsm.Failed })
+	r.applies("b")
+	r.has("b", "n:33")
+}
+
+func TestGraphAfterAnInterruption(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.define("a", "SELECT v FROM src")
+	r.define("b", "SELECT sum(v) AS n FROM a")
+	r.define("c", "SELECT max(v) AS n FROM a")
+	r.applies("a b c")
+	r.has("b", "n:30")
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.interrupted("/jobs/b/upgrade")
+	r.start()
+	r.declare("")
+	r.eventually("the writer runs again", func() bool { return r.Jobs.Last("a").Phase == fsm.Running })
+	for _, job := range []dataflow.Pipeline{"b", "c"} {
+		if j := r.Jobs.Last(job); j.Phase != fsm.Suspended {
+			t.Errorf("%s is %s under the next leader", job, j.Phase)
+		}
+	}
+	r.has("b", "n:30")
+
+	r.define("a", "SELECT id FROM src")
+	r.define("b", "SELECT sum(id) AS n FROM a")
+	r.must(os.Remove(r.path("p/c.sql")))
+	r.steps("--yes")
+	r.applies("")
+	r.has("b", "n:3")
+}
+
+// The response to each kind of request that changes something is lost once, after the cluster has carried it out.
+func TestGraphRepeatsLostRequests(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	var seen sync.Map
+	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
+		path := req.URL.Path
+		changes := req.Method == "POST" && (path == "/jobs" || path == "/projects" || strings.HasSuffix(path, "/upgrade"))
+		if _, again := seen.LoadOrStore(req.Method+path, true); again || !changes {
+			return false
+		}
+		r.api.ServeHTTP(httptest.NewRecorder(), req)
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return true
+	})
+	r.define("a", "SELECT v FROM src")
+	r.define("b", "SELECT sum(v) AS n FROM a")
+	r.applies("a b")
+	r.has("b", "n:30")
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.applies("a b")
+	r.has("b", "n:33")
+	for _, op := range r.Jobs.Last("b").Graph.Operators {
+		if strings.Contains(string(op.Name), "@2") {
+			t.Errorf("b was rebuilt twice: it has %s", op.Name)
+		}
+	}
+}
+
+func TestGraphSelect(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.define("a", "SELECT v FROM src")
+	r.define("b", "SELECT sum(v) AS n FROM a")
+	r.define("z", "SELECT count(*) AS n FROM src")
+	r.rejects("did you mean a.sql", "--select", "a.sq")
+	r.rejects("use --select b,a", "--select", "b")
+	r.applies("a b", "--select", "+b")
+	if record := must(r.Projects().Get(r.Context(), "p")); len(record.Resources) != 2 || len(record.Writers) != 2 {
+		t.Errorf("the record has more than the selection: %+v", record)
+	}
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.define("b", "SELECT max(v) AS n FROM a")
+	r.rejects("use --select a.sql,b", "--select", "a.sql")
+	r.applies("b", "--select", "b.sql")
+	r.has("b", "n:20")
+	r.applies("a b", "--select", "a+")
+	r.has("b", "n:22")
+	r.applies("z")
+}
+
+// An unchanged project costs the same requests whatever its size, and one for each SQL job that was upgraded.
+func TestGraphUnchangedPlanRequests(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.flow("id: long", "id")
+	var requests atomic.Int64
+	r.intercept(func(http.ResponseWriter, *http.Request) bool { requests.Add(1); return false })
+	count := func() int64 {
+		r.steps()
+		requests.Store(0)
+		if got := r.steps("--dry-run"); got != "" {
+			t.Errorf("the plan has %q", got)
+		}
+		return requests.Load()
+	}
+	r.define("v0", "SELECT id FROM raw")
+	small := count()
+	for i := range 6 {
+		r.define(fmt.Sprint("v", i), "SELECT id FROM raw")
+	}
+	large := count()
+	r.define("v0", "SELECT 2 * id AS id FROM raw")
+	if upgraded := count(); small > 12 || large != small || upgraded != small+1 {
+		t.Errorf("2 jobs take %d requests, 7 take %d, and %d after an upgrade", small, large, upgraded)
+	}
+}
+
+func TestGraphFolderWarnsOfARenamedFlow(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.must(os.Remove(r.path("p/weir.yaml")))
+	for _, name := range []string{"first", "second"} {
+		r.write("p/f.yaml", "flow: "+name+"\nsource: {kafka: {topic: in, fields: {id: long}}}\nsink: {delta: raw}\n")
+		_, said, err := r.weir("apply", r.path("p"))
+		if err != nil || strings.Contains(said, "weir stop first") != (name == "second") {
+			t.Errorf("%s: got %v, and the warnings %q", name, err, said)
+		}
+	}
+}
