@@ -199,6 +199,8 @@ type Options struct {
 	Trace bool
 	// Skips are records that sources must not read.
 	Skips []dataflow.Skip
+	// Overrides are the records that were skipped or corrected, for sources that read them again.
+	Overrides []dataflow.Override
 	// Letters are dead letters that go back to their operators before any other row.
 	Letters []dataflow.Letter
 }

@@ -267,6 +267,7 @@ func (d *driver) env(op *dataflow.Operator, i int) (spi.Env, error) {
 		Wake:  d.wakeSoon,
 		Count: d.counts[i].add, Requests: d.counts[i].requests.report,
 	}
+	env.Overrides = a.opts.overrides(op)
 	if a.opts.Note != nil {
 		env.Note = func(text string) { a.opts.Note(op.Name, text) }
 	}
@@ -297,7 +298,7 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 	if err != nil {
 		return err
 	}
-	env.Skips, env.Watched = spi.SkipsOf(op.Name, a.opts.Skips), c.Watchers != nil
+	env.Skips, env.Watched = a.opts.skips(&env, c.Splits), c.Watchers != nil
 	env.Until = c.Until
 	c.CatchUp = env.Watched && slices.ContainsFunc(env.Hooks, func(h spi.Hook) bool { return h.Name == spi.CatchUpHook })
 	ctx = jobmem.NewContext(ctx, d.memory(op.Name))

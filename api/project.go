@@ -31,6 +31,9 @@ type Project struct {
 	Rebuilds    []Rebuild         `json:"rebuilds,omitempty" doc:"Those that have not finished, in the order of their dependencies."`
 	// Writers outlasts the jobs, because their rows do.
 	Writers map[string]string `json:"writers,omitempty" doc:"For each table and topic that a job of the project has written, the last such job."`
+	// Views and Pipelines outlast them too.
+	Views     []ViewPlacement   `json:"views,omitempty" doc:"The views that were renamed, moved or removed."`
+	Pipelines map[string]string `json:"pipelines,omitempty" doc:"The pipeline of each name that a job was renamed to."`
 
 	Waiting []Wait `json:"waiting,omitempty" doc:"The jobs that cannot follow the change of a table before their step."`
 
@@ -85,6 +88,8 @@ type Resource struct {
 	Kind ResourceKind `json:"kind" required:"true"`
 	Name string       `json:"name" required:"true"`
 	File string       `json:"file,omitempty" doc:"Relative to the project's folder."`
+
+	Alias string `json:"alias,omitempty" doc:"Of a renamed job: the name in its file. Its pipeline keeps the first name."`
 
 	Digest    string    `json:"digest,omitempty" doc:"Identifies the definition that was applied. It is missing until then."`
 	Submitted time.Time `json:"submitted,omitzero" doc:"Of a DAG: when the cluster got that definition."`
@@ -201,6 +206,8 @@ type DatasetsRequest struct {
 	Tables   []TableDefinition `json:"tables,omitempty"`
 	Settings map[string]string `json:"settings,omitempty" doc:"The project's connections."`
 	DryRun   bool              `json:"dry_run,omitempty"`
+
+	Views []ViewPlacement `json:"views,omitempty" doc:"Views to rename, to hand to another job, or to mark as removed."`
 }
 
 // A TopicDefinition says how a topic is to be. What it leaves out has the broker's default, and is not compared.
@@ -226,6 +233,7 @@ type TableDefinition struct {
 // DatasetChanges has one change for each topic and table of a request, in the order of the request.
 type DatasetChanges struct {
 	Changes []DatasetChange `json:"changes" nullable:"false"`
+	Views   []StoredView    `json:"views,omitempty" doc:"One for each view of the request."`
 }
 
 // A DatasetChange is what makes a topic or a table match its definition. If it has only a dataset, they match.

@@ -21,6 +21,8 @@ type ProjectStatus struct {
 	Cost *ProjectCost `json:"cost,omitempty" doc:"It is missing if no job uses a store that charges for requests."`
 
 	IdleJobs []string `json:"idle_jobs,omitempty" doc:"The jobs that skip checkpoints because nothing changes."`
+
+	RemovedViews []string `json:"removed_views,omitempty" doc:"The views that left the project, and are no longer updated."`
 }
 
 // A Problem is something that is broken.

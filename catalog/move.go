@@ -18,7 +18,7 @@ import (
 // move gives a folder of the lake another place.
 func (c *Catalog) move(ctx context.Context, from, to string) error {
 	if c.folder == "" {
-		return c.moveObjects(ctx, from, to)
+		return c.moveObjects(ctx, from, to, nil)
 	}
 	to = filepath.Join(c.folder, filepath.FromSlash(to))
 	if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
@@ -112,8 +112,8 @@ func (c *Catalog) close(ctx context.Context, from, to string) (last, place strin
 }
 
 // moveObjects copies the objects of a folder and deletes them then. Broken off anywhere it goes on
-// when it is called again. The new place is a table once all of it is there.
-func (c *Catalog) moveObjects(ctx context.Context, from, to string) error {
+// when it is called again. The new place is a table once all of it is there. done has the objects that are copied.
+func (c *Catalog) moveObjects(ctx context.Context, from, to string, done map[string]bool) error {
 	last, to, err := c.close(ctx, from, to)
 	if err != nil {
 		return err
@@ -133,6 +133,9 @@ func (c *Catalog) moveObjects(ctx context.Context, from, to string) error {
 		}
 	}
 	copied := func(ctx context.Context, path string) error {
+		if done[path] {
+			return nil
+		}
 		err := c.copy(ctx, to+strings.TrimPrefix(path, from), path)
 		if errors.Is(err, deltalake.ErrNotFound) { // another call was faster
 			return nil

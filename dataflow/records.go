@@ -41,7 +41,7 @@ const (
 	LetterDone     = "done with"
 )
 
-// A Letter is a dead letter of a Go job on its way back to the operator that failed on it.
+// A Letter is a dead letter on its way back to the operator that failed on it.
 type Letter struct {
 	ID       string     `json:"id"`
 	Operator OperatorID `json:"operator"`
@@ -50,6 +50,9 @@ type Letter struct {
 	Change   ChangeKind `json:"change,omitempty"`
 	Time     int64      `json:"time_us"`        // event time
 	Done     bool       `json:"done,omitempty"` // it is only marked as done, and not replayed
+
+	// From is where an SQL job has read the record. The Operator of such a letter is a node of the job's plan.
+	From Skip `json:"from,omitzero" since:"16"`
 }
 
 // HasDeadLetters reports whether the operator has opted in to dead letters.

@@ -22,8 +22,9 @@ type Runtime interface {
 	Source(kind string) spi.SourceDriver
 	// Settings returns the connection settings that drivers get in a job with some of its own.
 	Settings(own map[string]string) (map[string]string, error)
-	// Current returns an error if the job's worker or a task manager is too old to skip or replay records.
-	Current(ctx context.Context, j *fsm.Job) error
+	// Current returns an error if the job's worker or a task manager is too old to skip or replay records,
+	// or a task manager lacks a version of the protocol.
+	Current(ctx context.Context, j *fsm.Job, version int) error
 	// Flow returns the text of the flow that a job runs, or nil for a Go job.
 	Flow(ctx context.Context, j *fsm.Job) ([]byte, error)
 }
@@ -66,7 +67,7 @@ func (r Records) Flow(ctx context.Context, name string) ([]byte, error) {
 // afterwards. A client that goes away must not leave the job suspended, so ctx does not cut that part short.
 func (r Records) record(ctx context.Context, j *fsm.Job, c fsm.Command, check func(*checkpoint.Manifest) error) error {
 	m := r.m
-	if err := errors.Join(m.knows(c), r.runtime.Current(ctx, j)); err != nil {
+	if err := errors.Join(m.knows(c), r.runtime.Current(ctx, j, c.Since())); err != nil {
 		return err
 	}
 	checkNewest := func(ctx context.Context) error {
@@ -113,7 +114,7 @@ func (r Records) attach(id dataflow.JobID, p dataflow.Pipeline, msg control.Mess
 	due := func(restored dataflow.Epoch) control.Records {
 		rec := control.Records{Skips: r.m.machine.pipeline(p).Skipping()}
 		if j := r.m.machine.job(id); j != nil {
-			rec.Letters = j.Replay.Due(restored)
+			rec.Letters, rec.Overrides = j.Replay.Due(restored), j.Overrides
 		}
 		return rec
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
@@ -37,6 +38,7 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 		return "", err
 	}
 	c := &fsm.SetReplay{Job: j.ID, Follows: req.Follows, Letters: req.Letters, By: by, Request: fmt.Sprintf("%d-%016x", r.m.term, r.m.jitter.mark())}
+	c.Overrides = req.Overrides
 	if err := c.Check(r.m.opts.Clock.Now().UnixMicro(), j, r.m.machine.pipeline(j.Pipeline)); err != nil {
 		return "", err
 	}
@@ -47,12 +49,19 @@ func (r Records) Replay(ctx context.Context, name string, req ReplayRequest, by 
 
 func validateReplay(req ReplayRequest, j *fsm.Job) error {
 	bytes, g := 0, &j.Plan.Graph
+	queue := g.Operator(model.QueueSink)
+	isSQL := queue != nil && model.IsQueue(queue) && queue.Type != dataflow.DeadLetters
+	corrected := 0
+	for _, o := range slices.Concat(j.Overrides, req.Overrides) {
+		corrected += len(o.Record)
+	}
 	for _, l := range req.Letters {
 		bytes += len(l.Record)
 		if l.ID == "" {
 			return errors.New("a dead letter to replay has no id")
 		}
-		if !l.Done && !g.HasDeadLetters(l.Operator) {
+		isNode := isSQL && l.From.Source != "" && g.Operator(l.Operator) != nil
+		if !isNode && (isSQL || !l.Done) && !g.HasDeadLetters(l.Operator) {
 			return fmt.Errorf("job %s has no operator %q with the option DeadLetters", j.ID, l.Operator)
 		}
 	}
@@ -61,10 +70,12 @@ func validateReplay(req ReplayRequest, j *fsm.Job) error {
 		return errors.New("a replay has either letters or cancel")
 	case len(req.Letters) > MaxReplayLetters || bytes > MaxReplayBytes:
 		return fmt.Errorf("the replay has %d letters with %d bytes, and the limit is %d letters and %d bytes: send them in several replays", len(req.Letters), bytes, MaxReplayLetters, MaxReplayBytes)
-	case !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return g.HasDeadLetters(op.Name) }):
+	case req.Overrides != nil && corrected > MaxReplayBytes:
+		return fmt.Errorf("a job keeps at most %d bytes of corrected records: send this one to the source", MaxReplayBytes)
+	case !isSQL && !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return g.HasDeadLetters(op.Name) }):
 		return fmt.Errorf("job %s has no operator with the option DeadLetters", j.ID)
 	case j.Phase.Terminal() || !req.Cancel && j.Phase != fsm.Running:
-		return fmt.Errorf("job %s is %s: the dead letters of a Go job go back into the job while it runs", j.ID, j.Phase)
+		return fmt.Errorf("job %s is %s: the dead letters of a Go job or a view go back into the job while it runs", j.ID, j.Phase)
 	}
 	return nil
 }

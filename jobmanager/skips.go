@@ -46,10 +46,24 @@ func (r Records) Skip(ctx context.Context, name string, req SkipRequest, by stri
 		if err == nil && passed {
 			err = fmt.Errorf("%s was already passed: checkpoint %d starts after it, so the job will not read it again", skip, from.Epoch)
 		}
+		if r.m.keepsOverrides() && !req.Cancel {
+			c.Skip.Overrides = []dataflow.Override{overrideOf(skip, &j.Plan.Graph, driver, from)}
+		}
 		return err
 	})
 	now := r.m.machine.job(j.ID)
 	return SkipAnswer{Skip: skip, Job: j.ID, Restarts: j.Phase != fsm.Suspended && now != nil && !now.Phase.Terminal()}, err
+}
+
+// overrideOf returns what makes a skip last, for a job that continues from a checkpoint, which may be nil.
+func overrideOf(skip dataflow.Skip, g *dataflow.Graph, driver spi.Skipper, from *checkpoint.Manifest) dataflow.Override {
+	o := dataflow.Override{Skip: skip, Input: g.Operator(skip.Source).InputID()}
+	for _, skip.Source = range g.Overridden(o) {
+		if passed, err := driver.Passed(positionIn(from, skip), skip.Offset); passed && err == nil {
+			o.Except = append(o.Except, g.SinksAfter(skip.Source)...)
+		}
+	}
+	return o
 }
 
 // skipper returns the driver of a source whose records have offsets.

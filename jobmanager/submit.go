@@ -29,6 +29,7 @@ type Submission struct {
 	Together    bool           // it runs in a process of an older weir, on one node
 	Replaces    dataflow.JobID // live job of the pipeline that goes on with this pack
 	Mark        string         // of the submission: the same twice makes one job; "": one is made up
+	DropsStale  bool           // it drops the state of views that another job has written since
 	UntilIdle   bool           // as in fsm.Job
 	Nodes       []NodeFate     // of an SQL job that takes over from another, for a Preview
 	Readers     []Reader       // likewise
@@ -42,6 +43,8 @@ type Submission struct {
 	// Unprobed are the sources and sinks of Request.Pending, for a Preview.
 	Unprobed []dataflow.OperatorID
 
+	// Places has, for each name of a renamed view, the one under which its table lies at present.
+	Places map[string]string
 	// Consumes reports whether an operator is a source whose input is gone after a checkpoint; nil: none is.
 	Consumes func(dataflow.Operator) bool
 }
@@ -67,6 +70,11 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 		if coming := m.nextOf(m.machine.job(j.ID)); coming != nil {
 			if err := s.check(coming, &j.Plan, s.SkipState); err != nil {
 				return "", err
+			}
+		}
+		if live := m.machine.job(j.ID); live != nil && len(j.Overrides) > len(live.Overrides) { // before new sources open
+			if r := m.append(ctx, fsm.Command{Skip: &fsm.SetSkip{Job: j.ID, Overrides: j.Overrides}}); r.Err != nil {
+				return "", r.Err
 			}
 		}
 		return j.ID, m.replace(job.Upgrade{Job: j, Strict: !s.SkipState, FromLast: s.FromLastCheckpoint})
@@ -99,6 +107,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 		return nil, err
 	}
 	j := s.job(plan)
+	j.Overrides = m.inheritedOverrides(&s)
 	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.jitter.mark()))
 	j.Abandoned, j.MergesSources = s.Abandoned, s.MergesSources
 	j.UntilIdle = s.UntilIdle && (m.opts.Level == nil || m.opts.Level() >= control.Rounds)

@@ -292,6 +292,11 @@ func (m *Manager) Job(id string) (Info, error) {
 			return m.info(j), nil
 		}
 	}
+	for _, j := range slices.Backward(m.machine.jobs()) {
+		if id != "" && m.opts.Alias != nil && m.opts.Alias(string(j.Pipeline)) == id {
+			return m.info(j), nil
+		}
+	}
 	return Info{}, notFound("there is no job or pipeline %q: weir list shows them", id)
 }
 
@@ -299,6 +304,9 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
 		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
 	i.Abandoned = j.Abandoned
+	if m.opts.Alias != nil {
+		i.Alias = m.opts.Alias(string(j.Pipeline))
+	}
 	for _, f := range j.Failures {
 		i.Failures = append(i.Failures, Failure{Since: time.UnixMicro(f.Since).UTC(), Last: time.UnixMicro(f.Last).UTC(), Times: f.Times, Reason: f.Reason})
 	}

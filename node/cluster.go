@@ -273,6 +273,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level,
 		Views:     lakeViews{c},
 		Waits:     c.waitsForApply,
+		Alias:     c.settings.Store.AliasOf,
 		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
 		return err
 	}

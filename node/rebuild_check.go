@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -171,5 +172,10 @@ func (c *Cluster) connectorEnv(s *jobmanager.Submission, name dataflow.OperatorI
 		return env, err
 	}
 	env.Connector.Options, err = c.opts.Secrets.RevealAll(env.Connector.Options)
+	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
+	if now := c.valueFor(s.Places, env.Connector.Options[view.TableOption]); now != "" && isTable {
+		env.Connector.Options = maps.Clone(env.Connector.Options)
+		env.Connector.Options[view.TableOption] = now
+	}
 	return env, err
 }

@@ -110,7 +110,7 @@ func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err erro
 		})
 		s, err = r.c.submission(ctx, req, r.last)
 	}
-	s.Fresh, s.Replaces = true, ""
+	s.Fresh, s.KeepSkips, s.Replaces = true, true, ""
 	s.Abandoned = ""
 	s.LoseHistory = slices.Concat(s.LoseHistory, r.LoseHistory)
 	return s, err
@@ -152,6 +152,9 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, sinks []*d
 	if next == nil || previous == nil {
 		return nil, fmt.Errorf("%s was not an SQL job, so its views cannot be rebuilt beside it: run it with --fresh", s.Pipeline)
 	}
+	if next, previous, err = (sqlJobs{r.c}).alignNames(ctx, &s, next, previous); err != nil {
+		return nil, err
+	}
 	var views []string
 	for _, op := range sinks {
 		views = append(views, op.Connector.Options[view.TableOption])
@@ -160,7 +163,7 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, sinks []*d
 	if err != nil || r.live() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
 		return nil, err
 	}
-	s.SkipState = s.SkipState || u.Drops
+	s.SkipState = s.SkipState || u.Drops || s.DropsStale
 	if err := r.c.withPlan(ctx, &s, u.Job); err != nil {
 		return nil, err
 	}

@@ -38,7 +38,7 @@ func (r *rebuilds) planning(p dataflow.Pipeline) *sync.Mutex {
 func (r *rebuilds) planningOf(req RunRequest) *sync.Mutex {
 	pipeline, isSQL := dataflow.Pipeline(cmp.Or(req.Name, req.Pack)), false
 	if m, err := pack.Peek(req.Pack); err == nil {
-		pipeline, isSQL = dataflow.Pipeline(cmp.Or(req.Name, m.Name)), m.Kind == pack.KindSQL
+		pipeline, isSQL = r.c.pipelineOf(cmp.Or(req.Name, m.Name)), m.Kind == pack.KindSQL
 	}
 	if tables, _ := rebuilding(r.c.Jobs.Live(pipeline)); !tables && !isSQL {
 		return nil

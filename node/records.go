@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -42,10 +41,10 @@ func (r jobRuntime) Flow(ctx context.Context, j *fsm.Job) ([]byte, error) {
 	return text, err
 }
 
-func (r jobRuntime) Current(ctx context.Context, j *fsm.Job) error {
+func (r jobRuntime) Current(ctx context.Context, j *fsm.Job, version int) error {
 	_, members := r.c.Members()
 	for _, m := range members {
-		if m.Speaks.Most < control.Recovery {
+		if m.Speaks.Most < version {
 			return fmt.Errorf("task manager %s runs an older weir, which cannot skip or replay records: upgrade it first", m.Name)
 		}
 	}

@@ -34,6 +34,9 @@ func (j sqlJobs) facts(
 		SameTable:   j.c.sameTable,
 		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
 		Shows:       func(sink string) (bool, error) { return j.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
+		HasOwnHistory: func(view string) bool {
+			return j.c.hasOwnHistory(ctx, s, before, view)
+		},
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
 			return op != nil && spec.Ends(jobRuntime{j.c}.Source(op.Connector.Kind), *op.Connector)

@@ -137,6 +137,9 @@ func (j sqlJobs) succeed(
 		}
 		return nil, j.keep(ctx, s, next)
 	}
+	if next, previous, err = j.alignNames(ctx, s, next, previous); err != nil {
+		return nil, err
+	}
 	u, err := next.Upgrade(previous, j.facts(ctx, s, next.InVersionOf(previous), &graph, from))
 	for _, f := range u.Fates {
 		s.Nodes = append(s.Nodes, jobmanager.NodeFate(f))
@@ -145,7 +148,7 @@ func (j sqlJobs) succeed(
 	if err != nil {
 		return nil, err
 	}
-	s.SkipState = s.SkipState || u.Drops
+	s.SkipState = s.SkipState || u.Drops || s.DropsStale
 	return &rereads{c: j.c, from: from}, j.keep(ctx, s, u.Job)
 }
 

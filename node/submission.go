@@ -31,7 +31,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 			return s, err
 		}
 		kind = m.Kind
-		s.PackHash, s.Pipeline = m.Sum, dataflow.Pipeline(cmp.Or(r.Name, m.Name))
+		s.PackHash, s.Pipeline = m.Sum, c.pipelineOf(cmp.Or(r.Name, m.Name))
 		if old == nil {
 			old = c.older(&s)
 		}
@@ -51,6 +51,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if (kind == pack.KindFlow || kind == pack.KindSQL) && s.Options.Checkpoint.CommitTimeout == 0 {
 		s.Options.Checkpoint.CommitTimeout = -1 // nobody watches over it: it waits until its sinks are back
 	}
+	if s.Places, err = c.placesOf(ctx, s.Renamed); err != nil {
+		return s, err
+	}
 	var again *rereads
 	if kind == pack.KindSQL {
 		before := s.Options.Checkpoint.Interval
@@ -68,6 +71,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		return s, err
 	}
 	if err := c.mayTouch(ctx, &s); err != nil {
+		return s, err
+	}
+	if err := c.checkMoved(ctx, &s); err != nil {
 		return s, err
 	}
 	if err := c.mayResume(ctx, &s, restore); err != nil {

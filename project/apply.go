@@ -63,7 +63,9 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	if err := a.save(ctx, api.Applying); err != nil {
 		return err
 	}
-	for _, part := range []func(context.Context) error{a.remove, a.applyDatasets, a.applyJobs, a.applyDAGs, a.finishRebuilds} {
+	for _, part := range []func(context.Context) error{
+		a.remove, a.applyDatasets, a.handOverViews, a.applyJobs, a.retireViews, a.applyDAGs, a.finishRebuilds,
+	} {
 		if err := part(ctx); err != nil {
 			return fmt.Errorf("%w; run the command again to finish the apply", err)
 		}

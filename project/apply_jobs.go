@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,6 +53,7 @@ func (a *application) applyJobs(ctx context.Context) error {
 	steps := a.steps(func(s *Step) bool { return s.job != nil })
 	for _, s := range steps {
 		blocked, err := a.awaitTurn(ctx, s)
+		blocked = cmp.Or(a.failedView(s), blocked)
 		if i := slices.IndexFunc(s.job.Outputs, func(o api.Output) bool { return unwritable[o.Dataset] }); i >= 0 {
 			blocked = fmt.Errorf("it was left out, because the old writer of %s has not stopped", s.job.Outputs[i].Dataset)
 		}

@@ -114,6 +114,7 @@ func loadWith(
 		l.checkNames()
 		l.checkParameters()
 		l.checkDatasets()
+		l.checkRenamed()
 		l.checkDeclaredColumns()
 		l.orderJobs()
 		l.readAlerts()

@@ -27,6 +27,8 @@ const (
 	Change  Action = "change"
 	Start   Action = "start"   // a job that had ended resumes
 	Rebuild Action = "rebuild" // some tables are computed again
+	Rename  Action = "rename"
+	Move    Action = "move" // a view gets another job
 	Remove  Action = "remove"
 	Adopt   Action = "adopt"   // it exists as it should, and the project owns it from now on
 	Release Action = "release" // a topic or a table stays with its data, and the project no longer owns it
@@ -111,6 +113,8 @@ type Plan struct {
 	older    bool                   // a node of the cluster is older than control.Changes
 	only     map[key]bool           // the resources that are selected; nil: all
 
+	names names
+
 	sources map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
 	held    []api.Resource           // the DAGs of broken files
 }
@@ -142,7 +146,7 @@ func planPart(
 		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
 		narrowed: map[api.Dataset]bool{}, pending: map[api.Dataset]*Step{}, only: only,
 	}
-	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
+	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
 		if err := part(ctx); err != nil {
 			return nil, err
 		}
@@ -407,6 +411,7 @@ func (p *Plan) record() api.Project {
 	for _, s := range p.Steps {
 		r.Waiting = append(r.Waiting, s.waits...)
 	}
+	p.recordNames(&r)
 	p.keepUnselected(&r)
 	return r
 }

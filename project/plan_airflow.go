@@ -41,4 +41,6 @@ func (p *Plan) planMissingDAG(s *Step) {
 }
 
 // disowns reports whether the project no longer owns the resource after the step.
-func (s *Step) disowns() bool { return s.Action == Remove || s.Action == Release || s.Action == Retire }
+func (s *Step) disowns() bool {
+	return s.Action == Remove || s.Action == Release && s.Kind != viewKind || s.Action == Retire
+}

@@ -114,6 +114,7 @@ func (p *Plan) waitsOf(s *Step, last *api.Job, differs bool) []api.Wait {
 	next, isSQL := s.job.Definition.(*sqljob.Job)
 	for _, op := range last.Plan.Graph.Operators {
 		for _, d := range lineage.OfOperator(op, p.project.connectors) {
+			d = p.names.current(d)
 			switch step := p.pending[d]; {
 			case step == nil:
 			case op.Kind != dataflow.KindSource:

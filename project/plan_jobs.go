@@ -35,6 +35,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 		if err := p.planJob(ctx, s); err != nil {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
+		p.describeRename(s)
 		if s.Action != "" {
 			p.noteOutputs(p.add(s))
 		}
@@ -46,6 +47,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 // leaves the action empty if nothing is to be done.
 func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	differs := p.chooseAction(s)
+	p.nameTables(s)
 	if s.submit {
 		if err := p.planWrittenTables(ctx, s); err != nil {
 			return err
@@ -57,6 +59,7 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 		return err
 	}
 	p.takeOutputs(s)
+	p.resumeAfterViews(s)
 	resumes := s.submit && !s.live && !p.older && (s.Action != Create || p.hasWritten(s.Name))
 	if (differs || resumes) && !s.request.Fresh && s.Refused == "" {
 		if err := p.preview(ctx, s); err != nil {
@@ -74,7 +77,7 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	case differs && !jobfile.IsSQL(s.File):
 		p.describeOutputs(s, api.WayContinue, "the job continues at its position, and the rows that it has written stay")
 	}
-	return nil
+	return p.previewMoves(ctx, s)
 }
 
 // hasWritten reports whether the project has had a job, which may have been removed and forgotten since.
@@ -223,7 +226,7 @@ func (p *Plan) hasCode(running *api.Job, j *Job) bool {
 	if previous := p.deployed[j.Name]; previous != nil {
 		return jobfile.Same(previous, j.Definition)
 	}
-	return hasPack(running, j)
+	return hasPack(running, j) || j.isRenamedFlow(running)
 }
 
 // isLost reports whether a request got no verdict, as opposed to a refusal.

@@ -13,16 +13,44 @@ import (
 // isKept reports whether an output is a table or a topic that keeps the results of its job.
 func isKept(o api.Output) bool { return o.Mode != api.WriteDeadLetters && isOwnable(o.Dataset) }
 
-// takeOutputs plans for the outputs of a job that another job wrote last, as when a file was renamed.
+// formerWriter returns the other job from which that of a step takes over an output, or "".
+func (p *Plan) formerWriter(s *Step, o api.Output) string {
+	writes := func(r api.Resource) bool {
+		return r.Kind == api.JobResource &&
+			slices.ContainsFunc(r.Outputs, func(was api.Output) bool { return was.Dataset == o.Dataset })
+	}
+	if o.Mode == api.WriteDeadLetters || writes(p.owned[key{s.Kind, s.Name}]) {
+		return ""
+	}
+	others := []string{p.before.Writers[o.Dataset.String()]}
+	for _, r := range p.before.Resources {
+		if writes(r) {
+			others = append(others, r.Name)
+		}
+	}
+	for _, other := range others {
+		if other != "" && other != s.Name && !p.stillWrites(other, o.Dataset) {
+			return other
+		}
+	}
+	return ""
+}
+
+// takeOutputs plans for the outputs of a job that another job wrote last.
 func (p *Plan) takeOutputs(s *Step) {
 	for _, o := range s.job.Outputs {
-		other := p.before.Writers[o.Dataset.String()]
+		other := p.formerWriter(s, o)
 		switch _, owned := p.owned[key{api.JobResource, other}]; {
-		case !s.submit || !isKept(o) || other == "" || other == s.Name || p.stillWrites(other, o.Dataset):
+		case !s.submit || other == "":
 		case o.Mode != api.WriteView:
-			s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s can get the rows of that job again: keep the name %[1]s, or run weir rebuild afterwards", other, o.Dataset))
-		case owned && slices.ContainsFunc(p.owned[key{api.JobResource, other}].Outputs, func(was api.Output) bool { return was.Dataset == o.Dataset }):
-			s.Refused = fmt.Sprintf("the view %s belongs to the job %s: if the file was renamed, add SET 'pipeline.name' = '%[2]s'; to move the view, apply without it, and then drop its table", o.Dataset, other)
+			s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s can get the rows of "+
+				"that job again: if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset))
+		case !isOwnable(o.Dataset):
+			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and only a view with a name in the lake can move: "+
+				"give it another path", o.Dataset, other)
+		case owned && p.older && p.deployedViews()[o.Dataset.Name] != "":
+			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and the cluster is too old to move it: upgrade "+
+				"the cluster or, if the file was renamed, add SET 'pipeline.name' = '%[2]s'", o.Dataset, other)
 		}
 	}
 }

@@ -18,7 +18,7 @@ func (p *Plan) runAgain(s *Step) { p.startFresh(s, "it has finished, and reads i
 // startFresh plans a job that starts without state. It replaces its views, and writes all other rows again.
 func (p *Plan) startFresh(s *Step, why string) {
 	s.Action, s.submit, s.awaits, s.request.Fresh, s.request.Forget = Rebuild, true, true, true, nil
-	s.Details = append(s.Details, why)
+	s.Details, s.request.KeepSkips = append(s.Details, why), !p.older
 	p.describeOutputs(s, api.WayRebuild, why)
 	for i := range s.Datasets {
 		if c := &s.Datasets[i]; c.Way == api.WayRebuild && c.View {

@@ -61,7 +61,8 @@ func match(selector string, known []api.Resource, to map[key]bool) error {
 	for _, r := range known {
 		provided := providedBy(r)
 		switch d := lineage.Parse(name); {
-		case r.Name == name && !slices.Contains(provided, d), r.File == file, strings.HasPrefix(r.File, file+"/"):
+		case r.Alias == name && name != "", r.Name == name && !slices.Contains(provided, d),
+			r.File == file, strings.HasPrefix(r.File, file+"/"):
 			to[keyOf(r)], found, roots = true, true, append(roots, provided...)
 		case slices.Contains(provided, d):
 			to[keyOf(r)], found, roots = true, true, append(roots, d)
@@ -138,6 +139,11 @@ func (p *Plan) needs(ctx context.Context, s, other *Step) (string, error) {
 	}
 	givesUp := func(s *Step, d api.Dataset) bool {
 		return slices.Contains(providedBy(p.owned[key{s.Kind, s.Name}]), d) && !slices.Contains(provides(s), d)
+	}
+	for view, jobs := range p.names.stops {
+		if s.job != nil && other.job != nil && slices.Contains(jobs, s.Name) && slices.Contains(jobs, other.Name) {
+			return fmt.Sprintf("%s uses %s, which is renamed", other.Name, view), nil
+		}
 	}
 	for _, d := range provides(s) {
 		if slices.ContainsFunc(other.waits, func(w api.Wait) bool { return lineage.Table(w.Table) == d }) {

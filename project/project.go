@@ -78,6 +78,8 @@ type Job struct {
 	// Unplanned says which files, columns or parameters a pipeline lacks here. The job then has only its Name.
 	Unplanned yamlfile.Faults
 
+	nameInFile string // once a plan has made Name that of its pipeline
+
 	sum      string            // of the pack of a Go job
 	graph    dataflow.Graph    // of a Go job
 	declared map[string]string // its parameters
@@ -171,7 +173,7 @@ func (p *Project) Resources() []api.Resource {
 		all = append(all, api.Resource{Kind: api.TableResource, Name: t.Dataset.String(), File: config.FileName})
 	}
 	for _, j := range p.Jobs {
-		all = append(all, api.Resource{Kind: api.JobResource, Name: j.Name, File: j.File, Outputs: j.Outputs})
+		all = append(all, api.Resource{Kind: api.JobResource, Name: j.Name, Alias: j.alias(), File: j.File, Outputs: j.Outputs})
 	}
 	for _, d := range p.DAGs {
 		all = append(all, api.Resource{Kind: api.DAGResource, Name: d.Definition.Name, File: d.File, Outputs: d.Outputs, Checks: d.Checks})

@@ -184,6 +184,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 // connect starts DuckDB, and keeps that of a Confined session to the lake.
 func (s *Session) connect(ctx context.Context) error {
 	o := s.opts
+	s.lake.Warn = o.External.Warn
 	err := s.db.Connect(ctx, duck.Options{
 		Memory: o.Memory, Threads: o.Threads, Temp: o.Temp, Cache: o.Cache, Warn: o.External.Warn, Explain: s.explain,
 	})

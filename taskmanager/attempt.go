@@ -150,7 +150,7 @@ func (a *attempt) open() error {
 		Crowded:    func() bool { return a.thrift.crowded(&a.m.opts) },
 	}
 	opts.Topology = a.topology
-	opts.Skips, opts.Letters = d.Records.Skips, d.Records.Letters
+	opts.Skips, opts.Letters, opts.Overrides = d.Records.Skips, d.Records.Letters, d.Records.Overrides
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
 	}

@@ -132,8 +132,9 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 
 func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.DatasetChanges, error) {
 	changes := []api.DatasetChange{}
+	var views []api.StoredView
 	timeout := datasetsTimeout
-	if slices.ContainsFunc(req.Tables, func(t api.TableDefinition) bool { return t.Rewrite }) {
+	if req.Views != nil || slices.ContainsFunc(req.Tables, func(t api.TableDefinition) bool { return t.Rewrite }) {
 		timeout = rewriteTimeout
 	}
 	err := s.within(r, timeout, func(ctx context.Context) error {
@@ -151,9 +152,20 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		}
 		connect := func(connection string) (*kgo.Client, error) { return s.cluster.ConnectKafka(ctx, settings, connection) }
 		changes = append(append(changes, provision.Topics(ctx, connect, req.Topics, req.DryRun)...), tables...)
-		return ctx.Err()
+		if req.Views == nil {
+			return ctx.Err()
+		}
+		return s.cluster.ChangeViews(ctx, func(liveWriter func(string) string) (err error) {
+			views, err = provision.Views(ctx, lake, s.person(r), req, liveWriter)
+			return err
+		})
 	})
 	names := map[string][]string{}
+	for i := range views {
+		if views[i].Refused = s.cluster.Secrets().Hide(views[i].Refused); !req.DryRun {
+			names["views"] = append(names["views"], req.Views[i].Name)
+		}
+	}
 	for i := range changes {
 		c := &changes[i]
 		what := ""
@@ -173,5 +185,5 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		note(r, what, strings.Join(all, " "))
 	}
 	noteDryRun(r, req.DryRun)
-	return api.DatasetChanges{Changes: changes}, err
+	return api.DatasetChanges{Changes: changes, Views: views}, err
 }

@@ -206,7 +206,7 @@ func TestSQLJobCommands(t *testing.T) {
 		out, _ := r.try("errors", "list", file) // the topic may be empty yet
 		return strings.Contains(out, "checkouts")
 	})
-	r.refuses("would reach the view gold.counts", "errors", "replay", "shop")
+	r.refuses("every replayed record was rejected again", "errors", "replay", "shop")
 	letters := must(r.try("errors", "list", "shop", "-o", "json"))
 	_, id, _ := strings.Cut(letters, `"id": "`)
 	r.says("never", "errors", "show", file, id[:12])

@@ -280,3 +280,19 @@ func Replay[T any](s *Scan, letters stream.Stream[T], name string, letter Letter
 func ReplayTime[T any](s *Scan, t *EventTime, letter Letter[T]) func(T) time.Time {
 	return timeOf(s, t, func(s *Scan) form[T] { return letterForm(s, letter) })
 }
+
+// DecodeLetter returns the row and the event time of a dead letter that is an insert, or why it is rejected. at is the
+// time that the driver gave its record.
+func (s *Scan) DecodeLetter(text string, from record.Origin, at time.Time) (record.Row, time.Time, error) {
+	letter := func(text *string) (string, record.Origin) { return *text, from }
+	d, err := letterForm(s, letter).convert(s, []string{text})
+	if err == nil && len(d.rejected) > 0 {
+		err = d.rejected[0].why
+	}
+	if err == nil && s.Time != nil && s.Time.Field != "" {
+		if at = ReplayTime(s, s.Time, letter)(text); at.Equal(NoTime) {
+			err = s.Time.Missing
+		}
+	}
+	return record.Row{Batch: d.batch, From: &from}, at, err
+}

@@ -37,6 +37,7 @@ type Info struct {
 	Fingerprint string   // of the meaning of its query
 	AppendOnly  bool     // no commit updates or deletes a row, unless the view is rebuilt
 	Key         []string // columns that identify a row; nil if none are known to
+	Retired     string   // the time since which no job updates it, if it is marked so
 }
 
 // Describe returns the description of a view, and false if the table is not one.
@@ -46,6 +47,7 @@ func Describe(p *deltalake.Protocol, m *deltalake.Metadata) (Info, bool) {
 	}
 	c := m.Configuration
 	info := Info{Owner: c[deltalake.ViewOwnerProperty], Definition: c[definitionProperty], Fingerprint: c[fingerprintProperty], AppendOnly: c[appendOnlyProperty] == "true"}
+	info.Retired = c[retiredProperty]
 	if json.Unmarshal([]byte(c[keyProperty]), &info.Key) != nil {
 		info.Key = nil
 	}
@@ -125,6 +127,16 @@ type Input struct {
 	Splits    []Split `json:"splits"`              // sorted by name
 	Ended     bool    `json:"ended,omitempty"`     // it was read to its end
 	Watermark *int64  `json:"watermark,omitempty"` // the lowest of its subtasks, as in Record
+
+	Overrides []Override `json:"overrides,omitempty"` // oldest first
+}
+
+// An Override is a record of an input that a user has skipped or corrected.
+type Override struct {
+	Split  string `json:"split"`
+	Offset int64  `json:"offset"`
+	Record string `json:"record,omitempty"` // that was read in its place; empty if it was skipped
+	Patch  bool   `json:"patch,omitempty"`  // Record replaced only its own fields
 }
 
 // A Split is the position in a partition, a file or a log, as the source has it in its checkpoints.

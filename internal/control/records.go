@@ -7,4 +7,6 @@ import "github.com/weirstream/weir/dataflow"
 type Records struct {
 	Skips   []dataflow.Skip   `json:"skips,omitempty"`
 	Letters []dataflow.Letter `json:"letters,omitempty"` // to replay before the first barrier
+
+	Overrides []dataflow.Override `json:"overrides,omitempty"` // since version 16
 }

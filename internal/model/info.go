@@ -73,7 +73,8 @@ type Start struct {
 type Info struct {
 	ID          dataflow.JobID                 `json:"id"`
 	Pipeline    dataflow.Pipeline              `json:"pipeline"`
-	Mark        string                         `json:"-"` // of its submission
+	Alias       string                         `json:"alias,omitempty"` // the name to which a project has renamed it
+	Mark        string                         `json:"-"`               // of its submission
 	Phase       Phase                          `json:"phase"`
 	Reason      string                         `json:"reason,omitempty"`   // of the last failure, or why it is over
 	Trouble     string                         `json:"trouble,omitempty"`  // what goes wrong now, though the job runs

@@ -65,6 +65,9 @@ type ReplayRequest struct {
 	Follows int               `json:"follows"`
 	Letters []dataflow.Letter `json:"letters,omitempty"`
 	Cancel  bool              `json:"cancel,omitempty"` // withdraws that replay instead
+
+	// Overrides are the corrections among the letters of an SQL job, for sources that read those records again.
+	Overrides []dataflow.Override `json:"overrides,omitempty"`
 }
 
 // ReplayInfo describes the newest replay of a job. It has no record of the job's data.
@@ -107,6 +110,15 @@ type Request struct {
 	Inputs []InputChange `json:"inputs,omitempty"`
 	// Pending names the datasets that earlier steps of a plan will create or alter. A preview does not probe them.
 	Pending []string `json:"pending,omitempty"`
+
+	// Renamed has the new name of each renamed view by its former names. Its writer and its readers keep their state.
+	Renamed map[string]string `json:"renamed,omitempty"`
+
+	// Moved has, for each output that the job takes over, the pipeline that wrote it.
+	Moved map[string]string `json:"moved,omitempty"`
+
+	// KeepSkips lets a job that starts with Fresh keep the records that were skipped or corrected.
+	KeepSkips bool `json:"keep_skips,omitempty"`
 
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`

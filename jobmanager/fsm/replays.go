@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A Replay is the newest set of dead letters that a user has sent back to the operators of a Go job.
+// A Replay is the newest set of dead letters that a user has sent back to the operators of a running job.
 //
 // It is recorded while no attempt runs. An attempt that starts from an epoch up to After processes the letters
 // before its first barrier, so every later epoch that an attempt takes contains them, exactly once.
@@ -31,6 +31,9 @@ type SetReplay struct {
 	Request string            `json:"request"` // tells an entry that comes again
 	Letters []dataflow.Letter `json:"letters,omitempty"`
 	By      string            `json:"by,omitempty"`
+
+	// Overrides are the corrections of letters, which the job keeps.
+	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
 }
 
 // marksWithin is how long a queue may hide committed marks. Kafka does so behind an open transaction of another
@@ -104,6 +107,13 @@ func (m *Machine) setReplay(at int64, c *SetReplay) Result {
 	if err := c.Check(at, j, p); err != nil {
 		return Result{Err: err}
 	}
+	replaced := c.Letters // a job that failed for good may have left an earlier correction of one
+	if len(c.Letters) == 0 {
+		replaced = j.Replay.Letters
+	}
+	j.Overrides = append(slices.DeleteFunc(slices.Clone(j.Overrides), func(o dataflow.Override) bool {
+		return slices.ContainsFunc(replaced, func(l dataflow.Letter) bool { return l.ID == o.Letter })
+	}), c.Overrides...)
 	j.Replay = &Replay{Number: c.Follows + 1, Request: c.Request, After: p.Epoch, Letters: c.Letters, By: c.By, At: at}
 	return Result{}
 }

@@ -14,6 +14,19 @@ type SetSkip struct {
 	By     string         `json:"by,omitempty"`
 	Passed bool           `json:"passed,omitempty"`
 	Cancel bool           `json:"cancel,omitempty"`
+
+	// Overrides are added to those of the job. If Skip is zero, that is all.
+	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+}
+
+// WithOverrides returns some overrides followed by those of more that they lack. It does not change them.
+func WithOverrides(all []dataflow.Override, more ...dataflow.Override) []dataflow.Override {
+	for _, o := range more {
+		if !slices.ContainsFunc(all, func(x dataflow.Override) bool { return x.Skip == o.Skip && x.Letter == o.Letter }) {
+			all = append(slices.Clip(all), o)
+		}
+	}
+	return all
 }
 
 // MaxSkips is how many skips a pipeline keeps. The oldest that has ended makes room for a new one.
@@ -44,7 +57,7 @@ func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 	switch ends := c.Passed || c.Cancel; {
 	case ends && i >= 0:
 		skips[i].Ended, skips[i].Canceled = max(at, 1), c.Cancel
-	case ends || i >= 0:
+	case ends || i >= 0 || c.Skip == dataflow.Skip{}:
 	default:
 		if len(skips) >= MaxSkips {
 			oldest := slices.IndexFunc(skips, func(s Skip) bool { return s.Ended != 0 })
@@ -56,5 +69,9 @@ func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 		skips = append(skips, Skip{Skip: c.Skip, Job: c.Job, By: c.By, At: at})
 	}
 	p.Skips = skips
+	j.Overrides = WithOverrides(j.Overrides, c.Overrides...)
+	j.Overrides = slices.DeleteFunc(slices.Clone(j.Overrides), func(o dataflow.Override) bool {
+		return c.Cancel && o.Skip == c.Skip && o.Letter == ""
+	})
 	return Result{}
 }

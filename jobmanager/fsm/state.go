@@ -65,6 +65,8 @@ type Job struct {
 	Abandoned string `json:"abandoned,omitempty" since:"16"`
 	// MergesSources lets the leader merge the job's sources that read the same input.
 	MergesSources bool `json:"merges_sources,omitempty" since:"16"`
+	// Overrides are the records that users have skipped or corrected, oldest first. They are replaced, never written.
+	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
 }
 
 // An Apart says that a job keeps away from a node, or that two nodes cannot share it. They are

@@ -62,15 +62,21 @@ type Store struct {
 
 // records are the newest of each project, also of those without resources. They do not change once they are shared.
 type records struct {
-	byName map[string]*api.Project
-	owners map[claim]*api.Project
+	byName  map[string]*api.Project
+	owners  map[claim]*api.Project
+	aliases map[string]string // of renamed jobs, by pipeline
 }
 
 func index(byName map[string]*api.Project) *records {
-	r := &records{byName, map[claim]*api.Project{}}
+	r := &records{byName, map[claim]*api.Project{}, map[string]string{}}
 	for _, p := range byName {
 		for c := range claims(p) {
 			r.owners[c] = p
+		}
+		for _, resource := range p.Resources {
+			if resource.Alias != "" {
+				r.aliases[resource.Name] = resource.Alias
+			}
 		}
 	}
 	return r
@@ -143,6 +149,14 @@ func (s *Store) cached(ctx context.Context) (*records, error) {
 	defer s.mu.Unlock()
 	now, _, err := s.refresh(ctx)
 	return now, err
+}
+
+// AliasOf returns the name to which a project has renamed a job, if the records are in memory, or "".
+func (s *Store) AliasOf(pipeline string) string {
+	if now := s.newest.Load(); now != nil {
+		return now.aliases[pipeline]
+	}
+	return ""
 }
 
 // Loaded reports whether the records are in memory.

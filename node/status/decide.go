@@ -22,6 +22,11 @@ func Decide(p *api.Project, all []*api.Project, f Facts, connectors *spec.Regist
 			s.IdleJobs = append(s.IdleJobs, r.Name)
 		}
 	}
+	for _, v := range p.Views {
+		if v.Job == "" {
+			s.RemovedViews = append(s.RemovedViews, v.Name)
+		}
+	}
 	return s
 }
 

@@ -48,6 +48,7 @@ type Config struct {
 	External []Table // what the project uses and does not own; topics are named topic:NAME
 	Alerts   []Alert
 	Jobs     map[string]Job
+	Renamed  map[string]Pinned // the former names of jobs and views
 	Python   Python
 	Airflow  string   // the version whose defaults apply to Airflow files: "2" or "3"
 	Ignore   []Pinned // patterns of files that are not part of the project

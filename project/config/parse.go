@@ -73,6 +73,7 @@ func (r *reader) root(root *yaml.Node) {
 			r.mapping(n, "python", keys{"functions": r.local(&c.Python.Functions), "requirements": r.local(&c.Python.Requirements)})
 		},
 		"airflow":      func(n *yaml.Node) { r.airflow(c, n) },
+		"renamed":      r.each("renamed", r.renamed),
 		"ignore":       r.list(r.ignore),
 		"environments": func(n *yaml.Node) { environments = n },
 		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,
@@ -92,6 +93,15 @@ func (r *reader) root(root *yaml.Node) {
 	if c.Environments[Dev] == nil {
 		c.Environments[Dev] = newEnvironment(Dev, root)
 	}
+}
+
+func (r *reader) renamed(key, n *yaml.Node) {
+	if r.c.Renamed == nil {
+		r.c.Renamed = map[string]Pinned{}
+	}
+	former := Pinned{Position: Position{key.Line, key.Column}}
+	r.text(&former.Value)(n)
+	r.c.Renamed[key.Value] = former
 }
 
 func (r *reader) dialect(n *yaml.Node) {

@@ -61,12 +61,13 @@ type Queue struct {
 	// RejectedAgain is how many records of the last Replay became dead letters again.
 	RejectedAgain int
 
-	cluster Cluster
-	flow    jobfile.Definition // nil for a Go job
-	job     *api.JobInfo       // of a Go job, as it was before its queue was read
-	params  map[string]string
-	own     map[string]string // the connections that the job has beside the cluster's
-	marks   string            // a checksum that tells whether others were replayed since
+	cluster  Cluster
+	flow     jobfile.Definition // nil for a Go job
+	job      *api.JobInfo       // of a Go job, as it was before its queue was read
+	pipeline string             // of the job, if that was named
+	params   map[string]string
+	own      map[string]string // the connections that the job has beside the cluster's
+	marks    string            // a checksum that tells whether others were replayed since
 }
 
 // OfFlow returns the queue of a flow or an SQL job with some parameters. It reads nothing.
@@ -101,7 +102,7 @@ func OfJob(
 	}
 	given := f.Given(j.Params)
 	maps.Copy(given, params)
-	return &Queue{cluster: c, flow: f, params: given, own: j.Settings}, nil
+	return &Queue{cluster: c, flow: f, params: given, own: j.Settings, pipeline: string(j.Pipeline)}, nil
 }
 
 // letterSink returns the sink of stream.WriteDeadLetters, or nil.

@@ -25,19 +25,35 @@ func (q *Queue) Replay(ctx context.Context, some []flowjob.Refusal, at string, a
 	for _, letter := range q.Pending {
 		before[letter.ID] = true
 	}
-	some, stay, err := q.replayable(some, at, apart)
+	some, stay, err := q.replay(ctx, some, at, apart)
 	switch {
 	case err != nil:
 	case len(some) > 0:
-		if err = q.send(ctx, some); err == nil {
-			err = q.refresh(ctx) // some may have been rejected again
-		}
+		err = q.refresh(ctx) // some may have been rejected again
 	case len(stay) > 0:
 		err = errors.New(strings.Join(stay, "\n"))
 	}
 	done := api.DeadLetterOutcome{Count: len(some), Pending: len(q.Pending), Stay: stay}
 	q.RejectedAgain, done.Rejected = q.rejectedAgain(some, before)
 	return done, err
+}
+
+// replay returns the letters that it has replayed, and a sentence for each kind that stays pending.
+func (q *Queue) replay(
+	ctx context.Context, some []flowjob.Refusal, at string, apart bool,
+) (sent []flowjob.Refusal, stay []string, err error) {
+	if at == "" && !apart {
+		marks := q.marks // the other letters were chosen with these
+		if sent, some, stay, err = q.replayIntoViews(ctx, some); err != nil {
+			return nil, nil, err
+		}
+		q.marks = marks
+	}
+	some, more, err := q.replayable(some, at, apart)
+	if err == nil && len(some) > 0 {
+		err = q.send(ctx, some)
+	}
+	return append(sent, some...), append(stay, more...), err
 }
 
 // rejectedAgain counts the replayed letters whose origin or record a new letter has, and returns the first reason.
@@ -196,29 +212,45 @@ func letterOf(x flowjob.Refusal) (dataflow.Letter, error) {
 	return l, nil
 }
 
-// replayInJob sends letters back into a running Go job in the order of their event times, in as many replays as
-// the limits require, and waits for the commit of each.
+// replayInJob sends letters back into a running Go job.
 func replayInJob(ctx context.Context, c Cluster, j *jobmanager.Info, some []flowjob.Refusal) error {
+	var parts []api.ReplayRequest
+	for _, x := range some {
+		l, err := letterOf(x)
+		if err != nil {
+			return err
+		}
+		parts = append(parts, api.ReplayRequest{Letters: []dataflow.Letter{l}})
+	}
+	return sendParts(ctx, c, j, parts)
+}
+
+// sendParts sends letters into a running job in the order of their event times, in as many replays as the limits
+// require, and waits for the commit of each. The letters of one part stay together.
+func sendParts(ctx context.Context, c Cluster, j *jobmanager.Info, parts []api.ReplayRequest) error {
+	if len(parts) == 0 {
+		return nil
+	}
 	// In both cases the queue may still get marks that were not read.
 	if j.Replay.Pending {
 		return api.Errorf(api.Conflict, "the previous replay of %s is not committed yet: wait for the job's next checkpoint, or cancel it with weir errors replay %[1]s --cancel", j.Pipeline)
 	}
 	if j.Phase != fsm.Running {
-		return api.Errorf(api.Conflict, "job %s is %s: the dead letters of a Go job go back into the job while it runs", j.ID, j.Phase)
+		return api.Errorf(api.Conflict, "job %s is %s: the dead letters of a Go job or a view go back into the job while it runs", j.ID, j.Phase)
 	}
-	some = slices.Clone(some)
-	slices.SortStableFunc(some, func(a, b flowjob.Refusal) int { return a.Time.Compare(b.Time) })
-	for follows := j.Replay.Number; len(some) > 0; follows++ {
+	slices.SortStableFunc(parts, func(a, b api.ReplayRequest) int {
+		return cmp.Compare(a.Letters[0].Time, b.Letters[0].Time)
+	})
+	for follows := j.Replay.Number; len(parts) > 0; follows++ {
 		req, bytes := jobmanager.ReplayRequest{Follows: follows}, 0
-		for ; len(some) > 0 && len(req.Letters) < jobmanager.MaxReplayLetters; some = some[1:] {
-			l, err := letterOf(some[0])
-			if err != nil {
-				return err
-			}
-			if bytes += len(l.Record); bytes > jobmanager.MaxReplayBytes {
+		for ; len(parts) > 0; parts = parts[1:] {
+			more := parts[0].Letters
+			bytes += len(more) * len(more[0].Record)
+			full := bytes > jobmanager.MaxReplayBytes || len(req.Letters)+len(more) > jobmanager.MaxReplayLetters
+			if full && req.Letters != nil {
 				break
 			}
-			req.Letters = append(req.Letters, l)
+			req.Letters, req.Overrides = append(req.Letters, more...), append(req.Overrides, parts[0].Overrides...)
 		}
 		err := c.During(fmt.Sprintf("processing %d dead letters in job %s", len(req.Letters), j.ID), func() error {
 			if err := c.Replay(ctx, j.ID, req); err != nil {

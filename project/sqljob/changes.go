@@ -24,9 +24,6 @@ func (p *planner) begin(now, was *output) {
 		c.Name, c.View, c.After = now.table, now.view, p.versionOf(*now)
 	}
 	if now != nil && was != nil {
-		if was.table != now.table {
-			c.RenamedFrom = was.table
-		}
 		for i, from := range p.predecessors(*now, *was) {
 			c.After.Columns[i].From = from
 		}

@@ -21,8 +21,9 @@ type Facts struct {
 	Stuck func(source string) (bool, error)
 	// SameTable reports whether two names or paths mean the same table. If it is nil, they must be equal.
 	SameTable func(a, b string) bool
-	// Renames has the previous name of each renamed output, by its new name.
-	Renames map[string]string
+	// HasOwnHistory reports whether a view that is new to the job has rows of records that its state may not have seen.
+	// It may be nil.
+	HasOwnHistory func(view string) bool
 	// Failing says that the previous version cannot run.
 	Failing bool
 	// Broken names the views of the previous version whose own nodes or sources fail.

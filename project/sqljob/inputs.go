@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/plan"
@@ -28,8 +29,8 @@ func tableReads(p *plan.Plan) (all []TableRead) {
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
 		case plan.Scan:
-			if op.Source.Name == "delta" && len(op.Datasets) == 1 {
-				all = append(all, TableRead{op.Datasets[0], op.Columns.Fields, false, op.Follow, n})
+			if table := view.WithoutQuery(lakeTableOf(op)); table != "" {
+				all = append(all, TableRead{table, op.Columns.Fields, false, op.Follow, n})
 			}
 		case plan.LookupTable:
 			if op.Table != "" {

@@ -54,6 +54,8 @@ type header struct {
 	Params map[string]string `json:"parameters,omitempty"`
 	// Generation counts the upgrades that read inputs again. The nodes that one adds have its number in their names.
 	Generation int `json:"generation,omitempty"`
+	// Aliases has the name in the plan of each scan whose table was renamed, by the name that the text gives it.
+	Aliases map[string]string `json:"aliases,omitempty"`
 	// RebuildID names the last Job.Rebuild, until the text changes.
 	RebuildID string `json:"rebuild,omitempty"`
 	// Partial names the nodes whose state lacks rows, because it has expired or began in the middle of their input.
@@ -219,13 +221,21 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 	if len(j.plan.Nodes) == 0 && j.Replay == nil {
 		return nil, fmt.Errorf("%s has nothing to run: add CREATE MATERIALIZED VIEW or INSERT INTO", j.File)
 	}
-	return stream.Build(params, func(g *stream.Graph) error {
+	o := j.lowering()
+	if j.plan.Errors.Action == plan.DeadLetter && j.Replay == nil {
+		o.Entries, o.LetterTags = exec.Entries{}, j.letterTags()
+	}
+	job, err := stream.Build(params, func(g *stream.Graph) error {
 		for _, name := range slices.Sorted(maps.Keys(j.Params)) {
 			stream.Param(g, name, j.Params[name])
 		}
-		_, err := exec.Build(g, j.running(), j.lowering())
+		_, err := exec.Build(g, j.running(), o)
 		return err
 	})
+	if err == nil && o.Entries != nil {
+		job = o.Entries.Attach(job)
+	}
+	return job, err
 }
 
 func (j *Job) lowering() exec.Options {

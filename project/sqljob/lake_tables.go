@@ -142,5 +142,6 @@ func (l lake) read(root, name string) (*streaming.LakeTable, error) {
 	info, isView := view.Describe(s.Protocol(), s.Metadata())
 	return &streaming.LakeTable{
 		Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly,
+		Warning: info.Warning(name),
 	}, nil
 }

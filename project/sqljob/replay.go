@@ -16,6 +16,7 @@ import (
 
 // A replay is a job of its own, which has none of the state of the job whose dead letters it reads, and cannot write
 // that job's views. It is therefore right only for records that reach nothing but sinks that append.
+// letters.go has the replay into views.
 
 // Errors returns the sink that gets the dead letters.
 func (j *Job) Errors(map[string]string) (stream.Sink, error) {
@@ -45,12 +46,18 @@ func (j *Job) Back(_ map[string]string, all []flowjob.Refusal, apart bool) (can 
 	}
 	for _, step := range slices.Sorted(maps.Keys(by)) {
 		if why := j.obstacle(step); why != "" {
-			stay = append(stay, fmt.Sprintf("records that %q rejected stay pending (%d), because %s, then use weir errors done", step, len(by[step]), why))
+			stay = append(stay, StayPending(step, len(by[step]), why))
 			continue
 		}
 		can = append(can, by[step]...)
 	}
 	return can, stay, nil
+}
+
+// StayPending returns the sentence for some letters of a step that cannot be replayed. why ends with the cure.
+func StayPending(step string, count int, why string) string {
+	const format = "records that %q rejected stay pending (%d), because %s, then use weir errors done"
+	return fmt.Sprintf(format, step, count, why)
 }
 
 // entry returns the node at which the dead letters of a step are replayed, or nil. The node may be of another
@@ -66,7 +73,6 @@ func (j *Job) entry(step string) *plan.Node {
 
 // obstacle says why the dead letters of a step cannot be replayed and what to do instead, or returns "".
 func (j *Job) obstacle(step string) string {
-	const resend = "send the corrected records to the source"
 	at := j.entry(step)
 	switch {
 	case strings.HasSuffix(step, exec.LinesSuffix) || strings.HasSuffix(step, exec.PollSuffix):
@@ -87,7 +93,7 @@ func (j *Job) obstacle(step string) string {
 		case !isScan(n) && n.State().Keeps != "":
 			return fmt.Sprintf("they would pass %q without the state of the running job: %s", n.Name, resend)
 		case n.Mode != plan.Append:
-			return "an old change would undo later updates and deletes of its row: update the rows at the source"
+			return oldChange
 		}
 	}
 	for _, n := range only(j.running(), reached...).Nodes {

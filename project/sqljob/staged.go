@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
@@ -28,4 +29,17 @@ func Rebuilding(g *dataflow.Graph) (views []string) {
 		}
 	}
 	return views
+}
+
+// SourcesReading returns the sources of the sink of a view that read any of some datasets with a connector.
+func SourcesReading(sink *dataflow.Operator, connector string, datasets []string) (names []string) {
+	d, _ := declarationOf(sink)
+	for name, s := range d.Sources {
+		shares := slices.ContainsFunc(s.Datasets, func(one string) bool { return slices.Contains(datasets, one) })
+		if s.Connector == connector && (shares || len(datasets) == 0) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }

@@ -62,11 +62,12 @@ func (p *planner) sameRows(o, was output) bool {
 
 // create places an output that the previous version does not have.
 func (p *planner) create(o output) {
-	if o.view && p.derive(o, nil, false) {
+	derivable := !o.view || p.facts.HasOwnHistory == nil || !p.facts.HasOwnHistory(o.table)
+	if o.view && derivable && p.derive(o, nil, false) {
 		return
 	}
 	r := p.replayOf(o)
-	if r.gap != "" && p.derive(o, nil, true) {
+	if r.gap != "" && derivable && p.derive(o, nil, true) {
 		return
 	}
 	if r.exclusive {

@@ -119,7 +119,7 @@ func (b *builder) reject(out stream.Emitter[Row], step, text string, from *recor
 		b.dropped.add(1, step, why)
 	}
 	out.Count(spi.RejectedRecords, 1)
-	rejectedRows.Emit(out, deadLetter(step, why, text, out.Time(), from))
+	rejectedRows.Emit(out, deadLetter(step, b.LetterTags[step], why, text, out.Time(), from))
 	return nil
 }
 
@@ -144,9 +144,9 @@ func text(r Row) string {
 // RowText returns a row as a dead letter holds it. That is JSON, unless a string is not UTF-8.
 func RowText(r Row) string { return text(r) }
 
-// deadLetter returns the row that the error output gets for a record.
-func deadLetter(step, why, text string, at time.Time, from *record.Origin) Row {
-	r := DeadLetter{Step: step, Reason: why, Record: text, Time: at, ID: newID()}
+// deadLetter returns the row that the error output gets for a record. Its id ends with tag.
+func deadLetter(step, tag, why, text string, at time.Time, from *record.Origin) Row {
+	r := DeadLetter{Step: step, Reason: why, Record: text, Time: at, ID: newID() + tag}
 	if from != nil {
 		r.Source, r.Split, r.Offset = from.Source, from.Split, from.Offset
 	}

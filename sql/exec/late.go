@@ -91,7 +91,7 @@ func (l lateRows) report(late lateContext, row func() Row) {
 		columns := r.Batch.Columns
 		r.Batch = &column.Batch{Schema: l.in, Len: r.Batch.Len, Columns: columns[len(columns)-len(l.in.Fields):]}
 	}
-	rejectedRows.Emit(late, deadLetter(l.step, why, text(r), at, r.From))
+	rejectedRows.Emit(late, deadLetter(l.step, "", why, text(r), at, r.From))
 }
 
 // collectLate sends the dead letters of a window operator to the dead-letter queue.

@@ -41,6 +41,10 @@ type Options struct {
 
 	// Replay, unless it is nil, has dead letters that are read in place of all sources.
 	Replay []DeadLetter
+	// Entries, unless it is nil, gets the nodes at which dead letters can re-enter the running job.
+	Entries Entries
+	// LetterTags has a suffix for the ids of the dead letters of some steps.
+	LetterTags map[string]string
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool
@@ -170,6 +174,8 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	switch op := n.Op.(type) {
 	case plan.Scan:
 		return b.scan(n, op)
+	case plan.Filter, plan.Project:
+		b.addEntry(b.rowReader(n.Inputs[0]), false)
 	case plan.LookupTable: // its join reads it
 		return nil
 	case plan.Write:

@@ -58,7 +58,7 @@ func (b *builder) collectRejects(all stream.Stream[stream.Rejected], step, sourc
 	b.claim(purpose{node: b.current})
 	defer b.claim(purpose{deadLetters: true})
 	b.rejected = append(b.rejected, stream.Process(all, step+suffix+" refused", func(out stream.Emitter[Row], x stream.Rejected) {
-		r := DeadLetter{Step: step, Reason: x.Error, Record: string(x.Value), Time: out.Time(), ID: newID()}
+		r := DeadLetter{Step: step, Reason: x.Error, Record: string(x.Value), Time: out.Time(), ID: newID() + b.LetterTags[step]}
 		if source != "" {
 			r.locate(source, x)
 		}

@@ -77,11 +77,16 @@ func (b *builder) replaySource(s source) (rows []Rows) {
 
 // replayRows returns the rows that the current step had rejected.
 func (b *builder) replayRows(letters stream.Stream[DeadLetter], in *plan.Node) Rows {
+	return b.rejecting(scan.Replay(b.rowReader(in), letters, b.step+" again", letterRecord))
+}
+
+// rowReader returns what reads the rows of a node from dead letters.
+func (b *builder) rowReader(in *plan.Node) *scan.Scan {
 	schema := &column.Schema{Fields: slices.Clone(in.Schema.Fields)}
 	for i := range schema.Fields {
 		schema.Fields[i].Nullable = true // the source has checked that
 	}
 	reader := b.reader(new(spec.Input), schema, nil)
 	reader.Changes = in.Mode != plan.Append
-	return b.rejecting(scan.Replay(reader, letters, b.step+" again", letterRecord))
+	return reader
 }

@@ -66,6 +66,7 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 		rule.Accept, reader.Time = b.trial.accepts(own), &rule
 		reader.TimeColumn = b.timeColumn(s)
 	}
+	b.addEntry(reader, true)
 	if b.action != plan.Fail {
 		step := name
 		if in.Tabular != "" {

@@ -115,7 +115,7 @@ func rejectedBy(sink string) func(rows []Row, whys []error) []Row {
 	return func(rows []Row, whys []error) []Row {
 		all := column.NewBatch(DeadLetterSchema)
 		for i, r := range rows {
-			letter := deadLetter(sink, reason(whys[min(i, len(whys)-1)]), text(r), noTime, r.From)
+			letter := deadLetter(sink, "", reason(whys[min(i, len(whys)-1)]), text(r), noTime, r.From)
 			all.Gather(letter.Batch, []int32{0})
 		}
 		return record.All(all)

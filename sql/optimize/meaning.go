@@ -97,8 +97,13 @@ func (known meanings) complete(n *plan.Node, m Meaning) Meaning {
 }
 
 // withoutLogin returns an operator without the login of a lookup table's database, which does not change its rows.
+// Neither does a new name of the table.
 func withoutLogin(op plan.Op) plan.Op {
 	table, ok := op.(plan.LookupTable)
+	if table.FirstTable != "" {
+		table.Table, table.FirstTable = table.FirstTable, ""
+		return table
+	}
 	if !ok || table.Database.Name == "" {
 		return op
 	}

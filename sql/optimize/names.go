@@ -83,3 +83,21 @@ func (g *graph) named() *graph {
 		return n
 	})
 }
+
+// NameAgain changes the names of the nodes of a plan to those that follow from the present names of its scans.
+func NameAgain(nodes []*plan.Node) (err error) {
+	defer recoverRefusal(&err)
+	for _, n := range nodes {
+		switch n.Op.(type) {
+		case plan.Scan, plan.Write:
+		default:
+			if strings.HasPrefix(n.Name, strings.ToLower(plan.StoredName(n.Op))+"_") {
+				n.Name = ""
+			}
+		}
+	}
+	for i, named := range newGraph(nodes).named().roots {
+		nodes[i].Name, nodes[i].Step, nodes[i].Op = named.Name, named.Step, named.Op
+	}
+	return nil
+}

@@ -15,6 +15,8 @@ type LookupTable struct {
 	Columns *column.Schema `plan:"Columns"`
 
 	Table string `plan:"Table"` // a Delta table, of which each task manager keeps a copy
+	// FirstTable is the name that a renamed Table had when the job began to read it. The names of nodes derive from it.
+	FirstTable string `plan:"FirstTable"`
 
 	// URL is an HTTP service in place of a table. It answers with the row whose key is the query parameter Parameter.
 	URL       string `plan:"URL"`

@@ -32,6 +32,8 @@ type Source struct {
 	Until []dataflow.SplitState
 	// AllowGaps accepts that records before those positions are gone.
 	AllowGaps bool
+	// Overrides are the records that the job has skipped or corrected.
+	Overrides []dataflow.Override
 	// Warn, if set, gets the notes of the connector, such as the files that it skips.
 	Warn func(text string)
 }
@@ -178,7 +180,7 @@ func (s Source) open(ctx context.Context, c *chain, wake func()) (reader spi.Rea
 		return nil, err
 	}
 	env.Pipeline, env.Settings, env.Wake = "weir-sql", s.Settings, wake
-	env.Note = s.Warn
+	env.Note, env.Skips = s.Warn, env.Skips.With(s.Overrides)
 	if h, ok := driver.(historian); ok && s.Until != nil && !s.AllowGaps {
 		if err := h.CheckHistory(ctx, env, s.Until); err != nil {
 			return nil, err

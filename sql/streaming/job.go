@@ -48,6 +48,7 @@ type LakeTable struct {
 	View       bool   // it is a materialized view
 	Definition string // of that view, if it exists already
 	AppendOnly bool   // its rows are never updated or deleted
+	Warning    string // for its readers, if any
 }
 
 // A Job is a compiled file.

@@ -287,6 +287,9 @@ func (c *compiler) lakeTable(name syntax.Name) *table {
 	if c.check(&name[0], err); found == nil {
 		return nil
 	}
+	if found.Warning != "" {
+		c.warn(&name[0], "%s", found.Warning)
+	}
 	at := name[0].Span
 	s := &syntax.DeclareTable{Span: at, Table: name, Columns: c.definitionsOf(&name[0], found.Schema), Options: []*syntax.Option{
 		{Span: at, Key: "connector", Value: "delta", ValueAt: at.From}, {Span: at, Key: "table", Value: name.String(), ValueAt: at.From},

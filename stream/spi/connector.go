@@ -59,6 +59,8 @@ type Env struct {
 	Note func(text string)
 	// Skips are the records that the reader of a Skipper must not hand out.
 	Skips *Skips
+	// Overrides are the skipped and corrected records of a source. A sink has those of all sources that its rows reflect.
+	Overrides []dataflow.Override
 	// Watched tells a source that a sink with ProgressOption waits for it to catch up, so Supplier.Supply is asked even
 	// if the job takes no watermarks from it.
 	Watched bool

@@ -84,20 +84,20 @@ func TestApply(t *testing.T) {
 	}
 	f.Refuses("sql/gold.test.yaml:1:1: these are the tests of gold.sql", "apply", "--env", "prod")
 	f.Edit("weir.yaml", "topics:", "ignore: [dags, gold.test.yaml]\ntopics:")
-	f.Refuses("add SET 'pipeline.name' = 'gold'", "apply", "--env", "prod", "--yes")
+	f.applies("remove nightly!, rename gold")
 	f.Edit("sql/revenue.sql", "CREATE", "SET 'pipeline.name' = 'gold'; CREATE")
-	f.applies("remove nightly!, change gold")
+	f.applies("change gold")
 	order(6, "South", 10)
 	f.answers("NORTH,2,7.00 SOUTH,2,14.00", revenue, "--env", "prod")
 	f.Weir("status", "--env", "prod")
 
 	f.Edit("flows/orders.yaml", "flow: orders", "flow: sales")
-	if got, want := f.steps("--dry-run"), "remove orders!, create sales!"; got != want {
+	if got, want := f.steps("--dry-run"), "rename orders"; got != want {
 		t.Errorf("the plan for a renamed flow is %q, want %q", got, want)
 	}
 	f.Edit("flows/orders.yaml", "flow: sales", "flow: orders")
 	f.Edit("weir.yaml", "ignore: [", "ignore: [revenue.sql, ")
-	f.applies("remove gold!")
+	f.applies("release gold.revenue, remove gold!")
 	order(7, "South", 100)
 	f.Edit("weir.yaml", "ignore: [revenue.sql, ", "ignore: [")
 	f.applies("start gold")
@@ -131,7 +131,7 @@ func TestApplyRebuildsReadersOfAppends(t *testing.T) {
 	f.answers("30,2", "select total, v from s.sum, s.once", "--env", "prod")
 
 	f.Edit("first.sql", "; CREATE MATERIALIZED VIEW s.count AS SELECT count(*) AS n FROM n", "")
-	f.applies("change first!")
+	f.applies("release s.count, change first!")
 	f.Weir("status", "--env", "prod")
 }
 

@@ -41,6 +41,9 @@ and number of late rows. The last column says why a job is failing or waiting.`,
 			return c.Print(jobs, func(w io.Writer) {
 				fmt.Fprintln(w, "JOB\tPIPELINE\tPHASE\tATTEMPT\tRESTARTS\tCHECKPOINT\tWATERMARK\tLATE\tSINCE\tREASON")
 				for _, j := range withAdvice(cmd.Context(), c, jobs...) {
+					if j.Alias != "" {
+						j.Pipeline = dataflow.Pipeline(j.Alias) + " (was " + j.Pipeline + ")"
+					}
 					last := "-"
 					if own := j.Own(); len(own) > 0 {
 						last = fmt.Sprint(own[len(own)-1].Epoch)

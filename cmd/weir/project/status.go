@@ -246,6 +246,9 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 			fmt.Fprintf(w, "Note: %s\n", d.Note)
 		}
 	}
+	if len(s.RemovedViews) > 0 {
+		fmt.Fprintf(w, "Removed views, which are no longer updated: %s\n", someNames(s.RemovedViews))
+	}
 	if len(s.IdleJobs) > 0 {
 		fmt.Fprintf(w, "Idle jobs, which have no new input: %s\n", someNames(s.IdleJobs))
 	}

@@ -200,8 +200,8 @@ func errorsReplay(c *client.Conn) *cobra.Command {
 that rejected it and continues to the sinks.
 
 A Go job takes a checkpoint and restarts from it, and the operator processes the records with its
-state. A flow's replay is a separate job that runs next to the flow. It uses the flow file that you
-name, or the version on the cluster if you name the job.
+state. So does an SQL job, for records that lead to its views. Any other replay is a separate job that
+runs next to the flow. It uses the file that you name, or the version on the cluster if you name the job.
 
 Each record is replayed once. A record that is rejected again becomes a new dead letter. A record
 that cannot be replayed stays pending, and the command says why. The command fails if every replayed
@@ -254,7 +254,7 @@ record is rejected again.`,
 	cmd.Flags().StringVar(&record, "record", "", "corrected record to replay in place of the stored one; needs exactly one ID")
 	cmd.Flags().StringVar(&at, "at", "", "let the records enter at this step instead, such as one that was renamed; they must be input of that step")
 	cmd.Flags().BoolVar(&apart, "apart", false, "allow the records to pass stateful steps, which see only the replayed records, and old changes to reach keyed sinks")
-	cmd.Flags().BoolVar(&cancel, "cancel", false, "withdraw a replay on which a Go job keeps failing; its records stay pending")
+	cmd.Flags().BoolVar(&cancel, "cancel", false, "withdraw a replay on which a Go job or an SQL job keeps failing; its records stay pending")
 	for _, other := range []string{"step", "cause", "record", "at", "apart"} {
 		cmd.MarkFlagsMutuallyExclusive("cancel", other)
 	}

@@ -139,6 +139,9 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 		}
 		p := unsafe.Add(base, uintptr(n)*size)
 		empty, e := true, error(nil)
+		if skipping {
+			record = r.env.Skips.Corrected(h.path, line+1, record)
+		}
 		if !skipping || !r.skips(h, line, record) {
 			empty, e = r.row(h.rows, record, r.shape.Value(p))
 		}

@@ -96,6 +96,12 @@ func (t *target) input(name string, subtasks []spi.Progress) stored.Input {
 			}
 		}
 	}
+	for _, o := range t.env.Overrides {
+		split := view.WithoutQuery(o.Split)
+		if string(o.Source) == name && slices.ContainsFunc(in.Splits, func(s stored.Split) bool { return s.Name == split }) {
+			in.Overrides = append(in.Overrides, stored.Override{Split: split, Offset: o.Offset, Record: o.Record, Patch: o.Patch})
+		}
+	}
 	slices.SortFunc(in.Splits, func(a, b stored.Split) int { return cmp.Compare(a.Name, b.Name) })
 	return in
 }

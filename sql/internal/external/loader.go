@@ -121,15 +121,17 @@ type Input struct {
 // Scan loads the rows of a table, by a scan that may read only some of its columns. Bad records are skipped or fail.
 func (l *Loader) Scan(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState, skip bool,
+	overrides ...dataflow.Override,
 ) (*Input, error) {
-	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until}, skip)
+	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, Overrides: overrides}, skip)
 }
 
 // ScanRemains is Scan for an input that may have lost some of its records. It skips bad ones.
 func (l *Loader) ScanRemains(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, until []dataflow.SplitState,
+	overrides ...dataflow.Override,
 ) (*Input, error) {
-	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, AllowGaps: true}, true)
+	return l.scan(ctx, t, replay.Source{Scan: scan, Until: until, AllowGaps: true, Overrides: overrides}, true)
 }
 
 func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Source, skip bool) (*Input, error) {

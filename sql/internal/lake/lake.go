@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/stmt"
@@ -34,6 +35,9 @@ type Lake struct {
 	seen  map[*deltalake.Table]*deltalake.Snapshot // the one version of each table that the statement sees
 	reads reads
 	Tx    *Staging
+
+	Warn   func(text string) // may be nil
+	warned []string
 }
 
 // Open returns the lake in a folder or at a URI, and reads nothing yet. A confined lake refuses tables outside it.
@@ -147,8 +151,18 @@ func (l *Lake) Open(ctx context.Context, path []string) (*deltalake.Table, error
 	t, err := l.reopen(ctx, at, path)
 	if err == nil {
 		l.now[at] = t
+		l.warnIfRetired(t, path)
 	}
 	return t, err
+}
+
+// warnIfRetired warns once in a session of a view that is no longer updated.
+func (l *Lake) warnIfRetired(t *deltalake.Table, path []string) {
+	info, _ := view.Describe(t.Latest().Protocol(), t.Latest().Metadata())
+	if text := info.Warning(strings.Join(path, ".")); text != "" && l.Warn != nil && !slices.Contains(l.warned, text) {
+		l.warned = append(l.warned, text)
+		l.Warn(text)
+	}
 }
 
 // reopen reads what is new in a table, all of it where it was not open.

@@ -233,13 +233,14 @@ func (f *forecast) read(ctx context.Context, r *futureRows, t *streaming.Table, 
 	op, name, loader := scan.Op.(plan.Scan), external.DeltaName(scan), f.checker.loader
 	if name == nil {
 		var until []dataflow.SplitState
+		var overrides []dataflow.Override
 		if at := r.position(func(old plan.Scan) bool { return optimize.SameInput(old, op) }); at != nil {
-			until = splitsOf(*at)
+			until, overrides = splitsOf(*at), overridesOf(*at)
 		}
 		if r.Way == model.WayLoseHistory {
-			return loader.ScanRemains(ctx, t, scan, until)
+			return loader.ScanRemains(ctx, t, scan, until, overrides...)
 		}
-		return loader.Scan(ctx, t, scan, until, true)
+		return loader.Scan(ctx, t, scan, until, true, overrides...)
 	}
 	table, version := op.Source.Options["table"][0], int64(-1)
 	changed := f.views[tableKey(table)]
@@ -276,10 +277,8 @@ func (r *futureRows) position(matches func(plan.Scan) bool) *view.Input {
 		return nil
 	}
 	for _, scan := range r.live.behavior.Scans {
-		for _, at := range r.live.stored.positions {
-			if matches(scan.Op.(plan.Scan)) && tableOfScan(at.Name) == tableOfScan(scan.Name) {
-				return &at
-			}
+		if at := r.live.stored.positionsOf(scan); at != nil && matches(scan.Op.(plan.Scan)) {
+			return &at[0]
 		}
 	}
 	r.notes = append(r.notes, "an input in which the live view has no position is read to its end")

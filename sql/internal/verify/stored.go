@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/stmt"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // A TableVersion names a version of a table. A negative version is the newest.
@@ -118,4 +120,25 @@ func (s *storedVersion) movingInputs() (n int) {
 // isConsistent reports whether the version is one of a view that promises to reflect one version of each table.
 func (s *storedVersion) isConsistent() bool {
 	return s.record != nil && !view.Eventual(s.snapshot.Metadata().Configuration)
+}
+
+// positionsOf returns the recorded inputs that a scan of the view's definition stands for. The job knows a table that
+// was renamed under its first name.
+func (s *storedVersion) positionsOf(scan *plan.Node) []view.Input {
+	op := scan.Op.(plan.Scan)
+	var named, reading []view.Input
+	both := false
+	for _, in := range s.positions {
+		sameName := tableOfScan(in.Name) == tableOfScan(scan.Name)
+		if sameName {
+			named = append(named, in)
+		}
+		if in.Connector == op.Source.Name && slices.Equal(in.Datasets, op.Datasets) {
+			reading, both = append(reading, in), both || sameName
+		}
+	}
+	if !both && reading != nil {
+		return reading
+	}
+	return named
 }

@@ -164,8 +164,7 @@ func (v *verifier) load(ctx context.Context) error {
 	for _, scan := range v.behavior.Scans {
 		table := tableOfScan(scan.Name)
 		others := func(name string) bool { return !strings.EqualFold(tableOfScan(name), table) }
-		recorded := slices.DeleteFunc(slices.Clone(v.stored.positions), func(in view.Input) bool { return others(in.Name) })
-		recorded = slices.CompactFunc(recorded, atSameVersion)
+		recorded := slices.CompactFunc(v.stored.positionsOf(scan), atSameVersion)
 		if _, done := v.followed[table]; done {
 			continue
 		}
@@ -199,12 +198,23 @@ func splitsOf(position view.Input) []dataflow.SplitState {
 	return splits
 }
 
+func overridesOf(position view.Input) (all []dataflow.Override) {
+	for _, o := range position.Overrides {
+		at := dataflow.Skip{Split: o.Split, Offset: o.Offset}
+		all = append(all, dataflow.Override{Skip: at, Record: o.Record, Patch: o.Patch})
+	}
+	return all
+}
+
 func (v *verifier) read(
 	ctx context.Context, t *streaming.Table, scan *plan.Node, position view.Input,
 ) (*external.Input, error) {
 	name := external.DeltaName(scan)
 	if name == nil {
-		return v.checker.loader.Scan(ctx, t, scan, splitsOf(position), true)
+		if n := len(position.Overrides); n > 0 {
+			v.Allowed = append(v.Allowed, fmt.Sprintf("%d skipped or corrected records in %s", n, t.Name))
+		}
+		return v.checker.loader.Scan(ctx, t, scan, splitsOf(position), true, overridesOf(position)...)
 	}
 	at, whole := versionOf(position)
 	if !whole {

@@ -1,0 +1,56 @@
+package jobmanager
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager/fsm"
+)
+
+// keepsOverrides reports whether all job managers know fsm.Job.Overrides.
+func (m *Manager) keepsOverrides() bool {
+	return m.opts.Level == nil || m.opts.Level() >= control.Changes
+}
+
+// inheritedOverrides returns the skipped and corrected records of the jobs whose outputs a submission takes over. A
+// user who starts a job from scratch or from a savepoint keeps only the skips that have not taken effect yet.
+func (m *Manager) inheritedOverrides(s *Submission) []dataflow.Override {
+	if !m.keepsOverrides() {
+		return nil
+	}
+	all := m.overridesOf(s.Pipeline)
+	if s.Fresh && !s.KeepSkips || s.Restore != "" {
+		pending := m.machine.pipeline(s.Pipeline).Skipping()
+		all = slices.DeleteFunc(all, func(o dataflow.Override) bool { return !slices.Contains(pending, o.Skip) })
+	}
+	for i := 0; s.Fresh && i < len(all); i++ {
+		all[i].Except = nil
+	}
+	for _, giver := range slices.Sorted(maps.Values(s.Moved)) {
+		for _, o := range m.overridesOf(dataflow.Pipeline(giver)) {
+			o.Except = nil
+			if last := m.Last(s.Pipeline); last != nil && !s.Fresh {
+				o.Except = last.Graph.SinksAfter(last.Graph.Overridden(o)...)
+			}
+			all = fsm.WithOverrides(all, o)
+		}
+	}
+	return all
+}
+
+// overridesOf returns those of the last job of a pipeline, with the skips that an earlier release has recorded for it.
+func (m *Manager) overridesOf(name dataflow.Pipeline) []dataflow.Override {
+	j, p := m.Last(name), m.machine.pipeline(name)
+	if j == nil || p == nil {
+		return nil
+	}
+	all := slices.Clone(j.Overrides)
+	for _, s := range p.Skips {
+		if source := j.Graph.Operator(s.Source); source != nil && s.Job == j.ID && !s.Canceled {
+			all = fsm.WithOverrides(all, dataflow.Override{Skip: s.Skip, Input: source.InputID()})
+		}
+	}
+	return all
+}

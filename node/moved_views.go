@@ -1,0 +1,240 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	stored "github.com/weirstream/weir/deltalake/view"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/optimize"
+)
+
+// ChangeViews calls change, which may rename views and hand them to other jobs, while no other such call runs.
+// liveWriter returns the live job that writes a table, or "".
+func (c *Cluster) ChangeViews(ctx context.Context, change func(liveWriter func(string) string) error) error {
+	if err := c.checkSpeaks(ctx, control.Changes, "rename or move views and jobs"); err != nil {
+		return err
+	}
+	lock := c.rebuilds.planning("") // no pipeline has that name
+	lock.Lock()
+	defer lock.Unlock()
+	return change(func(table string) string {
+		for _, j := range c.Jobs.Jobs() {
+			if !j.Phase.Terminal() && c.writersOf(&j.Plan.Graph, table) != nil {
+				return string(j.Pipeline)
+			}
+		}
+		return ""
+	})
+}
+
+// valueFor returns what a map has for a table under any spelling of its name, or "".
+func (c *Cluster) valueFor(byTable map[string]string, table string) string {
+	for name, value := range byTable {
+		if c.sameTable(name, table) {
+			return value
+		}
+	}
+	return ""
+}
+
+// alignNames returns two versions of a job with the same names for the same tables. A job that resumes forgets its
+// state of the views that another job has written since.
+func (j sqlJobs) alignNames(
+	ctx context.Context, s *jobmanager.Submission, next, previous *sqljob.Job,
+) (_, _ *sqljob.Job, err error) {
+	c := j.c
+	if s.Renamed == nil && s.Moved == nil && previous.Aliases == nil && c.checkSpeaks(ctx, control.Changes, "") != nil {
+		return next, previous, nil
+	}
+	previous = previous.WithTables(func(table string) string {
+		if now := c.valueFor(s.Renamed, table); now != "" {
+			return now
+		}
+		return table
+	}, func(view string) bool {
+		writer := dataflow.Pipeline(c.valueFor(s.Moved, view))
+		stale := writer != "" && writer != s.Pipeline && c.Jobs.Live(s.Pipeline) == nil
+		s.DropsStale = s.DropsStale || stale
+		return stale
+	})
+	next, err = next.Following(previous)
+	return next, previous, err
+}
+
+// checkMoved examines the views of a submission that replace the rows of another job, or those of a removed view. It
+// corrects their records, and refuses to lose history without consent.
+func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) error {
+	writers := map[string]string{}
+	maps.Copy(writers, s.Moved)
+	for _, change := range s.Changes {
+		if !change.View || change.Way != model.WayCreate || c.valueFor(s.Moved, change.Name) != "" {
+			continue
+		}
+		if inputs, err := c.storedInputs(ctx, s, change.Name); inputs != nil || err != nil {
+			writers[change.Name] = string(s.Pipeline)
+		}
+	}
+	if len(writers) == 0 {
+		return nil
+	}
+	before, err := c.graphBefore(ctx, s, "")
+	errs := []error{err}
+	for _, name := range slices.Sorted(maps.Keys(writers)) {
+		sinks := c.writersOf(&s.Graph, name)
+		if len(sinks) != 1 || sinks[0].Connector.Kind != view.Kind || before != nil && before.Operator(sinks[0].Name) != nil {
+			continue
+		}
+		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return c.sameTable(change.Name, name) })
+		if i < 0 {
+			i = len(s.Changes)
+			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
+		}
+		if change := &s.Changes[i]; change.Before == nil {
+			errs = append(errs, c.checkReplacement(ctx, s, sinks[0].Name, writers[name], change))
+		}
+	}
+	return c.opts.Secrets.HideError(errors.Join(errs...))
+}
+
+func (c *Cluster) checkReplacement(
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, writer string, change *model.OutputChange,
+) error {
+	change.ReplacesRows = true
+	if change.Way == model.WayDerive {
+		return nil
+	}
+	change.Way, change.Why, change.Notes = model.WayRebuild, "it moves here from the job "+writer, nil
+	if writer == string(s.Pipeline) {
+		change.Why = "the job no longer has its state"
+	}
+	gap, err := c.gapOf(ctx, s, sink, change.Name, map[string]bool{})
+	if err != nil || gap == "" {
+		return err
+	}
+	change.Way = model.WayLoseHistory
+	change.Loses = append(change.Loses, "the rows of the records that are gone, because "+gap)
+	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
+		return fmt.Errorf("%s would now lose history, because %s: run the command again for a new plan", change.Name, gap)
+	}
+	if slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.sameTable(named, change.Name) }) {
+		return nil
+	}
+	return fmt.Errorf("%s must be rebuilt because %s, and would lose rows for good because %s: "+
+		"leave it as it was, or accept the loss with --lose-history %[1]s", change.Name, change.Why, gap)
+}
+
+// gapOf says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows
+// the views that the stored one has read, because the new query may read their inputs instead.
+func (c *Cluster) gapOf(
+	ctx context.Context, s *jobmanager.Submission, sink dataflow.OperatorID, table string, seen map[string]bool,
+) (gap string, err error) {
+	seen[table] = true
+	inputs, err := c.storedInputs(ctx, s, table)
+	for _, in := range inputs {
+		sources := sqljob.SourcesReading(s.Graph.Operator(sink), in.Connector, in.Datasets)
+		if sources == nil && in.Connector == delta.Kind && len(in.Datasets) == 1 && !seen[in.Datasets[0]] {
+			if gap, err = c.gapOf(ctx, s, sink, in.Datasets[0], seen); gap != "" || err != nil {
+				return gap, err
+			}
+		}
+		for _, source := range sources {
+			scan := sqljob.Reread{Scan: source, Table: optimize.BaseName(source), Twin: in.Name, Replaces: in.Name}
+			found, err := (&rereads{c: c, from: manifestOf(in)}).examine(ctx, s, scan)
+			if found.Missing != "" || err != nil {
+				return scan.Table + " cannot be replayed: " + found.Missing, err
+			}
+		}
+	}
+	return "", err
+}
+
+// manifestOf returns a checkpoint that has only the positions of an input.
+func manifestOf(in stored.Input) *checkpoint.Manifest {
+	var state dataflow.OpState
+	for _, split := range in.Splits {
+		position := append(split.Bytes, split.Position...)
+		state.Splits = append(state.Splits, dataflow.SplitState{Split: split.Name, Position: position})
+	}
+	operators := map[dataflow.OperatorID]dataflow.OpState{dataflow.OperatorID(in.Name): state}
+	return &checkpoint.Manifest{Parts: []dataflow.Part{{Operators: operators}}}
+}
+
+// hasOwnHistory is sqljob.Facts.HasOwnHistory for a job with a graph. A view over that job's views has none.
+func (c *Cluster) hasOwnHistory(ctx context.Context, s *jobmanager.Submission, g *dataflow.Graph, table string) bool {
+	if writer := c.valueFor(s.Moved, table); writer == "" || writer == string(s.Pipeline) {
+		return false
+	}
+	inputs, err := c.storedInputs(ctx, s, table)
+	return err != nil || slices.ContainsFunc(inputs, func(in stored.Input) bool {
+		return in.Connector != delta.Kind || len(in.Datasets) != 1 || c.writersOf(g, in.Datasets[0]) == nil
+	})
+}
+
+// storedInputs returns the positions that a view reflects, or nil if it has no rows of a job.
+func (c *Cluster) storedInputs(ctx context.Context, s *jobmanager.Submission, table string) ([]stored.Input, error) {
+	store, err := c.storeOfTable(ctx, cmp.Or(c.valueFor(s.Places, table), table))
+	if store == nil {
+		return nil, err
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{ForgetRemoved: true})
+	if err != nil {
+		return nil, err
+	}
+	record, err := stored.RecordOf(t.Latest())
+	if record == nil {
+		return nil, err
+	}
+	return record.ReadInputs(ctx, store)
+}
+
+// placesOf returns jobmanager.Submission.Places. A preview comes before the tables have moved.
+func (c *Cluster) placesOf(ctx context.Context, renamed map[string]string) (map[string]string, error) {
+	places := map[string]string{}
+	for former, now := range renamed {
+		store, err := c.storeOfTable(ctx, former)
+		if err != nil {
+			return nil, err
+		}
+		if store != nil {
+			places[now] = former
+		}
+	}
+	for former, now := range renamed {
+		places[former] = cmp.Or(places[now], now)
+	}
+	return places, nil
+}
+
+// storeOfTable returns the folder of a table of the lake, or nil if there is no such table.
+func (c *Cluster) storeOfTable(ctx context.Context, table string) (deltalake.Store, error) {
+	database, name, ok := tablename.Split(table)
+	lake, err := c.Lake()
+	if !ok || err != nil {
+		return nil, err
+	}
+	names, err := catalog.Open(ctx, lake, clock.Wall())
+	if err != nil {
+		return nil, err
+	}
+	folder, found, _, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
+	if !found || err != nil {
+		return nil, err
+	}
+	return names.Store(folder), nil
+}

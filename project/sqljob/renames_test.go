@@ -1,0 +1,48 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Through any series of names, the reader of a table keeps all its state.
+func TestRenamedTablesKeepState(t *testing.T) {
+	text := func(name string) string {
+		return tables + fmt.Sprintf(`
+CREATE TABLE %[1]s (k BIGINT, v BIGINT) WITH ('connector' = 'delta', 'table' = 'lake.%[1]s');
+CREATE MATERIALIZED VIEW sums AS SELECT k, sum(v) AS v FROM %[1]s JOIN orders ON k = id GROUP BY k;
+CREATE TABLE clicks (id BIGINT, at AS PROCTIME()) WITH ('connector' = 'kafka', 'topic' = 'clicks');
+CREATE MATERIALIZED VIEW looked AS SELECT v, count(*) AS n FROM clicks c
+  JOIN %[1]s FOR SYSTEM_TIME AS OF c.at ON k = id GROUP BY v;`, name)
+	}
+	state := func(j *Job) []string { return append(stateOf(j, "sums"), stateOf(j, "looked")...) }
+	follow := func(previous *Job, text, from, to string) *Job {
+		rename := func(table string) string { return strings.Replace(table, "lake."+from, "lake."+to, 1) }
+		previous = previous.WithTables(rename, func(string) bool { return false })
+		next, err := compile(t, text).Following(previous)
+		if err != nil {
+			t.Fatal(err)
+		}
+		u, err := next.After(previous, true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return u.Job
+	}
+	j, name := compile(t, text("a")), "a"
+	want := state(j)
+	if slices.Equal(state(follow(j, text("b"), "x", "x")), want) {
+		t.Error("another table has the state of the first")
+	}
+	for i, next := range []string{"b", "b", "c", "a", "b"} {
+		j, name = follow(j, fmt.Sprint(text(next), "-- ", i), name, next), next
+		if got := state(j); !slices.Equal(got, want) || !strings.Contains(string(j.Text()), `"Table": "lake.`+next) {
+			t.Fatalf("as %s, the state is %q, want %q", next, got, want)
+		}
+	}
+	if slices.Equal(stateOf(follow(j, text("a"), "x", "x"), "sums"), stateOf(j, "sums")) {
+		t.Error("a new table with the first name has the state of the renamed one")
+	}
+}

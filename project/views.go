@@ -1,0 +1,401 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/project/sqljob"
+)
+
+// viewKind is the kind of a step that renames a view, hands it to another job, or marks it as removed.
+const viewKind api.ResourceKind = "view"
+
+// names is what a plan knows of renames and moves. The record says only where each view belongs. The steps follow from
+// what the lake has, so they are the same after an interruption. Views are listed by tableName.
+type names struct {
+	declared  map[string]declaredView
+	views     map[string]api.ViewPlacement // as api.Project.Views
+	stored    map[string]api.StoredView    // of those
+	pipelines map[string]string            // as api.Project.Pipelines
+	stops     map[string][]string          // the pipelines that must not run during the step of a view
+}
+
+// A declaredView is a view of the lake in the project's files.
+type declaredView struct {
+	job     *Job
+	spelled string
+}
+
+// planNames finds the jobs and views that were renamed, moved or removed. Afterwards the previous record reads as if
+// the views had always had their new names.
+func (p *Plan) planNames(ctx context.Context) error {
+	n := &p.names
+	n.declared, n.views, n.stops = map[string]declaredView{}, map[string]api.ViewPlacement{}, map[string][]string{}
+	written := map[string]bool{}
+	for _, r := range p.project.Resources() {
+		written[r.Name] = written[r.Name] || r.Kind == api.TableResource
+		for _, o := range r.Outputs {
+			written[o.Dataset.String()] = true
+		}
+	}
+	for _, j := range p.project.Jobs {
+		if code, ok := j.Definition.(*sqljob.Job); ok {
+			for _, name := range code.Views() {
+				if isOwnable(lineage.Table(name)) {
+					n.declared[tableName(name)] = declaredView{j, name}
+				}
+			}
+		}
+	}
+	for _, v := range p.before.Views {
+		n.views[tableName(v.Name)] = v
+	}
+	if p.older {
+		p.assignPipelines(false)
+		return nil
+	}
+	if err := p.renameViews(ctx, written); err != nil {
+		return err
+	}
+	p.assignPipelines(true)
+	return p.placeViews(ctx, written)
+}
+
+// deployedViews returns the views of the previous record, each with its job.
+func (p *Plan) deployedViews() map[string]string {
+	all := map[string]string{}
+	for _, r := range p.owned {
+		for _, o := range r.Outputs {
+			if name := o.Dataset.Name; r.Kind == api.JobResource && o.Mode == api.WriteView && isOwnable(o.Dataset) {
+				all[name] = cmp.Or(p.before.Writers[name], r.Name)
+			}
+		}
+	}
+	return all
+}
+
+// renameViews notes the former names of views. written has the tables of the project.
+func (p *Plan) renameViews(ctx context.Context, written map[string]bool) error {
+	n, deployed, m := &p.names, p.deployedViews(), matcher{}
+	for _, name := range slices.Sorted(maps.Keys(deployed)) {
+		if !written[name] && p.selects(api.JobResource, deployed[name]) {
+			m.gone = append(m.gone, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.declared)) {
+		if deployed[name] == "" && p.selects(api.JobResource, n.declared[name].job.Name) {
+			m.added = append(m.added, name)
+		}
+	}
+	if err := p.renamedViews(ctx, &m); err != nil {
+		return err
+	}
+	var renamed []api.ViewPlacement
+	for _, found := range m.pairs {
+		formerly := append([]string{found.former}, n.views[found.former].Formerly...)
+		formerly = slices.DeleteFunc(formerly, func(name string) bool { return written[name] })
+		renamed = append(renamed, api.ViewPlacement{Name: n.declared[found.now].spelled, Formerly: formerly})
+	}
+	stored, err := p.storedViews(ctx, renamed)
+	for i, found := range m.pairs {
+		if err == nil && !stored[i].Taken {
+			delete(n.views, found.former)
+			n.views[found.now] = renamed[i]
+			p.renameInRecord(found)
+		}
+	}
+	return err
+}
+
+func (p *Plan) storedViews(ctx context.Context, views []api.ViewPlacement) ([]api.StoredView, error) {
+	if len(views) == 0 {
+		return nil, nil
+	}
+	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Views: views, DryRun: true})
+	return all.Views, err
+}
+
+func (p *Plan) renameInRecord(view pair) {
+	rename := func(d *api.Dataset) {
+		if d.String() == view.former {
+			d.Name = view.now
+		}
+	}
+	for _, r := range p.before.Resources { // p.owned shares their outputs
+		for i := range r.Outputs {
+			rename(&r.Outputs[i].Dataset)
+			for k := range r.Outputs[i].Inputs {
+				rename(&r.Outputs[i].Inputs[k].Dataset)
+			}
+		}
+	}
+	for _, r := range p.before.Rebuilds {
+		if i := slices.Index(r.Tables, view.former); i >= 0 {
+			r.Tables[i] = view.now
+		}
+	}
+	for i, w := range p.before.Waiting {
+		if w.Table == view.former {
+			p.before.Waiting[i].Table = view.now
+		}
+	}
+	if writer, ok := p.before.Writers[view.former]; ok {
+		p.before.Writers[view.now] = writer
+		delete(p.before.Writers, view.former)
+	}
+}
+
+// placeViews decides the job of each view that needs an entry in the record, and adds the steps that the lake lacks.
+func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
+	n, deployed := &p.names, p.deployedViews()
+	selected := func(name string) bool {
+		if now, ok := n.declared[name]; ok {
+			return p.selects(api.JobResource, now.job.Name)
+		}
+		return p.selects(api.JobResource, deployed[name])
+	}
+	for name := range p.before.Writers {
+		now, isDeclared := n.declared[name]
+		moved := isDeclared && deployed[name] != now.job.Name
+		if _, known := n.views[name]; !known && selected(name) && (moved || deployed[name] != "" && !written[name]) {
+			n.views[name] = api.ViewPlacement{Name: name}
+		}
+	}
+	for name, v := range n.views {
+		if !selected(name) {
+			continue
+		}
+		v.Job, v.Formerly = "", slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return written[name] })
+		if now, ok := n.declared[name]; ok {
+			v.Name, v.Job = now.spelled, now.job.Name
+		}
+		if n.views[name] = v; v.Job == "" && written[name] {
+			delete(n.views, name)
+		}
+	}
+	views := slices.DeleteFunc(n.placements(), func(v api.ViewPlacement) bool { return !selected(tableName(v.Name)) })
+	stored, err := p.storedViews(ctx, views)
+	if err != nil {
+		return err
+	}
+	n.stored = map[string]api.StoredView{}
+	for i, v := range views {
+		name, is := tableName(v.Name), stored[i]
+		if is.Taken {
+			v.Formerly = nil
+		}
+		if is.Owner != v.Job && p.isForeign(is.Owner) {
+			delete(n.views, name)
+			continue
+		}
+		is.Retired = is.Retired || v.Job != "" && deployed[name] == "" // earlier releases set no mark
+		n.views[name], n.stored[name] = v, is
+		p.addViewStep(v, is)
+		if settled := is.Name == "" || is.Owner == v.Job && !is.Retired; settled && len(v.Formerly) == 0 {
+			delete(n.views, name)
+		}
+	}
+	return nil
+}
+
+func (n *names) placements() []api.ViewPlacement {
+	return slices.SortedFunc(maps.Values(n.views), func(a, b api.ViewPlacement) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
+	s := &Step{Kind: viewKind, Name: tableName(v.Name), Refused: is.Refused}
+	var stops []string
+	if is.Moving || is.Name != "" && is.Name != v.Name {
+		s.Action = Rename
+		s.Details = []string{"it was " + is.Name + ", and keeps its rows and its history; its jobs pause while the table moves"}
+		for _, r := range p.before.Resources {
+			writes := slices.ContainsFunc(r.Outputs, func(o api.Output) bool { return o.Dataset.String() == s.Name })
+			if r.Kind == api.JobResource && (writes || slices.Contains(inputsOf(r.Outputs), lineage.Table(s.Name))) {
+				stops = append(stops, r.Name)
+			}
+		}
+		if s.Loses = p.foreignReaders(is.Name); !p.declaresRename(is.Name, v.Name) {
+			s.Loses = append(s.Loses, "the name "+is.Name+" is gone, also for readers outside the project")
+		}
+	}
+	switch {
+	case is.Owner == "" || v.Job == is.Owner:
+	case v.Job != "":
+		s.Action, stops = cmp.Or(s.Action, Move), append(stops, is.Owner)
+		s.Details = append(s.Details, fmt.Sprintf(
+			"it moves from the job %s to %s; its rows stay until that job has computed it", is.Owner, v.Job))
+	case !is.Retired:
+		s.Action = cmp.Or(s.Action, Release)
+		s.Details = append(s.Details, "it stays with its rows, and is marked as no longer updated")
+	}
+	if v.Job != "" {
+		s.File = p.names.declared[s.Name].job.File
+	}
+	if s.Action != "" || s.Refused != "" && v.Job != "" {
+		s.Action, p.names.stops[s.Name] = cmp.Or(s.Action, Change), stops
+		if p.add(s); s.Action != Release {
+			p.pending[lineage.Table(s.Name)] = s
+		}
+	}
+}
+
+// foreignReaders describes the jobs outside the project that lose a table when it is renamed.
+func (p *Plan) foreignReaders(table string) (loses []string) {
+	for _, name := range slices.Sorted(maps.Keys(p.jobs)) {
+		if !p.isForeign(name) {
+			continue
+		}
+		if slices.Contains(inputsOf(lineage.OfGraph(&p.jobs[name].Plan.Graph, p.project.connectors)), lineage.Table(table)) {
+			loses = append(loses, fmt.Sprintf("the job %s reads %s, and fails when that name is gone", name, table))
+		}
+	}
+	return loses
+}
+
+// nameTables tells the request of a job which of its tables were renamed, and which views it takes over.
+func (p *Plan) nameTables(s *Step) {
+	all := slices.Concat(s.job.Outputs, p.owned[key{s.Kind, s.Name}].Outputs)
+	renamed, moved := map[string]string{}, map[string]string{}
+	for name, v := range p.names.views {
+		uses := slices.ContainsFunc(all, func(o api.Output) bool { return o.Dataset.String() == name })
+		for _, former := range v.Formerly {
+			if uses || slices.Contains(inputsOf(all), lineage.Table(name)) {
+				renamed[former] = v.Name
+			}
+		}
+		if is := p.names.stored[name]; v.Job == s.Name && is.Owner != "" && (is.Retired || is.Owner != v.Job) {
+			moved[v.Name] = cmp.Or(is.Writer, is.Owner)
+		}
+	}
+	for _, o := range s.job.Outputs {
+		if other := p.formerWriter(s, o); other != "" && o.Mode != api.WriteView && !p.older {
+			moved[o.Dataset.String()] = other
+		}
+	}
+	if len(renamed) > 0 {
+		s.request.Renamed = renamed
+		if previous := p.deployed[s.Name]; previous != nil {
+			rename := func(table string) string { return cmp.Or(renamed[tableName(table)], table) }
+			p.deployed[s.Name] = previous.WithTables(rename, func(string) bool { return false })
+		}
+	}
+	if len(moved) > 0 {
+		s.request.Moved = moved
+	}
+}
+
+// current returns a dataset under the name that it has after the apply.
+func (n *names) current(d api.Dataset) api.Dataset {
+	for name, v := range n.views {
+		if slices.Contains(v.Formerly, d.String()) {
+			return lineage.Table(name)
+		}
+	}
+	return d
+}
+
+// resumeAfterViews lets a job that the step of a view stops resume with the options that an upgrade would keep. A job
+// that an interrupted apply has given a view is waited for.
+func (p *Plan) resumeAfterViews(s *Step) {
+	for name, writer := range s.request.Moved {
+		if s.live && !s.submit && writer != s.Name && p.names.stored[tableName(name)].Retired {
+			s.Action, s.awaits, p.replaced[lineage.Table(name)] = Rebuild, true, true
+		}
+	}
+	if !s.live || !slices.Contains(slices.Concat(slices.Collect(maps.Values(p.names.stops))...), s.Name) {
+		return
+	}
+	s.Action, s.submit = cmp.Or(s.Action, Change), true
+	running, wanted := p.jobs[s.Name], s.request.Options
+	s.request.Options = running.Options
+	s.request.Options.Checkpoint.Interval = cmp.Or(wanted.Checkpoint.Interval, running.Options.Checkpoint.Interval)
+	if s.request.Parallelism != 0 || wanted.Autoscale != nil {
+		s.request.Options.Autoscale = wanted.Autoscale
+	}
+	if s.request.Parallelism == 0 {
+		for _, op := range running.Plan.Graph.Operators {
+			s.request.Parallelism = max(s.request.Parallelism, op.Parallelism)
+		}
+	}
+}
+
+// previewMoves asks the cluster what becomes of the views that a job without state takes over.
+func (p *Plan) previewMoves(ctx context.Context, s *Step) error {
+	if s.request.Moved == nil || len(s.request.Ways) > 0 || s.Refused != "" || s.Action != Create && !s.request.Fresh {
+		return nil
+	}
+	answer, err := p.ask(ctx, s)
+	s.Refused, s.request.Ways = answer.Refused, waysOf(answer)
+	for _, moved := range answer.Changes {
+		for i, c := range s.Datasets {
+			if c.Name == tableName(moved.Name) {
+				moved.After = c.After
+				s.Datasets[i], s.awaits = moved, true
+			}
+		}
+	}
+	return err
+}
+
+// recordNames adds the renames and moves to a record.
+func (p *Plan) recordNames(r *api.Project) {
+	r.Views, r.Pipelines, r.Alerts = p.names.placements(), p.names.pipelines, slices.Clone(r.Alerts)
+	for i, rule := range r.Alerts {
+		r.Alerts[i].Jobs = nil
+		for _, name := range rule.Jobs {
+			r.Alerts[i].Jobs = append(r.Alerts[i].Jobs, cmp.Or(r.Pipelines[name], name))
+		}
+	}
+}
+
+// handOverViews renames views and hands them to their new jobs, before any job is changed.
+func (a *application) handOverViews(ctx context.Context) error {
+	return a.applyViews(ctx, func(s *Step) bool { return s.Action != Release })
+}
+
+// retireViews marks the views that no job writes any more.
+func (a *application) retireViews(ctx context.Context) error {
+	return a.applyViews(ctx, func(s *Step) bool { return s.Action == Release })
+}
+
+func (a *application) applyViews(ctx context.Context, due func(*Step) bool) error {
+	for _, s := range a.steps(func(s *Step) bool { return s.Kind == viewKind && due(s) }) {
+		if err := a.end(ctx, s, a.retry(ctx, func() error { return a.applyView(ctx, s) })); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *application) applyView(ctx context.Context, s *Step) error {
+	for _, name := range slices.Backward(a.names.stops[s.Name]) { // readers first
+		j, err := a.cluster.Job(ctx, name)
+		if err == nil && !j.Phase.Terminal() {
+			err = a.stop(ctx, &j)
+		}
+		if err != nil && !errors.Is(err, api.NotFound) {
+			return err
+		}
+	}
+	all, err := a.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Views: []api.ViewPlacement{a.names.views[s.Name]}})
+	if err == nil && all.Views[0].Refused != "" {
+		err = errors.New(all.Views[0].Refused)
+	}
+	return err
+}
+
+// failedView returns why the step of a job cannot be done after that of a view has failed, or nil.
+func (a *application) failedView(s *Step) error {
+	for _, v := range a.steps(func(v *Step) bool { return v.Kind == viewKind && v.Failed != "" }) {
+		if a.names.views[v.Name].Job == s.Name || slices.Contains(a.names.stops[v.Name], s.Name) {
+			return fmt.Errorf("it was left out, because the step of the view %s failed", v.Name)
+		}
+	}
+	return nil
+}
