@@ -2,6 +2,7 @@ package view
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -24,6 +25,13 @@ func (c *change) gone() bool { return c.Row == "" }
 // edits adds the operators that match each retraction with its row.
 func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[Edit] {
 	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
+	guard := d.Key
+	if d.IDs > 0 {
+		name = fmt.Sprint(name, " ", d.IDs)
+	}
+	if d.FormerKey != nil {
+		guard = d.FormerKey
+	}
 	if d.Key == nil {
 		spec := stream.KeyedSpec[copies, change, Edit]{
 			New: func() stream.KeyedProcessor[copies, change, Edit] { return new(byValues) }, Uses: []stream.Use{furtherCopies},
@@ -35,7 +43,7 @@ func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.St
 		spec.UntilBarrier = true
 		spec.New = func() stream.KeyedProcessor[keyRows, change, Edit] { return &newestOfKey{byKey{exact: !d.Volatile}} }
 	}
-	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("by " + strings.Join(d.Key, ", "))
+	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("by " + strings.Join(guard, ", "))
 }
 
 // immediate is the rest of a stream.KeyedProcessor that holds no key back, and whose keys do not expire.

@@ -63,11 +63,11 @@ func (s *segment) begin() {
 	if s.id != 0 && len(s.sizes) < segmentRows && len(s.deleted) < segmentRows && s.bytes < segmentBytes {
 		return
 	}
-	*s = segment{id: newSegmentID(), sizes: s.sizes[:0], free: s.free[:0], deleted: map[string]placed{}}
+	*s = segment{id: NewSegmentID(), sizes: s.sizes[:0], free: s.free[:0], deleted: map[string]placed{}}
 }
 
-// newSegmentID returns an id that no subtask of any attempt has used, without their having to agree.
-func newSegmentID() int64 {
+// NewSegmentID returns an id that no subtask of any attempt has used, without their having to agree.
+func NewSegmentID() int64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // it never fails
 	return int64(binary.BigEndian.Uint64(b[:])>>1) | 1

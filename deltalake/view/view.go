@@ -20,6 +20,7 @@ const (
 	fingerprintProperty = "weir.view.fingerprint"
 	appendOnlyProperty  = "weir.view.appendOnly"
 	keyProperty         = "weir.view.key"
+	continuedProperty   = "weir.view.continued"
 )
 
 // ConsistencyProperty is the table property by which a view opts out of rounds. It is "strong" or "eventual".
@@ -38,6 +39,7 @@ type Info struct {
 	AppendOnly  bool     // no commit updates or deletes a row, unless the view is rebuilt
 	Key         []string // columns that identify a row; nil if none are known to
 	Retired     string   // the time since which no job updates it, if it is marked so
+	Continued   bool     // some rows are those of an earlier query, whose input cannot be replayed
 }
 
 // Describe returns the description of a view, and false if the table is not one.
@@ -48,6 +50,7 @@ func Describe(p *deltalake.Protocol, m *deltalake.Metadata) (Info, bool) {
 	c := m.Configuration
 	info := Info{Owner: c[deltalake.ViewOwnerProperty], Definition: c[definitionProperty], Fingerprint: c[fingerprintProperty], AppendOnly: c[appendOnlyProperty] == "true"}
 	info.Retired = c[retiredProperty]
+	info.Continued = c[continuedProperty] == "true"
 	if json.Unmarshal([]byte(c[keyProperty]), &info.Key) != nil {
 		info.Key = nil
 	}
@@ -59,6 +62,9 @@ func (i Info) Properties() map[string]string {
 	p := map[string]string{
 		"delta.feature." + deltalake.ViewFeature: "supported", deltalake.ViewOwnerProperty: i.Owner,
 		definitionProperty: i.Definition, fingerprintProperty: i.Fingerprint, appendOnlyProperty: strconv.FormatBool(i.AppendOnly),
+	}
+	if i.Continued {
+		p[continuedProperty] = "true"
 	}
 	if i.Key != nil {
 		key, _ := json.Marshal(i.Key) // strings cannot fail

@@ -44,6 +44,8 @@ type OutputChange struct {
 	Rewrites []string `json:"rewrites,omitempty"`
 	// Notes are further consequences, which need no consent.
 	Notes []string `json:"notes,omitempty"`
+	// Carries says what a view that continues keeps: its stored "rows", or the "state" from which it computes them.
+	Carries string `json:"carries,omitempty"`
 	// ReplacesRows says that one commit replaces all rows of the table, which a reader of its appends cannot follow.
 	ReplacesRows bool `json:"replaces_rows,omitempty"`
 }

@@ -21,6 +21,7 @@ type aggregation struct {
 	calls   []call
 	values  *column.Schema
 	keeps   string
+	added   int // as in plan.Aggregate
 }
 
 // A call is an aggregate function with what computes its argument.
@@ -44,6 +45,7 @@ func newAggregation(n *plan.Node, op plan.Aggregate) (*aggregation, error) {
 	for _, i := range keys {
 		a.values.Fields = append(a.values.Fields, a.in.Fields[i])
 	}
+	a.added = op.Added
 	a.calls, err = compileCalls(op.Calls, in)
 	for _, c := range a.calls {
 		a.values.Fields = append(a.values.Fields, column.Col(c.Name, c.Argument))
@@ -222,7 +224,7 @@ func (p *scratches) get() *scratch {
 // keepsCalls says what state depends on if it cannot follow a change of the calls.
 func (a *aggregation) keepsCalls() string {
 	text := a.keeps
-	for _, c := range a.calls {
+	for _, c := range a.calls[:len(a.calls)-a.added] {
 		text += fmt.Sprintf(", %s %s(%s) as %s", c.Name, c.Method, c.Of, c.Type)
 	}
 	return text

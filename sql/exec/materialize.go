@@ -25,6 +25,11 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 		Definition: op.Definition, Fingerprint: op.Fingerprint, Staged: op.Staged, Sources: map[string]views.Source{},
 	}
 	d.Expires, d.Volatile = b.ttl > 0, n.Inputs[0].VolatileColumns() != nil
+	if c := op.Continued; c != nil {
+		d.Continued, d.IDs, d.FormerKey = true, c.IDs, c.Key
+		d.Expires = d.Expires || c.Frozen // nothing retracts a frozen row either
+	}
+	d.Carry = DeclareCarry(op.Carry)
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
@@ -32,6 +37,18 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
 	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)
 	return nil
+}
+
+// DeclareCarry returns what the sink of a view is told of a carry, which may be nil.
+func DeclareCarry(c *plan.Carry) *views.Carry {
+	if c == nil {
+		return nil
+	}
+	declared := &views.Carry{From: c.From}
+	for _, carried := range c.Columns {
+		declared.Columns = append(declared.Columns, views.CarriedColumn(carried))
+	}
+	return declared
 }
 
 // describeSources adds the scans upstream of a node.

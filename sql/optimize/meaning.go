@@ -154,7 +154,7 @@ func (known meanings) passing(n *plan.Node, op plan.Op) (m Meaning) {
 // ofAggregate lets each call depend on its own arguments, and not on the other calls.
 func (known meanings) ofAggregate(n *plan.Node, op plan.Aggregate) (m Meaning) {
 	groups := op
-	groups.Calls = nil
+	groups.Calls, groups.Added = nil, 0
 	m.unfiltered = Hash(plan.Fingerprint(groups), known.inputs(n, namedBy(groups)))
 	for _, name := range n.Names() {
 		parts := []string{m.unfiltered, name}

@@ -22,6 +22,8 @@ type Aggregate struct {
 
 	// TextKeys makes the operators and the state those of a flow's window step, whose keys are texts.
 	TextKeys bool `plan:"TextKeys"`
+	// Added is how many of the last calls were added while windows were open. The guard of the state leaves them out.
+	Added int `plan:"Added"`
 }
 
 // A Call is an aggregate function with its argument. Its state is kept under its name.

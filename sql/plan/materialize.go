@@ -24,6 +24,9 @@ type Materialize struct {
 	Fingerprint string `plan:"Fingerprint"`
 	// Staged keeps the result invisible. When the node is restored without it, the result replaces the table's rows.
 	Staged bool `plan:"Staged"`
+
+	Continued *Continuation `plan:"Continued"` // nil if all rows are those of this query
+	Carry     *Carry        `plan:"Carry"`
 }
 
 func (o Materialize) String() string {
@@ -52,7 +55,7 @@ func (o Materialize) derive(n *Node) error {
 			return fmt.Errorf("column %q has a NULL without a type, which Delta cannot store: cast it, as in CAST(NULL AS STRING)", f.Name)
 		}
 	}
-	return errors.Join(o.checkPartitions(n.Schema), o.checkProperties())
+	return errors.Join(o.checkPartitions(n.Schema), o.checkProperties(), o.Carry.check(n))
 }
 
 func hasVoid(t *column.Type) bool {

@@ -25,7 +25,7 @@ func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
 		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark,
-		Seed:
+		Seed, Idle, Inherit:
 		return State{}
 	case Scan, Mirror, Values, ViewSeed:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {

@@ -20,6 +20,8 @@ var storedOps = map[string]reflect.Type{
 	"Explode":          reflect.TypeFor[Explode](),
 	"Filter":           reflect.TypeFor[Filter](),
 	"FirstRow":         reflect.TypeFor[FirstRow](),
+	"Idle":             reflect.TypeFor[Idle](),
+	"Inherit":          reflect.TypeFor[Inherit](),
 	"Input":            reflect.TypeFor[Input](),
 	"IntervalJoin":     reflect.TypeFor[IntervalJoin](),
 	"Join":             reflect.TypeFor[Join](),
@@ -62,6 +64,8 @@ var storedOps = map[string]reflect.Type{
 // storedNames has the stored names of the operators, and those that fingerprints give to the targets of pointers.
 var storedNames = func() map[reflect.Type]string {
 	names := map[reflect.Type]string{
+		reflect.TypeFor[Carry]():         "Carry",
+		reflect.TypeFor[Continuation]():  "Continuation",
 		reflect.TypeFor[EventTime]():     "EventTime",
 		reflect.TypeFor[Expiry]():        "Expiry",
 		reflect.TypeFor[Format]():        "Format",

@@ -180,7 +180,7 @@ func (n *Node) deriveTimes() timeAttributes {
 		for _, c := range op.Columns {
 			all.set(c.Name, n.Inputs[0].timeOfValue(c.Value))
 		}
-	case Filter, Stamp, Contenders, CurrentWatermark, Expect, Explode, Repeat, Lookup, LookupJoin:
+	case Filter, Stamp, Contenders, CurrentWatermark, Expect, Explode, Repeat, Lookup, LookupJoin, Inherit:
 		return n.Inputs[0].times
 	case Versions:
 		for name, t := range n.Inputs[0].times {

@@ -19,6 +19,7 @@ type checkpoint struct {
 	epoch   dataflow.Epoch
 	handles []dataflow.CommitHandle
 	build   string
+	shape   string   // of the query that took it
 	changes []handle // of this epoch, and of aborted ones before it
 
 	before, after uint64 // the stamps of the last change of rows, without and with changes
@@ -69,6 +70,7 @@ func (t *target) readCheckpoint(epoch dataflow.Epoch, handles []dataflow.CommitH
 		if _, ok := before[h.Subtask]; !ok {
 			before[h.Subtask] = st.Changed
 		}
+		cp.shape = max(cp.shape, st.Shape)
 		cp.build, cp.after, cp.ended = max(cp.build, st.Build), max(cp.after, st.Changed), cp.ended && p.Ended
 	}
 	if cp.build == "" {

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -48,6 +49,8 @@ type committer struct {
 
 	oldWatermark *int64 // of the view, when the staged build had caught up
 	inspected    *log   // the view's log as reportExposed has read it, until the first commit
+
+	converted *sync.Map // the files that carry has written, by the path of the file that they replace
 }
 
 func (c *committer) lock()   { c.busy <- struct{}{} }
@@ -120,7 +123,7 @@ func (c *committer) commitLocked(ctx context.Context, cp *checkpoint) (result st
 		}
 	}
 	ready := false
-	if err == nil && l.staging {
+	if err == nil && l.staging && !c.isOutdated(cp) {
 		ready, err = c.ready(ctx, cp)
 	}
 	if ready {
@@ -160,6 +163,9 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 		return nil, err
 	}
 	c.announce(ctx, c.main)
+	if err := c.rollBack(ctx, cp); err != nil {
+		return nil, err
+	}
 	if published, err := c.published(c.main, cp.build); published || err != nil {
 		c.staging = nil
 		return c.main, err
@@ -167,7 +173,7 @@ func (c *committer) logOf(ctx context.Context, cp *checkpoint) (l *log, err erro
 	store := c.stagingStore(cp.build)
 	errIfMissing := continues(nil, cp.before)
 	if c.staging == nil && errIfMissing == nil {
-		c.staging, err = c.createLog(ctx, store)
+		c.staging, err = c.createStaging(ctx, store, cp)
 	} else if c.staging, err = c.current(ctx, c.staging, store); err == nil && c.staging == nil {
 		err = errIfMissing
 	}
@@ -197,8 +203,13 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	}
 	tx := c.begin("STREAMING UPDATE")
 	tx.Parameters = map[string]string{"queryId": c.job(), "epochId": strconv.FormatUint(uint64(cp.epoch), 10)}
-	if err := c.redefine(l, tx); err != nil {
-		return err
+	if !c.isOutdated(cp) {
+		if err := c.carry(ctx, l); err != nil {
+			return err
+		}
+		if err := c.redefine(l, tx); err != nil {
+			return err
+		}
 	}
 	inputs, err := json.Marshal(cp.inputs)
 	if err != nil {
@@ -281,11 +292,7 @@ func (c *committer) publish(ctx context.Context, cp *checkpoint) (err error) {
 		add.DataChange = true
 		tx.Adds = append(tx.Adds, &add)
 	}
-	replaced := main.record.Replaced
-	if main.record.Build != "" {
-		replaced = append([]string{main.record.Build}, replaced[:min(len(replaced), replacedBuilds-1)]...)
-	}
-	if err := c.commitCheckpoint(ctx, main, tx, cp, replaced); err != nil {
+	if err := c.commitCheckpoint(ctx, main, tx, cp, main.replacedBy(cp.build)); err != nil {
 		return err
 	}
 	staging := c.staging

@@ -265,20 +265,19 @@ func (t *target) rewriteAll(ctx context.Context, snap *deltalake.Snapshot, merge
 
 // rewrite copies the live rows of files, which are in one partition and have some, into a new file.
 func (t *target) rewrite(ctx context.Context, s *deltalake.Snapshot, files []*dataFile, inline int) (*dataFile, error) {
-	out, err := deltalake.NewFileWriter(ctx, t.store, t.spec, files[0].add.PartitionValues, t.fileOptions())
+	out, err := deltalake.NewFileWriter(ctx, t.store, s.FileSpec(), files[0].add.PartitionValues, t.fileOptions())
 	if err != nil {
 		return nil, err
 	}
 	var ids idList
+	hasIDs := slices.ContainsFunc(files, func(f *dataFile) bool { return f.ids != nil })
 	for _, f := range files {
-		row := int64(0)
-		for _, r := range f.ids {
-			for i := range r.n {
-				if !f.deleted.Has(row) {
-					ids.add(r.block, r.slot(i))
-				}
-				row++
-			}
+		own := f.ids
+		if hasIDs && own == nil { // it is from when the view only appended
+			own = unusedIDs(f.rows)
+		}
+		for id := range f.liveIDs(own) {
+			ids.add(id.block, id.slot)
 		}
 	}
 	add, err := t.closeFile(ctx, out, t.copyLive(ctx, s, files, out), ids, inline)
@@ -293,7 +292,7 @@ func (t *target) copyLive(ctx context.Context, snap *deltalake.Snapshot, files [
 	if t.Retracts {
 		read.BatchRows = pageRows
 	}
-	for _, f := range t.spec.DataSchema().Fields {
+	for _, f := range snap.FileSpec().DataSchema().Fields {
 		read.Columns = append(read.Columns, f.Name)
 	}
 	var whole []*deltalake.AddFile // without their vectors, which may lack the newest deletes
@@ -302,7 +301,7 @@ func (t *target) copyLive(ctx context.Context, snap *deltalake.Snapshot, files [
 		a.DeletionVector = nil
 		whole = append(whole, &a)
 	}
-	row, live, kept := int64(0), []int32(nil), column.NewBatch(t.spec.DataSchema())
+	row, live, kept := int64(0), []int32(nil), column.NewBatch(snap.FileSpec().DataSchema())
 	return snap.ReadFiles(ctx, whole, read, func(b *column.Batch) error {
 		if row == files[0].rows {
 			row, files = 0, files[1:]

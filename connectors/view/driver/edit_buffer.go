@@ -193,15 +193,12 @@ func (e *editBuffer) partitions(s *openSegment, slots []int32) (all []*partition
 	layout, byKey := column.NewLayout(schema), map[string]*partitionRows{}
 	var key []byte
 	err = e.unpack(s, slots, func(b *column.Batch, slots []int32) error {
-		columns := b.Project(schema).Columns
+		by := b.Project(schema)
 		for row, slot := range slots {
-			key = layout.Append(key[:0], columns, row)
+			key = layout.Append(key[:0], by.Columns, row)
 			p := byKey[string(key)]
 			if p == nil {
-				p = &partitionRows{values: map[string]*string{}}
-				for i, f := range schema.Fields {
-					p.values[f.Name] = column.FormatPartitionValue(columns[i], row)
-				}
+				p = &partitionRows{values: partitionValues(by, row)}
 				byKey[string(key)], all = p, append(all, p)
 			}
 			p.slots = append(p.slots, slot)
@@ -209,6 +206,15 @@ func (e *editBuffer) partitions(s *openSegment, slots []int32) (all []*partition
 		return nil
 	})
 	return all, err
+}
+
+// partitionValues returns a row of the partition columns as the log has it.
+func partitionValues(by *column.Batch, row int) map[string]*string {
+	values := map[string]*string{}
+	for i, f := range by.Schema.Fields {
+		values[f.Name] = column.FormatPartitionValue(by.Columns[i], row)
+	}
+	return values
 }
 
 func (e *editBuffer) writeFile(ctx context.Context, s *openSegment, p *partitionRows) (*deltalake.AddFile, error) {

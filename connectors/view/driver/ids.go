@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
+	"iter"
 	"slices"
 	"strings"
 
@@ -13,6 +14,8 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake"
 )
+
+const blockSlots = 1 << 16
 
 // A run is some row ids of one block, in order. A block is 65,536 slots of a segment.
 type run struct {
@@ -45,6 +48,35 @@ func (l *idList) add(block int64, slot uint16) {
 	}
 }
 
+// A blockSlot is one id.
+type blockSlot struct {
+	block int64
+	slot  uint16
+}
+
+// liveIDs yields those of the ids of a file's rows that are not deleted.
+func (f *dataFile) liveIDs(ids idList) iter.Seq[blockSlot] {
+	return func(yield func(blockSlot) bool) {
+		row := int64(0)
+		for _, r := range ids {
+			for i := range r.n {
+				if !f.deleted.Has(row) && !yield(blockSlot{r.block, r.slot(i)}) {
+					return
+				}
+				row++
+			}
+		}
+	}
+}
+
+// unusedIDs returns ids for rows that no state refers to.
+func unusedIDs(rows int64) (l idList) {
+	for ; rows > 0; rows -= blockSlots {
+		l = append(l, run{block: view.NewSegmentID(), n: int(min(rows, blockSlots))})
+	}
+	return l
+}
+
 func (r *run) slot(i int) uint16 {
 	if r.slots == nil {
 		return uint16(i)
@@ -75,7 +107,6 @@ func (l idList) encode() (b []byte) {
 var errIDs = errors.New("a list of row ids is damaged")
 
 func decodeIDs(b []byte) (l idList, err error) {
-	const blockSlots = 1 << 16
 	number := func() uint64 {
 		x, n := binary.Uvarint(b)
 		if n <= 0 || x > 2*blockSlots+1 {

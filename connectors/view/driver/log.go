@@ -85,6 +85,18 @@ func (l *log) moveTo(snap *deltalake.Snapshot) error {
 	return nil
 }
 
+// replacedBy returns the builds that the log remembers once it shows another, or the same one again.
+func (l *log) replacedBy(build string) []string {
+	all := append([]string{l.record.Build}, l.record.Replaced...)
+	all = slices.DeleteFunc(all, func(b string) bool { return b == "" || b == build })
+	return all[:min(len(all), replacedBuilds)]
+}
+
+// isAhead reports whether the rows have changed since a build last changed them at some stamp.
+func (l *log) isAhead(build string, changed uint64) bool {
+	return l.record.Build == build && l.record.Changed > changed || slices.Contains(l.record.Replaced, build)
+}
+
 // mayReplace refuses to start a build for a table, which may be nil, that is not a view of this job.
 func (t *target) mayReplace(main *log) error {
 	if main == nil {

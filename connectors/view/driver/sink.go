@@ -150,7 +150,7 @@ func (t *target) explain(err error) error {
 }
 
 // rebuild is the cure for a view that does not match the job's state.
-const rebuild = "rebuild the view with weir run --fresh"
+const rebuild = "rebuild the view with weir run --fresh, which loses the rows whose input is gone"
 
 // stop returns an error that no retry cures.
 func stop(format string, args ...any) error {
@@ -173,7 +173,10 @@ func (t *target) creation() deltalake.CreateOptions {
 		properties[vectorsProperty] = "true"
 	}
 	maps.Copy(properties, t.Properties)
-	maps.Copy(properties, stored.Info{Owner: t.job(), Definition: t.Definition, Fingerprint: t.Fingerprint, AppendOnly: !t.Retracts, Key: t.Key}.Properties())
+	maps.Copy(properties, stored.Info{
+		Owner: t.job(), Definition: t.Definition, Fingerprint: t.Fingerprint, AppendOnly: !t.Retracts, Key: t.Key,
+		Continued: t.Continued,
+	}.Properties())
 	return deltalake.CreateOptions{
 		Schema: t.Schema, PartitionColumns: t.PartitionBy, Properties: properties, Description: t.Comment, IfNotExists: true, Table: t.tableOptions(),
 	}

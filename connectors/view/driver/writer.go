@@ -122,7 +122,7 @@ func (w *writer) restore(restored map[int][]byte) error {
 		if err := json.Unmarshal(text, &was); err != nil {
 			return stop("the restored state of subtask %d is damaged: %w", index, err)
 		}
-		if was.Shape != w.state.Shape {
+		if was.Shape != w.state.Shape && !w.carriesRows() {
 			return stop("the restored state is that of another query, or of other columns or partitions: change the view with weir upgrade, or %s", rebuild)
 		}
 		if was.Job != w.job() {
@@ -142,6 +142,9 @@ func (w *writer) Start(ctx context.Context) error {
 	}
 	l, err := w.openLog(ctx, w.store)
 	if err != nil {
+		return w.explain(err)
+	}
+	if old, err := w.pinned(ctx, l, w.state.Build, w.state.Changed); old != nil || err != nil {
 		return w.explain(err)
 	}
 	published, err := w.published(l, w.state.Build)

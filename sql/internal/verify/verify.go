@@ -117,6 +117,9 @@ func (v *verifier) run(ctx context.Context, out result.Output) error {
 // checkBatchForm returns an obstacle if no batch query gives the rows of the job.
 func (v *verifier) checkBatchForm() error {
 	switch {
+	case v.info.Continued:
+		return cannot("it has continued after a change, so its older rows come from an earlier query and from " +
+			"records that cannot be replayed; the views that read its table can still be compared with it")
 	case v.Plan.TTL > 0:
 		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
 	case v.behavior.Obstacle != "":
