@@ -192,6 +192,8 @@ func (t *tracer) compute(n *plan.Node) *rows {
 			out.set(m.Name, in.read(m.Argument, m.Filter))
 		}
 	case plan.Watermark, plan.Seed, plan.ViewSeed: // they change no value
+	case plan.Inherit, plan.Idle:
+		return t.input(n.Inputs[0])
 	case plan.During, plan.Stamp:
 		// The time comes from no dataset.
 	case plan.Periods:

@@ -30,6 +30,9 @@ type derivation struct {
 // derive places an output whose rows can be computed from retained state, and reports whether it did. old is its
 // visible version, or nil. tables allows reading the stored rows of the views that its query names.
 func (p *planner) derive(o output, old *output, tables bool) bool {
+	if continuationOf(old) != nil { // only continueOutput knows which of its nodes have its history
+		return false
+	}
 	input, used := p.fromRetained(o, old, tables)
 	if input == nil {
 		return false
@@ -58,7 +61,8 @@ func (p *planner) donors(old *output) (all []output) {
 	sameInput := func(n *plan.Node) bool { return isScan(n) && p.twinAmong(own, n) != nil }
 	for _, o := range outputsOf(p.previous.plan) {
 		overlaps := slices.ContainsFunc(only(p.previous.plan, o.Node).Nodes, sameInput)
-		if o.view && !o.staged && (!overlaps || builtOn(*old, o)) {
+		frozen := continuationOf(&o) != nil && continuationOf(&o).Frozen && o.Mode != plan.Append
+		if o.view && !o.staged && !frozen && (!overlaps || builtOn(*old, o)) {
 			all = append(all, o)
 		}
 	}

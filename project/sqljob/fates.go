@@ -65,6 +65,10 @@ func (p *planner) fate(n *plan.Node, user output) (fate, why string) {
 		return Reused, "it continues at its position"
 	case p.stored[n.Name] != nil:
 		return Reused, "its operator and its input have not changed"
+	case p.inherits[edge(n, 0)] != nil || p.inherits[edge(n, 1)] != nil:
+		return Rebuilt, "it takes over the state of the old query"
+	case p.continued[user.Name]:
+		return Empty, user.table + " continues with another query"
 	case p.derived[user.Name]:
 		return Rebuilt, "it is computed from retained state"
 	case started == "" && isScan(n):

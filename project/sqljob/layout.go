@@ -135,7 +135,7 @@ func (l *layout) add(o placement, below []*plan.Node) error {
 			op = l.scans[o.readerOf(n)]
 		}
 		now, err := l.node(o.nameOf(n), op, n, inputs...)
-		if err == nil && isScan(n) {
+		if err == nil && (isScan(n) || hasMoreCalls(now, n)) {
 			now, err = l.narrowed(now, n)
 		}
 		if err != nil {

@@ -54,7 +54,7 @@ func servesInput(n *plan.Node) bool {
 	switch op := n.Op.(type) {
 	case plan.Project:
 		return !slices.ContainsFunc(op.Columns, func(c plan.Column) bool { return c.Value.Op != "col" })
-	case plan.Normalize, plan.Versions, plan.Provenance, plan.Seed:
+	case plan.Normalize, plan.Versions, plan.Provenance, plan.Inherit, plan.Idle, plan.Seed:
 		return true
 	}
 	return false

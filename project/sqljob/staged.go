@@ -24,7 +24,7 @@ func declarationOf(op *dataflow.Operator) (d view.Declaration, isView bool) {
 // Rebuilding returns the views that a job with a graph is rebuilding.
 func Rebuilding(g *dataflow.Graph) (views []string) {
 	for _, op := range g.Operators {
-		if IsStaged(&op) {
+		if IsStaged(&op) || IsCarrying(&op) {
 			views = append(views, view.WithoutQuery(op.Connector.Options[view.TableOption]))
 		}
 	}

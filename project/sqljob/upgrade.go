@@ -125,17 +125,21 @@ type planner struct {
 	values   map[*plan.Node]optimize.Meaning // likewise, whatever their columns are called
 	stored   map[string]*plan.Node           // of the previous plan, by name
 
-	outputs  []placement
-	started  map[string]string // the outputs that start from the beginning, with the reason
-	derived  map[string]bool   // the outputs that are computed from retained state
-	retired  map[*plan.Node]bool
-	refusals []error
-	changes  []*model.OutputChange
-	change   *model.OutputChange // of the output that is being placed
+	outputs   []placement
+	started   map[string]string     // the outputs that start from the beginning, with the reason
+	derived   map[string]bool       // the outputs that are computed from retained state
+	continued map[string]bool       // the outputs that go on at the old positions
+	inherits  map[string]*plan.Node // see withInherits
+	retired   map[*plan.Node]bool
+	refusals  []error
+	changes   []*model.OutputChange
+	change    *model.OutputChange // of the output that is being placed
 }
 
 func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner {
+	previous, inherits := previous.withoutInherits()
 	p := &planner{
+		continued: map[string]bool{}, inherits: inherits,
 		header: h, next: next, previous: previous, facts: facts,
 		meanings: optimize.Meanings(slices.Concat(next.Nodes, previous.plan.Nodes)),
 		stored:   map[string]*plan.Node{}, started: map[string]string{}, retired: map[*plan.Node]bool{},
@@ -169,20 +173,28 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 		return u, errors.Join(append(p.refusals, err)...)
 	}
 	u.Fates, p.Partial = p.fates(logical), p.partialState(logical)
-	u.Drops = slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
+	u.Drops = len(p.continued) > 0 || slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
 	var target *plan.Plan
 	for _, o := range outputsOf(logical) {
 		if p.started[o.Name] != "" {
 			u.Rereads = append(u.Rereads, p.rereads(logical, o)...)
 		}
+		if p.continued[o.Name] || continuationOf(&o) != nil {
+			target = p.next
+		}
 		if o.staged {
 			target, u.Replaced = p.next, append(u.Replaced, o.table)
+		}
+	}
+	for _, c := range u.Changes {
+		if c.Carries != "" && c.ReplacesRows {
+			u.Replaced = append(u.Replaced, c.Name)
 		}
 	}
 	if err := errors.Join(p.refusals...); err != nil {
 		return u, err
 	}
-	u.Job, err = store(p.previous.connectors, p.header, logical, target)
+	u.Job, err = store(p.previous.connectors, p.header, withInherits(logical, p.inherits), target)
 	return u, err
 }
 
@@ -243,7 +255,9 @@ func (p *planner) keep(o, was output, staged bool) {
 		at.input, at.stored = p.trimmed(was), true
 	}
 	if view, ok := at.op.(plan.Materialize); ok {
-		view.Fingerprint = was.Op.(plan.Materialize).Fingerprint // a later version may compute another one
+		old := was.Op.(plan.Materialize)
+		view.Continued, view.Carry = old.Continued, old.Carry
+		view.Fingerprint = old.Fingerprint // a later version may compute another one
 		at.op = view
 	}
 	p.outputs = append(p.outputs, at)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/plan"
 )
 
 // place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
@@ -57,6 +58,9 @@ func (p *planner) sameRows(o, was output) bool {
 		return true
 	}
 	same := p.meanings[was.Node].All == p.meanings[o.Node].All || p.values[was.Node].All == p.values[o.Node].All
+	if c := continuationOf(&was); c != nil && o.view { // its nodes may have more columns than its text
+		same = same || was.Op.(plan.Materialize).Fingerprint == o.Op.(plan.Materialize).Fingerprint
+	}
 	return same && (p.publish || !o.view || !p.readsStaleColumn(p.trimmed(was)))
 }
 
@@ -88,12 +92,16 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 		return
 	}
 	r := p.replayOf(o)
+	r.rememberGap(old)
 	switch {
+	case usable && !p.facts.names(p.facts.LoseHistory, o.table) && p.deriveFromRows(o, old, r):
+		return
 	case r.gap == "":
 		p.take(model.WayRebuild, why+", and its inputs can be replayed in full")
 	case !r.exclusive && p.facts.names(p.facts.LoseHistory, o.table):
 		p.take(model.WayLoseHistory, why+", and --lose-history names it")
 		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
+		p.notePin(o)
 	case usable && p.derive(o, old, true):
 		return
 	case old != nil && p.replacedInput([]output{*old}) != "": // it has no position to continue at

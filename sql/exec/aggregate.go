@@ -196,7 +196,7 @@ func (b *builder) aggregate(n *plan.Node, op plan.Aggregate, rows Rows) (Rows, e
 		return rows, err
 	}
 	if op.Window == nil {
-		return b.updating(a, b.values(a, rows, a.values), n.Inputs[0].Mode == plan.Retract)
+		return b.updating(n, a, b.values(a, rows, a.values))
 	}
 	return b.windowedAggregate(n, op, a, rows), nil
 }

@@ -63,13 +63,21 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 		}
 		return c, r.Change != stream.UpdateBefore // the row that follows it replaces the one in the state
 	})
+	state, inherits := b.inherited(n)
+	if inherits {
+		packed = stream.Union(packed, pack(state, n.Name+" inherited", func(p *rowPacker, r Row) (keyChange, bool) {
+			return keyChange{Key: p.key(r, key), Row: p.row(r, layout), Steady: inheritedRow}, true
+		}))
+	}
 	row := stream.NewValue[column.Packed]("row", b.neverExpires())
 	warn := b.ttlWarner(n)
 	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer {
 		warn()
-		return &normalizer{row: row}
+		return &normalizer{row: row, inherits: inherits}
 	}, row)
-	b.seeds[n] = func(seed *plan.Node) Rows { return unpackChanges(stream.Seed(changes, seed.Name, ""), seed, layout) }
+	b.seeds[n] = func(seed *plan.Node) Rows {
+		return unpackChanges(stream.Seed(changes, seed.Name, partOf(seed)), seed, layout)
+	}
 	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
 }
 
@@ -95,11 +103,20 @@ func (b *builder) ttlWarner(n *plan.Node) func() {
 // A normalizer is the actor of a key of plan.Normalize.
 type normalizer struct {
 	row *stream.ValueState[column.Packed] `state:"-"`
+	// inherits says that an inherited row may be yet to come. A delete then leaves an empty row, which cancels that.
+	inherits bool `state:"-"`
 }
+
+// inheritedRow is keyChange.Steady for a row from the state of a normalizer's predecessor. Any other change is newer.
+const inheritedRow = "inherited"
 
 // Receive implements stream.Actor.
 func (a *normalizer) Receive(ctx stream.Context[packedChange], c keyChange) {
 	old, had := a.row.Get(ctx)
+	if had && c.Steady == inheritedRow {
+		return
+	}
+	had = old != ""
 	switch {
 	case c.Gone && had:
 		ctx.Emit(packedChange{stream.Delete, old})
@@ -110,7 +127,7 @@ func (a *normalizer) Receive(ctx stream.Context[packedChange], c keyChange) {
 	default:
 		ctx.Emit(packedChange{stream.Insert, c.Row})
 	}
-	if c.Gone {
+	if c.Gone && !a.inherits {
 		ctx.Clear()
 		a.row.Clear(ctx)
 	} else {

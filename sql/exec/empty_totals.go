@@ -76,7 +76,7 @@ func hasSeedRow(n *plan.Node) bool {
 	switch op := n.Op.(type) {
 	case plan.Values:
 		return len(op.Rows) == 1
-	case plan.Project, plan.Filter, plan.Union, plan.Periods, plan.During, plan.Stamp:
+	case plan.Project, plan.Filter, plan.Union, plan.Periods, plan.During, plan.Stamp, plan.Inherit:
 		return slices.ContainsFunc(n.Inputs, hasSeedRow)
 	}
 	return false

@@ -254,6 +254,10 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return b.seed(n, in[0]), nil
 	case plan.ViewSeed:
 		return b.viewSeed(n, op, in[0])
+	case plan.Inherit:
+		return inherit(n, in), nil
+	case plan.Idle:
+		return idle(n, in[0]), nil
 	case plan.Repeat:
 		return repeat(n, op, in[0]), nil
 	case plan.Explode:

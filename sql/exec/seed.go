@@ -24,12 +24,17 @@ func (b *builder) seed(n *plan.Node, rows Rows) Rows {
 	if seed := b.seeds[n.Inputs[0]]; seed != nil {
 		return seed(n)
 	}
-	return stream.Seed(rows, n.Name, "")
+	return stream.Seed(rows, n.Name, partOf(n))
 }
 
-// Seed emits the row of each group.
-func (g *grouper) Seed(keys groupKeys, _ string) error {
+func partOf(seed *plan.Node) string { return seed.Op.(plan.Seed).Part }
+
+// Seed emits the row of each group, or its accumulators.
+func (g *grouper) Seed(keys groupKeys, part string) error {
 	g.begin(keys)
+	if part == plan.SeedAccumulators {
+		return g.seedAccumulators(keys)
+	}
 	out := column.NewBatch(g.out)
 	for i := range keys.Len() {
 		row, err := g.result(keys.Read(i))
@@ -64,9 +69,12 @@ func (t *ranker) Seed(keys partitionKeys, _ string) error {
 	return t.flush(keys)
 }
 
-// Seed emits the pairs of an inner join.
-func (j *joiner) Seed(keys joinKeys, _ string) error {
+// Seed emits the pairs of an inner join, or the rows of one side.
+func (j *joiner) Seed(keys joinKeys, part string) error {
 	j.begin(keys)
+	if side := slices.Index([]string{plan.SeedLeft, plan.SeedRight}, part); side >= 0 {
+		return j.seedSide(keys, side)
+	}
 	out, split, pairs, size := column.NewBatch(j.out), len(j.sides[0].schema.Fields), 0, 0
 	for i := range keys.Len() {
 		s := keys.Read(i)
@@ -105,7 +113,7 @@ func (j *joiner) storedRows(s *joinState, side int) iter.Seq[column.Packed] {
 
 // Seed emits the row of the key.
 func (a *normalizer) Seed(ctx stream.Context[packedChange], _ string) {
-	if row, ok := a.row.Get(ctx); ok {
+	if row, _ := a.row.Get(ctx); row != "" {
 		ctx.Emit(packedChange{stream.Insert, row})
 	}
 }

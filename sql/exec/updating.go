@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -52,7 +53,8 @@ func (g *groupState) tail(k int) *expr.Tail {
 }
 
 // updating adds the operators of an aggregation without windows.
-func (b *builder) updating(a *aggregation, values Rows, retracts bool) (Rows, error) {
+func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
+	retracts := n.Inputs[0].Mode == plan.Retract
 	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl}
 	for k := range a.calls {
 		if err := u.addFold(k); err != nil {
@@ -61,7 +63,8 @@ func (b *builder) updating(a *aggregation, values Rows, retracts bool) (Rows, er
 	}
 	// A result is retracted by computing it again from the state, so the calls cannot change.
 	keeps := fmt.Sprint(a.keepsCalls(), ", retractions: ", retracts, u.keepsSets())
-	if u.combines() {
+	state, inherits := b.inherited(n)
+	if u.combines() && !inherits {
 		spec := stream.KeyedSpec[groupState, partial, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
 		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
 		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
@@ -69,6 +72,9 @@ func (b *builder) updating(a *aggregation, values Rows, retracts bool) (Rows, er
 	spec := stream.KeyedSpec[groupState, Row, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
 	keyed := keying{in: a.values, columns: firstColumns(len(a.keys)), skip: len(a.keys)}.apply(values, a.name+" keys")
+	if inherits {
+		return u.inheriting(n.Inputs[0], keeps, keyed, state)
+	}
 	return stream.ProcessKeyed(a.name, spec, keyed).Keeps(keeps), nil
 }
 

@@ -96,7 +96,7 @@ func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregat
 		return a.openWindows(n, rows, w, late)
 	case !twoPhases:
 		return slotWindows(byBytes)
-	case isLongKey(a.in, a.keys) && len(a.calls) <= 1:
+	case a.single():
 		return fixedWindows[[1]expr.Slot](windowing[longKey]{a, rows, w, late, longKeyOf(0), func(k longKey) uint64 { return uint64(k.Value) }, unpackLongKey})
 	default:
 		return fixedWindows[[4]expr.Slot](byBytes)
@@ -130,6 +130,9 @@ type windowing[K comparable] struct {
 func (a *aggregation) fixed() bool {
 	return len(a.calls) <= 4 && !slices.ContainsFunc(a.calls, func(c call) bool { return !c.Fixed() })
 }
+
+// single reports whether such an accumulator is one slot under a long key.
+func (a *aggregation) single() bool { return isLongKey(a.in, a.keys) && len(a.calls) <= 1 }
 
 // slotWindows is for any calls.
 func slotWindows(w windowing[string]) Rows {

@@ -140,7 +140,7 @@ func scanMeaning(n *plan.Node, op plan.Scan) (m Meaning) {
 
 // passing is for an operator that depends only on the columns that it names, and leaves those of its inputs as they are.
 func (known meanings) passing(n *plan.Node, op plan.Op) (m Meaning) {
-	m.unfiltered = Hash(plan.Fingerprint(op), known.inputs(n, namedBy(op)))
+	m.unfiltered = Hash(plan.Fingerprint(op), known.inputs(n, NamedBy(op)))
 	for _, name := range n.Names() {
 		value := known.column(name, n.Inputs)
 		if value == "" {
@@ -155,20 +155,20 @@ func (known meanings) passing(n *plan.Node, op plan.Op) (m Meaning) {
 func (known meanings) ofAggregate(n *plan.Node, op plan.Aggregate) (m Meaning) {
 	groups := op
 	groups.Calls, groups.Added = nil, 0
-	m.unfiltered = Hash(plan.Fingerprint(groups), known.inputs(n, namedBy(groups)))
+	m.unfiltered = Hash(plan.Fingerprint(groups), known.inputs(n, NamedBy(groups)))
 	for _, name := range n.Names() {
 		parts := []string{m.unfiltered, name}
 		if i := slices.IndexFunc(op.Calls, func(c plan.Call) bool { return c.Name == name }); i >= 0 {
 			call := plan.Aggregate{Calls: op.Calls[i : i+1]}
-			parts = append(parts, plan.Fingerprint(call), known.inputs(n, namedBy(call)))
+			parts = append(parts, plan.Fingerprint(call), known.inputs(n, NamedBy(call)))
 		}
 		m.columns = append(m.columns, Hash(parts...))
 	}
 	return m
 }
 
-// namedBy returns a function that reports whether an operator names a column, in an expression or in any field.
-func namedBy(op plan.Op) func(column string) bool {
+// NamedBy returns a function that reports whether an operator names a column, in an expression or in any field.
+func NamedBy(op plan.Op) func(column string) bool {
 	read, fields := plan.Reads(plan.Exprs(op)...), strings.ToLower(plan.Fingerprint(op))
 	return func(name string) bool {
 		return read[strings.ToLower(name)] || strings.Contains(fields, strings.ToLower("="+strconv.Quote(name)))
@@ -238,7 +238,7 @@ func (known meanings) value(e *expr.Expr, inputs []*plan.Node) string {
 func (known meanings) layoutOf(n *plan.Node, rows string) string {
 	switch n.Op.(type) {
 	case plan.Project, plan.Aggregate: // other columns do not reach them
-		return Hash(rows, plan.Fingerprint(n.Op), known.inputs(n, namedBy(n.Op)))
+		return Hash(rows, plan.Fingerprint(n.Op), known.inputs(n, NamedBy(n.Op)))
 	}
 	parts := []string{rows, plan.Fingerprint(withoutLogin(n.Op))}
 	for _, in := range n.Inputs {

@@ -8,7 +8,7 @@ import (
 type Continuation struct {
 	// Inputs are the tables of whose older records the view and its state are the only copy.
 	Inputs []string `plan:"Inputs"`
-	// Inherited names the nodes whose state has more than the nodes below them can emit again.
+	// Inherited names the inputs, as NODE/INDEX, of which a node has more rows than those inputs could emit again.
 	Inherited []string `plan:"Inherited"`
 	// Frozen says that some rows are only in the table, and in no state.
 	Frozen bool `plan:"Frozen"`
@@ -33,9 +33,10 @@ type CarriedColumn struct {
 }
 
 // Inherit stands before a stateful node. It emits the rows of its first input, and hands that node the state of its
-// predecessor, which the second input emits once. It is removed together with the Carry of its view.
+// predecessor, which its second input, a Project of a Seed, emits once.
+// It is removed together with the Carry of its view.
 //
-// For an Aggregate, the second input has the new keys and then the AccumulatorColumns. For any other node it has the
+// For an Aggregate, the second input has the new keys and then the AccumulatorColumn. For any other node it has the
 // columns of the first.
 type Inherit struct {
 	// Calls has for each call of an Aggregate the name of the old call whose total it continues, or "".
@@ -48,6 +49,14 @@ func (Inherit) arity() int     { return 2 }
 func (Inherit) derive(n *Node) error {
 	n.keepRows()
 	return nil
+}
+
+// Predecessor returns the node whose state an Inherit hands over, or nil for any other node.
+func (n *Node) Predecessor() *Node {
+	if _, ok := n.Op.(Inherit); !ok {
+		return nil
+	}
+	return n.Inputs[1].Inputs[0].Inputs[0]
 }
 
 // Idle has the columns and the mode of some rows, and emits none. It replaces the input of a node that only remains to
