@@ -405,6 +405,9 @@ func (m *Manager) Dispose(ctx context.Context, p dataflow.Pipeline, e dataflow.E
 		if rec.Epoch != e {
 			continue
 		}
+		if pl.Pinned(e) {
+			return fmt.Errorf("epoch %d of pipeline %q has the state of lost history, and is pinned for a week", e, p)
+		}
 		if rec.Kind != checkpoint.Savepoint && rec.Kind != checkpoint.Suspend {
 			return fmt.Errorf("epoch %d of pipeline %q is a %s, not a savepoint: retention takes care of it", e, p, rec.Kind)
 		}

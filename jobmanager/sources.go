@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
 // ErrNotLeading reports that the job manager stopped leading in the middle of a request. The request may be sent
@@ -54,6 +55,22 @@ func (m *Manager) Source(ctx context.Context, name dataflow.Pipeline, e dataflow
 		return nil, err
 	}
 	return &checkpoint.Source{Objects: m.objects(), Manifest: manifest, Committed: rec.Finished}, nil
+}
+
+// Pin keeps the newest committed checkpoint of a pipeline for some time, and returns it. It returns nil if there is none.
+func (m *Manager) Pin(ctx context.Context, name dataflow.Pipeline, lasts time.Duration) (*checkpoint.Source, error) {
+	if m.machine.pipeline(name) == nil {
+		return nil, nil
+	}
+	if err := m.journals.Pipeline(name).Claim(ctx); err != nil {
+		return nil, err
+	}
+	r := m.append(ctx, fsm.Command{Pin: &fsm.PinEpoch{Pipeline: name, Until: m.opts.Clock.Now().Add(lasts).UnixMicro()}})
+	if r.Err != nil || r.Epoch == 0 {
+		return nil, r.Err
+	}
+	m.record(ctx, name)
+	return m.Source(ctx, name, r.Epoch)
 }
 
 // commitWithin is how long a copy of a savepoint waits for the sinks to commit its output.

@@ -380,6 +380,13 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		planning.Lock()
 		defer planning.Unlock()
 	}
+	if old != nil {
+		release, err := c.holdCarrying(ctx, old.Pipeline)
+		defer release()
+		if err != nil {
+			return "", err
+		}
+	}
 	var s jobmanager.Submission
 	if old == nil {
 		s, err = c.firstSubmission(ctx, r)
@@ -388,6 +395,12 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 	}
 	if err == nil {
 		err = c.keepReplacing(ctx, &s, r.Restore)
+	}
+	if err == nil {
+		err = c.checkOnlyCopies(ctx, &s)
+	}
+	if err == nil {
+		err = c.pinHistory(ctx, &s)
 	}
 	if err != nil {
 		return "", err

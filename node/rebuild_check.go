@@ -104,7 +104,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
 		inputs.add(func() error {
-			if err := again.checkScan(ctx, s, scan); err != nil {
+			if err := again.checkReplay(ctx, s, scan, results...); err != nil {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",
 					s.Pipeline, scan.Table, err)
 			}

@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/sqljob"
@@ -19,14 +21,28 @@ type lossFinder interface {
 	LostHistory(ctx context.Context, env spi.Env, read []dataflow.SplitState, byKey bool) (string, error)
 }
 
+// checkReplay is checkScan that accepts a gap in the history if the submission names all tables that would lose rows.
+func (r *rereads) checkReplay(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
+) error {
+	err, source := r.checkScan(ctx, s, scan), s.Graph.Operator(dataflow.OperatorID(scan.Scan))
+	switch {
+	case !errors.As(err, new(spec.HistoryGap)), len(tables) == 0:
+	case !rereadable(jobRuntime{r.c}.Source(source.Connector.Kind), *source.Connector):
+	case slices.ContainsFunc(tables, func(table string) bool { return !r.c.mayLoseHistory(s, table) }):
+		err = fmt.Errorf("%w; --lose-history %s gives up the rows of those records", err, strings.Join(tables, ","))
+	default:
+		err = nil
+	}
+	return err
+}
+
 // checkConsent refuses to rebuild tables from a scan that would not get all their records again, unless the submission
 // names each of them. They may be the only copy.
 func (r *rereads) checkConsent(
 	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread, tables ...string,
 ) error {
-	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool {
-		return slices.ContainsFunc(s.LoseHistory, func(named string) bool { return r.c.sameTable(named, table) })
-	})
+	tables = slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return r.c.mayLoseHistory(s, table) })
 	if len(tables) == 0 {
 		return nil
 	}

@@ -51,6 +51,9 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 		}
 		started.Readers, started.Ends = sqlJobs{c}.appendReaders(req.Tables), c.inputsEnd(&version.Graph)
 		s, err := r.submission(ctx, version)
+		if err == nil && s != nil {
+			err = c.checkOnlyCopies(ctx, s)
+		}
 		if err != nil || req.DryRun {
 			return started, c.opts.Secrets.HideError(err)
 		}
@@ -182,6 +185,9 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 			return nil, err
 		}
 	}
+	if err := r.c.withoutContinuations(ctx, &s); err != nil {
+		return nil, err
+	}
 	var outputs tableChecks
 	for i := range s.Graph.Operators {
 		if op := &s.Graph.Operators[i]; op.Kind == dataflow.KindSink && op.Connector != nil {
@@ -197,6 +203,9 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 // submit starts the job of a submission.
 func (r rebuild) submit(ctx context.Context, s jobmanager.Submission) (dataflow.JobID, error) {
 	c := r.c
+	if err := c.pinHistory(ctx, &s); err != nil {
+		return "", err
+	}
 	c.dropLayouts(ctx, &s.Graph)
 	c.sharing.RLock()
 	defer c.sharing.RUnlock()

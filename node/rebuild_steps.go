@@ -113,6 +113,9 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 		}
 		return keepsWaiting, s.upgrade(ctx, func(*jobmanager.Submission) error { return nil })
 	}
+	if isCarrying(s.job) {
+		return s.finishCarry(ctx)
+	}
 	if err := s.planNext(ctx, views != nil); err != nil {
 		return keepsWaiting, err
 	}

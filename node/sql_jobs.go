@@ -137,6 +137,12 @@ func (j sqlJobs) succeed(
 		}
 		return nil, j.keep(ctx, s, next)
 	}
+	carrying := previous.Carrying()
+	if carrying {
+		if previous, graph, err = j.withStateOf(ctx, previous, graph, from); err != nil {
+			return nil, err
+		}
+	}
 	if next, previous, err = j.alignNames(ctx, s, next, previous); err != nil {
 		return nil, err
 	}
@@ -148,7 +154,7 @@ func (j sqlJobs) succeed(
 	if err != nil {
 		return nil, err
 	}
-	s.SkipState = s.SkipState || u.Drops || s.DropsStale
+	s.SkipState = s.SkipState || u.Drops || s.DropsStale || carrying
 	return &rereads{c: j.c, from: from}, j.keep(ctx, s, u.Job)
 }
 
@@ -204,7 +210,7 @@ func (r *rereads) check(ctx context.Context, s *jobmanager.Submission) error {
 	var scans tableChecks
 	for _, scan := range r.scans {
 		scans.add(func() error {
-			if err := r.checkScan(ctx, s, scan); err != nil {
+			if err := r.checkReplay(ctx, s, scan, scan.Output); err != nil {
 				return fmt.Errorf("%s needs all rows of %s again, which cannot be replayed: %w; "+
 					"or write it in a job of its own, which starts with the rows that there are", scan.Output, scan.Table, err)
 			}

@@ -134,4 +134,6 @@ type EpochRecord struct {
 	Abandoned bool  `json:"abandoned,omitempty"`
 	At        int64 `json:"at_us"`
 	Bytes     int64 `json:"data_bytes"` // of all files that its parts name
+	// PinnedUntil is how long it is kept because it has the state of lost history, or 0.
+	PinnedUntil int64 `json:"pinned_until_us,omitempty" since:"16"`
 }

@@ -48,6 +48,7 @@ type Command struct {
 	Finish   *FinishEpoch   `json:"finish,omitempty"`
 	Schemas  *SetSchemas    `json:"schemas,omitempty"`
 	Drop     *DropEpochs    `json:"drop,omitempty"`
+	Pin      *PinEpoch      `json:"pin,omitempty" since:"16"`
 	Forget   *ForgetEpochs  `json:"forget,omitempty"`
 	Rescale  *Rescale       `json:"rescale,omitempty"`
 	Limit    *ScalingLimit  `json:"scaling_limit,omitempty" since:"14"`
@@ -229,6 +230,8 @@ func (m *Machine) apply(c Command) Result {
 		return m.finish(c.Finish)
 	case c.Schemas != nil:
 		return m.schemas(c.Schemas)
+	case c.Pin != nil:
+		return m.pin(c.Pin)
 	case c.Drop != nil:
 		return m.drop(c.Drop)
 	case c.Forget != nil:

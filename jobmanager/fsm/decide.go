@@ -123,7 +123,7 @@ func (p *Pipeline) Expired(retain int) (out []dataflow.Epoch) {
 	for _, r := range drop {
 		out = append(out, r.Epoch)
 	}
-	return out
+	return slices.DeleteFunc(out, p.Pinned)
 }
 
 // Dead reports that objects under epoch e may be deleted if no kept manifest names them:

@@ -145,7 +145,7 @@ func (m *Machine) drop(c *DropEpochs) Result {
 	if err := p.before(c.Epochs); err != nil {
 		return Result{Err: err}
 	}
-	p.giveUp(c.Epochs)
+	p.giveUp(slices.DeleteFunc(slices.Clone(c.Epochs), p.Pinned)) // the proposer may not have known of a pin
 	return Result{}
 }
 

@@ -125,6 +125,8 @@ func (m *Machine) subject(c Command) dataflow.Pipeline {
 		return c.Submit.Job.Pipeline
 	case c.Finish != nil:
 		return c.Finish.Pipeline
+	case c.Pin != nil:
+		return c.Pin.Pipeline
 	case c.Drop != nil:
 		return c.Drop.Pipeline
 	case c.Forget != nil:

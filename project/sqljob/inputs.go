@@ -89,8 +89,8 @@ func (f Facts) changeOf(table string) (model.InputChange, bool) {
 }
 
 // stuckScans returns the scans of a job that cannot follow their tables to the new rows, each with its table.
-func (j *Job) stuckScans(f Facts) (all map[*plan.Node]string, err error) {
-	all = map[*plan.Node]string{}
+func (j *Job) stuckScans(f Facts) (all map[string]string, err error) {
+	all = map[string]string{}
 	for _, r := range j.TableReads() {
 		change, named := f.changeOf(r.Table)
 		stuck := change.Replaced && r.Follow == plan.FollowAppends
@@ -100,7 +100,7 @@ func (j *Job) stuckScans(f Facts) (all map[*plan.Node]string, err error) {
 			}
 		}
 		if stuck {
-			all[r.node] = change.Table
+			all[r.node.Name] = change.Table
 		}
 	}
 	return all, nil
@@ -126,7 +126,7 @@ func (p *planner) lostColumnBelow(n *plan.Node) string {
 func (p *planner) replacedInput(outputs []output) (table string) {
 	for _, o := range outputs {
 		for _, n := range only(p.previous.plan, o.Node).Nodes {
-			table = cmp.Or(table, p.stuck[n])
+			table = cmp.Or(table, p.stuck[n.Name])
 		}
 	}
 	return table

@@ -116,8 +116,8 @@ type planner struct {
 	next     *plan.Plan
 	previous *Job
 	facts    Facts
-	stuck    map[*plan.Node]string // as stuckScans returns them
-	publish  bool                  // the staged views have caught up
+	stuck    map[string]string // as stuckScans returns them
+	publish  bool              // the staged views have caught up
 	// again has the views that are computed again although their queries have not changed, each with its new generation.
 	again map[string]int
 

@@ -187,6 +187,10 @@ func printInfo(w io.Writer, j jobmanager.Info) {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", f.Last.Format(time.RFC3339), f.Since.Format(time.RFC3339), f.Times, cli.FirstLine(f.Reason))
 	}
 	for _, e := range j.Epochs {
+		if e.PinnedUntil != 0 {
+			until := time.UnixMicro(e.PinnedUntil).UTC().Format(time.RFC3339)
+			fmt.Fprintf(w, "checkpoint %d from before history was lost, pinned until %s  %s\n", e.Epoch, until, e.Key)
+		}
 		if e.Kind == checkpoint.Savepoint {
 			whose := ""
 			if e.Epoch <= j.After {

@@ -20,6 +20,20 @@ func pinPath(build string, changed uint64) string {
 	return fmt.Sprintf("%spins/%s-%d", maintenance.ReadersDir, build, changed)
 }
 
+// IsOnlyCopy reports whether a view has rows of an earlier query whose input cannot be replayed.
+func (s Sink) IsOnlyCopy(ctx context.Context, env spi.Env) (bool, error) {
+	t, err := s.open(ctx, env)
+	if err != nil {
+		return false, err
+	}
+	l, err := t.openLog(ctx, t.store)
+	if l == nil || err != nil {
+		return false, t.explain(err)
+	}
+	info, _ := stored.Describe(l.snap.Protocol(), l.snap.Metadata())
+	return info.Continued, nil
+}
+
 // Pin keeps the version of a view that has the rows of a committed checkpoint, and all later ones. It does nothing if
 // the view does not show the checkpoint's build.
 func (s Sink) Pin(ctx context.Context, env spi.Env, of []dataflow.CommitHandle) error {
