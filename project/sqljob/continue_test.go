@@ -1,0 +1,183 @@
+package sqljob
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/stream/streamtest"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+var continuedSeeds = flag.Int("continued-seeds", 6, "how many random histories of continued views are checked")
+
+const continuedTables = `SET 'sql.dialect' = 'spark';
+CREATE TABLE e (k @t, x @t, y BIGINT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH ('connector' = 'kafka', 'topic' = 'e');
+CREATE TABLE u (id BIGINT, z @t, w BIGINT, PRIMARY KEY (id) NOT ENFORCED)
+  WITH ('connector' = 'upsert-kafka', 'topic' = 'u', 'key.format' = 'json', 'value.format' = 'json');
+`
+
+// continuedQueries have optional parts in brackets.
+var continuedQueries = []string{
+	"SELECT k[, x][, y AS p][, x + 1 AS q] FROM e [WHERE y > 0]",
+	"SELECT k[, x AS p] FROM e [UNION ALL SELECT id FROM u]",
+	"SELECT k[, sum(x) AS p][, max(y) AS q][, count(DISTINCT x) AS r] FROM e [WHERE y > 0] GROUP BY k [HAVING sum(y) > 1]",
+	"SELECT count(*) AS p[, avg(x) AS q][, stddev(y) AS r][, bit_or(y) AS s] FROM e [JOIN u ON k = id] [WHERE y > 0]",
+	"SELECT id AS k[, z][, w] FROM u [WHERE w > 1]",
+	"SELECT z[, min(w) AS p], count(*) AS q FROM u [WHERE w > 1] GROUP BY z",
+	"SELECT k[, x][, z][, w] FROM e [LEFT] JOIN u ON k = id [AND y < w] [WHERE y > 0]",
+	"SELECT z, sum(x) AS p[, max(y) AS q] FROM e [LEFT] JOIN u ON k = id [WHERE y > 0] GROUP BY z",
+	"SELECT k[, x] FROM e WHERE [NOT] EXISTS (SELECT 1 FROM u WHERE id = k [AND z > 0])",
+	"SELECT k[, y][, n] FROM (SELECT *, rank() OVER (PARTITION BY k ORDER BY x [DESC]) AS n FROM e) WHERE n < 3",
+	"SELECT k[, x][, y] FROM (SELECT *, row_number() OVER (PARTITION BY k ORDER BY ts) AS n FROM e) WHERE n = 1",
+	"SELECT k[, sum(x) AS p][, count(DISTINCT y) AS q], count(*) AS r " +
+		"FROM TABLE(TUMBLE(TABLE e, DESCRIPTOR(ts), INTERVAL '9' SECOND)) [WHERE y > 0] GROUP BY window_start, window_end, k",
+	"SELECT a.k[, a.x][, b.y] FROM e a JOIN e b ON a.k = b.k [AND a.ts BETWEEN b.ts AND b.ts + INTERVAL '5' SECOND]",
+	"SELECT k[, y], sum(x) OVER (PARTITION BY k ORDER BY ts) AS p FROM e [WHERE y > 0]",
+}
+
+func withOptions(r *rand.Rand, text string) (chosen string) {
+	for i, part := range strings.Split(strings.ReplaceAll(text, "]", "["), "[") {
+		if i%2 == 0 || r.IntN(2) == 0 {
+			chosen += part
+		}
+	}
+	return chosen
+}
+
+// checkGuards fails if an operator of a job could not restore the state that it has in an earlier one.
+func checkGuards(t *testing.T, jobs ...*Job) {
+	t.Helper()
+	guards := map[string]string{}
+	for _, j := range jobs {
+		built, err := j.Build(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		g, err := pack.Describe(built)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, op := range g.Operators {
+			guard := fmt.Sprint(op.Key, op.Window, op.Bounds)
+			if was, ok := guards[string(op.Name)]; ok && was != guard {
+				t.Fatalf("%s had %s, and has %s", op.Name, was, guard)
+			}
+			guards[string(op.Name)] = guard
+		}
+	}
+}
+
+// Any view can become any other without a replay. Its state fits, and no new result retracts a row that it never had.
+func TestAnyChangeCanContinue(t *testing.T) {
+	for seed := range uint64(*continuedSeeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkContinuations(t, rand.New(rand.NewPCG(seed, 2))) })
+	}
+}
+
+func checkContinuations(t *testing.T, r *rand.Rand) {
+	var query, number string
+	above := withOptions(r, "[CREATE MATERIALIZED VIEW above AS SELECT count(*) AS n FROM v;]")
+	version := func() *Job {
+		for {
+			if query == "" || r.IntN(4) == 0 {
+				query = continuedQueries[r.IntN(len(continuedQueries))]
+			}
+			if number == "" || r.IntN(4) == 0 {
+				number = withOptions(r, "[BIG]INT")
+			}
+			views := "CREATE MATERIALIZED VIEW v AS " + withOptions(r, query) + ";" + above
+			if j, err := tryCompile(t, strings.ReplaceAll(continuedTables, "@t", number)+views); err == nil {
+				t.Log(number, views)
+				return j
+			} else if !strings.Contains(views, "UNION") { // its two sides may differ
+				t.Fatal(err)
+			}
+		}
+	}
+	job, second := version(), 0
+	h := streamtest.Run(t, testJobOf(t, job), streamtest.KeyGroups(4))
+	feed := func(j *Job) {
+		for range 5 {
+			second++
+			record := fmt.Appendf(nil, `{"k":%d,"id":%d,"x":%d,"y":%d,"z":%d,"w":%d,"ts":"2026-01-01 00:00:%02d"}`,
+				r.IntN(4), r.IntN(4), r.IntN(4), r.IntN(3), r.IntN(3), r.IntN(4), second)
+			for _, n := range j.plan.Nodes {
+				if isScan(n) {
+					streamtest.PushAll(h, n.Name, [][]byte{record})
+				}
+			}
+		}
+		[]func(){h.Restart, h.Checkpoint, func() { h.Rescale(1 + r.IntN(3)) }}[r.IntN(3)]()
+	}
+	feed(job)
+	for range 4 {
+		next := version()
+		u, err := next.Upgrade(job, Facts{Inputs: afterRetention, Force: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range u.Changes {
+			t.Log(c.Name, c.Way, c.Carries, c.Loses)
+			if c.Way.Worse(model.WayContinue) || c.Way == model.WayRebuild {
+				t.Fatalf("%s takes the way %s", c.Name, c.Way)
+			}
+		}
+		settled, err := u.Job.Carried()
+		if err == nil {
+			settled, err = settled.Published()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkGuards(t, job, u.Job, settled)
+		for _, job = range []*Job{u.Job, settled} {
+			h.Upgrade(testJobOf(t, job))
+			feed(job)
+		}
+		for row, n := range rowsOfViews(h, job) {
+			if n < 0 {
+				t.Fatalf("%s is retracted, and was never there", row)
+			}
+		}
+		again, err := compile(t, next.SQL+"-- again").Upgrade(job, Facts{Inputs: afterRetention})
+		if err != nil || strings.Trim(waysOf(again), "kep ") != "" || summary(again.Fates) != "" {
+			t.Fatalf("the same queries take %q with %q, %v", waysOf(again), summary(again.Fates), err)
+		}
+	}
+}
+
+func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
+	version := func(columns string) *Job {
+		return compile(t, tables+"CREATE MATERIALIZED VIEW v AS SELECT "+columns+" FROM orders")
+	}
+	u, err := version("id, uid").Upgrade(version("id"), Facts{Inputs: afterRetention})
+	if err != nil {
+		t.Fatal(err)
+	}
+	continued, err := u.Job.Carried()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		previous              *Job
+		columns, way, refusal string
+		facts                 Facts
+	}{
+		{version("id, uid"), "id, uid, note", "rebuild", "", Facts{}},
+		{continued, "id, uid, note", "continue", "", Facts{}},
+		{continued, "id, note", "continue", "uid is dropped", Facts{}},
+		{continued, "id", "derive", "uid is dropped", Facts{}},
+		{continued, "id, note", "lose_history", "", Facts{LoseHistory: []string{"v"}}},
+		{continued, "id, uid, note", "continue", "all nodes", Facts{OlderNodes: true}},
+		{u.Job, "id, uid, note", "continue", "not committed yet", Facts{}},
+	} {
+		got, err := version(c.columns).Upgrade(c.previous, c.facts)
+		if waysOf(got) != c.way || (err == nil) != (c.refusal == "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
+			t.Errorf("%s: got %s, %v; want %s, %q", c.columns, waysOf(got), err, c.way, c.refusal)
+		}
+	}
+}
