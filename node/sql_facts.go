@@ -91,7 +91,7 @@ func (r *rereads) examiner(
 		var checks tableChecks
 		for i, scan := range scans {
 			if scan.Output = ""; answers[scan] == nil {
-				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examine(ctx, &s, scan) })
+				answers[scan] = sync.OnceValues(func() (sqljob.Input, error) { return r.examineForOutput(ctx, &s, scan) })
 			}
 			checks.add(func() (err error) {
 				if inputs[i], err = answers[scan](); err != nil {
@@ -102,6 +102,25 @@ func (r *rereads) examiner(
 		}
 		return inputs, r.c.opts.Secrets.HideError(checks.run())
 	}
+}
+
+// examineForOutput is examine, for which only the records count that the old version of the output has read.
+func (r *rereads) examineForOutput(
+	ctx context.Context, s *jobmanager.Submission, scan sqljob.Reread,
+) (sqljob.Input, error) {
+	in, err := r.examine(ctx, s, scan)
+	if err != nil || in.Missing == "" || scan.Replaces == "" {
+		return in, err
+	}
+	scan.Twin = scan.Replaces
+	if gap, _ := errors.AsType[spec.HistoryGap](r.checkScan(ctx, s, scan)); !gap.Unread {
+		return in, nil
+	}
+	lost, err := r.lostHistory(ctx, s, scan)
+	if lost == "" {
+		in.Missing, in.Unread = "", in.Missing
+	}
+	return in, err
 }
 
 // An inputSizer is a source driver that can tell how much a new reader has to read.
@@ -131,6 +150,9 @@ func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sq
 	if sizer, ok := source.(inputSizer); ok && err == nil {
 		size, _ := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
 		in.Records, in.Bytes, in.Files = size.Records, size.Bytes, size.Files
+		if size.Expired {
+			in.Unread = "retention has deleted its oldest records"
+		}
 	}
 	return in, err
 }

@@ -5,6 +5,8 @@ package spec
 type HistoryGap struct {
 	Cause string
 	Cure  string // may be empty
+	// Unread says that the records were gone before the earlier reader began.
+	Unread bool
 }
 
 func (g HistoryGap) Error() string {
@@ -15,7 +17,10 @@ func (g HistoryGap) Error() string {
 }
 
 // An InputSize estimates how much a new reader has to read to catch up. A figure is zero if it is not known.
-type InputSize struct{ Records, Bytes, Files int64 }
+type InputSize struct {
+	Records, Bytes, Files int64
+	Expired               bool // retention has deleted older records
+}
 
 // SeedOption is "true" for a source that reads once what a view of its own job had when the source was added.
 const SeedOption = "seed"

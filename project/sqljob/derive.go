@@ -28,7 +28,7 @@ type derivation struct {
 }
 
 // derive places an output whose rows can be computed from retained state, and reports whether it did. old is its
-// visible version, or nil. tables allows reading the stored rows of the views that its query names.
+// previous version, or nil. tables allows reading the stored rows of the views that its query names.
 func (p *planner) derive(o output, old *output, tables bool) bool {
 	if continuationOf(old) != nil { // only continueOutput knows which of its nodes have its history
 		return false
@@ -47,7 +47,9 @@ func (p *planner) derive(o output, old *output, tables bool) bool {
 	at := placed(o, p.Generation, true)
 	at.input, at.stored = input, true
 	p.outputs, p.derived[at.name] = append(p.outputs, at), true
-	p.runBeside(old)
+	if old != nil && !old.staged {
+		p.runBeside(old)
+	}
 	return true
 }
 
@@ -261,6 +263,11 @@ func ignoresOrder(n *plan.Node) bool {
 		return n.Inputs[0].Mode == plan.Retract
 	}
 	return false
+}
+
+// hasSeed reports whether an output of the previous plan is being derived.
+func (p *planner) hasSeed(was output) bool {
+	return slices.ContainsFunc(only(p.previous.plan, was.Node).Nodes, isSeed)
 }
 
 func isSeed(n *plan.Node) bool {

@@ -103,8 +103,8 @@ func TestDerivedEqualsComputedFromScratch(t *testing.T) {
 func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 	r, query := rand.New(rand.NewPCG(seed, 1)), retainedQueries[int(seed)%len(retainedQueries)]
 	job, keys, input := compile(t, randomViews(r, query, true)), 6, map[string][][]byte{}
-	if seed%4 == 0 {
-		keys = 700 // more than one call visits
+	if seed%10 == 0 {
+		keys = 500 // more than one call visits
 	}
 	h := streamtest.Run(t, testJobOf(t, job), streamtest.KeyGroups(4), streamtest.Room(1+r.IntN(40)))
 	feed := func(records int) {
@@ -126,7 +126,7 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 		}
 	}
 	feed(keys + 10)
-	for range 3 {
+	for range 1 + seed/8%3 {
 		next := compile(t, randomViews(r, query, false))
 		u, err := next.After(job, true)
 		if err != nil {

@@ -44,6 +44,8 @@ type Input struct {
 	model.InputRead
 	// Exclusive says that the source cannot have a second reader at all. Missing then says why.
 	Exclusive bool
+	// Unread says which records are gone that the old version of the output, if there is one, has not read either.
+	Unread string
 }
 
 // names reports whether a list has a table.
@@ -57,6 +59,7 @@ func (f Facts) names(list []string, table string) bool {
 type replay struct {
 	reads     []model.InputRead
 	gap       string // why that is not their full history, or ""
+	unread    string // which other records are gone, or ""
 	exclusive bool   // it cannot read them beside the previous version
 }
 
@@ -75,6 +78,9 @@ func (p *planner) replayOf(o output) (r replay) {
 	for i, in := range inputs {
 		in.Input = scans[i].Table
 		r.reads = append(r.reads, in.InputRead)
+		if in.Unread != "" {
+			r.unread = in.Input + " is incomplete: " + in.Unread
+		}
 		if in.Missing != "" && (r.gap == "" || in.Exclusive) {
 			r.gap, r.exclusive = in.Input+" cannot be replayed: "+in.Missing, in.Exclusive
 		}

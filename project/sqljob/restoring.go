@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,9 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 		var readers map[string]string
 		for generation := h.Generation; generation >= 0; generation-- {
 			try := placed(o, generation, false)
+			if o.view {
+				try.name = cmp.Or(sinkIn(g, o), try.name)
+			}
 			if shared := j.readersIn(g, o, try); readers == nil || shared != nil && len(shared) < len(readers) {
 				at, readers = try, shared
 			}
@@ -43,15 +47,28 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	return store(j.connectors, h, plan)
 }
 
+// sinkIn returns the name of a view's sink in a graph, or "". That of a derived view is younger than its state.
+func sinkIn(g *dataflow.Graph, o output) (name string) {
+	for _, op := range g.Operators {
+		if op.Kind == dataflow.KindSink && optimize.BaseName(string(op.Name)) == o.Name && (name == "" || !IsStaged(&op)) {
+			name = string(op.Name)
+		}
+	}
+	return name
+}
+
 // readersIn returns the sources of other generations that a graph has in place of the scans of a placed output. It
 // returns nil if the graph lacks some state of the output.
 func (j *Job) readersIn(g *dataflow.Graph, o output, at placement) map[string]string {
-	readers := map[string]string{}
-	for _, n := range only(j.plan, o.Node).Nodes {
-		if n.State().Keeps == "" || g.Operator(dataflow.OperatorID(at.nameOf(n))) != nil {
+	if o.view && g.Operator(dataflow.OperatorID(at.name)) == nil {
+		return nil
+	}
+	readers, upstream := map[string]string{}, g.Upstream(dataflow.OperatorID(at.name))
+	for _, n := range only(j.plan, o.Inputs[0]).Nodes {
+		name := dataflow.OperatorID(at.nameOf(n))
+		if n.State().Keeps == "" || g.Operator(name) != nil && (!o.view || upstream[name]) {
 			continue
 		}
-		upstream := g.Upstream(dataflow.OperatorID(at.name))
 		i := slices.IndexFunc(g.Operators, func(op dataflow.Operator) bool {
 			sameTable := optimize.BaseName(string(op.Name)) == optimize.BaseName(n.Name)
 			return op.Kind == dataflow.KindSource && upstream[op.Name] && sameTable

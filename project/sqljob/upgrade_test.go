@@ -92,8 +92,10 @@ func TestUpgrades(t *testing.T) {
 	}{
 		{name: "order and comments", before: totals + counts, after: "-- new\n" + counts + totals},
 		{name: "added view", before: totals, after: totals + counts, want: "rebuilt aggregate@1 counts@1 orders@1"},
-		{name: "changed view", before: totals + counts, after: strings.Replace(totals, "sum", "min", 1) + counts,
+		{name: "changed view", before: totals + counts, after: strings.Replace(totals, "sum(amount)", "min(id)", 1) + counts,
 			want: "rebuilt aggregate@1 join@1 orders@1 totals@1 users@1; retired aggregate join totals users"},
+		{name: "derived view", before: totals, after: strings.Replace(totals, "sum", "min", 1),
+			want: "rebuilt aggregate totals@1; retired aggregate totals"},
 		{name: "column of another type", before: totals + counts, after: totals + counts, old: "amount BIGINT", now: "amount DOUBLE",
 			want: "rebuilt aggregate@1 join@1 orders@1 totals@1 users@1; retired aggregate join totals users"},
 		{name: "other topic", before: counts, after: counts, old: "= 'orders'", now: "= 'south'",
@@ -177,7 +179,7 @@ func TestNewOptionsReachKeptNodes(t *testing.T) {
 // A savepoint may come from a cluster whose packs are not at hand.
 func TestRestoringByNames(t *testing.T) {
 	now := compile(t, tables+totals+counts)
-	u, err := now.After(compile(t, tables+totals), false)
+	u, err := now.After(compile(t, tables+strings.Replace(totals, "AS total", "AS paid", 1)), false)
 	if err != nil {
 		t.Fatal(err)
 	}

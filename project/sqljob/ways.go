@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,6 +40,7 @@ func (p *planner) place(o output, was []output) {
 	case same != nil:
 		p.take(model.WayKeep, "its rows do not change")
 		p.keep(o, *same, false)
+	case visible == nil && len(was) > 0 && p.hasSeed(was[0]) && p.derive(o, &was[0], false): // it has the only old state
 	case visible == nil:
 		p.create(o)
 	case o.view:
@@ -80,8 +82,9 @@ func (p *planner) create(o output) {
 		return
 	}
 	p.take(model.WayCreate, "it is new")
-	if p.change.Reads = r.reads; r.gap != "" {
-		p.note("it starts with the records that there are, because %s", r.gap)
+	p.change.Reads = r.reads
+	if why := cmp.Or(r.gap, r.unread); why != "" {
+		p.note("it starts with the records that there are, because %s", why)
 	}
 	p.start(o, o.table+" is new")
 }
@@ -96,6 +99,8 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	switch {
 	case usable && !p.facts.names(p.facts.LoseHistory, o.table) && p.deriveFromRows(o, old, r):
 		return
+	case r.gap == "" && r.unread != "":
+		p.take(model.WayRebuild, why+", and its inputs still have all that it has read")
 	case r.gap == "":
 		p.take(model.WayRebuild, why+", and its inputs can be replayed in full")
 	case !r.exclusive && p.facts.names(p.facts.LoseHistory, o.table):

@@ -3,6 +3,7 @@ package driver
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -37,6 +38,7 @@ func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.Spl
 	}
 	r.admin = kadm.NewClient(r.client)
 	ask := asker{r: r, ctx: ctx, topics: slices.Sorted(maps.Keys(topics))}
+	var unread error
 	for _, st := range read {
 		p, err := positionOf(st)
 		if err != nil {
@@ -47,15 +49,18 @@ func (Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.Spl
 		if !exists || p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id {
 			return spec.HistoryGap{Cause: fmt.Sprintf("the topic %q was deleted since it was read", topic)}
 		}
-		if err := ask.checkKept(newSplit(topic, int(partition), now.id)); err != nil {
+		err = ask.checkKept(newSplit(topic, int(partition), now.id), p)
+		if gap, _ := errors.AsType[spec.HistoryGap](err); gap.Unread {
+			unread = cmp.Or(unread, err)
+		} else if err != nil {
 			return err
 		}
 	}
-	return nil
+	return unread
 }
 
 // checkKept returns an error if retention may have deleted records of a partition that follow the reader's start.
-func (a *asker) checkKept(s *split) error {
+func (a *asker) checkKept(s *split, read position) error {
 	oldest, err := a.earliest(s)
 	if err != nil || oldest == 0 {
 		return err
@@ -69,6 +74,7 @@ func (a *asker) checkKept(s *split) error {
 			s.id, oldest),
 		Cure: "to do without them, start at a later timestamp or at specific offsets; " +
 			"a table that has their rows loses them, which needs --lose-history",
+		Unread: read.First != nil && *read.First >= oldest,
 	}
 }
 
@@ -164,6 +170,7 @@ func (Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, 
 				return spec.InputSize{}, err
 			}
 			size.Records += max(end-start, 0)
+			size.Expired = size.Expired || r.cfg.start == "earliest" && start > 0
 		}
 	}
 	return size, nil
