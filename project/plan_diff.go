@@ -5,9 +5,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/viewdiff"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // ChangedViews returns the outputs that the plan changes and those downstream of them, each after its inputs. Those
@@ -24,16 +25,17 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 		for _, o := range j.Outputs {
 			c := api.OutputChange{Way: api.WayKeep}
 			if i := slices.IndexFunc(s.Datasets, func(c api.OutputChange) bool {
-				return c.Way != api.WayRemove && lineage.Table(c.Name) == o.Dataset
+				return c.Way != api.WayRemove && j.datasetOf(c) == o.Dataset
 			}); i >= 0 {
 				c = s.Datasets[i]
 			}
-			if c.Way == api.WayKeep && slices.ContainsFunc(o.Inputs, isChanged) {
-				c.Way = api.WayDerive // it follows the changes of its input
+			if c.Way == api.WayKeep && (slices.ContainsFunc(o.Inputs, isChanged) || s.awaits && s.Datasets == nil) {
+				c.Way = api.WayDerive // it follows the changes of its input, or an earlier apply is still rebuilding it
 			}
 			changed[o.Dataset] = c.ReplacesRows || c.Way != api.WayKeep && c.Way != api.WayContinue
 			v := viewdiff.View{Name: o.Dataset.String(), Definition: j.definitionOf(o.Dataset), Way: c.Way}
-			v.Live = cmp.Or(c.RenamedFrom, v.Name)
+			v.Live, v.Tables = cmp.Or(c.RenamedFrom, v.Name), p.alteredTables(j)
+			v.FromState = c.Carries == "state"
 			switch {
 			case o.Mode == api.WriteDeadLetters:
 				continue
@@ -47,11 +49,25 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 				v.Unknown = "its job has changes that are not selected"
 			case c.Before != nil && c.After != nil:
 				v.From = map[string]string{}
-				for _, column := range c.After.Columns {
-					v.From[column.Name] = column.From
+				for _, now := range c.After.Columns {
+					v.From[now.Name] = now.From
 				}
 			}
 			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// alteredTables returns the future columns of those inputs of a job that are no views and that have a step.
+func (p *Plan) alteredTables(j *Job) map[string]*column.Schema {
+	all := map[string]*column.Schema{}
+	for _, d := range inputsOf(j.Outputs) {
+		if d.Kind != api.TableDataset || p.pending[d] == nil {
+			continue
+		}
+		if t, _ := (&tableFinder{loader: p.project.loader}).Table(d.Name); t != nil && !t.View { // the job has compiled
+			all[d.Name] = t.Schema
 		}
 	}
 	return all

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 func TestDiff(t *testing.T) {
@@ -32,8 +32,8 @@ func TestDiff(t *testing.T) {
 	}{
 		{model.WayRebuild, "k, sum(n * n) AS total FROM t GROUP BY k",
 			`v +0 -1 ~2 [{k 0} {total 2}] [k]; w +0 -0 ~1 [{most 1}] []; new +2 -0 ~0|{"before":["4"],"after":["16"]}`},
-		{model.WayLoseHistory, "k, n AS total FROM t", "v +2 -2 ~0|w +0 -0 ~0"},
-		{model.WayRebuild, "k, sum(n / 10) * 10 AS total FROM t GROUP BY k", "v +0 -1 ~0"},
+		{model.WayLoseHistory, "k, 4 AS total FROM t", "v +2 -2 ~0|w +0 -0 ~0"},
+		{model.WayRebuild, "k, sum(n * 1e-1) * 10 AS total FROM t GROUP BY k", "v +0 -1 ~0"},
 		{model.WayRebuild, "k, CAST(sum(n) AS STRING) AS total FROM t GROUP BY k", "v +0 -1 ~0"},
 		{model.WayRebuild, "k, sum(6 DIV (n - 1)) AS total FROM t GROUP BY k", "v +0 -1 ~2|fails for some rows"},
 		{model.WayRebuild, "k, n AS total, now() AS at FROM t WHERE n > 1", "v +0 -1 ~1 [{k 0} {total 1} {at 0}] [k]"},

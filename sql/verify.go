@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/sql/internal/verify"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that

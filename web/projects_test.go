@@ -219,3 +219,24 @@ func BenchmarkCompareDatasets(b *testing.B) {
 		apply()
 	}
 }
+
+func TestStoredFilesNeedTheRoleAndTheSignature(t *testing.T) {
+	t.Parallel()
+	keyFile := filepath.Join(t.TempDir(), "key")
+	key, err := pack.NewKey(keyFile)
+	noError(t, err)
+	c, ctx := newConsole(t, node.Options{Signers: []string{key}}), t.Context()
+	files := api.ProjectFiles{Files: map[string]api.ProjectFile{"a.sql": {Content: []byte("SELECT 1")}}}
+	readToSign := func(as *api.Client) error {
+		hash, err := c.submitter.PutProjectFiles(ctx, "shop", files)
+		noError(t, err)
+		return errorOf(as.ProjectFiles(ctx, "shop", hash, api.ProjectFilesParams{Signed: true}))
+	}
+	wantCode(t, "unsigned files", readToSign(c.submitter), api.Refused)
+	files.SignedBy, files.Signature, err = pack.SignDAG(keyFile, files.SignedBytes())
+	noError(t, err)
+	noError(t, readToSign(c.submitter))
+	wantCode(t, "an operator", readToSign(c.operator), api.Forbidden)
+	files.Params = map[string]string{"least": "1"}
+	wantCode(t, "files that were changed since", readToSign(c.submitter), api.Refused)
+}

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/internal/secret"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // diffCommand does the work of weir apply --diff.

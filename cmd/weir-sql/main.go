@@ -23,11 +23,11 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
+	"github.com/weirstream/weir/sql/viewdiff"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/web/sqlproc"
 )

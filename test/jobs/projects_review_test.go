@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/internal/testenv"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/sql/viewdiff"
 	"github.com/weirstream/weir/test/rig"
 )
 
@@ -218,7 +218,9 @@ func TestGoingBack(t *testing.T) {
 	_, err = f.Try(order, "topic", "write", "orders", "--env", "prod")
 	rig.Check(t, err)
 	f.answers("north,1,5.00", revenue, "--env", "prod")
-	f.Edit("sql/silver.sql", "lower(shop)", "upper(shop)")
+	f.Edit("sql/silver.sql", "lower(shop) AS shop", "upper(shop) AS shop, tax")
+	f.Edit("flows/orders.yaml", "select: {id: id,", "select: {id: id, tax: price * 2,")
+	shows(t, figuresOfDiff(rowDiff(f)...), "silver.orders +0 -0 ~1 [{id 0} {shop 1} {tax 0}")
 	rig.Check(t, os.Rename(f.Path("sql/silver.sql"), f.Path("sql/clean.sql")))
 	rig.Check(t, os.Remove(f.Path("sql/silver.test.yaml")))
 	f.Weir("apply", "--env", "prod")

@@ -48,7 +48,8 @@ func PlanFolder(
 
 // Apply stores the files of a project, and carries out its plan. restored is nil unless they are stored already.
 func Apply(
-	ctx context.Context, c *client.Conn, p *project.Project, plan *project.Plan, keyFile string, restored *project.Restored,
+	ctx context.Context, c *client.Conn, p *project.Project, plan *project.Plan, keyFile string,
+	restored *project.Restored,
 ) (err error) {
 	v := versionOf(ctx, p.Config)
 	if restored != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -177,6 +178,9 @@ func applyFolder(cmd *cobra.Command, c *client.Conn, all []change, given api.Job
 			continue
 		}
 		x.describe(s)
+		if s.Preview != nil && c.Format != "json" { // scripts read the table on the standard output
+			(&review.Page{W: cmd.ErrOrStderr()}).Datasets(s.Preview.Changes)
+		}
 		for _, warning := range s.Details {
 			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", x.File, warning)
 		}

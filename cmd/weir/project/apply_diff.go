@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // diffViews lets weir-sql compute what a plan does to the rows of views. The result is not nil.

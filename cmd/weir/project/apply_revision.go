@@ -41,7 +41,8 @@ func applyRevision(cmd *cobra.Command, c *client.Conn, checkout *config.Config, 
 		return client.OrTooOld(err)
 	}
 	if env := c.Target.Env; env != "" && env != r.Environment {
-		return fmt.Errorf("revision %d is one of the environment %s, and not of %s: check --env", r.Revision, r.Environment, env)
+		return fmt.Errorf("revision %d is one of the environment %s, and not of %s: check --env",
+			r.Revision, r.Environment, env)
 	}
 	if checkout != nil {
 		if err := lendSurroundings(checkout, r.Config); err != nil {

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/freshness"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // A Report is the plan of a project, with what else its reviewer needs. It is also the JSON output of weir apply.

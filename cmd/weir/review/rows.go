@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/internal/viewdiff"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // rows writes the results of --diff.

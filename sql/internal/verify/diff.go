@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 	sampleWidth    = 80 // characters of a value
 )
 
-// A differ pairs the live rows of a view with its future ones. Column i is called oi in the former and ni in the latter.
+// A differ pairs the live rows of a view with its future ones. Column i is oi in the former, and ni in the latter.
 type differ struct {
 	*futureRows
 	checker  *Checker
@@ -111,7 +111,9 @@ func (d *differ) load(ctx context.Context) error {
 func (d *differ) key(ctx context.Context) ([]int, error) {
 	node := d.compiled.View.Node
 	var candidates [][]int
-	own := slices.DeleteFunc(slices.Clone(d.common), func(i int) bool { return !slices.Contains(node.Key, d.fields()[i].Name) })
+	own := slices.DeleteFunc(slices.Clone(d.common), func(i int) bool {
+		return !slices.Contains(node.Key, d.fields()[i].Name)
+	})
 	hasOwn := len(own) > 0 && len(own) == len(node.Key)
 	if hasOwn {
 		candidates = append(candidates, own)

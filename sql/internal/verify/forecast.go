@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
-	"github.com/weirstream/weir/internal/viewdiff"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/external"
@@ -24,6 +23,7 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/sql/viewdiff"
 )
 
 // A forecast computes the rows that views will have after a change, at the positions of their live versions. If
@@ -36,6 +36,7 @@ type forecast struct {
 	now      streaming.Lake
 	views    map[string]*changedView // by tableKey
 	computed map[TableVersion]*futureRows
+	altered  map[string]*column.Schema // the Tables of the view that is being compiled
 }
 
 type changedView struct {
@@ -57,9 +58,10 @@ func tableKey(name string) string { return strings.TrimPrefix(strings.ToLower(na
 
 // Diff says how the rows of views will change. Each must come after those that it reads.
 func (checker *Checker) Diff(ctx context.Context, views []viewdiff.View) (all []viewdiff.Result) {
-	f := &forecast{checker, checker.lake.ForJobs(ctx), map[string]*changedView{}, map[TableVersion]*futureRows{}}
+	f := &forecast{checker, checker.lake.ForJobs(ctx), map[string]*changedView{}, map[TableVersion]*futureRows{}, nil}
 	for _, v := range views {
 		c := &changedView{View: v}
+		f.altered = v.Tables
 		c.compiled, c.err = checker.session.Definition(f, v.Name, v.Definition)
 		if v.Unknown != "" {
 			c.err = errors.New(v.Unknown)
@@ -81,6 +83,9 @@ func (checker *Checker) Diff(ctx context.Context, views []viewdiff.View) (all []
 // Table implements streaming.Lake with the columns that the views will have.
 func (f *forecast) Table(name string) (*streaming.LakeTable, error) {
 	c := f.views[tableKey(name)]
+	if schema := f.altered[tableKey(name)]; c == nil && schema != nil {
+		return &streaming.LakeTable{Schema: schema}, nil
+	}
 	if c == nil {
 		return f.now.Table(name)
 	}
@@ -175,7 +180,9 @@ func (f *forecast) compute(ctx context.Context, r *futureRows) error {
 	}
 	for _, scan := range v.behavior.Scans {
 		table := tableOfScan(scan.Name)
-		at := slices.IndexFunc(v.Tables, func(t *streaming.Table) bool { return tableOfScan(t.Name) == table && t.Rows != nil })
+		at := slices.IndexFunc(v.Tables, func(t *streaming.Table) bool {
+			return tableOfScan(t.Name) == table && t.Rows != nil
+		})
 		if at < 0 || v.inputs[table] != nil && v.inputs[table].Loaded {
 			return fmt.Errorf("the job reads %s in several ways", table)
 		}
@@ -229,7 +236,9 @@ func (r *futureRows) timing(b replay.Behavior) (how variant) {
 }
 
 // read returns an input as far as the live version has read it, and all of one that is new to the view.
-func (f *forecast) read(ctx context.Context, r *futureRows, t *streaming.Table, scan *plan.Node) (*external.Input, error) {
+func (f *forecast) read(
+	ctx context.Context, r *futureRows, t *streaming.Table, scan *plan.Node,
+) (*external.Input, error) {
 	op, name, loader := scan.Op.(plan.Scan), external.DeltaName(scan), f.checker.loader
 	if name == nil {
 		var until []dataflow.SplitState

@@ -110,7 +110,8 @@ func (f *forecast) overStored(r *futureRows) *ducksql.Table {
 		op := scan.Op.(plan.Scan)
 		return op.Follow != 0 && f.views[tableKey(op.Source.Options["table"][0])] != nil
 	}
-	if r.live == nil || r.Way != model.WayDerive || slices.ContainsFunc(replay.Examine(r.compiled.View.Node).Scans, changes) {
+	if r.live == nil || r.Way != model.WayDerive ||
+		slices.ContainsFunc(replay.Examine(r.compiled.View.Node).Scans, changes) {
 		return nil
 	}
 	values := optimize.Values(slices.Concat(r.live.Plan.Nodes, r.compiled.Plan.Nodes))

@@ -53,6 +53,8 @@ export default function Job({ name }: { name: string }): ReactNode {
               {steps?.unknown && (
                 <Notice tone="warn">The graph shows internal operators, because {steps.unknown}</Notice>
               )}
+              {job.rebuild?.text && <Notice>{sentence(job.rebuild.text)}</Notice>}
+              {job.abandoned && <Notice tone="warn">{sentence(job.abandoned)}</Notice>}
               {job.progress && <Notice>{sentence(job.progress)}</Notice>}
               <Tabs
                 tabs={[

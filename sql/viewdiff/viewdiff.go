@@ -1,6 +1,9 @@
 package viewdiff
 
-import "github.com/weirstream/weir/internal/model"
+import (
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/model"
+)
 
 // Arg is the first argument of weir-sql. It then reads a Request, and writes a Result for each view.
 const Arg = "diff-views"
@@ -22,6 +25,9 @@ type View struct {
 	FromState  bool              // it continues from the state of its job, and not from its rows
 	From       map[string]string // the live column that each new one succeeds; nil if they have the same names
 	Unknown    string            // why it cannot be computed, if the plan tells that already
+
+	// Tables has the future columns of inputs that keep their rows. An added column is null in those.
+	Tables map[string]*column.Schema
 }
 
 // A Result says how the rows of one version of a view would change.
