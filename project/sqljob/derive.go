@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,11 +47,36 @@ func (p *planner) derive(o output, old *output, tables bool) bool {
 	}
 	at := placed(o, p.Generation, true)
 	at.input, at.stored = input, true
+	if view, ok := at.op.(plan.Materialize); ok {
+		view.Continued = p.inheritedBelow(input)
+		at.op = view
+	}
 	p.outputs, p.derived[at.name] = append(p.outputs, at), true
 	if old != nil && !old.staged {
 		p.runBeside(old)
 	}
 	return true
+}
+
+// inheritedBelow returns what a derived view must remember of the continued views whose state it shares, or nil.
+func (p *planner) inheritedBelow(input *plan.Node) (memory *plan.Continuation) {
+	nodes := only(p.next, input).Nodes
+	for _, o := range outputsOf(p.previous.plan) {
+		c := continuationOf(&o)
+		if c != nil && slices.ContainsFunc(nodes, func(n *plan.Node) bool {
+			return slices.Contains(c.Inherited, edge(n, 0)) || slices.Contains(c.Inherited, edge(n, 1))
+		}) {
+			memory = cmp.Or(memory, new(plan.Continuation))
+			memory.Inputs, memory.Inherited = append(memory.Inputs, c.Inputs...), append(memory.Inherited, c.Inherited...)
+		}
+	}
+	return memory
+}
+
+// readsView reports whether the query of a new output reads a view that the previous plan has.
+func (p *planner) readsView(o, was output) bool {
+	reads := func(now output) bool { return now.table == was.table && builtOn(o, now) }
+	return slices.ContainsFunc(outputsOf(p.next), reads)
 }
 
 // donors returns the outputs that a new version of an old one, which may be nil, can be derived from. Another view of
@@ -93,8 +119,8 @@ func (p *planner) fromRetained(o output, old *output, tables bool) (input *plan.
 	maps.Copy(p.values, optimize.Values(only(p.next, query).Nodes))
 	d := &derivation{planner: p, donors: p.donors(old), made: map[*plan.Node]*plan.Node{}}
 	for _, donor := range d.donors {
-		named := func(now output) bool { return now.table == donor.table && builtOn(o, now) }
-		if tables && donor.view && donor.Mode == plan.Append && slices.ContainsFunc(outputsOf(p.next), named) {
+		view, ok := donor.Op.(plan.Materialize)
+		if tables && ok && view.Carry == nil && donor.Mode == plan.Append && p.readsView(o, donor) {
 			d.tables = append(d.tables, donor)
 		}
 	}

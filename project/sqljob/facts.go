@@ -85,5 +85,10 @@ func (p *planner) replayOf(o output) (r replay) {
 			r.gap, r.exclusive = in.Input+" cannot be replayed: "+in.Missing, in.Exclusive
 		}
 	}
+	for _, was := range outputsOf(p.previous.plan) {
+		if continuationOf(&was) != nil && p.readsView(o, was) {
+			r.rememberGap(&was)
+		}
+	}
 	return r
 }

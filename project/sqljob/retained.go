@@ -111,11 +111,12 @@ func (p *planner) partialState(logical *plan.Plan) (names []string) {
 			continued[n] = continued[n] || n != top || !o.view || o.Mode == plan.Append
 		}
 	}
-	previous := p.previous.plan
+	previous, values := p.previous.plan, optimize.Values(logical.Nodes)
 	for _, n := range logical.Nodes {
 		was := p.stored[n.Name]
 		expired := was != nil && previous.TTL > 0 && logical.TTL == 0 && previous.StateOf(was).Expires
-		if n.RetainsResult() && (expired || was == nil && continued[n] || slices.Contains(p.previous.Partial, n.Name)) {
+		changed := continued[n] && values[n].All != p.values[was].All
+		if n.RetainsResult() && (expired || changed || slices.Contains(p.previous.Partial, n.Name)) {
 			names = append(names, n.Name)
 		}
 	}
