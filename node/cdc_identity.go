@@ -22,17 +22,20 @@ import (
 //	cluster.store          stands for the checkpoint store, and so outlasts a recovery and weir dev --fresh
 //	pipeline.checkpointed  says whether the pipeline has ever begun a checkpoint here
 func (c *Cluster) withIdentity(next control.Link) control.Link {
-	id, store := c.decides.Self().Cluster, storeID(c.opts.Checkpoints)
+	identity := c.identity()
 	return linkFunc(func(m control.Message) {
 		if d, ok := m.(control.Deploy); ok && slices.ContainsFunc(d.Plan.Graph.Operators, readsDatabase) {
-			d.Settings = control.MergeSettings(d.Settings, map[string]string{
-				"cluster.id": id, "cluster.store": store,
+			d.Settings = control.MergeSettings(control.MergeSettings(d.Settings, identity), map[string]string{
 				"pipeline.checkpointed": strconv.FormatBool(d.LastEpoch > 0),
 			})
 			m = d
 		}
 		next.Send(m)
 	})
+}
+
+func (c *Cluster) identity() map[string]string {
+	return map[string]string{"cluster.id": c.decides.Self().Cluster, "cluster.store": storeID(c.opts.Checkpoints)}
 }
 
 func readsDatabase(op dataflow.Operator) bool {

@@ -129,6 +129,7 @@ type Cluster struct {
 	settings    *projects.Settings
 	monitor     *monitor.Monitor
 	rebuilds    rebuilds
+	stopSlots   func() // it is set together with rebuilds.stop
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
 }
@@ -304,6 +305,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
 	c.rebuilds.start(c)
+	c.stopSlots = c.releaseSlots()
 	tidying, doors := c.keepTidy(), c.keepDoors(!joined)
 	c.tidying = func() { tidying(); doors() }
 	return nil
@@ -330,6 +332,7 @@ func (c *Cluster) Close() error {
 	}
 	if c.rebuilds.stop != nil { // after the job manager, for whose handover it may be waiting
 		c.rebuilds.stop()
+		c.stopSlots()
 	}
 	if c.members != nil {
 		c.members.Close()

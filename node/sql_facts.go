@@ -136,6 +136,9 @@ func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sq
 		return in, err
 	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" {
+		return examineSnapshot(ctx, s, database, env, scan)
+	}
 	err = r.checkScan(ctx, s, scan)
 	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
 		in.Missing, in.Exclusive, err = gap.Cause, !rereadable(source, env.Connector), nil

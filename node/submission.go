@@ -70,6 +70,9 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 	if err := c.check(&s, cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval), r.Bounded); err != nil {
 		return s, err
 	}
+	if err := c.prepareDatabases(ctx, &s); err != nil {
+		return s, err
+	}
 	if err := c.mayTouch(ctx, &s); err != nil {
 		return s, err
 	}

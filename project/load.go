@@ -38,6 +38,10 @@ type Options struct {
 
 	// Lake has the tables whose columns the project does not know.
 	Lake streaming.Lake
+	// Cluster returns the cluster that asks the databases of mirrors for their columns. It may be nil. KeyFile signs the
+	// flows that it is sent for that.
+	Cluster func(context.Context) (*api.Client, error)
+	KeyFile string
 	// BuildGo builds the Go job in a folder with some parameters, and returns the file of its pack.
 	BuildGo func(ctx context.Context, dir string, params map[string]string) (string, error)
 }
@@ -87,6 +91,7 @@ func loadWith(
 		declared: map[api.Dataset]declaration{}, tables: map[api.Dataset]*streaming.LakeTable{}, appendReaders: readers,
 	}
 	l.loader, l.connectors, l.sampler = l, connectors, sqljob.SampleFiles(ctx, connectors, c.Dir)
+	l.mirrored = map[api.Dataset]*mirror{}
 	for name, value := range env.Parameters {
 		l.Params[name] = value.Value
 	}

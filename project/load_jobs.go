@@ -163,6 +163,7 @@ func (l *loader) addJob(j *Job) (written []api.Dataset) {
 			l.mirrors = append(l.mirrors, o.Dataset.Name)
 		}
 	}
+	l.addMirrors(j)
 	runs := true
 	if j.Definition != nil {
 		l.Warnings = append(l.Warnings, j.Definition.Warnings()...)
@@ -230,6 +231,8 @@ func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	planned, written := f.tables[d]
 	written = written || f.isKnownByPattern(d)
 	switch declared := f.declared[d]; {
+	case f.mirrored[d] != nil:
+		return f.mirroredTable(d, f.mirrored[d])
 	case declared.schema != nil:
 		return &streaming.LakeTable{Schema: declared.schema}, nil
 	case f.unplanned[d] != nil:

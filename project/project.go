@@ -55,7 +55,8 @@ type Project struct {
 	Broken yamlfile.Faults
 
 	byPath     map[string]*Job // all files of jobs, also those with mistakes
-	loader     *loader         // that read it
+	mirrored   map[api.Dataset]*mirror
+	loader     *loader // that read it
 	connectors *spec.Registry
 }
 

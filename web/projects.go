@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/web/provision"
 )
@@ -66,6 +67,9 @@ func (s *server) projectOperations() []operation {
 			summary: "Get the stored files of an apply"},
 		{name: "RebuildDatasets", route: "POST /rebuilds", role: token.Submitter, fails: []api.Code{api.Conflict, api.Timeout}, handler: withBody(s.rebuildDatasets),
 			summary: "Compute tables of a project and all that depend on them again, in the background"},
+		{name: "CheckSystems", route: "POST /systems/check", role: token.Submitter, handler: withBody(s.checkSystems),
+			fails:   []api.Code{api.InvalidSource, api.Conflict},
+			summary: "Ask the databases and servers of a job whether it could run, and start nothing"},
 		{name: "ApplyDatasets", route: "POST /datasets", role: token.Submitter, maxBytes: maxProjectBytes, fails: slow, handler: withBody(s.applyDatasets),
 			summary: "Compare topics and tables with their definitions, and create or alter them"},
 	}
@@ -128,6 +132,11 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 		note(r, "revision", strconv.FormatInt(stored.Revision, 10))
 	}
 	return stored, err
+}
+
+func (s *server) checkSystems(r *http.Request, req api.JobRequest) (api.Systems, error) {
+	defer uploads(s.Uploads).remove(req.Pack)
+	return s.cluster.CheckSystems(r.Context(), node.RunRequest(req))
 }
 
 func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.DatasetChanges, error) {

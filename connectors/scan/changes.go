@@ -21,7 +21,10 @@ func (k kindOf[T]) of(rec *T) dataflow.ChangeKind {
 	return k(rec)
 }
 
-var errTruncate = errors.New("the table was truncated, or is copied again after a schema change, and a keyed sink cannot delete all rows: " +
+// Truncated begins the error of a job that cannot follow its database any further.
+const Truncated = "the table was truncated, or is copied again after a schema change"
+
+var errTruncate = errors.New(Truncated + ", and a keyed sink cannot delete all rows: " +
 	"empty the sink's table and start the flow with weir run --fresh")
 
 // parseKind returns the kind that a value of record.KindField names. Any other text is an insert.

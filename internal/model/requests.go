@@ -120,6 +120,9 @@ type Request struct {
 	// KeepSkips lets a job that starts with Fresh keep the records that were skipped or corrected.
 	KeepSkips bool `json:"keep_skips,omitempty"`
 
+	// Resnapshot names the database sources that discard their positions, and start with a new snapshot.
+	Resnapshot []string `json:"resnapshot,omitempty"`
+
 	// State names Delta tables whose rows replace the state of operators.
 	State map[dataflow.OperatorID]string `json:"state,omitempty"`
 

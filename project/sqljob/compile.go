@@ -160,11 +160,12 @@ func KindOf(text []byte) Kind {
 
 func kindOf(sql string) Kind {
 	var streams, inserts, explains, namesDialect bool
+	var inOptions bool // of a table with a connector, which AS may follow
 	var opening string // the first words of the statement
 	before, first := syntax.Token{}, syntax.Token{}
 	for t := range syntax.Tokens(sql, syntax.Flink) {
 		if before.Is(";") || before == (syntax.Token{}) {
-			first, opening = t, ""
+			first, opening, inOptions = t, "", false
 		}
 		if len(opening) < longestOpening {
 			opening += strings.ToUpper(t.Text) + " "
@@ -179,8 +180,9 @@ func kindOf(sql string) Kind {
 			namesDialect = namesDialect || first.Is("SET") && before.Text == "sql.dialect"
 			declares := first.Is("CREATE") &&
 				(before.Text == "connector" || namesDialect && before.Text == "connector.type")
+			inOptions = inOptions || declares
 			streams = streams || declares || first.Is("SET") && before.Text == "pipeline.name"
-		case before.Is("INSERT") && !first.Is("EXPLAIN"):
+		case before.Is("INSERT") && !first.Is("EXPLAIN"), inOptions && before.Is(")") && t.Is("AS"):
 			inserts = true
 		}
 		explains, before = explains || first.Is("EXPLAIN"), t

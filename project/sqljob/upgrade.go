@@ -36,6 +36,8 @@ type Reread struct {
 	Replaces string
 	// ByKey says that a record of the scan replaces the earlier ones of its key.
 	ByKey bool
+	// Timed says that its rows have an event time, by which a query can ask for their earlier versions.
+	Timed bool
 }
 
 // After is Upgrade for inputs that can be replayed.
@@ -306,6 +308,7 @@ func (p *planner) rereads(logical *plan.Plan, o output) (all []Reread) {
 		}
 		r := Reread{Scan: n.Name, Table: optimize.BaseName(n.Name), Output: o.table}
 		r.Replaces, r.ByKey = p.replacedScan(o, n), n.Mode != plan.Append
+		r.Timed = n.Op.(plan.Scan).Time != nil
 		for _, was := range slices.Backward(p.previous.plan.Nodes) {
 			if op, ok := was.Op.(plan.Scan); ok && optimize.SameInput(op, n.Op.(plan.Scan)) {
 				r.Twin = was.Name

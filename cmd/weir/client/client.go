@@ -97,6 +97,12 @@ func (c *Conn) Lake(ctx context.Context) (string, error) {
 	return c.Target.ClusterLake(ctx, c.API)
 }
 
+// Client returns the client of the cluster, once that is reached.
+func (c *Conn) Client(ctx context.Context) (*api.Client, error) {
+	err := c.Reach(ctx)
+	return c.API, err
+}
+
 // Job returns a job by its id or its pipeline.
 func (c *Conn) Job(ctx context.Context, name string) (jobmanager.Info, error) {
 	j, err := c.API.Job(ctx, name)

@@ -124,6 +124,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 		conn:   &client.Conn{Target: own, Out: out, Progress: cli.NewProgress(out, 5*time.Second)},
 		reader: source.ProjectReader{Params: map[string]string{}, Secrets: d.opts.secrets, SecretFile: d.opts.keys.Secret, Stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
+	r.reader.Cluster = r.conn.Client
 	if d.opts.broker == "" {
 		r.brokers = d.brokers
 	}

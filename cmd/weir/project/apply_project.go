@@ -94,7 +94,7 @@ func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Conf
 func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o applyOptions) error {
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
 	reader := source.ProjectReader{
-		Env: c.Target.Env, Params: o.params, Lake: c.Lake, KeyFile: o.keyFile,
+		Env: c.Target.Env, Params: o.params, Lake: c.Lake, Cluster: c.Client, KeyFile: o.keyFile,
 		Secrets: c.Target.SecretsDir(), SecretFile: c.Target.Keys.Secret, SkipBroken: true, Stderr: stderr,
 	}
 	report := review.Report{}

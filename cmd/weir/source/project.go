@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
@@ -27,6 +28,7 @@ type ProjectReader struct {
 	SecretFile     string
 	SkipBroken     bool
 	AllowUnplanned bool
+	Cluster        func(context.Context) (*api.Client, error)
 }
 
 // Load reads a project. remove deletes the packs of its Go jobs, which an error has done already.
@@ -47,7 +49,7 @@ func (r ProjectReader) Load(ctx context.Context, c *config.Config) (p *project.P
 	built := 0
 	p, err = project.Load(ctx, builtin.Connectors(), c, project.Options{
 		Environment: r.Env, Params: r.Params, Lake: sqljob.TablesOf(ctx, builtin.Openers(), r.Lake), Secrets: r.Secrets, SecretFile: r.SecretFile, SkipBroken: r.SkipBroken,
-		AllowUnplanned: r.AllowUnplanned,
+		AllowUnplanned: r.AllowUnplanned, Cluster: r.Cluster, KeyFile: r.KeyFile,
 		BuildGo: func(ctx context.Context, dir string, params map[string]string) (string, error) {
 			built++
 			out := filepath.Join(packs, strconv.Itoa(built)+pack.Suffix)

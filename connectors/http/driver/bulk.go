@@ -44,6 +44,24 @@ func (Bulk) Check(c dataflow.Connector, _ map[string]string) error {
 	return err
 }
 
+// Reach implements spec.Reacher. Any response will do, because the user may have no right but to write.
+func (Bulk) Reach(ctx context.Context, env spi.Env) error {
+	o, err := readBulk(env.Connector)
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodHead, o.Text("url"), nil)
+	if err != nil {
+		return err
+	}
+	p := newPoster(env, o)
+	res, err := p.client.Do(req)
+	if err == nil {
+		err = res.Body.Close()
+	}
+	return errors.Join(err, p.close())
+}
+
 // OpenWriter opens the outbox.
 func (s Bulk) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readBulk(env.Connector)

@@ -28,6 +28,7 @@ func (r *Reader) Copy(ctx context.Context) error {
 			todo = append(todo, rel)
 		}
 	}
+	r.copying.Store(len(todo) > 0)
 	if len(todo) == 0 {
 		return nil
 	}
@@ -55,6 +56,7 @@ func (r *Reader) Copy(ctx context.Context) error {
 			r.At.Until = end
 		}
 	}
+	r.copying.Store(false)
 	return r.Moved(r.At.At, Moment{Micros: r.Env.Now()})
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/located"
@@ -36,6 +37,8 @@ type Piece struct {
 
 // A Feed is a spi.Transactor of one split. A goroutine of the driver reads ahead of it.
 type Feed struct {
+	copying atomic.Bool // a snapshot is under way, so more rows follow
+
 	outside.State
 	// Durable is told the place of each complete checkpoint; nil: nobody cares.
 	Durable func(place json.RawMessage)
@@ -161,6 +164,7 @@ func (f *Feed) Put(p Piece) error {
 
 // Dry tells that there are no rows for now.
 func (f *Feed) Dry() {
+	f.copying.Store(false)
 	f.mu.Lock()
 	f.looked = true
 	f.mu.Unlock()
@@ -251,7 +255,7 @@ func (f *Feed) Supply(to []spi.Supply) []spi.Supply {
 		return to
 	case f.ended:
 		return append(to, spi.Over)
-	case len(f.queue) > 0 || f.within || !f.looked:
+	case len(f.queue) > 0 || f.within || !f.looked || f.copying.Load():
 		return append(to, spi.Waiting)
 	}
 	return append(to, spi.Dry)

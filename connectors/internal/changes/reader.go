@@ -116,6 +116,9 @@ type Place struct {
 	Nulls  *int64            `json:"nulls,omitempty"`  // rows that are known to have null in that column; nil before the first poll
 	Ran    *int64            `json:"ran,omitempty"`    // when the last run of a repeated query began, in microseconds
 
+	// Snapshot is the last spec.SnapshotOption that the source has acted on.
+	Snapshot string `json:"snapshot,omitempty"`
+
 	// Catalog is what the driver remembers of the tables' definitions. It is replaced, never changed in place.
 	Catalog json.RawMessage `json:"catalog,omitempty"`
 }
@@ -153,12 +156,13 @@ func NewReader(who string, server Server, o Options, env spi.Env, restored []dat
 	r := &Reader{Options: o, Who: who, Server: server, Env: env, Clock: clk, Keeps: codec.IsRow(env.Elem)}
 	r.Rows.Plain = !o.Logged() && !r.Keeps
 	r.Rows.Many = r.Keeps || len(o.Tables) > 1
-	for _, st := range restored {
-		if err := json.Unmarshal(st.Position, &r.At); err != nil {
-			return nil, fmt.Errorf("restored state of split %q is damaged: %q", st.Split, st.Position)
-		}
-	}
 	var err error
+	if r.At, err = PlaceOf(restored); err != nil {
+		return nil, err
+	}
+	if id := env.Connector.Options[spec.SnapshotOption]; id != "" && id != r.At.Snapshot {
+		r.At = r.At.restart(id)
+	}
 	r.Feed, err = New(env, gen, "tables")
 	return r, err
 }

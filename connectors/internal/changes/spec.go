@@ -44,6 +44,7 @@ var sourceOptions = []spec.Option{
 	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the snapshot and reads only later changes."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes after the rows that exist at the start."},
+	{Name: spec.SnapshotOption, Internal: true},
 }
 
 const repeatNeedsQuery = "repeat runs a whole query again: give it query, and leave growing out"

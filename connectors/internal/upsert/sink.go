@@ -63,3 +63,19 @@ func (s Sink[D]) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer,
 	}
 	return c, nil
 }
+
+// Reach implements spec.Reacher. It also refuses a table that does not take the rows.
+func (s Sink[D]) Reach(ctx context.Context, env spi.Env) error {
+	o, d, err := s.read(env)
+	if err != nil {
+		return err
+	}
+	if len(o.Columns) == 0 { // only the row type of a Go job has them
+		o.Key = nil
+	}
+	_, session, err := open(ctx, o, d, env)
+	if err == nil {
+		session.Close()
+	}
+	return err
+}

@@ -72,7 +72,7 @@ type target struct {
 // open finds the table and refuses rows that do not fit it.
 func open(ctx context.Context, o Options, d Dialect, env spi.Env) (*target, changes.Session, error) {
 	t := &target{Options: o, dialect: d, inTable: map[string]string{}}
-	if !codec.IsRow(env.Elem) {
+	if env.Elem != nil && !codec.IsRow(env.Elem) {
 		cols, err := rowtype.Columns(env.Elem)
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: table %s: %w", o.Who, o.Table, err)

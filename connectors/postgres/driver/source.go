@@ -84,6 +84,9 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 
 // prepare finds the tables whose log is read, publishes them, and refuses a position from which the log cannot be read.
 func (r *reader) prepare(ctx context.Context, c *session) (err error) {
+	if err := r.leaveDatabase(ctx, c); err != nil {
+		return err
+	}
 	if err := r.claim().check(ctx, c); err != nil {
 		return err
 	}
@@ -121,12 +124,10 @@ func (r *reader) checkDistinct() error {
 
 // Probe implements spi.Prober.
 func (s Source) Probe(ctx context.Context, env spi.Env) error {
-	cfg, err := read(env.Connector, env.Settings, env.Pipeline, env.Operator)
+	r, err := idleReader(env)
 	if err != nil {
 		return err
 	}
-	r := &reader{cfg: cfg, server: &server{cfg: cfg}}
-	r.Reader = &changes.Reader{Options: cfg.Options, Server: r.server}
 	c, err := r.server.connect(ctx, false)
 	if err == nil {
 		defer c.Close()

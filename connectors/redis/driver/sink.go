@@ -51,6 +51,19 @@ func (Sink) Check(c dataflow.Connector, _ map[string]string) error {
 	return err
 }
 
+// Reach implements spec.Reacher.
+func (Sink) Reach(ctx context.Context, env spi.Env) error {
+	o, err := readSink(env.Connector)
+	if err != nil {
+		return err
+	}
+	c, err := newClient(o.In(env))
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.connect(ctx), c.close())
+}
+
 // OpenWriter opens the outbox.
 func (s Sink) OpenWriter(ctx context.Context, env spi.Env, _ map[int][]byte) (spi.Writer, error) {
 	o, err := readSink(env.Connector)

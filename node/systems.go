@@ -1,0 +1,204 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// systemTimeout is how long the outside systems of a job have to answer.
+const systemTimeout = 20 * time.Second
+
+// CheckSystems asks the databases and servers that the job of a request reads and writes. It changes nothing. The
+// caller needs the same rights and signatures as to run the job.
+func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Systems, err error) {
+	s, err := c.submission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
+		Options: r.Options, Fresh: true}, nil)
+	if err == nil {
+		err = c.unwrapSinks(&s)
+	}
+	if err != nil {
+		return out, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, systemTimeout)
+	defer cancel()
+	for _, op := range s.Graph.Operators {
+		if op.Connector == nil || op.Connector.Own {
+			continue
+		}
+		system := api.System{Name: string(op.Name), Connector: op.Connector.Kind}
+		asked, err := c.checkSystem(ctx, &s, op, &system)
+		if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
+			system.NeedsSnapshot = c.opts.Secrets.HideError(gap).Error()
+		} else if err != nil {
+			system.Error = strings.TrimSuffix(c.opts.Secrets.HideError(err).Error(), ": "+spi.ErrStop.Error())
+		}
+		if asked {
+			out.Systems = append(out.Systems, system)
+		}
+	}
+	return out, nil
+}
+
+// unwrapSinks gives the sinks with retries or dead letters their own connectors. One with a failover may be down.
+func (c *Cluster) unwrapSinks(s *jobmanager.Submission) error {
+	d, err := jobfile.OpenPackToRun(c.opts.connectors(), s.Pack)
+	if err != nil || d == nil {
+		return err
+	}
+	p, err := d.Plan(s.Params)
+	if err != nil {
+		return err
+	}
+	ends, err := exec.EndpointsOf(p, c.opts.connectors())
+	targets := map[string]int{}
+	for _, out := range ends.Outputs {
+		targets[out.Name]++
+	}
+	s.Graph.Operators = slices.Clone(s.Graph.Operators)
+	for _, out := range ends.Outputs {
+		if op := s.Graph.Operator(dataflow.OperatorID(out.Name)); op != nil && targets[out.Name] == 1 && !out.Sink.InJob {
+			op.Connector = &dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options}
+		}
+	}
+	return err
+}
+
+// checkSystem asks the system of one connector, if its driver can.
+func (c *Cluster) checkSystem(
+	ctx context.Context, s *jobmanager.Submission, op dataflow.Operator, to *api.System,
+) (asked bool, err error) {
+	var driver any = jobRuntime{c}.Source(op.Connector.Kind)
+	if op.Kind == dataflow.KindSink {
+		driver = c.opts.connectors().SinkDrivers()[op.Connector.Kind]
+	}
+	env, err := c.connectorEnv(s, op.Name)
+	if err != nil { // only the task managers may have its secrets
+		return false, nil
+	}
+	switch driver := driver.(type) {
+	case spec.Reacher:
+		return true, driver.Reach(ctx, env)
+	case spec.ChangeCapturer:
+		tables, err := driver.Columns(ctx, env)
+		if err != nil {
+			return true, err
+		}
+		to.Tables = map[string][]api.Column{}
+		for name, schema := range tables {
+			for _, f := range schema.Fields {
+				to.Tables[name] = append(to.Tables[name], api.Column{Name: f.Name, Type: f.Type.String()})
+			}
+		}
+		return true, c.checkPositions(ctx, driver, env)
+	}
+	return false, nil
+}
+
+// checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
+func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
+	last := c.Jobs.Last(env.Pipeline)
+	if last == nil || c.checkSpeaks(ctx, control.Changes, "") != nil {
+		return nil
+	}
+	from, err := rebuild{c: c, last: last}.lastCheckpoint(ctx)
+	if from == nil {
+		return err
+	}
+	info, err := c.Jobs.Job(string(last.ID))
+	if err != nil {
+		return err
+	}
+	source := string(env.Operator)
+	for _, op := range last.Graph.Operators {
+		if !readsDatabase(op) || optimize.BaseName(string(op.Name)) != source || op.Connector.Kind != env.Connector.Kind {
+			continue
+		}
+		if strings.Contains(info.Reason, scan.Truncated) && strings.Contains(info.Reason, `"`+string(op.Name)) {
+			if job, _ := (sqlJobs{c}).open(ctx, last.PackHash); job != nil { // a flow cannot replace its rows
+				return spec.HistoryGap{Cause: scan.Truncated}
+			}
+		}
+		before, _ := c.envOf(last, op.Name) // its secrets may be gone
+		env.Operator = op.Name
+		read, err := (&rereads{c: c, from: from}).positions(ctx, env, string(op.Name))
+		if err == nil {
+			err = driver.CheckPosition(ctx, env, before, read)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// envOf is connectorEnv for a job.
+func (c *Cluster) envOf(j *fsm.Job, name dataflow.OperatorID) (spi.Env, error) {
+	s := jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Graph}
+	s.Settings = j.Settings
+	return c.connectorEnv(&s, name)
+}
+
+// prepareDatabases tells the sources that a submission names to take a new snapshot, and refuses two that would share
+// a replication slot.
+func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission) error {
+	slots := map[[3]string]dataflow.OperatorID{}
+	for i, op := range s.Graph.Operators {
+		if !readsDatabase(op) {
+			continue
+		}
+		o := op.Connector.Options
+		slot := [3]string{o["slot"], o["url"], o[spec.ConnectionOption]}
+		if other, taken := slots[slot]; taken && o["slot"] != "" {
+			return fmt.Errorf("the sources %q and %q would share the replication slot %s: give each its own, or remove the option",
+				other, op.Name, o["slot"])
+		}
+		slots[slot] = op.Name
+		if !slices.Contains(s.Resnapshot, optimize.BaseName(string(op.Name))) {
+			continue
+		}
+		if err := c.checkSpeaks(ctx, control.Changes, "take a new snapshot of a database"); err != nil {
+			return err
+		}
+		source := *op.Connector
+		source.Options = maps.Clone(o)
+		source.Options[spec.SnapshotOption] = rand.Text()
+		s.Graph.Operators = slices.Clone(s.Graph.Operators)
+		s.Graph.Operators[i].Connector = &source
+	}
+	return nil
+}
+
+// examineSnapshot says what a second reader of a database gets. A snapshot has all that a query needs of a table with a
+// key, unless the query depends on the table's earlier versions.
+func examineSnapshot(
+	ctx context.Context, s *jobmanager.Submission, source spec.ChangeCapturer, env spi.Env, scan sqljob.Reread,
+) (in sqljob.Input, err error) {
+	if !slices.Contains(s.Resnapshot, scan.Table) { // or else the first reader ends
+		err = source.CheckSnapshot(ctx, env)
+	}
+	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
+		in.Missing, in.Exclusive, err = gap.Cause, true, nil
+	} else if !scan.ByKey || scan.Timed {
+		in.Missing = "a new snapshot has only the current version of each row"
+	}
+	return in, err
+}

@@ -1,0 +1,192 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/sql/pipeline"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/streaming"
+	"github.com/weirstream/weir/taskmanager/pack"
+)
+
+// A mirror is a table of the lake that a flow keeps equal to a table of a database.
+type mirror struct {
+	job    *Job
+	source string                     // the table's name in the database
+	ask    func() (api.System, error) // asks the database once; the answer is empty if there is no cluster to ask
+	// columns are those of the database, once an SQL job was planned with them.
+	columns *column.Schema
+}
+
+// addMirrors notes the tables that a job mirrors.
+func (l *loader) addMirrors(j *Job) {
+	if j.Definition == nil || jobfile.IsSQL(j.File) {
+		return
+	}
+	p, err := j.Definition.Plan(j.Params)
+	if err != nil || len(p.Nodes) != 1 {
+		return
+	}
+	if _, ok := p.Nodes[0].Op.(plan.Mirror); !ok {
+		return
+	}
+	ask := sync.OnceValues(func() (api.System, error) { return l.askDatabase(j) })
+	for _, o := range j.Outputs {
+		l.mirrored[o.Dataset] = &mirror{job: j, source: o.Inputs[0].Dataset.Name, ask: ask}
+	}
+}
+
+// askDatabase lets the cluster ask the database of a mirror, because only the cluster has its password.
+func (l *loader) askDatabase(j *Job) (source api.System, err error) {
+	if l.options.Cluster == nil {
+		return source, nil
+	}
+	cluster, err := l.options.Cluster(l.ctx)
+	if err != nil {
+		return source, err
+	}
+	dir, err := os.MkdirTemp("", "weir-*")
+	if err != nil {
+		return source, err
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "job"+pack.Suffix)
+	if err := jobfile.Pack(j.Definition, path, l.options.KeyFile); err != nil {
+		return source, err
+	}
+	var answer api.Systems
+	err = cluster.AcrossLeaders(l.ctx, func() error {
+		file, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		up, err := cluster.UploadPack(l.ctx, file)
+		if err == nil {
+			answer, err = cluster.CheckSystems(l.ctx, api.JobRequest{Pack: up.Pack, Params: j.Params, Settings: l.Settings})
+		}
+		return err
+	})
+	if errors.Is(err, api.NoRoute) {
+		return source, nil
+	}
+	if err != nil || len(answer.Systems) == 0 {
+		return source, err
+	}
+	if source = answer.Systems[0]; source.Error != "" && source.Tables == nil {
+		return source, errors.New(source.Error)
+	}
+	return source, nil
+}
+
+// mirroredTable returns a mirror as SQL jobs see it. A declaration chooses among the columns of the database. Without
+// the database, the declaration or else the table in the lake has the columns.
+func (l *loader) mirroredTable(d api.Dataset, m *mirror) (*streaming.LakeTable, error) {
+	declared := l.declared[d].schema
+	answer, err := m.ask()
+	if err != nil && declared == nil {
+		return nil, fmt.Errorf("%s takes its columns from the database of %s, which cannot be asked: %w", d, m.job.File, err)
+	}
+	var live api.Output
+	for _, c := range answer.Tables[m.source] {
+		live.Columns = append(live.Columns, api.ColumnLineage{Name: c.Name, Type: c.Type})
+	}
+	t := tableOf(live)
+	if t != nil {
+		m.columns = t.Schema
+	}
+	if declared != nil {
+		chosen := column.NewSchema(slices.Clone(declared.Fields)...)
+		for i, f := range chosen.Fields {
+			if t != nil && t.Schema.Index(f.Name) >= 0 {
+				chosen.Fields[i].Type = t.Schema.Fields[t.Schema.Index(f.Name)].Type
+			}
+		}
+		return &streaming.LakeTable{Schema: chosen}, nil
+	}
+	if t == nil {
+		t, err = l.options.Lake.Table(d.Name)
+	}
+	switch {
+	case t != nil || err != nil:
+		return t, err
+	case answer.Tables != nil:
+		return nil, fmt.Errorf("the database of %s has no table %s: create it, or correct the name", m.job.File, m.source)
+	}
+	return nil, &syntax.Error{Code: pipeline.Unavailable, Message: fmt.Sprintf("%s takes its columns from a database, "+
+		"which weir apply asks: to check and test its readers without that, declare them under tables in %s", d, config.FileName)}
+}
+
+// withoutMirroredColumns returns the definitions of tables without the columns of the mirrors that exist, which only
+// their databases change.
+func (p *Project) withoutMirroredColumns(tables []api.TableDefinition) []api.TableDefinition {
+	tables = slices.Clone(tables)
+	for i, d := range tables {
+		if p.mirrored[d.Dataset] == nil {
+			continue
+		}
+		if t, err := p.loader.options.Lake.Table(d.Dataset.Name); t != nil || err != nil {
+			tables[i].Columns, tables[i].PartitionBy = nil, nil
+		}
+	}
+	return tables
+}
+
+// hasColumns reports whether the table of a mirror has the columns of its database.
+func (m *mirror) hasColumns(ctx context.Context, cluster *api.Client, d api.Dataset) (bool, error) {
+	database, name, named := tablename.Split(d.Name)
+	if m == nil || m.columns == nil || m.job.inTask || !named {
+		return true, nil
+	}
+	t, err := cluster.Table(ctx, database, name, api.TableParams{})
+	if errors.Is(err, api.NotFound) {
+		return false, nil
+	}
+	return !slices.ContainsFunc(m.columns.Fields, func(f column.Field) bool {
+		return !slices.ContainsFunc(t.Columns, func(c api.Column) bool {
+			return strings.EqualFold(c.Name, f.Name) && c.Type == f.Type.String()
+		})
+	}), err
+}
+
+// mirrorRestarts is after how many restarts of a mirror an apply no longer waits for it.
+const mirrorRestarts = 5
+
+// await waits until the table of a mirror has the columns of its database.
+func (m *mirror) await(ctx context.Context, cluster *api.Client, d api.Dataset) error {
+	if done, err := m.hasColumns(ctx, cluster, d); done || err != nil {
+		return err
+	}
+	first, err := cluster.Job(ctx, m.job.Name)
+	for j := first; err == nil; j, err = cluster.Job(ctx, m.job.Name) {
+		if j.Phase == fsm.Running {
+			_, _ = cluster.TakeCheckpoint(ctx, m.job.Name) // its interval may be long; if this fails, another follows
+		}
+		if done, err := m.hasColumns(ctx, cluster, d); done || err != nil {
+			return err
+		}
+		if j.Phase.Terminal() || j.Restarts-first.Restarts >= mirrorRestarts {
+			return fmt.Errorf("%s lacks columns of its database, and the job %s is %s: %s", d, m.job.Name, j.Phase, j.Reason)
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), time.Second); err != nil {
+			return err
+		}
+	}
+	return err
+}
