@@ -20,7 +20,8 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 	for k := range g.Operators {
 		if op := &g.Operators[k]; model.Stages(op) || progress.IsStaged(i.Sinks[op.Name]) {
 			table, _, _ := strings.Cut(op.Connector.Options["path"], "?") // a query may hold credentials
-			sinks, p.Tables = append(sinks, op.Name), append(p.Tables, table)
+			table = cmp.Or(table, op.Connector.Options["switches"])
+			sinks, p.Tables = append(sinks, op.Name), slices.Compact(append(p.Tables, table))
 			p.AwaitsWatermark = p.AwaitsWatermark || i.Sinks[op.Name] == progress.AwaitsWatermark
 		}
 	}

@@ -86,15 +86,25 @@ func (r rebuild) live() bool { return !r.last.Phase.Terminal() }
 
 // submission returns the checked job that rebuilds the tables with a version, or nil if the last job does that already.
 func (r rebuild) submission(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
+	outputs, err := r.outputsBeside(ctx, &s)
+	if err != nil {
+		return nil, err
+	}
+	if outputs != nil {
+		return r.beside(ctx, s, outputs)
+	}
 	sinks, err := r.sinks(&s.Graph)
 	if err != nil {
 		return nil, err
 	}
 	isTable := func(op *dataflow.Operator) bool { return op.Connector.Kind != view.Kind }
-	if slices.ContainsFunc(sinks, isTable) || r.c.inputsEnd(&s.Graph) || !r.live() && r.c.Jobs.Drained(s.Pipeline) {
+	if slices.ContainsFunc(sinks, isTable) || r.mustRestart(&s) {
 		return r.fromScratch(ctx, s)
 	}
-	return r.beside(ctx, s, sinks)
+	for _, op := range sinks {
+		outputs = append(outputs, op.Connector.Options[view.TableOption])
+	}
+	return r.beside(ctx, s, outputs)
 }
 
 // version returns the submission of the code that is to run, without state.
@@ -131,8 +141,8 @@ func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) 
 	return all, nil
 }
 
-// beside turns a submission without state into one that rebuilds the views of some sinks and keeps all other state.
-func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, sinks []*dataflow.Operator) (*jobmanager.Submission, error) {
+// beside turns a submission without state into one that rebuilds some views and INSERTs and keeps all other state.
+func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []string) (*jobmanager.Submission, error) {
 	from, err := r.lastCheckpoint(ctx)
 	if err != nil {
 		return nil, err
@@ -158,14 +168,11 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, sinks []*d
 	if next, previous, err = (sqlJobs{r.c}).alignNames(ctx, &s, next, previous); err != nil {
 		return nil, err
 	}
-	var views []string
-	for _, op := range sinks {
-		views = append(views, op.Connector.Options[view.TableOption])
-	}
-	u, err := next.Rebuild(previous, r.ID, views, s.SkipState)
+	u, err := next.Rebuild(previous, r.ID, outputs, r.facts(ctx, &s, next, previous, from))
 	if err != nil || r.live() && u.Job == previous && maps.Equal(s.Settings, r.last.Settings) {
 		return nil, err
 	}
+	s.Changes = u.Changes
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale
 	if err := r.c.withPlan(ctx, &s, u.Job); err != nil {
 		return nil, err

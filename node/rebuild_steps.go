@@ -209,7 +209,7 @@ func (s *rebuilder) caughtUp(counts func(*dataflow.Operator) bool, notReady stri
 		if !known || result == notReady || result == progress.AwaitsWatermark {
 			return false, nil
 		}
-		if done, err := driver.CaughtUp(handles[op.Name]); !done {
+		if done, err := driver.CaughtUp(handles[op.Name]); !done || s.lacksWindows(&op, handles[op.Name]) {
 			return false, err
 		}
 	}

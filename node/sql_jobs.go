@@ -229,6 +229,9 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 		return err
 	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey && !scan.Timed {
+		return database.CheckSnapshot(ctx, env)
+	}
 	if !rereadable(source, env.Connector) {
 		return spec.HistoryGap{
 			Cause: fmt.Sprintf("its %s source does not keep its records for a second reader", env.Connector.Kind),

@@ -109,7 +109,10 @@ func (a *application) awaitTurn(ctx context.Context, s *Step) (blocked, err erro
 			a.awaitTables(ctx, writer, inputsOf(s.job.Outputs))
 		}
 	}
-	return nil, nil
+	if s.submit {
+		blocked = a.awaitMirrors(ctx, s)
+	}
+	return blocked, nil
 }
 
 // usedToRead reports whether the job of a step read an output of another before this apply.

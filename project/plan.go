@@ -254,6 +254,7 @@ func (p *Plan) planRemovals(context.Context) error {
 		case api.DAGResource:
 			p.planMissingDAG(s)
 		case api.JobResource:
+			s.Details = append(s.Details, keptSlots(j)...)
 			if s.live = j != nil && !j.Phase.Terminal(); s.live {
 				s.Loses = []string{"it stops, and its outputs are no longer updated; they stay, and so does its last checkpoint"}
 				s.waits = p.earlierWaits(r.Name)

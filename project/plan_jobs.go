@@ -48,8 +48,13 @@ func (p *Plan) planJobs(ctx context.Context) error {
 func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	differs := p.chooseAction(s)
 	p.nameTables(s)
+	snapshots, err := p.checkSystems(ctx, s)
+	if err != nil {
+		return err
+	}
+	differs = differs || snapshots
 	if s.submit {
-		if err := p.planWrittenTables(ctx, s); err != nil {
+		if err := errors.Join(p.noteMirrors(ctx, s), p.planWrittenTables(ctx, s)); err != nil {
 			return err
 		}
 	}

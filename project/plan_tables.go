@@ -18,7 +18,7 @@ func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
 			r.Topics = append(r.Topics, t)
 		}
 	}
-	for _, t := range p.project.Tables {
+	for _, t := range p.project.withoutMirroredColumns(p.project.Tables) {
 		if s := p.pending[t.Dataset]; p.selects(api.TableResource, t.Dataset.String()) && (s == nil || s.table == nil) {
 			r.Tables = append(r.Tables, t)
 		}

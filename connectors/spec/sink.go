@@ -137,6 +137,9 @@ func (s *Sink) NeedsTypes(values Values) bool {
 	return !s.Infers(values) && (s.Typed || s.TypedWith != nil && s.TypedWith(values))
 }
 
+// WritesTable reports whether the target has columns with types of its own.
+func (s *Sink) WritesTable() bool { return (s.Typed || s.TypedWith != nil) && !s.Log }
+
 // Infers reports whether the sink finds the types of undeclared fields, for which it uses record.Envelope.Types.
 func (s *Sink) Infers(values Values) bool { return s.TakesUntyped != nil && s.TakesUntyped(values) }
 

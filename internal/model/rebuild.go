@@ -17,12 +17,15 @@ type RebuildProgress struct {
 	Text            string   `json:"text" doc:"The same for people, without the tables."`
 }
 
-// Stages reports whether an operator is the sink of a staged view, or a Delta sink that replaces its table's rows.
+// Stages reports whether an operator is the sink of a staged view or INSERT, or a Delta sink that replaces its rows.
 func Stages(op *dataflow.Operator) bool {
-	if op.Kind != dataflow.KindSink || op.Connector == nil || op.Connector.Own {
+	if op.Kind != dataflow.KindSink || op.Connector == nil {
 		return false
 	}
 	options := op.Connector.Options
+	if op.Connector.Own {
+		return op.Connector.Kind == "blackhole" && options["switches"] != ""
+	}
 	return options["replace_after"] != "" || strings.Contains(options["view"], `"staged":true`)
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -28,6 +29,8 @@ func Of(p *api.Project, datasets []api.Dataset, fromScratch ...string) (Plan, er
 	for _, d := range datasets {
 		writers := r.graph.Writers(d)
 		switch {
+		case len(writers) == 1 && IsKeyedInsert(writers[0]):
+			r.tables[d] = true
 		case d.Kind != api.TableDataset:
 			r.refuse("%s is not a Delta table, so its rows cannot be replaced: name the tables that are computed from it", d)
 		case len(writers) == 0:
@@ -87,11 +90,21 @@ func (p *planner) add(table api.Dataset) {
 		case o.Dataset.Kind == api.TableDataset:
 			p.add(o.Dataset)
 		case slices.ContainsFunc(o.Inputs, func(in api.Input) bool { return in.Dataset == table && in.AppendsOnly }):
+			if IsKeyedInsert(w) {
+				p.tables[o.Dataset] = true
+				continue
+			}
 			p.refusals = append(p.refusals, CannotFollow(w.Resource.Name, o.Dataset.String(), table.String()))
 		default:
 			p.followers[o.Dataset] = true
 		}
 	}
+}
+
+// IsKeyedInsert reports whether an output is a sink outside the lake that an SQL job can bring up to date by its key.
+func IsKeyedInsert(w lineage.Writer) bool {
+	return w.Output.Dataset.Kind != api.TableDataset && w.Output.Mode == api.WriteChange &&
+		w.Resource.Kind == api.JobResource && jobfile.IsSQL(w.Resource.File)
 }
 
 // secondWriter returns nil unless several resources write a table.

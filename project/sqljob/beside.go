@@ -27,7 +27,7 @@ func (p *planner) runBeside(old *output) {
 func (p *planner) isolate() {
 	stages := slices.ContainsFunc(p.outputs, func(at placement) bool {
 		op, ok := at.op.(plan.Materialize)
-		return ok && op.Staged
+		return ok && op.Staged || !plan.SwitchOf(&plan.Node{Op: at.op}).Phase.Writes()
 	})
 	drops := slices.ContainsFunc(outputsOf(p.previous.plan), func(was output) bool {
 		return !was.staged && !slices.ContainsFunc(p.outputs, func(at placement) bool { return at.name == was.Name })
@@ -62,6 +62,9 @@ func (j *Job) Abandon() (*Job, error) {
 	for _, o := range outputs {
 		isOld := func(other output) bool { return !other.staged && other.table == o.table }
 		isOlder := func(n *plan.Node) bool { return optimize.GenerationOf(n.Name) != optimize.GenerationOf(o.Name) }
+		if isSwitching(o) && (!o.staged || !slices.ContainsFunc(outputs, isOld)) {
+			return nil, nil
+		}
 		if !o.staged {
 			kept = append(kept, o.Node)
 		} else if !slices.ContainsFunc(outputs, isOld) && slices.ContainsFunc(only(j.plan, o.Node).Nodes, isOlder) {

@@ -5,14 +5,17 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/optimize"
 )
 
 // A Blame says which outputs of a job depend on the operator that has failed.
 type Blame struct {
 	Staged bool     // a staged output does
-	Views  []string // the views that do and are not staged
+	Views  []string // the views and INSERTs that do and are not staged
 	Old    []string // those of them that a staged view is to replace
 }
 
@@ -40,10 +43,13 @@ func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
 		for _, edge := range index.Out(op.Name) {
 			reached[g.Edges[edge].To] = true
 		}
-		if IsStaged(&op) {
+		if IsStaged(&op) && switchOption(&op, spec.RecallOption) == "" {
 			b.Staged = true
-		} else if _, isView := declarationOf(&op); isView {
-			table := view.WithoutQuery(op.Connector.Options[view.TableOption])
+		} else if op.Kind == dataflow.KindSink && op.Connector != nil && !model.IsQueue(&op) {
+			table := optimize.BaseName(string(op.Name))
+			if _, isView := declarationOf(&op); isView {
+				table = view.WithoutQuery(op.Connector.Options[view.TableOption])
+			}
 			b.Views = append(b.Views, table)
 			if slices.Contains(rebuilding, table) {
 				b.Old = append(b.Old, table)

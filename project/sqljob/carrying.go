@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/sql/plan"
 )
@@ -16,7 +17,7 @@ import (
 // IsCarrying reports whether an operator is the sink of a view that has yet to take over from its previous query.
 func IsCarrying(op *dataflow.Operator) bool {
 	d, isView := declarationOf(op)
-	return isView && d.Carry != nil
+	return isView && d.Carry != nil || switchOption(op, spec.CarryOption) != ""
 }
 
 // IsContinued reports whether an operator is the sink of a view that has rows of an earlier query.

@@ -63,7 +63,7 @@ func statementAt(text string, offset int) string {
 // predecessors returns for each column of an output the column of its old version that it succeeds, or "". That is the
 // one which is computed in the same way, or else the one with its name, unless that was renamed.
 func (p *planner) predecessors(now, was output) []string {
-	n, old := now.Inputs[0], was.Inputs[0]
+	n, old := queryOf(now), queryOf(was)
 	from := make([]string, len(n.Schema.Fields))
 	for _, renamed := range []bool{false, true} {
 		for i, f := range n.Schema.Fields {

@@ -28,8 +28,11 @@ const (
 
 // continuationOf returns what an output, which may be nil, remembers of having continued, or nil.
 func continuationOf(o *output) *plan.Continuation {
-	if o == nil || !o.view {
+	if o == nil {
 		return nil
+	}
+	if !o.view {
+		return plan.SwitchOf(o.Node).Continued
 	}
 	return o.Op.(plan.Materialize).Continued
 }
@@ -224,6 +227,9 @@ func (c *continuation) report(nodes []*plan.Node, columns []plan.CarriedColumn) 
 			c.lose("the state of %s in %s is dropped", operatorOf(was), table)
 		}
 	}
+	if !c.change.View && columns != nil { // no stored row of a sink is changed
+		return
+	}
 	if c.change.Carries == carriesRows && c.keepsKey() {
 		c.lose("a row that %s has now stays as it is until the new query has a row with its key", table)
 	} else if c.change.Carries == carriesRows && c.old.Mode == plan.Retract {
@@ -312,6 +318,8 @@ func operatorOf(n *plan.Node) string {
 		return "the deduplication"
 	case plan.Over:
 		return "the window function"
+	case plan.Upserts:
+		return "the sink's keys"
 	case plan.Match:
 		return "the pattern"
 	}

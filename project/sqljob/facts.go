@@ -33,6 +33,12 @@ type Facts struct {
 	Shows func(sink string) (bool, error)
 	// Ends reports whether a scan of the previous plan ends by itself. It may be nil.
 	Ends func(scan string) bool
+	// Resnapshot names the tables of databases whose positions are discarded.
+	Resnapshot []string
+	// VersionRead returns the version of a Delta table that a source of the previous plan has reached, or nil. MayReplace
+	// reports whether a Delta sink of that plan could replace all rows of its table. Both may be nil.
+	VersionRead func(source string) *int64
+	MayReplace  func(sink string) bool
 	// OlderNodes says that a node of the cluster can only keep and rebuild.
 	OlderNodes bool
 	// Planned has the way that a plan has shown for each output. A worse one is refused.

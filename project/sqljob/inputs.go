@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -29,7 +30,7 @@ func tableReads(p *plan.Plan) (all []TableRead) {
 	for _, n := range p.Nodes {
 		switch op := n.Op.(type) {
 		case plan.Scan:
-			if table := view.WithoutQuery(lakeTableOf(op)); table != "" {
+			if table := view.WithoutQuery(lakeTableOf(op)); table != "" && op.Version == nil {
 				all = append(all, TableRead{table, op.Columns.Fields, false, op.Follow, n})
 			}
 		case plan.LookupTable:
@@ -103,7 +104,23 @@ func (j *Job) stuckScans(f Facts) (all map[string]string, err error) {
 			all[r.node.Name] = change.Table
 		}
 	}
+	for _, n := range j.plan.Nodes {
+		if table := optimize.BaseName(n.Name); isScan(n) && slices.Contains(f.Resnapshot, table) {
+			all[n.Name] = snapshotMark + table
+		}
+	}
 	return all, nil
+}
+
+// snapshotMark begins what stuckScans has for a table of a database.
+const snapshotMark = "a new snapshot of "
+
+// cannotFollow says why an output over a stuck scan is computed again.
+func cannotFollow(table string) string {
+	if strings.HasPrefix(table, snapshotMark) {
+		return "it needs " + table
+	}
+	return "it reads only the appends of " + table + ", whose rows are replaced"
 }
 
 // lostColumn describes a column that an old plan reads, and that its table no longer has with that type, or returns "".

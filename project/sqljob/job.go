@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -255,7 +256,7 @@ func outputsOf(p *plan.Plan) (all []output) {
 		case plan.Materialize:
 			all = append(all, output{n, op.Table, true, op.Staged})
 		case plan.Write:
-			all = append(all, output{Node: n, table: n.Name})
+			all = append(all, output{Node: n, table: optimize.BaseName(n.Name), staged: !plan.SwitchOf(n).Phase.Writes()})
 		}
 	}
 	return all

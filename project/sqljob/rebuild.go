@@ -7,22 +7,25 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// Rebuild is like After, but computes some views again from the start of their inputs, with the plan of j, even if their
+// Rebuild is like Upgrade, but computes some outputs again from the start of their inputs, with the plan of j, even if their
 // queries have not changed. j may be previous itself. If that has done this rebuild with the same text, it stays.
-func (j *Job) Rebuild(previous *Job, id string, views []string, force bool) (Upgrade, error) {
+func (j *Job) Rebuild(previous *Job, id string, views []string, facts Facts) (_ Upgrade, err error) {
 	if previous.RebuildID == id && j.sameText(previous) {
-		return j.After(previous, force)
+		return j.After(previous, facts.Force)
 	}
 	j = j.InVersionOf(previous)
 	h := j.header
 	h.RebuildID = id
-	p := newPlanner(h, j.ownPlan(), previous, Facts{Force: force})
+	p := newPlanner(h, j.ownPlan(), previous, facts)
+	if p.stuck, err = previous.stuckScans(facts); err != nil {
+		return Upgrade{}, err
+	}
 	p.again = map[string]int{}
 	// Views of different generations stay so, because they may read one column with different types.
 	generations := map[int]int{}
 	outputs := outputsOf(p.next)
 	for _, view := range views {
-		i := slices.IndexFunc(outputs, func(o output) bool { return o.view && o.table == view })
+		i := slices.IndexFunc(outputs, func(o output) bool { return o.table == view })
 		if i < 0 {
 			return Upgrade{}, fmt.Errorf("the job %s has no materialized view %s", j.Name, view)
 		}

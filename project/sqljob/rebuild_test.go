@@ -17,7 +17,7 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 		{"b", []string{"counts"}, "rebuilt aggregate@2 counts@2 orders@2; retired aggregate@1 counts@1 orders@1"},
 		{"c", []string{"counts", "totals"}, "rebuilt aggregate@3 aggregate@4 counts@3 join@4 orders@3 orders@4 totals@4 users@4; retired aggregate aggregate@2 counts@2 join orders@2 totals users"},
 	} {
-		u, err := j.Rebuild(j, c.id, c.views, false)
+		u, err := j.Rebuild(j, c.id, c.views, Facts{})
 		if got := summary(u.Fates); err != nil || got != c.want || len(u.Replaced) != len(c.views) {
 			t.Fatalf("%s: got %q, %v, %v\nwant %q", c.id, got, u.Replaced, err, c.want)
 		}
@@ -31,12 +31,12 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 			}
 		}
 		for _, previous := range []*Job{u.Job, j} {
-			if again, err := compile(t, j.SQL).Rebuild(previous, c.id, c.views, false); err != nil || again.Job != previous {
+			if again, err := compile(t, j.SQL).Rebuild(previous, c.id, c.views, Facts{}); err != nil || again.Job != previous {
 				t.Errorf("%s: the same rebuild starts again: %v, %v", c.id, again.Fates, err)
 			}
 		}
 	}
-	if _, err := j.Rebuild(j, "d", []string{"copies"}, false); err == nil || !strings.Contains(err.Error(), "no materialized view copies") {
+	if _, err := j.Rebuild(j, "d", []string{"copies"}, Facts{}); err == nil || !strings.Contains(err.Error(), "no materialized view copies") {
 		t.Errorf("rebuilding an INSERT: %v", err)
 	}
 }

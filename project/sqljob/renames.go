@@ -17,7 +17,9 @@ import (
 // names of all state above a scan derive from that.
 
 // succeeds reports whether an output of the new plan is a version of one of the previous plan.
-func (p *planner) succeeds(o, was output) bool { return was.view == o.view && was.table == o.table }
+func (p *planner) succeeds(o, was output) bool {
+	return was.view == o.view && was.table == o.table || p.isRenamedSink(o, was)
+}
 
 // remove decides about a visible output of the previous plan that has no successor.
 func (p *planner) remove(was output) {

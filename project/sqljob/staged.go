@@ -4,14 +4,23 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 )
 
-// IsStaged reports whether an operator is the sink of a view that is being rebuilt.
+// IsStaged reports whether an operator is the sink of a view that is being rebuilt, or stands for a plan.Switch.
 func IsStaged(op *dataflow.Operator) bool {
 	d, isView := declarationOf(op)
-	return isView && d.Staged
+	return isView && d.Staged || switchOption(op, spec.SwitchOption) != ""
+}
+
+// switchOption returns an option of the sink that stands for a plan.Switch, or "" for another operator or nil.
+func switchOption(op *dataflow.Operator, name string) string {
+	if op == nil || op.Connector == nil || op.Connector.Kind != "blackhole" {
+		return ""
+	}
+	return op.Connector.Options[name]
 }
 
 // declarationOf returns the view whose sink an operator is. op may be nil.
@@ -21,10 +30,14 @@ func declarationOf(op *dataflow.Operator) (d view.Declaration, isView bool) {
 	return d, isView
 }
 
-// Rebuilding returns the views that a job with a graph is rebuilding.
+// Rebuilding returns the views and the tables of INSERTs that a job with a graph is rebuilding.
 func Rebuilding(g *dataflow.Graph) (views []string) {
 	for _, op := range g.Operators {
-		if IsStaged(&op) || IsCarrying(&op) {
+		if table := switchOption(&op, spec.SwitchOption); table != "" {
+			if !slices.Contains(views, table) {
+				views = append(views, table)
+			}
+		} else if IsStaged(&op) || IsCarrying(&op) {
 			views = append(views, view.WithoutQuery(op.Connector.Options[view.TableOption]))
 		}
 	}

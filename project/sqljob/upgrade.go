@@ -54,8 +54,8 @@ func (j *Job) Upgrade(previous *Job, facts Facts) (u Upgrade, err error) {
 		return u, err
 	}
 	follows := facts.Tables == nil ||
-		len(stuck) == 0 && facts.lostColumn(previous.plan, next.plan) == "" && !next.Outgrows(previous)
-	if next.sameText(previous) && follows {
+		facts.lostColumn(previous.plan, next.plan) == "" && !next.Outgrows(previous)
+	if next.sameText(previous) && follows && len(stuck) == 0 {
 		u = Upgrade{Job: previous, Fates: reusedFates(previous.plan)}
 	} else {
 		p := newPlanner(next.header, next.ownPlan(), previous, facts)
@@ -163,7 +163,8 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 		old = slices.DeleteFunc(old, isSame)
 	}
 	for _, removed := range old {
-		if !removed.staged {
+		isVisible := func(o output) bool { return o.table == removed.table && !o.staged }
+		if !removed.staged || plan.SwitchOf(removed.Node).Former != nil && !slices.ContainsFunc(old, isVisible) {
 			p.remove(removed)
 		}
 	}
@@ -176,15 +177,16 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	}
 	u.Fates, p.Partial = p.fates(logical), p.partialState(logical)
 	u.Drops = len(p.continued) > 0 || slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
+	u.Drops = u.Drops || slices.ContainsFunc(outputsOf(p.previous.plan), isSwitching)
 	var target *plan.Plan
 	for _, o := range outputsOf(logical) {
-		if p.started[o.Name] != "" {
+		if p.started[o.Name] != "" && (o.view || p.again == nil) { // only a rebuild of views is checked afterwards
 			u.Rereads = append(u.Rereads, p.rereads(logical, o)...)
 		}
-		if p.continued[o.Name] || continuationOf(&o) != nil {
+		if p.continued[o.Name] || continuationOf(&o) != nil || isSwitching(o) {
 			target = p.next
 		}
-		if o.staged {
+		if o.staged && o.view {
 			target, u.Replaced = p.next, append(u.Replaced, o.table)
 		}
 	}
@@ -267,8 +269,7 @@ func (p *planner) keep(o, was output, staged bool) {
 
 // start places an output that reads its inputs from the beginning.
 func (p *planner) start(o output, why string) {
-	p.Generation = p.previous.Generation + 1
-	at := placed(o, p.Generation, true)
+	at := placed(o, p.nextGeneration(), true)
 	p.outputs, p.started[at.name] = append(p.outputs, at), why
 }
 

@@ -106,7 +106,7 @@ func TestUpgradesKeepTheVersion(t *testing.T) {
 			t.Errorf("%s: the fates are %v", c.name, u.Fates)
 		}
 	}
-	if u, err := current.Rebuild(released, "1", []string{"ranked"}, false); err != nil || u.Job.DialectVersion != 0 {
+	if u, err := current.Rebuild(released, "1", []string{"ranked"}, Facts{}); err != nil || u.Job.DialectVersion != 0 {
 		t.Errorf("a rebuild leaves version 1: %v", err)
 	}
 }

@@ -12,6 +12,10 @@ import (
 // place decides about an output of the new plan. was are the outputs of the previous plan for the same table: at most
 // one that is visible, and one that is staged.
 func (p *planner) place(o output, was []output) {
+	if !o.view {
+		p.placeInsert(o, was)
+		return
+	}
 	var visible, same *output
 	for i := range was {
 		if !was[i].staged {
@@ -25,13 +29,13 @@ func (p *planner) place(o output, was []output) {
 	generation, again := p.again[o.table]
 	switch replaced := p.replacedInput(was); {
 	case slices.ContainsFunc(was, p.cannotRestore):
-		p.restart(o, visible)
-	case again && o.view:
+		p.recompute(o, visible, "adding or removing the TTL changes the state of the joins of "+o.table, false)
+	case again:
 		p.take(model.WayRebuild, "a rebuild was requested")
 		p.rebuild(o, generation, visible)
-	case replaced != "" && o.view:
-		p.recompute(o, visible, "it reads only the appends of "+replaced+", whose rows are replaced", false)
-	case o.view && p.unfitInput(was) != "" && (same == nil || p.lostColumnBelow(p.trimmed(*same)) != ""):
+	case replaced != "":
+		p.recompute(o, visible, cannotFollow(replaced), false)
+	case p.unfitInput(was) != "" && (same == nil || p.lostColumnBelow(p.trimmed(*same)) != ""):
 		p.recompute(o, visible, p.unfitInput(was), false)
 	case same != nil && same.staged && !p.publish:
 		p.take(model.WayKeep, "an earlier change is still computing it")
@@ -43,11 +47,8 @@ func (p *planner) place(o output, was []output) {
 	case visible == nil && len(was) > 0 && p.hasSeed(was[0]) && p.derive(o, &was[0], false): // it has the only old state
 	case visible == nil:
 		p.create(o)
-	case o.view:
-		p.recompute(o, visible, "the query of "+o.table+" has changed", true)
 	default:
-		p.take(model.WayContinue, "the rows that an INSERT has written stay")
-		p.changeInsert(o, *visible)
+		p.recompute(o, visible, "the query of "+o.table+" has changed", true)
 	}
 	if way := p.change.Way; way == model.WayRebuild || way == model.WayLoseHistory {
 		p.noteRewrites(only(p.next, o.Node).Nodes)
@@ -124,18 +125,6 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	if usable {
 		p.runBeside(old)
 	}
-}
-
-// restart places an output whose old nodes cannot run on. Its old view is not updated until it is replaced.
-func (p *planner) restart(o output, old *output) {
-	const cause = "adding or removing the TTL changes the state of the joins of "
-	if o.view {
-		p.recompute(o, old, cause+o.table, false)
-		return
-	}
-	p.create(o)
-	p.change.Why = cause + o.table
-	p.refuseUnlessForced(cause+"INSERT INTO %s, which would read and write all rows again", o.table)
 }
 
 // take records the way of the output that is being placed. The last call counts.

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"fmt"
-	"hash/crc32"
 	"log/slog"
 	"math"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
-	"github.com/weirstream/weir/sql/internal/netchange"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -132,110 +130,5 @@ func (a *normalizer) Receive(ctx stream.Context[packedChange], c keyChange) {
 		a.row.Clear(ctx)
 	} else {
 		a.row.Set(ctx, c.Row.Clone())
-	}
-}
-
-func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
-	key, err := n.Indexes(op.Key)
-	if err != nil {
-		return rows, err
-	}
-	if n.Inputs[0].Mode == plan.Append { // each row replaces that of its key, which needs no state
-		keyOf := binaryKeyOf(key)
-		return stream.Partition(rows, func(r Row, subtasks int) int { return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks)) }), nil
-	}
-	layout, steady := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
-	var compared []int
-	for _, f := range steady.Fields {
-		compared = append(compared, n.Schema.Index(f.Name))
-	}
-	steadyLayout := column.NewLayout(steady)
-	packed := pack(rows, n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
-		c := keyChange{Key: p.key(r, key), Gone: r.Gone(), Row: p.row(r, layout)}
-		if len(op.Volatile) > 0 {
-			c.Steady = p.row(Row{Batch: r.Batch.Project(steady), At: r.At}, steadyLayout)
-		}
-		return c, true
-	})
-	versions := stream.NewValue[[]version]("rows", stream.TTL(b.ttl))
-	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *upserter { return &upserter{versions: versions, expires: b.ttl > 0} }, versions)
-	changes = changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared))
-	if b.nets(n) {
-		return stream.ProcessBuffered(changes, n.Name+" rows", func(dir string) stream.BufferedProcessor[upsert, Row] {
-			return netUpserts{newNetBuffer(n, netchange.Options{Dir: dir}), b.ttl > 0}
-		}), nil
-	}
-	kind := func(c upsert) stream.ChangeKind { return c.Kind }
-	return unpack(changes, n.Name, n.Schema, kind, func(to []*column.Vector, results []upsert) error {
-		return unpackEach(to, layout, results, func(c *upsert) column.Packed { return c.Row })
-	}), nil
-}
-
-// An upsert replaces or deletes the row of a key. Before is empty if the key had none, or if that has expired.
-type upsert struct {
-	Kind        stream.ChangeKind
-	Key         string
-	Before, Row column.Packed
-}
-
-// A version is one of the rows that a key has. Count is negative while retractions are ahead of their rows.
-type version struct {
-	Row, Steady column.Packed
-	Count       int64
-}
-
-// An upserter is the actor of a key of plan.Upserts. It keeps the versions in the order in which they were last added.
-type upserter struct {
-	versions *stream.ValueState[[]version] `state:"-"`
-	expires  bool                          `state:"-"`
-}
-
-// newest returns the row that the sink has for a key with these versions.
-func newest(all []version) (row column.Packed, ok bool) {
-	for _, v := range slices.Backward(all) {
-		if v.Count > 0 {
-			return v.Row, true
-		}
-	}
-	return "", false
-}
-
-// Receive implements stream.Actor.
-func (a *upserter) Receive(ctx stream.Context[upsert], c keyChange) {
-	all, _ := a.versions.Get(ctx)
-	before, had := newest(all)
-	at := slices.IndexFunc(all, func(v version) bool { return v.Steady == c.Steady && (c.Steady != "" || v.Row == c.Row) })
-	if at < 0 && c.Gone && a.expires { // its row has expired here, but not in the sink
-		if !had {
-			ctx.Emit(upsert{stream.Delete, c.Key, "", c.Row})
-		}
-		return
-	}
-	all = slices.Clone(all)
-	v := version{Row: c.Row.Clone(), Steady: c.Steady.Clone(), Count: 1}
-	switch {
-	case at >= 0 && c.Gone:
-		all[at].Count--
-	case at >= 0:
-		v.Count += all[at].Count
-		all = append(slices.Delete(all, at, at+1), v)
-	case c.Gone:
-		v.Count = -1
-		fallthrough
-	default:
-		all = append(all, v)
-	}
-	all = slices.DeleteFunc(all, func(v version) bool { return v.Count == 0 })
-	switch after, has := newest(all); {
-	case had && !has:
-		ctx.Emit(upsert{stream.Delete, c.Key, before, before})
-	case has && (!had || after != before):
-		ctx.Emit(upsert{stream.UpdateAfter, c.Key, before, after})
-	}
-	if len(all) == 0 {
-		ctx.Clear()
-		a.versions.Clear(ctx)
-	} else {
-		a.versions.Set(ctx, all)
 	}
 }

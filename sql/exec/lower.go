@@ -71,7 +71,7 @@ func (b *builder) build(p *plan.Plan) error {
 		b.startReplay()
 		b.claim(purpose{})
 	}
-	for _, n := range p.Nodes {
+	for _, n := range loweringOrder(p) {
 		b.current = n
 		if err := b.add(p, n); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
@@ -111,7 +111,8 @@ type builder struct {
 	dropped  *reporter      // of rejected rows, if the action is Drop
 	late     *reporter      // of late rows, unless the action is DeadLetter
 
-	shifts       map[string]timeShift // by the name of a node
+	shifts       map[string]timeShift             // by the name of a node
+	upserters    map[string]stream.Stream[upsert] // likewise
 	totalColumns map[*plan.Node]totalColumns
 
 	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.
@@ -137,6 +138,7 @@ func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},
 	}
+	b.upserters = map[string]stream.Stream[upsert]{}
 	b.plan, b.ttl, b.seeds = p, p.TTL, map[*plan.Node]func(*plan.Node) Rows{}
 	if o.Test {
 		b.action, b.retry.Within = plan.DeadLetter, 0
@@ -179,7 +181,7 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	case plan.LookupTable: // its join reads it
 		return nil
 	case plan.Write:
-		return b.write(n, op, in[0])
+		return b.insert(n, op, in[0])
 	case plan.Materialize:
 		return b.materialize(n, op, in[0])
 	case plan.Mirror:

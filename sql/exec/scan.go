@@ -43,6 +43,9 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 			return err
 		}
 	}
+	if op.Version != nil {
+		in.Options[spec.VersionOption], in.Options["once"] = fmt.Sprint(*op.Version), "true"
+	}
 	s := source{Scan: op, node: n, input: in}
 	if s.rule, err = s.timeRule(); err != nil {
 		return err

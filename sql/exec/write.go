@@ -38,6 +38,7 @@ func (b *builder) openChain(n *plan.Node, op plan.Write) (chain []*spec.Output, 
 		if err != nil {
 			return nil, err
 		}
+		dropColumns(out, op.Switch)
 		chain = append(chain, out)
 	}
 	return chain, nil

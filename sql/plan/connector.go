@@ -55,6 +55,9 @@ type Scan struct {
 	// Events makes an insert of each change that is captured from a database, with the new row of an update. It excludes
 	// Changes and Retracts.
 	Events bool `plan:"Events"`
+
+	// Version, with Follow, makes the scan read the rows of that version of its table, and end.
+	Version *int64 `plan:"Version"`
 }
 
 // Follow says how a Scan reads a table that has versions. It reads only its Columns, and no checkpoint has a part of a
@@ -131,6 +134,8 @@ type Write struct {
 	// With a Format, the sink gets the columns of Encoded. KeyFormat may be nil.
 	Format    *Format `plan:"Format"`
 	KeyFormat *Format `plan:"KeyFormat"`
+
+	Switch *Switch `plan:"Switch"` // nil unless the sink has had another query
 }
 
 // The columns with the bytes of a record, which the options of a Write with a Format name.

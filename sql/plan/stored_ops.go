@@ -73,6 +73,8 @@ var storedNames = func() map[reflect.Type]string {
 		reflect.TypeFor[RowQuery]():      "RowQuery",
 		reflect.TypeFor[column.Schema](): "Schema",
 		reflect.TypeFor[Window]():        "Window",
+		reflect.TypeFor[Switch]():        "Switch",
+		reflect.TypeFor[int64]():         "int64",
 		reflect.TypeFor[string]():        "string",
 	}
 	for name, op := range storedOps {

@@ -19,6 +19,9 @@ func BlackholeSpec() spec.Spec {
 // Blackhole is the spi.SinkDriver that discards rows.
 type Blackhole struct{ Sink }
 
+// Check implements spi.SinkDriver. The only options are those of spec.SwitchOption, which are for the job manager.
+func (Blackhole) Check(dataflow.Connector, map[string]string) error { return nil }
+
 // OpenWriter implements spi.SinkDriver.
 func (Blackhole) OpenWriter(context.Context, spi.Env, map[int][]byte) (spi.Writer, error) {
 	return discarder{}, nil

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -66,4 +67,19 @@ func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize
 		size.Records, size.Bytes, size.Files = size.Records+liveRows(f), size.Bytes+f.Size, size.Files+1
 	}
 	return size, nil
+}
+
+// VersionRead returns the newest version whose rows a reader with some positions has begun to read, or nil.
+func VersionRead(read []dataflow.SplitState) *int64 {
+	for _, st := range read {
+		var p place
+		switch {
+		case st.Split != commits || json.Unmarshal(st.Position, &p) != nil:
+		case p.Initial || p.begun():
+			return &p.Version
+		case p.Version > 0:
+			return new(p.Version - 1)
+		}
+	}
+	return nil
 }

@@ -99,6 +99,12 @@ func readReading(c dataflow.Connector, settings map[string]string) (*reading, er
 		starts++
 		r.from = func(_ context.Context, t *deltalake.Table) (place, error) { return placeOf(t.Latest().End()), nil }
 	}
+	if o.Has(spec.VersionOption) {
+		version := o.Whole(spec.VersionOption)
+		r.from = func(_ context.Context, t *deltalake.Table) (place, error) {
+			return place{Table: t.Latest().Metadata().ID, Version: version, Initial: true, Until: &version}, nil
+		}
+	}
 	if r.static {
 		r.from, r.once = staticStart(o), r.once || r.refresh == 0
 	}
@@ -210,7 +216,7 @@ func (s Source) reader(ctx context.Context, env spi.Env) (*reader, error) {
 	r := &reader{env: env, cfg: cfg, table: t, cols: cols, offset: offset, json: json, clock: s.Clock, unsure: true}
 	r.clock, r.sharedRows = cmp.Or(r.clock, clock.Wall()), cmp.Or(s.sharedRows, sharedRows)
 	r.openedAt, r.openedWith = t.Latest().Version(), t.Latest().Schema()
-	if err := r.fit(t.Latest().Schema().Fields); err != nil {
+	if err := r.fit(t.Latest().Schema().Fields); err != nil && env.Connector.Options[spec.VersionOption] == "" {
 		return fail(err)
 	}
 	if cfg.changes == feed && !cfg.once && !strings.EqualFold(t.Latest().Metadata().Configuration["delta.enableChangeDataFeed"], "true") {

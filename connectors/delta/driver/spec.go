@@ -66,6 +66,7 @@ var sourceOptions = []spec.Option{
 	{Name: spec.FollowOption, Type: spec.Choice, Choices: []string{spec.FollowAppends, spec.FollowChanges}, Internal: true},
 	{Name: spec.SeedOption, Type: spec.Boolean, Internal: true},
 	{Name: spec.ColumnsOption, Internal: true},
+	{Name: spec.VersionOption, Type: spec.Integer, Internal: true},
 }
 
 func declareSource(in *spec.Input) {

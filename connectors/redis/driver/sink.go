@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outbox"
 	redisdecl "github.com/weirstream/weir/connectors/redis"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/cell"
 	"github.com/weirstream/weir/internal/objstore"
@@ -93,6 +94,9 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 		return nil, err
 	}
 	w := &writer{client: c, env: env, mark: marker(o.Text("stream"), string(env.Pipeline)+"/"+string(env.Operator))}
+	if err := json.Unmarshal([]byte(cmp.Or(o.Text(spec.DroppedOption), "[]")), &w.dropped); err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", sinkWho, spec.DroppedOption, err)
+	}
 	committer, err := outbox.Send(ctx, s.Stores, sinkWho, env, w.send, c.close)
 	if err != nil {
 		return nil, err
@@ -115,8 +119,9 @@ func marker(stream, sink string) string {
 // A writer sends batches.
 type writer struct {
 	*client
-	env  spi.Env
-	mark string
+	env     spi.Env
+	mark    string
+	dropped []string // the fields that earlier queries wrote
 }
 
 // add adds entries to a stream unless the last batch was this one: ARGV has its key, the length of the stream, and of each entry the
@@ -191,7 +196,7 @@ func (w *writer) setKeys(ctx context.Context, rows []*row, whys []error) error {
 			commands, of = append(commands, newCommand(1, "DEL", r.key)), append(of, i)
 		case w.Text("type") == "hash":
 			queue(i, "HSET", r.words...)
-			queue(i, "HDEL", r.nulls...)
+			queue(i, "HDEL", append(r.nulls, w.dropped...)...)
 		default:
 			queue(i, "SET", string(r.text))
 		}

@@ -53,6 +53,7 @@ var sinkOptions = slices.Concat(serverOptions, []spec.Option{
 	{Name: "type", Type: spec.Choice, Choices: []string{"hash", "string"}, Default: "hash", Doc: "With `key`: the columns as a hash, or the row as a JSON string."},
 	{Name: "expire", Type: spec.Duration, Doc: "With `key`: how long a key lives after its latest write."},
 	spec.ChangesOption,
+	{Name: spec.DroppedOption, Internal: true, Verbatim: true},
 }, option.Outbox(batch))
 
 func declareSink(out *spec.Output) {

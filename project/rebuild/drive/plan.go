@@ -192,7 +192,7 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 	for _, r := range answer.Readers {
 		reader := ForeignReader{r.Pipeline, r.Table}
 		if slices.ContainsFunc(plan.Steps, func(s Step) bool { return s.Kind == api.JobResource && s.Name == string(r.Pipeline) }) {
-			errs = append(errs, d.checkReader(ctx, r))
+			errs = append(errs, d.checkReader(ctx, lineage.NewGraph(plan.record.Resources), r))
 		} else if !slices.Contains(plan.Readers, reader) {
 			plan.Readers = append(plan.Readers, reader)
 		}
@@ -202,7 +202,7 @@ func (d Driver) checkStep(ctx context.Context, plan *Plan, s *Step) error {
 
 // checkReader refuses a source that takes only appends and leads to a sink outside the lake. The record does not show
 // that where a view of the same job lies between the two.
-func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
+func (d Driver) checkReader(ctx context.Context, project *lineage.Graph, r jobmanager.Reader) error {
 	j, err := d.client.Job(ctx, string(r.Pipeline))
 	if err != nil {
 		return err
@@ -213,7 +213,8 @@ func (d Driver) checkReader(ctx context.Context, r jobmanager.Reader) error {
 			reached[g.Edges[edge].To] = reached[g.Edges[edge].To] || reached[op.Name]
 		}
 		for _, set := range lineage.OfOperator(op, d.connectors) {
-			if reached[op.Name] && op.Kind == dataflow.KindSink && !model.IsQueue(&op) && set.Kind != api.TableDataset {
+			follows := model.Stages(&op) || slices.ContainsFunc(project.Writers(set), rebuild.IsKeyedInsert)
+			if !follows && reached[op.Name] && op.Kind == dataflow.KindSink && !model.IsQueue(&op) && set.Kind != api.TableDataset {
 				return rebuild.CannotFollow(string(r.Pipeline), set.String(), r.Table)
 			}
 		}

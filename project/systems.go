@@ -1,0 +1,89 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/postgres"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// checkSystems refuses the step of a job whose database or server cannot be reached, and plans a new snapshot for the
+// sources that cannot continue. It reports whether there are any. A job that runs on as it is needs no check.
+func (p *Plan) checkSystems(ctx context.Context, s *Step) (snapshots bool, err error) {
+	last := p.jobs[s.Name]
+	outside := slices.ContainsFunc(datasetsOf(s.job.Outputs), func(d api.Dataset) bool {
+		return d.Kind != api.TableDataset && d.Kind != api.TopicDataset && d.Kind != lineage.FilesDataset
+	})
+	if p.older || !outside || !s.submit && (last == nil || last.Reason == "" || last.Phase.Terminal()) {
+		return false, nil
+	}
+	if err := p.upload(ctx, s); err != nil {
+		return false, err
+	}
+	answer, err := p.cluster.CheckSystems(ctx, s.request)
+	if isLost(ctx, err) { // submitting the job reports any other error
+		return false, err
+	}
+	for _, system := range answer.Systems {
+		switch {
+		case system.Error != "" && s.submit:
+			s.Refused = fmt.Sprintf("the %s server of %q cannot be used: %s", system.Connector, system.Name, system.Error)
+		case system.NeedsSnapshot != "" && (jobfile.IsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
+			s.request.Resnapshot = append(s.request.Resnapshot, system.Name)
+			s.Loses = append(s.Loses,
+				fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s", system.Name, system.NeedsSnapshot))
+		}
+	}
+	if s.request.Resnapshot == nil {
+		return false, nil
+	}
+	s.Action, s.submit = Rebuild, true
+	if !jobfile.IsSQL(s.File) {
+		p.describeOutputs(s, api.WayRebuild, "it gets a new snapshot")
+	}
+	return jobfile.IsSQL(s.File), nil
+}
+
+// noteMirrors makes pending the mirrors that a job reads and that have yet to get the columns of their databases.
+func (p *Plan) noteMirrors(ctx context.Context, s *Step) error {
+	for _, d := range inputsOf(s.job.Outputs) {
+		has, err := p.project.mirrored[d].hasColumns(ctx, p.cluster, d)
+		if err != nil && !errors.Is(err, api.NoRoute) {
+			return err
+		}
+		if !has {
+			p.pending[d] = cmp.Or(p.pending[d], s)
+		}
+	}
+	return nil
+}
+
+// awaitMirrors waits until the mirrors that a job reads have those columns.
+func (a *application) awaitMirrors(ctx context.Context, s *Step) error {
+	for _, d := range inputsOf(s.job.Outputs) {
+		if err := a.retry(ctx, func() error { return a.project.mirrored[d].await(ctx, a.cluster, d) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keptSlots says what a removed job, which may be nil, leaves behind in PostgreSQL.
+func keptSlots(j *api.Job) (details []string) {
+	for _, op := range cmp.Or(j, new(api.Job)).Plan.Graph.Operators {
+		if c := op.Connector; op.Kind == dataflow.KindSource && c.Kind == postgres.Kind && c.Options["tables"] != "" &&
+			c.Options["growing"] == "" && c.Options["once"] != "true" {
+			details = append(details, fmt.Sprintf("PostgreSQL retains its log for %s, so that the job can come back: "+
+				"drop that replication slot if it will not", strings.ReplaceAll(c.Options["tables"], ",", ", ")))
+		}
+	}
+	return slices.Compact(details)
+}

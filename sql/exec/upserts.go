@@ -1,0 +1,155 @@
+package exec
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/internal/netchange"
+	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/stream"
+)
+
+func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error) {
+	key, err := n.Indexes(op.Key)
+	if err != nil {
+		return rows, err
+	}
+	switches, keepsRows := b.roleOf(n)
+	appends := n.Inputs[0].Mode == plan.Append
+	if appends && !switches { // each row replaces that of its key, which needs no state
+		keyOf := binaryKeyOf(key)
+		return stream.Partition(rows, func(r Row, subtasks int) int {
+			return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks))
+		}), nil
+	}
+	layout, steady := column.NewLayout(n.Schema), n.Schema.Without(op.Volatile)
+	var compared []int
+	for _, f := range steady.Fields {
+		compared = append(compared, n.Schema.Index(f.Name))
+	}
+	steadyLayout := column.NewLayout(steady)
+	packed := stream.KeyBy(pack(rows, n.Name+" packed", func(p *rowPacker, r Row) (keyChange, bool) {
+		c := keyChange{Key: p.key(r, key), Gone: r.Gone(), Row: p.row(r, layout)}
+		if len(op.Volatile) > 0 {
+			c.Steady = p.row(Row{Batch: r.Batch.Project(steady), At: r.At}, steadyLayout)
+		}
+		return c, true
+	}), keyOfKeyChange)
+	former, err := b.formerKeys(n, key, rows)
+	if err != nil {
+		return rows, err
+	}
+	ttl, incomplete := stream.TTL(b.ttl), b.ttl > 0 || keepsRows
+	if switches {
+		ttl = b.neverExpires()
+	}
+	versions := stream.NewValue[[]version]("rows", ttl)
+	actor := func() *upserter { return &upserter{versions: versions, incomplete: incomplete, appends: appends} }
+	var changes stream.Stream[upsert]
+	if former == nil {
+		changes = stream.Actors(packed, n.Name, actor, versions)
+	} else {
+		keys := stream.KeyBy(stream.Union(former[0], former[1:]...), func(k formerKey) string { return k.Key })
+		changes = stream.Connect(packed, keys, n.Name, actor, versions)
+	}
+	changes = changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key, " comparing ", compared))
+	b.upserters[n.Name] = changes
+	if former != nil {
+		changes = changesFor(changes, n.Name+" own", "")
+	}
+	return b.upsertRows(n, n.Name, changes, incomplete), nil
+}
+
+// upsertRows unpacks the changes of a plan.Upserts. incomplete says that the sink may have a key that seems to be new.
+func (b *builder) upsertRows(n *plan.Node, name string, changes stream.Stream[upsert], incomplete bool) Rows {
+	if !b.nets(n) {
+		return unpackUpserts(changes, name, n.Schema)
+	}
+	return stream.ProcessBuffered(changes, name+" rows", func(dir string) stream.BufferedProcessor[upsert, Row] {
+		return netUpserts{newNetBuffer(n, netchange.Options{Dir: dir}), incomplete}
+	})
+}
+
+func unpackUpserts(changes stream.Stream[upsert], name string, schema *column.Schema) Rows {
+	layout, kind := column.NewLayout(schema), func(c upsert) stream.ChangeKind { return c.Kind }
+	return unpack(changes, name, schema, kind, func(to []*column.Vector, results []upsert) error {
+		return unpackEach(to, layout, results, func(c *upsert) column.Packed { return c.Row })
+	})
+}
+
+// An upsert replaces or deletes the row of a key. Before is empty if the key had none, or if that has expired.
+type upsert struct {
+	Kind        stream.ChangeKind
+	Key         string
+	Before, Row column.Packed
+}
+
+// A version is one of the rows that a key has. Count is negative while retractions are ahead of their rows.
+// It is zero for a key that only an earlier query has written.
+type version struct {
+	Row, Steady column.Packed
+	Count       int64
+}
+
+// An upserter is the actor of a key of plan.Upserts. It keeps the versions in the order in which they were last added.
+type upserter struct {
+	versions   *stream.ValueState[[]version] `state:"-"`
+	incomplete bool                          `state:"-"` // the sink may have rows that it does not know
+	appends    bool                          `state:"-"` // no row is retracted
+}
+
+// newest returns the row that the sink has for a key with these versions.
+func newest(all []version) (row column.Packed, ok bool) {
+	for _, v := range slices.Backward(all) {
+		if v.Count > 0 {
+			return v.Row, true
+		}
+	}
+	return "", false
+}
+
+// Receive implements stream.Actor.
+func (a *upserter) Receive(ctx stream.Context[upsert], c keyChange) {
+	all, _ := a.versions.Get(ctx)
+	before, had := newest(all)
+	if a.appends || isInherited(all) {
+		all = nil
+	}
+	at := slices.IndexFunc(all, func(v version) bool { return v.Steady == c.Steady && (c.Steady != "" || v.Row == c.Row) })
+	if at < 0 && c.Gone && a.incomplete {
+		if !had {
+			ctx.Emit(upsert{stream.Delete, c.Key, "", c.Row})
+			ctx.Clear()
+		}
+		return
+	}
+	all = slices.Clone(all)
+	v := version{Row: c.Row.Clone(), Steady: c.Steady.Clone(), Count: 1}
+	switch {
+	case at >= 0 && c.Gone:
+		all[at].Count--
+	case at >= 0:
+		v.Count += all[at].Count
+		all = append(slices.Delete(all, at, at+1), v)
+	case c.Gone:
+		v.Count = -1
+		fallthrough
+	default:
+		all = append(all, v)
+	}
+	all = slices.DeleteFunc(all, func(v version) bool { return v.Count == 0 })
+	switch after, has := newest(all); {
+	case had && !has:
+		ctx.Emit(upsert{stream.Delete, c.Key, before, before})
+	case has && (!had || after != before || a.appends):
+		ctx.Emit(upsert{stream.UpdateAfter, c.Key, before, after})
+	}
+	if len(all) == 0 {
+		ctx.Clear()
+		a.versions.Clear(ctx)
+	} else {
+		a.versions.Set(ctx, all)
+	}
+}
