@@ -301,6 +301,7 @@ type SubtaskStats struct {
 	Idle      int64  // between turns, for want of input
 	Messages  int64  // mailbox messages received
 	Lag       int64  // of a source: records known to wait; -1 if unknown or none
+	Backlog   bool   // as in subtask.Stats
 	Outside   string // what a source waits for, other than rows
 	Memory    int64  // bytes held by the runners
 	Dirty     int64  // bytes of them not evictable

@@ -60,6 +60,7 @@ func (d *driver) count() SubtaskStats {
 		}
 	}
 	m := d.m.Stats()
+	s.Backlog = m.Backlog
 	s.Lag, s.Outside, s.Memory, s.Dirty = m.Lag, m.Outside, m.Memory, m.Dirty
 	s.Barrier, s.Splits = m.Epoch, m.Splits
 	for i, o := range m.Ops {

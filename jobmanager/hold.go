@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"context"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/jobmanager/job"
@@ -11,7 +12,9 @@ import (
 // Rest ends a job for now: the next one of its pipeline goes on where it stopped, and what it kept
 // for that goes with the next checkpoints.
 func (m *Manager) Rest(ctx context.Context, id dataflow.JobID) error {
-	m.wake(id)
+	if _, ended, err := m.endWaiting(ctx, id); ended {
+		return err
+	}
 	_, err := m.ask(ctx, id, func(id int) job.Event { return job.Stop{ID: id, Rest: true} })
 	return err
 }
@@ -43,6 +46,22 @@ func (m *Manager) Continue(id dataflow.JobID) {
 // waits reports whether a job, which may be nil, is held until it is upgraded.
 func (m *Manager) waits(j *fsm.Job) bool {
 	return j != nil && j.Phase == fsm.Suspended && m.opts.Waits != nil && m.opts.Waits(m.ctx, j.Pipeline)
+}
+
+// endWaiting stops a job that waits for an upgrade at the checkpoint that it has, because it would fail if it ran. If
+// that has output to commit, it only wakes the job.
+func (m *Manager) endWaiting(ctx context.Context, id dataflow.JobID) (_ checkpoint.Ref, ended bool, _ error) {
+	j := m.machine.job(id)
+	if !m.waits(j) {
+		return checkpoint.Ref{}, false, nil
+	}
+	last := m.machine.pipeline(j.Pipeline).Latest()
+	if _, err := m.driver(id); err == nil || last == nil || !last.Finished {
+		m.Continue(id)
+		return checkpoint.Ref{}, false, nil
+	}
+	defer m.record(ctx, j.Pipeline)
+	return last.Ref, true, m.append(ctx, fsm.Command{Phase: &fsm.SetPhase{Job: id, Phase: fsm.Finished}}).Err
 }
 
 // wake gives a job that waits for an upgrade a driver, without which it cannot end.

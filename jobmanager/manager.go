@@ -363,7 +363,11 @@ func (m *Manager) Cancel(ctx context.Context, id dataflow.JobID) error {
 // Stop ends a job with a savepoint and returns where it lies. With drain its
 // sources end first, all windows and timers fire, and the job finishes.
 func (m *Manager) Stop(ctx context.Context, id dataflow.JobID, drain bool) (checkpoint.Ref, error) {
-	m.wake(id)
+	if drain {
+		m.wake(id)
+	} else if ref, ended, err := m.endWaiting(ctx, id); ended {
+		return ref, err
+	}
 	if drain && m.diamonds.governs(id) { // its sources end at their last targets
 		if j := m.machine.job(id); j != nil && j.Phase == fsm.Running {
 			m.diamonds.readStored(ctx) // an input may have been drained just now

@@ -381,6 +381,7 @@ func sumOperators(plan *dataflow.Plan, now, before control.Report) ([]OperatorIn
 		o.In, o.Out, o.State = o.In+r.In, o.Out+r.Out, o.State+r.State
 		o.Memory += r.Memory
 		o.Lag += max(r.Lag, 0)
+		o.Backlog = o.Backlog || r.Backlog
 		o.LagKnown = o.LagKnown || r.Lag >= 0
 		switch { // as the operators behind it have it
 		case !r.Idle && r.Watermark < o.Watermark:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
@@ -42,7 +43,10 @@ func (c *Cluster) WhileChanging(ctx context.Context, tables []string, change fun
 	if len(tables) == 0 {
 		return change()
 	}
-	all, _ := c.Projects().All(ctx) // a damaged record must not keep jobs from starting
+	all, err := c.Projects().All(ctx)
+	if err != nil && !errors.Is(err, api.Internal) { // a damaged record must not keep jobs from starting
+		return err
+	}
 	var held []dataflow.JobID
 	defer func() {
 		for _, id := range held {

@@ -80,7 +80,7 @@ func (a *application) settle(ctx context.Context, j *Job) error {
 		return err
 	}
 	s := a.stepOf[j]
-	started := s != nil && s.submit && (!s.live || slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool {
+	started := s != nil && s.sent && (!s.live || slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool {
 		return c.Way == api.WayCreate && !c.View
 	}))
 	interrupted := a.before.State == api.Applying && a.selects(api.JobResource, j.Name) && a.jobs[j.Name] != nil
@@ -93,7 +93,7 @@ func (a *application) settle(ctx context.Context, j *Job) error {
 // catchUp waits until a job has read its backlog, and a checkpoint has committed that.
 func (a *application) catchUp(ctx context.Context, name string) error {
 	const hopelessRestarts = 4
-	wall, backlog, restarts := clock.Wall(), backlogWatch{}, math.MaxInt
+	wall, restarts := clock.Wall(), math.MaxInt
 	var read int64
 	var covers dataflow.Epoch // from this one on, checkpoints have the backlog
 	for advanced, said := wall.Monotonic(), wall.Monotonic(); ; {
@@ -105,7 +105,7 @@ func (a *application) catchUp(ctx context.Context, name string) error {
 		if j.Phase.Terminal() || j.Restarts >= restarts+hopelessRestarts {
 			return fmt.Errorf("it is %s: %s", j.Phase, j.Reason)
 		}
-		rows, done := backlog.step(&j)
+		rows, done := backlogOf(&j)
 		if done && covers == 0 {
 			taken, _ := a.cluster.TakeCheckpoint(ctx, string(j.ID)) // if it fails, it is asked for again
 			covers = taken.Epoch
@@ -129,33 +129,18 @@ func (a *application) catchUp(ctx context.Context, name string) error {
 	}
 }
 
-// A backlogWatch tells from successive descriptions of a job whether it has read what its inputs had at first.
-type backlogWatch struct {
-	attempt dataflow.Attempt
-	targets map[dataflow.OperatorID]int64 // the rows that each source has emitted by then
-}
-
-// step returns the rows that were read so far, and whether that is all.
-func (w *backlogWatch) step(j *api.Job) (rows int64, done bool) {
-	if w.targets == nil || w.attempt != j.Attempt {
-		w.attempt, w.targets = j.Attempt, map[dataflow.OperatorID]int64{}
-	}
+// backlogOf returns the rows that a job has read, and whether those are all that its inputs had when it started.
+func backlogOf(j *api.Job) (rows int64, done bool) {
 	done = j.Phase == fsm.Running
 	for _, op := range j.Plan.Graph.Operators {
 		if op.Kind != dataflow.KindSource || !slices.Contains([]string{"kafka", "delta", "files"}, op.Connector.Kind) {
-			continue // other sources have no backlog, or do not know it
+			continue // other sources have no backlog, or may never catch up
 		}
 		i := slices.IndexFunc(j.Operators, func(o model.OperatorInfo) bool { return o.Operator == op.Name })
 		if i < 0 {
 			return 0, false
 		}
-		o := j.Operators[i]
-		if _, has := w.targets[op.Name]; !has && o.LagKnown {
-			w.targets[op.Name] = o.Out + o.Lag
-		}
-		rows += o.Out
-		ended := !o.LagKnown && o.Watermark == dataflow.MaxTime
-		done = done && (ended || o.LagKnown && (o.Lag == 0 || o.Out >= w.targets[op.Name]))
+		rows, done = rows+j.Operators[i].Out, done && !j.Operators[i].Backlog
 	}
 	return rows, done
 }

@@ -64,6 +64,13 @@ func (p *Plan) describeOutputs(s *Step, way api.Way, why string) {
 			succeedColumns(&c, o.Dataset.Kind == api.TableDataset && p.project.loader.declared[o.Dataset].schema == nil)
 		case way == api.WayRebuild && owned && p.before.Writers[c.Name] == "":
 			c.Way, c.Why = api.WayCreate, "it is new"
+		case way == api.WayContinue && owned && i < 0:
+			c.Why = "it is new, and the job continues at its position, so it gets only later rows"
+		}
+		for _, in := range o.Inputs {
+			if way != api.WayContinue {
+				c.Reads = append(c.Reads, api.InputRead{Input: in.Dataset.String()})
+			}
 		}
 		s.Datasets = append(s.Datasets, c)
 	}

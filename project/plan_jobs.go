@@ -142,14 +142,24 @@ func (p *Plan) chooseAction(s *Step) (differs bool) {
 	if views := sqljob.Rebuilding(&running.Plan.Graph); views != nil && !differs {
 		s.Action, s.awaits = Rebuild, true
 		s.Details = append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
-		for _, view := range views {
-			p.replaced[lineage.Table(view)] = true
-		}
+		p.noteUnfinished(&running.Plan.Graph)
 	}
 	if s.Action == "" && !owned {
 		s.Action = Adopt
 	}
 	return differs
+}
+
+// noteUnfinished notes the tables whose rows a running job is about to replace.
+func (p *Plan) noteUnfinished(g *dataflow.Graph) {
+	for _, op := range g.Operators {
+		for _, d := range lineage.OfOperator(op, p.project.connectors) {
+			announced := slices.ContainsFunc(p.before.Waiting, func(w api.Wait) bool { return w.Replaced && w.Table == d.Name })
+			if sqljob.IsStaged(&op) || op.Kind == dataflow.KindSink && announced {
+				p.replaced[d] = true
+			}
+		}
+	}
 }
 
 func resumesAfter(j *api.Job) string {
@@ -350,7 +360,7 @@ func lostState(answer api.Preview, cause string) string {
 			lost = append(lost, fmt.Sprintf("%s (the fields %s)", f.Operator, strings.Join(f.Dropped, ", ")))
 		}
 	}
-	if lost == nil {
+	if lost == nil || answer.Changes != nil {
 		return cause
 	}
 	return "the state of " + strings.Join(slices.Compact(lost), ", ") + " is lost"

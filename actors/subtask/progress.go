@@ -66,20 +66,28 @@ func (s *source) noteCaughtUp() {
 	if s.caughtUp || s.m.ops[0].cfg.Watchers == nil {
 		return
 	}
+	s.caughtUp, s.caughtUpAt = s.isCaughtUp(), s.m.now
+}
+
+func (s *source) isCaughtUp() (is bool) {
 	switch table, versioned := readerAs[spi.VersionedReader](s.reader); {
 	case s.reader == nil || s.reader.Ended():
-		s.caughtUp = true
+		return true
 	case versioned:
-		s.caughtUp = table.CaughtUp()
+		is = table.CaughtUp()
 	case s.supplier != nil:
-		s.caughtUp = !slices.Contains(s.supplier.Supply(nil), spi.Waiting)
+		is = !slices.Contains(s.supplier.Supply(nil), spi.Waiting)
 	default:
-		s.caughtUp = s.reader.Lag() <= 0
+		is = s.reader.Lag() <= 0
 	}
-	if r, ok := readerAs[spi.BacklogReader](s.reader); ok && !s.caughtUp {
-		s.caughtUp = r.PastBacklog()
-	}
-	s.caughtUpAt = s.m.now
+	r, ok := readerAs[spi.BacklogReader](s.reader)
+	return is || ok && r.PastBacklog()
+}
+
+// hasBacklog returns Stats.Backlog. It leaves caughtUp alone, so that no checkpoint depends on when it is called.
+func (s *source) hasBacklog() bool {
+	s.pastBacklog = s.pastBacklog || s.caughtUp || s.m.phase >= running && s.isCaughtUp()
+	return !s.pastBacklog
 }
 
 // settleMicros is the time that a watermark is given to reach the sinks after its source's idle timeout.

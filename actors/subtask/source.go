@@ -37,8 +37,9 @@ type source struct {
 	asked    int64  // when it last asked whether it is, µs
 	moved    int64  // when it last read rows or moved its watermark, µs
 
-	catchUpBy  int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
-	caughtUpAt int64 // µs
+	catchUpBy   int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
+	caughtUpAt  int64 // µs
+	pastBacklog bool  // as caughtUp, for Stats
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes

@@ -12,6 +12,7 @@ type Stats struct {
 	Ended       bool
 	Epoch       dataflow.Epoch // newest cut
 	Lag         int64          // of the reader; -1 if unknown or none
+	Backlog     bool           // the source has yet to read what its input had when it started
 	Splits      int            // of the reader
 	Outside     string         // what the reader waits for, other than rows; "": nothing
 	Memory      int64          // bytes held by the runners
@@ -60,6 +61,7 @@ func (m *Machine) Stats() Stats {
 		Ended: m.phase >= ended, Epoch: m.lastCut, Lag: -1, Memory: m.total, Dirty: m.dirty,
 		Queued: m.Queued(), IdleInput: m.idle, Uncommitted: len(m.handles),
 	}
+	s.Backlog = m.src != nil && !s.Ended && m.src.hasBacklog()
 	if m.src != nil && m.src.reader != nil {
 		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
 		s.Splits = len(m.src.ids)

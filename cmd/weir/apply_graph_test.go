@@ -64,7 +64,7 @@ func (r graphRig) define(name, query string) {
 
 // flow writes the flow that fills the table raw.
 func (r graphRig) flow(fields, columns string) {
-	const text = "flow: load\nsource: {kafka: {topic: in, fields: {%s}}}\nsteps: [{select: [%s]}]\nsink: {delta: raw}\n"
+	const text = "flow: load\nsource: {kafka: {topic: in, fields: {%s}}}\nsteps: [{select: %s}]\nsink: {delta: raw}\n"
 	r.write("p/load.yaml", fmt.Sprintf(text, fields, columns))
 }
 
@@ -155,29 +155,29 @@ func (r graphRig) interrupted(path string) {
 func TestGraphColumnsThroughAFlow(t *testing.T) {
 	testenv.Part(t, "projects")
 	r := newGraphRig(t)
-	r.flow("id: long", "id")
+	r.flow("id: long", "[id]")
 	r.define("star", "SELECT * FROM raw")
 	r.define("ids", "SELECT sum(id) AS n FROM star")
 	r.define("top", "SELECT max(id) AS id FROM star")
 	r.applies("ids load star top")
 	r.has("ids", "n:3")
 
-	r.flow("id: long, v: long", "id, v")
+	r.flow("id: long, v: long", "[id, v]")
 	r.define("top", "SELECT max(v) AS v FROM star")
 	r.applies("load raw star top")
 	r.add(1)
 	r.has("star", "id:1 v:-, id:2 v:-, id:3 v:30")
 	r.has("top", "v:30")
 
-	r.flow("id: long, v: long", `id, "concat('x', CAST(v AS STRING)) AS v"`)
+	r.flow("id: long, v: long", `{id: id, v: "concat('x', cast(v as string))"}`)
 	r.applies("load raw! star top")
 	r.add(1)
 	r.has("star", "id:1 v:-, id:2 v:-, id:3 v:30, id:4 v:x40")
 	r.has("top", "v:x40")
 
-	r.flow("id: long, v: long", "id, v")
+	r.flow("id: long, v: long", "[id, v]")
 	r.rejects("--lose-history raw")
-	r.flow("id: long, v: long", "id, v AS u")
+	r.flow("id: long, v: long", "{id: id, u: v}")
 	r.define("top", "SELECT max(u) AS u FROM star")
 	r.applies("load raw star top")
 	r.add(1)
@@ -238,11 +238,11 @@ func TestGraphColumnsOfADeclaredTable(t *testing.T) {
 	testenv.Part(t, "projects")
 	r := newGraphRig(t)
 	r.declare("tables: {raw: {columns: {id: long, v: long}}}")
-	r.flow("id: long, v: long", "id, v")
+	r.flow("id: long, v: long", "[id, v]")
 	r.define("star", "SELECT * FROM STREAM raw")
 	r.applies("load raw star")
 
-	r.flow("id: long, v: long", "id, v AS u")
+	r.flow("id: long, v: long", "{id: id, u: v}")
 	r.rejects("the rows do not fit raw")
 	r.declare("tables: {raw: {columns: {id: long, u: long}, partition_by: [id]}}")
 	r.applies("load raw! star")
@@ -250,7 +250,7 @@ func TestGraphColumnsOfADeclaredTable(t *testing.T) {
 	r.has("star", "id:1 u:10, id:2 u:20, id:3 u:30")
 
 	r.declare("tables: {raw: {columns: {id: 'long?'}}}")
-	r.flow("id: long", "id")
+	r.flow("id: long", "[id]")
 	r.rejects("--lose-history raw")
 	r.applies("load raw! star", "--lose-history", "raw")
 	r.add(1)
@@ -289,7 +289,7 @@ func TestGraphFromAnyState(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := newGraphRig(t)
-			r.flow("id: long", "id")
+			r.flow("id: long", "[id]")
 			r.define("total", "SELECT sum(id) AS n FROM raw")
 			r.applies("load total")
 			r.has("total", "n:3")
@@ -336,7 +336,7 @@ func TestGraphRepairsAFailedReader(t *testing.T) {
 	r.applies("a b")
 	r.has("b", "n:30")
 	r.define("a", "SELECT v + id AS v FROM src")
-	r.ok("upgrade", "a", r.path("p/a.sql"), "--env", "prod")
+	r.ok("upgrade", "a", r.write("a.sql", string(must(os.ReadFile(r.path("p/a.sql"))))))
 	r.eventually("the reader has failed", func() bool { return r.Jobs.Last("b").Phase == fsm.Failed })
 	r.applies("b")
 	r.has("b", "n:33")
@@ -365,8 +365,7 @@ func TestGraphAfterAnInterruption(t *testing.T) {
 	r.define("a", "SELECT id FROM src")
 	r.define("b", "SELECT sum(id) AS n FROM a")
 	r.must(os.Remove(r.path("p/c.sql")))
-	r.steps("--yes")
-	r.applies("")
+	r.applies("a b c c!") // the job c and its view
 	r.has("b", "n:3")
 }
 
@@ -399,6 +398,17 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 	}
 }
 
+func TestGraphReadersOfEmptyInputs(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	const flow = "flow: %s\nsource: {%s, fields: {v: long}}}\nsteps: [{select: [v]}]\nsink: {delta: %[1]s}\n"
+	r.write("p/a.yaml", fmt.Sprintf(flow, "a", "kafka: {topic: letters"))
+	r.write("p/b.yaml", fmt.Sprintf(flow, "b", "files: {watch: 1s, path: "+t.TempDir()))
+	r.define("c", "SELECT v FROM a UNION ALL SELECT v FROM b")
+	r.define("d", "SELECT count(*) AS n FROM c")
+	r.applies("a b c d")
+}
+
 func TestGraphSelect(t *testing.T) {
 	testenv.Part(t, "projects")
 	r := newGraphRig(t)
@@ -425,7 +435,7 @@ func TestGraphSelect(t *testing.T) {
 func TestGraphUnchangedPlanRequests(t *testing.T) {
 	testenv.Part(t, "projects")
 	r := newGraphRig(t)
-	r.flow("id: long", "id")
+	r.flow("id: long", "[id]")
 	var requests atomic.Int64
 	r.intercept(func(http.ResponseWriter, *http.Request) bool { requests.Add(1); return false })
 	count := func() int64 {
@@ -453,7 +463,8 @@ func TestGraphFolderWarnsOfARenamedFlow(t *testing.T) {
 	r := newGraphRig(t)
 	r.must(os.Remove(r.path("p/weir.yaml")))
 	for _, name := range []string{"first", "second"} {
-		r.write("p/f.yaml", "flow: "+name+"\nsource: {kafka: {topic: in, fields: {id: long}}}\nsink: {delta: raw}\n")
+		r.write("p/f.yaml", "flow: "+name+"\nsource: {kafka: {topic: in, fields: {id: long}}}\n"+
+			"steps: [{select: [id]}]\nsink: {delta: raw}\n")
 		_, said, err := r.weir("apply", r.path("p"))
 		if err != nil || strings.Contains(said, "weir stop first") != (name == "second") {
 			t.Errorf("%s: got %v, and the warnings %q", name, err, said)

@@ -440,6 +440,7 @@ type OperatorReport struct {
 	Awaits    string              `json:"awaits_barrier_of,omitempty"` // input
 	Timer     int64               `json:"next_timer,omitempty"`        // window or timer that is due next; 0: none
 	Lag       int64               `json:"lag,omitempty"`               // sources: records waiting; -1 unknown
+	Backlog   bool                `json:"backlog,omitempty"`           // sources: not caught up since they started
 	Outside   string              `json:"waits_for,omitempty"`         // sources: who does not answer
 	State     int64               `json:"state_bytes,omitempty"`
 	Dirty     int64               `json:"dirty_bytes,omitempty"`

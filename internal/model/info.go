@@ -207,7 +207,8 @@ type OperatorInfo struct {
 	Watermark int64               `json:"watermark"`
 	HeldBy    string              `json:"watermark_held_by,omitempty"` // the input, or split, that holds it back
 	Lag       int64               `json:"lag"`
-	LagKnown  bool                `json:"lag_known,omitempty"` // a source that is only opening has no lag yet
+	LagKnown  bool                `json:"-"`                 // a subtask has told its lag: a source that is only opening has none yet
+	Backlog   bool                `json:"backlog,omitempty"` // a source has not caught up since it started
 	State     int64               `json:"state_bytes"`
 	Memory    int64               `json:"memory_bytes,omitempty"`  // counted against the job's limit
 	Busy      float64             `json:"busy"`                    // of the busiest subtask
