@@ -40,3 +40,33 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 		t.Errorf("rebuilding an INSERT: %v", err)
 	}
 }
+
+func TestMergedSourcesSurviveUpgradesAndRestores(t *testing.T) {
+	must := func(j *Job, err error) *Job {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return j
+	}
+	after := func(previous *Job, text string) *Job {
+		u, err := compile(t, tables+text).After(previous, true)
+		return must(must(u.Job, err).Published())
+	}
+	j := after(compile(t, tables+totals), totals+counts)
+	j = must(j.Merged(j.Mergeable()))
+	built, err := j.Build(nil)
+	must(nil, err)
+	for name, j := range map[string]*Job{
+		"merged":                          j,
+		"edited":                          after(j, totals+counts+"-- edited"),
+		"without the first reader's view": after(j, counts),
+		"restored":                        must(compile(t, tables+totals+counts).Restoring(new(built.Graph()), false)),
+	} {
+		built, err := j.Build(nil)
+		must(nil, err)
+		if g := built.Graph(); g.Operator("orders") == nil || g.Operator("orders@1") != nil || j.Mergeable() != nil {
+			t.Errorf("%s:\n%s", name, j.running().Explain())
+		}
+	}
+}
