@@ -177,7 +177,7 @@ func (s *rebuilder) readCheckpoint(ctx context.Context) error {
 }
 
 func (s *rebuilder) planNext(ctx context.Context, staged bool) (err error) {
-	if s.pack == s.job.PackHash {
+	if s.next != nil && s.pack == s.job.PackHash {
 		return nil
 	}
 	s.pack = ""
