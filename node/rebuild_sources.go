@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/offsets"
@@ -57,31 +58,35 @@ func offsetsAt(m *checkpoint.Manifest, source dataflow.OperatorID) offsets.Offse
 	return offsets.In(m.Parts, m.Plan.Graph.Operator(source))
 }
 
-// gaining reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
-// The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
-func (s *rebuilder) gaining() bool {
-	var staged, sources []dataflow.OperatorID
+// twins returns each source of some staged sinks together with each other source of its input, which comes second.
+func (s *rebuilder) twins(counts func(sink *dataflow.Operator) bool) (pairs [][]dataflow.OperatorID) {
+	var sinks, sources []dataflow.OperatorID
 	for _, op := range s.job.Graph.Operators {
 		if op.Kind == dataflow.KindSource {
 			sources = append(sources, op.Name)
-		} else if sqljob.IsStaged(&op) {
-			staged = append(staged, op.Name)
+		} else if counts(&op) {
+			sinks = append(sinks, op.Name)
 		}
 	}
-	upstream := s.job.Graph.Upstream(staged...)
+	upstream := s.job.Graph.Upstream(sinks...)
 	for _, source := range sources {
 		for _, old := range sources {
-			if !upstream[source] || upstream[old] || !s.sameInput(source, old) {
-				continue
-			}
-			now, oldBefore := offsetsAt(s.at, source), offsetsAt(s.before, old)
-			gap := now.Behind(offsetsAt(s.at, old))
-			if gap > 0 && (s.before == nil || !now.Reached(oldBefore) && gap < offsetsAt(s.before, source).Behind(oldBefore)) {
-				return true
+			if upstream[source] && !upstream[old] && s.sameInput(source, old) {
+				pairs = append(pairs, []dataflow.OperatorID{source, old})
 			}
 		}
 	}
-	return false
+	return pairs
+}
+
+// gaining reports whether a source of a staged output is far behind an older one of its table, and is closing the gap.
+// The old view is updated meanwhile, so that it stands still only briefly before it is replaced.
+func (s *rebuilder) gaining() bool {
+	return slices.ContainsFunc(s.twins(sqljob.IsStaged), func(pair []dataflow.OperatorID) bool {
+		now, oldBefore := offsetsAt(s.at, pair[0]), offsetsAt(s.before, pair[1])
+		gap, gapBefore := now.Behind(offsetsAt(s.at, pair[1])), offsetsAt(s.before, pair[0]).Behind(oldBefore)
+		return gap > 0 && (s.before == nil || !now.Reached(oldBefore) && gap < gapBefore)
+	})
 }
 
 func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
@@ -90,8 +95,9 @@ func (s *rebuilder) sameInput(a, b dataflow.OperatorID) bool {
 		slices.Equal(connectors.Datasets(*g.Operator(a)), connectors.Datasets(*g.Operator(b)))
 }
 
-// mergeable returns the groups of sources that are left to merge when the old outputs are gone.
-func (s *rebuilder) mergeable() [][]dataflow.OperatorID {
+// toAlign returns the groups of sources that are left to merge when the old outputs are gone. It adds those of a staged
+// INSERT and of its old query, because its sink cannot wait for the old positions as that of a view does.
+func (s *rebuilder) toAlign() (groups [][]dataflow.OperatorID) {
 	if !s.job.MergesSources {
 		return nil
 	}
@@ -100,9 +106,18 @@ func (s *rebuilder) mergeable() [][]dataflow.OperatorID {
 		return op == nil || op.Connector == nil || !offsets.Comparable(op.Connector.Kind) ||
 			spec.Ends(jobRuntime{s.c}.Source(op.Connector.Kind), *op.Connector)
 	}
-	return slices.DeleteFunc(s.next.Mergeable(), func(group []dataflow.OperatorID) bool {
-		return slices.ContainsFunc(group, cannotAlign)
-	})
+	isInsert := func(op *dataflow.Operator) bool { return sqljob.IsStaged(op) && op.Connector.Kind != view.Kind }
+	for _, group := range slices.Concat(s.next.Mergeable(), s.twins(isInsert)) {
+		if slices.ContainsFunc(group, cannotAlign) {
+			continue
+		}
+		if i := slices.IndexFunc(groups, func(g []dataflow.OperatorID) bool { return s.sameInput(g[0], group[0]) }); i >= 0 {
+			groups[i] = slices.Compact(slices.Sorted(slices.Values(append(groups[i], group...))))
+		} else {
+			groups = append(groups, group)
+		}
+	}
+	return groups
 }
 
 // reached reports whether each source of a group has read all that the others had read at a checkpoint.
@@ -155,24 +170,30 @@ func (s *rebuilder) merge(ctx context.Context, views []string) (stepResult, erro
 	if a.began == 0 {
 		a.began, a.moved = s.examinedAt, s.examinedAt
 	}
-	var equal [][]dataflow.OperatorID
+	aligned := map[dataflow.OperatorID]bool{}
 	for _, op := range s.job.Graph.Operators {
 		switch {
 		case len(op.AlignWith) < 2:
-		case !s.reached(op.AlignWith, s.at):
+		case s.reached(op.AlignWith, s.at):
+			aligned[op.Name] = true
+		default:
 			unequal = true
 			if !maps.Equal(offsetsAt(s.at, op.Name), offsetsAt(s.before, op.Name)) {
 				a.moved = s.examinedAt
 			}
-		case op.Name == op.AlignWith[0]:
-			equal = append(equal, op.AlignWith)
 		}
 	}
 	if unequal && s.examinedAt-a.began < alignFor && s.examinedAt-a.moved < alignStuck {
 		return needsCheckpoint, nil
 	}
-	if equal == nil || a.tried { // whatever stands in the way, the sources must not stay held
-		s.c.opts.Log.Warn("sources of the same input were not merged; this is retried", "job", s.job.ID)
+	if unequal {
+		s.c.opts.Log.Warn("sources of the same input did not reach one position, and are released", "job", s.job.ID)
+	}
+	equal := slices.DeleteFunc(s.next.Mergeable(), func(group []dataflow.OperatorID) bool {
+		return slices.ContainsFunc(group, func(name dataflow.OperatorID) bool { return !aligned[name] }) ||
+			!s.reached(group, s.at)
+	})
+	if len(equal) == 0 || a.tried { // whatever stands in the way, the sources must not stay held
 		return needsCheckpoint, s.publish(ctx, s.next, views)
 	}
 	a.tried = true

@@ -127,7 +127,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 			return s.wait(), err
 		}
 	}
-	groups := s.mergeable()
+	groups := s.toAlign()
 	switch near := s.near(groups); {
 	case near != nil:
 		return needsCheckpoint, s.align(ctx, near)
