@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // keepsOverrides reports whether all job managers know fsm.Job.Overrides.
@@ -50,6 +51,20 @@ func (m *Manager) overridesOf(name dataflow.Pipeline) []dataflow.Override {
 	for _, s := range p.Skips {
 		if source := j.Graph.Operator(s.Source); source != nil && s.Job == j.ID && !s.Canceled {
 			all = fsm.WithOverrides(all, dataflow.Override{Skip: s.Skip, Input: source.InputID()})
+		}
+	}
+	return all
+}
+
+// overridesIn returns a copy of each override for each source of a graph that it applies to. A source that cannot be
+// read again gets none, because its splits may get other records, as files do that are deleted after reading.
+func (r Records) overridesIn(g *dataflow.Graph, overrides []dataflow.Override) (all []dataflow.Override) {
+	for _, o := range overrides {
+		for _, o.Source = range g.Overridden(o) {
+			c := g.Operator(o.Source).Connector
+			if again, ok := r.runtime.Source(c.Kind).(spi.Rereadable); ok && again.Rereadable(*c) {
+				all = append(all, o)
+			}
 		}
 	}
 	return all

@@ -1,6 +1,7 @@
 package jobmanager
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,22 +112,22 @@ func (r Records) restorePoint(ctx context.Context, id dataflow.JobID) (*checkpoi
 
 // attach adds skips and replays to a message that opens subtasks.
 func (r Records) attach(id dataflow.JobID, p dataflow.Pipeline, msg control.Message) control.Message {
-	due := func(restored dataflow.Epoch) control.Records {
+	due := func(restored dataflow.Epoch, g *dataflow.Graph) control.Records {
 		rec := control.Records{Skips: r.m.machine.pipeline(p).Skipping()}
 		if j := r.m.machine.job(id); j != nil {
-			rec.Letters, rec.Overrides = j.Replay.Due(restored), j.Overrides
+			rec.Letters, rec.Overrides = j.Replay.Due(restored), r.overridesIn(cmp.Or(g, &j.Plan.Graph), j.Overrides)
 		}
 		return rec
 	}
 	switch msg := msg.(type) {
 	case control.Deploy:
-		msg.Records = due(msg.Restored)
+		msg.Records = due(msg.Restored, &msg.Plan.Graph)
 		if msg.Beside != nil || msg.Confirms { // it continues from the last checkpoint of an attempt that had the letters
 			msg.Records.Letters = nil
 		}
 		return msg
 	case control.Resume:
-		msg.Records = due(msg.Restored)
+		msg.Records = due(msg.Restored, nil)
 		return msg
 	}
 	return msg

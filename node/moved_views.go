@@ -102,7 +102,7 @@ func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) erro
 		}
 		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return c.sameTable(change.Name, name) })
 		if i < 0 {
-			i = len(s.Changes)
+			i, s.Readers = len(s.Changes), append(s.Readers, sqlJobs{c}.appendReaders([]string{name})...)
 			s.Changes = append(s.Changes, model.OutputChange{Name: name, View: true, After: new(model.OutputVersion)})
 		}
 		if change := &s.Changes[i]; change.Before == nil {

@@ -307,7 +307,7 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 		p.replaced[lineage.Table(r.Table)] = true
 		if _, owned := p.owned[key{s.Kind, string(r.Pipeline)}]; !owned &&
 			!slices.ContainsFunc(p.project.Jobs, func(j *Job) bool { return j.Name == string(r.Pipeline) }) {
-			s.Loses = append(s.Loses, fmt.Sprintf("the job %s reads only the appends of %s, and fails when that is replaced", r.Pipeline, r.Table))
+			s.Loses = append(s.Loses, lostReader(r))
 		}
 	}
 	rebuilds := slices.ContainsFunc(answer.Nodes, func(n model.NodeFate) bool { return n.Fate == sqljob.Rebuilt })
@@ -321,6 +321,10 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 	}
 	s.awaits = s.awaits || rebuilds || answer.Changes != nil
 	return nil
+}
+
+func lostReader(r model.Reader) string {
+	return fmt.Sprintf("the job %s reads only the appends of %s, and fails when that is replaced", r.Pipeline, r.Table)
 }
 
 // waysOf returns the ways of a preview, so that the upgrade takes no worse ones.

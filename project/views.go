@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/lineage"
@@ -23,6 +24,7 @@ type names struct {
 	views     map[string]api.ViewPlacement // as api.Project.Views
 	stored    map[string]api.StoredView    // of those
 	pipelines map[string]string            // as api.Project.Pipelines
+	used      map[string]bool              // the tables that the project reads, writes or declares
 	stops     map[string][]string          // the pipelines that must not run during the step of a view
 }
 
@@ -38,10 +40,13 @@ func (p *Plan) planNames(ctx context.Context) error {
 	n := &p.names
 	n.declared, n.views, n.stops = map[string]declaredView{}, map[string]api.ViewPlacement{}, map[string][]string{}
 	written := map[string]bool{}
+	n.used = map[string]bool{}
 	for _, r := range p.project.Resources() {
-		written[r.Name] = written[r.Name] || r.Kind == api.TableResource
-		for _, o := range r.Outputs {
-			written[o.Dataset.String()] = true
+		for _, d := range providedBy(r) {
+			written[d.String()], n.used[d.String()] = true, true
+		}
+		for _, d := range datasetsOf(r.Outputs) {
+			n.used[d.String()] = true
 		}
 	}
 	for _, j := range p.project.Jobs {
@@ -60,7 +65,7 @@ func (p *Plan) planNames(ctx context.Context) error {
 		p.assignPipelines(false)
 		return nil
 	}
-	if err := p.renameViews(ctx, written); err != nil {
+	if err := p.renameViews(ctx); err != nil {
 		return err
 	}
 	p.assignPipelines(true)
@@ -80,11 +85,11 @@ func (p *Plan) deployedViews() map[string]string {
 	return all
 }
 
-// renameViews notes the former names of views. written has the tables of the project.
-func (p *Plan) renameViews(ctx context.Context, written map[string]bool) error {
+// renameViews notes the former names of views.
+func (p *Plan) renameViews(ctx context.Context) error {
 	n, deployed, m := &p.names, p.deployedViews(), matcher{}
 	for _, name := range slices.Sorted(maps.Keys(deployed)) {
-		if !written[name] && p.selects(api.JobResource, deployed[name]) {
+		if !n.used[name] && p.selects(api.JobResource, deployed[name]) {
 			m.gone = append(m.gone, name)
 		}
 	}
@@ -99,7 +104,7 @@ func (p *Plan) renameViews(ctx context.Context, written map[string]bool) error {
 	var renamed []api.ViewPlacement
 	for _, found := range m.pairs {
 		formerly := append([]string{found.former}, n.views[found.former].Formerly...)
-		formerly = slices.DeleteFunc(formerly, func(name string) bool { return written[name] })
+		formerly = slices.DeleteFunc(formerly, func(name string) bool { return n.used[name] })
 		renamed = append(renamed, api.ViewPlacement{Name: n.declared[found.now].spelled, Formerly: formerly})
 	}
 	stored, err := p.storedViews(ctx, renamed)
@@ -171,7 +176,7 @@ func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
 		if !selected(name) {
 			continue
 		}
-		v.Job, v.Formerly = "", slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return written[name] })
+		v.Job, v.Formerly = "", slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return n.used[name] })
 		if now, ok := n.declared[name]; ok {
 			v.Name, v.Job = now.spelled, now.job.Name
 		}
@@ -190,7 +195,9 @@ func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
 		if is.Taken {
 			v.Formerly = nil
 		}
-		if is.Owner != v.Job && p.isForeign(is.Owner) {
+		_, owned := p.owned[key{api.JobResource, is.Owner}]
+		stranger := is.Owner != "" && is.Owner != v.Job && !owned && !p.hasWritten(is.Owner)
+		if stranger && (is.Name != v.Name || !is.Retired) || is.Owner != v.Job && p.isForeign(is.Owner) {
 			delete(n.views, name)
 			continue
 		}
@@ -229,7 +236,8 @@ func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	case v.Job != "":
 		s.Action, stops = cmp.Or(s.Action, Move), append(stops, is.Owner)
 		s.Details = append(s.Details, fmt.Sprintf(
-			"it moves from the job %s to %s; its rows stay until that job has computed it", is.Owner, v.Job))
+			"it moves from the job %s, which stops until its own step; its rows stay until %s has computed it",
+			is.Owner, v.Job))
 	case !is.Retired:
 		s.Action = cmp.Or(s.Action, Release)
 		s.Details = append(s.Details, "it stays with its rows, and is marked as no longer updated")
@@ -319,9 +327,7 @@ func (p *Plan) resumeAfterViews(s *Step) {
 		s.request.Options.Autoscale = wanted.Autoscale
 	}
 	if s.request.Parallelism == 0 {
-		for _, op := range running.Plan.Graph.Operators {
-			s.request.Parallelism = max(s.request.Parallelism, op.Parallelism)
-		}
+		s.request.Parallelism, _ = strconv.Atoi(s.job.parallelismIn(running)) // with autoscaling it is no number
 	}
 }
 
@@ -332,6 +338,11 @@ func (p *Plan) previewMoves(ctx context.Context, s *Step) error {
 	}
 	answer, err := p.ask(ctx, s)
 	s.Refused, s.request.Ways = answer.Refused, waysOf(answer)
+	for _, r := range answer.Readers {
+		if p.isForeign(string(r.Pipeline)) {
+			s.Loses = append(s.Loses, lostReader(r))
+		}
+	}
 	for _, moved := range answer.Changes {
 		for i, c := range s.Datasets {
 			if c.Name == tableName(moved.Name) {

@@ -139,7 +139,8 @@ func (a *attempt) open() error {
 	opts := actors.Options{
 		Job: job, Plan: &d.Plan, Pipeline: d.Pipeline, Attempt: d.Attempt, Events: events{a},
 		LastEpoch: d.LastEpoch, Abandoned: d.Abandoned, Periodic: d.Periodic, OpenStore: a.openStore, State: a.states.lookup,
-		Sources: a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
+		PlainSources: sources,
+		Sources:      a.drain.sources(sources), Sinks: sinks, Value: a.value, Settings: settings,
 		MemoryBudget: a.cacheBudget(), Memory: a.memory,
 		BatchRows: a.m.opts.BatchRows, Log: a.log, Note: a.note, Trace: d.Trace, Ahead: d.Beside != nil,
 		Tables:     a.tables,

@@ -22,7 +22,8 @@ const (
 	numbersTable = "CREATE TABLE n (v BIGINT, text STRING) WITH ('connector' = 'kafka', 'topic' = 'n');\n"
 	sumView      = "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM n;\n"
 	maxView      = "CREATE MATERIALIZED VIEW s.max AS SELECT max(v) AS v FROM n WHERE v > 0;\n"
-	numbersFlow  = "flow: copy\nsource: {kafka: {topic: n, fields: {v: long}}}\nsink: {delta: s.copy}\n"
+	copySink     = "steps: [{select: [v]}]\nsink: {delta: s.copy}\n"
+	numbersFlow  = "flow: copy\nsource: {kafka: {topic: n, fields: {v: long}}}\n" + copySink
 )
 
 // A numbersProject reads the topic n, on a cluster that can be killed.
@@ -308,4 +309,48 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 	p.prod("apply")
 	p.Refuses("pending", "errors", "replay", "a", "--env", "prod")
 	p.sums("1113 2226", "sum", "cast")
+}
+
+func TestRenamesWithOtherChanges(t *testing.T) {
+	p := newNumbersProject(t)
+	const insert = "CREATE TABLE o (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.out'); INSERT INTO o SELECT v FROM n;"
+	p.Write("a.sql", numbersTable+insert+"CREATE MATERIALIZED VIEW s.log AS SELECT v FROM n;")
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.log")
+	p.Write("copy.yaml", "flow: copy\nsource: {delta: {table: s.log, fields: {v: long}}}\n"+copySink)
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1 1 1", "sum", "copy", "out")
+	renameLog := func(from, to string) {
+		for _, file := range []string{"a.sql", "b.sql", "copy.yaml"} {
+			p.Edit(file, from, to)
+		}
+	}
+
+	// A view and the view over it are renamed at once.
+	renameLog("s.log", "s.events")
+	p.Edit("b.sql", "s.sum", "s.total")
+	p.Refuses("cannot be applied alone", "apply", "--select", "a", "--yes", "--env", "prod")
+	p.applies("rename s.events!, rename s.total!, change a, change copy, change b")
+	p.send(`{"v": 2}`)
+	p.sums("3 3 3", "total", "copy", "out")
+
+	// The readers of its appends are rebuilt with it.
+	renameLog("s.events", "s.rows")
+	p.Edit("a.sql", "AS SELECT v FROM", "AS SELECT 10 * v AS v FROM")
+	p.Edit("weir.yaml", "topics:", "renamed: {s.rows: s.events}\ntopics:")
+	p.prod("apply", "--yes")
+	p.sums("30 30 3", "total", "copy", "out")
+
+	// A new job gets the name that a renamed one had.
+	p.rename("b.sql", "c.sql")
+	p.applies("rename b")
+	p.Write("b.sql", numbersTable+maxView)
+	p.applies("create b-2")
+	p.send(`{"v": 4}`)
+	p.sums("70 4", "total", "max")
+
+	p.Edit("a.sql", insert, "")
+	p.Write("b.sql", numbersTable+maxView+insert)
+	shows(t, p.prod("apply", "--dry-run"), "s.out can get the rows")
+	p.Refuses("give --yes", "apply", "--env", "prod")
 }
