@@ -277,11 +277,11 @@ func TestLosingHistoryNeedsConsent(t *testing.T) {
 	r.says("create", apply...)
 	r.holds("w", 20)
 	r.write("p/w.sql", from(15)+"CREATE MATERIALIZED VIEW w AS SELECT 2 * n AS n FROM src;")
-	if out, err := r.try(apply...); err == nil || !strings.Contains(out, "--lose-history w") {
-		t.Errorf("--yes alone: %v\n%s", err, out)
-	}
-	r.says("rebuild", append(apply, "--lose-history", "w")...)
-	r.is("w", 5, 10)
+	r.says("w: derive", apply...) // --yes alone loses no row
+	r.is("w", 20, 40)
+	r.write("p/w.sql", from(15)+"CREATE MATERIALIZED VIEW w AS SELECT 3 * n AS n FROM src;")
+	r.says("w: lose history", append(apply, "--lose-history", "w")...)
+	r.is("w", 5, 15)
 }
 
 func TestACompactedTopicIsNoHistory(t *testing.T) {

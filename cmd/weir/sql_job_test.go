@@ -241,13 +241,14 @@ func TestSQLJobCommands(t *testing.T) {
 	deleted.AddOffset("in", 0, 10, -1)
 	r.must(must(kadm.NewClient(cl).DeleteRecords(t.Context(), deleted)).Error())
 	changed := strings.Replace(totalView, "count(*)", "count(category)", 1)
-	r.refuses("in/0 no longer reaches back", "upgrade", "shop", r.write("shop.sql", queue+checkoutsTable+countsView+changed))
+	r.write("shop.sql", queue+checkoutsTable+countsView+changed)
+	r.says("in/0 no longer reaches back", "plan", file, "--against", "shop")
 	starting := func(options string) string {
 		return r.write("shop.sql", queue+strings.Replace(checkoutsTable, "'in'", "'in', "+options, 1)+countsView+changed)
 	}
-	r.refuses("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop")
+	r.says("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop")
 	later := starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'")
-	r.refuses("--lose-history gold.total", "upgrade", "shop", later)
+	r.says("gold.total: continue", "plan", later, "--against", "shop")
 	r.says("is upgraded", "upgrade", "shop", later, "--lose-history", "gold.total")
 	holds("gold/total", 20)
 	holds("gold/counts", 30)

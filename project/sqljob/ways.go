@@ -92,19 +92,20 @@ func (p *planner) create(o output) {
 
 // recompute places a view whose rows must be computed again. usable says that the nodes of the old view can run on.
 func (p *planner) recompute(o output, old *output, why string, usable bool) {
-	if usable && p.derive(o, old, false) {
+	named := p.facts.names(p.facts.LoseHistory, o.table)
+	if usable && !named && p.derive(o, old, false) {
 		return
 	}
 	r := p.replayOf(o)
 	r.rememberGap(old)
 	switch {
-	case usable && !p.facts.names(p.facts.LoseHistory, o.table) && p.deriveFromRows(o, old, r):
+	case usable && !named && p.deriveFromRows(o, old, r):
 		return
 	case r.gap == "" && r.unread != "":
 		p.take(model.WayRebuild, why+", and its inputs still have all that it has read")
 	case r.gap == "":
 		p.take(model.WayRebuild, why+", and its inputs can be replayed in full")
-	case !r.exclusive && p.facts.names(p.facts.LoseHistory, o.table):
+	case !r.exclusive && named:
 		p.take(model.WayLoseHistory, why+", and --lose-history names it")
 		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
 		p.notePin(o)
