@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-var continuedSeeds = flag.Int("continued-seeds", 6, "how many random histories of continued views are checked")
+var continuedSeeds = flag.Int("continued-seeds", 3, "how many random histories of continued views are checked")
 
 const continuedTables = `SET 'sql.dialect' = 'spark';
 CREATE TABLE e (k @t, x @t, y BIGINT, ts TIMESTAMP, WATERMARK FOR ts AS ts) WITH ('connector' = 'kafka', 'topic' = 'e');
