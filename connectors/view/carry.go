@@ -12,7 +12,7 @@ type Carry struct {
 // A CarriedColumn says which value a column gets in a stored row. The zero value means null.
 type CarriedColumn struct {
 	From  string `json:"from,omitempty"`  // a stored column, which is converted as by TRY_CAST
-	Value string `json:"value,omitempty"` // or an expression over the stored columns
+	Value string `json:"value,omitempty"` // or an expr.Tree over the stored columns, as JSON
 }
 
 // ChangesValues reports whether a reader with the new columns would get wrong values from files with the old ones.

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -31,10 +32,10 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 			columns, kept[from] = append(columns, plan.CarriedColumn{From: from}), true
 			continue
 		}
-		if e == nil || !survivesAsText(e, old.Schema, f.Type) {
+		if e == nil || !survivesAsJSON(e, old.Schema, f.Type) {
 			return false
 		}
-		columns, fallible = append(columns, plan.CarriedColumn{Value: e.Format()}), fallible || mayFailOnRows(e)
+		columns, fallible = append(columns, plan.CarriedColumn{Value: e}), fallible || mayFailOnRows(e)
 	}
 	c := p.newContinuation(o, old, r)
 	input := c.onward(o.Inputs[0])
@@ -49,7 +50,7 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 			c.lose("the column %s is dropped or overwritten, and %s is the only copy of its older values", name, o.table)
 		}
 	}
-	if slices.ContainsFunc(columns, func(c plan.CarriedColumn) bool { return c.Value != "" }) {
+	if slices.ContainsFunc(columns, func(c plan.CarriedColumn) bool { return c.Value != nil }) {
 		p.note("an expression that fails or overflows for a stored row is null there")
 	}
 	c.placeWith(input, continuationOf(old), columns)
@@ -111,9 +112,13 @@ func losslessColumn(e *expr.Expr, in *plan.Node, to *column.Type) string {
 	return e.Name[0]
 }
 
-// survivesAsText reports whether the sink of a view, which gets the text of an expression, computes the same.
-func survivesAsText(e *expr.Expr, in *column.Schema, want *column.Type) bool {
-	parsed, err := dialect.Kernels().Parse(e.Format())
+// survivesAsJSON reports whether the sink of a view, which gets an expression as JSON, computes the same.
+func survivesAsJSON(e *expr.Expr, in *column.Schema, want *column.Type) bool {
+	var tree expr.Tree
+	if text, err := json.Marshal(e.Tree()); err != nil || json.Unmarshal(text, &tree) != nil {
+		return false
+	}
+	parsed, err := dialect.Kernels().FromTree(tree)
 	if err != nil {
 		return false
 	}

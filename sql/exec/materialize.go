@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -46,7 +47,11 @@ func DeclareCarry(c *plan.Carry) *views.Carry {
 	}
 	declared := &views.Carry{From: c.From}
 	for _, carried := range c.Columns {
-		declared.Columns = append(declared.Columns, views.CarriedColumn(carried))
+		var value []byte
+		if carried.Value != nil {
+			value, _ = json.Marshal(carried.Value.Tree()) // the planner has tried it
+		}
+		declared.Columns = append(declared.Columns, views.CarriedColumn{From: carried.From, Value: string(value)})
 	}
 	return declared
 }

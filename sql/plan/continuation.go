@@ -2,6 +2,8 @@ package plan
 
 import (
 	"fmt"
+
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 // A Continuation is what a view remembers of the changes after which it has continued without a replay.
@@ -28,8 +30,8 @@ type Carry struct {
 
 // A CarriedColumn says which value a column of a view gets in its stored rows. The zero value means null.
 type CarriedColumn struct {
-	From  string `plan:"From"`  // a stored column, which is converted as by TRY_CAST
-	Value string `plan:"Value"` // or the text of an expression over the stored columns
+	From  string     `plan:"From"`  // a stored column, which is converted as by TRY_CAST
+	Value *expr.Expr `plan:"Value"` // or an expression over the stored columns
 }
 
 // Inherit stands before a stateful node. It emits the rows of its first input, and hands that node the state of its

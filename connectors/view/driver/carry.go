@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -150,7 +151,11 @@ func (t *target) convert(ctx context.Context, s *deltalake.Snapshot, f *dataFile
 
 func compileCarried(c view.CarriedColumn, old *column.Schema, to *column.Type) (*expr.Program, error) {
 	if c.Value != "" {
-		e, err := dialect.Kernels().Parse(c.Value)
+		var tree expr.Tree
+		if err := json.Unmarshal([]byte(c.Value), &tree); err != nil {
+			return nil, err
+		}
+		e, err := dialect.Kernels().FromTree(tree)
 		if err != nil {
 			return nil, err
 		}
