@@ -37,7 +37,7 @@ func newSinkProject(t *testing.T) *sinkProject {
 	p := &sinkProject{Folder: rig.Folder{TB: t, Dir: t.TempDir()}, t: t, broker: cluster.StartBroker(t, 1, "n", "o", "log")}
 	p.cluster = startEditCluster(t, p.broker)
 	p.Write("weir.yaml", "project: p\nexternal: ['topic:n', 'topic:o', 'topic:log']\njobs: {serve: {parallelism: 2}}\n"+
-		"environments: {prod: {}}\n")
+		"environments: {prod: {cluster: '"+p.cluster.address+"'}}\n")
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(rig.ReadFile(t, p.cluster.program.Path("log")))
