@@ -110,7 +110,9 @@ const editsPerHistory = 10
 // randomEdits returns the first draft of a seed and its edits. off names kinds that are left out.
 func randomEdits(seed uint64, off []string) []edit {
 	e := &editor{r: rand.New(rand.NewPCG(seed, 6))}
-	e.history = []edit{{kind: "create", draft: firstDraft(e.r)}}
+	e.draft = firstDraft(e.r)
+	e.datasets = e.where(func(d *dataset) bool { return d.kind != sinkDataset || !slices.Contains(off, "sinks") })
+	e.history = []edit{{kind: "create", draft: e.draft}}
 	var kinds []int
 	for i, k := range editKinds {
 		if !slices.Contains(off, k.name) {

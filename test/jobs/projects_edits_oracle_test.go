@@ -98,14 +98,21 @@ func (p *draft) promiseFrom(d *dataset, from int) (all promise) {
 func (p promise) current() promisedRange { return p.ranges[len(p.ranges)-1] }
 
 // accept notes what an applied plan has promised. The apply began at the record first, and shops has the database then.
-func (o *editOracle) accept(p *draft, plan *editPlan, first int, shops string) {
+// It returns an error if an output is to lose records that no consent has covered.
+func (o *editOracle) accept(p *draft, plan *editPlan, first int, shops string) error {
+	earlier := maps.Clone(o.promises)
 	for _, d := range p.outputs() {
-		change, before := plan.changeOf(d), o.promises[d.id]
+		change, before := plan.changeOf(d), earlier[d.id]
+		for _, donor := range p.outputs() {
+			if slices.Equal(change.DerivedFrom, []string{donor.name}) {
+				before = earlier[donor.id]
+			}
+		}
 		var all []promise
 		switch {
-		case !p.readsTopic(d) || change.Way == "rebuild":
-			all = []promise{p.promiseFrom(d, 0)}
-		case before == nil || change.Way == "create" || change.Way == "lose_history":
+		case !p.readsTopic(d):
+			all = []promise{p.promiseFrom(d, o.promises[d.input][0].ranges[0].from)}
+		case before == nil || slices.Contains([]string{"create", "rebuild", "lose_history"}, change.Way):
 			all = []promise{p.promiseFrom(d, o.retained)}
 		case change.Way == "continue":
 			for _, old := range before {
@@ -119,7 +126,13 @@ func (o *editOracle) accept(p *draft, plan *editPlan, first int, shops string) {
 			}
 		}
 		o.promises[d.id] = all
+		old := earlier[d.id]
+		if old != nil && all[0].ranges[0].from > old[0].ranges[0].from && change.Way != "lose_history" &&
+			p.readsTopic(d) {
+			return fmt.Errorf("%w: %s drops the records before %d", errNoConsent, d.name, all[0].ranges[0].from)
+		}
 	}
+	return nil
 }
 
 // keepLeftovers adds the columns that a flow or a sink no longer writes. They stay in the old rows.
@@ -155,7 +168,11 @@ func derived(d *dataset, old, next promise) promise {
 			values = append(values, value)
 		}
 		if where := next.current().where; where != old.current().where {
-			r.where += " AND " + stored.Replace(where)
+			r.where += " AND true" + stored.Replace(strings.TrimPrefix(
+				strings.TrimPrefix(where, old.current().where), "true"))
+		}
+		if old.current().join != d.join {
+			r.join, r.shops = d.join, ""
 		}
 		r.values = values
 		ranges = append(ranges, r)

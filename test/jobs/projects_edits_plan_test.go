@@ -24,6 +24,7 @@ type editPlan struct {
 
 type editChange struct {
 	Name, Way, Why, Carries string
+	DerivedFrom             []string `json:"derived_from"`
 	Loses, Notes            []string
 	After                   struct{ Columns []struct{ Name, From string } }
 }
@@ -93,6 +94,11 @@ type planReview struct {
 
 func (r planReview) check() error {
 	mayLose := slices.ContainsFunc(r.before.datasets, func(d *dataset) bool { return r.after.dataset(d.id) == nil })
+	if shops := r.before.dataset("shops"); shops != nil { // a new type rewrites the table of a flow
+		mayLose = mayLose || slices.ContainsFunc(r.after.dataset("shops").columns, func(c draftColumn) bool {
+			return shops.column(c.id) != nil && shops.column(c.id).cast != c.cast
+		})
+	}
 	for _, d := range r.after.outputs() {
 		change, was := r.plan.changeOf(d), r.before.dataset(d.id)
 		isNamed := slices.Contains(r.named, d.name)
@@ -108,6 +114,8 @@ func (r planReview) check() error {
 		}
 		ways := r.allowedWays(was, d)
 		mayAsk, mustAsk := r.consentFor(was, d)
+		isOnlyCopy := d.kind == flowDataset || r.expired && r.after.readsTopic(d)
+		mayLose = mayLose || mayAsk && isOnlyCopy || was.name != d.name && r.after.renamed[d.name] == ""
 		switch {
 		case !slices.Contains(ways, change.Way) || isNamed && (d.kind != flowDataset || !mayAsk):
 			return fmt.Errorf("%w: %s takes the way %s with the names %v, and should take one of %v",
@@ -124,7 +132,6 @@ func (r planReview) check() error {
 				return fmt.Errorf("%w: %s does not keep the values of %s", errNeedlessHarm, d.name, c.name)
 			}
 		}
-		mayLose = mayLose || mayAsk
 	}
 	if losses := r.plan.losses(); losses != nil && !mayLose {
 		return fmt.Errorf("%w: it asks for consent to %q", errNeedlessHarm, losses)
@@ -150,7 +157,7 @@ func (r planReview) allowedWays(was, d *dataset) []string {
 	case sameRecords && sameValues && d.kind == viewDataset:
 		return []string{"keep", "derive"}
 	case r.expired && r.after.readsTopic(d):
-		return []string{"keep", "derive", "continue"}
+		return []string{"keep", "derive", "rebuild", "continue"}
 	}
 	return []string{"keep", "derive", "rebuild"}
 }
@@ -168,7 +175,8 @@ func (r planReview) inputChanges(d *dataset) bool {
 func (r planReview) consentFor(was, d *dataset) (may, must bool) {
 	for _, old := range was.columns {
 		now := d.column(old.id)
-		may = may || now == nil || r.before.typeOf(was, old) != r.after.typeOf(d, *now)
+		may = may || now == nil || r.before.valueOf(was, old) != r.after.valueOf(d, *now) ||
+			r.before.typeOf(was, old) != r.after.typeOf(d, *now)
 	}
 	for _, c := range d.columns {
 		sameFunction := func(old draftColumn) bool { return old.function == c.function }

@@ -123,8 +123,8 @@ func TestRandomEditsNoticeFaults(t *testing.T) {
 	w.applied = e.draft
 	w.checkReplaced()
 	expect(reader.check(kept), errHalfBuilt)
-	w.accept(e.draft, promised, w.sent, w.shops)
+	expect(w.accept(e.draft, promised, w.sent, w.shops), nil)
 	expect(w.compareDataset(view), errWrongRows)
-	w.accept(e.draft, harmful, w.sent, w.shops)
+	expect(w.accept(e.draft, harmful, w.sent, w.shops), nil)
 	expect(w.compareDataset(view), nil)
 }

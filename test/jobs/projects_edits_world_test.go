@@ -239,10 +239,10 @@ func (w *editWorld) play(e edit) {
 	w.logf("%v\n%sthe apply ends at record %d", r.command[2:], plan, w.sent)
 	if err == nil {
 		rig.Check(w.t, planReview{plan, w.applied, e.draft, w.retained > 0, named}.check())
-		w.accept(e.draft, plan, first, w.shops)
+		rig.Check(w.t, w.accept(e.draft, plan, first, w.shops))
 		w.applied = e.draft
 		w.checkReplaced()
-	} else if e.kind != "fail-now" || !strings.Contains(strings.ToLower(err.Error()), "by zero") {
+	} else if e.kind != "fail-now" || !strings.Contains(err.Error(), "has no result") {
 		w.t.Fatalf("the apply failed: %v", err)
 	}
 	w.revisions = append(w.revisions, w.revision())
@@ -282,7 +282,7 @@ func (w *editWorld) poison(partition int, marker int64) {
 		testenv.Eventually(w.t, "the failure of "+d.name, func() bool {
 			j := job()
 			return (j.Restarts != before.Restarts || j.Phase != before.Phase) &&
-				strings.Contains(strings.ToLower(j.Reason), "by zero")
+				strings.Contains(j.Reason, "has no result")
 		})
 	}
 }
