@@ -47,7 +47,7 @@ func (c *Cluster) mayReplace(ctx context.Context, s jobmanager.Submission, befor
 }
 
 // replaceInserted lets the Delta sinks replace their tables' rows for which the planner has decided so.
-func (c *Cluster) replaceInserted(s *jobmanager.Submission) error {
+func (c *Cluster) replaceInserted(ctx context.Context, s *jobmanager.Submission) error {
 	for i, op := range s.Graph.Operators {
 		replaces := slices.ContainsFunc(s.Changes, func(change model.OutputChange) bool {
 			return change.ReplacesRows && !change.View && change.Name == optimize.BaseName(string(op.Name))
@@ -59,6 +59,9 @@ func (c *Cluster) replaceInserted(s *jobmanager.Submission) error {
 			return fmt.Errorf("the sink %q must replace its rows, which it cannot do with retries: add them afterwards", op.Name)
 		}
 		s.Graph.Operators[i].Connector = driver.StartReplacing(*op.Connector, c.Jobs.Numbering(s.Pipeline).Epoch)
+		if last := c.Jobs.Last(s.Pipeline); last != nil {
+			rebuild{c: c, last: last}.noteWatermarks(ctx, s)
+		}
 	}
 	return nil
 }

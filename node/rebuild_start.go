@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 )
 
@@ -133,6 +134,9 @@ func (r rebuild) version(ctx context.Context) (s jobmanager.Submission, err erro
 func (r rebuild) sinks(g *dataflow.Graph) (all []*dataflow.Operator, err error) {
 	for _, table := range r.Tables {
 		writers := r.c.writersOf(g, table)
+		if len(writers) == 0 && lineage.Parse(table).Kind != api.TableDataset {
+			return nil, fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", table)
+		}
 		if len(writers) == 0 {
 			return nil, fmt.Errorf("the job %s has no Delta sink and no materialized view for %s; a sink with a failover, a buffer or retries cannot be rebuilt", r.last.Pipeline, table)
 		}
@@ -260,13 +264,19 @@ func (r rebuild) noteWatermarks(ctx context.Context, s *jobmanager.Submission) {
 		return
 	}
 	for _, op := range s.Graph.Operators {
+		if !isReplacing(&op) {
+			continue
+		}
 		var reached []int64
+		before := r.c.writersOf(&from.Plan.Graph, r.c.tableOf(&op))
 		for _, part := range from.Parts {
-			if st, ok := part.Operators[op.Name]; ok {
-				reached = append(reached, st.Watermark)
+			for _, was := range before {
+				if st, ok := part.Operators[was.Name]; ok {
+					reached = append(reached, st.Watermark)
+				}
 			}
 		}
-		if isReplacing(&op) && reached != nil {
+		if reached != nil {
 			driver.SetOldWatermark(op.Connector, slices.Min(reached))
 		}
 	}

@@ -156,7 +156,7 @@ func (c *Cluster) withPlan(ctx context.Context, s *jobmanager.Submission, job *s
 // keepReplacing lets the Delta sinks of a submission continue the rebuild that the state which it takes over is in.
 // Otherwise they would add the rest of their input to the old rows.
 func (c *Cluster) keepReplacing(ctx context.Context, s *jobmanager.Submission, restore string) error {
-	if err := c.replaceInserted(s); err != nil {
+	if err := c.replaceInserted(ctx, s); err != nil {
 		return err
 	}
 	before, err := c.graphBefore(ctx, s, restore)

@@ -94,6 +94,7 @@ func (l *loader) addUnplanned(j *Job, err error) (written []api.Dataset, ok bool
 		return nil, false
 	}
 	j.Name, j.Unplanned, written = sqljob.NameOf(j.Path, j.text), e.Faults, l.viewsOf(j)
+	written = append(written, slices.DeleteFunc(insertedIn(j.text), l.isKnown)...)
 	l.locate(j.Unplanned)
 	for _, d := range written {
 		if _, taken := l.tables[d]; taken && l.unplanned[d] != j {
@@ -113,4 +114,29 @@ func (l *loader) hasUnplanned() bool {
 func (p *pipelines) unavailable(d api.Dataset) error {
 	message := fmt.Sprintf("the columns of %s are not known, because %s was not planned", d, p.unplanned[d].File)
 	return &syntax.Error{Code: pipeline.Unavailable, Message: message}
+}
+
+// insertedIn returns the Delta tables that the statements of a file declare and write, as far as they can be parsed.
+func insertedIn(text []byte) (all []api.Dataset) {
+	for _, dialect := range []syntax.Dialect{syntax.Spark, syntax.Flink} {
+		statements, _ := syntax.ParseScript(string(text), dialect)
+		for _, s := range statements {
+			t, ok := s.(*syntax.DeclareTable)
+			if !ok {
+				continue
+			}
+			options := map[string]string{}
+			for _, o := range t.Options {
+				options[o.Key] = o.Value
+			}
+			written := t.Query != nil || slices.ContainsFunc(statements, func(s syntax.Statement) bool {
+				insert, ok := s.(*syntax.Insert)
+				return ok && strings.EqualFold(insert.Table.String(), t.Table.String())
+			})
+			if written && options["connector"] == "delta" {
+				all = append(all, lineage.Table(options["table"]))
+			}
+		}
+	}
+	return all
 }

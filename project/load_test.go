@@ -64,6 +64,24 @@ func TestLiveIsADatabaseIfAJobWritesIt(t *testing.T) {
 	}
 }
 
+// Without its database, the readers of a mirror and their readers are accepted unchecked, unless it is declared.
+func TestMirrorWithoutItsDatabase(t *testing.T) {
+	all := files{
+		"copy.yaml": "flow: copy\nsource: {postgres: {tables: [items]}}\nsink: {delta: {table: 'db.{table}'}}\n",
+		"a.sql":     "CREATE TABLE a WITH ('connector' = 'delta', 'table' = 'g.a') AS SELECT id FROM db.items",
+		"b.sql":     viewOf("g.b", "g.a"),
+	}
+	p, err := load(t, "", all)
+	if !strings.Contains(fmt.Sprint(err), "db.items takes its columns from a database") {
+		t.Fatalf("got %v", err)
+	}
+	if _, err := Load(t.Context(), p.connectors, p.Config, Options{Lake: emptyLake{}, AllowUnplanned: true}); err != nil {
+		t.Error(err)
+	}
+	all[config.FileName] = projectFile + "tables: {db.items: {columns: {id: long}}}\n"
+	mustLoad(t, all)
+}
+
 func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 	const withProd = projectFile + "environments:\n  dev: {parameters: {least: 1}}\n  prod: {cluster: a}\n"
 	least := "flow: least\nparameters:\n  least: 5\nsource: {kafka: {topic: orders, fields: {id: long}}}\nsteps: [{where: id > :least}]\nsink: {console: {}}\n"

@@ -75,6 +75,7 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 		return err
 	}
 	p.moveOutputs(s)
+	p.resumeInserts(s)
 	switch {
 	case s.Datasets != nil || !s.submit:
 	case s.Action == Create:

@@ -96,3 +96,16 @@ func (p *Plan) moveOutputs(s *Step) {
 	}
 	s.Loses = append(s.Loses, fmt.Sprintf("%s is no longer written, and %s", strings.Join(slices.Sorted(maps.Keys(had)), ", "), lacks))
 }
+
+// resumeInserts asks for consent if a job has an INSERT again that it once had, because it has lost that one's state.
+func (p *Plan) resumeInserts(s *Step) {
+	for i, c := range s.Datasets {
+		if c.View || c.Way != api.WayCreate || sqlOf(s.job) == nil {
+			continue
+		}
+		if d := s.job.datasetOf(c); p.before.Writers[d.String()] == s.Name && p.owned[key{s.Kind, s.Name}].Digest != "" {
+			loss := fmt.Sprintf("%s keeps the rows of an earlier INSERT, and may get them again", d)
+			s.Loses, s.Datasets[i].Loses = append(s.Loses, loss), append(c.Loses, loss)
+		}
+	}
+}

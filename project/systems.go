@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/postgres"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -33,9 +34,12 @@ func (p *Plan) checkSystems(ctx context.Context, s *Step) (snapshots bool, err e
 		return false, err
 	}
 	for _, system := range answer.Systems {
+		unusable := fmt.Sprintf("the %s server of %q cannot be used: %s", system.Connector, system.Name, system.Error)
 		switch {
+		case system.Error != "" && s.submit && !s.live && p.Environment == config.Dev: // a laptop may lack some servers
+			s.Details = append(s.Details, unusable)
 		case system.Error != "" && s.submit:
-			s.Refused = fmt.Sprintf("the %s server of %q cannot be used: %s", system.Connector, system.Name, system.Error)
+			s.Refused = unusable
 		case system.NeedsSnapshot != "" && (jobfile.IsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
 			s.request.Resnapshot = append(s.request.Resnapshot, system.Name)
 			s.Loses = append(s.Loses,

@@ -5,7 +5,7 @@ package spec
 const (
 	// SwitchOption has the name of the INSERT's table.
 	SwitchOption = "switches"
-	// RecallOption marks the sink of an earlier query.
+	// RecallOption marks the sink of an earlier query, and has the name of its node.
 	RecallOption = "recalls"
 	// CarryOption says that nodes before it take over the state of others.
 	CarryOption = "carries"

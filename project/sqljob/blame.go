@@ -43,7 +43,9 @@ func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
 		for _, edge := range index.Out(op.Name) {
 			reached[g.Edges[edge].To] = true
 		}
-		if IsStaged(&op) && switchOption(&op, spec.RecallOption) == "" {
+		if recalling := switchOption(&op, spec.RecallOption); recalling != "" {
+			b.Old = append(b.Old, recalling)
+		} else if IsStaged(&op) {
 			b.Staged = true
 		} else if op.Kind == dataflow.KindSink && op.Connector != nil && !model.IsQueue(&op) {
 			table := optimize.BaseName(string(op.Name))

@@ -79,12 +79,15 @@ func (p *planner) continueOutput(o output, old *output, r replay) {
 		c.place(onward, carriesRows, c.carriedColumns())
 		return
 	}
-	if input := c.inPlace(top, old.Inputs[0]); input != nil && c.keepsLayout() && !c.startsEmpty(input) {
+	whole := c.whole(top)
+	complete := whole != nil && !c.memory.Frozen && !c.isBlind(whole) && c.covers(whole, old.Node)
+	rewrites := complete && !p.change.View // a sink cannot convert the rows that it has
+	if input := c.inPlace(top, old.Inputs[0]); input != nil && !rewrites && c.keepsLayout() && !c.startsEmpty(input) {
 		c.place(input, carriesState, c.carriedColumns())
 		return
 	}
-	switch whole := c.whole(top); {
-	case whole != nil && !c.memory.Frozen && !c.isBlind(whole) && c.covers(whole, old.Node):
+	switch {
+	case complete:
 		c.place(whole, carriesState, nil)
 	case whole != nil && c.keepsKey():
 		c.place(whole, carriesRows, c.carriedColumns())

@@ -19,7 +19,7 @@ type insert struct {
 
 	// These are its outputs in the previous plan. old is visible, or else staged.
 	visible, staged, old *output
-	recalling            []output
+	recalling            []output // that can run on
 }
 
 // placeInsert is place for an INSERT.
@@ -28,7 +28,9 @@ func (p *planner) placeInsert(o output, was []output) {
 	for i := range was {
 		switch {
 		case plan.SwitchOf(was[i].Node).Phase == plan.Recalling:
-			in.recalling = append(in.recalling, was[i])
+			if in.fitsInputs(was[i]) && !slices.Contains(p.facts.Broken, was[i].Name) {
+				in.recalling = append(in.recalling, was[i])
+			}
 		case was[i].staged:
 			in.staged = &was[i]
 		default:
@@ -76,9 +78,8 @@ func queryOf(o output) *plan.Node {
 
 // hasSteps reports whether the job manager can take the job through the phases of a plan.Switch.
 func (in *insert) hasSteps() bool {
-	return !in.facts.OlderNodes && (in.facts.Ends == nil || slices.ContainsFunc(in.previous.plan.Nodes, func(n *plan.Node) bool {
-		return isScan(n) && !in.facts.Ends(in.previous.ReaderOf(n.Name))
-	}))
+	endless := func(n *plan.Node) bool { return isScan(n) && !in.facts.Ends(in.previous.ReaderOf(n.Name)) }
+	return !in.facts.OlderNodes && (in.facts.Ends == nil || slices.ContainsFunc(in.previous.plan.Nodes, endless))
 }
 
 func (in *insert) canSwitch() bool { return isKeyed(in.now) && in.hasSteps() }
@@ -165,7 +166,10 @@ func (in *insert) keepVisible() {
 	if in.publish {
 		s.Phase, s.Former = plan.Switched, nil
 	}
-	in.noteTarget()
+	if !in.targetOf(in.now).samePlace(in.targetOf(*in.visible)) {
+		in.take(model.WayContinue, "its target has changed")
+		in.noteTarget()
+	}
 	in.keepWith(*in.visible, s)
 }
 
@@ -208,6 +212,7 @@ func (in *insert) startAgain(why string) {
 	at := in.finish(in.readAgain(why, in.replayOf(in.now), replaces), plan.Switch{})
 	if replaces {
 		at.name, in.change.ReplacesRows = optimize.InGeneration(in.now.table, at.generation), true
+		in.note("its old rows are not updated until they are replaced")
 	} else {
 		in.refuseUnlessForced("INSERT INTO %s would read and write all rows again, because %s", in.now.table, why)
 	}
@@ -238,9 +243,9 @@ func (in *insert) changeAppending() {
 		in.refuseUnlessForced("the changed INSERT INTO %s updates rows, and those of the old query would stay in the table", table)
 	}
 	at := in.finish(placed(in.now, generationOf(was), false), plan.Switch{})
-	switch unfit, losses := in.compareState(at, now, before); {
+	switch unfit, losses, drops := in.compareState(at, now, before); {
 	case unfit == "" && losses == nil:
-	case in.hasSteps() && (unfit != "" || in.now.Mode == plan.Append):
+	case in.hasSteps() && (unfit != "" || drops && in.now.Mode == plan.Append): // which may save the state
 		in.continueAsView(func(now output, old *output) {
 			c := in.newContinuation(now, old, in.replayOf(in.now))
 			c.place(c.onward(now.Inputs[0]), carriesRows, c.carriedColumns())
@@ -256,7 +261,7 @@ func (in *insert) changeAppending() {
 }
 
 // compareState returns a table whose position a placement would not keep, and what becomes of the other state.
-func (in *insert) compareState(at placement, now, before []*plan.Node) (unfit string, losses []string) {
+func (in *insert) compareState(at placement, now, before []*plan.Node) (unfit string, losses []string, drops bool) {
 	for _, n := range now {
 		stored := in.stored[at.nameOf(n)]
 		switch {
@@ -271,10 +276,10 @@ func (in *insert) compareState(at placement, now, before []*plan.Node) (unfit st
 	}
 	for _, n := range before {
 		if keepsRows(n) && !slices.ContainsFunc(now, func(kept *plan.Node) bool { return at.nameOf(kept) == n.Name }) {
-			losses = append(losses, "the old state of "+operatorOf(n)+" would be dropped")
+			losses, drops = append(losses, "the old state of "+operatorOf(n)+" would be dropped"), true
 		}
 	}
-	return unfit, losses
+	return unfit, losses, drops
 }
 
 // asView returns the query of an INSERT as a view.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -52,7 +53,11 @@ func (in *insert) changeKeyed() {
 		in.started[in.stage(in.readAgain(why, r, true), s, r)] = why
 	case same:
 		in.take(model.WayContinue, why+", and "+r.gap)
-		in.note("the rows that it has written stay where they are")
+		say := in.note // a server may have moved with its rows
+		if now, old := in.targetOf(in.now), in.targetOf(was); !now.samePlace(old) || !now.sameOptions(old, now.spec.KeyOption) {
+			say = in.refuseUnlessForced
+		}
+		say("the rows that INSERT INTO %s has written stay where they are, and are not written again", in.now.table)
 		in.keepWith(was, plan.SwitchOf(was.Node))
 	default:
 		in.take(model.WayContinue, why+", and "+r.gap)
@@ -67,8 +72,14 @@ func (in *insert) knowsKeys(was output) bool {
 
 // stage places the new query beside the old one, and returns its name.
 func (in *insert) stage(at placement, s plan.Switch, r replay) string {
-	if in.noteFormer(&s) && in.recalling == nil && !in.knowsKeys(*in.visible) && !in.keepsKeys(r) {
+	switch counts := in.noteFormer(&s); {
+	case in.visible == nil && plan.SwitchOf(in.staged.Node).Former == nil:
+		in.loseKeys()
+	case !counts || in.recalling != nil || in.knowsKeys(*in.visible):
+	case !in.keepsKeys(r):
 		in.recall(&s, r)
+	case len(s.Former) == 1 && queryOf(*in.visible).Mode == plan.Append && !isSwitching(*in.visible):
+		s.Former = nil // none of its keys has to be deleted
 	}
 	at = in.finish(at, s)
 	in.outputs = append(in.outputs, at)
@@ -124,7 +135,9 @@ func (in *insert) keepsKeys(r replay) bool {
 func (in *insert) recall(s *plan.Switch, r replay) {
 	was := *in.visible
 	in.Generation = max(in.Generation, in.nextGeneration()) + 1
-	root, err := optimize.Trim(was.Inputs[0], true)
+	op, keys := was.Op.(plan.Write), in.targetOf(was)
+	keys.As = in.targetOf(in.now).address(keys, in.change.After.Columns)
+	root, err := onlyKeys(was, slices.Concat(keys.Upserts.Key, keys.As))
 	runs, complete := err == nil && !in.isBroken(was), r.gap == "" && continuationOf(&was) == nil
 	copies := map[*plan.Node]*plan.Node{}
 	for _, n := range only(in.next, cmp.Or(root, was.Inputs[0])).Nodes {
@@ -145,19 +158,51 @@ func (in *insert) recall(s *plan.Switch, r replay) {
 		copies[n] = &own
 	}
 	if !runs || !complete {
-		in.refuseUnlessForced("the old query of %s cannot be replayed in full, so keys that only it has written may stay", in.now.table)
+		in.loseKeys()
 	}
 	if !runs {
 		return
 	}
 	in.note("its old query reads its inputs once more, to find the keys that it has written")
-	op, keys := was.Op.(plan.Write), in.targetOf(was)
 	op.Switch = &plan.Switch{Phase: plan.Recalling, Sink: in.sinkName()}
-	keys.Name, keys.As = copies[root].Name, in.targetOf(in.now).address(keys, in.change.After.Columns)
+	keys.Name, keys.Columns = copies[root].Name, root.Schema
 	s.Former = append(s.Former, keys.FormerKeys)
 	name := optimize.InGeneration(in.now.table, in.Generation) + " recalled"
 	in.outputs = append(in.outputs, placement{name: name, op: op, input: copies[root], stored: true})
 	in.started[name] = "the old keys of " + in.now.table + " are needed"
+}
+
+func (in *insert) loseKeys() {
+	in.refuseUnlessForced("the old query of %s cannot be replayed in full, so keys that only it has written may stay",
+		in.now.table)
+}
+
+// onlyKeys returns the Upserts of an old query over rows in which all but some columns are null. So it needs less state,
+// and cannot fail on the other columns.
+func onlyKeys(was output, keys []string) (*plan.Node, error) {
+	upserts, query := was.Inputs[0], queryOf(was)
+	for isExpect(query) && query.Op.(plan.Expect).OnViolation == plan.RejectRow { // of NOT NULL, which needs all columns
+		query = query.Inputs[0]
+	}
+	pick := plan.Pick(query.Names())
+	for i, f := range query.Schema.Fields {
+		if !column.ContainsFold(keys, f.Name) {
+			pick.Columns[i].Value = plan.Null(f.Type)
+		}
+	}
+	n, err := (&plan.Node{Name: "keys_" + upserts.Name}).With(pick, query)
+	if err == nil {
+		n, err = upserts.With(upserts.Op, n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return optimize.Trim(n, true)
+}
+
+func isExpect(n *plan.Node) bool {
+	_, ok := n.Op.(plan.Expect)
+	return ok
 }
 
 func (in *insert) isRereadable(scan plan.Scan) bool {
@@ -184,9 +229,7 @@ func (in *insert) canRun(was output) bool {
 // runOld lets the old queries run beside the staged one, as far as they can.
 func (in *insert) runOld() {
 	for _, was := range in.recalling {
-		if in.fitsInputs(was) && !in.isBroken(was) {
-			in.retire(was)
-		}
+		in.retire(was)
 	}
 	switch {
 	case in.visible == nil:

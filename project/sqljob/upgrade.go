@@ -164,7 +164,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	}
 	for _, removed := range old {
 		isVisible := func(o output) bool { return o.table == removed.table && !o.staged }
-		if !removed.staged || plan.SwitchOf(removed.Node).Former != nil && !slices.ContainsFunc(old, isVisible) {
+		if !removed.staged || plan.SwitchOf(removed.Node).ID != 0 && !slices.ContainsFunc(old, isVisible) {
 			p.remove(removed)
 		}
 	}

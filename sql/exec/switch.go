@@ -280,7 +280,7 @@ func (b *builder) watchSwitch(n *plan.Node, s plan.Switch, rows Rows) error {
 	table, _, _ := strings.Cut(s.Sink, "@")
 	to.Options = map[string]string{spi.ProgressOption: "true", spec.SwitchOption: table}
 	if s.Phase == plan.Recalling {
-		to.Options[spec.RecallOption] = "true"
+		to.Options[spec.RecallOption] = n.Name
 	}
 	if slices.ContainsFunc(b.plan.Nodes, func(n *plan.Node) bool { return n.Predecessor() != nil }) {
 		to.Options[spec.CarryOption] = "true"

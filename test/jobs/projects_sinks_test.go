@@ -335,6 +335,7 @@ func TestSinksFollowAReplacedInput(t *testing.T) {
 	p.send("1=1 2=2")
 	p.apply("create create create")
 	p.gets(keyed, "1=1 2=2")
+	p.gets(log, "1 2")
 
 	p.Edit("clean.sql", "id > 0", "id > 1")
 	p.apply("rebuild rebuild rebuild!")
@@ -351,6 +352,8 @@ func TestSinksFollowAReplacedInput(t *testing.T) {
 		p.gets(keyed, "2=2")
 		p.has(copies, "2=2")
 	}
+	p.Edit("serve.sql", "CREATE TABLE copies", logs+"CREATE TABLE copies")
+	p.apply("create! keep keep")
 }
 
 func TestAppendingSinkGetsNoRowTwice(t *testing.T) {
@@ -394,4 +397,27 @@ func TestKeyedSinkAfterFailureAndRetention(t *testing.T) {
 	p.apply("continue!")
 	p.send("3=30")
 	p.gets(s, "2=6 3=30")
+}
+
+// The switch also works with a TTL, with dead letters, and for a query whose input has ended.
+func TestKeyedSinksOfOtherJobs(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	p := newSinkProject(t)
+	a, b := p.table("a"), p.table("b")
+	p.Write("serve.sql", "SET 'errors' = 'delta'; SET 'errors.table' = 's.errors';\n"+
+		pairsTable+keyedTable("a", a)+keyedTable("b", b)+
+		"INSERT INTO a SELECT id, sum(v) FROM n WHERE v > 0 GROUP BY id;\nINSERT INTO b VALUES (1, 1), (2, 2);\n")
+	p.send("1=1 2=2 3=3")
+	p.apply("create create")
+	p.gets(a, "1=1 2=2 3=3")
+	p.Edit("serve.sql", "(1, 1)", "(3, 3)")
+	p.Edit("serve.sql", "v > 0", "v > 1")
+	p.Edit("serve.sql", "SET 'errors' ", "SET 'table.exec.state.ttl' = '1 d'; SET 'errors' ")
+	p.apply("rebuild rebuild")
+	p.has(a, "2=2 3=3")
+	p.has(b, "2=2 3=3")
+	p.Edit("serve.sql", "v > 1", "v > 2")
+	p.apply("keep rebuild")
+	p.has(a, "3=3")
 }

@@ -24,7 +24,7 @@ import (
 )
 
 func testCommand() *cobra.Command {
-	var x examiner
+	x := examiner{allowUnplanned: true}
 	cmd := &cobra.Command{
 		Use: "test [FILE | DIR]...", Short: "Run the tests of jobs, or a DAG once",
 		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
@@ -160,6 +160,9 @@ func (x *examiner) testFile(ctx context.Context, path string) ([]testResult, err
 
 func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, err error) {
 	d, err := x.job(ctx, path)
+	if _, missing := os.Stat(sqljob.TestFile(path)); missing != nil && errors.As(err, new(*sqljob.UnavailableError)) {
+		return nil, nil // only a test would need what this machine lacks
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -109,7 +109,7 @@ func (p *Plan) Failed(cause error) api.Project {
 // upgraded to it in the same step. With dry it only returns why it would refuse. It can be called again for the same r.
 func (d Driver) Rebuild(ctx context.Context, r api.Rebuild, req *api.JobRequest, dry bool) error {
 	for _, name := range r.Tables {
-		if lineage.Parse(name).Kind != api.TableDataset {
+		if lineage.Parse(name).Kind != api.TableDataset && r.Kind != api.JobResource { // the cluster knows what a job can do
 			return fmt.Errorf("%s is not a Delta table, so its rows cannot be replaced", name)
 		}
 	}
