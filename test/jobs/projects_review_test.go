@@ -158,7 +158,7 @@ func TestDiffEqualsTheApply(t *testing.T) {
 	if plan := f.Weir("apply", "--env", "prod"); strings.Contains(plan, "wrong") {
 		t.Errorf("an unchanged project has run its tests:\n%s", plan)
 	}
-	f.Edit("silver.sql", "n FROM sales WHERE id > 2", "least(n, 7) AS n, id * 2 AS twice FROM sales WHERE id < 10")
+	f.Edit("silver.sql", "n FROM sales WHERE id > 2", "if(n < 7, n, 7) AS n, id * 2 AS twice FROM sales WHERE id < 10")
 	plan := f.Weir("apply", "--env", "prod", "--dry-run", "--diff")
 	shows(t, plan, "s.sales: rebuild", "adds twice", "about 12 records", "+ WHERE id < 10", "gold.sql: wrong", "15 → 14")
 	if regexp.MustCompile(`_[0-9a-f]{6}`).MatchString(plan) {

@@ -158,6 +158,7 @@ func inLines(script string) string {
 		joins := slices.ContainsFunc(joinWords, t.Is) && !slices.ContainsFunc(joinWords, last.Is)
 		switch {
 		case i == 0:
+			in.list = t.Is("SELECT")
 		case last.Is(";"):
 			gap, open, declares = "\n", []scope{{query: true}}, false
 		case in.query && !isCall && !last.Is(".") && !last.Is("DISTINCT") && (joins || slices.ContainsFunc(clauses, t.Is)):
