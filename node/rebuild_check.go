@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
@@ -170,6 +171,10 @@ func (c *Cluster) connectorEnv(s *jobmanager.Submission, name dataflow.OperatorI
 	env = spi.Env{Pipeline: s.Pipeline, Operator: name, Parallelism: 1, Log: c.opts.Log, Connector: *s.Graph.Operator(name).Connector}
 	if env.Settings, err = (jobRuntime{c}).Settings(s.Settings); err != nil {
 		return env, err
+	}
+	if text := env.Connector.Options[view.DeclarationOption]; env.Connector.Kind == view.Kind {
+		env.Connector.Options = maps.Clone(env.Connector.Options)
+		env.Connector.Options[view.DeclarationOption] = secret.Literal(text) // a view's definition keeps its references
 	}
 	env.Connector.Options, err = c.opts.Secrets.RevealAll(env.Connector.Options)
 	isTable := env.Connector.Kind == delta.Kind || env.Connector.Kind == view.Kind
