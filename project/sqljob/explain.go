@@ -64,8 +64,8 @@ func (j *Job) Warnings() flowjob.Faults {
 		endless[n] = j.isEndless(n) || slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return endless[in] })
 		e := syntax.Error{Pos: n.Pos, Message: j.plan.TTLWarning(n)}
 		if s := j.plan.StateOf(n); s.Unbounded && e.Message == "" {
-			e.Message = fmt.Sprintf("the state of %s grows without bound, because it keeps %s: "+
-				"bound it with a window or a time interval, or plan for its size", n.Name, s.Keeps)
+			e.Message = fmt.Sprintf("the state of this operator grows without bound, because it keeps %s: "+
+				"bound it with a window or a time interval, or plan for its size", s.Keeps)
 			if keeps, ok := j.Compiled.Dimensions[n.Pos]; ok {
 				e.Message = keeps + ", because older changes may still arrive: plan for its size"
 			}

@@ -57,7 +57,7 @@ rebuild  job     gold (gold.sql)
         -   a,
         -   left(b, 1) AS b
         +   a AS c,
-`, "          FROM t\n          LEFT JOIN u USING (a);\n", "changed: d in 1 row\n")
+`, "          FROM t\n          LEFT JOIN u USING (a)\n", "changed: d in 1 row\n")
 	shows(t, markdown.String(), "| rebuild | job gold | `gold.t`: lose history | rewrites history, needs consent |",
 		"- **why:** ask `@ada` `<b>now</b>`\n", "\n````diff\n", "| changed | NULL → `` a\\|b\\n`c` `` |")
 }
@@ -168,7 +168,7 @@ func TestDiffEqualsTheApply(t *testing.T) {
 	appliesAsShown(f, "s.sales +3 -2 ~2 [{id 0} {shop 0} {n 2}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]",
 		"--revision", "previous")
 
-	f.Edit("silver.sql", "id < 10", "id > 2")
+	f.Edit("silver.sql", "id < 10", "id > 1")
 	want := figuresOfDiff(rowDiff(f)...)
 	f.Weir("stop", "silver", "--env", "prod")
 	sell(f, 13, 20)
@@ -186,6 +186,20 @@ func TestDiffOfAContinuedView(t *testing.T) {
 	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
 	appliesAsShown(f, "s.sales +0 -0 ~0 [{id 0} {shop 0} {n 0}]")
+}
+
+func TestPlanHasNoPasswords(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := salesProject(t, "'properties.sasl.password' = 'old-canary-1'")
+	f.Edit("silver.sql", "'old-canary-1'", "'new-canary-2', 'scan.startup.mode' = 'earliest-offset'")
+	f.Edit("silver.sql", "id > 2", "id > 1")
+	for _, format := range []string{"table", "markdown", "json"} {
+		plan := f.Weir("apply", "--env", "prod", "--dry-run", "-o", format)
+		if strings.Contains(plan, "canary") || !strings.Contains(plan, "sasl.password") {
+			t.Errorf("the plan has the password, or lacks its option:\n%s", plan)
+		}
+	}
 }
 
 func TestGoingBack(t *testing.T) {

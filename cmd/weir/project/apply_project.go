@@ -106,7 +106,9 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 		return err
 	}
 	defer remove()
-	source.PrintWarnings(stderr, p)
+	if o.restored == nil { // stored files cannot be edited
+		source.PrintWarnings(stderr, p)
+	}
 	p.LoseHistory, p.FromLastCheckpoint = o.loseHistory, o.fromLastCheckpoint
 	p.Select = o.selection
 	plan, err := deploy.PlanProject(ctx, c, p, o.keyFile)

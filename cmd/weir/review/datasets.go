@@ -22,6 +22,7 @@ func (p *Page) datasets(level int, all []api.OutputChange) {
 		}
 	}
 	p.notes("unchanged", strings.Join(same, ", "))
+	shown := map[string]bool{}
 	defer func(indent string) { p.indent = indent }(p.indent)
 	for _, c := range all {
 		if isUnchanged(c) {
@@ -35,13 +36,13 @@ func (p *Page) datasets(level int, all []api.OutputChange) {
 		p.notes("needs consent", c.Loses...)
 		p.notes("rewrites history", c.Rewrites...)
 		p.notes("note", c.Notes...)
-		p.block("diff", sqlDiff(c))
+		p.block("diff", sqlDiff(c, shown))
 	}
 }
 
 func isUnchanged(c api.OutputChange) bool {
 	return c.Way == api.WayKeep && len(c.Loses)+len(c.Rewrites)+len(c.Notes) == 0 &&
-		c.RenamedFrom+columnChanges(c)+sqlDiff(c) == ""
+		c.RenamedFrom+columnChanges(c)+sqlDiff(c, map[string]bool{}) == ""
 }
 
 func nameOfWay(w api.Way) string { return strings.ReplaceAll(string(w), "_", " ") }
@@ -125,12 +126,22 @@ func size(bytes int64) string {
 
 // sqlDiff compares the definitions of an output. They have the values of parameters, and no comments or credentials.
 // The SQL of a new or a removed output is left to the reviewer's own diff of the files.
-func sqlDiff(c api.OutputChange) string {
+// Outputs share statements, so each changed one is added to shown, and appears only once.
+func sqlDiff(c api.OutputChange, shown map[string]bool) string {
 	if c.Before == nil || c.After == nil {
 		return ""
 	}
+	before, after := statements(c.Before.SQL), statements(c.After.SQL)
+	changed := func(own, other []string, sign string) (script string) {
+		for _, s := range own {
+			if !slices.Contains(other, s) && !shown[sign+s] {
+				script, shown[sign+s] = script+inLines(s), true
+			}
+		}
+		return script
+	}
 	var lines []string
-	for line := range strings.Lines(udiff.Unified("", "", inLines(c.Before.SQL), inLines(c.After.SQL))) {
+	for line := range strings.Lines(udiff.Unified("", "", changed(before, after, "-"), changed(after, before, "+"))) {
 		if strings.HasPrefix(line, "@@") { // its line numbers are not those of any file
 			line = " ...\n"
 		}
@@ -140,27 +151,32 @@ func sqlDiff(c api.OutputChange) string {
 	return strings.Join(lines[min(header, len(lines)):], "")
 }
 
+func statements(script string) (all []string) {
+	for _, span := range syntax.Split(script, syntax.Spark) {
+		all = append(all, span.Of(script))
+	}
+	return all
+}
+
 var (
 	clauses   = strings.Fields("SELECT FROM WHERE GROUP HAVING QUALIFY WINDOW ORDER LIMIT UNION INTERSECT EXCEPT WITH")
 	joinWords = strings.Fields("JOIN LEFT RIGHT FULL INNER CROSS OUTER SEMI ANTI NATURAL")
 )
 
-// inLines breaks a script into a line for each clause, selected column, declared column and option.
-func inLines(script string) string {
+// inLines breaks a statement into a line for each clause, selected column, declared column and option.
+func inLines(text string) string {
 	type scope struct{ query, list bool } // whether clauses and commas break lines within a pair of parentheses
 	var b strings.Builder
 	var declares bool // the statement is a CREATE TABLE, and no query has begun
-	open, tokens := []scope{{query: true}}, syntax.Lex(script, syntax.Spark)
+	open, tokens := []scope{{query: true}}, syntax.Lex(text, syntax.Spark)
 	for i, t := range tokens[:len(tokens)-1] {
 		last, next, in := tokens[max(i-1, 0)], tokens[i+1], &open[len(open)-1]
-		gap, indent := script[min(last.To, t.From):t.From], "\n"+strings.Repeat("  ", len(open)-1)
+		gap, indent := text[min(last.To, t.From):t.From], "\n"+strings.Repeat("  ", len(open)-1)
 		isCall := next.Is("(") && next.From == t.To
 		joins := slices.ContainsFunc(joinWords, t.Is) && !slices.ContainsFunc(joinWords, last.Is)
 		switch {
 		case i == 0:
 			in.list = t.Is("SELECT")
-		case last.Is(";"):
-			gap, open, declares = "\n", []scope{{query: true}}, false
 		case in.query && !isCall && !last.Is(".") && !last.Is("DISTINCT") && (joins || slices.ContainsFunc(clauses, t.Is)):
 			gap, in.list = indent, t.Is("SELECT")
 		case in.list && in.query && (last.Is(",") || last.Is("SELECT")):
@@ -168,7 +184,7 @@ func inLines(script string) string {
 		case in.list && (last.Is(",") || last.Is("(")):
 			gap = indent
 		}
-		b.WriteString(gap + t.Of(script))
+		b.WriteString(gap + t.Of(text))
 		declares = (declares || t.Is("TABLE") && last.Is("CREATE")) && !t.Is("SELECT")
 		if t.Is("(") {
 			open = append(open, scope{query: next.Is("SELECT") || next.Is("WITH"), list: declares && len(open) == 1})

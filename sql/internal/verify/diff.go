@@ -119,7 +119,7 @@ func (d *differ) key(ctx context.Context) ([]int, error) {
 		candidates = append(candidates, own)
 	}
 	for _, i := range d.common {
-		if t := d.fields()[i].Type; t.Primitive() && !hasFloats(t) && !hasOwn {
+		if t := d.fields()[i].Type; (t.Primitive() || t.Kind == column.KindStruct) && !hasFloats(t) && !hasOwn {
 			candidates = append(candidates, []int{i})
 		}
 	}

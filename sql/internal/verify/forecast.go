@@ -274,7 +274,7 @@ func (f *forecast) read(
 	if err != nil {
 		return nil, err
 	}
-	if upstream.notes != nil || upstream.stamped != nil {
+	if len(upstream.notes)+len(upstream.stamped) > 0 {
 		r.notes = append(r.notes, "the notes on "+changed.Name+" apply too")
 	}
 	return &external.Input{Table: t, From: upstream.table, Schema: changed.compiled.View.Node.Schema}, nil
