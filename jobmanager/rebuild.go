@@ -28,7 +28,7 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 	if sinks == nil || i.Phase.Terminal() {
 		return nil
 	}
-	var lag, peak int64
+	var lag, done int64
 	var left time.Duration
 	upstream, shrinks := g.Upstream(sinks...), true
 	for _, o := range i.Operators {
@@ -36,13 +36,18 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 		if h == nil || !upstream[o.Operator] || g.Operator(o.Operator).Kind != dataflow.KindSource {
 			continue
 		}
-		p.Read, lag, peak = p.Read+o.Out, lag+h.backlog.lag, peak+h.backlog.peak
+		p.Read, lag = p.Read+o.Out, lag+h.backlog.lag
+		if c := g.Operator(o.Operator).Connector; c != nil && model.LagsInBytes(c) {
+			done += h.backlog.peak - h.backlog.lag
+		} else {
+			done += o.Out
+		}
 		own, known := h.backlog.timeLeft(now)
 		left, shrinks = max(left, own), shrinks && known
 	}
 	p.Text = fmt.Sprintf("%d records read", p.Read)
-	if peak > 0 {
-		p.Percent = new(int(100 * (peak - lag) / peak))
+	if done+lag > 0 {
+		p.Percent = new(int(100 * done / (done + lag)))
 		p.Text += fmt.Sprintf(" (%d%%)", *p.Percent)
 	}
 	switch {

@@ -21,7 +21,7 @@ func TestRebuildProgressAllowsForArrivingRecords(t *testing.T) {
 	for n, c := range []struct {
 		lag  int64
 		want string
-	}{{0, ""}, {1000, " (0%)"}, {750, " (25%), about 31s left"}, {0, " (100%)"}} {
+	}{{1000, " (33%)"}, {750, " (40%), about 31s left"}, {0, " (100%)"}} {
 		now := time.Unix(int64(10*n), 0)
 		m.operators["new"].backlog.add(c.lag, 500, now)
 		if p := m.rebuildProgress(&i, now); p.Text != "500 records read"+c.want || p.Tables[0] != "gold.v" {

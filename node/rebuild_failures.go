@@ -47,7 +47,8 @@ func (f *failureCount) keepsFailing(j *jobmanager.Info) bool {
 
 // mayRevive reports whether a job that has ended may be resumed without a user.
 func mayRevive(j *fsm.Job) bool {
-	return j.Phase == fsm.Failed && !j.UntilIdle && !j.Drain && clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
+	return j.Phase == fsm.Failed && !j.UntilIdle && !j.Drain &&
+		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
 }
 
 // repair takes the staged outputs out of a job that keeps failing, or else the old queries that fail.
@@ -70,8 +71,8 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 		return result, nil
 	default:
 		job, err = job.Abandon()
-		cause, _, _ := strings.Cut(s.job.Reason, "\n")
-		abandoned = fmt.Sprintf("the rebuild of %s keeps failing: %s", strings.Join(sqljob.Rebuilding(&s.job.Graph), ", "), cause)
+		views := strings.Join(sqljob.Rebuilding(&s.job.Graph), ", ")
+		abandoned = fmt.Sprintf("the rebuild of %s keeps failing: %s", views, blame.Cause)
 	}
 	if err != nil || job == nil || pack.Sum(job.Text()) == s.job.PackHash {
 		return result, err
@@ -105,8 +106,8 @@ func (c *Cluster) brokenViews(p dataflow.Pipeline, from *checkpoint.Manifest) []
 	return blame.Views
 }
 
-// leaveOutOld takes the old queries out of a submission that the nodes have refused because of them, as when a column of
-// their table is gone. It reports whether there were any.
+// leaveOutOld takes the old queries out of a submission that the nodes have refused because of them, as when a column
+// of their table is gone. It reports whether there were any.
 func (c *Cluster) leaveOutOld(ctx context.Context, s *jobmanager.Submission, refusal string) bool {
 	old, before := sqljob.BlameFor(&s.Graph, refusal).Old, s.PackHash
 	if old == nil {

@@ -17,10 +17,10 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 )
 
-// Sources of the same input are merged in two upgrades. The first sets dataflow.Operator.AlignWith, so that each reads up
-// to the latest of their restored positions and stops. That limit is the same after every restart, because none of them
-// passes it. So once a checkpoint has them at equal positions, all later ones do, and the second upgrade can give the
-// consumers of all to one of them. Any other upgrade releases them.
+// Sources of the same input are merged in two upgrades. The first sets dataflow.Operator.AlignWith, so that each reads
+// up to the latest of their restored positions and stops. That limit is the same after every restart, because none of
+// them passes it. So once a checkpoint has them at equal positions, all later ones do, and the second upgrade can give
+// the consumers of all to one of them. Any other upgrade releases them.
 
 const (
 	// Held sources are released after alignFor, or when they have not moved for alignStuck.
@@ -40,7 +40,8 @@ type alignment struct {
 func readsTwice(g *dataflow.Graph) bool {
 	seen := map[string]bool{}
 	for _, op := range g.Operators {
-		if table := optimize.BaseName(string(op.Name)); op.Kind == dataflow.KindSource {
+		if op.Kind == dataflow.KindSource && offsets.Comparable(op.Connector.Kind) {
+			table := optimize.BaseName(string(op.Name))
 			if seen[table] {
 				return true
 			}

@@ -18,14 +18,14 @@ import (
 
 const (
 	superviseEvery = 100 * time.Millisecond
-	superviseAgain = 2 * time.Second // after an error
+	superviseAgain = 2 * time.Second // after an error, and while only a merge is left
 )
 
 // A rebuilder takes one job through the steps of a rebuild. Each step is an upgrade, which follows from the job's
 // stored graph and its newest committed checkpoint:
 //
 //   - Delta sinks that have replaced the rows of their tables become ordinary ones.
-//   - When the staged outputs have caught up, their sources are aligned with those of the same inputs, if there are any.
+//   - When the staged outputs have caught up, their sources are aligned with those of the same inputs.
 //   - The old outputs are removed, and sources with equal positions are merged.
 //
 // rebuild_failures.go has the steps for a job that fails, and rebuild_sources.go explains the merge.
@@ -70,6 +70,8 @@ func (r *rebuilds) supervise(ctx context.Context, p dataflow.Pipeline, id datafl
 		case err != nil && ctx.Err() == nil:
 			r.c.opts.Log.Warn("a rebuild was not finished; this is retried", "job", id, "err", err)
 			pause = superviseAgain
+		case result == mergesLater:
+			pause = superviseAgain
 		case result == stepsDone:
 			return
 		case result == needsCheckpoint:
@@ -85,6 +87,7 @@ type stepResult int
 
 const (
 	keepsWaiting stepResult = iota
+	mergesLater
 	needsCheckpoint
 	stepsDone
 )
@@ -136,7 +139,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	case len(groups) == 0:
 		return stepsDone, nil
 	}
-	return keepsWaiting, nil
+	return mergesLater, nil
 }
 
 func isReplacing(op *dataflow.Operator) bool {

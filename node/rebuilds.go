@@ -97,7 +97,8 @@ func (r *rebuilds) job(p dataflow.Pipeline, id dataflow.JobID) *fsm.Job {
 	return j
 }
 
-// rebuilding reports whether a job, which may be nil, has sinks that replace the rows of tables, and returns its staged views.
+// rebuilding reports whether a job, which may be nil, has sinks that replace the rows of tables, and returns its staged
+// views.
 func rebuilding(j *fsm.Job) (tables bool, views []string) {
 	if j == nil {
 		return false, nil

@@ -11,7 +11,7 @@ import (
 type RebuildProgress struct {
 	Tables          []string `json:"tables"`
 	Read            int64    `json:"records_read" doc:"By their sources, since this job manager leads."`
-	Percent         *int     `json:"percent,omitempty" doc:"Of the sources' largest backlog. It is missing if they had none."`
+	Percent         *int     `json:"percent,omitempty" doc:"Of the input that the sources know of."`
 	SecondsLeft     *int64   `json:"seconds_left,omitempty" doc:"It is missing unless the backlog shrinks."`
 	AwaitsWatermark bool     `json:"awaits_watermark,omitempty" doc:"The input is read, but windows have yet to close."`
 	Text            string   `json:"text" doc:"The same for people, without the tables."`

@@ -21,8 +21,8 @@ func (p *planner) runBeside(old *output) {
 	}
 }
 
-// isolate leaves unchanged outputs on the nodes of the previous plan while others are staged. Those of the new plan also
-// read and compute the columns of the staged outputs, and would fail with them. If an output is dropped, it is its
+// isolate leaves unchanged outputs on the nodes of the previous plan while others are staged. Those of the new plan
+// also read and compute the columns of the staged outputs, and would fail with them. If an output is dropped, it is its
 // columns that may fail.
 func (p *planner) isolate() {
 	stages := slices.ContainsFunc(p.outputs, func(at placement) bool {

@@ -14,6 +14,7 @@ import (
 
 // A Blame says which outputs of a job depend on the operator that has failed.
 type Blame struct {
+	Cause  string   // the first line of the error, without the names of operators
 	Staged bool     // a staged output does
 	Views  []string // the views and INSERTs that do and are not staged
 	Old    []string // those of them that a staged view is to replace
@@ -23,7 +24,7 @@ type Blame struct {
 func (b Blame) Curable() bool { return b.Staged || b.Old != nil }
 
 // failedOperator matches how the engine names the origin of an error.
-var failedOperator = regexp.MustCompile(`operator ("(?:[^"\\]|\\.)*")`)
+var failedOperator = regexp.MustCompile(`operator ("(?:[^"\\]|\\.)*"): (.*)`)
 
 // BlameFor examines why a job with a graph has failed or was refused. A lost node, for example, blames no output.
 func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
@@ -31,6 +32,7 @@ func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
 	if match == nil {
 		return b
 	}
+	b.Cause = match[2]
 	name, _ := strconv.Unquote(match[1])
 	index, reached := g.Index(), map[dataflow.OperatorID]bool{dataflow.OperatorID(name): true}
 	rebuilding := Rebuilding(&dataflow.Graph{

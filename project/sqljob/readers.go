@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// A rebuilt output keeps the scans of its generation in the stored plan. When the job manager has brought two scans of a
-// table to the same position, header.Readers gives them one source operator. They then read the same columns.
+// A rebuilt output keeps the scans of its generation in the stored plan. When the job manager has brought two scans of
+// a table to the same position, header.Readers gives them one source operator. They then read the same columns.
 //
 //	stored: a <- t, b@3 <- t@3, Readers {t@3: t}  =>  runs: a <- t, b@3 <- t
 

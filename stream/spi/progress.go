@@ -30,7 +30,7 @@ type Progress struct {
 	IdleAt *int64 `json:"idle_at,omitempty"` // of a sink whose sources are all idle: their highest watermark
 
 	Splits   []dataflow.SplitState `json:"splits,omitempty"`    // of a source
-	CaughtUp bool                  `json:"caught_up,omitempty"` // it has read all that its input had at some moment of this attempt
+	CaughtUp bool                  `json:"caught_up,omitempty"` // it has read the backlog of this attempt
 	Partial  bool                  `json:"partial,omitempty"`   // see VersionedReader
 	// Settling says that the source's watermark may still advance without new input, as when a split becomes idle.
 	Settling bool `json:"settling,omitempty"`

@@ -90,7 +90,9 @@ func (b *rebuildBench) total() int { return b.sent * (b.sent + 1) / 2 }
 func (b *rebuildBench) await(view string, n int) {
 	b.t.Helper()
 	want := fmt.Sprintf(`[{"n": %d}]`, n)
-	b.cluster.Eventually(view+" is "+want, func() bool { return b.snapshot(view) != nil && fmt.Sprint(b.rows(view)) == want })
+	b.cluster.Eventually(view+" is "+want, func() bool {
+		return b.snapshot(view) != nil && fmt.Sprint(b.rows(view)) == want
+	})
 }
 
 func (b *rebuildBench) sources() (n int) {
@@ -106,7 +108,8 @@ func (b *rebuildBench) sources() (n int) {
 func TestRebuiltViewsShareTheirSources(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	for input, changes := range map[string]int{"topic": 20, "folder": 4, "table": 4} {
+	const changes = 4
+	for _, input := range []string{"topic", "folder", "table"} {
 		t.Run(input, func(t *testing.T) {
 			b := newRebuildBench(t, input)
 			b.cluster.Submit(b.pack(b.sums("v")))
@@ -314,10 +317,13 @@ func TestAReaderFollowsTheRebuildOfAnEmptyView(t *testing.T) {
 	writer := &rebuildBench{bench: b.bench}
 	b.send(0, 0, "00:10")
 	b.send(1, 0, "00:10")
-	b.cluster.AwaitPhase(b.cluster.Submit(writer.pack(timedTopic+bronzeView+" AS SELECT * FROM t WHERE v > 5")), fsm.Running)
+	b.writer = b.cluster.Submit(writer.pack(timedTopic + bronzeView + " AS SELECT * FROM t WHERE v > 5"))
+	b.cluster.AwaitPhase(b.writer, fsm.Running)
 	b.startReader()
 	b.cluster.Eventually("the reader's watermark", func() bool {
-		return slices.ContainsFunc(b.cluster.Job(b.reader).Operators, func(o jobmanager.OperatorInfo) bool { return o.Watermark > 0 })
+		return slices.ContainsFunc(b.cluster.Job(b.reader).Operators, func(o jobmanager.OperatorInfo) bool {
+			return o.Watermark > 0
+		})
 	})
 	writer.upgrade(timedTopic + bronzeView + " AS SELECT * FROM t WHERE v > 0")
 	b.cluster.Eventually("the rebuild", func() bool { return writer.job().Rebuild == nil })

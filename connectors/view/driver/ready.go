@@ -13,8 +13,9 @@ import (
 	"github.com/weirstream/weir/internal/offsets"
 )
 
-// ready reports whether a staged build is to be published. It replaces rows only when it has read all that they reflect,
-// and has emitted the windows that they have. One that was built beside the old view has reached a round already.
+// ready reports whether a staged build is to be published. It replaces rows only when it has read all that they
+// reflect, and has emitted the windows that they have. One that was built beside the old view has reached a round
+// already.
 func (c *committer) ready(ctx context.Context, cp *checkpoint) (_ bool, err error) {
 	c.awaitsWatermark.Store(false)
 	beside := c.staging.record.Staged

@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -45,8 +46,8 @@ func (d Driver) startRebuild(ctx context.Context, r api.Rebuild, req *api.JobReq
 }
 
 // Await waits until a job has replaced the tables that it rebuilds, and shows its progress. ends says that it has to
-// finish for that. The job does it whether or not anybody waits, at a checkpoint. Await asks for checkpoints, at growing
-// intervals, so that a short rebuild is over soon.
+// finish for that. The job does it whether or not anybody waits, at a checkpoint. Await asks for checkpoints, at
+// growing intervals, so that a short rebuild is over soon.
 func (d Driver) Await(ctx context.Context, id dataflow.JobID, tables string, ends bool) error {
 	var latest atomic.Pointer[model.RebuildProgress]
 	text := func(time.Duration) string {
@@ -74,7 +75,7 @@ func (d Driver) Await(ctx context.Context, id dataflow.JobID, tables string, end
 			latest.Store(j.Rebuild)
 			name = string(j.Pipeline) // the leader resumes a failed job under another id
 			if round > 0 && j.Reason != w.reason && j.Reason != "" {
-				d.say("%s has failed: %s", j.ID, firstLine(j.Reason))
+				d.say("%s has failed: %s", j.Pipeline, cmp.Or(sqljob.BlameFor(&j.Plan.Graph, j.Reason).Cause, firstLine(j.Reason)))
 			}
 			wasPublished := w.published
 			if done, err := w.step(&j.JobInfo); done || err != nil {
