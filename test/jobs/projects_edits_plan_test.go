@@ -155,6 +155,9 @@ func (r planReview) allowedWays(was, d *dataset) []string {
 	case sameRecords && was.having == d.having && slices.Equal(was.columns, d.columns):
 		return []string{"keep"}
 	case sameRecords && sameValues && d.kind == viewDataset:
+		if change := r.plan.changeOf(d); r.expired && change.Carries == "state" {
+			return []string{"derive", "continue"} // both compute all rows from the state
+		}
 		return []string{"keep", "derive"}
 	case r.expired && r.after.readsTopic(d):
 		return []string{"keep", "derive", "rebuild", "continue"}

@@ -3,6 +3,7 @@ package jobs
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,9 +36,16 @@ type tableReader struct {
 
 // poll reads the new versions. A table that was not seen yet may be missing.
 func (r *tableReader) poll(l *lake) (err error) {
-	ctx := l.t.Context()
+	ctx, path := l.t.Context(), strings.ReplaceAll(r.name, ".", "/")
+	has := func(version int64) bool {
+		_, err := os.Stat(fmt.Sprintf("%s/lake/%s/_delta_log/%020d.json", l.dir, path, version))
+		return err == nil
+	}
+	if r.table != nil && has(r.latest.Version()) && !has(r.latest.Version()+1) { // much cheaper than Refresh
+		return nil
+	}
 	if r.table == nil {
-		r.table, err = deltalake.Open(ctx, l.store(strings.ReplaceAll(r.name, ".", "/")), deltalake.TableOptions{})
+		r.table, err = deltalake.Open(ctx, l.store(path), deltalake.TableOptions{})
 		if errors.Is(err, deltalake.ErrNotFound) {
 			return nil
 		} else if err != nil {

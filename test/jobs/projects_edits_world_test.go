@@ -238,7 +238,9 @@ func (w *editWorld) play(e edit) {
 	plan, named, err := r.plan, r.named, r.err
 	w.logf("%v\n%sthe apply ends at record %d", r.command[2:], plan, w.sent)
 	if err == nil {
-		rig.Check(w.t, planReview{plan, w.applied, e.draft, w.retained > 0, named}.check())
+		if err := (planReview{plan, w.applied, e.draft, w.retained > 0, named}).check(); err != nil {
+			w.t.Errorf("edit %d: %v", number, err)
+		}
 		rig.Check(w.t, w.accept(e.draft, plan, first, w.shops))
 		w.applied = e.draft
 		w.checkReplaced()
