@@ -182,7 +182,7 @@ func (j *Job) identityOf(scan *plan.Node, next *plan.Plan) (name string, dataset
 			return base, was.Datasets
 		}
 		stays := slices.ContainsFunc(next.Nodes, func(n *plan.Node) bool {
-			return n != scan && isScan(n) && storedName(n) == base
+			return n.Name != scan.Name && isScan(n) && storedName(n) == base
 		})
 		switch {
 		case base == storedName(scan) && !j.isAlias(base, scan):
@@ -218,7 +218,7 @@ func (j *Job) isAlias(name string, scan *plan.Node) bool {
 // hasTwin reports whether a plan reads the input of a scan in the same way under another name too.
 func hasTwin(p *plan.Plan, scan *plan.Node) bool {
 	return slices.ContainsFunc(p.Nodes, func(n *plan.Node) bool {
-		return n != scan && isScan(n) && differOnlyInName(n.Op.(plan.Scan), scan.Op.(plan.Scan))
+		return n.Name != scan.Name && isScan(n) && differOnlyInName(n.Op.(plan.Scan), scan.Op.(plan.Scan))
 	})
 }
 
