@@ -9,11 +9,11 @@ type ViewPlacement struct {
 
 // A StoredView is what the lake had of a view before a request.
 type StoredView struct {
-	Name    string `json:"name,omitempty" doc:"The present name or an earlier one. It is missing if there is no such view."`
+	Name    string `json:"name,omitempty" doc:"Its present or an earlier name, unless there is no such view."`
 	Owner   string `json:"owner,omitempty" doc:"The job that may write it."`
 	Writer  string `json:"writer,omitempty" doc:"The job that computed its rows."`
 	Retired bool   `json:"retired,omitempty" doc:"It is marked as no longer updated."`
-	Taken   bool   `json:"taken,omitempty" doc:"Both its name and an earlier one have a table, so it cannot be renamed."`
+	Taken   bool   `json:"taken,omitempty" doc:"Both its name and an earlier one have a table."`
 	Moving  bool   `json:"moving,omitempty" doc:"A rename was interrupted, so the table cannot be read."`
 	Refused string `json:"refused,omitempty" doc:"Why it cannot be placed, or what failed."`
 }

@@ -58,7 +58,7 @@ func TestInterruptedMoveGoesAnywhere(t *testing.T) {
 			check(c.MoveFolder(ctx, folders[0], goal))
 			for _, f := range folders {
 				if _, found, moving, err := c.FindFolder(ctx, f); found != (f == goal) || moving || err != nil {
-					t.Errorf("to %v after %d steps: %v is found: %t, moving: %t (%v)", goal, steps, f, found, moving, err)
+					t.Errorf("to %v after %d steps: %v found %t, moving %t (%v)", goal, steps, f, found, moving, err)
 				}
 			}
 			for _, name := range objects {

@@ -108,7 +108,7 @@ func (j sqlJobs) stuckSources(
 	if from == nil {
 		return nil
 	}
-	before := &jobmanager.Submission{Request: s.Request, Pipeline: s.Pipeline, Graph: from.Plan.Graph}
+	before := &jobmanager.Submission{Request: s.Request, Pipeline: s.Pipeline, Graph: from.Plan.Graph, Places: s.Places}
 	return func(source string) (bool, error) {
 		op := before.Graph.Operator(dataflow.OperatorID(source))
 		if op == nil || op.Connector == nil {

@@ -97,7 +97,8 @@ func (c *Cluster) checkMoved(ctx context.Context, s *jobmanager.Submission) erro
 	errs := []error{err}
 	for _, name := range slices.Sorted(maps.Keys(writers)) {
 		sinks := c.writersOf(&s.Graph, name)
-		if len(sinks) != 1 || sinks[0].Connector.Kind != view.Kind || before != nil && before.Operator(sinks[0].Name) != nil {
+		if len(sinks) != 1 || sinks[0].Connector.Kind != view.Kind ||
+			before != nil && before.Operator(sinks[0].Name) != nil {
 			continue
 		}
 		i := slices.IndexFunc(s.Changes, func(change model.OutputChange) bool { return c.sameTable(change.Name, name) })
@@ -130,7 +131,7 @@ func (c *Cluster) checkReplacement(
 	change.Way = model.WayLoseHistory
 	change.Loses = append(change.Loses, "the rows of the records that are gone, because "+gap)
 	if planned, ok := s.Ways[change.Name]; ok && change.Way.Worse(planned) {
-		return fmt.Errorf("%s would now lose history, because %s: run the command again for a new plan", change.Name, gap)
+		return fmt.Errorf("%s would now lose history, because %s: run the command again", change.Name, gap)
 	}
 	if slices.ContainsFunc(s.LoseHistory, func(named string) bool { return c.sameTable(named, change.Name) }) {
 		return nil

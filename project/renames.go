@@ -226,7 +226,8 @@ func (p *Plan) describeRename(s *Step) {
 		s.Details = append(s.Details, fmt.Sprintf("after an earlier rename, %s runs as the pipeline %s", alias, s.Name))
 	}
 	for i, change := range s.Datasets {
-		if stored := p.names.stored[tableName(change.Name)]; change.View && tableName(stored.Name) != tableName(change.Name) {
+		stored := p.names.stored[tableName(change.Name)]
+		if change.View && tableName(stored.Name) != tableName(change.Name) {
 			s.Datasets[i].RenamedFrom = stored.Name
 		}
 	}

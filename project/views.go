@@ -176,7 +176,8 @@ func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
 		if !selected(name) {
 			continue
 		}
-		v.Job, v.Formerly = "", slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return n.used[name] })
+		v.Job = ""
+		v.Formerly = slices.DeleteFunc(slices.Clone(v.Formerly), func(name string) bool { return n.used[name] })
 		if now, ok := n.declared[name]; ok {
 			v.Name, v.Job = now.spelled, now.job.Name
 		}
@@ -212,7 +213,9 @@ func (p *Plan) placeViews(ctx context.Context, written map[string]bool) error {
 }
 
 func (n *names) placements() []api.ViewPlacement {
-	return slices.SortedFunc(maps.Values(n.views), func(a, b api.ViewPlacement) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.SortedFunc(maps.Values(n.views), func(a, b api.ViewPlacement) int {
+		return cmp.Compare(a.Name, b.Name)
+	})
 }
 
 func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
@@ -220,7 +223,7 @@ func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	var stops []string
 	if is.Moving || is.Name != "" && is.Name != v.Name {
 		s.Action = Rename
-		s.Details = []string{"it was " + is.Name + ", and keeps its rows and its history; its jobs pause while the table moves"}
+		s.Details = []string{"it was " + is.Name + ", and keeps its rows; its jobs pause while the table moves"}
 		for _, r := range p.before.Resources {
 			writes := slices.ContainsFunc(r.Outputs, func(o api.Output) bool { return o.Dataset.String() == s.Name })
 			if r.Kind == api.JobResource && (writes || slices.Contains(inputsOf(r.Outputs), lineage.Table(s.Name))) {
@@ -259,7 +262,8 @@ func (p *Plan) foreignReaders(table string) (loses []string) {
 		if !p.isForeign(name) {
 			continue
 		}
-		if slices.Contains(inputsOf(lineage.OfGraph(&p.jobs[name].Plan.Graph, p.project.connectors)), lineage.Table(table)) {
+		outputs := lineage.OfGraph(&p.jobs[name].Plan.Graph, p.project.connectors)
+		if slices.Contains(inputsOf(outputs), lineage.Table(table)) {
 			loses = append(loses, fmt.Sprintf("the job %s reads %s, and fails when that name is gone", name, table))
 		}
 	}

@@ -132,6 +132,10 @@ func (p *planner) records() (all []model.OutputChange) {
 			p.refuse("the plan for %s was %q, but now it would be %q, because %s: run the command again for a new plan",
 				c.Name, planned, c.Way, c.Why)
 		}
+		c.Reads = slices.Clone(c.Reads)
+		for i, read := range c.Reads {
+			c.Reads[i].Input = p.nameInText(read.Input)
+		}
 		all = append(all, *c)
 	}
 	return all

@@ -116,8 +116,8 @@ func (j *Job) Reenter(
 		return letters, nil, nil
 	}
 	if first.Split == "" || !holdsJSON(op, in) {
-		return nil, nil, errors.New("a rebuild would lose the correction, which is kept only for JSON in Kafka and in " +
-			"files: " + resend)
+		return nil, nil, errors.New("a rebuild would lose the correction, which is kept only for JSON in Kafka " +
+			"and in files: " + resend)
 	}
 	o := dataflow.Override{Skip: from, Input: source.InputID(), Record: text, Letter: first.ID, Patch: scan != nodes[0]}
 	if o.Patch {
@@ -139,7 +139,8 @@ func (j *Job) entriesFor(copies []flowjob.Refusal) (nodes []*plan.Node, entries 
 	has := func(generation string) bool { return !slices.Contains(lacking, generation) }
 	mixed := false
 	for _, n := range j.plan.Nodes {
-		if optimize.BaseName(n.Name) != optimize.BaseName(copies[0].Step) || has(strconv.Itoa(optimize.GenerationOf(n.Name))) {
+		if optimize.BaseName(n.Name) != optimize.BaseName(copies[0].Step) ||
+			has(strconv.Itoa(optimize.GenerationOf(n.Name))) {
 			continue
 		}
 		at := j.ReaderOf(n.Name)
@@ -150,9 +151,9 @@ func (j *Job) entriesFor(copies []flowjob.Refusal) (nodes []*plan.Node, entries 
 	}
 	switch {
 	case nodes == nil:
-		err = errors.New("the views were rebuilt since, and a replay could count the records twice: check the views")
+		err = errors.New("the views were rebuilt since, and could count the records twice: check the views")
 	case mixed || len(entries) > len(copies):
-		err = errors.New("some views were rebuilt since, and a replay could count the records twice: rebuild the others")
+		err = errors.New("some views were rebuilt since, and could count the records twice: rebuild the others")
 	}
 	return nodes, entries, err
 }

@@ -50,7 +50,7 @@ func (j *Job) Queries() map[string]string {
 }
 
 // WithTables returns the job with other names for the views that it writes and the tables that it reads, and without
-// the views that lost accepts. The result only serves as the previous version of an upgrade. It is j if nothing changes.
+// the views that lost accepts. The result serves only as the old version in an upgrade. It is j if nothing changes.
 func (j *Job) WithTables(rename func(table string) string, lost func(view string) bool) *Job {
 	changed := false
 	renamed := func(table string) string {
@@ -151,7 +151,8 @@ func (j *Job) Following(previous *Job) (*Job, error) {
 			}
 		case plan.LookupTable:
 			for _, old := range previous.plan.Nodes {
-				if was, ok := old.Op.(plan.LookupTable); ok && was.Table == op.Table && was.FirstTable != op.FirstTable {
+				was, ok := old.Op.(plan.LookupTable)
+				if ok && was.Table == op.Table && was.FirstTable != op.FirstTable {
 					op.FirstTable, changed = cmp.Or(op.FirstTable, was.FirstTable), true
 					n.Op = op
 				}
@@ -203,6 +204,16 @@ func (j *Job) identityOf(scan *plan.Node, next *plan.Plan) (name string, dataset
 		name += "_new"
 	}
 	return name, now.Datasets
+}
+
+// nameInText returns the name that the text has for a scan of the plan.
+func (h *header) nameInText(scan string) string {
+	for own, stored := range h.Aliases {
+		if stored == scan {
+			return own
+		}
+	}
+	return scan
 }
 
 // isAlias reports whether j uses a name for another table than that of a scan.

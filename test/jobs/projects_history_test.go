@@ -38,7 +38,8 @@ func newNumbersProject(t *testing.T) *numbersProject {
 	testenv.Part(t, "projects")
 	t.Parallel()
 	p := &numbersProject{folder: newFolder(t), home: newFolder(t), rest: rig.FreeAddress(t), broker: rig.FreeAddress(t)}
-	p.Write("weir.yaml", fmt.Sprintf("project: p\ntopics: {n: {partitions: 1}}\nenvironments: {prod: {cluster: %q}}\n", p.rest))
+	p.Write("weir.yaml",
+		fmt.Sprintf("project: p\ntopics: {n: {partitions: 1}}\nenvironments: {prod: {cluster: %q}}\n", p.rest))
 	p.start()
 	return p
 }
@@ -313,7 +314,8 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 
 func TestRenamesWithOtherChanges(t *testing.T) {
 	p := newNumbersProject(t)
-	const insert = "CREATE TABLE o (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.out'); INSERT INTO o SELECT v FROM n;"
+	const insert = "CREATE TABLE o (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.out');" +
+		"INSERT INTO o SELECT v FROM n;"
 	p.Write("a.sql", numbersTable+insert+"CREATE MATERIALIZED VIEW s.log AS SELECT v FROM n;")
 	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM s.log")
 	p.Write("copy.yaml", "flow: copy\nsource: {delta: {table: s.log, fields: {v: long}}}\n"+copySink)
