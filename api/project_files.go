@@ -43,14 +43,13 @@ type ProjectFilesParams struct {
 	Signed bool `query:"signed" doc:"On a cluster with signers, refuse files that none of them has signed."`
 }
 
-// PutProjectFiles stores the files of an apply, and returns the value for Project.Files.
-func (c *Client) PutProjectFiles(ctx context.Context, project string, files ProjectFiles) (hash string, err error) {
-	err = c.AcrossLeaders(ctx, func() error {
-		ref, err := call[ProjectFilesRef](ctx, c, to("POST", "/projects/{}/files", project).withBody(files).ifSupported())
-		hash = ref.Hash
+// PutProjectFiles stores the files of an apply. Their hash is the value for Project.Files.
+func (c *Client) PutProjectFiles(ctx context.Context, project string, f ProjectFiles) (ref ProjectFilesRef, err error) {
+	err = c.AcrossLeaders(ctx, func() (err error) {
+		ref, err = call[ProjectFilesRef](ctx, c, to("POST", "/projects/{}/files", project).withBody(f).ifSupported())
 		return err
 	})
-	return hash, err
+	return ref, err
 }
 
 // ProjectFiles returns the files that a record of a project names.

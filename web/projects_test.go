@@ -228,9 +228,9 @@ func TestStoredFilesNeedTheRoleAndTheSignature(t *testing.T) {
 	c, ctx := newConsole(t, node.Options{Signers: []string{key}}), t.Context()
 	files := api.ProjectFiles{Files: map[string]api.ProjectFile{"a.sql": {Content: []byte("SELECT 1")}}}
 	readToSign := func(as *api.Client) error {
-		hash, err := c.submitter.PutProjectFiles(ctx, "shop", files)
+		ref, err := c.submitter.PutProjectFiles(ctx, "shop", files)
 		noError(t, err)
-		return errorOf(as.ProjectFiles(ctx, "shop", hash, api.ProjectFilesParams{Signed: true}))
+		return errorOf(as.ProjectFiles(ctx, "shop", ref.Hash, api.ProjectFilesParams{Signed: true}))
 	}
 	wantCode(t, "unsigned files", readToSign(c.submitter), api.Refused)
 	files.SignedBy, files.Signature, err = pack.SignDAG(keyFile, files.SignedBytes())

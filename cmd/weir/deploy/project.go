@@ -73,7 +73,8 @@ func storeFiles(ctx context.Context, c *client.Conn, p *project.Project, keyFile
 	if err != nil {
 		return "", err
 	}
-	return c.API.PutProjectFiles(ctx, p.Config.Name, files)
+	ref, err := c.API.PutProjectFiles(ctx, p.Config.Name, files)
+	return ref.Hash, err
 }
 
 // outcomeOf returns the line that reports a finished step.
