@@ -26,19 +26,10 @@ type Restored struct {
 }
 
 // Restore writes the files of an earlier apply to an empty folder. revision is a number or Previous.
-func Restore(ctx context.Context, cluster *api.Client, project, revision, dir string) (*Restored, error) {
-	return restore(ctx, cluster, project, revision, dir, api.ProjectFilesParams{})
-}
-
-// RestoreToSign is Restore for files that the caller will sign. Any submitter can store files, so a cluster with
-// signers returns only those that one of them has signed.
-func RestoreToSign(ctx context.Context, cluster *api.Client, project, revision, dir string) (*Restored, error) {
-	return restore(ctx, cluster, project, revision, dir, api.ProjectFilesParams{Signed: true})
-}
-
-func restore(
-	ctx context.Context, cluster *api.Client, project, revision, dir string, params api.ProjectFilesParams,
-) (*Restored, error) {
+//
+// toSign says that the caller will sign them. Any submitter can store files, so a cluster with signers then returns
+// only those that one of them has signed.
+func Restore(ctx context.Context, cluster *api.Client, project, revision, dir string, toSign bool) (*Restored, error) {
 	history, err := cluster.ProjectHistory(ctx, project)
 	if err != nil {
 		return nil, err
@@ -51,7 +42,7 @@ func restore(
 		return nil, fmt.Errorf("revision %d has no stored files, as after an apply by an earlier release: "+
 			"check out its commit (%s), and run weir apply", r.Revision, cmp.Or(r.Commit, "not recorded"))
 	}
-	files, err := cluster.ProjectFiles(ctx, project, r.Files, params)
+	files, err := cluster.ProjectFiles(ctx, project, r.Files, api.ProjectFilesParams{Signed: toSign})
 	if err != nil {
 		return nil, err
 	}

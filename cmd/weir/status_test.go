@@ -46,7 +46,7 @@ func TestStatusCommand(t *testing.T) {
 		{"stores", "silver.stores ok never - - - -\n", "blog", false},
 		{"revenue", "gold.revenue broken never - - - clean\n", "silver.orders broken", true},
 		{"clean", broken, "stores", true},
-		{"--project shop --history", "prod applied 0123456789ab with changes ada - 2\n", "BROKEN", false},
+		{"--project shop --history", "prod applied 0123456789ab with changes ada - 2 -\n", "BROKEN", false},
 	} {
 		out, err := status(tt.args)
 		if !strings.Contains(out, tt.has) || strings.Contains(out, tt.lacks) || errors.Is(err, cli.ExitError{Code: 1}) != tt.broken || !tt.broken && err != nil {

@@ -32,11 +32,7 @@ func applyRevision(cmd *cobra.Command, c *client.Conn, checkout *config.Config, 
 		return err
 	}
 	defer os.RemoveAll(dir)
-	restore := project.Restore
-	if o.keyFile != "" {
-		restore = project.RestoreToSign
-	}
-	r, err := restore(ctx, c.API, name, o.revision, dir)
+	r, err := project.Restore(ctx, c.API, name, o.revision, dir, o.keyFile != "")
 	if err != nil {
 		return client.OrTooOld(err)
 	}
