@@ -102,7 +102,7 @@ func (r planReview) check() error {
 	for _, d := range r.after.outputs() {
 		change, was := r.plan.changeOf(d), r.before.dataset(d.id)
 		isNamed := slices.Contains(r.named, d.name)
-		if change.Way == "lose_history" && !isNamed || change.Loses != nil && r.plan.losses() == nil {
+		if !isNamed && (change.Way == "lose_history" || change.Loses != nil && r.plan.losses() == nil) {
 			return fmt.Errorf("%w: %s", errNoConsent, d.name)
 		}
 		if was == nil || was.job != d.job || r.before.readsTopic(was) != r.after.readsTopic(d) { // it has no state here
