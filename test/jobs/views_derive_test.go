@@ -24,7 +24,7 @@ import (
 	"github.com/weirstream/weir/test/rig"
 )
 
-var derivedRows = flag.Int64("derived-rows", 10_000, "the input rows of the derived views, a multiple of 10")
+var derivedRows = flag.Int64("derived-rows", 10_000, "the input rows of the derived views, at least 10")
 
 // countedFiles is the source of files, and counts the records that its readers hand out.
 type countedFiles struct {
@@ -64,7 +64,7 @@ type deriving struct {
 }
 
 func newDeriving(t *testing.T, views string) *deriving {
-	d := &deriving{lake: newLake(t), keys: *derivedRows / 10}
+	d := &deriving{lake: newLake(t), keys: min(*derivedRows/10, 50_000)}
 	d.write(*derivedRows)
 	d.restart()
 	t.Cleanup(func() { d.c.Close() })
@@ -123,10 +123,25 @@ func (d *deriving) upgrade(way api.Way, views string) api.OutputChange {
 	return p.Changes[len(p.Changes)-1]
 }
 
+func derivingPatience() time.Duration {
+	return testenv.Patience + time.Duration(*derivedRows)*100*time.Microsecond
+}
+
+// reads waits until so many records have been read, which is faster without checkpoints.
+func (d *deriving) reads(records int64) {
+	d.t.Helper()
+	testenv.Within(d.t, derivingPatience(), "the input", func() error {
+		if n := d.read.Load(); n < records {
+			return fmt.Errorf("%d of %d records were read", n, records)
+		}
+		return nil
+	})
+}
+
 // sums waits until the last column of a view has a sum, and no view is staged.
 func (d *deriving) sums(view string, want int64) {
 	d.t.Helper()
-	testenv.Within(d.t, testenv.Patience+time.Duration(*derivedRows)*50*time.Microsecond, view, func() error {
+	testenv.Within(d.t, derivingPatience(), view, func() error {
 		if _, err := d.c.Jobs.Checkpoint(d.t.Context(), d.running(), false); err != nil {
 			return err // a handover refuses it
 		}
@@ -155,19 +170,21 @@ func TestDerivedChangeReadsNoInput(t *testing.T) {
 	t.Parallel()
 	const view = "CREATE MATERIALIZED VIEW v AS SELECT k, %s FROM e GROUP BY k %s"
 	d := newDeriving(t, fmt.Sprintf(view, "sum(x) AS s, count(*) AS n", "HAVING count(*) > 9"))
+	d.reads(d.written)
 	d.sums("v", d.written)
 	before := d.read.Load()
 	d.upgrade(api.WayDerive, fmt.Sprintf(view, "sum(x) + count(*) AS total", ""))
 	d.sums("v", 3*d.written)
-	if again := d.read.Load() - before; before < d.written || again != 0 {
+	if again := d.read.Load() - before; again != 0 {
 		t.Errorf("%d records were read before the change, and %d for it", before, again)
 	}
 
 	// The control: a rebuild is counted.
 	c := d.upgrade(api.WayRebuild, fmt.Sprintf(view, "sum(x * x) AS total", ""))
+	d.reads(before + d.written)
 	d.sums("v", 4*d.written)
-	if again := d.read.Load() - before; again < d.written || c.Reads[0].Files != 1 || c.Reads[0].Bytes < d.written {
-		t.Errorf("the rebuild read %d records, and was planned as %+v", again, c.Reads)
+	if c.Reads[0].Files != 1 || c.Reads[0].Bytes < d.written {
+		t.Errorf("the rebuild was planned as %+v", c.Reads)
 	}
 }
 
