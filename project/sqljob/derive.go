@@ -124,7 +124,7 @@ func (p *planner) fromRetained(o output, old *output, tables bool) (input *plan.
 			d.tables = append(d.tables, donor)
 		}
 	}
-	if input = d.node(query); input == nil || d.used == nil {
+	if input = d.node(query); input == nil || d.used == nil || p.replaysNewStart(o) {
 		return nil, nil
 	}
 	p.Generation = max(p.Generation, p.previous.Generation+1)

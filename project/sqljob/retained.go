@@ -1,7 +1,10 @@
 package sqljob
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -28,6 +31,29 @@ func (p *planner) reusable(was, n *plan.Node) *plan.Node {
 		return nil
 	}
 	return old
+}
+
+// replaysNewStart reports whether an output can be replayed from a new start of one of its tables, which a derivation
+// would ignore. If it cannot, it notes that the start has no effect.
+func (p *planner) replaysNewStart(o output) bool {
+	start := func(scan *plan.Node) string {
+		options := maps.Clone(scan.Op.(plan.Scan).Source.Options)
+		maps.DeleteFunc(options, func(name string, _ []string) bool { return !strings.HasPrefix(name, "start") })
+		return fmt.Sprint(options)
+	}
+	for _, n := range only(p.next, o.Node).Nodes {
+		was := p.twinAmong(p.previous.plan.Nodes, n)
+		if !isScan(n) || was == nil || start(was) == start(n) {
+			continue
+		}
+		if p.replayOf(o).gap == "" {
+			return true
+		}
+		if note := "the new start of " + n.Name + " has no effect on it"; !slices.Contains(p.change.Notes, note) {
+			p.note("%s", note)
+		}
+	}
+	return false
 }
 
 // readsStaleColumn reports whether trimmed old nodes read a column that now has another type, or that its database

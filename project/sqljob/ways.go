@@ -99,7 +99,7 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	r := p.replayOf(o)
 	r.rememberGap(old)
 	switch {
-	case usable && !named && p.deriveFromRows(o, old, r):
+	case usable && !named && !p.replaysNewStart(o) && p.deriveFromRows(o, old, r):
 		return
 	case r.gap == "" && r.unread != "":
 		p.take(model.WayRebuild, why+", and its inputs still have all that it has read")

@@ -136,3 +136,18 @@ FROM (SELECT *, PROCTIME() AS p FROM orders) AS o JOIN prices FOR SYSTEM_TIME AS
 		}
 	}
 }
+
+func TestANewStartIsReadIfTheInputReplays(t *testing.T) {
+	const start = "= 'orders', 'scan.startup.mode' = 'timestamp', 'scan.startup.timestamp-millis' = '1000'"
+	for _, view := range []string{counts, "CREATE MATERIALIZED VIEW ids AS SELECT id AS n FROM orders"} {
+		before := compile(t, strings.Replace(tables, "= 'orders'", start, 1)+view)
+		next := compile(t, tables+strings.Replace(view, "AS n", "AS m", 1))
+		if u, err := next.After(before, false); err != nil || waysOf(u) != "rebuild" {
+			t.Errorf("got %q, %v", waysOf(u), err)
+		}
+		u, err := next.Upgrade(before, Facts{Inputs: afterRetention})
+		if err != nil || waysOf(u) != "derive" || !strings.Contains(fmt.Sprint(u.Changes), "start of orders has no effect") {
+			t.Errorf("after retention: %v, %v", u.Changes, err)
+		}
+	}
+}
