@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 )
 
@@ -26,7 +27,7 @@ func (c *Cluster) Restore(ctx context.Context, job string, req api.RestoreReques
 	case !last.Phase.Terminal():
 		return "", api.Errorf(api.Conflict, "%s is %s as %s: stop it first, with weir stop %[1]s", last.Pipeline, last.Phase, last.ID)
 	case req.Savepoint == "" && c.Jobs.LostCheckpoints(last.Pipeline):
-		return "", fmt.Errorf("the checkpoints of %s are deleted, as after weir cancel: name a savepoint to restore, or start it from scratch with weir run --fresh", last.Pipeline)
+		return "", fmt.Errorf("the checkpoints of %s are deleted, as after weir cancel: name a savepoint to restore, or start it from scratch with weir run --fresh%s", last.Pipeline, spec.FreshLoses)
 	}
 	kept, err := jobRuntime{c}.packOf(ctx, last)
 	if err != nil {

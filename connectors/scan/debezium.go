@@ -59,7 +59,7 @@ func (d *decoder[T]) truncation(to *column.Batch) error {
 		return d.part(allColumns, true).json.Read([]byte("{}"), to)
 	case s.Events:
 		return errors.New("the table was truncated or is copied again, and no change names the rows that it lost: " +
-			"skip this record to keep them, or start from scratch with weir run --fresh")
+			"skip this record to keep them, or start from scratch with weir run --fresh" + spec.FreshLoses)
 	case s.readsEvents():
 		return errors.New(cause + "give the table a PRIMARY KEY and the format's option 'apply-truncates' = 'true'")
 	case s.Input.Debezium:

@@ -24,3 +24,6 @@ type InputSize struct {
 
 // SeedOption is "true" for a source that reads once what a view of its own job had when the source was added.
 const SeedOption = "seed"
+
+// FreshLoses follows the advice to start a job from scratch.
+const FreshLoses = " (the job's views then lose the rows whose input is gone)"

@@ -2,6 +2,14 @@ package view
 
 import "github.com/weirstream/weir/deltalake/column"
 
+// A Continuation is a plan.Continuation. A graph has all of it, so that a savepoint can be restored without its plan.
+type Continuation struct {
+	Inputs    []string `json:"inputs,omitempty"`
+	Inherited []string `json:"inherited,omitempty"`
+	Frozen    bool     `json:"frozen,omitempty"`
+	IDs       int      `json:"ids,omitempty"`
+}
+
 // A Carry says how a view takes over from its previous query. It is declared until that has happened.
 type Carry struct {
 	// From is the fingerprint of the query whose stored rows stay. If it is empty, a new build replaces them.

@@ -26,8 +26,8 @@ func (c *change) gone() bool { return c.Row == "" }
 func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[Edit] {
 	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
 	guard := d.Key
-	if d.IDs > 0 {
-		name = fmt.Sprint(name, " ", d.IDs)
+	if d.Continued != nil && d.Continued.IDs > 0 {
+		name = fmt.Sprint(name, " ", d.Continued.IDs)
 	}
 	if d.FormerKey != nil {
 		guard = d.FormerKey

@@ -166,6 +166,7 @@ type job struct {
 	writer    spi.Writer
 	committer spi.Committer
 	wake      chan struct{}
+	pin       func() error // the version of the last complete checkpoint
 
 	source   spi.Progress            // what the only source reports
 	carried  []dataflow.CommitHandle // of aborted epochs
@@ -236,6 +237,7 @@ func (j *job) start() (err error) {
 			}
 		},
 	}
+	j.pin = func() error { return sink.Pin(ctx, env, j.complete.handles) }
 	ctx = jobmem.NewContext(ctx, j.memory)
 	if j.writer, err = sink.OpenWriter(ctx, env, map[int][]byte{0: j.complete.writer}); err != nil {
 		return err

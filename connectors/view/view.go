@@ -49,12 +49,9 @@ type Declaration struct {
 	Fingerprint string            `json:"fingerprint,omitempty"`
 	Staged      bool              `json:"staged,omitempty"`
 
-	// Continued says that some rows are those of an earlier query. Carry is nil unless the query has just changed.
-	Continued bool   `json:"continued,omitempty"`
-	Carry     *Carry `json:"carry,omitempty"`
-	// IDs and FormerKey are plan.Continuation's IDs and Key. The sink needs neither.
-	IDs       int      `json:"-"`
-	FormerKey []string `json:"-"`
+	Continued *Continuation `json:"continued,omitempty"`
+	Carry     *Carry        `json:"carry,omitempty"`
+	FormerKey []string      `json:"former_key,omitempty"`
 
 	Sources map[string]Source `json:"sources,omitempty"` // by the names of their operators
 }

@@ -23,7 +23,7 @@ func IsCarrying(op *dataflow.Operator) bool {
 // IsContinued reports whether an operator is the sink of a view that has rows of an earlier query.
 func IsContinued(op *dataflow.Operator) bool {
 	d, isView := declarationOf(op)
-	return isView && d.Continued
+	return isView && d.Continued != nil
 }
 
 // Carrying reports whether the job's state is complete only in a checkpoint of its own plan.

@@ -150,11 +150,9 @@ func (c *continuation) place(input *plan.Node, carries string, columns []plan.Ca
 	}
 	switch {
 	case columns == nil:
-		memory.IDs, memory.Key = 0, nil
+		memory.IDs = 0
 	case carries == carriesRows && !c.keepsKey():
-		memory.IDs, memory.Key = memory.IDs+1, nil
-	case memory.Key == nil:
-		memory.Key = c.old.Key
+		memory.IDs++
 	}
 	memory.Frozen = memory.Frozen || carries == carriesRows
 	c.change.Carries = carries
@@ -173,6 +171,12 @@ func (c *continuation) placeWith(input *plan.Node, memory *plan.Continuation, co
 		if columns != nil {
 			was := c.old.Op.(plan.Materialize)
 			at.name, view.Carry.From = c.old.Name, was.Fingerprint
+			if c.keepsKey() {
+				view.FormerKey = c.old.Key
+			}
+			if c.keepsKey() && was.FormerKey != nil {
+				view.FormerKey = was.FormerKey
+			}
 			c.change.ReplacesRows = exec.DeclareCarry(view.Carry).ChangesValues(c.old.Schema, c.now.Schema) ||
 				!slices.Equal(c.old.Schema.Spelled(was.PartitionBy), c.now.Schema.Spelled(view.PartitionBy))
 		}

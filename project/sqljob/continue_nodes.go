@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -128,8 +129,7 @@ func (c *continuation) withUnknown(n *plan.Node, m copied) copied {
 		unknown = slices.Concat(unknown, c.made[in].unknown, c.made[m.inherits[side]].unknown)
 	}
 	reads := func(all ...*expr.Expr) bool {
-		read := plan.Reads(all...)
-		return slices.ContainsFunc(unknown, func(name string) bool { return read[strings.ToLower(name)] })
+		return slices.ContainsFunc(all, func(e *expr.Expr) bool { return dependsOn(e, unknown) })
 	}
 	switch op := n.Op.(type) {
 	case plan.Project:
@@ -148,6 +148,15 @@ func (c *continuation) withUnknown(n *plan.Node, m copied) copied {
 		if op.Window == nil {
 			unknown = append(unknown, m.partial...)
 		}
+	case plan.Over:
+		m.blind = slices.ContainsFunc(unknown, optimize.NamedBy(plan.Over{Partition: op.Partition, Order: op.Order}))
+		for _, call := range op.Calls {
+			if reads(plan.Exprs(call)...) {
+				unknown = append(unknown, call.Name)
+			}
+		}
+	case plan.Filter:
+		m.blind = reads(op.Condition)
 	case plan.Inherit:
 		return m
 	default:
@@ -155,6 +164,16 @@ func (c *continuation) withUnknown(n *plan.Node, m copied) copied {
 	}
 	m.unknown = slices.DeleteFunc(unknown, func(name string) bool { return n.Schema.Index(name) < 0 })
 	return m
+}
+
+// dependsOn reports whether an expression, which may be nil, is unknown if some columns are. A struct only has a null
+// field then, so a slowly changing dimension can still compare its versions.
+func dependsOn(e *expr.Expr, unknown []string) bool {
+	if e == nil || e.Op == "fn:named_struct" {
+		return false
+	}
+	return e.Op == "col" && column.ContainsFold(unknown, e.Name[0]) ||
+		slices.ContainsFunc(e.Args, func(a *expr.Expr) bool { return dependsOn(a, unknown) })
 }
 
 func (c *continuation) isBlind(top *plan.Node) bool {
@@ -245,6 +264,10 @@ func (c *continuation) whole(n *plan.Node) *plan.Node {
 	}
 	switch n.Op.(type) {
 	case plan.Periods, plan.During, plan.Stamp, plan.Contenders:
+	case plan.Over:
+		if n.Mode != plan.Retract {
+			return nil
+		}
 	default:
 		if !ignoresOrder(n) && !n.RetainsResult() {
 			return nil
@@ -300,6 +323,10 @@ func (c *continuation) holder(n *plan.Node, side int) (was *plan.Node, oldSide i
 		if sameTables(was.Inputs[0]) {
 			return was, 0
 		}
+	case plan.Over:
+		if was.Mode == plan.Retract && c.previous.plan.TTL+c.next.TTL == 0 && sameTables(was.Inputs[0]) {
+			return was, 0
+		}
 	case plan.Join:
 		var pads [2]bool // such a side does not store its rows with a null key
 		pads[0], pads[1] = op.Kind.Pads()
@@ -343,7 +370,7 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 	old := was.Inputs[oldSide]
 	seed, columns, among := plan.Seed{Part: plan.SeedRows}, in.Names(), old.Names()
 	switch now := n.Op.(type) {
-	case plan.Join:
+	case plan.Join, plan.Over:
 		seed.Part = [...]string{plan.SeedLeft, plan.SeedRight}[oldSide]
 	case plan.Aggregate:
 		seed.Part, columns, among = plan.SeedAccumulators, now.Keys, was.Op.(plan.Aggregate).Keys

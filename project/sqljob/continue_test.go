@@ -3,10 +3,13 @@ package sqljob
 import (
 	"flag"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/stream/streamtest"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -36,6 +39,7 @@ var continuedQueries = []string{
 	"SELECT k[, sum(x) AS p][, count(DISTINCT y) AS q], count(*) AS r " +
 		"FROM TABLE(TUMBLE(TABLE e, DESCRIPTOR(ts), INTERVAL '9' SECOND)) [WHERE y > 0] GROUP BY window_start, window_end, k",
 	"SELECT a.k[, a.x][, b.y] FROM e a JOIN e b ON a.k = b.k [AND a.ts BETWEEN b.ts AND b.ts + INTERVAL '5' SECOND]",
+	"SELECT k[, y], count(*) OVER (PARTITION BY k ORDER BY x) AS p FROM e [WHERE y > 0]",
 	"SELECT k[, y], sum(x) OVER (PARTITION BY k ORDER BY ts) AS p FROM e [WHERE y > 0]",
 }
 
@@ -53,15 +57,7 @@ func checkGuards(t *testing.T, jobs ...*Job) {
 	t.Helper()
 	guards := map[string]string{}
 	for _, j := range jobs {
-		built, err := j.Build(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		g, err := pack.Describe(built)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, op := range g.Operators {
+		for _, op := range describedGraph(t, j).Operators {
 			guard := fmt.Sprint(op.Key, op.Window, op.Bounds)
 			if was, ok := guards[string(op.Name)]; ok && was != guard {
 				t.Fatalf("%s had %s, and has %s", op.Name, was, guard)
@@ -181,4 +177,72 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 			t.Errorf("%s: got %s, %v; want %s, %q", c.columns, waysOf(got), err, c.way, c.refusal)
 		}
 	}
+}
+
+// After a column is added, a view equals its new query over records whose older ones lack that column. Its savepoint can
+// be restored without its plan.
+func TestAnAddedColumnIsNullInEarlierRecords(t *testing.T) {
+	const scd = "CREATE STREAMING TABLE v FLOW AUTO CDC FROM STREAM e KEYS (k) SEQUENCE BY ts COLUMNS k, x%s"
+	for _, text := range []string{
+		scd, scd + " STORED AS SCD TYPE 2",
+		"CREATE MATERIALIZED VIEW v AS SELECT k%s, sum(x) OVER (PARTITION BY k ORDER BY x) AS s FROM e",
+		"CREATE MATERIALIZED VIEW v AS SELECT k%s, avg(x) AS a, var_pop(x) AS b, max_by(x, ts) AS c FROM e GROUP BY k%[1]s",
+	} {
+		text = strings.ReplaceAll(continuedTables, "@t", "INT") + text
+		old, next := compile(t, fmt.Sprintf(text, "")), compile(t, fmt.Sprintf(text, ", y"))
+		u, err := next.Upgrade(old, Facts{Inputs: afterRetention})
+		if err != nil {
+			t.Fatal(text, err)
+		}
+		h, scratch := streamtest.Run(t, testJobOf(t, old)), streamtest.Run(t, testJobOf(t, next))
+		for i := range 20 {
+			record := fmt.Sprintf(`{"k":%d,"x":%d,"y":1,"ts":"2026-01-01 00:00:%02d"}`, i%3, i/5, i)
+			if i == 15 {
+				h.Upgrade(testJobOf(t, u.Job))
+			}
+			streamtest.PushAll(h, "e", [][]byte{[]byte(record)})
+			if i < 15 {
+				record = strings.Replace(record, `"y":1,`, "", 1)
+			}
+			streamtest.PushAll(scratch, "e", [][]byte{[]byte(record)})
+		}
+		if got, want := rowsOfViews(h, u.Job), rowsOfViews(scratch, next); !maps.Equal(got, want) {
+			t.Errorf("%s\n got %v\nwant %v", text, got, want)
+		}
+		settled, err := u.Job.Carried()
+		if err != nil {
+			t.Fatal(err)
+		}
+		g := describedGraph(t, settled)
+		restored, err := next.Restoring(&g, false)
+		if err != nil || continuationOf(&outputsOf(restored.plan)[0]) == nil ||
+			!slices.Equal(reusedFates(restored.plan), reusedFates(settled.plan)) {
+			t.Errorf("%s\nis not restored with its state: %v", text, err)
+		}
+	}
+}
+
+func TestAliasesOfAnOuterJoinAreDerived(t *testing.T) {
+	const text = derivedTables + "CREATE MATERIALIZED VIEW v AS SELECT id AS %s, s FROM u " +
+		"LEFT JOIN (SELECT k, sum(x) AS s FROM e GROUP BY k) ON k = id AND s > z"
+	ttl := "SET 'table.exec.state.ttl' = '1 d';" // so that its state cannot be emitted again
+	old := compile(t, ttl+fmt.Sprintf(text, "a"))
+	u, err := compile(t, ttl+fmt.Sprintf(text, "b")).After(old, false)
+	if err != nil || waysOf(u) != "derive" || summary(u.Fates) != "" {
+		t.Fatalf("got %s with %q, %v", waysOf(u), summary(u.Fates), err)
+	}
+	checkGuards(t, old, u.Job)
+}
+
+func describedGraph(t *testing.T, j *Job) dataflow.Graph {
+	t.Helper()
+	built, err := j.Build(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, err := pack.Describe(built)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
 }

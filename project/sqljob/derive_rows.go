@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/sql/timefilter"
 )
 
-// deriveFromRows places a view that only appends, has the same rows as before, and computes its columns from those that
-// it has stored. It reports whether it did.
+// deriveFromRows places a view that has the same rows as before, and computes its columns from those that it has
+// stored. If it retracts, it may only rename them. It reports whether it did.
 func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
-	if p.facts.OlderNodes || old == nil || o.Mode != plan.Append || old.Mode != plan.Append ||
+	if p.facts.OlderNodes || old == nil || o.Mode != old.Mode ||
 		p.values[o.Inputs[0]].Rows != p.values[old.Inputs[0]].Rows {
 		return false
 	}
@@ -38,13 +38,20 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 		columns, fallible = append(columns, plan.CarriedColumn{Value: e}), fallible || mayFailOnRows(e)
 	}
 	c := p.newContinuation(o, old, r)
-	input := c.onward(o.Inputs[0])
+	input := c.inPlace(o.Inputs[0], old.Inputs[0])
+	renames := c.keepsLayout() && slices.Equal(p.values[o.Inputs[0]].Columns(), p.values[old.Inputs[0]].Columns())
+	if o.Mode != plan.Append && !renames {
+		return false
+	}
 	if input == nil || c.startsEmpty(input) || !c.isRunning(old.Node) || fallible && r.gap == "" ||
 		slices.ContainsFunc(only(p.next, input).Nodes, func(n *plan.Node) bool { return c.made[n].twice }) {
 		return false
 	}
 	p.take(model.WayDerive, "its new columns are computed from its stored rows")
 	p.change.DerivedFrom, p.change.Carries = []string{old.table}, carriesRows
+	if renames {
+		p.change.Carries = carriesState
+	}
 	for _, name := range old.Names() {
 		if !kept[name] && r.gap != "" {
 			c.lose("the column %s is dropped or overwritten, and %s is the only copy of its older values", name, o.table)

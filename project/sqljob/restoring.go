@@ -32,6 +32,9 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 				at, readers = try, shared
 			}
 		}
+		if carried, ok := carriedIn(g, o); ok && (readers == nil || carried.remembers()) {
+			at, readers = carried, map[string]string{}
+		}
 		if readers == nil && !force {
 			return nil, fmt.Errorf("the checkpoint has no state for this query of %s, and its own plan is not on this "+
 				"cluster: restore it with the file that made it, and upgrade the job afterwards", o.table)
@@ -40,9 +43,12 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 		at.readers = h.Readers
 		outputs = append(outputs, at)
 	}
-	plan, err := layOut(j.plan, nil, outputs, nil)
+	plan, err := layOut(j.plan, j.plan, outputs, nil)
 	if err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(outputs, func(at placement) bool { return at.stored }) {
+		return store(j.connectors, h, plan, j.plan)
 	}
 	return store(j.connectors, h, plan)
 }

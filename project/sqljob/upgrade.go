@@ -106,7 +106,7 @@ func (j *Job) Published() (*Job, error) {
 func placed(o output, generation int, staged bool) placement {
 	p := placement{name: o.Name, op: o.Op, pos: o.Pos, input: o.Inputs[0], generation: generation}
 	if view, ok := o.Op.(plan.Materialize); ok {
-		view.Staged = staged
+		view.Staged, view.FormerKey = staged, nil
 		p.name, p.op = inGeneration(o.Name, generation), view
 	}
 	return p
@@ -260,7 +260,7 @@ func (p *planner) keep(o, was output, staged bool) {
 	}
 	if view, ok := at.op.(plan.Materialize); ok {
 		old := was.Op.(plan.Materialize)
-		view.Continued, view.Carry = old.Continued, old.Carry
+		view.Continued, view.Carry, view.FormerKey = old.Continued, old.Carry, old.FormerKey
 		view.Fingerprint = old.Fingerprint // a later version may compute another one
 		at.op = view
 	}

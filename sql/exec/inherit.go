@@ -56,6 +56,13 @@ func (j *joiner) seedSide(keys joinKeys, side int) error {
 	return nil
 }
 
+// Seed emits the stored rows of a partition, without their results.
+func (a *overActor) Seed(ctx stream.Context[overResult], _ string) {
+	for i := range a.State.end() {
+		ctx.Emit(overResult{Kind: stream.Insert, Row: a.State.at(i).Row})
+	}
+}
+
 // The accumulators of a group travel as varints and as texts after their lengths:
 //
 //	| rows | entry | entry | ...      entry: | call | 0 | slot | tail |  or  | call | copies | key of a value |

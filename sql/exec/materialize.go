@@ -27,10 +27,9 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	}
 	d.Expires, d.Volatile = b.ttl > 0, n.Inputs[0].VolatileColumns() != nil
 	if c := op.Continued; c != nil {
-		d.Continued, d.IDs, d.FormerKey = true, c.IDs, c.Key
 		d.Expires = d.Expires || c.Frozen // nothing retracts a frozen row either
 	}
-	d.Carry = DeclareCarry(op.Carry)
+	d.Continued, d.Carry, d.FormerKey = (*views.Continuation)(op.Continued), DeclareCarry(op.Carry), op.FormerKey
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}

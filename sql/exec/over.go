@@ -77,6 +77,12 @@ func (b *builder) over(n *plan.Node, op plan.Over, rows Rows) (Rows, error) {
 			return p
 		})
 	}
+	b.seeds[n] = func(seed *plan.Node) Rows {
+		stored := stream.Seed(results, seed.Name, partOf(seed))
+		return unpack(stored, seed.Name, seed.Schema, nil, func(to []*column.Vector, rows []overResult) error {
+			return unpackEach(to, o.rows, rows, func(r *overResult) column.Packed { return r.Row })
+		})
+	}
 	return unpack(results.Keeps(o.keeps(op)), n.Name, n.Schema, overResult.kind, func(to []*column.Vector, results []overResult) error {
 		if err := unpackEach(to, o.rows, results, func(r *overResult) column.Packed { return r.Row }); err != nil {
 			return err

@@ -15,10 +15,8 @@ type Continuation struct {
 	// Frozen says that some rows are only in the table, and in no state.
 	Frozen bool `plan:"Frozen"`
 
-	// IDs counts how often the state that finds rows by their ids has started empty. Key has the names that the columns
-	// of the key had then.
-	IDs int      `plan:"IDs"`
-	Key []string `plan:"Key"`
+	// IDs counts how often the state that finds rows by their ids has started empty.
+	IDs int `plan:"IDs"`
 }
 
 // A Carry says how a view takes over from its previous query. It is removed once a checkpoint has been committed.

@@ -27,6 +27,8 @@ type Materialize struct {
 
 	Continued *Continuation `plan:"Continued"` // nil if all rows are those of this query
 	Carry     *Carry        `plan:"Carry"`
+	// FormerKey, unless it is nil, has the names of the key's columns in the guard of the view's state.
+	FormerKey []string `plan:"FormerKey"`
 }
 
 func (o Materialize) String() string {

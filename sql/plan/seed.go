@@ -17,7 +17,7 @@ type Seed struct {
 // The parts of a Seed. These names are stored, so they never change.
 const (
 	SeedRows         = "rows" // of a TopN or a Normalize
-	SeedLeft         = "left" // of a Join
+	SeedLeft         = "left" // of a Join, or the input of an Over that retracts
 	SeedRight        = "right"
 	SeedAccumulators = "accumulators" // of an Aggregate, with an AccumulatorSchema
 )

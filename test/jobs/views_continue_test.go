@@ -180,21 +180,8 @@ var continuedViews = [][3]struct{ query, loses, rows string }{{
 }}
 
 func TestViewsContinueAfterRetention(t *testing.T) {
-	t.Parallel()
-	checkContinuedViews(t, func(*continuing) {})
-}
-
-func TestViewsContinueAcrossRestarts(t *testing.T) {
 	testenv.Part(t, "views")
 	t.Parallel()
-	checkContinuedViews(t, func(c *continuing) {
-		c.restart()
-		_, _ = c.c.Jobs.Checkpoint(t.Context(), c.running(), false) // its commits may be under way
-		c.restart()
-	})
-}
-
-func checkContinuedViews(t *testing.T, disturb func(*continuing)) {
 	var c *continuing
 	for step := range continuedInput {
 		var queries, rows []string
@@ -214,7 +201,9 @@ func checkContinuedViews(t *testing.T, disturb func(*continuing)) {
 			}
 		}
 		c.send(step)
-		disturb(c)
+		c.restart()
+		_, _ = c.c.Jobs.Checkpoint(t.Context(), c.running(), false) // its commits may be under way
+		c.restart()
 		c.become(rows...)
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/tablestore"
@@ -27,9 +28,9 @@ const identityTimeout = 10 * time.Second
 // How a job whose table was replaced can run again. A mirror needs all rows of its table, so another one does not help.
 const (
 	putBack    = "put the table back (a dropped one is in the lake's folder _trash)"
-	sinkCure   = putBack + ", write to another table, or start the job from scratch with weir run --fresh"
+	sinkCure   = putBack + ", write to another table, or start the job from scratch with weir run --fresh" + spec.FreshLoses
 	mirrorCure = putBack + ", or take a new snapshot with weir run --fresh"
-	sourceCure = putBack + ", or cancel the job and start it from scratch with weir run --fresh"
+	sourceCure = putBack + ", or cancel the job and start it from scratch with weir run --fresh" + spec.FreshLoses
 )
 
 // A binding is the table that a sink has written, as the sink's checkpoint has it. Checkpoints of older versions

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -199,7 +200,7 @@ func (r *reader) addedFiles(c *deltalake.Commits) (added [][]*deltalake.AddFile,
 		if err != nil && r.cfg.follow != "" {
 			return added, fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: "+
 				"read the table without STREAM and without a watermark to follow all changes, "+
-				"or start the job with weir run --fresh to read its current rows: %w", version, spi.ErrStop)
+				"or start the job with weir run --fresh to read its current rows%s: %w", version, spec.FreshLoses, spi.ErrStop)
 		} else if err != nil {
 			return added, fmt.Errorf("version %d changes or removes rows, and this source reads appends only: %s", version,
 				option.Advice(r.env.Elem, "set changes: skip to skip such commits, changes: added to read the rows that they add, "+

@@ -103,8 +103,8 @@ func (r *reader) transition(at place, x *deltalake.Transition) error {
 // explainFollowing turns an error that ends a query's reading for good into one that stops the job.
 func explainFollowing(err error) error {
 	if missing, ok := errors.AsType[*deltalake.MissingColumnError](err); ok {
-		return fmt.Errorf("version %d has no column %q, which the query reads: change the query with weir upgrade, or put the column back and start the job with weir run --fresh: %w",
-			missing.Version, missing.Column, spi.ErrStop)
+		return fmt.Errorf("version %d has no column %q, which the query reads: change the query with weir upgrade, or put the column back and start the job with weir run --fresh%s: %w",
+			missing.Version, missing.Column, spec.FreshLoses, spi.ErrStop)
 	}
 	return err
 }

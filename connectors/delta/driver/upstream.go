@@ -182,7 +182,8 @@ func (r *reader) takeUpstream(p *piece) error {
 	resumed := was.Ended != 0 && p.rows != nil && p.at.Version > was.Ended
 	if rebuilt || resumed {
 		return fmt.Errorf("%s: the view %q was rebuilt or restored, and its new rows would be late for the watermark that "+
-			"this job has followed: start the job with weir run --fresh: %w", readWho, r.cfg.path, spi.ErrStop)
+			"this job has followed: start the job with weir run --fresh%s: %w",
+			readWho, r.cfg.path, spec.FreshLoses, spi.ErrStop)
 	}
 	*was = p.upstream
 	return nil

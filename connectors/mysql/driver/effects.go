@@ -16,7 +16,7 @@ import (
 )
 
 // fresh is the cure when the log cannot tell what happened.
-const fresh = "start the flow with --fresh to take a new snapshot"
+const fresh = "start the flow with --fresh to take a new snapshot, which has no history of changes"
 
 // unlogged handles rows that may have changed without row events.
 func (r *reader) unlogged(rel *changes.Relation, why string) error {

@@ -8,7 +8,8 @@ import (
 	"github.com/weirstream/weir/connectors/internal/changes"
 )
 
-const startAfresh = "start the job without its state (--fresh), which takes a new snapshot"
+const startAfresh = "start the job without its state (--fresh), which takes a new snapshot, " +
+	"so its views lose the history of changes"
 
 // tableNames names the tables of the source for a message.
 func (r *reader) tableNames() string {

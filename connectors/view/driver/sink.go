@@ -150,7 +150,7 @@ func (t *target) explain(err error) error {
 }
 
 // rebuild is the cure for a view that does not match the job's state.
-const rebuild = "rebuild the view with weir run --fresh, which loses the rows whose input is gone"
+const rebuild = "rebuild the view with weir run --fresh" + spec.FreshLoses
 
 // stop returns an error that no retry cures.
 func stop(format string, args ...any) error {
@@ -175,7 +175,7 @@ func (t *target) creation() deltalake.CreateOptions {
 	maps.Copy(properties, t.Properties)
 	maps.Copy(properties, stored.Info{
 		Owner: t.job(), Definition: t.Definition, Fingerprint: t.Fingerprint, AppendOnly: !t.Retracts, Key: t.Key,
-		Continued: t.Continued,
+		Continued: t.Continued != nil,
 	}.Properties())
 	return deltalake.CreateOptions{
 		Schema: t.Schema, PartitionColumns: t.PartitionBy, Properties: properties, Description: t.Comment, IfNotExists: true, Table: t.tableOptions(),

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -76,7 +77,7 @@ func (p *Plan) Description() (lines []string) {
 		lines = append(lines, name+" follows the replacement, and is not rebuilt.")
 	}
 	for _, r := range p.Readers {
-		lines = append(lines, fmt.Sprintf("The job %s is not part of this rebuild, and takes only the appends of %s: rebuild its tables afterwards, or run it with --fresh.", r.Job, r.Table))
+		lines = append(lines, fmt.Sprintf("The job %s is not part of this rebuild, and takes only the appends of %s: rebuild its tables afterwards, or run it with --fresh%s.", r.Job, r.Table, spec.FreshLoses))
 	}
 	return lines
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/progress"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -144,7 +145,7 @@ func (v *verifier) checkLaterRows(ctx context.Context) error {
 		}
 		if n > 0 {
 			return cannot("its watermark ran ahead of that of %s, and %d later rows of that view are late for it: "+
-				"start its job with weir run --fresh to count them", at.Name, n)
+				"start its job with weir run --fresh to count them%s", at.Name, n, spec.FreshLoses)
 		}
 	}
 	return nil
