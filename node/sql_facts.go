@@ -37,6 +37,15 @@ func (j sqlJobs) facts(
 		SameTable:   j.c.sameTable,
 		OlderNodes:  j.c.checkSpeaks(ctx, control.Changes, "") != nil,
 		Shows:       func(sink string) (bool, error) { return j.shows(ctx, *s, from, dataflow.OperatorID(sink)) },
+		Lost: func(scan sqljob.Reread) string {
+			old := *s
+			old.Graph = *before
+			in, err := (&rereads{c: j.c, from: from}).examineForOutput(ctx, &old, scan)
+			if err != nil { // an input that is no longer needed may well have been deleted
+				return "it cannot be read any more"
+			}
+			return in.Missing
+		},
 		HasOwnHistory: func(view string) bool {
 			return j.c.hasOwnHistory(ctx, s, before, view)
 		},

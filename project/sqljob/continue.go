@@ -53,6 +53,35 @@ func (r *replay) rememberGap(old *output) {
 	}
 }
 
+// addRemovedFlows adds to a replay the gap of a flow, or of a branch of a UNION, that a view no longer has. A view that
+// reads a new table instead is taken to find those rows there.
+func (p *planner) addRemovedFlows(r *replay, o output, old *output) {
+	tables := tablesOf(o.Node)
+	if old == nil || p.facts.Lost == nil || p.facts.OlderNodes || shared(tables, tablesOf(old.Node)) < len(tables) {
+		return
+	}
+	var removed []*plan.Node
+	for _, n := range only(p.previous.plan, old.Node).Nodes {
+		for _, branch := range n.Inputs {
+			if _, ok := n.Op.(plan.Union); ok && shared(tablesOf(branch), tables) == 0 {
+				removed = append(removed, branch)
+			}
+		}
+	}
+	for _, n := range only(p.previous.plan, removed...).Nodes {
+		if !isScan(n) || n.Mode != plan.Append {
+			continue
+		}
+		reader, table := p.previous.ReaderOf(n.Name), optimize.BaseName(n.Name)
+		if lost := p.facts.Lost(Reread{Scan: reader, Table: table, Twin: reader, Replaces: reader}); lost != "" {
+			r.gap = cmp.Or(r.gap, "it has rows of "+table+", which cannot be replayed: "+lost)
+			for i := range r.reads { // their records are mixed with those
+				r.reads[i].Missing = cmp.Or(r.reads[i].Missing, r.gap)
+			}
+		}
+	}
+}
+
 // notePin says what is kept of a view that loses its history.
 func (p *planner) notePin(o output) {
 	p.note("its old rows and their state are pinned for a week: read them with SELECT * FROM %s VERSION AS OF n, "+
@@ -254,7 +283,7 @@ func (c *continuation) reportScan(n *plan.Node) {
 		}
 	}
 	if c.made[n].twice {
-		c.lose("%s reads %s again from its start, so its rows may count twice", c.now.table, input)
+		c.lose("%s reads %s again from its start, so the rows that it has of that table count twice", c.now.table, input)
 	}
 }
 

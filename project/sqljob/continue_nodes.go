@@ -201,7 +201,10 @@ func (c *continuation) onward(n *plan.Node) *plan.Node {
 	was := c.matched[n]
 	switch n.Op.(type) {
 	case plan.Scan:
-		if was != nil && n.Mode != plan.Retract && c.replacedInput([]output{{Node: was}}) == "" {
+		// Only a sink without a key can take the retraction of a row that it has not seen.
+		safe := n.Mode != plan.Retract ||
+			c.now.Key == nil && !slices.ContainsFunc(fedBy(only(c.next, c.now.Node), n), keepsRows)
+		if was != nil && safe && c.replacedInput([]output{{Node: was}}) == "" {
 			return c.named(was.Name, n, n.Op, copied{})
 		}
 		twice := c.old != nil && slices.Contains(tablesOf(c.old.Node), optimize.BaseName(n.Name))

@@ -246,3 +246,16 @@ func describedGraph(t *testing.T, j *Job) dataflow.Graph {
 	}
 	return g
 }
+
+func TestTheOnlyCopyOfARemovedFlowStays(t *testing.T) {
+	const text = tables + "CREATE MATERIALIZED VIEW v AS SELECT %s FROM (SELECT id FROM orders %s)"
+	for _, columns := range []string{"id", "sum(id) AS s"} {
+		old := compile(t, fmt.Sprintf(text, columns, "UNION ALL SELECT user_id FROM users"))
+		for lost, want := range map[string]string{"": "rebuild", "7 are deleted": "continue"} {
+			u, err := compile(t, fmt.Sprintf(text, columns, "")).Upgrade(old, Facts{Lost: func(Reread) string { return lost }})
+			if err != nil || waysOf(u) != want || lost != "" && u.Changes[0].Reads != nil {
+				t.Errorf("%s: got %+v, %v; want %s", columns, u.Changes, err, want)
+			}
+		}
+	}
+}

@@ -11,6 +11,8 @@ import (
 type Facts struct {
 	// Inputs returns what a new reader would get of each of some scans. An error refuses the upgrade. It may be nil.
 	Inputs func([]Reread) ([]Input, error)
+	// Lost returns which records that a scan of the previous plan has read are gone, or "". It may be nil.
+	Lost func(Reread) string
 	// Force accepts every loss but that of history.
 	Force bool
 	// LoseHistory names the outputs that may be rebuilt from what is left of their inputs.

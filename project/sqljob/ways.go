@@ -98,6 +98,7 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	}
 	r := p.replayOf(o)
 	r.rememberGap(old)
+	p.addRemovedFlows(&r, o, old)
 	switch {
 	case usable && !named && !p.replaysNewStart(o) && p.deriveFromRows(o, old, r):
 		return
