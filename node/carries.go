@@ -21,7 +21,7 @@ func isCarrying(j *fsm.Job) bool {
 	})
 }
 
-// holdCarrying suspends the live job of a pipeline if it is carrying, so that it takes no checkpoint between the planning
+// holdCarrying suspends a pipeline's job if it is carrying, so that it takes no checkpoint between the planning
 // of its next version and the upgrade. The caller lets it go on with release.
 func (c *Cluster) holdCarrying(ctx context.Context, p dataflow.Pipeline) (release func(), err error) {
 	live := c.Jobs.Live(p)

@@ -49,7 +49,7 @@ func (c *Cluster) eachView(
 	return c.opts.Secrets.HideError(views.run())
 }
 
-// newBuilds returns the sinks of a submission that start to replace the rows of their tables, by whether it names these.
+// newBuilds returns the sinks of a submission that start to replace their tables, by whether it names these.
 func (c *Cluster) newBuilds(s *jobmanager.Submission) (named, others []dataflow.Operator) {
 	last := c.Jobs.Last(s.Pipeline)
 	resumes := last != nil && !s.Fresh && !c.Jobs.LostCheckpoints(s.Pipeline)
@@ -80,7 +80,7 @@ func (c *Cluster) checkOnlyCopies(ctx context.Context, s *jobmanager.Submission)
 	})
 }
 
-// pinHistory keeps what a submission gives up: the newest committed checkpoint of its pipeline, and the versions that all
+// pinHistory keeps what a submission gives up: the newest committed checkpoint, and the versions that all
 // views of that checkpoint had then. A job that restores the checkpoint brings these back.
 func (c *Cluster) pinHistory(ctx context.Context, s *jobmanager.Submission) error {
 	named, _ := c.newBuilds(s)

@@ -39,7 +39,7 @@ func TestAViewThatAppendsNeedsNoReaderFeature(t *testing.T) {
 	j.step(a, a)
 	l.has(a, a)
 	s := l.newest()
-	if got := fmt.Sprint(l.info(), s.Protocol().MinReaderVersion, s.Metadata().Description); got != "{job SELECT 1 f true []} 1sales" {
+	if got := fmt.Sprint(l.info(), s.Protocol().MinReaderVersion, s.Metadata().Description); got != "{job SELECT 1 f true []  false} 1sales" {
 		t.Error(got)
 	}
 	j.redeclare(func(d *view.Declaration) { d.Definition = "select 1" })

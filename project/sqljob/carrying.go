@@ -49,7 +49,7 @@ func (j *Job) Carried() (*Job, error) {
 	return store(j.connectors, j.header, plain.plan, j.target)
 }
 
-// withoutInherits returns the job without its nodes that hand over state, and each plan.Inherit by the edge that had it.
+// withoutInherits returns the job without its nodes that hand over state, and each plan.Inherit by its edge.
 func (j *Job) withoutInherits() (*Job, map[string]*plan.Node) {
 	inherits := map[string]*plan.Node{}
 	if !j.Carrying() {

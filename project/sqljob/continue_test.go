@@ -179,7 +179,7 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 	}
 }
 
-// After a column is added, a view equals its new query over records whose older ones lack that column. Its savepoint can
+// After a column is added, a view equals its new query over records of which the older lack it. Its savepoint can
 // be restored without its plan.
 func TestAnAddedColumnIsNullInEarlierRecords(t *testing.T) {
 	const scd = "CREATE STREAMING TABLE v FLOW AUTO CDC FROM STREAM e KEYS (k) SEQUENCE BY ts COLUMNS k, x%s"

@@ -260,7 +260,8 @@ func TestLostHistoryNeedsItsNameAndComesBack(t *testing.T) {
 		return err == nil && info.Phase.Terminal()
 	})
 	back := c.request(good)
-	back.Restore = info.Epochs[slices.IndexFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > 0 })].Key
+	pinned := slices.IndexFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > 0 })
+	back.Restore = info.Epochs[pinned].Key
 	_, err = c.c.Run(t.Context(), back)
 	rig.Check(t, err)
 	c.become("1,38 2,30 3,40", "7")
