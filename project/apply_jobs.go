@@ -50,7 +50,7 @@ func (a *application) applyJobs(ctx context.Context) error {
 			unusable[lineage.Parse(s.Name)] = true
 		}
 	}
-	steps := a.steps(func(s *Step) bool { return s.job != nil })
+	steps := a.jobStepsByDepth()
 	for _, s := range steps {
 		blocked, err := a.awaitTurn(ctx, s)
 		blocked = cmp.Or(a.failedView(s), blocked)
@@ -79,6 +79,19 @@ func (a *application) applyJobs(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// jobStepsByDepth returns the steps of jobs level by level, so that one chain does not wait for all of another.
+func (a *application) jobStepsByDepth() []*Step {
+	depth := map[*Job]int{}
+	for _, j := range a.project.Jobs {
+		for _, writer := range j.after {
+			depth[j] = max(depth[j], depth[writer]+1)
+		}
+	}
+	steps := a.steps(func(s *Step) bool { return s.job != nil })
+	slices.SortStableFunc(steps, func(x, y *Step) int { return depth[x.job] - depth[y.job] })
+	return steps
 }
 
 // awaitTurn waits for the jobs whose outputs that of a step reads, and for the earlier steps whose old versions read
