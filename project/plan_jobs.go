@@ -294,11 +294,8 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 	if answer.Restart != nil {
 		return p.restart(ctx, s, answer.Restart)
 	}
-	if cause := answer.Refused; cause != "" {
-		s.request.SkipState = true
-		if answer, err = p.ask(ctx, s); answer.Refused == "" {
-			s.Loses = append(s.Loses, losses(answer, cause)...)
-		}
+	if answer.Refused != "" {
+		answer, err = p.askWithConsent(ctx, s)
 	}
 	s.Datasets = answer.Changes
 	if s.Refused = answer.Refused; err != nil || s.Refused != "" {
@@ -326,6 +323,22 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 
 func lostReader(r model.Reader) string {
 	return fmt.Sprintf("the job %s reads only the appends of %s, and fails when that is replaced", r.Pipeline, r.Table)
+}
+
+// askWithConsent asks whether a request that was refused passes if it may lose state, and notes what it loses.
+func (p *Plan) askWithConsent(ctx context.Context, s *Step) (api.Preview, error) {
+	s.request.SkipState = true
+	forced, err := p.ask(ctx, s)
+	if err != nil || forced.Refused != "" {
+		return forced, err
+	}
+	s.request.SkipState = false
+	plain, err := p.ask(ctx, s) // the refusal may have had a passing cause, such as a timeout
+	if err != nil || plain.Refused == "" {
+		return plain, err
+	}
+	s.request.SkipState, s.Loses = true, append(s.Loses, losses(forced, plain.Refused)...)
+	return forced, nil
 }
 
 // waysOf returns the ways of a preview, so that the upgrade takes no worse ones.

@@ -163,10 +163,10 @@ func TestGraphColumnsAfterRetention(t *testing.T) {
 		r.add(1)
 		r.has("facts", "id:1 v:10, id:2 v:10, id:3 v:10")
 	})
-	t.Run("changes", func(t *testing.T) {
+	t.Run("added", func(t *testing.T) {
 		r := newGraphRig(t)
 		r.flow("id: long", "[id]")
-		r.define("b", "SELECT id FROM raw UNION ALL SELECT id FROM src WHERE id = 1")
+		r.define("b", "SELECT id FROM STREAM raw UNION ALL SELECT id FROM src WHERE id = 1")
 		r.applies("b load")
 		r.has("b", "id:1, id:1, id:2")
 		r.expire()
@@ -174,12 +174,12 @@ func TestGraphColumnsAfterRetention(t *testing.T) {
 		r.add(1)
 		r.has("raw", "id:1, id:2, id:3")
 		r.flow("id: long, v: long", "[id, v]")
-		r.define("b", "SELECT id, v FROM raw UNION ALL SELECT id, v FROM src WHERE id = 1")
-		r.steps("--yes")
+		r.define("b", "SELECT id, v FROM STREAM raw UNION ALL SELECT id, v FROM src WHERE id = 1")
+		r.applies("b load raw")
 		r.add(1)
 		r.has("b", "id:1 v:-, id:1 v:-, id:2 v:-, id:3 v:-, id:4 v:40")
 	})
-	t.Run("appends", func(t *testing.T) {
+	t.Run("replaced", func(t *testing.T) {
 		r := newGraphRig(t)
 		r.define("a", "SELECT v FROM src")
 		r.define("b", "SELECT * FROM a UNION ALL SELECT id FROM src")

@@ -253,12 +253,17 @@ func TestGraphAfterAnInterruption(t *testing.T) {
 }
 
 // The response to each kind of request that changes something is lost once, after the cluster has carried it out.
+// A preview and an upgrade are also refused once for a lost task manager, which must not ask for consent.
 func TestGraphRepeatsLostRequests(t *testing.T) {
 	testenv.Part(t, "projects")
 	r := newGraphRig(t)
 	var seen sync.Map
 	r.intercept(func(w http.ResponseWriter, req *http.Request) bool {
 		path := req.URL.Path
+		if _, again := seen.LoadOrStore(path, true); !again && (path == "/jobs/a/plan" || path == "/jobs/a/upgrade") {
+			http.Error(w, `{"code": "refused", "errors": ["task manager tm-1 is lost"]}`, http.StatusUnprocessableEntity)
+			return true
+		}
 		changes := req.Method == "POST" && (path == "/jobs" || path == "/projects" || strings.HasSuffix(path, "/upgrade"))
 		if _, again := seen.LoadOrStore(req.Method+path, true); again || !changes {
 			return false

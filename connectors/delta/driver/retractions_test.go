@@ -85,6 +85,26 @@ func TestAQueryRefusesWhatItCannotFollow(t *testing.T) {
 	expect(t, err, "version 2 updates or deletes rows")
 }
 
+func TestAQueryReadsAColumnThatWasAddedAfterItsPosition(t *testing.T) {
+	s, ctx := newStage(t), t.Context()
+	table := s.lake(nil)
+	s.add(table, items(0, 3))
+	old := openReader[record.Row](s, queryEnv(s, "changes", `["id"]`), nil)
+	take[record.Row](s, old, 3)
+	places := old.Snapshot()
+	must(0, old.Close())
+	s.add(table, items(3, 4))
+	must(table.EvolveSchema(ctx, column.NewSchema(column.Col("n", column.Of(column.KindLong)))))
+	set := map[string]*deltalake.Expr{"n": must(deltalake.ParseExpr("7"))}
+	must(table.Update(ctx, set, must(deltalake.ParseExpr("id = 1"))))
+	r := openReader[record.Row](s, queryEnv(s, "changes", `["id", "n"]`), places)
+	defer r.Close()
+	const want = `[delete {"id": 1, "n": null} insert {"id": 1, "n": 7} insert {"id": 3, "n": null}]`
+	if got := fmt.Sprint(changeTexts(take[record.Row](s, r, 3))); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestTheSinkRefusesAView(t *testing.T) {
 	s := newStage(t)
 	s.store = deltalake.NewMemoryStore(nil)
