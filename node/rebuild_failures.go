@@ -21,29 +21,11 @@ import (
 // from running. The failure names an operator, and the side that depends on it is taken out of the plan.
 
 const (
-	// repairAfter is the number of restarts without a checkpoint after which a failure is not taken to be transient.
+	// repairAfter is the number of restarts in a row after which a failure is not taken to be transient.
 	repairAfter = 3
 	// reviveWithin keeps a new leader from starting jobs that failed long ago.
 	reviveWithin = time.Hour
 )
-
-// A failureCount counts the restarts of a job since its last checkpoint or upgrade.
-type failureCount struct {
-	pack     string
-	epoch    dataflow.Epoch
-	restarts int
-}
-
-func (f *failureCount) keepsFailing(j *jobmanager.Info) bool {
-	now := failureCount{pack: j.Pack, restarts: j.Restarts}
-	if n := len(j.Epochs); n > 0 {
-		now.epoch = j.Epochs[n-1].Epoch
-	}
-	if now.pack != f.pack || now.epoch != f.epoch || now.restarts < f.restarts {
-		*f = now
-	}
-	return j.Phase == fsm.Failed || now.restarts-f.restarts >= repairAfter
-}
 
 // mayRevive reports whether a job that has ended may be resumed without a user.
 func mayRevive(j *fsm.Job) bool {
@@ -56,7 +38,7 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	if s.job.Phase.Terminal() {
 		result = stepsDone
 	}
-	s.failures = failureCount{}
+	s.failures = sqljob.FailureCount{}
 	blame := sqljob.BlameFor(&s.job.Graph, s.job.Reason)
 	if !blame.Curable() || s.job.Phase.Terminal() && s.job.Elsewhere() && s.info.Own() == nil {
 		return result, nil

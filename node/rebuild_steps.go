@@ -40,7 +40,7 @@ type rebuilder struct {
 	at, before *checkpoint.Manifest // the last two committed checkpoints of the job's graph that were read, or nil
 	examined   dataflow.Epoch
 	examinedAt time.Duration
-	failures   failureCount
+	failures   sqljob.FailureCount
 	alignment  alignment
 }
 
@@ -101,7 +101,7 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 		return keepsWaiting, err
 	}
 	tables, views := rebuilding(s.job)
-	if views != nil && s.failures.keepsFailing(&s.info) {
+	if views != nil && (s.failures.Observe(&s.info) >= repairAfter || s.job.Phase == fsm.Failed) {
 		return s.repair(ctx)
 	}
 	if s.job.Phase != fsm.Running {

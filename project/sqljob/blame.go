@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
@@ -61,4 +62,30 @@ func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
 		}
 	}
 	return b
+}
+
+// recoveredAfter is longer than the default pause between two restarts.
+const recoveredAfter = 2 * time.Minute
+
+// A FailureCount counts the restarts of a job since it was upgraded or has recovered.
+type FailureCount struct {
+	pack     string
+	epoch    dataflow.Epoch
+	restarts int
+}
+
+// Observe takes the next description of the job, and returns the count. A checkpoint soon after an operator has failed
+// is no recovery, because it may come before the record that fails.
+func (f *FailureCount) Observe(j *model.Info) int {
+	recovered := false
+	if n := len(j.Epochs); n > 0 && j.Epochs[n-1].Epoch != f.epoch {
+		f.epoch, recovered = j.Epochs[n-1].Epoch, true
+	}
+	if n, k := len(j.Failures), len(j.Checkpoints); n > 0 && k > 0 && failedOperator.MatchString(j.Reason) {
+		recovered = recovered && j.Checkpoints[k-1].Started.Sub(j.Failures[n-1].Last) > recoveredAfter
+	}
+	if recovered || j.Pack != f.pack || j.Restarts < f.restarts {
+		f.pack, f.restarts = j.Pack, j.Restarts
+	}
+	return j.Restarts - f.restarts
 }

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/weirstream/weir/internal/model"
 )
 
 func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
@@ -67,6 +70,25 @@ func TestMergedSourcesSurviveUpgradesAndRestores(t *testing.T) {
 		must(nil, err)
 		if g := built.Graph(); g.Operator("orders") == nil || g.Operator("orders@1") != nil || j.Mergeable() != nil {
 			t.Errorf("%s:\n%s", name, j.running().Explain())
+		}
+	}
+}
+
+func TestCheckpointsBetweenFailuresAreNoRecovery(t *testing.T) {
+	for _, c := range []struct {
+		reason string
+		ran    time.Duration
+		want   int
+	}{{`operator "a": 1 / 0`, time.Second, 3}, {`operator "a": 1 / 0`, time.Hour, 0}, {"a node is lost", time.Second, 0}} {
+		var count FailureCount
+		j := model.Info{Pack: "p", Reason: c.reason, Epochs: make([]model.EpochRecord, 1)}
+		j.Failures, j.Checkpoints = make([]model.Failure, 1), []model.CheckpointStat{{Started: time.Time{}.Add(c.ran)}}
+		for ; j.Restarts < 3; j.Restarts++ {
+			count.Observe(&j)
+			j.Epochs[0].Epoch++
+		}
+		if got := count.Observe(&j); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
 		}
 	}
 }

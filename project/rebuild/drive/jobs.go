@@ -25,7 +25,7 @@ import (
 
 const (
 	pollEvery = 100 * time.Millisecond
-	// maxRestarts is after how many restarts without a checkpoint the wait for a rebuild ends.
+	// maxRestarts is after how many restarts in a row the wait for a rebuild ends.
 	maxRestarts = 5
 	// repairPolls is how much longer it lasts if the leader may take the failing nodes out of the job.
 	repairPolls = 150
@@ -104,11 +104,10 @@ type rebuildWatch struct {
 	published bool           // the job was seen without a staged sink
 	staged    dataflow.Epoch // the newest checkpoint until then
 
-	pack, reason string
-	newest       dataflow.Epoch
-	restarts     int // of the job when its newest checkpoint or its pack was first seen
-	hopeless     int // descriptions in a row in which it has failed, or keeps failing
-	inputs       inputWatch
+	reason   string
+	failures sqljob.FailureCount
+	hopeless int // descriptions in a row in which it has failed, or keeps failing
+	inputs   inputWatch
 }
 
 func isDrained(j *jobmanager.Info) bool {
@@ -129,10 +128,7 @@ func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
 	if own := j.Own(); len(own) > 0 {
 		newest = own[len(own)-1].Epoch
 	}
-	if newest != w.newest || j.Pack != w.pack || j.Restarts < w.restarts {
-		w.restarts = j.Restarts
-	}
-	w.newest, w.pack, w.reason = newest, j.Pack, j.Reason
+	w.reason = j.Reason
 	if !w.published {
 		w.staged = newest
 	}
@@ -141,7 +137,7 @@ func (w *rebuildWatch) step(j *jobmanager.Info) (done bool, err error) {
 	w.published = !w.ends && !stagesViews && !delta.Replaces(g)
 	committed := slices.ContainsFunc(j.Epochs, func(e fsm.EpochRecord) bool { return e.Epoch > w.staged && e.Finished })
 	w.hopeless++
-	if !j.Phase.Terminal() && j.Restarts-w.restarts < maxRestarts {
+	if !j.Phase.Terminal() && w.failures.Observe(j) < maxRestarts {
 		w.hopeless = 0
 	}
 	switch {
