@@ -312,7 +312,8 @@ func (p *Plan) preview(ctx context.Context, s *Step) error {
 	rebuilds = rebuilds && answer.Changes == nil // an older cluster has only the nodes
 	s.request.Ways = waysOf(answer)
 	for _, c := range answer.Changes {
-		rebuilds = rebuilds || c.Way == api.WayRebuild || c.Way == api.WayLoseHistory || c.Way == api.WayCreate && c.View
+		computed := c.View && (c.Way == api.WayCreate || c.Way == api.WayDerive)
+		rebuilds = rebuilds || c.Way == api.WayRebuild || c.Way == api.WayLoseHistory || computed
 	}
 	if rebuilds && s.Action != Create {
 		s.Action = Rebuild

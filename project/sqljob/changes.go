@@ -90,6 +90,21 @@ func (p *planner) noteRewrites(nodes []*plan.Node) {
 	}
 }
 
+// noteLeftInputs warns if a view is replaced that no longer reads an input which has lost records.
+func (p *planner) noteLeftInputs(o, old output) {
+	now := only(p.next, o.Node).Nodes
+	for _, n := range only(p.previous.plan, old.Node).Nodes {
+		if p.facts.Lost == nil || !isScan(n) || n.Mode != plan.Append || scanAmong(now, n) != nil {
+			continue
+		}
+		reader, table := p.previous.ReaderOf(n.Name), optimize.BaseName(n.Name)
+		if lost := p.facts.Lost(Reread{Scan: reader, Table: table, Twin: reader, Replaces: reader}); lost != "" {
+			p.note("its old rows are replaced, and cannot be computed again from its former input %s: %s; "+
+				"copy the table first to keep them", table, lost)
+		}
+	}
+}
+
 // rewrittenBy returns why a node gives old records other results when it gets them again, or "".
 func (p *planner) rewrittenBy(n *plan.Node) string {
 	const arrival = "old records get the current time in place of their time of arrival"

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connectors/delta"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
@@ -233,12 +234,16 @@ func hasTwin(p *plan.Plan, scan *plan.Node) bool {
 	})
 }
 
-// differOnlyInName reports whether two scans have the same declaration and options. They may read other columns.
-// Another name is how users ask for a new reader of a table whose declaration has changed.
+// differOnlyInName reports whether two scans have the same options and types. They may read other columns.
+// Another name is how users ask for a new reader of a table whose definition has changed.
 func differOnlyInName(a, b plan.Scan) bool {
+	retyped := slices.ContainsFunc(a.Declared, func(f column.Field) bool {
+		i := column.FieldIndex(b.Declared, f.Name)
+		return i >= 0 && !b.Declared[i].Type.Equal(f.Type)
+	})
 	rest := func(op plan.Scan) string {
 		op.Source, op.Datasets, op.Columns, op.Optional, op.Order = plan.Connector{}, nil, nil, nil, nil
-		if op.Follow != 0 { // the lake decides them
+		if op.Follow != 0 || !retyped && a.Datasets != nil { // the lake decides them, or columns were only added and removed
 			op.Declared = nil
 		}
 		return plan.Fingerprint(op)

@@ -53,6 +53,9 @@ func (p *planner) place(o output, was []output) {
 	if way := p.change.Way; way == model.WayRebuild || way == model.WayLoseHistory {
 		p.noteRewrites(only(p.next, o.Node).Nodes)
 	}
+	if way := p.change.Way; visible != nil && (way == model.WayRebuild || way == model.WayDerive) {
+		p.noteLeftInputs(o, *visible)
+	}
 }
 
 // sameRows reports whether an output has the rows of an old one, whose nodes can run on.

@@ -151,3 +151,20 @@ func TestANewStartIsReadIfTheInputReplays(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherSourceTables(t *testing.T) {
+	before := compile(t, tables+counts)
+	renamed := strings.NewReplacer(" orders ", " sales ", "note STRING", "more INT").Replace(tables + counts)
+	next, err := compile(t, renamed).Following(before)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if u, err := next.Upgrade(before, Facts{Inputs: afterRetention}); err != nil || waysOf(u) != "keep" {
+		t.Errorf("another name: %v, %v", u.Changes, err)
+	}
+	next = compile(t, strings.Replace(tables, "= 'orders'", "= 'south'", 1)+counts)
+	u, err := next.Upgrade(before, Facts{Lost: func(Reread) string { return "7 are deleted" }})
+	if err != nil || !strings.Contains(fmt.Sprint(u.Changes), "former input orders: 7 are deleted") {
+		t.Errorf("another topic: %v, %v", u.Changes, err)
+	}
+}
