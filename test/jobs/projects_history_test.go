@@ -35,7 +35,6 @@ type numbersProject struct {
 }
 
 func newNumbersProject(t *testing.T) *numbersProject {
-	testenv.Part(t, "projects")
 	t.Parallel()
 	p := &numbersProject{folder: newFolder(t), home: newFolder(t), rest: rig.FreeAddress(t), broker: rig.FreeAddress(t)}
 	p.Write("weir.yaml",
@@ -145,6 +144,7 @@ func (p *numbersProject) letters(job string, want int) (all []flow.Refusal) {
 
 // The topic has lost its records, so only the state can give these sums.
 func TestRenamesKeepStateAndRows(t *testing.T) {
+	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("sum.sql", numbersTable+sumView)
 	p.Write("twice.sql", "CREATE MATERIALIZED VIEW s.twice AS SELECT 2 * sum(v) AS v FROM s.sum")
@@ -185,6 +185,7 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 }
 
 func TestViewsMoveBetweenJobs(t *testing.T) {
+	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.prod("apply")
@@ -240,6 +241,7 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 }
 
 func TestSkippedRecordStaysSkipped(t *testing.T) {
+	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	p.Write("a.sql", numbersTable+sumView+maxView)
 	p.Write("copy.yaml", numbersFlow)
@@ -264,6 +266,7 @@ func TestSkippedRecordStaysSkipped(t *testing.T) {
 }
 
 func TestDeadLettersReachViewsOnce(t *testing.T) {
+	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	p.Edit("weir.yaml", "topics: {", "topics: {letters: {partitions: 1}, ")
 	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+numbersTable+sumView+
@@ -313,6 +316,7 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 }
 
 func TestRenamesWithOtherChanges(t *testing.T) {
+	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
 	const insert = "CREATE TABLE o (v BIGINT) WITH ('connector' = 'delta', 'table' = 's.out');" +
 		"INSERT INTO o SELECT v FROM n;"
