@@ -245,6 +245,10 @@ func differOnlyInName(a, b plan.Scan) bool {
 		op.Source, op.Datasets, op.Columns, op.Optional, op.Order = plan.Connector{}, nil, nil, nil, nil
 		if op.Follow != 0 || !retyped && a.Datasets != nil { // the lake decides them, or columns were only added and removed
 			op.Declared = nil
+			if op.Format != nil {
+				op.Format = new(*op.Format)
+				op.Format.Fields = nil
+			}
 		}
 		return plan.Fingerprint(op)
 	}

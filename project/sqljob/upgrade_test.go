@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -83,6 +85,15 @@ func summary(fates []Fate) string {
 	return strings.Join(parts, "; ")
 }
 
+// kept describes the columns that the state of a node depends on. An aggregate ignores those that it does not name.
+func kept(n *plan.Node) string {
+	fields := slices.Clone(n.Inputs[0].Schema.Fields)
+	if op, ok := n.Op.(plan.Aggregate); ok {
+		fields = slices.DeleteFunc(fields, func(f column.Field) bool { return !optimize.NamedBy(op)(f.Name) })
+	}
+	return column.NewSchema(fields...).Struct().String()
+}
+
 func TestUpgrades(t *testing.T) {
 	const shared = "CREATE TEMPORARY VIEW pairs AS SELECT * FROM orders JOIN users ON uid = user_id; CREATE MATERIALIZED VIEW a AS SELECT id FROM pairs;"
 	for _, c := range []struct {
@@ -130,7 +141,7 @@ func TestUpgrades(t *testing.T) {
 				t.Errorf("old or staged views are left:\n%s", published.plan.Explain())
 			}
 			for _, n := range published.plan.Nodes {
-				if was := u.Job.entry(n.Name); n.State().Keeps != "" && !isScan(n) && (was == nil || !was.Inputs[0].Schema.Struct().Equal(n.Inputs[0].Schema.Struct())) {
+				if was := u.Job.entry(n.Name); n.State().Keeps != "" && !isScan(n) && (was == nil || kept(was) != kept(n)) {
 					t.Errorf("%s has no state to continue from", n.Name)
 				}
 			}
