@@ -43,7 +43,7 @@ func (c *Cluster) WhileChanging(ctx context.Context, tables []string, change fun
 	if len(tables) == 0 {
 		return change()
 	}
-	all, err := c.Projects().All(ctx)
+	all, err := c.Projects().All(context.WithoutCancel(ctx))
 	if err != nil && !errors.Is(err, api.Internal) { // a damaged record must not keep jobs from starting
 		return err
 	}
