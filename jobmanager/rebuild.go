@@ -46,6 +46,10 @@ func (m *monitor) rebuildProgress(i *Info, now time.Time) *model.RebuildProgress
 		left, shrinks = max(left, own), shrinks && known
 	}
 	p.Text = fmt.Sprintf("%d records read", p.Read)
+	if model.Aligning(g) { // the lag of held sources says nothing
+		p.Text += ", merging the sources"
+		return &p
+	}
 	if done+lag > 0 {
 		p.Percent = new(int(100 * done / (done + lag)))
 		p.Text += fmt.Sprintf(" (%d%%)", *p.Percent)

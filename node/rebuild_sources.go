@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -27,6 +28,8 @@ const (
 	alignFor, alignStuck = 30 * time.Second, 5 * time.Second
 	// The pause before the next try doubles from alignAgain to alignAgainMost.
 	alignAgain, alignAgainMost = 10 * time.Second, time.Hour
+	// alignCheckpoints is how many checkpoints staged outputs wait for their sources to come near the others.
+	alignCheckpoints = 3
 )
 
 // An alignment has the times of a rebuilder's tries to merge sources.
@@ -34,6 +37,10 @@ type alignment struct {
 	began, moved   time.Duration // of the current try; 0 before its first checkpoint
 	tried          bool          // to merge, in the current try
 	retryAt, pause time.Duration
+
+	recent   *checkpoint.Manifest // one that was the newest at recentAt, or nil
+	recentAt time.Duration
+	first    dataflow.Epoch // at which near was first asked
 }
 
 // readsTwice reports whether a graph has sources of one table in several generations.
@@ -132,12 +139,18 @@ func (s *rebuilder) reached(group []dataflow.OperatorID, m *checkpoint.Manifest)
 	return true
 }
 
-// near returns the groups that would be held only briefly, because their sources are at most one checkpoint apart.
+// near returns the groups that would be held only briefly, because each source has read all that the others had read
+// recently. The last checkpoint would not do for that: one reader may always be a little later than another.
 func (s *rebuilder) near(groups [][]dataflow.OperatorID) (near [][]dataflow.OperatorID) {
+	a, now := &s.alignment, clock.Wall().Monotonic()
+	a.first = cmp.Or(a.first, s.examined)
 	for _, group := range groups {
-		if clock.Wall().Monotonic() >= s.alignment.retryAt && (s.reached(group, s.at) || s.reached(group, s.before)) {
+		if now >= a.retryAt && (s.reached(group, s.at) || s.reached(group, s.before) || s.reached(group, a.recent)) {
 			near = append(near, group)
 		}
+	}
+	if a.recent == nil || now-a.recentAt > alignFor {
+		a.recent, a.recentAt = s.at, now
 	}
 	return near
 }

@@ -134,6 +134,8 @@ func (s *rebuilder) step(ctx context.Context) (_ stepResult, err error) {
 	switch near := s.near(groups); {
 	case near != nil:
 		return needsCheckpoint, s.align(ctx, near)
+	case views != nil && len(groups) > 0 && s.examined < s.alignment.first+alignCheckpoints:
+		return needsCheckpoint, nil
 	case views != nil:
 		return needsCheckpoint, s.publish(ctx, s.next, views) // the old views are no longer updated
 	case len(groups) == 0:

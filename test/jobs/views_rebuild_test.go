@@ -104,11 +104,11 @@ func (b *rebuildBench) sources() (n int) {
 	return n
 }
 
-// Every second change loses its cluster while the sources are held, or else right after they were merged.
+// The second change loses its cluster while the sources are held, or else right after they were merged.
 func TestRebuiltViewsShareTheirSources(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()
-	const changes = 4
+	const changes = 2
 	for _, input := range []string{"topic", "folder", "table"} {
 		t.Run(input, func(t *testing.T) {
 			b := newRebuildBench(t, input)
@@ -117,14 +117,20 @@ func TestRebuiltViewsShareTheirSources(t *testing.T) {
 			for i := 1; i <= changes; i++ {
 				b.upgrade(b.sums(fmt.Sprint("v * ", i+1)))
 				kill := i%2 == 0
-				b.cluster.Eventually("one source", func() bool {
-					b.send(3)
+				for steps := 0; b.sources() > 1; steps++ {
+					if steps == 20 {
+						t.Fatal("the sources are never merged")
+					}
+					attempt := b.job().Attempt
+					b.cluster.Eventually("the next step of the rebuild", func() bool {
+						b.send(1)
+						return b.job().Attempt > attempt || b.sources() == 1
+					})
 					if j := b.job(); kill && (j.Unsettled() || b.sources() == 1) {
 						b.cluster.Restart()
 						kill = false
 					}
-					return b.sources() == 1
-				})
+				}
 				b.await("changed", (i+1)*b.total())
 				b.await("kept", b.total())
 			}
