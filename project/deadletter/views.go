@@ -3,11 +3,12 @@ package deadletter
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/optimize"
 )
@@ -22,8 +23,8 @@ func (q *Queue) replayIntoViews(
 		return nil, some, nil, nil
 	}
 	j, code, err := q.runningJob(ctx, code)
-	if err != nil {
-		return nil, nil, nil, err
+	if err != nil || code == nil { // the other letters can be replayed without the job
+		return nil, some, nil, err
 	}
 	copies, records := map[recordID][]flowjob.Refusal{}, map[string]recordID{}
 	for _, x := range q.Pending {
@@ -53,15 +54,15 @@ func (q *Queue) replayIntoViews(
 	return sent, others, stay, sendParts(ctx, q.cluster, &j, parts)
 }
 
-// runningJob returns the job on the cluster with its stored plan. It then reads the queue again, so that this has the
-// marks of all replays that the job tells of.
+// runningJob returns the job on the cluster with its stored plan, which is nil if the job cannot take letters now. It
+// then reads the queue again, so that this has the marks of all replays that the job tells of.
 func (q *Queue) runningJob(ctx context.Context, code *sqljob.Job) (api.JobInfo, *sqljob.Job, error) {
 	j, err := q.cluster.Job(ctx, cmp.Or(q.pipeline, code.Pipeline()))
-	if err != nil {
-		return j, nil, fmt.Errorf("dead letters reach a view only through its running job: %w", err)
+	if err != nil && !errors.Is(err, api.NotFound) {
+		return j, nil, err
 	}
-	if views := sqljob.Rebuilding(&j.Plan.Graph); views != nil {
-		return j, nil, api.Errorf(api.Conflict, "%s is rebuilding %s: replay when that is done", j.Pipeline, views[0])
+	if j.Phase != fsm.Running || sqljob.Rebuilding(&j.Plan.Graph) != nil {
+		return j, nil, nil
 	}
 	text, err := q.cluster.Flow(ctx, j.ID)
 	if err == nil {

@@ -85,7 +85,8 @@ func (j *Job) obstacle(step string) string {
 	reached := fedBy(j.running(), at)
 	for _, o := range outputsOf(j.running()) {
 		if o.view && slices.Contains(reached, o.Node) {
-			return fmt.Sprintf("they would reach the view %s, which only the running job may write: %s, or change the query so that it accepts them and let weir upgrade rebuild the view", o.table, resend)
+			return fmt.Sprintf("they would reach the view %s, which only the running job may write: replay them "+
+				"when it runs and is not rebuilding, or %s", o.table, resend)
 		}
 	}
 	for _, n := range reached {
