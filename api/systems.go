@@ -12,6 +12,7 @@ type System struct {
 	Name          string              `json:"name" doc:"The name of the source or the sink."`
 	Connector     string              `json:"connector"`
 	Error         string              `json:"error,omitempty" doc:"Why it cannot be reached, or does not fit the job."`
+	Tolerated     bool                `json:"tolerated,omitempty" doc:"The job may run despite the error."`
 	Tables        map[string][]Column `json:"tables,omitempty" doc:"The columns of the tables that a source captures."`
 	NeedsSnapshot string              `json:"needs_snapshot,omitempty" doc:"Why a source cannot continue at its position."`
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/internal/control"
@@ -22,13 +23,13 @@ const (
 
 // A slotReleaser is a source driver whose server retains its log for each source.
 type slotReleaser interface {
-	ReleaseSlots(ctx context.Context, env spi.Env, current func() ([]spi.Env, error)) error
+	ReleaseSlots(ctx context.Context, env spi.Env, former []string, current func() ([]spi.Env, error)) error
 }
 
 var errUnsettled = errors.New("the job has no checkpoint of its current version")
 
-// slots drops the replication slots that running jobs no longer read. The databases know who owns a slot, so a new
-// leader finds those that are left in any database that the job still reads. One goroutine uses it.
+// slots drops the replication slots that running jobs have given up with consent. A new leader finds those that are
+// left in any database that the job still reads. One goroutine uses it.
 type slots struct {
 	c     *Cluster
 	users map[dataflow.Pipeline]*slotUser
@@ -78,7 +79,7 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 	}
 	u.examined = status.Committed
 	at, err := s.c.Jobs.Source(ctx, j.Pipeline, status.Committed)
-	if err != nil || at.Manifest.Pack != j.PackHash { // a restore may still need the old slots
+	if err != nil || at.Manifest.Pack != j.PackHash || s.isPinned(j) { // a restore may still need the old slots
 		return
 	}
 	u.due = slices.DeleteFunc(slices.Compact(u.due), func(version *fsm.Job) bool {
@@ -92,10 +93,35 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 	})
 }
 
-// release drops the slots in the databases of a version that the live job does not read.
+// isPinned reports whether a job may have a pinned checkpoint.
+func (s slots) isPinned(j *fsm.Job) bool {
+	info, err := s.c.Jobs.Job(string(j.ID))
+	now := time.Now().UnixMicro()
+	return err != nil || slices.ContainsFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > now })
+}
+
+// released returns the sources whose earlier slots a job has given up.
+func (s slots) released(ctx context.Context, j *fsm.Job) (names []string, err error) {
+	for _, op := range j.Graph.Operators {
+		if readsDatabase(op) && op.Connector.Options[spec.SnapshotOption] != "" {
+			names = append(names, string(op.Name))
+		}
+	}
+	job, err := sqlJobs{s.c}.open(ctx, j.PackHash)
+	if job != nil {
+		names = append(names, job.Released...)
+	}
+	return names, err
+}
+
+// release drops the released slots in the databases of a version that the live job does not read.
 func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
 	ctx, cancel := context.WithTimeout(ctx, systemTimeout)
 	defer cancel()
+	former, err := s.released(ctx, live)
+	if err != nil || former == nil {
+		return err
+	}
 	current := func() ([]spi.Env, error) {
 		if !sameVersion(live, s.c.Jobs.Live(live.Pipeline)) {
 			return nil, errUnsettled
@@ -104,7 +130,8 @@ func (s slots) release(ctx context.Context, version, live *fsm.Job) error {
 	}
 	sources, err := s.sources(version)
 	for _, env := range sources {
-		err = errors.Join(err, jobRuntime{s.c}.Source(env.Connector.Kind).(slotReleaser).ReleaseSlots(ctx, env, current))
+		driver := jobRuntime{s.c}.Source(env.Connector.Kind).(slotReleaser)
+		err = errors.Join(err, driver.ReleaseSlots(ctx, env, former, current))
 	}
 	return err
 }

@@ -148,7 +148,8 @@ func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sq
 		return in, err
 	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
-	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" {
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Twin != "" &&
+		r.c.checkSpeaks(ctx, control.Changes, "") == nil {
 		return examineSnapshot(ctx, s, database, env, scan)
 	}
 	err = r.checkScan(ctx, s, scan)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -32,8 +33,9 @@ const systemTimeout = 20 * time.Second
 func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Systems, err error) {
 	s, err := c.submission(ctx, RunRequest{Pack: r.Pack, Name: r.Name, Params: r.Params, Settings: r.Settings,
 		Options: r.Options, Fresh: true}, nil)
+	var retries bool
 	if err == nil {
-		err = c.unwrapSinks(&s)
+		retries, err = c.unwrapSinks(&s)
 	}
 	if err != nil {
 		return out, err
@@ -50,6 +52,8 @@ func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Syste
 			system.NeedsSnapshot = c.opts.Secrets.HideError(gap).Error()
 		} else if err != nil {
 			system.Error = strings.TrimSuffix(c.opts.Secrets.HideError(err).Error(), ": "+spi.ErrStop.Error())
+			_, unreached := errors.AsType[net.Error](err) // the task managers may be in another network
+			system.Tolerated = retries && op.Kind == dataflow.KindSink || unreached && c.agent == nil
 		}
 		if asked {
 			out.Systems = append(out.Systems, system)
@@ -59,14 +63,14 @@ func (c *Cluster) CheckSystems(ctx context.Context, r RunRequest) (out api.Syste
 }
 
 // unwrapSinks gives the sinks with retries or dead letters their own connectors. One with a failover may be down.
-func (c *Cluster) unwrapSinks(s *jobmanager.Submission) error {
+func (c *Cluster) unwrapSinks(s *jobmanager.Submission) (retries bool, err error) {
 	d, err := jobfile.OpenPackToRun(c.opts.connectors(), s.Pack)
 	if err != nil || d == nil {
-		return err
+		return false, err
 	}
 	p, err := d.Plan(s.Params)
 	if err != nil {
-		return err
+		return false, err
 	}
 	ends, err := exec.EndpointsOf(p, c.opts.connectors())
 	targets := map[string]int{}
@@ -79,7 +83,7 @@ func (c *Cluster) unwrapSinks(s *jobmanager.Submission) error {
 			op.Connector = &dataflow.Connector{Kind: out.Sink.Kind, Options: out.Options}
 		}
 	}
-	return err
+	return p.Errors.Retry.Times > 0, err
 }
 
 // checkSystem asks the system of one connector, if its driver can.

@@ -86,7 +86,7 @@ func (l *loader) askDatabase(j *Job) (source api.System, err error) {
 	if errors.Is(err, api.NoRoute) {
 		return source, nil
 	}
-	if err != nil || len(answer.Systems) == 0 {
+	if err != nil || len(answer.Systems) == 0 || answer.Systems[0].Tolerated {
 		return source, err
 	}
 	if source = answer.Systems[0]; source.Error != "" && source.Tables == nil {

@@ -48,7 +48,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	differs := p.chooseAction(s)
 	p.nameTables(s)
-	snapshots, err := p.checkSystems(ctx, s)
+	snapshots, err := p.checkSystems(ctx, s, differs)
 	if err != nil {
 		return err
 	}

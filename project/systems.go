@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/mysql"
 	"github.com/weirstream/weir/connectors/postgres"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/project/config"
@@ -18,7 +19,7 @@ import (
 
 // checkSystems refuses the step of a job whose database or server cannot be reached, and plans a new snapshot for the
 // sources that cannot continue. It reports whether there are any. A job that runs on as it is needs no check.
-func (p *Plan) checkSystems(ctx context.Context, s *Step) (snapshots bool, err error) {
+func (p *Plan) checkSystems(ctx context.Context, s *Step, differs bool) (snapshots bool, err error) {
 	last := p.jobs[s.Name]
 	outside := slices.ContainsFunc(datasetsOf(s.job.Outputs), func(d api.Dataset) bool {
 		return d.Kind != api.TableDataset && d.Kind != api.TopicDataset && d.Kind != lineage.FilesDataset
@@ -35,15 +36,22 @@ func (p *Plan) checkSystems(ctx context.Context, s *Step) (snapshots bool, err e
 	}
 	for _, system := range answer.Systems {
 		unusable := fmt.Sprintf("the %s server of %q cannot be used: %s", system.Connector, system.Name, system.Error)
+		isDatabase := system.Connector == postgres.Kind || system.Connector == mysql.Kind // it may be another one now
+		onLaptop := !s.live && p.Environment == config.Dev                                // which may lack some servers
+		tolerated := system.Tolerated || onLaptop || !differs && s.Action != Create && !isDatabase
 		switch {
-		case system.Error != "" && s.submit && !s.live && p.Environment == config.Dev: // a laptop may lack some servers
+		case system.Error != "" && s.submit && tolerated:
 			s.Details = append(s.Details, unusable)
 		case system.Error != "" && s.submit:
 			s.Refused = unusable
 		case system.NeedsSnapshot != "" && (jobfile.IsSQL(s.File) || p.project.mirrored[s.job.Outputs[0].Dataset] != nil):
 			s.request.Resnapshot = append(s.request.Resnapshot, system.Name)
-			s.Loses = append(s.Loses,
-				fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s", system.Name, system.NeedsSnapshot))
+			s.Loses = append(s.Loses, fmt.Sprintf("a new snapshot replaces the rows that %q has read, because %s",
+				system.Name, system.NeedsSnapshot))
+			if system.Connector == postgres.Kind {
+				s.Loses = append(s.Loses,
+					fmt.Sprintf("the old replication slot of %q is dropped, unless you have named it", system.Name))
+			}
 		}
 	}
 	if s.request.Resnapshot == nil {

@@ -76,5 +76,6 @@ func (j *Job) Abandon() (*Job, error) {
 	}
 	h := j.header
 	h.Abandoned = true
+	h.release(j.plan, slotReaders(j.plan, kept...))
 	return store(j.connectors, h, only(j.plan, kept...), j.target)
 }

@@ -65,6 +65,8 @@ type header struct {
 	Readers map[string]string `json:"readers,omitempty"`
 	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
 	Abandoned bool `json:"abandoned,omitempty"`
+	// Released names the sources whose replication slots may be dropped once the job no longer reads them.
+	Released []string `json:"released_sources,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flowjob.Refusal `json:"replay,omitempty"`
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.

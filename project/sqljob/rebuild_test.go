@@ -39,7 +39,8 @@ func TestRebuildingAViewWhoseQueryHasNotChanged(t *testing.T) {
 			}
 		}
 	}
-	if _, err := j.Rebuild(j, "d", []string{"copies"}, Facts{}); err == nil || !strings.Contains(err.Error(), "no materialized view copies") {
+	if _, err := j.Rebuild(j, "d", []string{"copies"}, Facts{}); err == nil ||
+		!strings.Contains(err.Error(), "write all rows again") {
 		t.Errorf("rebuilding an INSERT: %v", err)
 	}
 }

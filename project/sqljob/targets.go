@@ -22,6 +22,7 @@ type target struct {
 func (p *planner) targetOf(o output) target {
 	op, in := o.Op.(plan.Write), o.Inputs[0]
 	keys := plan.FormerKeys{Name: in.Name, Columns: in.Schema, Sink: op.Sink, Format: op.Format, KeyFormat: op.KeyFormat}
+	keys.Timed = p.previous.plan.TTL > 0
 	keys.Upserts, _ = in.Op.(plan.Upserts)
 	return target{keys, cmp.Or(p.previous.connectors.Sink(op.Sink.Name), new(spec.Sink))}
 }

@@ -168,11 +168,13 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 			p.remove(removed)
 		}
 	}
-	u.Changes = p.records()
 	p.isolate()
 	p.shareReaders()
 	logical, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
-	if err != nil {
+	if err == nil {
+		p.releaseSlots(logical)
+	}
+	if u.Changes = p.records(); err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
 	}
 	u.Fates, p.Partial = p.fates(logical), p.partialState(logical)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -99,6 +100,20 @@ func (b *builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
 		switches, keepsRows = switches || isFormer || reads && s.Phase != plan.Switched, keepsRows || reads && s.KeepsRows
 	}
 	return switches, keepsRows
+}
+
+// ttlInSwitch keeps the state of a plan.Upserts from expiring, in the layout that it has.
+func (b *builder) ttlInSwitch(n *plan.Node) stream.StateOption {
+	for _, w := range b.plan.Nodes {
+		for _, f := range b.switchOf(w).Former {
+			if f.Name == n.Name && f.Timed {
+				return stream.TTL(math.MaxInt64)
+			} else if f.Name == n.Name {
+				return stream.TTL(0)
+			}
+		}
+	}
+	return b.neverExpires()
 }
 
 func named(p *plan.Plan, name string) *plan.Node {

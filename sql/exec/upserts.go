@@ -43,7 +43,7 @@ func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error
 	}
 	ttl, incomplete := stream.TTL(b.ttl), b.ttl > 0 || keepsRows
 	if switches {
-		ttl = b.neverExpires()
+		ttl = b.ttlInSwitch(n)
 	}
 	versions := stream.NewValue[[]version]("rows", ttl)
 	actor := func() *upserter { return &upserter{versions: versions, incomplete: incomplete, appends: appends} }

@@ -41,6 +41,7 @@ type FormerKeys struct {
 	Name    string         `plan:"Name"` // of the node
 	Columns *column.Schema `plan:"Columns"`
 	Upserts Upserts        `plan:"Upserts"`
+	Timed   bool           `plan:"Timed"` // the state has the layout of a plan with a TTL
 	// As has, for each column of the current key, the column whose value it has in these rows. It is nil if the current
 	// sink cannot find them by its key.
 	As []string `plan:"As"`

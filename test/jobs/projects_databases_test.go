@@ -143,16 +143,20 @@ func testProjectsOn(t *testing.T, create func(*testing.T) testDatabase, retype s
 		view, sink := p.table("all"), p.table("o")
 		p.Write("serve.sql", keyedTable("items", db.table("items"))+keyedTable("o", sink)+
 			"INSERT INTO o SELECT id, 0 FROM items;\nCREATE MATERIALIZED VIEW s.all AS SELECT id FROM items")
+		rebuilds := "rebuild rebuild"
+		if db.kind == "postgres" { // dropping the old slot needs consent
+			rebuilds = "rebuild! rebuild!"
+		}
 		p.apply("create create")
 		p.gets(view, "1 2")
 		p.Edit("serve.sql", "id, 0", "id, v")
 		p.Edit("serve.sql", "id FROM", "id, v FROM")
-		p.apply("rebuild rebuild")
+		p.apply(rebuilds)
 		p.has(view, "1=10 2=20")
 		p.awaitSlots(db, 1)
 
 		p.Edit("serve.sql", db.url, other.url)
-		p.apply("rebuild rebuild")
+		p.apply(rebuilds)
 		p.has(sink, "2=21 7=70")
 		p.awaitSlots(db, 0)
 		other.run("DELETE FROM items WHERE id = 2")

@@ -58,6 +58,8 @@ func (Source) CheckPosition(ctx context.Context, env, _ spi.Env, read []dataflow
 		return spec.HistoryGap{Cause: "it reads another server now"}
 	case database == "":
 		return spec.HistoryGap{Cause: "the server no longer has the log of the replication slot " + r.cfg.slot}
+	case database != system.DBName && env.Connector.Options["slot"] != "":
+		return fmt.Errorf("the replication slot %s belongs to the database %s: name another one", r.cfg.slot, database)
 	case database != system.DBName:
 		return spec.HistoryGap{Cause: fmt.Sprintf("it reads the database %s in place of %s", system.DBName, database)}
 	}
@@ -107,9 +109,9 @@ func (s *server) identify(ctx context.Context) (id pglogrepl.IdentifySystemResul
 	return pglogrepl.IdentifySystem(ctx, c.PgConn)
 }
 
-// ReleaseSlots drops the replication slots that the pipeline owns in the database of a source, except those of its
-// current sources. It asks for these after it has listed the slots, so that it cannot drop one that is being created.
-func (Source) ReleaseSlots(ctx context.Context, env spi.Env, current func() ([]spi.Env, error)) error {
+// ReleaseSlots drops the replication slots of some former sources in the database of a source, except those that the
+// current sources read. It asks for these after it has listed the slots, so it cannot drop one that is being created.
+func (Source) ReleaseSlots(ctx context.Context, env spi.Env, former []string, current func() ([]spi.Env, error)) error {
 	r, err := idleReader(env)
 	if err != nil || !r.Logged() {
 		return err
@@ -127,7 +129,11 @@ func (Source) ReleaseSlots(ctx context.Context, env spi.Env, current func() ([]s
 	if err != nil {
 		return err
 	}
-	slots := strings.Fields(listed)
+	slots := slices.DeleteFunc(strings.Fields(listed), func(slot string) bool {
+		return slot == env.Connector.Options["slot"] || !slices.ContainsFunc(former, func(name string) bool {
+			return slot == slotOf(env.Pipeline, dataflow.OperatorID(name))
+		})
+	})
 	for _, source := range sources {
 		user, err := idleReader(source)
 		if err != nil {
@@ -168,7 +174,7 @@ func release(ctx context.Context, env spi.Env, database string, slots ...string)
 		if err != nil {
 			return err
 		}
-		ours := o.owner != nil && o.owner.is(k.me) || o.owner == nil && slot == own && own == slotOf(env.Pipeline, env.Operator)
+		ours := o.owner != nil && o.owner.is(k.me) || o.owner == nil && slot == own
 		if !ours || !o.exists {
 			continue
 		}
@@ -176,7 +182,7 @@ func release(ctx context.Context, env spi.Env, database string, slots ...string)
 			return fmt.Errorf("replication slot %s: %w", slot, err)
 		}
 		env.Log.Info(who+": a replication slot that the job no longer reads was dropped", "slot", slot)
-		if o.owner != nil && slot != r.cfg.publication && (slot == own || strings.HasPrefix(slot, "weir_")) {
+		if o.owner != nil && slot != r.cfg.publication {
 			if _, err := query(ctx, c, "DROP PUBLICATION IF EXISTS "+r.server.Quote(slot)); err != nil {
 				return fmt.Errorf("publication %s: %w", slot, err)
 			}
@@ -187,7 +193,7 @@ func release(ctx context.Context, env spi.Env, database string, slots ...string)
 
 // leaveDatabase frees the name of the slot, if the source was told to start again in another database of its server.
 func (r *reader) leaveDatabase(ctx context.Context, c *session) error {
-	if r.At.Snapshot == "" || r.At.At != "" {
+	if r.At.Snapshot == "" || r.At.At != "" || r.Env.Connector.Options["slot"] != "" {
 		return nil
 	}
 	o, err := r.claim().read(ctx, c)
