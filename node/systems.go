@@ -172,8 +172,8 @@ func (c *Cluster) prepareDatabases(ctx context.Context, s *jobmanager.Submission
 		o := op.Connector.Options
 		slot := [3]string{o["slot"], o["url"], o[spec.ConnectionOption]}
 		if other, taken := slots[slot]; taken && o["slot"] != "" {
-			return fmt.Errorf("the sources %q and %q would share the replication slot %s: give each its own, or remove the option",
-				other, op.Name, o["slot"])
+			return fmt.Errorf("the sources %q and %q would share the replication slot %s: "+
+				"give each its own, or remove the option", other, op.Name, o["slot"])
 		}
 		slots[slot] = op.Name
 		if !slices.Contains(s.Resnapshot, optimize.BaseName(string(op.Name))) {

@@ -130,7 +130,8 @@ func (l *loader) mirroredTable(d api.Dataset, m *mirror) (*streaming.LakeTable, 
 		return nil, fmt.Errorf("the database of %s has no table %s: create it, or correct the name", m.job.File, m.source)
 	}
 	return nil, &syntax.Error{Code: pipeline.Unavailable, Message: fmt.Sprintf("%s takes its columns from a database, "+
-		"which weir apply asks: to check and test its readers without that, declare them under tables in %s", d, config.FileName)}
+		"which weir apply asks: to check and test its readers without that, declare them under tables in %s",
+		d, config.FileName)}
 }
 
 // withoutMirroredColumns returns the definitions of tables without the columns of the mirrors that exist, which only

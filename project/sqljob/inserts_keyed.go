@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A changed INSERT into a sink with a key takes the ways of a view. Its new query is staged while the old one writes on,
+// A changed keyed INSERT takes the ways of a view. Its new query is staged while the old one writes on,
 // and each call of Published takes it one phase further:
 //
 //	Staging -> Clearing, for each old key that the new sink cannot address -> Replacing -> Switched
@@ -54,7 +54,8 @@ func (in *insert) changeKeyed() {
 	case same:
 		in.take(model.WayContinue, why+", and "+r.gap)
 		say := in.note // a server may have moved with its rows
-		if now, old := in.targetOf(in.now), in.targetOf(was); !now.samePlace(old) || !now.sameOptions(old, now.spec.KeyOption) {
+		now, old := in.targetOf(in.now), in.targetOf(was)
+		if !now.samePlace(old) || !now.sameOptions(old, now.spec.KeyOption) {
 			say = in.refuseUnlessForced
 		}
 		say("the rows that INSERT INTO %s has written stay where they are, and are not written again", in.now.table)
@@ -117,7 +118,8 @@ func (in *insert) noteFormer(s *plan.Switch) bool {
 		}
 	}
 	if s.ToClear() >= 0 && s.Phase == plan.Staging {
-		in.refuseUnlessForced("%s has another key, so its old rows are deleted one checkpoint before the new ones are written", table)
+		in.refuseUnlessForced("%s has another key, so its old rows are deleted one checkpoint before the new ones are written",
+			table)
 	}
 	return counts
 }
@@ -177,7 +179,7 @@ func (in *insert) loseKeys() {
 		in.now.table)
 }
 
-// onlyKeys returns the Upserts of an old query over rows in which all but some columns are null. So it needs less state,
+// onlyKeys returns the Upserts of an old query over rows in which all but some columns are null. It needs less state,
 // and cannot fail on the other columns.
 func onlyKeys(was output, keys []string) (*plan.Node, error) {
 	upserts, query := was.Inputs[0], queryOf(was)

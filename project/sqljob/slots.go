@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// slotReaders returns the scans below some nodes for which PostgreSQL has a replication slot that the user did not name.
+// slotReaders returns the scans below some nodes that have a replication slot that the user did not name.
 func slotReaders(p *plan.Plan, roots ...*plan.Node) (names []string) {
 	for _, n := range only(p, roots...).Nodes {
 		scan, _ := n.Op.(plan.Scan)

@@ -137,7 +137,7 @@ func (t target) writesAlike(from, to *column.Type) bool {
 }
 
 // addressInTable is address for a table, whose old rows have all the columns that they were written with. A database
-// has made sure that they are unique in the new key. A Delta table has not, and keeps a renamed column beside the new one.
+// has made sure that they are unique in the new key. A Delta table has not, and keeps a renamed column as well.
 func (t target) addressInTable(was target, columns []model.OutputColumn) (as []string) {
 	inLake, old := t.Sink.Name == delta.Kind, &plan.Node{Schema: was.Columns}
 	for _, name := range t.Upserts.Key {

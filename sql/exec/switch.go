@@ -212,7 +212,9 @@ func (b *builder) keepFormer(f plan.FormerKeys, rows Rows) error {
 
 // keysOf returns a delete for each former key, and the name of the seed. The columns key have the values of the old
 // columns from, and all others are null.
-func (b *builder) keysOf(s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string) (Rows, string, error) {
+func (b *builder) keysOf(
+	s plan.Switch, f plan.FormerKeys, to *column.Schema, key, from []string,
+) (Rows, string, error) {
 	var op plan.Project
 	for _, field := range to.Fields {
 		value := plan.Null(field.Type)

@@ -34,7 +34,8 @@ type sinkProject struct {
 }
 
 func newSinkProject(t *testing.T) *sinkProject {
-	p := &sinkProject{Folder: rig.Folder{TB: t, Dir: t.TempDir()}, t: t, broker: cluster.StartBroker(t, 1, "n", "o", "log")}
+	p := &sinkProject{Folder: rig.Folder{TB: t, Dir: t.TempDir()}, t: t,
+		broker: cluster.StartBroker(t, 1, "n", "o", "log")}
 	p.cluster = startEditCluster(t, p.broker)
 	p.Write("weir.yaml", "project: p\nexternal: ['topic:n', 'topic:o', 'topic:log']\njobs: {serve: {parallelism: 2}}\n"+
 		"environments: {prod: {cluster: '"+p.cluster.address+"'}}\n")
@@ -205,7 +206,8 @@ func (p *sinkProject) topic(name string) (s testSink, history *[]string) {
 }
 
 func keyedTable(name string, s testSink) string {
-	return "CREATE TABLE " + name + " (id INT, v BIGINT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = " + s.options + ");\n"
+	return "CREATE TABLE " + name + " (id INT, v BIGINT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = " +
+		s.options + ");\n"
 }
 
 // changeKeyedInsert takes a sink through all ways, and leaves it with the sums 1=5 3=40, which no replay can give.
@@ -306,9 +308,11 @@ func TestChangedColumnsOfKeyedTables(t *testing.T) {
 	p.send("1=1 2=2 3=3")
 	change("id INT, v BIGINT, PRIMARY KEY (id)", "id, sum(v) FROM n GROUP BY id", "create create")
 	p.gets(a, "1=1 2=2 3=3")
-	change("id INT, v BIGINT, w BIGINT, PRIMARY KEY (id)", "id, sum(v), count(*) FROM n WHERE v > 1 GROUP BY id", "keep rebuild")
+	change("id INT, v BIGINT, w BIGINT, PRIMARY KEY (id)", "id, sum(v), count(*) FROM n WHERE v > 1 GROUP BY id",
+		"keep rebuild")
 	p.has(a, "2=2=1 3=3=1")
-	change("id BIGINT, x STRING, PRIMARY KEY (id)", "id, concat('x', sum(v)) FROM n WHERE v < 3 GROUP BY id", "keep rebuild")
+	change("id BIGINT, x STRING, PRIMARY KEY (id)", "id, concat('x', sum(v)) FROM n WHERE v < 3 GROUP BY id",
+		"keep rebuild")
 	p.has(a, "1=x1 2=x2")
 	change("k INT, x STRING, PRIMARY KEY (k)", "id + 1, 'y' FROM n", "keep rebuild!")
 	p.has(a, "2=y 3=y 4=y")

@@ -46,7 +46,8 @@ func (Source) CheckPosition(ctx context.Context, env, before spi.Env, state []da
 	}
 	defer c.Close()
 	continues := was.host == cfg.host && was.port == cfg.port
-	if _, foreign := parseGTIDs(c.flavor, at.At); foreign == nil && c.flavor == mysql.MySQLFlavor && at.At != noTransactions {
+	if _, foreign := parseGTIDs(c.flavor, at.At); foreign == nil && c.flavor == mysql.MySQLFlavor &&
+		at.At != noTransactions {
 		const ask = "SELECT GTID_SUBSET('%s', @@gtid_executed) AND GTID_SUBSET(@@gtid_purged, '%[1]s')"
 		answer, err := c.one(ctx, fmt.Sprintf(ask, mysql.Escape(at.At)))
 		if err != nil {
