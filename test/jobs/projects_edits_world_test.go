@@ -338,6 +338,10 @@ func (w *editWorld) apply(next *draft, command []string, arrivals ...func()) app
 		w.poll(next)
 		rig.Check(w.t, clock.Sleep(w.t.Context(), clock.Wall(), 100*time.Millisecond))
 	}
+	if patience.Err() != nil {
+		r := <-done
+		w.t.Fatalf("the apply does not end: %v%s", r.err, r.plan)
+	}
 	w.took = (2*w.took + min(elapsed, 3*w.took)) / 3
 	for _, arrive := range arrivals {
 		arrive()
