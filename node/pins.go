@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// pinLasts is how long the rows and the state are kept that a submission gives up with --lose-history.
+// pinLasts is how long the rows and the state are kept that a submission gives up.
 const pinLasts = 7 * 24 * time.Hour
 
 // A historyKeeper is the sink driver of views.
@@ -84,7 +84,9 @@ func (c *Cluster) checkOnlyCopies(ctx context.Context, s *jobmanager.Submission)
 // views of that checkpoint had then. A job that restores the checkpoint brings these back.
 func (c *Cluster) pinHistory(ctx context.Context, s *jobmanager.Submission) error {
 	named, _ := c.newBuilds(s)
-	if named == nil {
+	if named == nil && !slices.ContainsFunc(s.Changes, func(change jobmanager.OutputChange) bool {
+		return change.View && change.Before != nil && change.Carries != "" && change.Loses != nil
+	}) {
 		return nil
 	}
 	var handles map[dataflow.OperatorID][]dataflow.CommitHandle

@@ -58,3 +58,29 @@ func TestAPinLastsAWeek(t *testing.T) {
 		old.has(b)
 	}
 }
+
+func TestStateFromBeforeACarryNeedsItsPin(t *testing.T) {
+	for _, pinned := range []bool{false, true} {
+		j := newLake(t).run(view.Declaration{Fingerprint: "old"})
+		j.step(fact{K: 1, P: 5, V: "7"})
+		if pinned {
+			check(t, j.pin())
+		}
+		connector, before := j.connector, j.complete
+		j.redeclare(func(d *view.Declaration) {
+			d.Fingerprint = "new"
+			d.Carry = &view.Carry{From: "old", Columns: []view.CarriedColumn{{From: "k"}, {}, {From: "v"}}}
+		})
+		check(t, j.start())
+		j.step()
+		j.has(fact{K: 1, V: "7"})
+		j.connector, j.complete = connector, before
+		if !pinned {
+			refused(t, j.start(), "which the job's state lacks")
+			continue
+		}
+		check(t, j.start())
+		j.step()
+		j.has(fact{K: 1, P: 5, V: "7"})
+	}
+}

@@ -82,10 +82,10 @@ func (p *planner) addRemovedFlows(r *replay, o output, old *output) {
 	}
 }
 
-// notePin says what is kept of a view that loses its history.
+// notePin says what is kept of a view that loses rows, columns or state.
 func (p *planner) notePin(o output) {
 	p.note("its old rows and their state are pinned for a week: read them with SELECT * FROM %s VERSION AS OF n, "+
-		"where n is the version before the REFRESH in its history; weir info %s shows the checkpoint that brings them back",
+		"where n is a version before this change; weir info %s shows the checkpoint that brings them back",
 		o.table, p.Name)
 }
 
@@ -214,6 +214,9 @@ func (c *continuation) placeWith(input *plan.Node, memory *plan.Continuation, co
 	if c.old != nil && c.old.Op.(plan.Materialize).Carry != nil {
 		c.refuse("the last change of %s is not committed yet: try again after the job's next checkpoint", c.now.table)
 	}
+	if c.change.View && c.old != nil && c.change.Loses != nil {
+		c.notePin(c.now)
+	}
 	// It comes first, because the first output decides the types of a shared scan and the inputs of a shared node.
 	c.outputs, c.continued[at.name] = slices.Insert(c.outputs, 0, at), true
 }
@@ -308,6 +311,9 @@ func (c *continuation) reportColumns(input *plan.Node, columns []plan.CarriedCol
 	for i, now := range after {
 		if now.From == "" && unknown(i) {
 			c.note("the column %s has no values from the earlier records", now.Name)
+		} else if now.From != "" && columns != nil && !unknown(i) &&
+			c.origins.column(c.now.Node, now.Name) != c.origins.column(c.old.Node, now.From) {
+			c.note("in the old rows, the column %s keeps the values of its old expression", now.Name)
 		}
 	}
 }

@@ -167,6 +167,7 @@ func TestAContinuedViewStaysTheOnlyCopy(t *testing.T) {
 		{continued, "id, uid, note", "continue", "", Facts{}},
 		{continued, "id, note", "continue", "uid is dropped", Facts{}},
 		{continued, "id, uid, CAST(id AS INT) * 2 + 0.5 AS z", "derive", "", Facts{}},
+		{continued, "id, uid * 100 AS uid", "continue", "", Facts{}},
 		{continued, "id", "derive", "uid is dropped", Facts{}},
 		{continued, "id, note", "lose_history", "", Facts{LoseHistory: []string{"v"}}},
 		{continued, "id, uid, note", "continue", "all nodes", Facts{OlderNodes: true}},

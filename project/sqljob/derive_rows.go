@@ -37,6 +37,11 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 		}
 		columns, fallible = append(columns, plan.CarriedColumn{Value: e}), fallible || mayFailOnRows(e)
 	}
+	for _, now := range p.change.After.Columns { // the only copy of a column is never overwritten
+		if r.gap != "" && now.From != "" && !kept[now.From] {
+			return false
+		}
+	}
 	c := p.newContinuation(o, old, r)
 	input := c.inPlace(o.Inputs[0], old.Inputs[0])
 	renames := c.keepsLayout() && slices.Equal(p.values[o.Inputs[0]].Columns(), p.values[old.Inputs[0]].Columns())
@@ -54,7 +59,7 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 	}
 	for _, name := range old.Names() {
 		if !kept[name] && r.gap != "" {
-			c.lose("the column %s is dropped or overwritten, and %s is the only copy of its older values", name, o.table)
+			c.lose("the column %s is dropped, and %s is the only copy of its older values", name, o.table)
 		}
 	}
 	if slices.ContainsFunc(columns, func(c plan.CarriedColumn) bool { return c.Value != nil }) {

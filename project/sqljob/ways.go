@@ -111,7 +111,8 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 		p.take(model.WayRebuild, why+", and its inputs can be replayed in full")
 	case !r.exclusive && named:
 		p.take(model.WayLoseHistory, why+", and --lose-history names it")
-		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone, because "+r.gap)
+		p.change.Loses = append(p.change.Loses, "the rows of the records that are gone are deleted, also for its readers, "+
+			"because "+r.gap)
 		p.notePin(o)
 	case usable && p.derive(o, old, true):
 		return

@@ -61,6 +61,8 @@ type writer struct {
 	running sync.WaitGroup
 
 	state writerState // belongs to the goroutine after Start
+	// reshaped makes the first checkpoint of a changed query count as a change, so that older state no longer matches.
+	reshaped bool
 }
 
 // OpenWriter implements spi.SinkDriver.
@@ -125,6 +127,7 @@ func (w *writer) restore(restored map[int][]byte) error {
 		if was.Shape != w.state.Shape && !w.carriesRows() {
 			return stop("the restored state is that of another query, or of other columns or partitions: change the view with weir upgrade, or %s", rebuild)
 		}
+		w.reshaped = w.reshaped || was.Shape != w.state.Shape
 		if was.Job != w.job() {
 			was.Offset = was.Stamp
 		}
@@ -219,7 +222,8 @@ func (w *writer) prepared(epoch dataflow.Epoch, last bool, h *handle) (p spi.Pre
 	if st.Stamp <= st.Changed {
 		return p, stop("its checkpoints were numbered anew, and this one is %d: %s", epoch, rebuild)
 	}
-	if len(h.Adds) > 0 || h.Deletes != "" {
+	if len(h.Adds) > 0 || h.Deletes != "" || w.reshaped {
+		w.reshaped = false
 		failpoint.Hit(failpoint.DeltaFilesClosed, failpoint.Int("epoch", int64(epoch)))
 		h.Previous, st.Changed = st.Changed, st.Stamp
 		text, err := json.Marshal(h)
