@@ -36,6 +36,8 @@ type application struct {
 	settled   map[*Job]error   // the writers that were waited for
 	impatient bool             // no step is repeated
 	slots     int              // of the cluster when the apply began
+	nodes     []string         // its task managers then
+	disturbed bool             // a node has been lost since
 }
 
 // Apply carries out the plan, whose destructive steps have consent. It calls finished for each step that is done or has
@@ -74,9 +76,9 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 }
 
 func (p *Plan) newApplication(ctx context.Context, finished func(*Step)) *application {
-	cluster, _ := p.cluster.Overview(ctx) // without it, a lost task manager is only known by the errors
+	nodes, slots, _ := p.taskManagers(ctx) // the next request reports an error
 	return &application{
-		Plan: p, finished: finished, slots: cluster.Slots,
+		Plan: p, finished: finished, nodes: nodes, slots: max(slots, 1),
 		stepOf: map[*Job]*Step{}, starting: map[*Step]string{}, settled: map[*Job]error{},
 	}
 }

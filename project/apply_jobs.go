@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
 )
@@ -157,6 +158,12 @@ func (a *application) applyJob(ctx context.Context, s *Step) error {
 // submit starts or upgrades the job of a step, whichever its state needs by now. It can be repeated.
 func (a *application) submit(ctx context.Context, s *Step) error {
 	now, err := a.cluster.Job(ctx, s.Name)
+	for range patience / pollEvery {
+		if now.Phase != fsm.Stopping && now.Phase != fsm.Cancelling || clock.Sleep(ctx, clock.Wall(), pollEvery) != nil {
+			break
+		}
+		now, err = a.cluster.Job(ctx, s.Name)
+	}
 	if err != nil && !errors.Is(err, api.NotFound) {
 		return err
 	}
@@ -193,6 +200,8 @@ func (a *application) submit(ctx context.Context, s *Step) error {
 		a.starting[s] = string(made.Job)
 	} else if after, _ := a.cluster.Job(ctx, s.Name); s.live && after.Phase.Terminal() {
 		return a.submit(ctx, s) // it has ended at that very moment
+	} else if s.live && (after.Attempt != now.Attempt || after.Phase != fsm.Running) {
+		return unsettledError{err}
 	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"time"
 
@@ -25,9 +24,10 @@ const (
 	pollEvery  = 100 * time.Millisecond
 )
 
-// passingRefusal matches what a job manager says while a job recovers from the loss of a node.
-var passingRefusal = regexp.MustCompile(`task manager \S+ is lost|it cannot be changed now|was not prepared within|` +
-	`failed meanwhile|failed before its output was committed|when a job manager led again|the cluster has 0:`)
+// An unsettledError is the refusal of a request during which its job restarted or was about to end.
+type unsettledError struct{ error }
+
+func (e unsettledError) Unwrap() error { return e.error }
 
 func (p *Plan) say(format string, args ...any) {
 	if p.Say != nil {
@@ -35,30 +35,35 @@ func (p *Plan) say(format string, args ...any) {
 	}
 }
 
-// retry repeats a step that fails while the leader or a task manager is lost.
+// retry repeats a step while there is no leader. Any other failure may follow from the loss of a node too, so after such
+// a loss the step gets two more tries: one at once, and one when the cluster has its slots again.
 func (a *application) retry(ctx context.Context, step func() error) error {
 	wall := clock.Wall()
-	for deadline := time.Duration(0); ; {
+	for deadline, refusals := time.Duration(0), 0; ; {
 		began := wall.Monotonic()
 		err := step()
 		if err == nil || ctx.Err() != nil || a.impatient {
 			return err
 		}
 		leaderless := errors.Is(err, api.Unavailable) || errors.Is(err, api.Unreachable) || errors.Is(err, api.NoResponse)
-		passes := leaderless || passingRefusal.MatchString(err.Error())
-		if !passes && !a.lacksSlots(ctx) {
-			return err
+		if a.disturbed = a.disturbed || leaderless; !leaderless {
+			refusals++
+			if !a.lacksSlots(ctx) && !a.disturbed && !errors.As(err, new(unsettledError)) || refusals > 2 {
+				return err
+			}
 		}
-		if now := wall.Monotonic(); deadline == 0 || leaderless && now-began > patience {
+		if now := wall.Monotonic(); deadline == 0 || now-began > patience {
 			deadline = now + patience
 			a.say("waiting up to %v for the cluster: %v", patience, err)
 		} else if now > deadline {
-			a.slots = 0 // later steps do not wait for the same task manager
 			return err
 		}
-		for again := true; again; again = !passes && wall.Monotonic() < deadline && a.lacksSlots(ctx) {
+		for again := true; again; again = !leaderless && refusals == 2 && a.lacksSlots(ctx) {
 			if clock.Sleep(ctx, wall, retryEvery) != nil {
 				return err
+			}
+			if !leaderless && wall.Monotonic() > deadline {
+				a.slots = 0 // later steps do not wait for the same task manager
 			}
 		}
 		if leaderless {
@@ -67,10 +72,23 @@ func (a *application) retry(ctx context.Context, step func() error) error {
 	}
 }
 
-// lacksSlots reports whether the cluster has lost a task manager since the apply began.
+// taskManagers returns the names of those that respond, and their slots.
+func (p *Plan) taskManagers(ctx context.Context) (names []string, slots int, err error) {
+	all, err := p.cluster.TaskManagers(ctx)
+	for _, m := range all.TaskManagers {
+		if !m.Silent {
+			names, slots = append(names, m.ID), slots+m.Slots
+		}
+	}
+	slices.Sort(names)
+	return names, slots, err
+}
+
+// lacksSlots reports whether the cluster has fewer slots than when the apply began, and notes any change of its nodes.
 func (a *application) lacksSlots(ctx context.Context) bool {
-	now, err := a.cluster.Overview(ctx)
-	return err == nil && now.Slots < a.slots
+	names, slots, err := a.taskManagers(ctx)
+	a.disturbed = a.disturbed || err != nil || !slices.Equal(names, a.nodes)
+	return err == nil && slots < a.slots
 }
 
 // settle waits until a job that this apply or an interrupted one has started has committed the input that there was.

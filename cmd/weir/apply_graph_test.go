@@ -264,6 +264,10 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 			http.Error(w, `{"code": "refused", "errors": ["task manager tm-1 is lost"]}`, http.StatusUnprocessableEntity)
 			return true
 		}
+		if _, lost := seen.Load("/jobs/a/upgrade"); lost && path == "/taskmanagers" {
+			fmt.Fprint(w, `{"taskmanagers": [{"id": "its successor", "slotsNumber": 100}]}`)
+			return true
+		}
 		changes := req.Method == "POST" && (path == "/jobs" || path == "/projects" || strings.HasSuffix(path, "/upgrade"))
 		if _, again := seen.LoadOrStore(req.Method+path, true); again || !changes {
 			return false
