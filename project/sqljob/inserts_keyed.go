@@ -120,6 +120,7 @@ func (in *insert) noteFormer(s *plan.Switch) bool {
 	if s.ToClear() >= 0 && s.Phase == plan.Staging {
 		in.refuseUnlessForced("%s has another key, so its old rows are deleted one checkpoint before the new ones are written",
 			table)
+		in.note("its key was %s, and is now %s", target{s.Former[s.ToClear()], now.spec}.keyText(), now.keyText())
 	}
 	return counts
 }

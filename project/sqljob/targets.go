@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/spec"
@@ -154,4 +155,9 @@ func (t target) addressInTable(was target, columns []model.OutputColumn) (as []s
 		return nil
 	}
 	return as
+}
+
+// keyText returns the key as the table's declaration has it.
+func (t target) keyText() string {
+	return cmp.Or(strings.Join(t.Sink.Options[t.spec.KeyOption], ", "), strings.Join(t.Upserts.Key, ", "))
 }
