@@ -35,7 +35,10 @@ func (p *Plan) ChangedViews() (all []viewdiff.View) {
 			changed[o.Dataset] = c.ReplacesRows || c.Way != api.WayKeep && c.Way != api.WayContinue
 			v := viewdiff.View{Name: o.Dataset.String(), Definition: j.definitionOf(o.Dataset), Way: c.Way}
 			v.Live, v.Tables = cmp.Or(c.RenamedFrom, v.Name), p.alteredTables(j)
-			v.FromState = c.Carries == "state"
+			v.FromState, v.FromRows = c.Carries == "state", c.Carries == "rows"
+			if !c.View && o.Dataset.Kind != api.TableDataset && c.Name != "" && c.Name != v.Name {
+				v.Name = c.Name + " (" + v.Name + ")"
+			}
 			switch {
 			case o.Mode == api.WriteDeadLetters:
 				continue

@@ -204,6 +204,8 @@ func (p *printer) count(at syntax.Node, text string) {
 type Replay struct {
 	// SkipBadRows leaves out a row for which an expression fails, as a job does that drops bad records.
 	SkipBadRows bool
+	// NullOnError keeps such a row, and makes the expression null.
+	NullOnError bool
 	// ClosedAt, if it is not nil, leaves out the windows that end after this time, in microseconds.
 	ClosedAt *int64
 	// Now, if it is not 0, is the time that now() and current_date read, in microseconds.

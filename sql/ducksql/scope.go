@@ -96,10 +96,10 @@ func (s *scope) exprs(all []*resolve.Expr) (values []value) {
 func (s *scope) finish(at syntax.Node, in *inputs, e *expr.Expr) value {
 	e = in.bind(at, e)
 	v := in.print(e, 0)
-	if s.Replay.SkipBadRows && v.has(fails|overflows) && e.Op != "col" {
+	if (s.Replay.SkipBadRows || s.Replay.NullOnError) && v.has(fails|overflows) && e.Op != "col" {
 		var succeeds value
 		v, succeeds = in.tolerant(e)
-		if s.guards != nil {
+		if s.guards != nil && !s.Replay.NullOnError {
 			*s.guards = append(*s.guards, succeeds.text)
 		}
 	}

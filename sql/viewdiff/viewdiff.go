@@ -23,6 +23,7 @@ type View struct {
 	Definition string // after the change
 	Way        model.Way
 	FromState  bool              // it continues from the state of its job, and not from its rows
+	FromRows   bool              // it keeps its stored rows, in which an expression that fails is null
 	From       map[string]string // the live column that each new one succeeds; nil if they have the same names
 	Unknown    string            // why it cannot be computed, if the plan tells that already
 
@@ -49,7 +50,7 @@ type Result struct {
 	Notes   []string `json:"notes,omitempty"`
 }
 
-// A Column of the new view has the number of paired rows in which it differs. An added column was null before.
+// A Column has the number of paired rows in which it differs. An added column was null, and a dropped one becomes null.
 type Column struct {
 	Name    string `json:"name"`
 	Changed int64  `json:"changed"`

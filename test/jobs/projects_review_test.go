@@ -165,7 +165,7 @@ func TestDiffEqualsTheApply(t *testing.T) {
 		t.Errorf("the plan names an operator:\n%s", plan)
 	}
 	appliesAsShown(f, "s.sales +2 -3 ~7 [{id 0} {shop 0} {n 2} {twice 7}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]")
-	appliesAsShown(f, "s.sales +3 -2 ~2 [{id 0} {shop 0} {n 2}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]",
+	appliesAsShown(f, "s.sales +3 -2 ~7 [{id 0} {shop 0} {n 2} {twice 7}]; s.shops +1 -1 ~2 [{shop 0} {total 2}]",
 		"--revision", "previous")
 
 	f.Edit("silver.sql", "id < 10", "id > 1")

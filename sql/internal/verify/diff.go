@@ -22,8 +22,10 @@ const (
 type differ struct {
 	*futureRows
 	checker  *Checker
-	old, new string // items of FROM
-	common   []int  // the columns that both have, and that do not depend on the time
+	old, new string          // items of FROM
+	columns  []column.Field  // the new ones, and then those that are dropped
+	before   []*column.Field // the live column of each, or nil
+	common   []int           // the columns that both have, and that do not depend on the time
 }
 
 func (checker *Checker) diffRows(ctx context.Context, r *futureRows) (viewdiff.Result, error) {
@@ -42,7 +44,7 @@ func (checker *Checker) diffRows(ctx context.Context, r *futureRows) (viewdiff.R
 		return result, err
 	}
 	for _, i := range key {
-		result.Key = append(result.Key, r.fields()[i].Name)
+		result.Key = append(result.Key, d.columns[i].Name)
 	}
 	var single bool // as the result of an aggregate without GROUP BY, whose key is empty
 	err = checker.db.Conn.QueryRowContext(ctx,
@@ -58,11 +60,11 @@ func (checker *Checker) diffRows(ctx context.Context, r *futureRows) (viewdiff.R
 		return result, err
 	}
 	const added, removed, paired = "o IS NULL", "n IS NULL", "o = n"
-	result.Columns = make([]viewdiff.Column, len(r.fields()))
+	result.Columns = make([]viewdiff.Column, len(d.columns))
 	conditions := []string{"o > 0", "n > 0", added, removed}
 	counts := []any{&result.Before, &result.After, &result.Added, &result.Removed}
 	var changes []string
-	for i, f := range r.fields() {
+	for i, f := range d.columns {
 		result.Columns[i].Name = f.Name
 		changes, counts = append(changes, paired+" AND "+d.differs(i)), append(counts, &result.Columns[i].Changed)
 	}
@@ -82,13 +84,33 @@ func (checker *Checker) diffRows(ctx context.Context, r *futureRows) (viewdiff.R
 	return result, nil
 }
 
+func (d *differ) matchColumns() {
+	for _, f := range d.fields() {
+		d.columns, d.before = append(d.columns, f), append(d.before, d.predecessor(f.Name))
+	}
+	if d.live == nil {
+		return
+	}
+	for i, f := range d.live.schema.Fields {
+		if old := &d.live.schema.Fields[i]; !slices.Contains(d.before, old) {
+			d.columns, d.before = append(d.columns, f), append(d.before, old)
+		}
+	}
+}
+
 func (d *differ) load(ctx context.Context) error {
+	d.matchColumns()
+	future := "*"
 	var olds, news []string
-	for i, f := range d.fields() {
+	for i, f := range d.columns {
 		value := "CAST(NULL AS " + ducksql.TypeName(f.Type) + ")"
-		if old := d.predecessor(f.Name); old != nil {
+		dropped := i >= len(d.fields())
+		if dropped {
+			future += ", " + value
+		}
+		if old := d.before[i]; old != nil {
 			value = "CAST(v." + sqltext.Ident(old.Name) + " AS " + ducksql.TypeName(old.Type) + ")"
-			if !slices.Contains(d.stamped, f.Name) {
+			if !dropped && !slices.Contains(d.stamped, f.Name) {
 				d.common = append(d.common, i)
 			}
 		}
@@ -102,7 +124,7 @@ func (d *differ) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.new = fmt.Sprintf("%s AS future(%s)", d.table, strings.Join(news, ", "))
+	d.new = fmt.Sprintf("(SELECT %s FROM %s) AS future(%s)", future, d.table, strings.Join(news, ", "))
 	d.old, err = d.checker.db.CreateTemporary(ctx, "AS "+q.Text)
 	return err
 }
@@ -112,14 +134,14 @@ func (d *differ) key(ctx context.Context) ([]int, error) {
 	node := d.compiled.View.Node
 	var candidates [][]int
 	own := slices.DeleteFunc(slices.Clone(d.common), func(i int) bool {
-		return !slices.Contains(node.Key, d.fields()[i].Name)
+		return !slices.Contains(node.Key, d.columns[i].Name)
 	})
 	hasOwn := len(own) > 0 && len(own) == len(node.Key)
 	if hasOwn {
 		candidates = append(candidates, own)
 	}
 	for _, i := range d.common {
-		if t := d.fields()[i].Type; (t.Primitive() || t.Kind == column.KindStruct) && !hasFloats(t) && !hasOwn {
+		if t := d.columns[i].Type; (t.Primitive() || t.Kind == column.KindStruct) && !hasFloats(t) && !hasOwn {
 			candidates = append(candidates, []int{i})
 		}
 	}
@@ -152,8 +174,8 @@ func (d *differ) join(key []int) string {
 
 // types returns the old and the new type of a column.
 func (d *differ) types(i int) (old, now *column.Type) {
-	f := d.fields()[i]
-	return cmp.Or(d.predecessor(f.Name), &f).Type, f.Type
+	f := d.columns[i]
+	return cmp.Or(d.before[i], &f).Type, f.Type
 }
 
 // comparable returns the two values of a column. If its type changes, all but numbers are compared as text.
@@ -178,7 +200,7 @@ func (d *differ) tolerance(i int) string {
 
 // differs returns the condition under which a column differs in a pair of rows.
 func (d *differ) differs(i int) string {
-	if slices.Contains(d.stamped, d.fields()[i].Name) {
+	if slices.Contains(d.stamped, d.columns[i].Name) {
 		return "false"
 	}
 	old, now := d.comparable(i)
@@ -191,7 +213,7 @@ func (d *differ) differs(i int) string {
 }
 
 func (d *differ) samples(ctx context.Context, from string) (all []viewdiff.Sample, err error) {
-	items, width := "o IS NOT NULL, n IS NOT NULL", len(d.fields())
+	items, width := "o IS NOT NULL, n IS NOT NULL", len(d.columns)
 	for i := range width {
 		items += fmt.Sprintf(", left(CAST(o%d AS VARCHAR), %d), left(CAST(n%[1]d AS VARCHAR), %d)", i, sampleWidth)
 	}

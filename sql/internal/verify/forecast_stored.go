@@ -158,7 +158,8 @@ func (f *forecast) project(ctx context.Context, r *futureRows, t *ducksql.Table)
 	if err != nil {
 		return err
 	}
-	printed, err := r.compiled.Print(all, ducksql.Replay{}, func(syntax.Table) (*ducksql.Table, error) { return t, nil })
+	how := ducksql.Replay{NullOnError: r.FromRows}
+	printed, err := r.compiled.Print(all, how, func(syntax.Table) (*ducksql.Table, error) { return t, nil })
 	if err != nil {
 		return err
 	}
