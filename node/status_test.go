@@ -143,6 +143,11 @@ func TestDecide(t *testing.T) {
 			f.DAGs["nightly"] = status.DAG{Runs: []status.Run{goodRun, badCheckRun}}
 		}, ""},
 		"interrupted": {func(p *api.Project, _ status.Facts) { p.State = api.Applying }, "apply_unfinished(; weir apply)"},
+		"undone": {func(p *api.Project, f status.Facts) {
+			j := running()
+			j.Abandoned = "overflow"
+			p.State, p.Files, f.Jobs["clean"] = api.ApplyFailed, "f", j
+		}, "apply_unfinished(; weir apply --revision previous) rebuild_unfinished(overflow; weir log clean)"},
 		"rebuild": {func(p *api.Project, _ status.Facts) { p.Rebuilds = []api.Rebuild{{Tables: []string{"silver"}}} },
 			"rebuild_unfinished(; weir rebuild silver)" + clean},
 		"old without a rule": {func(_ *api.Project, f status.Facts) { age(f, 24*time.Hour, "silver") }, ""},

@@ -74,6 +74,13 @@ func (in *inspection) apply() {
 		in.add(unfinished)
 	default:
 		unfinished.Summary = fmt.Sprintf("the apply by %s has %s", who, in.State)
+		undone := func(r api.Resource) bool { return r.Kind == api.JobResource && in.Jobs[r.Name].Abandoned != "" }
+		if slices.ContainsFunc(in.Resources, undone) { // the same files would fail again
+			unfinished.Summary += ": correct the failing query before you apply again, or go back"
+			if in.Files != "" {
+				unfinished.Help = "apply --revision previous"
+			}
+		}
 		in.add(unfinished)
 	}
 	for _, r := range in.Rebuilds {

@@ -243,7 +243,11 @@ func TestGoingBack(t *testing.T) {
 	plan := newFolder(t).Weir("apply", "--revision", "previous", "--project", "shop", "--job-manager", address)
 	shows(t, plan, fmt.Sprint("the files of revision ", record.Revision), "+   lower(shop)", "least_price")
 	f.answers("north,1,5.00", revenue, "--env", "prod")
-	shows(t, f.Weir("status", "--history", "--env", "prod"), fmt.Sprint("of revision ", record.Revision))
+	history := f.Weir("status", "--history", "--env", "prod")
+	shows(t, history, fmt.Sprint("of revision ", record.Revision))
+	if strings.Count(history, " prod ") != 3 || strings.Count(history, " applied ") != 3 {
+		t.Errorf("want one row for each of three applies:\n%s", history)
+	}
 }
 
 func TestAdvisedCommandCuresAProject(t *testing.T) {

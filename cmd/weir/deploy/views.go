@@ -17,7 +17,8 @@ import (
 func SayRebuilding(c *client.Conn, j *jobmanager.Info) string {
 	views := strings.Join(sqljob.Rebuilding(&j.Plan.Graph), ", ")
 	if views != "" {
-		c.Progress.Linef("%s is rebuilding %s, and readers see the old rows until the new ones are complete", j.ID, views)
+		c.Progress.Linef("%s is updating %s, and readers see the old rows until the new ones are complete",
+			j.Pipeline, views)
 	}
 	return views
 }

@@ -356,7 +356,7 @@ func (d *dev) begin(ctx context.Context, job packed, live *fsm.Job, params map[s
 		case live != nil:
 			d.out.Linef("%s continues with the new code as %s", job.Name, id)
 			if now := d.cluster.Jobs.Live(live.Pipeline); now != nil && sqljob.Rebuilding(&now.Graph) != nil {
-				d.out.Linef("%s is rebuilding %s beside the old version", job.Name, strings.Join(sqljob.Rebuilding(&now.Graph), ", "))
+				d.out.Linef("%s is updating %s", job.Name, strings.Join(sqljob.Rebuilding(&now.Graph), ", "))
 			}
 			return nil
 		default:

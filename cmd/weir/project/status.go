@@ -60,7 +60,13 @@ func showApplies(ctx context.Context, c *client.Conn, name string) error {
 	}
 	return c.Print(h, func(w io.Writer) {
 		fmt.Fprintln(w, "REVISION\tAT\tENVIRONMENT\tSTATE\tCOMMIT\tUSER\tTOKEN\tRESOURCES\tFILES")
-		for _, r := range slices.Backward(h.Revisions) {
+		for i, r := range slices.Backward(h.Revisions) {
+			if i > 0 && r.State == api.Applying {
+				if next := h.Revisions[i-1]; next.Files == r.Files && next.Commit == r.Commit && next.User == r.User {
+					continue // the same apply, or its repetition, has a later record
+				}
+				r.State = "interrupted"
+			}
 			commit := fmt.Sprintf("%.12s", cmp.Or(r.Commit, "-"))
 			if r.Dirty {
 				commit += " with changes"

@@ -52,9 +52,9 @@ func (d Driver) Await(ctx context.Context, id dataflow.JobID, tables string, end
 	var latest atomic.Pointer[model.RebuildProgress]
 	text := func(time.Duration) string {
 		if p := latest.Load(); p != nil {
-			return "rebuilding " + tables + ": " + p.Text
+			return "updating " + tables + ": " + p.Text
 		}
-		return "rebuilding " + tables
+		return "updating " + tables
 	}
 	return d.showing(text, func() error {
 		name, w := string(id), rebuildWatch{ends: ends}
