@@ -85,7 +85,7 @@ func (c *Cluster) checkOnlyCopies(ctx context.Context, s *jobmanager.Submission)
 func (c *Cluster) pinHistory(ctx context.Context, s *jobmanager.Submission) error {
 	named, _ := c.newBuilds(s)
 	if named == nil && !slices.ContainsFunc(s.Changes, func(change jobmanager.OutputChange) bool {
-		return change.View && change.Before != nil && change.Carries != "" && change.Loses != nil
+		return change.Pinned || change.View && change.Before != nil && change.Carries != "" && change.Loses != nil
 	}) {
 		return nil
 	}

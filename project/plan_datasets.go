@@ -19,11 +19,12 @@ func (p *Plan) noteOutputs(s *Step) {
 			p.pending[o.Dataset] = cmp.Or(p.pending[o.Dataset], s)
 		}
 	}
-	for _, c := range s.Datasets {
+	for i, c := range s.Datasets {
 		if c.After == nil {
 			continue
 		}
 		d := s.job.datasetOf(c)
+		p.notePartial(s.job, d, &s.Datasets[i])
 		if c.ReplacesRows {
 			p.replaced[d] = true
 		}
@@ -33,6 +34,26 @@ func (p *Plan) noteOutputs(s *Step) {
 				p.narrowed[d] = true
 			}
 		}
+	}
+}
+
+// notePartial notes the columns of an output that are computed from partial ones, and tells the later steps of both.
+func (p *Plan) notePartial(j *Job, d api.Dataset, c *api.OutputChange) {
+	for _, o := range j.Outputs {
+		if o.Dataset != d {
+			continue
+		}
+		for _, column := range o.Columns {
+			i := slices.IndexFunc(column.From, func(from api.ColumnRef) bool { return p.partial[from] })
+			if i >= 0 && !slices.Contains(c.Partial, column.Name) {
+				c.Partial = append(c.Partial, column.Name)
+				c.Notes = append(c.Notes, fmt.Sprintf("the column %s is partial, because %s of %s has no values "+
+					"from the earlier records", column.Name, column.From[i].Column, column.From[i].Dataset))
+			}
+		}
+	}
+	for _, name := range c.Partial {
+		p.partial[api.ColumnRef{Dataset: d, Column: name}] = true
 	}
 }
 
@@ -94,6 +115,7 @@ func succeedColumns(c *api.OutputChange, grows bool) {
 	}
 	for _, now := range c.After.Columns {
 		if now.From == "" && grows && c.Way == api.WayContinue {
+			c.Partial = append(c.Partial, now.Name)
 			c.Notes = append(c.Notes, fmt.Sprintf("old rows get no value of %s until weir rebuild %s", now.Name, c.Name))
 		}
 	}

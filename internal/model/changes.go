@@ -44,6 +44,10 @@ type OutputChange struct {
 	Rewrites []string `json:"rewrites,omitempty"`
 	// Notes are further consequences, which need no consent.
 	Notes []string `json:"notes,omitempty"`
+	// Partial names the columns that get no values from earlier records.
+	Partial []string `json:"partial,omitempty"`
+	// Pinned says that the old rows and their state are kept for a time.
+	Pinned bool `json:"pinned,omitempty"`
 	// Carries says what a view that continues keeps: its stored "rows", or the "state" from which it computes them.
 	Carries string `json:"carries,omitempty"`
 	// ReplacesRows says that one commit replaces all rows of the table, which a reader of its appends cannot follow.

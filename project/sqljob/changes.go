@@ -101,6 +101,9 @@ func (p *planner) noteLeftInputs(o, old output) {
 		if lost := p.facts.Lost(Reread{Scan: reader, Table: table, Twin: reader, Replaces: reader}); lost != "" {
 			p.note("its old rows are replaced, and cannot be computed again from its former input %s: %s; "+
 				"copy the table first to keep them", table, lost)
+			if !p.change.Pinned && !p.facts.OlderNodes {
+				p.notePin(o)
+			}
 		}
 	}
 }

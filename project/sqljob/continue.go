@@ -84,6 +84,7 @@ func (p *planner) addRemovedFlows(r *replay, o output, old *output) {
 
 // notePin says what is kept of a view that loses rows, columns or state.
 func (p *planner) notePin(o output) {
+	p.change.Pinned = true
 	p.note("its old rows and their state are pinned for a week: read them with SELECT * FROM %s VERSION AS OF n, "+
 		"where n is a version before this change; weir info %s shows the checkpoint that brings them back",
 		o.table, p.Name)
@@ -309,6 +310,9 @@ func (c *continuation) reportColumns(input *plan.Node, columns []plan.CarriedCol
 		}
 	}
 	for i, now := range after {
+		if unknown(i) {
+			c.change.Partial = append(c.change.Partial, now.Name)
+		}
 		if now.From == "" && unknown(i) {
 			c.note("the column %s has no values from the earlier records", now.Name)
 		} else if now.From != "" && columns != nil && !unknown(i) &&

@@ -26,6 +26,10 @@ func (p *planner) place(o output, was []output) {
 		}
 	}
 	p.begin(&o, visible)
+	edited := ""
+	if same == nil && visible != nil && p.change.Before.SQL != p.change.After.SQL {
+		edited = "the query of " + o.table + " has changed; "
+	}
 	generation, again := p.again[o.table]
 	switch replaced := p.replacedInput(was); {
 	case slices.ContainsFunc(was, p.cannotRestore):
@@ -34,9 +38,9 @@ func (p *planner) place(o output, was []output) {
 		p.take(model.WayRebuild, "a rebuild was requested")
 		p.rebuild(o, generation, visible)
 	case replaced != "":
-		p.recompute(o, visible, cannotFollow(replaced), false)
+		p.recompute(o, visible, edited+cannotFollow(replaced), false)
 	case p.unfitInput(was) != "" && (same == nil || p.lostColumnBelow(p.trimmed(*same)) != ""):
-		p.recompute(o, visible, p.unfitInput(was), false)
+		p.recompute(o, visible, edited+p.unfitInput(was), false)
 	case same != nil && same.staged && !p.publish:
 		p.take(model.WayKeep, "an earlier change is still computing it")
 		p.keep(o, *same, true)

@@ -164,7 +164,8 @@ func TestOtherSourceTables(t *testing.T) {
 	}
 	next = compile(t, strings.Replace(tables, "= 'orders'", "= 'south'", 1)+counts)
 	u, err := next.Upgrade(before, Facts{Lost: func(Reread) string { return "7 are deleted" }})
-	if err != nil || !strings.Contains(fmt.Sprint(u.Changes), "former input orders: 7 are deleted") {
+	if err != nil || !strings.Contains(fmt.Sprint(u.Changes), "former input orders: 7 are deleted") ||
+		!u.Changes[0].Pinned {
 		t.Errorf("another topic: %v, %v", u.Changes, err)
 	}
 }

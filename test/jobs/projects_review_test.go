@@ -186,6 +186,14 @@ func TestDiffOfAContinuedView(t *testing.T) {
 	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
 	f.Edit("silver.sql", "id > 2", "id > 1")
 	appliesAsShown(f, "s.sales +0 -0 ~0 [{id 0} {shop 0} {n 0}]")
+
+	f.Edit("silver.sql", "n FROM", "n, 60 DIV (id - 3) AS ratio FROM")
+	shows(t, figuresOfDiff(rowDiff(f)...), "s.sales +0 -0 ~9 [{id 0} {shop 0} {n 0} {ratio 9}]")
+	f.Edit("gold.sql", "AS total", "AS total, sum(ratio) AS ratios")
+	shows(t, f.Weir("apply", "--env", "prod", "--dry-run"), "why: the query of s.shops has changed; it reads only")
+	f.Edit("silver.sql", "60 DIV (id - 3) AS ratio", "ratio")
+	f.Edit("silver.sql", "n BIGINT", "n BIGINT, ratio INT")
+	shows(t, f.Weir("apply", "--env", "prod", "--dry-run"), "ratios is partial, because ratio of s.sales")
 }
 
 func TestPlanHasNoPasswords(t *testing.T) {
