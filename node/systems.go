@@ -117,6 +117,11 @@ func (c *Cluster) checkSystem(
 	return false, nil
 }
 
+// failedAtTruncate reports whether a job has failed because the table of a source was truncated.
+func failedAtTruncate(reason, source string) bool {
+	return strings.Contains(reason, scan.Truncated) && strings.Contains(reason, `"`+source)
+}
+
 // checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
 func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer, env spi.Env) error {
 	last := c.Jobs.Last(env.Pipeline)
@@ -136,7 +141,7 @@ func (c *Cluster) checkPositions(ctx context.Context, driver spec.ChangeCapturer
 		if !readsDatabase(op) || optimize.BaseName(string(op.Name)) != source || op.Connector.Kind != env.Connector.Kind {
 			continue
 		}
-		if strings.Contains(info.Reason, scan.Truncated) && strings.Contains(info.Reason, `"`+string(op.Name)) {
+		if failedAtTruncate(info.Reason, string(op.Name)) {
 			if job, _ := (sqlJobs{c}).open(ctx, last.PackHash); job != nil { // a flow cannot replace its rows
 				return spec.HistoryGap{Cause: scan.Truncated}
 			}

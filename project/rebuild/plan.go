@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
 )
 
@@ -104,7 +104,7 @@ func (p *planner) add(table api.Dataset) {
 // IsKeyedInsert reports whether an output is a sink outside the lake that an SQL job can bring up to date by its key.
 func IsKeyedInsert(w lineage.Writer) bool {
 	return w.Output.Dataset.Kind != api.TableDataset && w.Output.Mode == api.WriteChange &&
-		w.Resource.Kind == api.JobResource && jobfile.IsSQL(w.Resource.File)
+		w.Resource.Kind == api.JobResource && strings.HasSuffix(strings.ToLower(w.Resource.File), ".sql")
 }
 
 // secondWriter returns nil unless several resources write a table.

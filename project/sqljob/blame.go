@@ -27,14 +27,23 @@ func (b Blame) Curable() bool { return b.Staged || b.Old != nil }
 // failedOperator matches how the engine names the origin of an error.
 var failedOperator = regexp.MustCompile(`operator ("(?:[^"\\]|\\.)*"): (.*)`)
 
-// BlameFor examines why a job with a graph has failed or was refused. A lost node, for example, blames no output.
-func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
+// originOf returns the operator that the failure of a job names, or "", and the first line of its error.
+func originOf(reason string) (operator, cause string) {
 	match := failedOperator.FindStringSubmatch(reason)
 	if match == nil {
+		return "", ""
+	}
+	operator, _ = strconv.Unquote(match[1])
+	return operator, match[2]
+}
+
+// BlameFor examines why a job with a graph has failed or was refused. A lost node, for example, blames no output.
+func BlameFor(g *dataflow.Graph, reason string) (b Blame) {
+	name, cause := originOf(reason)
+	if name == "" {
 		return b
 	}
-	b.Cause = match[2]
-	name, _ := strconv.Unquote(match[1])
+	b.Cause = cause
 	index, reached := g.Index(), map[dataflow.OperatorID]bool{dataflow.OperatorID(name): true}
 	rebuilding := Rebuilding(&dataflow.Graph{
 		Operators: slices.DeleteFunc(slices.Clone(g.Operators), func(op dataflow.Operator) bool { return !IsStaged(&op) }),
@@ -81,7 +90,8 @@ func (f *FailureCount) Observe(j *model.Info) int {
 	if n := len(j.Epochs); n > 0 && j.Epochs[n-1].Epoch != f.epoch {
 		f.epoch, recovered = j.Epochs[n-1].Epoch, true
 	}
-	if n, k := len(j.Failures), len(j.Checkpoints); n > 0 && k > 0 && failedOperator.MatchString(j.Reason) {
+	operator, _ := originOf(j.Reason)
+	if n, k := len(j.Failures), len(j.Checkpoints); n > 0 && k > 0 && operator != "" {
 		recovered = recovered && j.Checkpoints[k-1].Started.Sub(j.Failures[n-1].Last) > recoveredAfter
 	}
 	if recovered || j.Pack != f.pack || j.Restarts < f.restarts {

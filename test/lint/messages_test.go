@@ -15,6 +15,8 @@ var textReaders = map[string]string{
 	"internal/control/released.go:fromReleased":             "released workers and task managers send only text",
 	"taskmanager/pack/refusal.go:releasedUnknownParameters": "jobs built with a released version send only text",
 	"node/leave.go:releasedUnknownNode":                     "released job managers send only text",
+	"node/systems.go:failedAtTruncate":                      "the failure of a job is stored only as text",
+	"project/sqljob/blame.go:originOf":                      "the failure of a job is stored only as text",
 
 	"cluster/keys.go:aboutCertificate":           "crypto/tls has no error values for its alerts",
 	"cluster/voters.go:noOtherVoter":             "hashicorp/raft has no error value for it",
