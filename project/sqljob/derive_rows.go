@@ -64,6 +64,9 @@ func (p *planner) deriveFromRows(o output, old *output, r replay) bool {
 	}
 	if slices.ContainsFunc(columns, func(c plan.CarriedColumn) bool { return c.Value != nil }) {
 		p.note("an expression that fails or overflows for a stored row is null there")
+		if continuationOf(old) != nil {
+			p.note("in rows of its earlier queries, new columns are computed from the values that those have stored")
+		}
 	}
 	c.placeWith(input, continuationOf(old), columns)
 	return true
