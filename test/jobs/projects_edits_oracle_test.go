@@ -126,10 +126,10 @@ func (o *editOracle) accept(p *draft, plan *editPlan, first int, shops string) e
 			}
 		}
 		o.promises[d.id] = all
-		old := earlier[d.id]
-		if old != nil && all[0].ranges[0].from > old[0].ranges[0].from && change.Way != "lose_history" &&
-			p.readsTopic(d) {
-			return fmt.Errorf("%w: %s drops the records before %d", errNoConsent, d.name, all[0].ranges[0].from)
+		from, old, input := all[0].ranges[0].from, earlier[d.id], o.promises[d.input]
+		followsInput := input != nil && from <= input[0].ranges[0].from // the consent for a view covers its readers
+		if old != nil && from > old[0].ranges[0].from && change.Way != "lose_history" && !followsInput {
+			return fmt.Errorf("%w: %s drops the records before %d", errNoConsent, d.name, from)
 		}
 	}
 	return nil

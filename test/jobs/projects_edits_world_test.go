@@ -366,6 +366,7 @@ func (w *editWorld) poll(p *draft) {
 			r.name, r.table = d.name, nil
 			if w.applied.dataset(d.id) == nil { // it was removed under another name
 				*r = tableReader{name: d.name}
+				delete(w.promises, d.id)
 			}
 		}
 		was, err := w.applied.dataset(d.id), r.poll(&lake{w.t, w.cluster.program.Dir})
