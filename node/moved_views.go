@@ -137,7 +137,8 @@ func (c *Cluster) checkReplacement(
 		return nil
 	}
 	return fmt.Errorf("%s must be rebuilt because %s, and would lose rows for good because %s: "+
-		"leave it as it was, or accept the loss with --lose-history %[1]s", change.Name, change.Why, gap)
+		"leave it as it is and give the new result another name, or accept the loss with --lose-history %[1]s",
+		change.Name, change.Why, gap)
 }
 
 // gapOf says which records that a stored view reflects the sources of a sink would not get, or returns "". It follows

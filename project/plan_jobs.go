@@ -36,6 +36,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", j.File, err)
 		}
 		p.describeRename(s)
+		p.guardSwitchedInputs(s)
 		if s.Action != "" {
 			p.noteOutputs(p.add(s))
 		}

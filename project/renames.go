@@ -232,3 +232,53 @@ func (p *Plan) describeRename(s *Step) {
 		}
 	}
 }
+
+// adviseRename says how to declare a rename, if the job that loses a view gets a new one.
+func (p *Plan) adviseRename(removed, job string) []string {
+	for _, name := range slices.Sorted(maps.Keys(p.names.declared)) {
+		if p.names.declared[name].job.Name == job && p.before.Writers[name] == "" {
+			return []string{fmt.Sprintf("if it was renamed, add renamed: {%s: %s} to weir.yaml", name, removed)}
+		}
+	}
+	return nil
+}
+
+// guardSwitchedInputs asks for consent to lost history where a view is rebuilt from a new, incomplete view in place of
+// a removed one. That is what a rename looks like that was not declared.
+func (p *Plan) guardSwitchedInputs(s *Step) {
+	inputs := func(outputs []api.Output, d api.Dataset) []api.Dataset {
+		return inputsOf(slices.DeleteFunc(slices.Clone(outputs), func(o api.Output) bool { return o.Dataset != d }))
+	}
+	isRemoved := func(d api.Dataset) bool {
+		v, known := p.names.views[d.String()]
+		return known && v.Job == ""
+	}
+	var unnamed []string
+	var cause string
+	for i := range s.Datasets {
+		c, d := &s.Datasets[i], lineage.Table(s.Datasets[i].Name)
+		before, now := inputs(p.owned[key{s.Kind, s.Name}].Outputs, d), inputs(s.job.Outputs, d)
+		from, to := slices.IndexFunc(before, isRemoved), slices.IndexFunc(now, p.startsIncomplete)
+		if !c.View || c.Way != api.WayRebuild || from < 0 || to < 0 {
+			continue
+		}
+		c.Way = api.WayLoseHistory
+		c.Why = fmt.Sprintf("it reads the new %s, which lacks deleted records, in place of %s", now[to], before[from])
+		c.Loses = append(c.Loses, "the rows of the records that are gone")
+		if !p.mayLoseHistory(d) {
+			unnamed = append(unnamed, c.Name)
+			cause = fmt.Sprintf("%s: add renamed: {%s: %s} to weir.yaml", c.Why, now[to], before[from])
+		}
+	}
+	if unnamed != nil && s.Refused == "" {
+		s.Refused = cause + ", or accept the loss with --lose-history " + strings.Join(unnamed, ",")
+	}
+}
+
+// startsIncomplete reports whether an earlier step creates a view from an input that has lost records.
+func (p *Plan) startsIncomplete(d api.Dataset) bool {
+	return p.pending[d] != nil && slices.ContainsFunc(p.pending[d].Datasets, func(c api.OutputChange) bool {
+		return c.Way == api.WayCreate && lineage.Table(c.Name) == d &&
+			slices.ContainsFunc(c.Reads, func(r api.InputRead) bool { return r.Missing != "" })
+	})
+}

@@ -244,6 +244,7 @@ func (p *Plan) addViewStep(v api.ViewPlacement, is api.StoredView) {
 	case !is.Retired:
 		s.Action = cmp.Or(s.Action, Release)
 		s.Details = append(s.Details, "it stays with its rows, and is marked as no longer updated")
+		s.Details = append(s.Details, p.adviseRename(s.Name, is.Owner)...)
 	}
 	if v.Job != "" {
 		s.File = p.names.declared[s.Name].job.File

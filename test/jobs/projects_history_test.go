@@ -172,6 +172,14 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 	p.prod("checkpoint", "total")
 	p.prod("verify", "s.twice")
 
+	// A rename that is neither recognized nor declared must not cost a reader its history.
+	p.Edit("total.sql", "s.total AS SELECT sum(v)", "s.other AS SELECT max(v)")
+	p.Edit("twice.sql", "s.total", "s.other")
+	p.Refuses("{s.other: s.total} to weir.yaml, or accept the loss with --lose-history s.twice",
+		"apply", "--yes", "--env", "prod")
+	p.Edit("total.sql", "s.other AS SELECT max(v)", "s.total AS SELECT sum(v)")
+	p.Edit("twice.sql", "s.other", "s.total")
+
 	// With a change, the rename must be declared. The way back needs no declaration.
 	p.Edit("total.sql", "s.total AS SELECT sum(v)", "s.more AS SELECT sum(v) + 100")
 	p.Edit("twice.sql", "s.total", "s.more")
