@@ -216,6 +216,9 @@ func (r *reader) openFiles(s *deltalake.Snapshot, files []*deltalake.AddFile) (*
 	if len(files) == 0 {
 		return nil, nil
 	}
+	if slices.ContainsFunc(r.cfg.columns, func(name string) bool { return s.Schema().Index(name) < 0 }) {
+		s = r.table.Latest() // the query was upgraded within its first snapshot, and reads a newer column
+	}
 	return s.NewFileReader(files, deltalake.ScanOptions{Columns: r.columns(s)})
 }
 
