@@ -154,7 +154,7 @@ func TestApplyKnowsWhoWroteATable(t *testing.T) {
 	f.Edit("f.yaml", "flow: f", "flow: g")
 	f.applies("create g!")
 	f.Edit("f.yaml", "flow: g", "flow: f")
-	f.applies("remove g!, start f!")
+	f.applies("rename g")
 
 	f.Edit("weir.yaml", "ignore:", "alerts: {on: f, restart_loop: true, to: opz}\nignore:")
 	f.Refuses("weir.yaml:3:41: neither the environment prod nor its cluster has the channel opz", "apply", "--env", "prod", "--dry-run")
