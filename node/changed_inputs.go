@@ -114,7 +114,7 @@ func (j sqlJobs) stuckSources(
 		if op == nil || op.Connector == nil {
 			return false, nil
 		}
-		driver, ok := jobRuntime{j.c}.Source(op.Connector.Kind).(follower)
+		driver, ok := jobRuntime(j).Source(op.Connector.Kind).(follower)
 		env, err := j.c.connectorEnv(before, op.Name)
 		if !ok || err != nil {
 			return false, err

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -96,7 +97,7 @@ func (s slots) look(ctx context.Context, status jobmanager.Status, retry bool) {
 // isPinned reports whether a job may have a pinned checkpoint.
 func (s slots) isPinned(j *fsm.Job) bool {
 	info, err := s.c.Jobs.Job(string(j.ID))
-	now := time.Now().UnixMicro()
+	now := clock.Wall().Now().UnixMicro()
 	return err != nil || slices.ContainsFunc(info.Epochs, func(e fsm.EpochRecord) bool { return e.PinnedUntil > now })
 }
 

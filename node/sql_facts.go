@@ -51,7 +51,7 @@ func (j sqlJobs) facts(
 		},
 		Ends: func(scan string) bool {
 			op := before.Operator(dataflow.OperatorID(scan))
-			return op != nil && spec.Ends(jobRuntime{j.c}.Source(op.Connector.Kind), *op.Connector)
+			return op != nil && spec.Ends(jobRuntime(j).Source(op.Connector.Kind), *op.Connector)
 		},
 	}
 }
