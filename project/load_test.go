@@ -68,8 +68,9 @@ func TestLiveIsADatabaseIfAJobWritesIt(t *testing.T) {
 func TestMirrorWithoutItsDatabase(t *testing.T) {
 	all := files{
 		"copy.yaml": "flow: copy\nsource: {postgres: {tables: [items]}}\nsink: {delta: {table: 'db.{table}'}}\n",
-		"a.sql":     "CREATE TABLE a WITH ('connector' = 'delta', 'table' = 'g.a') AS SELECT id FROM db.items",
-		"b.sql":     viewOf("g.b", "g.a"),
+		"a.sql": "CREATE TABLE a (PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'delta', 'table' = 'g.a') " +
+			"AS SELECT id FROM db.items",
+		"b.sql": viewOf("g.b", "g.a"),
 	}
 	p, err := load(t, "", all)
 	if !strings.Contains(fmt.Sprint(err), "db.items takes its columns from a database") {

@@ -39,7 +39,7 @@ func TestDiff(t *testing.T) {
 		{model.WayRebuild, "k, n AS total, now() AS at FROM t WHERE n > 1", "v +0 -1 ~1 [{k 0} {total 1} {at 0}] [k]"},
 		{model.WayRebuild, "k, rand() AS total FROM t", "not deterministic|its input v cannot be read"},
 		{model.WayDerive, "k, sum(n) AS total, sum(n) * 2 AS twice FROM t GROUP BY k", "v +0 -0 ~3|{twice 3}"},
-		{model.WayDerive, "k, sum(n) AS total, 6 / (sum(n) - 1) AS q FROM t GROUP BY k", "v +0 -0 ~2|{q 2}"},
+		{model.WayDerive, "k, sum(n) AS total, 6 DIV (sum(n) - 1) AS q FROM t GROUP BY k", "v +0 -0 ~2|{q 2}"},
 		{model.WayRebuild, "k FROM t GROUP BY k", `v +0 -1 ~2 [{k 0} {total 2}] [k]|"after":["a",null]`},
 		{model.WayContinue, "k, sum(n) AS total, count(*) AS c, max(n) AS m FROM t WHERE n > 3 GROUP BY k",
 			"v +0 -0 ~3 [{k 0} {total 0} {c 3} {m 0}]"},

@@ -58,7 +58,7 @@ func TestEveryTestIsRun(t *testing.T) {
 	if lost := notRun(tests, string(makefile)); lost != nil {
 		t.Errorf("no recipe of a part in .ci/parts.mk runs %q", lost)
 	}
-	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}}, {"state", "TestC", []string{"servers"}}}
+	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}}, {"state", "TestC", []string{"kafka"}}}
 	if lost := notRun(planted, string(makefile)); len(lost) != len(planted) {
 		t.Errorf("of the planted tests only %q are found", lost)
 	}
