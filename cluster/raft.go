@@ -148,7 +148,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		// One request in flight to each: the library's pipeline of several waits for itself when
 		// the leader loses its office meanwhile, and the log could never be closed.
 		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: greetWithin, Logger: quiet, MsgpackUseNewTimeFormat: true})
-		transport, wait = heeding{byNode{network}, heeds}, cmp.Or(opts.ElectionAfter, time.Second)
+		transport, wait = &drainingTransport{heeding: heeding{byNode{network}, heeds}}, cmp.Or(opts.ElectionAfter, time.Second)
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = wait, wait, wait
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
