@@ -115,7 +115,7 @@ func TestFirstScreen(t *testing.T) {
 	w.Program = filepath.Join(w.Dir, "bin", "weir")
 	t.Setenv("GOBIN", filepath.Dir(w.Program))
 	t.Setenv("PATH", anyPorts(t, w.Program)+string(os.PathListSeparator)+os.Getenv("PATH"))
-	screen := shellBlocks(t, "docs/guides/go-job.md")
+	screen := shellBlocks(t, "docs/reference/go-api.md")
 	shell := func(dir, script string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), "bash", "-ec", script)
 		cmd.Dir = filepath.Join(w.Dir, dir)
