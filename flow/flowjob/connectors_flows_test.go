@@ -81,10 +81,10 @@ func TestNewConnector(t *testing.T) {
 	check(t, err)
 	contains(t, "the JSON Schema", string(schema), `"tally"`, `"up_to"`, "The text before each row.")
 
-	pages := referencePages(t, b.connectors)
-	contains(t, "its page", pages["connectors/tally.md"], "| `up_to` | integer | required | The last number. |", "| `field` | text | `n` |", "| `prefix` |")
-	contains(t, "the index", pages["connectors/README.md"], "| [`tally`](tally.md) | yes | yes | |")
-	contains(t, "the flow reference", pages["reference/flows.md"], "[`tally`](../connectors/tally.md)")
+	page := optionsPage(b.connectors)
+	contains(t, "its options", page, "| `up_to` | integer | required | The last number. |", "| `field` | text | `n` |", "| `prefix` | text | | The text before each row. |")
+	contains(t, "the index", page, "| [`tally`](#tally-source) | yes | yes | |")
+	contains(t, "the headings", page, "## tally source\n", "## tally sink\n")
 }
 
 func contains(t *testing.T, what, text string, parts ...string) {

@@ -1,10 +1,8 @@
 package flowjob_test
 
 import (
-	"cmp"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,62 +13,74 @@ import (
 
 const rewriteReference = "go test ./flow/flowjob -run Reference -rewrite"
 
-// rewriting reports whether the flag -rewrite is set.
-
-// The parts of the manual that come from the Specs are up to date.
+// The page of connector options agrees with the Specs.
 func TestReference(t *testing.T) {
-	for page, want := range referencePages(t, builtin.Connectors()) {
-		if rewriting() {
-			check(t, os.WriteFile("../../docs/"+page, []byte(want), 0o644))
-		} else if readPage(t, page) != want {
-			t.Errorf("docs/%s is stale: rewrite it with: %s", page, rewriteReference)
-		}
+	const page = "docs/connectors/options.md"
+	want := optionsPage(builtin.Connectors())
+	if rewriting() {
+		check(t, os.WriteFile("../../"+page, []byte(want), 0o644))
+	}
+	got, err := os.ReadFile("../../" + page)
+	check(t, err)
+	if string(got) != want {
+		t.Errorf("%s is stale: rewrite it with: %s", page, rewriteReference)
 	}
 }
 
-// readPage returns a page of the manual, or "" if there is none.
-func readPage(t *testing.T, page string) string {
-	text, err := os.ReadFile("../../docs/" + page)
-	if !os.IsNotExist(err) {
-		check(t, err)
+const optionsIntroduction = `# Connector options
+
+<!-- Generated from the connectors' Specs by TestReference in flow/flowjob. Do not edit. -->
+
+These are the options of all [connectors](README.md). In a flow, a name with a dot is a nested option, and every source
+also takes [fields and event-time options](../reference/flows.md#sources). An option that is marked as secret accepts a
+[reference to a secret](../reference/flows.md#parameters-and-secrets). In sizes, MB and GB are powers of 1,000, and MiB
+and GiB are powers of 1,024.
+
+A source that can end supports bounded runs, and a replayable one reads data that the other system keeps. A columnar
+source hands over columns without converting them to JSON.
+
+`
+
+// pageOf returns the written page that describes a connector.
+func pageOf(connector string) string {
+	switch connector {
+	case "kafka", "delta", "files", "http", "postgres", "mysql":
+		return connector + ".md"
+	case "webhook":
+		return "http.md"
+	case "tail", "syslog", "lines", "exec", "flume", "flume_kafka":
+		return "logs.md"
 	}
-	return string(text)
+	return "others.md"
 }
 
-// referencePages returns the pages that have generated parts. A connector without a page gets one.
-func referencePages(t *testing.T, connectors *spec.Registry) map[string]string {
-	pages := map[string]string{}
-	put := func(page, part, heading, text string) {
-		old := cmp.Or(pages[page], readPage(t, page), "# "+strings.TrimSuffix(strings.TrimPrefix(page, "connectors/"), ".md")+"\n")
-		begin := "<!-- Generated from the Specs: " + part + " -->\n"
-		text = begin + text + "<!-- End of the generated part -->\n"
-		if region := regexp.MustCompile("(?s)" + begin + ".*?-->\n"); region.MatchString(old) {
-			pages[page] = region.ReplaceAllLiteralString(old, text)
-		} else {
-			pages[page] = old + "\n## " + heading + "\n\n" + text
-		}
-	}
+// optionsPage returns the abilities of all connectors, and then a section for each source and sink.
+func optionsPage(connectors *spec.Registry) string {
 	sources := []string{"Source | Can end | Replayable | Record time | Keys | Deletes | Columnar | Metadata"}
 	sinks := []string{"Sink | Exactly once | Needs types | Upserts by | Deletes | Rejects rows at commit"}
-	var sourceNames, sinkNames []string
+	sections := ""
 	for _, s := range connectors.Sources() {
-		put("connectors/"+s.Name+".md", "source options", "Source", optionTable(s.Offered())+metadataTable(s.Metadata))
-		sources = append(sources, row(link(s.Name, ""), s.Bounded, s.Replayable, s.RecordTime, s.Keyed, s.Deletes, s.Columnar, s.Metadata != nil))
-		sourceNames = append(sourceNames, link(s.Name, "../connectors/"))
+		sections += optionsSection(s.Name, "source", optionTable(s.Offered())+metadataTable(s.Metadata))
+		sources = append(sources, row(link(s.Name, "source"),
+			s.Bounded, s.Replayable, s.RecordTime, s.Keyed, s.Deletes, s.Columnar, s.Metadata != nil))
 	}
 	for _, s := range connectors.Sinks() {
-		put("connectors/"+s.Name+".md", "sink options", "Sink", optionTable(s.Offered()))
+		sections += optionsSection(s.Name, "sink", optionTable(s.Offered()))
 		upsertsBy := s.KeyOption
 		if s.Log {
 			upsertsBy = ""
 		}
-		sinks = append(sinks, row(link(s.Name, ""), s.ExactlyOnce, s.NeedsTypes(nil), code(upsertsBy), s.Deletes, s.Rejects != spec.RejectsNothing))
-		sinkNames = append(sinkNames, link(s.Name, "../connectors/"))
+		sinks = append(sinks, row(link(s.Name, "sink"),
+			s.ExactlyOnce, s.NeedsTypes(nil), code(upsertsBy), s.Deletes, s.Rejects != spec.RejectsNothing))
 	}
-	put("connectors/README.md", "abilities", "Abilities", table(sources)+"\n"+table(sinks))
-	put("reference/flows.md", "sources", "Sources", sentence("The sources are", sourceNames))
-	put("reference/flows.md", "sinks", "Sinks", sentence("The sinks are", sinkNames))
-	return pages
+	return optionsIntroduction + table(sources) + "\n" + table(sinks) + sections
+}
+
+// optionsSection puts a heading above tables. In a Spec, a link without a file means the connector's written page.
+func optionsSection(name, role, tables string) string {
+	page := pageOf(name)
+	tables = strings.ReplaceAll(tables, "](#", "]("+page+"#")
+	return fmt.Sprintf("\n## %s %s\n\nSee its [behaviour and limits](%s).\n\n%s", name, role, page, tables)
 }
 
 func code(text string) string {
@@ -80,7 +90,7 @@ func code(text string) string {
 	return "`" + text + "`"
 }
 
-func link(name, folder string) string { return fmt.Sprintf("[`%s`](%s%s.md)", name, folder, name) }
+func link(name, role string) string { return fmt.Sprintf("[`%s`](#%s-%s)", name, name, role) }
 
 func row(cells ...any) string {
 	texts := make([]string, len(cells))
@@ -102,22 +112,6 @@ func table(rows []string) string {
 		}
 	}
 	return text
-}
-
-// sentence lists words in lines of at most 120 characters.
-func sentence(begin string, words []string) string {
-	text, line := "", begin
-	for i, word := range words {
-		if word += ","; i == len(words)-1 {
-			word = strings.TrimSuffix(word, ",") + "."
-		}
-		if len(line)+1+len(word) > 120 {
-			text, line = text+line+"\n", word
-		} else {
-			line += " " + word
-		}
-	}
-	return text + line + "\n"
 }
 
 func optionTable(options []spec.Option) string {

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// The manual names every step with all its settings. Its parts about sources and sinks are generated.
+// The manual names every step with all its settings.
 func TestManualIsWhole(t *testing.T) {
 	const flows = "reference/flows.md"
 	names := func(page, name string, settings []flow.Setting) {
