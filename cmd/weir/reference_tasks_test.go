@@ -32,7 +32,7 @@ var taskEnvironment = []entry{
 	{"WEIR_ITEM", "in a mapped task, the element. A string is given without quotes, and any other value as JSON."},
 	{"WEIR_ITEM_JSON", "in a mapped task, the element as JSON."},
 	{"WEIR_ITEM_INDEX", "in a mapped task, the element's position, from 0."},
-	{"WEIR_DAG_FOLDER", "for an Airflow file, the task manager's copy of the [DAG folder](dag-folders.md)."},
+	{"WEIR_DAG_FOLDER", "for an Airflow file, the task manager's copy of the [DAG folder](dags.md#folders-of-dags)."},
 	{"WEIR_RESULTS", "the path of a JSON file with the results of earlier tasks, by task name. The result of a mapped task is an array."},
 	{"WEIR_ANSWER", "the path of a file to which the task may write its answer. See [the answer of a task](#the-answer-of-a-task)."},
 	{"WEIR_LAKE", "the cluster's lake, so that `weir sql` needs no `--lake`."},
@@ -135,7 +135,7 @@ tasks:
 	listEntries(p, "NAME", taskAnswer)
 
 	p.Block("## Templates in Airflow files")
-	p.Prose("With the [stand-in](airflow-stand-in.md), templates and the task context have these names and the DAG's own macros.")
+	p.Prose("With the [stand-in](airflow.md#the-stand-in), templates and the task context have these names and the DAG's own macros.")
 	listEntries(p, "NAME", airflowContext)
 	p.Prose("With `--airflow 2`, they also have these names.")
 	listEntries(p, "NAME", airflow2Context)

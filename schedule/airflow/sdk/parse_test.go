@@ -116,7 +116,7 @@ func TestFilesOfTheStandIn(t *testing.T) {
 // A new version of Airflow cannot bring an argument of which the manual does not say what Weir does with it.
 func TestEveryArgumentIsDocumented(t *testing.T) {
 	testenv.Part(t, "airflow")
-	page, err := os.ReadFile("../../../docs/reference/airflow-files.md")
+	page, err := os.ReadFile("../../../docs/reference/airflow.md")
 	if err != nil {
 		t.Fatal(err)
 	}
