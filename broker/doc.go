@@ -35,5 +35,5 @@
 // Concurrency: a Broker is safe for concurrent use.
 //
 // Durability: an answered request survives a loss of power, but for a failing disk.
-// The files are described in docs/format/broker.md.
+// The files are described in docs/internals/format/broker.md.
 package broker

@@ -22,7 +22,7 @@ const (
 	partitionsTries = 100
 )
 
-// A partitionChange is one file of a table's partition log. docs/format/catalog.md describes it.
+// A partitionChange is one file of a table's partition log. docs/internals/format/catalog.md describes it.
 type partitionChange struct {
 	Snapshot bool              `json:"snapshot,omitempty"`
 	Drop     [][]string        `json:"drop,omitempty"`

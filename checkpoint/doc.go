@@ -6,5 +6,5 @@
 // are the only I/O, through an objstore.Store and on the caller's goroutine.
 //
 // Durability: an epoch is complete when the Raft log and the pipeline's journal have its manifest's hash. The manifest
-// is written before that, and its markers, if it gets any, afterwards. Format: docs/format/manifest.md.
+// is written before that, and its markers, if it gets any, afterwards. Format: docs/internals/format/manifest.md.
 package checkpoint

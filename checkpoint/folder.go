@@ -11,7 +11,7 @@ import (
 )
 
 // A savepoint folder holds one checkpoint under relative names. In this file, the root of an Objects' store is such
-// a folder. Format: docs/format/manifest.md.
+// a folder. Format: docs/internals/format/manifest.md.
 
 const (
 	summaryName   = "savepoint.json"

@@ -15,7 +15,7 @@ import (
 //
 // Each has a name. The machine called "" is the first that there was: its entries and
 // snapshot are as they were when it was alone. An entry of another begins with a zero
-// byte, which no JSON does, and names its machine (docs/format/raft.md).
+// byte, which no JSON does, and names its machine (docs/internals/format/raft.md).
 //
 // Machines are added before the Log is opened; Apply, Snapshot and Restore are then
 // called one at a time.

@@ -6,5 +6,5 @@
 // safe to share once built; nothing in this package mutates its inputs.
 //
 // Encodings: graphs, plans and parts are JSON (they are read by people and by
-// tools); row keys are order-preserving bytes (docs/format/rows.md).
+// tools); row keys are order-preserving bytes (docs/internals/format/rows.md).
 package dataflow

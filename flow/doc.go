@@ -4,5 +4,5 @@
 // The compiler is package flowjob, which documents the names that this package forwards. Weir's libraries import that
 // package, because importing this one links every connector.
 //
-// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/format/flow.md).
+// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/internals/format/flow.md).
 package flow

@@ -33,7 +33,7 @@ type (
 	TableColumn = lake.TableColumn
 	// A RowReader supplies the rows of Session.Load.
 	RowReader = write.RowReader
-	// A Statement is an entry of the query history. Its format is in docs/format/statements.md.
+	// A Statement is an entry of the query history. Its format is in docs/internals/format/statements.md.
 	Statement = journal.Statement
 	// A Verification is the outcome of Session.Verify.
 	Verification = verify.Verification

@@ -41,5 +41,5 @@
 //
 // Durability: none on its own. No sync is relied on; after a crash the directory is
 // worth what the checksums of its files say, and the subtask restores the last
-// complete checkpoint. Row layout and file properties: docs/format/rows.md.
+// complete checkpoint. Row layout and file properties: docs/internals/format/rows.md.
 package state

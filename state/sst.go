@@ -24,7 +24,7 @@ import (
 )
 
 // The formats that every file and every store is written in. A store refuses files
-// above them; docs/format/rows.md tells what a change means.
+// above them; docs/internals/format/rows.md tells what a change means.
 const (
 	storeFormat = pebble.FormatTableFormatV6
 	fileFormat  = sstable.TableFormatPebblev6

@@ -7,5 +7,5 @@
 // Concurrency: a Reader and an Assembler belong to one goroutine; functions are
 // pure.
 //
-// Durability: none. The layout is drawn in docs/format/frame.md.
+// Durability: none. The layout is drawn in docs/internals/format/frame.md.
 package frame

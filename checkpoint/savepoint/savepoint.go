@@ -6,7 +6,7 @@
 // Concurrency: the functions may be called from any goroutine.
 //
 // Durability: that of the object store. A folder is complete when its manifest is there. Format:
-// docs/format/manifest.md.
+// docs/internals/format/manifest.md.
 package savepoint
 
 import (

@@ -3,5 +3,5 @@
 //
 // Concurrency: a Book and a Keeper may be used from any goroutine.
 //
-// Durability: that of the log. Format: docs/format/raft.md.
+// Durability: that of the log. Format: docs/internals/format/raft.md.
 package token

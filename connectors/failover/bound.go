@@ -13,7 +13,7 @@ import (
 
 // A Delta sink refuses a table that is not the one it has written, which it knows from its writer's state. The writers
 // of a failover chain run in the committer, which has no state in checkpoints. So that part of their state is kept next
-// to the buffered rows (docs/format/outbox.md).
+// to the buffered rows (docs/internals/format/outbox.md).
 
 // A boundTable is the part of a Delta writer's state that identifies its table.
 type boundTable struct {

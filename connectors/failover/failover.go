@@ -5,7 +5,7 @@
 // order, and records which sink has which rows before any of them become visible.
 //
 // Concurrency: a writer belongs to its subtask and a committer to one goroutine. Durability: that of the lake, or of the
-// agent's disk. The stored objects are described in docs/format/outbox.md.
+// agent's disk. The stored objects are described in docs/internals/format/outbox.md.
 package failover
 
 import (

@@ -75,7 +75,7 @@ func (b *rowBatch) alone() iter.Seq2[*rowBatch, error] {
 	return func(yield func(*rowBatch, error) bool) { yield(b, nil) }
 }
 
-// encode writes the times of rows and then the rows (docs/format/outbox.md).
+// encode writes the times of rows and then the rows (docs/internals/format/outbox.md).
 func (b *rowBatch) encode() ([]byte, error) {
 	text := binary.AppendUvarint(nil, uint64(len(b.rows)))
 	for _, at := range b.head.Times {

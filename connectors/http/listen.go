@@ -16,7 +16,7 @@ const ListenKind = "http-listen"
 
 // Listen declares a source of what others POST to a path, as webhooks do: each body is a row. A
 // request is answered when its record is on the disk of the node that listens, in a log of its own
-// (docs/connectors/webhook.md). One subtask listens, and only while the job runs. The codec is stream.JSON,
+// (docs/connectors/http.md). One subtask listens, and only while the job runs. The codec is stream.JSON,
 // stream.Text or stream.Raw. Options address and path.
 //
 // Addresses that other machines reach need Certificate, and Bearer or Signed. MaxBytes, 1 MiB here,

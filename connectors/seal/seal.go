@@ -1,7 +1,7 @@
 // Package seal encrypts what waits on the disk of a machine that others may get hold of.
 //
 // A sealed text begins with a mark, so that one that was written before there was a key is read as it
-// is. The layout is in docs/format/outbox.md.
+// is. The layout is in docs/internals/format/outbox.md.
 //
 // Concurrency: a Key is immutable. Durability: none here.
 package seal

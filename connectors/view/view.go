@@ -3,7 +3,7 @@
 // A result that only grows goes straight to the sink. For one that changes, a keyed operator gives each row an id, keeps
 // it in state, and sends Edits to the sink. An id never changes, so the sink can compact files without touching state.
 //
-// Concurrency: a Declaration must not change after Write. Durability: docs/format/view.md describes the state.
+// Concurrency: a Declaration must not change after Write. Durability: docs/internals/format/view.md describes the state.
 package view
 
 import (

@@ -10,7 +10,7 @@ import (
 
 // There is one encoding of keys, for grouping, joining and sorting. The keys of two values are equal exactly when the
 // values are, and their bytes compare as the values do. No key is the beginning of another, so the keys of several
-// columns can be concatenated. docs/format/packed.md has the bytes.
+// columns can be concatenated. docs/internals/format/packed.md has the bytes.
 //
 // Numbers are normalized. Integers of all widths share one encoding, and so do floats and doubles, and decimals of
 // all scales. -0.0 equals 0.0, and NaN equals itself and is the largest number, as in Spark.

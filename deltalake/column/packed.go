@@ -8,7 +8,7 @@ import (
 )
 
 // A Packed is one row as bytes: null bits, a fixed slot for each column, and a tail with the values of variable
-// length. docs/format/packed.md has the bytes. It does not know its columns; a Layout does.
+// length. docs/internals/format/packed.md has the bytes. It does not know its columns; a Layout does.
 //
 // A Packed is immutable and comparable, and rows with the same values have the same bytes. It can be stored in keyed
 // state and sent between processes like any string.

@@ -29,7 +29,7 @@ func (e *Expr) Volatile() bool {
 // Format returns the canonical text of the tree, whatever its Text is. Expressions that differ in meaning have
 // different results.
 //
-// The text is a stored format (docs/format/sql-job.md): the names and guards of state depend on it. To show an
+// The text is a stored format (docs/internals/format/sql-job.md): the names and guards of state depend on it. To show an
 // expression differently, change String.
 func (e *Expr) Format() string {
 	var b strings.Builder

@@ -1,7 +1,7 @@
 // Package view reads what a Delta table says about itself as a materialized view: its owner, its definition, and the
 // input positions that each version reflects. connectors/view writes such tables.
 //
-// Concurrency: all values are plain data. Durability: docs/format/view.md describes the stored form.
+// Concurrency: all values are plain data. Durability: docs/internals/format/view.md describes the stored form.
 package view
 
 import (

@@ -27,7 +27,7 @@ const PutBack = dataflow.LetterReplayed
 const Done = dataflow.LetterDone
 
 // againMark stands between the text of a flow and the refused records that it puts back, a JSON
-// object a line (docs/format/flow.md).
+// object a line (docs/internals/format/flow.md).
 const againMark = "\n--- # put back\n"
 
 // cutAgain takes the records to put back from the text of a flow, and returns the rest.

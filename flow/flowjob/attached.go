@@ -10,7 +10,7 @@ import (
 )
 
 // fileMark begins a file that goes with a flow, behind its text: its name, and then what it holds in base64
-// (docs/format/flow.md).
+// (docs/internals/format/flow.md).
 const fileMark = "\n--- # file "
 
 // cutFiles takes the files that go with a flow from its text, and returns the rest.

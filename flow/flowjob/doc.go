@@ -8,5 +8,5 @@
 // What a flow can read from and write to comes from the Specs of its connectors (package connectors/spec), and what it
 // can do from Steps. They also make the descriptions and the JSON Schema for editors.
 //
-// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/format/flow.md).
+// Concurrency: a Flow is immutable. Durability: the text of a flow is what its pack keeps (docs/internals/format/flow.md).
 package flowjob

@@ -89,7 +89,7 @@ func TestColumnsOfRepeatedText(t *testing.T) {
 	}
 }
 
-// The bytes are those of docs/format/frame.md, and what cannot have been written is refused.
+// The bytes are those of docs/internals/format/frame.md, and what cannot have been written is refused.
 func TestColumnsBytes(t *testing.T) {
 	type row struct {
 		N    int64

@@ -163,7 +163,7 @@ func TestChannelLetsGoOfTables(t *testing.T) {
 	}
 }
 
-// The bytes are those of docs/format/frame.md, and what cannot have been written is refused.
+// The bytes are those of docs/internals/format/frame.md, and what cannot have been written is refused.
 func TestChannelBytes(t *testing.T) {
 	type row struct{ Known, Long string }
 	long := strings.Repeat("z", 100)

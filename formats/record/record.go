@@ -5,7 +5,7 @@
 // computes over columns looks at all rows of a batch at once (Runs, Pick).
 //
 // Concurrency: a Row and what it points to never change. Durability: AppendRows and
-// ReadRows encode rows with their schema, as docs/format/flow.md says.
+// ReadRows encode rows with their schema, as docs/internals/format/flow.md says.
 package record
 
 import (

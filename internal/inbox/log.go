@@ -2,7 +2,7 @@
 // until somebody has read them for good.
 //
 // A Log is a folder of files that records are appended to. Whoever reads it says up to where it is
-// done, and files before that are deleted. The layout is in docs/format/inbox.md.
+// done, and files before that are deleted. The layout is in docs/internals/format/inbox.md.
 //
 // Concurrency: a Log is safe for concurrent use; a Cursor belongs to one goroutine.
 //

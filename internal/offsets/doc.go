@@ -2,5 +2,5 @@
 //
 // Concurrency: all values are plain data.
 //
-// Durability: it stores nothing. It reads the positions that docs/format/positions.md and files.md describe.
+// Durability: it stores nothing. It reads the positions that docs/internals/format/positions.md and files.md describe.
 package offsets

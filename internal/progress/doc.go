@@ -3,5 +3,5 @@
 //
 // Concurrency: all values are plain data. A Record does not change once it has been passed on.
 //
-// Durability: docs/format/view.md describes the stored form of a Record, and docs/format/positions.md that of Writers.
+// Durability: docs/internals/format/view.md describes the stored form of a Record, and docs/internals/format/positions.md that of Writers.
 package progress

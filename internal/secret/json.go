@@ -9,7 +9,7 @@ import (
 
 // A placeholder stands for a secret in stored JSON. It decodes to ${secret:NAME}, but its dollar sign is
 // written as \u0024. HideJSON never leaves that spelling in data, so data cannot pose as a placeholder.
-// The format is in docs/format/raft.md.
+// The format is in docs/internals/format/raft.md.
 const placeholderStart = `\u0024{`
 
 // asNumber is the form of a placeholder that replaces a JSON number.

@@ -3,7 +3,7 @@
 //
 // Every skip goes through this package, so that each has one of three meanings: the test
 // belongs to a slower tier (Part), a tool is not installed (Missing), or the test does not
-// apply on this system (NotApplicable). docs/testing.md describes the tiers.
+// apply on this system (NotApplicable). docs/internals/testing.md describes the tiers.
 //
 // Concurrency: all functions may be called from parallel tests and from several test
 // processes. Durability: builds go to bin and installed tools to .real, as with make.

@@ -6,5 +6,5 @@
 // use; the Raft host calls Apply, Snapshot and Restore one at a time, and readers
 // go through copies made by View.
 //
-// Entries and snapshots are JSON: docs/format/raft.md.
+// Entries and snapshots are JSON: docs/internals/format/raft.md.
 package fsm

@@ -13,7 +13,7 @@
 //   - content is copied from the store without being asked for only if it is authenticated by the key in
 //     this cluster's log, so write access to the store is not enough to run code.
 //
-// docs/format/journal.md has the format, and docs/rfc/20261230-journal.md the reasons.
+// docs/internals/format/journal.md has the format, and docs/rfc/20261230-journal.md the reasons.
 //
 // Concurrency: all methods may be called from any goroutine. The package starts none and reads no clock,
 // so the simulated cluster runs it as it is.

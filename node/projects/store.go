@@ -1,4 +1,4 @@
-// Package projects keeps the records of a cluster's projects in its checkpoint store. docs/format/project.md describes
+// Package projects keeps the records of a cluster's projects in its checkpoint store. docs/internals/format/project.md describes
 // the objects. Settings combines the connections and alert channels of projects with the cluster's.
 //
 // Concurrency: a Store may be used from any goroutine. The records that it returns are shared, and must not be changed.

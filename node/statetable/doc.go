@@ -20,5 +20,5 @@
 //
 // Concurrency: the functions may be called from any goroutine. A Bootstrap belongs to one.
 //
-// Durability: none of its own. Stored rows: docs/format/rows.md. Tables: docs/reference/state.md.
+// Durability: none of its own. Stored rows: docs/internals/format/rows.md. Tables: docs/internals/operations.md.
 package statetable

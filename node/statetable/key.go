@@ -26,7 +26,7 @@ var errKeyType = errors.New("a stored key does not have the operator's key type"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// hashOf returns the hash of an encoded key, as docs/format/rows.md defines it.
+// hashOf returns the hash of an encoded key, as docs/internals/format/rows.md defines it.
 func hashOf(key []byte) uint32 {
 	h := crc32.Checksum(key, castagnoli)
 	h = (h ^ h>>16) * 0x85ebca6b

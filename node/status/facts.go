@@ -1,11 +1,11 @@
 // Package status finds out what is broken in a project and what is stale because of it, and sends the alerts of its
-// rules. docs/reference/status.md is the manual.
+// rules. docs/guides/watch.md is the manual.
 //
 // An Observer collects Facts. Pure functions decide from them: Decide makes a status, and watched.judge says whether an
 // alert rule fires. An Alerter turns changes of those verdicts into alerts.
 //
 // Concurrency: an Observer may be used from any goroutine, and an Alerter from one. Durability: an Alerter keeps its
-// incidents in the checkpoint store, as docs/format/project.md describes.
+// incidents in the checkpoint store, as docs/internals/format/project.md describes.
 package status
 
 import (

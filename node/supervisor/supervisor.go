@@ -7,7 +7,7 @@
 // Concurrency: a Supervisor is safe for concurrent use. One goroutine answers the requests of each task.
 //
 // Durability: large XComs, variables and state are in the store before the request that wrote them is answered.
-// Their layout is in docs/format/airflow.md.
+// Their layout is in docs/internals/format/airflow.md.
 package supervisor
 
 import (

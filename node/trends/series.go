@@ -4,7 +4,7 @@
 // the whole day.
 //
 // Concurrency: a Recorder may be used from any goroutine. Durability: Save writes to the checkpoint store, as
-// docs/format/trends.md describes. Points that it has not written are lost with the process.
+// docs/internals/format/trends.md describes. Points that it has not written are lost with the process.
 package trends
 
 import (

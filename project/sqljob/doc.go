@@ -5,5 +5,5 @@
 // views are rebuilt beside the old ones.
 //
 // Concurrency: a Job does not change after Configure. Durability: Job.Text is what its pack keeps
-// (docs/format/sql-job.md).
+// (docs/internals/format/sql-job.md).
 package sqljob

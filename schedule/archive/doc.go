@@ -5,5 +5,5 @@
 //
 // Concurrency: an Archive may be used from any goroutine, but only one may call Add and Expire.
 //
-// Durability: that of the store. Format: docs/format/raft.md.
+// Durability: that of the store. Format: docs/internals/format/raft.md.
 package archive

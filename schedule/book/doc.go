@@ -7,5 +7,5 @@
 //
 // Concurrency: a Book may be used from any goroutine.
 //
-// Durability: that of the log. Format: docs/format/raft.md.
+// Durability: that of the log. Format: docs/internals/format/raft.md.
 package book

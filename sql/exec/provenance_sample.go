@@ -47,7 +47,7 @@ func (s *sampler) take(n int) int {
 	return n
 }
 
-// sampleSchema are the columns of the table (docs/format/flow.md).
+// sampleSchema are the columns of the table (docs/internals/format/flow.md).
 var sampleSchema = &column.Schema{Fields: []column.Field{
 	column.Col("source", column.Of(column.KindString)), column.Col("split", column.Of(column.KindString)), column.Col("offset", column.Of(column.KindLong)),
 	column.Col("step", column.Of(column.KindString)), column.Col("row", column.Of(column.KindString)),

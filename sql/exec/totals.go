@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-// totals is what a flow's window keeps for a key. docs/format/flow.md describes it.
+// totals is what a flow's window keeps for a key. docs/internals/format/flow.md describes it.
 type totals struct {
 	By []value // of the key's columns
 	slots

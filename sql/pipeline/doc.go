@@ -6,5 +6,5 @@
 // from the others. The stored definition of a view has the rewritten statements, so nothing else knows these forms.
 //
 // Concurrency: calls share nothing. Durability: none, and the package does no I/O. The names, the metadata columns and
-// the comments of the declared tables are stored in plans and definitions: see docs/format/view.md.
+// the comments of the declared tables are stored in plans and definitions: see docs/internals/format/view.md.
 package pipeline

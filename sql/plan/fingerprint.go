@@ -13,7 +13,7 @@ import (
 // Fingerprint returns a text that is the same for two operators exactly if their fields are, wherever their
 // expressions were written. Fields with a zero value are left out, so that a new field does not change it.
 //
-// The text is a stored format (docs/format/sql-job.md): its hash is in the names of state and in the tables of views.
+// The text is a stored format (docs/internals/format/sql-job.md): its hash is in the names of state and in the tables of views.
 func Fingerprint(op Op) string {
 	return FingerprintWith(op, func(_ string, value any) any { return value })
 }

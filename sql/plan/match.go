@@ -13,7 +13,7 @@ import (
 // Match is MATCH_RECOGNIZE: it finds a pattern in the rows of each partition, which are ordered first by a time
 // attribute. Its columns are those of the partition, and the measures.
 //
-// A row is the start of at most one match. docs/reference/streaming-sql/patterns.md says which one that is.
+// A row is the start of at most one match. docs/reference/streaming-sql/queries.md says which one that is.
 type Match struct {
 	Partition []string      `plan:"Partition"`
 	Order     []SortKey     `plan:"Order"`

@@ -11,7 +11,7 @@ import (
 )
 
 // Materialize keeps a Delta table equal to its input, which has the mode Append or Retract. Retractions find their row
-// by the input's key, or by all values if it has none. docs/format/view.md describes the table.
+// by the input's key, or by all values if it has none. docs/internals/format/view.md describes the table.
 type Materialize struct {
 	Table       string            `plan:"Table"` // a name as in SQL, a path or a URL
 	PartitionBy []string          `plan:"PartitionBy"`

@@ -10,7 +10,7 @@ import (
 // Signed is an operator, or a part of one, that has a signature: the text that stands for it in the guards of state, in
 // fingerprints and in the names of computed columns.
 //
-// Signatures are a stored format (docs/format/sql-job.md). If one changes, running jobs cannot restore their state.
+// Signatures are a stored format (docs/internals/format/sql-job.md). If one changes, running jobs cannot restore their state.
 // A String method may return the signature, but a signature never calls String, so EXPLAIN can be reworded there.
 type Signed interface {
 	Signature() string

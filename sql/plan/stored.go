@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 )
 
-// storedVersion is the version of the stored form, with its fingerprints and signatures (docs/format/sql-job.md). A new
+// storedVersion is the version of the stored form, with its fingerprints and signatures (docs/internals/format/sql-job.md). A new
 // operator, field or function needs no new version, because a reader refuses each one that it does not know. A new
 // meaning or another text for an old one does.
 const storedVersion = 1

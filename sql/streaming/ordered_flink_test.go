@@ -208,7 +208,7 @@ func TestMatchRecognizeAgainstFlink(t *testing.T) {
 	})
 }
 
-// These are the differences that patterns.md lists, and some cases in which the standard differs from both.
+// These are the differences that queries.md lists, and some cases in which the standard differs from both.
 func TestOrderedDifferencesFromFlink(t *testing.T) {
 	rising := func(values ...int) (rows []tick) {
 		for i, v := range values {

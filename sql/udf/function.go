@@ -1,5 +1,5 @@
 // Package udf has the user-defined functions of SQL and flows: those in SQL, and those in Python with the files that
-// travel with them and the processes that run them. docs/reference/python.md is the manual, and docs/format/python.md
+// travel with them and the processes that run them. docs/reference/python.md is the manual, and docs/internals/format/python.md
 // has the formats.
 //
 // Concurrency: a Function and a complete Library do not change, a Runtime is safe for concurrent use, and a Scope is
@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/arrowcol"
 )
 
-// A Function is a declaration with all that it needs to run. Its JSON is part of packs (docs/format/python.md).
+// A Function is a declaration with all that it needs to run. Its JSON is part of packs (docs/internals/format/python.md).
 type Function struct {
 	Declaration
 	Requirements string            `json:"requirements,omitempty"`

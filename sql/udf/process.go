@@ -49,7 +49,7 @@ func (e exception) Error() string { return string(e) }
 type death struct{ error }
 
 // A process is a Python worker. It answers one request at a time over pipes of its own, so that nothing that a function
-// prints can be taken for an answer. docs/format/python.md has the protocol.
+// prints can be taken for an answer. docs/internals/format/python.md has the protocol.
 type process struct {
 	requests, replies *os.File
 	reader            *bufio.Reader

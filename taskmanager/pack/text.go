@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// The entries that hold a flow (docs/format/flow.md) and an SQL job (docs/format/sql-job.md).
+// The entries that hold a flow (docs/internals/format/flow.md) and an SQL job (docs/internals/format/sql-job.md).
 const (
 	flowName = "flow.yaml"
 	sqlName  = "job.json"

@@ -17,7 +17,7 @@ import (
 )
 
 // Each seed is a running project with ten edits, each of which is one weir apply. The seed decides the edits, the input
-// and the victims of kills, but not the timing. docs/testing.md has the method and the variables.
+// and the victims of kills, but not the timing. docs/internals/testing.md has the method and the variables.
 func TestRandomEdits(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-const architecture = "docs/architecture.md"
+const architecture = "docs/internals/architecture.md"
 
 var (
 	stopRef   = regexp.MustCompile("`([a-z][a-z0-9_/]*\\.go):([A-Za-z0-9_.]*)`")

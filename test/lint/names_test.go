@@ -25,16 +25,15 @@ func TestNamesInDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	exported := exportedNames(mustFiles(t))
-	pages, err := filepath.Glob(filepath.Join(top, "docs", "*.md"))
-	if err != nil {
-		t.Fatal(err)
+	var pages, faults []string
+	for _, pattern := range []string{"README.md", "docs/*.md", "docs/*/*.md", "docs/*/*/*.md"} {
+		found, err := filepath.Glob(filepath.Join(top, pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		pages = append(pages, found...)
 	}
-	nested, err := filepath.Glob(filepath.Join(top, "docs", "*", "*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var faults []string
-	for _, page := range slices.Concat(pages, nested, []string{filepath.Join(top, "README.md")}) {
+	for _, page := range pages {
 		b, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

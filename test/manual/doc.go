@@ -3,7 +3,7 @@
 //	go test ./test/manual
 //
 // The tests check the links, the line lengths, the table cells and the weir commands of every Markdown file. They
-// also check the code blocks of README.md and docs, except those of docs/rfc and docs/format. Every block names its
+// also check the code blocks of README.md and docs, except those of docs/rfc and docs/internals/format. Every block names its
 // language, which says how it is checked:
 //
 //	yaml                   a complete flow, DAG, or configuration file of a job manager or task manager

@@ -79,7 +79,7 @@ func (p *page) at(line int) string { return p.path + ":" + strconv.Itoa(line) + 
 
 // isRecord reports whether the page records a decision or a stored format, and so gives no instructions.
 func (p *page) isRecord() bool {
-	return strings.HasPrefix(p.path, "docs/rfc/") || strings.HasPrefix(p.path, "docs/format/")
+	return strings.HasPrefix(p.path, "docs/rfc/") || strings.HasPrefix(p.path, "docs/internals/format/")
 }
 
 // A tree is the files that git would commit.

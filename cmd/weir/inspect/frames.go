@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 )
 
-// A frameLine is a frame as docs/format/frame.md describes it.
+// A frameLine is a frame as docs/internals/format/frame.md describes it.
 type frameLine struct {
 	Offset  int              `json:"offset"`
 	Bytes   int              `json:"bytes"`

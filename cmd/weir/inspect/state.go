@@ -26,7 +26,7 @@ import (
 )
 
 // A stateRow is one row, tombstone or drop of a sorted file, as
-// docs/format/rows.md describes it.
+// docs/internals/format/rows.md describes it.
 type stateRow struct {
 	Group int    `json:"group"`
 	State string `json:"state"` // OPERATOR/NAME by the manifest, else the number

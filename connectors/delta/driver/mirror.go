@@ -33,7 +33,7 @@ const (
 
 // Mirror is the spi.SinkDriver of kind "delta-mirror". It keeps tables as they are in a database.
 //
-// What becomes of rows waits in the lake until its checkpoint is complete (docs/format/outbox.md), and longer while
+// What becomes of rows waits in the lake until its checkpoint is complete (docs/internals/format/outbox.md), and longer while
 // what was copied is no state of the database yet. The commit sums it up, one version for each table that changed.
 type Mirror struct {
 	Stores objstore.Openers // can hold the tables and the outbox, besides local folders

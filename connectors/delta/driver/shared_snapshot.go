@@ -18,7 +18,7 @@ import (
 )
 
 // All subtasks share the first snapshot of a large table whose updates and deletes a query follows. They coordinate
-// through small objects beside the table (docs/format/positions.md), and keep two invariants:
+// through small objects beside the table (docs/internals/format/positions.md), and keep two invariants:
 //
 //   - The snapshot is shared only if every subtask has offered to take part. So a subtask that cannot write, sees a
 //     small table or runs an older release is right to assume that the reader of the log reads all.

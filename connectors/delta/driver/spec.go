@@ -107,7 +107,7 @@ var sinkOptions = []spec.Option{
 	{Name: "partition_by", Type: spec.Columns, Doc: "The partition columns of a new table."},
 	{Name: "add_columns", Stored: "merge_schema", Type: spec.Boolean, Default: "false", Doc: "Adds columns that the rows have and the table lacks (schema evolution)."},
 	{Name: "new_fields", Type: spec.Choice, Choices: []string{rejectFields, rescueFields, addFields}, Default: rejectFields,
-		Doc: "What happens to [undeclared fields](../guides/bronze.md). `columns` adds columns while the job runs."},
+		Doc: "What happens to [undeclared fields](delta.md#new-fields). `columns` adds columns while the job runs."},
 	{Name: "max_columns", Type: spec.Integer, Default: "500", Doc: "`new_fields` adds no columns beyond this number, which includes nested fields."},
 	{Name: "expand", Type: spec.Column, Doc: "With `new_fields`: a column that holds a JSON object, whose members are stored in its place."},
 	{Name: "expansion", Internal: true},

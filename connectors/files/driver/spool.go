@@ -23,7 +23,7 @@ import (
 )
 
 // A spool is an append-only temporary file with rows whose file is not open. For a checkpoint, its new part is copied to
-// the pending folder as a segment. docs/format/files.md describes the entries.
+// the pending folder as a segment. docs/internals/format/files.md describes the entries.
 type spool struct {
 	file    *os.File
 	size    int64

@@ -32,7 +32,7 @@ const (
 )
 
 // A gatherer is the spi.Reader of what all nodes with the label ingress took, which they put into
-// the lake (docs/format/inbox.md).
+// the lake (docs/internals/format/inbox.md).
 type gatherer struct {
 	taken.Feed
 	clock clock.Clock

@@ -4,7 +4,7 @@
 // happened to it as Delta's change feed does.
 //
 // Concurrency: a Feed belongs to its subtask but for Put and Dry, which its goroutine calls; Rows
-// belong to that goroutine. Durability: places are in checkpoints (docs/format/databases.md).
+// belong to that goroutine. Durability: places are in checkpoints (docs/internals/format/databases.md).
 package changes
 
 import (

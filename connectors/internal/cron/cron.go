@@ -15,7 +15,7 @@ import (
 
 // The options of a schedule.
 var (
-	Option = spec.Option{Name: "cron", Doc: "A [cron schedule](timer.md#cron-schedules) in place of an interval, such as `0 4 * * MON-FRI`."}
+	Option = spec.Option{Name: "cron", Doc: "A [cron schedule](README.md#cron-schedules) in place of an interval, such as `0 4 * * MON-FRI`."}
 	Zone   = spec.Option{Name: "time_zone", Doc: "The time zone of `cron`, such as `Europe/Berlin`, in place of UTC."}
 )
 

@@ -1,7 +1,7 @@
 // Package outbox stages the rows of a sink in the lake until their checkpoint is complete. A Box is a sink's folder, and
 // a Stager uploads the objects of a subtask to it. Sinks differ only in how they encode rows. Writer is the encoding
 // of those that send batches of JSON rows, and Committer and Epoch read such batches back. The failover sink and the
-// Delta mirror have encodings of their own. The layouts are in docs/format/outbox.md.
+// Delta mirror have encodings of their own. The layouts are in docs/internals/format/outbox.md.
 //
 // Concurrency: a writer belongs to its subtask's turn, a committer to one goroutine. Durability: the lake's. An object is
 // deleted when its rows are delivered; until then it is sent again, with the same key.

@@ -17,7 +17,7 @@ import (
 )
 
 // A schema describes a table at the source's position in the log, which the server's catalog may be ahead of. It is
-// stored in checkpoints (docs/format/databases.md).
+// stored in checkpoints (docs/internals/format/databases.md).
 type schema struct {
 	Columns map[string]columnType `json:"columns"`           // by name in lower case
 	Charset string                `json:"charset"`           // of new columns

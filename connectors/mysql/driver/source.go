@@ -5,7 +5,7 @@
 // none, and gives an older place again until it deletes the log's files.
 //
 // Concurrency: a reader has a goroutine that reads; Poll and Snapshot are the subtask's. Durability: places are in
-// checkpoints (docs/format/databases.md).
+// checkpoints (docs/internals/format/databases.md).
 package driver
 
 import (

@@ -14,7 +14,7 @@ import (
 )
 
 // A definition is what the catalog says about a table. The log has no DDL, so the source compares definitions to find
-// changes of rows that the log leaves out. Checkpoints store it (docs/format/databases.md).
+// changes of rows that the log leaves out. Checkpoints store it (docs/internals/format/databases.md).
 //
 // A version is the xmin of a catalog row. It also reveals a change that was undone again.
 type definition struct {

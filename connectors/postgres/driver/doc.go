@@ -10,5 +10,5 @@
 // snapshots, and takes a new snapshot or stops the job where the log alone would give a wrong copy.
 //
 // Concurrency: a reader has a goroutine that reads and one that keeps the connection alive; Poll and
-// Snapshot are the subtask's. Durability: places are in checkpoints (docs/format/databases.md).
+// Snapshot are the subtask's. Durability: places are in checkpoints (docs/internals/format/databases.md).
 package driver

@@ -5,5 +5,5 @@
 // the text before the place up to which it was read, whatever its name is by then.
 //
 // Concurrency: a reader has one goroutine that reads ahead; Poll and Snapshot are the subtask's.
-// Durability: places are in checkpoints (docs/format/files.md).
+// Durability: places are in checkpoints (docs/internals/format/files.md).
 package driver

@@ -7,7 +7,7 @@
 // Concurrency: as package spi says. A committer shares its logs with its tasks under one lock, which a task holds
 // during I/O only to commit.
 //
-// Durability: docs/format/view.md describes all that is stored.
+// Durability: docs/internals/format/view.md describes all that is stored.
 package driver
 
 import (

@@ -1,7 +1,7 @@
 // Package viewscript keeps credentials out of the script that a materialized view stores in its Delta log, and finds
 // those that an earlier version of Weir has stored there.
 //
-// Concurrency: it has no state. Durability: docs/format/view.md describes ExposedProperty.
+// Concurrency: it has no state. Durability: docs/internals/format/view.md describes ExposedProperty.
 package viewscript
 
 import (

@@ -1,7 +1,7 @@
 // Package sdk parses DAG files with the Airflow 3 package that the user has installed.
 //
 // The embedded Python package weir_airflow configures Airflow to work without a database, adds the names of
-// Airflow 2, and translates each DAG into a schedule.DAG. docs/reference/airflow-files.md says what is accepted.
+// Airflow 2, and translates each DAG into a schedule.DAG. docs/reference/airflow.md says what is accepted.
 //
 // Concurrency: functions may be called at the same time. Durability: none.
 package sdk

@@ -2,5 +2,5 @@
 // of another.
 //
 // Concurrency: one goroutine calls a Journal, which writes from a goroutine of its own. Durability: best effort,
-// about once a second. Format: docs/format/statements.md.
+// about once a second. Format: docs/internals/format/statements.md.
 package journal

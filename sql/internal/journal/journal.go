@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// A Statement is one that a session ran or runs. Lines of them are docs/format/statements.md.
+// A Statement is one that a session ran or runs. Lines of them are docs/internals/format/statements.md.
 type Statement struct {
 	ID    string     `json:"id"`
 	Who   string     `json:"who"`

@@ -1,4 +1,4 @@
-"""Runs the Python functions of Weir. docs/format/python.md has the protocol."""
+"""Runs the Python functions of Weir. docs/internals/format/python.md has the protocol."""
 
 from __future__ import annotations
 

@@ -102,7 +102,7 @@ func (x *excluder) Open(h spi.Host, extra []byte) error {
 	return nil
 }
 
-// Extra implements spi.Runner: both ends of each range (docs/format/manifest.md).
+// Extra implements spi.Runner: both ends of each range (docs/internals/format/manifest.md).
 func (x *excluder) Extra() (b []byte) {
 	for _, s := range x.suspects {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(s.from)), uint64(s.to))
