@@ -14,6 +14,6 @@ type StoredView struct {
 	Writer  string `json:"writer,omitempty" doc:"The job that computed its rows."`
 	Retired bool   `json:"retired,omitempty" doc:"It is marked as no longer updated."`
 	Taken   bool   `json:"taken,omitempty" doc:"Both its name and an earlier one have a table."`
-	Moving  bool   `json:"moving,omitempty" doc:"A rename was interrupted, so the table cannot be read."`
+	Moving  bool   `json:"moving,omitempty" doc:"A rename was interrupted. The next apply finishes it."`
 	Refused string `json:"refused,omitempty" doc:"Why it cannot be placed, or what failed."`
 }

@@ -3,9 +3,6 @@ package catalog
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
@@ -17,7 +14,7 @@ type Folder struct{ Database, Name string }
 func (f Folder) path() string { return where(f.Database, f.Name) }
 
 // FindFolder returns the folder of a Delta table in whatever letters it is named, or false. moving says that a move of
-// the table was interrupted, so that it cannot be opened.
+// the table has not finished, so that Holder may be another folder.
 func (c *Catalog) FindFolder(ctx context.Context, f Folder) (_ Folder, found, moving bool, err error) {
 	if f.Database, err = c.database(ctx, f.Database); err != nil {
 		return f, false, false, err
@@ -25,8 +22,20 @@ func (c *Catalog) FindFolder(ctx context.Context, f Folder) (_ Folder, found, mo
 	if f.Name, found, err = c.Spelled(ctx, where(f.Database, ""), f.Name, true); !found || err != nil {
 		return f, false, false, err
 	}
-	_, to, err := c.movingTo(ctx, f.path())
+	to, _, err := c.destination(ctx, f.path())
 	return f, true, to != "", err
+}
+
+// Holder returns the folder in which the table of f can be read. That is f until a move closes its log.
+func (c *Catalog) Holder(ctx context.Context, f Folder) (Folder, error) {
+	_, to, err := c.movingTo(ctx, f.path())
+	if to == "" || strings.HasPrefix(to, trash) {
+		return f, err
+	}
+	if database, name, ok := strings.Cut(to, "/"); ok {
+		return Folder{database, name}, err
+	}
+	return Folder{Default, to}, err
 }
 
 // Store returns the objects of a folder.
@@ -39,9 +48,14 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 		return err
 	}
 	at := from.path()
-	_, began, err := c.movingTo(ctx, at)
-	if began != "" {
+	began, closed, err := c.destination(ctx, at)
+	if closed {
 		at, err = began, c.moveObjects(ctx, at, began, nil)
+	} else if began != "" {
+		at, err = began, c.moveByCopy(ctx, at, began)
+	}
+	if errors.Is(err, errDiverged) && began != to.path() { // that move was given up, and its name is in use
+		at, err = from.path(), c.store.Delete(ctx, from.path()+moveNote)
 	}
 	if err == nil && at != to.path() {
 		err = c.moveReadable(ctx, at, to.path())
@@ -60,30 +74,4 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 		return err
 	}
 	return c.store.Delete(ctx, entryPath(from.Database, from.Name))
-}
-
-// moveReadable is move for a table that nobody writes. Where it must copy, the table can be read until all its data
-// files are copied.
-func (c *Catalog) moveReadable(ctx context.Context, from, to string) error {
-	if c.folder != "" {
-		if err := c.move(ctx, from, to); !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-	}
-	data := map[string]bool{}
-	for info, err := range c.store.List(ctx, from+"/", "") {
-		if err != nil {
-			return err
-		}
-		if !strings.HasPrefix(info.Path, from+"/_") {
-			data[info.Path] = true
-		}
-	}
-	err := each(ctx, slices.Collect(maps.Keys(data)), func(ctx context.Context, path string) error {
-		return c.copy(ctx, to+strings.TrimPrefix(path, from), path)
-	})
-	if err != nil {
-		return err
-	}
-	return c.moveObjects(ctx, from, to, data)
 }

@@ -94,16 +94,8 @@ func (c *Catalog) close(ctx context.Context, from, to string) (last, place strin
 			}
 			return entryOf(from, newest), began, nil
 		}
-		var f farewell
-		f.Info.Timestamp, f.Info.Operation, f.Info.Parameters = c.clock.Now().UnixMilli(), "MOVE", map[string]string{"to": to}
-		text, err := json.Marshal(f)
-		if err != nil {
-			return "", "", err
-		}
-		text = fmt.Appendf(text, "\n"+`{"protocol":{"minReaderVersion":3,"minWriterVersion":7,"readerFeatures":[%[1]q],"writerFeatures":[%[1]q]}}`+"\n", moved)
-		last = entryOf(from, newest+1)
-		if err = c.store.PutIfAbsent(ctx, last, text); err == nil {
-			return last, to, nil
+		if err = c.closeAt(ctx, from, to, newest+1); err == nil {
+			return entryOf(from, newest+1), to, nil
 		}
 		if !errors.Is(err, deltalake.ErrExists) {
 			return "", "", err
@@ -111,14 +103,28 @@ func (c *Catalog) close(ctx context.Context, from, to string) (last, place strin
 	}
 }
 
+// closeAt writes the farewell as a version of a log, or returns deltalake.ErrExists.
+func (c *Catalog) closeAt(ctx context.Context, from, to string, version int64) error {
+	var f farewell
+	f.Info.Timestamp, f.Info.Operation, f.Info.Parameters = c.clock.Now().UnixMilli(), "MOVE", map[string]string{"to": to}
+	text, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	text = fmt.Appendf(text, "\n"+`{"protocol":{"minReaderVersion":3,"minWriterVersion":7,`+
+		`"readerFeatures":[%[1]q],"writerFeatures":[%[1]q]}}`+"\n", moved)
+	return c.store.PutIfAbsent(ctx, entryOf(from, version), text)
+}
+
 // moveObjects copies the objects of a folder and deletes them then. Broken off anywhere it goes on
 // when it is called again. The new place is a table once all of it is there. done has the objects that are copied.
-func (c *Catalog) moveObjects(ctx context.Context, from, to string, done map[string]bool) error {
+func (c *Catalog) moveObjects(ctx context.Context, from, to string, done copies) error {
 	last, to, err := c.close(ctx, from, to)
 	if err != nil {
 		return err
 	}
 	var begin, rest []string // a log is read from its first entry or a checkpoint on: these come last
+	var spare []string       // need no copy
 	for info, err := range c.store.List(ctx, from+"/", "") {
 		if err != nil {
 			return err
@@ -126,27 +132,19 @@ func (c *Catalog) moveObjects(ctx context.Context, from, to string, done map[str
 		name := strings.TrimPrefix(info.Path, from+"/_delta_log/")
 		switch {
 		case info.Path == last:
+		case done.has(info) || info.Path == from+moveNote:
+			spare = append(spare, info.Path)
 		case name != info.Path && (logVersion(name) == 0 || strings.Contains(name, "checkpoint")):
 			begin = append(begin, info.Path)
 		default:
 			rest = append(rest, info.Path)
 		}
 	}
-	copied := func(ctx context.Context, path string) error {
-		if done[path] {
-			return nil
-		}
-		err := c.copy(ctx, to+strings.TrimPrefix(path, from), path)
-		if errors.Is(err, deltalake.ErrNotFound) { // another call was faster
-			return nil
-		}
+	if err := c.copyAll(ctx, from, to, rest, begin); err != nil {
 		return err
 	}
-	for _, step := range []struct {
-		paths []string
-		do    func(context.Context, string) error
-	}{{rest, copied}, {begin, copied}, {begin, c.store.Delete}, {rest, c.store.Delete}} {
-		if err := each(ctx, step.paths, step.do); err != nil {
+	for _, paths := range [][]string{begin, rest, spare} {
+		if err := each(ctx, paths, c.store.Delete); err != nil {
 			return err
 		}
 	}
@@ -154,6 +152,23 @@ func (c *Catalog) moveObjects(ctx context.Context, from, to string, done map[str
 		return nil
 	}
 	return c.store.Delete(ctx, last)
+}
+
+// copyAll copies objects of a folder to another, one group after the other.
+func (c *Catalog) copyAll(ctx context.Context, from, to string, groups ...[]string) error {
+	for _, paths := range groups {
+		err := each(ctx, paths, func(ctx context.Context, path string) error {
+			err := c.copy(ctx, to+strings.TrimPrefix(path, from), path)
+			if errors.Is(err, deltalake.ErrNotFound) { // another call was faster
+				return nil
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // each does something with many objects, some at a time.

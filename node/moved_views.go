@@ -223,7 +223,7 @@ func (c *Cluster) placesOf(ctx context.Context, renamed map[string]string) (map[
 	return places, nil
 }
 
-// storeOfTable returns the folder of a table of the lake, or nil if there is no such table.
+// storeOfTable returns the folder of a table of the lake, or nil if there is no such table or it has moved on.
 func (c *Cluster) storeOfTable(ctx context.Context, table string) (deltalake.Store, error) {
 	database, name, ok := tablename.Split(table)
 	lake, err := c.Lake()
@@ -234,9 +234,14 @@ func (c *Cluster) storeOfTable(ctx context.Context, table string) (deltalake.Sto
 	if err != nil {
 		return nil, err
 	}
-	folder, found, _, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
+	folder, found, moving, err := names.FindFolder(ctx, catalog.Folder{Database: database, Name: name})
 	if !found || err != nil {
 		return nil, err
+	}
+	if moving {
+		if holder, err := names.Holder(ctx, folder); holder != folder || err != nil {
+			return nil, err
+		}
 	}
 	return names.Store(folder), nil
 }

@@ -34,6 +34,27 @@ type tableReader struct {
 	markers []int64 // of each version since the last check
 }
 
+// follow is poll for a table that may be getting another name. While the old name can be read, the new one has the same
+// rows or no table. After that, the new one must have all versions.
+func (r *tableReader) follow(l *lake, name string) error {
+	if r.name != name && r.latest != nil {
+		early := tableReader{name: name}
+		if err := early.poll(l); err != nil {
+			return err
+		}
+		if r.poll(l) == nil {
+			if early.latest != nil && !slices.Equal(early.rows, r.rows) {
+				return fmt.Errorf("%w: it has other rows than %s", errHalfBuilt, r.name)
+			}
+			return nil
+		}
+	}
+	if r.name != name {
+		r.name, r.table = name, nil
+	}
+	return r.poll(l)
+}
+
 // poll reads the new versions. A table that was not seen yet may be missing.
 func (r *tableReader) poll(l *lake) (err error) {
 	ctx, path := l.t.Context(), strings.ReplaceAll(r.name, ".", "/")
@@ -46,7 +67,7 @@ func (r *tableReader) poll(l *lake) (err error) {
 	}
 	if r.table == nil {
 		r.table, err = deltalake.Open(ctx, l.store(path), deltalake.TableOptions{})
-		if errors.Is(err, deltalake.ErrNotFound) {
+		if errors.Is(err, deltalake.ErrNotFound) && r.latest == nil {
 			return nil
 		} else if err != nil {
 			return err

@@ -355,34 +355,30 @@ func (w *editWorld) apply(next *draft, command []string, arrivals ...func()) app
 	return <-done
 }
 
-// poll reads the tables of a draft. The reader of a renamed view waits for the new name, and misses no version.
+// poll reads the tables of a draft.
 func (w *editWorld) poll(p *draft) {
 	for _, d := range p.where(func(d *dataset) bool { return d.kind != topicDataset && d.kind != sinkDataset }) {
 		if w.readers[d.id] == nil {
 			w.readers[d.id] = new(tableReader)
 		}
 		r := w.readers[d.id]
-		if r.name != d.name {
-			r.name, r.table = d.name, nil
-			if w.applied.dataset(d.id) == nil { // it was removed under another name
-				*r = tableReader{name: d.name}
-				delete(w.promises, d.id)
-			}
+		if r.name != d.name && w.applied.dataset(d.id) == nil { // it is new, or was removed under another name
+			*r = tableReader{name: d.name}
+			delete(w.promises, d.id)
 		}
-		was, err := w.applied.dataset(d.id), r.poll(&lake{w.t, w.cluster.program.Dir})
-		if err != nil && was != nil && was.name != d.name && strings.HasPrefix(w.cluster.options.Lake, "s3:") {
-			r.table = nil // as documented, the new name cannot be read while the log is copied
-		} else if err != nil {
+		if err := r.follow(&lake{w.t, w.cluster.program.Dir}, d.name); err != nil {
 			w.t.Fatalf("a reader of %s fails: %v", d.name, err)
 		}
 	}
 }
 
-// checkReplaced requires that the changed views have their new columns as soon as the command has ended.
+// checkReplaced requires that the changed views have their new names and columns when the command has ended.
 func (w *editWorld) checkReplaced() {
 	w.poll(w.applied)
 	for _, d := range w.applied.where(func(d *dataset) bool { return d.kind == viewDataset }) {
-		if r := w.readers[d.id]; r.latest != nil {
+		if r := w.readers[d.id]; r.name != d.name {
+			w.t.Fatalf("the command has ended, but %s still has the name %s", d.name, r.name)
+		} else if r.latest != nil {
 			if err := r.checkColumns(d); err != nil {
 				w.t.Fatalf("the command has ended, but %v", err)
 			}

@@ -56,10 +56,15 @@ func (p placer) place(ctx context.Context, v api.ViewPlacement, stored *api.Stor
 	if err != nil || stored.Name == "" {
 		return err
 	}
-	if !stored.Moving {
-		if t, err := p.describe(ctx, at, stored); t == nil {
+	holder := at
+	if stored.Moving {
+		if holder, err = p.names.Holder(ctx, at); err != nil {
 			return err
 		}
+	}
+	// After an interrupted DROP TABLE or ALTER TABLE RENAME, no folder can be read until the move is finished.
+	if t, err := p.describe(ctx, holder, stored); t == nil && (err == nil || !stored.Moving) {
+		return err
 	}
 	renames := stored.Moving || stored.Name != v.Name
 	if !renames && !needsMark(v, stored) {
@@ -77,7 +82,7 @@ func (p placer) place(ctx context.Context, v api.ViewPlacement, stored *api.Stor
 	if job := p.liveWriter(stored.Name); job != "" && (renames || job != v.Job) {
 		return &catalog.InUseError{Table: stored.Name, Job: job}
 	}
-	if renames { // a table that is half copied cannot be read, so a client that leaves does not interrupt it
+	if renames { // a client that leaves does not leave the table with two names
 		if err := p.names.MoveFolder(context.WithoutCancel(ctx), at, to); err != nil {
 			return err
 		}
