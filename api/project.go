@@ -45,6 +45,8 @@ type Wait struct {
 	Job      string `json:"job"`
 	Table    string `json:"table"`
 	Replaced bool   `json:"replaced,omitempty" doc:"The rows of the table are replaced."`
+
+	Renamed map[string]string `json:"renamed,omitempty" doc:"The new names of columns by their old ones, in lower case."`
 }
 
 // Waits reports whether a job is among Waiting.
@@ -245,4 +247,6 @@ type DatasetChange struct {
 	Refused string   `json:"refused,omitempty" doc:"Why it cannot be made to match, or what failed."`
 
 	ReplacesRows bool `json:"replaces_rows,omitempty" doc:"All rows of the table are rewritten."`
+
+	Renamed map[string]string `json:"renamed,omitempty" doc:"The new names of columns by their old ones, in lower case."`
 }

@@ -254,7 +254,9 @@ func (a *application) takeOff(ctx context.Context, s *Step) error {
 	r.Rebuilds = slices.DeleteFunc(slices.Clone(r.Rebuilds), func(r api.Rebuild) bool {
 		return r.Kind == s.Kind && r.Name == s.Name && (s.request.Fresh || s.rebuild != nil && r.ID == s.rebuild.ID)
 	})
-	r.Waiting = slices.DeleteFunc(r.Waiting, func(w api.Wait) bool { return slices.Contains(s.waits, w) })
+	r.Waiting = slices.DeleteFunc(r.Waiting, func(w api.Wait) bool {
+		return slices.ContainsFunc(s.waits, func(own api.Wait) bool { return own.Job == w.Job && own.Table == w.Table })
+	})
 	if len(r.Rebuilds)+len(r.Waiting) == before {
 		return nil
 	}

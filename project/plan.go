@@ -110,9 +110,11 @@ type Plan struct {
 	narrowed map[api.Dataset]bool   // the tables that lose a column, or in which one gets another type
 	partial  map[api.ColumnRef]bool // the columns that get no values from earlier records
 	pending  map[api.Dataset]*Step  // the first step that may create or change each dataset
-	deployed map[string]*sqljob.Job // the cluster's version of each SQL job whose pack is not the project's
-	older    bool                   // a node of the cluster is older than control.Changes
-	only     map[key]bool           // the resources that are selected; nil: all
+	// successors has what becomes of the columns of each changed table, as successorsOf returns it.
+	successors map[api.Dataset]map[string]string
+	deployed   map[string]*sqljob.Job // the cluster's version of each SQL job whose pack is not the project's
+	older      bool                   // a node of the cluster is older than control.Changes
+	only       map[key]bool           // the resources that are selected; nil: all
 
 	names names
 
@@ -146,7 +148,7 @@ func planPart(
 		project: project, cluster: cluster, ops: ops, Freshness: project.Freshness,
 		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
 		narrowed: map[api.Dataset]bool{}, pending: map[api.Dataset]*Step{}, only: only,
-		partial: map[api.ColumnRef]bool{},
+		partial: map[api.ColumnRef]bool{}, successors: map[api.Dataset]map[string]string{},
 	}
 	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
 		if err := part(ctx); err != nil {

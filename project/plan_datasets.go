@@ -28,6 +28,9 @@ func (p *Plan) noteOutputs(s *Step) {
 		if c.ReplacesRows {
 			p.replaced[d] = true
 		}
+		if c.View && c.Before != nil {
+			p.successors[d] = successorsOf(c)
+		}
 		for _, was := range cmp.Or(c.Before, c.After).Columns {
 			stays := func(now api.OutputColumn) bool { return now.Name == was.Name && now.Type == was.Type }
 			if !slices.ContainsFunc(c.After.Columns, stays) {

@@ -58,7 +58,8 @@ func (p *Plan) followTables(s *Step, differs bool) bool {
 	if last != nil && !hasReadAll(last) {
 		s.waits = p.waitsOf(s, last, differs)
 	}
-	for _, w := range s.waits {
+	for i, w := range s.waits {
+		s.waits[i].Renamed = p.renamedColumns(s.Name, lineage.Table(w.Table))
 		s.Action, s.submit = cmp.Or(s.Action, Change), true
 		if s.live {
 			s.Details = append(s.Details, fmt.Sprintf("it is suspended from the change of %s until this step", w.Table))
@@ -78,7 +79,8 @@ func (p *Plan) followTables(s *Step, differs bool) bool {
 	if last != nil && last.Phase == fsm.Suspended {
 		for i := range s.request.Inputs { // the commit may be a moment away
 			in := &s.request.Inputs[i]
-			in.Replaced = in.Replaced || slices.Contains(s.waits, api.Wait{Job: s.Name, Table: in.Table, Replaced: true})
+			in.Replaced = in.Replaced ||
+				slices.ContainsFunc(s.waits, func(w api.Wait) bool { return w.Replaced && w.Table == in.Table })
 		}
 	}
 	return len(s.waits) > 0
@@ -93,7 +95,9 @@ func (p *Plan) describeInputs(s *Step) {
 	seen := map[api.Dataset]bool{}
 	for _, r := range slices.Concat(next.TableReads(), cmp.Or(p.deployed[s.Name], next).TableReads()) {
 		if d := lineage.Table(r.Table); !seen[d] {
-			seen[d], s.request.Inputs = true, append(s.request.Inputs, p.planned(d))
+			in := p.planned(d)
+			in.Renamed = p.renamedColumns(s.Name, d)
+			seen[d], s.request.Inputs = true, append(s.request.Inputs, in)
 		}
 	}
 }

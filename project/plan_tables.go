@@ -75,6 +75,7 @@ func (p *Plan) addDataset(s *Step, c api.DatasetChange) {
 	}
 	if c.ReplacesRows {
 		p.replaced[c.Dataset], p.narrowed[c.Dataset] = true, true
+		p.successors[c.Dataset] = c.Renamed
 	}
 	if p.add(s); s.Action != Adopt {
 		p.pending[c.Dataset] = s

@@ -43,6 +43,8 @@ type InputChange struct {
 	Columns map[string]string `json:"columns,omitempty"`
 	// Replaced says that its rows are going to be replaced. A past replacement is found in the table's log.
 	Replaced bool `json:"replaced,omitempty"`
+	// Renamed has the new name of each renamed column by its old one, both in lower case.
+	Renamed map[string]string `json:"renamed,omitempty"`
 }
 
 // A NodeFate says whether the state of a node of an SQL job is reused, rebuilt, retired, empty or dropped.

@@ -65,9 +65,11 @@ func statementAt(text string, offset int) string {
 func (p *planner) predecessors(now, was output) []string {
 	n, old := queryOf(now), queryOf(was)
 	from := make([]string, len(n.Schema.Fields))
+	upstream := p.renamedUpstream(n, old)
 	for _, renamed := range []bool{false, true} {
 		for i, f := range n.Schema.Fields {
-			if name := p.sameColumn(n, i, old); name != f.Name == renamed && !slices.Contains(from, name) {
+			name := cmp.Or(p.sameColumn(n, i, old), upstream[f.Name])
+			if name != f.Name == renamed && !slices.Contains(from, name) {
 				from[i] = name
 			}
 		}

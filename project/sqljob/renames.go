@@ -5,6 +5,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/deltalake/column"
@@ -27,6 +28,38 @@ func (p *planner) remove(was output) {
 	p.begin(nil, &was)
 	p.take(model.WayRemove, "the job no longer writes it")
 	p.refuseUnlessForced("the job no longer writes %s, so its state would be dropped", was.table)
+}
+
+// renamedUpstream returns, by the columns of a new node, those of an old node that are computed in the same way from
+// columns that their tables have renamed since. A name that a table still has is not taken as renamed.
+func (p *planner) renamedUpstream(n, was *plan.Node) map[string]string {
+	if !slices.ContainsFunc(p.facts.Tables, func(t model.InputChange) bool { return t.Renamed != nil }) {
+		return nil
+	}
+	asWritten, asRenamed := origins{}, origins{}
+	for _, r := range slices.Concat(tableReads(p.previous.plan), tableReads(p.next)) {
+		change, _ := p.facts.changeOf(r.Table)
+		var written, renamed []string
+		for _, name := range r.node.Names() {
+			name = strings.ToLower(name)
+			written = append(written, optimize.Hash(r.Table, name))
+			if change.Columns[name] == "" {
+				name = cmp.Or(change.Renamed[name], name)
+			}
+			renamed = append(renamed, optimize.Hash(r.Table, name))
+		}
+		asWritten[r.node], asRenamed[r.node] = written, renamed
+	}
+	from := map[string]string{}
+	for _, name := range n.Names() {
+		for _, old := range was.Names() {
+			if asRenamed.column(n, name) == asRenamed.column(was, old) &&
+				asWritten.column(n, name) != asWritten.column(was, old) && (from[name] == "" || old == name) {
+				from[name] = old
+			}
+		}
+	}
+	return from
 }
 
 // Views returns the names of the job's materialized views, as its SQL has them.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/model"
 )
 
 // Through any series of names, the reader of a table keeps all its state.
@@ -44,5 +46,36 @@ CREATE MATERIALIZED VIEW looked AS SELECT v, count(*) AS n FROM clicks c
 	}
 	if slices.Equal(stateOf(follow(j, text("a"), "x", "x"), "sums"), stateOf(j, "sums")) {
 		t.Error("a new table with the first name has the state of the renamed one")
+	}
+}
+
+// A column keeps its old values if its table has renamed it, and not if that has dropped it and added another.
+func TestColumnsRenamedUpstream(t *testing.T) {
+	const (
+		prices = "CREATE TABLE prices (item BIGINT, price BIGINT) WITH ('connector' = 'delta', 'table' = 'prices');"
+		lookup = " FROM (SELECT *, PROCTIME() AS p FROM orders) AS o JOIN prices FOR SYSTEM_TIME AS OF o.p ON id = item"
+	)
+	for _, query := range []string{
+		"SELECT id, price " + lookup,
+		"SELECT id, price * amount AS price " + lookup,
+		"SELECT price , count(*) AS n" + lookup + " GROUP BY price ",
+		"SELECT uid, sum(price ) AS price " + lookup + " GROUP BY uid",
+		"SELECT id, price FROM orders LEFT JOIN prices ON id = item",
+	} {
+		text := tables + prices + "CREATE MATERIALIZED VIEW v AS " + query
+		before, next := compile(t, text), compile(t, strings.ReplaceAll(text, "price ", "cost "))
+		for _, renamed := range []map[string]string{{"price": "cost"}, nil} {
+			in := model.InputChange{Table: "prices", Columns: map[string]string{"item": "long", "cost": "long"}}
+			in.Renamed = renamed
+			u, err := next.Upgrade(before, Facts{Inputs: afterRetention, Force: true, Tables: []model.InputChange{in}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := u.Changes[0]
+			dropped := strings.Contains(fmt.Sprint(c.Loses), "price is dropped")
+			if lost := renamed == nil; dropped != lost || slices.Contains(c.Partial, "cost") != lost {
+				t.Errorf("%s with %v: loses %q, and %q are partial", query, renamed, c.Loses, c.Partial)
+			}
+		}
 	}
 }

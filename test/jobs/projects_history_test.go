@@ -192,6 +192,34 @@ func TestRenamesKeepStateAndRows(t *testing.T) {
 	p.sums("33 66 33", "sum", "twice", "copy")
 }
 
+// The view s.looked is the only copy of what it has looked up, and the column is renamed two jobs above it.
+func TestColumnRenamedUpstreamKeepsItsValues(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	upstream := func(column string) {
+		p.Write("a.sql", numbersTable+
+			"CREATE MATERIALIZED VIEW s.max AS SELECT text, max(v) AS "+column+" FROM n GROUP BY text")
+		p.Write("b.sql", "CREATE MATERIALIZED VIEW s.copy AS SELECT * FROM s.max")
+	}
+	upstream("v")
+	p.prod("apply")
+	p.send(`{"v": 1, "text": "a"}`, `{"v": 5, "text": "a"}`)
+	p.sums("5", "copy")
+	p.Write("c.sql", numbersTable+`CREATE MATERIALIZED VIEW s.looked AS SELECT m.*
+FROM (SELECT text, PROCTIME() AS p FROM n) AS e JOIN s.copy FOR SYSTEM_TIME AS OF e.p AS m ON e.text = m.text`)
+	p.prod("apply")
+	p.sums("10", "looked")
+	p.expire()
+
+	upstream("most")
+	p.prod("apply")
+	upstream("v")
+	p.killedAt(failpoint.DeltaAfterPut, "apply")
+	p.send(`{"v": 2, "text": "a"}`)
+	p.prod("apply")
+	p.sums("15", "looked")
+}
+
 func TestViewsMoveBetweenJobs(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newNumbersProject(t)

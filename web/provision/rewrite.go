@@ -133,6 +133,7 @@ func newConversion(old, want *column.Schema, d api.TableDefinition, change *api.
 		from := old.Index(f.Name)
 		if from < 0 && renames && old.Fields[i].Name == gone[0].Name && gone[0].Type.Equal(f.Type) {
 			say("rename column %s to %s with its values (--lose-history %s drops them)", gone[0].Name, f.Name, c.table)
+			change.Renamed = map[string]string{strings.ToLower(gone[0].Name): strings.ToLower(f.Name)}
 			from, gone = i, nil
 		}
 		c.mayFail = c.mayFail || !f.Nullable && (from < 0 || old.Fields[from].Nullable)
