@@ -99,7 +99,14 @@ func (s *source) settling() bool {
 	if !ok || !s.timed || s.m.phase != running {
 		return false
 	}
-	return !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply)+settleMicros
+	if !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply) {
+		s.settledAt = 0
+		return true
+	}
+	if s.settledAt == 0 { // the timeout may have ended just now, as when the writer of a table has become idle
+		s.settledAt = s.m.now + settleMicros
+	}
+	return s.m.now < s.settledAt
 }
 
 // progress returns what only the source knows of its spi.Progress.

@@ -39,6 +39,7 @@ type source struct {
 
 	catchUpBy   int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
 	caughtUpAt  int64 // µs
+	settledAt   int64 // µs; 0 until its idle timeout was seen to be over
 	pastBacklog bool  // as caughtUp, for Stats
 }
 

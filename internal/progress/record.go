@@ -33,6 +33,8 @@ type Times struct {
 	Delay int64 `json:"delay,omitempty"`
 	// Timeouts says that each of those sources has an idle timeout or follows the clock.
 	Timeouts bool `json:"timeouts,omitempty"`
+	// LongestTimeout is the longest of those timeouts, and of those of the writers whose watermarks the sources follow.
+	LongestTimeout int64 `json:"longest_timeout,omitempty"`
 }
 
 // Versions has the versions of the tables that some rows were computed from, directly or not, by the ids of the tables.

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/spec"
@@ -23,20 +24,27 @@ func timeHooks(n *plan.Node) []stream.Hook {
 	if len(t.Lags) == 0 {
 		return nil
 	}
-	t.Timeouts = !waitsForSilentSource(n, map[*plan.Node]bool{})
+	timeouts := idleTimeouts(n, map[*plan.Node]bool{})
+	t.Timeouts, t.LongestTimeout = !slices.Contains(timeouts, 0), slices.Max(append(timeouts, 0)).Microseconds()
 	return []stream.Hook{spec.ProgressHook(t)}
 }
 
-// waitsForSilentSource reports whether some watermark that reaches a node stands still while its source is silent.
-func waitsForSilentSource(n *plan.Node, seen map[*plan.Node]bool) bool {
+// idleTimeouts returns for each watermark that reaches a node how long it stands still while its source is silent. That
+// is 0 if it does so for ever.
+func idleTimeouts(n *plan.Node, seen map[*plan.Node]bool) (all []time.Duration) {
 	seen[n] = true
 	if op, ok := n.Op.(plan.Scan); ok && op.Time != nil {
-		return op.Time.Idle == 0 && op.Time.FollowClock == 0
+		return []time.Duration{max(op.Time.Idle, op.Time.FollowClock)}
 	}
 	if op, ok := n.Op.(plan.Watermark); ok && op.Assigns(n.Inputs[0]) {
-		return op.Idle == 0
+		return []time.Duration{op.Idle}
 	}
-	return slices.ContainsFunc(n.Inputs, func(in *plan.Node) bool { return !seen[in] && waitsForSilentSource(in, seen) })
+	for _, in := range n.Inputs {
+		if !seen[in] {
+			all = append(all, idleTimeouts(in, seen)...)
+		}
+	}
+	return all
 }
 
 // recordProgress makes the Delta sink of an SQL job record its progress, if it has a watermark or reads a table. A sink

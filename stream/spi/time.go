@@ -71,6 +71,11 @@ type Steering struct {
 	Watermark int64
 	Idle      bool // the split is idle as soon as it is dry
 	NoTimeout bool // the idle timeout of the source does not apply
+
+	// Writers is how many writers of the split run. After one has started, it may hold the watermark back for
+	// WriterTimeout microseconds, until its own silent inputs are idle.
+	Writers       int
+	WriterTimeout int64
 }
 
 // FinalWatermark is the watermark of a Steering which says that no row follows in any subtask of the source, once the

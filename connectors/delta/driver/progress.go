@@ -35,8 +35,11 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 		}
 	}
 	r.Inputs = map[string]progress.Version{}
+	var upstreamTimeout int64
 	for name, splits := range sources {
-		if p, ok := wholeVersion(splits); ok {
+		p, whole := wholeVersion(splits)
+		upstreamTimeout = max(upstreamTimeout, p.Timeout)
+		if whole {
 			r.Inputs[string(name)] = progress.Version{Table: p.Table, Number: p.Version - 1}
 			r.Reflects.Merge(p.Reflects)
 			r.Reflects.Merge(progress.Versions{p.Table: {Min: p.Version - 1, Max: p.Version - 1}})
@@ -50,6 +53,7 @@ func ReadProgress(env spi.Env, epoch dataflow.Epoch, handles []dataflow.CommitHa
 	times, err := spec.TimesOf(env)
 	if times != nil && times.Lags != nil && len(own) >= env.Parallelism { // older releases send none for a Delta sink
 		r.Times, r.Ended = *times, true
+		r.LongestTimeout = max(r.LongestTimeout, upstreamTimeout)
 	}
 	for _, p := range own {
 		r.Ended, r.Clock = r.Ended && (p.Ended || final), p.Clock

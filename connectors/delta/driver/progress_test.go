@@ -53,7 +53,11 @@ func TestASourceFollowsSeveralWriters(t *testing.T) {
 		outside := s.lake(nil)
 		commit := func(job dataflow.Pipeline, epoch dataflow.Epoch, watermark int64, rows ...item) {
 			e := env[item](s, 0, 1)
-			e.Pipeline, e.Hooks = job, []spi.Hook{spec.ProgressHook(progress.Times{Lags: map[string]int64{"id": 0}})}
+			times := progress.Times{Lags: map[string]int64{"id": 0}}
+			if job == "a" {
+				times.LongestTimeout = 300
+			}
+			e.Pipeline, e.Hooks = job, []spi.Hook{spec.ProgressHook(times)}
 			var prepared []dataflow.CommitHandle
 			if rows != nil {
 				w := s.writer(e, nil)
@@ -79,8 +83,13 @@ func TestASourceFollowsSeveralWriters(t *testing.T) {
 				}
 			}
 			positions = r.Snapshot()
-			if want := (spi.Steering{On: on, Watermark: watermark}); runner.last != want {
+			if want := (spi.Steering{On: on, Watermark: watermark, WriterTimeout: 300}); runner.last != want {
 				t.Fatalf("got %+v, want %+v", runner.last, want)
+			}
+			e.Hooks = []spi.Hook{spec.ProgressHook(progress.Times{Lags: map[string]int64{"id": 0}, LongestTimeout: 5})}
+			handles := handlesOfProgress(spi.Progress{Operator: "upstream", Splits: positions}, spi.Progress{Operator: e.Operator})
+			if got := must(ReadProgress(e, 1, handles)).LongestTimeout; got != 300 {
+				t.Fatalf("the next table records the timeout %d, want 300", got)
 			}
 		}
 		commit("a", 1, 10, items(0, 1)...)

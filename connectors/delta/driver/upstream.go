@@ -30,6 +30,7 @@ type upstream struct {
 	Reflects progress.Versions `json:"reflects,omitempty"` // of the newest record
 	Build    string            `json:"build,omitempty"`    // of a view whose watermark is followed
 	Ended    int64             `json:"ended,omitempty"`    // the version with which that view has finished
+	Timeout  int64             `json:"timeout,omitempty"`  // the longest idle timeout of the followed writers
 }
 
 // A position is what a checkpoint has of a split. Only that of the log has an upstream.
@@ -150,6 +151,12 @@ func (t *tracker) add(c progress.Commit) {
 	if t.column != nil {
 		t.queued.Writers = t.queued.After(*t.column, c)
 	}
+	if t.column != nil && t.column.Follows(c.Record) {
+		if len(t.queued.Followed) == 1 && !c.Record.Ended { // or else it may be that of another writer
+			t.queued.Timeout = 0
+		}
+		t.queued.Timeout = max(t.queued.Timeout, c.Record.LongestTimeout)
+	}
 }
 
 func (r *reader) trackView(version int64, record *view.Record) {
@@ -208,5 +215,10 @@ func (r *reader) steer() {
 		t.timeouts = !slices.ContainsFunc(reports, func(r progress.Report) bool { return !r.Timeouts })
 	}
 	watermark, idle, follows := t.taken.Watermark(*t.column, version, reports)
-	t.runner.Steer(spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0, NoTimeout: t.timeouts})
+	to := spi.Steering{On: follows, Watermark: watermark, Idle: idle && r.coming == 0, NoTimeout: t.timeouts}
+	to.Writers, to.WriterTimeout = len(reports), t.taken.Timeout
+	for i := range reports {
+		to.WriterTimeout = max(to.WriterTimeout, reports[i].LongestTimeout)
+	}
+	t.runner.Steer(to)
 }

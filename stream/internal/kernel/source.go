@@ -68,6 +68,7 @@ type source[T any] struct {
 
 	steering spi.Steering
 	byRows   int64 // the watermark that the rows would have given the first split while it was steered
+	writerAt int64 // clock when a writer of that split last started
 
 	// The clock by which splits are idle: processing time, but it never goes back.
 	clock int64
@@ -203,6 +204,9 @@ func (s *source[T]) future(rows *Rows[T], from int, limit int64) (newest int64) 
 
 // Steer implements spi.Steerable.
 func (s *source[T]) Steer(to spi.Steering) {
+	if to.Writers > s.steering.Writers {
+		s.writerAt = s.clock
+	}
 	s.steering = to
 	if !to.On {
 		to.Watermark = s.byRows
@@ -287,8 +291,9 @@ func (s *source[T]) idle(p *split) bool {
 // IdleTimeout implements spi.IdleTimer.
 func (s *source[T]) IdleTimeout(supply []spi.Supply) int64 {
 	timeout := max(s.o.Idle, s.o.Follow)
-	if s.steering.On && !s.steering.Idle { // the table's writer may be waiting for an empty split of its own
-		return max(timeout, emptyIdle)
+	if s.steering.On && !s.steering.Idle {
+		// A writer without a timeout waits emptyIdle for an empty split. Any other gets that long to report its watermark.
+		return max(timeout, s.writerAt+s.steering.WriterTimeout+emptyIdle)
 	}
 	for i, p := range s.splits {
 		if p.mark == dataflow.MinTime && i < len(supply) && supply[i] != spi.Over {

@@ -153,3 +153,21 @@ func TestSteer(t *testing.T) {
 		}
 	}
 }
+
+// A steered source may advance for as long as its writer waits for a silent input, which each start of that does anew.
+func TestASourceOutwaitsItsWriter(t *testing.T) {
+	const hour = 60 * emptyIdle
+	s := NewSource(SourceOptions[int64]{At: time.UnixMicro, Watermarks: true}).(*source[int64])
+	s.Assign([]string{"a"}, nil)
+	for i, step := range []struct {
+		writers int
+		idle    bool
+		want    int64
+	}{{1, false, hour + emptyIdle}, {0, false, hour + emptyIdle}, {1, false, hour + 3*emptyIdle}, {1, true, 0}} {
+		s.tick(int64(i+1) * emptyIdle)
+		s.Steer(spi.Steering{On: true, Idle: step.idle, Writers: step.writers, WriterTimeout: hour})
+		if got := s.IdleTimeout([]spi.Supply{spi.Dry}); got != step.want {
+			t.Errorf("step %d: it waits %d µs, want %d", i, got, step.want)
+		}
+	}
+}
