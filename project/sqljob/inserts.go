@@ -105,7 +105,7 @@ func (in *insert) whyStuck(was output) string {
 // cannotRestore also covers the state of an Upserts, whose rows have a time only if there is a TTL.
 func (in *insert) cannotRestore(was output) bool {
 	hasState := isKeyed(was) && (queryOf(was).Mode != plan.Append || isSwitching(was))
-	return hasState && (in.next.TTL > 0) != (in.previous.plan.TTL > 0) || in.planner.cannotRestore(was)
+	return hasState && in.togglesTTL() || in.planner.cannotRestore(was)
 }
 
 // hasSameQuery reports whether an old version, which may be nil, can run on with the rows of the new one.

@@ -61,6 +61,8 @@ type header struct {
 	RebuildID string `json:"rebuild,omitempty"`
 	// Partial names the nodes whose state lacks rows, because it has expired or began in the middle of their input.
 	Partial []string `json:"partial_state,omitempty"`
+	// TTLToggled is exec.Options.TTLToggled.
+	TTLToggled bool `json:"ttl_toggled,omitempty"`
 	// Readers has the name of the source operator of each scan that shares that of another generation.
 	Readers map[string]string `json:"readers,omitempty"`
 	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
@@ -242,7 +244,10 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 }
 
 func (j *Job) lowering() exec.Options {
-	return exec.Options{Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay, Functions: j.allFunctions(), Python: j.python}
+	return exec.Options{
+		Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay,
+		Functions: j.allFunctions(), Python: j.python, TTLToggled: j.TTLToggled,
+	}
 }
 
 // An output is a node that writes a table.

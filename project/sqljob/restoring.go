@@ -47,6 +47,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
+	h.TTLToggled = ttlToggledSince(g, plan)
 	if slices.ContainsFunc(outputs, func(at placement) bool { return at.stored }) {
 		return store(j.connectors, h, plan, j.plan)
 	}

@@ -180,6 +180,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	u.Fates, p.Partial = p.fates(logical), p.partialState(logical)
 	u.Drops = len(p.continued) > 0 || slices.ContainsFunc(u.Fates, func(f Fate) bool { return f.Fate == Dropped })
 	u.Drops = u.Drops || slices.ContainsFunc(outputsOf(p.previous.plan), isSwitching)
+	u.Drops = u.Drops || p.togglesTTL() && p.next.TTL == 0 // the timers of the expiry
 	var target *plan.Plan
 	for _, o := range outputsOf(logical) {
 		if p.started[o.Name] != "" && (o.view || p.again == nil) { // only a rebuild of views is checked afterwards
@@ -197,10 +198,12 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 			u.Replaced = append(u.Replaced, c.Name)
 		}
 	}
+	logical = withInherits(logical, p.inherits)
+	p.keepLayoutOfKeys(logical)
 	if err := errors.Join(p.refusals...); err != nil {
 		return u, err
 	}
-	u.Job, err = store(p.previous.connectors, p.header, withInherits(logical, p.inherits), target)
+	u.Job, err = store(p.previous.connectors, p.header, logical, target)
 	return u, err
 }
 
@@ -208,15 +211,6 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 func (p *planner) retire(old output) {
 	p.outputs = append(p.outputs, placement{name: old.Name, op: old.Op, input: old.Inputs[0], stored: true})
 	p.retired[old.Node] = true
-}
-
-// cannotRestore reports whether an output of the previous plan has a join, and the upgrade adds or removes the TTL. The
-// rows of a join have a time only if there is a TTL, which holds for the whole plan.
-func (p *planner) cannotRestore(was output) bool {
-	return (p.next.TTL > 0) != (p.previous.plan.TTL > 0) && slices.ContainsFunc(only(p.previous.plan, was.Node).Nodes, func(n *plan.Node) bool {
-		_, joins := n.Op.(plan.Join)
-		return joins
-	})
 }
 
 // generationOf returns the generation of the nodes below an output.

@@ -67,7 +67,7 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 			return keyChange{Key: p.key(r, key), Row: p.row(r, layout), Steady: inheritedRow}, true
 		}))
 	}
-	row := stream.NewValue[column.Packed]("row", b.neverExpires())
+	row := stream.NewValue[column.Packed]("row", b.sourceTTL())
 	warn := b.ttlWarner(n)
 	changes := stream.Actors(stream.KeyBy(packed, keyOfKeyChange), n.Name, func() *normalizer {
 		warn()
@@ -79,10 +79,13 @@ func (b *builder) normalize(n *plan.Node, op plan.Normalize, rows Rows) (Rows, e
 	return unpackChanges(changes.Keeps(fmt.Sprint(layoutOf(n.Schema), " by ", key)), n, layout), nil
 }
 
-// neverExpires is for the state by which a source retracts its rows. If that expired, an update would double its key
+// sourceTTL is for the state by which a source retracts its rows. If that expired, an update would double its key
 // and a delete would be lost. Released versions gave it the plan's TTL, so it keeps the layout of state that has one.
-func (b *builder) neverExpires() stream.StateOption {
-	if b.ttl == 0 {
+func (b *builder) sourceTTL() stream.StateOption { return neverExpires((b.ttl > 0) != b.TTLToggled) }
+
+// neverExpires returns the option of state that is kept for ever. timed says that its rows have an expiry time anyway.
+func neverExpires(timed bool) stream.StateOption {
+	if !timed {
 		return stream.TTL(0)
 	}
 	return stream.TTL(math.MaxInt64)

@@ -45,6 +45,8 @@ type Options struct {
 	Entries Entries
 	// LetterTags has a suffix for the ids of the dead letters of some steps.
 	LetterTags map[string]string
+	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
+	TTLToggled bool
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool

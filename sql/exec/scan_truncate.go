@@ -80,7 +80,7 @@ func (b *builder) applyTruncates(s source, rows Rows, name string) Rows {
 	if b.wanted != nil {
 		rows = t.inMemory(rows, name+" truncates", b.wanted)
 	} else {
-		keys := stream.NewMap[string, liveKey]("keys", b.neverExpires())
+		keys := stream.NewMap[string, liveKey]("keys", b.sourceTTL())
 		truncated := stream.NewMap[int64, debezium.Position]("truncated")
 		t.keys, t.truncated = keys, truncated
 		buckets := stream.KeyBy(stream.ProcessMany(rows, name+" buckets", t.toBuckets), bucketOf)

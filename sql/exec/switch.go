@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 
@@ -106,14 +105,12 @@ func (b *builder) roleOf(n *plan.Node) (switches, keepsRows bool) {
 func (b *builder) ttlInSwitch(n *plan.Node) stream.StateOption {
 	for _, w := range b.plan.Nodes {
 		for _, f := range b.switchOf(w).Former {
-			if f.Name == n.Name && f.Timed {
-				return stream.TTL(math.MaxInt64)
-			} else if f.Name == n.Name {
-				return stream.TTL(0)
+			if f.Name == n.Name {
+				return neverExpires(f.Timed)
 			}
 		}
 	}
-	return b.neverExpires()
+	return neverExpires(b.ttl > 0)
 }
 
 func named(p *plan.Plan, name string) *plan.Node {

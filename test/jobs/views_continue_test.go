@@ -266,3 +266,22 @@ func TestLostHistoryNeedsItsNameAndComesBack(t *testing.T) {
 	rig.Check(t, err)
 	c.become("1,38 2,30 3,40", "7")
 }
+
+func TestATTLComesAndGoesOverAKeyedSource(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	views := numberedViews("SELECT uid, name FROM u", "SELECT r, count(*) AS n FROM u GROUP BY r")
+	c := newContinuing(t, views)
+	c.become("1,a 2,b 3,c", "p,1 q,2")
+	c.expire()
+	upgrade := func(text string) {
+		_, err := c.c.Upgrade(t.Context(), c.request(text), "views")
+		rig.Check(t, err)
+	}
+	upgrade(views + "SET 'table.exec.state.ttl' = '1 d'")
+	c.send(1)
+	c.become("1,d 3,c", "p,1 q,1")
+	upgrade(views)
+	c.send(2)
+	c.become("1,d", "p,1")
+}
