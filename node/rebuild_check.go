@@ -96,6 +96,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 	results := slices.DeleteFunc(slices.Clone(r.Tables), func(table string) bool {
 		return slices.ContainsFunc(r.c.writersOf(&s.Graph, table), model.IsQueue)
 	})
+	job, _ := sqlJobs{r.c}.open(ctx, s.PackHash) // nil for another kind of job
 	var inputs tableChecks
 	for _, op := range s.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
@@ -104,6 +105,9 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission) erro
 		twin := r.twinOf(op, before)
 		scan := sqljob.Reread{Scan: string(op.Name), Table: optimize.BaseName(string(op.Name)), Twin: twin, Replaces: twin}
 		scan.ByKey = !slices.ContainsFunc(s.Graph.Operators, appendsToTable)
+		if job != nil {
+			scan.ByKey = !job.NeedsHistory(scan.Scan)
+		}
 		inputs.add(func() error {
 			if err := again.checkReplay(ctx, s, scan, results...); err != nil {
 				return fmt.Errorf("the job %s needs all rows of its source %q again, which cannot be replayed: %w",

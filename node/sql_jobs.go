@@ -229,7 +229,7 @@ func (r *rereads) checkScan(ctx context.Context, s *jobmanager.Submission, scan 
 		return err
 	}
 	source := jobRuntime{r.c}.Source(env.Connector.Kind)
-	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey && !scan.Timed {
+	if database, ok := source.(spec.ChangeCapturer); ok && scan.Output != "" && scan.ByKey {
 		return database.CheckSnapshot(ctx, env)
 	}
 	if !rereadable(source, env.Connector) {

@@ -206,7 +206,7 @@ func examineSnapshot(
 	}
 	if gap, ok := errors.AsType[spec.HistoryGap](err); ok {
 		in.Missing, in.Exclusive, err = gap.Cause, true, nil
-	} else if !scan.ByKey || scan.Timed {
+	} else if !scan.ByKey {
 		in.Missing = "a new snapshot has only the current version of each row"
 	}
 	return in, err

@@ -34,10 +34,8 @@ type Reread struct {
 	Twin string
 	// Replaces is the corresponding scan of the view whose rows the output replaces, or "" if there is none.
 	Replaces string
-	// ByKey says that a record of the scan replaces the earlier ones of its key.
+	// ByKey says that the output depends only on the newest record of each key, so a snapshot is as good as a replay.
 	ByKey bool
-	// Timed says that its rows have an event time, by which a query can ask for their earlier versions.
-	Timed bool
 }
 
 // After is Upgrade for inputs that can be replayed.
@@ -299,13 +297,13 @@ func (p *planner) newOptions() map[*plan.Node]plan.Scan {
 
 // rereads returns the scans of an output of a plan.
 func (p *planner) rereads(logical *plan.Plan, o output) (all []Reread) {
-	for _, n := range only(logical, o.Node).Nodes {
+	own := only(logical, o.Node)
+	for _, n := range own.Nodes {
 		if !isScan(n) {
 			continue
 		}
 		r := Reread{Scan: n.Name, Table: optimize.BaseName(n.Name), Output: o.table}
-		r.Replaces, r.ByKey = p.replacedScan(o, n), n.Mode != plan.Append
-		r.Timed = n.Op.(plan.Scan).Time != nil
+		r.Replaces, r.ByKey = p.replacedScan(o, n), !needsHistory(own, n)
 		for _, was := range slices.Backward(p.previous.plan.Nodes) {
 			if op, ok := was.Op.(plan.Scan); ok && optimize.SameInput(op, n.Op.(plan.Scan)) {
 				r.Twin = was.Name

@@ -27,10 +27,11 @@ func (Source) CheckHistory(_ context.Context, env spi.Env, _ []dataflow.SplitSta
 const searchedCommits = 1000
 
 // LostHistory describes rows that an earlier reader has read and a new one would not get, or returns "". A source that
-// ignores deletes has passed on rows that its table no longer has.
-func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.SplitState, _ bool) (string, error) {
+// ignores deletes has passed on rows that its table no longer has. So has one of the change feed, which matters unless
+// byKey is set.
+func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.SplitState, byKey bool) (string, error) {
 	cfg, err := readReading(env.Connector, env.Settings)
-	if err != nil || cfg.changes != "skip" && cfg.changes != "added" {
+	if err != nil || cfg.changes != "skip" && cfg.changes != "added" && (cfg.changes != feed || byKey) {
 		return "", err
 	}
 	store, err := s.openStore(ctx, cfg, env.Settings)
@@ -38,12 +39,39 @@ func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.Split
 		return "", err
 	}
 	history, err := deltalake.ReadHistory(ctx, store, searchedCommits)
+	if cfg.changes == feed && len(history) > 0 {
+		return lostChanges(ctx, cfg, store, history[len(history)-1].Version)
+	}
 	for _, commit := range history {
 		if op := commit.Info.Operation; op == "DELETE" || op == "TRUNCATE" {
 			return fmt.Sprintf("the rows that version %d deleted from the table %q", commit.Version, cfg.path), nil
 		}
 	}
 	return "", err
+}
+
+// lostChanges is LostHistory for the change feed from a version on, if a new reader starts with a snapshot.
+func lostChanges(ctx context.Context, cfg *reading, store deltalake.Store, next int64) (string, error) {
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir", ForgetRemoved: true})
+	if err != nil {
+		return "", err
+	}
+	if start, err := cfg.from(ctx, t); err != nil || !start.Initial {
+		return "", err
+	}
+	for last := t.Latest().Version(); next <= last; {
+		c, err := t.NewFollower(next).Read(ctx, last)
+		if err != nil || c.End <= next {
+			return "", err
+		}
+		for ; next < c.End; next++ {
+			if _, changed := c.Added(next, deltalake.RefuseChanges); changed != nil {
+				return fmt.Sprintf("the rows that version %d updated or deleted in the table %q, unless it gets a "+
+					"start_version", next, cfg.path), nil
+			}
+		}
+	}
+	return "", nil
 }
 
 // InputSize returns the size of the table's newest version, if a new reader starts with that.

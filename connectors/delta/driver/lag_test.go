@@ -136,3 +136,22 @@ func TestIgnoredDeletesAreLostHistory(t *testing.T) {
 		t.Errorf("got %q, %q and %q", before, lost("fail"), lost("skip"))
 	}
 }
+
+func TestASnapshotIsNoReplayOfTheChangeFeed(t *testing.T) {
+	s := newStage(t)
+	table := s.lake(nil)
+	s.add(table, items(0, 9))
+	s.add(table, items(9, 12))
+	must(table.Optimize(t.Context(), deltalake.OptimizeOptions{}))
+	lost := func(byKey bool, options ...string) string {
+		return must(Source{}.LostHistory(t.Context(), env[item](s, 0, 1, append(options, "changes", feed)...), nil, byKey))
+	}
+	before := lost(false)
+	must(table.Delete(t.Context(), must(deltalake.ParseExpr("id < 4"))))
+	if got := before + lost(true) + lost(false, "start_version", "0"); got != "" {
+		t.Errorf("got %q, want no loss", got)
+	}
+	if got := lost(false); !strings.Contains(got, "version 4 updated or deleted") {
+		t.Errorf("got %q", got)
+	}
+}
