@@ -187,7 +187,8 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []
 // fromScratch checks that a submission without state replaces all that the job has written, and marks it as this rebuild.
 func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*jobmanager.Submission, error) {
 	s.Mark = "rebuild " + r.ID
-	same := r.Upgrade == nil || s.PackHash == r.last.PackHash && maps.Equal(s.Params, r.last.Params) && maps.Equal(s.Settings, r.last.Settings)
+	same := r.Upgrade == nil || sqlJobs{r.c}.sameCode(ctx, s.PackHash, r.last.PackHash) &&
+		maps.Equal(s.Params, r.last.Params) && maps.Equal(s.Settings, r.last.Settings)
 	if r.last.Request == s.Mark && same && (r.live() || r.c.Jobs.Drained(s.Pipeline)) {
 		return nil, nil
 	}
@@ -198,6 +199,11 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 	}
 	if err := r.c.withoutContinuations(ctx, &s); err != nil {
 		return nil, err
+	}
+	if job, _ := (sqlJobs{r.c}).open(ctx, s.PackHash); job != nil {
+		if err := (sqlJobs{r.c}).start(ctx, &s, job); err != nil {
+			return nil, err
+		}
 	}
 	var outputs tableChecks
 	for i := range s.Graph.Operators {

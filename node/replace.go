@@ -55,9 +55,10 @@ func (c *Cluster) Renew(ctx context.Context, r RunRequest, job string) (bool, er
 
 // older returns the live job of a submission's pipeline if that runs an older version of the
 // same code, else nil.
-func (c *Cluster) older(s *jobmanager.Submission) *fsm.Job {
+func (c *Cluster) older(ctx context.Context, s *jobmanager.Submission) *fsm.Job {
 	old := c.Jobs.Live(s.Pipeline)
-	if old == nil || s.Restore != "" || len(s.State) > 0 || old.PackHash == s.PackHash || !c.loader.replaces(old.Pack, s.Pack) {
+	if old == nil || s.Restore != "" || len(s.State) > 0 || (sqlJobs{c}).sameCode(ctx, s.PackHash, old.PackHash) ||
+		!c.loader.replaces(old.Pack, s.Pack) {
 		return nil
 	}
 	return old

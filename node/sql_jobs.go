@@ -66,11 +66,35 @@ func (j sqlJobs) keep(ctx context.Context, s *jobmanager.Submission, job *sqljob
 // start is keep for a job without state. It writes the tables of its pipeline's last job, so it keeps that one's
 // version of the dialect.
 func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljob.Job) error {
+	var previous *sqljob.Job
 	if last := j.c.Jobs.Last(s.Pipeline); last != nil {
-		previous, _ := j.open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
-		job = job.InVersionOf(previous)
+		previous, _ = j.open(ctx, last.PackHash) // a fresh start must also work if that pack is gone
+	}
+	job = job.InVersionOf(previous)
+	if (job.MarksStarts() || previous.MarksStarts()) && j.c.checkSpeaks(ctx, control.Changes, "") == nil {
+		marked, err := job.StartingAfter(j.c.Jobs.Numbering(s.Pipeline).Epoch)
+		if err != nil {
+			return err
+		}
+		job = marked
 	}
 	return j.keep(ctx, s, job)
+}
+
+// sameCode reports whether two packs are equal, but for the mark that start has given the running one.
+func (j sqlJobs) sameCode(ctx context.Context, submitted, running string) bool {
+	if submitted == running {
+		return true
+	}
+	last, _ := j.open(ctx, running)
+	if last == nil || last.StartedAfter == 0 {
+		return false
+	}
+	next, _ := j.open(ctx, submitted)
+	if next != nil {
+		next, _ = next.StartingAfter(last.StartedAfter)
+	}
+	return next != nil && pack.Sum(next.Text()) == running
 }
 
 // startOf returns the checkpoint that a submission would restore, or nil.

@@ -33,7 +33,7 @@ func (c *Cluster) submission(ctx context.Context, r RunRequest, old *fsm.Job) (s
 		kind = m.Kind
 		s.PackHash, s.Pipeline = m.Sum, c.pipelineOf(cmp.Or(r.Name, m.Name))
 		if old == nil {
-			old = c.older(&s)
+			old = c.older(ctx, &s)
 		}
 	}
 	s.Consumes = c.consumes

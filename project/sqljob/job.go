@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/sql/exec"
@@ -69,6 +70,8 @@ type header struct {
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Released names the sources whose replication slots may be dropped once the job no longer reads them.
 	Released []string `json:"released_sources,omitempty"`
+	// StartedAfter is the last epoch of the earlier jobs whose state this one did not take over. See StartingAfter.
+	StartedAfter dataflow.Epoch `json:"started_after,omitempty"`
 	// Replay has the dead letters that the job reads in place of its sources.
 	Replay []flowjob.Refusal `json:"replay,omitempty"`
 	// Used has the Python functions of the text, and Retired the older versions that the plan calls while views are rebuilt.

@@ -23,12 +23,41 @@ import (
 // Dead letters reach views through the running job. Each generation of a scan has read its input once, and has either
 // accepted a record or written a letter for it. So a record is replayed only into the generations that have a letter.
 // That is the generation in the letter's step, unless its id lists several: k3v5xq2m7pda-0-2.
+//
+// A job that starts from scratch has those generations again, but may accept the records. So its ids also have the
+// epoch after which it started, as in k3v5xq2m7pda.17-0-2, and other letters say nothing about its state.
 
 const (
+	startMark = "."
 	tagMark   = "-"
 	resend    = "send the corrected records to the source"
 	oldChange = "an old change would undo later updates and deletes of its row: update the rows at the source"
 )
+
+// MarksStarts reports whether the pipeline of a job, which may be nil, may have letters that lead to views.
+func (j *Job) MarksStarts() bool {
+	isView := func(o output) bool { return o.view }
+	return j != nil &&
+		(j.StartedAfter > 0 || j.plan.Errors.Action == plan.DeadLetter && slices.ContainsFunc(outputsOf(j.plan), isView))
+}
+
+// StartingAfter returns the job for a start without state, in a pipeline that has reached an epoch.
+func (j *Job) StartingAfter(epoch dataflow.Epoch) (*Job, error) {
+	if j.StartedAfter == epoch {
+		return j, nil
+	}
+	h := j.header
+	h.StartedAfter = epoch
+	return store(j.connectors, h, j.plan, j.target)
+}
+
+// startOf returns header.StartedAfter of the job that wrote a letter.
+func startOf(letter flowjob.Refusal) dataflow.Epoch {
+	id, _, _ := strings.Cut(letter.ID, tagMark)
+	_, number, _ := strings.Cut(id, startMark)
+	epoch, _ := strconv.ParseUint(number, 10, 64) // 0 if it has none
+	return dataflow.Epoch(epoch)
+}
 
 // generationsByReader returns the generations of the scans that each source serves.
 func (j *Job) generationsByReader() map[string][]string {
@@ -45,9 +74,14 @@ func (j *Job) generationsByReader() map[string][]string {
 // letterTags returns exec.Options.LetterTags.
 func (j *Job) letterTags() map[string]string {
 	tags := map[string]string{}
+	if j.StartedAfter > 0 {
+		for _, n := range j.running().Nodes {
+			tags[n.Name] = fmt.Sprintf("%s%d", startMark, j.StartedAfter)
+		}
+	}
 	for reader, generations := range j.generationsByReader() {
 		if !slices.Equal(generations, generationsOf(flowjob.Refusal{Step: reader})) {
-			tags[reader] = tagMark + strings.Join(generations, tagMark)
+			tags[reader] += tagMark + strings.Join(generations, tagMark)
 		}
 	}
 	return tags
@@ -134,7 +168,9 @@ func (j *Job) Reenter(
 func (j *Job) entriesFor(copies []flowjob.Refusal) (nodes []*plan.Node, entries []dataflow.OperatorID, err error) {
 	var lacking []string
 	for _, c := range copies {
-		lacking = append(lacking, generationsOf(c)...)
+		if startOf(c) == j.StartedAfter {
+			lacking = append(lacking, generationsOf(c)...)
+		}
 	}
 	has := func(generation string) bool { return !slices.Contains(lacking, generation) }
 	mixed := false

@@ -146,7 +146,7 @@ func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner 
 	}
 	p.values, p.derived = optimize.Values(slices.Concat(p.next.Nodes, p.previous.plan.Nodes)), map[string]bool{}
 	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
-	p.Readers, p.Abandoned = previous.Readers, false
+	p.Readers, p.StartedAfter, p.Abandoned = previous.Readers, previous.StartedAfter, false
 	for _, n := range previous.plan.Nodes {
 		p.stored[n.Name] = n
 	}

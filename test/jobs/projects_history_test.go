@@ -351,6 +351,28 @@ func TestDeadLettersReachViewsOnce(t *testing.T) {
 	p.sums("1113 2226", "sum", "cast")
 }
 
+// The fresh job accepts one of the two records that had letters, and rejects the other again.
+func TestOldLettersDoNotCountAfterAFreshStart(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "topics: {", "topics: {letters: {partitions: 1}, ")
+	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+
+		strings.Replace(numbersTable, "BIGINT", "TINYINT", 1)+
+		"CREATE MATERIALIZED VIEW s.sum AS SELECT sum(CAST(v AS BIGINT)) AS v FROM n")
+	p.prod("apply")
+	p.send(`{"v": 1}`, `{"v": 1000}`, `{"v": "ten"}`)
+	old := p.letters("a", 2)
+	p.prod("cancel", "a")
+	p.Edit("a.sql", "TINYINT", "INT")
+	p.prod("apply", "--yes")
+	p.letters("a", 3)
+	p.applies("")
+	p.Refuses("pending", "errors", "replay", "a", old[0].ID, "--env", "prod")
+	p.prod("errors", "replay", "a", old[1].ID, "--record", `{"v": 10}`)
+	p.letters("a", 1)
+	p.sums("1011", "sum")
+}
+
 func TestRenamesWithOtherChanges(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
