@@ -281,7 +281,8 @@ func ignoresOrder(n *plan.Node) bool {
 		return true
 	case plan.Aggregate:
 		return op.Window == nil && !slices.ContainsFunc(op.Calls, func(c plan.Call) bool {
-			return slices.Contains([]string{"first", "last", "earliest", "latest", "collect_list"}, c.Function)
+			byArrival := []string{"first", "last", "earliest", "latest", "collect_list", "listagg", "values"}
+			return slices.Contains(byArrival, c.Function)
 		})
 	case plan.TopN:
 		return op.Window == nil && op.Ties == plan.ByValues

@@ -59,6 +59,7 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 		{"new aggregate after retention", stats, "sum(", "max(", "continue", expired},
 		{"consent", stats, "sum(", "max(", "lose_history", Facts{Inputs: afterRetention, LoseHistory: []string{"s"}}},
 		{"pruned column", totals, "sum(amount)", "sum(id)", "rebuild", Facts{}},
+		{"order of arrival", totals, "sum(amount)", "listagg(CAST(amount AS STRING), ',')", "rebuild", Facts{}},
 		{"outer join", strings.Replace(totals, "JOIN", "LEFT JOIN", 1), "sum(", "max(", "rebuild", Facts{}},
 		{"TTL", ttl + stats, "> 5", "> 1", "rebuild", Facts{}},
 		{"dropped aggregate of a failing job", stats, sum, "", "rebuild", Facts{Failing: true}},
