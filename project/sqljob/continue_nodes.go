@@ -24,6 +24,7 @@ type continuation struct {
 	generation int
 
 	gaps     []string                  // the tables that go on at a position and cannot be replayed
+	rerouted []string                  // see reroutedInputs
 	matched  map[*plan.Node]*plan.Node // the predecessors of scans and stateful nodes
 	origins  origins
 	formerly map[string]string // by the origin of each column of the view, that of its predecessor
@@ -48,6 +49,7 @@ func (p *planner) newContinuation(o output, old *output, r replay) *continuation
 	c := &continuation{
 		planner: p, now: o, old: old, replay: r, generation: p.previous.Generation + 1, origins: origins{},
 		matched: map[*plan.Node]*plan.Node{}, formerly: map[string]string{}, made: map[*plan.Node]copied{},
+		rerouted: p.reroutedInputs(o, old),
 	}
 	if memory := continuationOf(old); memory != nil {
 		c.memory = *memory
@@ -207,8 +209,7 @@ func (c *continuation) onward(n *plan.Node) *plan.Node {
 		if was != nil && safe && c.replacedInput([]output{{Node: was}}) == "" {
 			return c.named(was.Name, n, n.Op, copied{})
 		}
-		twice := c.old != nil && slices.Contains(tablesOf(c.old.Node), optimize.BaseName(n.Name))
-		return c.named(inGeneration(n.Name, c.generation), n, n.Op, copied{twice: twice})
+		return c.named(inGeneration(n.Name, c.generation), n, n.Op, copied{twice: c.hasRead(n)})
 	case plan.Values:
 		for _, was := range c.before {
 			if c.values[was].All == c.values[n].All && !c.belowEmpty {
@@ -224,7 +225,7 @@ func (c *continuation) onward(n *plan.Node) *plan.Node {
 			return kept
 		}
 	}
-	if c.old != nil && shared(tablesOf(n), tablesOf(c.old.Node)) == 0 && !c.hasGap(n) {
+	if c.old != nil && !c.hasRead(n) && !c.hasGap(n) {
 		return c.fresh(n)
 	}
 	defer func(was bool) { c.belowEmpty = was }(c.belowEmpty)
@@ -242,6 +243,11 @@ func (c *continuation) onward(n *plan.Node) *plan.Node {
 		}
 	}
 	return c.add(n, n.Op, m, inputs...)
+}
+
+// hasRead reports whether the old query has had records of a table that a new node reads.
+func (c *continuation) hasRead(n *plan.Node) bool {
+	return c.old != nil && shared(tablesOf(n), slices.Concat(tablesOf(c.old.Node), c.rerouted)) > 0
 }
 
 // dimension returns the side of a join in which the new records of the other side look for their partners.

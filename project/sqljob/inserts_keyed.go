@@ -48,8 +48,13 @@ func (in *insert) changeKeyed() {
 	if isKeyed(was) {
 		r.rememberGap(&was)
 	}
+	noPosition := ""
+	if slices.ContainsFunc(only(in.next, queryOf(in.now)).Nodes, summarizes) { // other rows only overwrite themselves
+		noPosition = in.whyNoPosition(*in.asView(in.now), in.asView(was), r)
+		why = cmp.Or(noPosition, why)
+	}
 	switch {
-	case r.gap == "" || in.mayLoseHistory() && !r.exclusive || obstacle != "" && !in.cannotRestore(was):
+	case noPosition != "", r.gap == "" || in.mayLoseHistory() && !r.exclusive || obstacle != "" && !in.cannotRestore(was):
 		in.started[in.stage(in.readAgain(why, r, true), s, r)] = why
 	case same:
 		in.take(model.WayContinue, why+", and "+r.gap)

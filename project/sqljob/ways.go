@@ -106,6 +106,7 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	r := p.replayOf(o)
 	r.rememberGap(old)
 	p.addRemovedFlows(&r, o, old)
+	noPosition := p.whyNoPosition(o, old, r)
 	switch {
 	case usable && !named && !p.replaysNewStart(o) && p.deriveFromRows(o, old, r):
 		return
@@ -120,8 +121,8 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 		p.notePin(o)
 	case usable && p.derive(o, old, true):
 		return
-	case old != nil && p.replacedInput([]output{*old}) != "": // it has no position to continue at
-		p.take(model.WayLoseHistory, why+", and "+r.gap)
+	case noPosition != "", old != nil && p.replacedInput([]output{*old}) != "": // it has no position to continue at
+		p.take(model.WayLoseHistory, cmp.Or(noPosition, why)+", and "+r.gap)
 		p.refuse("%s must be computed again, because %s: accept the loss of the older rows with --lose-history %[1]s",
 			o.table, p.change.Why)
 		return
