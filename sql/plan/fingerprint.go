@@ -3,7 +3,7 @@ package plan
 import (
 	"fmt"
 	"reflect"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -20,12 +20,12 @@ func Fingerprint(op Op) string {
 
 // FingerprintWith is Fingerprint with other values in place of the operator's expressions and scalars.
 func FingerprintWith(op Op, replace func(path string, value any) any) string {
-	var b strings.Builder
-	b.WriteString(StoredName(op))
-	visitFields(reflect.ValueOf(op), func(path string, value any) {
-		fmt.Fprintf(&b, " %s=%q", path, leafText(replace(path, value)))
-	}, "")
-	return b.String()
+	text := []byte(StoredName(op))
+	visitFields(reflect.ValueOf(op), func(path []byte, value any) {
+		text = append(append(text, ' '), path...)
+		text = strconv.AppendQuote(append(text, '='), leafText(replace(string(path), value)))
+	}, make([]byte, 0, usualPath))
+	return string(text)
 }
 
 // leafText returns a value as a fingerprint has it. An enumeration without a signature is a number, even if it has a
@@ -47,40 +47,44 @@ func leafText(value any) string {
 
 // Exprs returns all expressions of an operator, or of a part of one such as a Call.
 func Exprs(of any) (all []*expr.Expr) {
-	visitFields(reflect.ValueOf(of), func(_ string, value any) {
+	visitFields(reflect.ValueOf(of), func(_ []byte, value any) {
 		if e, ok := value.(*expr.Expr); ok {
 			all = append(all, e)
 		}
-	}, "")
+	}, make([]byte, 0, usualPath))
 	return all
 }
 
+// usualPath is a length that the paths of most fields stay below.
+const usualPath = 64
+
 // visitFields calls leaf for each expression, type, map and scalar within v that is not zero. It finds them by
-// reflection, so that no field of a new operator can be forgotten.
-func visitFields(v reflect.Value, leaf func(path string, value any), path string) {
+// reflection, so that no field of a new operator can be forgotten. A path is valid only during the call of leaf.
+func visitFields(v reflect.Value, leaf func(path []byte, value any), path []byte) {
 	if v.IsZero() {
-		return
-	}
-	switch value := v.Interface(); value.(type) {
-	case *expr.Expr, *column.Type:
-		leaf(path, value)
 		return
 	}
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
+		switch value := v.Interface(); value.(type) {
+		case *expr.Expr, *column.Type:
+			leaf(path, value)
+			return
+		}
 		leaf(path, storedNames[v.Elem().Type()])
 		visitFields(v.Elem(), leaf, path)
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			visitFields(v.Index(i), leaf, fmt.Sprint(path, "[", i, "]"))
+			indexed := strconv.AppendInt(append(path, '['), int64(i), 10)
+			visitFields(v.Index(i), leaf, append(indexed, ']'))
 		}
 		if v.Len() > 0 {
 			leaf(path, v.Len())
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.IsExported() {
-				visitFields(v.Field(i), leaf, path+"."+fieldName(f))
+		for i, name := range fieldNames(v.Type()) {
+			if f := v.Field(i); f.CanInterface() {
+				visitFields(f, leaf, append(append(path, '.'), name...))
 			}
 		}
 	default:

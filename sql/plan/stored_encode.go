@@ -82,19 +82,18 @@ func encodeOp(op reflect.Value) (any, error) {
 
 func encodeStruct(v reflect.Value) (any, error) {
 	out := object{}
-	for i := range v.NumField() {
-		f := v.Type().Field(i)
+	for i, name := range fieldNames(v.Type()) {
 		if v.Field(i).IsZero() {
 			continue
 		}
-		if fieldName(f) == "" {
-			return nil, fmt.Errorf("the field %s of %s has no stored form", f.Name, v.Type())
+		if name == "" {
+			return nil, fmt.Errorf("the field %s of %s has no stored form", v.Type().Field(i).Name, v.Type())
 		}
 		value, err := encode(v.Field(i))
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, member{fieldName(f), value})
+		out = append(out, member{name, value})
 	}
 	return out, nil
 }

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"reflect"
+	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -89,12 +91,26 @@ func StoredName(op Op) string { return storedNames[reflect.TypeOf(op)] }
 // fieldName returns the stored name of a field, or "" if it has none.
 func fieldName(f reflect.StructField) string { return f.Tag.Get("plan") }
 
+// namesOfFields caches fieldNames by type, because parsing tags is slow.
+var namesOfFields sync.Map
+
+// fieldNames returns the fieldName of each field of a struct. The caller must not change them.
+func fieldNames(of reflect.Type) []string {
+	if names, ok := namesOfFields.Load(of); ok {
+		return names.([]string)
+	}
+	names := make([]string, of.NumField())
+	for i := range names {
+		names[i] = fieldName(of.Field(i))
+	}
+	namesOfFields.Store(of, names)
+	return names
+}
+
 // fieldIndex returns the position of the field with a stored name, or -1.
 func fieldIndex(of reflect.Type, name string) int {
-	for i := range of.NumField() {
-		if name != "" && fieldName(of.Field(i)) == name {
-			return i
-		}
+	if name == "" {
+		return -1
 	}
-	return -1
+	return slices.Index(fieldNames(of), name)
 }
