@@ -3,7 +3,6 @@ package project
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -57,13 +56,19 @@ func (l *loader) readJobs() {
 // With shorten, a job may read a table under its name without LIVE or a catalog.
 func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*Job {
 	waiting := map[api.Dataset][]*Job{}
+	ahead := &drafter{loader: l, drafts: map[*Job]*draft{}}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
-		j, tables := queue[0], &tableFinder{loader: l}
+		j := queue[0]
 		if l.linked == nil && jobfile.IsSQL(j.File) { // the tables of the other jobs are known now
 			l.linkPipelines()
 		}
-		err := l.compile(j, tables)
-		missing := slices.DeleteFunc(tables.missing, func(d api.Dataset) bool {
+		compiled := ahead.take(queue)
+		err := compiled.err
+		if err == nil {
+			j.attached = compiled.attached
+			err = l.define(j, compiled.definition)
+		}
+		missing := slices.DeleteFunc(compiled.missing, func(d api.Dataset) bool {
 			if l.hasShortName(d) {
 				return shorten
 			}
@@ -77,7 +82,7 @@ func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*J
 		if !unplanned && !l.failed(j.source, err) {
 			outputs = l.addJob(j)
 		} else if !unplanned {
-			j.refusedOver = tables.found
+			j.refusedOver = compiled.found
 		}
 		for _, written := range outputs {
 			queue = append(queue, waiting[written]...)
@@ -95,24 +100,6 @@ func compareBools(a, b bool) int {
 		return 1
 	}
 	return -1
-}
-
-func (l *loader) compile(j *Job, tables streaming.Lake) error {
-	var attached []string
-	d, err := jobfile.Compile(l.ctx, l.connectors, j.Path, j.text, jobfile.Options{
-		Params: l.Params, Tables: tables, Existing: l.options.Lake, Files: l.sampler, AppendReader: l.appendReaders.of,
-		Peers: l.peersOf(j),
-		ReadFile: func(path string) ([]byte, error) {
-			attached = append(attached, path)
-			return os.ReadFile(path)
-		},
-	}.In(l.functions))
-	if err != nil {
-		return err
-	}
-	err = l.define(j, d)
-	j.attached = attached
-	return err
 }
 
 func (l *loader) define(j *Job, d jobfile.Definition) (err error) {
@@ -228,26 +215,25 @@ type tableFinder struct {
 // Table implements streaming.Lake.
 func (f *tableFinder) Table(name string) (*streaming.LakeTable, error) {
 	d := lineage.Table(name)
-	planned, written := f.tables[d]
-	written = written || f.isKnownByPattern(d)
+	is := f.stateOf(d)
 	switch declared := f.declared[d]; {
-	case f.mirrored[d] != nil:
-		return f.mirroredTable(d, f.mirrored[d])
+	case is.mirror != nil:
+		return f.mirroredTable(d, is.mirror)
 	case declared.schema != nil:
 		return &streaming.LakeTable{Schema: declared.schema}, nil
-	case f.unplanned[d] != nil:
+	case is.unplanned != nil:
 		return nil, f.unavailable(d)
-	case planned != nil:
+	case is.planned != nil:
 		f.found = append(f.found, d)
-		return planned, nil
-	case !written && !declared.external:
+		return is.planned, nil
+	case !is.written && !declared.external:
 		f.missing = append(f.missing, d)
 		return nil, nil
 	}
 	t, err := f.options.Lake.Table(name)
 	if t == nil && err == nil {
 		key := "tables"
-		if !written {
+		if !is.written {
 			key = "external"
 		}
 		err = fmt.Errorf("%s does not exist yet, so its columns are not known: declare them under %s in %s", d, key, config.FileName)
