@@ -44,7 +44,7 @@ func dashboardConfig(*http.Request) (api.Config, error) {
 
 func (s *server) overview(*http.Request) (api.Overview, error) {
 	o := api.Overview{Jobs: map[fsm.Phase]int{}}
-	for _, j := range s.jobs.Jobs() {
+	for _, j := range s.jobs.Statuses() {
 		o.Jobs[j.Phase]++
 		if !j.Phase.Terminal() {
 			o.Running++
