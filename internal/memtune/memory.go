@@ -104,6 +104,13 @@ func tune(stateBudget, most int64) {
 	}
 }
 
+// TuneCommand is for a short command that makes much garbage and keeps little. GOGC, where set, rules.
+func TuneCommand() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400)
+	}
+}
+
 // TuneSmall is TuneMemory for a process that is to be small: its limit follows what lives. GOMEMLIMIT, where set, rules.
 func TuneSmall() {
 	if os.Getenv("GOMEMLIMIT") == "" {

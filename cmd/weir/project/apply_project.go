@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/advice"
 	"github.com/weirstream/weir/project/config"
@@ -92,6 +93,7 @@ func chooseProject(cmd *cobra.Command, c *client.Conn, dir string) (*config.Conf
 
 // applyProject is weir apply for a project.
 func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o applyOptions) error {
+	memtune.TuneCommand()
 	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
 	reader := source.ProjectReader{
 		Env: c.Target.Env, Params: o.params, Lake: c.Lake, Cluster: c.Client, KeyFile: o.keyFile,
