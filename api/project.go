@@ -202,6 +202,9 @@ type Rebuild struct {
 	Error  string       `json:"error,omitempty" doc:"Why it failed when a job manager last drove it."`
 }
 
+// PinLasts is how long the rows and the state are kept that a change of a job gives up.
+const PinLasts = 7 * 24 * time.Hour
+
 // DatasetsRequest has the topics and tables that a project declares.
 type DatasetsRequest struct {
 	Topics   []TopicDefinition `json:"topics,omitempty"`
@@ -218,6 +221,8 @@ type TopicDefinition struct {
 	Partitions int               `json:"partitions,omitempty"`
 	Replicas   int               `json:"replicas,omitempty"`
 	Config     map[string]string `json:"config,omitempty"`
+
+	Lenient bool `json:"lenient,omitempty" doc:"More partitions or other replicas are a warning, and no refusal."`
 }
 
 // A TableDefinition says how a table is to be.
@@ -228,8 +233,8 @@ type TableDefinition struct {
 	Properties  map[string]string `json:"properties,omitempty"`
 
 	Rewrite     bool `json:"rewrite,omitempty" doc:"Rewrite the rows if the columns or the partitioning need that."`
-	LoseHistory bool `json:"lose_history,omitempty" doc:"The rewrite may drop columns and change values."`
-	Written     bool `json:"written,omitempty" doc:"The columns are those of a sink. The table may have more, or not exist."`
+	LoseHistory bool `json:"lose_history,omitempty" doc:"The rewrite may drop columns and rows, and change values."`
+	Written     bool `json:"written,omitempty" doc:"The columns are those of its sinks. It may have more, or not exist."`
 }
 
 // DatasetChanges has one change for each topic and table of a request, in the order of the request.
@@ -247,6 +252,8 @@ type DatasetChange struct {
 	Refused string   `json:"refused,omitempty" doc:"Why it cannot be made to match, or what failed."`
 
 	ReplacesRows bool `json:"replaces_rows,omitempty" doc:"All rows of the table are rewritten."`
+	LosesHistory bool `json:"loses_history,omitempty" doc:"The rewrite loses values or rows."`
 
-	Renamed map[string]string `json:"renamed,omitempty" doc:"The new names of columns by their old ones, in lower case."`
+	Warnings []string          `json:"warnings,omitempty" doc:"What stays other than it is defined."`
+	Renamed  map[string]string `json:"renamed,omitempty" doc:"The new names of columns by their old ones, in lower case."`
 }

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
@@ -14,9 +14,6 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/stream/spi"
 )
-
-// pinLasts is how long the rows and the state are kept that a submission gives up.
-const pinLasts = 7 * 24 * time.Hour
 
 // A historyKeeper is the sink driver of views.
 type historyKeeper interface {
@@ -94,7 +91,7 @@ func (c *Cluster) pinHistory(ctx context.Context, s *jobmanager.Submission) erro
 	if err := c.eachView(s, named, pin); err != nil || c.checkSpeaks(ctx, control.Changes, "") != nil {
 		return err
 	}
-	at, err := c.Jobs.Pin(ctx, s.Pipeline, pinLasts)
+	at, err := c.Jobs.Pin(ctx, s.Pipeline, api.PinLasts)
 	if at == nil {
 		return err
 	}

@@ -100,7 +100,13 @@ func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefi
 		if head.Protocol.IsView() { // the sink says why it cannot write that
 			return nil
 		}
-		schema, d.PartitionBy = holding(head, schema, d.PartitionBy)
+		if schema, err = holding(head.Schema, schema.Fields); err != nil {
+			change.Alter = []string{"a column gets another type"}
+			return err
+		}
+		if len(d.PartitionBy) == 0 {
+			d.PartitionBy = head.Metadata.PartitionColumns
+		}
 	}
 	a, err := compare(head, schema, d)
 	if err != nil && d.Rewrite {

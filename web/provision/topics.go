@@ -154,12 +154,24 @@ func (b batch) compare(ctx context.Context) error {
 	return err
 }
 
+// keeps reports a difference from the definition that stays.
+func (t *topic) keeps(format string, args ...any) {
+	if t.Lenient {
+		t.change.Warnings = append(t.change.Warnings, fmt.Sprintf(format, args...))
+	} else {
+		t.refuse(format, args...)
+	}
+}
+
 func (t *topic) comparePartitions(partitions, replicas int) {
+	if t.Replicas != 0 && t.Replicas != replicas {
+		t.keeps("it keeps its %d replicas, not %d: reassign its partitions with Kafka's own tools, or declare %[1]d",
+			replicas, t.Replicas)
+	}
 	switch {
-	case t.Replicas != 0 && t.Replicas != replicas:
-		t.refuse("it has %d replicas, not %d: reassign its partitions with Kafka's own tools, or declare %[1]d", replicas, t.Replicas)
 	case t.Partitions != 0 && t.Partitions < partitions:
-		t.refuse("it has %d partitions, and Kafka cannot reduce them to %d: declare %[1]d, or use a new topic", partitions, t.Partitions)
+		t.keeps("it keeps its %d partitions, because Kafka cannot reduce them to %d: declare %[1]d, or use a new topic",
+			partitions, t.Partitions)
 	case t.Partitions > partitions:
 		t.grow = true
 		t.change.Alter = append(t.change.Alter, fmt.Sprintf("partitions from %d to %d, which sends some keys to other partitions", partitions, t.Partitions))
