@@ -65,6 +65,8 @@ type Step struct {
 
 	table *api.TableDefinition // of a table that is not altered together with the declared ones
 	waits []api.Wait           // the changes of tables that the job cannot follow before this step
+
+	losesHistory bool // the rewrite of its table does
 }
 
 // Operations are what the commands do to a cluster in several requests. The waiting ones end when their context does.
@@ -89,6 +91,8 @@ type Plan struct {
 	Steps       []*Step `json:"steps"`
 	// LeftOut names the resources that have changed, and that Project.Select does not select.
 	LeftOut []string `json:"left_out,omitempty"`
+	// Warnings do not stop the apply, and need no consent.
+	Warnings []string `json:"warnings,omitempty"`
 
 	// Cost is what the jobs are expected to cost afterwards, and what they cost now. It is nil for local folders.
 	Cost      *api.ProjectCost   `json:"cost,omitempty"`
@@ -155,7 +159,11 @@ func planPart(
 			return nil, err
 		}
 	}
+	if err := p.checkNamedLosses(); err != nil {
+		return nil, err
+	}
 	p.planRecord()
+	p.warnOfPasswords()
 	p.estimateCost()
 	p.adaptAdvice()
 	return p, nil
@@ -189,6 +197,10 @@ func (p *Plan) steps(keep func(*Step) bool) []*Step {
 func (p *Plan) add(s *Step) *Step {
 	p.Steps = append(p.Steps, s)
 	return s
+}
+
+func (p *Plan) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
 }
 
 // readRecords finds what the project owns, and refuses a cluster that is not that of the environment.

@@ -62,13 +62,20 @@ func (p *Plan) notePartial(j *Job, d api.Dataset, c *api.OutputChange) {
 
 // datasetOf returns the dataset that a record is about. That of an INSERT has the name of a table in its file.
 func (j *Job) datasetOf(c api.OutputChange) api.Dataset {
-	if job, ok := j.Definition.(*sqljob.Job); ok && !c.View {
-		ends, _ := lineage.OfEndpoints(job.Compiled.Plan, job.Connectors()) // it has been compiled
-		if written := ends[dataflow.OperatorID(c.Name)]; len(written) > 0 {
+	if !c.View {
+		if written := j.endpoints()[dataflow.OperatorID(c.Name)]; len(written) > 0 {
 			return written[0]
 		}
 	}
 	return lineage.Parse(c.Name)
+}
+
+// endpoints returns the datasets of each source and sink of an SQL job, or nil for another kind.
+func (j *Job) endpoints() (all map[dataflow.OperatorID][]api.Dataset) {
+	if job := sqlOf(j); job != nil {
+		all, _ = lineage.OfEndpoints(job.Compiled.Plan, job.Connectors()) // it has been compiled
+	}
+	return all
 }
 
 // describeOutputs makes the records of a job for which the cluster has none. The outputs that it had take one way.

@@ -27,6 +27,9 @@ func (p *Plan) planJobs(ctx context.Context) error {
 	if err := p.readDeployed(ctx); err != nil {
 		return err
 	}
+	if err := p.planSharedTables(ctx); err != nil {
+		return err
+	}
 	for _, j := range p.project.Jobs {
 		if !p.selects(api.JobResource, j.Name) {
 			continue
@@ -37,6 +40,7 @@ func (p *Plan) planJobs(ctx context.Context) error {
 		}
 		p.describeRename(s)
 		p.guardSwitchedInputs(s)
+		p.guardSharedTables(s)
 		if s.Action != "" {
 			p.noteOutputs(p.add(s))
 		}
@@ -66,6 +70,9 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 	}
 	p.takeOutputs(s)
 	p.resumeAfterViews(s)
+	if err := p.guardSecondRun(ctx, s); err != nil {
+		return err
+	}
 	resumes := s.submit && !s.live && !p.older && (s.Action != Create || p.hasWritten(s.Name))
 	if (differs || resumes) && !s.request.Fresh && s.Refused == "" {
 		if err := p.preview(ctx, s); err != nil {

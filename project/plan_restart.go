@@ -49,6 +49,29 @@ func (p *Plan) restart(ctx context.Context, s *Step, from *api.FreshStart) error
 	if s.rebuild == nil {
 		p.startFresh(s, why)
 	}
+	p.guardGaps(s, from, why)
+	return nil
+}
+
+// guardSecondRun checks that a finished job which runs again still has the records of its views. A database or a
+// server is read for its present rows, so these are no history.
+func (p *Plan) guardSecondRun(ctx context.Context, s *Step) error {
+	hasHistory := func(d api.Dataset) bool { return d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset }
+	replaces := slices.ContainsFunc(s.Datasets, func(c api.OutputChange) bool { return c.ReplacesRows })
+	if p.older || !s.request.Fresh || !replaces || !slices.ContainsFunc(inputsOf(s.job.Outputs), hasHistory) {
+		return nil
+	}
+	resumed := *s
+	resumed.request.Fresh = false
+	answer, err := p.ask(ctx, &resumed)
+	if answer.Restart != nil {
+		p.guardGaps(s, answer.Restart, "it has finished")
+	}
+	return err
+}
+
+// guardGaps asks for consent to lost history where a start without state replaces rows whose records are gone.
+func (p *Plan) guardGaps(s *Step, from *api.FreshStart, why string) {
 	gap := slices.IndexFunc(from.Reads, func(r api.InputRead) bool { return r.Missing != "" })
 	var unnamed []string
 	for i := range s.Datasets {
@@ -68,11 +91,16 @@ func (p *Plan) restart(ctx context.Context, s *Step, from *api.FreshStart) error
 		s.Refused = fmt.Sprintf("%s, and %s cannot be replayed: %s: accept the loss of those rows with --lose-history %s",
 			why, from.Reads[gap].Input, from.Reads[gap].Missing, strings.Join(unnamed, ","))
 	}
-	return nil
 }
 
 // tryRebuild makes a rebuild part of a step, or returns why it is refused.
 func (p *Plan) tryRebuild(ctx context.Context, s *Step, r api.Rebuild, why string) error {
+	for _, name := range r.Tables {
+		d := lineage.Parse(name)
+		if other := p.otherWriter(s, d); other != "" && !p.mayLoseHistory(d) {
+			return fmt.Errorf("%s writes %s too, and its rows would be lost: --lose-history %[2]s accepts that", other, d)
+		}
+	}
 	if err := p.upload(ctx, s); err != nil {
 		return err
 	}

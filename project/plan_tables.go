@@ -2,7 +2,9 @@ package project
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -15,6 +17,7 @@ func (p *Plan) datasetsRequest(dry bool) api.DatasetsRequest {
 	r := api.DatasetsRequest{Settings: p.project.Settings, DryRun: dry}
 	for _, t := range p.project.Topics {
 		if p.selects(api.TopicResource, t.Dataset.String()) {
+			t.Lenient = !p.older
 			r.Topics = append(r.Topics, t)
 		}
 	}
@@ -38,6 +41,9 @@ func (p *Plan) planDatasets(ctx context.Context) error {
 			if c, err = p.previewTable(ctx, s, request.Tables[i-len(request.Topics)]); err != nil {
 				return err
 			}
+		}
+		for _, warning := range c.Warnings {
+			p.warn("%s: %s", s.Name, warning)
 		}
 		switch _, owned := p.owned[key{s.Kind, s.Name}]; {
 		case c.Create:
@@ -64,12 +70,8 @@ func (p *Plan) previewTable(ctx context.Context, s *Step, t api.TableDefinition)
 	return all.Changes[0], nil
 }
 
-func (p *Plan) mayLoseHistory(d api.Dataset) bool {
-	return slices.ContainsFunc(p.project.LoseHistory, func(name string) bool { return lineage.Table(name) == d })
-}
-
 func (p *Plan) addDataset(s *Step, c api.DatasetChange) {
-	s.Details, s.Refused = c.Alter, c.Refused
+	s.Details, s.Refused, s.losesHistory = c.Alter, c.Refused, c.LosesHistory
 	if c.Loses != "" {
 		s.Loses = []string{c.Loses}
 	}
@@ -82,30 +84,99 @@ func (p *Plan) addDataset(s *Step, c api.DatasetChange) {
 	}
 }
 
-// planWrittenTables lets the undeclared tables that the project has written take the rows of a job's new version.
-func (p *Plan) planWrittenTables(ctx context.Context, job *Step) error {
-	if p.older || p.before.Writers == nil {
-		return nil
+// planSharedTables plans the tables of several writers. That comes before the jobs, so that a rewrite suspends them all.
+func (p *Plan) planSharedTables(ctx context.Context) error {
+	writers := map[api.Dataset][]*Job{}
+	for _, j := range p.project.Jobs {
+		for _, d := range p.inferredTables(j, true) {
+			writers[d] = append(writers[d], j)
+		}
 	}
-	for _, w := range job.job.writtenTables() {
-		t := api.TableDefinition{Dataset: lineage.Table(w.Table), PartitionBy: w.PartitionBy, Written: true}
-		declared := p.project.loader.declared[t.Dataset]
-		if p.before.Writers[t.Dataset.String()] == "" || declared.schema != nil || declared.shared || declared.external {
+	for _, d := range slices.SortedFunc(maps.Keys(writers), api.Dataset.Compare) {
+		if !slices.ContainsFunc(writers[d], func(j *Job) bool { return p.selects(api.JobResource, j.Name) }) {
 			continue
 		}
-		for _, f := range w.Columns {
-			t.Columns = append(t.Columns, api.Column{Name: f.Name, Type: f.Type.String()})
-		}
-		s := &Step{Action: Change, Kind: api.TableResource, Name: t.Dataset.String(), File: job.File}
-		c, err := p.previewTable(ctx, s, t)
-		if err != nil {
+		if err := p.planWrittenTable(ctx, d, writers[d]...); err != nil {
 			return err
-		}
-		if c.Alter != nil { // if the table cannot even be compared, the sink decides
-			p.addDataset(s, c)
 		}
 	}
 	return nil
+}
+
+// planWrittenTables plans the tables that only the job of a step writes.
+func (p *Plan) planWrittenTables(ctx context.Context, s *Step) error {
+	for _, d := range p.inferredTables(s.job, false) {
+		if err := p.planWrittenTable(ctx, d, s.job); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inferredTables returns the shared or the other tables of a job that the project has written, and whose columns
+// follow their sinks.
+func (p *Plan) inferredTables(j *Job, shared bool) (all []api.Dataset) {
+	for _, o := range j.Outputs {
+		d, declared := o.Dataset, p.project.loader.declared[o.Dataset]
+		isPlain := d.Kind == api.TableDataset && isKept(o) && o.Mode != api.WriteView
+		follows := declared.schema == nil && !declared.external && p.before.Writers[d.String()] != ""
+		if !p.older && isPlain && follows && declared.shared == shared && !slices.Contains(all, d) {
+			all = append(all, d)
+		}
+	}
+	return all
+}
+
+// planWrittenTable lets a table take the rows of the new versions of its writers.
+func (p *Plan) planWrittenTable(ctx context.Context, d api.Dataset, writers ...*Job) error {
+	t, partitionings := api.TableDefinition{Dataset: d, Written: true}, map[string]bool{}
+	for _, j := range writers {
+		for _, w := range j.writtenTables() {
+			if lineage.Table(w.Table) != d {
+				continue
+			}
+			for _, f := range w.Columns {
+				t.Columns = append(t.Columns, api.Column{Name: f.Name, Type: f.Type.String()})
+			}
+			if len(w.PartitionBy) > 0 {
+				t.PartitionBy, partitionings[strings.ToLower(strings.Join(w.PartitionBy, ","))] = w.PartitionBy, true
+			}
+		}
+		if j.Definition == nil {
+			stored, err := p.table(ctx, d)
+			if isLost(ctx, err) {
+				return err
+			}
+			t.Columns = append(t.Columns, j.goColumns(d, stored.Columns)...)
+		}
+	}
+	if t.Columns == nil {
+		return nil
+	}
+	s := &Step{Action: Change, Kind: api.TableResource, Name: d.String(), File: writers[0].File}
+	if len(partitionings) > 1 {
+		p.add(s).Refused = "its writers partition it in different ways: give them the same partition_by"
+		return nil
+	}
+	c, err := p.previewTable(ctx, s, t)
+	if c.Alter != nil { // if the table cannot even be compared, the sink decides
+		p.addDataset(s, c)
+	}
+	return err
+}
+
+// goColumns returns the types that a Go job writes to the stored columns of a table. Its pack has an Avro schema, which
+// respells some names and lacks some types. So new columns, decimals and nested types are left to the sink.
+func (j *Job) goColumns(d api.Dataset, stored []api.Column) (all []api.Column) {
+	for _, o := range j.Outputs {
+		for _, c := range o.Columns {
+			same := func(has api.Column) bool { return strings.EqualFold(has.Name, c.Name) }
+			if o.Dataset == d && c.Type != "" && slices.ContainsFunc(stored, same) {
+				all = append(all, api.Column{Name: c.Name, Type: c.Type})
+			}
+		}
+	}
+	return all
 }
 
 // writtenTables returns what the Delta sinks of a flow or an SQL job write.

@@ -97,6 +97,12 @@ func (c Context) instead(words string) string {
 	return "weir apply"
 }
 
+// Restore returns the commands that bring the job back to a checkpoint, and then its readers.
+func (c Context) Restore(checkpoint string) string {
+	return c.Adapt("weir stop " + shellWord(c.Job) + " && weir run " + shellWord(c.File) + " --restore " +
+		shellWord(checkpoint) + " && weir apply")
+}
+
 func shellWord(text string) string {
 	if plainWord.MatchString(text) {
 		return text

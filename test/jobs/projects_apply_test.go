@@ -75,9 +75,8 @@ func TestApply(t *testing.T) {
 
 	f.Edit("weir.yaml", "partitions: 2", "partitions: 1")
 	f.Edit("dags/nightly.yaml", "0 2 *", "0 3 *")
-	f.Refuses("1 of 2 steps are refused, so nothing was changed", "apply", "--env", "prod", "--yes")
-	f.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	f.applies("change nightly")
+	f.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 
 	if err := os.Rename(filepath.Join(f.Dir, "sql/gold.sql"), filepath.Join(f.Dir, "sql/revenue.sql")); err != nil {
 		t.Fatal(err)

@@ -258,6 +258,30 @@ func TestGoingBack(t *testing.T) {
 	}
 }
 
+func TestGoingBackOverALoss(t *testing.T) {
+	testenv.Part(t, "projects")
+	t.Parallel()
+	f := salesProject(t, "'scan.startup.mode' = 'latest-offset'")
+	f.Edit("silver.sql", "id > 2", "id > 1")
+	plans := f.Weir("apply", "--env", "prod", "--yes", "--lose-history", "s.sales")
+	f.answers("0", "select count(*) from s.sales", "--env", "prod")
+
+	plan := f.Weir("apply", "--env", "prod", "--revision", "previous", "--yes")
+	plans += f.Weir("apply", "--env", "prod", "--revision", "previous", "--dry-run")
+	if strings.Contains(plans, "warning") {
+		t.Errorf("the loss itself, or going back to after it, has a warning:\n%s", plans)
+	}
+	commands := regexp.MustCompile(`pinned until .* run: weir (.*)`).FindStringSubmatch(plan)
+	if commands == nil {
+		t.Fatalf("the plan does not mention the pinned rows:\n%s", plan)
+	}
+	f.Edit("silver.sql", "id > 1", "id > 2")
+	for command := range strings.SplitSeq(commands[1], " && weir ") {
+		f.Weir(strings.Fields(command)...)
+	}
+	f.answers("75", "select sum(total) from s.shops", "--env", "prod")
+}
+
 func TestAdvisedCommandCuresAProject(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()

@@ -193,6 +193,9 @@ func (r *reloader) apply(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, w := range plan.Warnings {
+		fmt.Fprintf(r.out, "warning: %s\n", w)
+	}
 	for _, s := range plan.Steps {
 		if s.Action != project.Create || s.Loses != nil || s.Refused != "" {
 			(&review.Page{W: r.out}).Step(s)

@@ -172,12 +172,18 @@ func applyFolder(cmd *cobra.Command, c *client.Conn, all []change, given api.Job
 		return err
 	}
 	var steps []*project.FolderStep
+	var rebuilt []string
 	for i := range all {
 		x, s := &all[i], plan.Steps[all[i].File]
 		if s == nil {
 			continue
 		}
 		x.describe(s)
+		for _, output := range cmp.Or(s.Preview, new(api.Preview)).Changes {
+			if output.Way == api.WayRebuild || output.Way == api.WayLoseHistory {
+				rebuilt = append(rebuilt, output.Name)
+			}
+		}
 		if s.Preview != nil && c.Format != "json" { // scripts read the table on the standard output
 			(&review.Page{W: cmd.ErrOrStderr()}).Datasets(s.Preview.Changes)
 		}
@@ -193,6 +199,9 @@ func applyFolder(cmd *cobra.Command, c *client.Conn, all []change, given api.Job
 			deploy.Warn(cmd.ErrOrStderr(), x.flow)
 			steps = append(steps, s)
 		}
+	}
+	if !slices.ContainsFunc(all, func(x change) bool { return x.Does == "start" }) { // a start has no preview
+		warnOfUnneededConsent(cmd, given.LoseHistory, rebuilt)
 	}
 	if err := plan.Apply(ctx, steps); err != nil {
 		return err

@@ -117,6 +117,9 @@ func applyProject(cmd *cobra.Command, c *client.Conn, cfg *config.Config, o appl
 	if err != nil {
 		return err
 	}
+	if o.restored != nil {
+		plan.WarnOfPins(o.restored.ProjectRevision)
+	}
 	report.Plan, report.Address = plan, c.API.Address()
 	if len(plan.Steps) > 0 && o.restored == nil { // stored files lack the data of tests
 		report.FailedTests = author.FailedTests(ctx, p, plan, sqljob.TablesOf(ctx, builtin.Openers(), c.Lake))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/rebuild/drive"
 )
 
@@ -36,6 +38,11 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 			if err != nil {
 				return client.OrTooOld(err)
 			}
+			var tables []string
+			for _, s := range plan.Steps {
+				tables = append(tables, s.Tables...)
+			}
+			warnOfUnneededConsent(cmd, loseHistory, tables)
 			describe := func(w io.Writer) { fmt.Fprintln(w, strings.Join(plan.Description(), "\n")) }
 			if dry {
 				return c.Print(plan, describe)
@@ -57,6 +64,15 @@ enough, or if an output is not a Delta table. If it is interrupted, the same com
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask before replacing the rows of the tables")
 	deploy.AddLoseHistory(cmd, &loseHistory)
 	return cmd
+}
+
+// warnOfUnneededConsent warns of the names in --lose-history that are not among the tables which may lose any.
+func warnOfUnneededConsent(cmd *cobra.Command, named, tables []string) {
+	for _, name := range named {
+		if !slices.ContainsFunc(tables, func(table string) bool { return lineage.Table(table) == lineage.Table(name) }) {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: --lose-history %s names no table that the plan rebuilds\n", name)
+		}
+	}
 }
 
 func printRebuilt(w io.Writer, p *drive.Plan) {

@@ -54,6 +54,7 @@ func (p *Page) Report(r Report) {
 		p.notes("goes back to", describeRevision(*r.Restores))
 	}
 	p.notes("changed, but not selected", strings.Join(r.LeftOut, ", "))
+	p.notes("warning", r.Warnings...)
 	if p.Markdown && len(r.Steps) > 0 {
 		p.summary(r)
 	}
