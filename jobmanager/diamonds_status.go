@@ -53,7 +53,8 @@ func (s *diamonds) status(j *fsm.Job) (out roundsStatus) {
 	for _, in := range status.Final {
 		if input := s.m.machine.job(in.Job); input != nil {
 			out.notes = append(out.notes, fmt.Sprintf("%s may be older than the other inputs, because the job %q was "+
-				"cancelled or drained: run that job with --fresh", in.Source, input.Pipeline))
+				"cancelled or drained: run that job with --fresh (its views then lose the rows whose input is gone)",
+				in.Source, input.Pipeline))
 		}
 	}
 	for _, view := range status.Uncovered {

@@ -46,7 +46,8 @@ func (s *staged) start(p *fsm.Pipeline) (*checkpoint.Manifest, *checkpoint.Ref, 
 	}
 	newest, err := p.Start()
 	if err == nil && newest != nil && newest.Epoch != *s.resumes {
-		err = fmt.Errorf("pipeline %q has the checkpoint %d, which this cluster did not have when it read the tables: name it with --restore %s, or say --fresh", p.Name, newest.Epoch, newest.Key)
+		err = fmt.Errorf("pipeline %q has the checkpoint %d, which this cluster did not have when it read the tables: name it with --restore %s, or say --fresh"+
+			" (its views then lose the rows whose input is gone)", p.Name, newest.Epoch, newest.Key)
 	}
 	return s.manifest, &s.ref, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
@@ -30,7 +31,7 @@ func (c *Cluster) previewFreshStart(ctx context.Context, r RunRequest, why strin
 	if err != nil {
 		return nil, err
 	}
-	p := &jobmanager.Preview{Refused: "the job can only start with --fresh, because " + why}
+	p := &jobmanager.Preview{Refused: "the job can only start with --fresh, because " + why + spec.FreshLoses}
 	p.Restart = &model.FreshStart{Why: why}
 	old, again, before := rebuild{c: c, last: c.Jobs.Last(s.Pipeline)}, &rereads{c: c}, &s.Graph
 	if old.last != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/control"
@@ -158,6 +159,6 @@ func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, 
 	if err := c.withoutOldViews(ctx, s); err != nil || !slices.ContainsFunc(s.Graph.Operators, isStaged) {
 		return err
 	}
-	return fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh",
-		sqljob.Rebuilding(&s.Graph)[0])
+	return fmt.Errorf("all inputs of the job end, so it would finish before it has replaced %s: run it with --fresh%s",
+		sqljob.Rebuilding(&s.Graph)[0], spec.FreshLoses)
 }

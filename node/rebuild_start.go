@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/connectors/delta"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -167,7 +168,8 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []
 		return nil, err
 	}
 	if next == nil || previous == nil {
-		return nil, fmt.Errorf("%s was not an SQL job, so its views cannot be rebuilt beside it: run it with --fresh", s.Pipeline)
+		return nil, fmt.Errorf("%s was not an SQL job, so its views cannot be rebuilt beside it: run it with --fresh%s",
+			s.Pipeline, spec.FreshLoses)
 	}
 	if next, previous, err = (sqlJobs{r.c}).alignNames(ctx, &s, next, previous); err != nil {
 		return nil, err

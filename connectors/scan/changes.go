@@ -25,7 +25,9 @@ func (k kindOf[T]) of(rec *T) dataflow.ChangeKind {
 const Truncated = "the table was truncated, or is copied again after a schema change"
 
 var errTruncate = errors.New(Truncated + ", and a keyed sink cannot delete all rows: " +
-	"empty the sink's table and start the flow with weir run --fresh")
+	"empty the sink's table and start the flow with weir run --fresh" + emptyingLoses)
+
+const emptyingLoses = " (the table then loses the rows whose input is gone)"
 
 // parseKind returns the kind that a value of record.KindField names. Any other text is an insert.
 func parseKind(name string) dataflow.ChangeKind {

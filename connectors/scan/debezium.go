@@ -63,7 +63,8 @@ func (d *decoder[T]) truncation(to *column.Batch) error {
 	case s.readsEvents():
 		return errors.New(cause + "give the table a PRIMARY KEY and the format's option 'apply-truncates' = 'true'")
 	case s.Input.Debezium:
-		return errors.New(cause + "give the source primary_key, empty the sink's table, and use weir run --fresh")
+		return errors.New(cause + "give the source primary_key, empty the sink's table, and use weir run --fresh" +
+			emptyingLoses)
 	}
 	return errTruncate
 }

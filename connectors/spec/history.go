@@ -27,3 +27,9 @@ const SeedOption = "seed"
 
 // FreshLoses follows the advice to start a job from scratch.
 const FreshLoses = " (the job's views then lose the rows whose input is gone)"
+
+// StartFresh is that advice.
+const StartFresh = "start the job with weir run --fresh" + FreshLoses
+
+// NewSnapshot is that advice for a job that captures the changes of a database.
+const NewSnapshot = "take a new snapshot with weir run --fresh (the job's views then lose the history of changes)"

@@ -24,7 +24,8 @@ func (p *Pipeline) Start() (*EpochRecord, error) {
 	last := p.Latest()
 	switch {
 	case last.Epoch != p.Completed:
-		return nil, fmt.Errorf("pipeline %q had checkpoints up to epoch %d, the newest kept is %s %d: say --restore %s if that is meant, which a table refuses that has output of later epochs, or --fresh to begin without state, which writes what is there again", p.Name, p.Completed, last.Kind, last.Epoch, last.Key)
+		return nil, fmt.Errorf("pipeline %q had checkpoints up to epoch %d, the newest kept is %s %d: say --restore %s if that is meant, which a table refuses that has output of later epochs, or --fresh to begin without state, which writes what is there again"+
+			" (its views then lose the rows whose input is gone)", p.Name, p.Completed, last.Kind, last.Epoch, last.Key)
 	case last.Kind == checkpoint.Final:
 		return nil, &DrainedError{p.Name, p.Completed}
 	}
@@ -38,7 +39,9 @@ type DrainedError struct {
 }
 
 func (e *DrainedError) Error() string {
-	return fmt.Sprintf("pipeline %q has finished at checkpoint %d because all its sources ended, and does not process newer input: use --fresh to read and write everything again, or --restore to restore a savepoint. To process new records continuously, run it without --bounded and set watch on file sources", e.Pipeline, e.Epoch)
+	return fmt.Sprintf("pipeline %q has finished at checkpoint %d because all its sources ended, and does not process newer input: use --fresh to read and write everything again"+
+		" (its views then lose the rows whose input is gone), "+
+		"or --restore to restore a savepoint. To process new records continuously, run it without --bounded and set watch on file sources", e.Pipeline, e.Epoch)
 }
 
 // Record returns what p has of an epoch, nil if it is not complete or not kept. p may be nil.

@@ -283,7 +283,8 @@ func (d *Driver) follow(e *ending) {
 	case n == nil || e.next != nil:
 	case e.phase == fsm.Restarting && !n.trial && d.strands(n):
 		d.reply(n.asked, checkpoint.Ref{}, fmt.Errorf("the job failed before its sinks had published their rows, and "+
-			"restarts unchanged (%s): repeat the upgrade, or use weir cancel and weir run", e.reason))
+			"restarts unchanged (%s): repeat the upgrade, or lose those rows and the job's state with "+
+			"weir cancel and weir run", e.reason))
 	case e.phase == fsm.Restarting && n.ready() && !n.trial:
 		e.next = n
 	case e.phase == fsm.Restarting:

@@ -70,9 +70,11 @@ func (h *History) Error() string {
 	}
 	switch {
 	case h.Unsure != 0:
-		return fmt.Sprintf("the checkpoint store has epoch %d of pipeline %q from an older weir, and does not say whether sinks committed it; the newest complete one is %s: compare the sinks, and then use --restore or --fresh", h.Unsure, name, newest)
+		return fmt.Sprintf("the checkpoint store has epoch %d of pipeline %q from an older weir, and does not say whether sinks committed it; the newest complete one is %s: compare the sinks, and then use --restore or --fresh"+
+			" (its views then lose the rows whose input is gone)", h.Unsure, name, newest)
 	case h.Cluster == "":
-		return fmt.Sprintf("the checkpoint store has %s of pipeline %q, which an older weir wrote and this cluster does not know: stop the job wherever it may still run, and use --take-over to resume from there, or --fresh to start from scratch", newest, name)
+		return fmt.Sprintf("the checkpoint store has %s of pipeline %q, which an older weir wrote and this cluster does not know: stop the job wherever it may still run, and use --take-over to resume from there, or --fresh to start from scratch"+
+			" (its views then lose the rows whose input is gone)", newest, name)
 	}
 	does := "has no live job for it"
 	if h.Live() {

@@ -25,7 +25,8 @@ func TestAdapt(t *testing.T) {
 	for _, tt := range []struct{ job, message, want string }{
 		{"view", "use weir run --fresh: stop", "use weir rebuild --env prod s.t: stop"},
 		{"mirror", "with --fresh",
-			"with weir cancel --env prod mirror and then weir run --env prod 'my jobs/mirror.sql' --fresh"},
+			"with weir cancel --env prod mirror, which deletes its state, and then " +
+				"weir run --env prod 'my jobs/mirror.sql' --fresh"},
 		{"out", "weir run -n --allow-lost-output", "weir run --env prod 'my jobs/out.sql' -n --allow-lost-output"},
 		{"out", "--allow-non-restored-state accepts that", "weir apply --env prod --yes accepts that"},
 		{"out", "use weir upgrade, and weir run resumes", "use weir apply --env prod, and weir apply --env prod resumes"},
@@ -44,6 +45,12 @@ func TestAdapt(t *testing.T) {
 
 // needNoEnvironment are the words after "weir" that are no commands, or that are commands without a cluster.
 var needNoEnvironment = strings.Fields(`build check test explain key dev init ca agent jobmanager taskmanager`)
+
+var (
+	continued   = regexp.MustCompile(`([+,])\n`)
+	startsFresh = regexp.MustCompile(`(run|with|use|say|or) --fresh|without its state`)
+	namesLoss   = regexp.MustCompile(`\blose|Loses|no history`)
+)
 
 // Each command that a job, an upgrade or a plan can advise has the environment, and only flags that it takes.
 func TestMessagesInTheSource(t *testing.T) {
@@ -70,14 +77,20 @@ func TestMessagesInTheSource(t *testing.T) {
 	if got := check("weir upgrade --env prod, weir cancel it, weir apply --env prod --fresh"); len(got) != 3 {
 		t.Errorf("of three planted faults, it finds %q", got)
 	}
-	for _, pattern := range strings.Fields(`actors/*.go checkpoint/*.go connectors/*/*.go connectors/*/driver/*.go
+	for _, pattern := range strings.Fields(`actors/*.go checkpoint/*.go connectors/*/*.go connectors/*/*/*.go
 		jobmanager/*.go jobmanager/*/*.go node/re*.go node/sql*.go project/*.go project/sqljob/*.go project/rebuild/*.go
-		project/rebuild/*/*.go web/provision/*.go cmd/weir/deploy/views.go`) {
+		project/rebuild/*/*.go web/provision/*.go cmd/weir/deploy/views.go node/fresh_start.go`) {
 		files, _ := fs.Glob(tree, pattern)
 		for _, file := range files {
 			text, err := fs.ReadFile(tree, file)
 			if err != nil {
 				t.Fatal(err)
+			}
+			for line := range strings.Lines(continued.ReplaceAllString(string(text), "$1 ")) {
+				code, _, _ := strings.Cut(line, "// ")
+				if startsFresh.MatchString(code) && !namesLoss.MatchString(code) && !strings.HasSuffix(file, "_test.go") {
+					t.Errorf("%s advises a start without state, and does not say what is lost: %s", file, code)
+				}
 			}
 			for line := range strings.Lines(string(text)) {
 				code, _, _ := strings.Cut(line, "// ")

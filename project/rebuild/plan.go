@@ -131,7 +131,8 @@ func CheckTask(dag string, o *api.Output) error {
 		return nil
 	case api.WriteAppend, api.WriteChange:
 		return fmt.Errorf("the task %s of the DAG %s appends to or merges into %s, so the rows of its earlier runs would stay: let it overwrite the table or its partitions; "+
-			"or empty the table, and run weir dag backfill %[2]s --rerun", o.Task, dag, o.Dataset)
+			"or empty the table, which loses the rows whose input is gone, and run weir dag backfill %[2]s --rerun",
+			o.Task, dag, o.Dataset)
 	}
 	return fmt.Errorf("the task %s of the DAG %s writes %s in the mode %q, which this weir cannot rebuild: upgrade it", o.Task, dag, o.Dataset, o.Mode)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
 	"github.com/weirstream/weir/cmd/weir/review"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/sqljob"
 )
@@ -86,6 +87,7 @@ func printNodes(w io.Writer, p *jobmanager.Preview) {
 		}
 	}
 	for _, r := range p.Readers {
-		fmt.Fprintf(w, "\nThe source %q of the job %s takes only the appends of %s, so it cannot follow the replacement: run that job with --fresh afterwards.\n", r.Source, r.Pipeline, r.Table)
+		fmt.Fprintf(w, "\nThe source %q of the job %s takes only the appends of %s, so it cannot follow the "+
+			"replacement: run that job with --fresh afterwards%s.\n", r.Source, r.Pipeline, r.Table, spec.FreshLoses)
 	}
 }

@@ -29,7 +29,7 @@ const identityTimeout = 10 * time.Second
 const (
 	putBack    = "put the table back (a dropped one is in the lake's folder _trash)"
 	sinkCure   = putBack + ", write to another table, or start the job from scratch with weir run --fresh" + spec.FreshLoses
-	mirrorCure = putBack + ", or take a new snapshot with weir run --fresh"
+	mirrorCure = putBack + ", or " + spec.NewSnapshot
 	sourceCure = putBack + ", or cancel the job and start it from scratch with weir run --fresh" + spec.FreshLoses
 )
 

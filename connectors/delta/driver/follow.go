@@ -31,9 +31,9 @@ func (r *reader) follow() {
 		err = withReadCure(replaced) // whatever went missing, this is why
 	} else if gone, ok := errors.AsType[*deltalake.VersionError](err); ok && gone.Gone {
 		err = fmt.Errorf("%w: the job was away for longer than the table keeps its log (delta.logRetentionDuration), "+
-			"or its start is older than that: start it without its state, or from a later version", err)
+			"or its start is older than that: start it from a later version, or %s", err, spec.StartFresh)
 	} else if errors.Is(err, deltalake.ErrNotFound) {
-		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it without its state, or from a later version", err)
+		err = fmt.Errorf("%w: a file that the job has yet to read is gone, as after a VACUUM (delta.deletedFileRetentionDuration): start it from a later version, or %s", err, spec.StartFresh)
 	}
 	r.mu.Lock()
 	r.failure = fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, explainFollowing(err))

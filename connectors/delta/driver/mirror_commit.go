@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/internal/maintenance"
 	"github.com/weirstream/weir/connectors/internal/outbox"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
@@ -146,7 +147,8 @@ func (m *mirror) change(ctx context.Context, epoch dataflow.Epoch, name string, 
 	once := deltalake.Once(ctx, m.app, int64(epoch))
 	switch {
 	case k.table == nil && s.begun == nil:
-		return 0, fmt.Errorf("there is no table in %s, and what becomes of it is no copy: start the job without its state, and it is copied anew: %w", tablePath(k.path), spi.ErrStop)
+		return 0, fmt.Errorf("there is no table in %s, and what becomes of it is no copy: %s: %w",
+			tablePath(k.path), spec.NewSnapshot, spi.ErrStop)
 	case k.table == nil:
 		k.table, err = deltalake.CreateFrom(once, k.store, deltalake.CreateOptions{
 			Schema: s.schema, Properties: map[string]string{"delta.enableDeletionVectors": "true"}, Table: committerOptions,

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/jobmem"
@@ -73,7 +74,9 @@ func (s *sum) widen(rows *column.Schema) error {
 			if column.Widens(to.Type, f.Type) {
 				to.Type = f.Type
 			} else if !column.Widens(f.Type, to.Type) {
-				return fmt.Errorf("%s: table %s: column %s was %s and is %s now, which tables cannot follow: stop the job, drop the table, and start the job without its state: %w", mirrorWho, s.table, f.Name, to.Type, f.Type, spi.ErrStop)
+				return fmt.Errorf("%s: table %s: column %s was %s and is %s now, which tables cannot follow: "+
+					"stop the job, drop the table with its older versions, and %s: %w",
+					mirrorWho, s.table, f.Name, to.Type, f.Type, spec.NewSnapshot, spi.ErrStop)
 			}
 		}
 		if _, is := f.Metadata[changes.KeyMark]; is && !slices.Contains(s.key, i) {

@@ -312,10 +312,12 @@ func (r *reader) restore(ctx context.Context, states []dataflow.SplitState) erro
 		}
 		p.Seen = nil
 		if p.Feed != (r.cfg.changes == feed) {
-			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: start the job without its state")
+			return errors.New("the checkpoint's place is of the other way to read, with or without the change feed: " +
+				spec.StartFresh)
 		}
 		if (p.Retract || p.Shared != "") != r.cfg.retracts() {
-			return errors.New("the checkpoint's place is of the other way to read, with or without updates and deletes: start the job without its state")
+			return errors.New("the checkpoint's place is of the other way to read, with or without updates and deletes: " +
+				spec.StartFresh)
 		}
 		if p.Static != r.cfg.static {
 			return errors.New("the checkpoint's place is of the other way to read, by Read or by Static: give the source another name")

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/weirstream/weir/connectors/spec"
 )
 
 const (
@@ -80,6 +82,6 @@ func (t *tracker) warnIfAhead(from cursorValue, now time.Time) {
 	if !t.warned && present.isSet() && present.less(from) {
 		t.warned = true
 		t.log.Warn("http source: the incremental cursor seems to be in the future, which hides all records until then: "+
-			"set incremental.start to the last correct value, and start the job with --fresh", "cursor", from.text)
+			"set incremental.start to the last correct value, and "+spec.StartFresh, "cursor", from.text)
 	}
 }

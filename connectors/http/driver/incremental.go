@@ -19,6 +19,7 @@ import (
 
 	"github.com/theory/jsonpath"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/duration"
 )
 
@@ -208,7 +209,8 @@ func (t *tracker) filter(s *cursorState, items [][]byte) (fresh [][]byte, comple
 		}
 		switch v := r.Cursor; {
 		case !v.comparableTo(s.From) || !v.comparableTo(s.Highest):
-			return nil, complete, fmt.Errorf("the cursor %s and the earlier ones are a mix of times and numbers: correct incremental.start, or start the job without its state", v.text)
+			return nil, complete, fmt.Errorf("the cursor %s and the earlier ones are a mix of times and numbers: "+
+				"correct incremental.start, or %s", v.text, spec.StartFresh)
 		case t.ascending && v.less(previous):
 			return nil, complete, fmt.Errorf("the cursor %s follows %s: make the server sort by it, or remove incremental.ascending", v.text, previous.text)
 		case previous.less(v):

@@ -165,7 +165,7 @@ func (r *Reader) seen(ctx context.Context, rel *Relation, key []string) (bool, e
 		return len(has) > 0 && has[0], nil
 	}
 	if key == nil {
-		return false, Stop("table %s was emptied while its copy was interrupted: start the job without its state, and it is copied anew", rel.Name)
+		return false, Stop("table %s was emptied while its copy was interrupted: %s", rel.Name, spec.NewSnapshot)
 	}
 	s, err := r.Aside(ctx)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -116,7 +117,8 @@ func (r *Rows) Add(t *Table, kind string, at Moment, values []Value) error {
 			parse = AppendText
 		}
 		if err := parse(to, v.Text); err != nil {
-			return Stop("table %s: column %s has the value %.100q, which Weir cannot read (%w): correct it in the database, and start the job without its state", t.Name, c.Name, v.Text, err)
+			return Stop("table %s: column %s has the value %.100q, which Weir cannot read (%w): "+
+				"correct it in the database, and %s", t.Name, c.Name, v.Text, err, spec.NewSnapshot)
 		}
 	}
 	rest := r.open.Columns[n:]

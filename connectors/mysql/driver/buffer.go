@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/jobmem"
 )
 
@@ -62,7 +63,7 @@ func (b *buffer) hold(e *replication.BinlogEvent) {
 
 var heldEvents = jobmem.Use{
 	What: "transactions that may still be rolled back",
-	Cure: "A restart reads them again. Keep XA transactions smaller and start the job with --fresh",
+	Cure: "A restart reads them again. Keep XA transactions smaller and " + spec.NewSnapshot,
 }
 
 func totalBytes(buffers map[string]buffer) (n int) {

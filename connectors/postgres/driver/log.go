@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -46,7 +47,8 @@ func (r *reader) stream(ctx context.Context) error {
 		return err
 	}
 	if r.At.System != "" && r.At.System != system.SystemID {
-		return changes.Stop("the checkpoint is of the server %s, and this is another one, %s: start the job without its state, and the tables are copied anew", r.At.System, system.SystemID)
+		return changes.Stop("the checkpoint is of the server %s, and this is another one, %s: %s",
+			r.At.System, system.SystemID, spec.NewSnapshot)
 	}
 	r.At.System = system.SystemID
 	if err := pglogrepl.StartReplication(ctx, c.PgConn, r.cfg.slot, parseLSN(r.At.At), pglogrepl.StartReplicationOptions{

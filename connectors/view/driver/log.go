@@ -106,7 +106,8 @@ func (t *target) mayReplace(main *log) error {
 	case !isView:
 		return stop("a table with this name exists and is not a materialized view: drop it, or give the view another name")
 	case info.Owner != t.job():
-		return stop("the job %q maintains it, and this is %q: upgrade that job, or cancel it and remove the view with DROP TABLE", info.Owner, t.job())
+		return stop("the job %q maintains it, and this is %q: upgrade that job, or cancel it and "+
+			"remove the view with DROP TABLE, which loses its rows", info.Owner, t.job())
 	}
 	return nil
 }
