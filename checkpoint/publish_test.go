@@ -66,6 +66,30 @@ func TestFilesAreCutToTheirPart(t *testing.T) {
 	}
 }
 
+// A sink that moves to another chain brings no files. They may have old rows of that chain's keyed operator.
+func TestFilesFollowOnlyTheKeyedOperator(t *testing.T) {
+	all := dataflow.KeyGroups{From: 0, To: 8}
+	part := func(keyed, sink dataflow.OperatorID) dataflow.Part {
+		return dataflow.Part{
+			Subtask: dataflow.SubtaskID{Chain: keyed}, Groups: all,
+			Files:     []dataflow.FileRef{{Object: string(keyed), Groups: all}},
+			Operators: map[dataflow.OperatorID]dataflow.OpState{keyed: {}, sink: {}},
+		}
+	}
+	parts := []dataflow.Part{part("next", "staged"), part("old", "sink")}
+	for keyed, want := range map[dataflow.OperatorID]string{"next": "next", "old": "old", "added": ""} {
+		chain := dataflow.Chain{ID: keyed, Operators: []dataflow.OperatorID{keyed, "sink"}, Parallelism: 1, Keyed: true}
+		plan := dataflow.Plan{KeyGroups: 8, Chains: []dataflow.Chain{chain}}
+		got := ""
+		for _, f := range Files(parts, &plan, dataflow.SubtaskID{Chain: keyed}) {
+			got += f.Object
+		}
+		if got != want {
+			t.Errorf("%s restores the files %q, want %q", keyed, got, want)
+		}
+	}
+}
+
 // A Trigger names the newest complete epoch of its attempt, for the word of that
 // may have been lost.
 func TestTriggerNamesTheCompleteEpoch(t *testing.T) {

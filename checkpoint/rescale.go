@@ -51,19 +51,23 @@ func (e *RemovedError) Error() string {
 
 // Files returns the files that subtask s of a new plan restores from parts,
 // which were made under a plan that may have cut chains and key groups
-// differently: those of every part that ran one of its operators and whose key
+// differently: those of every part that ran its keyed operator and whose key
 // groups overlap. Files of one part keep their order, and are cut to the part's
 // key groups: a file that a former rescale shared holds old rows of other parts.
+//
+// The keyed operator heads the chain, and no other has rows. The former chain of
+// a sink must not count: its files may hold rows of an earlier operator with the
+// keyed one's name, which would hide the current ones.
 func Files(parts []dataflow.Part, plan *dataflow.Plan, s dataflow.SubtaskID) []dataflow.FileRef {
-	chain := plan.Chain(s.Chain)
 	groups := plan.Groups(s)
-	if chain == nil || groups.Len() <= 0 {
+	if groups.Len() <= 0 {
 		return nil
 	}
 	var out []dataflow.FileRef
 	for i := range parts {
 		p := &parts[i]
-		if p.Groups.Intersect(groups).Len() <= 0 || !slices.ContainsFunc(chain.Operators, func(op dataflow.OperatorID) bool { _, ok := p.Operators[op]; return ok }) {
+		_, ran := p.Operators[s.Chain]
+		if !ran || p.Groups.Intersect(groups).Len() <= 0 {
 			continue
 		}
 		for _, f := range p.Files {
