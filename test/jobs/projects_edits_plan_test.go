@@ -57,13 +57,13 @@ func (p *editPlan) losses() (all []string) {
 	return all
 }
 
-var loseHistoryAdvice = regexp.MustCompile(`--lose-history[ =]((?:\w+\.\w+,?)+)`)
+var loseHistoryAdvice = regexp.MustCompile(`--lose-history[ =](\w+(?:[.,]\w+)*)`)
 
 // wantedNames returns the datasets that the refusals of the plan ask to be named.
 func (p *editPlan) wantedNames() (all []string) {
 	for _, s := range p.Steps {
 		for _, match := range loseHistoryAdvice.FindAllStringSubmatch(s.Refused, -1) {
-			all = append(all, strings.Split(strings.TrimSuffix(match[1], ","), ",")...)
+			all = append(all, strings.Split(match[1], ",")...)
 		}
 	}
 	return all
