@@ -144,13 +144,42 @@ func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Ope
 }
 
 // planPart plans for some resources, or for all if only is nil.
+//
+// The cluster finishes the last request of an interrupted apply on its own. If that happens between two requests of the
+// plan, the list of jobs shows no rebuild yet, and the preview shows none any more. Such a plan is made again.
 func planPart(
+	ctx context.Context, project *Project, cluster *api.Client, ops Operations, only map[key]bool,
+) (*Plan, error) {
+	for {
+		p, err := planOnce(ctx, project, cluster, ops, only)
+		if err != nil || p.before.State != api.Applying {
+			return p, err
+		}
+		now, err := newestJobs(ctx, cluster)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(project.Jobs, func(j *Job) bool { return !sameVersion(p.jobs[j.Name], now[j.Name]) }) {
+			return p, nil
+		}
+	}
+}
+
+// sameVersion reports whether two descriptions, which may be nil, are of one job with one pack.
+func sameVersion(a, b *api.Job) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.ID == b.ID && a.Pack == b.Pack
+}
+
+func planOnce(
 	ctx context.Context, project *Project, cluster *api.Client, ops Operations, only map[key]bool,
 ) (*Plan, error) {
 	p := &Plan{
 		Project: project.Config.Name, Environment: project.Environment.Name, Steps: []*Step{},
 		project: project, cluster: cluster, ops: ops, Freshness: project.Freshness,
-		owned: map[key]api.Resource{}, jobs: map[string]*api.Job{}, replaced: map[api.Dataset]bool{},
+		owned: map[key]api.Resource{}, replaced: map[api.Dataset]bool{},
 		narrowed: map[api.Dataset]bool{}, pending: map[api.Dataset]*Step{}, only: only,
 		partial: map[api.ColumnRef]bool{}, successors: map[api.Dataset]map[string]string{},
 	}
@@ -242,15 +271,22 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	return p.project.checkChannels(all.Channels)
 }
 
-func (p *Plan) readJobs(ctx context.Context) error {
-	listed, err := p.cluster.Jobs(ctx)
+func (p *Plan) readJobs(ctx context.Context) (err error) {
+	p.jobs, err = newestJobs(ctx, p.cluster)
+	return err
+}
+
+// newestJobs returns the live job of each pipeline, or else its last.
+func newestJobs(ctx context.Context, cluster *api.Client) (map[string]*api.Job, error) {
+	jobs := map[string]*api.Job{}
+	listed, err := cluster.Jobs(ctx)
 	for i := range listed.Jobs {
 		j := &listed.Jobs[i]
-		if last := p.jobs[string(j.Pipeline)]; last == nil || last.Phase.Terminal() {
-			p.jobs[string(j.Pipeline)] = j
+		if last := jobs[string(j.Pipeline)]; last == nil || last.Phase.Terminal() {
+			jobs[string(j.Pipeline)] = j
 		}
 	}
-	return err
+	return jobs, err
 }
 
 // planRemovals handles what the project owns and no longer has. Readers go before their writers.

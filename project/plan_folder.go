@@ -35,7 +35,7 @@ func PlanFolder(
 	ctx context.Context, connectors *spec.Registry, files map[string]jobfile.Definition, given api.JobRequest,
 	cluster *api.Client, ops Operations,
 ) (*FolderPlan, error) {
-	p := &Plan{project: &Project{connectors: connectors}, cluster: cluster, ops: ops, jobs: map[string]*api.Job{}}
+	p := &Plan{project: &Project{connectors: connectors}, cluster: cluster, ops: ops}
 	for _, file := range slices.Sorted(maps.Keys(files)) {
 		d := files[file]
 		j := &Job{source: source{File: file, Path: file}, Name: d.Pipeline(), Definition: d, Params: d.Given(given.Params)}

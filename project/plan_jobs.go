@@ -148,7 +148,7 @@ func (p *Plan) chooseAction(s *Step) (differs bool) {
 	case differs || options != j.optionsDigest():
 		s.Action, s.submit = Change, true
 	}
-	if views := sqljob.Rebuilding(&running.Plan.Graph); views != nil && !differs {
+	if views := p.unfinishedOutputs(running); views != nil && !differs {
 		s.Action, s.awaits = Rebuild, true
 		s.Details = append(s.Details, "it is still rebuilding "+strings.Join(views, ", "))
 		p.noteUnfinished(&running.Plan.Graph)
@@ -157,6 +157,19 @@ func (p *Plan) chooseAction(s *Step) (differs bool) {
 		s.Action = Adopt
 	}
 	return differs
+}
+
+// unfinishedOutputs returns those whose rows a job has yet to replace. Its graph does not show the last commit of a
+// rebuild, or a start from scratch, for which an interrupted apply may have been waiting.
+func (p *Plan) unfinishedOutputs(j *api.Job) []string {
+	staged := sqljob.Rebuilding(&j.Plan.Graph)
+	if staged != nil || p.before.State != api.Applying || j.Phase.Terminal() || j.Phase == fsm.Suspended {
+		return staged
+	}
+	if len(j.Sinks) == 0 && isFailing(j) { // nothing says that the apply has changed it, and it may never commit
+		return nil
+	}
+	return sqljob.Unpublished(&j.JobInfo)
 }
 
 // noteUnfinished notes the tables whose rows a running job is about to replace.

@@ -7,6 +7,9 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/internal/progress"
+	"github.com/weirstream/weir/sql/optimize"
 )
 
 // IsStaged reports whether an operator is the sink of a view that is being rebuilt, or stands for a plan.Switch.
@@ -38,6 +41,19 @@ func Rebuilding(g *dataflow.Graph) (views []string) {
 				views = append(views, table)
 			}
 		} else if IsStaged(&op) || IsCarrying(&op) {
+			views = append(views, view.WithoutQuery(op.Connector.Options[view.TableOption]))
+		}
+	}
+	return views
+}
+
+// Unpublished returns the views that may have yet to replace older rows although they are not staged, as in a job that
+// has started from scratch.
+func Unpublished(j *model.Info) (views []string) {
+	for _, op := range j.Plan.Graph.Operators {
+		result, committed := j.Sinks[op.Name]
+		replaces := optimize.GenerationOf(string(op.Name)) > 0 || j.Resumed == nil && j.After > 0
+		if op.Connector != nil && op.Connector.Kind == view.Kind && replaces && (!committed || progress.IsStaged(result)) {
 			views = append(views, view.WithoutQuery(op.Connector.Options[view.TableOption]))
 		}
 	}
