@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -119,7 +120,8 @@ func (c *Cluster) checkSystem(
 
 // failedAtTruncate reports whether a job has failed because the table of a source was truncated.
 func failedAtTruncate(reason, source string) bool {
-	return strings.Contains(reason, scan.Truncated) && strings.Contains(reason, `"`+source)
+	operator := regexp.MustCompile(`"` + regexp.QuoteMeta(source) + `[^\pL\pN_]`)
+	return strings.Contains(reason, scan.Truncated) && operator.MatchString(reason)
 }
 
 // checkPositions returns a spec.HistoryGap if a source cannot continue where the pipeline's last job is.
