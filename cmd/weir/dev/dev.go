@@ -111,7 +111,7 @@ code.`,
 	cli.AddParallelism(f, &o.parallelism, &o.autoscale, 2, "parallelism of the jobs on the command line")
 	f.DurationVar(&o.interval, "checkpoint-interval", time.Second, "checkpoint interval of jobs that do not set their own")
 	f.DurationVar(&o.timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
-	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows)")
+	f.DurationVar(&o.commitTimeout, "commit-timeout", 0, "fail a job whose sinks cannot commit and block checkpoints for this long; negative means never (default: 2m for Go jobs, never for flows and SQL jobs)")
 	f.IntVar(&o.keepJobs, "keep-jobs", 50, "number of ended jobs to keep in the job list; a negative number keeps all")
 	daemon.AddMetricsKeys(f, &o.metricsKeys)
 	o.keepRuns.AddFlags(f)

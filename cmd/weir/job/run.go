@@ -154,7 +154,7 @@ func addJobOptions(f *pflag.FlagSet, o *fsm.Options) {
 	f.DurationVar(&o.Checkpoint.Interval, "checkpoint-interval", 0, "time between checkpoints; negative means only on demand (default: the cluster's interval, which is 1s in weir dev)")
 	f.DurationVar(&o.Checkpoint.Timeout, "checkpoint-timeout", 10*time.Minute, "abort a checkpoint that takes longer than this")
 	f.DurationVar(&o.Checkpoint.MinPause, "checkpoint-min-pause", 0, "minimum pause between two checkpoints")
-	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "fail the job if sinks cannot commit and block checkpoints for this long; negative means never, which is the default for flows")
+	f.DurationVar(&o.Checkpoint.CommitTimeout, "commit-timeout", 2*time.Minute, "fail the job if sinks cannot commit and block checkpoints for this long; negative means never, which is the default for flows and SQL jobs")
 	f.IntVar(&o.Checkpoint.Tolerable, "tolerable-failed-checkpoints", 0, "number of consecutive aborted checkpoints that do not fail the job; 0 means any number")
 	f.IntVar(&o.Retain, "retained-checkpoints", 2, "number of completed checkpoints to keep; older ones are deleted within about an hour")
 	f.BoolVar(&o.RetainOnCancel, "retain-on-cancel", false, "keep the checkpoints when the job is cancelled")
