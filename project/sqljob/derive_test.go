@@ -144,6 +144,9 @@ func checkDerivations(t *testing.T, seed uint64, ways map[model.Way]int) {
 		if job, err = u.Job.Published(); err != nil || slices.ContainsFunc(job.plan.Nodes, isSeed) {
 			t.Fatalf("it is not published without its seeds: %v\n%s", err, u.Job.plan.Explain())
 		}
+		if !maps.Equal(job.Queries(), next.Queries()) {
+			t.Errorf("a rename would not be recognized:\n%s\n%s", next.SQL, job.plan.Explain())
+		}
 		h.Upgrade(testJobOf(t, job))
 		disturb()
 		scratch := streamtest.Run(t, testJobOf(t, next))

@@ -72,12 +72,13 @@ func (j *Job) Views() (names []string) {
 	return names
 }
 
-// Queries returns a text for each view that is equal for views with the same rows and columns.
+// Queries returns a text for each view that is equal for views with the same rows and columns. It ignores the names
+// of the columns below a view, because one that was kept or derived runs on nodes with those of an earlier text.
 func (j *Job) Queries() map[string]string {
-	all, meanings := map[string]string{}, optimize.Meanings(j.ownPlan().Nodes)
+	all, values := map[string]string{}, optimize.Values(j.ownPlan().Nodes)
 	for _, o := range outputsOf(j.ownPlan()) {
 		if o.view {
-			all[o.table] = meanings[o.Node].All
+			all[o.table] = values[o.Node].All
 		}
 	}
 	return all

@@ -49,6 +49,41 @@ CREATE MATERIALIZED VIEW looked AS SELECT v, count(*) AS n FROM clicks c
 	}
 }
 
+// A renamed view is recognized and kept although its nodes have the column names of an earlier text.
+func TestViewRenamedAfterItsColumns(t *testing.T) {
+	text := func(column, view string) string {
+		return tables + fmt.Sprintf(`
+CREATE MATERIALIZED VIEW sales AS SELECT uid AS %[1]s, amount, name FROM orders LEFT JOIN users ON uid = user_id;
+CREATE MATERIALIZED VIEW %[2]s AS SELECT %[1]s, sum(amount) AS total, max(%[1]s) AS m FROM sales GROUP BY %[1]s;`,
+			column, view)
+	}
+	u, err := compile(t, text("buyer", "sums")).After(compile(t, text("uid", "sums")), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	running, err := u.Job.Carried()
+	if err == nil {
+		running, err = running.Published()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := compile(t, text("buyer", "totals"))
+	if running.Queries()["sums"] != next.Queries()["totals"] {
+		t.Error("the view is not recognized by its query")
+	}
+	if running.Queries()["sums"] == compile(t, text("uid", "totals")).Queries()["totals"] {
+		t.Error("a view with other columns is taken for it")
+	}
+	renamed := running.WithTables(strings.NewReplacer("sums", "totals").Replace, func(string) bool { return false })
+	if u, err = next.After(renamed, false); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := stateOf(u.Job, "totals"), stateOf(running, "sums"); !slices.Equal(got, want) {
+		t.Errorf("the state is %q, want %q", got, want)
+	}
+}
+
 // A column keeps its old values if its table has renamed it, and not if that has dropped it and added another.
 func TestColumnsRenamedUpstream(t *testing.T) {
 	const (
