@@ -271,11 +271,6 @@ func (p *Plan) readRecords(ctx context.Context) error {
 	return p.project.checkChannels(all.Channels)
 }
 
-func (p *Plan) readJobs(ctx context.Context) (err error) {
-	p.jobs, err = newestJobs(ctx, p.cluster)
-	return err
-}
-
 // newestJobs returns the live job of each pipeline, or else its last.
 func newestJobs(ctx context.Context, cluster *api.Client) (map[string]*api.Job, error) {
 	jobs := map[string]*api.Job{}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project"
 )
 
 func (s *server) jobOperations() []operation {
@@ -70,7 +71,11 @@ func (s *server) getJob(r *http.Request) (api.Job, error) {
 
 func (s *server) listJobs(*http.Request) (api.Jobs, error) {
 	all := api.Jobs{Jobs: []api.Job{}, Refused: s.jobs.Refusals()}
+	upgrading := s.upgradingJobs() // first, so that a job without the note shows the result of its upgrade
 	for _, i := range s.jobs.Jobs() {
+		if upgrading[i.ID] {
+			i.Notes = append(i.Notes, project.UpgradeNote)
+		}
 		all.Jobs = append(all.Jobs, jobOf(i))
 	}
 	return all, nil
@@ -96,6 +101,7 @@ func (s *server) runJob(r *http.Request, req api.JobRequest) (api.JobRef, error)
 }
 
 func (s *server) upgradeJob(r *http.Request, req api.JobRequest) (api.JobRef, error) {
+	defer s.trackUpgrade(r)()
 	defer uploads(s.Uploads).remove(req.Pack)
 	if err := s.provide(r, &req); err != nil {
 		return api.JobRef{}, err
@@ -119,6 +125,9 @@ func (s *server) previewUpgrade(r *http.Request, req api.JobRequest) (*api.Previ
 func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.RebuildStarted, error) {
 	note(r, "tables", strings.Join(req.Tables, " "))
 	noteDryRun(r, req.DryRun)
+	if !req.DryRun {
+		defer s.trackUpgrade(r)()
+	}
 	if !req.DryRun && req.Upgrade != nil {
 		defer uploads(s.Uploads).remove(req.Upgrade.Pack)
 	}

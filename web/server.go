@@ -59,6 +59,7 @@ type server struct {
 
 	routes     http.Handler // this whole API
 	rebuilding sync.Map     // has the names of the projects whose rebuilds this leader drives
+	upgrades   sync.Map     // has the dataflow.JobID of each *http.Request that is changing a job's version
 
 	reads, statements, queues, streams gate
 
