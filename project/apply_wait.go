@@ -102,7 +102,7 @@ func (a *application) settle(ctx context.Context, j *Job) error {
 		return c.Way == api.WayCreate && !c.View
 	}))
 	interrupted := a.before.State == api.Applying && a.selects(api.JobResource, j.Name) && a.jobs[j.Name] != nil
-	if started || interrupted {
+	if started || interrupted || a.isRestored(j) {
 		a.settled[j] = a.retry(ctx, func() error { return a.catchUp(ctx, j.Name) })
 	}
 	return a.settled[j]

@@ -134,7 +134,8 @@ type key struct {
 
 func keyOf(r api.Resource) key { return key{r.Kind, r.Name} }
 
-// NewPlan compares a project with a cluster. It uploads the packs of changed jobs, and changes nothing else.
+// NewPlan compares a project with a cluster. It uploads the packs of changed jobs, and brings forward the first
+// checkpoint of a job that has restored a pin. It changes nothing else.
 func NewPlan(ctx context.Context, project *Project, cluster *api.Client, ops Operations) (*Plan, error) {
 	whole, err := planPart(ctx, project, cluster, ops, nil)
 	if err != nil || len(project.Select) == 0 {

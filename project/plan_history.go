@@ -118,6 +118,9 @@ func (p *Plan) WarnOfPins(to api.ProjectRevision) {
 		if p.jobs[j.Name] == nil || !p.selects(api.JobResource, j.Name) {
 			continue
 		}
+		renamed := slices.ContainsFunc(datasetsOf(j.Outputs), func(d api.Dataset) bool {
+			return len(p.names.views[d.String()].Formerly) > 0
+		})
 		for _, e := range p.jobs[j.Name].Epochs {
 			until := time.UnixMicro(e.PinnedUntil).UTC()
 			lost := until.Add(-api.PinLasts)
@@ -126,8 +129,9 @@ func (p *Plan) WarnOfPins(to api.ProjectRevision) {
 			}
 			c := advice.Context{Environment: p.Environment, Job: j.Name, File: j.File}
 			p.warn("the job %s lost history at %s, and going back does not restore it; the old rows are pinned until %s: "+
-				"read them with VERSION AS OF, or check out the files from before the loss and run: %s",
-				j.Name, lost.Format(time.RFC3339), until.Format(time.RFC3339), c.Restore(e.Key))
+				"read them with VERSION AS OF and a version from DESCRIBE HISTORY or, while its inputs have all records "+
+				"since the loss, check out the files from just before it and run: %s",
+				j.Name, lost.Format(time.RFC3339), until.Format(time.RFC3339), c.Restore(e.Key, renamed))
 		}
 	}
 }

@@ -24,6 +24,9 @@ import (
 )
 
 func (p *Plan) planJobs(ctx context.Context) error {
+	if err := p.awaitRestores(ctx); err != nil {
+		return err
+	}
 	if err := p.readDeployed(ctx); err != nil {
 		return err
 	}
@@ -58,6 +61,11 @@ func (p *Plan) planJob(ctx context.Context, s *Step) error {
 		return err
 	}
 	differs = differs || snapshots
+	if !differs {
+		if differs, err = p.followRestores(ctx, s); err != nil {
+			return err
+		}
+	}
 	if s.submit {
 		if err := errors.Join(p.noteMirrors(ctx, s), p.planWrittenTables(ctx, s)); err != nil {
 			return err

@@ -97,10 +97,15 @@ func (c Context) instead(words string) string {
 	return "weir apply"
 }
 
-// Restore returns the commands that bring the job back to a checkpoint, and then its readers.
-func (c Context) Restore(checkpoint string) string {
-	return c.Adapt("weir stop " + shellWord(c.Job) + " && weir run " + shellWord(c.File) + " --restore " +
-		shellWord(checkpoint) + " && weir apply")
+// Restore returns the commands that bring the job back to a checkpoint, and then its readers. If views were renamed,
+// an apply first gives them the names that they have in the checkpoint.
+func (c Context) Restore(checkpoint string, renamed bool) string {
+	commands := "weir stop " + shellWord(c.Job) + " && weir run " + shellWord(c.File) + " --restore " +
+		shellWord(checkpoint) + " && weir apply"
+	if renamed {
+		commands = "weir apply && " + commands
+	}
+	return c.Adapt(commands)
 }
 
 func shellWord(text string) string {

@@ -86,8 +86,8 @@ func (p *planner) addRemovedFlows(r *replay, o output, old *output) {
 func (p *planner) notePin(o output) {
 	p.change.Pinned = true
 	p.note("its old rows and their state are pinned for a week: read them with SELECT * FROM %s VERSION AS OF n, "+
-		"where n is a version before this change; weir info %s shows the checkpoint that brings them back",
-		o.table, p.Name)
+		"where n is a version that DESCRIBE HISTORY %[1]s lists before this change; weir info %s shows the checkpoint "+
+		"that brings them back, but only while the job's inputs have all records since this change", o.table, p.Name)
 }
 
 // continueOutput places an output whose inputs cannot be replayed. old is its visible version, or nil if it is new.

@@ -282,6 +282,44 @@ func TestGoingBackOverALoss(t *testing.T) {
 	f.answers("75", "select sum(total) from s.shops", "--env", "prod")
 }
 
+// The restored job takes no checkpoint by itself, so its reader is still running when the last apply begins.
+func TestRestoringAPinAfterARename(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	write := func(view, value string) {
+		p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW "+view+" AS SELECT "+value+" AS v FROM n")
+		p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT sum(v) AS v FROM "+view)
+	}
+	write("s.log", "v")
+	p.prod("apply")
+	p.send(`{"v": 1}`)
+	p.sums("1", "sum")
+	p.expire()
+	write("s.log", "length(text) + v")
+	shows(t, p.prod("apply", "--yes", "--lose-history", "s.log"), "DESCRIBE HISTORY s.log", "all records since")
+	write("s.events", "length(text) + v")
+	p.prod("apply", "--yes")
+	p.send(`{"v": 10, "text": "four"}`)
+	p.sums("14", "sum")
+
+	plan := p.prod("apply", "--revision", "2", "--dry-run")
+	advised := regexp.MustCompile(`pinned until .* run: weir (.* --restore (\S+) .*)`).FindStringSubmatch(plan)
+	if advised == nil {
+		t.Fatalf("the plan does not mention the pinned rows:\n%s", plan)
+	}
+	write("s.log", "v")
+	p.prod("stop", "a")
+	p.Refuses("with the old files to rename it back", "run", "a.sql", "--restore", advised[2], "--env", "prod")
+	flags := map[string][]string{"apply": {"--yes"}, "run": {"--checkpoint-interval", "1h"}}
+	for command := range strings.SplitSeq(advised[1], " && weir ") {
+		args := strings.Fields(command)
+		plan = p.Weir(append(args, flags[args[0]]...)...)
+	}
+	shows(t, plan, "s.sum: rebuild")
+	p.sums("11 11", "log", "sum")
+	p.applies("")
+}
+
 func TestAdvisedCommandCuresAProject(t *testing.T) {
 	testenv.Part(t, "projects")
 	t.Parallel()

@@ -131,7 +131,9 @@ func continues(l *log, changed uint64) error {
 	case failpoint.Off(failpoint.TxnCheck), l == nil && changed == 0, l != nil && l.record.Changed == changed:
 		return nil
 	case l == nil:
-		return stop("the rows that the job has written are gone, as after DROP TABLE: put the table back, or %s", rebuild)
+		return stop("no table of this name has the rows that the job has written: if the view was renamed after a "+
+			"restored checkpoint, run weir apply with the old files to rename it back, and then stop the job and restore "+
+			"it again; only after DROP TABLE, put the table back, or %s", rebuild)
 	case l.record.Changed > changed:
 		return stop("it has changes up to checkpoint %d of the job %q, which the job's state lacks: restore that checkpoint or a later one, or %s", l.record.Epoch, l.record.Job, rebuild)
 	}
