@@ -64,3 +64,27 @@ func TestDiff(t *testing.T) {
 		}
 	}
 }
+
+// DuckDB's casts would round both numbers to 11.
+func TestDiffCastsCarriedRowsAsTheJobDoes(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	s := begin(t, o.options())
+	path := o.file("t.json", `{}`)
+	define := func(columns string) string {
+		return "CREATE TABLE t (k STRING, " + columns + ", l ARRAY<INT>, ts TIMESTAMP) WITH ('connector' = 'files', " +
+			"'path' = '" + path + "'); CREATE MATERIALIZED VIEW v AS SELECT * FROM t"
+	}
+	o.commit(s, define("a DOUBLE, b DECIMAL(4, 2), c STRING"),
+		"SELECT 'k' AS k, 10.55::DOUBLE AS a, 10.55 AS b, 'x' AS c, [1] AS l, TIMESTAMP '2026-01-01' AS ts", false, 0,
+		position("t", path, `{"next": 1, "line": 2}`))
+	results, err := s.Diff(t.Context(), []viewdiff.View{{
+		Name: "v", Live: "v", Definition: define("a BIGINT, b INT, c INT, d ARRAY<INT>"),
+		Way: model.WayContinue, FromRows: true,
+	}})
+	o.must(err)
+	const want = `"after":["k","10","10",null,null,"[1]","2026-01-01`
+	if got := sqltext.JSON(results); !strings.Contains(got, want) {
+		t.Errorf("%s is missing from\n%s", want, got)
+	}
+}

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -31,21 +33,32 @@ func (f *forecast) carry(ctx context.Context, r *futureRows) error {
 	if r.FromState && !keepsTotals {
 		return errors.New("it continues from the state of its job, which a batch query cannot read")
 	}
-	var items []string
+	var columns []plan.Column
 	for _, field := range r.fields() {
-		value := "NULL"
+		value := plan.Null(field.Type)
 		if old := r.predecessor(field.Name); old != nil {
-			value = sqltext.Ident(old.Name)
+			value = cmp.Or(carriedValue(*old, field.Type), value)
 		} else if r.FromState && calls[field.Name].Function == "count" {
-			value = "0"
+			value = plan.Long(0)
 		}
-		items = append(items, fmt.Sprintf("TRY_CAST(%s AS %s)", value, ducksql.TypeName(field.Type)))
+		columns = append(columns, plan.Column{Name: field.Name, Value: value})
 	}
-	q, err := f.checker.session.PrepareText(ctx, "SELECT "+strings.Join(items, ", ")+" FROM "+r.live.from)
-	if err != nil {
-		return err
+	return f.project(ctx, r, &ducksql.Table{
+		From: "(FROM " + r.live.from + ")", Columns: r.live.schema.Fields, Projections: []plan.Project{{Columns: columns}},
+	})
+}
+
+// carriedValue converts a stored column with the cast of the view's sink, which differs from DuckDB's. It returns nil
+// if there is no such cast.
+func carriedValue(old column.Field, to *column.Type) *expr.Expr {
+	if old.Type.Equal(to) {
+		return plan.Col(old.Name)
 	}
-	return f.insert(ctx, r, q)
+	cast := plan.Formatted(expr.TryCastTo(plan.Col(old.Name), to))
+	if _, err := plan.TypeOf(cast, &column.Schema{Fields: []column.Field{old}}); err != nil {
+		return nil
+	}
+	return cast
 }
 
 // continuedCalls returns the new view's calls by column. It reports whether its state has the groups and the totals of
@@ -152,7 +165,7 @@ func (f *forecast) overStored(r *futureRows) *ducksql.Table {
 	return t
 }
 
-// project computes the rows of overStored.
+// project computes projections of the live rows.
 func (f *forecast) project(ctx context.Context, r *futureRows, t *ducksql.Table) error {
 	all, err := syntax.ParseQuery("SELECT * FROM `weir: stored`", syntax.Spark)
 	if err != nil {
