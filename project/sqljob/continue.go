@@ -315,9 +315,12 @@ func (c *continuation) reportColumns(input *plan.Node, columns []plan.CarriedCol
 		}
 		if now.From == "" && unknown(i) {
 			c.note("the column %s has no values from the earlier records", now.Name)
-		} else if now.From != "" && columns != nil && !unknown(i) &&
-			c.origins.column(c.now.Node, now.Name) != c.origins.column(c.old.Node, now.From) {
-			c.note("in the old rows, the column %s keeps the values of its old expression", now.Name)
+		} else if now.From != "" && !unknown(i) && (columns != nil || c.keepsOldValues(input, now.Name)) &&
+			c.redefines(now.Name, now.From) {
+			c.lose("the column %s of %s mixes two expressions: the old one for earlier records, and the new one from now on",
+				now.Name, table)
+			c.note("to convert the old values of %s instead, keep its old expression under another name, and compute "+
+				"%[1]s from that expression, in a change of its own", now.Name)
 		}
 	}
 }

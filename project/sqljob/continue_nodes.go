@@ -39,6 +39,7 @@ type copied struct {
 	inherits map[int]*plan.Node // the plan.Inherit to put before an input
 	unknown  []string           // the columns that have no values from earlier records
 	partial  []string           // the calls that do not count earlier records
+	succeeds []string           // of a plan.Inherit: the origins of the columns that take the values of another origin
 	blind    bool               // an unknown column decides which rows it has
 	empty    bool               // its state lacks the earlier records
 	again    bool               // it gets earlier records again
@@ -378,6 +379,11 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 	var m copied
 	old := was.Inputs[oldSide]
 	seed, columns, among := plan.Seed{Part: plan.SeedRows}, in.Names(), old.Names()
+	succeed := func(name, from string) {
+		if origin := c.origins.column(in, name); from != "" && origin != c.origins.column(old, from) {
+			m.succeeds = append(m.succeeds, origin)
+		}
+	}
 	switch now := n.Op.(type) {
 	case plan.Join, plan.Over:
 		seed.Part = [...]string{plan.SeedLeft, plan.SeedRight}[oldSide]
@@ -385,6 +391,7 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 		seed.Part, columns, among = plan.SeedAccumulators, now.Keys, was.Op.(plan.Aggregate).Keys
 		in, old, op.Calls = n, was, c.oldCalls(n, was)
 		for i, call := range now.Calls {
+			succeed(call.Name, op.Calls[i])
 			if op.Calls[i] == "" {
 				m.partial = append(m.partial, call.Name)
 			}
@@ -398,8 +405,9 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 	}
 	var project plan.Project
 	for _, name := range columns {
-		t := typeOf(in, name)
-		value := converted(old, c.predecessor(in, name, old, among), t)
+		t, from := typeOf(in, name), c.predecessor(in, name, old, among)
+		succeed(name, from)
+		value := converted(old, from, t)
 		if value == nil {
 			m.unknown = append(m.unknown, name)
 		}

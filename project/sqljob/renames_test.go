@@ -107,6 +107,9 @@ func TestColumnsRenamedUpstream(t *testing.T) {
 				t.Fatal(err)
 			}
 			c := u.Changes[0]
+			if strings.Contains(fmt.Sprint(c.Loses), "mixes") {
+				t.Errorf("%s with %v: loses %q", query, renamed, c.Loses)
+			}
 			dropped := strings.Contains(fmt.Sprint(c.Loses), "price is dropped")
 			if lost := renamed == nil; dropped != lost || slices.Contains(c.Partial, "cost") != lost {
 				t.Errorf("%s with %v: loses %q, and %q are partial", query, renamed, c.Loses, c.Partial)

@@ -131,6 +131,10 @@ func (r planReview) check() error {
 			if d.kind == viewDataset && isSame && change.predecessor(c.name) == "" {
 				return fmt.Errorf("%w: %s does not keep the values of %s", errNeedlessHarm, d.name, c.name)
 			}
+			mixes := old != nil && !isSame && old.form != c.form && change.predecessor(c.name) == old.name
+			if d.kind == viewDataset && mixes && change.Carries == "rows" && change.Loses == nil {
+				return fmt.Errorf("%w: %s mixes two expressions in %s", errNoConsent, d.name, c.name)
+			}
 		}
 	}
 	if losses := r.plan.losses(); losses != nil && !mayLose {
