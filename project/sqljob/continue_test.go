@@ -224,6 +224,40 @@ func TestAnAddedColumnIsNullInEarlierRecords(t *testing.T) {
 	}
 }
 
+// A derived view still computes an aggregate that it has dropped, so a continuation brings it back with all records.
+func TestADroppedTotalComesBackWhole(t *testing.T) {
+	version := func(number, total string) *Job {
+		return compile(t, strings.ReplaceAll(continuedTables, "@t", number)+
+			"CREATE MATERIALIZED VIEW v AS SELECT y, "+total+"sum(y) AS w FROM e GROUP BY y")
+	}
+	job, last := version("DOUBLE", "sum(x) AS s, "), version("INT", "sum(x) AS s, ")
+	h, scratch := streamtest.Run(t, testJobOf(t, job)), streamtest.Run(t, testJobOf(t, last))
+	feed := func() {
+		records := [][]byte{[]byte(`{"k":1,"x":3,"y":1,"ts":"2026-01-01 00:00:00"}`)}
+		streamtest.PushAll(h, "e", records)
+		streamtest.PushAll(scratch, "e", records)
+	}
+	change := func(next *Job, way string, settle func(*Job) (*Job, error)) {
+		u, err := next.Upgrade(job, Facts{Inputs: afterRetention})
+		if err != nil || waysOf(u) != way || u.Changes[0].Partial != nil {
+			t.Fatalf("got %+v, %v; want %s without partial columns", u.Changes, err, way)
+		}
+		h.Upgrade(testJobOf(t, u.Job))
+		feed()
+		if job, err = settle(u.Job); err != nil {
+			t.Fatal(err)
+		}
+		h.Upgrade(testJobOf(t, job))
+		feed()
+	}
+	feed()
+	change(version("DOUBLE", ""), "derive", (*Job).Published)
+	change(last, "continue", (*Job).Carried)
+	if got, want := rowsOfViews(h, job), rowsOfViews(scratch, last); len(got) != 1 || !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestAliasesOfAnOuterJoinAreDerived(t *testing.T) {
 	const text = derivedTables + "CREATE MATERIALIZED VIEW v AS SELECT id AS %s, s FROM u " +
 		"LEFT JOIN (SELECT k, sum(x) AS s FROM e GROUP BY k) ON k = id AND s > z"

@@ -45,6 +45,7 @@ type promisedColumn struct {
 	draftColumn
 	value    string // over the input; for an aggregate, its argument
 	dataType string
+	dropped  bool // an aggregate that is only in the state
 }
 
 type promisedRange struct {
@@ -88,7 +89,7 @@ func (p *draft) filterOf(d *dataset) string {
 func (p *draft) promiseFrom(d *dataset, from int) (all promise) {
 	r := promisedRange{from: from, to: math.MaxInt, where: p.filterOf(d), join: d.join}
 	for _, c := range d.columns {
-		all.columns = append(all.columns, promisedColumn{c, p.valueOf(d, c), p.typeOf(d, c)})
+		all.columns = append(all.columns, promisedColumn{c, p.valueOf(d, c), p.typeOf(d, c), false})
 		r.values = append(r.values, p.valueOf(d, c))
 	}
 	all.ranges = []promisedRange{r}
@@ -146,9 +147,22 @@ func (p *promise) keepLeftovers(d *dataset, old promise) {
 	}
 }
 
+// keepDroppedTotals adds the aggregates that a derived view no longer shows. Its state still computes them.
+func (p *promise) keepDroppedTotals(d *dataset, old promise) {
+	for _, c := range old.columns {
+		isSame := func(o promisedColumn) bool { return o.function == c.function && o.value == c.value }
+		if d.kind == viewDataset && !d.windowed && c.function != "" && !slices.ContainsFunc(p.columns, isSame) {
+			c.id = fmt.Sprint("dropped ", len(p.columns))
+			c.name, c.dropped = c.id, true
+			p.columns, p.ranges[0].values = append(p.columns, c), append(p.ranges[0].values, c.value)
+		}
+	}
+}
+
 // derived returns the promise of the ways keep and derive: the new query over what the old one has seen and stored.
 func derived(d *dataset, old, next promise) promise {
 	next.keepLeftovers(d, old)
+	next.keepDroppedTotals(d, old)
 	var ranges []promisedRange
 	for _, r := range old.ranges[:len(old.ranges)-1] {
 		var pairs, values []string
@@ -225,7 +239,7 @@ func carried(d *dataset, c promisedColumn, change editChange, old []promisedColu
 	}
 	for i, was := range old {
 		switch {
-		case was.function != c.function:
+		case was.function != c.function, was.dropped && slices.Contains(change.Partial, c.name):
 		case c.function != "" && was.value == c.value:
 			return values[i]
 		case was.name == from:
@@ -270,6 +284,9 @@ func (o *editOracle) contributions(p *draft, d *dataset, of promise) string {
 func (o *editOracle) query(p *draft, d *dataset, of promise, named bool) string {
 	list, rest, keys := "", "", []string{"()"}
 	for _, c := range of.columns {
+		if c.dropped {
+			continue
+		}
 		value, alias := fmt.Sprintf("r.%q", c.id), c.id
 		if c.function == "" {
 			keys = append(keys, value)

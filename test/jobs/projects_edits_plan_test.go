@@ -25,7 +25,7 @@ type editPlan struct {
 type editChange struct {
 	Name, Way, Why, Carries string
 	DerivedFrom             []string `json:"derived_from"`
-	Loses, Notes            []string
+	Loses, Notes, Partial   []string
 	After                   struct{ Columns []struct{ Name, From string } }
 }
 
