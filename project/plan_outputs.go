@@ -44,7 +44,8 @@ func (p *Plan) takeOutputs(s *Step) {
 		case !s.submit || other == "":
 		case o.Mode != api.WriteView:
 			s.Loses = append(s.Loses, fmt.Sprintf("it does not have the state of the job %s, so %s can get the rows of "+
-				"that job again: if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset))
+				"that job again, and keeps any key that is deleted during the move or that the new query lacks: "+
+				"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset))
 		case !isOwnable(o.Dataset):
 			s.Refused = fmt.Sprintf("the view %s belongs to the job %s, and only a view with a name in the lake can move: "+
 				"give it another path", o.Dataset, other)
