@@ -39,7 +39,11 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	if s.job.Phase.Terminal() {
 		result = stepsDone
 	}
-	s.failures = sqljob.FailureCount{}
+	defer func() {
+		if err == nil { // otherwise the retry would wait for further restarts, whose delays grow
+			s.failures = sqljob.FailureCount{}
+		}
+	}()
 	blame := sqljob.BlameFor(&s.job.Graph, s.job.Reason)
 	if !blame.Curable() || s.job.Phase.Terminal() && s.job.Elsewhere() && s.info.Own() == nil {
 		return result, nil
@@ -67,6 +71,7 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	}
 	return result, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
 		sub.Abandoned = abandoned
+		sub.LoseOutput = blame.Staged // only staged sinks are removed, whose rows are discarded anyway
 		if err := s.c.withPlan(ctx, sub, job); err != nil {
 			return err
 		}
