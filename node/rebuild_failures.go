@@ -71,10 +71,11 @@ func (s *rebuilder) repair(ctx context.Context) (result stepResult, err error) {
 	}
 	return result, s.upgrade(ctx, func(sub *jobmanager.Submission) error {
 		sub.Abandoned = abandoned
-		sub.LoseOutput = blame.Staged // only staged sinks are removed, whose rows are discarded anyway
 		if err := s.c.withPlan(ctx, sub, job); err != nil {
 			return err
 		}
+		// The rows of an abandoned rebuild are discarded anyway.
+		sub.LoseOutput = blame.Staged || sqljob.RecomputesRemoved(&s.job.Graph, &sub.Graph)
 		return s.c.keepReplacing(ctx, sub, "")
 	})
 }
@@ -155,6 +156,9 @@ func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, 
 	s.Abandoned, s.MergesSources = "", changed && readsTwice(&s.Graph) && c.checkSpeaks(ctx, control.Changes, "") == nil
 	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
 		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
+	}
+	if from != nil && s.Restore == "" && sqljob.RecomputesRemoved(&from.Plan.Graph, &s.Graph) {
+		s.LoseOutput = true // a query that fails may never commit its last checkpoint
 	}
 	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }
 	if !slices.ContainsFunc(s.Graph.Operators, isStaged) || !c.inputsEnd(&s.Graph) {

@@ -47,6 +47,25 @@ func Rebuilding(g *dataflow.Graph) (views []string) {
 	return views
 }
 
+// RecomputesRemoved reports whether a graph lacks some sinks of an earlier one, and computes all their views again
+// without their stored rows. What those sinks have not committed is then no loss.
+func RecomputesRemoved(was, now *dataflow.Graph) (some bool) {
+	for _, old := range was.Operators {
+		if old.Kind != dataflow.KindSink || old.Connector == nil || now.Operator(old.Name) != nil {
+			continue
+		}
+		some = old.Connector.Kind == view.Kind && slices.ContainsFunc(now.Operators, func(op dataflow.Operator) bool {
+			d, _ := declarationOf(&op)
+			return d.Staged && d.Carry == nil &&
+				op.Connector.Options[view.TableOption] == old.Connector.Options[view.TableOption]
+		})
+		if !some {
+			return false
+		}
+	}
+	return some
+}
+
 // Unpublished returns the views that may have yet to replace older rows although they are not staged, as in a job that
 // has started from scratch.
 func Unpublished(j *model.Info) (views []string) {

@@ -20,17 +20,15 @@ import (
 	"github.com/weirstream/weir/test/rig/cluster"
 )
 
-// The new query fails while its sink has not committed a complete checkpoint.
-func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
-	testenv.Part(t, "projects")
-	b := newRebuildBench(t, "topic")
+// blockableLake moves the lake to an S3 server that refuses to write below a path while it is blocked.
+func blockableLake(t *testing.T, b *rebuildBench, path string) (blocked, refused *atomic.Bool, await func(string, int)) {
 	folder, err := objstore.OpenFolder(b.dir+"/lake", objstore.FolderOptions{NoSync: true})
 	rig.Check(t, err)
 	t.Cleanup(func() { folder.Close() })
-	var blocked, refused atomic.Bool
+	blocked, refused = new(atomic.Bool), new(atomic.Bool)
 	server := meter.Server(folder)
 	endpoint := rig.ServeS3(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if blocked.Load() && r.Method == http.MethodPut && strings.Contains(r.URL.Path, "/staging/") {
+		if blocked.Load() && r.Method == http.MethodPut && strings.Contains(r.URL.Path, path) {
 			refused.Store(true)
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
@@ -39,8 +37,7 @@ func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
 	}))
 	b.cluster.Options.Lake = "s3://lake?endpoint=" + endpoint
 	b.cluster.Restart()
-	defer b.cluster.Stop()
-	await := func(view string, n int) {
+	return blocked, refused, func(view string, n int) {
 		t.Helper()
 		want, store := fmt.Sprintf(`[{"n": %d}]`, n), deltalake.NewFolderStore(b.dir+"/lake/"+view)
 		b.cluster.Eventually(view+" is "+want, func() bool {
@@ -48,6 +45,36 @@ func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
 			return err == nil && fmt.Sprint(cluster.Rows(t, table.Latest())) == want
 		})
 	}
+}
+
+// The old query fails while its sink has not committed a complete checkpoint.
+func TestAFailedQueryIsReplacedWithPendingRows(t *testing.T) {
+	testenv.Part(t, "projects")
+	b := newRebuildBench(t, "topic")
+	blocked, refused, await := blockableLake(t, b, "/changed/_delta_log/")
+	defer b.cluster.Stop()
+
+	r := b.pack(b.sums("v + 0 / (v - 7)"))
+	r.Options = restartModes["failed"]
+	b.cluster.Submit(r)
+	await("changed", b.total())
+	blocked.Store(true)
+	b.send(2)
+	b.cluster.Eventually("a commit", refused.Load)
+	b.send(2)
+	b.cluster.Eventually("the failure", func() bool { return b.job().Phase.Terminal() })
+	b.upgrade(b.sums("2 * v"))
+	blocked.Store(false)
+	await("changed", 2*b.total())
+	await("kept", b.total())
+}
+
+// The new query fails while its sink has not committed a complete checkpoint.
+func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
+	testenv.Part(t, "projects")
+	b := newRebuildBench(t, "topic")
+	blocked, refused, await := blockableLake(t, b, "/staging/")
+	defer b.cluster.Stop()
 
 	r := b.pack(b.sums("v"))
 	r.Options = restartModes["failed"]
@@ -56,7 +83,7 @@ func TestARebuildIsAbandonedWithPendingRows(t *testing.T) {
 	blocked.Store(true)
 	r = b.pack(b.sums("v + 0 / (v - 5)"))
 	r.Options.Checkpoint.Interval = time.Second // so that the first checkpoint has rows
-	_, err = b.cluster.Upgrade(t.Context(), r, "views")
+	_, err := b.cluster.Upgrade(t.Context(), r, "views")
 	rig.Check(t, err)
 	b.cluster.Eventually("a commit of the rebuild", refused.Load)
 	b.send(2)
