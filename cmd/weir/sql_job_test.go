@@ -242,13 +242,16 @@ func TestSQLJobCommands(t *testing.T) {
 	r.must(must(kadm.NewClient(cl).DeleteRecords(t.Context(), deleted)).Error())
 	changed := strings.Replace(totalView, "count(*)", "count(category)", 1)
 	r.write("shop.sql", queue+checkoutsTable+countsView+changed)
-	r.says("in/0 no longer reaches back", "plan", file, "--against", "shop")
+	if _, err := r.try("plan", file, "--against", "shop"); !strings.Contains(fmt.Sprint(err), "mixes two expressions") {
+		t.Errorf("a total of two expressions needs no consent: %v", err)
+	}
+	r.says("in/0 no longer reaches back", "plan", file, "--against", "shop", "--allow-non-restored-state")
 	starting := func(options string) string {
 		return r.write("shop.sql", queue+strings.Replace(checkoutsTable, "'in'", "'in', "+options, 1)+countsView+changed)
 	}
-	r.says("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop")
+	r.says("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop", "--allow-non-restored-state")
 	later := starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'")
-	r.says("gold.total: continue", "plan", later, "--against", "shop")
+	r.says("gold.total: continue", "plan", later, "--against", "shop", "--allow-non-restored-state")
 	r.says("is upgraded", "upgrade", "shop", later, "--lose-history", "gold.total")
 	holds("gold/total", 20)
 	holds("gold/counts", 30)
