@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"time"
 
@@ -56,14 +57,14 @@ func (k Keys[S, Out]) Hold() bool { return k.b.Hold() }
 // Held reports whether the current key is held.
 func (k Keys[S, Out]) Held() bool { return k.b.Held() }
 
-// Drop removes the state of the current key, which must not be held. The entries of state handles stay.
+// Drop removes the state and the timers of the current key, which must not be held. The entries of state handles stay.
 func (k Keys[S, Out]) Drop() { k.b.Drop() }
 
 // SetExpiry sets or moves the processing time at which Expire is called for the current key, which must have a state.
 func (k Keys[S, Out]) SetExpiry(at time.Time) { k.b.SetExpiry(at.UnixMicro()) }
 
-// Emit sends v to the output, with the latest event time that the subtask has seen. It waits while there is no room,
-// so a call may emit any number of rows.
+// Emit sends v to the output, with the event time Time. It waits while there is no room, so a call may emit any number
+// of rows.
 func (k Keys[S, Out]) Emit(v Out) { kernel.Emit(k.r, v) }
 
 // Reserve counts the memory of rows that are about to be emitted, as Emitter.Reserve does.
@@ -85,7 +86,7 @@ func (k Keys[S, Out]) Count(metric string, n int64) { Context[Out]{k.r}.Count(me
 type KeyedSpec[S, In, Out any] struct {
 	New     func() KeyedProcessor[S, In, Out] // called for each subtask
 	Expires bool                              // the processor calls Keys.SetExpiry
-	Uses    []Use                             // its state handles
+	Uses    []Use                             // its state handles and tags
 
 	// UntilBarrier holds keys beyond 200 ms, until the next checkpoint or until the processor is full.
 	UntilBarrier bool
@@ -94,20 +95,49 @@ type KeyedSpec[S, In, Out any] struct {
 	// in all subtasks, and keys expire just before the barrier. The operator runs until all sources of the job have
 	// ended. In streamtest, Harness.Wait moves the clock, and Stress has none.
 	Clocked bool
+
+	// Timers needs a TimedProcessor, and ProcessingTimers a ProcessingTimedProcessor. They exclude Expires and Clocked.
+	// The timers are stored as those of Actors, so the operator can take over from actors with one timer for each key.
+	Timers, ProcessingTimers bool
 }
 
 // ProcessKeyed is Actors for code that gains from many rows at once, as code that computes over columns does. It can
-// hold a key's result back, and so emit it once for many changes. It has no event-time timers, and watermarks
-// overtake the results that it holds.
+// hold a key's result back, and so emit it once for many changes. Watermarks overtake the results that it holds.
 func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, In, Out], first Keyed[K, In], more ...Keyed[K, In]) Stream[Out] {
 	ins := []*edge{first.edge}
 	for _, in := range more {
 		ins = append(ins, in.edge)
 	}
+	return spec.add(first.s.g, name, ins, nil)
+}
+
+// ConnectKeyed is ProcessKeyed for two inputs of different types. Process gets the left rows, and the processor needs
+// this method too:
+//
+//	ProcessRight(keys Keys[S, Out], rows []R) error
+func ConnectKeyed[K comparable, S, L, R, Out any](name string, spec KeyedSpec[S, L, Out], l Keyed[K, L],
+	r Keyed[K, R]) Stream[Out] {
+	right := func(processor any, keys Keys[S, Out], rows spi.Batch) error {
+		p, ok := processor.(interface{ ProcessRight(Keys[S, Out], []R) error })
+		if !ok {
+			return fmt.Errorf("stream: %T needs a method ProcessRight for rows of %v", processor, reflect.TypeFor[R]())
+		}
+		return p.ProcessRight(keys, rows.(*kernel.Rows[R]).Values)
+	}
+	return spec.add(l.s.g, name, []*edge{l.edge, r.edge}, right)
+}
+
+// add adds the operator. right handles the rows of the second input, unless it is nil.
+func (spec KeyedSpec[S, In, Out]) add(g *Graph, name string, ins []*edge,
+	right func(processor any, keys Keys[S, Out], rows spi.Batch) error) Stream[Out] {
 	bind := func(of *kernel.BlockSpec) {
 		p := spec.New()
+		spec.bindTimers(of, p)
 		of.Full, of.UntilBarrier = p.Full, spec.UntilBarrier
 		of.Process = func(r *kernel.Run, b *kernel.Block, port int, rows spi.Batch) error {
+			if port == 1 && right != nil {
+				return right(p, Keys[S, Out]{r, b}, rows)
+			}
 			return p.Process(Keys[S, Out]{r, b}, port, rows.(*kernel.Rows[In]).Values)
 		}
 		of.Release = func(r *kernel.Run, b *kernel.Block) error { return p.Release(Keys[S, Out]{r, b}) }
@@ -125,16 +155,20 @@ func ProcessKeyed[K comparable, S, In, Out any](name string, spec KeyedSpec[S, I
 	if spec.New == nil {
 		bind = nil
 	}
-	g, of := first.s.g, kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out](), Clocked: spec.Clocked}
-	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, spec.Expires, spec.Uses)}
+	of := kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out](), Clocked: spec.Clocked}
+	timers := timerKinds{expiry: spec.Expires || spec.Clocked, event: spec.Timers, processing: spec.ProcessingTimers}
+	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, timers, spec.Uses)}
 }
+
+// timerKinds says which timers the keys of a ProcessKeyed have.
+type timerKinds struct{ expiry, event, processing bool }
 
 // addKeyedProcess adds a ProcessKeyed. bind sets the functions of one subtask, and is nil if there is no processor.
 func (g *Graph) addKeyedProcess(name string, ins []*edge, of kernel.BlockSpec, bind func(*kernel.BlockSpec),
-	expires bool, uses []Use) *edge {
+	timers timerKinds, uses []Use) *edge {
 	op := &opSpec{name: name, typ: "keyed process"}
 	if of.Clocked {
-		op.typ, expires = dataflow.ClockedType, true
+		op.typ = dataflow.ClockedType
 	}
 	for _, e := range ins {
 		in := e.keyedIn(name)
@@ -144,11 +178,20 @@ func (g *Graph) addKeyedProcess(name string, ins []*edge, of kernel.BlockSpec, b
 	if bind == nil {
 		err = errors.Join(err, errors.New("it has no processor: set KeyedSpec.New"))
 	}
+	if timers.expiry && (timers.event || timers.processing) {
+		err = errors.Join(err, errors.New("it has both timers and keys that expire: drop the keys in OnProcessingTimer"))
+	}
 	if err == nil {
-		op.states, op.unsteady, of.States = kernel.ActorStates(of.State, expires), true, handlesOf(uses)
+		op.states, op.unsteady, of.States = kernel.ActorStates(of.State, timers.expiry || timers.event), true, handlesOf(uses)
+		if timers.processing {
+			op.states = append(op.states, kernel.ProcessingTimerStates()...)
+		}
 		op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
 			own := of
 			bind(&own)
+			if timers.event && own.Fire == nil || timers.processing && own.FireProcessing == nil {
+				return nil, errors.New("its processor would never see its timers: give it OnTimers or OnProcessingTimer")
+			}
 			return kernel.NewBlocks(own, sides), nil
 		}
 	}

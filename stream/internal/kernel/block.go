@@ -12,6 +12,9 @@ type Block struct {
 	ids   []uint32
 	held  []uint32
 	since int64 // processing time at which the first of them was held
+
+	times  []int64 // the event time for each of ids; nil: one for all
+	timers bool    // keys have event-time timers
 }
 
 // pinned is the head.ref of an entry that must not be evicted.
@@ -25,6 +28,9 @@ func (b *Block) choose(i int) *head {
 	c := b.core
 	c.id = b.ids[i]
 	c.entry = c.tab.at(c.id)
+	if b.times != nil {
+		c.Now, c.Sides.At = b.times[i], b.times[i]
+	}
 	return (*head)(c.entry)
 }
 
@@ -63,7 +69,7 @@ func (b *Block) Hold() bool {
 // Held reports whether the current key is.
 func (b *Block) Held() bool { return (*head)(b.core.entry).ref == pinned }
 
-// Drop removes the state of the current key, but not what state handles have of it.
+// Drop removes the state and the timers of the current key, but not what state handles have of it.
 func (b *Block) Drop() {
 	c := b.core
 	if b.Held() {
@@ -71,6 +77,9 @@ func (b *Block) Drop() {
 	}
 	c.tab.touch(c.entry, c.id)
 	c.tab.kill(c.entry, c.id)
+	if t, ok := c.processingTimers().(*clockTimers); ok {
+		t.clear()
+	}
 }
 
 // expiryTimer is the name of a key's only timer.
@@ -79,7 +88,7 @@ const expiryTimer = "expiry"
 // SetExpiry sets the processing time at which the current key expires.
 func (b *Block) SetExpiry(at int64) {
 	c := b.core
-	if c.queue == nil {
+	if c.queue == nil || b.timers {
 		panic("stream: SetExpiry in an operator whose keys do not expire: set KeyedSpec.Expires")
 	}
 	c.tab.touch(c.entry, c.id)

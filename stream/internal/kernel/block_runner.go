@@ -29,7 +29,13 @@ type BlockSpec struct {
 	Seed func(r *Run, b *Block, part string) error // nil: it can have no Seed
 
 	UntilBarrier bool // HoldMicros does not apply
+
+	// Both are nil with Expire.
+	Fire           func(r *Run, b *Block) error              // b has keys whose event-time timers are due; nil: there are none
+	FireProcessing func(r *Run, b *Block, name string) error // b has one key; nil: there are no processing-time timers
 }
+
+func (s *BlockSpec) timed() bool { return s.Fire != nil || s.FireProcessing != nil }
 
 // blocks is the runner of such an operator. It is an actor operator whose timers follow the clock, and each of whose
 // calls runs in portions.
@@ -37,29 +43,39 @@ type blocks struct {
 	*actors
 	of     BlockSpec
 	block  Block
-	input  spi.Batch // the rows of the call, which may outlast their Step
-	latest int64     // event time of the latest row, which all results get
+	inputs []spi.Batch // by port: the rows of the call, which may outlast their Step
+	latest int64       // event time of the latest row, which all results get unless there are timers
+	due    dueKeys
 }
 
 // NewBlocks makes the runner of one subtask.
 func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
-	x := &blocks{of: of, input: of.Keys[0].rows.New(0), latest: dataflow.MinTime}
+	x := &blocks{of: of, latest: dataflow.MinTime}
 	spec := ActorSpec{State: of.State, Out: of.Out, Init: zeroInit(of.State), States: of.States}
 	for _, keys := range of.Keys {
 		spec.Inputs = append(spec.Inputs, ActorInput{Keys: keys})
+		x.inputs = append(x.inputs, keys.rows.New(0))
+	}
+	if of.timed() {
+		return newTimedBlocks(x, spec, sides)
 	}
 	if of.Expire != nil {
 		spec.Timer = x.expire
 	}
-	x.actors = newActors(spec, sides)
-	x.block.core = &x.Core
-	if of.Seed != nil && !of.Clocked {
-		x.visit = func(part string) error { return of.Seed(&x.Run, x.over(x.ids), part) }
-	}
+	x.attach(newActors(spec, sides))
 	if of.Clocked {
 		return newClockedBlocks(x)
 	}
 	return x
+}
+
+// attach gives the runner the actors that keep its state.
+func (x *blocks) attach(a *actors) {
+	x.actors = a
+	x.block.core, x.block.timers = &x.Core, x.of.Fire != nil
+	if x.of.Seed != nil && !x.of.Clocked {
+		x.visit = func(part string) error { return x.of.Seed(&x.Run, x.over(x.ids), part) }
+	}
 }
 
 // Step implements spi.Runner.
@@ -67,7 +83,7 @@ func (x *blocks) Step(port int, batch spi.Batch, from int) (int, error) {
 	if !x.resume() {
 		return 0, x.err
 	}
-	in, i := viewOf(batch, x.input), from
+	in, i := viewOf(batch, x.inputs[port]), from
 	if x.owed {
 		x.owed = false
 		x.settle(1)
@@ -78,7 +94,8 @@ func (x *blocks) Step(port int, batch spi.Batch, from int) (int, error) {
 		if err := x.resolve(&x.spec.Inputs[port], in, i, n); err != nil {
 			return i - from, err
 		}
-		x.input.Append(batch, i, i+n)
+		x.takeOverdue()
+		x.inputs[port].Append(batch, i, i+n)
 		x.latest = max(x.latest, slices.Max(in.Times[i:i+n]))
 		if !x.call(func() error { return x.process(port) }) {
 			x.owed = true // the last row stands for the call
@@ -103,15 +120,26 @@ func (x *blocks) call(f func() error) bool {
 }
 
 // over returns the block with other keys, the first of which is the current one.
-func (x *blocks) over(ids []uint32) *Block {
-	x.block.ids = ids
+func (x *blocks) over(ids []uint32) *Block { return x.overAt(ids, nil) }
+
+// overAt is over with an event time for each key.
+func (x *blocks) overAt(ids []uint32, times []int64) *Block {
+	x.block.ids, x.block.times = ids, times
 	x.block.choose(0)
 	return &x.block
 }
 
 func (x *blocks) process(port int) error {
-	err := x.of.Process(&x.Run, x.over(x.ids), port, x.input)
-	x.input.Reset()
+	if err := x.fireDue(x.passed); err != nil {
+		return err
+	}
+	rows := x.inputs[port]
+	var times []int64
+	if x.of.timed() {
+		times = rows.Head().Times
+	}
+	err := x.of.Process(&x.Run, x.overAt(x.ids, times), port, rows)
+	rows.Reset()
 	if err == nil && x.Holding() && x.of.Full() {
 		return x.release()
 	}
@@ -171,12 +199,17 @@ func (x *blocks) NextTick() int64 { return min(x.releaseAt(), x.actors.NextTimer
 
 // Tick implements spi.Ticker.
 func (x *blocks) Tick(budget int) (done bool, err error) {
-	if x.Paused() || x.releaseAt() <= x.host.Now() {
-		if done, err := x.Release(); !done || err != nil {
-			return false, err
-		}
+	if done, err := x.releaseIfDue(); !done || err != nil {
+		return false, err
 	}
 	return x.actors.Advance(x.host.Now(), budget)
+}
+
+func (x *blocks) releaseIfDue() (done bool, err error) {
+	if x.Paused() || x.releaseAt() <= x.host.Now() {
+		return x.Release()
+	}
+	return true, nil
 }
 
 // Extra implements spi.Runner.
