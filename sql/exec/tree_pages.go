@@ -15,11 +15,42 @@ func (p *storedPage) HeapBytes() int { return cap(p.Entries) }
 // treePages has the pages of all trees of a key, but for their roots.
 var treePages = stream.NewMap[int64, storedPage]("pages")
 
+// A pageStore is a map state that has pages by their numbers.
+type pageStore interface {
+	read(s stream.Scope, id int64, cache bool) page
+	edit(s stream.Scope, id int64) *page
+	add(s stream.Scope, id int64, entries page)
+	delete(s stream.Scope, id int64)
+}
+
+// ownPages is treePages as a pageStore.
+type ownPages struct{}
+
+func (ownPages) read(s stream.Scope, id int64, cache bool) page {
+	return getOrPeek(treePages, s, id, cache).Entries
+}
+
+func (ownPages) edit(s stream.Scope, id int64) *page { return &treePages.Edit(s, id).Entries }
+func (ownPages) add(s stream.Scope, id int64, entries page) {
+	treePages.Put(s, id, storedPage{entries})
+}
+func (ownPages) delete(s stream.Scope, id int64) { treePages.Delete(s, id) }
+
+func getOrPeek[V any](m *stream.MapState[int64, V], s stream.Scope, id int64, cache bool) (v V) {
+	if cache {
+		v, _ = m.Get(s, id)
+	} else {
+		v, _ = m.Peek(s, id)
+	}
+	return v
+}
+
 // rootPage stands for the root among the numbers of pages.
 const rootPage = 0
 
 // A pager finds the pages of the current key's trees.
 type pager struct {
+	store pageStore // nil: treePages
 	scope stream.Scope
 	reads int // from the map state, in this call
 
@@ -49,6 +80,9 @@ func (p *pager) begin(scope stream.Scope) {
 	if p.reads > 0 {
 		clear(p.recent[:])
 	}
+	if p.store == nil {
+		p.store = ownPages{}
+	}
 	p.scope, p.reads = scope, 0
 }
 
@@ -70,13 +104,8 @@ func (p *pager) read(t *tree, id int64) page {
 	case hit:
 		return r.read
 	}
-	var stored storedPage
-	if p.reads++; p.reads <= cachedReads {
-		stored, _ = treePages.Get(p.scope, id)
-	} else {
-		stored, _ = treePages.Peek(p.scope, id)
-	}
-	*r = recentPage{tree: t, id: id, read: stored.Entries}
+	p.reads++
+	*r = recentPage{tree: t, id: id, read: p.store.read(p.scope, id, p.reads <= cachedReads)}
 	return r.read
 }
 
@@ -88,19 +117,19 @@ func (p *pager) edit(t *tree, id int64) *page {
 	r, hit := p.slot(t, id)
 	if !hit || r.edited == nil {
 		p.reads++
-		*r = recentPage{tree: t, id: id, edited: &treePages.Edit(p.scope, id).Entries}
+		*r = recentPage{tree: t, id: id, edited: p.store.edit(p.scope, id)}
 	}
 	return r.edited
 }
 
 // add stores a new page. Unlike edit, it does not look for one on disk.
-func (p *pager) add(id int64, entries page) { treePages.Put(p.scope, id, storedPage{entries}) }
+func (p *pager) add(id int64, entries page) { p.store.add(p.scope, id, entries) }
 
 func (p *pager) delete(t *tree, id int64) {
 	if r, hit := p.slot(t, id); hit {
 		*r = recentPage{}
 	}
-	treePages.Delete(p.scope, id)
+	p.store.delete(p.scope, id)
 }
 
 // roomy returns a page with room for so many more bytes, if it is neither empty nor to be larger than pageBytes. Nothing
