@@ -19,6 +19,8 @@ type joinSide struct {
 	keys   []int
 	strict []int         // the keys in which a null matches nothing
 	nulls  column.Packed // the row that stands for a missing one
+
+	copied bool // the join copies the rows that it keeps
 }
 
 func newJoinSide(name string, in *plan.Node, keys []string) (*joinSide, error) {
@@ -54,7 +56,7 @@ func anyNull(r Row, columns []int) bool {
 	return slices.ContainsFunc(columns, func(c int) bool { return r.Batch.Columns[c].Null(int(r.At)) })
 }
 
-// pack returns a row in memory of its own, because the join keeps it. A row with a null key matches nothing. It is
+// pack returns a row in memory of its own, unless the join copies it. A row with a null key matches nothing. It is
 // dropped unless the result has such rows, and otherwise gets a key that no row of the other side can have.
 func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
 	null := anyNull(r, s.strict)
@@ -68,7 +70,12 @@ func (s *joinSide) pack(p *rowPacker, r Row, unmatched bool) (keyedRow, bool) {
 	} else {
 		p.buf = appendKey(p.buf, r.Batch.Columns, s.keys, int(r.At))
 	}
-	both := string(p.buf)
+	var both string
+	if s.copied {
+		both = p.Keep(p.buf)
+	} else {
+		both = string(p.buf)
+	}
 	return keyedRow{both[size:], column.Packed(both[:size])}, true
 }
 

@@ -26,6 +26,13 @@ const heldBytes = 8 << 20
 
 var keyField = column.Col("*key", column.Of(column.KindBinary))
 
+// holdsNothing completes a stream.KeyedProcessor that neither holds keys nor lets them expire.
+type holdsNothing[S, Out any] struct{}
+
+func (holdsNothing[S, Out]) Full() bool                        { return false }
+func (holdsNothing[S, Out]) Release(stream.Keys[S, Out]) error { return nil }
+func (holdsNothing[S, Out]) Expire(stream.Keys[S, Out])        {}
+
 // unmatchable is the key of a row that equals no other. No binary key begins like it.
 const unmatchable = "\xff"
 

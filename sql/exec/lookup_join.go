@@ -2,7 +2,6 @@ package exec
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
@@ -14,12 +13,6 @@ import (
 // tableLoaded is the first watermark of a lookup join. The table holds the watermark back until it has ended.
 const tableLoaded = dataflow.MinTime + 1
 
-// lookingUp is a plan.LookupJoin that is compiled.
-type lookingUp struct {
-	*matcher
-	waiting chunkStore
-}
-
 func (b *builder) lookupJoin(n *plan.Node, op plan.LookupJoin, in []Rows) (Rows, error) {
 	switch table, asks := plan.AskedTable(n.Inputs[1]); {
 	case asks && table.URL != "":
@@ -29,7 +22,7 @@ func (b *builder) lookupJoin(n *plan.Node, op plan.LookupJoin, in []Rows) (Rows,
 	case asks:
 		return b.tableLookup(n, op.Join, table, in[0])
 	}
-	m, err := newMatcher(n, op.Join)
+	m, err := b.newTimedJoin(n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}
@@ -43,64 +36,82 @@ func (b *builder) lookupJoin(n *plan.Node, op plan.LookupJoin, in []Rows) (Rows,
 		packed, ok := m.right.pack(p, r, false)
 		return sidedRow{packed.Key, packed.Row, true, r.Gone()}, ok
 	})
-	l := &lookingUp{m, newChunkStore("waiting", true)}
-	pairs := stream.Connect(left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }), n.Name,
-		func() *lookupJoiner { return &lookupJoiner{of: l} }, l.waiting.MapState)
-	return m.rows(pairs.Keeps(m.keeps(op)), n), nil
+	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{waitingChunks}}
+	spec.New = func() timedJoinProcessor { return &lookupJoiner{m.newJoiner(waitingChunks, waitingChunks)} }
+	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }))
+	return passOn(joined.Keeps(m.keeps(op)), n), nil
 }
 
-// lookupJoiner is the actor of a key of the table.
-type lookupJoiner struct {
-	Table   []column.Packed
-	Waiting rowBuffer
-	Alarm   alarm
+// A lookupJoiner is one subtask of a lookup join with a stream that ends. A key has the left rows that wait for that,
+// and the rows of the table, each in the order of arrival.
+type lookupJoiner struct{ timedJoiner }
 
-	of *lookingUp `state:"-"`
+// Process implements stream.KeyedProcessor. A lookup changes no state, so checkpoints do not write the table again.
+func (j *lookupJoiner) Process(keys timedKeys, _ int, rows []timedInput) error {
+	j.begin(keys)
+	loading := keys.Watermark().UnixMicro() < tableLoaded
+	for i := range rows {
+		if loading {
+			j.forests[0].keep(&j.change(keys, i).Sides[0], rows[i].timedRow)
+			wakeBy(keys, tableLoaded)
+			continue
+		}
+		s := j.read(keys, i)
+		j.output.at = keys.Time()
+		j.join(s, rows[i].Row)
+		s.dropIfEmpty(keys)
+	}
+	return j.output.flush()
 }
 
-// ReceiveLeft implements stream.Actor2.
-func (j *lookupJoiner) ReceiveLeft(ctx stream.Context[pair], l timedInput) {
-	switch {
-	case ctx.Watermark().UnixMicro() < tableLoaded:
-		j.Alarm.by(ctx, j.Waiting.add(ctx, j.of.waiting, l.timedRow))
-	case len(j.Table) > fewRows:
-		row := l.Row
-		ctx.InPortions(func() { j.join(ctx, row) })
-	default:
-		if j.join(ctx, l.Row); len(j.Table) == 0 && j.Waiting.empty() {
-			ctx.ClearExceptMaps()
+// ProcessRight changes the table.
+func (j *lookupJoiner) ProcessRight(keys timedKeys, rows []sidedRow) error {
+	j.begin(keys)
+	for i, r := range rows {
+		s := j.change(keys, i)
+		if !r.Gone {
+			j.forests[1].keep(&s.Sides[1], timedRow{Row: r.Row})
+		} else if e := j.find(s, r.Row); e != nil {
+			j.forests[1].discard(&s.Sides[1], e)
+		} else {
+			keys.Count(unmatchedMetric, 1)
+		}
+		s.dropIfEmpty(keys)
+	}
+	return nil
+}
+
+func (j *lookupJoiner) find(s *timedState, row column.Packed) timedEntry {
+	for e := range j.forests[1].through(&s.Sides[1], never) {
+		if e.row() == row {
+			return e
 		}
 	}
+	return nil
 }
 
-// ReceiveRight implements stream.Actor2.
-func (j *lookupJoiner) ReceiveRight(ctx stream.Context[pair], r sidedRow) {
-	if !r.Gone {
-		j.Table = append(j.Table, r.Row)
-	} else if i := slices.Index(j.Table, r.Row); i >= 0 {
-		j.Table = slices.Delete(j.Table, i, i+1)
-	} else {
-		ctx.Count(unmatchedMetric, 1)
+func (j *lookupJoiner) join(s *timedState, l column.Packed) {
+	for r := range j.forests[1].through(&s.Sides[1], never) {
+		j.output.lookedUp(l, r.row())
 	}
+	j.output.endLookup(l)
 }
 
-func (j *lookupJoiner) join(ctx stream.Context[pair], l column.Packed) {
-	found := false
-	for _, r := range j.Table {
-		if j.of.holds(l, r) {
-			found = true
-			ctx.Emit(pair{l, r})
+// OnTimers implements stream.TimedProcessor.
+func (j *lookupJoiner) OnTimers(keys timedKeys) error {
+	j.begin(keys)
+	for i := range keys.Len() {
+		s := j.change(keys, i)
+		j.output.at = keys.Time()
+		for l := range j.forests[0].through(&s.Sides[0], never) {
+			j.join(s, l.row())
 		}
 	}
-	if !found && j.of.kind == plan.LeftJoin {
-		ctx.Emit(pair{l, j.of.right.nulls})
+	err := j.output.flush()
+	for i := range keys.Len() {
+		s := keys.Change(i)
+		j.forests[0].expire(&s.Sides[0], never)
+		s.dropIfEmpty(keys)
 	}
-}
-
-// OnTimer implements stream.Timed.
-func (j *lookupJoiner) OnTimer(ctx stream.Context[pair], _ string, _ time.Time) {
-	ctx.InPortions(func() {
-		j.Waiting.expire(ctx, j.of.waiting, never, func(l timedRow) { j.join(ctx, l.Row) })
-		j.Alarm.reset(ctx, never, len(j.Table) > 0)
-	})
+	return err
 }

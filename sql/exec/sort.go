@@ -3,20 +3,11 @@ package exec
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
-
-// sorting is a plan.Sort that is compiled.
-type sorting struct {
-	*ranking
-	waiting chunkStore
-	late    lateRows
-}
 
 func (b *builder) sort(n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
 	in := n.Inputs[0]
@@ -27,46 +18,76 @@ func (b *builder) sort(n *plan.Node, op plan.Sort, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
-	s := &sorting{k, newChunkStore("waiting", true), lateRows{b, n.Name, in.Schema}}
+	late := lateRows{b, n.Name, in.Schema}
 	rows, _ = b.byTime(rows, n.Name, in, op.Order[0].Column)
-	sorted := stream.Actors(stream.KeyBy(rows, func(Row) bool { return true }), n.Name, func() *sorter { return &sorter{of: s} }, append(s.late.tags(), s.waiting.MapState)...)
-	collectLate(s.late, sorted.Keeps(k.keeps))
-	return unpackChanges(sorted, n, k.layout), nil
+	spec := stream.KeyedSpec[timedState, Row, Row]{Timers: true, Uses: append(late.tags(), waitingChunks)}
+	spec.New = func() stream.KeyedProcessor[timedState, Row, Row] {
+		return &sorter{timedStore: newTimedStore(waitingChunks, waitingChunks), ranking: k, late: late, out: n.Schema}
+	}
+	sorted := stream.ProcessKeyed(n.Name, spec, stream.KeyBy(rows, func(Row) bool { return true }))
+	collectLate(late, sorted.Keeps(k.keeps))
+	return passOn(sorted, n), nil
 }
 
-// sorter is the actor of all rows.
+// A sorter is a subtask of a plan.Sort. All rows have one key.
 type sorter struct {
-	Waiting rowBuffer
-	Alarm   alarm
-
-	of *sorting `state:"-"`
+	timedStore
+	*ranking
+	late lateRows
+	out  *column.Schema
+	buf  []byte
 }
 
-// Receive implements stream.Actor.
-func (s *sorter) Receive(ctx stream.Context[packedChange], r Row) {
-	if at := ctx.Time(); at.After(ctx.Watermark()) {
-		s.Alarm.by(ctx, s.Waiting.add(ctx, s.of.waiting, timedRow{Row: s.of.ranked(nil, r).Row, Until: at.UnixMicro()}))
-	} else if s.of.late.drop(ctx, r); s.Waiting.empty() {
-		ctx.ClearExceptMaps()
-	}
-}
-
-// OnTimer implements stream.Timed.
-func (s *sorter) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
-	var due []column.Packed
-	next := s.Waiting.expire(ctx, s.of.waiting, reached(ctx), func(r timedRow) { due = append(due, r.Row) })
-	batch := column.NewBatch(s.of.late.in)
-	batch.Len = len(due)
-	must(s.of.layout.Unpack(batch.Columns, due...))
-	ranked := make([]rankedRow, len(due))
-	for i, r := range record.All(batch) {
-		ranked[i] = rankedRow{string(s.of.appendSortKey(nil, r)), due[i]}
-	}
-	slices.SortFunc(ranked, rankedRow.compare)
-	inPortionsIf(ctx, len(ranked) > fewRows, func() {
-		for _, r := range ranked {
-			ctx.Emit(packedChange{Row: r.Row})
+// Process implements stream.KeyedProcessor.
+func (o *sorter) Process(keys timedKeys, _ int, rows []Row) error {
+	o.begin(keys)
+	for i, r := range rows {
+		s := o.change(keys, i)
+		at := keys.Time()
+		if !at.After(keys.Watermark()) {
+			o.late.drop(keys, r)
+			s.dropIfEmpty(keys)
+			continue
 		}
-		s.Alarm.reset(ctx, next, !s.Waiting.empty())
-	})
+		o.buf = o.layout.Append(o.buf[:0], r.Batch.Columns, int(r.At))
+		o.forests[0].keep(&s.Sides[0], timedRow{Row: column.Packed(view(o.buf)), Until: at.UnixMicro()})
+		keys.SetTimer(at)
+	}
+	return nil
+}
+
+// OnTimers implements stream.TimedProcessor. The tree orders rows only by time, so a batch has all rows of its times.
+func (o *sorter) OnTimers(key timedKeys) error {
+	o.begin(key)
+	s, now, forest := o.change(key, 0), reached(key), &o.forests[0]
+	var due []column.Packed
+	var last int64
+	for e := range forest.through(&s.Sides[0], now) {
+		if len(due) >= outputRows && e.until() != last {
+			o.emit(key, due)
+			due = due[:0]
+		}
+		due, last = append(due, e.row()), e.until()
+	}
+	o.emit(key, due)
+	forest.expire(&s.Sides[0], now)
+	wakeBy(key, forest.due(&s.Sides[0], true))
+	s.dropIfEmpty(key)
+	return nil
+}
+
+func (o *sorter) emit(key timedKeys, rows []column.Packed) {
+	batch := column.NewBatch(o.out)
+	batch.Len = len(rows)
+	must(o.layout.Unpack(batch.Columns, rows...))
+	var keys column.Packer
+	ranked, order := make([]rankedRow, len(rows)), make([]int32, len(rows))
+	for i, row := range rows {
+		o.buf = o.appendSortKey(o.buf[:0], Row{Batch: batch, At: int32(i)})
+		ranked[i], order[i] = rankedRow{keys.Keep(o.buf), row}, int32(i)
+	}
+	slices.SortFunc(order, func(a, b int32) int { return ranked[a].compare(ranked[b]) })
+	sorted := column.NewBatch(o.out)
+	sorted.Gather(batch, order)
+	emitInserts(key, sorted, len(rows))
 }

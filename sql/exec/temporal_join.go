@@ -1,10 +1,7 @@
 package exec
 
 import (
-	"cmp"
 	"math"
-	"slices"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/plan"
@@ -30,24 +27,19 @@ type timedVersion struct {
 	Row  column.Packed
 }
 
+// stored returns a version as its tree has it. The mark says that it is a delete.
+func (v timedVersion) stored() timedRow { return timedRow{Row: v.Row, Until: v.At, Matched: v.Gone} }
+
 type keyedVersion struct {
 	Key string
 	timedVersion
 }
 
-// temporalJoining is a plan.TemporalJoin that is compiled.
-type temporalJoining struct {
-	*matcher
-	waiting chunkStore
-	late    func()
-}
-
 func (b *builder) temporalJoin(n *plan.Node, op plan.TemporalJoin, in []Rows) (Rows, error) {
-	m, err := newMatcher(n, op.Join)
+	m, err := b.newTimedJoin(n, op.Join)
 	if err != nil {
 		return Rows{}, err
 	}
-	j := &temporalJoining{m, newChunkStore("waiting", true), b.lateJoined(n)}
 	lag := op.Lag(n.Inputs[0], n.Inputs[1]).Microseconds()
 	leftTime, rightTime := timeColumn{m.left.schema.Index(op.LeftTime), lag}, timeColumn{m.right.schema.Index(op.RightTime), lag}
 	left := m.left.timedRows(in[0], n.Name, leftTime, leftTime, m.kind == plan.LeftJoin)
@@ -59,101 +51,101 @@ func (b *builder) temporalJoin(n *plan.Node, op plan.TemporalJoin, in []Rows) (R
 		packed, ok := m.right.pack(p, r, false)
 		return keyedVersion{packed.Key, timedVersion{at, r.Gone(), packed.Row}}, ok
 	})
-	pairs := stream.Connect(left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }), n.Name,
-		func() *temporalJoiner { return &temporalJoiner{of: j} }, j.waiting.MapState)
-	return m.rows(pairs.Keeps(m.keeps(op)), n), nil
+	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{waitingChunks}}
+	spec.New = func() timedJoinProcessor { return &temporalJoiner{m.newJoiner(waitingChunks, waitingChunks)} }
+	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(right, func(v keyedVersion) string { return v.Key }))
+	return passOn(joined.Keeps(m.keeps(op)), n), nil
 }
 
-// temporalJoiner is the actor of a key of the table.
-type temporalJoiner struct {
-	Waiting  rowBuffer
-	Versions []timedVersion // by time
-	Alarm    alarm
+// A temporalJoiner is one subtask of a plan.TemporalJoin. A key has the left rows that wait for the watermark, and the
+// versions that they or later rows may need.
+type temporalJoiner struct{ timedJoiner }
 
-	of *temporalJoining `state:"-"`
-}
-
-// ReceiveLeft implements stream.Actor2.
-func (j *temporalJoiner) ReceiveLeft(ctx stream.Context[pair], l timedInput) {
-	if l.Until > ctx.Watermark().UnixMicro() {
-		j.Alarm.by(ctx, j.Waiting.add(ctx, j.of.waiting, l.timedRow))
-		return
-	}
-	if l.Until != math.MinInt64 {
-		ctx.Count(lateJoinedMetric, 1)
-		j.of.late()
-	}
-	if j.join(ctx, l.timedRow); j.Waiting.empty() && len(j.Versions) == 0 {
-		ctx.ClearExceptMaps()
-	}
-}
-
-// ReceiveRight implements stream.Actor2. Of two versions with one time, the later to arrive counts. One without a time
-// follows all that came before it.
-func (j *temporalJoiner) ReceiveRight(ctx stream.Context[pair], v keyedVersion) {
-	if v.At == never {
-		v.At = ctx.Watermark().UnixMicro() + 1
-		if n := len(j.Versions); n > 0 {
-			v.At = max(v.At, j.Versions[n-1].At+1)
+// Process implements stream.KeyedProcessor.
+func (j *temporalJoiner) Process(keys timedKeys, _ int, rows []timedInput) error {
+	j.begin(keys)
+	watermark := keys.Watermark().UnixMicro()
+	for i, l := range rows {
+		s := j.change(keys, i)
+		if l.Until > watermark {
+			j.forests[0].keep(&s.Sides[0], l.timedRow)
+			wakeBy(keys, l.Until)
+			continue
 		}
+		if l.Until != math.MinInt64 {
+			j.reportLate(keys)
+		}
+		j.output.at = keys.Time()
+		j.join(s, l.Row, l.Until)
+		s.dropIfEmpty(keys)
 	}
-	if i, found := j.find(v.At); found {
-		j.Versions[i] = v.timedVersion
-	} else {
-		j.Versions = slices.Insert(j.Versions, i, v.timedVersion)
-	}
-	j.Alarm.by(ctx, j.outdatedAt())
+	return j.output.flush()
 }
 
-func (j *temporalJoiner) find(at int64) (int, bool) {
-	return slices.BinarySearchFunc(j.Versions, at, func(v timedVersion, at int64) int { return cmp.Compare(v.At, at) })
-}
-
-// validAt returns the position of the newest version that is not after a time, or -1.
-func (j *temporalJoiner) validAt(at int64) int {
-	i, found := j.find(at)
-	if !found {
-		i--
+// ProcessRight adds versions. Of two with one time, the later to arrive counts. One without a time follows all that
+// came before it.
+func (j *temporalJoiner) ProcessRight(keys timedKeys, rows []keyedVersion) error {
+	j.begin(keys)
+	forest := &j.forests[1]
+	for i, v := range rows {
+		versions := &j.change(keys, i).Sides[1]
+		switch before := forest.lastThrough(versions, v.At); {
+		case v.At == never:
+			v.At = keys.Watermark().UnixMicro() + 1
+			if before != nil {
+				v.At = max(v.At, before.until()+1)
+			}
+		case before != nil && before.until() == v.At:
+			forest.discard(versions, before)
+		}
+		forest.keep(versions, v.stored())
+		wakeBy(keys, j.outdatedAt(versions))
 	}
-	return i
+	return nil
 }
 
 // outdatedAt returns when the first version is no longer needed.
-func (j *temporalJoiner) outdatedAt() int64 {
-	switch {
-	case len(j.Versions) > 0 && j.Versions[0].Gone:
-		return j.Versions[0].At
-	case len(j.Versions) > 1:
-		return j.Versions[1].At
+func (j *temporalJoiner) outdatedAt(versions *timedTree) int64 {
+	second := false
+	for v := range j.forests[1].through(versions, never) {
+		if second || v.marked() {
+			return v.until()
+		}
+		second = true
 	}
 	return never
 }
 
-func (j *temporalJoiner) join(ctx stream.Context[pair], l timedRow) {
-	if i := j.validAt(l.Until); i >= 0 && !j.Versions[i].Gone && j.of.holds(l.Row, j.Versions[i].Row) {
-		ctx.Emit(pair{l.Row, j.Versions[i].Row})
-	} else if j.of.kind == plan.LeftJoin {
-		ctx.Emit(pair{l.Row, j.of.right.nulls})
+func (j *temporalJoiner) join(s *timedState, l column.Packed, at int64) {
+	if v := j.forests[1].lastThrough(&s.Sides[1], at); v != nil && !v.marked() {
+		j.output.lookedUp(l, v.row())
 	}
+	j.output.endLookup(l)
 }
 
-// OnTimer implements stream.Timed.
-func (j *temporalJoiner) OnTimer(ctx stream.Context[pair], _ string, _ time.Time) {
-	if j.Waiting.large() {
-		ctx.InPortions(func() { j.advance(ctx) })
-		return
-	}
-	j.advance(ctx)
-}
-
-func (j *temporalJoiner) advance(ctx stream.Context[pair]) {
-	now := reached(ctx)
-	next := j.Waiting.expire(ctx, j.of.waiting, now, func(l timedRow) { j.join(ctx, l) })
-	if i := j.validAt(now); i >= 0 {
-		if j.Versions[i].Gone {
-			i++
+// OnTimers implements stream.TimedProcessor.
+func (j *temporalJoiner) OnTimers(keys timedKeys) error {
+	j.begin(keys)
+	now := reached(keys)
+	for i := range keys.Len() {
+		s := j.change(keys, i)
+		j.output.at = keys.Time()
+		for l := range j.forests[0].through(&s.Sides[0], now) {
+			j.join(s, l.row(), l.until())
 		}
-		j.Versions = slices.Delete(j.Versions, 0, i)
 	}
-	j.Alarm.reset(ctx, min(next, j.outdatedAt()), !j.Waiting.empty() || len(j.Versions) > 0)
+	err := j.output.flush()
+	for i := range keys.Len() {
+		s := keys.Change(i)
+		waiting, versions := &s.Sides[0], &s.Sides[1]
+		j.forests[0].expire(waiting, now)
+		if valid := j.forests[1].lastThrough(versions, now); valid != nil && valid.marked() {
+			j.forests[1].expire(versions, now)
+		} else if valid != nil {
+			j.forests[1].expire(versions, later(valid.until(), -1))
+		}
+		wakeBy(keys, min(j.forests[0].due(waiting, true), j.outdatedAt(versions)))
+		s.dropIfEmpty(keys)
+	}
+	return err
 }

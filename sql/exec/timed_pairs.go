@@ -1,0 +1,182 @@
+package exec
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// A pairOutput collects the possible results of a timedJoin. It tests the residual condition over columns, and emits
+// batches in the order of collection. Until flush, the trees that its rows and marks lie in must not change.
+type pairOutput struct {
+	join *timedJoin
+	keys timedKeys
+	at   time.Time // the event time of what is collected next
+
+	rows       [2][]column.Packed
+	candidates []candidate
+	bytes      int64 // of rows
+	found      byte  // the mark of the left row that is being looked up
+	tested     []column.Packed
+	err        error
+}
+
+type candidate struct {
+	at    time.Time
+	marks [2]*byte // of each row, which a match sets to 1; nil if nobody asks
+	kind  candidateKind
+}
+
+type candidateKind uint8
+
+const (
+	ifMatching  candidateKind = iota
+	unlessFound               // a padded left row behind the pairs that were looked up for it
+	padded
+)
+
+// pair adds two rows that match if the residual condition holds.
+func (o *pairOutput) pair(rows [2]column.Packed, marks [2]*byte) { o.add(rows, marks, ifMatching) }
+
+// pad adds a row without a partner.
+func (o *pairOutput) pad(side int, row column.Packed) {
+	rows := [2]column.Packed{o.join.left.nulls, o.join.right.nulls}
+	rows[side] = row
+	o.add(rows, [2]*byte{}, padded)
+}
+
+// lookedUp is pair for a left row whose partners come one after the other, and are followed by endLookup.
+func (o *pairOutput) lookedUp(l, r column.Packed) { o.pair([2]column.Packed{l, r}, [2]*byte{&o.found}) }
+
+// endLookup pads the row of a left join if none of them matches.
+func (o *pairOutput) endLookup(l column.Packed) {
+	if o.join.kind == plan.LeftJoin {
+		o.add([2]column.Packed{l, o.join.right.nulls}, [2]*byte{}, unlessFound)
+	}
+}
+
+func (o *pairOutput) add(rows [2]column.Packed, marks [2]*byte, kind candidateKind) {
+	o.rows[0], o.rows[1] = append(o.rows[0], rows[0]), append(o.rows[1], rows[1])
+	o.candidates = append(o.candidates, candidate{o.at, marks, kind})
+	o.bytes += int64(len(rows[0]) + len(rows[1]))
+	if len(o.candidates) == outputRows || o.bytes > heldBytes {
+		o.err = o.flush()
+	}
+}
+
+// flush sets the marks, emits the results, and returns the first error so far.
+func (o *pairOutput) flush() error {
+	if o.err == nil && len(o.candidates) > 0 {
+		o.err = o.emit()
+	}
+	clear(o.rows[0])
+	clear(o.rows[1])
+	clear(o.candidates)
+	o.rows[0], o.rows[1], o.candidates, o.bytes = o.rows[0][:0], o.rows[1][:0], o.candidates[:0], 0
+	return o.err
+}
+
+func (o *pairOutput) emit() error {
+	if !(&expansion{out: o.keys}).add(1, o.bytes) {
+		return errNoMemory
+	}
+	hits, err := o.test()
+	if err != nil {
+		return err
+	}
+	n := o.choose(hits)
+	if n == 0 {
+		return nil
+	}
+	out := column.NewBatch(o.join.out)
+	out.Len = n
+	for side, rows := range o.rows {
+		if err := o.unpack(out, side, rows[:n]); err != nil {
+			return err
+		}
+	}
+	for i := range n {
+		o.keys.SetTime(o.candidates[i].at)
+		o.keys.Emit(Row{Batch: out, At: int32(i)})
+	}
+	return nil
+}
+
+// unpack fills the columns of one side, of which a semi or anti join has only the left.
+func (o *pairOutput) unpack(to *column.Batch, side int, rows []column.Packed) error {
+	switch split := len(o.join.left.schema.Fields); {
+	case side == 0:
+		return o.join.left.layout.Unpack(to.Columns[:split], rows...)
+	case len(to.Columns) > split:
+		return o.join.right.layout.Unpack(to.Columns[split:], rows...)
+	}
+	return nil
+}
+
+// test returns for which of the candidates ifMatching the residual condition holds. An error in it fails the job.
+func (o *pairOutput) test() (hits []int32, err error) {
+	residual := o.join.residual
+	if residual == nil || !slices.ContainsFunc(o.candidates, func(c candidate) bool { return c.kind == ifMatching }) {
+		return nil, nil
+	}
+	pairs := &column.Batch{Schema: o.join.both, Columns: make([]*column.Vector, len(residual.need))}
+	for c, needed := range residual.need {
+		if needed {
+			pairs.Columns[c] = column.NewVector(pairs.Schema.Fields[c].Type)
+		}
+	}
+	for side, rows := range o.rows {
+		o.tested = o.tested[:0]
+		for i, row := range rows {
+			if o.candidates[i].kind == ifMatching {
+				o.tested = append(o.tested, row)
+			}
+		}
+		if err := o.unpack(pairs, side, o.tested); err != nil {
+			return nil, err
+		}
+	}
+	pairs.Len = len(o.tested)
+	clear(o.tested)
+	return residual.program.Rows(pairs)
+}
+
+// choose moves the results to the front of the candidates, and returns their number.
+func (o *pairOutput) choose(hits []int32) (n int) {
+	tested := int32(0)
+	for i := range o.candidates {
+		c, chosen := &o.candidates[i], true
+		switch c.kind {
+		case unlessFound:
+			chosen, o.found = o.found == 0, 0
+		case ifMatching:
+			hit := len(hits) > 0 && hits[0] == tested
+			if hit {
+				hits = hits[1:]
+			}
+			tested++
+			chosen = (hit || o.join.residual == nil) && o.mark(c.marks)
+		}
+		if !chosen {
+			continue
+		}
+		if n < i {
+			o.rows[0][n], o.rows[1][n], o.candidates[n] = o.rows[0][i], o.rows[1][i], *c
+		}
+		n++
+	}
+	return n
+}
+
+// mark notes a match, and reports whether it is a result.
+func (o *pairOutput) mark(marks [2]*byte) bool {
+	result := o.join.kind < plan.SemiJoin || o.join.kind == plan.SemiJoin && *marks[0] == 0
+	for _, mark := range marks {
+		if mark != nil {
+			*mark = 1
+		}
+	}
+	return result
+}
