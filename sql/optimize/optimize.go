@@ -1,8 +1,8 @@
 // Package optimize turns the logical nodes of SQL queries into a plan that can run, by rewrites that keep their rows.
 //
 // It moves filters towards the sources, orders joins and finds their keys, chooses streaming operators, removes
-// unused columns, merges equal nodes, and names the nodes. It uses no statistics, so the same queries always get the
-// same plan. The package does no I/O, and calls share nothing.
+// unused columns, merges equal nodes, and names the nodes. Plan uses no statistics, so the same queries always get the
+// same plan. Statistics only choose a JoinOrder beside it. The package does no I/O, and calls share nothing.
 package optimize
 
 import (
