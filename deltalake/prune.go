@@ -24,6 +24,38 @@ func (s *Snapshot) FilesFor(where *Expr) ([]*AddFile, error) {
 	return out, nil
 }
 
+// ColumnBounds returns the bounds of some columns over all files, by their partition values and statistics. It leaves
+// out a column that the table lacks, that has only nulls, or whose bounds a file does not have. No file is opened.
+func (s *Snapshot) ColumnBounds(names []string) map[string]expr.Bounds {
+	all, columns := map[string]expr.Bounds{}, map[string]*Expr{}
+	for _, name := range names {
+		if i := s.spec.schema.Index(name); i >= 0 {
+			columns[name] = &Expr{Op: "col", Path: []int{i}, Field: s.spec.schema.Fields[i].Type}
+		}
+	}
+	for a := range s.AllFiles() {
+		boundsOf := s.fileBounds(a)
+		for name, col := range columns {
+			switch b := boundsOf(col); {
+			case b.AllNull:
+			case b.Lo.Kind == column.NullScalar || b.Hi.Kind == column.NullScalar:
+				delete(all, name)
+				delete(columns, name)
+			default:
+				total, seen := all[name]
+				if order, _ := b.Lo.Compare(total.Lo); !seen || order < 0 {
+					total.Lo = b.Lo
+				}
+				if order, _ := b.Hi.Compare(total.Hi); !seen || order > 0 {
+					total.Hi = b.Hi
+				}
+				all[name] = expr.Bounds{Lo: total.Lo, Hi: total.Hi, SomeNull: true}
+			}
+		}
+	}
+	return all
+}
+
 // mayMatch tells whether the file can hold a row for which the condition is
 // true, by its partition values and statistics.
 func (s *Snapshot) mayMatch(e *Expr, a *AddFile) bool {
