@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -78,7 +79,35 @@ func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljo
 		}
 		job = marked
 	}
-	return j.keep(ctx, s, job)
+	return j.keep(ctx, s, j.orderJoins(ctx, *s, job, nil))
+}
+
+// orderJoins is Job.OrderJoins with the statistics of the lake, which are read only if the submitter may run the job.
+// The written order has the same rows, so an error is only logged.
+func (j sqlJobs) orderJoins(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
+	if len(s.State) > 0 { // it is for the operators of the submitted plan
+		return job
+	}
+	root := sync.OnceValues(func() (string, error) {
+		if err := j.c.checkSpeaks(ctx, control.JoinOrders, "reorder joins"); err != nil {
+			return "", err
+		}
+		if err := j.c.withPlan(ctx, &s, job); err != nil {
+			return "", err
+		}
+		if err := j.c.mayTouch(ctx, &s); err != nil {
+			return "", err
+		}
+		return j.c.Lake()
+	})
+	lake := func(context.Context) (string, error) { return root() }
+	warn := func(err error) { j.c.opts.Log.Warn("joins are not reordered", "pipeline", s.Pipeline, "error", err) }
+	ordered, err := job.OrderJoins(previous, sqljob.StatisticsOf(ctx, j.c.opts.connectors().LakeStores(), lake, warn))
+	if err != nil {
+		warn(err)
+		return job
+	}
+	return ordered
 }
 
 // sameCode reports whether two packs are equal, but for the mark that start has given the running one.
@@ -179,7 +208,7 @@ func (j sqlJobs) succeed(
 		return nil, err
 	}
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale || carrying
-	return &rereads{c: j.c, from: from}, j.keep(ctx, s, u.Job)
+	return &rereads{c: j.c, from: from}, j.keep(ctx, s, j.orderJoins(ctx, *s, u.Job, previous))
 }
 
 // sameTable reports whether two names, paths or URLs mean the same table.

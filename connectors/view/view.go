@@ -53,6 +53,9 @@ type Declaration struct {
 	Carry     *Carry        `json:"carry,omitempty"`
 	FormerKey []string      `json:"former_key,omitempty"`
 
+	// JoinOrders lets a job restore a checkpoint without the plan that made it. The sink does not read it.
+	JoinOrders json.RawMessage `json:"join_orders,omitempty"`
+
 	Sources map[string]Source `json:"sources,omitempty"` // by the names of their operators
 }
 

@@ -95,12 +95,20 @@ func nameOfFile(path string) string { return pipeline.JobName(filepath.Base(path
 
 // NameOf returns the name of the job in a text, as it is written there or follows from the path.
 func NameOf(path string, text []byte) string {
-	for _, statement := range syntax.ParsePipeline(string(text), nil).Statements { // Compile reports the mistakes
-		if s, ok := statement.(*syntax.Set); ok && s.Option.Key == "pipeline.name" {
-			return s.Option.Value
-		}
+	if names := settingsIn(string(text), "pipeline.name"); names != nil {
+		return names[0]
 	}
 	return nameOfFile(path)
+}
+
+// settingsIn returns the values that the SET statements of a text give a key.
+func settingsIn(sql, key string) (values []string) {
+	for _, statement := range syntax.ParsePipeline(sql, nil).Statements { // Compile reports the mistakes
+		if s, ok := statement.(*syntax.Set); ok && s.Option.Key == key {
+			values = append(values, s.Option.Value)
+		}
+	}
+	return values
 }
 
 func faults(path string, all []*syntax.Error) (faults flowjob.Faults) {

@@ -21,13 +21,8 @@ func (c *continuation) inPlace(n, was *plan.Node) *plan.Node {
 	case isScan(n) && c.matched[n] == was:
 		return c.named(was.Name, n, n.Op, copied{})
 	}
-	if columns, ok := c.columnsFrom(was, n); ok {
-		self := output{Node: was}
-		old, err := optimize.Trim(was, false)
-		if err == nil && !c.facts.Failing && !c.readsStaleColumn(old) && !c.cannotRestore(self) &&
-			c.replacedInput([]output{self}) == "" && c.unfitInput([]output{self}) == "" {
-			return c.add(n, columns, copied{}, old)
-		}
+	if kept := c.unchanged(n, was); kept != nil {
+		return kept
 	}
 	if keepsRows(n) {
 		return c.adopt(n, was)
@@ -44,6 +39,21 @@ func (c *continuation) inPlace(n, was *plan.Node) *plan.Node {
 		inputs = append(inputs, c.inPlace(in, was.Inputs[side]))
 	}
 	return c.add(n, n.Op, copied{}, inputs...)
+}
+
+// unchanged returns the rows of a node from an old one that runs on with all that is below it, or nil.
+func (c *continuation) unchanged(n, was *plan.Node) *plan.Node {
+	columns, ok := c.columnsFrom(was, n)
+	if !ok || c.JoinOrders.hide(was.Name) {
+		return nil
+	}
+	self := output{Node: was}
+	old, err := optimize.Trim(was, false)
+	if err != nil || c.facts.Failing || c.readsStaleColumn(old) || c.cannotRestore(self) ||
+		c.replacedInput([]output{self}) != "" || c.unfitInput([]output{self}) != "" {
+		return nil
+	}
+	return c.add(n, columns, copied{}, old)
 }
 
 // sameInputs reports whether the columns that the inputs of two nodes have in common have the same types and origins.
@@ -64,6 +74,9 @@ func needsColumn(n *plan.Node, name string) bool {
 // adopt returns a stateful node under the name of an old one, or nil if the state does not fit. A column that the state
 // has and the node no longer needs is null from now on.
 func (c *continuation) adopt(n, was *plan.Node) *plan.Node {
+	if c.JoinOrders.replace(was.Name) { // its order depends on the joins and filters below it
+		return c.unchanged(n, was)
+	}
 	_, joins := was.Op.(plan.Join)
 	if plan.StoredName(n.Op) != plan.StoredName(was.Op) || n.Mode != was.Mode || !c.sameInputs(n, was) ||
 		!c.mayChange(was, n) || joins && c.cannotRestore(output{Node: was}) {

@@ -320,7 +320,7 @@ func (c *continuation) holder(n *plan.Node, side int) (was *plan.Node, oldSide i
 	if _, keyed := n.Op.(plan.Normalize); keyed && was == nil {
 		was = c.keyedTable(n)
 	}
-	if was == nil || !c.hasGap(in) || !c.isRunning(was) {
+	if was == nil || !c.hasGap(in) || !c.isRunning(was) || c.JoinOrders.replace(was.Name) {
 		return nil, 0
 	}
 	sameTables := func(old *plan.Node) bool {

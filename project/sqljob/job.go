@@ -28,7 +28,7 @@ type Job struct {
 	plan *plan.Plan
 	// target is the plan of the text while views are rebuilt, and otherwise nil. plan then also runs the old views.
 	target *plan.Plan
-	// merged is plan with one node for the scans that share a source. It is nil if none do.
+	// merged is plan with one node for the scans that share a source, and with JoinOrders. It is nil without either.
 	merged *plan.Plan
 	// version1 is the job in version 1 of the dialect spark, while it is open which version runs. It may be nil.
 	version1 *Job
@@ -66,6 +66,8 @@ type header struct {
 	TTLToggled bool `json:"ttl_toggled,omitempty"`
 	// Readers has the name of the source operator of each scan that shares that of another generation.
 	Readers map[string]string `json:"readers,omitempty"`
+	// JoinOrders run in place of some joins of the plan.
+	JoinOrders joinOrders `json:"join_orders,omitempty"`
 	// Abandoned says that the plan lacks the last change of the text's views, because their new nodes kept failing.
 	Abandoned bool `json:"abandoned,omitempty"`
 	// Released names the sources whose replication slots may be dropped once the job no longer reads them.
@@ -130,6 +132,9 @@ func open(connectors *spec.Registry, text []byte, bothVersions bool) (*Job, erro
 	if err == nil && j.Readers != nil {
 		j.merged, err = j.mergeScans()
 	}
+	if err == nil && j.JoinOrders != nil {
+		j.merged, err = j.JoinOrders.applyTo(j.running(), callable)
+	}
 	if err == nil && s.Version1 != nil && bothVersions {
 		s.DialectVersion = 0
 		j.version1, err = assemble(connectors, s.header, s.Version1)
@@ -149,6 +154,7 @@ func store(connectors *spec.Registry, h header, plans ...*plan.Plan) (_ *Job, er
 	h.Version = storedVersion
 	h.forgetFunctions(plans[0])
 	h.forgetReaders(plans[0])
+	h.JoinOrders = h.JoinOrders.within(plans[0])
 	encoded := make([][]byte, len(plans))
 	for i, p := range plans {
 		if p == nil {
@@ -230,6 +236,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 		return nil, fmt.Errorf("%s has nothing to run: add CREATE MATERIALIZED VIEW or INSERT INTO", j.File)
 	}
 	o := j.lowering()
+	o.JoinOrders = j.JoinOrders.byView(j.plan)
 	if j.plan.Errors.Action == plan.DeadLetter && j.Replay == nil {
 		o.Entries, o.LetterTags = exec.Entries{}, j.letterTags()
 	}

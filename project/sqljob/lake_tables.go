@@ -3,6 +3,7 @@ package sqljob
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -122,7 +124,8 @@ func (l lake) Table(name string) (*streaming.LakeTable, error) {
 	return l.read(root, name)
 }
 
-func (l lake) read(root, name string) (*streaming.LakeTable, error) {
+// latest returns the newest version of a table, or nil if there is no such table.
+func (l lake) latest(root, name string) (*deltalake.Snapshot, error) {
 	at, err := driver.Find(l.ctx, l.open, name, root)
 	if err != nil {
 		return nil, err
@@ -138,7 +141,36 @@ func (l lake) read(root, name string) (*streaming.LakeTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := t.Latest()
+	return t.Latest(), nil
+}
+
+// StatisticsOf returns what reads the statistics of a lake's tables from their logs. A table that cannot be read has
+// none, and its error goes to warn.
+func StatisticsOf(ctx context.Context, stores objstore.Openers, root Lake, warn func(error)) Statistics {
+	l := lake{ctx: ctx, open: tablestore.NewOpener(stores)}
+	return func(table string, columns []string) (stats optimize.Statistics) {
+		var s *deltalake.Snapshot
+		at, err := root(ctx)
+		if err == nil {
+			s, err = l.latest(at, table)
+		}
+		if err != nil {
+			name, _, _ := strings.Cut(table, "?") // the query of a URL may hold credentials
+			warn(fmt.Errorf("the joins of %s keep their written order, for want of statistics: %w", name, err))
+		}
+		if s != nil {
+			stats.Rows, _ = s.NumRows()
+			stats.Bounds = s.ColumnBounds(columns)
+		}
+		return stats
+	}
+}
+
+func (l lake) read(root, name string) (*streaming.LakeTable, error) {
+	s, err := l.latest(root, name)
+	if s == nil {
+		return nil, err
+	}
 	info, isView := view.Describe(s.Protocol(), s.Metadata())
 	return &streaming.LakeTable{
 		Schema: s.Schema(), View: isView, Definition: info.Definition, AppendOnly: info.AppendOnly,

@@ -96,8 +96,8 @@ func generationsOf(letter flowjob.Refusal) []string {
 
 // FeedsViews reports whether some generation of a step leads to a view.
 func (j *Job) FeedsViews(step string) bool {
-	return slices.ContainsFunc(outputsOf(j.plan), func(o output) bool {
-		return o.view && slices.ContainsFunc(only(j.plan, o.Node).Nodes, func(n *plan.Node) bool {
+	return slices.ContainsFunc(outputsOf(j.running()), func(o output) bool {
+		return o.view && slices.ContainsFunc(only(j.running(), o.Node).Nodes, func(n *plan.Node) bool {
 			return optimize.BaseName(n.Name) == optimize.BaseName(step)
 		})
 	})

@@ -15,7 +15,7 @@ import (
 func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 	j = j.inVersionOfGraph(g)
 	h := j.header
-	h.Readers = map[string]string{}
+	h.Readers, h.JoinOrders = map[string]string{}, joinOrdersIn(g)
 	for _, op := range g.Operators {
 		h.Generation = max(h.Generation, optimize.GenerationOf(string(op.Name)))
 	}
@@ -71,9 +71,10 @@ func (j *Job) readersIn(g *dataflow.Graph, o output, at placement) map[string]st
 		return nil
 	}
 	readers, upstream := map[string]string{}, g.Upstream(dataflow.OperatorID(at.name))
+	orders := joinOrdersOf(g.Operator(dataflow.OperatorID(at.name)))
 	for _, n := range only(j.plan, o.Inputs[0]).Nodes {
 		name := dataflow.OperatorID(at.nameOf(n))
-		if n.State().Keeps == "" || g.Operator(name) != nil && (!o.view || upstream[name]) {
+		if n.State().Keeps == "" || orders.replace(string(name)) || g.Operator(name) != nil && (!o.view || upstream[name]) {
 			continue
 		}
 		i := slices.IndexFunc(g.Operators, func(op dataflow.Operator) bool {

@@ -27,8 +27,11 @@ func carriedIn(g *dataflow.Graph, o output) (at placement, ok bool) {
 	sink := &g.Operators[i]
 	d, _ := declarationOf(sink)
 	op.Continued, op.FormerKey = (*plan.Continuation)(d.Continued), d.FormerKey
-	kinds := map[dataflow.OperatorID]string{}
+	kinds, orders := map[dataflow.OperatorID]string{}, joinOrdersOf(sink)
 	for name := range g.Upstream(sink.Name) {
+		if strings.HasPrefix(string(name), optimize.OrderedPrefix+"join_") && orders != nil {
+			continue
+		}
 		if _, scans := d.Sources[string(name)]; scans {
 			kinds[name] = optimize.BaseName(string(name))
 		} else if was := g.Operator(name); !strings.Contains(string(name), " ") && name != sink.Name &&
@@ -50,7 +53,9 @@ func carriedIn(g *dataflow.Graph, o output) (at placement, ok bool) {
 	own := rewired(only(new(plan.Plan), o.Node), func(n *plan.Node, side int) *plan.Node { return n.Inputs[side] })
 	input := own.Nodes[len(own.Nodes)-1].Inputs[0]
 	for _, n := range only(own, input).Nodes {
-		switch found := names[kindsOfState(n)]; {
+		switch found := names[kindsOfState(n, orders)]; {
+		case orders.nameOf(n) != "":
+			n.Name = orders.nameOf(n)
 		case n.State().Keeps == "":
 			n.Name += "_" + optimize.Hash(string(sink.Name))[:optimize.ShortHash]
 		case len(found) == 1:
@@ -63,12 +68,12 @@ func carriedIn(g *dataflow.Graph, o output) (at placement, ok bool) {
 }
 
 // kindsOfState describes a node and the stateful ones below it, as carriedIn does an operator.
-func kindsOfState(top *plan.Node) string {
+func kindsOfState(top *plan.Node, orders joinOrders) string {
 	var all []string
 	for _, n := range only(new(plan.Plan), top).Nodes {
 		if isScan(n) {
 			all = append(all, optimize.BaseName(n.Name))
-		} else if n == top || n.State().Keeps != "" {
+		} else if n == top || n.State().Keeps != "" && !orders.replace(n.Name) {
 			all = append(all, strings.ToLower(plan.StoredName(n.Op)))
 		}
 	}

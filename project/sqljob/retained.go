@@ -23,6 +23,9 @@ func (p *planner) reusable(was, n *plan.Node) *plan.Node {
 	if expires || slices.Contains(p.previous.Partial, was.Name) || p.cannotRestore(self[0]) || p.replacedInput(self) != "" {
 		return nil
 	}
+	if p.JoinOrders.hide(was.Name) {
+		return nil
+	}
 	runs := slices.ContainsFunc(only(previous, was).Nodes, func(below *plan.Node) bool {
 		return isScan(below) && (p.facts.Ends == nil || !p.facts.Ends(p.previous.ReaderOf(below.Name)))
 	})

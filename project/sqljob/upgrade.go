@@ -87,7 +87,7 @@ func (j *Job) Alone() (*Job, error) {
 		return j, nil
 	}
 	h := j.header
-	h.Readers = nil
+	h.Readers, h.JoinOrders = nil, nil
 	return store(j.connectors, h, j.ownPlan())
 }
 
@@ -147,6 +147,7 @@ func newPlanner(h header, next *plan.Plan, previous *Job, facts Facts) *planner 
 	p.values, p.derived = optimize.Values(slices.Concat(p.next.Nodes, p.previous.plan.Nodes)), map[string]bool{}
 	p.Generation, p.Retired = previous.Generation, previous.allFunctions()
 	p.Readers, p.StartedAfter, p.Abandoned = previous.Readers, previous.StartedAfter, false
+	p.JoinOrders = previous.JoinOrders
 	for _, n := range previous.plan.Nodes {
 		p.stored[n.Name] = n
 	}
@@ -171,6 +172,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	logical, err := layOut(p.next, p.previous.plan, p.outputs, p.newOptions())
 	if err == nil {
 		p.releaseSlots(logical)
+		p.checkDroppedOrders(logical)
 	}
 	if u.Changes = p.records(); err != nil {
 		return u, errors.Join(append(p.refusals, err)...)
@@ -232,7 +234,7 @@ func (p *planner) hasStateOf(o, was output) bool {
 	foreign := slices.ContainsFunc(only(p.next, o.Inputs[0]).Nodes, func(n *plan.Node) bool {
 		return n.State().Keeps != "" && !slices.Contains(before, p.stored[inGeneration(n.Name, generation)])
 	})
-	return !seeding && !foreign && p.missing(o, generation) == nil
+	return !seeding && !foreign && p.missing(o, generation) == nil && !p.JoinOrders.hideRowsOf(o.Inputs[0], generation)
 }
 
 // trimmed returns the input of an old output without what only other outputs needed.

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,6 +48,8 @@ type Options struct {
 	LetterTags map[string]string
 	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
 	TTLToggled bool
+	// JoinOrders has that member of the declarations of some views, by the names of their nodes.
+	JoinOrders map[string]json.RawMessage
 
 	// Test builds a job whose sources are fed by a test, and whose operator Rejected emits all dead letters.
 	Test bool

@@ -33,6 +33,7 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
+	d.JoinOrders = b.JoinOrders[n.Name]
 	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
 	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)

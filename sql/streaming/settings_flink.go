@@ -14,6 +14,9 @@ const (
 	notNullSetting   = "table.exec.sink.not-null-enforcer"
 )
 
+// ReorderSetting keeps the joins of a file in their written order if it is 'false'. It does not change the plan.
+const ReorderSetting = "table.optimizer.join-reorder-enabled"
+
 // tuning has the prefixes of the settings of Flink and Spark that do not change a result, by the advice that they get.
 var tuning = map[string][]string{
 	"": {

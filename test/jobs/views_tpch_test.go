@@ -9,10 +9,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // A warehouse has the tables of TPC-H twice: in a lake, and in DuckDB, which also brings the rows and the queries.
@@ -119,6 +123,37 @@ func (w *warehouse) difference(n int) string {
 
 func (w *warehouse) view(n int) string {
 	return fmt.Sprintf("CREATE MATERIALIZED VIEW q%d AS %s;\n", n, w.queries[n-1])
+}
+
+// The job manager orders the joins, an edit is derived from their state, and the order survives the edit.
+func TestAReorderedViewIsDerived(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	w := newWarehouse(t, 0.01)
+	c := cluster.Start(t, node.Options{Lake: filepath.Join(w.dir, "lake"), CheckpointInterval: 200 * time.Millisecond})
+	var orders [][]string
+	for _, function := range []string{"sum", "max"} {
+		w.queries[0] = "SELECT o_orderpriority, " + function + "(l_linenumber) AS n FROM lineitem " +
+			"JOIN orders ON l_orderkey = o_orderkey JOIN part ON l_partkey = p_partkey WHERE p_name LIKE '%green%' GROUP BY 1"
+		w.build(w.view(1))
+		c.Submit(node.RunRequest{Pack: packIn(w.dir)})
+		w.oldSales()
+		c.Eventually("the rows of the query", func() bool {
+			live := c.Jobs.Live("views")
+			return live != nil && sqljob.Rebuilding(&live.Graph) == nil && c.Table("q1") != nil && w.difference(1) == ""
+		})
+		var names []string
+		for _, op := range c.Jobs.Live("views").Graph.Operators {
+			if strings.HasPrefix(string(op.Name), "ordered_join_") {
+				names = append(names, string(op.Name))
+			}
+		}
+		slices.Sort(names)
+		orders = append(orders, names)
+	}
+	if orders[0] == nil || !slices.Equal(orders[0], orders[1]) {
+		t.Errorf("the reordered joins before and after the edit are %q", orders)
+	}
 }
 
 func TestTPCHViews(t *testing.T) {

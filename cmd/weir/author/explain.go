@@ -95,6 +95,10 @@ func (x *examiner) explainFile(ctx context.Context, path string, onlyPlan bool) 
 		return s.explain(ctx, process.SQLFlags(x.cmd, x.params))
 	default: // its reader names any other kind
 		d, err := x.job(ctx, path)
+		if job, ok := d.(*sqljob.Job); ok && x.jobs.Lake != nil { // as it would start now
+			warn := func(err error) { fmt.Fprintf(x.cmd.ErrOrStderr(), "%s: %v\n", path, err) }
+			d, err = job.OrderJoins(nil, sqljob.StatisticsOf(ctx, job.Connectors().LakeStores(), x.jobs.Lake, warn))
+		}
 		if err != nil {
 			return nil, nil, err
 		}
