@@ -63,7 +63,8 @@ func graphOf(t *testing.T, j *Job) string {
 }
 
 // The jobs that released versions have stored still open, and have the same operators and state. Never replace a
-// file *.json: add a new one. A graph may be rewritten only until the version that made it is released.
+// file *.json: add a new one. A graph may be rewritten only until the version that made it is released. After
+// that only the sum of a state may change, if the new type reads all fields of the released one.
 func TestStoredJobsKeepTheirGraphs(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.sql")
 	if err != nil || len(files) == 0 {
