@@ -56,11 +56,15 @@ func (j *joiner) seedSide(keys joinKeys, side int) error {
 	return nil
 }
 
-// Seed emits the stored rows of a partition, without their results.
-func (a *overActor) Seed(ctx stream.Context[overResult], _ string) {
-	for i := range a.State.end() {
-		ctx.Emit(overResult{Kind: stream.Insert, Row: a.State.at(i).Row})
+// Seed emits the stored rows of each partition, without their results.
+func (*overUpdater) Seed(keys overKeys, _ string) error {
+	for k := range keys.Len() {
+		p := &keys.Read(k).State
+		for i := range p.end() {
+			keys.Emit(overResult{Kind: stream.Insert, Row: p.at(i).Row})
+		}
 	}
+	return nil
 }
 
 // The accumulators of a group travel as varints and as texts after their lengths:

@@ -3,7 +3,6 @@ package exec
 import (
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -30,7 +29,7 @@ type recognition struct {
 	measures      []*matchValue
 	measureTotals matchTotals
 	results       *column.Layout
-	benches       sync.Pool // of *matchBench
+	bench         *matchBench // see forSubtask
 }
 
 // A definition is a plan.Definition that is compiled.
@@ -80,13 +79,18 @@ func (b *builder) match(n *plan.Node, op plan.Match, rows Rows) (Rows, error) {
 	if err != nil {
 		return rows, err
 	}
-	r, err := newRecognition(op, o, &column.Schema{Fields: n.Schema.Fields[len(op.Partition):]})
+	measures := &column.Schema{Fields: n.Schema.Fields[len(op.Partition):]}
+	r, err := newRecognition(op, o, measures)
 	if err != nil {
 		return rows, err
 	}
-	results := timedActors(o, o.arrivals(rows, false, r.matters()), func(m *matchPartition) timedPartition[matchResult] {
-		m.of = r
-		return m
+	in := o.arrivals(rows, false, r.matters())
+	results := followTime(o, in, func() func(*matchPartition) timedPartition[matchResult] {
+		own := r.forSubtask(measures)
+		return func(m *matchPartition) timedPartition[matchResult] {
+			m.of = own
+			return m
+		}
 	})
 	return unpack(results.Keeps(o.keeps(op)), n.Name, n.Schema, nil, func(to []*column.Vector, results []matchResult) error {
 		for _, m := range results {
@@ -111,15 +115,19 @@ func newRecognition(op plan.Match, o *ordering, measures *column.Schema) (r *rec
 		}
 	}
 	r.measures, err = r.compileValues(op.Measures, &r.measureTotals)
-	r.benches.New = func() any {
-		w := &matchBench{argumentCache: o.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
-		w.tried.at, w.reached.at = make([]int64, len(r.steps)), make([]int64, len(r.steps))
-		for _, d := range r.definitions {
-			w.values = append(w.values, column.NewBatch(d.schema))
-		}
-		return w
-	}
 	return r, err
+}
+
+// forSubtask returns a copy with a bench of its own.
+func (r *recognition) forSubtask(measures *column.Schema) *recognition {
+	w := &matchBench{argumentCache: r.newArgumentCache(), out: column.NewBatch(measures), verdicts: make([]verdict, len(r.variables))}
+	w.tried.at, w.reached.at = make([]int64, len(r.steps)), make([]int64, len(r.steps))
+	for _, d := range r.definitions {
+		w.values = append(w.values, column.NewBatch(d.schema))
+	}
+	own := *r
+	own.bench = w
+	return &own
 }
 
 func (r *recognition) define(d *definition) (err error) {

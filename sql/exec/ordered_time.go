@@ -12,6 +12,21 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
+// An orderedKey is stream.Keys of any state, whose current key is a partition of a plan.Over or a plan.Match.
+type orderedKey[T any] interface {
+	timeContext
+	lateContext
+	Emit(T)
+	SetTime(time.Time)
+	SetTimer(time.Time)
+	Count(metric string, n int64)
+	Scope() stream.Scope
+	Drop()
+}
+
+// An orderedState is the stored form of such a partition.
+type orderedState[S any] struct{ State S }
+
 // A timeline follows time for a partition whose rows are processed in its order.
 type timeline struct {
 	Next  int   // the position of the first row that has not been processed
@@ -20,7 +35,7 @@ type timeline struct {
 }
 
 // advance moves to the watermark or the clock.
-func advance[T any](ctx stream.Context[T], o *ordering, t *timeline) {
+func advance[T any](ctx orderedKey[T], o *ordering, t *timeline) {
 	now := later(reached(ctx), -o.lag)
 	if o.time == plan.ProcessingTime && !ctx.Ended() {
 		now = ctx.ProcessingTime().UnixMicro()
@@ -34,7 +49,7 @@ func advance[T any](ctx stream.Context[T], o *ordering, t *timeline) {
 
 // admit reports whether a row is on time, and otherwise applies the job's policy. By processing time all rows are on
 // time, and admit orders them as they arrive.
-func admit[T any](ctx stream.Context[T], o *ordering, t *timeline, rows *orderedRows, a *arrival) bool {
+func admit[T any](ctx orderedKey[T], o *ordering, t *timeline, rows *orderedRows, a *arrival) bool {
 	advance(ctx, o, t)
 	stayAlive(ctx, o)
 	if o.time == plan.ProcessingTime {
@@ -57,26 +72,26 @@ func admit[T any](ctx stream.Context[T], o *ordering, t *timeline, rows *ordered
 const idleTimer = "idle"
 
 // stayAlive starts the partition's time to live anew.
-func stayAlive[T any](ctx stream.Context[T], o *ordering) {
+func stayAlive[C timeContext](ctx C, o *ordering) {
 	if o.ttl > 0 {
 		ctx.SetProcessingTimer(idleTimer, ctx.ProcessingTime().Add(o.ttl))
 	}
 }
 
 // wake sets the timer of a partition that follows time. At the end of the input it fires in any case.
-func wake[T any](ctx stream.Context[T], o *ordering, at int64) {
+func wake[T any](ctx orderedKey[T], o *ordering, at int64) {
 	switch {
 	case o.time != plan.ProcessingTime:
-		ctx.SetTimer("next", time.UnixMicro(min(later(at, o.lag), spi.FinalWatermark)))
+		ctx.SetTimer(time.UnixMicro(min(later(at, o.lag), spi.FinalWatermark)))
 	case at == never:
-		ctx.SetTimer("next", time.UnixMicro(never))
+		ctx.SetTimer(time.UnixMicro(never))
 	default:
 		ctx.SetProcessingTimer("next", time.UnixMicro(at))
 	}
 }
 
 // emitAt gives the next results the event time of a row with that time in its column.
-func emitAt[T any](ctx stream.Context[T], o *ordering, at int64) {
+func emitAt[T any](ctx orderedKey[T], o *ordering, at int64) {
 	if o.time == plan.EventTimeKind {
 		ctx.SetTime(time.UnixMicro(later(at, o.lag)))
 	}
@@ -97,82 +112,74 @@ func later(at, span int64) int64 {
 // A timedPartition is the state of a partition whose rows are processed as time advances.
 type timedPartition[T any] interface {
 	clock() *timeline
-	receive(ctx stream.Context[T], a arrival)
+	receive(ctx orderedKey[T], a arrival)
 	// run processes what is due, frees what is no longer needed, and sets the timer for what comes next.
-	run(ctx stream.Context[T])
+	run(ctx orderedKey[T])
 	// waits reports whether something will be due at a later time even if no more rows come.
 	waits() bool
 }
 
 func (t *timeline) clock() *timeline { return t }
 
-// A timedOperator is what the actors of an operator share. open makes a new or a loaded state ready for use.
-type timedOperator[S, T any] struct {
+// A timeFollower is one subtask of an operator whose state S is a timedPartition.
+type timeFollower[S, T any] struct {
+	holdsNothing[orderedState[S], T]
 	*ordering
-	open func(*S) timedPartition[T]
+	open func(*S) timedPartition[T] // makes a new or a loaded state ready for use
 }
 
-// timedActor is the actor of a timedPartition.
-type timedActor[S, T any] struct {
-	State S
-	of    *timedOperator[S, T] `state:"-"`
+// followTime adds such an operator. opener is called for each subtask.
+func followTime[S, T any](o *ordering, in stream.Keyed[string, arrival],
+	opener func() func(*S) timedPartition[T]) stream.Stream[T] {
+	byClock := o.time == plan.ProcessingTime
+	spec := stream.KeyedSpec[orderedState[S], arrival, T]{Timers: true, ProcessingTimers: byClock || o.ttl > 0}
+	spec.New = func() stream.KeyedProcessor[orderedState[S], arrival, T] {
+		return &timeFollower[S, T]{ordering: o, open: opener()}
+	}
+	if byClock {
+		return stream.ProcessKeyed(o.name, spec, in)
+	}
+	spec.Uses = o.late.tags()
+	results := stream.ProcessKeyed(o.name, spec, in)
+	collectLate(o.late, results)
+	return results.AwaitsTime()
 }
 
-// Receive implements stream.Actor.
-func (a *timedActor[S, T]) Receive(ctx stream.Context[T], row arrival) {
-	p := a.of.open(&a.State)
-	p.receive(ctx, row)
-	p.run(ctx)
+// Process implements stream.KeyedProcessor.
+func (f *timeFollower[S, T]) Process(keys stream.Keys[orderedState[S], T], _ int, rows []arrival) error {
+	ctx := orderedKey[T](keys)
+	for i := range rows {
+		p := f.open(&keys.Change(i).State)
+		p.receive(ctx, rows[i])
+		p.run(ctx)
+	}
+	return nil
 }
 
-// OnTimer implements stream.Timed.
-func (a *timedActor[S, T]) OnTimer(ctx stream.Context[T], _ string, _ time.Time) {
-	p := a.of.open(&a.State)
-	advance(ctx, a.of.ordering, p.clock())
-	p.run(ctx)
+// OnTimers implements stream.TimedProcessor.
+func (f *timeFollower[S, T]) OnTimers(keys stream.Keys[orderedState[S], T]) error {
+	ctx := orderedKey[T](keys)
+	for i := range keys.Len() {
+		p := f.open(&keys.Change(i).State)
+		advance(ctx, f.ordering, p.clock())
+		p.run(ctx)
+	}
+	return nil
 }
 
-// clockedActor is timedActor for processing time, or with a time to live. Watching the clock has a cost.
-type clockedActor[S, T any] timedActor[S, T]
-
-// Receive implements stream.Actor.
-func (a *clockedActor[S, T]) Receive(ctx stream.Context[T], row arrival) {
-	(*timedActor[S, T])(a).Receive(ctx, row)
-}
-
-// OnTimer implements stream.Timed.
-func (a *clockedActor[S, T]) OnTimer(ctx stream.Context[T], name string, at time.Time) {
-	(*timedActor[S, T])(a).OnTimer(ctx, name, at)
-}
-
-// OnProcessingTimer implements stream.ProcessingTimed. An idle partition ends as it would with the input.
-func (a *clockedActor[S, T]) OnProcessingTimer(ctx stream.Context[T], name string, _ time.Time) {
-	p := a.of.open(&a.State)
-	advance(ctx, a.of.ordering, p.clock())
+// OnProcessingTimer implements stream.ProcessingTimedProcessor. An idle partition ends as it would with the input.
+func (f *timeFollower[S, T]) OnProcessingTimer(key stream.Keys[orderedState[S], T], name string) error {
+	ctx, p := orderedKey[T](key), f.open(&key.Change(0).State)
+	advance(ctx, f.ordering, p.clock())
 	switch {
 	case name != idleTimer:
 		p.run(ctx)
 	case ctx.Ended():
 	case p.waits():
-		stayAlive(ctx, a.of.ordering)
+		stayAlive(ctx, f.ordering)
 	default:
 		p.clock().Now = never
 		p.run(ctx)
 	}
-}
-
-// timedActors adds the keyed operator of partitions that follow time.
-func timedActors[S, T any](o *ordering, in stream.Keyed[string, arrival], open func(*S) timedPartition[T]) (results stream.Stream[T]) {
-	of := &timedOperator[S, T]{o, open}
-	clocked := func() *clockedActor[S, T] { return &clockedActor[S, T]{of: of} }
-	if o.time == plan.ProcessingTime {
-		return stream.Actors(in, o.name, clocked)
-	}
-	if o.ttl > 0 {
-		results = stream.Actors(in, o.name, clocked, o.late.tags()...)
-	} else {
-		results = stream.Actors(in, o.name, func() *timedActor[S, T] { return &timedActor[S, T]{of: of} }, o.late.tags()...)
-	}
-	collectLate(o.late, results)
-	return results.AwaitsTime()
+	return nil
 }

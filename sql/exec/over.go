@@ -3,7 +3,6 @@ package exec
 import (
 	"fmt"
 	"math"
-	"sync"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -16,8 +15,16 @@ type analysis struct {
 	*ordering
 	calls   []overCall
 	results *column.Layout
-	forgets bool      // see plan.Over.Forgets
-	benches sync.Pool // of *overBench
+	forgets bool           // see plan.Over.Forgets
+	added   *column.Schema // the columns of the results
+	bench   *overBench     // see forSubtask
+}
+
+// forSubtask returns a copy with a bench of its own.
+func (a *analysis) forSubtask() *analysis {
+	own := *a
+	own.bench = &overBench{argumentCache: a.newArgumentCache(), out: column.NewBatch(a.added)}
+	return &own
 }
 
 // An overCall is a window function that is compiled. It is an aggregate, picks a value, or numbers rows.
@@ -57,24 +64,24 @@ func (b *builder) over(n *plan.Node, op plan.Over, rows Rows) (Rows, error) {
 	}
 	width := len(o.in.Schema.Fields)
 	added := &column.Schema{Fields: n.Schema.Fields[width:]}
-	a := &analysis{ordering: o, calls: make([]overCall, len(op.Calls)), results: column.NewLayout(added), forgets: op.Forgets()}
+	a := &analysis{ordering: o, calls: make([]overCall, len(op.Calls)), forgets: op.Forgets()}
+	a.added, a.results = added, column.NewLayout(added)
 	for i, c := range op.Calls {
 		if a.calls[i], err = a.compile(op, c, added.Fields[i]); err != nil {
 			return rows, fmt.Errorf("%s: %w", c.Name, err)
 		}
 	}
-	a.benches.New = func() any { return &overBench{argumentCache: o.newArgumentCache(), out: column.NewBatch(added)} }
 	in := o.arrivals(rows, true, nil)
 	var results stream.Stream[overResult]
-	switch {
-	case o.time == plan.NotTime && o.ttl > 0:
-		results = stream.Actors(in, n.Name, func() *expiringOverActor { return &expiringOverActor{of: a} })
-	case o.time == plan.NotTime:
-		results = stream.Actors(in, n.Name, func() *overActor { return &overActor{of: a} })
-	default:
-		results = timedActors(o, in, func(p *timedOver) timedPartition[overResult] {
-			p.of = a
-			return p
+	if o.time == plan.NotTime {
+		results = a.followChanges(in)
+	} else {
+		results = followTime(o, in, func() func(*timedOver) timedPartition[overResult] {
+			own := a.forSubtask()
+			return func(p *timedOver) timedPartition[overResult] {
+				p.of = own
+				return p
+			}
 		})
 	}
 	b.seeds[n] = func(seed *plan.Node) Rows {
@@ -131,9 +138,9 @@ type frameState struct {
 	Earlier []column.Packed // the Args of dropped rows that may still be picked
 }
 
-// open prepares a new or a loaded partition. The bench must be put back.
+// open prepares a new or a loaded partition.
 func (p *overPartition) open() *overBench {
-	w := p.of.benches.Get().(*overBench)
+	w := p.of.bench
 	if p.present != nil {
 		return w
 	}

@@ -4,92 +4,135 @@ import (
 	"cmp"
 	"slices"
 	"sort"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/stream"
 )
 
 // changingOver is the state of a partition whose rows come and go in any order. It keeps all of them. For each change
-// it notes which rows may have other results, and at the end of a bundle it evaluates those and emits what differs.
+// it notes which rows may have other results, and at its release it evaluates those and emits what differs.
 type changingOver struct {
 	overPartition
 	Owed map[string]int64 // by packed row: the retractions that have arrived before their insertions
 
-	stale   []rowSpan `state:"-"`
-	changed bool      `state:"-"`
+	stale []rowSpan `state:"-"`
 }
 
-// overActor is the actor of a changingOver.
-type overActor struct {
-	State changingOver
-	of    *analysis `state:"-"`
+type (
+	overState = orderedState[changingOver]
+	overKeys  = stream.Keys[overState, overResult]
+)
+
+// An overUpdater is one subtask of an OVER with such partitions. It holds those that have changed.
+type overUpdater struct {
+	*analysis
+	gone            []overResult // the deletes, which wait so that they leave with the rows that replace them
+	goneBytes       int
+	held, mostStale int
 }
 
-// Receive implements stream.Actor.
-func (a *overActor) Receive(ctx stream.Context[overResult], row arrival) {
-	a.State.of = a.of
-	a.State.receive(ctx, row)
+const (
+	heldOverRows = 1 << 17 // in all held partitions, which cannot be evicted
+	heldSpans    = 256     // of one partition, in which each change moves them all
+)
+
+// followChanges adds that operator.
+func (a *analysis) followChanges(in stream.Keyed[string, arrival]) stream.Stream[overResult] {
+	spec := stream.KeyedSpec[overState, arrival, overResult]{ProcessingTimers: a.ttl > 0}
+	spec.New = func() stream.KeyedProcessor[overState, arrival, overResult] {
+		return &overUpdater{analysis: a.forSubtask()}
+	}
+	return stream.ProcessKeyed(a.name, spec, in)
 }
 
-// OnBundle implements stream.Bundled.
-func (a *overActor) OnBundle(ctx stream.Context[overResult]) { a.State.settle(ctx) }
-
-// expiringOverActor is overActor with a time to live.
-type expiringOverActor overActor
-
-// Receive implements stream.Actor.
-func (a *expiringOverActor) Receive(ctx stream.Context[overResult], row arrival) {
-	stayAlive(ctx, a.of.ordering)
-	(*overActor)(a).Receive(ctx, row)
+// Process implements stream.KeyedProcessor.
+func (u *overUpdater) Process(keys overKeys, _ int, rows []arrival) error {
+	u.held += len(rows)
+	for i := range rows {
+		p := &keys.Change(i).State
+		p.of = u.analysis
+		if keys.Hold() {
+			u.held += p.end()
+		}
+		stayAlive(keys, u.ordering)
+		if r := p.receive(keys, rows[i]); r != nil && r.Out != "" {
+			u.gone = append(u.gone, overResult{stream.Delete, r.Row, r.Out})
+			u.goneBytes += rowOverhead + len(r.Row) + len(r.Out)
+		}
+		u.mostStale = max(u.mostStale, len(p.stale))
+	}
+	return nil
 }
 
-// OnBundle implements stream.Bundled.
-func (a *expiringOverActor) OnBundle(ctx stream.Context[overResult]) { a.State.settle(ctx) }
+// Full implements stream.KeyedProcessor.
+func (u *overUpdater) Full() bool {
+	return u.held >= heldOverRows || u.mostStale >= heldSpans || u.goneBytes >= heldBytes
+}
 
-// OnProcessingTimer implements stream.ProcessingTimed.
-func (*expiringOverActor) OnProcessingTimer(ctx stream.Context[overResult], _ string, _ time.Time) {
-	ctx.Clear()
+// Release implements stream.KeyedProcessor.
+func (u *overUpdater) Release(keys overKeys) error {
+	for _, r := range u.gone {
+		keys.Emit(r)
+	}
+	clear(u.gone)
+	*u = overUpdater{analysis: u.analysis, gone: u.gone[:0]}
+	for i := range keys.Len() {
+		p := &keys.Change(i).State
+		if p.end() == 0 && len(p.Owed) == 0 {
+			keys.Drop()
+			continue
+		}
+		p.checkWholeAggregates()
+		p.refresh(keys)
+	}
+	return nil
+}
+
+// Expire implements stream.KeyedProcessor. The time to live is a processing-time timer, as stored jobs have it.
+func (*overUpdater) Expire(overKeys) {}
+
+// OnProcessingTimer implements stream.ProcessingTimedProcessor.
+func (*overUpdater) OnProcessingTimer(key overKeys, _ string) error {
+	key.Drop()
+	return nil
 }
 
 // A rowSpan is the positions from one up to another, without that.
 type rowSpan struct{ from, to int }
 
-func (p *changingOver) receive(ctx stream.Context[overResult], a arrival) {
+// receive applies a change, and returns the row that it has removed, if any.
+func (p *changingOver) receive(keys overKeys, a arrival) (gone *orderedRow) {
 	w := p.open()
-	defer p.of.benches.Put(w)
-	p.changed = true
 	if row := string(a.Row.Row); !a.Gone && p.Owed[row] > 0 {
 		if p.Owed[row]--; p.Owed[row] == 0 {
 			delete(p.Owed, row)
 		}
-		return
+		return nil
 	}
 	if !a.Gone {
 		i := p.add(w, a.Row)
 		p.shift(i, 1)
 		p.invalidate(w, i)
-		return
+		return nil
 	}
 	a.Row.Seq = p.Seq + 1 // so that it finds the last of equal rows
 	i := p.find(&a.Row) - 1
 	if i < 0 || p.at(i).Row != a.Row.Row {
-		p.owe(ctx, a.Row.Row)
-		return
+		p.owe(keys, a.Row.Row)
+		return nil
 	}
-	if r := p.at(i); r.Out != "" {
-		ctx.Emit(overResult{stream.Delete, r.Row, r.Out})
-	}
+	gone = p.at(i)
 	p.invalidate(w, i)
 	p.account(w, i, -1)
 	p.List.Delete(i)
 	p.shift(i, -1)
+	return gone
 }
 
 // owe notes a retraction that has found no row. With a time to live, its row has more likely expired than is still to come.
-func (p *changingOver) owe(ctx stream.Context[overResult], row column.Packed) {
+func (p *changingOver) owe(keys overKeys, row column.Packed) {
 	if p.of.ttl > 0 {
-		ctx.Count(unmatchedMetric, 1)
+		keys.Count(unmatchedMetric, 1)
 		return
 	}
 	if p.Owed == nil {
@@ -160,27 +203,8 @@ func (p *changingOver) seeing(k, i int) rowSpan {
 	return s
 }
 
-// settle ends a bundle.
-func (p *changingOver) settle(ctx stream.Context[overResult]) {
-	if !p.changed {
-		return
-	}
-	if p.changed = false; p.end() == 0 && len(p.Owed) == 0 {
-		p.stale = nil
-		ctx.Clear()
-		return
-	}
-	p.checkWholeAggregates()
-	rows := 0
-	for _, s := range p.stale {
-		rows += s.to - s.from
-	}
-	inPortionsIf(ctx, rows > fewRows, func() { p.refresh(ctx) })
-}
-
 func (p *changingOver) checkWholeAggregates() {
 	w := p.open()
-	defer p.of.benches.Put(w)
 	w.out.Reset()
 	for k := range p.of.calls {
 		if c := &p.of.calls[k]; c.wholeAggregate() {
@@ -194,9 +218,8 @@ func (p *changingOver) checkWholeAggregates() {
 }
 
 // refresh evaluates the stale rows in their order, and emits those whose results have changed.
-func (p *changingOver) refresh(ctx stream.Context[overResult]) {
+func (p *changingOver) refresh(keys overKeys) {
 	w := p.open()
-	defer p.of.benches.Put(w)
 	slices.SortFunc(p.stale, func(a, b rowSpan) int { return cmp.Compare(a.from, b.from) })
 	i := 0
 	for _, s := range p.stale {
@@ -208,11 +231,11 @@ func (p *changingOver) refresh(ctx stream.Context[overResult]) {
 			}
 			r.Out = column.Packed(out)
 			if was == "" {
-				ctx.Emit(overResult{stream.Insert, r.Row, r.Out})
+				keys.Emit(overResult{stream.Insert, r.Row, r.Out})
 				continue
 			}
-			ctx.Emit(overResult{stream.UpdateBefore, r.Row, was})
-			ctx.Emit(overResult{stream.UpdateAfter, r.Row, r.Out})
+			keys.Emit(overResult{stream.UpdateBefore, r.Row, was})
+			keys.Emit(overResult{stream.UpdateAfter, r.Row, r.Out})
 		}
 	}
 	p.stale = nil

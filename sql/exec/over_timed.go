@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/stream"
 )
 
 // timedOver is the state of a partition that is ordered by time. It emits each row once, when its frames are complete,
@@ -14,9 +13,8 @@ type timedOver struct {
 	timeline
 }
 
-func (p *timedOver) receive(ctx stream.Context[overResult], a arrival) {
+func (p *timedOver) receive(ctx orderedKey[overResult], a arrival) {
 	w := p.open()
-	defer p.of.benches.Put(w)
 	if admit(ctx, p.of.ordering, &p.timeline, &p.orderedRows, &a) {
 		p.add(w, a.Row)
 	}
@@ -26,15 +24,9 @@ func (p *timedOver) waits() bool {
 	return p.Next < p.end() && (p.due(p.Next) != never || p.at(p.end()-1).time() > p.Now)
 }
 
-func (p *timedOver) run(ctx stream.Context[overResult]) {
-	last := p.Next + fewRows
-	inPortionsIf(ctx, last < p.end() && p.at(last).time() <= p.Now, func() { p.emit(ctx) })
-}
-
-// emit emits the rows that are due, frees what is no longer needed, and waits for what comes next.
-func (p *timedOver) emit(ctx stream.Context[overResult]) {
+// run emits the rows that are due, frees what is no longer needed, and waits for what comes next.
+func (p *timedOver) run(ctx orderedKey[overResult]) {
 	w := p.open()
-	defer p.of.benches.Put(w)
 	for first := p.Next; p.Next < p.end(); p.Next++ {
 		r, due := p.at(p.Next), p.due(p.Next)
 		if due > p.Now {
@@ -51,15 +43,14 @@ func (p *timedOver) emit(ctx stream.Context[overResult]) {
 		ctx.Emit(overResult{Row: r.Row, Out: column.Packed(p.evaluate(w, p.Next))})
 	}
 	if p.end() == 0 || p.Now == never {
-		ctx.Clear()
+		ctx.Drop()
 		return
 	}
 	p.free(w)
 	switch {
 	case !p.of.forgets:
-		ctx.ClearTimer("next")
 	case p.List.Len() == 0:
-		ctx.Clear()
+		ctx.Drop()
 	default:
 		wake(ctx, p.of.ordering, later(p.at(p.end()-1).time()+1, p.of.reach()))
 	}

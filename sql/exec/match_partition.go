@@ -31,7 +31,7 @@ type partialMatch struct {
 	Totals []runningTotal // of the aggregates in conditions
 }
 
-func (m *matchPartition) receive(ctx stream.Context[matchResult], a arrival) {
+func (m *matchPartition) receive(ctx orderedKey[matchResult], a arrival) {
 	if admit(ctx, m.of.ordering, &m.timeline, &m.orderedRows, &a) {
 		a.Row.Row = "" // so tied rows stay in the order of their arrival
 		m.insert(a.Row)
@@ -55,19 +55,9 @@ func (m *matchPartition) due() (row, timeout int64) {
 	return row, timeout
 }
 
-func (m *matchPartition) run(ctx stream.Context[matchResult]) {
-	most := m.List.Len()
-	if m.of.AllRows {
-		most *= most
-	}
-	row, timeout := m.due()
-	inPortionsIf(ctx, most > fewRows && min(row, timeout) <= m.Now, func() { m.process(ctx) })
-}
-
-// process handles the rows and timeouts that are due, frees what is no longer needed, and waits for what comes next.
-func (m *matchPartition) process(ctx stream.Context[matchResult]) {
-	w := m.of.benches.Get().(*matchBench)
-	defer m.of.benches.Put(w)
+// run handles the rows and timeouts that are due, frees what is no longer needed, and waits for what comes next.
+func (m *matchPartition) run(ctx orderedKey[matchResult]) {
+	w := m.of.bench
 	for m.Next < m.end() || len(m.Partial) > 0 {
 		row, timeout := m.due()
 		if due := min(row, timeout); due > m.Now {
@@ -96,7 +86,7 @@ func (m *matchPartition) process(ctx stream.Context[matchResult]) {
 		m.dropFirst()
 	}
 	if m.List.Len() == 0 || m.Now == never {
-		ctx.Clear()
+		ctx.Drop()
 	}
 }
 
@@ -235,9 +225,9 @@ func (m *matchPartition) expire() {
 }
 
 // emit emits the complete matches that nothing can precede any more, and drops the partial matches that they skip.
-func (m *matchPartition) emit(ctx stream.Context[matchResult], w *matchBench) {
+func (m *matchPartition) emit(ctx orderedKey[matchResult], w *matchBench) {
 	for len(m.Partial) > 0 && m.Partial[0].Step == 0 {
-		t, key := &m.Partial[0].trail, stream.KeyOf[string](ctx)
+		t, key := &m.Partial[0].trail, stream.KeyOf[string](ctx.Scope())
 		emitAt(ctx, m.of.ordering, w.now)
 		resume := m.resumeAt(t)
 		m.measure(w, t, func(row column.Packed) { ctx.Emit(matchResult{key, row}) })
