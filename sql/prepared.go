@@ -67,6 +67,14 @@ func (s *Session) lookAgain(ctx context.Context) error {
 	return errors.Join(s.renewed(ctx), s.db.DropTemporaries(ctx))
 }
 
+// An Incremental is an Output that gets the rows of a query while it still runs, so an error can follow some rows. It
+// must run no statement of the session meanwhile. For other Outputs, the whole result is first computed in memory.
+type Incremental interface {
+	Output
+	// Incremental marks the type, and is never called.
+	Incremental()
+}
+
 // A taker is an Output that handles a query itself, instead of getting all its rows. take returns their number.
 type taker interface {
 	take(ctx context.Context, s *Session, q duck.Query, cols []Column) (int64, error)
@@ -88,8 +96,12 @@ func (s *Session) answer(ctx context.Context, q duck.Query, out Output) error {
 	if c, ok := inner.(*counted); ok {
 		inner, history = c.Output, c.of
 	}
+	isQuery := slices.Contains(queryVerbs, syntax.Verb(q.Text))
+	if _, ok := inner.(Incremental); ok && isQuery {
+		return s.db.StreamIncrementally(ctx, q, out)
+	}
 	t, ok := inner.(taker)
-	if !ok || !slices.Contains(queryVerbs, syntax.Verb(q.Text)) {
+	if !ok || !isQuery {
 		return s.db.Stream(ctx, q, out)
 	}
 	cols, err := s.db.ResultColumns(ctx, q)

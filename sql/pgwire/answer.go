@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/sql"
 )
 
-// An answer sends the result of one statement, or a part of it. It implements sql.Output.
+// An answer sends the result of one statement, or a part of it. It implements sql.Incremental.
 type answer struct {
 	c       *conn
 	of      *statement
@@ -104,6 +104,8 @@ func (a *answer) copyData(data []byte) {
 	a.c.Send(&pgproto3.CopyData{Data: append(a.prefix, data...)})
 	a.prefix = nil
 }
+
+func (a *answer) Incremental() {}
 
 func (a *answer) End() error { return nil }
 

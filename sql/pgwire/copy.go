@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -64,11 +63,10 @@ func (c *conn) copyOut(ctx context.Context, query request, options string, out *
 		return err
 	}
 	out.formats = []int16{int16(out.copy.code())}
-	rows, err := c.open(ctx, query)
-	if err != nil {
+	if err := c.requireQuery(query); err != nil {
 		return err
 	}
-	return errors.Join(out.page(ctx, rows, math.MaxInt64), rows.Close(ctx))
+	return c.run(ctx, query, out)
 }
 
 // copyOptions reads the options of COPY, in PostgreSQL's list form or in its older one without parentheses.

@@ -147,10 +147,18 @@ func (c *conn) run(ctx context.Context, r request, out sql.Output) error {
 	})
 }
 
+func (c *conn) requireQuery(r request) error {
+	d := c.settings.grammar
+	if !r.native && (!sql.HasResult(sql.Command(r.text, d)) || len(syntax.Split(r.text, d)) != 1) {
+		return faultf("42601", "expected a query, found %.40q", r.text)
+	}
+	return nil
+}
+
 // open runs a query and keeps its rows.
 func (c *conn) open(ctx context.Context, r request) (*sql.Cursor, error) {
-	if d := c.settings.grammar; !r.native && (!sql.HasResult(sql.Command(r.text, d)) || len(syntax.Split(r.text, d)) != 1) {
-		return nil, faultf("42601", "expected a query, found %.40q", r.text)
+	if err := c.requireQuery(r); err != nil {
+		return nil, err
 	}
 	rows := &sql.Cursor{}
 	if err := c.run(ctx, r, rows); err != nil {

@@ -350,4 +350,6 @@ type catalogOutput struct {
 	of request
 }
 
+func (o catalogOutput) Incremental() {}
+
 func (o catalogOutput) Columns(cols []sql.Column) error { return o.Output.Columns(o.of.columns(cols)) }
