@@ -57,6 +57,7 @@ func (c *Cursor) take(ctx context.Context, s *Session, q duck.Query, cols []Colu
 		return 0, duck.WithoutLine(err)
 	}
 	c.s, c.Cols, c.table = s, cols, table
+	s.openCursors++
 	err := s.db.Conn.QueryRowContext(ctx, "SELECT count(*) FROM "+table).Scan(&c.size)
 	return c.size, err
 }
@@ -90,5 +91,6 @@ func (c *Cursor) Close(ctx context.Context) error {
 	if table == "" {
 		return nil
 	}
+	c.s.openCursors--
 	return c.s.Declare(context.WithoutCancel(ctx), "DROP TABLE "+table)
 }

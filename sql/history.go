@@ -20,6 +20,9 @@ import (
 
 // noted runs a statement as one of the session's history, for as long as it may take.
 func (s *Session) noted(ctx context.Context, text string, out Output, run func(context.Context, Output) error) error {
+	if err := s.start(ctx); err != nil {
+		return err
+	}
 	ctx, st, end := s.journal.Begin(ctx, text)
 	if s.timeout > 0 {
 		var cancel context.CancelFunc

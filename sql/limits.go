@@ -28,6 +28,9 @@ func (s *Session) Limit(ctx context.Context, src string, allow ...string) error 
 	if s.remote != nil || s.opts.Confined {
 		return nil
 	}
+	if err := s.start(ctx); err != nil {
+		return err
+	}
 	s.args = s.given()
 	r := &reach{s: s, seen: map[string]bool{}, macros: map[string]bool{}}
 	for _, path := range allow {

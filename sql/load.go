@@ -12,6 +12,9 @@ import (
 func (s *Session) Load(ctx context.Context, text string, read RowReader, out Output) error {
 	s.args = nil
 	return s.noted(ctx, text, out, func(ctx context.Context, out Output) error {
+		if err := s.semantics.change(ctx, s.semantics.current); err != nil {
+			return err
+		}
 		return s.tx.around(ctx, stmt.New(text, s.within), out, func(out Output) error {
 			text, err := s.lake.WithoutCatalog(ctx, text, syntax.Span{To: len(text)}, syntax.DuckDB)
 			if err != nil {

@@ -11,6 +11,9 @@ import (
 
 // MayHaveNulls reports false if a table of the lake has a column, and its log shows that no value of that is null.
 func (s *Session) MayHaveNulls(ctx context.Context, table []string, column string) bool {
+	if s.start(ctx) != nil {
+		return true
+	}
 	name := syntax.NewName(table...)
 	if hidden, err := s.db.TemporaryName(ctx, name); hidden != "" || err != nil {
 		return true

@@ -61,6 +61,9 @@ func (s *Session) Describe(ctx context.Context, text string, args map[string]any
 
 // lookAgain forgets what the last statement saw, for work that is not part of the query history.
 func (s *Session) lookAgain(ctx context.Context) error {
+	if err := s.start(ctx); err != nil {
+		return err
+	}
 	s.read, s.scans = 0, nil
 	s.lake.Begin()
 	s.declared.begin()

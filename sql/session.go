@@ -15,7 +15,6 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/ddl"
 	"github.com/weirstream/weir/sql/internal/describe"
@@ -83,6 +82,8 @@ type Options struct {
 	Knows func(ctx context.Context, name string) (bool, error)
 	// Sinks lists where jobs write tables, which can then be neither dropped nor renamed; nil: no cluster is known.
 	Sinks func(context.Context) []catalog.Sink
+	// Lazy starts DuckDB only when a statement needs it, and allows Session.Release.
+	Lazy bool
 }
 
 // A Session runs statements one after the other. Views and tables that are declared
@@ -128,7 +129,10 @@ type Session struct {
 
 	sent bool // the rows of a query went to Options.Parquet
 
-	journal *journal.Journal
+	pinned      bool // a statement may have left something that Release would lose
+	openCursors int  // that have a temporary table now
+
+	journal *journal.Journal // nil until start
 	timeout time.Duration
 	within  string // the database in use; "" for default
 	cursors int    // how many have had a temporary table
@@ -140,27 +144,14 @@ type Session struct {
 func New(ctx context.Context, o Options) (s *Session, err error) {
 	o.Lake = cmp.Or(o.Lake, filepath.Join("weir-data", "lake"))
 	o.Memory = cmp.Or(o.Memory, "1GiB")
-	s = &Session{
-		opts: o, db: &duck.DB{}, settings: sparksql.Settings{}, timeout: o.Timeout,
-		views: map[string]shownAt{}, places: map[string][]lake.Place{}, kept: map[string][]stmt.Ref{},
-	}
-	s.declared = &declarations{s, map[string]*declaration{}}
-	if s.routines, err = newRoutines(s); err != nil {
+	s = &Session{opts: o, settings: sparksql.Settings{}, timeout: o.Timeout}
+	if err := s.initialize(); err != nil {
 		return nil, err
 	}
-	s.python, s.scope = newPython(s), &sparkScope{s: s}
-	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
-		return nil, err
+	if o.Lazy && o.Spark == "" {
+		return s, nil
 	}
-	if s.semantics, err = newSemantics(s); err != nil {
-		return nil, err
-	}
-	if s.lake, err = lake.Open(o.Lake, o.Confined); err != nil {
-		return nil, err
-	}
-	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
-	s.assemble()
-	if s.journal, err = journal.Open(ctx, s.lake, cmp.Or(o.Who, whoami()), clock.Wall()); err != nil {
+	if err := s.start(ctx); err != nil {
 		return nil, err
 	}
 	if o.Spark != "" {
@@ -173,12 +164,32 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 				return nil, errors.Join(err, s.Close())
 			}
 		}
-		return s, nil
-	}
-	if err := s.connect(ctx); err != nil {
-		return nil, errors.Join(fmt.Errorf("sql: %w", err), s.Close())
 	}
 	return s, nil
+}
+
+// initialize makes all of a session that needs no I/O.
+func (s *Session) initialize() (err error) {
+	o := s.opts
+	s.db = &duck.DB{}
+	s.views, s.places, s.kept = map[string]shownAt{}, map[string][]lake.Place{}, map[string][]stmt.Ref{}
+	s.declared = &declarations{s, map[string]*declaration{}}
+	if s.routines, err = newRoutines(s); err != nil {
+		return err
+	}
+	s.python, s.scope = newPython(s), &sparkScope{s: s}
+	if s.translator, err = newTranslator(s, o.Dialect); err != nil {
+		return err
+	}
+	if s.semantics, err = newSemantics(s); err != nil {
+		return err
+	}
+	if s.lake, err = lake.Open(o.Lake, o.Confined); err != nil {
+		return err
+	}
+	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
+	s.assemble()
+	return nil
 }
 
 // connect starts DuckDB, and keeps that of a Confined session to the lake.
@@ -267,6 +278,7 @@ func (s *Session) statement(ctx context.Context, script string, span syntax.Span
 	}
 	defer s.python.begin(ctx)()
 	f := s.fragment(script, span)
+	s.pinned = s.pinned || s.opts.Lazy && mayLeaveState(f.Toks)
 	s.warnOfReferences(f)
 	return s.tx.around(ctx, f, out, func(out Output) error {
 		if s.translator != nil {
@@ -328,6 +340,9 @@ func (s *Session) sendParquet(ctx context.Context, q duck.Query, out Output) err
 // Declare runs statements of DuckDB's for the session alone, and looks for no table of the
 // lake in them.
 func (s *Session) Declare(ctx context.Context, text string) error {
+	if err := s.start(ctx); err != nil {
+		return err
+	}
 	defer s.db.Invalidate()
 	return s.db.Exec(ctx, duck.Query{Text: text})
 }
@@ -345,6 +360,9 @@ func (s *Session) SetTimeout(d time.Duration) {
 		s.timeout = d
 	}
 }
+
+// Timeout returns how long a statement may take, or 0.
+func (s *Session) Timeout() time.Duration { return s.timeout }
 
 // renewed begins a statement with the rights of now. What was shown before under others is forgotten.
 func (s *Session) renewed(ctx context.Context) error {

@@ -96,7 +96,7 @@ func (m *semantics) change(ctx context.Context, next dialect.Settings) (err erro
 }
 
 func (m *semantics) setDuckZone(ctx context.Context, zone string) error {
-	if zone == m.duckZone {
+	if zone == m.duckZone || !m.s.Started() { // each statement calls this again
 		return nil
 	}
 	if err := m.s.db.SetAll(ctx, "SET TimeZone = "+sqltext.Literal(zone)); err != nil {

@@ -48,6 +48,9 @@ func (s *Session) VerifyAll(ctx context.Context, names []string, out Output, rep
 
 // Diff says how a change of views would change their rows. It writes nothing, not even to the history of statements.
 func (s *Session) Diff(ctx context.Context, views []viewdiff.View) (all []viewdiff.Result, err error) {
+	if err := s.start(ctx); err != nil {
+		return nil, err
+	}
 	s.began = clock.Wall().Now()
 	s.lake.Begin()
 	s.declared.begin()
