@@ -214,8 +214,10 @@ func addServerFlags(cmd *cobra.Command, server *pgwire.Server) {
 	f := cmd.Flags()
 	f.StringVar(&server.Operators, "operators", "",
 		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
-	f.IntVar(&server.Connections, "connections", 8,
-		"maximum number of concurrent clients with --listen; each may use --memory")
+	f.IntVar(&server.Connections, "connections", pgwire.DefaultConnections,
+		"maximum number of concurrent clients with --listen")
+	f.IntVar(&server.Queries, "queries", pgwire.DefaultQueries,
+		"with --listen, how many statements run at a time while others queue; each may use --memory")
 }
 
 // shareCache gives all sessions one cache. An empty size means the default.

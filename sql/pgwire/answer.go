@@ -20,10 +20,9 @@ type answer struct {
 	formats []int16
 	copy    *copyFormat // nil: the rows are DataRows
 
-	cols    []sql.Column // nil: there is no result, or none that the client expects
-	rows    int64
-	prefix  []byte // of the next CopyData
-	pending int    // bytes that were not flushed
+	cols   []sql.Column // nil: there is no result, or none that the client expects
+	rows   int64
+	prefix []byte // of the next CopyData
 }
 
 // flushBytes is how much of a result is buffered.
@@ -85,7 +84,7 @@ func (a *answer) Row(values []any) (err error) {
 			return err
 		}
 		a.c.confirm(v)
-		a.pending += len(row[i]) + 4
+		a.c.pending += len(row[i]) + 4
 	}
 	if a.copy != nil {
 		a.copyData(a.copy.line(row))
@@ -93,10 +92,9 @@ func (a *answer) Row(values []any) (err error) {
 		a.c.Send(&pgproto3.DataRow{Values: row})
 	}
 	a.rows++
-	if a.pending < flushBytes {
+	if a.c.pending < flushBytes {
 		return nil
 	}
-	a.pending = 0
 	return a.c.Flush()
 }
 

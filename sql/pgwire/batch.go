@@ -99,6 +99,7 @@ func (b *batch) resume(ctx context.Context, next pgproto3.FrontendMessage) error
 // run executes a portal within the batch.
 func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 	c := b.c
+	c.activity.begin(p.of.text)
 	control, _ := syntax.ParseControl(p.of.text) // execute reports the error
 	if explicit := c.sql.Transaction().Open() && !b.implicit; explicit || !b.several || control != nil {
 		return c.execute(ctx, p, limit)

@@ -3,11 +3,13 @@ package pgwire
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
@@ -54,12 +56,19 @@ type systemCatalog struct {
 	sql     *sql.Session
 	created map[string]bool
 	rows    map[string]string // what the tables were last filled with
+
+	// canceller is set while a statement runs that itself names pg_cancel_backend, so a stored view cancels nothing with
+	// its reader's rights. DuckDB's threads read it.
+	canceller atomic.Pointer[observer]
 }
 
 // prepare creates the objects that a statement uses. With fill it also brings their rows up to date.
-func (c *systemCatalog) prepare(ctx context.Context, text string, settings *settings, fill bool) error {
+func (c *systemCatalog) prepare(ctx context.Context, text string, of *conn, fill bool) error {
 	if c.created == nil {
 		if err := c.sql.Declare(ctx, "CREATE SCHEMA IF NOT EXISTS pgc; CREATE SCHEMA IF NOT EXISTS pgi"); err != nil {
+			return err
+		}
+		if err := c.sql.DeclareAction(ctx, "weir: cancel", c.cancel); err != nil {
 			return err
 		}
 		c.created, c.rows = map[string]bool{}, map[string]string{}
@@ -69,8 +78,8 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, settings *sett
 		return err
 	}
 	rows := map[string][]string{}
-	for _, name := range settings.names() {
-		value, _ := settings.get(name)
+	for _, name := range of.settings.names() {
+		value, _ := of.settings.get(name)
 		rows["pgc.settings"] = append(rows["pgc.settings"], "("+quote(name)+", "+quote(value)+")")
 	}
 	if used["pgc.spaces"] || used["pgc.classes"] || used["pgc.columns"] {
@@ -78,7 +87,18 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, settings *sett
 			return err
 		}
 	}
-	for _, table := range []string{"pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns"} {
+	user, err := of.newObserver(ctx)
+	if err != nil {
+		return err
+	}
+	if used["pgc.activity"] {
+		rows["pgc.activity"] = user.rows()
+	}
+	if used["pgc.pg_cancel_backend"] {
+		c.canceller.Store(user)
+		of.batch.once = true
+	}
+	for _, table := range []string{"pgc.activity", "pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns"} {
 		text := "DELETE FROM " + table
 		if len(rows[table]) > 0 {
 			text += "; INSERT INTO " + table + " VALUES " + strings.Join(rows[table], ", ")
@@ -93,6 +113,21 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, settings *sett
 		c.rows[table] = text
 	}
 	return nil
+}
+
+func (c *systemCatalog) cancel(pid int64) (bool, error) {
+	if user := c.canceller.Load(); user != nil {
+		return user.cancel(pid)
+	}
+	return false, errors.New("pg_cancel_backend has no effect in a view or macro: call it in the statement itself")
+}
+
+// finish ends what prepare has begun, and returns the statement's error. DuckDB keeps only the text of a function's.
+func (c *systemCatalog) finish(err error) error {
+	if user := c.canceller.Swap(nil); user != nil && user.denied.Load() {
+		return errMayNotCancel
+	}
+	return err
 }
 
 // create makes some objects and those that they depend on, and adds all of them to used.

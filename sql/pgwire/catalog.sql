@@ -1,7 +1,10 @@
 -- pgc stands for pg_catalog and pgi for information_schema. Each statement defines one object.
 --
--- catalog.go fills the first four tables. The names of their columns begin with an underscore, so that a subquery in a
+-- catalog.go fills the first five tables. The names of their columns begin with an underscore, so that a subquery in a
 -- macro does not capture a column in the macro's argument.
+CREATE TABLE pgc.activity (_pid INTEGER, _user VARCHAR, _application VARCHAR, _query VARCHAR, _state VARCHAR, _queued BOOLEAN,
+	_address VARCHAR, _port INTEGER, _connected TIMESTAMPTZ, _transaction TIMESTAMPTZ, _started TIMESTAMPTZ, _changed TIMESTAMPTZ,
+	_lookups BIGINT, _engine BOOLEAN);
 CREATE TABLE pgc.settings (_name VARCHAR, _value VARCHAR);
 CREATE TABLE pgc.spaces (_oid BIGINT, _name VARCHAR);
 CREATE TABLE pgc.classes (_oid BIGINT, _name VARCHAR, _space BIGINT, _schema VARCHAR, _columns INTEGER, _bytes BIGINT, _view VARCHAR, _comment VARCHAR,
@@ -44,6 +47,17 @@ CREATE VIEW pgc.pg_user AS SELECT 'weir' AS usename, 10 AS usesysid, true AS use
 CREATE VIEW pgc.pg_am AS SELECT 2 AS oid, 'delta' AS amname, 't' AS amtype;
 CREATE VIEW pgc.pg_tables AS SELECT nspname AS schemaname, relname AS tablename, 'weir' AS tableowner FROM pgc.pg_class c JOIN pgc.pg_namespace n ON n.oid = c.relnamespace WHERE relkind = 'r';
 CREATE VIEW pgc.pg_views AS SELECT _schema AS schemaname, _name AS viewname, 'weir' AS viewowner, _view AS definition FROM pgc.classes WHERE _view <> '';
+
+-- The server's connections.
+CREATE VIEW pgc.pg_stat_activity AS SELECT 1 AS datid, 'lake' AS datname, _pid AS pid, NULL::INTEGER AS leader_pid,
+	10 AS usesysid, _user AS usename, _application AS application_name, _address AS client_addr,
+	NULL::VARCHAR AS client_hostname, _port AS client_port, _connected AS backend_start, _transaction AS xact_start,
+	_started AS query_start, _changed AS state_change,
+	CASE WHEN _queued THEN 'Queue' WHEN _state <> 'active' THEN 'Client' END AS wait_event_type,
+	CASE WHEN _queued THEN 'QuerySlot' WHEN _state <> 'active' THEN 'ClientRead' END AS wait_event,
+	_state AS state, NULL::BIGINT AS backend_xid, NULL::BIGINT AS backend_xmin, NULL::BIGINT AS query_id, _query AS query,
+	'client backend' AS backend_type, _lookups AS index_lookups, _engine AS holds_duckdb FROM pgc.activity;
+CREATE MACRO pgc.pg_cancel_backend(id) AS "weir: cancel"(id::BIGINT);
 
 -- What a lake does not have.
 CREATE TABLE pgc.pg_matviews (schemaname VARCHAR, matviewname VARCHAR, matviewowner VARCHAR, definition VARCHAR);

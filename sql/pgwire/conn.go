@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql"
 )
 
@@ -22,7 +23,10 @@ const maxMessage = 64 << 20
 type conn struct {
 	*pgproto3.Backend
 	sql      *sql.Session
-	tell     func(error) // logs a fault of Weir's own
+	server   *Server
+	peer     net.Conn // below TLS
+	engine   engine
+	activity activity
 	types    *pgtype.Map
 	id       uint32
 	key      []byte
@@ -35,13 +39,15 @@ type conn struct {
 	failed   bool  // the transaction takes nothing but its end
 	lost     error // why no more messages can be read
 	skip     bool  // messages up to the next Sync, after an error
+	overdue  bool  // the answers to earlier messages may be buffered, and must not wait for a slow statement
+	pending  int   // bytes of rows that were not flushed
 
 	statements  map[string]*statement
 	portals     map[string]*portal
 	differences differences
 
 	mu      sync.Mutex
-	running context.CancelFunc
+	running context.CancelCauseFunc // of the newest statement; the connection's goroutine reads it without mu
 }
 
 // stop cancels what runs.
@@ -49,38 +55,57 @@ func (c *conn) stop() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.running != nil {
-		c.running()
+		c.running(nil)
 	}
 }
 
 // during runs a statement that others may cancel.
 func (c *conn) during(ctx context.Context, run func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	if c.overdue {
+		c.overdue = false
+		if err := c.Flush(); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()
 	c.running = cancel
 	c.mu.Unlock()
-	err := error(nil)
-	if c.person != nil { // the token may have been revoked
-		_, err = c.person(ctx)
-	}
-	if err != nil {
-		err = fault("28000", err)
-	} else {
+	defer func() {
+		cancel(nil)
+		c.engine.statement = nil
+	}()
+	_, err := c.who(ctx) // the token may have been revoked
+	if err == nil {
 		err = run(ctx)
 	}
-	c.mu.Lock()
-	c.running = nil
-	c.mu.Unlock()
-	if ctx.Err() != nil && err != nil {
-		return fault("57014", errors.New("canceling statement due to user request"))
+	switch {
+	case err == nil || ctx.Err() == nil:
+		return err
+	case errors.Is(context.Cause(ctx), errClientLeft):
+		c.lost = errClientLeft
+		return c.lost
 	}
-	return err
+	return fault("57014", errors.New("canceling statement due to user request"))
+}
+
+// who returns the connection's user as of now.
+func (c *conn) who(ctx context.Context) (catalog.Person, error) {
+	if c.person == nil {
+		return catalog.Person{}, nil
+	}
+	who, err := c.person(ctx)
+	if err != nil {
+		return who, fault("28000", err)
+	}
+	return who, nil
 }
 
 // serve answers one connection to its end.
 func (s *Server) serve(ctx context.Context, n net.Conn) error {
-	c := &conn{tell: s.tell, types: pgtype.NewMap(), statements: map[string]*statement{}, portals: map[string]*portal{}}
+	c := &conn{server: s, peer: n, types: pgtype.NewMap(), statements: map[string]*statement{}, portals: map[string]*portal{}}
+	c.engine.c, c.engine.scheduler = c, &s.scheduler
+	defer c.engine.close()
 	user, n, err := s.greeted(c, n)
 	if err != nil || user == "" {
 		return err
@@ -99,6 +124,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 		return err
 	}
 	c.person, o.Who = o.Person, user+"@"+n.RemoteAddr().String()
+	c.activity.user, c.activity.connected = user, clock.Wall().Now()
 	err = s.enter(c)
 	if err == nil {
 		defer s.leave(c)
@@ -120,19 +146,17 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	defer c.sql.Close()
 	c.greet(warnings)
 	for c.lost == nil {
-		if err := c.Flush(); err != nil {
-			return err
-		}
 		m, err := c.Receive()
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			return nil
 		}
 		if err != nil {
-			return err
+			return errors.Join(err, c.Flush())
 		}
 		if _, ok := m.(*pgproto3.Terminate); ok {
-			return nil
+			return c.Flush()
 		}
+		c.overdue = true
 		c.take(ctx, m)
 	}
 	return c.lost
@@ -157,6 +181,7 @@ func (c *conn) ready() {
 	if c.failed {
 		status = 'E'
 	}
+	c.activity.end(status, c.settings.values["application_name"])
 	c.Send(&pgproto3.ReadyForQuery{TxStatus: status})
 }
 
@@ -180,7 +205,7 @@ func (c *conn) idle(ctx context.Context) {
 func (c *conn) try(step func() error) bool {
 	err := sql.Unbroken(step)
 	if err != nil {
-		c.tell(err)
+		c.server.tell(err)
 		c.refuse("ERROR", err)
 	}
 	return err == nil

@@ -27,7 +27,8 @@ func (s *Server) greeted(c *conn, n net.Conn) (user string, _ net.Conn, err erro
 		return "", n, err
 	}
 	for sealed := false; ; {
-		c.Backend = pgproto3.NewBackend(n, n) // anew once it is encrypted: what came before it does not count
+		wire := socket{n, c}
+		c.Backend = pgproto3.NewBackend(wire, wire) // anew once it is encrypted: what came before it does not count
 		c.SetMaxBodyLen(maxMessage)
 		first, err := c.ReceiveStartupMessage()
 		if errors.Is(err, io.EOF) { // a probe, which only checks that the port is open

@@ -27,10 +27,16 @@ type request struct {
 // translated replaces what a statement has of PostgreSQL, and calls use while the session is ready for the result.
 // Drivers write their catalog queries without knowing the connection's dialect, so those are always DuckDB's.
 func (c *conn) translated(ctx context.Context, r request, use func(request) error) (err error) {
+	if r.dry {
+		c.activity.begin(r.text)
+	}
 	if query, ok := c.showSetting(r.text); ok {
 		r.text, r.native = query, true
 	}
 	r.grammar = c.settings.grammar
+	if err := c.engine.admit(ctx, c.engine.laneOf(r)); err != nil {
+		return err
+	}
 	c.differences.suspected = nil
 	finish := func() (err error) {
 		if r.grammar == syntax.DuckDB && !r.catalog && !r.native {
@@ -55,7 +61,8 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 	}
 	r.text = w.String()
 	if w.catalog || w.macros {
-		if err := c.catalog.prepare(ctx, r.text, c.settings, !r.dry); err != nil {
+		defer func() { err = c.catalog.finish(err) }()
+		if err := c.catalog.prepare(ctx, r.text, c, !r.dry); err != nil {
 			return err
 		}
 	}

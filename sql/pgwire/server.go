@@ -7,7 +7,8 @@
 // casts and operators, and params.go, which types its parameters.
 // Describe and Execute share that path, so they agree.
 //
-// Concurrency: connections are independent. Durability: that of package sql.
+// Concurrency: each connection has one goroutine. Connections share the queue of engine.go, and see each other through
+// activity.go. Durability: that of package sql.
 package pgwire
 
 import (
@@ -19,7 +20,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 
@@ -32,10 +35,16 @@ import (
 	"github.com/weirstream/weir/sql"
 )
 
+// The defaults of a Server.
+const (
+	DefaultConnections = 1000
+	DefaultQueries     = 8
+)
+
 // A Server answers connections.
 type Server struct {
 	SQL         sql.Options // of each session, which keeps to the lake
-	Connections int         // at a time; 8
+	Connections int         // at a time; DefaultConnections
 	Operators   string      // one of Operators, for connections that set none; DuckDB's, with warnings
 	Log         *slog.Logger
 	// Who returns who says a token, which clients then have as their password; nil: nobody is asked.
@@ -45,6 +54,10 @@ type Server struct {
 	// Sinks lists where jobs write tables, for the client with a token, or ""; nil: no cluster is known.
 	Sinks func(ctx context.Context, token string) []catalog.Sink
 	TLS   *tls.Config // nil: connections are not encrypted
+	// Queries is how many statements read or write tables at a time, while others queue; DefaultQueries.
+	Queries int
+
+	scheduler scheduler
 
 	mu   sync.Mutex
 	open map[uint32]*conn // by process id, for those who cancel
@@ -54,10 +67,12 @@ type Server struct {
 // Serve answers connections until ctx ends.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.open = map[uint32]*conn{}
-	s.SQL.Confined = true
-	if s.Connections == 0 {
-		s.Connections = 8
+	s.SQL.Confined, s.SQL.Lazy = true, true
+	s.Connections, s.Queries = cmp.Or(s.Connections, DefaultConnections), cmp.Or(s.Queries, DefaultQueries)
+	if s.Queries < 0 {
+		return fmt.Errorf("--queries must be positive, not %d", s.Queries)
 	}
+	s.scheduler.heavy, s.scheduler.light = make(lane, s.Queries), make(lane, s.Queries)
 	return conns.Serve(ctx, l, func(ctx context.Context, c net.Conn) {
 		err := sql.Unbroken(func() error { return s.serve(ctx, c) })
 		s.tell(err)
@@ -94,11 +109,21 @@ func (s *Server) leave(c *conn) {
 	s.mu.Unlock()
 }
 
+func (s *Server) find(id uint32) *conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.open[id]
+}
+
+func (s *Server) connections() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Values(s.open), func(a, b *conn) int { return cmp.Compare(a.id, b.id) })
+}
+
 // cancel ends the statement that a connection runs.
 func (s *Server) cancel(id uint32, key []byte) {
-	s.mu.Lock()
-	c := s.open[id]
-	s.mu.Unlock()
+	c := s.find(id)
 	if c != nil && subtle.ConstantTimeCompare(c.key, key) == 1 {
 		c.stop()
 	}

@@ -56,8 +56,9 @@ webhooks:
 sql:
   enabled: false
   count: 1
-  memory: 1GiB     # for each connection
-  connections: 4
+  memory: 1GiB     # for each running query
+  queries: 4
+  connections: 1000
   service: {type: ClusterIP, port: 5433, annotations: {}}
   resources:
     requests: {cpu: "1", memory: 2Gi}
