@@ -222,8 +222,11 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 			return clock.Sleep(ctx, clock.Wall(), rightsLease) // until every process uses the new rights
 		}
 		newest, err := c.listRights(ctx)
-		if err != nil || isKept(r.version+1, newest.version) {
+		if err != nil {
 			return err
+		}
+		if isKept(r.version+1, newest.version) {
+			return clock.Sleep(ctx, clock.Wall(), folderRightsLease)
 		}
 		if r.version+1 < newest.version {
 			c.expireRights(ctx, r.version+1)

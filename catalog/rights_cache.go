@@ -19,6 +19,8 @@ const (
 	// rightsLease is how long rights are used without a request. A change waits as long before it returns, so no
 	// statement that starts after a REVOKE has the old rights.
 	rightsLease = time.Second
+	// folderRightsLease is the same for a lake in a folder, where only SharedRights use it.
+	folderRightsLease = 20 * time.Millisecond
 	// relistRights is how long after a listing the absence of the next version proves that there is no newer one.
 	relistRights = time.Minute
 	// minRightsAge protects that proof, with room for clock skew: younger versions are not deleted.
@@ -50,11 +52,23 @@ func damagedRights(file string, err error) error {
 
 // Rights returns the newest rights.
 func (c *Catalog) Rights(ctx context.Context) (*Rights, error) {
+	return c.rightsWithin(ctx, rightsLease)
+}
+
+func (c *Catalog) rightsLease() time.Duration {
+	if c.folder != "" {
+		return folderRightsLease
+	}
+	return rightsLease
+}
+
+// rightsWithin returns rights that were the newest at most so long ago.
+func (c *Catalog) rightsWithin(ctx context.Context, age time.Duration) (*Rights, error) {
 	known, now := c.rights.Load(), clock.Wall().Monotonic()
 	if c.folder != "" || known == nil || now-known.listed >= relistRights {
 		return c.listRights(ctx)
 	}
-	if now-known.checked >= rightsLease {
+	if now-known.checked >= age {
 		if _, err := c.store.Get(ctx, rightsPath(known.version+1)); !errors.Is(err, deltalake.ErrNotFound) {
 			return c.listRights(ctx)
 		}
