@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/stmt"
@@ -101,3 +102,17 @@ func (s *Session) UseFirst(ctx context.Context, path string) error {
 
 // Within returns the database of tables that are named without one.
 func (s *Session) Within() string { return cmp.Or(s.within, "main") }
+
+// InCatalog returns the database and the table that a name in a query means. It reports false if something of the
+// session's may hide that table. It neither reads the lake nor starts DuckDB.
+func (s *Session) InCatalog(ctx context.Context, name syntax.Name) (database, table string, ok bool) {
+	path := (&stmt.Fragment{Within: s.within}).Table(name)
+	database, table = stmt.InCatalog(path)
+	hidden := s.remote != nil || s.translator.temporary(name) != nil || external.IsFileSource(path) ||
+		informs(stmt.Ref{Path: path}) || s.declared.has(table) || s.declared.has(database+"."+table)
+	if !hidden && s.Started() {
+		temporary, err := s.db.HasTemporary(ctx, table)
+		hidden = temporary || err != nil
+	}
+	return database, table, !hidden
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -54,6 +55,9 @@ func (a *answer) Columns(cols []sql.Column) error {
 // stillFits reports whether a column is the one that the client was told of. The value of a parameter can change a
 // type, as NULL does, so then each value is checked instead.
 func (st *statement) stillFits(told, now sql.Column) bool {
+	if told == now {
+		return true
+	}
 	return (told.Name == now.Name || !plainName.MatchString(now.Name)) && (oidOf(told.Type) == oidOf(now.Type) || len(st.types) > 0)
 }
 
@@ -122,8 +126,12 @@ func (a *answer) page(ctx context.Context, rows *sql.Cursor, limit int64) error 
 	return rows.Fetch(ctx, limit, a.Row)
 }
 
-// complete ends the answer.
-func (a *answer) complete(command string) {
+// finish ends the answer to one Execute of a portal.
+func (a *answer) finish(p *portal, command string) {
+	if p.rows != nil && p.rows.More() {
+		a.c.Send(&pgproto3.PortalSuspended{})
+		return
+	}
 	if a.copy != nil {
 		if a.copy.binary {
 			a.copyData([]byte{0xff, 0xff})
@@ -136,7 +144,7 @@ func (a *answer) complete(command string) {
 	case slices.Contains([]string{"UPDATE", "DELETE", "MERGE", "COPY", "FETCH", "MOVE"}, command):
 		command = fmt.Sprint(command, " ", a.rows)
 	case a.cols != nil:
-		command = fmt.Sprint("SELECT ", a.rows)
+		command = "SELECT " + strconv.FormatInt(a.rows, 10)
 	case slices.Contains([]string{"CREATE", "ALTER", "DROP", "TRUNCATE"}, command):
 		command += " " + objectOf(a.of.text)
 	case command == "DECLARE" && !aboutVariable(a.of.text), command == "CLOSE":
@@ -161,7 +169,7 @@ func (c *conn) describeColumns(cols []sql.Column, formats []int16) {
 		c.Send(&pgproto3.NoData{})
 		return
 	}
-	row := &pgproto3.RowDescription{}
+	row := &pgproto3.RowDescription{Fields: make([]pgproto3.FieldDescription, 0, len(cols))}
 	for i, col := range cols {
 		oid := oidOf(col.Type)
 		row.Fields = append(row.Fields, pgproto3.FieldDescription{

@@ -100,6 +100,11 @@ func (b *batch) resume(ctx context.Context, next pgproto3.FrontendMessage) error
 func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 	c := b.c
 	c.activity.begin(p.of.text)
+	if b.allowsLookup(p.of) {
+		if done, err := c.fast.execute(ctx, p, limit); done {
+			return err
+		}
+	}
 	control, _ := syntax.ParseControl(p.of.text) // execute reports the error
 	if explicit := c.sql.Transaction().Open() && !b.implicit; explicit || !b.several || control != nil {
 		return c.execute(ctx, p, limit)
@@ -122,6 +127,12 @@ func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 		return err
 	}
 	return c.execute(ctx, p, limit)
+}
+
+// allowsLookup reports whether a statement may run before the implicit transaction. Clients pipeline lookups, and at
+// the default isolation level those need share no version.
+func (b *batch) allowsLookup(st *statement) bool {
+	return !b.several || !st.simple && b.c.settings.modes().Isolation == "read committed"
 }
 
 // repeatable reports whether a statement can run again after a rollback, without the client.

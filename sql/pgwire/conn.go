@@ -36,6 +36,7 @@ type conn struct {
 	person   func(context.Context) (catalog.Person, error) // nil: nobody was asked
 	catalog  systemCatalog
 	batch    batch
+	fast     fastPath
 	failed   bool  // the transaction takes nothing but its end
 	lost     error // why no more messages can be read
 	skip     bool  // messages up to the next Sync, after an error
@@ -74,6 +75,8 @@ func (c *conn) during(ctx context.Context, run func(context.Context) error) erro
 	defer func() {
 		cancel(nil)
 		c.engine.statement = nil
+		c.fast.epoch++
+		c.settings.reported = false
 	}()
 	_, err := c.who(ctx) // the token may have been revoked
 	if err == nil {
@@ -134,7 +137,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	if err == nil {
 		c.settings = newSettings(c.sql, user, o.Dialect)
 		c.settings.serverOperators, c.differences.reported = s.Operators, map[difference]bool{}
-		c.catalog.sql, c.batch.c = c.sql, c
+		c.catalog.sql, c.batch.c, c.fast.c = c.sql, c, c
 		if warnings, err = c.settings.start(ctx, c.startup); err != nil {
 			err = errors.Join(err, c.sql.Close())
 		}
@@ -194,6 +197,7 @@ func (c *conn) refuse(severity string, err error) {
 func (c *conn) idle(ctx context.Context) {
 	c.try(func() error { return c.batch.end(ctx) })
 	if !c.sql.Transaction().Open() {
+		c.fast.settle()
 		if err := c.closePortals(ctx, func(p *portal) bool { return !p.hold }); err != nil {
 			c.refuse("ERROR", err)
 		}

@@ -29,6 +29,7 @@ func (c *conn) copyIn(ctx context.Context, text, options string, out *answer) er
 	if err := c.engine.admit(ctx, c.server.scheduler.heavy); err != nil {
 		return err
 	}
+	c.fast.writing = true
 	return c.sql.Load(ctx, text, func(cols []sql.Column, add func(...driver.Value) error) error {
 		c.Send(&pgproto3.CopyInResponse{OverallFormat: byte(format.code()), ColumnFormatCodes: slices.Repeat([]uint16{format.code()}, len(cols))})
 		if err := c.Flush(); err != nil {

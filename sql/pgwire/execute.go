@@ -70,15 +70,10 @@ func (c *conn) execute(ctx context.Context, p *portal, limit int64) error {
 		p.rows = &sql.Cursor{}
 		return c.command(ctx, p, out)
 	})
-	switch {
-	case err != nil:
-		return err
-	case p.rows != nil && p.rows.More():
-		c.Send(&pgproto3.PortalSuspended{})
-	default:
-		out.complete(command)
+	if err == nil {
+		out.finish(p, command)
 	}
-	return nil
+	return err
 }
 
 // read sends rows of a statement that has a result.
@@ -124,6 +119,7 @@ func (c *conn) command(ctx context.Context, p *portal, out *answer) error {
 			return c.copy(ctx, st.text, p, out)
 		}
 	}
+	c.fast.writing = true
 	return c.run(ctx, request{text: st.text, params: p.params}, out)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/internal/lookup"
 )
 
 // A statement is a prepared one, or one of a simple query.
@@ -20,10 +21,17 @@ type statement struct {
 	simple  bool         // its columns are sent with its rows
 	types   []uint32     // of its parameters; 0: unknown
 	cols    []sql.Column // as the client knows them; nil until it was described or run
+
+	lookup *lookup.Query // nil: no index can answer it
+	plan   *indexPlan    // of its last execution, or nil
 }
 
 func (c *conn) newStatement(text string) *statement {
-	return &statement{text: text, command: sql.Command(text, c.settings.grammar)}
+	st := &statement{text: text, command: sql.Command(text, c.settings.grammar)}
+	if st.command == "SELECT" && c.server.Indexes != nil {
+		st.lookup = lookup.Parse(text, c.settings.grammar)
+	}
+	return st
 }
 
 func (st *statement) hasResult() bool { return sql.HasResult(st.command) || st.command == "FETCH" }
@@ -79,7 +87,7 @@ func (c *conn) parse(ctx context.Context, m *pgproto3.Parse) error {
 			st.types[i] = oid
 		}
 	}
-	if slices.Contains(st.types, 0) {
+	if slices.Contains(st.types, 0) && !c.fast.inferTypes(ctx, st) {
 		if err := c.during(ctx, func(ctx context.Context) error { return c.inferTypes(ctx, st) }); err != nil {
 			return err
 		}
@@ -166,6 +174,10 @@ func (c *conn) findColumns(ctx context.Context, st *statement, params []param) e
 			st.cols = rows.Cols
 		}
 		return err
+	}
+	if plan := c.fast.currentPlan(ctx, st); plan != nil {
+		st.cols = plan.Columns
+		return nil
 	}
 	return c.during(ctx, func(ctx context.Context) error {
 		return c.translated(ctx, request{text: st.text, params: params, dry: true}, func(r request) error {

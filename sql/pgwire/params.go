@@ -150,6 +150,14 @@ func (r request) bound() (text string, args map[string]any) {
 	return e.String(), args
 }
 
+// paramOID returns the type of a parameter for one of DuckDB's. That of a text stays open.
+func paramOID(of string) uint32 {
+	if of == "" || of == "VARCHAR" {
+		return 0
+	}
+	return cmp.Or(listOID(of), oidOf(of))
+}
+
 // inferTypes sets the types of the parameters that the client has left open, where the statement tells them.
 func (c *conn) inferTypes(ctx context.Context, st *statement) error {
 	if c.failed {
@@ -167,8 +175,8 @@ func (c *conn) inferTypes(ctx context.Context, st *statement) error {
 			n := position(t)
 			switch of := found[t.Text]; {
 			case n < 1 || n > len(st.types) || st.types[n-1] != 0:
-			case of != "" && of != "VARCHAR":
-				st.types[n-1] = cmp.Or(listOID(of), oidOf(of))
+			case paramOID(of) != 0:
+				st.types[n-1] = paramOID(of)
 			case r.catalog && e.at(i-2).Is("any"):
 				st.types[n-1] = pgtype.TextArrayOID
 			}

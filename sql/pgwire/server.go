@@ -5,7 +5,7 @@
 // Each connection has a session of its own. A statement passes through rewrite.go, which
 // translates the names that are specific to PostgreSQL, expressions.go, which does so for
 // casts and operators, and params.go, which types its parameters.
-// Describe and Execute share that path, so they agree.
+// Describe and Execute share that path, so they agree. lookup.go answers lookups by key before it.
 //
 // Concurrency: each connection has one goroutine. Connections share the queue of engine.go, and see each other through
 // activity.go. Durability: that of package sql.
@@ -30,9 +30,11 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/index"
 )
 
 // The defaults of a Server.
@@ -56,7 +58,10 @@ type Server struct {
 	TLS   *tls.Config // nil: connections are not encrypted
 	// Queries is how many statements read or write tables at a time, while others queue; DefaultQueries.
 	Queries int
+	// Indexes answers lookups by key, and is that of SQL.Lake; nil: DuckDB answers them. The caller closes it.
+	Indexes *index.Set
 
+	rights    *catalog.SharedRights // for lookups
 	scheduler scheduler
 
 	mu   sync.Mutex
@@ -73,6 +78,18 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 		return fmt.Errorf("--queries must be positive, not %d", s.Queries)
 	}
 	s.scheduler.heavy, s.scheduler.light = make(lane, s.Queries), make(lane, s.Queries)
+	if s.Indexes != nil {
+		names, err := catalog.Open(ctx, s.SQL.Lake, clock.Wall())
+		if err != nil {
+			return err
+		}
+		s.rights = names.ShareRights()
+		ctx, stop := context.WithCancel(ctx)
+		var renewing sync.WaitGroup
+		renewing.Go(func() { s.rights.Renew(ctx) })
+		defer renewing.Wait()
+		defer stop()
+	}
 	return conns.Serve(ctx, l, func(ctx context.Context, c net.Conn) {
 		err := sql.Unbroken(func() error { return s.serve(ctx, c) })
 		s.tell(err)

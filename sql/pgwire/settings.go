@@ -29,7 +29,7 @@ var defaults = map[string]string{
 	"server_version_num": "160000", "application_name": "", "statement_timeout": "0", "lock_timeout": "0", "extra_float_digits": "1",
 	"jit": "off", "max_index_keys": "32", "lc_collate": "C", "lc_ctype": "C", "is_superuser": "off", "in_hot_standby": "off",
 	"default_table_access_method": "delta", "default_tablespace": "", "client_min_messages": "notice",
-	"transaction_read_only": "off", "default_transaction_read_only": "off",
+	"transaction_read_only": "off", "default_transaction_read_only": "off", "max_lag": "",
 }
 
 // fixed are the settings that cannot change here, with the spellings of the value that they have.
@@ -78,6 +78,8 @@ type settings struct {
 	grammar             syntax.Dialect
 	serverZone          string
 	serverOperators     string
+	maxLag              time.Duration // as in index.Freshness
+	reported            bool          // only lookups have run since report
 }
 
 func newSettings(s *sql.Session, user, dialect string) *settings {
@@ -89,6 +91,10 @@ func newSettings(s *sql.Session, user, dialect string) *settings {
 
 // report tells the client of changes to the settings that drivers follow.
 func (s *settings) report(send func(pgproto3.BackendMessage)) {
+	if s.reported {
+		return
+	}
+	s.reported = true
 	for _, name := range told {
 		if value, _ := s.get(strings.ToLower(name)); value != s.heard[name] {
 			s.heard[name] = value
@@ -209,15 +215,20 @@ func (s *settings) set(ctx context.Context, name, value string) (err error) {
 			return err
 		}
 	case name == "statement_timeout":
-		m := timeoutValue.FindStringSubmatch(word)
-		if word == "" {
-			m = []string{"", "0", ""}
+		limit, err := parseDuration(name, word)
+		if err != nil {
+			return err
 		}
-		if m == nil {
-			return fault("22023", fmt.Errorf("statement_timeout = %s is not a duration: write a number of milliseconds, or a value such as '30s'", value))
+		s.sql.SetTimeout(limit)
+	case name == "max_lag":
+		lag, err := parseDuration(name, word)
+		if err != nil {
+			return err
 		}
-		n, _ := strconv.ParseFloat(m[1], 64) // the pattern has checked it
-		s.sql.SetTimeout(time.Duration(min(n*float64(timeUnits[m[2]]), 1<<62)))
+		if lag == 0 && word != "" {
+			lag = -1
+		}
+		s.maxLag = lag
 	case word == "":
 		if _, known := defaults[name]; !known && !harmless.MatchString(name) && name != "role" && name != "session authorization" {
 			return unknownSetting(name)
@@ -247,6 +258,17 @@ func (s *settings) set(ctx context.Context, name, value string) (err error) {
 		delete(s.values, name)
 	}
 	return nil
+}
+
+// parseDuration reads the value of a setting. The default, "", is 0.
+func parseDuration(name, value string) (time.Duration, error) {
+	m := timeoutValue.FindStringSubmatch(cmp.Or(value, "0"))
+	if m == nil {
+		return 0, faultf("22023",
+			"%s = '%s' is not a duration: write a number of milliseconds, or a value such as '30s'", name, value)
+	}
+	n, _ := strconv.ParseFloat(m[1], 64) // the pattern has checked it
+	return time.Duration(min(n*float64(timeUnits[m[2]]), 1<<62)), nil
 }
 
 func unknownSetting(name string) error {

@@ -67,8 +67,11 @@ func sizeOf(oid uint32) int16 {
 
 // modifierOf returns the precision and scale of a decimal as PostgreSQL packs them, and -1 for other types.
 func modifierOf(of string) int32 {
+	if oidOf(of) != pgtype.NumericOID {
+		return -1
+	}
 	var precision, scale int32
-	if _, err := fmt.Sscanf(of, "DECIMAL(%d,%d)", &precision, &scale); err != nil || oidOf(of) != pgtype.NumericOID {
+	if _, err := fmt.Sscanf(of, "DECIMAL(%d,%d)", &precision, &scale); err != nil {
 		return -1
 	}
 	return precision<<16 + scale + 4
