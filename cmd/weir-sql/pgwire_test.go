@@ -1,6 +1,7 @@
 package main_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -33,7 +34,7 @@ func start(t *testing.T, s *pgwire.Server) string {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	s.SQL.Lake, s.Log = t.TempDir(), slog.New(slog.DiscardHandler)
+	s.SQL.Lake, s.Log = cmp.Or(s.SQL.Lake, t.TempDir()), slog.New(slog.DiscardHandler)
 	go func() { ended <- s.Serve(ctx, l) }()
 	t.Cleanup(func() {
 		cancel()

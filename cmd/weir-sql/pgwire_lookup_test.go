@@ -1,0 +1,154 @@
+package main_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/index"
+	"github.com/weirstream/weir/sql/pgwire"
+)
+
+// An indexedServer has the table s.t, with an index on (shop, sku).
+type indexedServer struct {
+	t       *testing.T
+	address string
+	root    *pgx.Conn
+}
+
+const priceLookup = "select price from s.t where shop = 1 and sku = 'k4'"
+
+func serveIndexed(t *testing.T) *indexedServer {
+	lake := t.TempDir()
+	indexes, err := index.Open(t.Context(), index.Options{Lake: lake, Temp: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { indexes.Close() })
+	address := start(t, &pgwire.Server{SQL: sql.Options{Lake: lake}, Indexes: indexes, Who: tokenIsName})
+	s := &indexedServer{t, address, connectAs(t, address, "root")}
+	expect(t, s.root, `create schema s; create table s.t as select (i % 3)::int as Shop, 'k' || i as sku,
+		(i * 1.25)::decimal(10, 2) as price, i::tinyint as tiny, nullif(i, 4) as gap, (i / 10)::real as f, i > 3 as b,
+		date '1969-12-29' + i::int as day, timestamptz '2026-01-01 00:00:00Z' + to_microseconds(i) as seen,
+		encode(sku) as raw, '' as blank, [seen, null] as l, {'p': price, 'd': day} as r, map {sku: f} as m
+		from range(9) r(i)`)
+	expect(t, s.root, "create index on s.t (shop, sku) with (max_lag = '1h')")
+	testenv.Eventually(t, "the index", func() bool { return indexes.Find("s", "t", []string{"shop"}, 0) != nil })
+	return s
+}
+
+// lookups returns how many statements of a connection an index has answered.
+func (s *indexedServer) lookups(c *pgx.Conn) int64 {
+	return ask[int64](s.t, s.root, activityOf(c, "index_lookups"))[0]
+}
+
+// wireAnswer returns the types of a query's parameters, its columns and the bytes of its rows.
+func wireAnswer(t *testing.T, c *pgx.Conn, mode pgx.QueryExecMode, text string, args []any) string {
+	t.Helper()
+	described, err := c.PgConn().Prepare(t.Context(), "", text, nil)
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	rows, _ := c.Query(t.Context(), text, append([]any{mode}, args...)...)
+	answer := fmt.Sprint(described.ParamOIDs, described.Fields, rows.FieldDescriptions())
+	for rows.Next() {
+		answer += fmt.Sprintf("%#v", rows.RawValues())
+	}
+	if rows.Err() != nil {
+		t.Fatalf("%s: %v", text, rows.Err())
+	}
+	return answer + rows.CommandTag().String()
+}
+
+// An index gives the bytes that DuckDB does, and its connection never has a DuckDB.
+func TestLookupEqualsOrdinaryPath(t *testing.T) {
+	testenv.Part(t, "full-size")
+	s := serveIndexed(t)
+	for _, dialect := range []string{"duckdb", "spark"} {
+		fast, ordinary := connectAs(t, s.address, "anna"), connectAs(t, s.address, "anna")
+		settings := "set time zone 'Europe/Oslo'; set search_path = s; set dialect = " + dialect
+		expect(t, fast, settings)
+		expect(t, ordinary, settings+"; set max_lag = 0")
+		queries := map[string][]any{
+			priceLookup: nil,
+			"select * from t where sku = $1 and shop = $2":                                   {"k4", 1},
+			"select SHOP, x.sku as name from s.t x where shop = $1 order by f desc limit $2": {2, 2},
+			"select gap, gap from t where shop in ($1, $2) and sku in ('k4', 'k2')":          {1, nil},
+			"select * from t where shop = -1":                                                nil,
+		}
+		if dialect == "duckdb" {
+			queries["select s.t.sku from s.t where shop = any($1) order by sku"] = []any{[]int32{2, 0, 2}}
+			queries["select sku from t where shop = $1::bigint and sku = any($2)"] = []any{1, []string{"k4", "x"}}
+			queries["select sku from t where (shop, sku) in ((1, 'k4'), (2, 'k4'))"] = nil
+		}
+		for text, args := range queries {
+			for _, mode := range []pgx.QueryExecMode{pgx.QueryExecModeCacheStatement, pgx.QueryExecModeExec} {
+				if got, want := wireAnswer(t, fast, mode, text, args), wireAnswer(t, ordinary, mode, text, args); got != want {
+					t.Errorf("%s, %s: %s\n got %s\nwant %s", dialect, mode, text, got, want)
+				}
+			}
+		}
+		paged := []pgproto3.FrontendMessage{
+			&pgproto3.Parse{Query: "select sku from t where shop = 0 order by sku"}, &pgproto3.Bind{},
+			&pgproto3.Execute{MaxRows: 2}, &pgproto3.Execute{MaxRows: 2}, &pgproto3.Sync{},
+		}
+		if got, want := exchange(t, fast, paged...), exchange(t, ordinary, paged...); !slices.Equal(got, want) {
+			t.Errorf("in pages: got %q, want %q", got, want)
+		}
+		expect(t, s.root, activityOf(fast, "index_lookups, holds_duckdb"), fmt.Sprint(2*len(queries)+1, "|f"))
+		expect(t, s.root, activityOf(ordinary, "index_lookups"), "0")
+	}
+}
+
+// No index answers in a transaction, for a name that the session hides, or without a grant.
+func TestLookupDeclines(t *testing.T) {
+	t.Parallel()
+	s := serveIndexed(t)
+	c := connectAs(t, s.address, "anna")
+	expect(t, s.root, "grant select on schema s to anna, ben")
+	expect(t, c, priceLookup, "5.00")
+	expect(t, s.root, "revoke select on schema s from anna")
+	expect(t, c, priceLookup, "error 42501")
+
+	c = connectAs(t, s.address, "ben")
+	expect(t, c, priceLookup, "5.00")
+	expect(t, c, "set search_path = s; begin")
+	expect(t, c, priceLookup, "5.00")
+	expect(t, c, "commit; create temp table t as select 1 as shop, 2 as price")
+	if got := s.lookups(c); got != 1 {
+		t.Errorf("the index has answered %d statements, want only the one before BEGIN", got)
+	}
+	expect(t, s.root, "update s.t set price = 6")
+	s.awaitIndex(s.root, priceLookup, "6.00") // so it is also newer than the temporary table
+	expect(t, c, "select price from t where shop = 1", "2")
+}
+
+// awaitIndex repeats a lookup until an index answers it. Each answer must be right.
+func (s *indexedServer) awaitIndex(c *pgx.Conn, text string, want ...string) {
+	s.t.Helper()
+	before := s.lookups(c)
+	testenv.Eventually(s.t, "the index to answer", func() bool {
+		expect(s.t, c, text, want...)
+		return s.lookups(c) > before
+	})
+}
+
+// A connection reads its own writes at once, whatever the bound is, and then returns to the index.
+func TestLookupReadsOwnWrites(t *testing.T) {
+	testenv.Part(t, "full-size")
+	s := serveIndexed(t)
+	for _, tt := range [][2]string{
+		{"update s.t set price = 1", "1.00"},
+		{"begin; update s.t set price = 2; commit", "2.00"},
+		{"begin; update s.t set price = 3; rollback", "2.00"},
+		{"create or replace table s.t as select 1 as shop, 'k4' as sku, 'free' as price", "free"},
+	} {
+		expect(t, s.root, tt[0])
+		s.awaitIndex(s.root, priceLookup, tt[1])
+	}
+}
