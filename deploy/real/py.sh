@@ -11,6 +11,7 @@
 #	deploy/real/py.sh lineage    make one with OpenLineage's client, jsonschema, sqlglot and the TPC queries
 #	deploy/real/py.sh ftp        make one with the FTP server pyftpdlib
 #	deploy/real/py.sh formats    make one with Confluent's Kafka client and its serializers
+#	deploy/real/py.sh postgres   make one with psycopg
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
@@ -62,6 +63,12 @@ lineage)
 	PINS+=" duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5"
 	READERS="openlineage.client, jsonschema, sqlglot, duckdb"
 	venv=$real/lineage
+	stamp=$venv/.pins
+	;;
+postgres)
+	PINS="psycopg[binary]==3.3.11"
+	READERS="psycopg"
+	venv=$real/psycopg
 	stamp=$venv/.pins
 	;;
 ftp)
