@@ -70,7 +70,7 @@ type observer struct {
 	denied atomic.Bool // a cancel was refused
 }
 
-var errMayNotCancel = faultf("42501", "the connection is another user's: only that user or an admin may cancel its query")
+var errMayNotCancel = faultf("42501", "the connection is another user's: only that user or an admin may cancel it")
 
 func (c *conn) newObserver(ctx context.Context) (*observer, error) {
 	who, err := c.who(ctx)
@@ -111,7 +111,8 @@ func (o *observer) rows() (rows []string) {
 				timeLiteral(a.connected), timeLiteral(now.transaction), timeLiteral(now.queryStart),
 				timeLiteral(now.lastChange), a.lookups.Load(), c.engine.counted.Load())
 		}
-		rows = append(rows, fmt.Sprintf("(%d, %s, %s, %s)", c.id, shortLiteral(a.user), shortLiteral(now.application), private))
+		row := fmt.Sprintf("(%d, %s, %s, %s)", c.id, shortLiteral(a.user), shortLiteral(now.application), private)
+		rows = append(rows, row)
 	}
 	return rows
 }

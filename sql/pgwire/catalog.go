@@ -100,6 +100,9 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, of *conn, fill
 	}
 	for _, table := range []string{"pgc.activity", "pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns"} {
 		text := "DELETE FROM " + table
+		if table == "pgc.activity" { // monitors poll it for days, and DuckDB keeps the space of deleted rows
+			text = "CREATE OR REPLACE" + strings.TrimPrefix(definitions()[table].text, "CREATE")
+		}
 		if len(rows[table]) > 0 {
 			text += "; INSERT INTO " + table + " VALUES " + strings.Join(rows[table], ", ")
 		}

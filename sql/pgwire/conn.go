@@ -106,7 +106,8 @@ func (c *conn) who(ctx context.Context) (catalog.Person, error) {
 
 // serve answers one connection to its end.
 func (s *Server) serve(ctx context.Context, n net.Conn) error {
-	c := &conn{server: s, peer: n, types: pgtype.NewMap(), statements: map[string]*statement{}, portals: map[string]*portal{}}
+	c := &conn{server: s, peer: n, types: pgtype.NewMap()}
+	c.statements, c.portals = map[string]*statement{}, map[string]*portal{}
 	c.engine.c, c.engine.scheduler = c, &s.scheduler
 	defer c.engine.close()
 	user, n, err := s.greeted(c, n)
