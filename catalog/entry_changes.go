@@ -90,7 +90,10 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 	if _, err := c.Table(ctx, e.Database, e.Name); err == nil && began != where(e.Database, e.Name) {
 		return fmt.Errorf("table %s.%s %w", e.Database, e.Name, ErrExists)
 	}
-	return c.rename(ctx, old, e)
+	if err := c.rename(ctx, old, e); err != nil {
+		return err
+	}
+	return c.moveIndexes(ctx, Folder{database, name}, Folder{e.Database, e.Name})
 }
 
 func (c *Catalog) replace(ctx context.Context, e Entry) error {

@@ -63,6 +63,9 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 	if err != nil || from == to {
 		return err
 	}
+	if err := c.moveIndexes(ctx, from, to); err != nil {
+		return err
+	}
 	e, err := c.read(ctx, entryPath(from.Database, from.Name))
 	if errors.Is(err, ErrNotFound) {
 		return nil

@@ -40,7 +40,10 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 			return err
 		}
 	}
-	if err := c.store.Delete(ctx, entryPath(database, name)); err != nil || e.Hive == nil {
+	if err := c.store.Delete(ctx, entryPath(database, name)); err != nil {
+		return err
+	}
+	if err := c.moveIndexes(ctx, Folder{database, name}, Folder{}); err != nil || e.Hive == nil {
 		return err
 	}
 	return c.deletePartitionLog(ctx, e)
