@@ -4,6 +4,9 @@ import "strings"
 
 func (p *parser) statement() Statement {
 	from, start := p.pos(), p.i
+	if s := p.indexStatement(); s != nil {
+		return finish(p, from, s)
+	}
 	if s := p.createFunction(); s != nil {
 		return finish(p, from, s)
 	}

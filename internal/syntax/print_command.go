@@ -13,6 +13,7 @@ func (p *printer) command(statement Statement) {
 	case *Show:
 		p.write("SHOW ", s.What)
 		p.when(s.What == "GRANTS" && s.Name != nil, " ON DATABASE")
+		p.when(s.What == "INDEXES", " IN")
 		p.when(s.What == "COLUMNS" || s.Name != nil && (s.What == "TABLES" || s.What == "VIEWS" || s.What == "USER FUNCTIONS"), " IN")
 		p.when(s.Name != nil, " ", s.Name)
 		p.when(s.Property != "", " (", p.quoted(s.Property), ")")
@@ -107,6 +108,17 @@ func (p *printer) definition(statement Statement) {
 		list(p, " (", s.Columns, ")")
 		p.clause(" COMMENT ", s.Comment)
 		p.write(" AS ", s.Query)
+	case *CreateIndex:
+		create(false, "INDEX", s.IfNotExists)
+		p.when(s.Name.Name != "", s.Name, " ")
+		p.write("ON ", s.Table)
+		list(p, " (", s.Columns, ")")
+		list(p, " WITH (", s.Options, ")")
+	case *DropIndex:
+		p.write("DROP INDEX ")
+		p.when(s.IfExists, "IF EXISTS ")
+		p.write(s.Name)
+		p.when(s.Table != nil, " ON ", s.Table)
 	case *CreateDatabase:
 		create(false, "DATABASE", s.IfNotExists)
 		p.write(s.Database)

@@ -41,6 +41,7 @@ type (
 	CreateFileView     = syntax.CreateFileView
 	CreateFlow         = syntax.CreateFlow
 	CreateFunction     = syntax.CreateFunction
+	CreateIndex        = syntax.CreateIndex
 	CreateMaterialized = syntax.CreateMaterialized
 	CreateSQLFunction  = syntax.CreateSQLFunction
 	CreateTable        = syntax.CreateTable
@@ -55,6 +56,7 @@ type (
 	Drop               = syntax.Drop
 	DropColumns        = syntax.DropColumns
 	DropConstraint     = syntax.DropConstraint
+	DropIndex          = syntax.DropIndex
 	Entry              = syntax.Entry
 	Error              = syntax.Error
 	Exists             = syntax.Exists
