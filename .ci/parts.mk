@@ -55,7 +55,7 @@ CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/str
 	./jobmanager/... ./taskmanager/... ./checkpoint/... ./connectors/... ./cluster/... ./schedule ./schedule/alert ./schedule/book \
 	./schedule/runner ./internal/clock/... ./internal/control/... ./internal/objstore/... ./internal/queue/... ./broker/... \
 	./internal/inbox/... ./sql/rangecache ./api ./web/... ./internal/memtune ./internal/child ./project/browse \
-	./deltalake/cloud ./flow/flowjob ./internal/tablewatch
+	./deltalake/cloud ./flow/flowjob ./internal/tablewatch ./sql/index
 RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants

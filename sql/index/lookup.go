@@ -35,7 +35,7 @@ func (h *Handle) Name() string { return h.index.name }
 // Schema returns the columns of the rows, which are all of the table's. It never changes for a Handle.
 func (h *Handle) Schema() *column.Schema { return h.shape.schema }
 
-// Stale reports whether the index was dropped or the table has other columns now. Call Set.Find again.
+// Stale reports whether the index was dropped or built again, as it is for other columns. Call Set.Find again.
 func (h *Handle) Stale() bool { return h.index.shape.Load() != h.shape }
 
 // Lookup calls yield for each row that has one of the keys, in the order of the index, until it returns false. All rows

@@ -1,0 +1,192 @@
+package index
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/clock"
+)
+
+// A follower asks the table for its commits. A job's notice could not replace that: only the table can show that no
+// other writer has committed.
+const (
+	probeInterval = 50 * time.Millisecond // between two requests for the next commit, while there are lookups
+	idleAfter     = time.Minute           // without lookups
+	longestPause  = time.Minute
+)
+
+// A follower keeps the store of an index at the newest version of its table.
+type follower struct {
+	set    *Set
+	index  *index
+	folder string // of the store, within that of the Set
+	source source
+	store  *store // nil: none is open
+
+	wanted   time.Duration // the bound of recent lookups; 0: there are none
+	wantedAt time.Duration
+}
+
+// run returns when ctx ends. It leaves the store open.
+func (f *follower) run(ctx context.Context) {
+	x, o := f.index, &f.set.opts
+	for x.wanted.Load() == 0 && (x.maxLag.Load() == 0 || o.OnDemand) {
+		select {
+		case <-x.wake:
+		case <-ctx.Done():
+			return
+		}
+	}
+	log := o.Log.With("database", x.table.Database, "table", x.table.Name, "index", x.name)
+	var pause time.Duration
+	for ctx.Err() == nil {
+		before := x.shape.Load()
+		switch err := f.sync(ctx); {
+		case err == nil:
+			if pause > 0 || x.shape.Load() != before {
+				log.Info("index is ready", "version", x.version)
+			}
+			pause = 0
+			f.wait(ctx)
+		case ctx.Err() == nil:
+			log.Warn("index cannot follow its table", "error", err)
+			pause = min(max(2*pause, 5*probeInterval), longestPause)
+			_ = clock.Sleep(ctx, o.Clock, pause) // the loop looks at ctx
+		}
+	}
+}
+
+// wait returns when there is a commit, or when a third of the lag bound has passed.
+func (f *follower) wait(ctx context.Context) {
+	x, c := f.index, f.set.opts.Clock
+	for clock.Sleep(ctx, c, probeInterval) == nil {
+		now := c.Monotonic()
+		if now-f.wantedAt > idleAfter {
+			f.wanted = 0
+		}
+		if bound := time.Duration(x.wanted.Swap(0)); bound > 0 && (f.wanted == 0 || bound <= f.wanted) {
+			f.wanted, f.wantedAt = bound, now
+		}
+		declared := time.Duration(x.maxLag.Load())
+		left := x.checked - now + min(cmp.Or(f.wanted/3, longestPause), cmp.Or(declared/3, longestPause), longestPause)
+		if left <= 0 || x.behind.Load() || x.damaged.Load() || f.wanted > 0 && f.source.mayHave(ctx, x.version+1) {
+			return
+		}
+		if f.wanted == 0 {
+			timer := c.NewTimer(left - probeInterval)
+			select {
+			case <-timer.C():
+			case <-x.wake:
+			case <-ctx.Done():
+			}
+			timer.Stop()
+		}
+	}
+}
+
+// sync publishes the newest version. If it cannot, lookups keep the one that they have, or none.
+func (f *follower) sync(ctx context.Context) error {
+	f.index.behind.Store(false)
+	err := errDamaged
+	if !f.index.damaged.Load() {
+		err = f.advance(ctx)
+	}
+	if errors.Is(err, errDamaged) || pebble.IsCorruptionError(err) || errors.Is(err, errUnusable) ||
+		f.store != nil && f.store.torn {
+		return errors.Join(err, f.discard())
+	}
+	return err
+}
+
+func (f *follower) advance(ctx context.Context) error {
+	x, checked := f.index, f.set.opts.Clock.Monotonic()
+	snap, err := f.source.newest(ctx)
+	if err != nil {
+		return err
+	}
+	old := x.shape.Load()
+	if old != nil && old.table == f.source.spelled && f.store.state.Version == snap.Fingerprint() {
+		x.publish(f.store, old, checked)
+		return nil
+	}
+	files := snap.Files()
+	if HasForeignFiles(files) {
+		return fmt.Errorf("%w: it has files outside its own folder, as a shallow clone does", errUnusable)
+	}
+	sh, err := shapeOf(f.source.spelled, snap, x.columns)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errUnusable, err)
+	}
+	if old != nil && old.id == sh.id {
+		sh = old // so handles stay valid
+	}
+	if err := f.open(sh); err != nil {
+		return err
+	}
+	u, err := f.store.plan(ctx, f.source.table, snap, files, sh)
+	if err != nil {
+		return err
+	}
+	if u.replacesAll() {
+		if err := f.discard(); err != nil {
+			return err
+		}
+		return f.advance(ctx)
+	}
+	if f.store.state.Shape == "" {
+		if err := f.set.builds.Acquire(ctx, 1); err != nil {
+			return err
+		}
+		defer f.set.builds.Release(1)
+	}
+	if err := u.apply(ctx); err != nil {
+		return err
+	}
+	x.publish(f.store, sh, checked)
+	return nil
+}
+
+// open gives the follower a store that has a shape, or is empty.
+func (f *follower) open(sh *shape) error {
+	if f.store != nil && f.store.state.Shape == sh.id {
+		return nil
+	}
+	if err := f.discard(); err != nil {
+		return err
+	}
+	root, err := f.set.folder.open()
+	if err == nil {
+		f.store, err = openStore(f.set.env, filepath.Join(root, f.folder), sh.id)
+	}
+	return err
+}
+
+// discard deletes the open store, if there is one.
+func (f *follower) discard() error {
+	s := f.store
+	if s == nil {
+		return nil
+	}
+	return errors.Join(f.close(false), s.fs.RemoveAll(s.dir))
+}
+
+// close ends lookups. With flush, the next follower starts from the present version.
+func (f *follower) close(flush bool) (err error) {
+	s := f.store
+	if s == nil {
+		return nil
+	}
+	f.index.publish(nil, nil, 0)
+	f.index.damaged.Store(false)
+	f.store = nil
+	if flush && s.checkDisk() == nil { // on a full disk, Pebble would try for ever
+		err = s.db.Flush()
+	}
+	return errors.Join(err, s.db.Close())
+}

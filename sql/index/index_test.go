@@ -1,0 +1,186 @@
+package index
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+func ignore(*column.Batch, int) bool { return true }
+
+func TestFreshness(t *testing.T) {
+	r := newRig(t, 1)
+	r.append(10)
+	r.catchUp()
+	h := r.set.Find("db", "t", []string{"k"}, 0)
+	r.clock.Advance(time.Minute)
+	for name, tt := range map[string]struct {
+		declared time.Duration
+		Freshness
+		want bool
+	}{
+		"within the declared bound":  {time.Hour, Freshness{MinVersion: 1}, true},
+		"beyond it":                  {time.Second, Freshness{}, false},
+		"nobody has chosen a bound":  {0, Freshness{}, false},
+		"within the session's bound": {0, Freshness{MaxLag: time.Hour}, true},
+		"beyond the session's bound": {time.Hour, Freshness{MaxLag: time.Second}, false},
+		"the session accepts no lag": {time.Hour, Freshness{MaxLag: -1}, false},
+		"a later version":            {time.Hour, Freshness{MinVersion: 2}, false},
+		"after the session's write":  {time.Hour, Freshness{After: r.set.Now()}, false},
+	} {
+		r.index.maxLag.Store(int64(tt.declared))
+		if _, got := h.Lookup(longs(1), tt.Freshness, ignore); got != tt.want {
+			t.Errorf("%s: answered is %t, want %t", name, got, tt.want)
+		}
+	}
+	r.append(10)
+	r.catchUp()
+	if _, ok := h.Lookup(longs(1), Freshness{MaxLag: 1, MinVersion: 2, After: r.set.Now()}, ignore); !ok {
+		t.Error("the handle did not follow a commit")
+	}
+	r.ok(r.writer.DropColumn(t.Context(), "s"))
+	if err := r.sync(t.Context()); !errors.Is(err, errUnusable) || !h.Stale() {
+		t.Errorf("without a column of the key: %v, stale is %t", err, h.Stale())
+	}
+}
+
+// Neither a restart nor a deletion reads a data file again.
+func TestFilesAreReadOnce(t *testing.T) {
+	r := newRig(t, 1)
+	r.append(200)
+	for _, where := range []string{"k = 1", "k = 2"} {
+		r.catchUp()
+		r.ok(r.writer.Delete(t.Context(), r.expr(where)))
+	}
+	r.ok(nil, r.close(true))
+	r.kill()
+	file := r.path(r.writer.Latest().Files()[0].Path)
+	r.ok(nil, os.Rename(file, file+".away"))
+	r.catchUp()
+	r.ok(nil, os.Rename(file+".away", file))
+	r.ok(nil, r.differences(r.set, r.writer.Latest()))
+}
+
+func TestDamagedStoreIsBuiltAgain(t *testing.T) {
+	r := newRig(t, 1)
+	r.append(100)
+	r.catchUp()
+	key, _ := longs(1)[0].AppendKey([]byte{rowTag}, 0)
+	r.ok(nil, r.store.db.Set(append(key, 2), []byte{0xff}, pebble.NoSync))
+	r.catchUp()
+	r.set.Find("db", "t", []string{"k"}, 0).Lookup(longs(0, 1), Freshness{}, func(*column.Batch, int) bool {
+		t.Error("a part of the result was returned")
+		return false
+	})
+	if err := r.sync(t.Context()); !errors.Is(err, errDamaged) {
+		t.Errorf("got %v, want the damage", err)
+	}
+	r.catchUp()
+	r.ok(nil, r.differences(r.set, r.writer.Latest()))
+}
+
+func TestSetFollowsCatalogAndTable(t *testing.T) {
+	r, ctx, temp := newRig(t, 1), t.Context(), t.TempDir()
+	r.ok(nil, os.MkdirAll(filepath.Join(temp, tempPrefix+"killed", "old"+storeSuffix), 0o700))
+	set, err := Open(ctx, Options{Lake: r.lake, Temp: temp, Clock: r.clock})
+	r.ok(nil, err)
+	defer set.Close()
+	await := func(what string, holds func() bool) {
+		testenv.Eventually(t, what, func() bool {
+			r.clock.Advance(4 * probeInterval)
+			return holds()
+		})
+	}
+	d := declared
+	d.MaxLag = 0
+	r.ok(nil, set.names.ChangeIndexes(ctx, d.Put))
+	await("a session's bound starts the index", func() bool { return set.Find("db", "t", d.Columns, time.Hour) != nil })
+	if set.Find("db", "t", d.Columns, 0) != nil || set.Find("db", "T", d.Columns, time.Hour) != nil ||
+		set.Find("db", "t", []string{"s"}, time.Hour) != nil {
+		t.Error("found an index without a bound, of another table, or by its second column")
+	}
+	d.MaxLag = time.Hour
+	r.ok(nil, set.names.ChangeIndexes(ctx, d.Put))
+	r.append(50)
+	await("the commit", func() bool { return r.differences(set, r.writer.Latest()) == nil })
+
+	h := set.Find("db", "t", d.Columns, 0)
+	e, err := set.names.Table(ctx, "db", "t")
+	r.ok(nil, err)
+	e.Name, e.Location = "u", ""
+	r.ok(nil, set.names.Alter(ctx, "db", "t", *e))
+	await("the rename", func() bool { return h.Stale() && set.Find("db", "u", d.Columns, 0) != nil })
+	r.ok(nil, set.names.Drop(ctx, "db", "u", true))
+	await("the drop", func() bool {
+		stores, _ := filepath.Glob(filepath.Join(temp, "*", "*"))
+		return len(*set.byTable.Load()) == 0 && stores == nil
+	})
+	r.ok(nil, set.Close())
+	if left, _ := os.ReadDir(temp); len(left) > 0 {
+		t.Errorf("the set has left %v", left)
+	}
+}
+
+const benchRows = 200_000
+
+// benchRig has an index on disk with unique keys.
+func benchRig(b *testing.B) *rig {
+	r := newRig(b, 1)
+	r.set.env.fs, r.index.columns = vfs.Default, []string{"k"}
+	for rows := range r.rows(benchRows) {
+		rows.Columns[0].Valid = nil
+		for i, k := range r.random.Perm(benchRows) {
+			rows.Columns[0].Longs[i] = int64(k)
+		}
+		r.ok(r.writer.Append(b.Context(), deltalake.Batches(rows), deltalake.WriteOptions{}))
+	}
+	r.catchUp()
+	r.ok(nil, r.store.db.Flush())
+	return r
+}
+
+func BenchmarkLookup(b *testing.B) {
+	r := benchRig(b)
+	h, key := r.set.Find("db", "t", []string{"k"}, 0), longs(0)
+	b.ReportAllocs()
+	for b.Loop() {
+		key[0].Longs[0] = r.random.Int64N(benchRows)
+		if _, ok := h.Lookup(key, Freshness{}, ignore); !ok || h.rows.batch.Len != 1 {
+			b.Fatal("no row")
+		}
+	}
+}
+
+func BenchmarkFollow(b *testing.B) {
+	compact := func(r *rig) {
+		r.append(1)
+		r.ok(r.writer.Optimize(r.Context(), deltalake.OptimizeOptions{}))
+	}
+	for name, change := range map[string]func(*rig){
+		"build": func(r *rig) { r.ok(nil, r.discard()) },
+		"1000 updates": func(r *rig) {
+			where := r.expr("k % 200 = ", r.random.IntN(200))
+			r.ok(r.writer.Update(r.Context(), map[string]*deltalake.Expr{"v": r.expr("v + 1")}, where))
+		},
+		"compaction": compact,
+	} {
+		b.Run(name, func(b *testing.B) {
+			r := benchRig(b)
+			for b.Loop() {
+				b.StopTimer()
+				change(r)
+				b.StartTimer()
+				r.catchUp()
+			}
+		})
+	}
+}
