@@ -85,6 +85,8 @@ func repeatable(text string, d syntax.Dialect) bool {
 	case *syntax.Query, *syntax.Local, *syntax.Use, *syntax.CreateFunction, *syntax.Set, *syntax.Reset, *syntax.UseCatalog,
 		*syntax.DeclareVariable, *syntax.SetVariables, *syntax.Cache, *syntax.CreateFileView, *syntax.InsertDirectory:
 		return true
+	case *syntax.CreateIndex: // the same declaration is accepted again
+		return true
 	case *syntax.Raw:
 		return syntax.Lex(text, d)[0].Is("select")
 	case *syntax.Insert:

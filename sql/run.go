@@ -98,6 +98,10 @@ func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement synt
 		return s.ddl.AlterDatabase(ctx, n, out)
 	case *syntax.Drop:
 		return s.drop(ctx, f, n, out)
+	case *syntax.CreateIndex:
+		return s.createIndex(ctx, f, n, out)
+	case *syntax.DropIndex:
+		return s.dropIndex(ctx, f, n, out)
 	case *syntax.CreateSQLFunction:
 		return s.routines.create(ctx, f, n, out)
 	}
@@ -171,6 +175,8 @@ func (s *Session) listing(ctx context.Context, f *stmt.Fragment, n *syntax.Show,
 		return s.describer.ShowGrants(ctx, n, out)
 	case "COLUMNS":
 		return s.describer.ShowColumns(ctx, f.Table(n.Name), out)
+	case "INDEXES":
+		return s.ddl.ShowIndexes(ctx, f.Table(n.Name), out)
 	case "PARTITIONS":
 		return s.describer.ShowPartitions(ctx, f, n, out)
 	case "TBLPROPERTIES":
@@ -210,13 +216,8 @@ func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.S
 	if s.opts.Confined && f.Verb == "COPY" { // also the forms that are not parsed
 		return errors.New("this server writes no files: COPY (query) TO STDOUT answers with lines, weir sql COPY writes files")
 	}
-	if on := slices.IndexFunc(f.Toks, func(t syntax.Token) bool { return t.Is("on") }); s.opts.Confined && on > 0 &&
-		f.Verb == "CREATE" && f.Toks[1].Is("index") {
-		// pandas asks for one with each table. Unless it is unique, it changes no result.
-		path, _ := f.Path(on + 1)
-		if name, _, err := s.target(ctx, f, syntax.NewName(path...), catalog.Modify); err == nil {
-			return out.Done(name+" is a Delta table and has no indexes: the statement has no effect", 0)
-		}
+	if done, err := s.ignoreIndex(ctx, f, out); done {
+		return err
 	}
 	q, err := s.prepare(ctx, f)
 	if err != nil {

@@ -137,7 +137,8 @@ func (s *session) statement(statement syntax.Statement) {
 	case *syntax.Use:
 		s.database = n.Database.Name
 	case *syntax.CreateDatabase, *syntax.AlterDatabase, *syntax.Show, *syntax.Describe, *syntax.Grant, *syntax.Cancel,
-		*syntax.Explain, *syntax.Transaction, *syntax.CreateFunction: // these move no rows
+		*syntax.Explain, *syntax.Transaction, *syntax.CreateFunction,
+		*syntax.CreateIndex, *syntax.DropIndex: // these move no rows
 	case *syntax.Raw:
 		s.cannotParse(n.Err)
 	default:

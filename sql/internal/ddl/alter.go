@@ -40,6 +40,9 @@ func (x *Executor) AlterTable(ctx context.Context, f *stmt.Fragment, n *syntax.A
 	}
 	before := t.Latest().Version()
 	snap, err := altered(ctx, x.printer, f, n.Change, t)
+	if c, ok := n.Change.(*syntax.RenameColumn); ok && err == nil {
+		err = x.renameInIndexes(ctx, path, c)
+	}
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}

@@ -23,6 +23,7 @@ type Staging struct {
 	lake      *Lake
 	isolation func() string  // nil: no transaction is open
 	tables    []*stagedTable // in the order of their first use
+	indexes   []indexChange
 }
 
 // Begin opens a transaction. isolation returns its level in lower case, which may still change.
@@ -36,7 +37,7 @@ func (tx *Staging) End(ctx context.Context) (err error) {
 	for _, t := range slices.Backward(tx.tables) {
 		err = errors.Join(err, t.discard(ctx))
 	}
-	tx.isolation, tx.tables = nil, nil
+	tx.isolation, tx.tables, tx.indexes = nil, nil, nil
 	tx.lake.Begin()
 	return err
 }
@@ -75,8 +76,10 @@ func (tx *Staging) repeatable() bool {
 	return tx.isolation() == "repeatable read" || tx.isolation() == "serializable"
 }
 
-// Changed reports whether the transaction has written or dropped a table.
-func (tx *Staging) Changed() bool { return slices.ContainsFunc(tx.tables, (*stagedTable).changed) }
+// Changed reports whether the transaction has written or dropped a table, or changed an index.
+func (tx *Staging) Changed() bool {
+	return len(tx.indexes) > 0 || slices.ContainsFunc(tx.tables, (*stagedTable).changed)
+}
 
 // Commits returns the number of staged commits.
 func (tx *Staging) Commits() (n int) {
@@ -232,6 +235,9 @@ func (tx *Staging) Publish(ctx context.Context) (done []string, err error) {
 		t.folder = ""
 		done = append(done, fmt.Sprintf("%s is at version %d", tx.name(t), r.Version))
 	}
+	if err := tx.publishIndexes(ctx); err != nil {
+		return done, err
+	}
 	for _, t := range tx.tables {
 		if t.dropped == nil || t.IsNew() {
 			continue
@@ -263,11 +269,12 @@ func (tx *Staging) Undrop(at string) bool {
 type Mark struct {
 	commits map[*stagedTable]int
 	dropped map[*stagedTable][]string
+	indexes int
 }
 
 // Mark returns the present state.
 func (tx *Staging) Mark() Mark {
-	m := Mark{map[*stagedTable]int{}, map[*stagedTable][]string{}}
+	m := Mark{map[*stagedTable]int{}, map[*stagedTable][]string{}, len(tx.indexes)}
 	for _, t := range tx.tables {
 		m.commits[t], m.dropped[t] = t.commits(), t.dropped
 		t.buffer.open = false
@@ -277,6 +284,7 @@ func (tx *Staging) Mark() Mark {
 
 // RollbackTo discards what was staged after a mark.
 func (tx *Staging) RollbackTo(ctx context.Context, m Mark) error {
+	tx.indexes = tx.indexes[:m.indexes]
 	for _, t := range tx.tables {
 		t.dropped = m.dropped[t]
 		if err := t.rollBack(ctx, m.commits[t]); err != nil {
