@@ -38,6 +38,8 @@ type Project struct {
 	Waiting []Wait `json:"waiting,omitempty" doc:"The jobs that cannot follow the change of a table before their step."`
 
 	SQL *ProjectSQL `json:"sql,omitempty" doc:"Only if the project has a dialect, a time zone or SQL functions."`
+
+	Indexed bool `json:"indexed,omitempty" doc:"The catalog may have indexes that the project owns."`
 }
 
 // A Wait says that a job is suspended when a table changes, until an apply upgrades it.
@@ -213,6 +215,8 @@ type DatasetsRequest struct {
 	DryRun   bool              `json:"dry_run,omitempty"`
 
 	Views []ViewPlacement `json:"views,omitempty" doc:"Views to rename, to hand to another job, or to mark as removed."`
+
+	Indexes *IndexChanges `json:"indexes,omitempty"`
 }
 
 // A TopicDefinition says how a topic is to be. What it leaves out has the broker's default, and is not compared.
@@ -241,6 +245,7 @@ type TableDefinition struct {
 type DatasetChanges struct {
 	Changes []DatasetChange `json:"changes" nullable:"false"`
 	Views   []StoredView    `json:"views,omitempty" doc:"One for each view of the request."`
+	Indexes []Index         `json:"indexes,omitempty" doc:"All that the caller may see, if the request has indexes."`
 }
 
 // A DatasetChange is what makes a topic or a table match its definition. If it has only a dataset, they match.

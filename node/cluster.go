@@ -129,6 +129,7 @@ type Cluster struct {
 	settings    *projects.Settings
 	monitor     *monitor.Monitor
 	rebuilds    rebuilds
+	indexes     lazyIndexes
 	stopSlots   func() // it is set together with rebuilds.stop
 	diagnostics *diagnostics
 	recording   func() // ends the recording of job logs; nil: it has not begun
@@ -314,7 +315,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 // Close stops everything without ending jobs: as after a kill, the next Start
 // resumes them from their last complete epoch.
 func (c *Cluster) Close() error {
-	var errs []error
+	errs := []error{c.indexes.close()}
 	if c.backups != nil {
 		c.backups.Close()
 	}

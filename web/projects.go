@@ -142,6 +142,7 @@ func (s *server) checkSystems(r *http.Request, req api.JobRequest) (api.Systems,
 func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.DatasetChanges, error) {
 	changes := []api.DatasetChange{}
 	var views []api.StoredView
+	var indexes []api.Index
 	timeout := datasetsTimeout
 	if req.Views != nil || slices.ContainsFunc(req.Tables, func(t api.TableDefinition) bool { return t.Rewrite }) {
 		timeout = rewriteTimeout
@@ -161,6 +162,11 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		}
 		connect := func(connection string) (*kgo.Client, error) { return s.cluster.ConnectKafka(ctx, settings, connection) }
 		changes = append(append(changes, provision.Topics(ctx, connect, req.Topics, req.DryRun)...), tables...)
+		if req.Indexes != nil {
+			if indexes, err = provision.Indexes(ctx, lake, s.person(r), *req.Indexes, req.DryRun); err != nil {
+				return err
+			}
+		}
 		if req.Views == nil {
 			return ctx.Err()
 		}
@@ -170,6 +176,11 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		})
 	})
 	names := map[string][]string{}
+	if req.Indexes != nil && !req.DryRun {
+		for _, x := range slices.Concat(req.Indexes.Drop, req.Indexes.Put) {
+			names["indexes"] = append(names["indexes"], x.Table+"."+x.Name)
+		}
+	}
 	for i := range views {
 		if views[i].Refused = s.cluster.Secrets().Hide(views[i].Refused); !req.DryRun {
 			names["views"] = append(names["views"], req.Views[i].Name)
@@ -194,5 +205,5 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		note(r, what, strings.Join(all, " "))
 	}
 	noteDryRun(r, req.DryRun)
-	return api.DatasetChanges{Changes: changes, Views: views}, err
+	return api.DatasetChanges{Changes: changes, Views: views, Indexes: indexes}, err
 }

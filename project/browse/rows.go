@@ -52,6 +52,10 @@ func (p *RowPage) Add(value func(column int) any) (err error) {
 	return nil
 }
 
+func (p *RowPage) addFrom(b *deltalake.Batch, row int) error {
+	return p.Add(func(column int) any { return JSONValue(b.Columns[column].Value(row)) })
+}
+
 // JSONValue turns a value of a table into what JSON can hold: numbers that are not
 // finite and binary become text.
 func JSONValue(v any) any {

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +18,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/index"
 )
 
 // A Lake is what one person may see of a lake. It reaches no table outside the lake.
@@ -258,16 +257,9 @@ func (l *Lake) History(ctx context.Context, database, name string, before int64,
 
 // Rows returns up to limit rows of a version of a table, after skipping some.
 func (l *Lake) Rows(ctx context.Context, database, name string, version *int64, skip, limit int) (api.TableRows, error) {
-	store, err := l.Delta(ctx, database, name)
+	s, err := l.readable(ctx, database, name, version)
 	if err != nil {
 		return api.TableRows{}, err
-	}
-	s, err := snapshot(ctx, store, version)
-	if err != nil {
-		return api.TableRows{}, err
-	}
-	if slices.ContainsFunc(s.Files(), foreign) { // the grants of this table do not cover them
-		return api.TableRows{}, api.Errorf(api.Refused, "table %s.%s has files outside its own folder, as a clone does: query it with SQL", database, name)
 	}
 	page := NewRowPage(limit)
 	page.Columns = columnsOf(s.Schema())
@@ -277,11 +269,18 @@ func (l *Lake) Rows(ctx context.Context, database, name string, version *int64, 
 	return api.TableRows{Rows: page.Rows, Version: s.Version()}, nil
 }
 
-// foreign reports whether a data file may lie outside the folder of its table.
-func foreign(f *deltalake.AddFile) bool {
-	first, _, _ := strings.Cut(f.Path, "/")
-	path, err := url.PathUnescape(f.Path)
-	return err != nil || strings.HasSuffix(first, ":") || !filepath.IsLocal(path)
+// readable returns a version of a table whose rows the person may read.
+func (l *Lake) readable(ctx context.Context, database, name string, version *int64) (*deltalake.Snapshot, error) {
+	store, err := l.Delta(ctx, database, name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := snapshot(ctx, store, version)
+	if err == nil && index.HasForeignFiles(s.Files()) {
+		return nil, api.Errorf(api.Refused,
+			"table %s.%s has files outside its own folder, as a clone does: query it with SQL", database, name)
+	}
+	return s, err
 }
 
 func fill(ctx context.Context, page *RowPage, s *deltalake.Snapshot, skip int) error {
@@ -290,7 +289,7 @@ func fill(ctx context.Context, page *RowPage, s *deltalake.Snapshot, skip int) e
 			return err
 		}
 		for row := skip; row < b.Len; row++ {
-			if err := page.Add(func(column int) any { return JSONValue(b.Columns[column].Value(row)) }); err != nil {
+			if err := page.addFrom(b, row); err != nil {
 				return err
 			}
 		}
