@@ -115,6 +115,7 @@ func loadWith(
 	if len(l.faults) == 0 { // or the checks would report what follows from those mistakes
 		l.finishDAGs()
 		l.checkTasks()
+		l.readIndexes()
 		l.checkFiles()
 		l.checkNames()
 		l.checkParameters()

@@ -67,6 +67,7 @@ type Step struct {
 	waits []api.Wait           // the changes of tables that the job cannot follow before this step
 
 	losesHistory bool // the rewrite of its table does
+	indexes      *api.IndexChanges
 }
 
 // Operations are what the commands do to a cluster in several requests. The waiting ones end when their context does.
@@ -120,7 +121,8 @@ type Plan struct {
 	older      bool                   // a node of the cluster is older than control.Changes
 	only       map[key]bool           // the resources that are selected; nil: all
 
-	names names
+	names   names
+	indexed bool // as in api.Project
 
 	sources map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
 	held    []api.Resource           // the DAGs of broken files
@@ -184,7 +186,10 @@ func planOnce(
 		narrowed: map[api.Dataset]bool{}, pending: map[api.Dataset]*Step{}, only: only,
 		partial: map[api.ColumnRef]bool{}, successors: map[api.Dataset]map[string]string{},
 	}
-	for _, part := range []func(context.Context) error{p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs, p.planDAGs, p.planLateRebuilds} {
+	for _, part := range []func(context.Context) error{
+		p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs,
+		p.planIndexes, p.planDAGs, p.planLateRebuilds,
+	} {
 		if err := part(ctx); err != nil {
 			return nil, err
 		}
@@ -439,7 +444,7 @@ func (p *Plan) record() api.Project {
 	r := api.Project{
 		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
-		Writers: map[string]string{},
+		Writers: map[string]string{}, Indexed: p.indexed,
 	}
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
 	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {

@@ -42,5 +42,5 @@ func (p *Plan) planMissingDAG(s *Step) {
 
 // disowns reports whether the project no longer owns the resource after the step.
 func (s *Step) disowns() bool {
-	return s.Action == Remove || s.Action == Release && s.Kind != viewKind || s.Action == Retire
+	return s.Action == Remove && s.Kind != indexKind || s.Action == Release && s.Kind != viewKind || s.Action == Retire
 }

@@ -55,6 +55,7 @@ type Project struct {
 	Broken yamlfile.Faults
 
 	byPath     map[string]*Job // all files of jobs, also those with mistakes
+	indexes    []declaredIndex
 	mirrored   map[api.Dataset]*mirror
 	loader     *loader // that read it
 	connectors *spec.Registry

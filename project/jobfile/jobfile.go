@@ -123,7 +123,8 @@ type Options struct {
 	ReadFile func(path string) ([]byte, error) // as flowjob.Options has it
 	Files    streaming.FileSampler             // as sqljob.Options has it
 
-	AppendReader func(view string) string // as sqljob.Options has it
+	AppendReader    func(view string) string // as sqljob.Options has it
+	DeclaresIndexes bool                     // likewise
 }
 
 // In returns the options with the functions and the language of a project, which may be nil.
@@ -146,7 +147,7 @@ func Compile(ctx context.Context, connectors *spec.Registry, path string, text [
 		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
 			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
 			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
-			AppendReader: o.AppendReader, Peers: o.Peers,
+			AppendReader: o.AppendReader, Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
 		}))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))

@@ -40,6 +40,8 @@ type Options struct {
 	Peers []string // as streaming.Options has them
 	// AppendReader returns a file that needs the rows of a view to be only added, or "". It may be nil.
 	AppendReader func(view string) string
+	// DeclaresIndexes says that the caller takes care of the CREATE INDEX statements.
+	DeclaresIndexes bool
 
 	version     streaming.Version // for a file that names none; 0 if it is to be found
 	timeFilters streaming.TimeFilters
@@ -62,6 +64,11 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 	}
 	if err != nil {
 		return nil, err
+	}
+	if len(compiled.Indexes) > 0 && !o.DeclaresIndexes {
+		e := syntax.Error{Code: streaming.Ignored, Pos: compiled.Indexes[0].From,
+			Message: "a job declares no index: apply its project, or run CREATE INDEX with weir sql"}
+		compiled.Warnings = append(compiled.Warnings, e.In(sql))
 	}
 	h := header{Name: compiled.Name, File: filepath.Base(path), SQL: sql, Params: compiled.Parameters, Used: compiled.Functions}
 	if h.Name == "" {

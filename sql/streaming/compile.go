@@ -167,6 +167,8 @@ func (c *compiler) statement(statement syntax.Statement) {
 	case *syntax.Query:
 		c.print(s)
 	case *syntax.CreateDatabase: // a database of the lake is created with its first table
+	case *syntax.CreateIndex:
+		c.job.Indexes = append(c.job.Indexes, s)
 	case *syntax.Drop:
 		c.drop(s)
 	case *syntax.Reset:

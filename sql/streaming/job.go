@@ -71,7 +71,8 @@ type Job struct {
 	TemporaryViews []*syntax.CreateView
 	Views          []*View
 	Inserts        []*Insert
-	Explained      []*plan.Plan // one for each EXPLAIN, whose statement is not part of Plan
+	Indexes        []*syntax.CreateIndex // for a project to check and declare
+	Explained      []*plan.Plan          // one for each EXPLAIN, whose statement is not part of Plan
 
 	// ViewRows has the name of a view for each node that stands for its rows in the Query of another view or an insert.
 	ViewRows map[*plan.Node]string

@@ -85,6 +85,8 @@ func (ns *namespace) apply(tree syntax.Node, ctes []string) {
 		n.View = ns.define(n.View, n.Temporary)
 	case *syntax.CreateMaterialized:
 		n.View = ns.resolve(n.View)
+	case *syntax.CreateIndex:
+		n.Table = ns.resolve(n.Table)
 	case *syntax.CreateFlow:
 		n.Target = ns.resolve(n.Target)
 	case *syntax.Drop:

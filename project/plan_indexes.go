@@ -1,0 +1,106 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// indexKind is the kind of a step for an index. That is no resource of the record: the catalog names its project.
+const indexKind api.ResourceKind = "index"
+
+// planIndexes compares the project's indexes with the catalog. An index has no data of its own, so that of a renamed
+// view is removed and created.
+func (p *Plan) planIndexes(ctx context.Context) error {
+	p.indexed = len(p.project.indexes) > 0
+	if !p.indexed && !p.before.Indexed {
+		return nil
+	}
+	all, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: new(api.IndexChanges), DryRun: true})
+	if errors.Is(err, api.InvalidRequest) {
+		return fmt.Errorf("the cluster is too old for indexes: upgrade it, or remove CREATE INDEX: %w", err)
+	} else if err != nil {
+		return err
+	}
+	stored := map[string]api.Index{}
+	for _, x := range all.Indexes {
+		stored[indexName(x)] = x
+	}
+	for _, x := range p.project.indexes {
+		s := x.step(stored[indexName(x.Index)])
+		delete(stored, s.Name)
+		if s.Action != "" && p.selectsIndex(x) {
+			p.add(s)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(stored)) {
+		x := stored[name]
+		p.indexed = p.indexed || x.Project == p.Project
+		if x.Project == p.Project && p.selectsIndex(declaredIndex{Index: x}) {
+			p.add(&Step{Action: Remove, Kind: indexKind, Name: name, indexes: &api.IndexChanges{Drop: []api.Index{x}}})
+		}
+	}
+	for _, s := range p.steps(func(s *Step) bool { return s.Kind == indexKind }) { // for the grants
+		_, err := p.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.indexes, DryRun: true})
+		if isLost(ctx, err) {
+			return err
+		} else if err != nil {
+			s.Refused = err.Error()
+		}
+	}
+	return nil
+}
+
+// step returns what makes a stored index, which may be zero, as it is declared. It has no action if nothing is to do.
+func (x declaredIndex) step(was api.Index) *Step {
+	s := &Step{Kind: indexKind, Name: indexName(x.Index), File: x.file}
+	s.indexes = &api.IndexChanges{Put: []api.Index{x.Index}}
+	s.Details = appendChange(nil, "columns", strings.Join(was.Columns, ", "), strings.Join(x.Columns, ", "))
+	s.Details = appendChange(s.Details, "max_lag", was.MaxLag, x.MaxLag)
+	switch {
+	case was.Name == "":
+		s.Action, s.Details = Create, nil
+	case was.Project != "" && was.Project != x.Project:
+		s.Action, s.Refused = Change, "the project "+was.Project+" owns it: give it another name"
+	case s.Details != nil:
+		s.Action = Change
+	case was.Project == "":
+		s.Action = Adopt
+	}
+	if x.MaxLag == 0 {
+		s.Details = append(s.Details, "without max_lag, it serves only lookups that bring their own bound")
+	}
+	return s
+}
+
+// selectsIndex reports whether the table or the file of an index is planned.
+func (p *Plan) selectsIndex(x declaredIndex) bool {
+	table := p.names.current(lineage.Table(x.Table))
+	return p.only == nil || slices.ContainsFunc(slices.Concat(p.resources(), p.before.Resources), func(r api.Resource) bool {
+		return p.only[keyOf(r)] && (r.File == x.file || slices.Contains(providedBy(r), table))
+	})
+}
+
+// applyIndexes comes after the jobs, so that an old index serves until its table has the columns of the new one.
+func (a *application) applyIndexes(ctx context.Context) error {
+	failed := slices.ContainsFunc(a.Steps, func(s *Step) bool { return s.Failed != "" })
+	for _, s := range a.steps(func(s *Step) bool { return s.Kind == indexKind }) {
+		err := errors.New("it was left as it is, because an earlier step failed")
+		if !failed || s.Action == Create {
+			err = a.retry(ctx, func() error {
+				_, err := a.cluster.ApplyDatasets(ctx, api.DatasetsRequest{Indexes: s.indexes})
+				return err
+			})
+		}
+		if err := a.end(ctx, s, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
