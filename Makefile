@@ -72,8 +72,8 @@ packs: tools $(PACKS) ## build the example jobs as plugins
 demo: packs ## run the retail jobs on real records in one process (90 s after the build)
 	@bin/weir dev --dir "$(DEMO_DIR)" --fresh --retail --until-done $(PACKS)
 
-lakehouse: build ## a retail lakehouse with known answers, to look at (needs Python 3 and micromamba); also read by Spark after deploy/real/spark.sh
-	@deploy/real/with.sh redis -- $(GO) run ./test/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)
+lakehouse: build ## a retail lakehouse with known answers, to look at (needs Python 3); also read by Spark after deploy/real/spark.sh
+	@$(GO) run ./test/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)
 
 cluster: tools bin/weir ## three job managers, three task managers, a broker and an S3 server on loopback, running a job (3 min the first time)
 	@deploy/cluster.sh start

@@ -14,10 +14,10 @@ alerts:
 
 environments:
   dev:
-    parameters: {api: "http://127.0.0.1:8090", folder: weir-data/tills, redis: "redis://127.0.0.1:6379"}
+    parameters: {api: "http://127.0.0.1:8090", folder: weir-data/tills}
   prod:
     cluster: weir.example.com:8081
-    parameters: {api: "https://competitor.example.com", folder: /var/spool/tills, redis: "redis://features.example.com:6379"}
+    parameters: {api: "https://competitor.example.com", folder: /var/spool/tills}
     topics:
       orders: {partitions: 12, replicas: 3}
     jobs:

@@ -1,7 +1,7 @@
 // Command lakehouse checks the project in examples/lakehouse. It plays the outside world for one day: shops that send
 // records, tills that write logs, and a competitor's web server. Then it compares the tables with the known answers.
 //
-// make lakehouse starts it with a Redis server. It uses weir as people do, by its commands.
+// make lakehouse starts it. It uses weir as people do, by its commands.
 package main
 
 import (
@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -26,9 +27,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/config"
 )
@@ -44,7 +45,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	h := &lakehouse{weir: *weir, dir: *dir, here: *here, spark: *spark, story: tell(1, *orders), got: map[string]string{}}
-	if err := h.run(ctx, cmp.Or(os.Getenv("WEIR_REDIS"), "redis://127.0.0.1:6379"), *stay); err != nil {
+	if err := h.run(ctx, *stay); err != nil {
 		fmt.Fprintln(os.Stderr, "lakehouse:", err)
 		os.Exit(1) //nolint:gocritic // what was deferred is over
 	}
@@ -56,7 +57,7 @@ type lakehouse struct {
 	got                    map[string]string
 }
 
-func (h *lakehouse) run(ctx context.Context, redisURL string, stay bool) (err error) {
+func (h *lakehouse) run(ctx context.Context, stay bool) (err error) {
 	began := clock.Wall().Monotonic()
 	for _, path := range []*string{&h.weir, &h.dir, &h.here} {
 		if *path, err = filepath.Abs(*path); err != nil {
@@ -71,7 +72,7 @@ func (h *lakehouse) run(ctx context.Context, redisURL string, stay bool) (err er
 	go http.Serve(prices, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(h.story.prices) }))
 
 	spool := filepath.Join(h.dir, "tills")
-	params := []string{"--param", "api=http://" + prices.Addr().String(), "--param", "folder=" + spool, "--param", "redis=" + redisURL}
+	params := []string{"--param", "api=http://" + prices.Addr().String(), "--param", "folder=" + spool}
 	stop, err := h.start(ctx, params, stay)
 	if err != nil {
 		return err
@@ -85,7 +86,7 @@ func (h *lakehouse) run(ctx context.Context, redisURL string, stay bool) (err er
 		func() error { return h.send(ctx, running.Kafka) },
 		func() error { return h.spool(spool) },
 		func() error { return h.awaitStreams(ctx) },
-		func() error { return h.readFeatures(ctx, redisURL) },
+		func() error { return h.readFeatures(ctx, running.REST) },
 		h.runNightly,
 	} {
 		if err := step(); err != nil {
@@ -173,21 +174,27 @@ func (h *lakehouse) awaitStreams(ctx context.Context) error {
 	})
 }
 
-// readFeatures adds up what Redis has of each customer.
-func (h *lakehouse) readFeatures(ctx context.Context, url string) error {
-	client, err := redis.DialURLContext(ctx, url)
+// readFeatures adds up what the index has of each customer.
+func (h *lakehouse) readFeatures(ctx context.Context, address string) error {
+	client, err := api.NewClient(api.Options{Addresses: []string{address}})
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	return h.await(ctx, "customers in Redis, with what they spent", func() (string, error) {
-		keys, err := redis.Strings(client.Do("KEYS", "customer:*"))
+	request := api.LookupRequest{Columns: []string{"customer"}}
+	for i := range users {
+		request.Keys = append(request.Keys, []json.RawMessage{fmt.Appendf(nil, `"u%d"`, i)})
+	}
+	return h.await(ctx, "customers in the index, with what they spent", func() (string, error) {
+		found, err := client.Lookup(ctx, "gold", "customers", request)
+		if found.Index == "" {
+			return "no index has answered", err
+		}
 		cents := 0
-		for _, key := range keys {
-			spent, readErr := redis.Float64(client.Do("HGET", key, "spent"))
+		for _, row := range found.Rows.Rows {
+			spent, readErr := json.Number(row[2]).Float64()
 			cents, err = cents+int(math.Round(spent*100)), cmp.Or(err, readErr)
 		}
-		return fmt.Sprint(len(keys), " ", money(cents)), err
+		return fmt.Sprint(len(found.Rows.Rows), " ", money(cents)), err
 	})
 }
 

@@ -22,6 +22,8 @@ type story struct {
 	want    map[string]string
 }
 
+const users = 500 // who may order
+
 type order struct {
 	ID       int    `json:"id"`
 	User     string `json:"user"`
@@ -85,7 +87,7 @@ func (s *story) orders(r *rand.Rand, n int) {
 	revenue, sum, count := map[string]int{}, [products]int{}, [products]int{}
 	for i := range n {
 		p := r.IntN(products)
-		o := order{ID: i, User: fmt.Sprint("u", r.IntN(500)), Region: []string{"north", "south", "west"}[r.IntN(3)], Product: fmt.Sprintf("p%02d", p), Quantity: 1 + r.IntN(5), cents: 100 + 10*p + r.IntN(50),
+		o := order{ID: i, User: fmt.Sprint("u", r.IntN(users)), Region: []string{"north", "south", "west"}[r.IntN(3)], Product: fmt.Sprintf("p%02d", p), Quantity: 1 + r.IntN(5), cents: 100 + 10*p + r.IntN(50),
 			At: day.Add(8*time.Hour + time.Duration(i)*12*time.Hour/time.Duration(n)).Format(time.RFC3339)}
 		if r.IntN(100) == 0 {
 			o.cents = -o.cents
@@ -133,7 +135,7 @@ func (s *story) orders(r *rand.Rand, n int) {
 		s.want["revenue "+region] = money(cents)
 		spent += cents
 	}
-	s.want["customers in Redis, with what they spent"] = fmt.Sprint(len(customers), " ", money(spent))
+	s.want["customers in the index, with what they spent"] = fmt.Sprint(len(customers), " ", money(spent))
 }
 
 // carts has one for each user, of which some are never paid.

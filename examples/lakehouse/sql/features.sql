@@ -1,5 +1,5 @@
--- What each customer has bought, for services that need it within a millisecond.
-CREATE TABLE customers (`user` STRING, orders BIGINT, spent DECIMAL(18,2), PRIMARY KEY (`user`) NOT ENFORCED)
-WITH ('connector' = 'redis', 'url' = '${redis}', 'key' = 'customer:{user}');
+-- What each customer has bought. The shop looks it up over the PostgreSQL protocol or REST.
+CREATE MATERIALIZED VIEW gold.customers AS
+SELECT `user` AS customer, count(*) AS orders, sum(quantity * price) AS spent FROM silver.orders GROUP BY `user`;
 
-INSERT INTO customers SELECT `user`, count(*), sum(quantity * price) FROM silver.orders GROUP BY `user`;
+CREATE INDEX by_customer ON gold.customers (customer) WITH (max_lag = '1s');
