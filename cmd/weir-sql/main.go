@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/sql/pgwire"
 	"github.com/weirstream/weir/sql/viewdiff"
 	"github.com/weirstream/weir/stream/spi"
@@ -82,7 +83,7 @@ func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
 	var listen, remote, cache string
-	server := new(pgwire.Server)
+	server := new(sqlServer)
 	var kafka connections
 	var escapeFormulas, ansi bool
 	door := new(people.Door)
@@ -210,8 +211,17 @@ func checkANSI(cmd *cobra.Command, o sql.Options, serves bool) error {
 	return nil
 }
 
-func addServerFlags(cmd *cobra.Command, server *pgwire.Server) {
+// A sqlServer has the flags that only --listen uses.
+type sqlServer struct {
+	pgwire.Server
+	indexDir, indexCache string
+}
+
+func addServerFlags(cmd *cobra.Command, server *sqlServer) {
 	f := cmd.Flags()
+	f.StringVar(&server.indexDir, "index-dir", "",
+		"with --listen, the folder that keeps indexes across restarts (default: they are built again in --temp)")
+	f.StringVar(&server.indexCache, "index-cache", "256MiB", "with --listen, the memory that all indexes share")
 	f.StringVar(&server.Operators, "operators", "",
 		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
 	f.IntVar(&server.Connections, "connections", pgwire.DefaultConnections,
@@ -259,19 +269,28 @@ func enterProject(cmd *cobra.Command, o *sql.Options, files []string) error {
 }
 
 // serve answers PostgreSQL's clients until the process is told to end.
-func serve(cmd *cobra.Command, door *people.Door, address string, s *pgwire.Server, o sql.Options) error {
+func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, o sql.Options) (err error) {
 	if s.Operators != "" && !slices.Contains(pgwire.Operators, s.Operators) {
 		return fmt.Errorf("--operators must be %s, not %q", strings.Join(pgwire.Operators, " or "), s.Operators)
 	}
 	if !slices.Contains(sql.Dialects, o.Dialect) {
 		return fmt.Errorf("there is no dialect %q: use %s", o.Dialect, strings.Join(sql.Dialects, ", "))
 	}
+	s.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	indexes := index.Options{Lake: o.Lake, Dir: s.indexDir, Temp: o.Temp, Log: s.Log}
+	if indexes.CacheBytes, err = spi.ParseSize(s.indexCache); err != nil || indexes.CacheBytes <= 0 {
+		return fmt.Errorf("--index-cache %s: want a size such as 1GiB", s.indexCache)
+	}
+	if s.Indexes, err = index.Open(cmd.Context(), indexes); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.Indexes.Close()) }()
 	l, sealed, err := door.Listen(cmd.Context(), address)
 	if err != nil {
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
-	s.SQL, s.TLS, s.Log = o, sealed, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	s.SQL, s.TLS = o, sealed
 	s.Who, s.Knows, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
 	return s.Serve(cmd.Context(), l)
 }
