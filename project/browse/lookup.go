@@ -21,7 +21,7 @@ import (
 func FromIndex(
 	ctx context.Context, set *index.Set, who catalog.Person, database, table string, r api.LookupRequest,
 ) (none api.LookupResult, err error) {
-	rights, err := set.Catalog().Rights(ctx)
+	rights, err := set.Rights(ctx)
 	if err != nil {
 		return none, api.Wrap(api.Internal, err)
 	}

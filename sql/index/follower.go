@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime/debug"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -104,7 +105,12 @@ func (f *follower) sync(ctx context.Context) error {
 	return err
 }
 
-func (f *follower) advance(ctx context.Context) error {
+func (f *follower) advance(ctx context.Context) (err error) {
+	defer func() { // a file that breaks the reader must not end the server at each start
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: %v\n%s", errUnusable, p, debug.Stack())
+		}
+	}()
 	x, checked := f.index, f.set.opts.Clock.Monotonic()
 	snap, err := f.source.newest(ctx)
 	if err != nil {

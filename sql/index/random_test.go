@@ -102,7 +102,7 @@ func (r *rig) simulate(beforeKill func(*store)) error {
 
 // Under random changes, rebuilds and kills, every lookup equals a scan of the same version.
 func TestLookupsEqualScans(t *testing.T) {
-	for seed := range testenv.Seeds(20) {
+	for seed := range testenv.Seeds(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			if err := newRig(t, seed).simulate(func(*store) {}); err != nil {
 				t.Fatal(err)

@@ -34,6 +34,7 @@ type Options struct {
 type Set struct {
 	opts   Options
 	names  *catalog.Catalog
+	rights *catalog.SharedRights
 	env    environment
 	folder folder
 	builds *semaphore.Weighted // one at a time, which bounds their memory
@@ -80,6 +81,7 @@ func newSet(ctx context.Context, o Options) (s *Set, err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.rights = s.names.ShareRights()
 	s.env = environment{vfs.Default, pebble.NewCache(cmp.Or(o.CacheBytes, 256<<20)), defaultLimits}
 	return s, nil
 }
@@ -90,8 +92,8 @@ func (s *Set) Close() error { return s.stop() }
 // Now returns a value for Freshness.After.
 func (s *Set) Now() time.Duration { return s.opts.Clock.Monotonic() }
 
-// Catalog returns the lake's catalog, which caches its grants.
-func (s *Set) Catalog() *catalog.Catalog { return s.names }
+// Rights returns the lake's grants, mostly without a request.
+func (s *Set) Rights(ctx context.Context) (*catalog.Rights, error) { return s.rights.Get(ctx) }
 
 // Find returns a Handle of an index whose first columns are the given ones, in any order and letter case. The database
 // and the table are spelled as in the catalog. maxLag is as in Freshness: it starts an index that declares no bound.

@@ -109,7 +109,8 @@ func setsFlink(s syntax.Statement) bool {
 // isForeign reports whether a statement shows that its file was not written for a pipeline.
 func isForeign(s syntax.Statement) bool {
 	switch s.(type) {
-	case *syntax.CreateMaterialized, *syntax.CreateView, *syntax.CreateFlow, *syntax.Use, *syntax.UseCatalog, *syntax.Set:
+	case *syntax.CreateMaterialized, *syntax.CreateView, *syntax.CreateFlow, *syntax.Use, *syntax.UseCatalog, *syntax.Set,
+		*syntax.CreateIndex:
 		return isScheduled(s) || setsFlink(s)
 	}
 	return true

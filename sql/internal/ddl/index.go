@@ -60,6 +60,13 @@ func (x *Executor) declareIndex(
 	if len(path) > 2 || strings.Contains(table, "/") {
 		return "", fmt.Errorf("%s is not in a database of the lake: only such a table can have an index", n.Table)
 	}
+	at, err := x.lake.ExternalLocation(ctx, path)
+	if err != nil {
+		return "", err
+	}
+	if at != "" && x.lake.Names.DatabaseAt(at) != catalog.Top(database) {
+		return "", fmt.Errorf("%s lies outside the folder of its database: index a materialized view of it", n.Table)
+	}
 	if index.HasForeignFiles(t.Latest().Files()) {
 		return "", fmt.Errorf("%s has files outside its own folder: index a DEEP CLONE of it", n.Table)
 	}
