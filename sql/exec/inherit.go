@@ -37,25 +37,6 @@ func idle(n *plan.Node, rows Rows) Rows {
 	return stream.ProcessMany(rows, n.Name, func(stream.Emitter[Row], []Row) error { return nil })
 }
 
-// seedSide emits the stored rows of one side.
-func (j *joiner) seedSide(keys joinKeys, side int) error {
-	of := &j.sides[side]
-	out, rows, size := column.NewBatch(of.schema), 0, 0
-	for i := range keys.Len() {
-		for row := range j.storedRows(keys.Read(i), side) {
-			if err := of.layout.Unpack(out.Columns, row); err != nil {
-				return err
-			}
-			if rows, size = rows+1, size+len(row); rows == outputRows || size > heldBytes {
-				emitInserts(keys, out, rows)
-				out, rows, size = column.NewBatch(of.schema), 0, 0
-			}
-		}
-	}
-	emitInserts(keys, out, rows)
-	return nil
-}
-
 // Seed emits the stored rows of each partition, without their results.
 func (*overUpdater) Seed(keys overKeys, _ string) error {
 	for k := range keys.Len() {

@@ -91,7 +91,11 @@ func (b *builder) join(n *plan.Node, op plan.Join, in []Rows) (Rows, error) {
 	if err != nil {
 		return Rows{}, err
 	}
-	join := func(on *term) Rows { return b.unboundedJoin(n, op, [2]*joinSide{left, right}, in, on, pairs) }
+	bounds, err := boundsOf(n.Inputs, op.Residual)
+	if err != nil {
+		return Rows{}, err
+	}
+	join := func(on *term) Rows { return b.unboundedJoin(n, op, [2]*joinSide{left, right}, bounds, in, on, pairs) }
 	if op.Residual == nil {
 		return join(nil), nil
 	}

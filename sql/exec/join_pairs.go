@@ -115,7 +115,7 @@ func (o *joinOutput) flush() error {
 	return err
 }
 
-// pairTests has the residual condition for some rows of a call, with each entry that the other side has of their keys.
+// pairTests has the residual condition for some rows of a call, with each of their candidates.
 type pairTests struct {
 	holds  []bool
 	starts []int // in holds, of each row
@@ -145,18 +145,16 @@ func (j *joiner) test(keys joinKeys, side int, rows []Row, order []int32) (n int
 		if s == nil {
 			continue
 		}
-		for _, leaf := range j.forests[1-side].leaves(&s.Sides[1-side].Stored, false) {
-			for i := range leaf.len() {
-				if entry := leaf.entry(i); other.copiesOf(entry) > 0 {
-					t.add(rows[order[n]], other.row(entry))
-					t.at = append(t.at, len(t.holds))
-				}
-				t.holds = append(t.holds, false)
+		j.eachCandidate(1-side, &s.Sides[1-side].Stored, int(order[n]), func(_ int64, _ int, entry []byte) {
+			if other.copiesOf(entry) > 0 {
+				t.add(rows[order[n]], other.row(entry))
+				t.at = append(t.at, len(t.holds))
 			}
-			if len(t.at) >= outputRows {
+			t.holds = append(t.holds, false)
+			if len(t.at) == outputRows {
 				err = cmp.Or(err, j.testCollected(side))
 			}
-		}
+		})
 	}
 	return n, cmp.Or(err, j.testCollected(side))
 }

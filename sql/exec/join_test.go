@@ -42,7 +42,7 @@ func TestJoinsAgainstNestedLoops(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, uint64(kind)))
 			p, op := &testPlan{t: t}, plan.Join{Kind: kind, LeftKeys: []string{"ak"}, RightKeys: []string{"bk"}}
 			if rng.IntN(3) > 0 {
-				op.Residual = p.expr("av + 2 < bv")
+				op.Residual = p.expr([]string{"av + 2 < bv", "av + 2 - bv < 0"}[seed%2]) // only the first makes a range join
 			}
 			form := rng.IntN(4) // its two bits say which sides have retractions
 			if rng.IntN(4) == 0 {

@@ -25,7 +25,7 @@ type unboundedJoin struct {
 }
 
 // A storedSide says what a join keeps of one input. An entry of its tree is a packed row after those counters that
-// it needs. Rows that are never retracted are not sorted, and equal ones have an entry each.
+// it needs. Rows that are never retracted have an entry each, and are sorted only in a range join.
 type storedSide struct {
 	*joinSide
 	retracts  bool
@@ -37,6 +37,9 @@ type storedSide struct {
 
 	copies, matches, stamp int // where the counters are, or noCounter. stamp is the processing time of the last insertion.
 	width                  int
+
+	bounds *joinBounds // nil unless it is a range join
+	prefix int         // the bytes that such a join has before a row
 }
 
 const noCounter = -1
@@ -63,10 +66,14 @@ func (s *storedSide) copiesOf(entry []byte) int64 {
 	return counter(entry, s.copies)
 }
 
-func (s *storedSide) row(entry []byte) column.Packed { return column.Packed(view(entry[s.width:])) }
+func (s *storedSide) row(entry []byte) column.Packed {
+	return column.Packed(view(entry[s.width+s.prefix:]))
+}
 
 // unboundedJoin adds the operators of a join without an interval. residual may be nil.
-func (b *builder) unboundedJoin(n *plan.Node, op plan.Join, sides [2]*joinSide, in []Rows, residual *term, both *column.Schema) Rows {
+func (b *builder) unboundedJoin(
+	n *plan.Node, op plan.Join, sides [2]*joinSide, bounds [2]*joinBounds, in []Rows, residual *term, both *column.Schema,
+) Rows {
 	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: both, ttl: b.ttl}
 	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
 	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
@@ -79,10 +86,19 @@ func (b *builder) unboundedJoin(n *plan.Node, op plan.Join, sides [2]*joinSide, 
 		s.joinSide, s.retracts, s.alone = side, n.Inputs[i].Mode == plan.Retract, aloneOf[op.Kind][i]
 		s.countOnly = i == 1 && !j.pairs && !j.perRow
 		s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(j.perRow && s.alone != 0), s.addCounter(j.ttl > 0)
+		if bounds[i] != nil {
+			s.sortBy(bounds[i])
+		}
 		keeps += fmt.Sprint(", ", side.keeps(), ", retractions: ", s.retracts)
 		keyed[i] = keying{in: side.schema, columns: side.keys, notNull: side.strict, dropNulls: s.alone >= 0}.apply(in[i], n.Name+" "+side.name)
 	}
-	spec := stream.KeyedSpec[joinState, Row, Row]{New: j.newJoiner, Expires: j.ttl > 0, Uses: []stream.Use{treePages}}
+	if bounds[0] != nil {
+		spec := stream.KeyedSpec[rangeState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}}
+		spec.New = func() stream.KeyedProcessor[rangeState, Row, Row] { return rangeJoiner{j.newJoiner()} }
+		return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
+	}
+	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}}
+	spec.New = func() stream.KeyedProcessor[joinState, Row, Row] { return j.newJoiner() }
 	return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
 }
 
@@ -111,14 +127,16 @@ type joiner struct {
 	output  joinOutput
 	tests   pairTests
 	order   []int32
+	spans   []span // of the rows of the call, in a range join
 	packed  []byte
 	now     int64
 }
 
-func (u *unboundedJoin) newJoiner() stream.KeyedProcessor[joinState, Row, Row] {
+func (u *unboundedJoin) newJoiner() *joiner {
 	j := &joiner{unboundedJoin: u, output: newJoinOutput(u)}
 	for i, s := range u.sides {
-		j.forests[i] = forest{index: int64(i), of: 2, width: s.width, leafBytes: leafBytes(s.retracts), unordered: !s.retracts}
+		sorted := s.retracts || s.bounds != nil
+		j.forests[i] = forest{index: int64(i), of: 2, width: s.width, leafBytes: leafBytes(sorted), unordered: !sorted}
 	}
 	return j
 }
@@ -167,7 +185,7 @@ func (j *joiner) orderOf(side int, rows []Row) []int32 {
 	return j.order
 }
 
-// handle adds or retracts row i. holds has the residual condition for each row of the other side.
+// handle adds or retracts row i. holds has the residual condition for each of its candidates.
 func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 	mine, sign := &j.sides[side], signOf(r)
 	if mine.alone < 0 && keyOfRow(r) == unmatchable {
@@ -180,13 +198,13 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 		keys.SetExpiry(time.UnixMicro(j.now).Add(j.ttl))
 	}
 	own := &s.Sides[side]
-	entry, counts := j.store(keys, side, s, r, sign)
+	entry, counts := j.store(keys, side, i, s, r, sign)
 	if counts {
 		own.Rows += sign
 		flips := !j.perRow && own.Rows > 0 != (own.Rows-sign > 0)
 		matches := s.Sides[1-side].Rows
 		if matches > 0 && (j.pairs || j.perRow || flips && j.sides[1-side].alone != 0) {
-			matches = j.meet(side, s, r, sign, flips, holds)
+			matches = j.meet(side, i, s, r, sign, flips, holds)
 		}
 		if mine.matches != noCounter {
 			if sign > 0 && mine.copiesOf(entry) == 1 {
@@ -208,12 +226,16 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 
 // store counts a row in its entry, which it returns if there is one. counts is false if the rows that are there stay
 // the same.
-func (j *joiner) store(keys joinKeys, side int, s *joinState, r Row, sign int64) (entry []byte, counts bool) {
+func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, counts bool) {
 	mine, other := &j.sides[side], &j.sides[1-side]
 	if mine.countOnly || other.countOnly && !other.retracts && s.Sides[1].Rows > 0 && !mine.retracts {
 		return nil, true // nothing can change what this row adds to the result
 	}
-	j.packed = mine.layout.Append(j.packed[:0], r.Batch.Columns, int(r.At))
+	if mine.bounds != nil {
+		j.packSorted(side, &s.Sides[side], r, j.spans[i])
+	} else {
+		j.packed = mine.layout.Append(j.packed[:0], r.Batch.Columns, int(r.At))
+	}
 	entry = j.forests[side].put(&s.Sides[side].Stored, j.packed)
 	if sign > 0 && mine.stamp != noCounter {
 		setCounter(entry, mine.stamp, j.now)
@@ -232,35 +254,41 @@ func (j *joiner) store(keys joinKeys, side int, s *joinState, r Row, sign int64)
 
 // meet emits what a row does to its partners on the other side, and returns their number. flips says that the row is
 // the first or the last match of them all.
-func (j *joiner) meet(side int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
+func (j *joiner) meet(side, i int, s *joinState, r Row, sign int64, flips bool, holds []bool) (matches int64) {
 	other, forest, rows := &j.sides[1-side], &j.forests[1-side], &s.Sides[1-side].Stored
 	tested := 0
-	for id, leaf := range forest.leaves(rows, false) {
-		edited := false
-		for i := range leaf.len() {
-			entry := leaf.entry(i)
-			copies := other.copiesOf(entry)
-			if tested++; copies <= 0 || j.residual != nil && !holds[tested-1] {
-				continue
-			}
-			matches += copies
-			if other.matches != noCounter {
-				if !edited {
-					leaf, edited = *forest.edit(rows, id), true
-					entry = leaf.entry(i)
-				}
-				was := counter(entry, other.matches)
-				setCounter(entry, other.matches, was+sign)
-				flips = was > 0 != (was+sign > 0)
-			}
-			var alone int64
-			if flips {
-				alone = sign * other.alone * copies
-			}
-			j.output.partner(r, other.row(entry), sign*copies, alone)
+	j.eachCandidate(1-side, rows, i, func(leaf int64, at int, entry []byte) {
+		copies := other.copiesOf(entry)
+		if tested++; copies <= 0 || j.residual != nil && !holds[tested-1] {
+			return
+		}
+		matches += copies
+		if other.matches != noCounter {
+			entry = forest.edit(rows, leaf).entry(at)
+			was := counter(entry, other.matches)
+			setCounter(entry, other.matches, was+sign)
+			flips = was > 0 != (was+sign > 0)
+		}
+		var alone int64
+		if flips {
+			alone = sign * other.alone * copies
+		}
+		j.output.partner(r, other.row(entry), sign*copies, alone)
+	})
+	return matches
+}
+
+// eachCandidate visits the entries of a side that may match row i of the call.
+func (j *joiner) eachCandidate(side int, t *tree, i int, visit func(leaf int64, at int, entry []byte)) {
+	if j.sides[side].bounds != nil {
+		j.eachOverlap(side, t, j.spans[i], visit)
+		return
+	}
+	for id, leaf := range j.forests[side].leaves(t, false) {
+		for at := range leaf.len() {
+			visit(id, at, leaf.entry(at))
 		}
 	}
-	return matches
 }
 
 // Full implements stream.KeyedProcessor. A join holds no keys.

@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -55,6 +56,12 @@ func appendKey(key []byte, all []*column.Vector, columns []int, i int) []byte {
 		key = all[c].AppendSortKey(key, i, column.Order{})
 	}
 	return key
+}
+
+// sortPrefix returns the first 8 bytes of the key of a value that is not null. A greater value has no smaller prefix.
+func sortPrefix(v *column.Vector, i int) uint64 {
+	var key [64]byte
+	return binary.BigEndian.Uint64(v.AppendSortKey(key[:0], i, column.Order{})[1:9]) // a short key is padded with zeros
 }
 
 func binaryKeyOf(columns []int) func(Row) string {

@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"cmp"
-	"iter"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -67,48 +65,6 @@ func (t *ranker) Seed(keys partitionKeys, _ string) error {
 		}
 	}
 	return t.flush(keys)
-}
-
-// Seed emits the pairs of an inner join, or the rows of one side.
-func (j *joiner) Seed(keys joinKeys, part string) error {
-	j.begin(keys)
-	if side := slices.Index([]string{plan.SeedLeft, plan.SeedRight}, part); side >= 0 {
-		return j.seedSide(keys, side)
-	}
-	out, split, pairs, size := column.NewBatch(j.out), len(j.sides[0].schema.Fields), 0, 0
-	for i := range keys.Len() {
-		s := keys.Read(i)
-		for left := range j.storedRows(s, 0) {
-			for right := range j.storedRows(s, 1) {
-				err := j.sides[0].layout.Unpack(out.Columns[:split], left)
-				if err = cmp.Or(err, j.sides[1].layout.Unpack(out.Columns[split:], right)); err != nil {
-					return err
-				}
-				pairs, size = pairs+1, size+len(left)+len(right)
-				if pairs == outputRows || size > heldBytes {
-					emitInserts(keys, out, pairs)
-					out, pairs, size = column.NewBatch(j.out), 0, 0
-				}
-			}
-		}
-	}
-	emitInserts(keys, out, pairs)
-	return nil
-}
-
-// storedRows yields each copy of the rows that one side has of the current key.
-func (j *joiner) storedRows(s *joinState, side int) iter.Seq[column.Packed] {
-	return func(yield func(column.Packed) bool) {
-		for _, leaf := range j.forests[side].leaves(&s.Sides[side].Stored, false) {
-			for i := range leaf.len() {
-				for range j.sides[side].copiesOf(leaf.entry(i)) {
-					if !yield(j.sides[side].row(leaf.entry(i))) {
-						return
-					}
-				}
-			}
-		}
-	}
 }
 
 // Seed emits the row of the key.

@@ -265,3 +265,22 @@ func (f *forest) leavesBelow(t *tree, id int64, height int32, reverse bool, yiel
 	}
 	return true
 }
+
+// entriesFrom calls yield for the entries below a page from a key on, or for all if that is nil, until it returns
+// false. Only payloads may change meanwhile.
+func (f *forest) entriesFrom(
+	t *tree, id int64, height int32, from []byte, yield func(leaf int64, i int, entry []byte) bool,
+) bool {
+	p, i := f.read(t, id), 0
+	if from != nil && height > 0 {
+		i = f.route(p, from)
+	} else if from != nil {
+		i, _ = p.search(0, f.width, from)
+	}
+	for n := p.len(); i < n; i, from = i+1, nil {
+		if height == 0 && !yield(id, i, p.entry(i)) || height > 0 && !f.entriesFrom(t, childAt(p, i), height-1, from, yield) {
+			return false
+		}
+	}
+	return true
+}

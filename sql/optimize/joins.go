@@ -68,24 +68,7 @@ func keyOf(left, right *plan.Node, e *expr.Expr) (l, r *expr.Expr) {
 	if l, r = e.Args[0], e.Args[1]; !left.Covers(l) {
 		l, r = r, l
 	}
-	if !left.Covers(l) || !right.Covers(r) || len(plan.Reads(l)) == 0 || len(plan.Reads(r)) == 0 {
-		return nil, nil
-	}
-	leftType, leftErr := plan.TypeOf(l, left.Schema)
-	rightType, rightErr := plan.TypeOf(r, right.Schema)
-	if leftErr != nil || rightErr != nil {
-		return nil, nil
-	}
-	t := plan.ComparedAs(leftType, rightType)
-	if t == nil {
-		return nil, nil
-	}
-	if !plan.SameKeys(leftType, t) {
-		l = expr.CastTo(l, t)
-	}
-	if !plan.SameKeys(rightType, t) {
-		r = expr.CastTo(r, t)
-	}
+	l, r, _ = plan.Comparands(left, right, l, r)
 	return l, r
 }
 

@@ -169,3 +169,27 @@ func ComparedAs(a, b *column.Type) *column.Type {
 func SameKeys(a, b *column.Type) bool {
 	return a.Equal(b) || numberClass(a) != 0 && numberClass(a) == numberClass(b)
 }
+
+// Comparands returns a value of each of two nodes with the casts after which their keys compare as they do, and their
+// common type. It returns nil for all unless each value reads its own node, and only that.
+func Comparands(left, right *Node, l, r *expr.Expr) (_, _ *expr.Expr, _ *column.Type) {
+	if !left.Covers(l) || !right.Covers(r) || len(Reads(l)) == 0 || len(Reads(r)) == 0 {
+		return nil, nil, nil
+	}
+	leftType, leftErr := TypeOf(l, left.Schema)
+	rightType, rightErr := TypeOf(r, right.Schema)
+	if leftErr != nil || rightErr != nil {
+		return nil, nil, nil
+	}
+	t := ComparedAs(leftType, rightType)
+	if t == nil {
+		return nil, nil, nil
+	}
+	if !SameKeys(leftType, t) {
+		l = expr.CastTo(l, t)
+	}
+	if !SameKeys(rightType, t) {
+		r = expr.CastTo(r, t)
+	}
+	return l, r, t
+}
