@@ -45,11 +45,13 @@ type joinOutput struct {
 	side int // of the rows of the call
 	pairRows
 	kinds []stream.ChangeKind
+	judge judge
 	err   error
 }
 
 func newJoinOutput(j *unboundedJoin) joinOutput {
-	return joinOutput{join: j, nulls: [2]Row{{Batch: nullRow(j.sides[0].schema)}, {Batch: nullRow(j.sides[1].schema)}}}
+	nulls := [2]Row{{Batch: nullRow(j.sides[0].schema)}, {Batch: nullRow(j.sides[1].schema)}}
+	return joinOutput{join: j, nulls: nulls, judge: judge{contest: j.contest}}
 }
 
 func (o *joinOutput) begin(keys joinKeys, side int) { o.keys, o.side = keys, side }
@@ -101,6 +103,7 @@ func (o *joinOutput) flush() error {
 	if len(o.kinds) == 0 {
 		return o.err
 	}
+	o.err = cmp.Or(o.err, o.dropLosers())
 	if o.err != nil || !(&expansion{out: o.keys}).add(1, o.bytes()) {
 		o.reset()
 		o.kinds = o.kinds[:0]

@@ -18,6 +18,7 @@ type unboundedJoin struct {
 	residual *term          // nil: all rows of a key match
 	both     *column.Schema // the columns of both sides, which it reads
 	ttl      time.Duration
+	contest  *contest // may be nil
 
 	// perRow says that the rows of a key may differ in whether they have a match, and that the result depends on it.
 	// That comes of a residual condition, and of rows that expire one by one.
@@ -79,6 +80,9 @@ func (b *builder) unboundedJoin(
 	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
 	if residual != nil {
 		keeps += fmt.Sprint(", ", op.Residual.Format())
+	}
+	if op.Residual == nil {
+		j.contest = b.contestOf(n, op.Kind, sides)
 	}
 	var keyed [2]stream.Keyed[string, Row]
 	for i, side := range sides {

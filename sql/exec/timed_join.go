@@ -15,6 +15,8 @@ type timedJoin struct {
 	out  *column.Schema
 	late *reporter
 	name string
+
+	contest *contest // may be nil
 }
 
 func (b *builder) newTimedJoin(n *plan.Node, op plan.Join) (*timedJoin, error) {
@@ -24,7 +26,8 @@ func (b *builder) newTimedJoin(n *plan.Node, op plan.Join) (*timedJoin, error) {
 	}
 	m.left.copied, m.right.copied = true, true
 	late := &reporter{pipeline: b.Pipeline, message: lateJoinedMessage, clock: b.late.clock}
-	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name}, nil
+	contest := b.contestOf(n, op.Kind, [2]*joinSide{m.left, m.right})
+	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name, contest: contest}, nil
 }
 
 func (j *timedJoin) reportLate(keys timedKeys) {
@@ -45,7 +48,7 @@ type timedJoiner struct {
 }
 
 func (j *timedJoin) newJoiner(left, right chunkStore) timedJoiner {
-	return timedJoiner{j, newTimedStore(left, right), pairOutput{join: j}}
+	return timedJoiner{j, newTimedStore(left, right), pairOutput{join: j, judge: judge{contest: j.contest}}}
 }
 
 func (j *timedJoiner) begin(keys timedKeys) {

@@ -20,6 +20,7 @@ type pairOutput struct {
 	bytes      int64 // of rows
 	found      byte  // the mark of the left row that is being looked up
 	tested     []column.Packed
+	judge      judge
 	err        error
 }
 
@@ -86,9 +87,9 @@ func (o *pairOutput) emit() error {
 	if err != nil {
 		return err
 	}
-	n := o.choose(hits)
+	n, err := o.dropLosers(o.choose(hits))
 	if n == 0 {
-		return nil
+		return err
 	}
 	out := column.NewBatch(o.join.out)
 	out.Len = n

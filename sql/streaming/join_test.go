@@ -3,6 +3,7 @@ package streaming
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -38,4 +39,19 @@ func BenchmarkRangeJoin(b *testing.B) {
 	const query = "SELECT x, lo FROM a JOIN b ON x BETWEEN lo AND hi"
 	b.Run("between", func(b *testing.B) { benchmarkJoin(b, query, tables, 20_000) })
 	b.Run("buckets", func(b *testing.B) { benchmarkJoin(b, query+" AND x - x % 10 = lo", tables, 20_000) })
+}
+
+// A computed column between the join and its reader makes the join emit all pairs.
+func BenchmarkBestOfJoin(b *testing.B) {
+	note := strings.Repeat("n", 200)
+	tables := map[string]testTable{
+		"a": generated("id BIGINT, note STRING", 2000, func(i int) string { return fmt.Sprint(i, ",", note) }),
+		"b": generated("k BIGINT, x BIGINT", 40_000, func(i int) string { return fmt.Sprint(i/20, ",", i*7919%1000) }),
+	}
+	for name, value := range map[string]string{"fused": "x", "apart": "x + 1"} {
+		top := "SELECT note, x FROM a JOIN b ON id = k QUALIFY row_number() OVER (PARTITION BY id ORDER BY " + value + ") = 1"
+		most := "SELECT id, max(" + value + ") AS m FROM a JOIN b ON id = k GROUP BY id"
+		b.Run("top/"+name, func(b *testing.B) { benchmarkJoin(b, top, tables, 2000) })
+		b.Run("max/"+name, func(b *testing.B) { benchmarkJoin(b, most, tables, 2000) })
+	}
 }
