@@ -152,7 +152,7 @@ func (p *parser) declareTable(s *DeclareTable) Statement {
 		seen := map[string]bool{}
 		for more := true; more; more = p.accept(",") {
 			switch from := p.pos(); {
-			case p.primaryKey(&s.PrimaryKey):
+			case p.primaryKey(&s.PrimaryKey, &s.Rely):
 			case p.accept("WATERMARK FOR"):
 				if s.Watermark != nil {
 					p.fail(Duplicate, from, "a table has at most one watermark")
@@ -162,7 +162,7 @@ func (p *parser) declareTable(s *DeclareTable) Statement {
 				s.Watermark.Value = p.queryExpr()
 				finish(p, from, s.Watermark)
 			default:
-				c := p.declaredColumn(&s.PrimaryKey)
+				c := p.declaredColumn(&s.PrimaryKey, &s.Rely)
 				p.once(seen, c.Name.Name, from)
 				s.Columns = append(s.Columns, c)
 			}
@@ -196,10 +196,12 @@ func (p *parser) queryExpr() Expr {
 	return p.expr()
 }
 
-// primaryKey reads [CONSTRAINT name] PRIMARY KEY (columns) [NOT ENFORCED] if it comes next.
-func (p *parser) primaryKey(key *[]Ident) bool { return p.keyOf(key, p.distinctColumns) }
+// primaryKey reads [CONSTRAINT name] PRIMARY KEY (columns) [NOT ENFORCED] [RELY] if it comes next.
+func (p *parser) primaryKey(key *[]Ident, rely *bool) bool {
+	return p.keyOf(key, rely, p.distinctColumns)
+}
 
-func (p *parser) keyOf(key *[]Ident, columns func() []Ident) bool {
+func (p *parser) keyOf(key *[]Ident, rely *bool, columns func() []Ident) bool {
 	from := p.pos()
 	if p.at("CONSTRAINT") && (p.ahead(2).Is("PRIMARY") || p.ahead(2).Is("UNIQUE")) {
 		p.i += 2
@@ -215,11 +217,11 @@ func (p *parser) keyOf(key *[]Ident, columns func() []Ident) bool {
 	}
 	*key = columns()
 	p.accept("NOT ENFORCED")
-	p.oneOf("RELY", "NORELY")
+	*rely = p.oneOf("RELY", "NORELY") == "RELY"
 	return true
 }
 
-func (p *parser) declaredColumn(key *[]Ident) *ColumnDef {
+func (p *parser) declaredColumn(key *[]Ident, rely *bool) *ColumnDef {
 	if p.ahead(1).Is("AS") {
 		c := &ColumnDef{Name: p.columnName()}
 		p.take()
@@ -232,7 +234,7 @@ func (p *parser) declaredColumn(key *[]Ident) *ColumnDef {
 	return p.definition(precArrow, func(c *ColumnDef) bool {
 		from := p.pos()
 		if c.Metadata != nil || !p.accept("METADATA") {
-			return p.keyOf(key, func() []Ident { return []Ident{c.Name} })
+			return p.keyOf(key, rely, func() []Ident { return []Ident{c.Name} })
 		}
 		c.Metadata = &Metadata{}
 		if p.accept("FROM") {
@@ -349,7 +351,7 @@ func (p *parser) viewElements(s *CreateMaterialized) {
 	seen := map[string]bool{}
 	for more := true; more; more = p.accept(",") {
 		switch from, next := p.pos(), p.ahead(1); {
-		case p.primaryKey(&s.PrimaryKey), p.foreignKey():
+		case p.primaryKey(&s.PrimaryKey, new(bool)), p.foreignKey():
 		case p.accept("CONSTRAINT"):
 			s.Expectations = append(s.Expectations, finish(p, from, p.expectation()))
 		case next.Is(",") || next.Is(")") || next.Is("COMMENT"):
@@ -361,7 +363,7 @@ func (p *parser) viewElements(s *CreateMaterialized) {
 			s.Columns = append(s.Columns, finish(p, from, c))
 		default:
 			c := p.definition(precArrow, func(c *ColumnDef) bool {
-				return p.foreignKey() || p.keyOf(&s.PrimaryKey, func() []Ident { return []Ident{c.Name} })
+				return p.foreignKey() || p.keyOf(&s.PrimaryKey, new(bool), func() []Ident { return []Ident{c.Name} })
 			})
 			p.once(seen, c.Name.Name, from)
 			s.Columns = append(s.Columns, c)

@@ -7,7 +7,7 @@ import (
 )
 
 // elements writes the parenthesized list of a table or view, unless it is empty.
-func (p *printer) elements(columns []*ColumnDef, key []Ident, others []Node) {
+func (p *printer) elements(columns []*ColumnDef, key []Ident, rely bool, others []Node) {
 	var all []Node
 	for _, c := range columns {
 		all = append(all, c)
@@ -20,6 +20,7 @@ func (p *printer) elements(columns []*ColumnDef, key []Ident, others []Node) {
 	join(p, ", ", all)
 	p.when(len(all) > 0 && len(key) > 0, ", ")
 	list(p, "PRIMARY KEY (", key, ") NOT ENFORCED")
+	p.when(rely, " RELY")
 	p.write(")")
 }
 
@@ -56,7 +57,7 @@ func (p *printer) declareTable(s *DeclareTable) {
 	if s.Watermark != nil {
 		watermark = []Node{s.Watermark}
 	}
-	p.elements(s.Columns, s.PrimaryKey, watermark)
+	p.elements(s.Columns, s.PrimaryKey, s.Rely, watermark)
 	p.clause(" COMMENT ", s.Comment)
 	list(p, " PARTITIONED BY (", s.PartitionBy, ")")
 	list(p, " WITH (", s.Options, ")")
@@ -76,7 +77,7 @@ func (p *printer) createMaterialized(s *CreateMaterialized) {
 	for _, e := range s.Expectations {
 		expectations = append(expectations, e)
 	}
-	p.elements(s.Columns, s.PrimaryKey, expectations)
+	p.elements(s.Columns, s.PrimaryKey, false, expectations)
 	p.clause(" COMMENT ", s.Comment)
 	list(p, " PARTITIONED BY (", s.PartitionBy, ")")
 	list(p, " WITH (", s.Options, ")")

@@ -11,6 +11,7 @@ type (
 		Columns                         []*ColumnDef
 		Watermark                       *Watermark
 		PrimaryKey                      []Ident // also if it is written after its column
+		Rely                            bool    // the key has RELY, which promises that it is unique
 		Comment                         *Literal
 		PartitionBy                     []Ident
 		Options                         []*Option

@@ -344,7 +344,7 @@ func (c *continuation) holder(n *plan.Node, side int) (was *plan.Node, oldSide i
 			oldSide = 1 - side
 		}
 		if op.Kind < plan.SemiJoin && !pads[oldSide] && sameTables(was.Inputs[oldSide]) &&
-			!c.cannotRestore(output{Node: was}) {
+			!op.Unique.Is(1-oldSide) && !c.cannotRestore(output{Node: was}) {
 			return was, oldSide
 		}
 	}

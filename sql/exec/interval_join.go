@@ -15,6 +15,7 @@ import (
 type intervalJoining struct {
 	pads    [2]bool // the result has the rows of that input that expire without a match
 	endless [2]bool // the rows of that input have no bound
+	unique  plan.JoinInput
 	ttl     time.Duration
 }
 
@@ -23,7 +24,7 @@ func (b *builder) intervalJoin(n *plan.Node, op plan.IntervalJoin, in []Rows) (R
 	if err != nil {
 		return Rows{}, err
 	}
-	j := &intervalJoining{endless: [2]bool{op.Left == nil, op.Right == nil}, ttl: b.ttl}
+	j := &intervalJoining{endless: [2]bool{op.Left == nil, op.Right == nil}, unique: op.Join.Unique, ttl: b.ttl}
 	j.pads[0], j.pads[1] = op.Join.Kind.Pads()
 	expiries := [2]*plan.Expiry{op.Left, op.Right}
 	var sides [2]stream.Keyed[string, timedInput]
@@ -75,6 +76,11 @@ func (j *intervalJoiner) Process(keys timedKeys, side int, rows []timedInput) er
 	for i := range rows {
 		r, s := rows[i].timedRow, keys.Change(i)
 		r.Matched = j.marks[i] != 0
+		if j.of.unique.Is(side) {
+			if err := j.freePartners(s, side, r.Row); err != nil {
+				return err
+			}
+		}
 		j.keep(keys, s, side, r, watermark)
 		s.dropIfEmpty(keys)
 	}
@@ -112,6 +118,7 @@ func (j *intervalJoiner) keep(keys timedKeys, s *timedState, side int, r timedRo
 	}
 	switch own := &s.Sides[side]; {
 	case side == 0 && j.kind >= plan.SemiJoin && r.Matched:
+	case j.of.unique.Is(1-side) && !s.Sides[1-side].empty() && (r.Matched || !j.of.pads[side]):
 	case r.Until == never:
 		j.forests[side].keep(own, r)
 		renew(keys, j.of.ttl)

@@ -30,6 +30,7 @@ type unboundedJoin struct {
 type storedSide struct {
 	*joinSide
 	retracts  bool
+	unique    bool // see plan.Join.Unique
 	countOnly bool // only the number of its rows matters
 
 	// alone is what a row without a partner adds to the result when it gets its first match: -1 in an outer or anti
@@ -78,6 +79,7 @@ func (b *builder) unboundedJoin(
 	j := &unboundedJoin{out: n.Schema, pairs: op.Kind < plan.SemiJoin, residual: residual, both: both, ttl: b.ttl}
 	j.perRow = op.Kind != plan.InnerJoin && (residual != nil || j.ttl > 0)
 	keeps := fmt.Sprint(op.Kind.Signature(), ", keys without nulls: ", sides[0].strict, ", TTL: ", j.ttl > 0)
+	keeps += op.UniqueSignature()
 	if residual != nil {
 		keeps += fmt.Sprint(", ", op.Residual.Format())
 	}
@@ -88,7 +90,7 @@ func (b *builder) unboundedJoin(
 	for i, side := range sides {
 		s := &j.sides[i]
 		s.joinSide, s.retracts, s.alone = side, n.Inputs[i].Mode == plan.Retract, aloneOf[op.Kind][i]
-		s.countOnly = i == 1 && !j.pairs && !j.perRow
+		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.pairs && !j.perRow
 		s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(j.perRow && s.alone != 0), s.addCounter(j.ttl > 0)
 		if bounds[i] != nil {
 			s.sortBy(bounds[i])
@@ -168,7 +170,10 @@ func (j *joiner) Process(keys joinKeys, side int, rows []Row) error {
 		}
 		order = order[n:]
 	}
-	return j.output.flush()
+	if err := j.output.flush(); err != nil || !j.sides[side].unique {
+		return err
+	}
+	return j.freePartners(keys, side, rows)
 }
 
 // orderOf returns the order in which rows are handled. Insertions go first where an update would otherwise leave the
@@ -210,7 +215,7 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 		if matches > 0 && (j.pairs || j.perRow || flips && j.sides[1-side].alone != 0) {
 			matches = j.meet(side, i, s, r, sign, flips, holds)
 		}
-		if mine.matches != noCounter {
+		if mine.matches != noCounter && entry != nil {
 			if sign > 0 && mine.copiesOf(entry) == 1 {
 				setCounter(entry, mine.matches, matches)
 			}
@@ -232,7 +237,8 @@ func (j *joiner) handle(keys joinKeys, side, i int, r Row, holds []bool) {
 // the same.
 func (j *joiner) store(keys joinKeys, side, i int, s *joinState, r Row, sign int64) (entry []byte, counts bool) {
 	mine, other := &j.sides[side], &j.sides[1-side]
-	if mine.countOnly || other.countOnly && !other.retracts && s.Sides[1].Rows > 0 && !mine.retracts {
+	settles := other.unique || other.countOnly && !other.retracts && !mine.retracts // with its first row
+	if mine.countOnly || settles && s.Sides[1-side].Rows > 0 {
 		return nil, true // nothing can change what this row adds to the result
 	}
 	if mine.bounds != nil {
@@ -316,6 +322,9 @@ func (j *joiner) Expire(key joinKeys) {
 			own.Rows -= side.copiesOf(entry)
 			return true
 		})
+		if own.Stored.empty() {
+			own.Rows = 0 // the partners of a unique row are counted, but not stored
+		}
 	}
 	if s.empty() {
 		key.Drop()

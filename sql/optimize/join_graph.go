@@ -113,6 +113,7 @@ func newJoinGraph(root *plan.Node, absorbs func(*plan.Node) bool) *joinGraph {
 func canReorder(n *plan.Node) bool {
 	op, ok := n.Op.(plan.Join)
 	return ok && (op.Kind == plan.InnerJoin || op.Kind >= plan.SemiJoin) && len(op.LeftKeys) > 0 && op.NullsMatch == nil &&
+		op.Unique == plan.NoInput && // in another order it would keep both inputs
 		(op.Residual == nil || len(op.Residual.Externals()) == 0) && !slices.ContainsFunc(n.Inputs, hasTime)
 }
 

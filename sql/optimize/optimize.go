@@ -24,6 +24,8 @@ type Options struct {
 	Update bool
 	// TiesByArrival lets the order of arrival decide between the tied rows of a deduplication.
 	TiesByArrival bool
+	// Unique lets joins keep fewer rows.
+	Unique UniqueKeys
 }
 
 // Plan returns a plan that computes the roots. The node of the last root is its last node. An error is a
@@ -49,6 +51,7 @@ func Plan(roots []*plan.Node, o Options) (p *plan.Plan, err error) {
 	g = g.rewrite(mergeProjects)
 	g = g.share()
 	g = g.rewrite(keepContenders)
+	g = g.rewrite(o.Unique.markJoin)
 	g = g.stampArrivals()
 	g.checkVolatile()
 	return &plan.Plan{Nodes: g.named().nodes}, nil

@@ -115,6 +115,7 @@ func TestStoredNumbersAreFrozen(t *testing.T) {
 		{KeepRow, DropRow, FailJob, RejectRow},
 		{Follow(0), FollowAppends, FollowChanges},
 		{InnerJoin, LeftJoin, RightJoin, FullJoin, SemiJoin, AntiJoin},
+		{NoInput, LeftInput, RightInput},
 		{SkipToNextRow, SkipPastLastRow, SkipToFirst, SkipToLast},
 		{PatternRow, PatternSequence, PatternChoice, PatternRepeat, PatternAbsent},
 		{NotTime, EventTimeKind, ProcessingTime, versionTime},

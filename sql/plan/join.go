@@ -18,7 +18,23 @@ type Join struct {
 	RightKeys  []string   `plan:"RightKeys"`
 	NullsMatch []bool     `plan:"NullsMatch"` // by key: a null equals a null, as with <=>; nil: for none
 	Residual   *expr.Expr `plan:"Residual"`   // over the columns of both inputs; nil: the keys decide alone
+
+	// Unique is an input that has at most one row of each key. The rows of the other are kept only until that is there.
+	Unique JoinInput `plan:"Unique"`
 }
+
+// A JoinInput is one of the inputs of a join, or none.
+type JoinInput uint8
+
+// These numbers are stored, so they never change.
+const (
+	NoInput    JoinInput = 0
+	LeftInput  JoinInput = 1
+	RightInput JoinInput = 2
+)
+
+// Is reports whether it is the input with an index.
+func (i JoinInput) Is(side int) bool { return int(i) == side+1 }
 
 // A JoinKind says which rows a join emits.
 type JoinKind uint8
@@ -73,6 +89,8 @@ func (o Join) check(left, right *Node, pairs *column.Schema) error {
 	switch {
 	case o.Kind > AntiJoin:
 		return fmt.Errorf("a join of %s is unknown", o.Kind)
+	case o.Unique > RightInput, o.Unique != NoInput && (o.Kind >= SemiJoin || max(left.Mode, right.Mode) != Append):
+		return errors.New("only an inner or outer join of rows that are only added can rely on a unique input")
 	case len(o.LeftKeys) != len(o.RightKeys):
 		return fmt.Errorf("the join has %d keys on the left and %d on the right", len(o.LeftKeys), len(o.RightKeys))
 	}

@@ -68,7 +68,7 @@ func (n *Node) RetainsResult() bool {
 	case TopN:
 		return op.Window == nil
 	case Join:
-		return op.Kind == InnerJoin
+		return op.Kind == InnerJoin && op.Unique == NoInput
 	case Normalize:
 		return true
 	}

@@ -149,7 +149,12 @@ func (o Join) Signature() string {
 	if o.Residual != nil {
 		text += " and " + o.Residual.Text
 	}
-	return text
+	return text + o.UniqueSignature()
+}
+
+// UniqueSignature returns the end of the signature, which is empty without a unique input.
+func (o Join) UniqueSignature() string {
+	return map[JoinInput]string{LeftInput: ", unique on the left", RightInput: ", unique on the right"}[o.Unique]
 }
 
 // Signature implements Signed.

@@ -53,7 +53,7 @@ func (n *Node) State() State {
 	case Deduplicate:
 		return State{Keeps: "each key", Freed: fmt.Sprint("when the watermark is ", op.Within, " past its first row")}
 	case Join:
-		return n.untilRetracted("the rows of both inputs", "when a row is retracted", true)
+		return n.untilRetracted(op.keeps(), "when a row is retracted", true)
 	case Windows:
 		return op.state(n)
 	case WindowJoin:
@@ -105,8 +105,16 @@ func (o Windows) state(n *Node) State {
 	return n.untilRetracted("the rows of each session", "when a row is retracted", true)
 }
 
+func (o Join) keeps() string {
+	return [...]string{
+		NoInput:    "the rows of both inputs",
+		LeftInput:  "the left rows, and the right rows that wait for one",
+		RightInput: "the right rows, and the left rows that wait for one",
+	}[o.Unique]
+}
+
 func (o IntervalJoin) state() State {
-	s := State{Keeps: "the rows of both inputs", Freed: "when the watermark has passed the last row that could join them"}
+	s := State{Keeps: o.Join.keeps(), Freed: "when the watermark has passed the last row that could join them"}
 	switch {
 	case o.Left == nil:
 		s.Freed, s.Unbounded = "left rows never, right rows "+s.Freed, true

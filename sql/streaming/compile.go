@@ -399,7 +399,7 @@ func (c *compiler) plan(o *outputs) *plan.Plan {
 
 // optimized returns the plan of those roots that can run, and reports the others.
 func (c *compiler) optimized(roots []*plan.Node) *plan.Plan {
-	p, err := optimize.Plan(roots, optimize.Options{TiesByArrival: c.settings.tiesByArrival})
+	p, err := optimize.Plan(roots, optimize.Options{TiesByArrival: c.settings.tiesByArrival, Unique: c.uniqueKeys()})
 	if err == nil {
 		return p
 	}

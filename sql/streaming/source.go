@@ -53,6 +53,7 @@ type scanned struct {
 	scan, rows *plan.Node
 	lookup     lookupOptions
 	clock      clockOptions
+	unique     []string     // the key of a table with RELY
 	timed      []*plan.Node // copies of scan for the watermarks of subqueries and views
 }
 
@@ -159,12 +160,28 @@ func (c *compiler) scan(t *table, how reading) *scanned {
 		op.Time.Idle, op.Time.FollowClock, op.Time.MaxAhead = e.clock.idle, e.clock.follow, e.clock.maxAhead
 	}
 	s := &scanned{input: input, scan: c.add(t.at, op), lookup: e.lookup, clock: e.clock}
+	if t.Syntax.Rely && !op.Events { // changes repeat their keys
+		s.unique = t.Key
+	}
 	if s.rows = s.scan; op.Changes {
 		s.rows = c.add(t.at, plan.Normalize{Key: t.Key}, s.rows)
 	}
 	s.rows = c.add(t.at, t.projection(how.time, stored, op), c.add(t.at, withTime(stored, op), s.rows))
 	t.scans[key], c.scanOf[s.scan] = s, s
 	return s
+}
+
+// uniqueKeys returns those of the scans so far.
+func (c *compiler) uniqueKeys() optimize.UniqueKeys {
+	keys := optimize.UniqueKeys{}
+	for _, s := range c.scanOf {
+		for _, n := range append([]*plan.Node{s.scan}, s.timed...) {
+			if s.unique != nil && n.Name != "" {
+				keys[n.Name] = s.unique
+			}
+		}
+	}
+	return keys
 }
 
 // withTime returns a projection that also keeps the event time that a scan computes.
@@ -219,7 +236,7 @@ func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *p
 		c.fail(t.at, resolve.Invalid, "%s follows the changes of a database table, and needs that table's key: add PRIMARY KEY (..) NOT ENFORCED", t.Name)
 	case input.Deletes && !t.source.Keyed:
 		op.Changes = true
-	case t.connector == "kafka" && t.Key != nil:
+	case t.connector == "kafka" && t.Key != nil && !t.Syntax.Rely:
 		c.fail(&t.Syntax.PrimaryKey[0], resolve.Invalid, "the connector kafka reads events, which have no primary key: remove it, or use 'upsert-kafka' for a topic of changes by key")
 	}
 }

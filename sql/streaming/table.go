@@ -193,7 +193,7 @@ func (c *compiler) inherit(s *syntax.DeclareTable, like *object) {
 		s.Watermark = base.Watermark
 	}
 	if base.PrimaryKey != nil && takes("CONSTRAINTS", "a primary key", s.PrimaryKey != nil) {
-		s.PrimaryKey = base.PrimaryKey
+		s.PrimaryKey, s.Rely = base.PrimaryKey, base.Rely
 	}
 	if base.PartitionBy != nil && takes("PARTITIONS", "partitions", s.PartitionBy != nil) {
 		s.PartitionBy = base.PartitionBy

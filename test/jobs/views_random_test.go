@@ -29,11 +29,14 @@ func queriesOf(seed uint64, n int) (queries []string, views string) {
 	return queries, windowViews + views
 }
 
-// topics declares the tables as a topic of events, a topic of upserts, and a change log.
-func topics() (text string) {
+// topics declares the tables as a topic of events, a topic of upserts, and a change log. With unique, the second has
+// one event for each key instead.
+func topics(unique bool) (text string) {
 	for _, t := range tables {
 		key, options := "", "'connector' = 'kafka', 'format' = 'json'"
 		switch {
+		case t.keyed && unique:
+			key = ", PRIMARY KEY (id) NOT ENFORCED RELY"
 		case t.keyed:
 			key, options = ", PRIMARY KEY (id) NOT ENFORCED", "'connector' = 'upsert-kafka', 'key.format' = 'json', 'value.format' = 'json'"
 		case t.bag:
@@ -102,8 +105,15 @@ func submit(t *testing.T, text string) (*sqljob.Job, *plan.Plan) {
 // how the views differ from DuckDB at the checkpoints. damage may change the records of a step.
 func simulate(t *testing.T, o *oracle, seed uint64, steps []step, damage func([][]byte) [][]byte) (differences []string) {
 	queries, views := queriesOf(seed, 2)
-	t.Log(views)
-	job, p := submit(t, topics()+views)
+	return simulateFile(t, o, seed, topics(false)+views, queries, steps, damage)
+}
+
+// simulateFile is simulate for a text that has a view of each query.
+func simulateFile(
+	t *testing.T, o *oracle, seed uint64, text string, queries []string, steps []step, damage func([][]byte) [][]byte,
+) (differences []string) {
+	t.Log(text)
+	job, p := submit(t, text)
 	h := streamtest.New(t, func(g *stream.Graph) error {
 		_, err := exec.Build(g, p, exec.Options{Connectors: builtin.Connectors(), Test: true})
 		return err
