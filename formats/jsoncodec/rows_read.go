@@ -346,7 +346,7 @@ func (x *RowReader) value(i int, f *column.Field, v *column.Vector) int {
 			v.AppendBytes(s)
 		}
 		return next
-	case src[i] == '"' && isTimestamp(f.Type) && x.Values.Zone == nil && x.Values.Loss == cell.Truncate:
+	case src[i] == '"' && x.parsesUTC(f.Type):
 		s, next := r.stringBytes(i, "a string")
 		if at, ok := cell.ParseTime(s); ok {
 			v.AppendLong(at.UnixMicro())
