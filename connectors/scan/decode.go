@@ -17,6 +17,9 @@ import (
 
 // bytesForm is the form of records whose bytes come from the driver.
 func bytesForm[T any](s *Scan, value func(*T) []byte, c codec[T]) form[T] {
+	if c.kind == nil && s.readsPlainJSON() {
+		c.json = value
+	}
 	f, kind := codecForm(s, c), c.kind
 	if s.Input.Encoding != spec.TextLines {
 		if kind == nil && s.KeyFormat == nil {
@@ -37,6 +40,14 @@ func bytesForm[T any](s *Scan, value func(*T) []byte, c codec[T]) form[T] {
 		return decodeLines(schema, optional, records[:n], value)
 	}
 	return f
+}
+
+// readsPlainJSON reports whether the value of a record is a JSON object that needs no conversion and has the whole row.
+func (s *Scan) readsPlainJSON() bool {
+	if in := s.Input; in.Avro || in.Debezium || s.KeyFormat != nil || s.Positions {
+		return false
+	}
+	return s.Format == nil || s.Format.Name == record.JSON && s.Format.Prefix == ""
 }
 
 // A parser turns a line into a JSON object. The nil parser is for records that are JSON objects already.

@@ -24,6 +24,8 @@ type codec[T any] struct {
 	kind   kindOf[T]
 	// record is nil unless the records are a driver's spec.Records. Only those are read without their JSON objects.
 	record func(*T) *spec.Record
+	// json is nil unless each record is an insert whose row is read from the JSON object that it returns.
+	json func(*T) []byte
 }
 
 // A decoder reads the bytes of records into some columns. It is not safe for concurrent use.
@@ -62,12 +64,15 @@ func (p *decoderPool[T]) get() *decoder[T] {
 func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 	d := p.get()
 	defer p.pool.Put(d)
-	sizes := d.part(allColumns, false).json
-	out := decoded{batch: sizes.NewBatch(len(records))}
+	x := d.part(allColumns, false).json
+	out := decoded{batch: x.NewBatch(len(records))}
 	if d.scan.Positions {
 		out.positions = column.NewVector(PositionField.Type)
 	}
 	for i := range records {
+		if d.json != nil && x.Read(d.json(&records[i]), out.batch) == nil {
+			continue
+		}
 		var err error
 		if d.scan.readsEvents() {
 			err = d.readEvent(&records[i], i, &out)
@@ -80,7 +85,7 @@ func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 			out.rejected = append(out.rejected, rejection{i, string(text), err})
 		}
 	}
-	sizes.Filled(out.batch)
+	x.Filled(out.batch)
 	return out, nil
 }
 

@@ -201,6 +201,7 @@ func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.T
 // rows adds the operator that makes rows of records.
 func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stream.Stream[record.Row] {
 	tombstones := s.Input.Source != nil && s.Input.Source.Keyed && !s.readsEvents() // its deletes are no records
+	inserts := f.kind == nil && !s.readsEvents() && !s.rejectsUntimed()
 	positioned := &column.Schema{Fields: append(slices.Clip(s.Schema.Fields), PositionField)}
 	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
 		var envelopes []record.Envelope
@@ -221,6 +222,11 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			if d.positions != nil {
 				d.batch.Schema, d.batch.Columns = positioned, append(d.batch.Columns, d.positions)
 			}
+			if inserts && d.rejected == nil {
+				d.emitInserts(out, first, origins, envelopes)
+				first += d.batch.Len
+				continue
+			}
 			for _, r := range d.rejected {
 				out.For(first + r.record)
 				if f.kind.of(&records[first+r.record]) == dataflow.Delete {
@@ -235,7 +241,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 					continue
 				}
 				out.For(first + i)
-				if s.Time != nil && s.Time.Missing != nil && out.Time().Equal(NoTime) {
+				if s.rejectsUntimed() && out.Time().Equal(NoTime) {
 					if err := s.Reject(out, f.text(&records[first+i]), at(origins, first+i), s.Time.Missing); err != nil {
 						return err
 					}
@@ -259,6 +265,21 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 		}
 		return nil
 	}, s.Uses...)
+}
+
+func (s *Scan) rejectsUntimed() bool { return s.Time != nil && s.Time.Missing != nil }
+
+// emitInserts emits a batch that has one inserted row for each record from first on.
+func (d decoded) emitInserts(
+	out stream.Emitter[record.Row], first int, origins []record.Origin, envelopes []record.Envelope,
+) {
+	row := func(i int) record.Row {
+		return record.Row{Batch: d.batch, At: int32(i), From: at(origins, first+i), Envelope: at(envelopes, first+i)}
+	}
+	made := out.Extend(first, d.batch.Len)
+	for i := range made {
+		made[i] = row(i)
+	}
 }
 
 func at[T any](all []T, i int) *T {
