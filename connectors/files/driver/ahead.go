@@ -44,6 +44,7 @@ type chunk struct {
 	rows   *rows
 	quotes bool          // cells of data have quotes
 	data   []byte        // of an oversized record only its beginning
+	lines  []int32       // the length of each line of data, with its end; nil unless all are plain
 	batch  *column.Batch // in place of data
 	values []avro.Value  // likewise
 	row    int           // of batch or values: the first that was not handed out
@@ -60,7 +61,7 @@ func (c *chunk) size() int {
 	if c.batch != nil {
 		return int(c.batch.Bytes())
 	}
-	size := len(c.data)
+	size := len(c.data) + 4*len(c.lines)
 	for _, v := range c.values {
 		size += len(v.Data) + int(unsafe.Sizeof(v))
 	}
@@ -166,9 +167,10 @@ type visit struct {
 	line   int64
 	before mark // of the text before at
 
-	goesOn bool // the text at at ends a line that was read without it
-	ahead  int  // bytes to read at once: records are about as long
-	waited bool // for a file that was written just now
+	goesOn    bool // the text at at ends a line that was read without it
+	ahead     int  // bytes to read at once: records are about as long
+	lineCount int  // of the last chunk with plain lines
+	waited    bool // for a file that was written just now
 
 	endsWithObject bool           // what follows the last line end is a JSON object
 	headers        *[]spec.Header // for rows
@@ -540,7 +542,10 @@ func (v *visit) putChunk(data []byte, quotes bool) error {
 	c := chunk{split: v.split, rows: v.rows, quotes: quotes, data: data, at: v.at, line: v.line}
 	v.at += int64(len(data))
 	v.before = endOf(data)
-	if v.line >= 0 {
+	c.lines = v.plainLines(data)
+	if c.lines != nil {
+		v.line = after(v.line, int64(len(c.lines)))
+	} else if v.line >= 0 {
 		v.line += count(data, v.rows.form.End)
 	}
 	return v.put(c)

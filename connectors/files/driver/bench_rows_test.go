@@ -63,6 +63,22 @@ func BenchmarkCSVRows(b *testing.B) {
 	}
 }
 
+// BenchmarkJSONRows is BenchmarkCSVRows for three of the seven fields of JSON lines.
+func BenchmarkJSONRows(b *testing.B) {
+	var text []byte
+	for i := range benchRows {
+		text = fmt.Appendf(text, `{"id":%d,"user":%d,"cents":%d,"city":"Oslo","url":"%*d",`+
+			`"at":"2026-01-31 12:00:00.%03d","note":"%*d"}`+"\n", i, i%9973, i*i%99991, 50+i*i%29, i, i%1000, 54+i*i%31, i)
+	}
+	path := b.TempDir() + "/a.json"
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		b.Fatal(err)
+	}
+	schema := must(deltalake.ParseColumns("id long", "cents long", "at timestamp"))
+	s := &scan.Scan{Schema: schema, Format: &record.Format{Name: record.JSON, Fields: schema.Fields}}
+	measureRows(b, "filesystem", s, spec.Values{"path": {path}})
+}
+
 // BenchmarkAvroRows is BenchmarkCSVRows for an Avro file.
 func BenchmarkAvroRows(b *testing.B) {
 	file := must(os.Create(b.TempDir() + "/a.avro"))

@@ -34,7 +34,10 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		n = r.handOutAvro(b, most)
 	case r.head.fault != nil || len(r.head.data) == 0:
 		err = r.note(bad)
+	case r.head.lines != nil && !r.env.Skips.Any():
+		n = r.handOutLines(b, most)
 	default:
+		r.head.lines = nil
 		n, err = r.decode(b, most, bad)
 	}
 	if n > 0 && file.headers != nil {
@@ -168,10 +171,17 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	if err != nil {
 		return n, err
 	}
+	r.skipTo(data, line)
+	return n, nil
+}
+
+// skipTo notes that only data is left of the head, and that so many lines precede it.
+func (r *reader) skipTo(data []byte, line int64) {
+	h := &r.head
 	read := h.data[:len(h.data)-len(data)]
 	h.at += int64(len(read))
 	h.line = line
-	h.data, r.unended = data, len(read) > 0 && read[len(read)-1] != form.End
+	h.data, r.unended = data, len(read) > 0 && read[len(read)-1] != h.rows.form.End
 	r.mu.Lock()
 	h.split.next, h.split.line, h.split.raw, h.split.ended = h.at, h.line, false, mark{}
 	h.split.of = h.file
@@ -182,7 +192,6 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 	if len(data) == 0 {
 		r.head = chunk{}
 	}
-	return n, nil
 }
 
 // row decodes a record into the zero row at p. empty tells that it holds nothing.
