@@ -41,6 +41,7 @@ type decoder[T any] struct {
 
 	rec     T // here, so that a single record is not moved to the heap
 	scratch *column.Batch
+	pause   int // batches until the Prefilter is tried again
 }
 
 // A decoderPool lets the subtasks of a process share a form.
@@ -69,6 +70,7 @@ func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 	if d.scan.Positions {
 		out.positions = column.NewVector(PositionField.Type)
 	}
+	filters := d.startPrefilter(len(records))
 	for i := range records {
 		if d.json != nil && x.Read(d.json(&records[i]), out.batch) == nil {
 			continue
@@ -84,6 +86,9 @@ func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 			text, _ := d.text(&records[i])
 			out.rejected = append(out.rejected, rejection{i, string(text), err})
 		}
+	}
+	if filters {
+		d.finishPrefilter(&out)
 	}
 	x.Filled(out.batch)
 	return out, nil

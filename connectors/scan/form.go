@@ -41,6 +41,9 @@ type decoded struct {
 
 	changes   []change       // by row, for change events; other records have one row each
 	positions *column.Vector // by row; nil without Scan.Positions
+
+	filtered bool // only the rows in kept are complete; no record is rejected then
+	kept     []int32
 }
 
 // A change says which record a row comes from, and what it does.

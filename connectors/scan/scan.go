@@ -55,6 +55,8 @@ type Scan struct {
 	// CatchUp gives the source the spi.CatchUpHook.
 	CatchUp bool
 
+	Prefilter *Prefilter // may be nil
+
 	Provenance bool            // rows get their Origin
 	Sample     func(n int) int // returns how many of the next n rows are sampled; may be nil
 
@@ -159,7 +161,7 @@ func timeOf[T any](s *Scan, t *EventTime, formOf func(*Scan) form[T]) func(T) ti
 		return formOf(s).time(t.Field)
 	}
 	narrow := *s
-	narrow.Positions = false
+	narrow.Positions, narrow.Prefilter = false, nil
 	narrow.Schema, narrow.Optional = t.Reads, slices.Repeat([]bool{true}, len(t.Reads.Fields))
 	f := formOf(&narrow)
 	return func(rec T) time.Time {
@@ -275,6 +277,13 @@ func (d decoded) emitInserts(
 ) {
 	row := func(i int) record.Row {
 		return record.Row{Batch: d.batch, At: int32(i), From: at(origins, first+i), Envelope: at(envelopes, first+i)}
+	}
+	if d.filtered {
+		for _, i := range d.kept {
+			out.For(first + int(i))
+			out.Emit(row(int(i)))
+		}
+		return
 	}
 	made := out.Extend(first, d.batch.Len)
 	for i := range made {

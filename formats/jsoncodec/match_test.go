@@ -129,3 +129,38 @@ func TestMatchedValuesChangeNoResult(t *testing.T) {
 		}
 	}
 }
+
+// Deferring strings changes no error, and no row that is completed.
+func TestDeferredTexts(t *testing.T) {
+	for seed := range testenv.Seeds(100) {
+		r := rand.New(rand.NewPCG(seed, 4))
+		schema := column.NewSchema(randomFields(r)...)
+		x, eager := NewRowReader(schema, nil), NewRowReader(schema, nil)
+		for range 4 {
+			n, needed := 1+r.IntN(30), make([]bool, len(schema.Fields))
+			needed[r.IntN(len(needed))] = true
+			got, want := x.NewBatch(n), eager.NewBatch(n)
+			x.Defer(needed, n)
+			var kept []int32
+			for range n {
+				text := randomObject(r, schema.Fields)
+				x.template.penalty = 0
+				err, wantErr := x.Read(text, got), eager.Read(text, want)
+				if fmt.Sprint(err) != fmt.Sprint(wantErr) {
+					t.Fatalf("seed %d: %q: got %v, want %v", seed, text, err, wantErr)
+				}
+				if err == nil && r.IntN(2) == 0 {
+					kept = append(kept, int32(got.Len-1))
+				}
+			}
+			x.Complete(got, kept)
+			x.Filled(got)
+			for _, i := range kept {
+				got, want := record.Row{Batch: got, At: i}, record.Row{Batch: want, At: i}
+				if got.String() != want.String() {
+					t.Fatalf("seed %d:\n got %s\nwant %s", seed, got, want)
+				}
+			}
+		}
+	}
+}

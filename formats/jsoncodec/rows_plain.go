@@ -24,7 +24,7 @@ func (x *RowReader) appendMatched(members []templateMember, src []byte, b *colum
 			v.AppendInt(int32(digitsValue(src, m.start, m.end)))
 			continue
 		case m.class == classText && kind == column.KindString:
-			v.AppendBytes(src[m.start+1 : m.end-1])
+			v.AppendBytes(x.deferred.hold(m.column, b.Len, src[m.start+1:m.end-1]))
 			continue
 		case m.class == classText && x.parsesUTC(v.Type):
 			if micros, ok := m.minute.parse(src[m.start+1 : m.end-1]); ok {

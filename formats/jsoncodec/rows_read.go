@@ -45,6 +45,7 @@ type RowReader struct {
 	json   jsonReader
 
 	template template
+	deferred deferredTexts
 	perRow   []int // by column: the bytes of text in a row of the last batch
 }
 
@@ -72,6 +73,9 @@ func TakesAnyValue(s *column.Schema) bool {
 
 // NewBatch returns an empty batch with room for n rows as large as those that Filled has last seen.
 func (x *RowReader) NewBatch(n int) *column.Batch {
+	if x.deferred.active { // the last batch was abandoned, as by a panic
+		x.deferred = deferredTexts{}
+	}
 	b := column.NewBatch(x.schema)
 	for i, v := range b.Columns {
 		if x.perRow != nil && x.perRow[i] > 0 {
@@ -204,6 +208,7 @@ func (x *RowReader) other(m member) {
 }
 
 func (x *RowReader) undo(b *column.Batch) {
+	x.deferred.forget(b.Len)
 	for _, c := range b.Columns {
 		c.Truncate(b.Len)
 	}

@@ -62,7 +62,7 @@ func (b *builder) scan(n *plan.Node, op plan.Scan) error {
 func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), newSourceTrial()
-	reader.Envelopes = s.Envelopes
+	reader.Envelopes, reader.Prefilter = s.Envelopes, b.prefilter(s)
 	reader.CatchUp = b.delaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule

@@ -1,0 +1,45 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/connectors/scan"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+// prefilter returns the condition by which a source may drop records early, or nil. The filter's operator stays and
+// decides, so the graph is the same with and without it.
+//
+// The steps of a flow count, sample and show every record, so only SQL jobs have one.
+func (b *builder) prefilter(s source) *scan.Prefilter {
+	_, tapped := b.Taps[s.node]
+	if _, scans := s.node.Op.(plan.Scan); !scans || !b.sql || b.Test || tapped || b.sampler != nil {
+		return nil
+	}
+	var consumers []*plan.Node
+	for _, n := range b.plan.Nodes {
+		if slices.Contains(n.Inputs, s.node) {
+			consumers = append(consumers, n)
+		}
+	}
+	if len(consumers) != 1 || s.node.Mode != plan.Append || s.Time != nil && s.Time.Value != nil {
+		return nil
+	}
+	filter, ok := consumers[0].Op.(plan.Filter)
+	if !ok || filter.Condition.Volatile() || len(filter.Condition.Externals()) > 0 {
+		return nil
+	}
+	t, err := compile(filter.Condition, s.Columns)
+	if err != nil {
+		return nil // lowering the filter reports it
+	}
+	for i, f := range s.Columns.Fields {
+		if t.need[i] && s.isMetadata(f.Name) {
+			return nil
+		}
+	}
+	return &scan.Prefilter{Reads: t.need, Keep: func(in *column.Batch) ([]int32, error) {
+		return t.program.Rows(&column.Batch{Schema: s.Columns, Len: in.Len, Columns: in.Columns[:len(t.need)]})
+	}}
+}
