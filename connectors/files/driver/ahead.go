@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"strings"
 	"time"
 	"unsafe"
 
@@ -435,7 +436,7 @@ func endOf(text []byte) mark {
 func (v *visit) records() (rest int, err error) {
 	var held []byte // of a record that is not whole
 	for {
-		buf := make([]byte, len(held)+max(v.room(), len(held)))
+		buf := uncleared(len(held) + max(v.room(), len(held)))
 		copy(buf, held)
 		n, err := io.ReadFull(v.text, buf[len(held):])
 		end := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
@@ -462,6 +463,15 @@ func (v *visit) records() (rest int, err error) {
 			return len(held), notEnd(err)
 		}
 	}
+}
+
+// uncleared returns n new bytes with any content. Unlike make, a strings.Builder does not clear what a read is about to
+// overwrite. Buffers cannot be reused instead, because records point into them.
+func uncleared(n int) []byte {
+	var b strings.Builder
+	b.Grow(n)
+	b.WriteByte(0) // an empty string need not have an address
+	return unsafe.Slice(unsafe.StringData(b.String()), n)
 }
 
 func notEnd(err error) error {
