@@ -20,6 +20,7 @@ type NexmarkOptions struct {
 	Query       string        // required
 	SQL         bool          // run the query from its SQL text in place of the Go job
 	JSON        string        // with SQL, a folder of nexmark.WriteJSON that is read in place of the generator
+	Brokers     string        // with JSON, for the query nexmark.Kafka: where that folder was loaded
 	Events      int64         // 10,000,000
 	Density     int64         // events per second of event time; 100,000
 	Parallelism int           // 2
@@ -51,6 +52,10 @@ func (o NexmarkOptions) withDefaults() NexmarkOptions {
 	return o
 }
 
+func (o NexmarkOptions) input() nexmark.Input {
+	return nexmark.Input{Folder: o.JSON, Brokers: o.Brokers}
+}
+
 func (o NexmarkOptions) validate() error {
 	var errs []error
 	if o.Events < 0 {
@@ -64,6 +69,9 @@ func (o NexmarkOptions) validate() error {
 	}
 	if o.SQL && o.Dump != "" || !o.SQL && o.JSON != "" {
 		errs = append(errs, errors.New("bench: only the Go jobs write a Dump, and only SQL reads JSON"))
+	}
+	if o.Query == nexmark.Kafka && (o.JSON == "" || o.Brokers == "") {
+		errs = append(errs, errors.New("bench: the query kafka reads topics: run it with --sql --beside flink"))
 	}
 	if o.Beside != nil && o.Dump == "" {
 		errs = append(errs, errors.New("bench: DuckDB reads the events from a Dump, and there is none"))
@@ -95,7 +103,7 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 	if err := o.validate(); err != nil {
 		return r, err
 	}
-	q, err := nexmark.QueryNamed(o.Query)
+	q, err := nexmark.SQLQueryNamed(o.Query)
 	if err != nil {
 		return r, err
 	}
@@ -114,9 +122,13 @@ func Nexmark(ctx context.Context, o NexmarkOptions) (r NexmarkResult, err error)
 	if !o.Start.IsZero() {
 		params["start"] = strconv.FormatInt(o.Start.UnixMicro(), 10)
 	}
-	if o.JSON != "" {
-		q.Build, params, r.Settings["source"] = q.BuildOver(builtin.Connectors(), o.JSON), nil, "json"
-	} else {
+	switch {
+	case q.Name == nexmark.Kafka:
+		q.Build, params = q.BuildView(builtin.Connectors(), o.input()), nil
+		r.Settings["source"], r.Settings["sink"] = "kafka", "view"
+	case o.JSON != "":
+		q.Build, params, r.Settings["source"] = q.BuildOver(builtin.Connectors(), o.input()), nil, "json"
+	default:
 		r.Generator = generatorCPU(generator, o.Events)
 	}
 	job := Job{Name: q.Name, Build: q.Build, Params: params, Parallelism: o.Parallelism, StateBudget: o.StateBudget, Interval: o.Interval, Log: o.Log}

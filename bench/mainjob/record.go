@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"strings"
 	"sync"
 
@@ -107,6 +108,18 @@ func CreateTopic(ctx context.Context, brokers, topic string, partitions int32) e
 // Load writes records 0 to n-1 of so many users into a topic, dealt to its
 // partitions.
 func Load(ctx context.Context, brokers, topic string, n int64, users int) error {
+	m := NewMaker(users)
+	return Produce(ctx, brokers, topic, func(yield func([]byte) bool) {
+		for i := range n {
+			if !yield(m.AppendJSON(make([]byte, 0, RecordBytes), i, At(i))) {
+				return
+			}
+		}
+	})
+}
+
+// Produce is Load for any values, which it keeps.
+func Produce(ctx context.Context, brokers, topic string, values iter.Seq[[]byte]) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(brokers, ",")...), kgo.DefaultProduceTopic(topic),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchMaxBytes(900<<10), kgo.MaxBufferedRecords(200_000),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
@@ -114,11 +127,10 @@ func Load(ctx context.Context, brokers, topic string, n int64, users int) error 
 		return err
 	}
 	defer cl.Close()
-	m := NewMaker(users)
 	var mu sync.Mutex
 	var first error
-	for i := range n {
-		cl.Produce(ctx, &kgo.Record{Value: m.AppendJSON(make([]byte, 0, RecordBytes), i, At(i))}, func(_ *kgo.Record, err error) {
+	for value := range values {
+		cl.Produce(ctx, &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				mu.Lock()
 				first = errors.Join(first, err)

@@ -18,6 +18,8 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+const rowsFile = "rows.json"
+
 // WriteJSON writes the first n events and the side input as JSON lines: one file for each table, in a folder of its
 // name. Times are cut to milliseconds, which is all that a watermark of Flink takes.
 func WriteJSON(g *Generator, n int64, folder string) error {
@@ -41,7 +43,7 @@ func writeLines(folder, table string, n int64, appendLine func(line []byte, i in
 	if err := os.MkdirAll(filepath.Join(folder, table), 0o755); err != nil {
 		return err
 	}
-	f, err := os.Create(filepath.Join(folder, table, "rows.json"))
+	f, err := os.Create(filepath.Join(folder, table, rowsFile))
 	if err != nil {
 		return err
 	}
@@ -85,16 +87,15 @@ func Definitions(folder string) []string {
 	return all
 }
 
-// Statements returns a job, for Weir and for Flink, that runs the query over a folder that WriteJSON has filled and
-// discards its changes.
-func (q Query) Statements(folder string) ([]string, error) {
+// Statements returns a job, for Weir and for Flink, that runs the query and discards its changes.
+func (q Query) Statements(in Input) ([]string, error) {
 	plan, err := q.plan()
 	if err != nil {
 		return nil, err
 	}
 	text, err := q.Text()
 	sink := fmt.Sprintf("CREATE TABLE answer (%s) WITH ('connector' = 'blackhole')", columnsOf(plan.Nodes[len(plan.Nodes)-1].Schema))
-	return append(Definitions(folder), sink, "INSERT INTO answer "+text), err
+	return append(in.Definitions(q), sink, "INSERT INTO answer "+text), err
 }
 
 // Script returns statements as the text of an SQL file in Flink's dialect.
@@ -116,17 +117,35 @@ func columnsOf(s *column.Schema) string {
 }
 
 // BuildOver returns the job of Statements.
-func (q Query) BuildOver(connectors *spec.Registry, folder string) func(*stream.Graph) error {
+func (q Query) BuildOver(connectors *spec.Registry, in Input) func(*stream.Graph) error {
 	return func(g *stream.Graph) error {
-		statements, err := q.Statements(folder)
+		statements, err := q.Statements(in)
 		if err != nil {
 			return err
 		}
-		job, err := streaming.Compile(q.Name+".sql", Script(statements...), streaming.Options{Connectors: connectors})
+		return q.buildScript(g, connectors, statements)
+	}
+}
+
+// View is the table that the job of BuildView writes.
+const View = "answer"
+
+// BuildView returns a job that keeps the query's result as a materialized view.
+func (q Query) BuildView(connectors *spec.Registry, in Input) func(*stream.Graph) error {
+	return func(g *stream.Graph) error {
+		text, err := q.Text()
 		if err != nil {
 			return err
 		}
-		_, err = exec.Build(g, job.Plan, exec.Options{Pipeline: q.Name, Connectors: connectors})
+		return q.buildScript(g, connectors, append(in.Definitions(q), "CREATE MATERIALIZED VIEW "+View+" AS "+text))
+	}
+}
+
+func (q Query) buildScript(g *stream.Graph, connectors *spec.Registry, statements []string) error {
+	job, err := streaming.Compile(q.Name+".sql", Script(statements...), streaming.Options{Connectors: connectors})
+	if err != nil {
 		return err
 	}
+	_, err = exec.Build(g, job.Plan, exec.Options{Pipeline: q.Name, Connectors: connectors})
+	return err
 }

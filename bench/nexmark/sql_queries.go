@@ -25,6 +25,37 @@ func (q Query) Text() (string, error) {
 	return strings.TrimSpace(string(text)), err
 }
 
+// SQLQueryNamed is QueryNamed, but also knows the query Kafka.
+func SQLQueryNamed(name string) (Query, error) {
+	if name == Kafka {
+		return Query{Name: Kafka}, nil
+	}
+	return QueryNamed(name)
+}
+
+// undetermined has the columns in which two right answers may differ. A ranking may choose any of the bids that tie,
+// and which rows q12 has depends on processing time.
+var undetermined = map[string][]string{
+	"q9":  {"bidder", "bid_extra"},
+	"q12": {"bidder", "bid_count", "starttime", "endtime"},
+	"q18": {"price", "channel", "url", "extra"},
+	"q19": {"bidder", "channel", "url", "extra"},
+}
+
+// Determined returns the columns of the result on which all engines must agree.
+func (q Query) Determined() (names []string, err error) {
+	plan, err := q.plan()
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range plan.Nodes[len(plan.Nodes)-1].Schema.Fields {
+		if !slices.Contains(undetermined[q.Name], f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	return names, nil
+}
+
 const sideTable = "side_input"
 
 var sideSchema = column.NewSchema(column.Col("key", column.Of(column.KindLong)), column.Col("value", column.Of(column.KindString)))

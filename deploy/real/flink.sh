@@ -3,7 +3,7 @@
 #
 #	flink.sh install    fetch the jars (200 MB) and compile the runner, once
 #	flink.sh run        run scripts in a JVM that starts quickly, for tests
-#	flink.sh bench      run scripts in a JVM with its optimizing compiler, for benchmarks
+#	flink.sh bench      run scripts in a JVM with its optimizing compiler and the Kafka connector
 #
 # Each line of standard input is a script, and each line of standard output is a result. Both are
 # JSON, as the Go package internal/flink describes them. WEIR_FLINK_HOME names another folder than
@@ -11,6 +11,7 @@
 VERSION=2.3.0
 ARTIFACTS="table-planner_2.12 table-runtime table-api-java-bridge clients connector-files connector-datagen
 	json csv cep statebackend-rocksdb"
+KAFKA_CONNECTOR=5.0.0-2.2
 
 cmd=${1:-}
 port=0
@@ -19,8 +20,10 @@ name=flink
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 home=${WEIR_FLINK_HOME:-$real/flink}
+kafka=$home/flink-sql-connector-kafka-$KAFKA_CONNECTOR.jar
 sources=("$root"/deploy/real/flink/*.java)
 runner=$home/runner-$(cat "$0" "${sources[@]}" | cksum | cut -d ' ' -f 1).jar
+classpath="$runner:$home/libs/*"
 
 install() {
 	[ -e "$runner" ] && return
@@ -59,6 +62,12 @@ build() {
 	rm -rf "$classes"
 }
 
+# The connector is released apart from Flink. Without it, only the scripts that read Kafka are refused.
+fetch_kafka() {
+	[ -e "$kafka" ] || (cd "$home" && mvn -q -B dependency:copy -DoutputDirectory=. \
+		-Dartifact="org.apache.flink:flink-sql-connector-kafka:$KAFKA_CONNECTOR") </dev/null >&2 || true
+}
+
 # launch JVM-OPTION... runs the runner with a temporary folder of its own.
 launch() {
 	install
@@ -69,12 +78,17 @@ launch() {
 		opens+=("--add-opens=java.base/java.$package=ALL-UNNAMED")
 	done
 	java "$@" "${opens[@]}" -Xlog:disable -Duser.timezone=UTC -Duser.language=en -Duser.country=US -Dfile.encoding=UTF-8 \
-		-Djava.io.tmpdir="$tmp" -cp "$runner:$home/libs/*" Runner
+		-Djava.io.tmpdir="$tmp" -cp "$classpath" Runner
 }
 
 case "$cmd" in
 install) install ;;
 run) launch -Xmx2g -Xss8m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote ;;
-bench) launch -Xms4g -Xmx4g -XX:+UseParallelGC ;;
+bench)
+	install
+	fetch_kafka
+	classpath+=":$kafka"
+	launch -Xms4g -Xmx10g -XX:+UseParallelGC # the heap backend keeps all state there
+	;;
 *) usage ;;
 esac

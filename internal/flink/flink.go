@@ -8,6 +8,8 @@ package flink
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +17,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -28,10 +31,39 @@ type Script struct {
 	Rows []Row `json:"rows,omitempty"`
 	// Parallelism is 1 by default. It cannot exceed Options.Slots.
 	Parallelism int `json:"parallelism,omitempty"`
-	// Checkpoints, if it is not zero, is the interval of incremental checkpoints and selects RocksDB.
+	// Checkpoints, if it is not zero, is the interval of checkpoints.
 	Checkpoints time.Duration `json:"checkpointNanos,omitempty"`
+	// Backend keeps the state of a script with Checkpoints. It is RocksDB by default.
+	Backend Backend `json:"backend,omitempty"`
+	// Digest names columns of the query. The result then has their digest in place of its changes.
+	Digest []string `json:"digest,omitempty"`
 	// Timeout is five minutes by default.
 	Timeout time.Duration `json:"timeoutNanos,omitempty"`
+}
+
+// A Backend is a state backend.
+type Backend string
+
+// The backends. Only RocksDB has incremental checkpoints.
+const (
+	RocksDB Backend = "rocksdb"
+	Heap    Backend = "hashmap"
+)
+
+// A Digest stands for the rows that remain after all changes, in any order.
+type Digest struct {
+	Rows int64 `json:"rows"`
+	Sum  int64 `json:"sum"` // of their hashes
+}
+
+// DigestNull is the text of a null in a Digest.
+const DigestNull = "\x01"
+
+// Add adds a row of scalars, which are spelled as in a Change.
+func (d *Digest) Add(values ...string) {
+	hash := sha256.Sum256([]byte(strings.Join(values, "\x00")))
+	d.Rows++
+	d.Sum += int64(binary.BigEndian.Uint64(hash[:]))
 }
 
 // A Kind is the kind of a change, in Flink's notation.
@@ -59,6 +91,7 @@ type Row struct {
 type Result struct {
 	Columns []Column `json:"columns,omitempty"`
 	Changes []Change `json:"changes,omitempty"`
+	Digest  Digest   `json:"digest,omitzero"`
 	// Error is Flink's reason for refusing a statement or failing the job. Columns is set if the query was valid.
 	Error string `json:"error,omitempty"`
 	// CPU is the CPU time of the whole process from the job's submission to its end, without planning.

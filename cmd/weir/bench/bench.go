@@ -84,17 +84,17 @@ func writeHeap(path string) error {
 
 func nexmarkCommand() *cobra.Command {
 	var f benchFlags
-	var query, dump, beside, python, flink, jsonEvents string
+	var query, dump, beside, python, flink, jsonEvents, brokers string
 	events, density := cli.Count(10e6), cli.Count(100e3)
 	var parallelism int
 	var beyond int64
-	var sql, sqlOnly bool
+	var sql, sqlOnly, checksRows bool
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use: "nexmark", Short: "Run the Nexmark queries", Args: cobra.NoArgs,
 		Long: `Runs Nexmark queries as Go jobs or as SQL on generated events, and reports their throughput and CPU cost.`,
 		Example: `  weir bench nexmark -q q5 --events 1M
-  weir bench nexmark --sql --beside flink --events 2M
+  weir bench nexmark --sql --beside flink --events 5M
   weir bench nexmark -o html > nexmark.html`,
 		RunE: func(cmd *cobra.Command, _ []string) (err1 error) {
 			o := bench.NexmarkOptions{Query: query, SQL: sqlOnly, JSON: jsonEvents, Parallelism: parallelism, Interval: interval, Dump: dump}
@@ -104,14 +104,15 @@ func nexmarkCommand() *cobra.Command {
 			if sqlOnly && (query == "all" || cmd.Flags().Changed("beyond")) {
 				return errors.New("--sql-only runs one query once: name it with -q, and drop --beyond")
 			}
+			o.Brokers = brokers
 			o.Events, o.Density, o.StateBudget = int64(events), int64(density), int64(f.budget)
 			switch {
 			case sql && (beside != "" && beside != "flink" || dump != "" || cmd.Flags().Changed("beyond") || f.output == "html"):
 				return errors.New("--sql compares with the Go jobs, or with --beside flink, as a table or JSON: drop --beside duckdb, --dump, --beyond and -o html")
 			case sql && beside == "":
-				return f.nexmarkSQL(cmd, o, "")
+				return f.besideGo(cmd, query)
 			case sql:
-				return f.nexmarkSQL(cmd, o, flink)
+				return f.besideFlink(cmd, o, flink, checksRows)
 			}
 			if cmd.Flags().Changed("beyond") {
 				return f.nexmarkBeyond(cmd, query, beyond)
@@ -150,7 +151,7 @@ func nexmarkCommand() *cobra.Command {
 	cmd.Flags().IntVarP(&parallelism, "parallelism", "p", 2, "parallelism of each operator")
 	cmd.Flags().DurationVar(&interval, "checkpoint-interval", 10*time.Second, "time between checkpoints")
 	cmd.Flags().StringVar(&dump, "dump", "", "write the events and results as Parquet files to this folder")
-	cmd.Flags().StringVar(&beside, "beside", "", "run the same queries on another engine: duckdb compares the results too, and flink needs --sql")
+	cmd.Flags().StringVar(&beside, "beside", "", "run the same queries on another engine, and compare the results: duckdb, or flink with --sql")
 	cmd.Flags().Int64Var(&beyond, "beyond", 0, "compare a run in memory with one whose state is this many times the budget; uses q9 and q20 at density 2500k by default")
 	cmd.Flags().BoolVar(&sql, "sql", false, "run the queries from SQL text, and compare their CPU time with that of the Go jobs or of Flink")
 	cmd.Flags().BoolVar(&sqlOnly, "sql-only", false, "run only the SQL text of the query that -q names")
@@ -158,6 +159,8 @@ func nexmarkCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&sqlOnly, "rel-only", false, "the same as --sql-only")
 	cmd.Flags().StringVar(&flink, "flink", "deploy/real/flink.sh", "the script that installs and starts Flink")
 	cmd.Flags().StringVar(&jsonEvents, "json-events", "", "with --sql-only, read the events from the JSON files that --beside flink wrote to this folder")
+	cmd.Flags().BoolVar(&checksRows, "check-rows", true, "with --beside flink, run each query once more on both engines and compare their rows")
+	cmd.Flags().StringVar(&brokers, "broker", "", "with --beside flink, the Kafka bootstrap servers in which the query kafka creates its topics (default: the embedded broker)")
 	cmd.Flags().Duration("delays", 20*time.Second, "with -o html, also measure window latency for this long, as weir bench latency does; 0 skips it")
 	cmd.Flags().StringVar(&python, "python", "", "Python interpreter that has DuckDB (default: weir creates a virtual environment)")
 	return cmd

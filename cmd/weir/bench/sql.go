@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
-	"os"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -22,87 +22,81 @@ type sqlComparison struct {
 	Flink *bench.FlinkResult   `json:"flink,omitempty"`
 	// Ratio is the CPU time of SQL over that of the Go job, or that of Flink over that of SQL. It is 0 if Flink failed.
 	Ratio float64 `json:"cpu_ratio"`
+
+	// Flink has RocksDB above, and its heap backend here.
+	Heap      *bench.FlinkResult `json:"flink_heap,omitempty"`
+	HeapRatio float64            `json:"heap_cpu_ratio,omitempty"`
+	Rows      *bench.RowCheck    `json:"rows,omitempty"`
 }
 
-// nexmarkSQL runs queries from their SQL text, each in a child process. flink is the script that starts Flink, or ""
-// to compare with the Go jobs.
-func (f *benchFlags) nexmarkSQL(cmd *cobra.Command, o bench.NexmarkOptions, flink string) (err error) {
-	queries := nexmark.Queries()
-	if o.Query != "all" {
-		q, err := nexmark.QueryNamed(o.Query)
-		if err != nil {
-			return err
-		}
-		queries = []nexmark.Query{q}
+// chosenQueries returns the query of a name. "all" stands for those of Nexmark and some more.
+func chosenQueries(name string, more ...nexmark.Query) ([]nexmark.Query, error) {
+	if name == "all" {
+		return append(nexmark.Queries(), more...), nil
 	}
-	other, compare := "Go", f.besideGo(cmd)
-	if flink != "" {
-		if o.JSON, err = os.MkdirTemp("", "weir-nexmark-*"); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, os.RemoveAll(o.JSON)) }()
-		engine, startErr := bench.StartFlink(cmd.Context(), flink, o)
-		if startErr != nil {
-			return startErr
-		}
-		defer func() { err = errors.Join(err, engine.Close()) }()
-		other, compare = "Flink", f.besideFlink(cmd, engine, o.JSON)
-	}
+	q, err := nexmark.SQLQueryNamed(name)
+	return []nexmark.Query{q}, err
+}
+
+// compareSQL compares each query, and prints the results. Rows that differ are an error at the end.
+func (f *benchFlags) compareSQL(
+	cmd *cobra.Command, queries []nexmark.Query,
+	table func(io.Writer, []sqlComparison) error, compare func(nexmark.Query) (sqlComparison, error),
+) error {
 	var all []sqlComparison
+	var errs []error
 	for _, q := range queries {
 		c, err := compare(q)
 		if err == nil && f.output == "json" {
 			err = json.NewEncoder(cmd.OutOrStdout()).Encode(c)
 		}
 		if err != nil {
-			return fmt.Errorf("%s: %w", q.Name, err)
+			errs = append(errs, fmt.Errorf("%s: %w", q.Name, err))
+			break
+		}
+		if r := c.Rows; r != nil && r.Weir != r.Flink {
+			errs = append(errs, fmt.Errorf("%s: Weir's %d rows differ from Flink's %d", q.Name, r.Weir.Rows, r.Flink.Rows))
 		}
 		all = append(all, c)
 	}
-	if f.output == "json" {
-		return nil
+	if f.output != "json" && all != nil {
+		errs = append(errs, table(cmd.OutOrStdout(), all))
 	}
-	return printSQLComparisons(cmd, other, all)
+	return errors.Join(errs...)
 }
 
-func (f *benchFlags) besideGo(cmd *cobra.Command) func(nexmark.Query) (sqlComparison, error) {
-	return func(q nexmark.Query) (sqlComparison, error) {
+// besideGo compares queries as SQL with their Go jobs, each in a child process.
+func (f *benchFlags) besideGo(cmd *cobra.Command, query string) error {
+	queries, err := chosenQueries(query)
+	if err != nil {
+		return err
+	}
+	return f.compareSQL(cmd, queries, printBesideGo, func(q nexmark.Query) (sqlComparison, error) {
 		job, jobErr := f.nexmarkChild(cmd, q.Name, "--cpuprofile=")
 		sql, sqlErr := f.nexmarkChild(cmd, q.Name, "--sql-only")
-		return sqlComparison{Query: q.Name, SQL: sql, Go: &job, Ratio: sql.CPUSeconds / job.CPUSeconds}, errors.Join(jobErr, sqlErr)
-	}
+		c := sqlComparison{Query: q.Name, SQL: sql, Go: &job, Ratio: sql.CPUSeconds / job.CPUSeconds}
+		return c, errors.Join(jobErr, sqlErr)
+	})
 }
 
-func (f *benchFlags) besideFlink(cmd *cobra.Command, engine *bench.Flink, folder string) func(nexmark.Query) (sqlComparison, error) {
-	return func(q nexmark.Query) (sqlComparison, error) {
-		flink, flinkErr := engine.Run(q)
-		sql, sqlErr := f.nexmarkChild(cmd, q.Name, "--sql-only", "--beside=", "--json-events="+folder)
-		return sqlComparison{Query: q.Name, SQL: sql, Flink: &flink, Ratio: flink.CPUSeconds / sql.CPUSeconds}, errors.Join(flinkErr, sqlErr)
-	}
-}
-
-func printSQLComparisons(cmd *cobra.Command, other string, all []sqlComparison) error {
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 4, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(w, "query\tSQL CPU s\t%s CPU s\t%s\t\n", other, map[string]string{"Go": "SQL / Go", "Flink": "Flink / SQL"}[other])
-	logs, compared, refusals := 0.0, 0.0, ""
+func printBesideGo(out io.Writer, all []sqlComparison) error {
+	w := tabwriter.NewWriter(out, 0, 4, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(w, "query\tSQL CPU s\tGo CPU s\tSQL / Go\t")
+	var ratios []float64
 	for _, c := range all {
-		var seconds float64
-		switch {
-		case c.Go != nil:
-			seconds = c.Go.CPUSeconds
-		case c.Flink.Error != "":
-			fmt.Fprintf(w, "%s\t%.2f\t-\t-\t\n", c.Query, c.SQL.CPUSeconds)
-			refusals += fmt.Sprintf("Flink did not run %s: %.300s\n", c.Query, c.Flink.Error)
-			continue
-		default:
-			seconds = c.Flink.CPUSeconds
-		}
-		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", c.Query, c.SQL.CPUSeconds, seconds, c.Ratio)
-		logs, compared = logs+math.Log(c.Ratio), compared+1
+		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", c.Query, c.SQL.CPUSeconds, c.Go.CPUSeconds, c.Ratio)
+		ratios = append(ratios, c.Ratio)
 	}
-	if compared > 1 {
-		fmt.Fprintf(w, "geometric mean\t\t\t%.2f\t\n", math.Exp(logs/compared))
+	if len(ratios) > 1 {
+		fmt.Fprintf(w, "geometric mean\t\t\t%.2f\t\n", geometricMean(ratios))
 	}
-	fmt.Fprint(w, refusals)
 	return w.Flush()
+}
+
+func geometricMean(all []float64) float64 {
+	logs := 0.0
+	for _, x := range all {
+		logs += math.Log(x)
+	}
+	return math.Exp(logs / float64(len(all)))
 }

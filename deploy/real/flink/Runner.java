@@ -3,17 +3,21 @@ import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.lang.management.ManagementFactory;
 import java.math.BigDecimal;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.security.MessageDigest;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HexFormat;
 import java.util.Map;
+import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.LongAdder;
 import org.apache.flink.api.common.JobID;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.runtime.jobgraph.JobGraph;
@@ -89,11 +93,14 @@ public class Runner {
         config.setString("restart-strategy.type", "none");
         config.setString("table.local-time-zone", "UTC");
         if (script.has("checkpointNanos")) {
-            config.setString("state.backend.type", "rocksdb");
+            config.setString("state.backend.type", script.path("backend").asText("rocksdb"));
             config.setString("execution.checkpointing.incremental", "true");
             config.setString("execution.checkpointing.interval", script.get("checkpointNanos").asLong() / 1_000_000 + " ms");
             config.setString("execution.checkpointing.dir", Files.createTempDirectory("checkpoints").toUri().toString());
+            System.gc(); // A measured job does not pay for the state of the one before.
         }
+        Digest.ROWS.reset();
+        Digest.SUM.reset();
         RowsConnector.reset(script.path("rows"));
         StreamExecutionEnvironment env = new StreamExecutionEnvironment(config);
         StreamTableEnvironment tables = StreamTableEnvironment.create(env);
@@ -103,6 +110,9 @@ public class Runner {
             Operation operation = ((TableEnvironmentInternal) tables).getParser().parse(sql).get(0);
             if (operation instanceof SetOperation set) {
                 tables.getConfig().set(set.getKey().orElseThrow(), set.getValue().orElseThrow());
+            } else if (operation instanceof QueryOperation && script.has("digest")) {
+                String[] columns = JSON.treeToValue(script.get("digest"), String[].class);
+                tables.toChangelogStream(tables.sqlQuery(sql)).addSink(new Digest(columns));
             } else if (operation instanceof QueryOperation) {
                 collect(tables, tables.sqlQuery(sql), result);
             } else if (operation instanceof ModifyOperation) {
@@ -118,6 +128,9 @@ public class Runner {
             env.enableCheckpointing(TimeUnit.DAYS.toMillis(365));
         }
         execute(env.getStreamGraph().getJobGraph(), script.path("timeoutNanos").asLong(TimeUnit.MINUTES.toNanos(5)), result);
+        if (script.has("digest")) {
+            result.putObject("digest").put("rows", Digest.ROWS.sum()).put("sum", Digest.SUM.sum());
+        }
     }
 
     static void collect(StreamTableEnvironment tables, Table query, ObjectNode result) {
@@ -190,6 +203,29 @@ public class Runner {
             return NODES.objectNode().setAll(entries);
         }
         return NODES.textNode(v.toString());
+    }
+
+    /** Computes the Digest of the Go package. A retraction subtracts what its row has added. */
+    static class Digest implements SinkFunction<Row> {
+        static final LongAdder ROWS = new LongAdder(), SUM = new LongAdder();
+        final String[] columns;
+
+        Digest(String[] columns) {
+            this.columns = columns;
+        }
+
+        @Override
+        public void invoke(Row row, Context context) throws Exception {
+            StringJoiner text = new StringJoiner("\0");
+            for (String column : columns) {
+                Object field = row.getField(column);
+                text.add(field == null ? "\1" : value(field).asText());
+            }
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(text.toString().getBytes(StandardCharsets.UTF_8));
+            long sign = row.getKind().shortString().startsWith("+") ? 1 : -1;
+            ROWS.add(sign);
+            SUM.add(sign * ByteBuffer.wrap(hash).getLong());
+        }
     }
 
     static class Collector implements SinkFunction<Row> {
