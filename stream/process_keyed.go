@@ -99,6 +99,12 @@ type KeyedSpec[S, In, Out any] struct {
 	// Timers needs a TimedProcessor, and ProcessingTimers a ProcessingTimedProcessor. They exclude Expires and Clocked.
 	// The timers are stored as those of Actors, so the operator can take over from actors with one timer for each key.
 	Timers, ProcessingTimers bool
+
+	// NewSorter, if it is set, lets a subtask whose state keeps spilling defer its rows, at most until the next
+	// checkpoint, and process them key by key. Watermarks and the rows of other keys or inputs overtake them. dir is for
+	// temporary files, as in ProcessBuffered. It excludes timers, expiry and ConnectKeyed. In streamtest, rows are
+	// deferred with EvictAlways.
+	NewSorter func(dir string) RowSorter[In]
 }
 
 // ProcessKeyed is Actors for code that gains from many rows at once, as code that computes over columns does. It can
@@ -157,7 +163,14 @@ func (spec KeyedSpec[S, In, Out]) add(g *Graph, name string, ins []*edge,
 	}
 	of := kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out](), Clocked: spec.Clocked}
 	timers := timerKinds{expiry: spec.Expires || spec.Clocked, event: spec.Timers, processing: spec.ProcessingTimers}
-	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, timers, spec.Uses)}
+	var err error
+	if spec.NewSorter != nil {
+		of.NewSorter = spec.newSorter
+		if right != nil || timers != (timerKinds{}) {
+			err = errors.New("its rows cannot be deferred with timers, expiry or ConnectKeyed: remove KeyedSpec.NewSorter")
+		}
+	}
+	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, timers, spec.Uses)}.Refuse(err)
 }
 
 // timerKinds says which timers the keys of a ProcessKeyed have.

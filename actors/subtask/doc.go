@@ -20,7 +20,7 @@
 // side, input.go and align.go the receiving side; epoch.go checkpoints; end.go the
 // end of input; source.go reading; memory.go budget and spill; window.go how much may wait;
 // inflight.go and drain_meter.go the bound on rows in flight; timing.go the time of each operator;
-// overflow.go how barriers get past asynchronous calls;
+// overflow.go how barriers get past asynchronous calls; defer.go rows that are sorted because state spills;
 // retime.go watermarks that are made in mid-stream; tick.go processing-time timers;
 // headstart.go, move.go and aside.go how another attempt takes over.
 //

@@ -172,7 +172,7 @@ func (m *Machine) overtake() bool {
 func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	m.port = in.port
 	head := m.ops[0]
-	if in.from == 0 && in.seen == 0 {
+	if in.from == 0 && in.seen == 0 && m.deferral.phase != deferring {
 		m.foresee(i)
 	}
 	at := head.step(it.Batch, in.from)
@@ -184,6 +184,7 @@ func (m *Machine) readRows(i int, in *input, it *channel.Item) bool {
 	}
 	m.half = -1
 	b := it.Batch
+	m.deferral.consumed(b.Len())
 	m.hot.see(b, m.cfg.Ins[i].Keyer)
 	wm := b.Head().Watermark
 	in.from, in.seen = 0, max(in.seen-1, 0)

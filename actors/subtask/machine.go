@@ -53,7 +53,8 @@ type Machine struct {
 	releasing  *op  // it is sending the results that it held back; nil: none is
 	stalled    bool // dirty memory is over the budget while a file is being written
 
-	aside *aside // nil: no input has a twin
+	aside    *aside // nil: no input has a twin
+	deferral deferral
 
 	timing
 	tracing
@@ -311,6 +312,9 @@ func (m *Machine) proceed() bool {
 	if m.advancing {
 		return m.advanceClock()
 	}
+	if m.deferral.due() {
+		return m.deferral.pass()
+	}
 	if len(m.cfg.Replays) > 0 && m.phase == running {
 		m.replay()
 		return true
@@ -398,7 +402,7 @@ func (m *Machine) clear() bool {
 
 // blocked reports whether something that could go on waits for room.
 func (m *Machine) blocked() bool {
-	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil || m.advancing {
+	if !m.clear() || m.src != nil && m.src.held || m.behind() || m.releasing != nil || m.advancing || m.deferral.due() {
 		return true
 	}
 	for i, in := range m.ins {
@@ -443,7 +447,7 @@ func (m *Machine) finishTurn(quiet bool) {
 	if quiet && m.ticking != nil {
 		again = min(again, m.ticking.again())
 	}
-	again = min(again, m.shed(), m.tendOverflow())
+	again = min(again, m.shed(), m.tendOverflow(), m.deferral.again())
 	for _, e := range m.outs {
 		again = min(again, e.tend(quiet))
 	}

@@ -40,7 +40,7 @@ func (m *Machine) tendMemory() {
 		m.leave(was)
 	}
 	m.total, m.dirty = total, dirty
-	cutsSoon := m.due != 0 && !m.defers() && !m.advancing && !m.awaitsTimers()
+	cutsSoon := m.due != 0 && !m.defers() && !m.advancing && !m.awaitsTimers() && !m.deferral.hasRows()
 	if dirty > m.cfg.MemoryBudget/2 && m.open == nil && m.coming == nil && m.cfg.Store != nil && !cutsSoon && !m.paused() {
 		m.spill()
 	}
@@ -56,4 +56,5 @@ func (m *Machine) spill() {
 	}
 	m.open = c
 	m.write(c)
+	m.deferral.spilled()
 }

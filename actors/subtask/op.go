@@ -174,6 +174,8 @@ func (o *op) step(b spi.Batch, from int) int {
 		out := o.rowsOut
 		if o.cfg.Writer != nil {
 			n, err = o.write(b, from)
+		} else if o.i == 0 && o.m.deferral.phase == deferring {
+			n, err = o.m.deferral.take(b, from)
 		} else {
 			n, err = o.cfg.Runner.Step(o.inPort(), b, from)
 		}

@@ -31,6 +31,9 @@ func (o *op) resume() error {
 	if r, ok := o.cfg.Runner.(spi.Ticker); ok {
 		o.m.ticking = &ticking{m: o.m, runner: r}
 	}
+	if r, ok := o.cfg.Runner.(spi.Deferrer); ok {
+		o.m.deferral = deferral{head: o, runner: r}
+	}
 	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() { // it emits its restored state before it takes rows
 		o.m.releasing, o.m.changed = o, true
 	}
@@ -149,5 +152,9 @@ func (m *Machine) GiveUp() {
 		if r, ok := o.cfg.Runner.(spi.Buffer); ok {
 			r.Discard()
 		}
+	}
+	if m.deferral.hasRows() {
+		m.deferral.runner.DiscardDeferred()
+		m.deferral = deferral{}
 	}
 }

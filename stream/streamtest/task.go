@@ -45,7 +45,8 @@ type task struct {
 	wm      int64 // input watermark, its timers fired
 	out     int64 // watermark sent; for a source too
 	ended   bool
-	room    int // rows a step may still send
+	defers  bool // its runner has deferred rows
+	room    int  // rows a step may still send
 	routers map[int]spi.Router
 }
 
@@ -205,6 +206,10 @@ func (t *task) receive(c *lane) {
 	}
 	in := t.runner.NewBatch(c.port, it.rows.Len())
 	in.Append(it.rows, 0, it.rows.Len())
+	if r, ok := t.runner.(spi.Deferrer); ok && t.h.o.evict {
+		t.deferRows(r, c.port, in)
+		return
+	}
 	stuck := 0
 	for from := 0; from < in.Len(); {
 		t.room = t.h.o.nextRoom()
@@ -226,6 +231,28 @@ func (t *task) receive(c *lane) {
 		t.h.afterStep(t)
 	}
 	in.Reset() // a runner that kept it is found out
+}
+
+func (t *task) deferRows(r spi.Deferrer, port int, in spi.Batch) {
+	full, err := r.Defer(port, in, 0)
+	if err != nil {
+		t.fail("step", err)
+	}
+	in.Reset()
+	t.defers = true
+	if full {
+		t.processDeferred()
+	}
+}
+
+// processDeferred reports whether there were such rows.
+func (t *task) processDeferred() bool {
+	if !t.defers {
+		return false
+	}
+	t.defers = false
+	t.until("step", t.runner.(spi.Deferrer).ProcessDeferred)
+	return true
 }
 
 // advance moves the watermark to the least of the inputs. quiet tells that nothing is on
@@ -258,6 +285,7 @@ func (t *task) advance(quiet bool) (changed bool) {
 	t.wm, t.out = wm, out
 	if ended && !t.ended && t.holds() == dataflow.MaxTime {
 		if t.runner != nil {
+			t.processDeferred()
 			t.until("end", t.runner.End)
 		}
 		t.ended, changed = true, true

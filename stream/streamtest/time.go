@@ -37,6 +37,9 @@ func (t *task) silent() int64 {
 func (h *Harness) release(barrier bool) bool {
 	for _, n := range h.order {
 		for _, t := range n.tasks {
+			if t.processDeferred() {
+				return true
+			}
 			_, ticks := t.runner.(spi.Ticker)
 			if r, ok := t.runner.(spi.Releaser); ok && (ticks || barrier) && r.Holding() {
 				t.until("release", r.Release)

@@ -30,6 +30,8 @@ type BlockSpec struct {
 
 	UntilBarrier bool // HoldMicros does not apply
 
+	NewSorter func(dir string) *Sorter // nil: rows are never deferred, as with timers or Expire
+
 	// Both are nil with Expire.
 	Fire           func(r *Run, b *Block) error              // b has keys whose event-time timers are due; nil: there are none
 	FireProcessing func(r *Run, b *Block, name string) error // b has one key; nil: there are no processing-time timers
@@ -65,6 +67,9 @@ func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
 	x.attach(newActors(spec, sides))
 	if of.Clocked {
 		return newClockedBlocks(x)
+	}
+	if of.NewSorter != nil {
+		return &deferringBlocks{blocks: x}
 	}
 	return x
 }

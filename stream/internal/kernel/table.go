@@ -55,7 +55,8 @@ type table struct {
 	recall recall
 	glance glance
 
-	estimates int // calls of entryBytes
+	rewrites  int64 // see spi.Deferrer
+	estimates int   // calls of entryBytes
 	surveyed
 	cleared
 	shedding shedding
@@ -350,6 +351,9 @@ func (t *table) touchSlow(p unsafe.Pointer, id uint32) {
 	}
 	if h.gen != 0 {
 		h.flags |= flagStored
+	}
+	if h.flags&flagStored != 0 {
+		t.rewrites++
 	}
 	h.gen, h.pos = t.gen, uint32(len(t.dirty))
 	t.dirty = append(t.dirty, dirtyRef{id: id})

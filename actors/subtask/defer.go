@@ -1,0 +1,145 @@
+package subtask
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// When rows come in no order of their keys and the state exceeds the budget, each row loads the state of its key, and
+// the next spill writes it again. A head that is a spi.Deferrer then sorts its rows first, as a batch engine would:
+//
+//	direct --spill--> sampling --many rewrites--> deferring --barrier, end, pause or limit--> passing --> direct
+//
+// A pass loads and writes each key once, in the order of the store, and its spilled files hardly overlap. A subtask
+// whose changes between two barriers fit into memory never defers a row.
+
+const (
+	// Rows are deferred if a sample of sampledRows has a rewrite for every rowsPerRewrite.
+	sampledRows    = 4096
+	rowsPerRewrite = 8
+
+	// passNanos is how long a pass should take, since a barrier waits for it. The rate of the next rows is only a guess,
+	// so passRows bounds them too.
+	passNanos = 15e9
+	passRows  = 4 << 20
+
+	// pauseMicros is the time without input after which a pass begins.
+	pauseMicros = 1_000_000
+)
+
+type deferPhase uint8
+
+const (
+	direct deferPhase = iota
+	sampling
+	deferring
+	passing
+)
+
+// A deferral decides when the head of a subtask defers rows. The zero value never does.
+type deferral struct {
+	head   *op
+	runner spi.Deferrer
+	phase  deferPhase
+
+	rows     int64   // of the sample, or that were deferred
+	began    int64   // the sample or the pass, by Config.Monotonic
+	rewrites int64   // before the sample
+	limit    int64   // of the deferred rows
+	passRate float64 // rows a nanosecond in the last pass
+	pauseAt  int64   // processing time
+}
+
+func (d *deferral) hasRows() bool { return d.phase >= deferring && d.rows > 0 }
+
+// spilled is called when dirty state has been frozen for lack of memory.
+func (d *deferral) spilled() {
+	if d.runner != nil && d.phase == direct {
+		d.beginSample()
+	}
+}
+
+func (d *deferral) beginSample() {
+	d.phase, d.rows, d.began, d.rewrites = sampling, 0, d.head.m.cfg.Monotonic(), d.runner.Rewrites()
+}
+
+func (d *deferral) rate() float64 {
+	return float64(d.rows) / float64(max(1, d.head.m.cfg.Monotonic()-d.began))
+}
+
+// consumed is called when the head has taken the last row of a batch.
+func (d *deferral) consumed(rows int) {
+	if d.phase != sampling {
+		return
+	}
+	d.rows += int64(rows)
+	if d.rows < sampledRows {
+		return
+	}
+	m := d.head.m
+	traced, handingOver := m.full > 0, m.early || m.held()
+	if traced || handingOver || (d.runner.Rewrites()-d.rewrites)*rowsPerRewrite < d.rows {
+		d.beginSample()
+		return
+	}
+	d.limit = int64(min(max(d.rate(), d.passRate)*passNanos, passRows))
+	d.phase, d.rows = deferring, 0
+}
+
+// take stands in for the head's Step while it is deferring.
+func (d *deferral) take(b spi.Batch, from int) (consumed int, err error) {
+	m := d.head.m
+	full, err := d.runner.Defer(m.port, b, from)
+	if full {
+		d.limit = 0
+	}
+	d.rows, d.pauseAt = d.rows+int64(b.Len()-from), m.now+pauseMicros
+	return b.Len() - from, err
+}
+
+// due reports whether a pass must begin or go on.
+func (d *deferral) due() bool {
+	if d.phase == passing {
+		return true
+	}
+	if !d.hasRows() || d.head.paused() { // in the release of keys that it held before
+		return false
+	}
+	m := d.head.m
+	return m.due != 0 || m.phase != running || d.rows >= d.limit || m.now >= d.pauseAt && m.Queued() == 0
+}
+
+// pass processes some deferred rows, and reports whether it could. Nothing else happens until all are processed, even
+// if the epoch is given up.
+func (d *deferral) pass() (moved bool) {
+	head, m := d.head, d.head.m
+	if d.phase != passing {
+		d.phase, d.began = passing, m.cfg.Monotonic()
+	}
+	if !head.paused() { // under backpressure, every turn may end within a call, where nothing can spill
+		m.tendMemory()
+	}
+	if !head.hasRoom() || m.stalled && !head.paused() {
+		return false
+	}
+	was := m.enter(0)
+	m.place = ""
+	done, err := d.runner.ProcessDeferred()
+	m.leave(was)
+	if err != nil {
+		m.fail(0, m.ofCode(err))
+	}
+	if done {
+		d.phase, d.passRate = direct, d.rate()
+	}
+	return true
+}
+
+// again returns when a pause in the input would be long enough for a pass.
+func (d *deferral) again() int64 {
+	if d.hasRows() && d.pauseAt > d.head.m.now {
+		return d.pauseAt
+	}
+	return math.MaxInt64
+}
