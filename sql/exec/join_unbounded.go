@@ -98,12 +98,13 @@ func (b *builder) unboundedJoin(
 		keeps += fmt.Sprint(", ", side.keeps(), ", retractions: ", s.retracts)
 		keyed[i] = keying{in: side.schema, columns: side.keys, notNull: side.strict, dropNulls: s.alone >= 0}.apply(in[i], n.Name+" "+side.name)
 	}
+	sorter := sorterFor(b, n, sides[0].keys, newRowCodec)
 	if bounds[0] != nil {
-		spec := stream.KeyedSpec[rangeState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}}
+		spec := stream.KeyedSpec[rangeState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}, NewSorter: sorter}
 		spec.New = func() stream.KeyedProcessor[rangeState, Row, Row] { return rangeJoiner{j.newJoiner()} }
 		return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
 	}
-	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}}
+	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{treePages}, NewSorter: sorter}
 	spec.New = func() stream.KeyedProcessor[joinState, Row, Row] { return j.newJoiner() }
 	return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
 }

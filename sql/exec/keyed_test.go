@@ -135,8 +135,12 @@ func (p *testPlan) expr(text string) *expr.Expr {
 	return e
 }
 
-// start runs the plan. The rows of its last node leave the operator "result".
+// start runs the plan. The rows of its last node, or of the input of a view, leave the operator "result".
 func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
+	last := p.Nodes[len(p.Nodes)-1]
+	if _, isView := last.Op.(plan.Materialize); isView {
+		last = last.Inputs[0]
+	}
 	h := streamtest.New(p.t, func(g *stream.Graph) error {
 		inputs := map[string]Rows{}
 		for _, n := range p.Nodes {
@@ -147,7 +151,7 @@ func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
 		}
 		rows, err := Build(g, &p.Plan, Options{Inputs: inputs, Lake: p.lake})
 		if err == nil {
-			stream.Discard(stream.Map(rows[p.Nodes[len(p.Nodes)-1]], "result", func(r Row) stream.Change[string] {
+			stream.Discard(stream.Map(rows[last], "result", func(r Row) stream.Change[string] {
 				return stream.Change[string]{Kind: r.Change, Row: lineOf(r)}
 			}), "end")
 		}

@@ -19,6 +19,7 @@ func (b *builder) changingTop(n *plan.Node, k *ranking, rows Rows, partition []i
 	spec.New = func() stream.KeyedProcessor[partitionState, Row, Row] {
 		return &ranker{ranking: k, out: n.Schema, retracts: retracts, ttl: ttl, forest: forest{of: 1, width: contenderBytes, leafBytes: leafBytes(retracts)}}
 	}
+	spec.NewSorter = sorterFor(b, n, partition, newRowCodec)
 	keyed := keying{in: in.Schema, columns: partition}.apply(rows, n.Name+" keys")
 	return stream.ProcessKeyed(n.Name, spec, keyed).Keeps(fmt.Sprint(k.keeps, ", retractions: ", retracts))
 }

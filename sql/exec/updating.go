@@ -67,10 +67,12 @@ func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 	if u.combines() && !inherits {
 		spec := stream.KeyedSpec[groupState, partial, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
 		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
+		spec.NewSorter = sorterFor(b, n, a.keys, u.newPartialCodec)
 		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
 	}
 	spec := stream.KeyedSpec[groupState, Row, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
+	spec.NewSorter = sorterFor(b, n, a.keys, newRowCodec)
 	keyed := keying{in: a.values, columns: firstColumns(len(a.keys)), skip: len(a.keys)}.apply(values, a.name+" keys")
 	if inherits {
 		return u.inheriting(n.Inputs[0], keeps, keyed, state)
