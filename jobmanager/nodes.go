@@ -162,8 +162,13 @@ func (m *Manager) drain(name string, undo, anyway bool) error {
 		nodes[i].Slots = 0 // if it were drained, a refusal would name it as a way out
 	}
 	for _, j := range m.machine.jobs() {
-		_, waits := job.Place(j, &j.Plan, now)
-		if _, err := job.Place(j, &j.Plan, nodes); err != nil && waits == nil && !j.Phase.Terminal() && !anyway {
+		pipe := m.machine.pipeline(j.Pipeline)
+		if anyway || j.Phase.Terminal() || pipe == nil {
+			continue
+		}
+		_, waits := job.Layout{}.PlaceState(j, pipe, now)
+		_, err := job.Layout{}.PlaceState(j, pipe, nodes)
+		if err != nil && waits == nil {
 			return fmt.Errorf("without %s there is no room for %s: %w", name, j.Pipeline, err)
 		}
 	}

@@ -90,7 +90,7 @@ func absolute(location *string) (err error) {
 func (c *Cluster) nodesOf(all []remote.Member) (nodes []job.Node) {
 	for _, m := range all {
 		nodes = append(nodes, job.Node{Name: m.Node, First: m.First, Slots: m.Slots, Version: m.Version, Address: m.Rows, Foreign: m.Build != "" && m.Build != c.opts.Build,
-			NoRounds: m.Speaks.Most < control.Rounds})
+			NoRounds: m.Speaks.Most < control.Rounds, NoSortedJoins: m.Speaks.Most < control.SortedJoins})
 	}
 	return nodes
 }

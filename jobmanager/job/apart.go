@@ -68,7 +68,7 @@ func (d *Driver) node(name string) Node {
 func (d *Driver) place(j *fsm.Job) (out []Placement, err error) {
 	d.apart = slices.DeleteFunc(slices.Clone(d.apart), func(p fsm.Apart) bool { return d.now.UnixMicro() >= p.Until }) // the log has them, too
 	for i := range len(d.apart) + 1 {
-		if out, err = d.ran.Place(j, &j.Plan, amicable(d.opts.Nodes, d.apart[i:])); err == nil {
+		if out, err = d.ran.PlaceState(j, d.pipe, amicable(d.opts.Nodes, d.apart[i:])); err == nil {
 			break
 		}
 	}
@@ -105,7 +105,7 @@ func amicable(nodes []Node, all []fsm.Apart) []Node {
 
 // hasRoom reports whether the job fits on nodes that nothing speaks against.
 func (d *Driver) hasRoom() bool {
-	_, err := Place(d.job, &d.job.Plan, amicable(d.opts.Nodes, d.apart))
+	_, err := Layout{}.PlaceState(d.job, d.pipe, amicable(d.opts.Nodes, d.apart))
 	return err == nil
 }
 

@@ -171,10 +171,12 @@ type Driver struct {
 	confirms bool                                    // the attempt had one, and is not running yet
 	holds    []dataflow.Part                         // by that one, until it is told
 	lagging  []string                                // nodes of such a one whose key groups have yet to catch up
-	behind   *ending                                 // what follows when the output of its epoch is committed
-	ending   *ending                                 // what follows when the attempt has stopped
-	draining []int                                   // questions that wait for the job to drain
-	stopping bool                                    // a user has asked it to stop with a savepoint
+
+	compiled []dataflow.StateInfo // by the nodes that are ready while deploying
+	behind   *ending              // what follows when the output of its epoch is committed
+	ending   *ending              // what follows when the attempt has stopped
+	draining []int                // questions that wait for the job to drain
+	stopping bool                 // a user has asked it to stop with a savepoint
 	over     bool
 
 	opening    checkpoint.Kind // of the newest epoch
@@ -378,9 +380,12 @@ func (d *Driver) message(m control.Message) {
 		if d.stage == deploying && m.Behind && !d.heard[m.Node] {
 			d.lagging = append(d.lagging, m.Node)
 		}
+		if d.stage == deploying {
+			d.compiled = mergeSchemas(d.compiled, m.States)
+		}
 		if d.stage == deploying && d.all(m.To) {
 			d.regions = m.Regions
-			d.ready(m.States)
+			d.ready(slices.Clone(d.compiled))
 		}
 	case control.CaughtUp:
 		d.caughtUp(m.Node)
@@ -481,7 +486,7 @@ func (d *Driver) nodes(now []Node) {
 func (d *Driver) enter(s stage) {
 	d.stage, d.since = s, d.now
 	clear(d.heard)
-	d.scaling = scaling{}
+	d.scaling, d.compiled = scaling{}, nil
 	d.mend, d.mended, d.unsure, d.journal.retries = nil, nil, false, nil
 	d.journal.withheld, d.journal.unproven = 0, false
 }

@@ -24,7 +24,8 @@ type Node struct {
 	Address string  // where other task managers reach it
 	Load    float64 // threads that run or wait for each processor of its machine; hearsay
 
-	NoRounds bool // it speaks an older protocol than control.Rounds
+	NoRounds      bool // it speaks an older protocol than control.Rounds
+	NoSortedJoins bool // or than control.SortedJoins
 }
 
 // Process names the process of a node, which may lose its place and get another name.

@@ -54,7 +54,7 @@ func (d *Driver) fit(most int) int {
 	return sort.Search(most, func(below int) bool {
 		j, err := d.job.At(below + 1)
 		if err == nil {
-			_, err = Place(&j, &j.Plan, d.opts.Nodes)
+			_, err = Layout{}.PlaceState(&j, d.pipe, d.opts.Nodes)
 		}
 		return err != nil
 	})

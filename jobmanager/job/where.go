@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
 )
 
 // Shares returns one for each task manager while the job runs. Where there is only the job manager's
@@ -39,6 +40,8 @@ func (d *Driver) whyNone(n Node, most int) string {
 		return "it is drained: weir nodes drain --undo ends that"
 	case n.Slots < 1:
 		return "it has no slots"
+	case n.NoSortedJoins && joinLayoutOf(d.job, d.pipe) == control.SortedLayout:
+		return "its older weir cannot read the job's state: upgrade it"
 	case d.job.Together:
 		return "the job was built with an older weir, and runs on one task manager: build it again"
 	case d.next != nil && runsOn(d.next.placed, n.Name):

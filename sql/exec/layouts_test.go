@@ -1,0 +1,27 @@
+package exec
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/internal/control"
+)
+
+// A job manager places a job by the names of these types.
+func TestJobManagersKnowTheLayoutsOfJoins(t *testing.T) {
+	for state, want := range map[reflect.Type]control.JoinLayout{
+		reflect.TypeFor[timedState](): control.SortedLayout,
+		reflect.TypeFor[rangeState](): control.SortedLayout,
+		reflect.TypeFor[joinState]():  control.ReleasedLayout,
+		reflect.TypeFor[groupState](): control.OtherLayout,
+	} {
+		c, err := codec.Of(state)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := control.JoinLayoutOf(c.Schema()); got != want {
+			t.Errorf("%v has layout %d, want %d", state, got, want)
+		}
+	}
+}
