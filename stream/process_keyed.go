@@ -90,6 +90,8 @@ type KeyedSpec[S, In, Out any] struct {
 
 	// UntilBarrier holds keys beyond 200 ms, until the next checkpoint or until the processor is full.
 	UntilBarrier bool
+	// Lazy does so only while the state budget allows it, because a key that is held cannot be evicted.
+	Lazy bool
 
 	// Clocked is Expires by the job's clock in place of processing time. That clock has one value for each checkpoint,
 	// in all subtasks, and keys expire just before the barrier. The operator runs until all sources of the job have
@@ -139,7 +141,7 @@ func (spec KeyedSpec[S, In, Out]) add(g *Graph, name string, ins []*edge,
 	bind := func(of *kernel.BlockSpec) {
 		p := spec.New()
 		spec.bindTimers(of, p)
-		of.Full, of.UntilBarrier = p.Full, spec.UntilBarrier
+		of.Full, of.UntilBarrier, of.Lazy = p.Full, spec.UntilBarrier, spec.Lazy
 		of.Process = func(r *kernel.Run, b *kernel.Block, port int, rows spi.Batch) error {
 			if port == 1 && right != nil {
 				return right(p, Keys[S, Out]{r, b}, rows)

@@ -185,7 +185,7 @@ func (u *updating) inheriting(from *plan.Node, keeps string, rows stream.Keyed[s
 		}
 		s.successors = append(s.successors, slices.Index(from.Op.(plan.Inherit).Calls, c.Name))
 	}
-	spec := stream.KeyedSpec[groupState, Row, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
+	spec := groupSpec[Row](u)
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] {
 		return &inheritingGrouper{rowGrouper{grouper: u.newGrouper()}, s}
 	}

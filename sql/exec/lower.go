@@ -120,6 +120,7 @@ type builder struct {
 	upserters    map[string]stream.Stream[upsert] // likewise
 	totalColumns map[*plan.Node]totalColumns
 	bulk         map[*plan.Node]bool // see bulkNodes
+	lazy         map[*plan.Node]bool // see lazyNodes
 
 	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.
 	seeds map[*plan.Node]func(seed *plan.Node) Rows
@@ -139,7 +140,7 @@ type builder struct {
 func newBuilder(g *stream.Graph, p *plan.Plan, o Options) *builder {
 	b := &builder{
 		Options: o, g: g, rows: map[*plan.Node]Rows{}, outputs: map[*plan.Node]map[string]Rows{},
-		shifts: map[string]timeShift{}, totalColumns: totalColumnsOf(p), bulk: bulkNodes(p),
+		shifts: map[string]timeShift{}, totalColumns: totalColumnsOf(p), bulk: bulkNodes(p), lazy: lazyNodes(p),
 		action: p.Errors.Action, retry: p.Errors.Retry, sql: p.Errors.SQL, timeless: o.Replay != nil,
 		dropped: &reporter{pipeline: o.Pipeline, message: droppedMessage, clock: clock.Wall()},
 		late:    &reporter{pipeline: o.Pipeline, message: lateRowsMessage, clock: clock.Wall()},

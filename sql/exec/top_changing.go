@@ -15,7 +15,7 @@ import (
 func (b *builder) changingTop(n *plan.Node, k *ranking, rows Rows, partition []int) Rows {
 	in, ttl := n.Inputs[0], b.ttl
 	retracts := in.Mode == plan.Retract
-	spec := stream.KeyedSpec[partitionState, Row, Row]{Expires: ttl > 0, Uses: []stream.Use{treePages}}
+	spec := stream.KeyedSpec[partitionState, Row, Row]{Expires: ttl > 0, Lazy: b.lazy[n], Uses: []stream.Use{treePages}}
 	spec.New = func() stream.KeyedProcessor[partitionState, Row, Row] {
 		return &ranker{ranking: k, out: n.Schema, retracts: retracts, ttl: ttl, forest: forest{of: 1, width: contenderBytes, leafBytes: leafBytes(retracts)}}
 	}

@@ -21,6 +21,7 @@ type updating struct {
 	tails    bool       // some fold needs a tail
 	retracts bool
 	ttl      time.Duration
+	lazy     bool // groups are held until the checkpoint
 }
 
 // A groupState is the state of a group.
@@ -55,7 +56,7 @@ func (g *groupState) tail(k int) *expr.Tail {
 // updating adds the operators of an aggregation without windows.
 func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
 	retracts := n.Inputs[0].Mode == plan.Retract
-	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl}
+	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl, lazy: b.lazy[n]}
 	for k := range a.calls {
 		if err := u.addFold(k); err != nil {
 			return values, a.calls[k].failed(err)
@@ -65,12 +66,12 @@ func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 	keeps := fmt.Sprint(a.keepsCalls(), ", retractions: ", retracts, u.keepsSets())
 	state, inherits := b.inherited(n)
 	if u.combines() && !inherits {
-		spec := stream.KeyedSpec[groupState, partial, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
+		spec := groupSpec[partial](u)
 		spec.New = func() stream.KeyedProcessor[groupState, partial, Row] { return partialGrouper{u.newGrouper()} }
 		spec.NewSorter = sorterFor(b, n, a.keys, u.newPartialCodec)
 		return stream.ProcessKeyed(a.name, spec, u.combine(values)).Keeps(keeps), nil
 	}
-	spec := stream.KeyedSpec[groupState, Row, Row]{Expires: u.ttl > 0, Uses: []stream.Use{treePages}}
+	spec := groupSpec[Row](u)
 	spec.New = func() stream.KeyedProcessor[groupState, Row, Row] { return &rowGrouper{grouper: u.newGrouper()} }
 	spec.NewSorter = sorterFor(b, n, a.keys, newRowCodec)
 	keyed := keying{in: a.values, columns: firstColumns(len(a.keys)), skip: len(a.keys)}.apply(values, a.name+" keys")
@@ -78,6 +79,12 @@ func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 		return u.inheriting(n.Inputs[0], keeps, keyed, state)
 	}
 	return stream.ProcessKeyed(a.name, spec, keyed).Keeps(keeps), nil
+}
+
+// groupSpec describes the keyed operator, but for its processor.
+func groupSpec[In any](u *updating) stream.KeyedSpec[groupState, In, Row] {
+	spec := stream.KeyedSpec[groupState, In, Row]{Expires: u.ttl > 0, Lazy: u.lazy, Uses: []stream.Use{treePages}}
+	return spec
 }
 
 // dropsUnmatched reports whether a retraction may be of a row that has expired.
@@ -99,8 +106,11 @@ type grouper struct {
 
 const noRow = -1
 
-// heldGroups is how many groups are held at most.
-const heldGroups = 1 << 16
+// So many groups are held at most. The limit of a lazy aggregation bounds the time for which it delays a barrier.
+const (
+	heldGroups     = 1 << 16
+	heldLazyGroups = 1 << 18
+)
 
 func (u *updating) newGrouper() *grouper {
 	calls := &column.Schema{Fields: u.out.Fields[len(u.keys):]}
@@ -156,7 +166,11 @@ func (g *grouper) result(s *groupState) (row int32, err error) {
 
 // Full implements stream.KeyedProcessor.
 func (g *grouper) Full() bool {
-	return len(g.before) >= heldGroups || len(g.before) > 1 && g.results.Bytes() > heldBytes
+	most := heldGroups
+	if g.lazy {
+		most = heldLazyGroups
+	}
+	return len(g.before) >= most || len(g.before) > 1 && g.results.Bytes() > heldBytes
 }
 
 // Release implements stream.KeyedProcessor.

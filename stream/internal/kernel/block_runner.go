@@ -12,6 +12,9 @@ import (
 // HoldMicros is the longest processing time for which a key is held while there is room for its results.
 const HoldMicros = 200_000
 
+// crampedMicros is that time for a lazy operator that lacks memory.
+const crampedMicros = HoldMicros / 10
+
 // A BlockSpec says what an operator is that processes blocks of keyed rows. Its functions belong to one subtask.
 type BlockSpec struct {
 	State   reflect.Type // of a key
@@ -29,6 +32,7 @@ type BlockSpec struct {
 	Seed func(r *Run, b *Block, part string) error // nil: it can have no Seed
 
 	UntilBarrier bool // HoldMicros does not apply
+	Lazy         bool // likewise, until memory is short
 
 	NewSorter func(dir string) *Sorter // nil: rows are never deferred, as with timers or Expire
 
@@ -48,6 +52,8 @@ type blocks struct {
 	inputs []spi.Batch // by port: the rows of the call, which may outlast their Step
 	latest int64       // event time of the latest row, which all results get unless there are timers
 	due    dueKeys
+
+	cramped bool // Evict has freed too little while the present keys were held
 }
 
 // NewBlocks makes the runner of one subtask.
@@ -156,7 +162,7 @@ func (x *blocks) release() error {
 	for _, id := range held {
 		x.table.head(id).ref = 1
 	}
-	x.block.held = nil
+	x.block.held, x.cramped = nil, false
 	err := x.of.Release(&x.Run, x.over(held))
 	if x.Holding() {
 		panic("stream: Hold in Release")
@@ -193,10 +199,20 @@ func (x *blocks) Release() (done bool, err error) {
 
 // releaseAt returns when the held keys are due.
 func (x *blocks) releaseAt() int64 {
-	if len(x.block.held) == 0 || x.of.UntilBarrier {
+	switch {
+	case len(x.block.held) == 0, x.of.UntilBarrier, x.of.Lazy && !x.cramped:
 		return dataflow.MaxTime
+	case x.of.Lazy:
+		return x.block.since + crampedMicros
 	}
 	return x.block.since + HoldMicros
+}
+
+// Evict implements spi.Runner.
+func (x *blocks) Evict(n int64) (freed int64) {
+	freed = x.actors.Evict(n)
+	x.cramped = x.cramped || freed < n && len(x.block.held) > 0
+	return freed
 }
 
 // NextTick implements spi.Ticker.
