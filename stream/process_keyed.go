@@ -88,6 +88,9 @@ type KeyedSpec[S, In, Out any] struct {
 	Expires bool                              // the processor calls Keys.SetExpiry
 	Uses    []Use                             // its state handles and tags
 
+	// OptionalOutput allows that only its side outputs are read.
+	OptionalOutput bool
+
 	// UntilBarrier holds keys beyond 200 ms, until the next checkpoint or until the processor is full.
 	UntilBarrier bool
 	// Lazy does so only while the state budget allows it, because a key that is held cannot be evicted.
@@ -172,7 +175,11 @@ func (spec KeyedSpec[S, In, Out]) add(g *Graph, name string, ins []*edge,
 			err = errors.New("its rows cannot be deferred with timers, expiry or ConnectKeyed: remove KeyedSpec.NewSorter")
 		}
 	}
-	return Stream[Out]{g: g, edge: g.addKeyedProcess(name, ins, of, bind, timers, spec.Uses)}.Refuse(err)
+	out := g.addKeyedProcess(name, ins, of, bind, timers, spec.Uses)
+	if spec.OptionalOutput {
+		out.option("OptionalOutput", func(o *opSpec) { o.outs[0].read = true })
+	}
+	return Stream[Out]{g: g, edge: out}.Refuse(err)
 }
 
 // timerKinds says which timers the keys of a ProcessKeyed have.

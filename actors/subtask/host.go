@@ -41,22 +41,24 @@ func (h host) Room(p int) int {
 }
 
 func (h host) Send(p int, b spi.Batch) spi.Batch {
-	if p >= len(h.o.outs) || len(h.o.outs[p].to) == 0 {
+	if p >= len(h.o.outs) {
 		b.Reset()
 		return b
 	}
 	if b.Len() == 0 {
 		return b
 	}
-	o := h.o
+	o, pt := h.o, &h.o.outs[p]
+	if len(pt.to) == 0 {
+		pt.show(b)
+		b.Reset()
+		return b
+	}
 	o.m.changed = true
 	o.m.leaveRow(b)
+	pt.show(b)
 	o.rowsOut += int64(b.Len())
 	o.emitted += int64(b.Len())
-	pt := &o.outs[p]
-	if pt.see != nil && !pt.see(b, 0) {
-		pt.see = nil
-	}
 	kept := false
 	for i, c := range pt.to {
 		kept = c.take(b, i == len(pt.to)-1)

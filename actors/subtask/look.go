@@ -35,3 +35,10 @@ func (m *Machine) Watch(name dataflow.OperatorID, port int, see Look) bool {
 	}
 	return false
 }
+
+// show gives the rows that leave a port to whoever watches it.
+func (p *port) show(b spi.Batch) {
+	if p.see != nil && !p.see(b, 0) {
+		p.see = nil
+	}
+}
