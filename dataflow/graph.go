@@ -36,6 +36,9 @@ type Connector struct {
 // FailoverKindPrefix begins the Kind of a failover sink, and the operator's name follows. Stored graphs contain it.
 const FailoverKindPrefix = "standby."
 
+// ViewEditsOutput names the side output with the rows of an operator's main output in the form that a view's sink takes.
+const ViewEditsOutput = "view edits"
+
 // StateKind is the shape of a named state.
 type StateKind string
 

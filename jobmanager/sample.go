@@ -36,6 +36,9 @@ func (m *Manager) Sample(ctx context.Context, job string, from, to dataflow.Oper
 		return nil, err
 	}
 	port := i.Plan.Graph.Edges[n].Port
+	if port == slices.Index(i.Plan.Graph.Operator(from).Outputs, dataflow.ViewEditsOutput) {
+		port = 0 // edits are binary
+	}
 	id, came := d.view.ask()
 	defer d.view.asked(id)
 	for _, node := range i.Hints.Nodes {

@@ -180,7 +180,7 @@ func (r rebuild) beside(ctx context.Context, s jobmanager.Submission, outputs []
 	}
 	s.Changes = u.Changes
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale
-	u.Job = sqlJobs{r.c}.orderJoins(ctx, s, u.Job, previous)
+	u.Job = sqlJobs{r.c}.optimizeNew(ctx, s, u.Job, previous)
 	if err := r.c.withPlan(ctx, &s, u.Job); err != nil {
 		return nil, err
 	}

@@ -79,15 +79,29 @@ func (j sqlJobs) start(ctx context.Context, s *jobmanager.Submission, job *sqljo
 		}
 		job = marked
 	}
-	return j.keep(ctx, s, j.orderJoins(ctx, *s, job, nil))
+	return j.keep(ctx, s, j.optimizeNew(ctx, *s, job, nil))
+}
+
+// optimizeNew chooses how the nodes run that start without state. The job has the same rows without that.
+func (j sqlJobs) optimizeNew(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
+	if len(s.State) > 0 { // it is for the operators of the submitted plan
+		return job
+	}
+	job = j.orderJoins(ctx, s, job, previous)
+	grouped, err := job.WithGroupIDs(previous)
+	if err == nil && grouped != job {
+		err = j.c.checkSpeaks(ctx, control.GroupIDs, "keep row ids in aggregates")
+	}
+	if err != nil {
+		j.c.opts.Log.Warn("new views keep their row ids apart from their groups", "pipeline", s.Pipeline, "error", err)
+		return job
+	}
+	return grouped
 }
 
 // orderJoins is Job.OrderJoins with the statistics of the lake, which are read only if the submitter may run the job.
 // The written order has the same rows, so an error is only logged.
 func (j sqlJobs) orderJoins(ctx context.Context, s jobmanager.Submission, job, previous *sqljob.Job) *sqljob.Job {
-	if len(s.State) > 0 { // it is for the operators of the submitted plan
-		return job
-	}
 	root := sync.OnceValues(func() (string, error) {
 		if err := j.c.checkSpeaks(ctx, control.JoinOrders, "reorder joins"); err != nil {
 			return "", err
@@ -208,7 +222,7 @@ func (j sqlJobs) succeed(
 		return nil, err
 	}
 	s.SkipState = s.SkipState || u.Drops || s.DropsStale || carrying
-	return &rereads{c: j.c, from: from}, j.keep(ctx, s, j.orderJoins(ctx, *s, u.Job, previous))
+	return &rereads{c: j.c, from: from}, j.keep(ctx, s, j.optimizeNew(ctx, *s, u.Job, previous))
 }
 
 // sameTable reports whether two names, paths or URLs mean the same table.

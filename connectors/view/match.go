@@ -22,8 +22,9 @@ type change struct {
 
 func (c *change) gone() bool { return c.Row == "" }
 
-// edits adds the operators that match each retraction with its row.
-func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.Stream[Edit] {
+// edits adds the operators that match each retraction with its row. stored may be nil.
+func edits(rows stream.Stream[record.Row], stored *stream.Stream[StoredRow], name string,
+	d Declaration) stream.Stream[Edit] {
 	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
 	guard := d.Key
 	if d.Continued != nil && d.Continued.IDs > 0 {
@@ -43,7 +44,12 @@ func edits(rows stream.Stream[record.Row], name string, d Declaration) stream.St
 		spec.UntilBarrier = true
 		spec.New = func() stream.KeyedProcessor[keyRows, change, Edit] { return &newestOfKey{byKey{exact: !d.Volatile}} }
 	}
-	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("by " + strings.Join(guard, ", "))
+	keeps := "by " + strings.Join(guard, ", ")
+	if stored != nil {
+		keyed := stream.KeyBy(*stored, func(r StoredRow) string { return r.Key })
+		return stream.ConnectKeyed(name+" ids", spec, changes, keyed).Keeps(keeps)
+	}
+	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps(keeps)
 }
 
 // immediate is the rest of a stream.KeyedProcessor that holds no key back, and whose keys do not expire.

@@ -81,18 +81,23 @@ func (s *segment) add(out editor, c *change) placed {
 		out.Emit(Edit{ID: p.ID, Op: Restore})
 		return p
 	}
+	return placed{s.put(out, c.Row), c.Hash}
+}
+
+// put gives a row a slot of the segment, which must have begun.
+func (s *segment) put(out editor, row column.Packed) RowID {
 	slot := int32(len(s.sizes))
 	if n := len(s.free); n > 0 {
 		slot, s.free = s.free[n-1], s.free[:n-1]
 	} else {
 		s.sizes = append(s.sizes, 0)
 	}
-	if size := int32(len(c.Row)); size > s.sizes[slot] {
-		s.sizes[slot], s.bytes = size, s.bytes+len(c.Row)
+	if size := int32(len(row)); size > s.sizes[slot] {
+		s.sizes[slot], s.bytes = size, s.bytes+len(row)
 	}
 	id := RowID{s.id, slot}
-	out.Emit(Edit{ID: id, Op: Put, Row: c.Row})
-	return placed{id, c.Hash}
+	out.Emit(Edit{ID: id, Op: Put, Row: row})
+	return id
 }
 
 // remove takes a row of a key out of the view.
@@ -105,3 +110,25 @@ func (s *segment) remove(out editor, key string, p placed) {
 	s.deleted[key] = p
 	s.bytes += len(key)
 }
+
+// An Upserter makes the edits of one subtask of an operator that keeps the id of each row itself.
+type Upserter struct{ segment segment }
+
+// Upsert deletes the row with an id, unless that is zero. It then adds a row, unless that is empty, and returns its id.
+func (u *Upserter) Upsert(out interface{ Emit(Edit) }, old RowID, row column.Packed) RowID {
+	s := &u.segment
+	s.begin()
+	if old != (RowID{}) {
+		out.Emit(Edit{ID: old, Op: Delete})
+	}
+	if old.Segment == s.id {
+		s.free = append(s.free, old.Slot)
+	}
+	if row == "" {
+		return RowID{}
+	}
+	return s.put(out, row)
+}
+
+// Barrier must be called at each checkpoint barrier.
+func (u *Upserter) Barrier() { u.segment.id = 0 }

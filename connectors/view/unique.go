@@ -1,6 +1,7 @@
 package view
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/stream"
@@ -19,6 +20,25 @@ func (m *newestOfKey) Process(keys stream.Keys[keyRows, Edit], input int, change
 		}
 	}
 	return err
+}
+
+// A StoredRow is a row that the table has, and that nothing retracts.
+type StoredRow struct {
+	Key string
+	ID  RowID
+}
+
+// ProcessRight makes each stored row the oldest of its key.
+func (m *newestOfKey) ProcessRight(keys stream.Keys[keyRows, Edit], rows []StoredRow) error {
+	for i, r := range rows {
+		a := keys.Change(i)
+		if a.First != (placed{}) {
+			a.More = slices.Concat([]placed{a.First}, a.More)
+			keys.Hold()
+		}
+		a.First = placed{ID: r.ID}
+	}
+	return nil
 }
 
 // Release implements stream.KeyedProcessor.

@@ -2,6 +2,7 @@
 //
 // A result that only grows goes straight to the sink. For one that changes, a keyed operator gives each row an id, keeps
 // it in state, and sends Edits to the sink. An id never changes, so the sink can compact files without touching state.
+// That may be an operator of the query, with an Upserter. Its edits then need no exchange and no further state.
 //
 // Concurrency: a Declaration must not change after Write. Durability: docs/internals/format/view.md describes the state.
 package view
@@ -53,7 +54,8 @@ type Declaration struct {
 	Carry     *Carry        `json:"carry,omitempty"`
 	FormerKey []string      `json:"former_key,omitempty"`
 
-	// JoinOrders lets a job restore a checkpoint without the plan that made it. The sink does not read it.
+	// These let a job restore a checkpoint without the plan that made it.
+	GroupIDs   bool            `json:"group_ids,omitempty"`
 	JoinOrders json.RawMessage `json:"join_orders,omitempty"`
 
 	Sources map[string]Source `json:"sources,omitempty"` // by the names of their operators
@@ -67,18 +69,30 @@ type Source struct {
 
 // Write adds the sink name, and the operators before it, that keep a table equal to the rows.
 func Write(rows stream.Stream[record.Row], name, table string, d Declaration, hooks ...stream.Hook) {
-	text, err := json.Marshal(d)
-	to := stream.Sink{Kind: Kind, Options: map[string]string{TableOption: table, DeclarationOption: string(text), spi.ProgressOption: "true"}, Err: err}
-	to.Hooks = hooks
 	if d.Retracts {
-		write(edits(rows, name, d), name, to, d.EventTime)
+		write(edits(rows, nil, name, d), name, table, d, hooks)
 	} else {
-		write(rows, name, to, d.EventTime)
+		write(rows, name, table, d, hooks)
 	}
 }
 
-func write[T any](rows stream.Stream[T], name string, to stream.Sink, eventTime bool) {
-	if eventTime {
+// WriteEdits adds only the sink, for the edits of an Upserter in each subtask.
+func WriteEdits(edits stream.Stream[Edit], name, table string, d Declaration, hooks ...stream.Hook) {
+	write(edits, name, table, d, hooks)
+}
+
+// WriteOver is Write for a table whose rows were written by an Upserter. Each stays until its key gets a new row, so
+// the Declaration must have a Key and Expires. All stored rows must arrive before the first barrier.
+func WriteOver(rows stream.Stream[record.Row], stored stream.Stream[StoredRow], name, table string, d Declaration,
+	hooks ...stream.Hook) {
+	write(edits(rows, &stored, name, d), name, table, d, hooks)
+}
+
+func write[T any](rows stream.Stream[T], name, table string, d Declaration, hooks []stream.Hook) {
+	text, err := json.Marshal(d)
+	options := map[string]string{TableOption: table, DeclarationOption: string(text), spi.ProgressOption: "true"}
+	to := stream.Sink{Kind: Kind, Options: options, Err: err, Hooks: hooks}
+	if d.EventTime {
 		to.Hooks = append(to.Hooks, stream.Hook{Name: EventTimeHook, Elem: reflect.TypeFor[T]()})
 	}
 	stream.Write(rows, name, to)

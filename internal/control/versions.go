@@ -18,7 +18,8 @@ type Versions struct {
 // since 13 there are DAG bundles, the Airflow package runs tasks, and schedules have Airflow's features,
 // since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves,
 // since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
-// since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders.
+// since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
+// and an aggregate may keep the row ids of its view.
 func Speaks() Versions { return Versions{1, JoinOrders} }
 
 // The versions since which there is something that is left out before.
@@ -38,6 +39,7 @@ const (
 	Rounds         = 15
 	Changes        = 16
 	JoinOrders     = 17
+	GroupIDs       = 17
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

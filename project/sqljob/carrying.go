@@ -82,7 +82,7 @@ func withInherits(p *plan.Plan, inherits map[string]*plan.Node) *plan.Plan {
 		byName[n.Name] = cmp.Or(byName[n.Name], &n)
 		return byName[n.Name]
 	}
-	return rewired(p, func(n *plan.Node, side int) *plan.Node {
+	input := func(n *plan.Node, side int) *plan.Node {
 		in, from := n.Inputs[side], inherits[edge(n, side)]
 		if from == nil {
 			return in
@@ -95,7 +95,13 @@ func withInherits(p *plan.Plan, inherits map[string]*plan.Node) *plan.Plan {
 			idle = append(idle, over(&plan.Node{Name: name, Op: op, Schema: old.Schema, Key: old.Key, Mode: old.Mode}, in))
 		}
 		return over(from, in, over(columns, over(columns.Inputs[0], over(was, idle...))))
-	})
+	}
+	for _, n := range p.Nodes { // the lowest successor of an old node must keep it running, or there would be a cycle
+		for side := range n.Inputs {
+			input(n, side)
+		}
+	}
+	return rewired(p, input)
 }
 
 // rewired returns a copy of a plan in which each input is replaced by a node with the same columns.

@@ -94,7 +94,7 @@ func checkContinuations(t *testing.T, r *rand.Rand) {
 			}
 		}
 	}
-	job, second := version(), 0
+	job, second := mustIn(t)(version().WithGroupIDs(nil)), 0
 	h := streamtest.Run(t, testJobOf(t, job), streamtest.KeyGroups(4))
 	feed := func(j *Job) {
 		for range 5 {
@@ -122,6 +122,7 @@ func checkContinuations(t *testing.T, r *rand.Rand) {
 				t.Fatalf("%s takes the way %s", c.Name, c.Way)
 			}
 		}
+		u.Job = mustIn(t)(u.Job.WithGroupIDs(job))
 		settled, err := u.Job.Carried()
 		if err == nil {
 			settled, err = settled.Published()

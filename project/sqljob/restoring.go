@@ -48,6 +48,7 @@ func (j *Job) Restoring(g *dataflow.Graph, force bool) (*Job, error) {
 		return nil, err
 	}
 	h.TTLToggled = ttlToggledSince(g, plan)
+	restoreGroupIDs(plan, g)
 	if slices.ContainsFunc(outputs, func(at placement) bool { return at.stored }) {
 		return store(j.connectors, h, plan, j.plan)
 	}

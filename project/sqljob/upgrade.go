@@ -173,6 +173,7 @@ func (p *planner) upgrade() (u Upgrade, err error) {
 	if err == nil {
 		p.releaseSlots(logical)
 		p.checkDroppedOrders(logical)
+		p.keepGroupIDs(logical)
 	}
 	if u.Changes = p.records(); err != nil {
 		return u, errors.Join(append(p.refusals, err)...)

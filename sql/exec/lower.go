@@ -72,6 +72,9 @@ func (b *builder) build(p *plan.Plan) error {
 	if err := b.openQueue(p.Errors); err != nil {
 		return err
 	}
+	if err := b.findGroupViews(); err != nil {
+		return err
+	}
 	if b.Replay != nil {
 		b.startReplay()
 		b.claim(purpose{})
@@ -121,6 +124,9 @@ type builder struct {
 	totalColumns map[*plan.Node]totalColumns
 	bulk         map[*plan.Node]bool // see bulkNodes
 	lazy         map[*plan.Node]bool // see lazyNodes
+
+	groupViews map[*plan.Node]*plan.Node // see findGroupViews
+	bypassed   map[*plan.Node]bool
 
 	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.
 	seeds map[*plan.Node]func(seed *plan.Node) Rows
@@ -176,6 +182,10 @@ func (b *builder) add(p *plan.Plan, n *plan.Node) error {
 	in, err := b.inputs(n)
 	if err != nil || len(in) == 0 && len(n.Inputs) > 0 {
 		return err
+	}
+	if b.bypassed[n] {
+		b.rows[n] = in[0] // its view only needs to know that rows reach it
+		return nil
 	}
 	if err := b.awaitPython(p, n, in); err != nil {
 		return err

@@ -16,7 +16,11 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	if b.Replay != nil {
 		return errors.New("dead letters cannot be replayed into a materialized view, which only its own job writes: send the corrected records to the job's input")
 	}
+	ids, inherits := b.inherited(n)
 	if b.Test {
+		if inherits {
+			stream.Discard(ids, n.Name+" inherited")
+		}
 		stream.Write(rows, n.Name, stream.Sink{Kind: views.Kind})
 		return nil
 	}
@@ -33,10 +37,18 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	for _, f := range n.Schema.Fields {
 		d.Schema.Fields = append(d.Schema.Fields, column.Col(f.Name, f.Type)) // without the constraints of an input's columns
 	}
-	d.JoinOrders = b.JoinOrders[n.Name]
+	d.GroupIDs, d.JoinOrders = op.GroupIDs, b.JoinOrders[n.Name]
 	b.describeSources(n, map[*plan.Node]bool{}, d.Sources)
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
-	views.Write(rows, n.Name, op.Table, d, timeHooks(n)...)
+	switch hooks := timeHooks(n); {
+	case op.GroupIDs:
+		aggregate, _ := n.Groups()
+		views.WriteEdits(stream.Side(b.rows[aggregate], viewEdits), n.Name, op.Table, d, hooks...)
+	case inherits:
+		views.WriteOver(rows, stream.Map(ids, n.Name+" inherited", storedRowOf), n.Name, op.Table, d, hooks...)
+	default:
+		views.Write(rows, n.Name, op.Table, d, hooks...)
+	}
 	return nil
 }
 

@@ -27,11 +27,15 @@ func (b *builder) seed(n *plan.Node, rows Rows) Rows {
 
 func partOf(seed *plan.Node) string { return seed.Op.(plan.Seed).Part }
 
-// Seed emits the row of each group, or its accumulators.
+// Seed emits the row of each group, or another part of its state.
 func (g *grouper) Seed(keys groupKeys, part string) error {
 	g.begin(keys)
-	if part == plan.SeedAccumulators {
+	switch part {
+	case plan.SeedAccumulators:
 		return g.seedAccumulators(keys)
+	case plan.SeedIDs:
+		g.seedIDs(keys)
+		return nil
 	}
 	out := column.NewBatch(g.out)
 	for i := range keys.Len() {

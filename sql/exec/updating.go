@@ -21,13 +21,14 @@ type updating struct {
 	tails    bool       // some fold needs a tail
 	retracts bool
 	ttl      time.Duration
-	lazy     bool // groups are held until the checkpoint
+	lazy     bool       // groups are held until the checkpoint
+	view     *plan.Node // whose row ids it keeps, or nil
 }
 
 // A groupState is the state of a group.
 type groupState struct {
 	Rows   int64       // that were added, less those that were retracted
-	Slots  []expr.Slot // of each call
+	Slots  []expr.Slot // of each call; see rowID for one more
 	Tails  []expr.Tail // of each call, if any needs one
 	Values []tree      // of each valueSet
 }
@@ -56,7 +57,7 @@ func (g *groupState) tail(k int) *expr.Tail {
 // updating adds the operators of an aggregation without windows.
 func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, error) {
 	retracts := n.Inputs[0].Mode == plan.Retract
-	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl, lazy: b.lazy[n]}
+	u := &updating{aggregation: a, retracts: retracts, ttl: b.ttl, lazy: b.lazy[n], view: b.groupViews[n]}
 	for k := range a.calls {
 		if err := u.addFold(k); err != nil {
 			return values, a.calls[k].failed(err)
@@ -84,6 +85,9 @@ func (b *builder) updating(n *plan.Node, a *aggregation, values Rows) (Rows, err
 // groupSpec describes the keyed operator, but for its processor.
 func groupSpec[In any](u *updating) stream.KeyedSpec[groupState, In, Row] {
 	spec := stream.KeyedSpec[groupState, In, Row]{Expires: u.ttl > 0, Lazy: u.lazy, Uses: []stream.Use{treePages}}
+	if u.view != nil {
+		spec.Uses, spec.OptionalOutput = append(spec.Uses, viewEdits), true
+	}
 	return spec
 }
 
@@ -102,6 +106,9 @@ type grouper struct {
 	layout  *column.Layout
 	before  []int32 // for each held group, its row in results, or noRow
 	packed  [2][]byte
+
+	writer  *viewWriter // nil without a view
+	changed []int       // for each row of the batch that is released, its key
 }
 
 const noRow = -1
@@ -117,6 +124,9 @@ func (u *updating) newGrouper() *grouper {
 	g := &grouper{updating: u, results: column.NewBatch(calls), layout: column.NewLayout(calls)}
 	for i := range u.sets {
 		g.forests = append(g.forests, forest{index: int64(i), of: int64(len(u.sets)), width: u.sets[i].width(), leafBytes: leafBytes(u.retracts)})
+	}
+	if u.view != nil {
+		g.writer = newViewWriter(u)
 	}
 	return g
 }
@@ -134,7 +144,11 @@ func (g *grouper) open(keys groupKeys, i int) (*groupState, error) {
 		return s, nil
 	}
 	if len(s.Slots) < len(g.calls) {
-		s.Slots, s.Values = make([]expr.Slot, len(g.calls)), make([]tree, len(g.sets))
+		slots := len(g.calls)
+		if g.view != nil {
+			slots++
+		}
+		s.Slots, s.Values = make([]expr.Slot, slots), make([]tree, len(g.sets))
 		if g.tails {
 			s.Tails = make([]expr.Tail, len(g.calls))
 		}
@@ -190,9 +204,9 @@ func (g *grouper) Release(keys groupKeys) error {
 func (g *grouper) release(keys groupKeys, from, to int) error {
 	out := column.NewBatch(g.out)
 	rows, kinds := make([]int32, 0, 2*(to-from)), make([]stream.ChangeKind, 0, 2*(to-from))
+	g.changed = g.changed[:0]
 	for i := from; i < to; i++ {
-		s := keys.Read(i)
-		after, err := g.result(s)
+		after, err := g.result(keys.Read(i))
 		if err != nil {
 			return err
 		}
@@ -207,18 +221,24 @@ func (g *grouper) release(keys groupKeys, from, to int) error {
 			rows, kinds = append(rows, before, after), append(kinds, stream.UpdateBefore, stream.UpdateAfter)
 		}
 		for range rows[first:] {
+			g.changed = append(g.changed, i)
 			if err := unpackKey(out.Columns[:len(g.keys)], stream.KeyOf[string](keys.Scope())); err != nil {
 				return err
 			}
 		}
-		if g.empty(s) {
+	}
+	for k, v := range g.results.Columns {
+		out.Columns[len(g.keys)+k].Gather(v, rows)
+	}
+	if g.writer != nil {
+		g.writer.write(keys, out, kinds, g.changed)
+	}
+	for i := from; i < to; i++ {
+		if g.empty(keys.Read(i)) {
 			g.drop(keys, i)
 		} else if g.ttl > 0 {
 			keys.SetExpiry(keys.ProcessingTime().Add(g.ttl))
 		}
-	}
-	for k, v := range g.results.Columns {
-		out.Columns[len(g.keys)+k].Gather(v, rows)
 	}
 	emitBatch(keys, out, kinds)
 	return nil
@@ -239,7 +259,7 @@ func (g *grouper) empty(s *groupState) bool {
 	if s.Rows != 0 || g.ttl > 0 {
 		return s.Rows == 0
 	}
-	for k := range s.Slots {
+	for k := range g.folds {
 		if s.Slots[k].Count != 0 || g.folds[k].linear && !s.Slots[k].Cancelled() {
 			return false
 		}
@@ -252,7 +272,14 @@ func (g *grouper) drop(keys groupKeys, i int) {
 	for k := range s.Values {
 		g.forests[k].removeIf(&s.Values[k], nil)
 	}
-	keys.Drop()
+	if g.view == nil || g.rowID(s).Segment == 0 {
+		keys.Drop()
+		return
+	}
+	s.Rows = 0 // it has expired, and its row stays in the view until the group has a new one
+	clear(s.Slots[:len(g.calls)])
+	clear(s.Tails)
+	clear(s.Values)
 }
 
 // Expire implements stream.KeyedProcessor.

@@ -81,7 +81,7 @@ type partialGrouper struct{ *grouper }
 func (g partialGrouper) Process(keys groupKeys, _ int, partials []partial) error {
 	seenOnce := len(g.calls) == 0 && !g.retracts && g.ttl == 0 // a DISTINCT, whose groups never change
 	for i, p := range partials {
-		if seenOnce && keys.Read(i) != nil {
+		if seenOnce && keys.Read(i) != nil && keys.Read(i).Rows > 0 {
 			continue
 		}
 		s, err := g.open(keys, i)

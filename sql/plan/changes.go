@@ -88,7 +88,7 @@ func (n *Node) VolatileColumns() (names []string) {
 
 func isVolatile(n *Node, name string) bool {
 	switch op := n.Op.(type) {
-	case Expect:
+	case Expect, Inherit:
 		return isVolatile(n.Inputs[0], name)
 	case Project:
 		if n.Mode == Append {

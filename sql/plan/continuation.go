@@ -36,8 +36,8 @@ type CarriedColumn struct {
 // predecessor, which its second input, a Project of a Seed, emits once.
 // It is removed together with the Carry of its view.
 //
-// For an Aggregate, the second input has the new keys and then the AccumulatorColumn. For any other node it has the
-// columns of the first.
+// For an Aggregate, the second input has the new keys and then the AccumulatorColumn. For a Materialize it has the
+// IDSchema. For any other node it has the columns of the first.
 type Inherit struct {
 	// Calls has for each call of an Aggregate the name of the old call whose total it continues, or "".
 	Calls []string `plan:"Calls"`

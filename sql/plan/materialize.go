@@ -29,6 +29,41 @@ type Materialize struct {
 	Carry     *Carry        `plan:"Carry"`
 	// FormerKey, unless it is nil, has the names of the key's columns in the guard of the view's state.
 	FormerKey []string `plan:"FormerKey"`
+	// GroupIDs keeps the id of each row in the state of its group. See Node.Groups. An aggregate does so for one view.
+	GroupIDs bool `plan:"GroupIDs"`
+}
+
+// Groups returns the aggregate of which a view has one row for each group, and which of its columns the view selects.
+// It returns nil unless the view has the aggregate's key, and neither filters nor computes anything.
+func (n *Node) Groups() (aggregate *Node, columns []int) {
+	for i := range n.Schema.Fields {
+		columns = append(columns, i)
+	}
+	in := n.Inputs[0]
+	for project, ok := in.Op.(Project); ok; project, ok = in.Op.(Project) {
+		in = in.Inputs[0]
+		for i, c := range columns {
+			columns[i] = columnOf(project.Columns[c].Value, in.Schema)
+		}
+		if slices.Contains(columns, -1) {
+			return nil, nil
+		}
+	}
+	op, _ := in.Op.(Aggregate)
+	same := func(key, group string) bool { return columns[n.Schema.Index(key)] == in.Schema.Index(group) }
+	if len(op.Keys) == 0 || op.Window != nil || !slices.EqualFunc(n.Key, op.Keys, same) {
+		return nil, nil
+	}
+	return in, columns
+}
+
+// HasGroupIDs reports whether a node, which may be nil, is a Materialize with GroupIDs.
+func (n *Node) HasGroupIDs() bool {
+	if n == nil {
+		return false
+	}
+	view, _ := n.Op.(Materialize)
+	return view.GroupIDs
 }
 
 func (o Materialize) String() string {

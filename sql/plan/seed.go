@@ -20,7 +20,12 @@ const (
 	SeedLeft         = "left" // of a Join, or the input of an Over that retracts
 	SeedRight        = "right"
 	SeedAccumulators = "accumulators" // of an Aggregate, with an AccumulatorSchema
+	SeedIDs          = "ids"          // of an Aggregate that has kept them for a view, with the IDSchema
 )
+
+// IDSchema has the binary key of a row of a view, and the two parts of its id.
+var IDSchema = column.NewSchema(column.Col("key", column.Of(column.KindBinary)),
+	column.Col("segment", column.Of(column.KindLong)), column.Col("slot", column.Of(column.KindInteger)))
 
 // AccumulatorColumn holds the accumulators of a group.
 const AccumulatorColumn = "*accumulators"
@@ -45,6 +50,8 @@ func (o Seed) derive(n *Node) error {
 		n.Schema = in.Inputs[1].Schema
 	case SeedAccumulators:
 		n.Schema = AccumulatorSchema(in.Schema.Fields[:len(in.Op.(Aggregate).Keys)])
+	case SeedIDs:
+		n.Schema = IDSchema
 	default:
 		return fmt.Errorf("the part %q of a state is unknown", o.Part)
 	}

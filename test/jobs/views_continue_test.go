@@ -177,6 +177,10 @@ var continuedViews = [][3]struct{ query, loses, rows string }{{
 	{"SELECT k, min(x) AS m FROM e WHERE k > 0 GROUP BY k", "", "1,10 2,30"},
 	{"SELECT k, min(x) AS m FROM e JOIN u ON k = uid GROUP BY k", "", "1,1 2,30 3,40"},
 	{"SELECT k, min(x) AS m FROM e JOIN u ON k = uid GROUP BY k HAVING sum(y) > 0", "stays as it is", "1,1 2,30 3,40"},
+}, { // the first aggregate has the ids of the stored rows
+	{"SELECT k, max(y) AS m FROM e WHERE id <> 4 GROUP BY k", "", "1,2 2,3"},
+	{"SELECT k, max(y) AS m FROM e WHERE id <> 4 GROUP BY k HAVING min(id) > 0", "stays as it is", "1,5 2,3 3,6"},
+	{"SELECT k, max(y) AS m FROM e WHERE id <> 4 GROUP BY k HAVING min(id) > 0", "", "1,7 2,3 3,6"},
 }}
 
 func TestViewsContinueAfterRetention(t *testing.T) {

@@ -185,6 +185,9 @@ func (t *target) creation() deltalake.CreateOptions {
 // shape is a digest of all that the rows and the state of a build depend on.
 func (t *target) shape() string {
 	text, _ := json.Marshal([]any{t.Fingerprint, t.Schema, t.Key, t.Retracts, t.PartitionBy}) // it was read from JSON
+	if t.GroupIDs {
+		text = append(text, "group ids"...)
+	}
 	sum := sha256.Sum256(text)
 	return hex.EncodeToString(sum[:12])
 }
