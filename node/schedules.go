@@ -172,6 +172,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	if err != nil {
 		return err
 	}
+	s.c.dropLayouts(ctx, &sub.Graph)
 	sub.Mark, sub.UntilIdle = mark, !j.Endless
 	if _, err = s.c.Jobs.Submit(ctx, sub); errors.As(err, new(*fsm.DrainedError)) {
 		return errors.New("the last run read its sources to their end for good: let them wait for more (watch: 10s for the files of a flow), so that each run reads what is new, or say fresh: true to read all of it in each run")

@@ -164,10 +164,16 @@ func (c *Cluster) dropLayouts(ctx context.Context, g *dataflow.Graph) {
 	if !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool { return op.Layout != nil }) {
 		return
 	}
-	if c.awaitLevel(ctx, control.Recovery); c.level() >= control.Recovery {
+	if c.awaitLevel(ctx, control.Recovery); c.level() >= control.SQLKeys {
 		return
 	}
 	for i := range g.Operators {
-		g.Operators[i].Layout = nil
+		switch op := &g.Operators[i]; {
+		case c.level() < control.Recovery:
+			op.Layout = nil
+		case op.Layout != nil:
+			op.Layout = new(*op.Layout)
+			op.Layout.SQLKey = nil
+		}
 	}
 }

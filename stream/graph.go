@@ -55,7 +55,8 @@ type opSpec struct {
 	repeats   *repeats         // nil unless it may emit the result of a window again
 
 	keyColumns *dataflow.KeyType // nil: the Go type describes the keys
-	expiring   []string          // the states that have a TTL
+	sqlKey     *dataflow.KeyType
+	expiring   []string // the states that have a TTL
 
 	states    []spi.StateType
 	connector *dataflow.Connector

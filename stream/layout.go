@@ -3,6 +3,7 @@ package stream
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/dataflow"
@@ -15,6 +16,20 @@ func (s Stream[T]) KeyColumns(columns ...dataflow.KeyType) Stream[T] {
 	return s
 }
 
+// DescribeSQLKey declares the columns that the keys of an operator encode, and how to show a key to people. It does
+// nothing unless the graph has a keyed operator of that name. Go jobs do not need it.
+func (g *Graph) DescribeSQLKey(operator string, columns dataflow.KeyType, text func(key any) string) {
+	i := slices.IndexFunc(g.ops, func(o *opSpec) bool { return o.name == operator })
+	if i < 0 {
+		return
+	}
+	for _, in := range g.ops[i].ins {
+		if in.keys != nil {
+			g.ops[i].sqlKey, in.keys.Show = &columns, text
+		}
+	}
+}
+
 // layout describes the state of a keyed operator for readers without the job's code.
 func (o *opSpec) layout() *dataflow.StateLayout {
 	if len(o.states) == 0 {
@@ -23,7 +38,7 @@ func (o *opSpec) layout() *dataflow.StateLayout {
 	if o.keyColumns != nil {
 		return &dataflow.StateLayout{Key: *o.keyColumns, Expiring: o.expiring}
 	}
-	return &dataflow.StateLayout{Key: keyTypeOf(o.ins[0].key), Expiring: o.expiring}
+	return &dataflow.StateLayout{Key: keyTypeOf(o.ins[0].key), Expiring: o.expiring, SQLKey: o.sqlKey}
 }
 
 func keyTypeOf(t reflect.Type) dataflow.KeyType {

@@ -27,9 +27,7 @@ func edits(rows stream.Stream[record.Row], stored *stream.Stream[StoredRow], nam
 	d Declaration) stream.Stream[Edit] {
 	changes := stream.KeyBy(packChanges(rows, name+" keys", d), func(c change) string { return c.Key })
 	guard := d.Key
-	if d.Continued != nil && d.Continued.IDs > 0 {
-		name = fmt.Sprint(name, " ", d.Continued.IDs)
-	}
+	name = d.IDOperator(name)
 	if d.FormerKey != nil {
 		guard = d.FormerKey
 	}
@@ -37,7 +35,7 @@ func edits(rows stream.Stream[record.Row], stored *stream.Stream[StoredRow], nam
 		spec := stream.KeyedSpec[copies, change, Edit]{
 			New: func() stream.KeyedProcessor[copies, change, Edit] { return new(byValues) }, Uses: []stream.Use{furtherCopies},
 		}
-		return stream.ProcessKeyed(name+" ids", spec, changes).Keeps("all columns")
+		return stream.ProcessKeyed(name, spec, changes).Keeps("all columns")
 	}
 	spec := stream.KeyedSpec[keyRows, change, Edit]{New: func() stream.KeyedProcessor[keyRows, change, Edit] { return new(byKey) }}
 	if d.Expires {
@@ -47,9 +45,17 @@ func edits(rows stream.Stream[record.Row], stored *stream.Stream[StoredRow], nam
 	keeps := "by " + strings.Join(guard, ", ")
 	if stored != nil {
 		keyed := stream.KeyBy(*stored, func(r StoredRow) string { return r.Key })
-		return stream.ConnectKeyed(name+" ids", spec, changes, keyed).Keeps(keeps)
+		return stream.ConnectKeyed(name, spec, changes, keyed).Keeps(keeps)
 	}
-	return stream.ProcessKeyed(name+" ids", spec, changes).Keeps(keeps)
+	return stream.ProcessKeyed(name, spec, changes).Keeps(keeps)
+}
+
+// IDOperator returns the name of the operator that keeps the ids for a sink.
+func (d *Declaration) IDOperator(sink string) string {
+	if d.Continued != nil && d.Continued.IDs > 0 {
+		return fmt.Sprint(sink, " ", d.Continued.IDs, " ids")
+	}
+	return sink + " ids"
 }
 
 // immediate is the rest of a stream.KeyedProcessor that holds no key back, and whose keys do not expire.

@@ -19,7 +19,7 @@ type Versions struct {
 // since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves,
 // since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
 // since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
-// and an aggregate may keep the row ids of its view.
+// an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators.
 func Speaks() Versions { return Versions{1, JoinOrders} }
 
 // The versions since which there is something that is left out before.
@@ -40,6 +40,7 @@ const (
 	Changes        = 16
 	JoinOrders     = 17
 	GroupIDs       = 17
+	SQLKeys        = 17
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

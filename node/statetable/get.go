@@ -24,6 +24,9 @@ func List(m *checkpoint.Manifest) (*api.StateListing, error) {
 			continue
 		}
 		o, err := operatorOf(m, def.Name)
+		if err == nil {
+			err = o.showSQLKeys()
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -46,6 +49,9 @@ func Get(ctx context.Context, from *checkpoint.Source, name dataflow.OperatorID,
 		return nil, err
 	}
 	defer s.close()
+	if err := s.showSQLKeys(); err != nil {
+		return nil, err
+	}
 	got := &api.KeyState{Checkpoint: checkpointOf(from.Manifest), Operator: name}
 	add := func(row []any, _ int) error {
 		row[keyColumn], got.Found = nil, true
@@ -75,7 +81,14 @@ func Get(ctx context.Context, from *checkpoint.Source, name dataflow.OperatorID,
 	if err := s.inferExpiry(ctx, dataflow.KeyGroups{From: group, To: group + 1}); err != nil {
 		return nil, err
 	}
-	return got, s.scan(ctx, group, append([]byte{}, encoded...), add)
+	err = s.scan(ctx, group, append([]byte{}, encoded...), add)
+	isText := len(encoded) > 0 && encoded[0] > 1 // no stored key of columns begins like that
+	if err == nil && !got.Found && isText && s.hasOpaqueKeys(&from.Manifest.Plan.Graph) {
+		return nil, fmt.Errorf("the keys of operator %q are binary, and the checkpoint names no columns for them: "+
+			"if an older weir submitted the job, run weir upgrade and take a checkpoint; "+
+			"otherwise its keys are whole rows, which only weir state export shows", name)
+	}
+	return got, err
 }
 
 // broadcastRow calls each with the row of the broadcast state, if there is any.

@@ -209,6 +209,9 @@ func cutKeyType(text string, normalized bool) (d dataflow.KeyType, rest string) 
 // parseKey reads a key as a user writes it: a string as it is, and anything else as JSON. A flow's key of one column
 // may be just the value.
 func parseKey(k keyCodec, text string) (any, error) {
+	if k, ok := k.(sqlKey); ok {
+		return k.parse(text)
+	}
 	t := k.valueType()
 	v, err := parseJSON(text)
 	if err != nil && strings.HasPrefix(text, "{") && t.kind == kindRecord && len(t.fields) > 1 {

@@ -84,6 +84,7 @@ func (b *builder) build(p *plan.Plan) error {
 		if err := b.add(p, n); err != nil {
 			return fmt.Errorf("%s: %w", n.Name, err)
 		}
+		b.describeKeys(n)
 		if name, ok := b.Taps[n]; ok {
 			b.rows[n] = stream.Map(b.rows[n], name, func(r Row) Row { return r })
 			stream.Discard(b.rows[n], name+" end") // nothing else may read them

@@ -49,6 +49,9 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	default:
 		views.Write(rows, n.Name, op.Table, d, hooks...)
 	}
+	if n.Key != nil {
+		b.describeKey(d.IDOperator(n.Name), keyFields(n, n.Key))
+	}
 	return nil
 }
 

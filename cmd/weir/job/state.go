@@ -78,6 +78,7 @@ func stateGet(c *client.Conn, req *api.StateRequest) *cobra.Command {
 		Use: "get JOB OPERATOR [KEY]", Short: "Print the state of one key as JSON", Args: cobra.RangeArgs(2, 3),
 		Long: `Prints all that an operator keeps for a key, and the checkpoint that it was read from. KEY is a string
 as it is, and JSON for any other type. Without KEY, it prints the operator's broadcast state.
+An SQL job also takes SQL values, as weir why prints them: 7, NULL or (7, 'anna', DATE '2026-03-01').
 
 A key without state is no error: the output then has "found": false.`,
 		Example: `  weir state get orders totals anna

@@ -259,7 +259,13 @@ func (x *actors) Step(p int, in spi.Batch, from int) (n int, err error) {
 const outputRows = 1024
 
 // Doing implements spi.Teller.
-func (x *actors) Doing() string { return fmt.Sprintf("key %#v", x.table.keyValue(x.id)) }
+func (x *actors) Doing() string {
+	key := x.table.keyValue(x.id)
+	if show := x.spec.Inputs[0].Keys.Show; show != nil {
+		return "key " + show(key)
+	}
+	return fmt.Sprintf("key %#v", key)
+}
 
 // room returns up to which length rows may be collected now; at most their length
 // if there is no room.

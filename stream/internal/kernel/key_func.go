@@ -7,8 +7,10 @@ import (
 	"unsafe"
 )
 
-// A KeyFunc is the key function of a keyed edge. It is immutable, and shared by all subtasks.
+// A KeyFunc is the key function of a keyed edge. It is immutable once the job is built, and shared by all subtasks.
 type KeyFunc struct {
+	Show func(key any) string // returns a key in one line; nil: as Go prints it
+
 	key       *keyType
 	rows      RowType
 	extract   func(keys unsafe.Pointer, rows array, n int) // sets n keys to those of the rows
@@ -78,6 +80,9 @@ func (f *KeyFunc) text(rows array) string {
 	p := f.key.new()
 	f.extract(p, rows, 1)
 	k := f.key.value(p)
+	if f.Show != nil {
+		return f.Show(k)
+	}
 	text := fmt.Sprintf("%+v", k)
 	if quoted := strconv.Quote(text); k == any(text) || quoted != `"`+text+`"` {
 		return quoted
