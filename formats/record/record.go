@@ -109,24 +109,39 @@ func All(b *column.Batch) []Row {
 }
 
 // Runs yields the rows batch by batch: the number of the first row of each run, the batch
-// that holds the run, and the places in it, which are valid until the next.
+// that holds the run, and the places in it, which are valid until the next and must not be changed.
 func Runs(rows []Row) iter.Seq2[int, Run] {
 	return func(yield func(int, Run) bool) {
-		var at []int32
-		for from := 0; from < len(rows); from += len(at) {
-			b := rows[from].Batch
-			at = at[:0]
-			for _, r := range rows[from:] {
-				if r.Batch != b {
-					break
-				}
-				at = append(at, r.At)
-			}
-			if !yield(from, Run{b, at}) {
+		var buf []int32
+		for from := 0; from < len(rows); {
+			run := firstRun(rows[from:], &buf)
+			if !yield(from, run) {
 				return
 			}
+			from += len(run.At)
 		}
 	}
+}
+
+// ascending has the places of all runs without gaps in batches of a usual size.
+var ascending = column.AllRows(8192)
+
+// firstRun returns the run that rows begin with. Its places are in ascending or in buf.
+func firstRun(rows []Row, buf *[]int32) Run {
+	b, first := rows[0].Batch, rows[0].At
+	n, gaps := 0, int32(0)
+	for ; n < len(rows) && rows[n].Batch == b; n++ {
+		gaps |= rows[n].At - first - int32(n)
+	}
+	if end := int(first) + n; gaps == 0 && end <= len(ascending) {
+		return Run{b, ascending[first:end:end]}
+	}
+	at := slices.Grow((*buf)[:0], n)[:n]
+	for i := range at {
+		at[i] = rows[i].At
+	}
+	*buf = at
+	return Run{b, at}
 }
 
 // A Run is some rows of one batch.
@@ -135,14 +150,24 @@ type Run struct {
 	At    []int32
 }
 
+// dense reports whether the rows follow each other without gaps.
+func (r Run) dense() bool {
+	first := r.At[0]
+	if int(first) < len(ascending) && &r.At[0] == &ascending[first] {
+		return true
+	}
+	for i, at := range r.At {
+		if at != first+int32(i) {
+			return false
+		}
+	}
+	return true
+}
+
 // Pick returns a batch of just these rows with the columns that need names, nil for all;
 // others are nil. It copies only what it must.
 func (r Run) Pick(need []bool) *column.Batch {
-	n := len(r.At)
-	dense := int(r.At[n-1]-r.At[0]) == n-1
-	for i := 1; dense && i < n; i++ {
-		dense = r.At[i] == r.At[i-1]+1
-	}
+	n, dense := len(r.At), r.dense()
 	if dense && n == r.Batch.Len {
 		return r.Batch
 	}
@@ -172,7 +197,7 @@ func Gather(rows []Row) *column.Batch {
 			out = column.NewBatch(run.Batch.Schema)
 			makeRoom(out, rows)
 		}
-		out.Gather(run.Batch, slices.Clone(run.At))
+		out.Gather(run.Batch, run.At)
 	}
 	return out
 }
