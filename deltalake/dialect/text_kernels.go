@@ -2,8 +2,10 @@ package dialect
 
 import (
 	"bytes"
+	bin "encoding/binary"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
 	"unicode"
@@ -279,6 +281,8 @@ func splitIndex(c *expr.Call) error {
 		return c.SetNull()
 	case len(separator) == 0:
 		return errors.New("the separator is empty")
+	case len(separator) == 1:
+		t, n = skipParts(t, separator[0], n)
 	}
 	for ; n > 0; n-- {
 		at := bytes.Index(t, separator)
@@ -415,4 +419,23 @@ func luhnCheckRow(c *expr.Call) error {
 		sum += n/10 + n%10
 	}
 	return c.SetBool(digits != "" && rest == "" && sum%10 == 0)
+}
+
+// skipParts cuts up to n parts with their separators off a text, eight bytes at a time. It returns how many are left.
+func skipParts(t []byte, separator byte, n int64) (rest []byte, left int64) {
+	const ones, low = 0x0101010101010101, 0x7f7f7f7f7f7f7f7f
+	i := 0
+	for ; n > 0 && i+8 <= len(t); i += 8 {
+		x := bin.LittleEndian.Uint64(t[i:i+8]) ^ ones*uint64(separator)
+		found := ^((x&low + low) | x | low) // the high bit of each byte that is the separator
+		count := int64(found >> 7 * ones >> 56)
+		if count >= n {
+			for ; n > 1; n-- {
+				found &= found - 1
+			}
+			return t[i+bits.TrailingZeros64(found)/8+1:], 0
+		}
+		n -= count
+	}
+	return t[i:], n
 }

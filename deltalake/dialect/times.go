@@ -15,7 +15,7 @@ func timeFunctions() []*function {
 		names: "current_timestamp now current_row_timestamp", returns: timestamp, nulls: neverNull,
 		doc: "Returns the current time.", example: "typeof(now())",
 		bind:       func(*call) value { return currentTime("current_timestamp") },
-		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetIntForAll(now()) }).volatile(),
 		notInSpark: "current_row_timestamp",
 		varies:     true,
 	}, {
@@ -27,7 +27,7 @@ func timeFunctions() []*function {
 		names: "proctime", returns: timestamp, nulls: neverNull,
 		doc: "Returns the time at which the row is processed.", example: "typeof(proctime())",
 		bind:       func(*call) value { return currentTime("proctime") },
-		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetInt(now()) }).volatile(),
+		kernel:     perRow("", timestamp, func(c *expr.Call) error { return c.SetIntForAll(now()) }).volatile(),
 		notInSpark: "proctime",
 		varies:     true,
 	}, {
@@ -94,10 +94,10 @@ func timeFunctions() []*function {
 		names: "date_format", args: "t timestamp, format string", returns: text, nulls: nullIfAny,
 		doc: "Formats a date or a timestamp.", example: "date_format('2026-03-01', 'd MMM yyyy')",
 		bind:   (*call).dateFormat,
-		kernel: perRow("ts", text, func(c *expr.Call) error { return format(c, time.UnixMicro(c.Int(0)), "") }),
+		kernel: perRow("ts", text, func(c *expr.Call) error { return formatTimestamp(c, "") }),
 		kernels: kernels{
 			"flink_date_format": perRow("ts", text, func(c *expr.Call) error {
-				return format(c, time.UnixMicro(c.Int(0)), "Yw")
+				return formatTimestamp(c, "Yw")
 			}),
 		},
 	}, {

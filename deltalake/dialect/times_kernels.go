@@ -90,17 +90,38 @@ func format(c *expr.Call, t time.Time, more string) error {
 		c.Out = t.UTC().AppendFormat(c.Out, time.DateTime)
 		return c.SetText(nil)
 	}
-	f, err := expr.Prepare(c, 1, func(pattern string) (*formatter, error) {
-		signs, err := spark.ParsePatternWith(pattern, more)
-		return &formatter{signs: signs, fraction: signs.HasFraction()}, err
-	})
+	f, err := formatterOf(c, more)
 	if err != nil {
 		return err
 	}
+	return c.SetText(f.format(t))
+}
+
+// formatTimestamp is format for a first argument that is a timestamp. The next rows of the same second share its text.
+func formatTimestamp(c *expr.Call, more string) error {
+	f, err := formatterOf(c, more)
+	if err != nil {
+		return err
+	}
+	err = c.SetText(f.format(time.UnixMicro(c.Int(0))))
+	if err == nil && !f.fraction {
+		c.RepeatText(f.second*column.MicrosPerSecond, (f.second+1)*column.MicrosPerSecond) // empty if it overflows
+	}
+	return err
+}
+
+func formatterOf(c *expr.Call, more string) (*formatter, error) {
+	return expr.Prepare(c, 1, func(pattern string) (*formatter, error) {
+		signs, err := spark.ParsePatternWith(pattern, more)
+		return &formatter{signs: signs, fraction: signs.HasFraction()}, err
+	})
+}
+
+func (f *formatter) format(t time.Time) []byte {
 	if f.text == nil || f.fraction || f.second != t.Unix() {
 		f.second, f.text = t.Unix(), spark.AppendTime(f.text[:0], t.UTC(), f.signs)
 	}
-	return c.SetText(f.text)
+	return f.text
 }
 
 // readTime reads a time, by a pattern if there is one.

@@ -284,6 +284,16 @@ func (a *Aggregate) Merge(s *Slot, t *Tail, other *Slot, otherTail *Tail) error 
 		return nil
 	case a.counted:
 		return a.mergeValues(s, t, otherTail.Values)
+	case a.method == textExtreme && (s.Count == 0 || (otherTail.Text > t.Text) == a.largest):
+		t.Text = otherTail.Text
+	}
+	return a.MergeFixed(s, other)
+}
+
+// MergeFixed is Merge for a function that is Fixed. Its slots can stay on the caller's stack.
+func (a *Aggregate) MergeFixed(s, other *Slot) error {
+	if other.Count == 0 {
+		return nil
 	}
 	switch a.method {
 	case exactSum:
@@ -297,10 +307,6 @@ func (a *Aggregate) Merge(s *Slot, t *Tail, other *Slot, otherTail *Tail) error 
 		a.keepExact(s, other.exact())
 	case realExtreme:
 		a.keepReal(s, other.Real)
-	case textExtreme:
-		if s.Count == 0 || (otherTail.Text > t.Text) == a.largest {
-			t.Text = otherTail.Text
-		}
 	}
 	s.Count += other.Count
 	return nil

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"math"
 	"strings"
@@ -31,7 +32,7 @@ func newBuiltin() Functions {
 	add("upper", 1, 1, text, changeCase(spark.AppendUpper), text)
 	add("lower", 1, 1, text, changeCase(spark.AppendLower), text)
 	add("trim", 1, 1, text, func(c *Call) error { return c.SetText(bytes.Trim(c.Text(0), " ")) }, text)
-	add("length", 1, 1, long, func(c *Call) error { return c.SetInt(int64(utf8.RuneCountInString(view(c.Text(0))))) }, text)
+	add("length", 1, 1, long, func(c *Call) error { return c.SetInt(characters(c.Text(0))) }, text)
 	add("startswith", 2, 2, boolean, func(c *Call) error { return c.SetBool(bytes.HasPrefix(c.Text(0), c.Text(1))) }, text)
 	add("substring", 2, 3, text, substringRow, text, long)
 
@@ -162,6 +163,20 @@ func concatRow(c *Call) error {
 	return c.SetText(nil)
 }
 
+// characters counts the characters of a text. It checks eight bytes at a time for ASCII.
+func characters(s []byte) int64 {
+	if len(s) >= 8 {
+		seen := binary.LittleEndian.Uint64(s[len(s)-8:])
+		for i := 0; i+8 < len(s); i += 8 {
+			seen |= binary.LittleEndian.Uint64(s[i:])
+		}
+		if seen&0x8080808080808080 == 0 {
+			return int64(len(s))
+		}
+	}
+	return int64(utf8.RuneCountInString(view(s)))
+}
+
 // skip returns the number of bytes of the first n characters.
 func skip(s []byte, n int64) int {
 	i := 0
@@ -182,7 +197,7 @@ func substringRow(c *Call) error {
 	case from > 0:
 		from--
 	case from < 0:
-		from += int64(utf8.RuneCountInString(view(s)))
+		from += characters(s)
 	}
 	if c.Len() == 3 {
 		length = max(c.Int(2), 0) + min(from, 0)

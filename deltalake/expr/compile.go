@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"math"
 	"slices"
 	"strings"
 
@@ -13,6 +14,7 @@ type compiler struct {
 	slots     int
 	externals bool  // a call of an external function has been compiled
 	scratch   frame // in which constants are computed
+	common    []subexpression
 }
 
 // node returns an operation whose values have type t, or differ by row if t is nil or variant.
@@ -82,7 +84,7 @@ func (c *compiler) compile(e *Expr) *node {
 	if e.fn != nil && (e.fn.Volatile || e.fn.external != nil) {
 		return n
 	}
-	return c.fold(n)
+	return c.share(e, c.fold(n))
 }
 
 // operation chooses how an operation is computed. The node is safe if the operation itself is.
@@ -169,6 +171,7 @@ func (c *compiler) implicit(a *node, t *column.Type) *node {
 
 // sameTree tells whether two bound expressions compute the same.
 func sameTree(a, b *Expr) bool {
-	return a.Op == b.Op && a.Val == b.Val && a.fn == b.fn && a.Maybe == b.Maybe && slices.Equal(a.Name, b.Name) &&
+	return a.Op == b.Op && a.Val == b.Val && math.Signbit(a.Val.Real) == math.Signbit(b.Val.Real) &&
+		a.fn == b.fn && a.Maybe == b.Maybe && slices.Equal(a.Name, b.Name) &&
 		(a.typ == b.typ || a.typ != nil && b.typ != nil && a.typ.Equal(b.typ)) && slices.EqualFunc(a.Args, b.Args, sameTree)
 }

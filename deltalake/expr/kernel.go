@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -104,9 +105,11 @@ type Call struct {
 	Out []byte
 
 	step     *step
-	i        int // the row
-	start    int // of its result in Out
-	prepared any // see Prepare
+	i        int     // the row
+	rows     []int32 // that are to be computed
+	next     int     // in rows
+	start    int     // of its result in Out
+	prepared any     // see Prepare
 	source   []byte
 }
 
@@ -120,9 +123,10 @@ func (c *Call) each(row func(*Call) error) error {
 			clear(s.out.to)
 		}
 	}
-	c.start = 0
-	for _, i := range rows {
-		c.i = int(i)
+	c.start, c.rows, c.next = 0, rows, 0
+	for c.next < len(rows) {
+		c.i = int(rows[c.next])
+		c.next++
 		if err := row(c); err != nil {
 			return err
 		}
@@ -212,6 +216,16 @@ func (c *Call) SetInt(x int64) error {
 	return nil
 }
 
+// SetIntForAll is SetInt for this row and all that are computed with it.
+func (c *Call) SetIntForAll(x int64) error {
+	out := c.step.out.ints
+	for _, i := range c.rows[c.next-1:] {
+		out[i] = x
+	}
+	c.next = len(c.rows)
+	return nil
+}
+
 // SetFloat sets a result of type double.
 func (c *Call) SetFloat(x float64) error {
 	c.step.out.reals[c.i] = x
@@ -235,6 +249,25 @@ func (c *Call) SetText(more []byte) error {
 	out := &c.step.out
 	out.from[c.i], out.to[c.i], c.start = int32(c.start), int32(len(c.Out)), len(c.Out)
 	return nil
+}
+
+// RepeatText follows SetText, and says that the result is the same for any first argument in [low, high). If the other
+// arguments are constant, the next rows in that range get it without a call.
+func (c *Call) RepeatText(low, high int64) {
+	s := c.step
+	if s.nulls || slices.ContainsFunc(s.args[1:], func(a *node) bool { return a.value == nil }) {
+		return
+	}
+	in, from, to := s.in[0].ints, s.out.from, s.out.to
+	start, end, next := from[c.i], to[c.i], c.next
+	for _, i := range c.rows[next:] {
+		if in[i] < low || in[i] >= high {
+			break
+		}
+		from[i], to[i] = start, end
+		next++
+	}
+	c.next = next
 }
 
 // SetArgument sets the result to argument k, which has its primitive type.

@@ -38,9 +38,10 @@ type node struct {
 
 // A frame is the memory of one run of a program.
 type frame struct {
-	batch *column.Batch
-	lo, n int // the chunk
-	steps []*step
+	batch  *column.Batch
+	lo, n  int // the chunk
+	steps  []*step
+	chunks int64 // that were begun
 }
 
 // A step is the memory of one node in a frame. Its result is valid until the node is computed again.
@@ -50,6 +51,9 @@ type step struct {
 	n       int    // rows
 	raw, in []*vec // the arguments before and after their casts
 	call    Call
+
+	whole   *vec  // of a common subexpression: its last result, if that was for all rows
+	wholeAt int64 // frame.chunks at that time
 
 	masked  vec
 	scalars []column.Scalar

@@ -68,6 +68,7 @@ func (p *Program) each(b *column.Batch, use func(v *vec, lo, n int) error) error
 	f.batch = b
 	for f.lo = 0; f.lo < b.Len; f.lo += chunk {
 		f.n = min(chunk, b.Len-f.lo)
+		f.chunks++
 		v, err := f.eval(p.root, nil)
 		if err == nil {
 			err = use(v, f.lo, f.n)

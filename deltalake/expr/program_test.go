@@ -214,6 +214,16 @@ func randomExpr(rng *rand.Rand, depth int, condition bool) string {
 	return "(" + sub(false) + one(" + ", " - ", " * ", " / ", " % ") + sub(false) + ")"
 }
 
+// repeating writes an expression that has an operand several times.
+func repeating(rng *rand.Rand) string {
+	forms := []string{
+		"CASE WHEN # IS NULL THEN null WHEN b THEN # WHEN i > 0 THEN # END", "if(b, #, #)", "# = # AND (b OR # <= #)",
+		"concat(if(b, #, null), #, #)", "concat(s, #, if(b, #, null))",
+		"CAST((i + #) / # AS string)", "coalesce(nullif(#, #), #)",
+	}
+	return strings.ReplaceAll(forms[rng.IntN(len(forms))], "#", "("+randomExpr(rng, 1+rng.IntN(2), false)+")")
+}
+
 func sameScalar(a, b column.Scalar) bool {
 	if a.Kind == column.FloatScalar && b.Kind == a.Kind && math.IsNaN(a.Real) && math.IsNaN(b.Real) {
 		return true
@@ -227,8 +237,11 @@ func TestProgramAgainstRows(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	schema := testColumns()
 	errs, values := 0, 0
-	for round := range 3000 {
+	for round := range 3600 {
 		text := randomExpr(rng, rng.IntN(4), rng.IntN(2) == 0)
+		if round >= 3000 {
+			text = repeating(rng)
+		}
 		e, err := Parse(text)
 		if err != nil {
 			if !strings.Contains(err.Error(), "not supported") {
@@ -295,7 +308,8 @@ func TestProgramInChunks(t *testing.T) {
 	schema := testColumns()
 	b := column.NewBatch(schema)
 	fillRandom(b, rng, 2*chunk+77, true)
-	for _, text := range []string{"a > 0 AND cast(x as long) < 2", "b OR s = 'a' OR st.s > 'a'", "NOT (i = 1)", "day <= cast(at as date)", "true", "null", "d > 0.5 AND length(s) = 2"} {
+	for _, text := range []string{"a > 0 AND cast(x as long) < 2", "b OR s = 'a' OR st.s > 'a'", "NOT (i = 1)", "day <= cast(at as date)", "true", "null", "d > 0.5 AND length(s) = 2",
+		"upper(s) > 'A' OR upper(s) < '1'"} {
 		e, err := Parse(text)
 		if err == nil {
 			e, err = e.Bind(schema)

@@ -13,9 +13,12 @@ import (
 // that t does not hold.
 func (p *Program) Column(b *column.Batch, t *column.Type, name string) (*column.Vector, error) {
 	out := &column.Vector{Type: t}
-	if t.Primitive() {
+	switch {
+	case holdsBytes(t): // appendText knows the size of the data
+		out.Offsets, out.Data = make([]int32, 1, b.Len+1), []byte{}
+	case t.Primitive():
 		out.Reserve(b.Len)
-	} else {
+	default:
 		out = column.NewVector(t)
 	}
 	if err := checkCast(p.root.typ, t); err != nil {
@@ -157,8 +160,21 @@ func (v *vec) appendText(out *column.Vector, n, total int) error {
 		copy(out.Data[start:], v.data[first:])
 		return nil
 	}
+	// A short text is copied with the bytes behind it, which needs no call. The next text overwrites those.
+	const short = 16
+	dst, src := out.Data, v.data
+	if len(src) < 4*short {
+		var padded [5 * short]byte
+		copy(padded[:], src)
+		src = padded[:]
+	}
 	for i, end := range ends {
-		copy(out.Data[start:end], v.data[from[i]:])
+		text := src[from[i]:]
+		if int(end)-start <= short && len(text) >= short && len(dst)-start >= short {
+			*(*[short]byte)(dst[start:]) = [short]byte(text)
+		} else {
+			copy(dst[start:end], text)
+		}
 		start = int(end)
 	}
 	return nil
