@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"bytes"
 	"slices"
 	"unsafe"
 
@@ -66,7 +67,7 @@ func (k keying) emit(out stream.Emitter[Row], rows []Row, from int, run record.R
 	batch := &column.Batch{Schema: schema, Len: run.Batch.Len, Columns: append(slices.Clip(run.Batch.Columns[k.skip:len(k.in.Fields)]), keys)}
 	if !nulls || !k.dropNulls {
 		for i, made := 0, out.Extend(from, len(run.At)); i < len(made); i++ {
-			made[i] = Row{Batch: batch, At: run.At[i], Change: rows[from+i].Change}
+			made[i].Batch, made[i].At, made[i].Change = batch, run.At[i], rows[from+i].Change
 		}
 		return
 	}
@@ -89,11 +90,25 @@ func worthSharing(run record.Run) bool {
 	return 4*len(run.At) >= run.Batch.Len
 }
 
-// keys returns the key column of a run's batch, in which other rows are empty, and whether any key is unmatchable.
+// keys returns the key column of a run's batch, whose other rows are arbitrary, and whether any key is unmatchable.
 func (k keying) keys(run record.Run) (keys *column.Vector, nulls bool) {
 	all := run.Batch.Columns
 	notNull := slices.DeleteFunc(slices.Clone(k.notNull), func(c int) bool { return all[c].Valid == nil })
-	offsets, data := make([]int32, 1, run.Batch.Len+1), make([]byte, 0, 12*len(k.columns)*len(run.At))
+	size, single := 0, true
+	for _, c := range k.columns {
+		v := all[c]
+		size += keyBytes(v)
+		single = single && v.Valid == nil && isText(v) && singleText(v)
+	}
+	offsets := make([]int32, 1, run.Batch.Len+1)
+	if single && len(notNull) == 0 {
+		key := appendKey(nil, all, k.columns, 0)
+		for i := range run.Batch.Len {
+			offsets = append(offsets, int32((i+1)*len(key)))
+		}
+		return keyColumn(offsets, bytes.Repeat(key, run.Batch.Len)), false
+	}
+	data := make([]byte, 0, size*len(run.At))
 	for _, at := range run.At {
 		for len(offsets) <= int(at) {
 			offsets = append(offsets, int32(len(data)))
@@ -108,7 +123,22 @@ func (k keying) keys(run record.Run) (keys *column.Vector, nulls bool) {
 	for len(offsets) <= run.Batch.Len {
 		offsets = append(offsets, int32(len(data)))
 	}
-	return &column.Vector{Type: keyField.Type, Len: run.Batch.Len, Offsets: offsets, Data: data}, nulls
+	return keyColumn(offsets, data), nulls
+}
+
+func keyColumn(offsets []int32, data []byte) *column.Vector {
+	return &column.Vector{Type: keyField.Type, Len: len(offsets) - 1, Offsets: offsets, Data: data}
+}
+
+// keyBytes estimates the size of a key of a column that is not empty.
+func keyBytes(v *column.Vector) int {
+	switch {
+	case isText(v):
+		return int(v.Offsets[v.Len]-v.Offsets[0])/v.Len + 4
+	case v.Type.Kind == column.KindDecimal:
+		return 18
+	}
+	return 9
 }
 
 // keyOfRow returns the key column of a row. The result shares its memory with the batch, which never changes.

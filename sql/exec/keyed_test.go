@@ -106,6 +106,8 @@ type testPlan struct {
 	plan.Plan
 	t    *testing.T
 	lake string
+
+	batched bool // the input rows of one step share a batch
 }
 
 func (p *testPlan) add(name string, op plan.Op, inputs ...*plan.Node) *plan.Node {
@@ -147,6 +149,9 @@ func (p *testPlan) start(options ...streamtest.Option) *streamtest.Harness {
 			if _, ok := n.Op.(plan.Input); ok {
 				facts := stream.Read(g, n.Name, gen.Sequence(0, func(int64) fact { return fact{} }), stream.EventTime(func(f fact) time.Time { return time.Unix(f.At, 0) }, 3*time.Second))
 				inputs[n.Name] = stream.Map(facts, n.Name+" columns", func(f fact) Row { return f.row(n.Schema) })
+				if p.batched {
+					inputs[n.Name] = inBatches(inputs[n.Name], n.Name)
+				}
 			}
 		}
 		rows, err := Build(g, &p.Plan, Options{Inputs: inputs, Lake: p.lake})

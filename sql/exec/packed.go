@@ -2,7 +2,6 @@ package exec
 
 import (
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -62,13 +61,12 @@ func unpackCounted[T any](results stream.Stream[T], name string, schema *column.
 		if err := fill(batch.Columns, results); err != nil {
 			return err
 		}
-		for i := range results {
-			r := record.Row{Batch: batch, At: int32(i)}
+		made := out.Extend(0, len(results))
+		for i := range made {
+			made[i].Batch, made[i].At = batch, int32(i)
 			if kind != nil {
-				r.Change = kind(results[i])
+				made[i].Change = kind(results[i])
 			}
-			out.For(i)
-			out.Emit(r)
 		}
 		return nil
 	})

@@ -76,8 +76,9 @@ func (b *builder) pickColumns(n *plan.Node, terms []*term, rows Rows) Rows {
 	b.trial.add(func(r Row) ([]Row, error) { return []Row{derived(r, pick(r.Batch), int(r.At))}, nil })
 	return b.byRuns(rows, n.Name, func(out stream.Emitter[Row], rows []Row, from int, run record.Run) error {
 		picked, made := pick(run.Batch), out.Extend(from, len(run.At))
-		for i, at := range run.At {
-			made[i] = derived(rows[from+i], picked, int(at))
+		copy(made, rows[from:])
+		for i := range made {
+			made[i].Batch = picked
 		}
 		return nil
 	})

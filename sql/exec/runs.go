@@ -74,12 +74,32 @@ func (b *builder) keep(rows Rows, name string, changes *chooser, which func(run 
 		if err != nil {
 			return err
 		}
-		for _, i := range kept {
-			out.For(from + int(i))
-			out.Emit(rows[from+int(i)])
+		for len(kept) > 0 {
+			first, n := from+int(kept[0]), consecutive(kept)
+			if n >= worthExtending {
+				copy(out.Extend(first, n), rows[first:])
+			} else {
+				for i := first; i < first+n; i++ {
+					out.For(i)
+					out.Emit(rows[i])
+				}
+			}
+			kept = kept[n:]
 		}
 		return nil
 	})
+}
+
+// worthExtending is the number of rows from which one Extend costs less than an Emit for each.
+const worthExtending = 4
+
+// consecutive returns how many positions follow the first without a gap, counting that one.
+func consecutive(at []int32) int {
+	n := 1
+	for n < len(at) && at[n] == at[0]+int32(n) {
+		n++
+	}
+	return n
 }
 
 // compute adds an operator that makes one row of each row.
@@ -106,8 +126,9 @@ func (b *builder) computeChanges(n *plan.Node, rows Rows, made func(run record.R
 // emitAll emits a batch that has one row for each of those from rows[from] on.
 func emitAll(out stream.Emitter[Row], rows []Row, from int, batch *column.Batch) {
 	made := out.Extend(from, batch.Len)
+	copy(made, rows[from:])
 	for i := range made {
-		made[i] = derived(rows[from+i], batch, i)
+		made[i].Batch, made[i].At = batch, int32(i)
 	}
 }
 

@@ -249,6 +249,11 @@ func (g *grouper) same(a, b int32) bool {
 	if a == noRow || b == noRow {
 		return a == b
 	}
+	for _, v := range g.results.Columns {
+		if len(v.Longs) > 0 && v.Valid == nil && v.Longs[a] != v.Longs[b] {
+			return false
+		}
+	}
 	g.packed[0] = g.layout.Append(g.packed[0][:0], g.results.Columns, int(a))
 	g.packed[1] = g.layout.Append(g.packed[1][:0], g.results.Columns, int(b))
 	return bytes.Equal(g.packed[0], g.packed[1])
@@ -291,17 +296,33 @@ func (g *grouper) Expire(key groupKeys) {
 // A rowGrouper is a grouper whose input is the calls' arguments.
 type rowGrouper struct {
 	*grouper
-	batch foldBatch
-	key   []byte
+	batch  foldBatch
+	opened []openedGroup // for each row of batch
+	key    []byte
+	recent []recentValue // of held groups
+	takers []int64       // see takersOf
+}
+
+// An openedGroup is the state of the key at a position in a call of Process.
+type openedGroup struct {
+	*groupState
+	position int
+}
+
+// Release implements stream.KeyedProcessor.
+func (g *rowGrouper) Release(keys groupKeys) error {
+	clear(g.recent)
+	return g.grouper.Release(keys)
 }
 
 // Process implements stream.KeyedProcessor.
 func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 	g.begin(keys)
 	g.batch.reset()
-	for i, r := range rows {
-		sign := signOf(r)
-		if s := keys.Read(i); sign < 0 && g.ttl > 0 && (s == nil || s.Rows == 0) {
+	g.opened = g.opened[:0]
+	for i := range rows {
+		r, sign := &rows[i], signOf(rows[i])
+		if sign < 0 && g.ttl > 0 && (keys.Read(i) == nil || keys.Read(i).Rows == 0) {
 			keys.Count(unmatchedRetractions, 1)
 			continue
 		}
@@ -312,10 +333,11 @@ func (g *rowGrouper) Process(keys groupKeys, _ int, rows []Row) error {
 		s.Rows += sign
 		g.batch.add(r, sign, len(g.batch.accumulators))
 		g.batch.accumulators = append(g.batch.accumulators, accumulator{s.Slots, s.Tails})
-		for k := range g.sets {
-			if err := g.updateSet(k, s, r, sign); err != nil {
-				return err
-			}
+		g.opened = append(g.opened, openedGroup{s, i})
+	}
+	for k := range g.sets {
+		if err := g.updateSetByAll(keys, k, rows); err != nil {
+			return err
 		}
 	}
 	return g.foldAll(&g.batch, 0)

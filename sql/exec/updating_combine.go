@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -22,56 +22,36 @@ func (u *updating) combines() bool {
 	return !u.dropsUnmatched() && !slices.ContainsFunc(u.folds, func(f fold) bool { return f.set != noSet || !f.Fixed() || u.retracts && !f.linear })
 }
 
-// A combiner is the memory that adding up a batch needs.
-type combiner struct {
-	groups   map[string]int // by key, the position in partials
-	partials []partial
-	first    []int // the first row of each
-	batch    foldBatch
-	key      []byte
-}
+// foldBatches lends the memory that adding up a batch needs.
+var foldBatches = sync.Pool{New: func() any { return new(foldBatch) }}
 
 // combine adds the operator that turns rows of values into partials.
 func (u *updating) combine(values Rows) stream.Keyed[string, partial] {
-	pool := &sync.Pool{New: func() any { return &combiner{groups: map[string]int{}} }}
-	keys := firstColumns(len(u.keys))
+	keys, calls := firstColumns(len(u.keys)), len(u.calls)
 	return stream.KeyBy(stream.ProcessMany(values, u.name+" partials", func(out stream.Emitter[partial], rows []Row) error {
-		c := pool.Get().(*combiner)
-		defer pool.Put(c)
-		c.group(rows, keys, len(u.calls))
-		if err := u.foldAll(&c.batch, len(keys)); err != nil {
+		in := record.Gather(rows)
+		g, b := groupRows(in, keys), foldBatches.Get().(*foldBatch)
+		defer g.release()
+		defer foldBatches.Put(b)
+		b.setGroups(in, g, calls)
+		counts := g.blank()
+		for i, group := range g.of {
+			if rows[i].Gone() {
+				b.rows[i].sign = -1
+			}
+			counts[group] += int64(b.rows[i].sign)
+		}
+		if err := u.foldAll(b, len(keys)); err != nil {
 			return err
 		}
-		for i, p := range c.partials {
-			out.For(c.first[i])
-			out.Emit(p)
+		slots := slices.Clone(b.slots)
+		var p rowPacker
+		for i, first := range g.first {
+			out.For(int(first))
+			out.Emit(partial{p.key(rows[first], keys), counts[i], slots[i*calls : (i+1)*calls]})
 		}
 		return nil
 	}), func(p partial) string { return p.Key })
-}
-
-// group makes a partial with empty slots for each key, and the batch that folds the rows into them.
-func (c *combiner) group(rows []Row, keys []int, calls int) {
-	clear(c.groups)
-	c.partials, c.first = c.partials[:0], c.first[:0]
-	c.batch.reset()
-	var texts column.Packer
-	for i, r := range rows {
-		c.key = appendKey(c.key[:0], r.Batch.Columns, keys, int(r.At))
-		at, ok := c.groups[string(c.key)]
-		if !ok {
-			at = len(c.partials)
-			c.partials, c.first = append(c.partials, partial{Key: texts.Keep(c.key)}), append(c.first, i)
-			c.groups[c.partials[at].Key] = at
-		}
-		c.partials[at].Rows += signOf(r)
-		c.batch.add(r, signOf(r), at)
-	}
-	slots := make([]expr.Slot, calls*len(c.partials))
-	for i := range c.partials {
-		c.partials[i].Slots = slots[i*calls : (i+1)*calls]
-		c.batch.accumulators = append(c.batch.accumulators, accumulator{slots: c.partials[i].Slots})
-	}
 }
 
 // A partialGrouper is a grouper whose input is partials.

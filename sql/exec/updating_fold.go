@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -52,7 +53,7 @@ func (f *fold) merge(s, other *expr.Slot) error {
 	if f.linear {
 		return f.MergeSigned(s, other)
 	}
-	return f.Merge(s, nil, other, nil)
+	return f.MergeFixed(s, other)
 }
 
 // A foldBatch is rows of arguments, each with the accumulator that it goes to.
@@ -60,6 +61,7 @@ type foldBatch struct {
 	runs         []foldRun
 	rows         []foldRow
 	accumulators []accumulator
+	slots        []expr.Slot // of all accumulators, after setGroups
 }
 
 // A foldRun is the rows up to end, which are in one batch.
@@ -80,12 +82,26 @@ func (b *foldBatch) reset() {
 	b.runs, b.rows, b.accumulators = b.runs[:0], b.rows[:0], b.accumulators[:0]
 }
 
-func (b *foldBatch) add(r Row, sign int64, accumulator int) {
+func (b *foldBatch) add(r *Row, sign int64, accumulator int) {
 	if len(b.runs) == 0 || b.runs[len(b.runs)-1].batch != r.Batch {
 		b.runs = append(b.runs, foldRun{batch: r.Batch})
 	}
 	b.rows = append(b.rows, foldRow{int32(accumulator), r.At, int32(sign)})
 	b.runs[len(b.runs)-1].end = len(b.rows)
+}
+
+// setGroups makes it all rows of a batch, each as an addition to the empty slots of its group.
+func (b *foldBatch) setGroups(batch *column.Batch, g *grouping, calls int) {
+	b.reset()
+	b.slots = zeroed(b.slots, calls*len(g.first))
+	b.accumulators = zeroed(b.accumulators, len(g.first))
+	for i := range b.accumulators {
+		b.accumulators[i].slots = b.slots[i*calls : (i+1)*calls]
+	}
+	b.runs, b.rows = append(b.runs, foldRun{batch, batch.Len}), slices.Grow(b.rows, batch.Len)[:batch.Len]
+	for i, group := range g.of {
+		b.rows[i] = foldRow{group, int32(i), 1}
+	}
 }
 
 // foldAll updates the accumulators call by call, but for the calls that have a valueSet. The argument of the first call
@@ -107,32 +123,82 @@ func (u *updating) foldAll(b *foldBatch, first int) error {
 
 // column folds the arguments of call k. If clamp is set, it ignores a retraction from a slot without values.
 func (f *fold) column(to []accumulator, rows []foldRow, k int, v *column.Vector, clamp bool) error {
-	counts, longs := f.Function == "count", v.Type.Kind == column.KindLong || v.Type.Kind == column.KindTimestamp
-	sums, least, most := longs && f.Function == "sum", longs && f.Function == "min", longs && f.Function == "max"
+	longs := len(v.Longs) > 0
+	switch {
+	case clamp:
+	case f.Function == "count":
+		countValues(to, rows, k, v.Valid)
+		return nil
+	case longs && f.Function == "sum":
+		rows = sumLongs(to, rows, k, v)
+	case longs && (f.Function == "min" || f.Function == "max") && f.Fixed():
+		keepExtremes(to, rows, k, v, f.Function == "max")
+		return nil
+	}
+	for _, r := range rows {
+		a := &to[r.accumulator]
+		if v.Null(int(r.at)) || clamp && r.sign < 0 && a.slots[k].Count <= 0 {
+			continue
+		}
+		var tail *expr.Tail
+		if len(a.tails) > 0 {
+			tail = &a.tails[k]
+		}
+		if err := f.update(&a.slots[k], tail, v, int(r.at), int64(r.sign)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// countValues does not branch on nulls, because those that a FILTER makes cannot be predicted.
+func countValues(to []accumulator, rows []foldRow, k int, valid []bool) {
+	for _, r := range rows {
+		n := int64(r.sign)
+		if valid != nil {
+			n *= oneIf(valid[r.at])
+		}
+		to[r.accumulator].slots[k].Count += n
+	}
+}
+
+func oneIf(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// sumLongs stops at the first row that needs a carry, and returns the rows from there on.
+func sumLongs(to []accumulator, rows []foldRow, k int, v *column.Vector) []foldRow {
+	for i, r := range rows {
+		if v.Null(int(r.at)) {
+			continue
+		}
+		s, x := &to[r.accumulator].slots[k], v.Longs[r.at]*int64(r.sign)
+		sum := s.Int + x
+		if (sum^s.Int)&(sum^x) < 0 || x == math.MinInt64 {
+			return rows[i:]
+		}
+		s.Count, s.Int = s.Count+int64(r.sign), sum
+	}
+	return nil
+}
+
+// keepExtremes folds the minimum or maximum of longs that are only added.
+func keepExtremes(to []accumulator, rows []foldRow, k int, v *column.Vector, largest bool) {
 	for _, r := range rows {
 		if v.Null(int(r.at)) {
 			continue
 		}
-		s := &to[r.accumulator].slots[k]
-		switch {
-		case clamp && r.sign < 0 && s.Count <= 0:
-		case counts:
-			s.Count += int64(r.sign)
-		case sums && r.sign > 0 && s.Int+v.Longs[r.at] > s.Int == (v.Longs[r.at] > 0): // without a carry
-			s.Count, s.Int = s.Count+1, s.Int+v.Longs[r.at]
-		case least && s.Count > 0:
-			s.Count, s.Int = s.Count+1, min(s.Int, v.Longs[r.at])
-		case most && s.Count > 0:
-			s.Count, s.Int = s.Count+1, max(s.Int, v.Longs[r.at])
-		default:
-			var tail *expr.Tail
-			if tails := to[r.accumulator].tails; len(tails) > 0 {
-				tail = &tails[k]
-			}
-			if err := f.update(s, tail, v, int(r.at), int64(r.sign)); err != nil {
-				return err
-			}
+		s, x := &to[r.accumulator].slots[k], v.Longs[r.at]
+		best := min(s.Int, x)
+		if largest {
+			best = max(s.Int, x)
 		}
+		if s.Count == 0 {
+			best = x
+		}
+		s.Count, s.Int = s.Count+1, best
 	}
-	return nil
 }

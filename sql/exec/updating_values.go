@@ -2,8 +2,10 @@ package exec
 
 import (
 	"fmt"
+	"math/bits"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -46,6 +48,78 @@ func (u *updating) keepsSets() (text string) {
 		text += fmt.Sprint(", values of calls ", s.calls)
 	}
 	return text
+}
+
+// A recentValue says that some calls have had a long in a large set without retractions. Skewed values repeat, and
+// then need no search. It is valid while the group is held.
+type recentValue struct {
+	set   *tree
+	value int64
+	calls int64 // a bit for each of the set's
+}
+
+const recentValueBits = 12
+
+// updateSetByAll counts the values of all rows of the batch in one set of their groups.
+func (g *rowGrouper) updateSetByAll(keys groupKeys, index int, rows []Row) error {
+	calls, from := g.sets[index].calls, 0
+	for _, run := range g.batch.runs {
+		own, arguments := g.batch.rows[from:run.end], run.batch.Columns
+		takers := g.takersOf(calls, arguments, own)
+		for i, r := range own {
+			s := g.opened[from+i]
+			if values := &s.Values[index]; takers != nil && takers[i] != 0 && values.Height > 0 {
+				taker := calls[bits.TrailingZeros64(uint64(takers[i]))]
+				if g.repeats(recentValue{values, arguments[taker].Longs[r.at], takers[i]}) {
+					continue
+				}
+			}
+			keys.Read(s.position)
+			if err := g.updateSet(index, s.groupState, rows[s.position], int64(r.sign)); err != nil {
+				return err
+			}
+		}
+		from = run.end
+	}
+	return nil
+}
+
+// takersOf returns for each row a bit for each call that gets its value, or nil if the values can be no recentValue.
+func (g *rowGrouper) takersOf(calls []int, arguments []*column.Vector, rows []foldRow) []int64 {
+	if g.retracts || len(calls) > 64 {
+		return nil
+	}
+	g.takers = zeroed(g.takers, len(rows))
+	for bit, k := range calls {
+		if len(arguments[k].Longs) == 0 {
+			return nil
+		}
+		takers, valid, mask := g.takers, arguments[k].Valid, int64(1)<<bit
+		for i, r := range rows {
+			if valid == nil {
+				takers[i] |= mask
+			} else {
+				takers[i] |= mask * oneIf(valid[r.at])
+			}
+		}
+	}
+	return g.takers
+}
+
+// repeats notes a value that is about to be counted, and reports whether all its calls are known to have had it.
+func (g *rowGrouper) repeats(v recentValue) bool {
+	if g.recent == nil {
+		g.recent = make([]recentValue, 1<<recentValueBits)
+	}
+	hash := (uint64(uintptr(unsafe.Pointer(v.set)))<<16 + uint64(v.value)) * fibonacci
+	r := &g.recent[hash>>(64-recentValueBits)]
+	if r.set != v.set || r.value != v.value {
+		*r = v
+		return false
+	}
+	had := r.calls
+	r.calls |= v.calls
+	return r.calls == had
 }
 
 // updateSet counts the value of a row in a set of the current group. A call gets it if it counts.

@@ -2,11 +2,13 @@ package exec
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 )
@@ -63,11 +65,8 @@ func (b *builder) timedValues(a *aggregation, w windows, rows Rows, columns *col
 	})
 }
 
-// sliceOf returns the slice of an event time.
+// sliceOf returns the slice of an event time, in windows that have a size.
 func (w windows) sliceOf(at int64) (from, to int64) {
-	if w.of.Assigned || w.of.Gap != 0 {
-		return at, at + 1
-	}
 	if w.local != nil {
 		return w.local.Slice(at)
 	}
@@ -82,60 +81,88 @@ func (w windows) sliceOf(at int64) (from, to int64) {
 	return at - into, at - into + length
 }
 
-// hintSlots is the size of the table that finds the partial of a row. Keys that collide in it get further partials.
-const hintSlots = 1024
-
 // partials adds the operator of the first phase. It reads timedValues if the windows read a column. Rows behind
 // the watermark stay alone, so that each counts if it is late. With a dead-letter queue all rows do, because a late one
 // must become a dead letter, and the watermark of an idle subtask is behind that of the windows.
-func partials[K comparable, A any](w windowing[K], add func(*A, Row)) stream.Stream[slicePartial[K, A]] {
-	type place struct{ row, at int64 } // the first row of a partial, and its event time
+func partials[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) stream.Stream[slicePartial[K, A]] {
 	type scratch struct {
-		made   []slicePartial[K, A]
-		places []place
+		foldBatch
+		times []int64
 	}
 	scratches := sync.Pool{New: func() any { return new(scratch) }}
-	alone, layout := w.late.kept(), column.NewLayout(w.late.in)
+	keys, calls, layout := firstColumns(len(w.keys)), len(w.calls), column.NewLayout(w.late.in)
+	alone := w.late.kept()
 	return stream.ProcessMany(w.values, w.name+" partials", func(out stream.Emitter[slicePartial[K, A]], rows []Row) error {
-		var hints [hintSlots]int32 // positions in made, plus 1
-		var from, to int64
-		s, _ := scratches.Get().(*scratch)
-		made, places := s.made[:0], s.places[:0]
-		watermark, readsColumn := out.Watermark().UnixMicro(), w.window.readsColumn()
-		for i, r := range rows {
-			var at int64
-			if readsColumn {
-				at = r.Batch.Columns[len(r.Batch.Columns)-1].Longs[r.At] + w.window.shift
-			} else {
-				out.For(i)
-				at = out.Time().UnixMicro()
-			}
-			if at < from || at >= to {
-				from, to = w.window.sliceOf(at)
-			}
-			key := w.key(r)
-			hint := &hints[(w.hash(key)+uint64(from))*0x9e3779b97f4a7c15>>32%hintSlots]
-			if at < watermark || alone {
-				made, places = append(made, slicePartial[K, A]{Key: key}), append(places, place{int64(i), at})
-				if add(&made[len(made)-1].Acc, r); alone {
-					made[len(made)-1].Record = packRecord(r, len(w.aggregation.values.Fields), w.late.in, layout)
-				}
-				continue
-			}
-			if *hint == 0 || places[*hint-1].at != to-1 || made[*hint-1].Key != key {
-				made, places = append(made, slicePartial[K, A]{Key: key}), append(places, place{int64(i), to - 1})
-				*hint = int32(len(made))
-			}
-			add(&made[*hint-1].Acc, r)
+		in := record.Gather(rows)
+		s := scratches.Get().(*scratch)
+		defer scratches.Put(s)
+		s.times = eventTimes(s.times, w.window, out, in)
+		watermark := out.Watermark().UnixMicro()
+		if alone {
+			watermark = math.MaxInt64
 		}
-		for i, p := range places {
-			out.For(int(p.row))
-			out.SetTime(time.UnixMicro(p.at))
-			out.Emit(made[i])
+		g := w.window.groupBySlice(in, keys, s.times, watermark)
+		defer g.release()
+		s.setGroups(in, g, calls)
+		for k := range w.calls {
+			f := fold{Aggregate: w.calls[k].Aggregate}
+			must(w.calls[k].failed(f.column(s.accumulators, s.rows, k, in.Columns[len(keys)+k], false)))
 		}
-		clear(made)
-		*s = scratch{made, places}
-		scratches.Put(s)
+		for group, i := range g.first {
+			r := &rows[i]
+			p := slicePartial[K, A]{Key: w.key(*r)}
+			for k := range calls {
+				p.Acc[k] = s.slots[group*calls+k]
+			}
+			if alone {
+				p.Record = packRecord(*r, len(w.aggregation.values.Fields), w.late.in, layout)
+			}
+			out.For(int(i))
+			out.SetTime(time.UnixMicro(s.times[i]))
+			out.Emit(p)
+		}
 		return nil
 	})
+}
+
+// eventTimes returns the time of each row of a batch of values, in buf if they fit.
+func eventTimes[T any](buf []int64, w windows, out stream.Emitter[T], in *column.Batch) []int64 {
+	times := slices.Grow(buf[:0], in.Len)[:in.Len]
+	if w.readsColumn() {
+		for i, t := range in.Columns[len(in.Columns)-1].Longs[:in.Len] {
+			times[i] = t + w.shift
+		}
+		return times
+	}
+	for i := range times {
+		out.For(i)
+		times[i] = out.Time().UnixMicro()
+	}
+	return times
+}
+
+// groupBySlice groups rows by key and slice, and moves their times to the last of that slice. Rows behind the watermark
+// stay alone and keep their times.
+func (w windows) groupBySlice(in *column.Batch, keys []int, times []int64, watermark int64) *grouping {
+	var late []int32
+	var from, to int64
+	points := w.of.Assigned || w.of.Gap != 0 // each time is a slice
+	for i, at := range times {
+		switch {
+		case at < watermark:
+			late = append(late, int32(i))
+		case !points:
+			if at < from || at >= to {
+				from, to = w.sliceOf(at)
+			}
+			times[i] = to - 1
+		}
+	}
+	g := groupRows(in, nil)
+	g.isolate(late)
+	g.split(times)
+	for _, c := range keys {
+		g.splitBy(in.Columns[c])
+	}
+	return g
 }

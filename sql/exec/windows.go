@@ -2,7 +2,6 @@ package exec
 
 import (
 	"cmp"
-	"hash/maphash"
 	"slices"
 	"time"
 
@@ -87,8 +86,7 @@ func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregat
 	} else {
 		rows = b.tried(w, b.values(a, b.inWindows(n, w, rows), late.schema(a.values)))
 	}
-	first, seed := len(a.keys), maphash.MakeSeed()
-	byBytes := windowing[string]{a, rows, w, late, binaryKeyOf(firstColumns(first)), func(k string) uint64 { return maphash.String(seed, k) }, unpackKey}
+	byBytes := windowing[string]{a, rows, w, late, binaryKeyOf(firstColumns(len(a.keys))), unpackKey}
 	switch {
 	case op.TextKeys:
 		return a.flowWindows(rows, w.Window, late)
@@ -97,7 +95,7 @@ func (b *builder) windowedAggregate(n *plan.Node, op plan.Aggregate, a *aggregat
 	case !twoPhases:
 		return slotWindows(byBytes)
 	case a.single():
-		return fixedWindows[[1]expr.Slot](windowing[longKey]{a, rows, w, late, longKeyOf(0), func(k longKey) uint64 { return uint64(k.Value) }, unpackLongKey})
+		return fixedWindows[[1]expr.Slot](windowing[longKey]{a, rows, w, late, longKeyOf(0), unpackLongKey})
 	default:
 		return fixedWindows[[4]expr.Slot](byBytes)
 	}
@@ -122,7 +120,6 @@ type windowing[K comparable] struct {
 	late   lateRows
 
 	key       func(Row) K
-	hash      func(K) uint64
 	unpackKey func([]*column.Vector, K) error
 }
 
@@ -155,17 +152,13 @@ func slotWindows(w windowing[string]) Rows {
 // fixedWindows is for a few calls that need no tail. Their accumulator has no pointers, so it lies in the operator's
 // table, and sliding windows add a row to one slice of time instead of to each window.
 func fixedWindows[A [1]expr.Slot | [4]expr.Slot, K comparable](w windowing[K]) Rows {
-	first, calls := len(w.keys), w.calls
+	calls := w.calls
 	merge := func(s *A, other A) {
 		for i := range calls {
-			must(calls[i].failed(calls[i].Merge(&(*s)[i], nil, &other[i], nil)))
+			must(calls[i].failed(calls[i].MergeFixed(&(*s)[i], &other[i])))
 		}
 	}
-	sums := partials(w, func(s *A, r Row) {
-		for i := range calls {
-			must(calls[i].failed(calls[i].Add(&(*s)[i], nil, r.Batch.Columns[first+i], int(r.At))))
-		}
-	})
+	sums := partials[A](w)
 	panes := stream.Windowed(stream.KeyBy(sums, func(p slicePartial[K, A]) K { return p.Key }), w.name, w.window.Window,
 		func(s *A, p slicePartial[K, A]) { merge(s, p.Acc) }, merge, paneOf[K, A],
 		stream.OnLate(func(late stream.Late, p slicePartial[K, A]) {
