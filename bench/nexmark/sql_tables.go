@@ -2,7 +2,6 @@ package nexmark
 
 import (
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/stream"
 )
@@ -83,7 +82,7 @@ func (t eventTable) schema() *column.Schema {
 func (t eventTable) rows(events stream.Stream[Event], s *column.Schema) exec.Rows {
 	all := t.schema()
 	return stream.ProcessMany(events, t.name+" columns", func(out stream.Emitter[exec.Row], events []Event) error {
-		picked := make([]int32, 0, len(events))
+		picked := make([]int32, 0, 1024) // on the stack
 		for i := range events {
 			if t.has(&events[i]) {
 				picked = append(picked, int32(i))
@@ -93,9 +92,16 @@ func (t eventTable) rows(events stream.Stream[Event], s *column.Schema) exec.Row
 		for _, f := range s.Fields {
 			batch.Columns = append(batch.Columns, t.columns[all.Index(f.Name)].vector(events, picked))
 		}
-		for at, i := range picked {
-			out.For(int(i))
-			out.Emit(record.Row{Batch: batch, At: int32(at)})
+		for at := 0; at < len(picked); {
+			n := 1
+			for at+n < len(picked) && picked[at+n] == picked[at]+int32(n) {
+				n++
+			}
+			made := out.Extend(int(picked[at]), n)
+			for i := range made {
+				made[i].Batch, made[i].At = batch, int32(at+i)
+			}
+			at += n
 		}
 		return nil
 	})
@@ -104,19 +110,20 @@ func (t eventTable) rows(events stream.Stream[Event], s *column.Schema) exec.Row
 func (c eventColumn) vector(events []Event, picked []int32) *column.Vector {
 	t := c.Type
 	if c.number != nil {
-		v := &column.Vector{Type: t, Len: len(picked), Longs: make([]int64, len(picked))}
+		longs := make([]int64, len(picked))
 		for at, i := range picked {
-			v.Longs[at] = c.number(&events[i])
+			longs[at] = c.number(&events[i])
 		}
-		return v
+		return &column.Vector{Type: t, Len: len(picked), Longs: longs}
 	}
-	v := &column.Vector{Type: t, Len: len(picked), Offsets: make([]int32, len(picked)+1)}
+	offsets, size := make([]int32, len(picked)+1), 0
 	for at, i := range picked {
-		v.Offsets[at+1] = v.Offsets[at] + int32(len(c.text(&events[i])))
+		size += len(c.text(&events[i]))
+		offsets[at+1] = int32(size)
 	}
-	v.Data = make([]byte, 0, v.Offsets[len(picked)])
-	for _, i := range picked {
-		v.Data = append(v.Data, c.text(&events[i])...)
+	data := make([]byte, size)
+	for at, i := range picked {
+		copy(data[offsets[at]:], c.text(&events[i]))
 	}
-	return v
+	return &column.Vector{Type: t, Len: len(picked), Offsets: offsets, Data: data}
 }
