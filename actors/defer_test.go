@@ -3,7 +3,10 @@ package actors_test
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 type hashedRow struct {
@@ -55,7 +59,7 @@ type rowCount struct{ Rows int64 }
 
 type countKeys = stream.Keys[rowCount, fake.Row]
 
-// A sequencer emits the rows whose value is the number of earlier rows of their key.
+// A sequencer passes rows on, and fails unless the value of each is the number of earlier rows of its key.
 type sequencer struct {
 	t      *testing.T
 	sorter *memorySorter
@@ -66,6 +70,8 @@ func (sequencer) Process(keys countKeys, _ int, rows []fake.Row) error {
 		if s := keys.Change(i); s.Rows == r.Val {
 			s.Rows++
 			keys.Emit(r)
+		} else {
+			return fmt.Errorf("row %d of key %d comes after %d rows", r.Val, r.Key, s.Rows)
 		}
 	}
 	return nil
@@ -91,24 +97,32 @@ func (s loadCounter) Load(probes []uint64, keys [][]byte, got func(int, []byte) 
 	return s.Store.Load(probes, keys, got)
 }
 
-// The keys take turns, so that each row would have to load its state if it were not deferred.
+const sequencedKeys = 2000
+
+// In a sequencingJob, the keys take turns, so that each row would have to load its state if it were not deferred.
+func sequencingJob(t *testing.T, rows int64, sorter *memorySorter,
+	newSorter func(string) stream.RowSorter[fake.Row]) spi.Job {
+	job, err := stream.Build(nil, func(g *stream.Graph) error {
+		row := func(i int64) fake.Row { return fake.Row{Key: uint64(i % sequencedKeys), Val: i / sequencedKeys} }
+		in := stream.Read(g, "rows", gen.Sequence(rows, row, gen.Splits(1)))
+		out := stream.ProcessKeyed("count", stream.KeyedSpec[rowCount, fake.Row, fake.Row]{
+			New:       func() stream.KeyedProcessor[rowCount, fake.Row, fake.Row] { return sequencer{t, sorter} },
+			NewSorter: newSorter,
+		}, stream.KeyBy(in, func(r fake.Row) uint64 { return r.Key }))
+		stream.Write(stream.Rebalance(out), "out", stream.Sink{Kind: "out"})
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return job
+}
+
 func TestRowsAreDeferredOnlyWhileStateSpills(t *testing.T) {
-	const rows, keys, small = 60_000, 2000, 16 << 10
+	const rows, small = 60_000, 16 << 10
 	for _, budget := range []int64{small, 1 << 30} {
 		sorter := new(memorySorter)
-		job, err := stream.Build(nil, func(g *stream.Graph) error {
-			row := func(i int64) fake.Row { return fake.Row{Key: uint64(i % keys), Val: i / keys} }
-			in := stream.Read(g, "rows", gen.Sequence(rows, row, gen.Splits(1)))
-			out := stream.ProcessKeyed("count", stream.KeyedSpec[rowCount, fake.Row, fake.Row]{
-				New:       func() stream.KeyedProcessor[rowCount, fake.Row, fake.Row] { return sequencer{t, sorter} },
-				NewSorter: func(string) stream.RowSorter[fake.Row] { return sorter },
-			}, stream.KeyBy(in, func(r fake.Row) uint64 { return r.Key }))
-			stream.Write(stream.Rebalance(out), "out", stream.Sink{Kind: "out"})
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		job := sequencingJob(t, rows, sorter, func(string) stream.RowSorter[fake.Row] { return sorter })
 		c, table := clock.NewFake(time.Time{}), &fake.Table{}
 		rt := actors.New(actors.RuntimeOptions{Clock: c})
 		defer rt.Close()
@@ -138,5 +152,72 @@ func TestRowsAreDeferredOnlyWhileStateSpills(t *testing.T) {
 			t.Errorf("budget %d: %d of %d rows came in order, %d were deferred, and %d keys were loaded",
 				budget, table.Len(), rows, sorter.added.Load(), loads.Load())
 		}
+	}
+}
+
+// A breakingSorter is soon full, and can fail its attempt while it has rows.
+type breakingSorter struct {
+	memorySorter
+	used, broken *atomic.Bool
+	inPass       bool // it fails after it has returned some rows, and otherwise before
+}
+
+var errBrokenSorter = errors.New("the sorter is broken")
+
+func (s *breakingSorter) Add(input int, hashes []uint32, rows []fake.Row) (bool, error) {
+	s.used.Store(true)
+	if s.broken.Load() && !s.inPass && len(s.rows) > 0 {
+		return false, errBrokenSorter
+	}
+	_, err := s.memorySorter.Add(input, hashes, rows)
+	return len(s.rows) >= 4000, err
+}
+
+func (s *breakingSorter) Next() (int, []fake.Row, error) {
+	if s.broken.Load() && s.inPass && len(s.rows) > 0 && len(s.rows) < int(s.added.Load())/2 {
+		return 0, nil, errBrokenSorter
+	}
+	return s.memorySorter.Next()
+}
+
+// Each attempt takes a checkpoint, and dies with deferred rows. The next one has another parallelism.
+func TestDeferredRowsCountOnceAcrossFailures(t *testing.T) {
+	c, table, world := clock.NewFake(time.Time{}), &fake.Table{}, &fake.World{}
+	rt := actors.New(actors.RuntimeOptions{Clock: c})
+	defer rt.Close()
+	var from *actors.Restored
+	for i, parallelism := range []int{1, 2, 1} {
+		var used, broken atomic.Bool
+		job := sequencingJob(t, 1<<40, new(memorySorter), func(string) stream.RowSorter[fake.Row] {
+			return &breakingSorter{used: &used, broken: &broken, inPass: i == 0}
+		})
+		s := setupOf(t, job, parallelism, c, table, world)
+		tune := s.tune
+		s.tune = func(o *actors.Options) {
+			tune(o)
+			o.MemoryBudget = func() int64 { return 16 << 10 }
+		}
+		before, epoch := table.Len(), dataflow.Epoch(2*i+1)
+		b := s.start(t, rt, dataflow.Attempt(i+1), epoch-1, from)
+		testenv.Eventually(t, "a deferred row", used.Load)
+		b.a.Trigger(epoch)
+		b.wait("the epoch", func() bool { return b.finished == epoch })
+		broken.Store(true)
+		if failure := b.failure(); !strings.Contains(failure, errBrokenSorter.Error()) {
+			t.Fatal(failure)
+		}
+		if err := b.a.Stop(t.Context()); err != nil || table.Len() <= before {
+			t.Fatalf("attempt %d has committed %d rows: %v", i+1, table.Len()-before, err)
+		}
+		from = b.manifest
+	}
+	rows, _ := table.Rows()
+	seen := make([]bool, len(rows))
+	for _, r := range rows {
+		n := int(r.Val)*sequencedKeys + int(r.Key)
+		if n >= len(seen) || seen[n] {
+			t.Fatalf("row %d of %d is there twice, or an earlier one is lost", n, len(rows))
+		}
+		seen[n] = true
 	}
 }

@@ -11,8 +11,8 @@ import (
 //
 //	direct --spill--> sampling --many rewrites--> deferring --barrier, end, pause or limit--> passing --> direct
 //
-// A pass loads and writes each key once, in the order of the store, and its spilled files hardly overlap. A subtask
-// whose changes between two barriers fit into memory never defers a row.
+// A pass loads and writes each key once, in the order of the store, and its spilled files hardly overlap. If it spills,
+// the next rows are deferred too. A subtask whose changes between two barriers fit into memory never defers a row.
 
 const (
 	// Rows are deferred if a sample of sampledRows has a rewrite for every rowsPerRewrite.
@@ -42,6 +42,7 @@ type deferral struct {
 	head   *op
 	runner spi.Deferrer
 	phase  deferPhase
+	spills bool // state has spilled since the last pass began
 
 	rows     int64   // of the sample, or that were deferred
 	began    int64   // the sample or the pass, by Config.Monotonic
@@ -55,6 +56,7 @@ func (d *deferral) hasRows() bool { return d.phase >= deferring && d.rows > 0 }
 
 // spilled is called when dirty state has been frozen for lack of memory.
 func (d *deferral) spilled() {
+	d.spills = true
 	if d.runner != nil && d.phase == direct {
 		d.beginSample()
 	}
@@ -83,6 +85,10 @@ func (d *deferral) consumed(rows int) {
 		d.beginSample()
 		return
 	}
+	d.beginDeferring()
+}
+
+func (d *deferral) beginDeferring() {
 	d.limit = int64(min(max(d.rate(), d.passRate)*passNanos, passRows))
 	d.phase, d.rows = deferring, 0
 }
@@ -115,7 +121,7 @@ func (d *deferral) due() bool {
 func (d *deferral) pass() (moved bool) {
 	head, m := d.head, d.head.m
 	if d.phase != passing {
-		d.phase, d.began = passing, m.cfg.Monotonic()
+		d.phase, d.began, d.spills = passing, m.cfg.Monotonic(), false
 	}
 	if !head.paused() { // under backpressure, every turn may end within a call, where nothing can spill
 		m.tendMemory()
@@ -132,6 +138,9 @@ func (d *deferral) pass() (moved bool) {
 	}
 	if done {
 		d.phase, d.passRate = direct, d.rate()
+		if d.spills {
+			d.beginDeferring()
+		}
 	}
 	return true
 }

@@ -205,7 +205,6 @@ func (m *Machine) barrier() {
 		return
 	}
 	m.lastCut, m.young, m.changed, m.unproven.Since = e, false, false, 0
-	m.deferral.phase = direct // it has no rows, and the changes of the next epoch may fit
 	begin := m.cfg.Monotonic()
 	c := &cut{epoch: e, idleAt: m.idleAt(), part: dataflow.Part{
 		Subtask: m.cfg.Subtask, Groups: m.cfg.Groups, Finished: m.phase >= ended, Clock: m.clock.Clock,

@@ -79,7 +79,10 @@ func (j *spillingJob) hasResult(name string) bool {
 func (j *spillingJob) awaitSums() {
 	j.execute("CREATE OR REPLACE TABLE wanted AS " + fmt.Sprintf(sumsOfBuyers, "orders JOIN buyers USING (buyer)"))
 	want := j.rows(j.open("wanted").Latest())
-	j.cluster.Eventually("the sums of DuckDB", func() bool { return slices.Equal(j.rows(j.open("sums").Latest()), want) })
+	j.cluster.Eventually("the sums of DuckDB", func() bool {
+		_, err := j.cluster.Jobs.Checkpoint(j.t.Context(), j.id, false) // it is refused while the job starts
+		return err == nil && slices.Equal(j.rows(j.open("sums").Latest()), want)
+	})
 }
 
 // BenchmarkStateBeyondBudget compares the CPU time of a first load whose state is ten times the budget with that of one
@@ -116,13 +119,8 @@ func BenchmarkStateBeyondBudget(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// State that was loaded in bulk is whole after a restart, and takes changes that move rows to other keys.
-func TestViewsAreLoadedInBulk(t *testing.T) {
-	testenv.Part(t, "views")
-	t.Parallel()
-	j := newSpillingJob(t, 100_000, 4<<20)
-	j.load()
-	j.awaitSums()
+// awaitDeferredRows waits until the present attempt has deferred some.
+func (j *spillingJob) awaitDeferredRows() {
 	j.cluster.Eventually("deferred rows", func() bool {
 		var deferred int64
 		for _, o := range j.cluster.Job(j.id).Operators {
@@ -130,7 +128,24 @@ func TestViewsAreLoadedInBulk(t *testing.T) {
 		}
 		return deferred > 0
 	})
+}
+
+// A bulk load is handed over to other subtasks, and the cluster is stopped during a bulk update, which moves rows to
+// other keys. Each row counts once.
+func TestViewsAreLoadedInBulk(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	j := newSpillingJob(t, 100_000, 4<<20)
+	j.cluster.Options.CheckpointInterval = time.Hour
+	j.cluster.Restart()
+	j.id = j.cluster.Submit(node.RunRequest{Pack: packIn(j.dir), Parallelism: 1})
+	j.awaitDeferredRows()
+	_, err := j.cluster.Jobs.Rescale(t.Context(), j.id, 2)
+	rig.Check(t, err)
+	j.awaitSums()
 	j.cluster.Restart()
 	j.execute("UPDATE orders SET buyer = buyer + 1 WHERE id % 3 = 0; UPDATE buyers SET region = 'x' WHERE buyer % 2 = 0")
+	j.awaitDeferredRows()
+	j.cluster.Restart()
 	j.awaitSums()
 }

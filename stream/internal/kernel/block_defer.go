@@ -25,10 +25,20 @@ var _ spi.Deferrer = (*deferringBlocks)(nil)
 
 // Open implements spi.Runner.
 func (x *deferringBlocks) Open(h spi.Host, extra []byte) error {
+	x.spillTo(h)
+	return x.blocks.Open(h, extra)
+}
+
+// Move implements spi.Mover. The folder of the former attempt is removed with it.
+func (x *deferringBlocks) Move(h spi.Host) {
+	x.spillTo(h)
+	x.blocks.Move(h)
+}
+
+func (x *deferringBlocks) spillTo(h spi.Host) {
 	if s, ok := h.(spi.Spiller); ok {
 		x.dir = s.SpillDir()
 	}
-	return x.blocks.Open(h, extra)
 }
 
 // Rewrites implements spi.Deferrer.
