@@ -304,6 +304,7 @@ type SubtaskStats struct {
 	Messages  int64  // mailbox messages received
 	Lag       int64  // of a source: records known to wait; -1 if unknown or none
 	Backlog   bool   // as in subtask.Stats
+	Loading   bool   // likewise
 	Outside   string // what a source waits for, other than rows
 	Memory    int64  // bytes held by the runners
 	Dirty     int64  // bytes of them not evictable

@@ -60,7 +60,7 @@ func (d *driver) count() SubtaskStats {
 		}
 	}
 	m := d.m.Stats()
-	s.Backlog = m.Backlog
+	s.Backlog, s.Loading = m.Backlog, m.Loading
 	s.Lag, s.Outside, s.Memory, s.Dirty = m.Lag, m.Outside, m.Memory, m.Dirty
 	s.Barrier, s.Splits = m.Epoch, m.Splits
 	for i, o := range m.Ops {

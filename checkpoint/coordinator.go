@@ -157,6 +157,9 @@ func (c *Coordinator) Step(now time.Time, ev Event) []Effect {
 	case PutOff:
 		c.putOff = now.Add(ev.For)
 		return nil
+	case Loading:
+		c.pace.loading = now.Add(ev.For)
+		return nil
 	case DoNotSkip:
 		c.idle.mustTake()
 		return nil
@@ -291,7 +294,7 @@ func (c *Coordinator) due(now time.Time) time.Time {
 	case every == c.opts.Interval:
 		due = c.pace.postpone(due)
 	}
-	for _, later := range [...]time.Time{c.end.Add(max(c.opts.MinPause, c.backoff())), c.putOff} {
+	for _, later := range [...]time.Time{c.end.Add(max(c.opts.MinPause, c.backoff())), c.putOff, c.afterLoading()} {
 		if later.After(due) {
 			due = later
 		}

@@ -15,6 +15,27 @@ type InputRead struct {
 
 func (InputRead) event() {}
 
+// Loading says that a checkpoint would publish nothing for so long, and would write state that is about to change again.
+// Periodic ones then come less often. It replaces the one before.
+type Loading struct{ For time.Duration }
+
+func (Loading) event() {}
+
+// A failure while a job is Loading repeats at most so many intervals of work, and at most that time.
+const (
+	loadingIntervals = 10
+	longestLoading   = 2 * time.Minute
+)
+
+// afterLoading returns the earliest time for a periodic checkpoint that Loading allows.
+func (c *Coordinator) afterLoading() time.Time {
+	latest := c.last.Add(loadingIntervals * min(c.opts.Interval, longestLoading/loadingIntervals))
+	if c.pace.loading.Before(latest) {
+		return c.pace.loading
+	}
+	return latest
+}
+
 // A pacer is a token bucket for periodic checkpoints. Each adds one interval to a debt that time pays off.
 //
 // An early checkpoint is allowed up to a debt of one and a half intervals. That covers a checkpoint of the timer just
@@ -24,6 +45,7 @@ func (InputRead) event() {}
 type pacer struct {
 	paid    time.Time     // when the debt is paid off
 	slack   time.Duration // of the last InputRead, so a job without one is never late
+	loading time.Time     // until when the job is Loading
 	refused bool
 	early   bool // a checkpoint is due now
 	round   bool // the next one must not be skipped

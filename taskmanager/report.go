@@ -61,7 +61,7 @@ func (a *attempt) report() {
 				op.Timer = o.Timer
 			}
 			if i == 0 {
-				op.Backlog = s.Backlog
+				op.Backlog, op.Loading = s.Backlog, s.Loading
 				op.Lag, op.Outside, op.State, op.Dirty = s.Lag, s.Outside, s.Memory, s.Dirty
 				op.Splits = s.Splits
 			}

@@ -13,6 +13,7 @@ type Stats struct {
 	Epoch       dataflow.Epoch // newest cut
 	Lag         int64          // of the reader; -1 if unknown or none
 	Backlog     bool           // the source has yet to read what its input had when it started
+	Loading     bool           // it is within the first snapshot of a table
 	Splits      int            // of the reader
 	Outside     string         // what the reader waits for, other than rows; "": nothing
 	Memory      int64          // bytes held by the runners
@@ -55,6 +56,9 @@ type InStats struct {
 	Waiting int64
 }
 
+// A snapshotReader says whether it is within a first snapshot, which it can read to the end without a checkpoint.
+type snapshotReader interface{ LoadsSnapshot() bool }
+
 // Stats returns the counters. It belongs to the turn.
 func (m *Machine) Stats() Stats {
 	s := Stats{
@@ -65,6 +69,9 @@ func (m *Machine) Stats() Stats {
 	if m.src != nil && m.src.reader != nil {
 		s.Lag, s.Early = m.src.reader.Lag(), m.src.early
 		s.Splits = len(m.src.ids)
+		if r, ok := readerAs[snapshotReader](m.src.reader); ok {
+			s.Loading = s.Backlog && r.LoadsSnapshot()
+		}
 		if a, ok := readerAs[spi.Awaiting](m.src.reader); ok {
 			s.Outside = a.Awaits()
 		}

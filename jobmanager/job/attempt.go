@@ -220,6 +220,7 @@ func (d *Driver) run(unfinished []checkpoint.Unfinished) {
 			d.failed(control.Failed{Reason: err.Error()})
 		default:
 			d.enter(running)
+			d.loading = firstLoad{}
 			d.coming, d.confirms, d.ran = false, false, Layout{&d.job.Plan, d.placed}
 			d.vacateAt, d.stays, d.lost = d.now, "", ""
 			if d.job.Drain {

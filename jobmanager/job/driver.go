@@ -115,6 +115,7 @@ type Driver struct {
 	coord   *checkpoint.Coordinator
 	clock   jobClock
 	read    map[dataflow.OperatorID]sourceProgress // of governed sources, at their last reports
+	loading firstLoad
 	journal journal
 	scaling scaling
 
@@ -426,6 +427,7 @@ func (d *Driver) message(m control.Message) {
 	case control.TablesChanged: // InputRead follows if it matters
 	case control.Report:
 		d.noteAdvance(m)
+		d.noteLoading(m)
 		d.autoscale(m)
 	default:
 		panic(fmt.Sprintf("job: a node sent %T", m))

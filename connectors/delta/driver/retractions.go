@@ -131,6 +131,13 @@ func (r *reader) withinVersion() bool {
 	return len(r.shares) > 0 || r.log != nil && (r.log.Initial || r.log.begun())
 }
 
+// LoadsSnapshot reports whether the reader is within its first snapshot, and has no limit for each checkpoint.
+func (r *reader) LoadsSnapshot() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.cfg.most == weight{} && (len(r.shares) > 0 || r.log != nil && r.log.Initial)
+}
+
 // CaughtUp implements spi.VersionedReader.
 func (r *reader) CaughtUp() bool {
 	r.mu.Lock()

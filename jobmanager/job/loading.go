@@ -1,0 +1,66 @@
+package job
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/control"
+)
+
+// A new view is not published while one of its tables is within its first snapshot. If that holds for all sinks of a
+// job, its checkpoints only bound what a failure repeats, and each of them writes most of its growing state again.
+
+// loadingLease is how long a job counts as loading after a source was last seen at work.
+const loadingLease = 5 * time.Second
+
+// firstLoad has the last reports of the source subtasks that are within their first snapshots.
+type firstLoad map[dataflow.SubtaskID]control.OperatorReport
+
+// observe returns what the coordinator must be told after a report, if anything.
+func (l firstLoad) observe(g *dataflow.Graph, r control.Report) (_ checkpoint.Loading, tell bool) {
+	works, ended := false, false
+	for _, o := range r.Operators {
+		switch was := l[o.Subtask]; {
+		case o.Loading:
+			works = works || o.Out > was.Out || o.Held > 0
+			l[o.Subtask] = o
+		case was.Operator == o.Operator:
+			ended = true
+			delete(l, o.Subtask)
+		}
+	}
+	if len(l) == 0 || !l.holdsAllSinks(g) {
+		return checkpoint.Loading{}, ended
+	}
+	return checkpoint.Loading{For: loadingLease}, works
+}
+
+func (l firstLoad) holdsAllSinks(g *dataflow.Graph) bool {
+	waits := map[dataflow.OperatorID]bool{}
+	for _, o := range l {
+		waits[o.Operator] = true
+	}
+	for before := 0; before < len(waits); {
+		before = len(waits)
+		for _, e := range g.Edges {
+			if waits[e.From] {
+				waits[e.To] = true
+			}
+		}
+	}
+	return !slices.ContainsFunc(g.Operators, func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSink && (op.Connector.Kind != checkpoint.ViewKind || !waits[op.Name])
+	})
+}
+
+// noteLoading leaves out attempts that were restored, whose views may be published already.
+func (d *Driver) noteLoading(r control.Report) {
+	if d.from != nil || d.loading == nil || d.stage != running {
+		return
+	}
+	if ev, tell := d.loading.observe(&d.job.Plan.Graph, r); tell {
+		d.step(ev)
+	}
+}
