@@ -41,6 +41,7 @@ type decoder[T any] struct {
 
 	rec     T // here, so that a single record is not moved to the heap
 	scratch *column.Batch
+	objects [][]byte
 	pause   int // batches until the Prefilter is tried again
 }
 
@@ -71,9 +72,14 @@ func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 		out.positions = column.NewVector(PositionField.Type)
 	}
 	filters := d.startPrefilter(len(records))
-	for i := range records {
-		if d.json != nil && x.Read(d.json(&records[i]), out.batch) == nil {
-			continue
+	objects := d.objectsOf(records)
+	defer clear(objects)
+	for i := 0; i < len(records); i++ {
+		if objects != nil {
+			i += x.ReadMany(objects[i:], out.batch)
+			if i == len(records) || x.Read(objects[i], out.batch) == nil {
+				continue
+			}
 		}
 		var err error
 		if d.scan.readsEvents() {
@@ -92,6 +98,19 @@ func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 	}
 	x.Filled(out.batch)
 	return out, nil
+}
+
+// objectsOf returns the result of json for each record, or nil. It is valid until the next call.
+func (d *decoder[T]) objectsOf(records []T) [][]byte {
+	if d.json == nil {
+		return nil
+	}
+	objects := slices.Grow(d.objects[:0], len(records))[:len(records)]
+	for i := range records {
+		objects[i] = d.json(&records[i])
+	}
+	d.objects = objects
+	return objects
 }
 
 // text is form.text.

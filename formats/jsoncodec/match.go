@@ -2,53 +2,63 @@ package jsoncodec
 
 import "encoding/binary"
 
-// A valueClass says what match knows about a value.
+// A valueClass says what match knows about a value. The classes are bits, so that one byte is a set of them.
 type valueClass uint8
 
 const (
-	classUnread valueClass = iota // only its start is known
-	classText                     // an ASCII string without escapes
-	classDigits                   // an integer without a sign
-	classScalar                   // null, true, false, or another number without an exponent
+	classUnread valueClass = 1 << iota // nothing, not even that its key is there
+	classText                          // an ASCII string without escapes
+	classDigits                        // an integer without a sign
+	classScalar                        // null, true, false, or another number without an exponent
 )
 
 // vectorBytes is the width of an AVX2 register.
 const vectorBytes = 32
 
-// matchPortable compares src from i on with some members of a template, and notes in them where their values are.
-// It returns how many members it has passed, all of which have valid values. If one is left, its start is set and its
-// value is for the general scanner. The result is -1 if the text between the values differs.
+// A cursor stands at a value of a record.
+type cursor struct {
+	start, end int
+	limit      int32 // match treats the record as if it ended here; see matchLimit
+	class      valueClass
+}
+
+// matchPortable moves the cursor of each record past a key and the value behind it, and returns the classes that it has
+// found. It passes only valid values. With classUnread, it sets only the start at which the value would be.
 //
 // It defines what match does.
-func matchPortable(members []templateMember, src []byte, i int) int {
-	for k := range members {
-		m := &members[k]
-		n := len(m.before.key)
-		switch rest := len(src) - i; {
-		case rest <= n:
-			return -1
-		case rest >= 8:
-			if !m.before.is(src, i, binary.LittleEndian.Uint64(src[i:])) {
-				return -1
+func matchPortable(key *jsonField, records [][]byte, cursors []cursor) (found valueClass) {
+	for k := range cursors {
+		c := &cursors[k]
+		src, end, class := records[k][:c.limit], 0, classUnread
+		c.start = c.end + len(key.key)
+		switch {
+		case !key.precedesValue(src, c.end):
+		case src[c.start] != '"':
+			end, class = scalarEnd(src, c.start)
+		default:
+			end = special(src, c.start+1) + 1
+			if end < len(src) && src[end-1] == '"' {
+				class = classText
 			}
-		case string(src[i:i+n]) != m.before.key:
-			return -1
 		}
-		m.start = i + n
-		if src[m.start] == '"' {
-			i, m.class = special(src, m.start+1)+1, classText
-			if i > len(src) || src[i-1] != '"' {
-				return k
-			}
-		} else {
-			i, m.class = scalarEnd(src, m.start)
+		if class != classUnread {
+			c.end = end
 		}
-		if m.class == classUnread || i >= len(src) {
-			return k
-		}
-		m.end = i
+		c.class = class
+		found |= class
 	}
-	return len(members)
+	return found
+}
+
+// precedesValue reports whether src has the key at i, and something behind it.
+func (f *jsonField) precedesValue(src []byte, i int) bool {
+	switch rest := len(src) - i; {
+	case rest <= len(f.key):
+		return false
+	case rest >= 8:
+		return f.is(src, i, binary.LittleEndian.Uint64(src[i:]))
+	}
+	return string(src[i:i+len(f.key)]) == f.key
 }
 
 // scalarEnd returns the end of a literal, or of a number that is shorter than vectorBytes without its sign.

@@ -18,48 +18,52 @@ GLOBL repeated<>(SB), RODATA|NOPTR, $20
 	VPOR      Y1, Y0, Y0;           \
 	VPMOVMSKB Y0, bits
 
-// func matchAVX2(members []templateMember, src []byte, i int) int
+// func matchAVX2(key *[32]byte, keyLen int, records [][]byte, cursors *cursor) valueClass
 //
-// SI is src, BX its length, and CX the position, which is at most BX when a vector is loaded.
-// DI is the current member, R8 its index, and R9 the number of members.
-TEXT ·matchAVX2(SB), NOSPLIT, $0-64
+// R8 points to the current record, R9 behind the last, and DI to the current cursor.
+// SI is the record's text, BX its limit, and CX the position, which is at most BX when a vector is loaded.
+// Y8 is the key, R10 its length, and R12 has a bit for each of its bytes. R13 is the value's class, and R14 the result.
+TEXT ·matchAVX2(SB), NOSPLIT, $0-49
 	LEAQ         repeated<>(SB), AX
 	VPBROADCASTD 0(AX), Y3
 	VPBROADCASTD 4(AX), Y4
 	VPBROADCASTD 8(AX), Y5
 	VPBROADCASTD 12(AX), Y6
 	VPBROADCASTD 16(AX), Y7
-	MOVQ         members_base+0(FP), DI
-	MOVQ         members_len+8(FP), R9
-	MOVQ         src_base+24(FP), SI
-	MOVQ         src_len+32(FP), BX
-	MOVQ         i+48(FP), CX
-	XORL         R8, R8
-	TESTQ        R9, R9
-	JZ           done
+	MOVQ         key+0(FP), AX
+	VMOVDQU      (AX), Y8
+	MOVQ         keyLen+8(FP), R10
+	XORL         R12, R12
+	BTSQ         R10, R12
+	DECQ         R12
+	MOVQ         records_base+16(FP), R8
+	MOVQ         records_len+24(FP), R9
+	LEAQ         (R9)(R9*2), R9
+	LEAQ         (R8)(R9*8), R9
+	MOVQ         cursors+40(FP), DI
+	XORL         R14, R14
+	PCALIGN      $32
 
-member:
-	MOVQ (templateMember_before+jsonField_key)(DI), R10
-	MOVQ (templateMember_before+jsonField_key+8)(DI), DX
-	LEAQ (SI)(CX*1), R11
-	ADDQ DX, CX
-	CMPQ CX, BX
-	JGE  differs
-
-key: // compare DX bytes at R10 and R11
-	VMOVDQU   (R11), Y0
-	VPCMPEQB  (R10), Y0, Y0
-	VPMOVMSKB Y0, AX
-	NOTL      AX
-	TZCNTL    AX, AX
-	SUBQ      AX, DX
-	JGT       longKey
-	MOVQ      CX, templateMember_start(DI)
-	MOVBLZX   (SI)(CX*1), DX
-	CMPB      DX, $'"'
-	JNE       scalar
-	INCQ      CX
-	MOVB      $const_classText, templateMember_class(DI)
+record:
+	MOVQ       (R8), SI
+	MOVL       cursor_limit(DI), BX
+	MOVQ       cursor_end(DI), AX
+	LEAQ       (AX)(R10*1), CX
+	MOVQ       CX, cursor_start(DI)
+	CMPQ       CX, BX
+	JGE        unread
+	PREFETCHT0 128(SI)(CX*1)   // for the next members
+	PREFETCHT1 16384(SI)(CX*1) // for the next block: records mostly lie one after another
+	PREFETCHT1 16448(SI)(CX*1)
+	VPCMPEQB   (SI)(AX*1), Y8, Y0
+	VPMOVMSKB  Y0, AX
+	ANDNL      R12, AX, AX
+	JNZ        unread
+	MOVBLZX    (SI)(CX*1), DX
+	CMPB       DX, $'"'
+	JNE        scalar
+	INCQ       CX
+	MOVL       $const_classText, R13
 
 text:
 	SPECIAL(0, AX)
@@ -70,45 +74,40 @@ text:
 	TZCNTQ AX, AX
 	LEAQ   1(CX)(AX*1), CX
 	CMPB   -1(SI)(CX*1), $'"'
-	JNE    done
+	JNE    unread
 
 passed:
 	CMPQ CX, BX
-	JGE  done
-	MOVQ CX, templateMember_end(DI)
-	ADDQ $templateMember__size, DI
-	INCQ R8
-	CMPQ R8, R9
-	JLT  member
+	JGE  unread
+	MOVQ CX, cursor_end(DI)
 
-done:
+next:
+	MOVB R13, cursor_class(DI)
+	ORL  R13, R14
+	ADDQ $cursor__size, DI
+	ADDQ $24, R8
+	CMPQ R8, R9
+	JNE  record
 	VZEROUPPER
-	MOVQ R8, ret+56(FP)
+	MOVB R14, ret+48(FP)
 	RET
 
 longText:
 	ADDQ $64, CX
 	CMPQ CX, BX
 	JLT  text
-	JMP  done
 
-longKey:
-	ADDQ $32, R10
-	ADDQ $32, R11
-	CMPL AX, $32
-	JEQ  key
-
-differs:
-	MOVQ $-1, R8
-	JMP  done
+unread:
+	MOVL $const_classUnread, R13
+	JMP  next
 
 scalar:
 	CMPB DX, $'9'
 	JHI  literal
-	MOVB $const_classDigits, templateMember_class(DI)
+	MOVL $const_classDigits, R13
 	CMPB DX, $'-'
 	JNE  number
-	MOVB $const_classScalar, templateMember_class(DI)
+	MOVL $const_classScalar, R13
 	INCQ CX
 
 number: // adding 0x50 makes the digits the ten lowest signed bytes
@@ -117,21 +116,21 @@ number: // adding 0x50 makes the digits the ten lowest signed bytes
 	VPCMPGTB  Y7, Y0, Y0
 	VPMOVMSKB Y0, DX // the bytes that are no digits
 	TZCNTL    DX, AX
-	JLS       done   // all are digits, or the first is not
+	JLS       unread // all are digits, or the first is not
 	CMPB      (R11), $'0'
 	JNE       fraction
 	CMPL      AX, $1
-	JNE       done
+	JNE       unread
 
 fraction:
 	CMPB   (R11)(AX*1), $'.'
 	JNE    exponent
-	MOVB   $const_classScalar, templateMember_class(DI)
+	MOVL   $const_classScalar, R13
 	BLSRL  DX, DX
-	JZ     done
+	JZ     unread
 	TZCNTL DX, AX
 	CMPB   -1(R11)(AX*1), $'.'
-	JEQ    done
+	JEQ    unread
 
 exponent:
 	MOVBLZX (R11)(AX*1), DX
@@ -139,10 +138,10 @@ exponent:
 	ORL     $0x20, DX
 	CMPB    DX, $'e'
 	JNE     passed
-	JMP     done
+	JMP     unread
 
 literal:
-	MOVB $const_classScalar, templateMember_class(DI)
+	MOVL $const_classScalar, R13
 	MOVL (SI)(CX*1), AX
 	ADDQ $4, CX
 	CMPL AX, $0x6c6c756e // null
@@ -150,8 +149,8 @@ literal:
 	CMPL AX, $0x65757274 // true
 	JEQ  passed
 	CMPL AX, $0x736c6166 // fals
-	JNE  done
+	JNE  unread
 	INCQ CX
 	CMPB -1(SI)(CX*1), $'e'
 	JEQ  passed
-	JMP  done
+	JMP  unread

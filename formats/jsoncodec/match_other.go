@@ -2,4 +2,10 @@
 
 package jsoncodec
 
-func match(members []templateMember, src []byte, i int) int { return matchPortable(members, src, i) }
+import "math"
+
+func matchLimit(src []byte) int32 { return int32(min(len(src), math.MaxInt32)) }
+
+func match(key *jsonField, records [][]byte, cursors []cursor) valueClass {
+	return matchPortable(key, records, cursors)
+}

@@ -2,6 +2,7 @@ package jsoncodec
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -37,6 +38,8 @@ func randomObject(r *rand.Rand, fields []column.Field) []byte {
 			value = pick("", "-") + pick("0", digits(34)) + pick("", "."+digits(34)) + pick("", "", "e2", "E-1")
 		case kind == column.KindBoolean:
 			value = pick("true", "false")
+		case kind == column.KindStruct:
+			value = pick(`{}`, `{"a":[1,2]}`, `{"a":[3],"b":0}`, `{"a":[4,"x"]}`)
 		default:
 			value = fmt.Sprintf(`"%s:%02d%s%s"`, pick("2026-03-01 12:00", "1969-12-31T23:59"), r.IntN(62),
 				pick("", "."+digits(9)), pick("", "Z", "+01:00"))
@@ -63,7 +66,11 @@ func randomFields(r *rand.Rand) (fields []column.Field) {
 	}
 	for i := range 1 + r.IntN(5) {
 		name := strings.Repeat(string(rune('a'+i)), 1+r.IntN(70)*(r.IntN(4)/3))
-		fields = append(fields, column.Col(name, column.Of(kinds[r.IntN(len(kinds))])))
+		t := column.Of(kinds[r.IntN(len(kinds))])
+		if r.IntN(10) == 0 {
+			t = column.StructOf(column.Col("a", column.ListOf(column.Of(column.KindLong))))
+		}
+		fields = append(fields, column.Col(name, t))
 	}
 	return fields
 }
@@ -82,79 +89,81 @@ func TestMatchAgreesWithPortable(t *testing.T) {
 	for seed := range testenv.Seeds(300) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		fields := randomFields(r)
-		var got []templateMember
-		for i, f := range fields {
-			got = append(got, newTemplateMember(fmt.Appendf(nil, "%c%q:", "{,"[min(i, 1)], f.Name)))
-		}
 		for range 100 {
-			text, want, end := randomObject(r, fields), slices.Clone(got), page-r.IntN(200)
+			text, end := randomObject(r, fields), page-r.IntN(200)
 			src := memory[end-len(text) : end]
 			copy(src, text)
 			copy(memory[end:page], strings.Repeat([]string{`"`, "a", "1", "1,", "e,"}[r.IntN(5)], 200))
-			n, portable := match(got, src, 0), matchPortable(want, src, 0)
-			if n != portable || n >= 0 && n < len(got) && got[n].start != want[n].start {
-				t.Fatalf("seed %d: %q: passed %d of %+v, want %d of %+v", seed, text, n, got, portable, want)
-			}
-			for k, m := range got[:max(n, 0)] {
-				if m != want[k] || !json.Valid(src[m.start:m.end]) {
-					t.Fatalf("seed %d: %q: got %+v, want %+v and a valid value", seed, text, m, want[k])
+			got := []cursor{{limit: matchLimit(src)}}
+			for i, f := range fields {
+				key, want := jsonField{key: fmt.Sprintf("%c%q:", "{,"[min(i, 1)], f.Name)}, slices.Clone(got)
+				key.setWords()
+				class, portable := match(&key, [][]byte{src}, got), matchPortable(&key, [][]byte{src}, want)
+				if c := got[0]; class != portable || c != want[0] || class != classUnread && !json.Valid(src[c.start:c.end]) {
+					t.Fatalf("seed %d: %q: got %+v, want %+v and a valid value", seed, text, got, want)
 				}
 			}
 		}
 	}
 }
 
-// Matched values give the rows and errors of the general scanner, also if the damage is in a field that is not read.
-func TestMatchedValuesChangeNoResult(t *testing.T) {
+// Blocks give the rows and errors of the general scanner, also if the damage is in a field that is not read, and if
+// strings are deferred.
+func TestReadManyChangesNoResult(t *testing.T) {
+	inBlocks := 0
 	for seed := range testenv.Seeds(200) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		fields := randomFields(r)
-		schema := column.NewSchema(fields[r.IntN(len(fields)):]...)
-		read := func(x *RowReader, text []byte) string {
-			b := column.NewBatch(schema)
-			if err := x.Read(text, b); err != nil {
-				return err.Error()
+		schema := column.NewSchema(append(slices.Clone(fields[r.IntN(len(fields)):]), column.Col("absent", fields[0].Type))...)
+		spare := slices.Repeat([]bool{true}, len(schema.Fields))
+		schema.Fields[0].Nullable = seed%4 > 0
+		x := NewRowReader(schema, spare)
+		for range 3 {
+			want, n := column.NewBatch(schema), 1+r.IntN(100)
+			var records [][]byte
+			var errs []error
+			for len(records) < n {
+				text := randomObject(r, fields)
+				for range 1 + r.IntN(8)/7 {
+					if err := NewRowReader(schema, spare).Read(text, want); err == nil || r.IntN(3) == 0 {
+						records, errs = append(records, text), append(errs, err)
+					}
+				}
 			}
-			return fmt.Sprint(record.Row{Batch: b})
-		}
-		x := NewRowReader(schema, nil)
-		for range 100 {
-			text, learned := randomObject(r, fields), x.template
-			if got, want := read(x, text), read(NewRowReader(schema, nil), text); got != want {
-				t.Fatalf("seed %d: %q\n got %s\nwant %s", seed, text, got, want)
+			got, defers := x.NewBatch(len(records)), r.IntN(2) == 0
+			if defers {
+				x.Defer(make([]bool, len(schema.Fields)), len(records))
 			}
-			if x.template.members == nil {
-				x.template = learned // so that no pause follows a bad record
+			for i := 0; i < len(records); i++ {
+				x.template.hit(mostInBlock)
+				read, learned := x.ReadMany(records[i:], got), x.template
+				if err := errors.Join(errs[i : i+read]...); err != nil {
+					t.Fatalf("seed %d: %q were read in spite of: %v", seed, records[i:i+read], err)
+				}
+				i, inBlocks = i+read, inBlocks+read
+				if i == len(records) {
+					break
+				}
+				if err := x.Read(records[i], got); fmt.Sprint(err) != fmt.Sprint(errs[i]) {
+					t.Fatalf("seed %d: %q: got %v, want %v", seed, records[i], err, errs[i])
+				}
+				if x.template.members == nil {
+					x.template = learned // so that a block follows a bad record
+				}
 			}
-		}
-	}
-}
-
-// Deferring strings changes no error, and no row that is completed.
-func TestDeferredTexts(t *testing.T) {
-	for seed := range testenv.Seeds(100) {
-		r := rand.New(rand.NewPCG(seed, 4))
-		schema := column.NewSchema(randomFields(r)...)
-		x, eager := NewRowReader(schema, nil), NewRowReader(schema, nil)
-		for range 4 {
-			n, needed := 1+r.IntN(30), make([]bool, len(schema.Fields))
-			needed[r.IntN(len(needed))] = true
-			got, want := x.NewBatch(n), eager.NewBatch(n)
-			x.Defer(needed, n)
 			var kept []int32
-			for range n {
-				text := randomObject(r, schema.Fields)
-				x.template.penalty = 0
-				err, wantErr := x.Read(text, got), eager.Read(text, want)
-				if fmt.Sprint(err) != fmt.Sprint(wantErr) {
-					t.Fatalf("seed %d: %q: got %v, want %v", seed, text, err, wantErr)
-				}
-				if err == nil && r.IntN(2) == 0 {
-					kept = append(kept, int32(got.Len-1))
+			for i := range want.Len {
+				if !defers || r.IntN(2) == 0 {
+					kept = append(kept, int32(i))
 				}
 			}
-			x.Complete(got, kept)
+			if defers {
+				x.Complete(got, kept)
+			}
 			x.Filled(got)
+			if slices.ContainsFunc(got.Columns, func(v *column.Vector) bool { return v.Len != want.Len }) {
+				t.Fatalf("seed %d: a column does not have %d rows", seed, want.Len)
+			}
 			for _, i := range kept {
 				got, want := record.Row{Batch: got, At: i}, record.Row{Batch: want, At: i}
 				if got.String() != want.String() {
@@ -162,5 +171,8 @@ func TestDeferredTexts(t *testing.T) {
 				}
 			}
 		}
+	}
+	if inBlocks == 0 {
+		t.Error("no record was read in a block")
 	}
 }

@@ -8,7 +8,7 @@ type deferredTexts struct {
 	texts  [][][]byte // by column and row; a row's is nil if its value is in the batch, a column's if all are
 }
 
-// Defer lets Read skip copying the strings of the columns that are not needed yet. It checks them all the same.
+// Defer lets ReadMany skip copying the strings of the columns that are not needed yet. It checks them all the same.
 // It follows NewBatch, for at most n rows, whose records must not change until Complete is called.
 func (x *RowReader) Defer(needed []bool, n int) {
 	d := &x.deferred
@@ -54,18 +54,19 @@ func (x *RowReader) Complete(b *column.Batch, rows []int32) {
 	}
 }
 
-// hold keeps a string if its column is deferred, and returns what the batch gets now.
-func (d *deferredTexts) hold(c, row int, text []byte) []byte {
-	if !d.active || d.texts[c] == nil {
-		return text
+// of returns the places for the strings of a column, or nil if it is not deferred.
+func (d *deferredTexts) of(c int) [][]byte {
+	if !d.active {
+		return nil
 	}
-	d.texts[c][row] = text
-	return nil
+	return d.texts[c]
 }
 
-// forget drops the strings of a row that was not read to its end.
-func (d *deferredTexts) forget(row int) {
+// forget drops the strings of n rows that were not read to their ends.
+func (d *deferredTexts) forget(first, n int) {
 	for c := range d.texts {
-		d.hold(c, row, nil)
+		if texts := d.of(c); texts != nil {
+			clear(texts[first : first+n])
+		}
 	}
 }

@@ -2,44 +2,86 @@ package jsoncodec
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
 )
 
-// appendMatched appends the values of members that match has passed. It reports false if one does not fit its column.
-// The commonest values take less effort here than in value, because their ends are known and their bytes are checked.
-func (x *RowReader) appendMatched(members []templateMember, src []byte, b *column.Batch) bool {
-	for k := range members {
-		m := &members[k]
-		if m.column < 0 {
-			continue
-		}
-		v, n := b.Columns[m.column], m.end-m.start
-		switch kind := v.Type.Kind; {
-		case m.class == classDigits && kind == column.KindLong && n <= 18:
-			v.AppendLong(digitsValue(src, m.start, m.end))
-			continue
-		case m.class == classDigits && kind == column.KindInteger && n <= 9:
-			v.AppendInt(int32(digitsValue(src, m.start, m.end)))
-			continue
-		case m.class == classText && kind == column.KindString:
-			v.AppendBytes(x.deferred.hold(m.column, b.Len, src[m.start+1:m.end-1]))
-			continue
-		case m.class == classText && x.parsesUTC(v.Type):
-			if micros, ok := m.minute.parse(src[m.start+1 : m.end-1]); ok {
-				v.AppendLong(micros)
-				continue
-			}
-		case kind == column.KindBoolean && (src[m.start] == 't' || src[m.start] == 'f'):
-			v.AppendBool(src[m.start] == 't')
-			continue
-		}
-		if x.value(m.start, &x.schema.Fields[m.column], v) != m.end {
-			return false
-		}
+// appendRun appends the values at some cursors from the first on, and returns how many. It takes the commonest values,
+// with less effort than value does, because match has found their ends and checked their bytes.
+func (x *RowReader) appendRun(m *templateMember, records [][]byte, cursors []cursor, v *column.Vector) (n int) {
+	switch kind := v.Type.Kind; {
+	case kind == column.KindLong:
+		n = appendDigits(&v.Longs, 18, records, cursors)
+	case kind == column.KindInteger:
+		n = appendDigits(&v.Ints, 9, records, cursors)
+	case kind == column.KindString:
+		n = appendTexts(v, x.deferred.of(m.column), records, cursors)
+	case kind == column.KindBoolean:
+		n = appendBools(v, records, cursors)
+	case x.parsesUTC(v.Type):
+		n = m.minute.appendTimes(v, records, cursors)
 	}
-	return true
+	v.Len += n
+	for v.Valid != nil && len(v.Valid) < v.Len {
+		v.Valid = append(v.Valid, true)
+	}
+	return n
+}
+
+// room returns the n elements behind the end of a slice, which it grows if need be.
+func room[T any](s *[]T, n int) []T {
+	*s = slices.Grow(*s, n)
+	return (*s)[len(*s):][:n]
+}
+
+// appendDigits converts the last eight digits of a number at once.
+func appendDigits[T int32 | int64](values *[]T, mostDigits int, records [][]byte, cursors []cursor) (n int) {
+	to := room(values, len(cursors))
+	for records = records[:len(cursors)]; n < len(cursors); n++ {
+		c, src := &cursors[n], records[n]
+		i, end, high := c.start, c.end, uint64(0)
+		if c.class != classDigits || end-i > mostDigits || end < 8 {
+			break
+		}
+		for ; i < end-8; i++ {
+			high = high*10 + uint64(src[i]-'0')*1e8
+		}
+		w := binary.LittleEndian.Uint64(src[end-8:end]) & (0x0f * ones << (8 * (i - end) & 63))
+		w = w * (10<<8 + 1) >> 8 & 0x00ff00ff00ff00ff
+		w = w * (100<<16 + 1) >> 16 & 0x0000ffff0000ffff
+		to[n] = T(high + w*(10000<<32+1)>>32)
+	}
+	*values = (*values)[:len(*values)+n]
+	return n
+}
+
+// appendTexts appends empty strings if the column is deferred.
+func appendTexts(v *column.Vector, deferred, records [][]byte, cursors []cursor) (n int) {
+	ends, data := room(&v.Offsets, len(cursors)), v.Data
+	for ; n < len(cursors) && cursors[n].class == classText; n++ {
+		text := records[n][cursors[n].start+1 : cursors[n].end-1]
+		if deferred == nil {
+			data = append(data, text...)
+		} else {
+			deferred[v.Len+n] = text
+		}
+		ends[n] = int32(len(data))
+	}
+	v.Offsets, v.Data = v.Offsets[:len(v.Offsets)+n], data
+	return n
+}
+
+func appendBools(v *column.Vector, records [][]byte, cursors []cursor) (n int) {
+	for ; n < len(cursors) && cursors[n].class == classScalar; n++ {
+		c, src := &cursors[n], records[n]
+		if src[c.end-1] != 'e' { // no other scalar ends as true and false do
+			break
+		}
+		v.Bools = append(v.Bools, src[c.start] == 't')
+	}
+	return n
 }
 
 // parsesUTC reports whether cell.ParseTime gives the values of a type.
@@ -47,27 +89,29 @@ func (x *RowReader) parsesUTC(t *column.Type) bool {
 	return isTimestamp(t) && x.Values.Zone == nil && x.Values.Loss == cell.Truncate
 }
 
-// digitsValue returns the number src[i:end], which has 1 to 18 digits. It converts the last eight at once.
-func digitsValue(src []byte, i, end int) (n int64) {
-	if end < 8 {
-		for _, c := range src[i:end] {
-			n = n*10 + int64(c-'0')
-		}
-		return n
-	}
-	for ; i < end-8; i++ {
-		n = n*10 + int64(src[i]-'0')
-	}
-	w := binary.LittleEndian.Uint64(src[end-8:]) & (0x0f * ones << (8 * (i - end) & 63))
-	w = (w*10 + w>>8) & 0x00ff00ff00ff00ff
-	w = (w*100 + w>>16) & 0x0000ffff0000ffff
-	return n*1e8 + int64(uint32(w*10000+w>>32))
-}
-
 // A minuteCache remembers the minute of the last timestamp of a field, which in a stream is mostly that of the next.
 type minuteCache struct {
 	text   [len("2006-01-02T15:04:")]byte // zero at first, which no valid string has
 	micros int64
+}
+
+func (c *minuteCache) appendTimes(v *column.Vector, records [][]byte, cursors []cursor) (n int) {
+	to := room(&v.Longs, len(cursors))
+	var last []byte
+	for ; n < len(cursors) && cursors[n].class == classText; n++ {
+		text := records[n][cursors[n].start+1 : cursors[n].end-1]
+		if n > 0 && string(text) == string(last) {
+			to[n] = to[n-1]
+			continue
+		}
+		micros, ok := c.parse(text)
+		if !ok {
+			break
+		}
+		to[n], last = micros, text
+	}
+	v.Longs = v.Longs[:len(v.Longs)+n]
+	return n
 }
 
 // parse is cell.ParseTime in microseconds.

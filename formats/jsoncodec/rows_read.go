@@ -208,7 +208,6 @@ func (x *RowReader) other(m member) {
 }
 
 func (x *RowReader) undo(b *column.Batch) {
-	x.deferred.forget(b.Len)
 	for _, c := range b.Columns {
 		c.Truncate(b.Len)
 	}
