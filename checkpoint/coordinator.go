@@ -75,9 +75,9 @@ type Coordinator struct {
 	heldSince  time.Time    // since when no epoch may be opened for want of commits; zero: one may
 	gaveUp     bool         // Fail was emitted for that
 	ended      map[dataflow.SubtaskID]bool
-	tail       bool           // a subtask's sinks wait for an epoch to end
-	lastEnd    time.Time      // when the last subtask ended, or began to wait
-	final      dataflow.Epoch // complete epoch after all had ended; 0: not yet
+	waiting    map[dataflow.SubtaskID]bool // their sinks wait for an epoch to end
+	lastEnd    time.Time                   // when the last subtask ended, or began to wait
+	final      dataflow.Epoch              // complete epoch after all had ended; 0: not yet
 	wantFinal  bool
 	stopping   bool // the last epoch asked for is complete
 
@@ -321,9 +321,9 @@ func (c *Coordinator) interval(now time.Time) time.Duration {
 		want = math.MaxInt64
 	}
 	switch {
-	case len(c.ended) == 0 && !c.tail:
+	case len(c.ended) == 0 && len(c.waiting) == 0:
 		return want
-	case c.tail && now.Sub(c.lastEnd) < recently, !c.lastEnd.Before(c.covered):
+	case len(c.waiting) > 0 && now.Sub(c.lastEnd) < recently, !c.lastEnd.Before(c.covered):
 		return min(want, max(soon, 3*c.took))
 	case c.opts.Interval < 0:
 		return tail
@@ -333,8 +333,8 @@ func (c *Coordinator) interval(now time.Time) time.Duration {
 
 func (c *Coordinator) deployed(now time.Time, ev Deployed) []Effect {
 	c.attempt, c.subtasks = ev.Attempt, slices.SortedFunc(slices.Values(ev.Subtasks), compareSubtasks)
-	c.ended = map[dataflow.SubtaskID]bool{}
-	c.running, c.stopping, c.wantFinal, c.final, c.failures, c.tail = false, false, false, 0, 0, false
+	c.ended, c.waiting = map[dataflow.SubtaskID]bool{}, map[dataflow.SubtaskID]bool{}
+	c.running, c.stopping, c.wantFinal, c.final, c.failures = false, false, false, 0, 0
 	c.unfinished, c.complete, c.heldSince, c.gaveUp, c.putOff = nil, 0, time.Time{}, false, time.Time{}
 	for _, u := range ev.Unfinished {
 		c.unfinished = append(c.unfinished, newCommitting(u))
@@ -526,10 +526,11 @@ func (c *Coordinator) subtaskEnded(now time.Time, ev Ended) []Effect {
 	}
 	c.lastEnd = now
 	if ev.Waits {
-		c.tail = true
+		c.waiting[ev.Subtask] = true
 		return c.open(now)
 	}
 	c.ended[ev.Subtask] = true
+	delete(c.waiting, ev.Subtask)
 	if len(c.ended) < len(c.subtasks) || c.wantFinal {
 		return nil
 	}

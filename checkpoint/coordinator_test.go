@@ -306,6 +306,11 @@ func calmsDown(t *testing.T, waits bool) {
 	if n := run(6 * every); n > 7 {
 		t.Errorf("%d epochs were opened in the minute after that, one every %v is asked for", n, every)
 	}
+	step(Ended{Attempt: 1, Subtask: source})
+	now = now.Add(time.Millisecond) // an epoch of the same instant does not cover the end
+	if n := run(recently); n > 1 {
+		t.Errorf("%d epochs were opened in %v although no subtask waits any more", n, recently)
+	}
 }
 
 // A sink that begins to wait while a slow epoch is under way gets the next one soon behind it,
