@@ -17,7 +17,11 @@ const warmEvents = 100_000
 
 // Flink runs Nexmark queries on Apache Flink, over events in JSON.
 type Flink struct {
-	*flink.Process
+	// Timeout ends each of Flink's jobs. It is five minutes by default.
+	Timeout time.Duration
+
+	start        func() (*flink.Process, error)
+	process      *flink.Process // nil after it has crashed
 	options      NexmarkOptions
 	events, warm nexmark.Input
 }
@@ -25,9 +29,13 @@ type Flink struct {
 // A FlinkResult is one query's run on Flink.
 type FlinkResult struct {
 	Seconds    float64 `json:"seconds"`
-	CPUSeconds float64 `json:"cpu_seconds"`     // of the whole JVM, without planning
-	Error      string  `json:"error,omitempty"` // why Flink refused the query, or failed
+	CPUSeconds float64 `json:"cpu_seconds"`         // of the whole JVM, without planning
+	Error      string  `json:"error,omitempty"`     // why Flink refused the query, or failed
+	TimedOut   bool    `json:"timed_out,omitempty"` // the job was cancelled, so its times are lower bounds
 }
+
+// Finished reports whether the job has read all events.
+func (r FlinkResult) Finished() bool { return r.Error == "" && !r.TimedOut }
 
 // StartFlink writes the events into the folder o.JSON, and to o.Brokers if there are any. It starts Flink with
 // deploy/real/flink.sh at the given path.
@@ -49,24 +57,49 @@ func StartFlink(ctx context.Context, script string, o NexmarkOptions) (_ *Flink,
 		}
 	}
 	options := flink.Options{Benchmark: true, Slots: o.Parallelism, ManagedMiB: int(o.StateBudget >> 20)}
-	f.Process, err = flink.Start(ctx, script, options)
+	f.start = func() (*flink.Process, error) { return flink.Start(ctx, script, options) }
+	_, err = f.run(flink.Script{Statements: []string{"SELECT 1"}}) // a failed installation is reported only once
 	return f, err
 }
 
-// Run measures a query.
+// run runs a script, in a new JVM if the last one has crashed.
+func (f *Flink) run(s flink.Script) (r flink.Result, err error) {
+	if f.process == nil {
+		f.process, err = f.start()
+	}
+	if err == nil {
+		r, err = f.process.Run(s)
+	}
+	if err != nil {
+		f.process = nil
+	}
+	return r, err
+}
+
+// Close ends Flink.
+func (f *Flink) Close() error {
+	if f.process == nil {
+		return nil
+	}
+	return f.process.Close()
+}
+
+// Run measures a query. An error, such as a crash of the JVM, is also in the result.
 func (f *Flink) Run(q nexmark.Query, backend flink.Backend) (FlinkResult, error) {
 	var r flink.Result
 	for _, in := range []nexmark.Input{f.warm, f.events} {
 		statements, err := q.Statements(in)
-		if err != nil {
-			return FlinkResult{}, err
+		if err == nil {
+			r, err = f.run(f.script(statements, backend))
 		}
-		r, err = f.Process.Run(f.script(statements, backend))
-		if err != nil || r.Error != "" {
-			return FlinkResult{Error: r.Error}, err
+		if err != nil {
+			return FlinkResult{Error: err.Error()}, err
+		}
+		if r.Error != "" && !r.TimedOut {
+			return FlinkResult{Error: r.Error}, nil
 		}
 	}
-	return FlinkResult{Seconds: r.Wall.Seconds(), CPUSeconds: r.CPU.Seconds()}, nil
+	return FlinkResult{Seconds: r.Wall.Seconds(), CPUSeconds: r.CPU.Seconds(), TimedOut: r.TimedOut}, nil
 }
 
 func (f *Flink) script(statements []string, backend flink.Backend) flink.Script {
@@ -77,6 +110,6 @@ func (f *Flink) script(statements []string, backend flink.Backend) flink.Script 
 	}
 	return flink.Script{
 		Statements: append(tuned, statements...), Parallelism: f.options.Parallelism,
-		Checkpoints: f.options.Interval, Backend: backend, Timeout: time.Hour,
+		Checkpoints: f.options.Interval, Backend: backend, Timeout: f.Timeout,
 	}
 }

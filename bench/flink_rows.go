@@ -17,13 +17,19 @@ import (
 
 // A RowCheck compares the final rows of a query on both engines.
 type RowCheck struct {
+	Partial bool         `json:"partial,omitempty"` // only over the events of the warm-up
 	Weir    flink.Digest `json:"weir,omitzero"`
 	Flink   flink.Digest `json:"flink,omitzero"`
 	Skipped string       `json:"skipped,omitempty"` // why they were not compared
 }
 
 // CheckRows runs a query over all events once more on each engine, so that hashing rows is in no measurement.
-func (f *Flink) CheckRows(ctx context.Context, q nexmark.Query, backend flink.Backend) (c RowCheck, err error) {
+// It takes only the events of the warm-up if partial is set, or if Flink does not end in time.
+func (f *Flink) CheckRows(ctx context.Context, q nexmark.Query, backend flink.Backend, partial bool) (RowCheck, error) {
+	c, o := RowCheck{Partial: partial}, f.options
+	if partial {
+		o.JSON = f.warm.Folder
+	}
 	columns, err := q.Determined()
 	if err != nil {
 		return c, err
@@ -35,17 +41,20 @@ func (f *Flink) CheckRows(ctx context.Context, q nexmark.Query, backend flink.Ba
 	if err != nil {
 		return c, err
 	}
-	script := f.script(append(f.events.Definitions(q), text), backend)
+	script := f.script(append(o.input().Definitions(q), text), backend)
 	script.Digest = columns
-	r, err := f.Process.Run(script)
+	r, err := f.run(script)
 	if err != nil {
 		return c, err
+	}
+	if r.TimedOut && !partial {
+		return f.CheckRows(ctx, q, backend, true)
 	}
 	if r.Error != "" {
 		return RowCheck{Skipped: "Flink failed: " + r.Error}, nil
 	}
 	c.Flink = r.Digest
-	c.Weir, err = viewDigest(ctx, q, columns, f.options)
+	c.Weir, err = viewDigest(ctx, q, columns, o)
 	return c, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
@@ -62,7 +63,8 @@ func TestViewDigests(t *testing.T) {
 	expect(nexmark.Kafka, joined, "channel", "category", "volume")
 }
 
-// Both engines have the same digests of decimals and times, of retractions, and of a ranking with ties.
+// Both engines have the same digests of decimals and times, of retractions, and of a ranking with ties. A job that
+// has timed out does not disturb them.
 func TestRowsBesideFlink(t *testing.T) {
 	testenv.Part(t, "flink")
 	testenv.Program(t, "java")
@@ -72,8 +74,13 @@ func TestRowsBesideFlink(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
+	f.Timeout = time.Nanosecond
+	if r, err := f.Run(nexmark.Query{Name: "q0"}, flink.Heap); err != nil || !r.TimedOut || r.Seconds == 0 {
+		t.Errorf("got %+v, %v, want the time up to the timeout", r, err)
+	}
+	f.Timeout = 0
 	for query, backend := range map[string]flink.Backend{"q1": flink.Heap, "q4": flink.Heap, "q18": flink.RocksDB} {
-		c, err := f.CheckRows(t.Context(), nexmark.Query{Name: query}, backend)
+		c, err := f.CheckRows(t.Context(), nexmark.Query{Name: query}, backend, query == "q4")
 		if err != nil || c.Weir != c.Flink || c.Weir.Rows == 0 {
 			t.Errorf("%s: %+v, %v", query, c, err)
 		}

@@ -88,7 +88,8 @@ bench)
 	install
 	fetch_kafka
 	classpath+=":$kafka"
-	launch -Xms4g -Xmx10g -XX:+UseParallelGC # the heap backend keeps all state there
+	# The heap backend keeps all state in these 10 GiB.
+	launch -Xms4g -Xmx10g -XX:+UseParallelGC -XX:+ExitOnOutOfMemoryError -XX:+DisplayVMOutputToStderr
 	;;
 *) usage ;;
 esac

@@ -94,6 +94,8 @@ type Result struct {
 	Digest  Digest   `json:"digest,omitzero"`
 	// Error is Flink's reason for refusing a statement or failing the job. Columns is set if the query was valid.
 	Error string `json:"error,omitempty"`
+	// TimedOut says that the Error is the script's Timeout. CPU and Wall are then those up to it.
+	TimedOut bool `json:"timedOut,omitempty"`
 	// CPU is the CPU time of the whole process from the job's submission to its end, without planning.
 	CPU  time.Duration `json:"cpuNanos,omitempty"`
 	Wall time.Duration `json:"wallNanos,omitempty"`

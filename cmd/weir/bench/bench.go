@@ -84,11 +84,12 @@ func writeHeap(path string) error {
 
 func nexmarkCommand() *cobra.Command {
 	var f benchFlags
-	var query, dump, beside, python, flink, jsonEvents, brokers string
+	var query, dump, beside, python, jsonEvents, brokers string
+	var flink flinkFlags
 	events, density := cli.Count(10e6), cli.Count(100e3)
 	var parallelism int
 	var beyond int64
-	var sql, sqlOnly, checksRows bool
+	var sql, sqlOnly bool
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use: "nexmark", Short: "Run the Nexmark queries", Args: cobra.NoArgs,
@@ -112,7 +113,7 @@ func nexmarkCommand() *cobra.Command {
 			case sql && beside == "":
 				return f.besideGo(cmd, query)
 			case sql:
-				return f.besideFlink(cmd, o, flink, checksRows)
+				return f.besideFlink(cmd, o, flink)
 			}
 			if cmd.Flags().Changed("beyond") {
 				return f.nexmarkBeyond(cmd, query, beyond)
@@ -157,9 +158,10 @@ func nexmarkCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&sqlOnly, "sql-only", false, "run only the SQL text of the query that -q names")
 	cmd.Flags().BoolVar(&sql, "rel", false, "the same as --sql")
 	cmd.Flags().BoolVar(&sqlOnly, "rel-only", false, "the same as --sql-only")
-	cmd.Flags().StringVar(&flink, "flink", "deploy/real/flink.sh", "the script that installs and starts Flink")
+	cmd.Flags().StringVar(&flink.script, "flink", "deploy/real/flink.sh", "the script that installs and starts Flink")
 	cmd.Flags().StringVar(&jsonEvents, "json-events", "", "with --sql-only, read the events from the JSON files that --beside flink wrote to this folder")
-	cmd.Flags().BoolVar(&checksRows, "check-rows", true, "with --beside flink, run each query once more on both engines and compare their rows")
+	cmd.Flags().DurationVar(&flink.timeout, "flink-timeout", 5*time.Minute, "cancel a job of Flink after this long, and report its CPU time as a lower bound")
+	cmd.Flags().BoolVar(&flink.checksRows, "check-rows", true, "with --beside flink, run each query once more on both engines and compare their rows")
 	cmd.Flags().StringVar(&brokers, "broker", "", "with --beside flink, the Kafka bootstrap servers in which the query kafka creates its topics (default: the embedded broker)")
 	cmd.Flags().Duration("delays", 20*time.Second, "with -o html, also measure window latency for this long, as weir bench latency does; 0 skips it")
 	cmd.Flags().StringVar(&python, "python", "", "Python interpreter that has DuckDB (default: weir creates a virtual environment)")

@@ -20,13 +20,16 @@ type sqlComparison struct {
 	SQL   bench.NexmarkResult  `json:"rel"`
 	Go    *bench.NexmarkResult `json:"go,omitempty"`
 	Flink *bench.FlinkResult   `json:"flink,omitempty"`
-	// Ratio is the CPU time of SQL over that of the Go job, or that of Flink over that of SQL. It is 0 if Flink failed.
+	// Ratio is the CPU time of SQL over that of the Go job, or that of Flink over that of SQL. It is 0 if either failed,
+	// and a lower bound if Flink timed out.
 	Ratio float64 `json:"cpu_ratio"`
 
 	// Flink has RocksDB above, and its heap backend here.
 	Heap      *bench.FlinkResult `json:"flink_heap,omitempty"`
 	HeapRatio float64            `json:"heap_cpu_ratio,omitempty"`
 	Rows      *bench.RowCheck    `json:"rows,omitempty"`
+
+	Error string `json:"error,omitempty"` // why a part of the comparison is missing
 }
 
 // chosenQueries returns the query of a name. "all" stands for those of Nexmark and some more.
@@ -38,7 +41,8 @@ func chosenQueries(name string, more ...nexmark.Query) ([]nexmark.Query, error) 
 	return []nexmark.Query{q}, err
 }
 
-// compareSQL compares each query, and prints the results. Rows that differ are an error at the end.
+// compareSQL compares each query, and prints the results. A query that fails, or whose rows differ, does not stop
+// the others, and is an error at the end.
 func (f *benchFlags) compareSQL(
 	cmd *cobra.Command, queries []nexmark.Query,
 	table func(io.Writer, []sqlComparison) error, compare func(nexmark.Query) (sqlComparison, error),
@@ -47,22 +51,35 @@ func (f *benchFlags) compareSQL(
 	var errs []error
 	for _, q := range queries {
 		c, err := compare(q)
-		if err == nil && f.output == "json" {
-			err = json.NewEncoder(cmd.OutOrStdout()).Encode(c)
+		if r := c.Rows; r != nil && r.Weir != r.Flink {
+			err = errors.Join(err, fmt.Errorf("the rows differ: Weir has %d, and Flink has %d", r.Weir.Rows, r.Flink.Rows))
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", q.Name, err))
+			c.Error, errs = err.Error(), append(errs, fmt.Errorf("%s: %w", q.Name, err))
+		}
+		if cmd.Context().Err() != nil {
+			errs = append(errs, cmd.Context().Err())
 			break
 		}
-		if r := c.Rows; r != nil && r.Weir != r.Flink {
-			errs = append(errs, fmt.Errorf("%s: Weir's %d rows differ from Flink's %d", q.Name, r.Weir.Rows, r.Flink.Rows))
-		}
 		all = append(all, c)
+		if f.output == "json" {
+			errs = append(errs, json.NewEncoder(cmd.OutOrStdout()).Encode(c))
+		} else if len(queries) > 1 && c.Flink != nil { // the whole table may take an hour
+			errs = append(errs, table(cmd.ErrOrStderr(), []sqlComparison{c}))
+		}
 	}
 	if f.output != "json" && all != nil {
 		errs = append(errs, table(cmd.OutOrStdout(), all))
 	}
 	return errors.Join(errs...)
+}
+
+// ratioOf is 0 if a run has failed, and so has no time.
+func ratioOf(a, b float64) float64 {
+	if b == 0 {
+		return 0
+	}
+	return a / b
 }
 
 // besideGo compares queries as SQL with their Go jobs, each in a child process.
@@ -74,7 +91,7 @@ func (f *benchFlags) besideGo(cmd *cobra.Command, query string) error {
 	return f.compareSQL(cmd, queries, printBesideGo, func(q nexmark.Query) (sqlComparison, error) {
 		job, jobErr := f.nexmarkChild(cmd, q.Name, "--cpuprofile=")
 		sql, sqlErr := f.nexmarkChild(cmd, q.Name, "--sql-only")
-		c := sqlComparison{Query: q.Name, SQL: sql, Go: &job, Ratio: sql.CPUSeconds / job.CPUSeconds}
+		c := sqlComparison{Query: q.Name, SQL: sql, Go: &job, Ratio: ratioOf(sql.CPUSeconds, job.CPUSeconds)}
 		return c, errors.Join(jobErr, sqlErr)
 	})
 }
@@ -85,7 +102,9 @@ func printBesideGo(out io.Writer, all []sqlComparison) error {
 	var ratios []float64
 	for _, c := range all {
 		fmt.Fprintf(w, "%s\t%.2f\t%.2f\t%.2f\t\n", c.Query, c.SQL.CPUSeconds, c.Go.CPUSeconds, c.Ratio)
-		ratios = append(ratios, c.Ratio)
+		if c.Ratio > 0 {
+			ratios = append(ratios, c.Ratio)
+		}
 	}
 	if len(ratios) > 1 {
 		fmt.Fprintf(w, "geometric mean\t\t\t%.2f\t\n", geometricMean(ratios))

@@ -154,11 +154,24 @@ public class Runner {
         try {
             cluster.requestJobResult(job).get(timeoutNanos, TimeUnit.NANOSECONDS).toJobExecutionResult(Runner.class.getClassLoader());
         } catch (TimeoutException e) {
-            cluster.cancelJob(job).get();
-            cluster.requestJobResult(job).get();
-            throw new TimeoutException("the job did not end in time");
+            result.put("timedOut", true);
         }
         result.put("cpuNanos", system.getProcessCpuTime() - cpu).put("wallNanos", System.nanoTime() - wall);
+        if (result.has("timedOut")) {
+            cancel();
+            throw new TimeoutException("the job did not end in time");
+        }
+    }
+
+    /** Ends the job, or else the process, because the next job would get no slot. */
+    static void cancel() throws Exception {
+        cluster.cancelJob(job); // This fails if the job has just ended.
+        try {
+            cluster.requestJobResult(job).get(2, TimeUnit.MINUTES);
+        } catch (TimeoutException e) {
+            System.err.println("the job did not end in time, and cannot be cancelled");
+            Runtime.getRuntime().halt(1);
+        }
     }
 
     /** Returns the first line of the innermost cause that has a message. */
