@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 )
 
 // A Right is what somebody may do in a database. Their names are stored: they never change.
@@ -200,8 +199,12 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 		if err != nil {
 			return err
 		}
-		if after, err := json.Marshal(r); err != nil || string(after) == string(before) {
+		after, err := json.Marshal(r)
+		switch same := string(after) == string(before); {
+		case err != nil, same && c.clock.Now().Sub(r.At) > settledRights:
 			return err
+		case same: // another writer, or a PUT whose answer was lost, may have made this change just now
+			return c.awaitLeases(ctx)
 		}
 		r.By, r.At = by.Name, c.clock.Now().UTC()
 		text, err := json.Marshal(r)
@@ -219,14 +222,14 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 			c.expireRights(ctx, old)
 		}
 		if c.folder == "" { // minRightsAge protects a slow writer
-			return clock.Sleep(ctx, clock.Wall(), rightsLease) // until every process uses the new rights
+			return c.awaitLeases(ctx)
 		}
 		newest, err := c.listRights(ctx)
 		if err != nil {
 			return err
 		}
 		if isKept(r.version+1, newest.version) {
-			return clock.Sleep(ctx, clock.Wall(), folderRightsLease)
+			return c.awaitLeases(ctx)
 		}
 		if r.version+1 < newest.version {
 			c.expireRights(ctx, r.version+1)

@@ -21,6 +21,8 @@ const (
 	rightsLease = time.Second
 	// folderRightsLease is the same for a lake in a folder, where only SharedRights use it.
 	folderRightsLease = 20 * time.Millisecond
+	// settledRights is the age of a version, with room for clock skew, at which no lease of an older one is left.
+	settledRights = time.Minute
 	// relistRights is how long after a listing the absence of the next version proves that there is no newer one.
 	relistRights = time.Minute
 	// minRightsAge protects that proof, with room for clock skew: younger versions are not deleted.
@@ -60,6 +62,12 @@ func (c *Catalog) rightsLease() time.Duration {
 		return folderRightsLease
 	}
 	return rightsLease
+}
+
+// awaitLeases returns when every process uses the rights that are stored now. A lease counts from before its request,
+// so this holds however slow the store is, and needs no common clock.
+func (c *Catalog) awaitLeases(ctx context.Context) error {
+	return clock.Sleep(ctx, clock.Wall(), c.rightsLease())
 }
 
 // rightsWithin returns rights that were the newest at most so long ago.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,5 +56,30 @@ func TestSharedRightsAreRenewed(t *testing.T) {
 		if log := m.Take(); log.Count() > 0 {
 			t.Errorf("unused rights are renewed:\n%v", log)
 		}
+	})
+}
+
+// A change that another writer has just made also waits until the readers have it.
+func TestRepeatedChangeOfRightsWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tablestore.Adapt(objstore.NewMem(time.Now), objstore.Backoff{})
+		open := func() *Catalog { return &Catalog{store: store, clock: clock.Wall()} }
+		shared := open().ShareRights()
+		if _, err := shared.Get(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		var writers sync.WaitGroup
+		for range 2 {
+			writers.Go(func() {
+				grant := func(g *Grants) { g.Grant([]string{"anna"}, AllRights) }
+				if err := open().ChangeRights(t.Context(), Person{Admin: true}, Default, grant); err != nil {
+					t.Error(err)
+				}
+				if r, err := shared.Get(t.Context()); err != nil || r.Version() != 1 {
+					t.Errorf("got %+v, %v; want version 1", r, err)
+				}
+			})
+		}
+		writers.Wait()
 	})
 }
