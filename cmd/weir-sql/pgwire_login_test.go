@@ -3,14 +3,21 @@ package main_test
 import (
 	"context"
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/pgwire"
 )
 
@@ -72,4 +79,34 @@ func TestLogin(t *testing.T) {
 	if err := exec(anna, "select 1"); err == nil || !strings.Contains(err.Error(), "revoked") {
 		t.Errorf("after her token was revoked: %v", err)
 	}
+}
+
+// A token that is in use does not wait for a slow job manager, and still learns that it was revoked.
+func TestTokenIsRenewedInBackground(t *testing.T) {
+	t.Parallel()
+	var questions atomic.Int64
+	stalled, resume := context.WithCancel(t.Context())
+	manager := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if questions.Add(1) == 1 {
+			w.Write([]byte(`{"name": "anna"}`))
+			return
+		}
+		<-stalled.Done()
+		api.Errorf(api.Unauthenticated, "revoked").Write(w)
+	}))
+	defer manager.Close()
+	defer resume()
+	now := clock.NewFake(time.Unix(0, 0))
+	cluster := people.New(&target.Target{Cluster: target.Cluster{Address: manager.URL}}, now)
+	for _, pause := range []time.Duration{0, 40 * time.Second, 0} {
+		now.Advance(pause)
+		if who, err := cluster.Who(t.Context(), "token"); who.Name != "anna" || err != nil {
+			t.Fatalf("got %v, %v", who, err)
+		}
+	}
+	resume()
+	testenv.Eventually(t, "the token to be refused", func() bool {
+		_, err := cluster.Who(t.Context(), "token")
+		return err != nil
+	})
 }

@@ -23,9 +23,11 @@ type Cluster struct {
 	target *target.Target
 	clock  clock.Clock
 
-	mu     sync.Mutex
-	client *api.Client      // nil before the first request
-	known  map[string]known // by token
+	mu     sync.Mutex  // one question at a time
+	client *api.Client // nil before the first request
+
+	knownMu sync.RWMutex     // never held during a question
+	known   map[string]known // by token
 }
 
 // known is what a token was good for.
@@ -86,20 +88,49 @@ func (c *Cluster) Known(ctx context.Context, token, name string) (bool, error) {
 	return me.Known == nil || *me.Known, err
 }
 
-// Who returns who says a token. While no job manager answers, what one said before counts.
+// Who returns who says a token. While no job manager answers, what one said before counts. An answer that is in use
+// is renewed in the background, so lookups do not wait for the cluster.
 func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock() // one question at a time
+	before, ok := c.recall(token)
+	age := c.clock.Monotonic() - before.when
+	if !ok || age >= counts {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.renew(ctx, token)
+	}
+	if age >= counts/2 && c.mu.TryLock() {
+		go func() {
+			defer c.mu.Unlock()
+			_, _ = c.renew(context.WithoutCancel(ctx), token) // after an error, the next call asks again
+		}()
+	}
+	return before.who, nil
+}
+
+func (c *Cluster) recall(token string) (known, bool) {
+	c.knownMu.RLock()
+	defer c.knownMu.RUnlock()
+	k, ok := c.known[token]
+	return k, ok
+}
+
+// renew asks who has a token, unless another caller just has. c.mu is held.
+func (c *Cluster) renew(ctx context.Context, token string) (catalog.Person, error) {
 	now := c.clock.Monotonic()
-	before, ok := c.known[token]
-	if ok && now-before.when < counts {
+	before, ok := c.recall(token)
+	if ok && now-before.when < counts/2 {
 		return before.who, nil
 	}
 	me, err := c.me(ctx, token, "")
 	who := catalog.Person{Name: me.Name, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
-	if ok && silent(err) {
-		return before.who, nil
+	switch {
+	case err != nil && ctx.Err() != nil: // which says nothing of the token or the cluster
+		return who, err
+	case ok && silent(err):
+		who, err = before.who, nil
 	}
+	c.knownMu.Lock()
+	defer c.knownMu.Unlock()
 	delete(c.known, token)
 	if err != nil {
 		return who, err
