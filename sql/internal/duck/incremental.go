@@ -16,7 +16,8 @@ import (
 )
 
 // The driver computes every result whole, and does not export how it reads one. These are its own functions, so that
-// both ways give the same types, values and errors. Check their signatures when the driver is upgraded.
+// both ways give the same types, values and errors. test/lint fails when the driver is upgraded.
+// Unlike the driver, this file does not pass the context to user-defined functions.
 
 //go:linkname typeName github.com/duckdb/duckdb-go/v2.logicalTypeString
 func typeName(mapping.LogicalType) string
