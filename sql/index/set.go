@@ -61,6 +61,7 @@ func Open(ctx context.Context, o Options) (*Set, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { s.watch(ctx) })
+	watching.Go(func() { s.rights.Renew(ctx) })
 	s.stop = sync.OnceValue(func() error {
 		cancel()
 		watching.Wait()
