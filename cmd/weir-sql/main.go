@@ -224,10 +224,11 @@ func addServerFlags(cmd *cobra.Command, server *sqlServer) {
 	f.StringVar(&server.indexCache, "index-cache", "256MiB", "with --listen, the memory that all indexes share")
 	f.StringVar(&server.Operators, "operators", "",
 		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
-	f.IntVar(&server.Connections, "connections", pgwire.DefaultConnections,
-		"maximum number of concurrent clients with --listen")
-	f.IntVar(&server.Queries, "queries", pgwire.DefaultQueries,
-		"with --listen, how many statements run at a time while others queue; each may use --memory")
+	f.IntVar(&server.Connections, "connections", 0,
+		fmt.Sprintf("maximum number of concurrent clients with --listen (default %d)", pgwire.DefaultConnections))
+	f.IntVar(&server.Queries, "queries", 0,
+		"with --listen, how many statements run at a time while others queue; each may use --memory "+
+			fmt.Sprintf("(default: --connections if that is given, and otherwise %d)", pgwire.DefaultQueries))
 }
 
 // shareCache gives all sessions one cache. An empty size means the default.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/pgwire"
 )
 
@@ -125,7 +126,7 @@ func TestIdleConnectionReleasesDuckDB(t *testing.T) {
 	observer := connectAs(t, address, "x")
 	expect(t, observer, "create table s.t as select 7 as a")
 	for range 4 { // these crowd the server
-		expect(t, connectAs(t, address, "x"), "begin; select 1", "1")
+		expect(t, connectAs(t, address, "x"), "begin; select 2", "2")
 	}
 	for setup, query := range map[string]string{
 		"create temp table u as select 7":                     "select * from u",
@@ -145,4 +146,39 @@ func TestIdleConnectionReleasesDuckDB(t *testing.T) {
 		expect(t, c, "select pg_cancel_backend(0) from pg_database", "f")
 		awaitTrue(t, observer, activityOf(c, "not holds_duckdb"))
 	}
+}
+
+// What pools send has DuckDB's answer, and starts no DuckDB.
+func TestPoolChecksNeedNoDuckDB(t *testing.T) {
+	t.Parallel()
+	address := start(t, &pgwire.Server{})
+	pooled, ordinary := connectAs(t, address, "x"), connectAs(t, address, "x")
+	for _, dialect := range []string{"duckdb", "spark", "flink"} {
+		expect(t, pooled, "set dialect = "+dialect)
+		expect(t, ordinary, "set dialect = "+dialect)
+		for text, same := range map[string]string{
+			"/* ping */ SELECT 1;":            "select 1 limit 1",
+			"select pg_advisory_unlock_all()": "select pg_catalog.pg_advisory_unlock_all()",
+			"show TimeZone":                   "select 'UTC' as timezone",
+		} {
+			const mode = pgx.QueryExecModeDescribeExec
+			if got, want := wireAnswer(t, pooled, mode, text, nil), wireAnswer(t, ordinary, mode, same, nil); got != want {
+				t.Errorf("%s: %s\n got %s\nwant %s", dialect, text, got, want)
+			}
+		}
+		expect(t, pooled, "begin; select 1; rollback; close all; unlisten *; reset all; discard all", "1")
+	}
+	expect(t, ordinary, activityOf(pooled, "holds_duckdb"), "f")
+}
+
+// Where only the connections are limited, as before there was a queue, none of them queues.
+func TestConnectionsAloneDoNotQueue(t *testing.T) {
+	testenv.Part(t, "full-size")
+	const count = pgwire.DefaultQueries + 1
+	address := start(t, &pgwire.Server{Connections: count + 1, SQL: sql.Options{Threads: 1}})
+	for range count {
+		submit(t, connectAs(t, address, "x"), endless)
+	}
+	all := fmt.Sprint("select count(*) filter (where holds_duckdb) > ", count, " from pg_stat_activity")
+	awaitTrue(t, connectAs(t, address, "x"), all)
 }

@@ -132,6 +132,9 @@ func aboutVariable(text string) bool {
 
 // run lets the session run a statement.
 func (c *conn) run(ctx context.Context, r request, out sql.Output) error {
+	if k := c.constantOf(r.text); k != nil {
+		return k.send(out)
+	}
 	return c.translated(ctx, r, func(r request) error {
 		if rows, ok := out.(*sql.Cursor); ok { // the session must see that it is one
 			defer func() { rows.Cols = r.columns(rows.Cols) }()

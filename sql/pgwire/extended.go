@@ -179,6 +179,10 @@ func (c *conn) findColumns(ctx context.Context, st *statement, params []param) e
 		st.cols = plan.Columns
 		return nil
 	}
+	if k := c.constantOf(st.text); k != nil {
+		st.cols = k.cols
+		return nil
+	}
 	return c.during(ctx, func(ctx context.Context) error {
 		return c.translated(ctx, request{text: st.text, params: params, dry: true}, func(r request) error {
 			text, args := r.bound()

@@ -80,7 +80,7 @@ func (f *fastPath) maySelect(ctx context.Context, database string) bool {
 	if err != nil {
 		return false
 	}
-	rights, err := f.c.server.rights.Get(ctx)
+	rights, err := f.c.server.Indexes.Rights(ctx)
 	return err == nil && rights.May(who, database, catalog.Select) == nil
 }
 

@@ -30,8 +30,8 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 	if r.dry {
 		c.activity.begin(r.text)
 	}
-	if query, ok := c.showSetting(r.text); ok {
-		r.text, r.native = query, true
+	if shownName(r.text) == "all" {
+		r.text, r.native = "SELECT name, setting, '' AS description FROM pg_settings", true
 	}
 	r.grammar = c.settings.grammar
 	if err := c.engine.admit(ctx, c.engine.laneOf(r)); err != nil {
@@ -79,19 +79,6 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 		r.text = withDeltaTypes(r.text)
 	}
 	return finish()
-}
-
-// showSetting returns the query for a SHOW of settings.
-func (c *conn) showSetting(text string) (query string, ok bool) {
-	if syntax.Verb(text) != "SHOW" {
-		return "", false
-	}
-	name := strings.Trim(folded(syntax.WithoutComments(text, syntax.DuckDB)[len("show"):]), `"`)
-	if name == "all" {
-		return "SELECT name, setting, '' AS description FROM pg_settings", true
-	}
-	value, ok := c.settings.get(name)
-	return "SELECT " + quote(value) + " AS " + syntax.QuoteName(name, syntax.DuckDB), ok
 }
 
 // A rewriter translates one statement. Outside of catalog queries it touches only calls of PostgreSQL's functions and

@@ -30,7 +30,6 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
@@ -56,12 +55,12 @@ type Server struct {
 	// Sinks lists where jobs write tables, for the client with a token, or ""; nil: no cluster is known.
 	Sinks func(ctx context.Context, token string) []catalog.Sink
 	TLS   *tls.Config // nil: connections are not encrypted
-	// Queries is how many statements read or write tables at a time, while others queue; DefaultQueries.
+	// Queries is how many statements read or write tables at a time, while others queue; Connections if that is
+	// set, and otherwise DefaultQueries.
 	Queries int
 	// Indexes answers lookups by key, and is that of SQL.Lake; nil: DuckDB answers them. The caller closes it.
 	Indexes *index.Set
 
-	rights    *catalog.SharedRights // for lookups
 	scheduler scheduler
 
 	mu   sync.Mutex
@@ -73,23 +72,11 @@ type Server struct {
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.open = map[uint32]*conn{}
 	s.SQL.Confined, s.SQL.Lazy = true, true
-	s.Connections, s.Queries = cmp.Or(s.Connections, DefaultConnections), cmp.Or(s.Queries, DefaultQueries)
-	if s.Queries < 0 {
-		return fmt.Errorf("--queries must be positive, not %d", s.Queries)
+	s.Connections, s.Queries = cmp.Or(s.Connections, DefaultConnections), cmp.Or(s.Queries, s.Connections, DefaultQueries)
+	if least := min(s.Connections, s.Queries); least < 0 {
+		return fmt.Errorf("--connections and --queries must be positive, not %d", least)
 	}
 	s.scheduler.heavy, s.scheduler.light = make(lane, s.Queries), make(lane, s.Queries)
-	if s.Indexes != nil {
-		names, err := catalog.Open(ctx, s.SQL.Lake, clock.Wall())
-		if err != nil {
-			return err
-		}
-		s.rights = names.ShareRights()
-		ctx, stop := context.WithCancel(ctx)
-		var renewing sync.WaitGroup
-		renewing.Go(func() { s.rights.Renew(ctx) })
-		defer renewing.Wait()
-		defer stop()
-	}
 	return conns.Serve(ctx, l, func(ctx context.Context, c net.Conn) {
 		err := sql.Unbroken(func() error { return s.serve(ctx, c) })
 		s.tell(err)

@@ -57,8 +57,8 @@ sql:
   enabled: false
   count: 1
   memory: 1GiB     # for each running query
-  queries: 4
-  connections: 1000
+  # connections: 1000
+  # queries: 4     # that run at a time; if only connections is set, as many as those
   service: {type: ClusterIP, port: 5433, annotations: {}}
   resources:
     requests: {cpu: "1", memory: 2Gi}
