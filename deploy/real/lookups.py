@@ -13,6 +13,7 @@ import os
 import socket
 import statistics
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -57,16 +58,17 @@ def peak_mib(pid):
 
 
 def wait_for(what, holds, process):
-    deadline = time.monotonic() + 1800
+    start = time.monotonic()
     while not holds():
-        if process.poll() is not None or time.monotonic() > deadline:
+        if process.poll() is not None or time.monotonic() > start + 1800:
             raise SystemExit(f"gave up waiting for {what}")
         time.sleep(2)
+    print(f"{what}: {time.monotonic() - start:.0f} s, {cpu_seconds(process.pid):.0f} CPU s so far", file=sys.stderr)
 
 
 @contextlib.contextmanager
-def running(*command):
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+def running(*command, stderr=None):
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=stderr) as process:
         try:
             yield process
         finally:
@@ -100,9 +102,13 @@ class Comparison:
         return {"cpu_us": used * 1e6 / len(micros), "p99_us": micros[len(micros) * 99 // 100],
                 "per_second": len(micros) / self.args.seconds}
 
-    def medians(self, url, cpu):
+    def lookups(self, url, cpu):
         self.pgbench(url, cpu)  # warms the caches
-        runs = [self.pgbench(url, cpu) for _ in range(self.args.runs)]
+        return self.medians(lambda: self.pgbench(url, cpu))
+
+    def medians(self, measure):
+        runs = [measure() for _ in range(self.args.runs)]
+        print(*runs, sep="\n", file=sys.stderr)
         return {name: round(statistics.median(run[name] for run in runs), 1) for name in runs[0]}
 
     def update_postgres(self, c, stop):
@@ -114,18 +120,21 @@ class Comparison:
             n += size
         return round(n / (time.monotonic() - start))
 
-    def measure_postgres(self):
-        with psycopg.connect(self.postgres, autocommit=True) as c, ThreadPoolExecutor() as pool:
+    def load_postgres(self):
+        with psycopg.connect(self.postgres, autocommit=True) as c:
             c.execute(f"""CREATE SCHEMA shop; CREATE TABLE shop.items AS SELECT id, 0::bigint AS n,
                 {PAYLOAD.format(text="text")} AS payload FROM generate_series(0::bigint, {self.args.rows - 1}) id;
                 ALTER TABLE shop.items ADD PRIMARY KEY (id)""")
             c.execute("VACUUM ANALYZE shop.items")
             c.execute("CHECKPOINT")
+
+    def measure_postgres(self):
+        with psycopg.connect(self.postgres, autocommit=True) as c, ThreadPoolExecutor() as pool:
             updater, stop = c.info.backend_pid, threading.Event()
             postmaster = int(process_fields(updater)[1])
             updates = pool.submit(self.update_postgres, c, stop)
             try:
-                result = self.medians(self.postgres, lambda: cpu_seconds(postmaster) - cpu_seconds(updater))
+                result = self.lookups(self.postgres, lambda: cpu_seconds(postmaster) - cpu_seconds(updater))
             finally:
                 stop.set()
             result["updates_per_second"] = updates.result()
@@ -140,24 +149,29 @@ class Comparison:
             raise SystemExit(done.stderr)
         return done.stdout.strip().rpartition("\n")[2]
 
-    def scans(self, user):
+    def scans(self):
         """Counts the statements of closed connections that no index has answered. Only those are in the history."""
-        time.sleep(2)  # for it to be written
-        return int(self.sql(f"SELECT count(*) FROM information_schema.statements WHERE who LIKE '{user}@%'"))
+        return int(self.sql("SELECT count(*) FROM information_schema.statements WHERE who LIKE 'pgbench@%'"))
 
-    def index_answers(self):
-        user = f"probe{time.monotonic_ns()}"
-        with psycopg.connect(self.weir, user=user, autocommit=True) as c:
-            c.execute(MARKER)
-        return self.scans(user) == 0
+    def caught_up(self):
+        """Reports whether the index has applied the commits that arrived while it was built."""
+        committed = int(self.sql(MARKER))
+        time.sleep(1)
+        with psycopg.connect(self.weir, autocommit=True) as c:
+            return c.execute(MARKER).fetchone()[0] >= committed
 
     @contextlib.contextmanager
     def server(self, cache):
-        with running(self.args.weir + "-sql", "--lake", self.lake, "--listen", self.address,
-                     "--index-dir", self.folder / "index", f"--index-cache={cache // 1024}KiB") as process:
-            time.sleep(10)  # a probe that comes too early starts a DuckDB, whose memory would count
-            wait_for("the index", self.index_answers, process)
-            yield process.pid
+        log = self.folder / "server.log"
+        with log.open("w") as stderr, running(
+                self.args.weir + "-sql", "--lake", self.lake, "--listen", self.address, "--index-dir",
+                self.folder / "index", f"--index-cache={cache // 1024}KiB", stderr=stderr) as process:
+            try:  # a lookup that came too early would start a DuckDB, whose memory would count
+                wait_for("the index", lambda: "index is ready" in log.read_text(), process)
+                wait_for("catching up", self.caught_up, process)
+                yield process.pid
+            finally:
+                sys.stderr.write(log.read_text())
 
     def freshness(self, pid):
         """Measures from the time of a commit's log file to the first lookup with its rows, beside pgbench."""
@@ -168,6 +182,8 @@ class Comparison:
                 seen.setdefault(c.execute(MARKER).fetchone()[0], time.time())
                 time.sleep(0.002)
             load.result()
+        if len(seen) < 3:
+            raise SystemExit(f"lookups saw only {len(seen)} versions: use a quiet machine, or more --seconds")
         delays, previous, first, last = [], min(seen), min(seen), max(seen)
         for commit in sorted(self.lake.glob("shop/items/_delta_log/" + "[0-9]" * 20 + ".json")):
             committed = commit.stat().st_mtime
@@ -184,30 +200,33 @@ class Comparison:
         rows, job = self.args.rows, self.folder / "items.sql"
         job.write_text(JOB.format(last=rows - 1, rate=UPDATES_PER_SECOND, row=UPDATED_ROW.format(rows=rows),
                                   payload=PAYLOAD.format(text="STRING")))
-        with running(self.args.weir, "dev", job, "--dir", self.folder / "dev", "--listen", "127.0.0.1:0") as dev:
+        with ThreadPoolExecutor() as pool, running(self.args.weir, "dev", job, "--dir", self.folder / "dev",
+                                                   "--listen", "127.0.0.1:0", "--state-budget", "4GiB") as dev:
+            loading = pool.submit(self.load_postgres)
             wait_for("the view", lambda: self.sql("SELECT count(*) FROM shop.items", check=False) == str(rows), dev)
-            self.sql("CREATE INDEX ON shop.items (id) WITH (max_lag = '1m')")  # so that scans do not hide a lag
+            self.sql("CREATE INDEX ON shop.items (id) WITH (max_lag = '1h')")  # so that scans do not hide a lag
             with self.server(self.cache) as pid:
-                result = self.medians(self.weir, lambda: cpu_seconds(pid))
-                result["commit_to_lookup"] = self.freshness(pid)
+                loading.result()
+                result = self.lookups(self.weir, lambda: cpu_seconds(pid))
+                result["commit_to_lookup"] = self.medians(lambda: self.freshness(pid))
                 result["peak_mib_with_build"] = round(peak_mib(pid))
-            size = sum(f.stat().st_size for f in (self.folder / "index").rglob("*.sst"))
+            size = sum(f.stat().st_size for f in (self.folder / "index").rglob("*") if f.is_file())
             with self.server(size // 10) as pid:
-                small = self.medians(self.weir, lambda: cpu_seconds(pid))
+                small = self.lookups(self.weir, lambda: cpu_seconds(pid))
                 small["peak_mib_beyond_cache"] = round(peak_mib(pid) - size / 10 / MIB)
-            result.update(index_mib=size // MIB, with_a_tenth_as_cache=small, scans=self.scans("pgbench"))
+            result.update(index_mib=size // MIB, with_a_tenth_as_cache=small, scans=self.scans())
         return result
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("weir", type=os.path.abspath, help="the program, with weir-sql beside it")
-    for name, default in {"rows": 10_000_000, "seconds": 20, "runs": 3, "clients": 4}.items():
+    for name, default in {"rows": 10_000_000, "seconds": 8, "runs": 3, "clients": 4}.items():
         parser.add_argument("--" + name, type=int, default=default, help="default: %(default)s")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         comparison = Comparison(args, Path(folder))
-        postgres, weir = comparison.measure_postgres(), comparison.measure_weir()
+        weir, postgres = comparison.measure_weir(), comparison.measure_postgres()
     ratios = {name: round(weir[name] / postgres[name], 2) for name in ("cpu_us", "p99_us")}
     print(json.dumps({"rows": args.rows, "clients": args.clients, "cache_mib": comparison.cache // MIB,
                       "postgres": postgres, "weir": weir, "weir_over_postgres": ratios}, indent=2))
