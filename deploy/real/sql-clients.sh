@@ -3,7 +3,7 @@
 #
 #	deploy/real/sql-clients.sh WEIR-SQL [CHECK...]
 #
-# The checks are drivers (sql.sh, and pgx in the tests of sql/pgwire), frames, compare, dbt and superset; all by default.
+# The checks are drivers (sql.sh, and pgx in the tests of cmd/weir-sql), frames, compare, dbt and superset; all by default.
 # compare runs generated queries here and on a real PostgreSQL, with the seed in WEIR_SEED.
 # It needs what sql.sh does, and for superset chromium, whose executable WEIR_CHROMIUM may name.
 set -euo pipefail
@@ -43,7 +43,7 @@ for check; do
 	case $check in
 	drivers)
 		"$root/deploy/real/sql.sh" "$weir"
-		go -C "$root" test ./sql/pgwire
+		go -C "$root" test ./cmd/weir-sql
 		;;
 	frames)
 		environment frames "${FRAMES[@]}"

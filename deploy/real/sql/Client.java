@@ -29,12 +29,37 @@ class Client {
 				}
 			}
 			transaction(c);
+			lookups(c, args[0]);
 			s.setQueryTimeout(1);
 			try {
 				s.executeQuery("select count(*) from range(100000000000) a(i), range(1000) b(j) where hash(i, j) = 5");
 			} catch (SQLException e) {
 				System.out.println("cancelled " + e.getSQLState());
 			}
+		}
+	}
+
+	/** A connection that only looks rows up, between the checks of a pool, has no DuckDB. */
+	static void lookups(Connection admin, String url) throws Exception {
+		String lookup = "select price from silver.orders where id = ? and day = ? and name = ?";
+		Statement s = admin.createStatement();
+		s.execute("create index on silver.orders (id, day, name) with (max_lag = '1h')");
+		for (int i = 0; i < 1000 && !s.executeQuery("from pg_stat_activity where index_lookups > 0").next(); i++) {
+			Thread.sleep(100);
+			s.execute("select id from silver.orders where id = 3");
+		}
+		try (Connection c = DriverManager.getConnection(url + "?ApplicationName=shop", "me", "");
+			PreparedStatement p = c.prepareStatement(lookup)) {
+			System.out.print("lookups " + c.isValid(0) + " " + c.getTransactionIsolation());
+			for (int i = 0; i < 8; i++) {
+				p.setLong(1, i);
+				p.setDate(2, Date.valueOf("2026-01-01"));
+				p.setString(3, "n" + i);
+				for (ResultSet r = p.executeQuery(); r.next(); ) System.out.print(" " + r.getBigDecimal(1));
+			}
+			ResultSet r = s.executeQuery(
+				"select index_lookups, holds_duckdb from pg_stat_activity where application_name = 'shop'");
+			while (r.next()) System.out.println(" " + r.getInt(1) + " " + r.getBoolean(2));
 		}
 	}
 

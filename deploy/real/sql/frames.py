@@ -2,6 +2,7 @@
 
 import asyncio
 import sys
+import time
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from typing import Any
@@ -99,7 +100,44 @@ def with_asyncpg(url: str) -> None:
     asyncio.run(use_pool(url))
 
 
+def with_index(url: str) -> None:
+    """Pools look rows up, and check and reset their connections, without a DuckDB."""
+    lookup = "select id, s, x, ok, day, local, seen from copied where id = {} and day = {}"
+    row, day = ROWS[0][:-1], ROWS[0][4]
+    with psycopg.connect(url, autocommit=True, application_name="admin") as admin:
+
+        def activity(name: str) -> list[tuple[Any, ...]]:
+            query = "select index_lookups, holds_duckdb from pg_stat_activity where application_name = %s"
+            return admin.execute(query, (name,)).fetchall()
+
+        async def look_up_in_pool() -> None:
+            async with asyncpg.create_pool(url + "?application_name=asyncpg", min_size=1, max_size=1) as pool:
+                for _ in range(8):
+                    same(tuple(await pool.fetchrow(lookup.format("$1", "$2"), 1, day)), row)
+                same(activity("asyncpg"), [(8, False)])
+                same(tuple(await pool.fetchrow(lookup.format("any($1)", "$2"), [1, 5], day)), row)
+                same(activity("asyncpg")[0][0], 9)  # it first asks the catalog for the array's type
+
+        admin.execute("create index on copied (id, day) with (max_lag = '1h')")
+        deadline = time.monotonic() + 120
+        while activity("admin")[0][0] == 0 and time.monotonic() < deadline:
+            same(admin.execute(lookup.format("%s", "%s"), (1, day)).fetchall(), [row])
+            time.sleep(0.1)
+        asyncio.run(look_up_in_pool())
+        for driver in ("psycopg2", "psycopg"):
+            address = url.replace("postgresql", f"postgresql+{driver}")
+            engine = sqlalchemy.create_engine(address, isolation_level="AUTOCOMMIT", pool_pre_ping=True)
+            engine.connect().close()  # the first connection queries the catalog
+            engine.dispose()
+            for _ in range(8):  # psycopg prepares the statement on the way
+                with engine.connect() as c:
+                    c.exec_driver_sql(f"set application_name = {driver}")
+                    same(c.exec_driver_sql(lookup.format("%s", "%s"), (1, day)).all(), [row])
+            same(activity(driver), [(8, False)])
+            engine.dispose()
+
+
 if __name__ == "__main__":
-    for check in (with_adbc, with_polars, with_pandas, with_psycopg, with_asyncpg):
+    for check in (with_adbc, with_polars, with_pandas, with_psycopg, with_asyncpg, with_index):
         check(f"postgresql://me@127.0.0.1:{sys.argv[1]}/lake")
         print(f"{check.__name__.removeprefix('with_')}: reads what it has written")
