@@ -17,10 +17,14 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any, TextIO
 
 import psycopg
+
+Figures = dict[str, Any]
 
 MIB = 1 << 20
 UPDATES_PER_SECOND = 1000
@@ -38,26 +42,26 @@ FROM (SELECT id, CAST(0 AS BIGINT) AS n FROM initial_rows UNION ALL SELECT {row}
 MARKER = "SELECT n FROM shop.items WHERE id = 0"
 
 
-def process_fields(pid):
+def process_fields(pid: int) -> list[str]:
     """Returns the fields of /proc/PID/stat that follow the command."""
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
-def cpu_seconds(pid):
+def cpu_seconds(pid: int) -> float:
     """Includes all descendants, running or ended."""
     total = sum(map(int, process_fields(pid)[11:15])) / os.sysconf("SC_CLK_TCK")
     for other in filter(str.isdigit, os.listdir("/proc")):
         with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-            if int(process_fields(other)[1]) == pid:
+            if int(process_fields(int(other))[1]) == pid:
                 total += cpu_seconds(int(other))
     return total
 
 
-def peak_mib(pid):
+def peak_mib(pid: int) -> float:
     return int(Path(f"/proc/{pid}/status").read_text().split("VmHWM:")[1].split()[0]) / 1024
 
 
-def wait_for(what, holds, process):
+def wait_for(what: str, holds: Callable[[], bool], process: subprocess.Popen[bytes]) -> None:
     start = time.monotonic()
     while not holds():
         if process.poll() is not None or time.monotonic() > start + 1800:
@@ -67,7 +71,7 @@ def wait_for(what, holds, process):
 
 
 @contextlib.contextmanager
-def running(*command, stderr=None):
+def running(*command: str | Path, stderr: TextIO | None = None) -> Iterator[subprocess.Popen[bytes]]:
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=stderr) as process:
         try:
             yield process
@@ -76,7 +80,7 @@ def running(*command, stderr=None):
 
 
 class Comparison:
-    def __init__(self, args, folder):
+    def __init__(self, args: argparse.Namespace, folder: Path) -> None:
         self.args, self.folder, self.lake = args, folder, folder / "dev/lake"
         self.postgres = os.environ["WEIR_POSTGRES"]
         with psycopg.connect(self.postgres) as c:
@@ -88,7 +92,7 @@ class Comparison:
         (folder / "lookup.sql").write_text(
             f"\\set id random(0, {args.rows - 1})\nSELECT n, payload FROM shop.items WHERE id = :id;\n")
 
-    def pgbench(self, url, cpu):
+    def pgbench(self, url: str, cpu: Callable[[], float]) -> Figures:
         before = cpu()
         subprocess.run([self.programs / "pgbench", "-n", "-M", "prepared", "-f", "lookup.sql", "--log",
                         f"--client={self.args.clients}", f"--time={self.args.seconds}", url],
@@ -102,16 +106,16 @@ class Comparison:
         return {"cpu_us": used * 1e6 / len(micros), "p99_us": micros[len(micros) * 99 // 100],
                 "per_second": len(micros) / self.args.seconds}
 
-    def lookups(self, url, cpu):
+    def lookups(self, url: str, cpu: Callable[[], float]) -> Figures:
         self.pgbench(url, cpu)  # warms the caches
         return self.medians(lambda: self.pgbench(url, cpu))
 
-    def medians(self, measure):
+    def medians(self, measure: Callable[[], Figures]) -> Figures:
         runs = [measure() for _ in range(self.args.runs)]
         print(*runs, sep="\n", file=sys.stderr)
         return {name: round(statistics.median(run[name] for run in runs), 1) for name in runs[0]}
 
-    def update_postgres(self, c, stop):
+    def update_postgres(self, c: psycopg.Connection, stop: threading.Event) -> int:
         row, size = UPDATED_ROW.format(rows=self.args.rows), UPDATES_PER_SECOND // 10
         start, n = time.monotonic(), 0
         while not stop.wait(start + n / UPDATES_PER_SECOND - time.monotonic()):
@@ -120,7 +124,7 @@ class Comparison:
             n += size
         return round(n / (time.monotonic() - start))
 
-    def load_postgres(self):
+    def load_postgres(self) -> None:
         with psycopg.connect(self.postgres, autocommit=True) as c:
             c.execute(f"""CREATE SCHEMA shop; CREATE TABLE shop.items AS SELECT id, 0::bigint AS n,
                 {PAYLOAD.format(text="text")} AS payload FROM generate_series(0::bigint, {self.args.rows - 1}) id;
@@ -128,7 +132,7 @@ class Comparison:
             c.execute("VACUUM ANALYZE shop.items")
             c.execute("CHECKPOINT")
 
-    def measure_postgres(self):
+    def measure_postgres(self) -> Figures:
         with psycopg.connect(self.postgres, autocommit=True) as c, ThreadPoolExecutor() as pool:
             updater, stop = c.info.backend_pid, threading.Event()
             postmaster = int(process_fields(updater)[1])
@@ -141,7 +145,7 @@ class Comparison:
             c.execute("DROP SCHEMA shop CASCADE")
         return result
 
-    def sql(self, text, check=True):
+    def sql(self, text: str, check: bool = True) -> str:
         """Returns the last line of a result. It runs in another process than the server, which is being measured."""
         done = subprocess.run([self.args.weir + "-sql", "--lake", self.lake, "-o", "csv", text],
                               capture_output=True, text=True)
@@ -149,11 +153,11 @@ class Comparison:
             raise SystemExit(done.stderr)
         return done.stdout.strip().rpartition("\n")[2]
 
-    def scans(self):
+    def scans(self) -> int:
         """Counts the statements of closed connections that no index has answered. Only those are in the history."""
         return int(self.sql("SELECT count(*) FROM information_schema.statements WHERE who LIKE 'pgbench@%'"))
 
-    def caught_up(self):
+    def caught_up(self) -> bool:
         """Reports whether the index has applied the commits that arrived while it was built."""
         committed = int(self.sql(MARKER))
         time.sleep(1)
@@ -161,7 +165,7 @@ class Comparison:
             return c.execute(MARKER).fetchone()[0] >= committed
 
     @contextlib.contextmanager
-    def server(self, cache):
+    def server(self, cache: int) -> Iterator[int]:
         log = self.folder / "server.log"
         with log.open("w") as stderr, running(
                 self.args.weir + "-sql", "--lake", self.lake, "--listen", self.address, "--index-dir",
@@ -173,9 +177,9 @@ class Comparison:
             finally:
                 sys.stderr.write(log.read_text())
 
-    def freshness(self, pid):
+    def freshness(self, pid: int) -> Figures:
         """Measures from the time of a commit's log file to the first lookup with its rows, beside pgbench."""
-        seen = {}
+        seen: dict[int, float] = {}
         with psycopg.connect(self.weir, autocommit=True) as c, ThreadPoolExecutor() as pool:
             load = pool.submit(self.pgbench, self.weir, lambda: cpu_seconds(pid))
             while not load.done():
@@ -196,7 +200,7 @@ class Comparison:
         return {"commits": len(delays), "median_ms": round(statistics.median(delays)), "max_ms": round(max(delays)),
                 "updates_per_second": round((last - second) / (seen[last] - seen[second]))}
 
-    def measure_weir(self):
+    def measure_weir(self) -> Figures:
         rows, job = self.args.rows, self.folder / "items.sql"
         job.write_text(JOB.format(last=rows - 1, rate=UPDATES_PER_SECOND, row=UPDATED_ROW.format(rows=rows),
                                   payload=PAYLOAD.format(text="STRING")))
@@ -218,7 +222,7 @@ class Comparison:
         return result
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("weir", type=os.path.abspath, help="the program, with weir-sql beside it")
     for name, default in {"rows": 10_000_000, "seconds": 8, "runs": 3, "clients": 4}.items():
