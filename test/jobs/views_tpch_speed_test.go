@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math"
 	"os"
@@ -45,45 +46,41 @@ func (discarded) End() error                 { return nil }
 func (discarded) Done(string, int64) error   { return nil }
 
 // BenchmarkTPCHChange compares the CPU time that a running view needs for a refresh function of TPC-H, including its
-// checkpoint and its commit, with that of the whole query in DuckDB over the same Delta tables. An iteration is one
+// checkpoint and its commit, with that of the whole query in DuckDB over the same Delta tables. Each view gets one
 // insert and one delete of 0.1 % of the orders with their lines, and each replaces 0.05 % of the parts' offers.
 // WEIR_TPCH_SCALE is the scale factor, 0.1 by default. WEIR_TPCH_REORDER=false keeps the written order of joins.
 //
-// ratio is DuckDB's time over that of a change, and load-ratio the time of the first load over DuckDB's. empty-cpu-ms is
-// the part of a change that a checkpoint without any change costs too. The result "all" sums up the queries that ran.
+// The changes are written once, and their files are linked into a lake of each view. So nothing else runs in the
+// process from the submission to the last commit, and all of that time counts either as the load or as a change.
+//
+// ratio is DuckDB's time over that of a change, and load-ratio the time of the first load over DuckDB's. The result
+// "all" sums up the queries that ran.
 func BenchmarkTPCHChange(b *testing.B) {
 	scale, err := strconv.ParseFloat(cmp.Or(os.Getenv("WEIR_TPCH_SCALE"), "0.1"), 64)
 	if err != nil {
 		b.Fatal(err)
 	}
 	w := newWarehouse(b, scale)
+	versions := [][]string{w.files()}
+	for _, change := range []func(){w.newSales, w.oldSales} {
+		change()
+		w.replaceOffers()
+		versions = append(versions, w.files())
+	}
 	session, err := sql.New(b.Context(), sql.Options{Lake: filepath.Join(w.dir, "lake")})
-	rig.Check(w.t, err)
+	rig.Check(b, err)
 	defer session.Close()
 	changes, loads := map[int]float64{}, map[int]float64{}
 	for n := 1; n <= len(w.queries); n++ {
 		b.Run(fmt.Sprint("q", n), func(b *testing.B) {
-			commit, load := w.start(b, n)
-			var kept, batch time.Duration
-			for b.Loop() {
-				for _, change := range []func(){w.newSales, w.oldSales} {
-					change()
-					w.replaceOffers()
-					debug.FreeOSMemory() // or the view is charged for the garbage of DuckDB and of the change
-					kept += cpuOf(b, commit)
-					if difference := w.difference(n); difference != "" {
-						b.Fatal(difference)
-					}
-					batch += cpuOf(b, func() { rig.Check(w.t, session.Run(b.Context(), w.queries[n-1], discarded{})) })
-				}
-			}
-			changes[n], loads[n] = batch.Seconds()/kept.Seconds(), load.Seconds()*2*float64(b.N)/batch.Seconds()
-			debug.FreeOSMemory()
-			b.ReportMetric(cpuOf(b, commit).Seconds()*1000, "empty-cpu-ms")
+			query := func() { rig.Check(b, session.Run(b.Context(), w.queries[n-1], discarded{})) }
+			batch := min(cpuOf(b, query), cpuOf(b, query))
+			load, change := w.replay(b, n, versions)
+			changes[n], loads[n] = batch.Seconds()/change.Seconds(), load.Seconds()/batch.Seconds()
 			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(load.Seconds(), "load-cpu-s")
-			b.ReportMetric(kept.Seconds()*500/float64(b.N), "view-cpu-ms")
-			b.ReportMetric(batch.Seconds()*500/float64(b.N), "duckdb-cpu-ms")
+			b.ReportMetric(change.Seconds()*1000, "view-cpu-ms")
+			b.ReportMetric(batch.Seconds()*1000, "duckdb-cpu-ms")
 			b.ReportMetric(changes[n], "ratio")
 			b.ReportMetric(loads[n], "load-ratio")
 		})
@@ -115,31 +112,69 @@ func (w *warehouse) replaceOffers() {
 	w.update("partsupp", "ps_supplycost", "ps_supplycost + 1", parts)
 }
 
-// start runs view qN in this process until it has its first result. It returns a function that commits what has changed,
-// and the CPU time from the submission on.
-func (w *warehouse) start(b *testing.B, n int) (commit func(), load time.Duration) {
-	ctx := b.Context()
+// files lists the files of all tables, those of the logs last.
+func (l *lake) files() []string {
+	data, dataErr := fs.Glob(os.DirFS(l.dir), "lake/*/*.*")
+	logs, err := fs.Glob(os.DirFS(l.dir), "lake/*/_delta_log/*.json")
+	rig.Check(l.t, cmp.Or(dataErr, err))
+	return append(data, logs...)
+}
+
+// link adds those of some files of another lake that it lacks.
+func (l *lake) link(from *lake, files []string) {
+	for _, file := range files {
+		to := filepath.Join(l.dir, file)
+		if _, err := os.Stat(to); err != nil {
+			rig.Check(l.t, os.MkdirAll(filepath.Dir(to), 0o755))
+			rig.Check(l.t, os.Link(filepath.Join(from.dir, file), to))
+		}
+	}
+}
+
+// replay runs view qN in this process over the files of each version. It returns the CPU time for the first version,
+// and the mean for a further one.
+func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, change time.Duration) {
+	own := *w
+	own.lake = newLake(b)
+	own.link(w.lake, versions[0])
 	reorder := cmp.Or(os.Getenv("WEIR_TPCH_REORDER"), "true")
-	w.build(fmt.Sprintf("SET '%s' = '%s';\n%s", streaming.ReorderSetting, reorder, w.view(n)))
+	own.build(fmt.Sprintf("SET '%s' = '%s';\n%s", streaming.ReorderSetting, reorder, w.view(n)))
 	const budget = 4 << 30
 	memtune.TuneMemory(budget)
-	c := cluster.Start(b, node.Options{
-		Lake: filepath.Join(w.dir, "lake"), StateBudget: budget, CheckpointInterval: time.Hour,
-	})
-	var id dataflow.JobID
-	commit = func() {
-		rig.Check(w.t, clock.Sleep(ctx, clock.Wall(), 1200*time.Millisecond)) // the sources look for commits once a second
-		c.Checkpoint(id)
-	}
+	c := cluster.Start(b, node.Options{Dir: own.dir, StateBudget: budget, CheckpointInterval: time.Hour})
+	defer c.Stop()
 	debug.FreeOSMemory() // the state of the previous view
-	return commit, cpuOf(b, func() {
-		id = c.Submit(node.RunRequest{Pack: packIn(w.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
-		for {
-			commit()
-			record, err := view.RecordOf(w.open(fmt.Sprint("q", n)).Latest())
-			if rig.Check(w.t, err); record != nil && record.Build != "" {
-				return
-			}
+	var id dataflow.JobID
+	load = cpuOf(b, func() {
+		id = c.Submit(node.RunRequest{Pack: packIn(own.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
+		c.AwaitPhase(id, fsm.Running)
+		for loaded := false; !loaded; {
+			awaitIdle(b, 10*time.Second) // the default interval
+			c.Checkpoint(id)
+			record, err := view.RecordOf(own.open(fmt.Sprint("q", n)).Latest())
+			rig.Check(b, err)
+			loaded = record != nil && record.Build != ""
 		}
+		awaitIdle(b, time.Minute) // compactions of the loaded state
 	})
+	for _, files := range versions[1:] {
+		change += cpuOf(b, func() {
+			own.link(w.lake, files)
+			rig.Check(b, clock.Sleep(b.Context(), clock.Wall(), 1200*time.Millisecond)) // sources poll once a second
+			c.Checkpoint(id)
+		})
+	}
+	if difference := own.difference(n); difference != "" {
+		b.Fatal(difference)
+	}
+	return load, change / time.Duration(len(versions)-1)
+}
+
+// awaitIdle returns when the process hardly uses the CPU, or after a limit.
+func awaitIdle(b *testing.B, limit time.Duration) {
+	const step = 200 * time.Millisecond
+	sleep := func() { rig.Check(b, clock.Sleep(b.Context(), clock.Wall(), step)) }
+	for limit > 0 && cpuOf(b, sleep) > step/40 {
+		limit -= step
+	}
 }
