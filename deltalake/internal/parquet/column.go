@@ -1,8 +1,10 @@
 package parquet
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
 )
@@ -22,15 +24,20 @@ type leafReader struct {
 
 	dict *column.Vector
 	page struct {
-		reps, defs []uint8        // nil when the column has none
-		slots      int            // levels in the page
-		at         int            // next level
-		vals       *column.Vector // dense values, or
-		idx        []int32        // positions in dict
-		next       int            // next value
-		dense      bool           // no slot is null
+		reps, defs []uint8 // empty when the column has none; defs may also be when the page is dense
+		slots      int     // levels in the page
+		at         int     // next level
+		next       int     // next value
+		dense      bool    // no slot is null
+
+		// The values are in one of three forms. The last two are decoded only where they are taken.
+		vals    *column.Vector
+		plain   []byte              // numbers
+		codes   hybridReader[int32] // positions in dict
+		decoded int                 // how many values codes has passed
 	}
 	unpacked []byte
+	idx      []int32
 }
 
 func newLeafReader(c *Chunk, col *Column, typ *column.Type, data []byte) (*leafReader, error) {
@@ -99,10 +106,14 @@ func (l *leafReader) dictionary(h *pageHeader, body []byte) error {
 func (l *leafReader) dataPage(h *pageHeader, body []byte) error {
 	p := &l.page
 	n := int(h.values)
-	p.slots, p.at, p.next, p.vals, p.idx = n, 0, 0, nil, nil
+	p.slots, p.at, p.next, p.vals, p.plain = n, 0, 0, nil, nil
 	p.reps, p.defs = p.reps[:0], p.defs[:0]
 	levels := func(src []byte, top uint8, dst []uint8) ([]uint8, error) {
-		dst, err := hybrid(dst, src, levelWidth(top), n)
+		r := hybridReader[uint8]{src: src, width: levelWidth(top)}
+		if l.col.depth == 0 && r.repeats(top, n) {
+			return dst, nil
+		}
+		dst, err := r.read(dst, n)
 		if err != nil {
 			return dst, err
 		}
@@ -158,94 +169,146 @@ func (l *leafReader) dataPage(h *pageHeader, body []byte) error {
 		}
 	}
 	values := n
-	if l.col.def > 0 {
-		values = 0
-		for _, d := range p.defs {
-			if d == l.col.def {
-				values++
-			}
-		}
+	if len(p.defs) > 0 {
+		values = bytes.Count(p.defs, []byte{l.col.def})
 	}
 	p.dense = values == n
 	if l.typ == nil {
 		return nil
 	}
-	if h.encoding == encRLEDict || h.encoding == encPlainDict {
-		return l.indexes(body, values)
+	return l.openValues(h.encoding, body, values)
+}
+
+// numberBytes returns the size of a PLAIN value if that is a number, and otherwise 0.
+func (c *Column) numberBytes() int {
+	switch c.typ {
+	case pqInt32, pqFloat:
+		return 4
+	case pqInt64, pqDouble:
+		return 8
 	}
-	p.vals, err = decodeValues(l.col, l.typ, h.encoding, body, values)
+	return 0
+}
+
+// openValues prepares to take the n values of a page.
+func (l *leafReader) openValues(encoding int, body []byte, n int) (err error) {
+	p, size := &l.page, l.col.numberBytes()
+	switch {
+	case encoding == encPlain && size > 0 && len(body) >= n*size:
+		p.plain = body
+	case encoding != encRLEDict && encoding != encPlainDict:
+		p.vals, err = decodeValues(l.col, l.typ, encoding, body, n)
+	case n == 0:
+	case l.dict == nil || len(body) == 0:
+		return fmt.Errorf("%w: column %q lacks its dictionary", errPage, l.col.Name)
+	default:
+		p.codes, p.decoded = hybridReader[int32]{src: body[1:], width: int(body[0])}, 0
+	}
 	return err
 }
 
-func (l *leafReader) indexes(body []byte, n int) error {
-	if n == 0 {
-		l.page.idx = []int32{}
+// take appends the next k values of the page to dst; they are not null.
+func (l *leafReader) take(dst *column.Vector, k int) error {
+	if k == 0 {
 		return nil
 	}
-	if l.dict == nil || len(body) == 0 {
-		return fmt.Errorf("%w: column %q lacks its dictionary", errPage, l.col.Name)
+	src, idx, from, err := l.values(k)
+	if err == nil {
+		appendValues(dst, src, idx, from, k)
 	}
-	idx, err := hybrid(make([]int32, 0, n), body[1:], int(body[0]), n)
-	if err != nil {
-		return err
-	}
-	for _, i := range idx {
-		if uint32(i) >= uint32(l.dict.Len) {
-			return fmt.Errorf("%w: column %q points outside its dictionary", errPage, l.col.Name)
-		}
-	}
-	l.page.idx = idx
-	return nil
+	return err
 }
 
-// take appends the next k values of the page to dst; they are not null.
-func (l *leafReader) take(dst *column.Vector, k int) {
+// values passes over the next k values of the page, and returns them: the rows idx of src, or without idx its rows from
+// an index on. idx is valid until the next call.
+func (l *leafReader) values(k int) (src *column.Vector, idx []int32, from int, err error) {
 	p := &l.page
-	if p.idx != nil {
-		dst.AppendIndexed(l.dict, p.idx[p.next:p.next+k])
-	} else {
-		dst.AppendRun(p.vals, p.next, p.next+k)
-	}
+	from = p.next
 	p.next += k
+	switch {
+	case p.vals != nil || k == 0:
+		return p.vals, nil, from, nil
+	case p.plain != nil:
+		src, err = decodeValues(l.col, l.typ, encPlain, p.plain[from*l.col.numberBytes():], k)
+		return src, nil, 0, err
+	}
+	err = p.codes.advance(from-p.decoded, func(int) {})
+	if err == nil {
+		l.idx, err = p.codes.read(slices.Grow(l.idx[:0], k), k)
+	}
+	p.decoded = p.next
+	size := uint32(l.dict.Len)
+	if slices.ContainsFunc(l.idx, func(i int32) bool { return uint32(i) >= size }) {
+		err = fmt.Errorf("%w: column %q points outside its dictionary", errPage, l.col.Name)
+	}
+	return l.dict, l.idx, 0, err
 }
 
-// flat appends rows rows of a column without lists to dst.
-func (l *leafReader) flat(dst *column.Vector, rows int) error {
+func appendValues(dst, src *column.Vector, idx []int32, from, k int) {
+	if idx != nil {
+		dst.AppendIndexed(src, idx[from:from+k])
+	} else {
+		dst.AppendRun(src, from, from+k)
+	}
+}
+
+// takeWithNulls appends a row to dst for each of the next levels of the page.
+func (l *leafReader) takeWithNulls(dst *column.Vector, defs []uint8) error {
+	src, idx, from, err := l.values(bytes.Count(defs, []byte{l.col.def}))
+	for err == nil && len(defs) > 0 {
+		k := 1
+		for k < len(defs) && defs[k] == defs[0] {
+			k++
+		}
+		if defs[0] == l.col.def {
+			appendValues(dst, src, idx, from, k)
+			from += k
+		} else {
+			dst.AppendNulls(k)
+		}
+		defs = defs[k:]
+	}
+	return err
+}
+
+// flat reads the next rows of a column without lists.
+func (l *leafReader) flat(t *column.Type, rows int) (*column.Vector, error) {
 	if err := l.catchUp(); err != nil {
-		return err
+		return nil, err
 	}
 	l.row += int64(rows)
+	dst := column.NewVector(t)
 	for rows > 0 {
 		p := &l.page
 		if p.at == p.slots {
 			if ok, err := l.nextPage(); err != nil {
-				return err
+				return nil, err
 			} else if !ok {
-				return fmt.Errorf("%w: column %q has %d rows too few", errPage, l.col.Name, rows)
+				return nil, fmt.Errorf("%w: column %q has %d rows too few", errPage, l.col.Name, rows)
 			}
 			continue
 		}
 		k := min(rows, p.slots-p.at)
-		if p.dense {
-			l.take(dst, k)
-		} else {
-			for i, end := p.at, p.at+k; i < end; {
-				j := i + 1
-				for j < end && p.defs[j] == p.defs[i] {
-					j++
-				}
-				if p.defs[i] == l.col.def {
-					l.take(dst, j-i)
-				} else {
-					dst.AppendNulls(j - i)
-				}
-				i = j
-			}
+		whole := dst.Len == 0 && k == rows && p.dense && p.plain != nil
+		if dst.Len == 0 && !whole {
+			dst.Reserve(rows)
+		}
+		var err error
+		switch {
+		case whole: // the decoded numbers need no copy
+			dst, _, _, err = l.values(k)
+		case p.dense:
+			err = l.take(dst, k)
+		default:
+			err = l.takeWithNulls(dst, p.defs[p.at:p.at+k])
+		}
+		if err != nil {
+			return nil, err
 		}
 		p.at += k
 		rows -= k
 	}
-	return nil
+	return dst, nil
 }
 
 // catchUp passes over the rows that were not wanted.
@@ -275,12 +338,7 @@ func (l *leafReader) skip(rows int) error {
 			k := min(rows, p.slots-p.at)
 			values := k
 			if !p.dense {
-				values = 0
-				for _, d := range p.defs[p.at : p.at+k] {
-					if d == l.col.def {
-						values++
-					}
-				}
+				values = bytes.Count(p.defs[p.at:p.at+k], []byte{l.col.def})
 			}
 			p.at += k
 			p.next += values
@@ -351,18 +409,17 @@ func (l *leafReader) nested(rows int) (*leafLevels, error) {
 			out.reps = append(out.reps, p.reps[p.at:i]...)
 		}
 		count := i - p.at
-		if l.col.def > 0 {
+		if len(p.defs) > 0 {
 			out.defs = append(out.defs, p.defs[p.at:i]...)
-			count = 0
-			for _, d := range p.defs[p.at:i] {
-				if d == l.col.def {
-					count++
-				}
-			}
+			count = bytes.Count(p.defs[p.at:i], []byte{l.col.def})
+		} else if l.col.def > 0 {
+			out.defs = append(out.defs, bytes.Repeat([]byte{l.col.def}, count)...)
 		}
 		out.n += i - p.at
 		if l.typ != nil {
-			l.take(out.vals, count)
+			if err := l.take(out.vals, count); err != nil {
+				return nil, err
+			}
 		}
 		p.at = i
 		if p.at < p.slots || seen == rows && l.col.depth == 0 {

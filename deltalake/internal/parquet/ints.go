@@ -100,6 +100,12 @@ func decodeInts(v *column.Vector, c *Column, enc int, src []byte, n int) error {
 		}
 	case column.KindDecimal:
 		v.Decimals = make([]column.Decimal, n)
+		if p.wide == nil && p.size == 8 && !c.unsigned && c.scale == v.Type.Scale && !c.widerThan(v.Type) {
+			for i := range v.Decimals {
+				v.Decimals[i] = column.DecimalFromInt64(int64(binary.LittleEndian.Uint64(p.src[8*i:])))
+			}
+			return nil
+		}
 		for i := range v.Decimals {
 			d := column.DecimalFromInt64(p.at(i))
 			if c.unsigned {

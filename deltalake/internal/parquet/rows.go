@@ -171,9 +171,7 @@ func (cp *Plan) slots(to []bool) {
 // column reads n rows of one column.
 func (r *GroupReader) column(cp *Plan, n int, levels []*leafLevels) (*column.Vector, error) {
 	if cp.Node != nil && cp.Type.Primitive() && cp.Node.depth == 0 {
-		v := column.NewVector(cp.Type)
-		v.Reserve(n)
-		return v, r.leaves[cp.leafSlot].flat(v, n)
+		return r.leaves[cp.leafSlot].flat(cp.Type, n)
 	}
 	if cp.Node != nil {
 		if err := r.need(cp, n, levels); err != nil {

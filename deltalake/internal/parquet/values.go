@@ -74,8 +74,13 @@ func decodeBools(v *column.Vector, enc int, src []byte, n int) error {
 	return nil
 }
 
+// widerThan reports whether the file may hold more digits than a decimal type.
+func (c *Column) widerThan(t *column.Type) bool {
+	return c.precision == 0 || c.precision-c.scale > t.Precision-t.Scale
+}
+
 func toDecimal(d column.Decimal, c *Column, t *column.Type) (column.Decimal, error) {
-	wide := c.precision == 0 || c.precision-c.scale > t.Precision-t.Scale // the file may hold more digits than the column
+	wide := c.widerThan(t)
 	if c.scale == t.Scale && !wide {
 		return d, nil
 	}
