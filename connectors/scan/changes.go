@@ -21,6 +21,15 @@ func (k kindOf[T]) of(rec *T) dataflow.ChangeKind {
 	return k(rec)
 }
 
+func (k kindOf[T]) onlyInserts(records []T) bool {
+	for i := 0; k != nil && i < len(records); i++ {
+		if k(&records[i]) != dataflow.Insert {
+			return false
+		}
+	}
+	return true
+}
+
 // Truncated begins the error of a job that cannot follow its database any further.
 const Truncated = "the table was truncated, or is copied again after a schema change"
 

@@ -130,6 +130,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	if s.TimeColumn != nil {
 		source.Hooks = append(source.Hooks, spec.TimeColumnHook(reflect.TypeFor[T](), *s.TimeColumn))
 	}
+	if s.Input.Options[spec.FollowOption] != "" && !s.Provenance && len(s.Input.Metadata) == 0 {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.NoOriginsHook, Elem: reflect.TypeFor[T]()})
+	}
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
@@ -203,7 +206,7 @@ func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.T
 // rows adds the operator that makes rows of records.
 func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stream.Stream[record.Row] {
 	tombstones := s.Input.Source != nil && s.Input.Source.Keyed && !s.readsEvents() // its deletes are no records
-	inserts := f.kind == nil && !s.readsEvents() && !s.rejectsUntimed()
+	inserts := !s.readsEvents() && !s.rejectsUntimed()
 	positioned := &column.Schema{Fields: append(slices.Clip(s.Schema.Fields), PositionField)}
 	return stream.ProcessMany(records, name, func(out stream.Emitter[record.Row], records []T) error {
 		var envelopes []record.Envelope
@@ -224,7 +227,7 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 			if d.positions != nil {
 				d.batch.Schema, d.batch.Columns = positioned, append(d.batch.Columns, d.positions)
 			}
-			if inserts && d.rejected == nil {
+			if inserts && d.rejected == nil && d.changes == nil && f.kind.onlyInserts(records[first:][:d.batch.Len]) {
 				d.emitInserts(out, first, origins, envelopes)
 				first += d.batch.Len
 				continue

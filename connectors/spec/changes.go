@@ -10,6 +10,9 @@ import (
 // Truncate is the Record.Change that says that all rows of a table are gone.
 const Truncate = dataflow.Delete + 1
 
+// NoOriginsHook tells the source of a followed table that nothing reads the From of its record.Rows.
+const NoOriginsHook = "no origins"
+
 // A source with Source.Deletes gets a hook without a function by one of these names, unless a Go job reads it. A stored
 // option would not do, because the graphs that older versions stored lack it.
 const (

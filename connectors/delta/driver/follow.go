@@ -281,8 +281,9 @@ func (f *run) put(b *deltalake.Batch) error {
 		if err != nil {
 			return err
 		}
-		for i := range rows.Head().Times {
-			rows.Head().Times[i] = f.micros
+		times := rows.Head().Times
+		for i := range times {
+			times[i] = f.micros
 		}
 		if f.at.Static {
 			f.revise(rows)
@@ -365,9 +366,17 @@ func (r *reader) plan(s *deltalake.Schema) error {
 	return nil
 }
 
+// newBatch returns an empty batch for n rows.
+func (r *reader) newBatch(n int) spi.Batch {
+	if b, ok := r.spare.Get().(spi.Batch); ok {
+		return b
+	}
+	return r.gen.NewBatch(n)
+}
+
 // rows makes rows of n of a batch.
 func (r *reader) rows(b *deltalake.Batch, from, n int) (spi.Batch, error) {
-	out := r.gen.NewBatch(n)
+	out := r.newBatch(n)
 	base, size := out.Extend(n), out.Elem().Size()
 	for k, load := range r.load {
 		v := b.Columns[r.vector[k]]

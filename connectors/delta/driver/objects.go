@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connectors/internal/located"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/formats/codec"
@@ -35,16 +36,22 @@ func newObjector(elem reflect.Type) (x *objector, err error) {
 
 // objects is rows for a reader with an objector: n rows of a batch, of which the first is at a place.
 func (r *reader) objects(b *deltalake.Batch, from, n int, at place, gone bool) (spi.Batch, error) {
-	x, out := r.json, r.gen.NewBatch(n)
+	x, out := r.json, r.newBatch(n)
 	base, size := out.Extend(n), out.Elem().Size()
 	split := fmt.Sprintf("%s@%d/%d", r.cfg.path, at.Version, at.File)
 	if x.json == nil {
-		rows, origins := unsafe.Slice((*record.Row)(base), n), make([]record.Origin, n)
+		rows, kind := unsafe.Slice((*record.Row)(base), n), dataflow.Insert
+		if gone {
+			kind = dataflow.Delete
+		}
 		for i := range rows {
-			origins[i] = record.Origin{Split: split, Offset: at.Row + int64(i) + 1}
-			rows[i] = record.Row{Batch: b, At: int32(from + i), From: &origins[i]}
-			if gone {
-				rows[i].Change = dataflow.Delete
+			rows[i].Batch, rows[i].At, rows[i].Change = b, int32(from+i), kind
+		}
+		if !spec.HasHook(r.env, spec.NoOriginsHook) {
+			origins := make([]record.Origin, n)
+			for i := range rows {
+				origins[i] = record.Origin{Split: split, Offset: at.Row + int64(i) + 1}
+				rows[i].From = &origins[i]
 			}
 		}
 		return out, nil

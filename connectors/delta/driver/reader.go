@@ -24,6 +24,7 @@ type reader struct {
 	offset uintptr   // of the columns in a row
 	json   *objector // nil: rows have columns
 	clock  clock.Clock
+	spare  sync.Pool // of empty batches, whose rows were handed out
 
 	openedAt   int64             // the newest version when the reader was opened
 	openedWith *deltalake.Schema // of that version
@@ -138,6 +139,8 @@ func (r *reader) Poll(b spi.Batch, most int, _ *[]spi.Rejected) (split, n int, e
 				r.move(p.share, p.at)
 				return 0, n, nil
 			}
+			p.rows.Reset()
+			r.spare.Put(p.rows)
 		}
 		end := p.end
 		r.move(p.share, p.next)
