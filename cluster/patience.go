@@ -27,14 +27,21 @@ type patience struct {
 // off from one another need as long to find a leader when they hear each other again.
 const mostPatience = 8
 
-func newPatience(r *raft.Raft, base time.Duration) *patience {
+// newPatience starts to watch a node. One that is alone has no leader to wait for, and stands for election at once.
+func newPatience(r *raft.Raft, base time.Duration, alone bool) *patience {
 	ctx, stop := context.WithCancel(context.Background())
 	p := &patience{raft: r, base: base, stop: stop, lost: make(chan struct{}, 1)}
 	r.RegisterObserver(raft.NewObserver(nil, false, p.observe))
 	leader, _ := r.LeaderWithID()
 	p.found(leader != "")
+	if alone {
+		p.mu.Lock()
+		p.hurry()
+		p.mu.Unlock()
+	} else {
+		go p.listen(ctx)
+	}
 	go p.run(ctx)
-	go p.listen(ctx)
 	return p
 }
 
@@ -66,6 +73,12 @@ func (p *patience) wait(d time.Duration) {
 		c.HeartbeatTimeout, c.ElectionTimeout = d, d
 		_ = p.raft.ReloadConfig(c) // none is below base, which was taken
 	}
+}
+
+// hurry makes a follower check for its leader now, as Raft does when its time-out gets shorter; mu is held.
+func (p *patience) hurry() {
+	p.wait(p.base + 1)
+	p.wait(p.base)
 }
 
 func (p *patience) run(ctx context.Context) {
@@ -100,8 +113,7 @@ func (p *patience) listen(ctx context.Context) {
 		}
 		p.mu.Lock()
 		if left = p.base; p.leader && p.raft.State() == raft.Follower {
-			p.wait(p.base + 1)
-			p.wait(p.base) // Raft looks at once when its time-out gets shorter
+			p.hurry()
 		}
 		p.mu.Unlock()
 	}

@@ -35,7 +35,7 @@ type Applier interface {
 type LogOptions struct {
 	Dir           string        // where the log and snapshots lie; required
 	Node          string        // this voter's id in a new log; "node-1"
-	ElectionAfter time.Duration // heartbeat and election time-out; 50 ms for a single voter, 1 s with a Port
+	ElectionAfter time.Duration // heartbeat and election time-out; 1 s
 	SnapshotEvery uint64        // entries between snapshots; 4096
 	Logger        *slog.Logger  // hears Raft's errors, such as a full disk; discards
 
@@ -140,7 +140,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	var transport raft.Transport
 	var others *peers
 	heeds := &heeded{newest: map[raft.ServerID]uint64{}}
-	wait := cmp.Or(opts.ElectionAfter, 50*time.Millisecond)
+	wait := cmp.Or(opts.ElectionAfter, time.Second)
 	if opts.Port == nil {
 		_, transport = raft.NewInmemTransport(raft.ServerAddress(id))
 	} else {
@@ -148,7 +148,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 		// One request in flight to each: the library's pipeline of several waits for itself when
 		// the leader loses its office meanwhile, and the log could never be closed.
 		network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: others, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: greetWithin, Logger: quiet, MsgpackUseNewTimeFormat: true})
-		transport, wait = &drainingTransport{heeding: heeding{byNode{network}, heeds}}, cmp.Or(opts.ElectionAfter, time.Second)
+		transport = &drainingTransport{heeding: heeding{byNode{network}, heeds}}
 	}
 	conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = wait, wait, wait
 	conf.SnapshotThreshold = cmp.Or(opts.SnapshotEvery, 4096)
@@ -168,7 +168,7 @@ func startRaft(opts LogOptions, app Applier, store logStore) (*Log, error) {
 	}
 	l := &Log{raft: r, store: store, app: app, self: self, port: opts.Port, heeded: heeds, peers: others, missing: missing{nodes: map[raft.ServerID]bool{}}}
 	r.RegisterObserver(raft.NewObserver(nil, false, l.missing.observe))
-	l.patience = newPatience(r, wait)
+	l.patience = newPatience(r, wait, opts.Port == nil)
 	return l, nil
 }
 

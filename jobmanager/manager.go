@@ -109,6 +109,16 @@ type Replica struct {
 	m  *fsm.Machine
 
 	revision atomic.Uint64 // counts entries and snapshots
+	revised  chan struct{} // closed at the next revision; nil while nobody waits for it
+}
+
+// revise starts the next revision. r.mu is held.
+func (r *Replica) revise() {
+	r.revision.Add(1)
+	if r.revised != nil {
+		close(r.revised)
+		r.revised = nil
+	}
 }
 
 // NewReplica returns an empty Replica.
@@ -118,7 +128,7 @@ func NewReplica() *Replica { return &Replica{m: fsm.New()} }
 func (r *Replica) Apply(entry []byte) any {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.revision.Add(1)
+	r.revise()
 	answer := r.m.ApplyBytes(entry)
 	if errors.Is(answer.Err, fsm.ErrUnknown) {
 		return answer.Err
@@ -137,7 +147,7 @@ func (r *Replica) Snapshot() ([]byte, error) {
 func (r *Replica) Restore(b []byte) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.revision.Add(1)
+	r.revise()
 	return r.m.Restore(b)
 }
 

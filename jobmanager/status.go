@@ -1,6 +1,7 @@
 package jobmanager
 
 import (
+	"context"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -37,3 +38,20 @@ func (m *Manager) Statuses() (all []Status) {
 // Revision returns a number that grows whenever the Raft log changes a job or a pipeline.
 // Code that polls can read it first, and do nothing while it stays the same.
 func (m *Manager) Revision() uint64 { return m.machine.revision.Load() }
+
+// AwaitRevision returns when Revision differs from one that it has returned, or when ctx ends.
+func (m *Manager) AwaitRevision(ctx context.Context, known uint64) {
+	r := m.machine
+	r.mu.Lock()
+	if r.revised == nil {
+		r.revised = make(chan struct{})
+	}
+	revised := r.revised
+	r.mu.Unlock()
+	if m.Revision() == known {
+		select {
+		case <-revised:
+		case <-ctx.Done():
+		}
+	}
+}

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// rebuildsEvery is the time between two looks at the jobs that rebuild views.
+// rebuildsEvery is the usual time from a change of the log to a look at the jobs that rebuild views.
 const rebuildsEvery = 250 * time.Millisecond
 
 // rebuilds gives each job that rebuilds tables, or has sources to merge, a rebuilder. It keeps nothing that matters, so
@@ -54,9 +54,6 @@ func (r *rebuilds) start(c *Cluster) {
 	var supervised sync.Map // by job
 	var examined map[jobmanager.Status]bool
 	stop := background.Every(rebuildsEvery, func(ctx context.Context, _ int) {
-		if revision == c.Jobs.Revision() {
-			return
-		}
 		before := examined
 		revision, examined = c.Jobs.Revision(), map[jobmanager.Status]bool{}
 		for _, s := range c.Jobs.Statuses() {
@@ -78,6 +75,7 @@ func (r *rebuilds) start(c *Cluster) {
 				r.supervise(ctx, s.Pipeline, s.ID)
 			})
 		}
+		c.Jobs.AwaitRevision(ctx, revision)
 	})
 	r.stop = func() {
 		stop()
