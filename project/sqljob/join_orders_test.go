@@ -23,13 +23,13 @@ CREATE TABLE items (item_id BIGINT, title STRING) WITH ('connector' = 'delta', '
 		"FROM sales JOIN shops ON shop = shop_id " + teas + " GROUP BY town;"
 )
 
-// withSales gives the table sales so many rows, and the others 1000.
+// withSales gives the table sales so many rows, and the others as many, up to 1000.
 func withSales(rows int64) Statistics {
 	return func(table string, _ []string) optimize.Statistics {
 		if table == "sales" {
 			return optimize.Statistics{Rows: rows}
 		}
-		return optimize.Statistics{Rows: 1000}
+		return optimize.Statistics{Rows: min(rows, 1000)}
 	}
 }
 
