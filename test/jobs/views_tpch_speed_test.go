@@ -67,14 +67,10 @@ func BenchmarkTPCHChange(b *testing.B) {
 		w.replaceOffers()
 		versions = append(versions, w.files())
 	}
-	session, err := sql.New(b.Context(), sql.Options{Lake: filepath.Join(w.dir, "lake")})
-	rig.Check(b, err)
-	defer session.Close()
 	changes, loads := map[int]float64{}, map[int]float64{}
 	for n := 1; n <= len(w.queries); n++ {
 		b.Run(fmt.Sprint("q", n), func(b *testing.B) {
-			query := func() { rig.Check(b, session.Run(b.Context(), w.queries[n-1], discarded{})) }
-			batch := min(cpuOf(b, query), cpuOf(b, query))
+			batch := w.recompute(b, n, versions)
 			load, change := w.replay(b, n, versions)
 			changes[n], loads[n] = batch.Seconds()/change.Seconds(), load.Seconds()/batch.Seconds()
 			b.ReportMetric(0, "ns/op")
@@ -131,6 +127,23 @@ func (l *lake) link(from *lake, files []string) {
 	}
 }
 
+// recompute runs query n in DuckDB at each version, and returns the mean CPU time. The first one only warms it up.
+func (w *warehouse) recompute(b *testing.B, n int, versions [][]string) (mean time.Duration) {
+	own := newLake(b)
+	own.link(w.lake, versions[0])
+	session, err := sql.New(b.Context(), sql.Options{Lake: filepath.Join(own.dir, "lake")})
+	rig.Check(b, err)
+	defer session.Close()
+	query := func() { rig.Check(b, session.Run(b.Context(), w.queries[n-1], discarded{})) }
+	debug.FreeOSMemory() // the state of the previous view
+	query()
+	for _, files := range versions[1:] {
+		own.link(w.lake, files)
+		mean += cpuOf(b, query) / time.Duration(len(versions)-1)
+	}
+	return mean
+}
+
 // replay runs view qN in this process over the files of each version. It returns the CPU time for the first version,
 // and the mean for a further one.
 func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, change time.Duration) {
@@ -143,7 +156,6 @@ func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, chan
 	memtune.TuneMemory(budget)
 	c := cluster.Start(b, node.Options{Dir: own.dir, StateBudget: budget, CheckpointInterval: time.Hour})
 	defer c.Stop()
-	debug.FreeOSMemory() // the state of the previous view
 	var id dataflow.JobID
 	load = cpuOf(b, func() {
 		id = c.Submit(node.RunRequest{Pack: packIn(own.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
