@@ -154,7 +154,7 @@ func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, chan
 	own.build(fmt.Sprintf("SET '%s' = '%s';\n%s", streaming.ReorderSetting, reorder, w.view(n)))
 	const budget = 4 << 30
 	memtune.TuneMemory(budget)
-	c := cluster.Start(b, node.Options{Dir: own.dir, StateBudget: budget, CheckpointInterval: time.Hour})
+	c := cluster.Start(b, node.Options{Dir: own.dir, StateBudget: budget, CheckpointInterval: -1}) // on demand
 	defer c.Stop()
 	var id dataflow.JobID
 	load = cpuOf(b, func() {
