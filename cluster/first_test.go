@@ -59,7 +59,7 @@ func opens(t *testing.T, dir string) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // else a log without voters waits for ever
 	defer cancel()
 	for range 2 {
-		l, err := OpenLog(ctx, LogOptions{Dir: dir}, &lines{})
+		l, err := OpenLog(ctx, LogOptions{Dir: dir, ElectionAfter: time.Hour}, &lines{}) // a lone voter does not wait
 		if err != nil {
 			t.Fatal(err)
 		}
