@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ var tpchTables = []string{"customer", "lineitem", "nation", "orders", "part", "p
 
 func newWarehouse(t testing.TB, scale float64) *warehouse {
 	w := &warehouse{lake: newLake(t), oracle: newOracle(t), orders: int(1500 * scale)}
-	w.oracle.exec("CALL dbgen(sf = %g)", scale)
+	w.generate(scale)
 	enabled := "true"
 	for _, name := range tpchTables {
 		w.export(name, filepath.Join(w.dir, "lake", name))
@@ -52,6 +53,15 @@ func newWarehouse(t testing.TB, scale float64) *warehouse {
 	}
 	rig.Check(w.t, rows.Err())
 	return w
+}
+
+// generating is held while dbgen runs. It has global variables, and two calls at once crash the process.
+var generating sync.Mutex
+
+func (w *warehouse) generate(scale float64) {
+	generating.Lock()
+	defer generating.Unlock()
+	w.oracle.exec("CALL dbgen(sf = %g)", scale)
 }
 
 func (w *warehouse) export(from, folder string) {
