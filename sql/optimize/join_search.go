@@ -18,7 +18,7 @@ const (
 	changeBytes = 16
 
 	// Estimates are rough. The written order stays unless another saves this share of its cost, and this many bytes.
-	minSavedShare = 0.05
+	minSavedShare = 0.15
 	minSavedBytes = 100_000
 )
 
