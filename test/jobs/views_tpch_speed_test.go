@@ -161,7 +161,7 @@ func (w *warehouse) replay(b *testing.B, n int, versions [][]string) (load, chan
 		id = c.Submit(node.RunRequest{Pack: packIn(own.dir), Parallelism: 1, Options: fsm.Options{MaxRestarts: -1}})
 		c.AwaitPhase(id, fsm.Running)
 		for loaded := false; !loaded; {
-			awaitIdle(b, 10*time.Second) // the default interval
+			awaitIdle(b, 100*time.Second) // a job that loads a snapshot takes a checkpoint every ten default intervals
 			c.Checkpoint(id)
 			record, err := view.RecordOf(own.open(fmt.Sprint("q", n)).Latest())
 			rig.Check(b, err)
