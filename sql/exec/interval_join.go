@@ -54,6 +54,7 @@ type intervalJoiner struct {
 	timedJoiner
 	of    *intervalJoining
 	marks []byte // of the rows of the call
+	open  []int  // those of them that may have to be kept or padded
 }
 
 // Process implements stream.KeyedProcessor. Rows of one input cannot match each other, so all are joined before any is
@@ -62,21 +63,33 @@ func (j *intervalJoiner) Process(keys timedKeys, side int, rows []timedInput) er
 	j.begin(keys)
 	j.marks = slices.Grow(j.marks[:0], len(rows))[:len(rows)]
 	clear(j.marks)
+	j.open = j.open[:0]
+	watermark := keys.Watermark().UnixMicro()
+	unique, settles := j.of.unique.Is(side), j.of.unique.Is(1-side) && !j.of.pads[side]
 	for i := range rows {
-		s := j.change(keys, i)
-		if !s.Sides[1-side].empty() {
-			j.output.at = keys.Time()
-			j.probe(s, side, &rows[i].timedRow, &j.marks[i])
+		r, s := &rows[i].timedRow, j.read(keys, i)
+		if r.At != math.MinInt64 && r.At <= watermark {
+			j.reportLate(keys)
+		}
+		if unique {
+			keys.Change(i).best = 0
+		}
+		met := !s.Sides[1-side].empty()
+		if met {
+			j.output.key = i
+			j.probe(s, side, r, &j.marks[i])
+		}
+		if !met || !settles {
+			j.open = append(j.open, i)
 		}
 	}
 	if err := j.output.flush(); err != nil {
 		return err
 	}
-	watermark := keys.Watermark().UnixMicro()
-	for i := range rows {
+	for _, i := range j.open {
 		r, s := rows[i].timedRow, keys.Change(i)
-		r.Matched = j.marks[i] != 0
-		if j.of.unique.Is(side) {
+		r.Matched, j.output.key = j.marks[i] != 0, i
+		if unique {
 			if err := j.freePartners(s, side, r.Row); err != nil {
 				return err
 			}
@@ -91,6 +104,9 @@ func (j *intervalJoiner) Process(keys timedKeys, side int, rows []timedInput) er
 func (j *intervalJoiner) probe(s *timedState, side int, r *timedRow, mark *byte) {
 	other, once := 1-side, j.kind >= plan.SemiJoin // only the first match of a left row counts
 	marksOther := j.of.pads[other] || once && other == 0
+	if marksOther {
+		j.output.keys.Change(j.output.key)
+	}
 	var rows [2]column.Packed
 	var marks [2]*byte
 	rows[side], marks[side] = r.Row, mark
@@ -100,7 +116,7 @@ func (j *intervalJoiner) probe(s *timedState, side int, r *timedRow, mark *byte)
 			marks[other] = e.mark()
 		}
 		if !once || *marks[0] == 0 {
-			j.output.pair(rows, marks)
+			j.output.pair(rows[0], rows[1], marks[0], marks[1])
 		}
 		if once && side == 0 && (j.residual == nil || *mark != 0) {
 			return
@@ -113,12 +129,9 @@ const rowsPerTimer = 128
 
 // keep stores a row that has been joined with the kept ones, unless no further row can matter to it.
 func (j *intervalJoiner) keep(keys timedKeys, s *timedState, side int, r timedRow, watermark int64) {
-	if r.At != math.MinInt64 && r.At <= watermark {
-		j.reportLate(keys)
-	}
 	switch own := &s.Sides[side]; {
 	case side == 0 && j.kind >= plan.SemiJoin && r.Matched:
-	case j.of.unique.Is(1-side) && !s.Sides[1-side].empty() && (r.Matched || !j.of.pads[side]):
+	case j.of.unique.Is(1-side) && r.Matched:
 	case r.Until == never:
 		j.forests[side].keep(own, r)
 		renew(keys, j.of.ttl)
@@ -128,7 +141,6 @@ func (j *intervalJoiner) keep(keys timedKeys, s *timedState, side int, r timedRo
 		}
 		j.forests[side].keep(own, r)
 	case j.of.pads[side] && !r.Matched:
-		j.output.at = keys.Time()
 		j.output.pad(side, r.Row)
 	}
 }
@@ -139,7 +151,7 @@ func (j *intervalJoiner) OnTimers(keys timedKeys) error {
 	now := reached(keys)
 	for i := range keys.Len() {
 		s := j.change(keys, i)
-		j.output.at = keys.Time()
+		j.output.key = i
 		j.padExpired(s, 0, now)
 		j.padExpired(s, 1, now)
 	}

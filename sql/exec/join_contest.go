@@ -22,6 +22,10 @@ type contest struct {
 	rows     *joinSide
 	n        int // a pair loses if so many are better by each criterion
 	criteria []criterion
+
+	// lasting says that a key has one group, with one best score. An interval join remembers that score while the key
+	// is in memory, so a pair also loses to those of earlier batches.
+	lasting bool
 }
 
 type criterion struct {
@@ -30,8 +34,8 @@ type criterion struct {
 }
 
 // contestOf returns that of a join whose pairs all pass its condition, or nil.
-func (b *builder) contestOf(join *plan.Node, kind plan.JoinKind, sides [2]*joinSide) *contest {
-	if kind != plan.InnerJoin || join.Mode != plan.Append || b.ttl > 0 || b.sampler != nil {
+func (b *builder) contestOf(join *plan.Node, op plan.Join, sides [2]*joinSide) *contest {
+	if op.Kind != plan.InnerJoin || join.Mode != plan.Append || b.ttl > 0 || b.sampler != nil {
 		return nil // with a TTL, a pair that loses still keeps its group alive
 	}
 	reader, origins := b.readerBehindPicks(join)
@@ -50,7 +54,7 @@ func (b *builder) contestOf(join *plan.Node, kind plan.JoinKind, sides [2]*joinS
 		return 0, at
 	}
 	side, _ := locate(orders[0].Column)
-	c := &contest{side: side, rows: sides[side], n: n}
+	c := &contest{side: side, rows: sides[side], n: n, lasting: op.Unique.Is(1-side) && n == 1 && len(orders) == 1}
 	for _, name := range groups {
 		if of, at := locate(name); of == side && !slices.Contains(c.rows.keys, at) {
 			return nil
@@ -167,11 +171,11 @@ func (j *judge) groupRows(rows []Row) {
 	}
 }
 
-// columns returns empty columns for the criteria among those of the side, or nil if the groups are too small to gain.
+// worthwhile reports whether the groups are large enough for a gain.
+func (j *judge) worthwhile() bool { return j.n < len(j.groups) && j.count*j.n < len(j.groups) }
+
+// columns returns empty columns for the criteria among those of the side.
 func (j *judge) columns() []*column.Vector {
-	if j.n >= len(j.groups) || j.count*j.n >= len(j.groups) {
-		return nil
-	}
 	all := make([]*column.Vector, len(j.rows.schema.Fields))
 	for _, c := range j.criteria {
 		all[c.at] = column.NewVector(j.rows.schema.Fields[c.at].Type)
@@ -221,17 +225,39 @@ func (o *pairOutput) dropLosers(n int) (int, error) {
 	if j.contest == nil {
 		return n, nil
 	}
-	j.groupPacked(o.rows[1-j.side][:n])
-	columns := j.columns()
-	if columns == nil {
-		return n, nil
+	decide := o.decideByKeys
+	if !j.lasting {
+		decide = j.decide
+		j.groupPacked(o.rows[1-j.side][:n])
+		if !j.worthwhile() {
+			return n, nil
+		}
 	}
+	columns := j.columns()
 	if err := j.rows.layout.Unpack(columns, o.rows[j.side][:n]...); err != nil {
 		return 0, err
 	}
-	wins := j.decide(columns)
+	wins := decide(columns)
 	o.rows[0], o.rows[1], o.candidates = winners(o.rows[0], wins), winners(o.rows[1], wins), winners(o.candidates, wins)
 	return len(o.candidates), nil
+}
+
+// decideByKeys is decide for a lasting contest.
+func (o *pairOutput) decideByKeys(columns []*column.Vector) []bool {
+	j, c := &o.judge, o.judge.criteria[0]
+	j.scores, j.wins = j.scores[:0], j.wins[:0]
+	for i := range columns[c.at].Len {
+		key, score := int(o.candidates[i].key), c.score(columns[c.at], i)
+		leads := ^score >= o.keys.Read(key).best
+		if leads {
+			o.keys.Change(key).best = ^score
+		}
+		j.scores, j.wins = append(j.scores, score), append(j.wins, leads)
+	}
+	for i, led := range j.wins {
+		j.wins[i] = led && ^j.scores[i] == o.keys.Read(int(o.candidates[i].key)).best
+	}
+	return j.wins
 }
 
 // dropLosers holds the contest among the collected results, which are all insertions.
@@ -245,10 +271,10 @@ func (o *joinOutput) dropLosers() error {
 	default:
 		j.groupRows(o.rows)
 	}
-	columns := j.columns()
-	if columns == nil {
+	if !j.worthwhile() {
 		return nil
 	}
+	columns := j.columns()
 	if j.side == o.side {
 		gather(columns, o.rows)
 	} else if err := j.rows.layout.Unpack(columns, o.stored...); err != nil {

@@ -31,13 +31,27 @@ func TestContestsDropOnlyPairsThatCannotMatter(t *testing.T) {
 		{plan.Aggregate{Keys: []string{"bk"}, Calls: []plan.Call{call("max", "bv"), call("min", "av")}}, false},
 		{plan.Aggregate{Keys: []string{"bk"}, Calls: []plan.Call{call("max", "bv"), call("sum", "bv")}}, false},
 	} {
-		for seed := range testenv.Seeds(4) {
+		for seed := range testenv.Seeds(6) {
 			rng := rand.New(rand.NewPCG(seed, 13))
 			a, _ := history(rng, 60, false)
 			b, _ := history(rng, 60, false)
+			kind := seed % 6 // regular, interval, lookup, temporal, and two interval joins with a unique input
+			if kind >= 4 {
+				a = []fact{{K: 0, V: 1, At: 100}, {K: 1, V: 1, At: 108}, {K: 2, V: 2, At: 116}}
+			}
 			run := func(filtered bool) (rows []string, pairs int) {
 				p, on := &testPlan{t: t}, plan.Join{LeftKeys: []string{"ak"}, RightKeys: []string{"bk"}}
-				n := p.add("joined", []plan.Op{on, within(on, 20, 20)}[seed%2], p.timedInput("a"), p.timedInput("b"))
+				left, right := p.timedInput("a"), p.timedInput("b")
+				if kind == 3 {
+					right = p.add("versions", plan.Versions{Key: on.RightKeys}, right)
+				} else if kind >= 4 {
+					on.Unique = plan.LeftInput
+				}
+				joins := []plan.Op{
+					on, within(on, 20, 20), plan.LookupJoin{Join: on}, plan.TemporalJoin{Join: on, LeftTime: "aat", RightTime: "bat"},
+					within(on, 20, 20), within(on, 3, 6),
+				}
+				n := p.add("joined", joins[kind], left, right)
 				if filtered {
 					n = p.add("all", plan.Filter{Condition: p.expr("ak = bk")}, n)
 				}
@@ -47,9 +61,32 @@ func TestContestsDropOnlyPairsThatCannotMatter(t *testing.T) {
 			}
 			want, all := run(true)
 			got, pairs := run(false)
-			if !slices.Equal(got, want) || pairs < all != c.drops {
+			if !slices.Equal(got, want) || kind < 2 && pairs < all != c.drops {
 				t.Fatalf("seed %d: %s reads %d of %d pairs\n got %q\nwant %q", seed, c.reader, pairs, all, got, want)
 			}
 		}
+	}
+}
+
+// A pair also loses to those of earlier batches, until its key gets another unique row.
+func TestContestOfAUniqueRowLasts(t *testing.T) {
+	p := uniqueJoins(t)[1]
+	most := plan.Call{Name: "most", Function: "max", Argument: plan.Col("av")}
+	p.add("best", plan.Aggregate{Keys: []string{"bv"}, Calls: []plan.Call{most}}, p.Nodes[len(p.Nodes)-1])
+	h := p.start()
+	h.Push("b", fact{K: 1, V: 1, At: 100})
+	for _, v := range []int64{5, 3, 7, 6} {
+		h.Push("a", fact{K: 1, V: v, At: 100})
+	}
+	h.Push("a", fact{K: 2, At: 200})
+	h.Push("b", fact{K: 3, At: 200})
+	h.Push("a", fact{K: 1, V: 2, At: 200})
+	h.Push("b", fact{K: 1, V: 2, At: 200})
+	var got []int64
+	for _, r := range streamtest.Rows[Row](h, "joined") {
+		got = append(got, r.Value(1).Int)
+	}
+	if want := []int64{5, 7, 2}; !slices.Equal(got, want) {
+		t.Errorf("the join emits the values %v, want %v", got, want)
 	}
 }

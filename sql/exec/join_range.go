@@ -56,6 +56,12 @@ func (j *joiner) packSorted(side int, own *sideState, r Row, at span) {
 	}
 }
 
+// A classRange has the classes of the tree that a call has searched last. The call does not change that tree.
+type classRange struct {
+	of          *tree
+	first, last byte
+}
+
 // eachOverlap visits the entries of a side whose spans overlap that of a row of the other side.
 func (j *joiner) eachOverlap(side int, t *tree, probe span, visit func(leaf int64, i int, entry []byte)) {
 	if probe.class == nullClass || t.empty() {
@@ -63,7 +69,10 @@ func (j *joiner) eachOverlap(side int, t *tree, probe span, visit func(leaf int6
 	}
 	s, f := &j.sides[side], &j.forests[side]
 	probe = j.sides[1-side].bounds.opened(probe)
-	for class, last := f.first(t)[s.width], min(f.last(t)[s.width], widestClass); class <= last; {
+	if j.classes.of != t {
+		j.classes = classRange{t, f.first(t)[s.width], min(f.last(t)[s.width], widestClass)}
+	}
+	for class := j.classes.first; class <= j.classes.last; {
 		from, next := [9]byte{class}, byte(nullClass)
 		binary.BigEndian.PutUint64(from[1:], probe.low-min(probe.low, longest(class)))
 		f.entriesFrom(t, rootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {

@@ -84,7 +84,7 @@ func (b *builder) unboundedJoin(
 		keeps += fmt.Sprint(", ", op.Residual.Format())
 	}
 	if op.Residual == nil {
-		j.contest = b.contestOf(n, op.Kind, sides)
+		j.contest = b.contestOf(n, op, sides)
 	}
 	var keyed [2]stream.Keyed[string, Row]
 	for i, side := range sides {
@@ -135,6 +135,7 @@ type joiner struct {
 	tests   pairTests
 	order   []int32
 	spans   []span // of the rows of the call, in a range join
+	classes classRange
 	packed  []byte
 	now     int64
 }
@@ -151,7 +152,7 @@ func (u *unboundedJoin) newJoiner() *joiner {
 func (j *joiner) begin(keys joinKeys) {
 	j.forests[0].begin(keys.Scope())
 	j.forests[1].begin(keys.Scope())
-	j.now = keys.ProcessingTime().UnixMicro()
+	j.now, j.classes = keys.ProcessingTime().UnixMicro(), classRange{}
 }
 
 // Process implements stream.KeyedProcessor.

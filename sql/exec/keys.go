@@ -60,6 +60,9 @@ func appendKey(key []byte, all []*column.Vector, columns []int, i int) []byte {
 
 // sortPrefix returns the first 8 bytes of the key of a value that is not null. A greater value has no smaller prefix.
 func sortPrefix(v *column.Vector, i int) uint64 {
+	if len(v.Longs) > 0 {
+		return uint64(v.Longs[i]) ^ 1<<63
+	}
 	var key [64]byte
 	return binary.BigEndian.Uint64(v.AppendSortKey(key[:0], i, column.Order{})[1:9]) // a short key is padded with zeros
 }

@@ -57,7 +57,7 @@ func (j *lookupJoiner) Process(keys timedKeys, _ int, rows []timedInput) error {
 			continue
 		}
 		s := j.read(keys, i)
-		j.output.at = keys.Time()
+		j.output.key = i
 		j.join(s, rows[i].Row)
 		s.dropIfEmpty(keys)
 	}
@@ -102,7 +102,7 @@ func (j *lookupJoiner) OnTimers(keys timedKeys) error {
 	j.begin(keys)
 	for i := range keys.Len() {
 		s := j.change(keys, i)
-		j.output.at = keys.Time()
+		j.output.key = i
 		for l := range j.forests[0].through(&s.Sides[0], never) {
 			j.join(s, l.row())
 		}

@@ -55,7 +55,17 @@ func (p page) search(low, width int, key []byte) (i int, found bool) {
 	}
 	ends := p.ends()
 	for i = high - 1; low < high; i = (low + high) / 2 { // the last first, because keys often rise
-		switch c := bytes.Compare(p[p.start(ends, i)+width:p.number(ends+4*i)], key); {
+		other := p[p.start(ends, i)+width : p.number(ends+4*i)]
+		if len(key) >= 8 && len(other) >= 8 { // these mostly decide, without a call
+			if a, b := binary.BigEndian.Uint64(other), binary.BigEndian.Uint64(key); a < b {
+				low = i + 1
+				continue
+			} else if a > b {
+				high = i
+				continue
+			}
+		}
+		switch c := bytes.Compare(other, key); {
 		case c == 0:
 			return i, true
 		case c < 0:

@@ -75,7 +75,7 @@ func (j *temporalJoiner) Process(keys timedKeys, _ int, rows []timedInput) error
 		if l.Until != math.MinInt64 {
 			j.reportLate(keys)
 		}
-		j.output.at = keys.Time()
+		j.output.key = i
 		j.join(s, l.Row, l.Until)
 		s.dropIfEmpty(keys)
 	}
@@ -129,7 +129,7 @@ func (j *temporalJoiner) OnTimers(keys timedKeys) error {
 	now := reached(keys)
 	for i := range keys.Len() {
 		s := j.change(keys, i)
-		j.output.at = keys.Time()
+		j.output.key = i
 		for l := range j.forests[0].through(&s.Sides[0], now) {
 			j.join(s, l.row(), l.until())
 		}

@@ -2,8 +2,10 @@ package exec
 
 import (
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
@@ -26,7 +28,7 @@ func (b *builder) newTimedJoin(n *plan.Node, op plan.Join) (*timedJoin, error) {
 	}
 	m.left.copied, m.right.copied = true, true
 	late := &reporter{pipeline: b.Pipeline, message: lateJoinedMessage, clock: b.late.clock}
-	contest := b.contestOf(n, op.Kind, [2]*joinSide{m.left, m.right})
+	contest := b.contestOf(n, op, [2]*joinSide{m.left, m.right})
 	return &timedJoin{matcher: m, out: n.Schema, late: late, name: n.Name, contest: contest}, nil
 }
 
@@ -74,23 +76,57 @@ type timeColumn struct {
 }
 
 func (c timeColumn) of(r Row) (at int64, ok bool) {
+	return c.in(r.Batch.Columns, r.At), c.at < 0 || !r.Batch.Columns[c.at].Null(int(r.At))
+}
+
+func (c timeColumn) in(columns []*column.Vector, row int32) int64 {
 	if c.at < 0 {
-		return c.shift, true
+		return c.shift
 	}
-	v := r.Batch.Columns[c.at]
-	return v.Longs[r.At] + c.shift, !v.Null(int(r.At))
+	return columns[c.at].Longs[row] + c.shift
 }
 
 // timedRows adds the operator that packs the rows of a side with their times. A row with a null key or time matches
 // nothing, and is dropped unless the result has such rows.
 func (s *joinSide) timedRows(rows Rows, join string, at, until timeColumn, unmatched bool) stream.Keyed[string, timedInput] {
-	return stream.KeyBy(pack(rows, join+" "+s.name, func(p *rowPacker, r Row) (timedInput, bool) {
-		from, hasFrom := at.of(r)
-		to, hasTo := until.of(r)
-		if !hasFrom || !hasTo {
-			from, to = never, math.MinInt64
+	return stream.KeyBy(stream.ProcessMany(rows, join+" "+s.name, func(out stream.Emitter[timedInput], rows []Row) error {
+		var p rowPacker
+		for first, run := range record.Runs(rows) {
+			nullable := func(c int) bool { return c >= 0 && run.Batch.Columns[c].Valid != nil }
+			if !nullable(at.at) && !nullable(until.at) && !slices.ContainsFunc(s.strict, nullable) {
+				s.packRun(out.Extend(first, len(run.At)), run, at, until)
+				continue
+			}
+			for i, r := range rows[first:][:len(run.At)] {
+				from, hasFrom := at.of(r)
+				to, hasTo := until.of(r)
+				if !hasFrom || !hasTo {
+					from, to = never, math.MinInt64
+				}
+				if packed, ok := s.pack(&p, r, unmatched); ok && (unmatched || from != never) {
+					out.For(first + i)
+					out.Emit(timedInput{packed.Key, timedRow{Row: packed.Row, At: from, Until: to}})
+				}
+			}
 		}
-		packed, ok := s.pack(p, r, unmatched)
-		return timedInput{packed.Key, timedRow{Row: packed.Row, At: from, Until: to}}, ok && (unmatched || from != never)
+		return nil
 	}), keyOfTimed)
+}
+
+// packRun packs rows that have their keys and times.
+func (s *joinSide) packRun(to []timedInput, run record.Run, at, until timeColumn) {
+	const blockBytes = 16 << 10
+	var block []byte
+	columns, size := run.Batch.Columns, len(s.nulls)+9*len(s.keys)
+	for i, row := range run.At {
+		if cap(block) < size { // the last row is the estimate for the next ones
+			block = make([]byte, 0, max(size, min(size*(len(to)-i), blockBytes)))
+		}
+		packed := s.layout.Append(block, columns, int(row))
+		both := appendKey(packed, columns, s.keys, int(row))
+		block, size = both[len(both):], len(both)
+		r := &to[i]
+		r.Row, r.Key = column.Packed(view(packed)), view(both[len(packed):])
+		r.At, r.Until = at.in(columns, row), until.in(columns, row)
+	}
 }

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"slices"
-	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/plan"
@@ -13,7 +12,7 @@ import (
 type pairOutput struct {
 	join *timedJoin
 	keys timedKeys
-	at   time.Time // the event time of what is collected next
+	key  int // the current one, whose event time the next results get
 
 	rows       [2][]column.Packed
 	candidates []candidate
@@ -25,9 +24,9 @@ type pairOutput struct {
 }
 
 type candidate struct {
-	at    time.Time
-	marks [2]*byte // of each row, which a match sets to 1; nil if nobody asks
-	kind  candidateKind
+	leftMark, rightMark *byte // which a match sets to 1; nil if nobody asks
+	key                 int32
+	kind                candidateKind
 }
 
 type candidateKind uint8
@@ -39,29 +38,32 @@ const (
 )
 
 // pair adds two rows that match if the residual condition holds.
-func (o *pairOutput) pair(rows [2]column.Packed, marks [2]*byte) { o.add(rows, marks, ifMatching) }
+func (o *pairOutput) pair(l, r column.Packed, leftMark, rightMark *byte) {
+	o.add(l, r, leftMark, rightMark, ifMatching)
+}
 
 // pad adds a row without a partner.
 func (o *pairOutput) pad(side int, row column.Packed) {
 	rows := [2]column.Packed{o.join.left.nulls, o.join.right.nulls}
 	rows[side] = row
-	o.add(rows, [2]*byte{}, padded)
+	o.add(rows[0], rows[1], nil, nil, padded)
 }
 
 // lookedUp is pair for a left row whose partners come one after the other, and are followed by endLookup.
-func (o *pairOutput) lookedUp(l, r column.Packed) { o.pair([2]column.Packed{l, r}, [2]*byte{&o.found}) }
+func (o *pairOutput) lookedUp(l, r column.Packed) { o.pair(l, r, &o.found, nil) }
 
 // endLookup pads the row of a left join if none of them matches.
 func (o *pairOutput) endLookup(l column.Packed) {
 	if o.join.kind == plan.LeftJoin {
-		o.add([2]column.Packed{l, o.join.right.nulls}, [2]*byte{}, unlessFound)
+		o.add(l, o.join.right.nulls, nil, nil, unlessFound)
 	}
 }
 
-func (o *pairOutput) add(rows [2]column.Packed, marks [2]*byte, kind candidateKind) {
-	o.rows[0], o.rows[1] = append(o.rows[0], rows[0]), append(o.rows[1], rows[1])
-	o.candidates = append(o.candidates, candidate{o.at, marks, kind})
-	o.bytes += int64(len(rows[0]) + len(rows[1]))
+func (o *pairOutput) add(l, r column.Packed, leftMark, rightMark *byte, kind candidateKind) {
+	o.rows[0] = append(o.rows[0], l)
+	o.rows[1] = append(o.rows[1], r)
+	o.candidates = append(o.candidates, candidate{leftMark, rightMark, int32(o.key), kind})
+	o.bytes += int64(len(l) + len(r))
 	if len(o.candidates) == outputRows || o.bytes > heldBytes {
 		o.err = o.flush()
 	}
@@ -71,6 +73,7 @@ func (o *pairOutput) add(rows [2]column.Packed, marks [2]*byte, kind candidateKi
 func (o *pairOutput) flush() error {
 	if o.err == nil && len(o.candidates) > 0 {
 		o.err = o.emit()
+		o.keys.Read(o.key)
 	}
 	clear(o.rows[0])
 	clear(o.rows[1])
@@ -99,7 +102,7 @@ func (o *pairOutput) emit() error {
 		}
 	}
 	for i := range n {
-		o.keys.SetTime(o.candidates[i].at)
+		o.keys.Read(int(o.candidates[i].key))
 		o.keys.Emit(Row{Batch: out, At: int32(i)})
 	}
 	return nil
@@ -146,6 +149,9 @@ func (o *pairOutput) test() (hits []int32, err error) {
 
 // choose moves the results to the front of the candidates, and returns their number.
 func (o *pairOutput) choose(hits []int32) (n int) {
+	if o.join.kind == plan.InnerJoin && o.join.residual == nil {
+		return len(o.candidates)
+	}
 	tested := int32(0)
 	for i := range o.candidates {
 		c, chosen := &o.candidates[i], true
@@ -158,7 +164,7 @@ func (o *pairOutput) choose(hits []int32) (n int) {
 				hits = hits[1:]
 			}
 			tested++
-			chosen = (hit || o.join.residual == nil) && o.mark(c.marks)
+			chosen = (hit || o.join.residual == nil) && o.mark([2]*byte{c.leftMark, c.rightMark})
 		}
 		if !chosen {
 			continue

@@ -11,6 +11,9 @@ import (
 type timedState struct {
 	Sides [2]timedTree // for each input
 
+	// best is the complement of the lowest score that the unique row has been emitted with; see contest.lasting.
+	best uint64 `state:"-"`
+
 	// The rest is empty unless an earlier version has stored the key; see convert. Those versions had structs for the
 	// pointers, so they refuse this type and do not take its keys for empty.
 	Left, Right *releasedBuffer // of an interval join

@@ -68,47 +68,37 @@ func (f *timedForest) discard(t *timedTree, e timedEntry) { f.remove(&t.tree, e[
 // through yields the rows whose Until is not after a time.
 func (f *timedForest) through(t *timedTree, now int64) iter.Seq[timedEntry] {
 	return func(yield func(timedEntry) bool) {
-		f.visit(&t.tree, rootPage, t.Height, nil, false, func(e timedEntry) bool { return e.until() <= now && yield(e) })
-	}
-}
-
-// near yields the rows that are not after until and do not expire before at. With edit, their marks may be set.
-func (f *timedForest) near(t *timedTree, at, until int64, edit bool) iter.Seq[timedEntry] {
-	return func(yield func(timedEntry) bool) {
-		from := timedPrefix(at, math.MinInt64)
-		f.visit(&t.tree, rootPage, t.Height, from[:], edit, func(e timedEntry) bool {
-			if e.at() <= until {
-				return yield(e)
-			}
-			return e.until() != never && e.until() <= later(until, t.Span) // a further row may have an earlier At
+		f.entriesFrom(&t.tree, rootPage, t.Height, nil, func(_ int64, _ int, e []byte) bool {
+			return timedEntry(e).until() <= now && yield(e)
 		})
 	}
 }
 
-// visit calls yield for the entries below a page from a key on, or for all if that is nil, until it returns false.
-func (f *timedForest) visit(t *tree, id int64, height int32, from []byte, edit bool, yield func(timedEntry) bool) bool {
-	p, i := f.read(t, id), 0
-	if height > 0 {
-		for i = f.route(p, from); i < p.len(); i++ {
-			if !f.visit(t, childAt(p, i), height-1, from, edit, yield) {
-				return false
+// fewEntries are tested faster than they are searched.
+const fewEntries = 8
+
+// near yields the rows that are not after until and do not expire before at. With edit, their marks may be set.
+func (f *timedForest) near(t *timedTree, at, until int64, edit bool) iter.Seq[timedEntry] {
+	return func(yield func(timedEntry) bool) {
+		if t.Height == 0 && t.Root.len() <= fewEntries {
+			for i := range t.Root.len() {
+				if e := timedEntry(t.Root.entry(i)); e.until() >= at && e.at() <= until && !yield(e) {
+					return
+				}
 			}
-			from = nil
+			return
 		}
-		return true
+		from := timedPrefix(at, math.MinInt64)
+		f.entriesFrom(&t.tree, rootPage, t.Height, from[:], func(leaf int64, i int, entry []byte) bool {
+			if e := timedEntry(entry); e.at() > until {
+				return e.until() != never && e.until() <= later(until, t.Span) // a further row may have an earlier At
+			}
+			if edit {
+				entry = f.edit(&t.tree, leaf).entry(i)
+			}
+			return yield(entry)
+		})
 	}
-	if from != nil {
-		i, _ = p.search(0, markBytes, from)
-	}
-	if edit && i < p.len() {
-		p = *f.edit(t, id)
-	}
-	for n := p.len(); i < n; i++ {
-		if !yield(p.entry(i)) {
-			return false
-		}
-	}
-	return true
 }
 
 // lastThrough returns the last row whose Until is not after a time, or nil.
