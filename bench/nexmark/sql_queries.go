@@ -60,6 +60,10 @@ const sideTable = "side_input"
 
 var sideSchema = column.NewSchema(column.Col("key", column.Of(column.KindLong)), column.Col("value", column.Of(column.KindString)))
 
+// uniqueAuctions are the queries whose Go jobs rely on one auction for each id. So that both do the same work, only their
+// SQL has that key with RELY.
+var uniqueAuctions = []string{"q4", "q6", "q9"}
+
 // plan returns the plan of the query's text over inputs that the generator fills.
 func (q Query) plan() (*plan.Plan, error) {
 	inputs := map[string]plan.Input{sideTable: {Schema: sideSchema, Key: []string{"key"}}}
@@ -76,7 +80,11 @@ func (q Query) plan() (*plan.Plan, error) {
 			return nil, err
 		}
 	}
-	return streaming.Query(text, tables, dialect.Flink, optimize.Options{})
+	var o optimize.Options
+	if slices.Contains(uniqueAuctions, q.Name) {
+		o.Unique = optimize.UniqueKeys{"auction": {"id"}}
+	}
+	return streaming.Query(text, tables, dialect.Flink, o)
 }
 
 // BuildSQL is Build from the query's text. It reads the same generator, and discards the result.
