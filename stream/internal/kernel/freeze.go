@@ -63,7 +63,7 @@ type run struct {
 	side      []*[sideLen]sideRow // sized at the freeze, filled by the actor
 	saved     uint32
 	sideBytes int64
-	arena     []byte
+	arena     []byte // empty, with the room that is left for values
 
 	// Timer index, of timed tables.
 	timerID dataflow.StateID
@@ -175,16 +175,15 @@ func (r *run) preserve(v *view, p unsafe.Pointer) {
 		s.due, s.index = bucketOf(tm.at), tm.indexed
 	}
 	if (*head)(p).flags&flagAbsent == 0 {
-		if cap(r.arena)-len(r.arena) < 512 {
+		if cap(r.arena) < 512 {
 			r.arena = make([]byte, 0, 64<<10)
 		}
-		from := len(r.arena)
-		b, err := v.appendValue(r.arena, p)
+		b, err := v.appendValue(r.arena, p) // a value that does not fit gets memory of its own
 		if err == nil {
 			if cap(b) == cap(r.arena) {
-				r.arena = b
+				r.arena = b[len(b):]
 			}
-			s.value = b[from:len(b):len(b)]
+			s.value = slices.Clip(b)
 			r.sideBytes += int64(len(s.value))
 		}
 		s.err = err

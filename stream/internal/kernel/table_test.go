@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,6 +70,46 @@ func TestMemoryFollowsEviction(t *testing.T) {
 	feed(0, 20000)
 	if h.loads == 0 {
 		t.Fatal("nothing was loaded")
+	}
+}
+
+type largeActor struct {
+	N    int64
+	Text string
+}
+
+func (a *largeActor) receive(*Run, *event[int]) { a.N++ }
+func (*largeActor) onTimer(*Run, string, int64) {}
+
+// The copies that a freeze needs of changed entries take about the size of their values, also if those are large.
+func TestMemoryOfEntriesChangedWhileFrozen(t *testing.T) {
+	const keys, size = 1000, 3000
+	text := strings.Repeat("w", size)
+	mk, states := newTestRunner[int](func() *largeActor { return &largeActor{Text: text} })
+	r, _ := mk()
+	h := &memHost{store: map[string][]byte{}, states: states, owned: dataflow.KeyGroups{To: testGroups}, total: testGroups}
+	if err := r.Open(h, nil); err != nil {
+		t.Fatal(err)
+	}
+	feed := func() (allocated uint64) {
+		in := NewRows[event[int]](0)
+		for k := range keys {
+			in.Add(event[int]{Key: k}, 0)
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		h.room = 1 << 20
+		if n, err := r.Step(0, in, 0); n != keys || err != nil {
+			t.Fatalf("took %d rows: %v", n, err)
+		}
+		runtime.ReadMemStats(&after)
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	feed()
+	f, _ := r.Freeze()
+	defer f.Done(nil)
+	if n := feed(); n < keys*size || n > 3*keys*size {
+		t.Errorf("copying %d bytes of values has allocated %d", keys*size, n)
 	}
 }
 
