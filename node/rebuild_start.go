@@ -207,6 +207,9 @@ func (r rebuild) fromScratch(ctx context.Context, s jobmanager.Submission) (*job
 		if err := (sqlJobs{r.c}).start(ctx, &s, job); err != nil {
 			return nil, err
 		}
+		if err := r.c.describe(ctx, &s); err != nil { // without state, it may have got other operators
+			return nil, err
+		}
 	}
 	var outputs tableChecks
 	for i := range s.Graph.Operators {

@@ -124,20 +124,17 @@ func (j sqlJobs) orderJoins(ctx context.Context, s jobmanager.Submission, job, p
 	return ordered
 }
 
-// sameCode reports whether two packs are equal, but for the mark that start has given the running one.
+// sameCode reports whether two packs are equal, but for what start has added to them.
 func (j sqlJobs) sameCode(ctx context.Context, submitted, running string) bool {
 	if submitted == running {
 		return true
 	}
 	last, _ := j.open(ctx, running)
-	if last == nil || last.StartedAfter == 0 {
+	if last == nil {
 		return false
 	}
 	next, _ := j.open(ctx, submitted)
-	if next != nil {
-		next, _ = next.StartingAfter(last.StartedAfter)
-	}
-	return next != nil && pack.Sum(next.Text()) == running
+	return next != nil && next.SameSubmission(last)
 }
 
 // startOf returns the checkpoint that a submission would restore, or nil.

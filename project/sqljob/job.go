@@ -185,6 +185,25 @@ func assemble(connectors *spec.Registry, h header, plans ...[]byte) (*Job, error
 // Text returns the job as its pack keeps it.
 func (j *Job) Text() []byte { return j.stored }
 
+// SameSubmission reports whether two jobs are equal but for what a job manager chooses when it starts one: the mark of
+// its dead letters, its join orders and the place of its row ids.
+func (j *Job) SameSubmission(other *Job) bool {
+	if !j.sameText(other) {
+		return false
+	}
+	var texts [2][]byte
+	for i, job := range []*Job{j, other} {
+		h := job.header
+		h.StartedAfter, h.JoinOrders = 0, nil
+		plain, err := store(job.connectors, h, copyPlan(job.plan, func(n *plan.Node) { setGroupIDs(n, false) }), job.target)
+		if err != nil {
+			return false
+		}
+		texts[i] = plain.stored
+	}
+	return bytes.Equal(texts[0], texts[1])
+}
+
 // Source returns the SQL as its author wrote it.
 func (j *Job) Source() []byte { return []byte(j.SQL) }
 

@@ -1,10 +1,13 @@
 package jobs
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/statetable"
 	"github.com/weirstream/weir/test/rig"
 )
@@ -36,4 +39,26 @@ func TestTheStateOfViewsIsFoundByValue(t *testing.T) {
 			t.Errorf("%s answers %+v without knowing its columns", op.Name, got)
 		}
 	}
+}
+
+// The job manager runs a pack of its own for a view whose groups have its row ids.
+func TestAJobWithGroupIDsIsStartedAgain(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	const totals = "SELECT k, sum(x) AS s FROM e GROUP BY k"
+	c := newContinuing(t, numberedViews(totals))
+	c.become("1,30 2,30 -,5")
+	if _, err := c.c.Run(t.Context(), c.request(numberedViews(totals))); !errors.As(err, new(*fsm.LiveError)) {
+		t.Errorf("running the same file again gives %v", err)
+	}
+
+	c.change(numberedViews(totals + " HAVING sum(x) > 5")) // a derived view keeps its ids apart
+	c.become("1,30 2,30")
+	_, err := c.c.Jobs.Stop(t.Context(), c.running(), true)
+	rig.Check(t, err)
+	testenv.Eventually(t, "the job to drain", func() bool { return c.c.Jobs.Live("views") == nil })
+	c.send(1)
+	_, err = c.c.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
+	rig.Check(t, err)
+	c.become("1,31 2,30 3,40")
 }
