@@ -28,6 +28,7 @@ var continuedQueries = []string{
 	"SELECT k[, x][, y AS p][, x + 1 AS q] FROM e [WHERE y > 0]",
 	"SELECT k[, x AS p] FROM e [UNION ALL SELECT id FROM u]",
 	"SELECT k[, sum(x) AS p][, max(y) AS q][, count(DISTINCT x) AS r] FROM e [WHERE y > 0] GROUP BY k [HAVING sum(y) > 1]",
+	"SELECT k, sum(x)[ + 1] AS p[, max(y) * 2 AS q] FROM e [WHERE y > 0] GROUP BY k [HAVING sum(x) > 1]",
 	"SELECT count(*) AS p[, avg(x) AS q][, stddev(y) AS r][, bit_or(y) AS s] FROM e [JOIN u ON k = id] [WHERE y > 0]",
 	"SELECT id AS k[, z][, w] FROM u [WHERE w > 1]",
 	"SELECT z[, min(w) AS p], count(*) AS q FROM u [WHERE w > 1] GROUP BY z",

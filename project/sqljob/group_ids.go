@@ -69,7 +69,7 @@ func setGroupIDs(n *plan.Node, to bool) {
 func restoreGroupIDs(p *plan.Plan, g *dataflow.Graph) {
 	for _, o := range outputsOf(p) {
 		d, _ := declarationOf(g.Operator(dataflow.OperatorID(o.Name)))
-		setGroupIDs(o.Node, d.GroupIDs)
+		setGroupIDs(o.Node, d.GroupIDs && groupsOf(o.Node) != "") // otherwise the sink refuses its state
 	}
 }
 

@@ -14,7 +14,7 @@ func idsOf(t *testing.T, j *Job) string {
 	var all []string
 	for _, o := range outputsOf(j.plan) {
 		switch from := g.Operator(g.Edges[g.In(dataflow.OperatorID(o.Name))[0]].From); {
-		case strings.HasPrefix(string(from.Name), "aggregate_"):
+		case strings.HasSuffix(string(from.Name), " rejects"):
 			all = append(all, "groups")
 		case from.Inputs == 2:
 			all = append(all, "inherited")
@@ -32,9 +32,11 @@ func TestWhichViewsGetGroupIDs(t *testing.T) {
 	for _, c := range []struct{ old, now, want string }{
 		{"", "", "groups"},
 		{"BY uid;", "BY uid; CREATE MATERIALIZED VIEW w AS SELECT uid, s FROM v;", "apart groups"},
-		{"BY uid", "BY uid HAVING sum(amount) > 1", "apart"},
+		{"BY uid", "BY uid HAVING sum(amount) > 1", "groups"},
 		{"BY uid", "BY uid, note", "apart"},
-		{"sum(amount)", "sum(amount) + 1", "apart"},
+		{"sum(amount)", "round(sum(amount))", "groups"},
+		{"AS s,", "AS s, now() AS seen,", "groups"},
+		{"s, uid", "s, uid + 1 AS next", "apart"},
 	} {
 		j := compile(t, strings.Replace(groupedView, c.old, c.now, 1))
 		if got := idsOf(t, mustIn(t)(j.WithGroupIDs(nil))); got != c.want {
@@ -58,6 +60,7 @@ func TestGroupIDsFollowEdits(t *testing.T) {
 		{"", "", Facts{}, "keep", "groups", "groups"},
 		{"", "SET 'table.exec.state.ttl' = '1 d';", Facts{}, "keep", "groups", "groups"},
 		{"BY uid", "BY uid HAVING sum(amount) > 1", Facts{}, "derive", "apart groups", "apart"},
+		{"AS s,", "AS total,", Facts{}, "derive", "apart groups", "apart"},
 		{"sum(amount)", "max(amount)", Facts{}, "rebuild", "groups groups", "groups"},
 		{"AS s,", "AS s, max(id) AS m,", expired, "continue", "groups", "groups"},
 		{"BY uid", "BY uid HAVING max(id) > 1", expired, "continue", "inherited", "apart"},

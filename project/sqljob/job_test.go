@@ -74,7 +74,7 @@ func TestStoredJobsKeepTheirGraphs(t *testing.T) {
 		base := strings.TrimSuffix(file, ".sql")
 		stored, err := os.ReadFile(base + ".json")
 		if errors.Is(err, os.ErrNotExist) && *rewrite {
-			stored = compile(t, string(read(t, file))).Text()
+			stored = mustIn(t)(compile(t, string(read(t, file))).WithGroupIDs(nil)).Text()
 			err = os.WriteFile(base+".json", stored, 0o644)
 		}
 		if err != nil {

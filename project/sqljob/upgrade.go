@@ -252,7 +252,7 @@ func (p *planner) trimmed(was output) *plan.Node {
 func (p *planner) keep(o, was output, staged bool) {
 	at := placed(o, generationOf(was), staged)
 	at.name = was.Name
-	if !p.hasStateOf(o, was) {
+	if !p.hasStateOf(o, was) || was.HasGroupIDs() && groupsOf(o.Node) == "" {
 		at.input, at.stored = p.trimmed(was), true
 	}
 	if view, ok := at.op.(plan.Materialize); ok {

@@ -100,8 +100,15 @@ func (b *builder) rejecting(rows Rows) Rows {
 	return rows
 }
 
+// A rejecter is a stream.Emitter of any type.
+type rejecter interface {
+	stream.Sided
+	Count(metric string, n int64)
+	Time() time.Time
+}
+
 // reject applies the error policy to a record that a step cannot process. An error fails the job.
-func (b *builder) reject(out stream.Emitter[Row], step, text string, from *record.Origin, err error) error {
+func (b *builder) reject(out rejecter, step, text string, from *record.Origin, err error) error {
 	if udf.IsFailure(err) {
 		return err
 	}

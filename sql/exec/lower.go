@@ -126,7 +126,7 @@ type builder struct {
 	bulk         map[*plan.Node]bool // see bulkNodes
 	lazy         map[*plan.Node]bool // see lazyNodes
 
-	groupViews map[*plan.Node]*plan.Node // see findGroupViews
+	groupViews map[*plan.Node]*groupView // see findGroupViews
 	bypassed   map[*plan.Node]bool
 
 	// seeds adds a plan.Seed to each node whose rows are not those of its keyed operator.

@@ -42,8 +42,7 @@ func (b *builder) materialize(n *plan.Node, op plan.Materialize, rows Rows) erro
 	d.EventTime = waitsForWatermark(n, map[*plan.Node]bool{})
 	switch hooks := timeHooks(n); {
 	case op.GroupIDs:
-		aggregate, _ := n.Groups()
-		views.WriteEdits(stream.Side(b.rows[aggregate], viewEdits), n.Name, op.Table, d, hooks...)
+		views.WriteEdits(b.groupEdits(n), n.Name, op.Table, d, hooks...)
 	case inherits:
 		views.WriteOver(rows, stream.Map(ids, n.Name+" inherited", storedRowOf), n.Name, op.Table, d, hooks...)
 	default:

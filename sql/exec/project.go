@@ -13,36 +13,56 @@ import (
 )
 
 func (b *builder) filter(n *plan.Node, op plan.Filter, rows Rows) (Rows, error) {
-	t, err := compile(op.Condition, n.Schema)
+	which, err := b.filterFunc(n, op)
 	if err != nil {
 		return rows, err
 	}
-	totals := b.totalColumns[n.Inputs[0]]
 	changes, err := newChooser(n, 1, false, op.Condition)
-	return b.keep(rows, n.Name, changes, func(run record.Run) ([]int32, error) {
+	return b.keep(rows, n.Name, changes, which), err
+}
+
+// filterFunc returns the function that finds the positions in a run of the rows that a filter keeps.
+func (b *builder) filterFunc(n *plan.Node, op plan.Filter) (func(record.Run) ([]int32, error), error) {
+	t, err := compile(op.Condition, n.Schema)
+	totals := b.totalColumns[n.Inputs[0]]
+	return func(run record.Run) ([]int32, error) {
 		kept, err := t.program.Rows(run.Pick(t.need))
 		if totals.excuse(t, run, err) {
 			return nil, nil
 		}
 		return kept, err
-	}), err
+	}, err
 }
 
 func (b *builder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error) {
-	in := n.Inputs[0].Schema
-	terms := make([]*term, len(op.Columns))
-	for i, c := range op.Columns {
-		var err error
-		if terms[i], err = compile(c.Value, in); err != nil {
-			return rows, err
-		}
+	terms, err := projectedTerms(n, op)
+	if err != nil {
+		return rows, err
 	}
 	if op.Hide == nil && !slices.ContainsFunc(terms, func(t *term) bool { return t.col < 0 || len(t.into) > 0 }) {
 		return b.pickColumns(n, terms, rows), nil
 	}
+	return b.computeChanges(n, rows, b.projectFunc(n, op, terms)), nil
+}
+
+func projectedTerms(n *plan.Node, op plan.Project) ([]*term, error) {
+	terms := make([]*term, len(op.Columns))
+	for i, c := range op.Columns {
+		var err error
+		if terms[i], err = compile(c.Value, n.Inputs[0].Schema); err != nil {
+			return nil, err
+		}
+	}
+	return terms, nil
+}
+
+// A projectFunc makes a row of each row of a run. See computeChanges for deleted.
+type projectFunc = func(run record.Run, deleted bool) (*column.Batch, error)
+
+func (b *builder) projectFunc(n *plan.Node, op plan.Project, terms []*term) projectFunc {
 	totals := b.totalColumns[n.Inputs[0]]
-	need, rest := needs(in, terms...), n.Schema.Index(plan.Rest)
-	return b.computeChanges(n, rows, func(run record.Run, deleted bool) (*column.Batch, error) {
+	need, rest := needs(n.Inputs[0].Schema, terms...), n.Schema.Index(plan.Rest)
+	return func(run record.Run, deleted bool) (*column.Batch, error) {
 		in := run.Pick(need)
 		out := &column.Batch{Schema: n.Schema, Len: in.Len, Columns: make([]*column.Vector, len(terms))}
 		for i, t := range terms {
@@ -61,7 +81,7 @@ func (b *builder) project(n *plan.Node, op plan.Project, rows Rows) (Rows, error
 		var err error
 		out.Columns[rest], err = hideFields(out.Columns[rest], op.Hide)
 		return out, err
-	}), nil
+	}
 }
 
 // pickColumns is project for terms that are whole columns. Its rows share them with the input, so nothing is copied.

@@ -22,7 +22,7 @@ type updating struct {
 	retracts bool
 	ttl      time.Duration
 	lazy     bool       // groups are held until the checkpoint
-	view     *plan.Node // whose row ids it keeps, or nil
+	view     *groupView // whose row ids it keeps, or nil
 }
 
 // A groupState is the state of a group.
@@ -126,7 +126,7 @@ func (u *updating) newGrouper() *grouper {
 		g.forests = append(g.forests, forest{index: int64(i), of: int64(len(u.sets)), width: u.sets[i].width(), leafBytes: leafBytes(u.retracts)})
 	}
 	if u.view != nil {
-		g.writer = newViewWriter(u)
+		g.writer = &viewWriter{of: u}
 	}
 	return g
 }

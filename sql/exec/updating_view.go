@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -9,41 +10,117 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 )
 
 // An aggregate writes a view with plan.Materialize.GroupIDs itself, through a side output:
 //
-//	Materialize(Project(Aggregate))  =>  aggregate -> sink
-//	                      otherwise      aggregate -> project -> keys -> (exchange) -> ids -> sink
+//	Materialize(Project(Filter(Aggregate)))  =>  aggregate -> rejects -> sink
+//	                              otherwise      aggregate -> filter -> project -> keys -> (exchange) -> ids -> sink
+//
+// The aggregate computes the filters and projections. Their errors are raised by the operator after it, so that they
+// are not held against the other readers of the aggregate, such as the corrected view that is derived from it.
 //
 // A group has an id exactly while the table has a row of it, even after the group has expired. The id is one more slot
 // behind those of the calls, so that the state of all other aggregates keeps its schema.
 
 var viewEdits = stream.NewTag[views.Edit](dataflow.ViewEditsOutput)
 
-// findGroupViews notes the view of each such aggregate, and the projections that only those views would read.
+// rejectedEdit is the kind of an edit whose Row has the step, the reason and the text of a row that has failed.
+const rejectedEdit views.EditOp = -1
+
+// A groupView is a view that its aggregate writes.
+type groupView struct {
+	steps  []viewStep
+	layout *column.Layout
+}
+
+// A viewStep is a filter or a projection between them.
+type viewStep struct {
+	name    string
+	shared  bool // it also has an operator, which rejects its rows
+	filter  func(record.Run) ([]int32, error)
+	project projectFunc
+}
+
+// findGroupViews notes the view of each such aggregate, and the steps that only this view would read.
 func (b *builder) findGroupViews() error {
 	if b.Test { // it gets the rows themselves
 		return nil
 	}
-	b.groupViews, b.bypassed = map[*plan.Node]*plan.Node{}, map[*plan.Node]bool{}
-	for _, n := range slices.Backward(b.plan.Nodes) {
-		if n.HasGroupIDs() {
-			aggregate, _ := n.Groups()
-			if aggregate == nil || b.groupViews[aggregate] != nil {
-				return fmt.Errorf("the plan is damaged: no aggregate has the row ids of %s", n.Name)
-			}
-			b.groupViews[aggregate] = n
-		}
+	b.groupViews, b.bypassed = map[*plan.Node]*groupView{}, map[*plan.Node]bool{}
+	readers := map[*plan.Node]int{}
+	for _, n := range b.plan.Nodes {
 		for _, in := range n.Inputs {
-			_, projects := in.Op.(plan.Project)
-			others, shared := b.bypassed[in]
-			b.bypassed[in] = projects && (n.HasGroupIDs() || b.bypassed[n]) && (others || !shared)
+			readers[in]++
 		}
 	}
+	for _, n := range b.plan.Nodes {
+		if !n.HasGroupIDs() {
+			continue
+		}
+		aggregate, steps := n.Groups()
+		if aggregate == nil || b.groupViews[aggregate] != nil {
+			return fmt.Errorf("the plan is damaged: no aggregate has the row ids of %s", n.Name)
+		}
+		v, shared := &groupView{make([]viewStep, len(steps)), column.NewLayout(n.Schema)}, false
+		for i, step := range slices.Backward(steps) {
+			shared = shared || readers[step] > 1
+			compiled, err := b.newViewStep(step, shared)
+			if err != nil {
+				return fmt.Errorf("%s: %w", step.Name, err)
+			}
+			v.steps[i], b.bypassed[step] = compiled, !shared
+		}
+		b.groupViews[aggregate] = v
+	}
 	return nil
+}
+
+func (b *builder) newViewStep(n *plan.Node, shared bool) (s viewStep, err error) {
+	s.name, s.shared = n.Step, shared
+	switch op := n.Op.(type) {
+	case plan.Filter:
+		s.filter, err = b.filterFunc(n, op)
+	case plan.Project:
+		var terms []*term
+		terms, err = projectedTerms(n, op)
+		s.project = b.projectFunc(n, op, terms)
+	}
+	return s, err
+}
+
+// groupEdits returns the edits for the sink of such a view.
+func (b *builder) groupEdits(n *plan.Node) stream.Stream[views.Edit] {
+	aggregate, _ := n.Groups()
+	pass := func(out stream.Emitter[views.Edit], edits []views.Edit) error {
+		for from, i := 0, 0; from < len(edits); from = i + 1 {
+			i = from
+			for i < len(edits) && edits[i].Op != rejectedEdit {
+				i++
+			}
+			if i > from {
+				copy(out.Extend(from, i-from), edits[from:])
+			}
+			if i == len(edits) {
+				break
+			}
+			out.For(i)
+			r := accumulatorReader(edits[i].Row)
+			step, why, row := r.text(), r.text(), r.text()
+			if err := b.reject(out, step, row, nil, errors.New(why)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	edits := stream.ProcessMany(stream.Side(b.rows[aggregate], viewEdits), n.Name+" rejects", pass, b.uses()...)
+	if b.action != plan.Fail {
+		b.rejected = append(b.rejected, stream.Side(edits, rejectedRows))
+	}
+	return edits
 }
 
 // rowID returns the id of a group's row, or zero.
@@ -62,23 +139,12 @@ func (u *updating) setRowID(s *groupState, id views.RowID) {
 // A viewWriter turns the changes of one subtask of an aggregate into the edits of its view.
 type viewWriter struct {
 	views.Upserter
-	of      *updating
-	columns []int // of the aggregate
-	partial bool  // some are left out, so a changed group may have the same row
-	layout  *column.Layout
+	of *updating
 
 	scope         stream.Scope
+	rows          []Row // of the view, for each change; without a batch if a step has removed it
 	blocks        column.Packer
 	before, after []byte
-}
-
-func newViewWriter(of *updating) *viewWriter {
-	w := &viewWriter{of: of, layout: column.NewLayout(of.view.Schema)}
-	_, w.columns = of.view.Groups()
-	for c := range of.out.Fields {
-		w.partial = w.partial || !slices.Contains(w.columns, c)
-	}
-	return w
 }
 
 // Emit sends an edit to the sink.
@@ -86,28 +152,74 @@ func (w *viewWriter) Emit(e views.Edit) { viewEdits.Emit(w.scope, e) }
 
 // write applies a batch of changes. Row i is of the key groups[i], and an UpdateAfter follows its UpdateBefore.
 func (w *viewWriter) write(keys groupKeys, changes *column.Batch, kinds []stream.ChangeKind, groups []int) {
-	w.scope = keys.Scope()
-	selected := make([]*column.Vector, len(w.columns))
-	for i, c := range w.columns {
-		selected[i] = changes.Columns[c]
+	w.scope, w.rows, changes.Len = keys.Scope(), w.rows[:0], len(kinds)
+	for _, kind := range kinds {
+		w.rows = append(w.rows, Row{Change: kind})
 	}
+	all := column.AllRows(len(kinds))
+	w.compute(w.of.view.steps, record.Run{Batch: changes, At: all}, all)
 	for i, kind := range kinds {
-		if kind == stream.UpdateBefore {
+		w.before, w.after = w.before[:0], w.after[:0]
+		switch kind {
+		case stream.Delete:
+			w.before = w.pack(w.before, i)
+		case stream.UpdateAfter:
+			w.before, w.after = w.pack(w.before, i-1), w.pack(w.after, i)
+		case stream.Insert:
+			w.after = w.pack(w.after, i)
+		}
+		if !bytes.Equal(w.before, w.after) {
+			s := keys.Change(groups[i])
+			w.of.setRowID(s, w.Upsert(w, w.of.rowID(s), column.Packed(w.blocks.Keep(w.after))))
+		}
+	}
+	clear(w.rows)
+}
+
+// pack appends the view's row for a change, if it has one.
+func (w *viewWriter) pack(to []byte, change int) []byte {
+	r := &w.rows[change]
+	if r.Batch == nil {
+		return to
+	}
+	return w.of.view.layout.Append(to, r.Batch.Columns, int(r.At))
+}
+
+// compute takes a run through some steps into rows. changes has the place there for each row of the run.
+func (w *viewWriter) compute(steps []viewStep, run record.Run, changes []int32) {
+	for ; len(steps) > 0 && len(changes) > 0; steps = steps[1:] {
+		next, left, err := steps[0].apply(run, changes)
+		if err == nil {
+			run, changes = next, left
 			continue
 		}
-		w.after = w.after[:0]
-		if kind != stream.Delete {
-			w.after = w.layout.Append(w.after, selected, i)
+		if half := len(changes) / 2; half > 0 {
+			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[:half]}, changes[:half])
+			w.compute(steps, record.Run{Batch: run.Batch, At: run.At[half:]}, changes[half:])
+		} else if !steps[0].shared && !w.rows[changes[0]].Gone() { // a row that goes was rejected when it came
+			cause := appendText(appendText(nil, steps[0].name), err.Error())
+			row := text(Row{Batch: run.Batch, At: run.At[0]})
+			w.Emit(views.Edit{Op: rejectedEdit, Row: column.Packed(appendText(cause, row))})
 		}
-		if kind == stream.UpdateAfter && w.partial {
-			w.before = w.layout.Append(w.before[:0], selected, i-1)
-			if bytes.Equal(w.before, w.after) {
-				continue
-			}
-		}
-		s := keys.Change(groups[i])
-		w.of.setRowID(s, w.Upsert(w, w.of.rowID(s), column.Packed(w.blocks.Keep(w.after))))
+		return
 	}
+	for i, change := range changes {
+		w.rows[change].Batch, w.rows[change].At = run.Batch, run.At[i]
+	}
+}
+
+// apply returns the rows that the step makes of a run, and the elements of changes that belong to them.
+func (s *viewStep) apply(run record.Run, changes []int32) (record.Run, []int32, error) {
+	if s.project != nil {
+		batch, err := s.project(run, false)
+		return record.Run{Batch: batch, At: column.AllRows(len(changes))}, changes, err
+	}
+	kept, err := s.filter(run)
+	at, left := make([]int32, len(kept)), make([]int32, len(kept))
+	for k, i := range kept {
+		at[k], left[k] = run.At[i], changes[i]
+	}
+	return record.Run{Batch: run.Batch, At: at}, left, err
 }
 
 // Barrier is called by stream.ProcessKeyed.

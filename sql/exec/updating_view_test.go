@@ -9,6 +9,7 @@ import (
 
 	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -69,4 +70,34 @@ func TestAnExpiredGroupReplacesItsRow(t *testing.T) {
 	checkEdits(t, f.Harness, same, "1 2")
 	f.step("a", []fact{gone(fact{K: 1, V: 2})}, "-1 2")
 	checkEdits(t, f.Harness, same)
+}
+
+// The view has the rows of the same steps as operators, also where these fail or are shared.
+func TestGroupsComputeTheirView(t *testing.T) {
+	for seed := range testenv.Seeds(24) {
+		p, rng := &testPlan{t: t}, rand.New(rand.NewPCG(seed, 2))
+		p.Errors = plan.Errors{Action: plan.Drop, SQL: true}
+		calls := []plan.Call{sumOfV, maxOfV}
+		totals := p.add("totals", plan.Aggregate{Keys: []string{"ak"}, Calls: calls}, p.input("a", true))
+		having, columns := plan.Filter{Condition: p.expr("7 % (sum % 5) < 2")}, plan.Pick([]string{"ak", "max"})
+		columns.Columns[1].Value = p.expr("sum % (max % 3)")
+		kept := p.add("having", having, totals)
+		p.add("v", plan.Materialize{Table: "/v", GroupIDs: true}, p.add("computed", columns, kept))
+		if seed%2 == 0 {
+			kept = p.add("having again", having, totals)
+		}
+		same := p.add("same", columns, kept)
+		changes, _ := history(rng, 10+rng.IntN(40), true)
+		want, h := p.run(seed, map[string][]fact{"a": changes})
+		checkEdits(t, h, same, want...)
+	}
+}
+
+// Checkpoints have this layout.
+func TestTheRowIDOfAGroupIsItsLastSlot(t *testing.T) {
+	u, id := &updating{aggregation: new(aggregation)}, views.RowID{Segment: 7, Slot: 3}
+	var s groupState
+	if u.setRowID(&s, id); !slices.Equal(s.Slots, []expr.Slot{{Int: 7, Count: 3}}) || u.rowID(&s) != id {
+		t.Errorf("%+v is stored as %+v", id, s)
+	}
 }

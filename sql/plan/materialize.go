@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 )
 
 // Materialize keeps a Delta table equal to its input, which has the mode Append or Retract. Retractions find their row
@@ -33,28 +34,33 @@ type Materialize struct {
 	GroupIDs bool `plan:"GroupIDs"`
 }
 
-// Groups returns the aggregate of which a view has one row for each group, and which of its columns the view selects.
-// It returns nil unless the view has the aggregate's key, and neither filters nor computes anything.
-func (n *Node) Groups() (aggregate *Node, columns []int) {
-	for i := range n.Schema.Fields {
-		columns = append(columns, i)
-	}
-	in := n.Inputs[0]
-	for project, ok := in.Op.(Project); ok; project, ok = in.Op.(Project) {
-		in = in.Inputs[0]
-		for i, c := range columns {
-			columns[i] = columnOf(project.Columns[c].Value, in.Schema)
-		}
-		if slices.Contains(columns, -1) {
+// Groups returns the aggregate of which a view has at most one row for each group, and the filters and projections
+// between them, lowest first. It returns nil unless the view has the aggregate's key. Stored plans rely on this rule,
+// so it may only be widened.
+func (n *Node) Groups() (aggregate *Node, steps []*Node) {
+	key := slices.Clone(n.Key)
+	callsOut := func(e *expr.Expr) bool { return len(e.Externals()) > 0 }
+	for in := n.Inputs[0]; len(key) > 0; in = in.Inputs[0] {
+		switch op := in.Op.(type) {
+		case Aggregate:
+			if op.Window == nil && slices.EqualFunc(key, op.Keys, strings.EqualFold) {
+				return in, steps
+			}
+			return nil, nil
+		case Project:
+			for i, name := range key {
+				key[i] = nameOf(op.Columns[in.Schema.Index(name)].Value)
+			}
+		case Filter:
+		default:
 			return nil, nil
 		}
+		if slices.Contains(key, "") || slices.ContainsFunc(Exprs(in.Op), callsOut) {
+			break
+		}
+		steps = slices.Insert(steps, 0, in)
 	}
-	op, _ := in.Op.(Aggregate)
-	same := func(key, group string) bool { return columns[n.Schema.Index(key)] == in.Schema.Index(group) }
-	if len(op.Keys) == 0 || op.Window != nil || !slices.EqualFunc(n.Key, op.Keys, same) {
-		return nil, nil
-	}
-	return in, columns
+	return nil, nil
 }
 
 // HasGroupIDs reports whether a node, which may be nil, is a Materialize with GroupIDs.

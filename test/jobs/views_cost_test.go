@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -39,6 +40,7 @@ func BenchmarkViewCost(b *testing.B) {
 		{"totals", 100_000, totals},
 		{"totals", 1_000_000, totals},
 		{"having", 100_000, totals + " HAVING count(*) > 1"},
+		{"computed", 100_000, strings.Replace(totals, "sum(x)", "round(sum(x), -2)", 1)},
 		{"best", 100_000, best},
 	} {
 		b.Run(fmt.Sprint(q.name, "-", q.keys), func(b *testing.B) {
@@ -80,12 +82,15 @@ func (cost *jobCost) add(b *testing.B, q costQuery, statement string) {
 	c.AwaitPhase(id, fsm.Running)
 	rng := rand.New(rand.NewPCG(1, 1))
 	for file := range files {
-		var text strings.Builder
+		var text []byte
 		for i := range rows {
-			fmt.Fprintf(&text, `{"id":%d,"k":%d,"x":%d}`+"\n", file*rows+i, rng.IntN(q.keys), rng.IntN(10_000))
+			text = strconv.AppendInt(append(text, `{"id":`...), int64(file*rows+i), 10)
+			text = strconv.AppendInt(append(text, `,"k":`...), int64(rng.IntN(q.keys)), 10)
+			text = strconv.AppendInt(append(text, `,"x":`...), int64(rng.IntN(10_000)), 10)
+			text = append(text, "}\n"...)
 		}
 		path := filepath.Join(events, fmt.Sprint(file, ".json"))
-		written := rig.WriteFile(b, path+".tmp", text.String())
+		written := rig.WriteFile(b, path+".tmp", string(text))
 		runtime.GC()
 		cost.cpu += cpuOf(b, func() {
 			rig.Check(b, os.Rename(written, path))

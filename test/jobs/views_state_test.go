@@ -2,10 +2,13 @@ package jobs
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/statetable"
@@ -16,9 +19,9 @@ func TestTheStateOfViewsIsFoundByValue(t *testing.T) {
 	testenv.Part(t, "views")
 	t.Parallel()
 	c := newContinuing(t, numberedViews(
-		"SELECT k, count(*) AS n FROM e JOIN u ON k = uid GROUP BY k HAVING sum(x) > 0",
+		"SELECT k, count(*) AS n FROM e JOIN u ON k = uid GROUP BY k HAVING sum(x) > 0", "SELECT uid FROM u",
 		"SELECT count(*) AS n"+inMinutes+"GROUP BY window_start, window_end, CAST(k AS BIGINT)"))
-	c.become("1,2 2,1", "2")
+	c.become("1,2 2,1", "1 2 3", "2")
 	from, err := c.c.Jobs.Source(t.Context(), "views", 0)
 	rig.Check(t, err)
 	all, err := statetable.List(from.Manifest)
@@ -61,4 +64,48 @@ func TestAJobWithGroupIDsIsStartedAgain(t *testing.T) {
 	_, err = c.c.Rebuild(t.Context(), "views", api.RebuildRequest{ID: "1", Tables: []string{"v0"}})
 	rig.Check(t, err)
 	c.become("1,31 2,30 3,40")
+}
+
+// The aggregate computes that expression, but its state is not to blame.
+func TestAFailingExpressionOverGroupsIsCorrected(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	const query = "SELECT k, 60 DIV (sum(x) - %d) AS q FROM e WHERE k > 0 GROUP BY k"
+	c := newContinuing(t, numberedViews(fmt.Sprintf(query, 31)))
+	c.become("1,-60 2,-60")
+	c.expire()
+	c.send(1)
+	testenv.Eventually(t, "the job to fail", func() bool {
+		_, _ = c.c.Jobs.Checkpoint(t.Context(), c.c.Jobs.Last("views").ID, false)
+		return len(c.c.Jobs.Last("views").Failures) > 0
+	})
+	if reason := c.c.Jobs.Last("views").Failures[0].Reason; !strings.Contains(reason, "by zero") {
+		t.Errorf("the job fails with %q", reason)
+	}
+	if change := c.change(numberedViews(fmt.Sprintf(query, 20)))[0]; change.Way != api.WayDerive {
+		t.Errorf("the correction is %+v", change)
+	}
+	c.become("1,5 2,6 3,3")
+}
+
+// Groups that expire while the job is down still hand over the ids of their rows.
+func TestExpiredGroupsHandOverTheirRows(t *testing.T) {
+	testenv.Part(t, "views")
+	t.Parallel()
+	const ttl, groups = "SET 'table.exec.state.ttl' = '1 s';", " FROM e WHERE id IN (1, 3, 5, 7) GROUP BY k"
+	c := newContinuing(t, ttl+numberedViews("SELECT k, max(y) + 1 AS m"+groups))
+	c.become("1,2 2,4")
+	c.expire()
+	_, err := c.c.Jobs.Stop(t.Context(), c.running(), false)
+	rig.Check(t, err)
+	rig.Check(t, clock.Sleep(t.Context(), clock.Wall(), time.Second))
+	r := c.request(ttl + numberedViews("SELECT k, max(y) + 1 AS m, max(id) AS i"+groups))
+	r.SkipState, r.Parallelism = true, 3
+	_, err = c.c.Run(t.Context(), r)
+	rig.Check(t, err)
+	c.send(1)
+	c.become("1,6,5 2,4,-")
+	c.restart()
+	c.send(2)
+	c.become("1,8,7 2,4,-")
 }
