@@ -8,6 +8,23 @@ import (
 // maxBitmapRows bounds the rows of a file whose deleted rows are returned as a bitmap.
 const maxBitmapRows = 1<<31 - 1<<17
 
+// ReadVectors is ReadVector for several files. The vectors that one commit has written mostly take one request.
+func (t *Table) ReadVectors(ctx context.Context, files []*AddFile) ([]RowBitmap, error) {
+	vectors := make([]*AddFile, len(files))
+	for i, a := range files {
+		vectors[i] = &AddFile{Path: a.Path, DeletionVector: a.DeletionVector} // without a size, no data is read ahead
+	}
+	ahead := &Table{store: t.newReadAhead(vectors), opts: t.opts}
+	all := make([]RowBitmap, len(files))
+	for i, a := range files {
+		var err error
+		if all[i], err = ahead.ReadVector(ctx, a); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
 // ReadVector returns the rows of a data file that its deletion vector deletes.
 func (t *Table) ReadVector(ctx context.Context, a *AddFile) (RowBitmap, error) {
 	deleted, err := t.deletedRows(ctx, a.DeletionVector)
