@@ -93,7 +93,7 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 	if err := c.rename(ctx, old, e); err != nil {
 		return err
 	}
-	return c.moveIndexes(ctx, Folder{database, name}, Folder{e.Database, e.Name})
+	return c.dropIndexes(ctx, where(database, name))
 }
 
 func (c *Catalog) replace(ctx context.Context, e Entry) error {
@@ -124,15 +124,18 @@ func (c *Catalog) rename(ctx context.Context, old *Entry, e Entry) error {
 		}
 		e.From = from
 	}
-	if moves && c.folder == "" {
-		if err := move(); err != nil {
-			return err
-		}
-	}
 	if moves && c.folder != "" { // an empty folder may be left of a table that was never there
 		err := os.Remove(filepath.Join(c.folder, filepath.FromSlash(where(e.Database, e.Name))))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("the folder of %s.%s %w, with other files: %w", e.Database, e.Name, ErrExists, err)
+		}
+	}
+	if err := c.copyIndexes(ctx, Folder{old.Database, old.Name}, Folder{e.Database, e.Name}); err != nil {
+		return err
+	}
+	if moves && c.folder == "" {
+		if err := move(); err != nil {
+			return err
 		}
 	}
 	if err := c.put(ctx, e); err != nil {

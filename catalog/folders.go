@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
@@ -47,6 +48,9 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 	if err := valid(to.Database, to.Name); err != nil {
 		return err
 	}
+	if err := c.copyIndexes(ctx, from, to); err != nil {
+		return err
+	}
 	at := from.path()
 	began, closed, err := c.destination(ctx, at)
 	if closed {
@@ -60,10 +64,11 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 	if err == nil && at != to.path() {
 		err = c.moveReadable(ctx, at, to.path())
 	}
-	if err != nil || from == to {
-		return err
+	if err == nil {
+		vacated := slices.DeleteFunc([]string{from.path(), at}, func(path string) bool { return path == to.path() })
+		err = c.dropIndexes(ctx, vacated...)
 	}
-	if err := c.moveIndexes(ctx, from, to); err != nil {
+	if err != nil || from == to {
 		return err
 	}
 	e, err := c.read(ctx, entryPath(from.Database, from.Name))

@@ -119,19 +119,28 @@ func (c *Catalog) ChangeIndexes(ctx context.Context, changes ...IndexChange) err
 	}
 }
 
-// moveIndexes gives the indexes of a table to its new name. Without one, it drops them.
-func (c *Catalog) moveIndexes(ctx context.Context, from, to Folder) error {
+// copyIndexes declares the indexes of a table for another name too. A move begins with that and ends with dropIndexes,
+// so the table has its indexes wherever a crash leaves it.
+func (c *Catalog) copyIndexes(ctx context.Context, from, to Folder) error {
 	return c.ChangeIndexes(ctx, func(all []Index) []Index {
-		for _, x := range slices.Clone(all) {
-			if x.Project != "" || !x.On(from.Database, from.Name) {
-				continue
-			}
-			all = x.Drop(all)
+		for _, x := range all {
+			moves := x.followsTable(from.path())
 			x.Database, x.Table = to.Database, to.Name
-			if to.Name != "" && !slices.ContainsFunc(all, x.Is) {
+			if moves && !slices.ContainsFunc(all, x.Is) {
 				all = append(all, x)
 			}
 		}
 		return all
 	})
+}
+
+// dropIndexes drops the indexes of the tables with some folders.
+func (c *Catalog) dropIndexes(ctx context.Context, paths ...string) error {
+	return c.ChangeIndexes(ctx, func(all []Index) []Index {
+		return slices.DeleteFunc(all, func(x Index) bool { return slices.ContainsFunc(paths, x.followsTable) })
+	})
+}
+
+func (x Index) followsTable(path string) bool {
+	return x.Project == "" && where(x.Database, x.Table) == path
 }

@@ -43,7 +43,7 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 	if err := c.store.Delete(ctx, entryPath(database, name)); err != nil {
 		return err
 	}
-	if err := c.moveIndexes(ctx, Folder{database, name}, Folder{}); err != nil || e.Hive == nil {
+	if err := c.dropIndexes(ctx, where(database, name)); err != nil || e.Hive == nil {
 		return err
 	}
 	return c.deletePartitionLog(ctx, e)
