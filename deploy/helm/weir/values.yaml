@@ -59,6 +59,7 @@ sql:
   memory: 1GiB     # for each running query
   # connections: 1000
   # queries: 4     # that run at a time; if only connections is set, as many as those
+  indexCache: 256MiB # the indexes themselves take ephemeral storage
   service: {type: ClusterIP, port: 5433, annotations: {}}
   resources:
     requests: {cpu: "1", memory: 2Gi}
