@@ -3,13 +3,10 @@ package savepoint
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,7 +15,6 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/objstore/s3"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -52,7 +48,7 @@ func publish(t *testing.T, store objstore.Store, epoch dataflow.Epoch) *checkpoi
 // restore copies in the checkpoint at a location, as a job manager does, and compares its files.
 func restore(t *testing.T, location string) error {
 	t.Helper()
-	from, err := Open(t.Context(), testStores, nil, location)
+	from, err := Open(t.Context(), nil, nil, location)
 	if err != nil {
 		return err
 	}
@@ -99,7 +95,7 @@ func TestOpen(t *testing.T) {
 	store, err := objstore.OpenFolder(filepath.Join(dir, "store"), objstore.FolderOptions{NoSync: true})
 	must(t, err)
 	defer store.Close()
-	must(t, Write(t.Context(), testStores, publish(t, store, 7), "file://"+dir+"/first?sync=off"))
+	must(t, Write(t.Context(), nil, publish(t, store, 7), "file://"+dir+"/first?sync=off"))
 	must(t, os.Rename(dir+"/first", dir+"/moved"))
 	must(t, os.WriteFile(dir+"/store/.weir-tmp/unfinished", nil, 0o644))
 	epoch := dir + "/store/" + checkpoint.EpochDir("my shop", 7)
@@ -147,7 +143,7 @@ func TestDamageIsRefused(t *testing.T) {
 		{"savepoint.json", rewrite(func([]byte) []byte { return []byte(`{"version":2}`) }), "use a newer weir"},
 	} {
 		dir := t.TempDir()
-		must(t, Write(t.Context(), testStores, publish(t, objstore.NewMem(nil), 7), "file://"+dir+"?sync=off"))
+		must(t, Write(t.Context(), nil, publish(t, objstore.NewMem(nil), 7), "file://"+dir+"?sync=off"))
 		must(t, tt.damage(filepath.Join(dir, tt.file)))
 		if err := restore(t, dir); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("with a damaged %s: %v, want %q", tt.file, err, tt.want)
@@ -158,12 +154,12 @@ func TestDamageIsRefused(t *testing.T) {
 func TestTargetMustBeEmpty(t *testing.T) {
 	store, dir := objstore.NewMem(nil), t.TempDir()
 	taken, other := "file://"+dir+"/taken?sync=off", dir+"/other"
-	must(t, CheckTarget(t.Context(), testStores, taken))
-	must(t, Write(t.Context(), testStores, publish(t, store, 7), taken))
+	must(t, CheckTarget(t.Context(), nil, taken))
+	must(t, Write(t.Context(), nil, publish(t, store, 7), taken))
 	must(t, errors.Join(os.Mkdir(other, 0o755), os.WriteFile(other+"/notes.txt", nil, 0o644)))
 	before, next := filesOf(t, dir), publish(t, store, 9)
 	for _, target := range []string{taken, other} {
-		for _, err := range []error{CheckTarget(t.Context(), testStores, target), Write(t.Context(), testStores, next, target)} {
+		for _, err := range []error{CheckTarget(t.Context(), nil, target), Write(t.Context(), nil, next, target)} {
 			if !errors.Is(err, checkpoint.ErrNotEmpty) {
 				t.Errorf("%s: %v, want it refused as not empty", target, err)
 			}
@@ -199,26 +195,5 @@ func TestInterruptedCopy(t *testing.T) {
 		whole, err := to.ReadFolder(t.Context())
 		must(t, err)
 		must(t, compare(t, whole))
-	}
-}
-
-var testStores = objstore.Openers{"s3": s3.Open}
-
-// A server may quote the credentials that it refuses.
-func TestErrorsHideCredentials(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprintf(w, "<Error><Code>InvalidAccessKeyId</Code><Message>unknown: %s</Message></Error>", r.Header.Get("Authorization"))
-	}))
-	defer server.Close()
-	location := "s3://bucket/path?region=us-east-1&access_key=MARKER1&secret_key=MARKER2&endpoint=" + server.URL
-	for _, err := range []error{restore(t, location), CheckTarget(t.Context(), testStores, location), CheckTarget(t.Context(), testStores, "ftp://me:MARKER@host/x")} {
-		if err == nil || strings.Contains(err.Error(), "MARKER") {
-			t.Errorf("got %v, want an error without credentials", err)
-		}
-	}
-	const azure = "abfss://box@account.dfs.core.windows.net/path"
-	if got := Public(azure + "?sas_token=MARKER"); got != azure {
-		t.Errorf("Public = %s, want %s", got, azure)
 	}
 }

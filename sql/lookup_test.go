@@ -1,4 +1,4 @@
-package lookup
+package sql_test
 
 import (
 	"bytes"
@@ -11,23 +11,19 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/lookup"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-const table = `CREATE TABLE t AS SELECT i AS Id, (i % 3)::smallint AS shop, 'n''' || i AS name, i % 2 = 0 AS even,
+const lookupTable = `CREATE TABLE t AS SELECT i AS Id, (i % 3)::smallint AS shop, 'n''' || i AS name, i % 2 = 0 AS even,
 	(i * 1.25)::decimal(10, 2) AS price, DATE '1969-12-29' + i::int AS day, (i / 10)::float AS f, nullif(i, 3) AS gap,
 	TIMESTAMPTZ '2026-01-01 00:00:00Z' + to_microseconds(i) AS seen, seen::timestamp AS wall, encode(name) AS raw,
 	i::tinyint AS tiny, [day, NULL] AS days, {'p': price, 's': seen} AS s, MAP {name: [f]} AS m FROM range(9) r(i)`
 
-func open(t *testing.T) (*duck.DB, *column.Batch) {
-	db := &duck.DB{}
-	t.Cleanup(func() { db.Close() })
-	o := duck.Options{Memory: "256MiB", Temp: t.TempDir(), Explain: func(err error) error { return err }}
-	if err := db.Connect(t.Context(), o); err != nil {
-		t.Fatal(err)
-	}
-	if err := db.SetAll(t.Context(), table); err != nil {
+func openLookupTable(t *testing.T) (*duck.DB, *column.Batch) {
+	db := connectDuck(t)
+	if err := db.SetAll(t.Context(), lookupTable); err != nil {
 		t.Fatal(err)
 	}
 	rows, err := db.Spool(t.Context(), duck.Query{Text: "FROM t"})
@@ -64,8 +60,8 @@ func (p *printed) Row(values []any) error {
 func (p *printed) String() string { return strings.ReplaceAll(fmt.Sprint(p.Cols), ", ", ",") + p.rows }
 
 // answer runs a lookup with a linear search for its index. It returns "" if the lookup is declined.
-func answer(t *testing.T, b *column.Batch, d syntax.Dialect, text string, args ...Arg) string {
-	q := Parse(text, d)
+func answer(t *testing.T, b *column.Batch, d syntax.Dialect, text string, args ...lookup.Arg) string {
+	q := lookup.Parse(text, d)
 	if q == nil || q.Bind(b.Schema, time.UTC) == nil {
 		return ""
 	}
@@ -100,8 +96,8 @@ func answer(t *testing.T, b *column.Batch, d syntax.Dialect, text string, args .
 }
 
 // A lookup has DuckDB's result, or is declined.
-func TestEqualsDuckDB(t *testing.T) {
-	db, b := open(t)
+func TestLookupEqualsDuckDB(t *testing.T) {
+	db, b := openLookupTable(t)
 	check := func(text, got string) {
 		t.Helper()
 		want := &printed{}
@@ -135,23 +131,23 @@ func TestEqualsDuckDB(t *testing.T) {
 			}
 		}
 	}
-	list := Arg{Value: stmt.List{Of: "INTEGER", Values: []*string{new("4"), nil, new("5")}}}
+	list := lookup.Arg{Value: stmt.List{Of: "INTEGER", Values: []*string{new("4"), nil, new("5")}}}
 	for _, tt := range []struct {
 		dialect            syntax.Dialect
 		where, same, types string
-		args               []Arg
+		args               []lookup.Arg
 	}{
-		{syntax.DuckDB, "id = ANY ($1) AND shop = $2", "id = 4", "[BIGINT[] SMALLINT]", []Arg{list, {"BIGINT", "1"}}},
-		{syntax.DuckDB, "id = ANY ($1::int2[])", "id BETWEEN 4 AND 5", "[SMALLINT[]]", []Arg{list}},
-		{syntax.DuckDB, "id = ANY ($1) AND shop = 1", "false", "[BIGINT[]]", []Arg{{Value: stmt.List{Of: "BIGINT"}}}},
-		{syntax.DuckDB, "gap = $1::int", "false", "[INTEGER]", []Arg{{"INTEGER", nil}}},
-		{syntax.DuckDB, "raw = $1", "id = 1", "[BLOB]", []Arg{{"BLOB", []byte("n'1")}}},
-		{syntax.DuckDB, "wall = $1", "id = 1", "[TIMESTAMP]", []Arg{{"TIMESTAMP", "2026-01-01 00:00:00.000001"}}},
-		{syntax.Spark, "name = $1 LIMIT $2", "id = 1", "[VARCHAR BIGINT]", []Arg{{"VARCHAR", "n'1"}, {"BIGINT", "1"}}},
+		{syntax.DuckDB, "id = ANY ($1) AND shop = $2", "id = 4", "[BIGINT[] SMALLINT]", []lookup.Arg{list, {"BIGINT", "1"}}},
+		{syntax.DuckDB, "id = ANY ($1::int2[])", "id BETWEEN 4 AND 5", "[SMALLINT[]]", []lookup.Arg{list}},
+		{syntax.DuckDB, "id = ANY ($1) AND shop = 1", "false", "[BIGINT[]]", []lookup.Arg{{Value: stmt.List{Of: "BIGINT"}}}},
+		{syntax.DuckDB, "gap = $1::int", "false", "[INTEGER]", []lookup.Arg{{"INTEGER", nil}}},
+		{syntax.DuckDB, "raw = $1", "id = 1", "[BLOB]", []lookup.Arg{{"BLOB", []byte("n'1")}}},
+		{syntax.DuckDB, "wall = $1", "id = 1", "[TIMESTAMP]", []lookup.Arg{{"TIMESTAMP", "2026-01-01 00:00:00.000001"}}},
+		{syntax.Spark, "name = $1 LIMIT $2", "id = 1", "[VARCHAR BIGINT]", []lookup.Arg{{"VARCHAR", "n'1"}, {"BIGINT", "1"}}},
 	} {
 		const start = "SELECT name FROM t WHERE "
 		check(start+tt.same, answer(t, b, tt.dialect, start+tt.where, tt.args...))
-		types := Parse(start+tt.where, tt.dialect).Bind(b.Schema, time.UTC).ParamTypes(len(tt.args))
+		types := lookup.Parse(start+tt.where, tt.dialect).Bind(b.Schema, time.UTC).ParamTypes(len(tt.args))
 		if fmt.Sprint(types) != tt.types {
 			t.Errorf("%s: the parameters are %v, want %s", tt.where, types, tt.types)
 		}

@@ -1,4 +1,4 @@
-package duck
+package sql_test
 
 import (
 	"context"
@@ -11,13 +11,14 @@ import (
 
 	"github.com/duckdb/duckdb-go/v2"
 
+	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/result"
 )
 
-func connect(t *testing.T) *DB {
-	db := &DB{}
+func connectDuck(t *testing.T) *duck.DB {
+	db := &duck.DB{}
 	t.Cleanup(func() { db.Close() })
-	o := Options{Memory: "256MiB", Temp: t.TempDir(), Explain: func(err error) error { return err }}
+	o := duck.Options{Memory: "256MiB", Temp: t.TempDir(), Explain: func(err error) error { return err }}
 	if err := db.Connect(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
@@ -40,7 +41,7 @@ func (c *collector) Row(values []any) error {
 
 // Streamed results have the columns, rows and errors that the driver gives.
 func TestIncrementalEqualsDriver(t *testing.T) {
-	db := connect(t)
+	db := connectDuck(t)
 	for _, text := range []string{
 		`SELECT 1::tinyint, 2::hugeint, 1.50, 'x'::blob, '101'::bit, DATE '2026-01-31', TIMESTAMPTZ '2026-01-31 10:00:00',
 			INTERVAL 1 day, [1, NULL], {'a': 1.5}, MAP {'k': 2}, '{"a": 1}'::json, 'a'::enum('a'), NULL`,
@@ -53,7 +54,7 @@ func TestIncrementalEqualsDriver(t *testing.T) {
 		"SELECT $v + DATE '2026-01-31' + [1]",
 		"SELECT ('x' || i)::int FROM range(3) t(i)",
 	} {
-		q := Query{Text: text, Args: []any{sql.Named("v", "7"), sql.Named("n", nil)}}
+		q := duck.Query{Text: text, Args: []any{sql.Named("v", "7"), sql.Named("n", nil)}}
 		var got, want collector
 		gotErr, wantErr := db.StreamIncrementally(t.Context(), q, &got), db.Stream(t.Context(), q, &want)
 		if !reflect.DeepEqual(got, want) || fmt.Sprint(gotErr) != fmt.Sprint(wantErr) {
@@ -64,15 +65,15 @@ func TestIncrementalEqualsDriver(t *testing.T) {
 
 // A result that could never be computed whole has first rows. However it ends, the connection stays usable.
 func TestIncrementalEndsEarly(t *testing.T) {
-	db := connect(t)
+	db := connectDuck(t)
 	if err := db.SetAll(t.Context(), "SET streaming_buffer_size = '32KiB'"); err != nil {
 		t.Fatal(err)
 	}
 	stream := func(ctx context.Context, where string, onRow func() error) error {
 		t.Helper()
 		out := &collector{onRow: onRow}
-		err := db.StreamIncrementally(ctx, Query{Text: "FROM range(1000000000000000) t(i) WHERE " + where}, out)
-		if next := db.Exec(t.Context(), Query{Text: "SELECT 1"}); len(out.rows) == 0 || next != nil {
+		err := db.StreamIncrementally(ctx, duck.Query{Text: "FROM range(1000000000000000) t(i) WHERE " + where}, out)
+		if next := db.Exec(t.Context(), duck.Query{Text: "SELECT 1"}); len(out.rows) == 0 || next != nil {
 			t.Errorf("%d rows before %v, and then %v", len(out.rows), err, next)
 		}
 		return err
