@@ -24,9 +24,9 @@ func Declared(s *syntax.CreateIndex, database, table string, schema *column.Sche
 			return x, fmt.Errorf("an index has no option %s: its only option is %s", o.Key, LagOption)
 		}
 		x.MaxLag, err = duration.Parse(o.Value)
-		if err != nil || x.MaxLag < 2*probeInterval {
+		if err != nil || x.MaxLag < 2*shortestPause {
 			return x, fmt.Errorf("%s is %q: write a duration of at least %v, such as '1s'",
-				LagOption, o.Value, 2*probeInterval)
+				LagOption, o.Value, 2*shortestPause)
 		}
 	}
 	if schema != nil {

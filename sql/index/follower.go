@@ -1,7 +1,6 @@
 package index
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,14 +13,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 )
 
-// A follower asks the table for its commits. A job's notice could not replace that: only the table can show that no
-// other writer has committed.
-const (
-	probeInterval = 50 * time.Millisecond // between two requests for the next commit, while there are lookups
-	idleAfter     = time.Minute           // without lookups
-	longestPause  = time.Minute
-)
-
 // A follower keeps the store of an index at the newest version of its table.
 type follower struct {
 	set    *Set
@@ -29,9 +20,7 @@ type follower struct {
 	folder string // of the store, within that of the Set
 	source source
 	store  *store // nil: none is open
-
-	wanted   time.Duration // the bound of recent lookups; 0: there are none
-	wantedAt time.Duration
+	polls  schedule
 }
 
 // run returns when ctx ends. It leaves the store open.
@@ -45,6 +34,7 @@ func (f *follower) run(ctx context.Context) {
 		}
 	}
 	log := o.Log.With("database", x.table.Database, "table", x.table.Name, "index", x.name)
+	f.polls = schedule{billed: f.set.billed, wantedAt: o.Clock.Monotonic(), changed: o.Clock.Monotonic()}
 	var pause time.Duration
 	for ctx.Err() == nil {
 		before := x.shape.Load()
@@ -57,37 +47,36 @@ func (f *follower) run(ctx context.Context) {
 			f.wait(ctx)
 		case ctx.Err() == nil:
 			log.Warn("index cannot follow its table", "error", err)
-			pause = min(max(2*pause, 5*probeInterval), longestPause)
+			pause = min(max(2*pause, 5*shortestPause), longestPause)
 			_ = clock.Sleep(ctx, o.Clock, pause) // the loop looks at ctx
 		}
 	}
 }
 
-// wait returns when there is a commit, or when a third of the lag bound has passed.
+// wait returns when the next poll is due.
 func (f *follower) wait(ctx context.Context) {
 	x, c := f.index, f.set.opts.Clock
-	for clock.Sleep(ctx, c, probeInterval) == nil {
+	for ctx.Err() == nil {
 		now := c.Monotonic()
-		if now-f.wantedAt > idleAfter {
-			f.wanted = 0
+		f.polls.noteLookups(now, time.Duration(x.wanted.Swap(0)))
+		pause := f.polls.pause(time.Duration(x.maxLag.Load()))
+		if x.behind.Load() || x.damaged.Load() {
+			pause = shortestPause
 		}
-		if bound := time.Duration(x.wanted.Swap(0)); bound > 0 && (f.wanted == 0 || bound <= f.wanted) {
-			f.wanted, f.wantedAt = bound, now
-		}
-		declared := time.Duration(x.maxLag.Load())
-		left := x.checked - now + min(cmp.Or(f.wanted/3, longestPause), cmp.Or(declared/3, longestPause), longestPause)
-		if left <= 0 || x.behind.Load() || x.damaged.Load() || f.wanted > 0 && f.source.mayHave(ctx, x.version+1) {
+		left, wake := f.polls.polled+pause-now, x.wake
+		if left <= 0 {
 			return
 		}
-		if f.wanted == 0 {
-			timer := c.NewTimer(left - probeInterval)
-			select {
-			case <-timer.C():
-			case <-x.wake:
-			case <-ctx.Done():
-			}
-			timer.Stop()
+		if f.polls.wanted > 0 { // each lookup would wake it
+			left, wake = min(left, shortestPause), nil
 		}
+		timer := c.NewTimer(left)
+		select {
+		case <-timer.C():
+		case <-wake:
+		case <-ctx.Done():
+		}
+		timer.Stop()
 	}
 }
 
@@ -112,13 +101,14 @@ func (f *follower) advance(ctx context.Context) (err error) {
 		}
 	}()
 	x, checked := f.index, f.set.opts.Clock.Monotonic()
-	snap, err := f.source.newest(ctx)
+	snap, newRows, err := f.source.newest(ctx)
 	if err != nil {
 		return err
 	}
+	f.polls.notePoll(checked, newRows)
 	old := x.shape.Load()
 	if old != nil && old.table == f.source.spelled && f.store.state.Version == snap.Fingerprint() {
-		x.publish(f.store, old, checked)
+		x.checked.Store(int64(checked))
 		return nil
 	}
 	files := snap.Files()
@@ -135,23 +125,13 @@ func (f *follower) advance(ctx context.Context) (err error) {
 	if err := f.open(sh); err != nil {
 		return err
 	}
-	u, err := f.store.plan(ctx, f.source.table, snap, files, sh)
-	if err != nil {
-		return err
-	}
-	if u.replacesAll() {
-		if err := f.discard(); err != nil {
-			return err
-		}
-		return f.advance(ctx)
-	}
 	if f.store.state.Shape == "" {
 		if err := f.set.builds.Acquire(ctx, 1); err != nil {
 			return err
 		}
 		defer f.set.builds.Release(1)
 	}
-	if err := u.apply(ctx); err != nil {
+	if err := f.store.update(ctx, f.source.table, snap, files, sh); err != nil {
 		return err
 	}
 	x.publish(f.store, sh, checked)

@@ -31,7 +31,7 @@ type index struct {
 	shape    atomic.Pointer[shape] // nil: there is no snapshot
 	snapshot *pebble.Snapshot
 	version  int64
-	checked  time.Duration // when version was still the newest
+	checked  atomic.Int64 // when version was still the newest; it also advances without mu
 }
 
 func newIndex(d catalog.Index, c clock.Clock) *index {
@@ -66,7 +66,8 @@ func (x *index) read(h *Handle, f Freshness) (version int64, ok bool) {
 	if bound <= 0 || h.Stale() {
 		return 0, false
 	}
-	if x.version < f.MinVersion || x.checked < f.After || x.clock.Monotonic()-x.checked > bound {
+	checked := time.Duration(x.checked.Load())
+	if x.version < f.MinVersion || checked < f.After || x.clock.Monotonic()-checked > bound {
 		x.behind.Store(true)
 		return 0, false
 	}
@@ -90,7 +91,8 @@ func (x *index) publish(s *store, sh *shape, checked time.Duration) {
 	}
 	x.mu.Lock()
 	old := x.snapshot
-	x.snapshot, x.version, x.checked = snapshot, version, checked
+	x.snapshot, x.version = snapshot, version
+	x.checked.Store(int64(checked))
 	x.shape.Store(sh)
 	x.mu.Unlock()
 	if old != nil {

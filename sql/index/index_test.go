@@ -8,9 +8,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/testenv"
 )
@@ -76,6 +74,7 @@ func TestDamagedStoreIsBuiltAgain(t *testing.T) {
 	r.catchUp()
 	key, _ := longs(1)[0].AppendKey([]byte{rowTag}, 0)
 	r.ok(nil, r.store.db.Set(append(key, 2), []byte{0xff}, pebble.NoSync))
+	r.append(1)
 	r.catchUp()
 	r.set.Find("db", "t", []string{"k"}, 0).Lookup(longs(0, 1), Freshness{}, func(*column.Batch, int) bool {
 		t.Error("a part of the result was returned")
@@ -96,7 +95,7 @@ func TestSetFollowsCatalogAndTable(t *testing.T) {
 	defer set.Close()
 	await := func(what string, holds func() bool) {
 		testenv.Eventually(t, what, func() bool {
-			r.clock.Advance(4 * probeInterval)
+			r.clock.Advance(4 * shortestPause)
 			return holds()
 		})
 	}
@@ -127,60 +126,5 @@ func TestSetFollowsCatalogAndTable(t *testing.T) {
 	r.ok(nil, set.Close())
 	if left, _ := os.ReadDir(temp); len(left) > 0 {
 		t.Errorf("the set has left %v", left)
-	}
-}
-
-const benchRows = 200_000
-
-// benchRig has an index on disk with unique keys.
-func benchRig(b *testing.B) *rig {
-	r := newRig(b, 1)
-	r.set.env.fs, r.index.columns = vfs.Default, []string{"k"}
-	for rows := range r.rows(benchRows) {
-		rows.Columns[0].Valid = nil
-		for i, k := range r.random.Perm(benchRows) {
-			rows.Columns[0].Longs[i] = int64(k)
-		}
-		r.ok(r.writer.Append(b.Context(), deltalake.Batches(rows), deltalake.WriteOptions{}))
-	}
-	r.catchUp()
-	r.ok(nil, r.store.db.Flush())
-	return r
-}
-
-func BenchmarkLookup(b *testing.B) {
-	r := benchRig(b)
-	h, key := r.set.Find("db", "t", []string{"k"}, 0), longs(0)
-	b.ReportAllocs()
-	for b.Loop() {
-		key[0].Longs[0] = r.random.Int64N(benchRows)
-		if _, ok := h.Lookup(key, Freshness{}, ignore); !ok || h.rows.batch.Len != 1 {
-			b.Fatal("no row")
-		}
-	}
-}
-
-func BenchmarkFollow(b *testing.B) {
-	compact := func(r *rig) {
-		r.append(1)
-		r.ok(r.writer.Optimize(r.Context(), deltalake.OptimizeOptions{}))
-	}
-	for name, change := range map[string]func(*rig){
-		"build": func(r *rig) { r.ok(nil, r.discard()) },
-		"1000 updates": func(r *rig) {
-			where := r.expr("k % 200 = ", r.random.IntN(200))
-			r.ok(r.writer.Update(r.Context(), map[string]*deltalake.Expr{"v": r.expr("v + 1")}, where))
-		},
-		"compaction": compact,
-	} {
-		b.Run(name, func(b *testing.B) {
-			r := benchRig(b)
-			for b.Loop() {
-				b.StopTimer()
-				change(r)
-				b.StartTimer()
-				r.catchUp()
-			}
-		})
 	}
 }

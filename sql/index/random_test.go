@@ -70,7 +70,7 @@ func (r *rig) interrupt() {
 
 // simulate returns the first difference between lookups and a scan. beforeKill gets each store with half an update.
 func (r *rig) simulate(beforeKill func(*store)) error {
-	r.set.env.limits = limits{batchBytes: 2000, movedRows: 300, heldBytes: 3000}
+	r.set.env.limits = limits{batchBytes: 2000, runBytes: 6000, tableBytes: 4000}
 	r.catchUp()
 	for step := range 30 {
 		for range 1 + r.random.IntN(2) {

@@ -24,8 +24,8 @@ func hashOf(row []byte) rowHash {
 
 // An entry is the value under a row's key. The zero entry is a missing one.
 type entry struct {
-	further uint64 // of a head: the number of the key's other entries
-	copies  uint64 // of row; 0 in a head whose row has left
+	further int64  // of a head: the number of the key's other entries
+	copies  int64  // of row; 0 in a head whose row has left
 	row     []byte // packed
 }
 
@@ -38,80 +38,113 @@ func decodeEntry(value []byte) (entry, error) {
 	if n <= 0 || m <= 0 {
 		return entry{}, errDamaged
 	}
-	return entry{further, copies, value[n+m:]}, nil
+	return entry{int64(further), int64(copies), value[n+m:]}, nil
 }
 
-// A rowWriter changes the multiset of rows. Copies of one row may be both in the head and in a further entry.
+// A rowWriter applies changes in the order of a sorter. All copies of a row are in one entry. In an empty store, it
+// writes ascending keys.
 type rowWriter struct {
-	batch                   *pebble.Batch // indexed
-	head, other, key, value []byte        // buffers
+	out *writer
+
+	key      []byte // whose changes are coming; nil before the first
+	head     entry
+	headHash rowHash // of the row that the head had before the update
+	// A new row waits until the end of its key, because the row of the head may still leave.
+	waiting     entry
+	waitingHash rowHash
+
+	entryKey, headValue, value []byte // buffers
+}
+
+func (w *rowWriter) apply(c change, copies int64) (err error) {
+	if !bytes.Equal(c.key(), w.key) {
+		if err := w.beginKey(c.key()); err != nil {
+			return err
+		}
+	}
+	hash := c.hash()
+	if hash == w.headHash {
+		w.head.copies += copies
+		return nil
+	}
+	var e entry
+	if w.head.further > 0 {
+		if e, err = w.get(w.furtherKey(hash), &w.value); err != nil {
+			return err
+		}
+	}
+	switch {
+	case e.copies == 0 && copies > 0 && w.waiting.copies == 0:
+		w.waiting, w.waitingHash = entry{copies: copies, row: append(w.waiting.row[:0], c.row()...)}, hash
+		return nil
+	case e.copies == 0:
+		e.row = c.row()
+		w.head.further++
+	case e.copies+copies == 0:
+		w.head.further--
+	default:
+		e.row = bytes.Clone(e.row) // put overwrites its buffer
+	}
+	e.copies += copies
+	return w.put(w.furtherKey(hash), e)
+}
+
+func (w *rowWriter) beginKey(key []byte) (err error) {
+	if err := w.endKey(); err != nil {
+		return err
+	}
+	w.key, w.headHash, w.waiting.copies = append(w.key[:0], key...), rowHash{}, 0
+	w.head, err = w.get(w.headKey(), &w.headValue)
+	if w.head.copies > 0 {
+		w.headHash = hashOf(w.head.row)
+	}
+	return err
+}
+
+func (w *rowWriter) endKey() error {
+	switch {
+	case w.key == nil:
+		return nil
+	case w.head.copies == 0:
+		w.head.copies, w.head.row = w.waiting.copies, w.waiting.row
+	case w.waiting.copies > 0:
+		w.head.further++
+		if err := w.put(w.furtherKey(w.waitingHash), w.waiting); err != nil {
+			return err
+		}
+	}
+	return w.put(w.headKey(), w.head)
+}
+
+func (w *rowWriter) headKey() []byte {
+	w.entryKey = append(append(w.entryKey[:0], w.key...), headMark)
+	return w.entryKey
+}
+
+func (w *rowWriter) furtherKey(hash rowHash) []byte {
+	w.entryKey = append(append(append(w.entryKey[:0], w.key...), furtherMark), hash[:]...)
+	return w.entryKey
 }
 
 func (w *rowWriter) get(key []byte, buffer *[]byte) (_ entry, err error) {
-	if *buffer, err = get(w.batch, key, *buffer); err != nil {
+	if *buffer, err = w.out.get(key, *buffer); err != nil {
 		return entry{}, err
 	}
 	return decodeEntry(*buffer)
 }
 
 func (w *rowWriter) put(key []byte, e entry) error {
-	if e.further == 0 && e.copies == 0 {
-		return w.batch.Delete(key, nil)
+	switch {
+	case e.copies < 0:
+		return errDamaged
+	case e.further == 0 && e.copies == 0:
+		return w.out.put(key, nil)
 	}
-	w.value = binary.AppendUvarint(binary.AppendUvarint(w.value[:0], e.further), e.copies)
+	w.value = binary.AppendUvarint(binary.AppendUvarint(w.value[:0], uint64(e.further)), uint64(e.copies))
 	if e.copies > 0 {
 		w.value = append(w.value, e.row...)
 	}
-	return w.batch.Set(key, w.value, nil)
-}
-
-// getFurther leaves the entry's key in w.key.
-func (w *rowWriter) getFurther(key []byte, hash rowHash) (entry, error) {
-	w.key = append(append(append(w.key[:0], key...), 0), hash[:]...)
-	return w.get(w.key, &w.other)
-}
-
-func (w *rowWriter) insert(key, row []byte) error {
-	head, err := w.get(key, &w.head)
-	if err != nil {
-		return err
-	}
-	if head.copies == 0 || bytes.Equal(head.row, row) {
-		return w.put(key, entry{head.further, head.copies + 1, row})
-	}
-	e, err := w.getFurther(key, hashOf(row))
-	if err == nil {
-		err = w.put(w.key, entry{copies: e.copies + 1, row: row})
-	}
-	if err != nil || e.copies > 0 {
-		return err
-	}
-	head.further++
-	return w.put(key, head)
-}
-
-func (w *rowWriter) remove(key []byte, hash rowHash) error {
-	head, err := w.get(key, &w.head)
-	if err != nil {
-		return err
-	}
-	if head.copies > 0 && hashOf(head.row) == hash {
-		head.copies--
-		return w.put(key, head)
-	}
-	e, err := w.getFurther(key, hash)
-	if err != nil {
-		return err
-	}
-	if e.copies == 0 || head.further == 0 {
-		return errDamaged
-	}
-	e.copies--
-	if err := w.put(w.key, e); err != nil || e.copies > 0 {
-		return err
-	}
-	head.further--
-	return w.put(key, head)
+	return w.out.put(key, w.value)
 }
 
 const (
@@ -126,7 +159,8 @@ type result struct {
 	layout *column.Layout
 	batch  *column.Batch
 	bytes  int
-	head   []byte
+
+	key, head []byte // buffers
 }
 
 func (r *result) reset(s *shape) {
@@ -140,7 +174,8 @@ func (r *result) reset(s *shape) {
 // read adds the rows of a key, or unless it is whole, those of all keys that begin with it.
 func (r *result) read(from pebble.Reader, key []byte, whole bool) (err error) {
 	if whole {
-		if r.head, err = get(from, key, r.head); err != nil {
+		r.key = append(append(r.key[:0], key...), headMark)
+		if r.head, err = get(from, r.key, r.head); err != nil {
 			return err
 		}
 		if head, _ := decodeEntry(r.head); head.further == 0 { // add reports an error

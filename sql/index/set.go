@@ -34,6 +34,7 @@ type Options struct {
 type Set struct {
 	opts   Options
 	names  *catalog.Catalog
+	billed bool // the lake is in an object store
 	rights *catalog.SharedRights
 	env    environment
 	folder folder
@@ -82,8 +83,10 @@ func newSet(ctx context.Context, o Options) (s *Set, err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.billed = !strings.HasPrefix(s.names.Location(catalog.Default, ""), "file:")
 	s.rights = s.names.ShareRights()
-	s.env = environment{vfs.Default, pebble.NewCache(cmp.Or(o.CacheBytes, 256<<20)), defaultLimits}
+	cache := pebble.NewCache(cmp.Or(o.CacheBytes, 256<<20) + 2*memtableBytes) // or they could take all of a small one
+	s.env = environment{vfs.Default, cache, defaultLimits}
 	return s, nil
 }
 
@@ -120,9 +123,9 @@ func lowerCase(f catalog.Folder) catalog.Folder {
 
 // watch follows the declarations until ctx ends.
 func (s *Set) watch(ctx context.Context) {
-	every := 10 * time.Second
-	if strings.HasPrefix(s.names.Location(catalog.Default, ""), "file:") {
-		every = time.Second
+	every := time.Second
+	if s.billed {
+		every *= 10
 	}
 	for failing := false; ctx.Err() == nil; {
 		declared, err := s.names.Indexes(ctx)

@@ -11,7 +11,7 @@ import (
 )
 
 // storeFormat changes with the bytes of a store. One of another format is built again.
-const storeFormat = 1
+const storeFormat = 2
 
 // A shape says how the rows of a table are stored. It is immutable.
 type shape struct {
@@ -61,7 +61,7 @@ func prefixOrder(key, names []string) (order []int) {
 	return order
 }
 
-// appendKey appends the key of a row's head. It may have nulls, because a lookup by a prefix finds such rows.
+// appendKey appends the key of a row. It may have nulls, because a lookup by a prefix finds such rows.
 func (s *shape) appendKey(key []byte, b *column.Batch, row int) []byte {
 	key = append(key, rowTag)
 	for _, c := range s.key {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
@@ -29,21 +28,39 @@ type source struct {
 	table    *deltalake.Table
 }
 
-func (s *source) newest(ctx context.Context) (*deltalake.Snapshot, error) {
+// newest also reports whether it has seen a commit that writes rows, as maintenance does not.
+func (s *source) newest(ctx context.Context) (_ *deltalake.Snapshot, newRows bool, err error) {
 	if s.table == nil || s.location != "" { // the entry of such a table can change without its folder
 		if err := s.resolve(ctx); err != nil {
-			return nil, err
+			return nil, false, err
 		}
 	}
-	snap, err := s.table.Refresh(ctx)
-	if err == nil {
-		return snap, nil
+	newRows, err = s.readLog(ctx)
+	if err != nil {
+		s.table = nil // it may have been replaced or moved
+		if err := s.resolve(ctx); err != nil {
+			return nil, false, err
+		}
 	}
-	s.table = nil // it may have been replaced or moved
-	if err := s.resolve(ctx); err != nil {
-		return nil, err
+	return s.table.Latest(), newRows, nil
+}
+
+// readLog takes two requests if there is at most one new commit.
+func (s *source) readLog(ctx context.Context) (newRows bool, _ error) {
+	log := s.table.NewFollower(s.table.Latest().Version() + 1)
+	for {
+		commits, err := log.Read(ctx, deltalake.EndOfLog)
+		if err != nil {
+			return false, err
+		}
+		for version := commits.First; version < commits.End; version++ {
+			added, _ := commits.Added(version, deltalake.AppendsOnly) // which refuses nothing
+			newRows = newRows || added != nil
+		}
+		if commits.Newest {
+			return newRows, nil
+		}
 	}
-	return s.table.Latest(), nil
 }
 
 // resolve opens the table, unless it is open at the right location.
@@ -79,14 +96,6 @@ func (s *source) elsewhere(ctx context.Context, at catalog.Folder) (string, erro
 		return "", fmt.Errorf("%w: it lies outside the folder of its database", errUnusable)
 	}
 	return e.Location, nil
-}
-
-// mayHave reports, with one request, whether the open table may have a version.
-func (s *source) mayHave(ctx context.Context, version int64) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	_, err := s.table.Store().Stat(ctx, fmt.Sprintf("_delta_log/%020d.json", version))
-	return !errors.Is(err, deltalake.ErrNotFound)
 }
 
 // HasForeignFiles reports whether a data file may lie outside the folder of its table, where other grants hold.

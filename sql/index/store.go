@@ -2,7 +2,7 @@ package index
 
 // A store is a multiset of rows, and for each data file a list of the rows that came from it.
 //
-//	r KEY           head: the first row of a key, and how many further entries the key has
+//	r KEY 1         head: one row of a key, and how many further entries the key has
 //	r KEY 0 HASH    each further row
 //	f FILE          a data file, as JSON
 //	p FILE CHUNK    for 64 rows of a file: number within the chunk, HASH, and length and bytes of "r KEY"
@@ -34,19 +34,20 @@ const (
 	deletedTag  = 'd'
 	stateTag    = 's'
 
-	chunkRows = 64 // a word of a deltalake.RowBitmap
+	furtherMark = 0
+	headMark    = 1
+
+	memtableBytes = 4 << 20
+	lowestLevel   = 6  // of Pebble
+	chunkRows     = 64 // a word of a deltalake.RowBitmap
 )
 
 var errDamaged = errors.New("the local copy is damaged")
 
-// limits bound the memory of an update.
-type limits struct {
-	batchBytes int
-	movedRows  int64 // that are recognized in another file
-	heldBytes  int   // of the new rows that wait meanwhile
-}
+// limits are the sizes of the parts of an update.
+type limits struct{ batchBytes, runBytes, tableBytes int }
 
-var defaultLimits = limits{batchBytes: 1 << 20, movedRows: 1_500_000, heldBytes: 8 << 20}
+var defaultLimits = limits{batchBytes: 1 << 20, runBytes: 8 << 20, tableBytes: 32 << 20}
 
 // An environment is what the stores of a Set share.
 type environment struct {
@@ -119,17 +120,24 @@ func openStore(env environment, dir, shape string) (*store, error) {
 }
 
 func (s *store) open() (err error) {
+	s.db, err = pebble.Open(s.dir, s.options())
+	return err
+}
+
+func (s *store) options() *pebble.Options {
 	o := &pebble.Options{
-		FS: s.fs, Cache: s.cache, DisableWAL: true, MemTableSize: 8 << 20, Logger: quietLog{},
+		FS: s.fs, Cache: s.cache, DisableWAL: true, MemTableSize: memtableBytes, Logger: quietLog{},
 		FormatMajorVersion: pebble.FormatNewest,
 		// By default, Pebble ends the process. The reader gets the error too.
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
 	}
-	for i := range o.Levels {
-		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
-	}
-	s.db, err = pebble.Open(s.dir, o)
-	return err
+	// In a large index, most lookups read a block from the system's cache. So blocks are small and not compressed.
+	// The lower levels inherit the options of the first.
+	o.Levels[0] = pebble.LevelOptions{BlockSize: 2 << 10, IndexBlockSize: 8 << 10, FilterPolicy: bloom.FilterPolicy(10)}
+	o.Levels[lowestLevel].FilterPolicy = pebble.NoFilterPolicy // most keys are there
+	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
+	o.EnsureDefaults()
+	return o
 }
 
 func (s *store) load() error {

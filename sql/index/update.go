@@ -1,26 +1,15 @@
 package index
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"math/bits"
 	"reflect"
-	"syscall"
 
-	"github.com/cockroachdb/pebble/v2"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/deltalake"
-)
-
-const (
-	maxVectorReads = 16
-	// diskReserve stays free. A full disk would stall Pebble, and fail the queries that spill.
-	diskReserve = 256 << 20
 )
 
 // A fileChange says that rows have left a stored file.
@@ -39,70 +28,94 @@ func (c fileChange) leaving(chunk int) uint64 {
 
 // An update brings a store to another version of its table, which need not be the next.
 //
-// Rows leave before others come, so that the new row of a key takes the place of the old one. But when files are
-// rewritten, most rows leave and come again. So the leaving ones are only counted at first, and new ones are held.
+// It sorts the rows that leave together with those that come. So rows that only move to another file cancel out, and
+// each key is read and written once.
 type update struct {
 	store *store
 	shape *shape
 	snap  *deltalake.Snapshot
 
 	next    state
-	files   []*file // in the order of snap.Files
-	added   []*deltalake.AddFile
+	adds    []*deltalake.AddFile // as snap.Files returns them
+	files   []*file              // one for each of adds
 	changes []fileChange
 
-	rows      rowWriter
-	unmatched map[rowHash]int32 // leaving rows that no new file has had; nil once they are removed
-	held      []struct{ key, row []byte }
-	heldBytes int
+	rows sorter
+	out  *writer
 
 	listed    *file // whose last chunk is in positions
 	positions []byte
 }
 
-// plan compares the files of a version, which are adds, with the stored ones. It changes nothing.
-func (s *store) plan(
+// update stores a version, whose files are adds. After an error, the store has its former version unless it is torn.
+func (s *store) update(
 	ctx context.Context, t *deltalake.Table, snap *deltalake.Snapshot, adds []*deltalake.AddFile, sh *shape,
-) (*update, error) {
-	u := &update{store: s, shape: sh, snap: snap, next: state{sh.id, snap.Fingerprint(), s.state.LastFile}}
-	stored := make(map[fileName]*file, len(s.files))
-	for _, f := range s.files {
+) error {
+	u := &update{store: s, shape: sh, snap: snap, adds: adds, next: s.state, rows: sorter{store: s}, out: s.newWriter(ctx)}
+	u.next.Shape, u.next.Version = sh.id, snap.Fingerprint()
+	defer u.rows.close()
+	defer u.out.close()
+	if err := u.readTable(ctx, t); err != nil {
+		return err
+	}
+	for _, step := range []func() error{u.readLeaving, u.writeRows, u.out.endLoad, u.writeFiles} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if err := u.out.finish(u.next); err != nil {
+		return err
+	}
+	s.state, s.files, s.torn = u.next, u.files, false
+	return nil
+}
+
+// readTable reads the new data files, and meanwhile the new deletion vectors. It sets files and changes.
+func (u *update) readTable(ctx context.Context, t *deltalake.Table) error {
+	stored := make(map[fileName]*file, len(u.store.files))
+	for _, f := range u.store.files {
 		stored[f.fileName] = f
 	}
-	var reads errgroup.Group
-	reads.SetLimit(maxVectorReads)
-	for _, a := range adds {
+	kept := make(map[*file]*file, len(stored))
+	var vectors []*deltalake.AddFile
+	var waiting []*file // for vectors
+	for _, a := range u.adds {
 		f := &file{fileName: fileName{a.Path, a.Size, a.ModificationTime}, vector: a.DeletionVector}
 		u.files = append(u.files, f)
-		switch old := stored[f.fileName]; {
+		old := stored[f.fileName]
+		if old != nil && kept[old] == nil {
+			f.id, f.Chunks, kept[old] = old.id, old.Chunks, f
+		}
+		switch {
 		case f.vector == nil:
 		case old != nil && reflect.DeepEqual(old.vector, f.vector):
 			f.deleted = old.deleted
 		default:
-			reads.Go(func() (err error) {
-				f.deleted, err = t.ReadVector(ctx, a)
-				return err
-			})
+			vectors, waiting = append(vectors, a), append(waiting, f)
 		}
 	}
-	if err := reads.Wait(); err != nil {
-		return nil, err
-	}
-	kept := make(map[*file]*file, len(s.files))
-	for i, f := range u.files {
-		if old := stored[f.fileName]; old != nil && kept[old] == nil && !deletesMore(old, f) {
-			f.id, f.Chunks, kept[old] = old.id, old.Chunks, f
-		} else { // also after a RESTORE has brought deleted rows back
-			u.next.LastFile++
-			f.id, u.added = u.next.LastFile, append(u.added, adds[i])
+	var background errgroup.Group
+	background.Go(func() error {
+		all, err := t.ReadVectors(ctx, vectors)
+		for i, deleted := range all {
+			waiting[i].deleted = deleted
 		}
+		return err
+	})
+	if err := cmp.Or(u.readAdded(ctx), background.Wait()); err != nil {
+		return err
 	}
-	for _, old := range s.files {
-		if f := kept[old]; f == nil || deletesMore(f, old) {
+	for _, old := range u.store.files {
+		f := kept[old]
+		if f != nil && deletesMore(old, f) { // a RESTORE has brought rows back, so it counts as another file
+			f.id, f.Chunks = 0, 0
+			f = nil
+		}
+		if f == nil || deletesMore(f, old) {
 			u.changes = append(u.changes, fileChange{old, f})
 		}
 	}
-	return u, nil
+	return cmp.Or(u.readAdded(ctx), u.endChunk())
 }
 
 // deletesMore reports whether a row is deleted in a and not in b.
@@ -115,92 +128,7 @@ func deletesMore(a, b *file) bool {
 	return false
 }
 
-// leavingRows returns about how many rows leave, and whether a whole file does.
-func (u *update) leavingRows() (n int64, wholeFile bool) {
-	for _, c := range u.changes {
-		wholeFile = wholeFile || c.after == nil
-		for chunk := range c.before.Chunks {
-			n += int64(bits.OnesCount64(c.leaving(chunk)))
-		}
-	}
-	return n, wholeFile
-}
-
-// replacesAll reports whether an empty store would reach the version sooner.
-func (u *update) replacesAll() bool {
-	if len(u.added) < len(u.files) {
-		return false
-	}
-	n, _ := u.leavingRows()
-	return n > u.store.movedRows
-}
-
-// apply writes the update. After an error, the store has its former version unless it is torn.
-func (u *update) apply(ctx context.Context) error {
-	s := u.store
-	u.rows.batch = s.db.NewIndexedBatch()
-	defer func() { _ = u.rows.batch.Close() }() // fails only if it is closed already
-	leave := u.rows.remove
-	if n, wholeFile := u.leavingRows(); wholeFile && len(u.added) > 0 && n <= s.movedRows {
-		u.unmatched = make(map[rowHash]int32, n)
-		leave = func(_ []byte, hash rowHash) error {
-			u.unmatched[hash]++
-			return nil
-		}
-	}
-	if err := u.eachLeaving(ctx, leave); err != nil {
-		return err
-	}
-	for _, step := range []func(context.Context) error{u.readAdded, u.settle, u.writeFiles} {
-		if err := step(ctx); err != nil {
-			return err
-		}
-	}
-	if err := u.setJSON([]byte{stateTag}, u.next); err != nil {
-		return err
-	}
-	if err := u.commit(); err != nil {
-		return err
-	}
-	if s.torn { // until the next flush, a crash would cost a build
-		if _, err := s.db.AsyncFlush(); err != nil {
-			return err
-		}
-	}
-	s.state, s.files, s.torn = u.next, u.files, false
-	return nil
-}
-
-// spill commits a full batch. The store then names no version until the update ends.
-func (u *update) spill(ctx context.Context) error {
-	if u.rows.batch.Len() < u.store.batchBytes {
-		return nil
-	}
-	if err := errors.Join(ctx.Err(), u.rows.batch.Delete([]byte{stateTag}, nil)); err != nil {
-		return err
-	}
-	u.store.torn = true
-	return u.commit()
-}
-
-func (u *update) commit() error {
-	s, full := u.store, u.rows.batch
-	if err := s.checkDisk(); err != nil {
-		return err
-	}
-	u.rows.batch = s.db.NewIndexedBatch()
-	return errors.Join(full.Commit(pebble.NoSync), full.Close())
-}
-
-func (s *store) checkDisk() error {
-	if disk, err := s.fs.GetDiskUsage(s.dir); err == nil && disk.AvailBytes < diskReserve {
-		return fmt.Errorf("the disk of %s has less than %d MiB free: make room, or drop an index: %w",
-			s.dir, diskReserve>>20, syscall.ENOSPC)
-	}
-	return nil
-}
-
-func (u *update) eachLeaving(ctx context.Context, f func(key []byte, hash rowHash) error) (err error) {
+func (u *update) readLeaving() (err error) {
 	var list []byte
 	for _, c := range u.changes {
 		for chunk := range c.before.Chunks {
@@ -208,13 +136,10 @@ func (u *update) eachLeaving(ctx context.Context, f func(key []byte, hash rowHas
 			if rows == 0 {
 				continue
 			}
-			if list, err = get(u.store.db, c.before.chunkKey(positionTag, chunk), list); err != nil {
+			if list, err = u.out.get(c.before.chunkKey(positionTag, chunk), list); err != nil {
 				return err
 			}
-			if err := eachPosition(list, rows, f); err != nil {
-				return err
-			}
-			if err := u.spill(ctx); err != nil {
+			if err := u.leave(list, rows); err != nil {
 				return err
 			}
 		}
@@ -222,8 +147,8 @@ func (u *update) eachLeaving(ctx context.Context, f func(key []byte, hash rowHas
 	return nil
 }
 
-// eachPosition calls f for some rows in the list of a chunk.
-func eachPosition(list []byte, rows uint64, f func(key []byte, hash rowHash) error) error {
+// leave removes some rows in the list of a chunk.
+func (u *update) leave(list []byte, rows uint64) error {
 	for len(list) > 0 {
 		rest := list[min(1+hashBytes, len(list)):]
 		size, n := binary.Uvarint(rest)
@@ -231,7 +156,7 @@ func eachPosition(list []byte, rows uint64, f func(key []byte, hash rowHash) err
 			return errDamaged
 		}
 		if rows>>list[0]&1 == 1 {
-			if err := f(rest[n:][:size], rowHash(list[1:])); err != nil {
+			if err := u.rows.add(rest[n:][:size], rowHash(list[1:]), nil); err != nil {
 				return err
 			}
 		}
@@ -257,13 +182,24 @@ func (u *update) endChunk() error {
 	if u.listed == nil {
 		return nil
 	}
-	return u.rows.batch.Set(u.listed.chunkKey(positionTag, u.listed.Chunks-1), u.positions, nil)
+	return u.out.put(u.listed.chunkKey(positionTag, u.listed.Chunks-1), u.positions)
 }
 
+// readAdded reads the files that have no id, and gives them one.
 func (u *update) readAdded(ctx context.Context) error {
+	var added []*deltalake.AddFile
+	for i, f := range u.files {
+		if f.id == 0 {
+			u.next.LastFile++
+			f.id, added = u.next.LastFile, append(added, u.adds[i])
+		}
+	}
+	if added == nil {
+		return nil
+	}
 	var key, row []byte
 	o := deltalake.ScanOptions{Positions: true, BatchRows: 1024}
-	err := u.snap.ReadFiles(ctx, u.added, o, func(b *deltalake.Batch) error {
+	return u.snap.ReadFiles(ctx, added, o, func(b *deltalake.Batch) error {
 		files, numbers := b.Columns[len(b.Columns)-2].Ints, b.Columns[len(b.Columns)-1].Longs
 		for i := range b.Len {
 			key, row = u.shape.appendKey(key[:0], b, i), u.shape.layout.Append(row[:0], b.Columns, i)
@@ -271,61 +207,29 @@ func (u *update) readAdded(ctx context.Context) error {
 			if err := u.addPosition(u.files[files[i]], numbers[i], key, hash); err != nil {
 				return err
 			}
-			if err := u.addRow(ctx, key, row, hash); err != nil {
-				return err
-			}
-			if err := u.spill(ctx); err != nil {
+			if err := u.rows.add(key, hash, row); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	return errors.Join(err, u.endChunk())
 }
 
-func (u *update) addRow(ctx context.Context, key, row []byte, hash rowHash) error {
-	const sliceHeaders = 48
-	if u.unmatched == nil {
-		return u.rows.insert(key, row)
+func (u *update) writeRows() error {
+	w := rowWriter{out: u.out}
+	if err := u.rows.net(w.apply); err != nil {
+		return err
 	}
-	if u.unmatched[hash] > 0 {
-		u.unmatched[hash]--
-		return nil
-	}
-	u.held = append(u.held, struct{ key, row []byte }{bytes.Clone(key), bytes.Clone(row)})
-	u.heldBytes += len(key) + len(row) + sliceHeaders
-	if u.heldBytes > u.store.heldBytes {
-		return u.settle(ctx)
-	}
-	return nil
-}
-
-// settle removes the leaving rows that have not come again so far, and inserts the held ones.
-func (u *update) settle(ctx context.Context) error {
-	if u.unmatched == nil {
-		return nil
-	}
-	err := u.eachLeaving(ctx, func(key []byte, hash rowHash) error {
-		if u.unmatched[hash] == 0 {
-			return nil
-		}
-		u.unmatched[hash]--
-		return u.rows.remove(key, hash)
-	})
-	for i := 0; i < len(u.held) && err == nil; i++ {
-		err = errors.Join(u.rows.insert(u.held[i].key, u.held[i].row), u.spill(ctx))
-	}
-	u.unmatched, u.held = nil, nil
-	return err
+	return w.endKey()
 }
 
 // writeFiles stores which files the version has, and their deleted rows.
-func (u *update) writeFiles(ctx context.Context) (err error) {
+func (u *update) writeFiles() (err error) {
 	for _, c := range u.changes {
 		if c.after == nil {
-			err = u.forget(ctx, c.before)
+			err = u.forget(c.before)
 		} else {
-			err = u.writeDeleted(ctx, c.before, c.after)
+			err = u.writeDeleted(c.before, c.after)
 		}
 		if err != nil {
 			return err
@@ -333,39 +237,39 @@ func (u *update) writeFiles(ctx context.Context) (err error) {
 	}
 	for _, f := range u.files {
 		if f.id > u.store.state.LastFile && err == nil {
-			err = errors.Join(u.setJSON(f.key(fileTag), f), u.writeDeleted(ctx, new(file), f))
+			err = u.writeFile(f)
 		}
 	}
 	return err
 }
 
-func (u *update) writeDeleted(ctx context.Context, before, after *file) (err error) {
+func (u *update) writeFile(f *file) error {
+	value, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	return cmp.Or(u.out.put(f.key(fileTag), value), u.writeDeleted(new(file), f))
+}
+
+func (u *update) writeDeleted(before, after *file) (err error) {
 	for chunk, word := range after.deleted {
 		if word != before.deletedIn(chunk) && err == nil {
-			value := binary.BigEndian.AppendUint64(nil, word)
-			err = errors.Join(u.rows.batch.Set(after.chunkKey(deletedTag, chunk), value, nil), u.spill(ctx))
+			err = u.out.put(after.chunkKey(deletedTag, chunk), binary.BigEndian.AppendUint64(nil, word))
 		}
 	}
 	return err
 }
 
 // forget deletes the entries of a file one by one, because every lookup would have to consult a range tombstone.
-func (u *update) forget(ctx context.Context, f *file) error {
-	for _, prefix := range [][]byte{f.key(fileTag), f.key(positionTag), f.key(deletedTag)} {
-		err := scan(u.store.db, prefix, func(rest, _ []byte) error {
-			return errors.Join(u.rows.batch.Delete(append(prefix, rest...), nil), u.spill(ctx))
-		})
-		if err != nil {
-			return err
+func (u *update) forget(f *file) error {
+	err := u.out.put(f.key(fileTag), nil)
+	for chunk := 0; chunk < f.Chunks && err == nil; chunk++ {
+		err = u.out.put(f.chunkKey(positionTag, chunk), nil)
+	}
+	for chunk, word := range f.deleted {
+		if word != 0 && err == nil {
+			err = u.out.put(f.chunkKey(deletedTag, chunk), nil)
 		}
 	}
-	return nil
-}
-
-func (u *update) setJSON(key []byte, v any) error {
-	value, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return u.rows.batch.Set(key, value, nil)
+	return err
 }
