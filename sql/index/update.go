@@ -6,11 +6,14 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"reflect"
+	"runtime/debug"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/deltalake"
 )
+
+const largeUpdateBytes = 128 << 20
 
 // A fileChange says that rows have left a stored file.
 type fileChange struct {
@@ -67,6 +70,9 @@ func (s *store) update(
 		return err
 	}
 	s.state, s.files, s.torn = u.next, u.files, false
+	if u.rows.size > largeUpdateBytes {
+		debug.FreeOSMemory() // or the buffers of the data files stay while lookups fill the cache
+	}
 	return nil
 }
 
