@@ -1,4 +1,4 @@
-package optimize_test
+package streaming_test
 
 import (
 	"fmt"
