@@ -433,7 +433,10 @@ func (e effects) Declined(epoch dataflow.Epoch, err error) {
 	e.d.a.opts.Events.Declined(e.d.id, epoch, err)
 }
 
-func (e effects) Ended(waits bool) { e.d.a.opts.Events.Ended(e.d.id, waits) }
+func (e effects) Ended(waits bool) {
+	e.d.count() // the job's last report may be made before this turn is over
+	e.d.a.opts.Events.Ended(e.d.id, waits)
+}
 
 func (e effects) WakeAt(us int64) {
 	d := e.d
