@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/memtune"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/sql"
@@ -83,7 +84,7 @@ func BenchmarkTPCHChange(b *testing.B) {
 	}
 	b.Run("all", func(b *testing.B) {
 		if len(changes) == 0 {
-			b.Skip("no query has run")
+			testenv.NotApplicable(b, "no query has run")
 		}
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(meanRatio(changes), "ratio")
