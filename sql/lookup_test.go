@@ -137,13 +137,13 @@ func TestLookupEqualsDuckDB(t *testing.T) {
 		where, same, types string
 		args               []lookup.Arg
 	}{
-		{syntax.DuckDB, "id = ANY ($1) AND shop = $2", "id = 4", "[BIGINT[] SMALLINT]", []lookup.Arg{list, {"BIGINT", "1"}}},
+		{syntax.DuckDB, "id = ANY ($1) AND shop = $2", "id = 4", "[BIGINT[] SMALLINT]", []lookup.Arg{list, {Type: "BIGINT", Value: "1"}}},
 		{syntax.DuckDB, "id = ANY ($1::int2[])", "id BETWEEN 4 AND 5", "[SMALLINT[]]", []lookup.Arg{list}},
 		{syntax.DuckDB, "id = ANY ($1) AND shop = 1", "false", "[BIGINT[]]", []lookup.Arg{{Value: stmt.List{Of: "BIGINT"}}}},
-		{syntax.DuckDB, "gap = $1::int", "false", "[INTEGER]", []lookup.Arg{{"INTEGER", nil}}},
-		{syntax.DuckDB, "raw = $1", "id = 1", "[BLOB]", []lookup.Arg{{"BLOB", []byte("n'1")}}},
-		{syntax.DuckDB, "wall = $1", "id = 1", "[TIMESTAMP]", []lookup.Arg{{"TIMESTAMP", "2026-01-01 00:00:00.000001"}}},
-		{syntax.Spark, "name = $1 LIMIT $2", "id = 1", "[VARCHAR BIGINT]", []lookup.Arg{{"VARCHAR", "n'1"}, {"BIGINT", "1"}}},
+		{syntax.DuckDB, "gap = $1::int", "false", "[INTEGER]", []lookup.Arg{{Type: "INTEGER", Value: nil}}},
+		{syntax.DuckDB, "raw = $1", "id = 1", "[BLOB]", []lookup.Arg{{Type: "BLOB", Value: []byte("n'1")}}},
+		{syntax.DuckDB, "wall = $1", "id = 1", "[TIMESTAMP]", []lookup.Arg{{Type: "TIMESTAMP", Value: "2026-01-01 00:00:00.000001"}}},
+		{syntax.Spark, "name = $1 LIMIT $2", "id = 1", "[VARCHAR BIGINT]", []lookup.Arg{{Type: "VARCHAR", Value: "n'1"}, {Type: "BIGINT", Value: "1"}}},
 	} {
 		const start = "SELECT name FROM t WHERE "
 		check(start+tt.same, answer(t, b, tt.dialect, start+tt.where, tt.args...))
