@@ -349,26 +349,26 @@ func (r *reader) reject(rec *kgo.Record, why error, bad *[]spi.Rejected) error {
 		r.env.SkipHint(splitID(rec.Topic, rec.Partition), rec.Offset))
 }
 
-// A recordPool recycles the client's records; it is safe for concurrent use.
-type recordPool struct{ records sync.Pool }
+// pool recycles what the client decodes into; it is safe for concurrent use.
+type pool struct {
+	records sync.Pool
+	bytes   sync.Pool
+}
 
-func (p *recordPool) GetRecords(n int) []kgo.Record {
+func (p *pool) GetRecords(n int) []kgo.Record {
 	if s, ok := p.records.Get().(*[]kgo.Record); ok && cap(*s) >= n {
 		return (*s)[:n]
 	}
 	return make([]kgo.Record, n)
 }
 
-func (p *recordPool) PutRecords(s []kgo.Record) { p.records.Put(&s) }
+func (p *pool) PutRecords(s []kgo.Record) { p.records.Put(&s) }
 
-// A bytePool recycles what the client decompresses into; it is safe for concurrent use.
-type bytePool struct{ bytes sync.Pool }
-
-func (p *bytePool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
+func (p *pool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
 	if s, ok := p.bytes.Get().(*[]byte); ok {
 		return (*s)[:0]
 	}
 	return make([]byte, 0, 4*len(compressed))
 }
 
-func (p *bytePool) PutDecompressBytes(s []byte) { p.bytes.Put(&s) }
+func (p *pool) PutDecompressBytes(s []byte) { p.bytes.Put(&s) }

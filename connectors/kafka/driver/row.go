@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -34,7 +33,6 @@ type rowShape struct {
 
 	// For rows that are spec.Records: the split of the last one.
 	records   bool
-	shares    bool // a value points into what the client has fetched, which is safe because no state keeps a spec.Record
 	deletes   bool // a null value is a delete
 	split     string
 	topic     string
@@ -166,10 +164,6 @@ func (s *rowShape) decode(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error
 		return nil
 	}
 	value := rec.Value
-	if s.shares {
-		(*spec.Record)(p).Value = slices.Clip(value)
-		return nil
-	}
 	if s.json {
 		if _, ok := schemaID(value); ok { // no JSON begins with a zero
 			value = value[framing:]

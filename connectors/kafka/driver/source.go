@@ -113,12 +113,6 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	row.shares = row.records && row.converter == nil && env.Connector.Format == "raw"
-	pools := []kgo.Pool{new(recordPool)}
-	if !row.shares {
-		pools = append(pools, new(bytePool))
-	}
-	opts = append(opts, kgo.WithPools(pools...))
 	r := &reader{env: env, cfg: cfg, row: row, clock: s.Clock, numbers: map[string]int{}, arena: new(spi.Arena)}
 	if r.client, err = kgo.NewClient(append(append(opts, cfg.fetchOptions()...), kgo.WithHooks(answers{&r.State}))...); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
@@ -164,6 +158,7 @@ func (c *sourceConfig) fetchOptions() []kgo.Opt {
 		kgo.FetchMaxPartitionBytes(int32(min(maxBytes, number(def(c.props["max.partition.fetch.bytes"], strconv.Itoa(1<<20)))))),
 		kgo.BrokerMaxReadBytes(int32(max(100<<20, 2*maxBytes))),
 		kgo.ConsumeResetOffset(reset),
+		kgo.WithPools(&pool{}),
 	}
 }
 

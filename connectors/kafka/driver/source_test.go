@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connectors/kafka"
-	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
@@ -54,26 +53,6 @@ func upTo(from, to int) (out []int) {
 		out = append(out, i)
 	}
 	return out
-}
-
-// The values of Records are not copied, and stay whole after the client has recycled their batches.
-func TestSharedValuesOutliveTheirFetch(t *testing.T) {
-	brokers := cluster(t, map[string]int32{"in": 1}).ListenAddrs()
-	var want []string
-	for _, codec := range []kgo.CompressionCodec{kgo.NoCompression(), kgo.SnappyCompression(), kgo.GzipCompression()} {
-		cl := client(t, brokers, kgo.ProducerBatchCompression(codec))
-		for range 3 {
-			want = append(want, strings.Repeat(fmt.Sprint(len(want)), 500))
-			produce(t, cl, record("in", 0, want[len(want)-1]))
-		}
-	}
-	w, raw := newWorld(), source()
-	raw.Format = "raw"
-	r := open(t, envOf[spec.Record](w, "src", 0, 1, raw, brokers), nil)
-	got, _ := drain[spec.Record](t, r, w, len(want))
-	if !slices.EqualFunc(got, want, func(r spec.Record, value string) bool { return string(r.Value) == value }) {
-		t.Errorf("got %v, want the values %q", got, want)
-	}
 }
 
 // Every record is read once by one of the subtasks, and a restore at another
