@@ -86,7 +86,7 @@ func executeStreaming(ctx context.Context, conn *duckdb.Conn, q Query, out resul
 	}
 	var rows mapping.Result
 	defer mapping.DestroyResult(&rows)
-	//lint:ignore SA1019 the bindings have no other way to stream
+	// DuckDB has deprecated this call, but the bindings have no other way to stream.
 	if bindings.ExecutePreparedStreaming(*prepared, &rows) == mapping.StateError {
 		return parseError(mapping.ResultError(&rows))
 	}
