@@ -108,7 +108,8 @@ func TestMemoryOfEntriesChangedWhileFrozen(t *testing.T) {
 	feed()
 	f, _ := r.Freeze()
 	defer f.Done(nil)
-	if n := feed(); n < keys*size || n > 3*keys*size {
+	// Under the race detector, growing a slice allocates twice. Copying the arena for each value takes 30 times the size.
+	if n := feed(); n < keys*size || n > 6*keys*size {
 		t.Errorf("copying %d bytes of values has allocated %d", keys*size, n)
 	}
 }
