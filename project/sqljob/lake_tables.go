@@ -21,8 +21,12 @@ import (
 // tablesAtOnce is how many tables are opened concurrently.
 const tablesAtOnce = 16
 
-// TablesOf returns what finds the tables that a lake has.
+// TablesOf returns what finds the tables that a lake has. It calls root at most once, since that may ask a cluster.
 func TablesOf(ctx context.Context, stores objstore.Openers, root Lake) streaming.Lake {
+	if find := root; find != nil {
+		once := sync.OnceValues(func() (string, error) { return find(ctx) })
+		root = func(context.Context) (string, error) { return once() }
+	}
 	return lake{ctx, tablestore.NewOpener(stores), root, new(expectedTables)}
 }
 

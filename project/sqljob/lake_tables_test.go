@@ -9,8 +9,22 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/objstore/meter"
 )
+
+func TestTheLakeIsLocatedOnce(t *testing.T) {
+	calls := 0
+	l := TablesOf(t.Context(), objstore.Openers{}, func(context.Context) (string, error) {
+		calls++
+		return t.TempDir(), nil
+	})
+	for _, name := range []string{"a", "b"} {
+		if table, err := l.Table(name); table != nil || err != nil || calls != 1 {
+			t.Errorf("%s is %v after %d calls: %v", name, table, calls, err)
+		}
+	}
+}
 
 func TestExpectedTablesAreOpenedTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
