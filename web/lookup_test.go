@@ -3,6 +3,7 @@ package web
 import (
 	"encoding/json"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func TestLookup(t *testing.T) {
 		return err == nil && found.Index != ""
 	})
 	for body, index := range map[string]string{
-		byID: "i", byID + `, "max_lag_ns": 0`: "", byID + `, "min_version": 4`: "",
+		byID: "i", byID + `, "max_lag_ns": 0`: "", byID + `, "min_version": 3`: "i",
 		`"columns": ["text", "id"], "keys": [["b", ` + id + `], ["c", ` + id + `]]`: "i",
 		`"columns": ["text"], "keys": [["b"]]`:                                      "",
 	} {
@@ -43,6 +44,11 @@ func TestLookup(t *testing.T) {
 		`"columns": ["id"], "keys": [[1, 2]]`, `"columns": ["text"], "keys": [[1]]`,
 	} {
 		wantCode(t, body, errorOf(lookup(c.operator, body)), api.InvalidRequest)
+	}
+	wantCode(t, "a future version", errorOf(lookup(c.operator, byID+`, "min_version": 4`)), api.Conflict)
+	flat := unreadable(json.Unmarshal([]byte(`{"keys": [7]}`), new(api.LookupRequest)))
+	if !strings.Contains(flat.Error(), "has a JSON number where it needs an array") {
+		t.Errorf("a key that is no array: %v", flat)
 	}
 	wantCode(t, "a viewer", errorOf(lookup(c.viewer, byID)), api.Forbidden)
 	c.grant("gold", "submitter", catalog.Select)

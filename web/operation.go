@@ -3,6 +3,7 @@ package web
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"reflect"
@@ -147,6 +148,13 @@ func decodeBody(r *http.Request, v any) error {
 }
 
 func unreadable(err error) error {
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && e.Field != "" {
+		want := "the type that /openapi.json gives"
+		if e.Type.Kind() == reflect.Slice && e.Type.Elem().Kind() != reflect.Uint8 {
+			want = "an array"
+		}
+		err = fmt.Errorf("%s has a JSON %s where it needs %s", e.Field, e.Value, want)
+	}
 	return api.Errorf(api.InvalidRequest, "the body of the request cannot be read: %w", err)
 }
 

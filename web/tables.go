@@ -28,7 +28,8 @@ func (s *server) tableOperations() []operation {
 			summary: "List the commits of a table, newest first"},
 		{name: "TableRows", route: "POST /databases/{database}/tables/{table}/rows", role: token.Operator, fails: fails, handler: withOptionalBody(inLake(s, tableRows)),
 			summary: "Read rows of a table at its newest version or an earlier one"},
-		{name: "Lookup", route: "POST /databases/{database}/tables/{table}/lookup", role: token.Operator, fails: fails,
+		{name: "Lookup", route: "POST /databases/{database}/tables/{table}/lookup", role: token.Operator,
+			fails:   append([]api.Code{api.Conflict}, fails...),
 			handler: withBody(s.lookup), summary: "Find rows of a table by their keys, from an index if there is one"},
 	}
 }

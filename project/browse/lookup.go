@@ -58,6 +58,10 @@ func (l *Lake) Lookup(ctx context.Context, database, table string, r api.LookupR
 	if err != nil {
 		return api.LookupResult{}, err
 	}
+	if s.Version() < r.MinVersion {
+		return api.LookupResult{}, api.Errorf(api.Conflict,
+			"the table is at version %d, and min_version is %d: wait for that commit, or lower it", s.Version(), r.MinVersion)
+	}
 	keys, positions, err := parseKeys(s.Schema(), r)
 	if err != nil {
 		return api.LookupResult{}, err
