@@ -20,7 +20,8 @@ func whyCommand(c *client.Conn) *cobra.Command {
 watermark, a window that is still open, checkpoint alignment, or backpressure. Without OPERATOR, it
 reports on every operator, and begins with the bottleneck if the job has one.
 
-If one hot key accounts for most rows of a subtask, users with the operator role also see that key.`,
+If one hot key accounts for most rows of a subtask, users with the operator role also see that key.
+Keys are sampled, so the subtask must have received about 16,000 rows.`,
 		Example: `  weir why orders
   weir why shop carts`,
 		RunE: func(cmd *cobra.Command, args []string) error {
