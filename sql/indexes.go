@@ -2,15 +2,25 @@ package sql
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/sql/internal/ddl"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
+
+// Indexes returns the indexes of the databases that the session's user may see.
+func (s *Session) Indexes(ctx context.Context) ([]catalog.Index, error) {
+	if err := s.lookAgain(ctx); err != nil {
+		return nil, err
+	}
+	all, err := s.lake.Indexes(ctx)
+	hidden := func(x catalog.Index) bool { return s.lake.MayIn(ctx, x.Database, catalog.See) != nil }
+	return slices.DeleteFunc(all, hidden), err
+}
 
 // createIndex leaves the indexes of the session's own tables to DuckDB.
 func (s *Session) createIndex(ctx context.Context, f *stmt.Fragment, n *syntax.CreateIndex, out Output) error {
@@ -40,17 +50,27 @@ func (s *Session) dropIndex(ctx context.Context, f *stmt.Fragment, n *syntax.Dro
 	return s.ddl.DropIndex(ctx, f, n, out)
 }
 
-// ignoreIndex accepts a CREATE INDEX that was not parsed, as released servers did. It reports whether f is one.
+// ignoreIndex accepts a CREATE INDEX that was not parsed, as released servers did, unless it is unique or has a lag
+// bound. It reports whether f is one.
 func (s *Session) ignoreIndex(ctx context.Context, f *stmt.Fragment, out Output) (done bool, err error) {
 	const form = "an index has only columns, as in CREATE INDEX ON t (a, b) WITH (max_lag = '1s')"
 	on := slices.IndexFunc(f.Toks, func(t syntax.Token) bool { return t.Is("on") })
-	if on < 0 || f.Verb != "CREATE" || !f.Toks[1].Is("index") {
+	if on < 0 || f.Verb != "CREATE" {
+		return false, nil
+	}
+	path, _ := f.Path(on + 1)
+	if f.Toks[1].Is("unique") && len(path) > 0 {
+		if _, _, err := s.target(ctx, f, syntax.NewName(path...), catalog.Modify); err == nil {
+			return true, index.Errorf(index.Unsupported, "an index cannot enforce unique keys: leave out UNIQUE")
+		}
+	}
+	if !f.Toks[1].Is("index") {
 		return false, nil
 	}
 	if ddl.BoundsLag(f) {
-		return true, errors.New(form)
+		return true, index.Errorf(index.Unsupported, form)
 	}
-	if path, _ := f.Path(on + 1); s.opts.Confined && len(path) > 0 {
+	if s.opts.Confined && len(path) > 0 {
 		if _, _, err := s.target(ctx, f, syntax.NewName(path...), catalog.Modify); err == nil {
 			return true, out.Done("the statement has no effect, because "+form, 0)
 		}

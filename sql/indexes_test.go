@@ -37,8 +37,8 @@ func TestIndexDeclarations(t *testing.T) {
 	} {
 		declares(text, first)
 	}
-	for _, mistake := range []string{"i on s.t (b)", "j on s.t (missing)", "j on s.t (a, a)", "j on s.t (lower(b))"} {
-		declares("create index "+mistake, first) // released servers accepted these
+	for _, mistake := range []string{`"I" on s.t (b)`, "j on s.t (a, a)", "j on s.t (lower(b))"} {
+		declares("create index "+mistake, first) // PostgreSQL and released servers accept these
 		if s.Run(t.Context(), "create index "+mistake+" with (max_lag = '1s')", &record{}) == nil {
 			t.Errorf("%s was accepted with a bound", mistake)
 		}

@@ -111,6 +111,7 @@ func TestLookupEqualsDuckDB(t *testing.T) {
 		"SELECT id FROM t WHERE (shop IN (0, 1, 1)) AND id IN (0, 4, 5, 6, -1) ORDER BY shop DESC, f LIMIT 2",
 		"SELECT id FROM t WHERE (shop, name) IN ((1, 'n''4'), (2, 'n''1'), (0, 'n''0')) AND even = true ORDER BY id",
 		"SELECT id FROM t WHERE id = ANY (ARRAY[1, 2]) ORDER BY name DESC",
+		"SELECT even AS id, id AS n FROM t WHERE shop = 0 ORDER BY 1, 2 DESC",
 		"SELECT name AS id FROM t WHERE id = '1' LIMIT 1",
 		"SELECT id FROM t WHERE price = 2.5 AND day = '1969-12-31' AND seen = '2026-01-01T01:00:00.000002+01'::timestamptz",
 	} {
@@ -121,7 +122,8 @@ func TestLookupEqualsDuckDB(t *testing.T) {
 			"1", "-0", "01", "5", "1.0", "1.251", "1.250", "1e0", "0.1", "1_0", "257", "4294967297", "18446744073709551617",
 			"'1'", "' 1'", "'1.4'", "'257'", "'n''1'", `E'n\'1'`, "1::text", "1.25::int", "'1'::int", "70000::int2", "NULL",
 			"true", "'t'", "DATE '1969-12-30'", "'1969-12-30 10:00:00'", "'1970-02-30'", "'2026-01-01'::timestamptz",
-			"TIMESTAMPTZ '2026-01-01 00:00:00.0000019Z'", "id", "$1",
+			"TIMESTAMPTZ '2026-01-01 00:00:00.0000019Z'", "id", "$1", "'2026-01-01 00:00:00'::timestamp",
+			"TIMESTAMP '2026-01-01 00:00:00.000001'", "'2026-01-01 01:00:00+01'::timestamp",
 		} {
 			for _, form := range []string{"= %s", "IN (%s, %[1]s)", "= ANY ([%s])"} {
 				text := "SELECT id FROM t WHERE " + f.Name + " " + fmt.Sprintf(form, constant) + " ORDER BY id"
@@ -162,7 +164,8 @@ func TestLookupEqualsDuckDB(t *testing.T) {
 		"id FROM t WHERE shop = 1 OFFSET 1", "id FROM t WHERE shop = 1 LIMIT 10%", "id FROM t WHERE shop = 1 LIMIT -1",
 		"id FROM t WHERE shop = 1 USING SAMPLE 1", "id FROM t TABLESAMPLE (1 ROWS) WHERE shop = 1",
 		"id FROM t WHERE shop = 0 ORDER BY gap", "even AS id FROM t WHERE shop = 0 ORDER BY id",
-		"id FROM t WHERE shop = 0 ORDER BY 1", "id FROM t WHERE shop = 0 ORDER BY ALL", "id INTO u FROM t WHERE id = 1",
+		"id FROM t WHERE shop = 0 ORDER BY 2", "id FROM t WHERE shop = 0 ORDER BY ALL", "id INTO u FROM t WHERE id = 1",
+		"*, id FROM t WHERE shop = 0 ORDER BY 2", "id FROM t WHERE shop = 0 ORDER BY 0",
 		"id FROM t WHERE name = 'N' COLLATE nocase", "id FROM t WHERE id = 1 FOR UPDATE",
 		"id FROM t WHERE shop = 0 ORDER BY even FETCH FIRST 1 ROWS WITH TIES",
 	} {

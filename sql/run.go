@@ -196,7 +196,11 @@ func (s *Session) description(ctx context.Context, f *stmt.Fragment, n *syntax.D
 		if len(n.Name) == 2 && strings.EqualFold(n.Name[0].Name, "information_schema") {
 			return s.answerText(ctx, "DESCRIBE SELECT * FROM information_schema."+sqltext.Ident(n.Name[1].Name), out)
 		}
-		return s.pass(ctx, f, n, out)
+		err := s.pass(ctx, f, n, out)
+		if f.Verb == "SHOW" && f.Toks[1].Is("indexes") && errors.As(err, new(*NoTableError)) {
+			return f.ErrorAt(n.Span, "SHOW INDEXES needs a table, as in SHOW INDEXES IN gold.prices")
+		}
+		return err
 	case "EXTENDED":
 		return s.describer.Extended(ctx, f.Table(n.Name), out)
 	case "DETAIL":

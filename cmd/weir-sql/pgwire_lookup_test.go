@@ -3,10 +3,13 @@ package main_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql"
@@ -114,6 +117,8 @@ func TestLookupDeclines(t *testing.T) {
 	expect(t, c, priceLookup, "5.00")
 	expect(t, s.root, "revoke select on schema s from anna")
 	expect(t, c, priceLookup, "error 42501")
+	expect(t, s.root, activityOf(c, "index_lookups"), "1")
+	expect(t, c, "select indexname from pg_indexes")
 
 	c = connectAs(t, s.address, "ben")
 	expect(t, c, priceLookup, "5.00")
@@ -150,5 +155,105 @@ func TestLookupReadsOwnWrites(t *testing.T) {
 	} {
 		expect(t, s.root, tt[0])
 		s.awaitIndex(s.root, priceLookup, tt[1])
+	}
+}
+
+// Keys in the forms that drivers send find the same rows with and without an index, and EXPLAIN says which it is.
+func TestLookupKeyForms(t *testing.T) {
+	testenv.Part(t, "full-size")
+	s := serveIndexed(t)
+	const id = "00000000-0000-0000-0000-0000000000ab"
+	const create = "create table k (i int, m numeric(10,2), w numeric, y bytea, u uuid, z timestamp without time zone)"
+	if warnings := expectWarned(t, s.root, create, ""); len(warnings) != 1 {
+		t.Errorf("a uuid column gives the warnings %q", warnings)
+	}
+	expect(t, s.root, `insert into k values (7, 9.95, 0.00000001, '\x00ff'::bytea, '`+strings.ReplaceAll(id, "-", "")+
+		`', '2026-03-29 02:30:00'), (9, 1, 1, null, null, null)`)
+	for _, name := range strings.Fields("i m w y u z") {
+		expect(t, s.root, "create index on k ("+name+" nulls last) with (max_lag = '1h')")
+	}
+	config, notice := s.root.Config(), ""
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notice = n.Message }
+	config.RuntimeParams["options"] = "-c TimeZone=Europe/Oslo"
+	fast, err := pgx.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer fast.Close(t.Context())
+	expect(t, s.root, "set max_lag = 0; set time zone 'Europe/Oslo'")
+	for _, tt := range []struct {
+		where   string
+		oid     uint32
+		value   string
+		rows    int64
+		indexed bool
+	}{
+		{"m = any($1)", pgtype.NumericArrayOID, "{10,9.95,NULL}", 1, true},
+		{"m = any($1::numeric[])", pgtype.NumericArrayOID, "{9.95}", 1, true},
+		{"m = any($1)", pgtype.NumericArrayOID, "{9.949,1E+12}", 0, false},
+		{"m = any($1)", 0, "{9.95}", 1, false},
+		{"w = any($1)", pgtype.NumericArrayOID, "{1E-8}", 1, true},
+		{"w = any($1)", pgtype.NumericArrayOID, "{1.0000000000000000001}", 0, false},
+		{"w = $1", pgtype.NumericOID, "1E-8", 1, true},
+		{"y = any($1)", pgtype.ByteaArrayOID, `{"\\x00ff",NULL}`, 1, true},
+		{"y = any($1::bytea[])", pgtype.ByteaArrayOID, `{"\\x00ff"}`, 1, false},
+		{`y = '\x00ff'::bytea`, 0, "", 1, true},
+		{"z = '2026-03-29 02:30:00'::timestamp", 0, "", 1, true},
+		{"u = $1", pgtype.UUIDOID, id, 1, false},
+		{"u = any($1)", pgtype.UUIDArrayOID, "{" + id + "}", 1, false},
+		{"i = any('{7, 8}')", 0, "", 1, false},
+		{"i = any('{7,9}'::int[])", 0, "", 2, false},
+		{"i <> all('{}')", 0, "", 2, false},
+	} {
+		run := func(c *pgx.Conn, start string) int64 {
+			values, oids := [][]byte{[]byte(tt.value)}, []uint32{tt.oid}
+			if tt.value == "" {
+				values, oids = nil, nil
+			}
+			r := c.PgConn().ExecParams(t.Context(), start+" from k where "+tt.where, values, oids, nil, nil).Read()
+			if r.Err != nil {
+				t.Errorf("%s, %v: %v", start, tt, r.Err)
+			}
+			return r.CommandTag.RowsAffected()
+		}
+		testenv.Eventually(t, "the notice for "+tt.where, func() bool {
+			notice = ""
+			run(fast, "explain select i")
+			return t.Failed() || strings.HasPrefix(notice, "the index") == tt.indexed
+		})
+		before := s.lookups(fast)
+		expect(t, s.root, "begin")
+		got := [3]int64{run(fast, "select i"), run(s.root, "select i"), run(s.root, "delete")}
+		expect(t, s.root, "rollback")
+		if indexed := s.lookups(fast) > before; got != [3]int64{tt.rows, tt.rows, tt.rows} || indexed != tt.indexed {
+			t.Errorf("%v: lookup, scan and DELETE find %v rows, by an index: %t", tt, got, indexed)
+		}
+	}
+	if _, err := fast.Exec(t.Context(), "create index on s.t (f)"); err != nil || !strings.Contains(notice, "floating") {
+		t.Errorf("an index on a real: %q, %v", notice, err)
+	}
+	expect(t, s.root, "update k set u = u::uuid::text; select i from k where u = '"+id+"'", "7")
+}
+
+// Statements about indexes end with PostgreSQL's tags and codes.
+func TestIndexTagsAndCodes(t *testing.T) {
+	t.Parallel()
+	c := connect(t, serve(t, 2))
+	expect(t, c, "create table t (a int, b int); create index i on t (a) with (max_lag = '1s')")
+	expect(t, c, "select * from pg_indexes", `main|t|i|CREATE INDEX "i" ON "main"."t" ("a") WITH (max_lag = '1s')`)
+	for _, tt := range [][2]string{
+		{"create index on t (nope)", "error 42703"},
+		{"create index on t (a) with (maxlag = '1s')", "error 22023"},
+		{"create index i on t (b)", "error 42P07"},
+		{"create unique index u on t (b)", "error 0A000"},
+		{"drop table t; create table t (a int, b int); create index i on t (b)", "CREATE INDEX"},
+		{"drop index i", "DROP INDEX"},
+		{"drop index i", "error 42704"},
+		{"show indexes", "error 42601"},
+		{"select pg_terminate_backend(1)", "error 0A000"},
+	} {
+		if got := exchange(t, c, &pgproto3.Query{String: tt[0]}); got[len(got)-1] != tt[1] {
+			t.Errorf("%s: got %q, want %s", tt[0], got, tt[1])
+		}
 	}
 }

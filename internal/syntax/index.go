@@ -56,6 +56,7 @@ func (p *parser) createIndex() Statement {
 	s.Columns = parenList(p, func() Ident {
 		name := p.columnName()
 		p.oneOf("ASC", "DESC") // lookups promise no order
+		p.oneOf("NULLS FIRST", "NULLS LAST")
 		return name
 	})
 	if p.accept("WITH") {

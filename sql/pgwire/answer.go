@@ -155,8 +155,11 @@ func (a *answer) finish(p *portal, command string) {
 
 // objectOf returns the kind of object that a statement creates, alters or drops.
 func objectOf(text string) string {
-	kinds := []string{"TABLE", "VIEW", "SCHEMA", "DATABASE", "FUNCTION", "MACRO"}
+	kinds := []string{"TABLE", "VIEW", "SCHEMA", "DATABASE", "FUNCTION", "MACRO", "INDEX"}
 	for t := range syntax.Tokens(text, syntax.DuckDB) {
+		if t.Is("truncate") { // a name may follow
+			break
+		}
 		if i := slices.IndexFunc(kinds, t.Is); i >= 0 {
 			return kinds[i]
 		}

@@ -105,6 +105,9 @@ func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 			return err
 		}
 	}
+	if syntax.Verb(p.of.text) == "EXPLAIN" && p.rows == nil {
+		c.fast.explain(ctx, p)
+	}
 	control, _ := syntax.ParseControl(p.of.text) // execute reports the error
 	if explicit := c.sql.Transaction().Open() && !b.implicit; explicit || !b.several || control != nil {
 		return c.execute(ctx, p, limit)

@@ -87,6 +87,11 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, of *conn, fill
 			return err
 		}
 	}
+	if used["pgc.pg_indexes"] {
+		if err := c.addIndexes(ctx, rows); err != nil {
+			return err
+		}
+	}
 	user, err := of.newObserver(ctx)
 	if err != nil {
 		return err
@@ -98,7 +103,8 @@ func (c *systemCatalog) prepare(ctx context.Context, text string, of *conn, fill
 		c.canceller.Store(user)
 		of.batch.once = true
 	}
-	for _, table := range []string{"pgc.activity", "pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns"} {
+	filled := []string{"pgc.activity", "pgc.settings", "pgc.spaces", "pgc.classes", "pgc.columns", "pgc.pg_indexes"}
+	for _, table := range filled {
 		text := "DELETE FROM " + table
 		if table == "pgc.activity" { // monitors poll it for days, and DuckDB keeps the space of deleted rows
 			text = "CREATE OR REPLACE" + strings.TrimPrefix(definitions()[table].text, "CREATE")
@@ -184,6 +190,24 @@ func (c *systemCatalog) addContents(ctx context.Context, rows map[string][]strin
 		add("pgc.spaces", "(%d, %s)", number(name), quote(name))
 	}
 	return nil
+}
+
+func (c *systemCatalog) addIndexes(ctx context.Context, rows map[string][]string) error {
+	all, err := c.sql.Indexes(ctx)
+	for _, x := range all {
+		if x.Database == catalog.Default {
+			x.Database = "main"
+		}
+		text := syntax.Print(&syntax.CreateIndex{
+			Name: syntax.NewName(x.Name)[0], Table: syntax.NewName(x.Database, x.Table), Columns: syntax.NewName(x.Columns...),
+		}, syntax.DuckDB)
+		if x.MaxLag > 0 {
+			text += fmt.Sprintf(" WITH (max_lag = '%v')", x.MaxLag)
+		}
+		row := fmt.Sprintf("(%s, %s, %s, %s)", quote(x.Database), quote(x.Table), quote(x.Name), quote(text))
+		rows["pgc.pg_indexes"] = append(rows["pgc.pg_indexes"], row)
+	}
+	return err
 }
 
 // number is the id of a name, the same on every connection.

@@ -59,9 +59,11 @@ CREATE VIEW pgc.pg_stat_activity AS SELECT 1 AS datid, 'lake' AS datname, _pid A
 	'client backend' AS backend_type, _lookups AS index_lookups, _engine AS holds_duckdb FROM pgc.activity;
 CREATE MACRO pgc.pg_cancel_backend(id) AS "weir: cancel"(id::BIGINT);
 
+-- catalog.go fills this table too.
+CREATE TABLE pgc.pg_indexes (schemaname VARCHAR, tablename VARCHAR, indexname VARCHAR, indexdef VARCHAR);
+
 -- What a lake does not have.
 CREATE TABLE pgc.pg_matviews (schemaname VARCHAR, matviewname VARCHAR, matviewowner VARCHAR, definition VARCHAR);
-CREATE TABLE pgc.pg_indexes (schemaname VARCHAR, tablename VARCHAR, indexname VARCHAR, indexdef VARCHAR);
 CREATE TABLE pgc.pg_opclass (oid BIGINT, opcname VARCHAR, opcdefault BOOLEAN);
 CREATE TABLE pgc.pg_shdescription (objoid BIGINT, classoid BIGINT, description VARCHAR);
 CREATE TABLE pgc.pg_attrdef (oid BIGINT, adrelid BIGINT, adnum INTEGER, adbin VARCHAR);

@@ -15,8 +15,12 @@ var deltaTypes = map[string]string{
 	"float": "double",
 }
 
+const uuidIsText = "a uuid column is a string, which keeps each value as it is spelled: " +
+	"write and look up values in lower case with hyphens, as str(value) gives them in Python, also in COPY"
+
 // withDeltaTypes replaces PostgreSQL's names of types in the columns that a CREATE TABLE or ALTER TABLE defines.
-func withDeltaTypes(text string) string {
+func (c *conn) withDeltaTypes(r request) string {
+	text := r.text
 	if verb := syntax.Verb(text); verb != "CREATE" && verb != "ALTER" {
 		return text
 	}
@@ -43,6 +47,9 @@ func withDeltaTypes(text string) string {
 			if name := deltaType(n); name != "" && n.From >= end {
 				b.WriteString(plain[end:n.From] + name)
 				end = n.To
+				if n.Name == "uuid" && !r.dry {
+					c.warn(uuidIsText)
+				}
 			}
 		}
 		return true

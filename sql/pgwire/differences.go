@@ -20,6 +20,7 @@ const (
 	zeroDivisor     difference = "division by zero gives Infinity or NaN, where PostgreSQL fails"
 	undefinedPower  difference = "an undefined power gives Infinity or NaN, where PostgreSQL fails"
 	realOperand     difference = "a number beside a real is rounded to 32 bits, where PostgreSQL widens both"
+	quotedDecimal   difference = "a quoted number is rounded to the scale of a decimal, where PostgreSQL compares exactly"
 	longShift       difference = ">> beyond the width of an integer gives 0, where PostgreSQL wraps the count around"
 	likeEscape      difference = "a backslash in a LIKE pattern is an ordinary character, where in PostgreSQL it escapes"
 	similarPattern  difference = "SIMILAR TO takes a regular expression, where PostgreSQL has the wildcards % and _"

@@ -126,6 +126,7 @@ func (w *exprRewriter) visit(n, parent syntax.Node) {
 			w.enter(child) // for ORDER BY
 		}
 	}
+	w.array(n, parent)
 	w.number(n, parent)
 	if w.postgres || w.warns() {
 		w.operator(n)

@@ -6,10 +6,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/sql/internal/lookup"
@@ -130,11 +132,7 @@ func (f *fastPath) execute(ctx context.Context, p *portal, limit int64) (done bo
 	if plan == nil || p.rows != nil || st.cols != nil && !slices.EqualFunc(st.cols, plan.Columns, looksTheSame) {
 		return false, nil
 	}
-	f.args = f.args[:0]
-	for _, param := range p.params {
-		f.args = append(f.args, lookup.Arg{Type: argType(param.oid), Value: param.value})
-	}
-	keys, ok := plan.Keys(f.args)
+	keys, ok := f.keys(plan, p)
 	ok = ok && f.search(plan, keys)
 	batch, rows := f.batch, f.rows
 	if !ok || max(keys[0].Len, len(rows)) > keptRows {
@@ -161,18 +159,68 @@ func (f *fastPath) execute(ctx context.Context, p *portal, limit int64) (done bo
 	return true, err
 }
 
+// keys sets args, and returns what Plan.Keys does.
+func (f *fastPath) keys(plan *indexPlan, p *portal) ([]*column.Vector, bool) {
+	f.args = f.args[:0]
+	for _, param := range p.params {
+		f.args = append(f.args, lookup.Arg{Type: argType(param.oid), Value: param.value})
+	}
+	return plan.Keys(f.args)
+}
+
+// explain says whether an index would answer the query of an EXPLAIN now, if that has the form of a lookup.
+func (f *fastPath) explain(ctx context.Context, p *portal) {
+	toks := syntax.Lex(p.of.text, f.c.settings.grammar)
+	i := slices.IndexFunc(toks, func(t syntax.Token) bool { return t.Is("select") })
+	if i < 0 || i > 2 { // only a word such as ANALYZE may come between
+		return
+	}
+	if st := f.c.newStatement(p.of.text[toks[i].From:]); st.lookup != nil {
+		text := f.verdict(ctx, st, p)
+		f.c.Send(&pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE", Code: "00000", Message: text})
+		f.batch, f.rows = nil, nil
+	}
+}
+
+// verdict takes the steps of execute, and names the first that declines.
+func (f *fastPath) verdict(ctx context.Context, st *statement, p *portal) string {
+	const none = "no index answers this query: "
+	plan := f.plan(ctx, st)
+	switch {
+	case f.c.sql.Transaction().Open() || f.writing || !f.c.batch.allowsLookup(p.of):
+		return none + "it is in a transaction, so turn on autocommit and send it by itself"
+	case f.c.settings.maxLag < 0:
+		return none + "the connection has set max_lag to 0"
+	case plan == nil:
+		return none + "it needs one that begins with (" + strings.Join(st.lookup.KeyColumns, ", ") +
+			"), has a max_lag and is built, and columns of the types that lookups support"
+	}
+	keys, ok := f.keys(plan, p)
+	if !ok {
+		return none + "it needs at most 10,000 keys of exactly the column's type, which is not floating-point; " +
+			"send a uuid as a string"
+	}
+	if !f.search(plan, keys) {
+		return none + plan.handle.Name() + " lags, or the keys have more than 4 MiB of rows"
+	}
+	if _, ok := plan.Arrange(f.batch, f.rows, f.args); !ok {
+		return none + "it sorts nulls, or its LIMIT is not a plain integer"
+	}
+	return "the index " + plan.handle.Name() + " answers this query; the plan applies when it cannot"
+}
+
 func looksTheSame(a, b sql.Column) bool {
 	return a == b || a.Name == b.Name && oidOf(a.Type) == oidOf(b.Type)
 }
 
-// argType returns the type that param.typed gives a parameter.
+// argType returns the type that param.typed gives a parameter, or exprRewriter.array its elements.
 func argType(oid uint32) string {
 	switch oid {
 	case 0, pgtype.TextOID, pgtype.VarcharOID:
 		return "VARCHAR"
-	case pgtype.ByteaOID:
+	case pgtype.ByteaOID, pgtype.ByteaArrayOID:
 		return "BLOB"
-	case pgtype.NumericOID:
+	case pgtype.NumericOID, pgtype.NumericArrayOID:
 		return "DECIMAL"
 	case pgtype.TimestampOID:
 		return "TIMESTAMP"

@@ -26,8 +26,10 @@ func (w *exprRewriter) operator(n syntax.Node) {
 	case *syntax.Is:
 		w.rowIsNull(n)
 	case *syntax.In:
+		w.unquoteDecimals(n.X, n.List...)
 		w.rowIn(n)
 	case *syntax.Between:
+		w.unquoteDecimals(n.X, n.Low, n.High)
 		w.widenReal(n.X, n.Low)
 		w.widenReal(n.X, n.High)
 	case *syntax.Index:
@@ -57,6 +59,8 @@ func (w *exprRewriter) binary(n *syntax.Binary) {
 	case "+", "-", "*":
 		w.widenReal(n.Left, n.Right)
 	case "=", "<>", "<", "<=", ">", ">=":
+		w.unquoteDecimals(n.Left, n.Right)
+		w.unquoteDecimals(n.Right, n.Left)
 		w.compare(n)
 	case "^":
 		w.power(n)
@@ -78,6 +82,23 @@ func (w *exprRewriter) binary(n *syntax.Binary) {
 	case "AT TIME ZONE":
 		if zone, _ := w.constant(n.Right); posixZone.MatchString(zone) && w.adopts(zoneSign, true) {
 			w.set(n.Right, "%s", quote(strings.NewReplacer("+", "-", "-", "+").Replace(zone)))
+		}
+	}
+}
+
+// unquoteDecimals makes numbers of the strings that have more places than the decimal that they are compared with.
+func (w *exprRewriter) unquoteDecimals(x syntax.Expr, others ...syntax.Expr) {
+	for _, other := range others {
+		s, ok := other.(*syntax.Literal)
+		if !ok || s.Kind != syntax.String || decimalType(s.Value) == "DOUBLE" {
+			continue
+		}
+		_, places := mostDigits([]*string{&s.Value})
+		if places == 0 || !w.examines(quotedDecimal) {
+			continue
+		}
+		if _, scale, exact := digitsOf(w.typeOf(x)); exact && places > scale && w.adopts(quotedDecimal, true) {
+			w.set(s, "%s", withoutExponent(s.Value))
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (c *conn) translated(ctx context.Context, r request, use func(request) erro
 		}()
 	}
 	if r.grammar == syntax.DuckDB {
-		r.text = withDeltaTypes(r.text)
+		r.text = c.withDeltaTypes(r)
 	}
 	return finish()
 }
@@ -162,6 +162,8 @@ func (w *rewriter) rewrite(ctx context.Context) error {
 			w.replace(i, end, value)
 			w.label(i, end, name)
 			last = end
+		case name == "pg_terminate_backend" && w.is(last+1, "("):
+			return faultf("0A000", "this server has no pg_terminate_backend: pg_cancel_backend ends a connection's statement")
 		case w.grammar != syntax.DuckDB:
 		case name == "bytea" && w.is(i-1, "::") && w.at(i-2).Kind == syntax.StringToken:
 			if raw, err := byteaOf(w.at(i - 2).Text); err == nil && strings.HasPrefix(w.at(i-2).Text, `\x`) { // DuckDB reads only one byte as hex

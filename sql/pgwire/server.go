@@ -156,6 +156,9 @@ func codeOf(err error) string {
 	if c, ok := errors.AsType[coded](err); ok {
 		return c.code
 	}
+	if e, ok := errors.AsType[*index.Error](err); ok {
+		return e.SQLState
+	}
 	if errors.Is(err, context.Canceled) {
 		return "57014"
 	}

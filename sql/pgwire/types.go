@@ -172,7 +172,23 @@ func decode(m *pgtype.Map, oid uint32, format int16, src []byte) (any, error) {
 	if !utf8.Valid(src) {
 		return nil, fmt.Errorf("%.40q is not UTF-8", src)
 	}
+	if oid == pgtype.NumericOID {
+		return withoutExponent(string(src)), nil
+	}
 	return string(src), nil
+}
+
+// withoutExponent writes out a number such as 1E-8, which DuckDB does not cast to the smallest decimal that holds it.
+func withoutExponent(text string) string {
+	if !strings.ContainsAny(text, "eE") {
+		return text
+	}
+	if _, scale, exact := digitsOf(decimalType(text)); exact {
+		if x, ok := new(big.Rat).SetString(text); ok {
+			return x.FloatString(scale)
+		}
+	}
+	return text
 }
 
 // shortYear matches a date such as 01/02/26, which DuckDB would put into the year 1.
@@ -244,6 +260,9 @@ func listOf(m *pgtype.Map, t *pgtype.Type, format int16, src []byte) (any, error
 	}
 	l := sql.List{Of: cmp.Or(duckOf[t.OID], "VARCHAR"), Values: make([]*string, len(raw.Elements))}
 	for i, e := range raw.Elements {
+		if elem.OID == pgtype.NumericOID {
+			e.String = withoutExponent(e.String)
+		}
 		if e.Valid {
 			l.Values[i] = &e.String
 		}

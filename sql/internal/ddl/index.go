@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,7 +25,7 @@ func (x *Executor) tableInCatalog(ctx context.Context, path []string) (database,
 // CreateIndex is CREATE INDEX on a table that the session may modify.
 //
 // Released versions accepted every such statement without effect, and pandas sends one with each table. So unless it
-// has a lag bound, a mistake in it is only a warning.
+// has a lag bound, it fails only where it would in PostgreSQL, and otherwise warns.
 func (x *Executor) CreateIndex(
 	ctx context.Context, f *stmt.Fragment, n *syntax.CreateIndex, t *deltalake.Table, out result.Output,
 ) error {
@@ -32,7 +33,8 @@ func (x *Executor) CreateIndex(
 	if err == nil {
 		return out.Done(text, 0)
 	}
-	if ctx.Err() != nil || BoundsLag(f) {
+	refusal, refused := errors.AsType[*index.Error](err)
+	if ctx.Err() != nil || BoundsLag(f) || refused && refusal.SQLState != index.Unsupported {
 		return err
 	}
 	text = "the statement has no effect, because " + err.Error()
@@ -58,19 +60,23 @@ func (x *Executor) declareIndex(
 		return "", err
 	}
 	if len(path) > 2 || strings.Contains(table, "/") {
-		return "", fmt.Errorf("%s is not in a database of the lake: only such a table can have an index", n.Table)
+		return "", index.Errorf(index.Unsupported,
+			"%s is not in a database of the lake: only such a table can have an index", n.Table)
 	}
 	at, err := x.lake.ExternalLocation(ctx, path)
 	if err != nil {
 		return "", err
 	}
 	if at != "" && x.lake.Names.DatabaseAt(at) != catalog.Top(database) {
-		return "", fmt.Errorf("%s lies outside the folder of its database: index a materialized view of it", n.Table)
+		return "", index.Errorf(index.Unsupported,
+			"%s lies outside the folder of its database: index a materialized view of it", n.Table)
 	}
 	if index.HasForeignFiles(t.Latest().Files()) {
-		return "", fmt.Errorf("%s has files outside its own folder: index a DEEP CLONE of it", n.Table)
+		return "", index.Errorf(index.Unsupported,
+			"%s has files outside its own folder: index a DEEP CLONE of it", n.Table)
 	}
-	d, err := index.Declared(n, database, table, t.Latest().Schema())
+	schema := t.Latest().Schema()
+	d, err := index.Declared(n, database, table, schema)
 	if err != nil {
 		return "", err
 	}
@@ -80,10 +86,20 @@ func (x *Executor) declareIndex(
 	}
 	summary = fmt.Sprintf("%s has the index %s", n.Table, d.Name)
 	if i := slices.IndexFunc(all, d.Is); i >= 0 {
-		if n.IfNotExists || all[i].MaxLag == d.MaxLag && slices.Equal(all[i].Columns, d.Columns) {
+		if n.IfNotExists || all[i].MaxLag == d.MaxLag && slices.EqualFunc(all[i].Columns, d.Columns, strings.EqualFold) {
 			return summary + " already", nil
 		}
-		return "", fmt.Errorf("the index %s of %s %w: drop it first", d.Name, n.Table, catalog.ErrExists)
+		// PostgreSQL generates a free name, tells letter cases apart, and drops an index with its column.
+		state := "42P07"
+		if _, err := index.KeyColumns(schema, all[i].Columns); err != nil || n.Name.Name != all[i].Name {
+			state = index.Unsupported
+		}
+		return "", index.Errorf(state, "the index %s of %s exists already: drop it first", d.Name, n.Table)
+	}
+	for _, name := range d.Columns {
+		if kind := schema.Fields[schema.Index(name)].Type.Kind; kind == deltalake.KindFloat || kind == deltalake.KindDouble {
+			summary += "; it answers no SQL query by the floating-point column " + name + ", so make that a decimal"
+		}
 	}
 	if d.MaxLag == 0 {
 		summary += "; without WITH (max_lag = '1s'), it serves only sessions that set a lag bound"
@@ -112,7 +128,11 @@ func (x *Executor) DropIndex(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 	case len(all) == 0 && n.IfExists:
 		return out.Done("there is no index "+n.Name.String(), 0)
 	case len(all) == 0:
-		return fmt.Errorf("there is no index %s in database %s: SHOW INDEXES IN lists those of a table", name, database)
+		if database == catalog.Default {
+			database = "main"
+		}
+		return index.Errorf("42704", "there is no index %s in database %s: SHOW INDEXES IN lists those of a table",
+			name, database)
 	case len(all) > 1:
 		text := fmt.Sprintf("%d tables have an index %s, so none is dropped: add ON and the table", len(all), name)
 		if n.IfExists { // which released versions always accepted

@@ -255,12 +255,16 @@ func (tx *Staging) Publish(ctx context.Context) (done []string, err error) {
 	return done, nil
 }
 
-// Undrop cancels the drop of the table at a location, and reports whether there was one.
+// Undrop cancels the drop of the table at a location, but not of its indexes, and reports whether there was one.
 func (tx *Staging) Undrop(at string) bool {
 	t := tx.staged(catalog.Canonical(at))
 	if t == nil || t.dropped == nil {
 		return false
 	}
+	database, name := stmt.InCatalog(t.dropped)
+	tx.indexes = append(tx.indexes, indexChange{optional: true, apply: func(all []catalog.Index) []catalog.Index {
+		return slices.DeleteFunc(all, func(x catalog.Index) bool { return x.Project == "" && x.On(database, name) })
+	}})
 	t.dropped = nil
 	return true
 }

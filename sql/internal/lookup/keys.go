@@ -1,6 +1,8 @@
 package lookup
 
 import (
+	"cmp"
+	"encoding/hex"
 	"regexp"
 	"strconv"
 	"strings"
@@ -15,7 +17,7 @@ const maxKeys = 10_000
 
 // An Arg is the value of a parameter.
 type Arg struct {
-	Type  string // DuckDB's name, without a precision; a list has its own
+	Type  string // DuckDB's name, without a precision; of a list, it replaces that of the elements
 	Value any    // nil, a text, the bytes of a BLOB, or a stmt.List
 }
 
@@ -72,6 +74,8 @@ func (c condition) evaluate(args []Arg, to []*column.Vector) bool {
 		switch {
 		case isList != c.array, !comparesExactly(v.Type.Kind, a.Type), len(list.Values) > maxKeys:
 			return false
+		case o.cast == "DECIMAL" && (v.Type.Scale > 18 || v.Type.Precision-v.Type.Scale > 20): // beyond DECIMAL(38,18)
+			return false
 		case a.Value == nil && c.width > 1: // in DuckDB's tuples, null equals null
 			return false
 		case !isList && !appendKey(v, a):
@@ -93,7 +97,7 @@ func (o operand) evaluate(args []Arg) Arg {
 		a = args[o.param-1]
 	}
 	if list, ok := a.Value.(stmt.List); ok {
-		a.Type = list.Of
+		a.Type = cmp.Or(a.Type, list.Of)
 	}
 	switch from, to := integerBits(a.Type), integerBits(o.cast); {
 	case o.cast == "", o.cast == a.Type, from > 0 && from < to:
@@ -159,6 +163,10 @@ func appendKey(v *column.Vector, a Arg) bool {
 		return ok
 	case column.KindBinary:
 		raw, ok := a.Value.([]byte)
+		if digits, isHex := strings.CutPrefix(text, `\x`); isHex {
+			decoded, err := hex.DecodeString(digits)
+			raw, ok = decoded, err == nil
+		}
 		v.AppendBytes(raw)
 		return ok
 	case column.KindBoolean:

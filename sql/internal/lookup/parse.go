@@ -136,6 +136,13 @@ func (q *Query) addItem(n *syntax.SelectItem) bool {
 }
 
 func (q *Query) addOrder(n *syntax.Order) bool {
+	if k, err := strconv.ParseUint(n.X.Pos().Of(q.text), 10, 16); err == nil && q.Dialect == syntax.DuckDB {
+		if k < 1 || int(k) > len(q.items) || slices.Contains(q.items[:k], item{}) {
+			return false
+		}
+		q.order = append(q.order, sortColumn{q.items[k-1].column, n.Direction == "DESC"})
+		return true
+	}
 	name := q.column(n.X)
 	q.order = append(q.order, sortColumn{name, n.Direction == "DESC"})
 	hides := func(i item) bool { return strings.EqualFold(i.alias, name) && !strings.EqualFold(i.column, name) }
@@ -160,7 +167,7 @@ func (q *Query) addConditions(where syntax.Expr) bool {
 		case x.Op != "=":
 			return false
 		case quantified:
-			return list.Quantifier == "ANY" && q.addAny(x.Left, list.X)
+			return list.Quantifier == "ANY" && q.Dialect == syntax.DuckDB && q.addAny(x.Left, list.X)
 		case q.column(x.Left) == "":
 			return q.addCondition([]syntax.Expr{x.Right}, []syntax.Expr{x.Left}, untyped)
 		}
@@ -191,6 +198,8 @@ func (q *Query) addAny(column, list syntax.Expr) bool {
 	case *syntax.Cast:
 		if x.Type.Name == "array" && x.Type.Args == nil && q.castType(x.Type.Elem) != "" {
 			o = operand{param: q.position(x.X), cast: q.castType(x.Type.Elem)}
+		} else if strings.HasSuffix(strings.ToLower(x.Of(q.text)), "::numeric[]") {
+			o = operand{param: q.position(x.X), cast: "DECIMAL"}
 		}
 	default:
 		o.param = q.position(x)
@@ -243,6 +252,10 @@ func (q *Query) operand(x syntax.Expr, stringType string) (operand, bool) {
 		o, ok := q.operand(x.X, untyped)
 		ok = ok && o.cast == ""
 		o.cast = q.castType(x.Type)
+		written := strings.ToLower(x.Of(q.text))
+		if o.cast == "" && q.Dialect == syntax.DuckDB && strings.HasSuffix(written, "'::"+x.Type.Name) {
+			o.cast = literalTypes[x.Type.Name]
+		}
 		return o, ok && o.cast != ""
 	}
 	n := q.position(x)
@@ -262,6 +275,9 @@ var castTypes = map[string]string{
 	"bigint": "BIGINT", "int8": "BIGINT", "text": "VARCHAR", "varchar": "VARCHAR", "date": "DATE",
 	"timestamptz": "TIMESTAMPTZ",
 }
+
+// literalTypes are exact only in the form '…'::type. Other casts read bytes differently, or apply the time zone.
+var literalTypes = map[string]string{"bytea": "BLOB", "timestamp": "TIMESTAMP"}
 
 func (q *Query) castType(t *syntax.Type) string {
 	if t == nil || t.Args != nil || q.Dialect != syntax.DuckDB && t.Name != "date" {

@@ -84,7 +84,7 @@ func (p *Plan) ParamTypes(count int) []string {
 	types, seen := make([]string, count), make([]bool, count)
 	note := func(o operand, of string) {
 		if i := o.param - 1; i >= 0 && i < count {
-			if seen[i] && types[i] != of {
+			if seen[i] && types[i] != of || o.cast == "DECIMAL" {
 				of = ""
 			}
 			types[i], seen[i] = of, true
