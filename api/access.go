@@ -12,14 +12,18 @@ type Role string
 type Me struct {
 	Name  string `json:"name,omitempty" doc:"It is missing if the cluster has no authentication."`
 	Role  Role   `json:"role"`
-	Known *bool  `json:"known,omitempty" doc:"Whether a token has the name of the parameter, if that was given."`
+	Known *bool  `json:"known,omitempty" doc:"Whether a token or a user has the name of the parameter, if that was given."`
+
+	ID      string   `json:"id,omitempty" doc:"It is never reused. The cluster secret and tokens that are older than IDs have none."`
+	Groups  []string `json:"groups,omitempty" doc:"Those of a user of single sign-on."`
+	KnownID string   `json:"known_id,omitempty" doc:"The ID that belongs to the name of the parameter."`
 
 	SignedPacks bool `json:"signed_packs,omitempty" doc:"The cluster runs only signed packs."`
 }
 
 // MeParams are the parameters of Me.
 type MeParams struct {
-	Name string `query:"name" doc:"Also say whether there is a token of this name."`
+	Name string `query:"name" doc:"Also say whether a token or a user has this name."`
 }
 
 // Tokens lists the access tokens.

@@ -30,16 +30,16 @@ func (c *Cluster) MayRead(ctx context.Context, path string) error {
 
 // A LakeAccess says which tables somebody may read. It can be passed to another process.
 type LakeAccess struct {
-	Lake     string // with the values of secrets
-	Name     string // as the grants know the reader
-	Admin    bool
-	OnlyLake bool // tables at other paths and URLs are refused
+	Lake           string // with the values of secrets
+	catalog.Person        // the reader
+	OnlyLake       bool   // tables at other paths and URLs are refused
 }
 
 // LakeAccess returns that of the caller of ctx.
 func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
-	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Name: who.Name, Admin: !known || who.Role.Allows(token.Admin)}
+	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
+	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Person: reader}
 }
 
 // MayRead returns why the table that a job names by path may not be read, or nil.
@@ -55,7 +55,7 @@ func (a LakeAccess) MayRead(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	return lake.may(ctx, names, rights, a.Name, "this reads", path, []catalog.Right{catalog.Select})
+	return lake.may(ctx, names, rights, a.Person, "this reads", path, []catalog.Right{catalog.Select})
 }
 
 // isPlainName reports whether a path can only mean the table of the lake that the grants take it for. The lake's own

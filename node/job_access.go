@@ -49,7 +49,7 @@ func (c *Cluster) mayResume(ctx context.Context, s *jobmanager.Submission, resto
 
 // checkInputGrants calls check unless the caller of ctx may read every database.
 func (c *Cluster) checkInputGrants(ctx context.Context, check func(inputGrants) error) error {
-	who := c.LakeAccess(ctx)
+	who := c.LakeAccess(ctx).Person
 	if who.Admin {
 		return nil
 	}
@@ -58,8 +58,8 @@ func (c *Cluster) checkInputGrants(ctx context.Context, check func(inputGrants) 
 		return c.opts.Secrets.HideError(err)
 	}
 	for database := range rights.Databases {
-		if rights.May(catalog.Person{Name: who.Name}, database, catalog.Select) != nil {
-			return c.opts.Secrets.HideError(check(inputGrants{c: c, who: who.Name, names: names, rights: rights}))
+		if rights.May(who, database, catalog.Select) != nil {
+			return c.opts.Secrets.HideError(check(inputGrants{c: c, who: who, names: names, rights: rights}))
 		}
 	}
 	return nil
@@ -68,7 +68,7 @@ func (c *Cluster) checkInputGrants(ctx context.Context, check func(inputGrants) 
 // inputGrants compares the inputs of jobs with the grants of one user.
 type inputGrants struct {
 	c            *Cluster
-	who          string
+	who          catalog.Person
 	names        *catalog.Catalog
 	rights       *catalog.Rights
 	packOptional bool // if a job's pack is gone, only its sources are checked

@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -46,8 +45,8 @@ func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, wri
 // mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts
 // one within this process has the lake's files anyway.
 func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error {
-	asker, ok := token.CallerOf(ctx)
-	if !ok || asker.Role.Allows(token.Admin) {
+	asker := c.LakeAccess(ctx).Person
+	if asker.Admin {
 		return nil
 	}
 	names, rights, err := c.lakeRoot().grants(ctx)
@@ -61,7 +60,7 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	}
 	var checks tableChecks
 	may := func(does, path string, need ...catalog.Right) {
-		checks.add(func() error { return c.lakeRoot().may(ctx, names, rights, asker.Name, does, path, need) })
+		checks.add(func() error { return c.lakeRoot().may(ctx, names, rights, asker, does, path, need) })
 	}
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
@@ -100,7 +99,7 @@ func (l lakeRoot) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights
 }
 
 // may returns why somebody may not do something with the table at a path, or nil.
-func (l lakeRoot) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who, does, path string, need []catalog.Right) error {
+func (l lakeRoot) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who catalog.Person, does, path string, need []catalog.Right) error {
 	table := l.inLake(path)
 	if len(table) == 0 {
 		return nil
@@ -119,7 +118,7 @@ func (l lakeRoot) may(ctx context.Context, names *catalog.Catalog, rights *catal
 	if e, err := names.Table(ctx, database, name); need[0] == catalog.Modify && (errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database) {
 		need = append(need, catalog.Create)
 	}
-	if err := rights.May(catalog.Person{Name: who}, database, need...); err != nil {
+	if err := rights.May(who, database, need...); err != nil {
 		return fmt.Errorf("%s %s: %w", does, strings.Join(table, "."), err)
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
-	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -104,15 +103,15 @@ func (t StateTables) withTable(ctx context.Context, table, does string, need cat
 }
 
 func (t StateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
-	asker, ok := token.CallerOf(ctx)
-	if !ok || asker.Role.Allows(token.Admin) {
+	asker := t.c.LakeAccess(ctx).Person
+	if asker.Admin {
 		return nil
 	}
 	names, rights, err := t.c.lakeRoot().grants(ctx)
 	if err != nil || len(rights.Databases) == 0 {
 		return err
 	}
-	return t.c.lakeRoot().may(ctx, names, rights, asker.Name, does, table, []catalog.Right{need})
+	return t.c.lakeRoot().may(ctx, names, rights, asker, does, table, []catalog.Right{need})
 }
 
 // sortDir holds the rows of tables while they are sorted.

@@ -28,7 +28,7 @@ func (s *Session) assemble() {
 	s.loader = external.NewLoader(s.lake, s.db, s.opts.External)
 	s.external = external.NewReader(h, s.lake, s.db, s.printer, s.settings)
 	s.writer = write.New(h, s.lake, s.db, s.printer, s.settings, s.external)
-	s.ddl = ddl.New(h, s.lake, s.db, s.printer, s.settings, s.external, s.writer, s.opts.Knows)
+	s.ddl = ddl.New(h, s.lake, s.db, s.printer, s.settings, s.external, s.writer, s.opts.resolve)
 	s.describer = describe.New(h, s.lake)
 	s.refresher = matview.NewRefresher(h, s.lake, s.db, s.loader)
 	s.checker = verify.New(h, s.lake, s.db, s.loader)

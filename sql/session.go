@@ -80,6 +80,8 @@ type Options struct {
 	Writer func(context.Context) (catalog.Person, error)
 	// Knows tells whether there is somebody of a name, who can get rights; nil: there may be.
 	Knows func(ctx context.Context, name string) (bool, error)
+	// Resolve is used in place of Knows. It also returns the catalog.Person.ID that the name has now.
+	Resolve func(ctx context.Context, name string) (id string, known bool, err error)
 	// Sinks lists where jobs write tables, which can then be neither dropped nor renamed; nil: no cluster is known.
 	Sinks func(context.Context) []catalog.Sink
 	// Lazy starts DuckDB only when a statement needs it, and allows Session.Release.
@@ -401,4 +403,16 @@ func (s *Session) renewed(ctx context.Context) error {
 		}
 	}
 	return s.db.Scanner.Reset()
+}
+
+// resolve returns the present ID of a name. If there is nobody to ask, any name may exist.
+func (o Options) resolve(ctx context.Context, name string) (id string, known bool, err error) {
+	switch {
+	case o.Resolve != nil:
+		return o.Resolve(ctx, name)
+	case o.Knows != nil:
+		known, err = o.Knows(ctx, name)
+		return "", known, err
+	}
+	return "", true, nil
 }

@@ -2,7 +2,6 @@ package web
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
@@ -39,10 +38,12 @@ func (s *server) showsRows(h handler) handler {
 func (s *server) me(r *http.Request, p api.MeParams) (api.Me, error) {
 	me := api.Me{Role: api.Role(caller(r).Role), SignedPacks: s.cluster.RequiresSignatures()}
 	if s.tokens.Secret != "" {
-		me.Name = caller(r).Name
+		who := caller(r)
+		me.Name, me.ID, me.Groups = who.Name, who.ID, who.Groups
 	}
 	if p.Name != "" {
-		me.Known = new(slices.ContainsFunc(s.tokens.List(), func(t token.Token) bool { return t.Name == p.Name }))
+		id, known := s.tokens.IDs()[p.Name]
+		me.KnownID, me.Known = id, &known
 	}
 	return me, nil
 }

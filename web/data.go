@@ -65,7 +65,7 @@ func (s *server) person(r *http.Request) catalog.Person {
 	who := caller(r)
 	p := catalog.Person{Admin: who.Role.Allows(token.Admin), Viewer: !seesData(who)}
 	if s.tokens.Secret != "" {
-		p.Name = who.Name
+		p.Name, p.ID, p.Groups = who.Name, who.ID, who.Groups
 	}
 	return p
 }

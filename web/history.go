@@ -35,8 +35,7 @@ func (s *server) history(r *http.Request, p api.HistoryParams) (api.History, err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 	defer cancel()
-	who := caller(r)
-	all, err := tableHistory(ctx, tables, catalog.Person{Name: who.Name, Admin: who.Role.Allows(token.Admin)})
+	all, err := tableHistory(ctx, tables, s.person(r))
 	if err != nil {
 		return all, err
 	}

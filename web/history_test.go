@@ -24,8 +24,8 @@ func TestHistoryIsReadable(t *testing.T) {
 	if err := c.ChangeRights(t.Context(), admin, "silver", func(g *catalog.Grants) { g.Grant([]string{"anna"}, []catalog.Right{catalog.Select}) }); err != nil {
 		t.Fatal(err)
 	}
-	for who, want := range map[catalog.Person]string{admin: "[silver.t t] [table silver.u: x table u: y]", {Name: "anna"}: "[silver.t t] [table silver.u: x table u: y]", {Name: "bob"}: "[t] [table u: y]"} {
-		all, err := readable(t.Context(), lake, who, []api.Event{{Name: "silver.t"}, {Name: "t"}}, map[string]error{"silver.u": errors.New("x"), "u": errors.New("y")})
+	for who, want := range map[*catalog.Person]string{&admin: "[silver.t t] [table silver.u: x table u: y]", {Name: "anna"}: "[silver.t t] [table silver.u: x table u: y]", {Name: "bob"}: "[t] [table u: y]"} {
+		all, err := readable(t.Context(), lake, *who, []api.Event{{Name: "silver.t"}, {Name: "t"}}, map[string]error{"silver.u": errors.New("x"), "u": errors.New("y")})
 		var names []string
 		for _, e := range all.Events {
 			names = append(names, e.Name)

@@ -79,10 +79,7 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 	req = sqlproc.Request{SQLRequest: in, Person: s.person(r)}
 	req.Who = cmp.Or(req.Person.Name, "anyone") + "@" + r.RemoteAddr
 	if s.tokens.Secret != "" {
-		req.People = []string{}
-		for _, t := range s.tokens.List() {
-			req.People = append(req.People, t.Name)
-		}
+		req.IDs = s.tokens.IDs()
 	}
 	if req.Lake, err = s.cluster.Lake(); err != nil {
 		return req, api.Wrap(api.Internal, err)

@@ -41,6 +41,9 @@ type Keeper struct {
 type Caller struct {
 	Name string
 	Role Role
+	// ID is never reused, unlike Name. It is empty for the cluster secret, and for tokens that are older than IDs.
+	ID     string
+	Groups []string // of a user of single sign-on; read only
 }
 
 // What a Caller is called who has no token of his own.
@@ -110,6 +113,15 @@ func (k *Keeper) Revoke(name string) error {
 // List returns all tokens by name, also those that expired.
 func (k *Keeper) List() []Token { return k.Book.list() }
 
+// IDs returns the present ID of each name.
+func (k *Keeper) IDs() map[string]string {
+	ids := map[string]string{}
+	for _, t := range k.Book.list() {
+		ids[t.Name] = ""
+	}
+	return ids
+}
+
 func (k *Keeper) append(e entry) error {
 	raw, err := json.Marshal(e)
 	if err != nil {
@@ -128,13 +140,13 @@ func (k *Keeper) append(e entry) error {
 // Who returns who says a token, or the cluster's secret. The error is why he is nobody.
 func (k *Keeper) Who(said string) (Caller, error) {
 	if k.Secret == "" {
-		return Caller{openName, Admin}, nil
+		return Caller{Name: openName, Role: Admin}, nil
 	}
 	if said == "" {
 		return Caller{}, errors.New("this cluster asks who you are")
 	}
 	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(said), []byte(s)) == 1 }) {
-		return Caller{secretName, Admin}, nil
+		return Caller{Name: secretName, Role: Admin}, nil
 	}
 	if strings.HasPrefix(said, passPrefix) {
 		return k.passed(said)
@@ -156,7 +168,7 @@ func (k *Keeper) holder(h string) (Caller, error) {
 		case t.expired(k.now().UnixMicro()):
 			return Caller{}, errors.New(t.String())
 		default:
-			return Caller{t.Name, t.Role}, nil
+			return Caller{Name: t.Name, Role: t.Role}, nil
 		}
 	}
 	return Caller{}, errors.New("this token was revoked, or is of another cluster")

@@ -57,7 +57,7 @@ func (k *Keeper) passed(said string) (Caller, error) {
 		return Caller{}, errors.New("the task with this token has ended")
 	}
 	role, err := k.Rights(p.By)
-	return Caller{p.By, role}, err
+	return Caller{Name: p.By, Role: role}, err
 }
 
 // Rights returns the role that somebody has now, by the name with which he was a Caller. The

@@ -51,7 +51,7 @@ func (k *Keeper) resume(said string) (Caller, error) {
 	case k.now().UnixMicro() >= s.Expires:
 		return Caller{}, errors.New("this session has expired")
 	case s.Hash == "":
-		return Caller{secretName, Admin}, nil
+		return Caller{Name: secretName, Role: Admin}, nil
 	}
 	return k.holder(s.Hash)
 }

@@ -22,14 +22,14 @@ func TestSession(t *testing.T) {
 	}
 	is := func(what, said string, want Caller) {
 		t.Helper()
-		if got, err := k.Who(said); got != want || (err == nil) != (want != Caller{}) {
+		if got, err := k.Who(said); got.Name != want.Name || got.Role != want.Role || (err == nil) != (want.Name != "") {
 			t.Errorf("%s: got %v, %v, want %v", what, got, err, want)
 		}
 	}
 	token := must(k.Create("anna", Viewer, 0))
 	anna, admin := must(k.Session(token)), must(k.Session(k.Secret))
-	is("the session of a token", anna, Caller{"anna", Viewer})
-	is("the session of the secret", admin, Caller{secretName, Admin})
+	is("the session of a token", anna, Caller{Name: "anna", Role: Viewer})
+	is("the session of the secret", admin, Caller{Name: secretName, Role: Admin})
 
 	adminText, _, _ := strings.Cut(admin, ".")
 	_, annaSignature, _ := strings.Cut(anna, ".")
@@ -49,7 +49,7 @@ func TestSession(t *testing.T) {
 	is("a retired secret", admin, Caller{})
 	k.Secrets = nil
 	now.Advance(SessionLifetime - time.Second)
-	is("just before its end", admin, Caller{secretName, Admin})
+	is("just before its end", admin, Caller{Name: secretName, Role: Admin})
 	now.Advance(time.Second)
 	is("at its end", admin, Caller{})
 }

@@ -56,13 +56,13 @@ func TestKeeper(t *testing.T) {
 	is := func(what, said string, want Caller, why string) {
 		t.Helper()
 		got, err := k.Who(said)
-		if got != want || (err == nil) != (why == "") || err != nil && !strings.Contains(err.Error(), why) {
+		if got.Name != want.Name || got.Role != want.Role || (err == nil) != (why == "") || err != nil && !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v, %v; want %v, %q", what, got, err, want, why)
 		}
 	}
-	is("anna", anna, Caller{"anna", Viewer}, "")
-	is("ben", ben, Caller{"ben", Operator}, "")
-	is("the cluster's secret", k.Secret, Caller{secretName, Admin}, "")
+	is("anna", anna, Caller{Name: "anna", Role: Viewer}, "")
+	is("ben", ben, Caller{Name: "ben", Role: Operator}, "")
+	is("the cluster's secret", k.Secret, Caller{Name: secretName, Role: Admin}, "")
 	is("nobody", "", Caller{}, "asks who you are")
 	is("another secret", "0123", Caller{}, "not the secret of this cluster")
 	is("somebody else", "weir_", Caller{}, "was revoked, or is of another cluster")
@@ -76,7 +76,7 @@ func TestKeeper(t *testing.T) {
 	if ben, err = k.Create("ben", Admin, 0); err != nil { // the old one is no obstacle
 		t.Fatal(err)
 	}
-	is("ben again", ben, Caller{"ben", Admin}, "")
+	is("ben again", ben, Caller{Name: "ben", Role: Admin}, "")
 	if err := k.Revoke("anna"); err != nil {
 		t.Fatal(err)
 	}
@@ -122,14 +122,14 @@ func TestPass(t *testing.T) {
 	is := func(what, said string, want Caller, why string) {
 		t.Helper()
 		got, err := k.Who(said)
-		if err != nil && strings.Contains(err.Error(), why) && why != "" || err == nil && got == want && why == "" {
+		if err != nil && strings.Contains(err.Error(), why) && why != "" || err == nil && got.Name == want.Name && got.Role == want.Role && why == "" {
 			return
 		}
 		t.Errorf("%s: %v, %v; want %v, %q", what, got, err, want, why)
 	}
-	is("a task", said, Caller{"anna", Submitter}, "")
-	is("one that the cluster's secret submitted", k.Pass(secretName, "check"), Caller{secretName, Admin}, "")
-	is("one that was there before the secret", k.Pass(openName, "check"), Caller{openName, Admin}, "")
+	is("a task", said, Caller{Name: "anna", Role: Submitter}, "")
+	is("one that the cluster's secret submitted", k.Pass(secretName, "check"), Caller{Name: secretName, Role: Admin}, "")
+	is("one that was there before the secret", k.Pass(openName, "check"), Caller{Name: openName, Role: Admin}, "")
 	is("one of another cluster", other.Pass("anna", "load"), Caller{}, "no task of this cluster")
 	is("one that says another name", strings.Replace(said, said[12:16], "AAAA", 1), Caller{}, "no task of this cluster")
 	delete(running, "load")

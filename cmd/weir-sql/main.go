@@ -140,7 +140,7 @@ func command() *cobra.Command {
 			if o.External, err = kafka.external(cmd, door.Cluster); err != nil {
 				return err
 			}
-			o.Person, o.Writer, o.Knows = door.Me, door.Writer, door.Knows
+			o.Person, o.Writer, o.Resolve = door.Me, door.Writer, door.Resolve
 			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
@@ -292,7 +292,7 @@ func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, 
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
 	s.SQL, s.TLS = o, sealed
-	s.Who, s.Knows, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
+	s.Who, s.Resolve, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
 	return s.Serve(cmd.Context(), l)
 }
 

@@ -55,8 +55,9 @@ func runRequest(ctx context.Context, req sqlproc.Request, out *resultPage) error
 			Settings: func(context.Context) (map[string]string, error) { return req.Kafka, nil }},
 		Person: func(context.Context) (catalog.Person, error) { return req.Person, nil },
 		Sinks:  func(context.Context) []catalog.Sink { return req.Sinks },
-		Knows: func(_ context.Context, name string) (bool, error) {
-			return req.People == nil || slices.Contains(req.People, name), nil
+		Resolve: func(_ context.Context, name string) (string, bool, error) {
+			id, known := req.IDs[name]
+			return id, known || req.IDs == nil, nil
 		},
 	})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -72,12 +73,12 @@ func TestWho(t *testing.T) {
 		{"weir_x", catalog.Person{}, "revoked, or is of another cluster"},
 		{"", catalog.Person{}, "this cluster asks who you are"},
 	} {
-		if got, err := c.Who(t.Context(), tt.token); got != tt.want || (err == nil) != (tt.why == "") || err != nil && !strings.Contains(err.Error(), tt.why) {
+		if got, err := c.Who(t.Context(), tt.token); !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.why == "") || err != nil && !strings.Contains(err.Error(), tt.why) {
 			t.Errorf("%q: %v, %v", tt.token, got, err)
 		}
 	}
 	for name, want := range map[string]bool{"anna": true, "bob": false} {
-		if got, err := c.Known(t.Context(), anna, name); got != want || err != nil {
+		if _, got, err := c.Known(t.Context(), anna, name); got != want || err != nil {
 			t.Errorf("there is a token of %s: %v, %v", name, got, err)
 		}
 	}

@@ -90,8 +90,10 @@ func (s *Server) login(ctx context.Context, c *conn, o *sql.Options) (name strin
 	}
 	c.token = said.Password
 	o.Person = func(ctx context.Context) (catalog.Person, error) { return s.Who(ctx, said.Password) }
-	if s.Knows != nil {
-		o.Knows = func(ctx context.Context, name string) (bool, error) { return s.Knows(ctx, said.Password, name) }
+	if s.Resolve != nil {
+		o.Resolve = func(ctx context.Context, name string) (string, bool, error) {
+			return s.Resolve(ctx, said.Password, name)
+		}
 	}
 	who, err := o.Person(ctx)
 	if err != nil {

@@ -50,8 +50,8 @@ type Server struct {
 	Log         *slog.Logger
 	// Who returns who says a token, which clients then have as their password; nil: nobody is asked.
 	Who func(ctx context.Context, token string) (catalog.Person, error)
-	// Knows tells who says a token whether there is one of a name; nil: there may be.
-	Knows func(ctx context.Context, token, name string) (bool, error)
+	// Resolve is that of sql.Options, for the holder of a token.
+	Resolve func(ctx context.Context, token, name string) (id string, known bool, err error)
 	// Sinks lists where jobs write tables, for the client with a token, or ""; nil: no cluster is known.
 	Sinks func(ctx context.Context, token string) []catalog.Sink
 	TLS   *tls.Config // nil: connections are not encrypted

@@ -36,9 +36,9 @@ type Request struct {
 
 	Lake   string // with secrets resolved, which is why it is not an argument
 	Person catalog.Person
-	Who    string         // NAME@ADDRESS, for the lake's history of statements
-	People []string       // who can be given grants; nil: anyone
-	Sinks  []catalog.Sink // tables that jobs write, which cannot be dropped or renamed
+	Who    string            // NAME@ADDRESS, for the lake's history of statements
+	IDs    map[string]string // of the names that can be given grants; nil: anyone
+	Sinks  []catalog.Sink    // tables that jobs write, which cannot be dropped or renamed
 
 	Functions python.Remote
 

@@ -58,8 +58,8 @@ func (d *Door) Listen(ctx context.Context, address string) (net.Listener, *tls.C
 	return l, conf, err
 }
 
-// Tells returns what tells whether there is a token of a name; nil where nobody is asked.
-func (d *Door) Tells() func(ctx context.Context, token, name string) (bool, error) {
+// Tells returns what resolves a name to its ID; nil where nobody is asked.
+func (d *Door) Tells() func(ctx context.Context, token, name string) (string, bool, error) {
 	if !d.login {
 		return nil
 	}

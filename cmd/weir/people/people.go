@@ -70,22 +70,22 @@ func (c *Cluster) Writer(ctx context.Context) (catalog.Person, error) {
 	return who, err
 }
 
-// Knows tells who runs the command whether there is a token of a name.
-func (c *Cluster) Knows(ctx context.Context, name string) (bool, error) {
+// Resolve is Known for the user who runs the command.
+func (c *Cluster) Resolve(ctx context.Context, name string) (id string, known bool, err error) {
 	token, err := c.target.Credential()
 	if err != nil {
-		return false, err
+		return "", false, err
 	}
 	return c.Known(ctx, token, name)
 }
 
-// Known tells who says a token whether there is one of a name. A job manager of an older weir does not
+// Known tells the holder of a token whether a name exists, and its ID. A job manager of an older weir does not
 // say, and then there may be.
-func (c *Cluster) Known(ctx context.Context, token, name string) (bool, error) {
+func (c *Cluster) Known(ctx context.Context, token, name string) (id string, known bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	me, err := c.me(ctx, token, name)
-	return me.Known == nil || *me.Known, err
+	return me.KnownID, me.Known == nil || *me.Known, err
 }
 
 // Who returns who says a token. While no job manager answers, what one said before counts. An answer that is in use
@@ -122,7 +122,7 @@ func (c *Cluster) renew(ctx context.Context, token string) (catalog.Person, erro
 		return before.who, nil
 	}
 	me, err := c.me(ctx, token, "")
-	who := catalog.Person{Name: me.Name, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
+	who := catalog.Person{Name: me.Name, ID: me.ID, Groups: me.Groups, Admin: me.Role == "admin", Viewer: me.Role == "viewer"}
 	switch {
 	case err != nil && ctx.Err() != nil: // which says nothing of the token or the cluster
 		return who, err

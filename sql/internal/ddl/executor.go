@@ -43,13 +43,13 @@ type Executor struct {
 	settings sparksql.Settings
 	external *external.Reader
 	writer   *write.Writer
-	knows    func(ctx context.Context, name string) (bool, error)
+	knows    func(ctx context.Context, name string) (id string, known bool, err error)
 }
 
 // New returns the Executor of a session. knows, which may be nil, reports whether a user exists.
 func New(
 	session Session, l *lake.Lake, db *duck.DB, printer *sparksql.Printer, settings sparksql.Settings,
-	files *external.Reader, writer *write.Writer, knows func(ctx context.Context, name string) (bool, error),
+	files *external.Reader, writer *write.Writer, knows func(ctx context.Context, name string) (id string, known bool, err error),
 ) *Executor {
 	return &Executor{
 		session: session, lake: l, db: db, printer: printer, settings: settings, external: files,

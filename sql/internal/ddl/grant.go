@@ -52,7 +52,7 @@ func (x *Executor) known(ctx context.Context, name string) error {
 	if x.knows == nil || name == catalog.Public {
 		return nil
 	}
-	if ok, err := x.knows(ctx, name); ok || err != nil {
+	if _, ok, err := x.knows(ctx, name); ok || err != nil {
 		return err
 	}
 	return fmt.Errorf("nobody has a token named %[1]s, so it would get no rights: weir token list has the names, weir token create --name %[1]s makes one", name)
