@@ -19,8 +19,9 @@ type Versions struct {
 // since 14 idle jobs skip checkpoints, commits are announced to their readers, and jobs scale by themselves,
 // since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
 // since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
-// an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators.
-func Speaks() Versions { return Versions{1, JoinOrders} }
+// an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators,
+// since 18 tokens and users have IDs, and sessions can be ended.
+func Speaks() Versions { return Versions{1, Identities} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -41,6 +42,7 @@ const (
 	JoinOrders     = 17
 	GroupIDs       = 17
 	SQLKeys        = 17
+	Identities     = 18
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.
