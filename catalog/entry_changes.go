@@ -78,7 +78,10 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 		e.PartitionLog = old.partitionLogID()
 	}
 	if e.Database == database && e.Name == name {
-		return c.replace(ctx, e)
+		if err := c.replace(ctx, e); err != nil {
+			return err
+		}
+		return c.moveGrants(ctx, old, &e)
 	}
 	if err := valid(e.Database, e.Name); err != nil {
 		return err
@@ -93,7 +96,7 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 	if err := c.rename(ctx, old, e); err != nil {
 		return err
 	}
-	return c.dropIndexes(ctx, where(database, name))
+	return errors.Join(c.moveGrants(ctx, old, &e), c.dropIndexes(ctx, where(database, name)))
 }
 
 func (c *Catalog) replace(ctx context.Context, e Entry) error {

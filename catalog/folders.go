@@ -65,6 +65,9 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 		err = c.moveReadable(ctx, at, to.path())
 	}
 	if err == nil {
+		err = c.moveGrants(ctx, &Entry{Database: from.Database, Name: from.Name}, &Entry{Database: to.Database, Name: to.Name})
+	}
+	if err == nil {
 		vacated := slices.DeleteFunc([]string{from.path(), at}, func(path string) bool { return path == to.path() })
 		err = c.dropIndexes(ctx, vacated...)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 )
 
-// A Right is what somebody may do in a database. Their names are stored: they never change.
+// A Right is what somebody may do with an object. Their names are stored: they never change.
 type Right string
 
 // The rights. Who has any of them sees the names in the database.
@@ -23,9 +23,11 @@ const (
 	Modify Right = "modify" // change rows and columns
 	Create Right = "create" // make, rename and drop tables and views
 	See    Right = ""       // know the names: any of the others
+	Usage  Right = "usage"  // refer to a secret
+	Browse Right = "browse" // know that a database exists: any right on it or on a part of it
 )
 
-// AllRights are those that can be granted.
+// AllRights are those that can be granted on a database.
 var AllRights = []Right{Select, Modify, Create}
 
 // Public is everybody, also who has no name.
@@ -49,14 +51,22 @@ type Rights struct {
 	At time.Time `json:"at"`
 	// Databases has those with an owner or grants, by their names in small letters.
 	Databases map[string]*Grants `json:"databases"`
+	// Objects has the grants on tables, columns, topics and secrets.
+	Objects []*ObjectGrants `json:"objects,omitempty"`
 
 	version int64 // 0: nothing was ever said
 }
 
-// Grants are the rights in one database.
+// ObjectGrants are the grants on something other than a database. They have no owner.
+type ObjectGrants struct {
+	Object
+	Grants
+}
+
+// Grants are the rights on one object.
 type Grants struct {
 	Owner string `json:"owner,omitempty"` // may do everything there, and grant it
-	// To has rights by name. A database with nil is open to all, as it is until the first grant.
+	// To has rights by grantee. A database with nil is open to all, as it is until the first grant.
 	To map[string][]Right `json:"to,omitempty"`
 	// Closed tells that there was a grant: what is not granted any more stays closed.
 	Closed bool `json:"closed,omitempty"`
@@ -98,49 +108,42 @@ func Writes(rights ...Right) bool {
 	return slices.Contains(rights, Modify) || slices.Contains(rights, Create)
 }
 
-// owns reports whether somebody may do everything in a database.
-func (r *Rights) owns(who Person, database string) bool {
-	g := r.Databases[Top(database)]
-	return who.Admin || g != nil && g.Owner != "" && g.Owner == who.Name
+// all yields the grants on each object.
+func (r *Rights) all(yield func(Object, *Grants) bool) {
+	for name, g := range r.Databases {
+		if !yield(OnDatabase(name), g) {
+			return
+		}
+	}
+	for _, g := range r.Objects {
+		if !yield(g.Object, &g.Grants) {
+			return
+		}
+	}
 }
 
-// has reports whether somebody has a right.
-func (r *Rights) has(who Person, right Right, database string) bool {
-	if r.owns(who, database) {
-		return true
+// HasGrants reports whether anything is granted to somebody, apart from what Public has.
+func (r *Rights) HasGrants(who Person) bool {
+	for _, g := range r.all {
+		for grantee := range g.To {
+			if who.is(grantee) {
+				return true
+			}
+		}
 	}
-	if !r.Binds(database) {
-		return !who.Viewer || !Writes(right)
-	}
-	to := r.Databases[Top(database)].To
-	all := to[Public]
-	if who.Name != "" {
-		all = slices.Concat(all, to[who.Name])
-	}
-	return right == See && len(all) > 0 || slices.Contains(all, right)
+	return false
 }
 
-// May returns why somebody may not do something, a *DeniedError, or nil.
-func (r *Rights) May(who Person, database string, rights ...Right) error {
-	for _, right := range rights {
-		if r.has(who, right, database) {
-			continue
-		}
-		name := Top(database)
-		if who.Name == "" {
-			return &DeniedError{fmt.Sprintf("database %s is open to some alone, and nobody knows who you are: say a token of the cluster", name)}
-		}
-		if !r.Binds(database) {
-			return &DeniedError{fmt.Sprintf("%s has the role viewer, and so has no right to %s in database %s without a grant: use a token with another role, or ask an admin for a grant or for a database of your own", who.Name, right, name)}
-		}
-		whom := "an admin"
-		if owner := r.Databases[name].Owner; owner != "" {
-			whom = owner + " or an admin"
-		}
-		right = cmp.Or(right, Select)
-		return &DeniedError{fmt.Sprintf("%s has no right to %s in database %s: %s can say GRANT %s ON DATABASE %s TO %s", who.Name, right, name, whom, strings.ToUpper(string(right)), name, Quoted(who.Name))}
+// MayGrant returns why somebody may not change the grants on an object, or nil.
+func (r *Rights) MayGrant(who Person, on Object) error {
+	switch {
+	case r.owns(who, on):
+		return nil
+	case !on.inLake():
+		return denied("only an admin can change the grants on a %s", on.Kind)
 	}
-	return nil
+	return denied("%s is neither an admin nor the owner of database %s, who say what others may do there",
+		cmp.Or(who.Name, "somebody without a name"), Top(on.Database))
 }
 
 // Quoted writes a name as SQL takes it.
@@ -165,13 +168,10 @@ func (c *Catalog) ChangeRights(ctx context.Context, by Person, database string, 
 		return err
 	}
 	return c.rewriteRights(ctx, by, func(r *Rights) error {
-		if !r.owns(by, top) {
-			return &DeniedError{fmt.Sprintf("%s is neither an admin nor the owner of database %s, who say what others may do there", cmp.Or(by.Name, "somebody without a name"), top)}
+		if err := r.MayGrant(by, OnDatabase(top)); err != nil {
+			return err
 		}
-		if r.Databases[top] == nil {
-			r.Databases[top] = &Grants{}
-		}
-		change(r.Databases[top])
+		change(r.grantsOn(OnDatabase(top)))
 		return nil
 	})
 }
@@ -182,7 +182,9 @@ func (c *Catalog) Own(ctx context.Context, who Person, database string) error {
 		return nil
 	}
 	return c.rewriteRights(ctx, who, func(r *Rights) error {
-		r.Databases[Top(database)] = &Grants{Owner: who.Name}
+		if !r.Binds(database) { // one that was closed in advance stays as it is
+			r.Databases[Top(database)] = &Grants{Owner: who.Grantee()}
+		}
 		return nil
 	})
 }
@@ -202,6 +204,7 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 		if err != nil {
 			return err
 		}
+		r.Objects = slices.DeleteFunc(r.Objects, func(g *ObjectGrants) bool { return g.inLake() && len(g.To) == 0 })
 		after, err := json.Marshal(r)
 		switch same := string(after) == string(before); {
 		case err != nil, same && c.clock.Now().Sub(r.At) > settledRights:
@@ -210,7 +213,7 @@ func (c *Catalog) rewriteRights(ctx context.Context, by Person, change func(*Rig
 			return c.awaitLeases(ctx)
 		}
 		r.By, r.At = by.Name, c.clock.Now().UTC()
-		text, err := json.Marshal(r)
+		text, err := r.encode()
 		if err != nil {
 			return err
 		}
@@ -261,7 +264,7 @@ func (g *Grants) Grant(to []string, rights []Right) {
 // Revoke takes rights away. The database stays closed to others.
 func (g *Grants) Revoke(from []string, rights []Right) {
 	maps.DeleteFunc(g.To, func(name string, _ []Right) bool {
-		if slices.Contains(from, name) {
+		if slices.ContainsFunc(from, func(from string) bool { return revokes(from, name) }) {
 			g.To[name] = slices.DeleteFunc(g.To[name], func(r Right) bool { return slices.Contains(rights, r) })
 		}
 		return len(g.To[name]) == 0
@@ -273,10 +276,24 @@ func (r *Rights) Rows() (rows [][3]string) {
 	for _, database := range slices.Sorted(maps.Keys(r.Databases)) {
 		g := r.Databases[database]
 		if g.Owner != "" {
-			rows = append(rows, [3]string{database, g.Owner, "own"})
+			rows = append(rows, [3]string{database, GranteeName(g.Owner), "own"})
 		}
 		for _, name := range slices.Sorted(maps.Keys(g.To)) {
-			rows = append(rows, [3]string{database, name, strings.Trim(fmt.Sprint(g.To[name]), "[]")})
+			rows = append(rows, [3]string{database, GranteeName(name), strings.Trim(fmt.Sprint(g.To[name]), "[]")})
+		}
+	}
+	return rows
+}
+
+// Listed returns the grantees and rights that somebody may see, in order: their own, or all if they can change them.
+func (r *Rights) Listed(who Person, g *ObjectGrants) (rows [][2]string) {
+	all := r.owns(who, g.Object)
+	if all && len(g.To) == 0 {
+		return [][2]string{{Public, "none"}}
+	}
+	for _, grantee := range slices.Sorted(maps.Keys(g.To)) {
+		if all || grantee == Public || who.is(grantee) {
+			rows = append(rows, [2]string{GranteeName(grantee), strings.Trim(fmt.Sprint(g.To[grantee]), "[]")})
 		}
 	}
 	return rows

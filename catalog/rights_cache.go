@@ -37,12 +37,34 @@ type rightsFile struct {
 	listed, checked time.Duration
 }
 
+// storedRights is the form of rights that have Objects. Older versions would neither enforce those nor keep them, so
+// they find needsNewer where they expect a time, and fail with that text.
+type storedRights struct {
+	*Rights
+	At      string     `json:"at"`
+	Changed *time.Time `json:"changed"`
+}
+
+const needsNewer = "these grants need a newer Weir"
+
+func (r *Rights) encode() ([]byte, error) {
+	if len(r.Objects) == 0 {
+		return json.Marshal(r)
+	}
+	return json.Marshal(storedRights{r, needsNewer, &r.At})
+}
+
 func (f rightsFile) parse() (*Rights, error) {
 	r := &Rights{Databases: map[string]*Grants{}, version: f.version}
 	if f.path == "" {
 		return r, nil
 	}
-	if err := json.Unmarshal(f.text, r); err != nil {
+	stored := storedRights{Rights: r, Changed: &r.At}
+	err := json.Unmarshal(f.text, &stored)
+	if err == nil && stored.At != needsNewer && stored.At != "" {
+		err = r.At.UnmarshalText([]byte(stored.At))
+	}
+	if err != nil {
 		return nil, damagedRights(f.path, err)
 	}
 	return r, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/deltalake"
@@ -36,6 +37,13 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 		if err := c.unused(ctx, database, name); err != nil {
 			return err
 		}
+	}
+	// The grants go first, so that an interrupted drop leaves none to the next table of this name.
+	if err := c.moveGrants(ctx, e, nil); err != nil {
+		return err
+	}
+	Observe(ctx, Event{Action: "drop", On: OnTable(database, name)})
+	if e.delta || e.Managed {
 		if err := c.move(ctx, where(database, name), c.trashFolder(database, name)); err != nil {
 			return err
 		}
@@ -102,13 +110,18 @@ func (c *Catalog) DropDatabase(ctx context.Context, name string) error {
 	if err := c.store.Delete(ctx, entryPath(name, dbFile)); err != nil {
 		return err
 	}
+	Observe(ctx, Event{Action: "drop", On: Object{Kind: KindDatabase, Database: strings.ToLower(name)}})
 	if _, err := c.Database(ctx, name); !errors.Is(err, ErrNotFound) { // one in other letters, which has the same rights
 		return err
 	}
 	if !hasOwnRights(name) {
 		return nil
 	}
-	return c.rewriteRights(ctx, Person{}, func(r *Rights) error { delete(r.Databases, Top(name)); return nil })
+	return c.rewriteRights(ctx, Person{}, func(r *Rights) error {
+		delete(r.Databases, Top(name))
+		r.forget(OnDatabase(name))
+		return nil
+	})
 }
 
 // EmptyTrash deletes the files of tables that were dropped longer ago than keep.

@@ -1,0 +1,102 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Decide returns nil if somebody has all of some rights on an object, and else a *DeniedError. Every decision about
+// access to data is made here. It does no I/O.
+//
+// Grants only add: a right on a database holds for its tables, and one on a table for its columns. So a caller that
+// asks about more than it reads may refuse too much, but never allows too much.
+func (r *Rights) Decide(who Person, on Object, rights ...Right) error {
+	for _, right := range rights {
+		if !r.has(who, on, right) {
+			return r.denial(who, on, right)
+		}
+	}
+	return nil
+}
+
+// May is Decide for a whole database.
+func (r *Rights) May(who Person, database string, rights ...Right) error {
+	return r.Decide(who, OnDatabase(database), rights...)
+}
+
+// Closed reports whether an object, or a part of it, needs a grant. Otherwise it does not matter who reads it.
+func (r *Rights) Closed(on Object) bool {
+	if on.inLake() {
+		return r.Binds(on.Database)
+	}
+	return slices.ContainsFunc(r.Objects, func(g *ObjectGrants) bool { return g.Covers(on) || on.Covers(g.Object) })
+}
+
+// owns reports whether somebody may do everything with an object, and grant it.
+func (r *Rights) owns(who Person, on Object) bool {
+	g := r.Databases[Top(on.Database)]
+	return who.Admin || on.inLake() && g != nil && who.is(g.Owner)
+}
+
+func (r *Rights) has(who Person, on Object, right Right) bool {
+	if r.owns(who, on) {
+		return true
+	}
+	closed := on.inLake() && r.Binds(on.Database)
+	if closed && r.Databases[Top(on.Database)].gives(who, right) {
+		return true
+	}
+	anyPart := right == Browse || right == See && on.Kind == KindTable
+	for _, g := range r.Objects {
+		if (g.Covers(on) || anyPart && on.Covers(g.Object)) && g.gives(who, right) {
+			return true
+		}
+		if !on.inLake() { // a prefix is also refused for one closed name that has it
+			closed = closed || g.Covers(on) || on.Covers(g.Object) && !r.has(who, g.Object, right)
+		}
+	}
+	return !closed && (!who.Viewer || !Writes(right))
+}
+
+func (g *Grants) gives(who Person, right Right) bool {
+	for grantee, rights := range g.To {
+		enough := slices.Contains(rights, right) || len(rights) > 0 && (right == See || right == Browse)
+		if enough && (grantee == Public || who.is(grantee)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (r *Rights) denial(who Person, on Object, right Right) error {
+	if right == See || right == Browse {
+		right = Select
+	}
+	place, target, grantor := fmt.Sprintf("%s %s", on.Kind, on.Name), on, "an admin"
+	if on.inLake() {
+		target = OnDatabase(on.Database)
+		place = "database " + target.Database
+		if g := r.Databases[target.Database]; g != nil && g.Owner != "" {
+			grantor = GranteeName(g.Owner) + " or an admin"
+		}
+	}
+	name, grantee, privilege := GranteeName(who.Grantee()), Quoted(who.Name), strings.ToUpper(string(right))
+	if isView(who.ID) {
+		grantee = name
+	}
+	byTable := on.Kind == KindTable && right != Create && !r.has(who, target, See) && r.has(who, target, Browse)
+	switch {
+	case who.Name == "":
+		return denied("%s is open to some alone, and nobody knows who you are: say a token of the cluster", place)
+	case !r.Closed(on):
+		return denied("%s has the role viewer, and so has no right to %s in %s without a grant: use a token with "+
+			"another role, or ask an admin for a grant or for a database of your own", name, right, place)
+	case byTable || !on.inLake():
+		return denied("%s lacks %s on %s: %s can say GRANT %[2]s ON %[3]s TO %[5]s", name, privilege, on, grantor, grantee)
+	}
+	return denied("%s has no right to %s in %s: %s can say GRANT %s ON %s TO %s",
+		name, right, place, grantor, privilege, target, grantee)
+}
+
+func denied(format string, args ...any) error { return &DeniedError{fmt.Sprintf(format, args...)} }
