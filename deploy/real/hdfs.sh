@@ -8,8 +8,10 @@
 #	hdfs.sh wipe [PORT]       stop and delete the data
 #	hdfs.sh env [PORT]        print what tests read, for eval
 #	hdfs.sh failover [PORT]   make the other NameNode active
+#	hdfs.sh lose [PORT]       stop a DataNode without telling the NameNode
 #
 # PORT is 17820 if not given. With HDFS_MODE=secure, start adds a second NameNode and a Kerberos KDC on the next ports.
+# With HDFS_MODE=replicated, there are three DataNodes and three replicas.
 cmd=${1:-}
 port=${2:-17820}
 name=hdfs
@@ -52,9 +54,9 @@ environment() {
 	echo "export WEIR_HDFS_CONF=$dir"
 }
 
-if [ "$cmd" = failover ]; then
-	touch "$dir/failover"
-	while [ -e "$dir/failover" ]; do
+if [ "$cmd" = failover ] || [ "$cmd" = lose ]; then
+	touch "$dir/$cmd"
+	while [ -e "$dir/$cmd" ]; do
 		running || die "the server does not run: see $dir/log"
 		sleep 0.1
 	done

@@ -7,7 +7,7 @@ import org.apache.hadoop.hdfs.MiniDFSCluster;
 import org.apache.hadoop.hdfs.MiniDFSNNTopology;
 import org.apache.kerby.kerberos.kerb.server.SimpleKdcServer;
 
-/** Runs HDFS for hdfs.sh. The arguments are its folder, its first port, and plain or secure. */
+/** Runs HDFS for hdfs.sh. The arguments are its folder, its first port, and plain, secure or replicated. */
 public class WeirHdfs {
   public static void main(String[] args) throws Exception {
     Thread.currentThread().setUncaughtExceptionHandler((thread, error) -> {
@@ -18,7 +18,9 @@ public class WeirHdfs {
     int port = Integer.parseInt(args[1]);
     boolean secure = args[2].equals("secure");
     Configuration site = new Configuration(false);
-    site.set("dfs.replication", "1");
+    int datanodes = args[2].equals("replicated") ? 3 : 1;
+    site.setInt("dfs.replication", datanodes);
+    site.set("dfs.namenode.redundancy.considerLoad", "false");
     site.set("dfs.blocksize", "4m");
     site.set("dfs.heartbeat.interval", "1");
     MiniDFSNNTopology topology = MiniDFSNNTopology.simpleSingleNN(port, 0);
@@ -33,7 +35,7 @@ public class WeirHdfs {
     site.forEach(entry -> conf.set(entry.getKey(), entry.getValue()));
     Path data = dir.resolve("data/dfs");
     MiniDFSCluster cluster = new MiniDFSCluster.Builder(conf, data.toFile())
-        .nnTopology(topology).storagesPerDatanode(1).format(!Files.exists(data)).build();
+        .nnTopology(topology).numDataNodes(datanodes).storagesPerDatanode(1).format(!Files.exists(data)).build();
     int active = 0;
     if (secure) {
       cluster.transitionToActive(active);
@@ -45,6 +47,10 @@ public class WeirHdfs {
         active = 1 - active;
         cluster.transitionToActive(active);
         Files.delete(request);
+      }
+      if (Files.exists(dir.resolve("lose"))) {
+        cluster.stopDataNode(0);
+        Files.delete(dir.resolve("lose"));
       }
     }
   }

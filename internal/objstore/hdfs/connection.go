@@ -32,6 +32,7 @@ var links sync.Map
 type link struct {
 	account account
 	reached atomic.Bool // the cluster has answered before, so it is worth waiting for
+	lost    lostNodes
 
 	mu      sync.Mutex
 	current *connection

@@ -6,7 +6,8 @@
 // Concurrency: a Store is safe for concurrent use, also by several processes. The library cannot interrupt a request,
 // so a call notices the end of its context between requests, each of which may take a minute.
 //
-// Durability: the DataNodes have synced every block of an object to disk before it gets its name.
+// Durability: the DataNodes have synced every block of an object to disk before it gets its name. While DataNodes
+// are lost, a block may start with only half of its replicas.
 package hdfs
 
 import (

@@ -127,18 +127,24 @@ func TestAbandonedFilesAreRemoved(t *testing.T) {
 	}
 }
 
-func TestKerberosAndFailover(t *testing.T) {
-	testenv.Part(t, "hdfs")
-	dir, ctx := t.TempDir(), t.Context()
+// startServer starts a cluster for one test, and returns a function that runs the commands of hdfs.sh on it.
+func startServer(t *testing.T, mode, port, dir string) func(command string) {
 	server := func(command string) {
-		cmd := exec.Command(filepath.Join(testenv.Root(t), "deploy/real/hdfs.sh"), command, "17824")
-		cmd.Env = append(os.Environ(), "HDFS_MODE=secure", "WEIR_SERVER_DIR="+dir)
+		cmd := exec.Command(filepath.Join(testenv.Root(t), "deploy/real/hdfs.sh"), command, port)
+		cmd.Env = append(os.Environ(), "HDFS_MODE="+mode, "WEIR_SERVER_DIR="+dir)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", command, err, out)
 		}
 	}
-	defer server("kill9")
+	t.Cleanup(func() { server("kill9") })
 	server("start")
+	return server
+}
+
+func TestKerberosAndFailover(t *testing.T) {
+	testenv.Part(t, "hdfs")
+	dir, ctx := t.TempDir(), t.Context()
+	server := startServer(t, "secure", "17824", dir)
 	if _, err := open(t, "hdfs://127.0.0.1:17824/").Stat(ctx, "a"); !strings.Contains(fmt.Sprint(err), "Kerberos") {
 		t.Errorf("without Hadoop's configuration: %v", err)
 	}

@@ -33,14 +33,16 @@ func (s *Store) put(ctx context.Context, key string, body io.Reader, size int64,
 		return err
 	}
 	s.written.Store(true)
+	source := newReplay(body)
+	defer source.close()
 	return s.do(ctx, "put", key, func(c *connection) error {
 		dir := path.Dir(s.path(key))
 		temp := path.Join(dir, tempPrefix+rand.Text())
-		w, err := c.create(ctx, temp)
+		w, err := c.create(ctx, temp, &s.link.lost)
 		if err != nil {
 			return err
 		}
-		read, err := io.Copy(w, body)
+		read, err := io.Copy(w, source)
 		if err == nil && size >= 0 && read != size {
 			err = fmt.Errorf("the body has %d bytes, and %d were announced", read, size)
 		}
@@ -53,9 +55,19 @@ func (s *Store) put(ctx context.Context, key string, body io.Reader, size int64,
 		if err == nil {
 			return nil
 		}
+		if w.pipelineFailed {
+			w.findLostNodes()
+		}
 		_ = w.file.Abandon() // closes the connection to the DataNode, if there is one
 		if c.Remove(temp) == nil {
 			s.prune(c, key)
+		}
+		if w.pipelineFailed {
+			cause := source.rewind()
+			if cause == nil {
+				return err // do repeats the upload
+			}
+			err = fmt.Errorf("%w; the body cannot be read again: %s", err, cause.Error())
 		}
 		if objstore.Retryable(err) {
 			return fmt.Errorf("%w: %w", errBodyUsed, err)
@@ -90,11 +102,15 @@ type writer struct {
 	ctx      context.Context
 	c        *connection
 	file     *hdfs.FileWriter
+	name     string
 	unsynced int64
+
+	lost           *lostNodes
+	pipelineFailed bool
 }
 
-func (c *connection) create(ctx context.Context, name string) (*writer, error) {
-	w := &writer{ctx: ctx, c: c}
+func (c *connection) create(ctx context.Context, name string, lost *lostNodes) (*writer, error) {
+	w := &writer{ctx: ctx, c: c, name: name, lost: lost}
 	return w, c.inFolder(name, func() (err error) {
 		w.file, err = c.CreateFile(name, c.replication, c.blockSize, 0o666&^c.umask)
 		return c.classify(err)
@@ -113,11 +129,17 @@ func (w *writer) timed(step func() error) error {
 	if err == nil {
 		err = w.file.SetDeadline(time.Time{})
 	}
+	w.pipelineFailed = hdfs.IsErrWritePipelineFailed(err)
 	return w.c.classify(err)
 }
 
 func (w *writer) Write(p []byte) (written int, err error) {
 	for written < len(p) && err == nil {
+		if w.unsynced == 0 {
+			if err := w.avoidLostNodes(); err != nil {
+				return written, err
+			}
+		}
 		err = w.timed(func() error {
 			n, err := w.file.Write(p[written:][:min(int64(len(p)-written), 1<<20, w.c.blockSize-w.unsynced)])
 			written += n
