@@ -7,7 +7,7 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 # make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
 	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
-	interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
+	kafka-3 interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
 	airflow airflow-tasks airflow-states deploy kubernetes api console
 
 FUZZTIME ?= 10s
@@ -189,8 +189,14 @@ test-kubernetes: build ## the Helm chart on a real API server, with its pods as 
 # These packages also have tests that use a real server where there is one, and otherwise a fake.
 test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker
-	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^TestRealClients$$' ./test/jobs
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^Test(RealClients|DefaultSinksOnRealKafka)$$' ./test/jobs
 	$(TEST) -run '^TestAgainstFastavro$$' ./formats/avro
+
+test-kafka-3: export KAFKA_VERSION = 3.9.1
+test-kafka-3: $(BIN)/faults.wj ## the Kafka connector on Apache Kafka 3.9, with kills of Weir and the broker
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -skip '^TestRealBrokerUpgrade$$' ./connectors/kafka/driver
+	$(WITH) kafka -- $(TEST) -run '^TestDefaultSinksOnRealKafka$$' ./test/jobs
+	$(SPARK) $(TEST) -timeout 60m -run '^TestExactlyOnceOnRealParts$$' ./test/faults
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
 	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)

@@ -11,6 +11,7 @@
 #	kafka.sh wipe    [PORT]        kill it and delete its data
 #	kafka.sh env     [PORT]        print WEIR_KAFKA=host:port for eval
 #
+# KAFKA_VERSION=3.9.1 starts that release. A restart without it upgrades the broker.
 # KAFKA_SETTINGS="NAME=VALUE ..." are broker settings for a new data folder.
 #
 # PORT is the client port, 19092 if not given; PORT+1 is the controller's. Each port
@@ -18,7 +19,7 @@
 # host:port and may be called on a running broker.
 set -euo pipefail
 
-VERSION=4.4.0
+VERSION=${KAFKA_VERSION:-4.4.0}
 SLF4J=1.7.36
 
 cmd=${1:-}

@@ -26,12 +26,13 @@ import (
 // A transaction is the setting of one row of the table of answers: a producer that
 // wrote 10 records in a transaction, flushed, and was dropped without a word.
 type transaction struct {
-	t       *testing.T
-	brokers []string
-	raw     *kgo.Client
-	writer  *kgo.Client // alive only where the row says so
-	topic   string
-	handle  handle
+	t         *testing.T
+	brokers   []string
+	protocols *protocols
+	raw       *kgo.Client
+	writer    *kgo.Client // alive only where the row says so
+	topic     string
+	handle    handle
 }
 
 // real returns the brokers of a real cluster, nil if none is set.
@@ -49,11 +50,15 @@ func unique(prefix string) string {
 
 func newTransaction(t *testing.T, brokers []string, timeout time.Duration, alive bool) *transaction {
 	t.Helper()
-	opts, err := rawOptions(map[string]string{"bootstrap.servers": strings.Join(brokers, ",")}, spi.Env{})
+	ps, err := newProtocols(map[string]string{"bootstrap.servers": strings.Join(brokers, ",")}, spi.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	x := &transaction{t: t, brokers: brokers, raw: client(t, brokers, opts...), topic: unique("answers")}
+	t.Cleanup(ps.close)
+	if err := ps.refresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	x := &transaction{t: t, brokers: brokers, protocols: ps, raw: ps.common(), topic: unique("answers")}
 	makeTopic(t, x.raw, x.topic, 1)
 	id := unique("tx")
 	x.writer = client(t, brokers, kgo.TransactionalID(id), kgo.TransactionTimeout(timeout))
@@ -62,7 +67,7 @@ func newTransaction(t *testing.T, brokers []string, timeout time.Duration, alive
 	if err != nil {
 		t.Fatal(err)
 	}
-	x.handle = handle{ID: id, PID: pid, Epoch: epoch, Version: endTxnVersion}
+	x.handle = handle{ID: id, PID: pid, Epoch: epoch, Version: ps.offered()}
 	if !alive {
 		x.writer.Close()
 	}
@@ -111,7 +116,7 @@ func (x *transaction) end(h handle, commit bool) string {
 	x.t.Helper()
 	deadline := time.After(time.Minute)
 	for {
-		code, err := endTxn(context.Background(), x.raw, h, commit)
+		code, err := x.protocols.endTxn(context.Background(), h, commit)
 		switch {
 		case err != nil:
 			x.t.Fatal(err)
@@ -223,8 +228,8 @@ func TestAnswers(t *testing.T) {
 		}},
 		{"repeat while the same producer has a newer transaction", true, "NONE PRODUCER_FENCED, 10 visible", "", func(x *transaction) string {
 			a := x.commit()
-			if err := x.writer.EndTransaction(context.Background(), kgo.TryCommit); err != nil {
-				x.t.Errorf("the living producer's own commit: %v", err)
+			if err := x.handle.Version.advance(context.Background(), x.writer); err != nil {
+				x.t.Errorf("the living producer's new epoch: %v", err)
 			}
 			x.write(3)
 			return report(x, a, x.commit())
@@ -268,7 +273,8 @@ func TestAnswers(t *testing.T) {
 			t.Parallel()
 			x := newTransaction(t, brokers, 2*time.Second, false)
 			x.settled() // the broker looks every 10 s
-			if got := report(x, x.commit()); got != "INVALID_TXN_STATE, 0 visible" {
+			want := map[protocol]string{kafka3: "PRODUCER_FENCED", kafka4: "INVALID_TXN_STATE"}[x.handle.Version]
+			if got := report(x, x.commit()); got != want+", 0 visible" {
 				t.Errorf("got %s", got)
 			}
 		})
@@ -331,6 +337,7 @@ func TestSinkBrokerKilled(t *testing.T) {
 		h = handles(0, epoch+100, prepare(t, w, epoch+100))
 		commit(t, cm, epoch+100, h)
 		w.Finished(epoch + 100)
+		settle(t, client(t, brokers), topic)
 		got, _ := visibleIn(t, brokers, topic, true)
 		if len(got) != int(epoch)*150 {
 			t.Errorf("after kill %d: %d rows are visible, want %d", epoch, len(got), epoch*150)

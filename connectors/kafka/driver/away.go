@@ -134,7 +134,7 @@ func (c *committer) bringBack(ctx context.Context, h handle, code error) error {
 		"id", h.ID, "records", h.Records, "answer", code, "transaction.timeout.ms", c.cfg.txnTimeout.Milliseconds())
 	c.env.Count("rewritten_records_total", next.Records)
 	for {
-		code, err := endTxn(ctx, c.client, *next, true)
+		code, err := c.protocols.endTxn(ctx, *next, true)
 		if err == nil && code == nil {
 			return nil
 		}
@@ -225,6 +225,8 @@ func (c *committer) prepareAgain(ctx context.Context, h handle, was fate) (*hand
 	if err != nil {
 		return nil, err
 	}
+	version := c.protocols.offered()
+	opts = append(opts, kgo.MaxVersions(version.versions()))
 	client, err := kgo.NewClient(append(append(opts, c.cfg.produceOptions(id, true, min(lim.maxBytes, maxBatch))...), kgo.MaxBufferedBytes(int(c.cfg.buffer)))...)
 	if err != nil {
 		return nil, err
@@ -233,7 +235,7 @@ func (c *committer) prepareAgain(ctx context.Context, h handle, was fate) (*hand
 
 	// From here on no earlier try can be committed that is not.
 	c.reaches(2)
-	next := &handle{ID: id, Version: endTxnVersion, Topic: h.Topic}
+	next := &handle{ID: id, Version: version, Topic: h.Topic}
 	if next.PID, next.Epoch, err = client.ProducerID(ctx); err != nil {
 		return nil, err
 	}
@@ -275,6 +277,9 @@ func (c *committer) copy(ctx context.Context, client *kgo.Client, h handle, next
 	var mu sync.Mutex // guards at
 	at := map[int32]*stretch{}
 	written := func(r *kgo.Record, err error) {
+		if err == nil && (r.ProducerID != next.PID || r.ProducerEpoch != next.Epoch) {
+			err = errEpochChanged
+		}
 		if err != nil {
 			cancel(err)
 			return

@@ -65,7 +65,7 @@ func (a *away) parsed() handle {
 // abort ends a transaction as the time-out does.
 func (a *away) abort(h handle) {
 	c := openCommitter(a.t, a.env).(*committer)
-	if code, err := endTxn(context.Background(), c.client, h, false); err != nil || code != nil {
+	if code, err := c.protocols.endTxn(context.Background(), h, false); err != nil || code != nil {
 		a.t.Fatal(code, err)
 	}
 	settle(a.t, a.cl, a.topic)
@@ -127,7 +127,7 @@ func TestAway(t *testing.T) {
 			if err := late.note(context.Background(), *next); err != nil { // as if it had been slow
 				a.t.Fatal(err)
 			}
-			if code, err := endTxn(context.Background(), late.client, *next, true); !errors.Is(code, kerr.ProducerFenced) && !errors.Is(code, kerr.InvalidTxnState) {
+			if code, err := late.protocols.endTxn(context.Background(), *next, true); !errors.Is(code, kerr.ProducerFenced) && !errors.Is(code, kerr.InvalidTxnState) {
 				a.t.Errorf("the late one was answered %v, %v", code, err)
 			}
 		}},
@@ -199,7 +199,7 @@ func TestAwayBehindOpenTransaction(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if code, err := endTxn(t.Context(), cm.(*committer).client, lost, false); err != nil || code != nil {
+		if code, err := cm.(*committer).protocols.endTxn(t.Context(), lost, false); err != nil || code != nil {
 			t.Fatal(code, err)
 		}
 		for epoch, h := range all {

@@ -9,8 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -26,34 +24,17 @@ const (
 	adminTry      = 10 * time.Second      // of one request
 )
 
-// rawOptions are the client options of requests that are sent by hand: EndTxn is
-// pinned to its version.
-func rawOptions(props map[string]string, env spi.Env) ([]kgo.Opt, error) {
-	opts, err := clientOptions(sinkSide, props, env)
-	if err != nil {
-		return nil, err
-	}
-	most := kversion.Stable()
-	most.SetMaxKeyVersion(int16(kmsg.EndTxn), endTxnVersion)
-	most.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), 5) // later ones name topics by id
-	most.SetMaxKeyVersion(int16(kmsg.OffsetFetch), 9)
-	most.SetMaxKeyVersion(int16(kmsg.OffsetCommit), offsetCommitVersion)
-	least := new(kversion.Versions)
-	least.SetMaxKeyVersion(int16(kmsg.EndTxn), endTxnVersion)
-	return append(opts, kgo.MaxVersions(most), kgo.MinVersions(least), kgo.RetryTimeout(adminTry)), nil
-}
-
 // committer commits prepared transactions.
 type committer struct {
-	env    spi.Env
-	cfg    *sinkConfig
-	client *kgo.Client // nil unless exactly once
-	clock  clock.Clock
-	before func(step int) // of bringing records back, for tests; nil: nobody looks
+	env       spi.Env
+	cfg       *sinkConfig
+	protocols *protocols  // nil unless exactly once
+	client    *kgo.Client // their common one
+	clock     clock.Clock
+	before    func(step int) // of bringing records back, for tests; nil: nobody looks
 }
 
-// OpenCommitter opens the committer of a sink; it refuses clusters on which a late
-// repeat of a commit would be dangerous.
+// OpenCommitter opens the committer of a sink.
 func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, error) {
 	cfg, err := readSink(env.Connector, env.Settings, env.Pipeline, env.Operator)
 	if err != nil {
@@ -63,43 +44,15 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	if cfg.guarantee != exactlyOnce {
 		return c, nil
 	}
-	opts, err := rawOptions(cfg.props, env)
-	if err != nil {
+	if c.protocols, err = newProtocols(cfg.props, env); err != nil {
 		return nil, err
 	}
-	if c.client, err = kgo.NewClient(opts...); err != nil {
-		return nil, fmt.Errorf("kafka sink: %w", err)
-	}
-	if err := requireTransactions(ctx, c.clock, c.client, cfg); err != nil {
-		c.client.Close()
+	c.client = c.protocols.common()
+	if err := c.protocols.negotiate(ctx, c.clock, cfg); err != nil {
+		c.protocols.close()
 		return nil, err
 	}
 	return c, nil
-}
-
-// requireTransactions refuses clusters whose finalized transaction.version is
-// below 2.
-func requireTransactions(ctx context.Context, clk clock.Clock, client *kgo.Client, cfg *sinkConfig) error {
-	return until(ctx, clk, cfg.startup, func(ctx context.Context) (bool, error) {
-		resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
-		if err == nil {
-			err = kerr.ErrorForCode(resp.ErrorCode)
-		}
-		if err != nil {
-			return true, errUnreachable(cfg.connection, cfg.props, cfg.startup, err)
-		}
-		have := int16(0)
-		for _, f := range resp.FinalizedFeatures {
-			if f.Name == "transaction.version" {
-				have = f.MaxVersionLevel
-			}
-		}
-		if have < 2 {
-			return false, fmt.Errorf("kafka sink: the cluster at %s has transaction.version %d but guarantee %q needs 2, for below it a repeated commit can commit a newer transaction: upgrade with kafka-features.sh upgrade --feature transaction.version=2, or set guarantee to %q: %w",
-				cfg.props["bootstrap.servers"], have, exactlyOnce, atLeastOnce, spi.ErrStop)
-		}
-		return false, nil
-	})
 }
 
 // Check has nothing to compare: a topic does not say which epoch wrote it.
@@ -146,7 +99,7 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 func (c *committer) end(ctx, whole context.Context, epoch dataflow.Epoch, from dataflow.CommitHandle, h handle) error {
 	failpoint.Hit(failpoint.KafkaBeforeEndTxn, failpoint.Int("epoch", int64(epoch)), failpoint.Str("id", h.ID), failpoint.Int("records", h.Records))
 	for {
-		code, err := endTxn(ctx, c.client, h, true)
+		code, err := c.protocols.endTxn(ctx, h, true)
 		switch {
 		case err == nil && code == nil:
 			failpoint.Hit(failpoint.KafkaAfterEndTxn, failpoint.Int("epoch", int64(epoch)), failpoint.Str("id", h.ID), failpoint.Int("records", h.Records))
@@ -187,27 +140,10 @@ func waits(code error) bool {
 	return errors.Is(code, kerr.ConcurrentTransactions) || kerr.IsRetriable(code)
 }
 
-// endTxn sends one EndTxn. err is that of the way there, code the broker's answer.
-func endTxn(ctx context.Context, client *kgo.Client, h handle, commit bool) (code, err error) {
-	req := kmsg.NewPtrEndTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = h.ID, h.PID, h.Epoch, commit
-	one, cancel := context.WithTimeout(ctx, adminTry)
-	defer cancel()
-	resp, err := req.RequestWith(one, client)
-	if err != nil {
-		var answer *kerr.Error
-		if errors.As(err, &answer) { // the way there includes finding the coordinator
-			return answer, nil
-		}
-		return nil, err
-	}
-	return kerr.ErrorForCode(resp.ErrorCode), nil
-}
-
 // Close leaves the brokers.
 func (c *committer) Close() error {
-	if c.client != nil {
-		c.client.Close()
+	if c.protocols != nil {
+		c.protocols.close()
 	}
 	return nil
 }

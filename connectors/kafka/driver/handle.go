@@ -8,20 +8,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// endTxnVersion is the version of the EndTxn request that commits a prepared
-// transaction. It is never changed between tries: with an older one a late repeat
-// commits a newer transaction of the same id.
-const endTxnVersion = 5
-
 // A handle names a prepared transaction: what EndTxn needs, without the client
 // that wrote it.
 type handle struct {
-	ID      string `json:"id"` // transactional id
-	PID     int64  `json:"pid"`
-	Epoch   int16  `json:"epoch"` // of the producer
-	Version int16  `json:"v"`     // of EndTxn
-	Records int64  `json:"records"`
-	Marked  bool   `json:"marked,omitempty"` // a commit marker is part of the transaction
+	ID      string   `json:"id"` // transactional id
+	PID     int64    `json:"pid"`
+	Epoch   int16    `json:"epoch"` // of the producer
+	Version protocol `json:"v"`     // of EndTxn
+	Records int64    `json:"records"`
+	Marked  bool     `json:"marked,omitempty"` // a commit marker is part of the transaction
 
 	// Where the records are, should the transaction be aborted before its commit. Handles
 	// of before have none.
@@ -61,8 +56,8 @@ func parseHandle(b []byte) (handle, error) {
 	if err := json.Unmarshal(b, &h); err != nil || h.ID == "" {
 		return h, fmt.Errorf("kafka sink: a prepared transaction's handle is damaged: %q: %w", b, spi.ErrStop)
 	}
-	if h.Version != endTxnVersion {
-		return h, fmt.Errorf("kafka sink: prepared transaction %v was made for EndTxn version %d, this worker sends version %d: restore with the version of Weir that wrote it: %w", h, h.Version, endTxnVersion, spi.ErrStop)
+	if h.Version != kafka3 && h.Version != kafka4 {
+		return h, fmt.Errorf("kafka sink: prepared transaction %v was made for EndTxn version %d, which this worker does not send: restore with the version of Weir that wrote it: %w", h, h.Version, spi.ErrStop)
 	}
 	return h, nil
 }

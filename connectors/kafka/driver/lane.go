@@ -18,7 +18,8 @@ import (
 // locked, so that from there on everything that is not under way comes back, in order.
 type lane struct {
 	*kgo.Client
-	maxBytes int // of a batch
+	maxBytes int      // of a batch
+	protocol protocol // of its transactions, if it has any
 
 	parent context.Context
 	log    clientLog

@@ -51,7 +51,7 @@ func (m *marker) placed(ctx context.Context, h handle) bool {
 // mark puts the commit marker into the transaction that a client has open, once it
 // has begun. Without one the sink works all the same, so what hinders it is only
 // logged.
-func (w *writer) mark(id string, client *kgo.Client, m *marker) {
+func (w *writer) mark(id string, client *lane, m *marker) {
 	defer close(m.done)
 	select {
 	case <-m.begun:
@@ -60,10 +60,10 @@ func (w *writer) mark(id string, client *kgo.Client, m *marker) {
 	}
 	ctx, cancel := context.WithTimeout(w.ctx, w.markerTry)
 	defer cancel()
-	h := handle{ID: id}
+	h := handle{ID: id, Version: client.protocol}
 	var err error
 	if h.PID, h.Epoch, err = client.ProducerID(ctx); err == nil {
-		err = placeMarker(ctx, w.clock, w.raw, h, w.cfg.topic, w.marks.Add(1))
+		err = placeMarker(ctx, w.clock, w.protocols.clients[h.Version], h, w.cfg.topic, w.marks.Add(1))
 	}
 	if err == nil {
 		m.of = h
@@ -76,6 +76,11 @@ func (h handle) mark() string { return fmt.Sprintf("weir %d/%d", h.PID, h.Epoch)
 
 // placeMarker makes the marker part of the open transaction of h.
 func placeMarker(ctx context.Context, clk clock.Clock, client *kgo.Client, h handle, topic string, offset int64) error {
+	if h.Version == kafka3 {
+		if err := addGroup(ctx, clk, client, h); err != nil {
+			return err
+		}
+	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
 	req.TransactionalID, req.Group, req.ProducerID, req.ProducerEpoch, req.Generation = h.ID, h.ID, h.PID, h.Epoch, -1
 	t := kmsg.NewTxnOffsetCommitRequestTopic()
@@ -99,6 +104,19 @@ func placeMarker(ctx context.Context, clk clock.Clock, client *kgo.Client, h han
 			return err
 		}
 	}
+}
+
+// addGroup adds the marker's group to the transaction of h, which Kafka 4 does implicitly.
+func addGroup(ctx context.Context, clk clock.Clock, client *kgo.Client, h handle) error {
+	req := kmsg.NewPtrAddOffsetsToTxnRequest()
+	req.TransactionalID, req.Group, req.ProducerID, req.ProducerEpoch = h.ID, h.ID, h.PID, h.Epoch
+	return retry.Every(commitPause).Do(ctx, clk, waits, func() error {
+		resp, err := req.RequestWith(ctx, client)
+		if err != nil {
+			return err
+		}
+		return kerr.ErrorForCode(resp.ErrorCode)
+	})
 }
 
 // hasMarker tells whether the marker of h is there.

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -78,7 +79,8 @@ func (s *stretch) add(offset int64) {
 // A generation is the records between two marks.
 type generation struct {
 	mu      sync.Mutex
-	at      []stretch // by partition; nil: nobody asks
+	at      []stretch       // by partition; nil: nobody asks
+	by      []producerEpoch // under which the brokers took them; noted with at
 	records int64
 	open    atomic.Int64 // slabs not done, and one until it is marked
 	done    chan struct{}
@@ -179,6 +181,9 @@ func (s *slab) finish() {
 				g.at = append(g.at, stretch{})
 			}
 			g.at[r.Partition].add(r.Offset)
+			if by := (producerEpoch{r.ProducerID, r.ProducerEpoch}); !slices.Contains(g.by, by) {
+				g.by = append(g.by, by)
+			}
 		}
 		g.mu.Unlock()
 	}

@@ -64,6 +64,7 @@ type writer struct {
 	over   chan struct{} // closed when sendAgain has returned
 
 	producers *Producers // of Sink
+	protocols *protocols // raw is their common client
 
 	markerTry   time.Duration
 	closeWithin time.Duration
@@ -115,7 +116,7 @@ func (w *writer) take() error {
 		w.ids++
 	}
 	p := w.free[0]
-	if p.client != nil && (w.expires(p) || p.client.maxBytes > w.enc.maxBytes) {
+	if p.client != nil && (w.expires(p) || p.client.maxBytes > w.enc.maxBytes || p.client.protocol != w.protocols.offered()) {
 		idle := p.client
 		w.wg.Go(idle.Close)
 		p.client = nil
@@ -134,7 +135,7 @@ func (w *writer) take() error {
 	w.open, w.under = p, p.client
 	w.out.first, w.out.most, p.marker = nil, w.most, nil
 	if w.cfg.markers && !w.unmarked.Load() {
-		m, id, client := newMarker(), p.id, p.client.Client // the producer is the turn's
+		m, id, client := newMarker(), p.id, p.client // the producer is the turn's
 		p.marker, w.out.first = m, m.begin
 		w.wg.Go(func() { w.mark(id, client, m) })
 	}
@@ -309,6 +310,9 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
+// errEpochChanged reports that the library has initialized an id by itself in the middle of a transaction.
+var errEpochChanged = errors.New("its producer epoch changed, which aborted its earlier records")
+
 // flush waits for the records before a mark and makes the handle of their
 // transaction.
 func (w *writer) flush(p *producer, mark *generation, epoch dataflow.Epoch, prepared spi.Prepared) (spi.Prepared, error) {
@@ -322,11 +326,14 @@ func (w *writer) flush(p *producer, mark *generation, epoch dataflow.Epoch, prep
 		return prepared, nil
 	}
 	pid, pepoch, err := p.client.ProducerID(w.ctx)
+	if err == nil && !slices.Equal(mark.by, []producerEpoch{{pid, pepoch}}) {
+		err = errEpochChanged
+	}
 	if err != nil {
 		w.lost(fmt.Errorf("transaction %s: %w", p.id, err))
 		return spi.Prepared{}, fmt.Errorf("kafka sink: transaction %s: %w", p.id, err)
 	}
-	h := handle{ID: p.id, PID: pid, Epoch: pepoch, Version: endTxnVersion, Records: mark.records, Topic: w.made, At: places(mark.at)}
+	h := handle{ID: p.id, PID: pid, Epoch: pepoch, Version: p.client.protocol, Records: mark.records, Topic: w.made, At: places(mark.at)}
 	if p.marker != nil {
 		h.Marked = p.marker.placed(w.ctx, h)
 	}
@@ -335,8 +342,7 @@ func (w *writer) flush(p *producer, mark *generation, epoch dataflow.Epoch, prep
 	return prepared, nil
 }
 
-// Finished frees the ids of committed transactions: their clients learn what the
-// committer did, by asking for the same commit once more.
+// Finished frees the ids of committed transactions, each with a new producer epoch.
 func (w *writer) Finished(epoch dataflow.Epoch) {
 	w.mu.Lock()
 	var over []*producer
@@ -356,7 +362,8 @@ func (w *writer) Finished(epoch dataflow.Epoch) {
 func (w *writer) release(p *producer) {
 	ctx, cancel := context.WithTimeout(w.ctx, commitTry)
 	defer cancel()
-	if err := p.client.EndTransaction(ctx, kgo.TryCommit); err != nil {
+	_ = w.protocols.refresh(ctx) // without an answer, the present protocol still works
+	if err := p.client.protocol.advance(ctx, p.client.Client); err != nil {
 		// The transaction is committed, so a new client may take the id: it will be
 		// initialised anew, which fences this one.
 		w.env.Log.Info("kafka sink: a transactional id is initialised anew", "id", p.id, "error", err)
@@ -407,6 +414,6 @@ func (w *writer) Close() error {
 			p.client.Close()
 		}
 	}
-	w.raw.Close()
+	w.protocols.close()
 	return nil
 }

@@ -33,7 +33,7 @@ func (s Sink) OpenWriter(ctx context.Context, env spi.Env, restored map[int][]by
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	if err := w.prepareOpen(ctx, s.Producers, restored); err != nil {
 		w.cancel()
-		w.raw.Close()
+		w.protocols.close()
 		return nil, err
 	}
 	go w.sendAgain()
@@ -46,7 +46,7 @@ func (s Sink) Probe(ctx context.Context, env spi.Env) error {
 	if err != nil {
 		return err
 	}
-	defer w.raw.Close()
+	defer w.protocols.close()
 	w.cfg.startup = min(w.cfg.startup, probeWithin)
 	_, known, err := w.look(ctx)
 	if err == nil && known != nil {
@@ -64,15 +64,12 @@ func (s Sink) writer(env spi.Env) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	opts, err := rawOptions(cfg.props, env)
-	if err != nil {
-		return nil, err
-	}
 	w := &writer{env: env, cfg: cfg, clock: s.clock(), markerTry: cmp.Or(s.markerTry, markerTry), ids: cfg.ids, broken: make(chan struct{}), over: make(chan struct{})}
 	w.closeWithin = cmp.Or(s.closeWithin, closeWithin)
-	if w.raw, err = kgo.NewClient(opts...); err != nil {
-		return nil, fmt.Errorf("kafka sink: %w", err)
+	if w.protocols, err = newProtocols(cfg.props, env); err != nil {
+		return nil, err
 	}
+	w.raw = w.protocols.common()
 	return w, nil
 }
 
@@ -119,7 +116,7 @@ func (w *writer) prepareOpen(ctx context.Context, producers *Producers, restored
 		w.open, w.giveBack, w.under, w.out.most = &producer{client: client}, giveBack, client, w.most
 		return nil
 	}
-	if err := requireTransactions(ctx, w.clock, w.raw, w.cfg); err != nil {
+	if err := w.protocols.negotiate(ctx, w.clock, w.cfg); err != nil {
 		return err
 	}
 	w.forget = w.idsLive(ctx)
@@ -200,6 +197,8 @@ func (w *writer) client(id string) (*lane, error) {
 	if err != nil {
 		return nil, err
 	}
+	version := w.protocols.offered()
+	opts = append(opts, kgo.MaxVersions(version.versions()))
 	ctx := w.ctx
 	if id == "" {
 		ctx = context.Background() // the client fails a whole batch for one cancelled record, and others have rows in it
@@ -208,6 +207,7 @@ func (w *writer) client(id string) (*lane, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kafka sink: %w", err)
 	}
+	client.protocol = version
 	return client, nil
 }
 

@@ -14,7 +14,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -168,10 +170,13 @@ func (m *history) run(epochs int, crash bool) {
 
 // A writer of an older attempt that is still alive writes nothing after a newer
 // one has started.
-func TestSinkFencesZombies(t *testing.T) {
-	c := cluster(t, map[string]int32{"out": 1})
+func TestSinkFencesZombies(t *testing.T) { everyProtocol(t, sinkFencesZombies) }
+
+func sinkFencesZombies(t *testing.T, brokers []string, _ bool) {
+	topic, cl := unique("zombie"), client(t, brokers)
+	makeTopic(t, cl, topic, 1)
 	wd := newWorld()
-	env := wd.env("snk", 0, 1, sink("transactional_ids", "2"), c.ListenAddrs())
+	env := wd.env("snk", 0, 1, sink("transactional_ids", "2", "topic", topic, "transactional_id_prefix", topic), brokers)
 	old := openWriter(t, env, nil)
 	write(t, wd, old, people(0, 5)...)
 	stale := prepare(t, old, 1)
@@ -184,23 +189,27 @@ func TestSinkFencesZombies(t *testing.T) {
 		t.Error("a fenced writer has prepared rows")
 	}
 	_, err := openCommitter(t, env).Commit(t.Context(), 1, handles(0, 1, stale))
-	if !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), "pipe/snk-0-100000 (producer ") {
+	if !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), topic+"-0-100000 (producer ") {
 		t.Errorf("committing a fenced transaction: %v", err)
 	}
 	write(t, wd, young, people(20, 25)...)
 	p := prepare(t, young, 3)
 	commit(t, openCommitter(t, env), 3, handles(0, 3, p))
-	if got, _ := visible(t, c.ListenAddrs(), true); !slices.Equal(ids(got), upTo(20, 25)) {
+	settle(t, cl, topic)
+	if got, _ := visibleIn(t, brokers, topic, true); !slices.Equal(ids(got), upTo(20, 25)) {
 		t.Errorf("visible: %v", ids(got))
 	}
 }
 
 // A writer that slept while its job went on elsewhere, and starts then or takes an id that
 // it has not used yet, aborts nothing of its successor.
-func TestSinkWakesUpLate(t *testing.T) {
-	c := cluster(t, map[string]int32{"out": 1})
+func TestSinkWakesUpLate(t *testing.T) { everyProtocol(t, sinkWakesUpLate) }
+
+func sinkWakesUpLate(t *testing.T, brokers []string, _ bool) {
+	topic, cl := unique("zombie"), client(t, brokers)
+	makeTopic(t, cl, topic, 1)
 	wd := newWorld()
-	env := wd.env("snk", 0, 1, sink("transactional_ids", "2"), c.ListenAddrs())
+	env := wd.env("snk", 0, 1, sink("transactional_ids", "2", "topic", topic, "transactional_id_prefix", topic), brokers)
 	awake := openWriter(t, env, nil)
 	asleep, err := Sink{}.OpenWriter(context.Background(), env, nil)
 	if err != nil {
@@ -226,7 +235,10 @@ func TestSinkWakesUpLate(t *testing.T) {
 	com := openCommitter(t, env)
 	commit(t, com, 1, handles(0, 1, first))
 	commit(t, com, 2, handles(0, 2, second))
-	if got, _ := visible(t, c.ListenAddrs(), true); !slices.Equal(ids(got), upTo(0, 10)) {
+	env.Attempt++
+	openWriter(t, env, nil) // aborts what the zombies left open
+	settle(t, cl, topic)
+	if got, _ := visibleIn(t, brokers, topic, true); !slices.Equal(ids(got), upTo(0, 10)) {
 		t.Errorf("visible: %v", ids(got))
 	}
 }
@@ -507,17 +519,7 @@ func TestSinkLostRecord(t *testing.T) {
 // What cannot be opened is refused in one sentence.
 func TestSinkOpenFaults(t *testing.T) {
 	c := cluster(t, map[string]int32{"out": 1})
-	old := cluster(t, map[string]int32{"out": 1})
-	old.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		old.KeepControl()
-		resp := req.ResponseKind().(*kmsg.ApiVersionsResponse)
-		for key := int16(0); key < 70; key++ {
-			k := kmsg.NewApiVersionsResponseApiKey()
-			k.ApiKey, k.MaxVersion = key, kmsg.RequestForKey(key).MaxVersion()
-			resp.ApiKeys = append(resp.ApiKeys, k)
-		}
-		return resp, nil, true
-	})
+	old := cluster(t, map[string]int32{"out": 1}, kfake.MaxVersions(kversion.V2_8_0()))
 	for _, tt := range []struct {
 		name    string
 		brokers []string
@@ -527,7 +529,7 @@ func TestSinkOpenFaults(t *testing.T) {
 		{"missing topic", c.ListenAddrs(), []string{"topic", "absent"}, `kafka: topic "absent" does not exist on ` + c.ListenAddrs()[0] + `: create it, or correct the name`},
 		{"unreachable", []string{"127.0.0.1:1"}, []string{"startup_timeout", "300ms"}, `kafka: no broker of 127.0.0.1:1 answered within 300ms: `},
 		{"time-out", c.ListenAddrs(), []string{"transaction.timeout.ms", "3600000"}, `kafka sink: transaction.timeout.ms 3600000 is more than the brokers' transaction.max.timeout.ms allows: raise theirs, or lower it`},
-		{"old cluster", old.ListenAddrs(), nil, `kafka sink: the cluster at ` + old.ListenAddrs()[0] + ` has transaction.version 0 but guarantee "exactly_once" needs 2, `},
+		{"old cluster", old.ListenAddrs(), nil, `kafka sink: the cluster at ` + old.ListenAddrs()[0] + ` cannot give the guarantee "exactly_once": it does not offer the transactions of Kafka 3.0 or later`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			env := newWorld().env("snk", 0, 1, sink(append([]string{"startup_timeout", "10s"}, tt.options...)...), tt.brokers)
@@ -571,13 +573,18 @@ func TestSinkCheck(t *testing.T) {
 
 // A damaged or foreign handle stops the job.
 func TestHandles(t *testing.T) {
-	for _, data := range []string{``, `{`, `{"pid":3}`, `{"id":"a","pid":3,"epoch":0,"v":4}`} {
+	for _, data := range []string{``, `{`, `{"pid":3}`, `{"id":"a","pid":3,"epoch":0,"v":6}`} {
 		if _, err := parseHandle([]byte(data)); !errors.Is(err, spi.ErrStop) {
 			t.Errorf("parseHandle(%q) = %v", data, err)
 		}
 	}
-	h := handle{ID: "p-s-0-1", PID: 7, Epoch: 2, Version: 5, Records: 9}
-	if got, err := parseHandle(h.encode()); err != nil || !reflect.DeepEqual(got, h) {
-		t.Errorf("round trip: %+v, %v", got, err)
+	for version, stored := range map[protocol]string{
+		kafka3: `{"id":"p-s-0-1","pid":7,"epoch":2,"v":4,"records":9}`,
+		kafka4: `{"id":"p-s-0-1","pid":7,"epoch":2,"v":5,"records":9}`,
+	} {
+		h := handle{ID: "p-s-0-1", PID: 7, Epoch: 2, Version: version, Records: 9}
+		if got, err := parseHandle([]byte(stored)); err != nil || !reflect.DeepEqual(got, h) || string(h.encode()) != stored {
+			t.Errorf("%s: read %+v, %v; wrote %s", stored, got, err, h.encode())
+		}
 	}
 }
