@@ -1,0 +1,65 @@
+package erasure
+
+import "time"
+
+// A Cut says which records of a source are from before an erasure. It has one of its fields.
+type Cut struct {
+	Offsets map[string]int64 `json:"offsets,omitempty"` // of a topic: the first later offset of each split
+	Time    time.Time        `json:"time,omitzero"`     // of files: those that were not modified after it
+}
+
+// A Position is where a source has read a record.
+type Position struct {
+	Split    string
+	Offset   int64
+	Modified time.Time // of a file; if it is not known, the file counts as old
+}
+
+func (c *Cut) covers(p Position) bool {
+	if !c.Time.IsZero() {
+		return !p.Modified.After(c.Time)
+	}
+	return p.Offset < c.Offsets[p.Split]
+}
+
+// A Filter decides which records of a topic or a folder must not be read again. It is safe for concurrent use.
+type Filter struct {
+	all    Matcher
+	latest Cut // covers what any erasure covers
+}
+
+// Filter returns the filter of a dataset, or nil if no erasure has a cut of it.
+func (l *Ledger) Filter(dataset string) *Filter {
+	f := &Filter{latest: Cut{Offsets: map[string]int64{}}}
+	for _, r := range l.Records {
+		cut, ok := r.Cuts[dataset]
+		if !ok {
+			continue
+		}
+		f.all.add(l.secret, r, r.ColumnsOf(dataset), &cut)
+		for split, offset := range cut.Offsets {
+			f.latest.Offsets[split] = max(f.latest.Offsets[split], offset)
+		}
+		if cut.Time.After(f.latest.Time) {
+			f.latest.Time = cut.Time
+		}
+	}
+	if f.all.columns == nil {
+		return nil
+	}
+	return f
+}
+
+// Columns returns the columns that its matchers read.
+func (f *Filter) Columns() []string { return f.all.Columns() }
+
+// At returns the matcher of the people who were erased after a record was written. If there are none, or f is nil, it
+// returns false, and the record need not be decoded.
+func (f *Filter) At(p Position) (Matcher, bool) {
+	if f == nil || !f.latest.covers(p) {
+		return Matcher{}, false
+	}
+	m := f.all
+	m.at = p
+	return m, true
+}

@@ -1,0 +1,102 @@
+package erasure
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+func giftsMatcher(t *testing.T, customers ...string) Matcher {
+	t.Helper()
+	lake := newLake()
+	r := begin(t, lake, customers...)
+	return load(t, lake).Matcher(r, r.ColumnsOf("gifts"))
+}
+
+func TestRows(t *testing.T) {
+	m := giftsMatcher(t, "ann", "42")
+	to := column.Col("to", column.StructOf(column.Col("id", column.Of(column.KindLong))))
+	b := column.NewBatch(column.NewSchema(column.Col("Giver", column.Of(column.KindString)), to))
+	for i, giver := range []string{"bob", "ann", "Ann", "42", "anna"} {
+		b.Columns[0].AppendString(giver)
+		b.Columns[1].Children[0].AppendLong([]int64{42, 1, 420, 42, 42}[i])
+	}
+	b.Len, b.Columns[1].Len, b.Columns[1].Valid = 5, 5, []bool{true, true, true, true, false}
+	got, err := m.Rows(b)
+	check(t, err)
+	if want := []int32{0, 1, 3}; !slices.Equal(got, want) {
+		t.Errorf("rows %v, want %v", got, want)
+	}
+	for _, fields := range [][]column.Field{{to}, {to, column.Col("giver", column.Of(column.KindDouble))}} {
+		if _, err := m.Rows(column.NewBatch(column.NewSchema(fields...))); err == nil {
+			t.Errorf("the columns %v are accepted", fields)
+		}
+	}
+}
+
+func TestTexts(t *testing.T) {
+	m := giftsMatcher(t, "42", "Zoë O'Neil", "null")
+	for _, tt := range []struct {
+		text                    string
+		erased, known, mentions bool
+	}{
+		{`{"GIVER": 42 }`, true, true, true},
+		{`{"giver": "bob", "to": {"id": "42"}}`, true, true, true},
+		{`{"giver": "Zo\u00eb O'Neil"}`, true, true, true},
+		{`{"giver": "bob", "card": 42}`, false, true, true},
+		{`{"giver": null}`, false, true, true},
+		{`{"giver": 421}`, false, true, false},
+		{`{"price": 42}`, false, false, true},
+		{`{"giver": 42`, false, false, true},
+		{`name = 'Zoë O''Neil'`, false, false, true},
+		{`name = 'Zoë O\'Neil'`, false, false, true},
+		{`first\n42`, false, false, true},
+		{`u42 142 Zoë O'Neill 4`, false, false, false},
+		{``, false, false, false},
+	} {
+		erased, known := m.JSON([]byte(tt.text))
+		mentions := m.Mentions([]byte(tt.text))
+		if erased != tt.erased || known != tt.known || mentions != tt.mentions {
+			t.Errorf("got %v %v %v, want %+v", erased, known, mentions, tt)
+		}
+	}
+}
+
+// A person who comes back keeps their later records, also when somebody else is erased after that.
+func TestFilterAppliesToEarlierRecords(t *testing.T) {
+	lake := newLake()
+	begin(t, lake, "eve") // which has no cuts yet
+	if _, covered := load(t, lake).Filter("topic:orders").At(Position{}); covered {
+		t.Error("a dataset without a cut is filtered")
+	}
+	for i, name := range []string{"ann", "bob"} {
+		r := begin(t, lake, name)
+		r.Cuts = map[string]Cut{
+			"topic:orders": {Offsets: map[string]int64{"p0": int64(10 + 10*i)}},
+			"files:in":     {Time: noon.Add(time.Duration(i) * time.Hour)},
+		}
+		check(t, r.Save(t.Context(), lake))
+	}
+	for _, tt := range []struct {
+		dataset string
+		at      Position
+		want    string
+	}{
+		{"topic:orders", Position{Split: "p0", Offset: 9}, "ann bob"},
+		{"topic:orders", Position{Split: "p0", Offset: 10}, "bob"},
+		{"topic:orders", Position{Split: "p0", Offset: 20}, ""},
+		{"topic:orders", Position{Split: "p1"}, ""},
+		{"files:in", Position{Modified: noon}, "ann bob"},
+		{"files:in", Position{Modified: noon.Add(time.Second)}, "bob"},
+		{"files:in", Position{Modified: noon.Add(2 * time.Hour)}, ""},
+	} {
+		m, covered := load(t, lake).Filter(tt.dataset).At(tt.at)
+		erased := slices.DeleteFunc([]string{"ann", "bob", "eve"}, func(name string) bool { return !m.Mentions([]byte(name)) })
+		if got := strings.Join(erased, " "); got != tt.want || covered != (tt.want != "") {
+			t.Errorf("%s at %v: got %q and %v, want %q", tt.dataset, tt.at, got, covered, tt.want)
+		}
+	}
+}
