@@ -80,9 +80,9 @@ func passes(k *token.Keeper) func(by string, of book.Of) string {
 // mayRun returns why the tasks that somebody submitted are not to run any more.
 func mayRun(k *token.Keeper) func(by string) error {
 	return func(by string) error {
-		role, err := k.Rights(by)
-		if err == nil && !role.Allows(token.Submitter) {
-			err = fmt.Errorf("%s has the role %s now", by, role)
+		who, err := k.Rights(by)
+		if err == nil && !who.Role.Allows(token.Submitter) {
+			err = fmt.Errorf("%s has the role %s now", who.Name, who.Role)
 		}
 		return err
 	}

@@ -47,7 +47,8 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 				printf 'GET /%s HTTP/1.0\r\nAuthorization: Bearer %s\r\n\r\n' $path "$WEIR_TOKEN" >&3; cat <&3 >>` + said + `
 			done`
 			d := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "ask", Process: &schedule.Process{Command: []string{"/bin/bash", "-c", script}}}}}
-			if err := c.SubmitDAG(t.Context(), d, "anna"); err != nil {
+			anna := token.Caller{Name: "anna", ID: users.IDs()["anna"]}
+			if err := c.SubmitDAG(t.Context(), d, anna.Reference()); err != nil {
 				t.Fatal(err)
 			}
 			run := func(id string) string {
@@ -63,6 +64,9 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 				t.Errorf("it was told %s, %v", b, err)
 			}
 			if err := users.Revoke("anna"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := users.Create("anna", token.Admin, 0); err != nil { // somebody else
 				t.Fatal(err)
 			}
 			if got := run("2"); !strings.HasPrefix(got, "failed, ask=failed anna submitted d") {

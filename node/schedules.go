@@ -158,7 +158,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 			return err
 		}
 	}
-	role, err := s.c.Tokens(s.c.opts.Secret).Rights(by)
+	who, err := s.c.Tokens(s.c.opts.Secret).Rights(by)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (s scheduledJobs) Submit(ctx context.Context, by, mark, name string, j sche
 	}
 	req := RunRequest{Pack: path, Name: name, Params: j.Parameters, Settings: settings, Fresh: j.Fresh}
 	req.Parallelism, req.Options.Autoscale = j.Parallelism, j.Autoscale
-	sub, err := s.c.submission(token.WithCaller(ctx, token.Caller{Name: by, Role: role}), req, nil)
+	sub, err := s.c.submission(token.WithCaller(ctx, who), req, nil)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
+
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/recovery"
 	"github.com/weirstream/weir/schedule/book"
@@ -31,10 +34,14 @@ func newState(known int) *state {
 // Tokens returns who keeps the users' tokens. secret is the cluster's own; without one nobody
 // is asked for anything.
 func (c *Cluster) Tokens(secret string) *token.Keeper {
-	return keeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
+	k := keeper(c.tokens, c.backups, secret, c.opts.ClusterSecrets, c.book)
+	k.Upgraded = func() error {
+		return c.checkLevel(context.Background(), control.Identities, "rotate tokens or use single sign-on")
+	}
+	return k
 }
 
-// Tokens is as that of Cluster, on a job manager that need not lead.
+// Tokens is as that of Cluster, on a job manager that need not lead. It is only for reading.
 func (j *JobManager) Tokens(secret string) *token.Keeper {
 	return keeper(j.state.tokens, j.log, secret, j.opts.ClusterSecrets, j.state.schedules)
 }

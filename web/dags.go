@@ -110,7 +110,7 @@ func (a dagAPI) doTo(dag string, c book.Command) (empty, error) {
 
 func viewDAG(s *book.State, name string, d *book.DAG) api.DAG {
 	def := s.Definitions[d.Definition]
-	v := api.DAG{Name: name, Description: def.Description, Schedule: def.Schedule.Describe(), Next: timeOf(d.Next), Paused: d.Paused, By: d.By, Submitted: timeOf(d.Submitted)}
+	v := api.DAG{Name: name, Description: def.Description, Schedule: def.Schedule.Describe(), Next: timeOf(d.Next), Paused: d.Paused, By: d.Submitter(), Submitted: timeOf(d.Submitted)}
 	if d.Backfill != nil {
 		v.Backfill = new(*d.Backfill) // the state goes on changing its own
 	}
@@ -178,7 +178,7 @@ func (a dagAPI) show(r *http.Request, p api.DAGParams) (v api.DAG, err error) {
 
 func (a dagAPI) submit(r *http.Request, d api.DAGDefinition) (empty, error) {
 	note(r, "name", d.Name)
-	return empty{}, a.c.SubmitDAG(r.Context(), d, caller(r).Name)
+	return empty{}, a.c.SubmitDAG(r.Context(), d, caller(r).Reference())
 }
 
 func (a dagAPI) pause(r *http.Request, q api.PauseRequest) (empty, error) {

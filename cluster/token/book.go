@@ -1,6 +1,7 @@
 package token
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,13 +14,25 @@ import (
 // Machine is the name of a Book among the machines of a log.
 const Machine = "tokens"
 
-// A Token is what is known of one: all but the token.
+// A Token is what is known of one: all but the token. A user of single sign-on is a Token too. Nobody knows a text with
+// a user's Hash, so only sessions refer to it.
 type Token struct {
 	Name    string `json:"name"`
 	Role    Role   `json:"role"`
 	Hash    string `json:"hash"` // SHA-256
 	Created int64  `json:"created_us"`
 	Expires int64  `json:"expires_us,omitempty"` // 0: never
+
+	ID     string   `json:"id,omitempty"` // as Caller.ID
+	Groups []string `json:"groups,omitempty"`
+	// Replaced has the hashes from before rotations, each with the time until which it is valid.
+	Replaced map[string]int64 `json:"replaced,omitempty"`
+}
+
+// has reports whether a hash is that of t, or was before a recent rotation.
+func (t *Token) has(hash string) bool {
+	_, replaced := t.Replaced[hash]
+	return replaced || t.Hash == hash
 }
 
 // expired reports whether t counts no more at a time in microseconds.
@@ -29,6 +42,12 @@ func (t *Token) expired(at int64) bool { return t.Expires != 0 && at >= t.Expire
 type entry struct {
 	Create *Token  `json:"create,omitempty"`
 	Revoke *revoke `json:"revoke,omitempty"`
+
+	// The others need Keeper.Upgraded.
+	Issue  *Token  `json:"issue,omitempty"` // Create with an ID, which an older weir would drop silently
+	Rotate *rotate `json:"rotate,omitempty"`
+	SignOn *Token  `json:"sign_on,omitempty"`
+	LogOut *logOut `json:"log_out,omitempty"`
 }
 
 // revoke names the token with its hash, so that the entry can come twice.
@@ -40,7 +59,8 @@ type revoke struct {
 // A Book is the state machine that has the tokens. It implements cluster.Applier.
 type Book struct {
 	mu     sync.Mutex
-	tokens []Token // by name; guarded by mu
+	tokens []Token       // by name; guarded by mu; their slices and maps are never modified
+	ended  endedSessions // guarded by mu
 }
 
 // Apply applies one entry. The answer is nil or a refusal; an error stops the log.
@@ -51,20 +71,28 @@ func (b *Book) Apply(raw []byte) any {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	e.Create = cmp.Or(e.Create, e.Issue)
 	switch {
+	case e.Rotate != nil:
+		return b.rotate(e.Rotate)
+	case e.SignOn != nil:
+		return b.signOn(*e.SignOn)
+	case e.LogOut != nil:
+		b.ended.prune(e.LogOut.At)
+		b.ended.add(e.LogOut.session)
 	case e.Create != nil:
 		i, there := b.find(e.Create.Name)
 		switch {
 		case there && b.tokens[i].Hash == e.Create.Hash: // it came twice
 		case there && !b.tokens[i].expired(e.Create.Created):
-			return refusal(fmt.Sprintf("there is a token named %s already: choose another --name, or revoke it first with weir token revoke %s", e.Create.Name, e.Create.Name))
+			return refusal(fmt.Sprintf("there is a token named %s already: choose another --name, or replace it with weir token rotate %s", e.Create.Name, e.Create.Name))
 		case there:
 			b.tokens[i] = *e.Create
 		default:
 			b.tokens = slices.Insert(b.tokens, i, *e.Create)
 		}
 	case e.Revoke != nil:
-		if i, there := b.find(e.Revoke.Name); there && b.tokens[i].Hash == e.Revoke.Hash {
+		if i, there := b.find(e.Revoke.Name); there && b.tokens[i].has(e.Revoke.Hash) {
 			b.tokens = slices.Delete(b.tokens, i, i+1)
 		}
 	default:
@@ -80,18 +108,24 @@ func (b *Book) find(name string) (int, bool) {
 	return slices.BinarySearchFunc(b.tokens, name, func(t Token, name string) int { return strings.Compare(t.Name, name) })
 }
 
-// Snapshot returns the encoded state, nothing while there is no token.
+// Snapshot returns the encoded state in the oldest version that can hold it, and nothing while it is empty.
 func (b *Book) Snapshot() ([]byte, error) {
-	all := b.list()
-	if len(all) == 0 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s := snapshot{Version: 1, Tokens: b.tokens, Ended: b.ended}
+	switch {
+	case len(b.ended) > 0 || slices.ContainsFunc(b.tokens, func(t Token) bool { return t.ID != "" || t.Replaced != nil }):
+		s.Version = 2
+	case len(b.tokens) == 0:
 		return nil, nil
 	}
-	return json.Marshal(snapshot{1, all})
+	return json.Marshal(s)
 }
 
 type snapshot struct {
-	Version int     `json:"version"`
-	Tokens  []Token `json:"tokens"`
+	Version int           `json:"version"`
+	Tokens  []Token       `json:"tokens"`
+	Ended   endedSessions `json:"ended,omitempty"`
 }
 
 // Restore replaces the state.
@@ -101,13 +135,13 @@ func (b *Book) Restore(raw []byte) error {
 		if err := json.Unmarshal(raw, &s); err != nil {
 			return fmt.Errorf("token: snapshot is damaged: %w", err)
 		}
-		if s.Version != 1 {
-			return fmt.Errorf("token: snapshot has version %d, this weir reads 1: use a newer weir", s.Version)
+		if s.Version != 1 && s.Version != 2 {
+			return fmt.Errorf("token: snapshot has version %d, this weir reads 1 and 2: use a newer weir", s.Version)
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.tokens = s.Tokens
+	b.tokens, b.ended = s.Tokens, s.Ended
 	return nil
 }
 
@@ -115,6 +149,18 @@ func (b *Book) list() []Token {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.tokens)
+}
+
+// first returns the first token that matches.
+func (b *Book) first(matches func(*Token) bool) (Token, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.tokens {
+		if matches(&b.tokens[i]) {
+			return b.tokens[i], true
+		}
+	}
+	return Token{}, false
 }
 
 // String says what people want to know of a token that no longer counts.

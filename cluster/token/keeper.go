@@ -35,6 +35,9 @@ type Keeper struct {
 
 	// Runs reports whether a task runs that has a Pass; nil: none does.
 	Runs func(task string) bool
+
+	// Upgraded returns an error until all job managers know IDs, rotations and logouts; nil: they do.
+	Upgraded func() error
 }
 
 // A Caller is who asks for something.
@@ -74,40 +77,67 @@ func (k *Keeper) now() time.Time {
 	return k.Clock.Now()
 }
 
+func (k *Keeper) upgraded() error {
+	if k.Upgraded == nil {
+		return nil
+	}
+	return k.Upgraded()
+}
+
 // Create makes a token that counts for so long, 0 being for ever. It is returned this once.
 func (k *Keeper) Create(name string, role Role, last time.Duration) (string, error) {
+	secret, t, err := k.mint(name, role, last)
+	if err != nil {
+		return "", err
+	}
+	if k.upgraded() != nil { // tokens must be available during a rolling upgrade
+		return secret, k.append(entry{Create: &t})
+	}
+	t.ID = "token:" + rand.Text()
+	return secret, k.append(entry{Issue: &t})
+}
+
+// mint returns a token that is not in the Book yet.
+func (k *Keeper) mint(name string, role Role, last time.Duration) (secret string, t Token, err error) {
 	switch {
 	case k.Secret == "":
-		return "", errors.New("this cluster asks nobody for a token: start it with --secret-file, which weir ca makes")
+		return "", t, errors.New("this cluster asks nobody for a token: start it with --secret-file, which weir ca makes")
 	case !goodName.MatchString(name):
-		return "", fmt.Errorf("a token cannot be named %q: take up to 64 letters, digits, and . _ @ - behind the first", name)
+		return "", t, fmt.Errorf("a token cannot be named %q: take up to 64 letters, digits, and . _ @ - behind the first", name)
 	case new(Role).Set(string(role)) != nil:
-		return "", fmt.Errorf("there is no role %q: want %s", role, role.Type())
+		return "", t, fmt.Errorf("there is no role %q: want %s", role, role.Type())
 	case name == openName && role.Allows(Submitter): // see Rights
-		return "", fmt.Errorf("the name %s stands for all users of a cluster without a secret: choose another --name", name)
+		return "", t, fmt.Errorf("the name %s stands for all users of a cluster without a secret: choose another --name", name)
 	case last < 0:
-		return "", fmt.Errorf("a token for %v would never count", last)
+		return "", t, fmt.Errorf("a token for %v would never count", last)
 	}
-	secret := prefix + rand.Text()
+	secret = prefix + rand.Text()
 	now := k.now()
-	t := Token{Name: name, Role: role, Hash: hash(secret), Created: now.UnixMicro()}
+	t = Token{Name: name, Role: role, Hash: hash(secret), Created: now.UnixMicro()}
 	if last > 0 {
 		t.Expires = now.Add(last).UnixMicro()
 	}
-	return secret, k.append(entry{Create: &t})
+	return secret, t, nil
 }
 
 // ErrNoToken reports a name that no token has.
 var ErrNoToken = errors.New("there is no token")
 
-// Revoke ends a token.
-func (k *Keeper) Revoke(name string) error {
-	all := k.Book.list()
-	i := slices.IndexFunc(all, func(t Token) bool { return t.Name == name })
-	if i < 0 {
-		return fmt.Errorf("%w named %q: weir token list has them", ErrNoToken, name)
+func (k *Keeper) named(name string) (Token, error) {
+	t, ok := k.Book.first(func(t *Token) bool { return t.Name == name })
+	if !ok {
+		return t, fmt.Errorf("%w named %q: weir token list has them", ErrNoToken, name)
 	}
-	return k.append(entry{Revoke: &revoke{name, all[i].Hash}})
+	return t, nil
+}
+
+// Revoke ends a token, or all sessions of a user.
+func (k *Keeper) Revoke(name string) error {
+	t, err := k.named(name)
+	if err != nil {
+		return err
+	}
+	return k.append(entry{Revoke: &revoke{name, t.Hash}})
 }
 
 // List returns all tokens by name, also those that expired.
@@ -117,7 +147,7 @@ func (k *Keeper) List() []Token { return k.Book.list() }
 func (k *Keeper) IDs() map[string]string {
 	ids := map[string]string{}
 	for _, t := range k.Book.list() {
-		ids[t.Name] = ""
+		ids[t.Name] = t.ID
 	}
 	return ids
 }
@@ -162,16 +192,22 @@ func (k *Keeper) Who(said string) (Caller, error) {
 
 // holder returns who has the token with a hash.
 func (k *Keeper) holder(h string) (Caller, error) {
-	for _, t := range k.Book.list() {
-		switch {
-		case t.Hash != h:
-		case t.expired(k.now().UnixMicro()):
-			return Caller{}, errors.New(t.String())
-		default:
-			return Caller{Name: t.Name, Role: t.Role}, nil
-		}
+	t, ok := k.Book.first(func(t *Token) bool { return t.has(h) })
+	switch {
+	case !ok:
+		return Caller{}, errors.New("this token was revoked, or is of another cluster")
+	case h != t.Hash && k.now().UnixMicro() >= t.Replaced[h]:
+		return Caller{}, fmt.Errorf("this token of %s was replaced by a rotation", t.Name)
 	}
-	return Caller{}, errors.New("this token was revoked, or is of another cluster")
+	return k.callerOf(t)
+}
+
+// callerOf returns the holder of a token, unless it has expired.
+func (k *Keeper) callerOf(t Token) (Caller, error) {
+	if t.expired(k.now().UnixMicro()) {
+		return Caller{}, errors.New(t.String())
+	}
+	return Caller{Name: t.Name, Role: t.Role, ID: t.ID, Groups: t.Groups}, nil
 }
 
 // hash needs no salt and no slowness: a token is 128 bits of chance.

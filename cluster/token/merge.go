@@ -10,14 +10,20 @@ func (b *Book) Names() (names []string) {
 	return names
 }
 
-// Merge adds the tokens of another Book whose names are free.
+// Merge adds the tokens of another Book whose names and IDs are free, and its ended sessions.
 func (b *Book) Merge(other *Book) {
-	theirs := other.list()
+	other.mu.Lock()
+	defer other.mu.Unlock()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, t := range theirs {
-		if i, there := b.find(t.Name); !there {
+	for _, t := range other.tokens {
+		if i, there := b.find(t.Name); !there && (t.ID == "" || b.indexOfID(t.ID) < 0) {
 			b.tokens = slices.Insert(b.tokens, i, t)
+		}
+	}
+	for hash, all := range other.ended {
+		for _, expires := range all {
+			b.ended.add(session{hash, expires})
 		}
 	}
 }

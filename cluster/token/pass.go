@@ -12,7 +12,7 @@ const passPrefix = prefix + "task_"
 
 // A pass is what the token of a task says.
 type pass struct {
-	By   string `json:"by"`   // who submitted it
+	By   string `json:"by"`   // the Caller.Reference of its submitter
 	Task string `json:"task"` // as Keeper.Runs has it
 }
 
@@ -56,27 +56,32 @@ func (k *Keeper) passed(said string) (Caller, error) {
 	if k.Runs == nil || !k.Runs(p.Task) {
 		return Caller{}, errors.New("the task with this token has ended")
 	}
-	role, err := k.Rights(p.By)
-	return Caller{Name: p.By, Role: role}, err
+	return k.Rights(p.By)
 }
 
-// Rights returns the role that somebody has now, by the name with which he was a Caller. The
-// error is why he has none any more.
-func (k *Keeper) Rights(name string) (Role, error) {
-	if k.Secret == "" || name == "" || name == secretName {
-		return Admin, nil
+// idMark separates the name in a reference from the ID. No name has it.
+const idMark = "|"
+
+// Reference returns what is stored with work that runs on the caller's behalf later. It never refers to a later holder
+// of the name.
+func (c Caller) Reference() string {
+	if c.ID == "" {
+		return c.Name
 	}
-	for _, t := range k.Book.list() {
-		switch {
-		case t.Name != name:
-		case t.expired(k.now().UnixMicro()):
-			return Anyone, errors.New(t.String())
-		default:
-			return t.Role, nil
-		}
+	return c.Name + idMark + c.ID
+}
+
+// Rights returns who a Caller.Reference is now. The error says why they have no rights any more.
+func (k *Keeper) Rights(reference string) (Caller, error) {
+	name, id, _ := strings.Cut(reference, idMark)
+	if k.Secret == "" || reference == "" || reference == secretName {
+		return Caller{Name: name, Role: Admin}, nil
 	}
-	if name == openName { // it was before the cluster had a secret
-		return Admin, nil
+	if t, ok := k.Book.first(func(t *Token) bool { return t.ID == id && (id != "" || t.Name == name) }); ok {
+		return k.callerOf(t)
 	}
-	return Anyone, fmt.Errorf("the token of %s was revoked", name)
+	if reference == openName { // it was before the cluster had a secret
+		return Caller{Name: name, Role: Admin}, nil
+	}
+	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// SessionLifetime is how long a login to the web console lasts.
+// SessionLifetime is how long a login lasts.
 const SessionLifetime = 12 * time.Hour
 
 const (
@@ -15,7 +15,7 @@ const (
 	sessionPurpose = "session of a browser"
 )
 
-// A session stands for a token, or for the cluster secret, without revealing it. It is signed and not stored, so every
+// A session stands for a token, a user or the cluster secret, without revealing it. It is signed and not stored, so every
 // job manager accepts it.
 type session struct {
 	Hash    string `json:"hash,omitempty"` // of the token; empty for the cluster secret
@@ -23,7 +23,7 @@ type session struct {
 }
 
 // Session returns what a browser keeps in place of a token or the secret that Who accepts. Who accepts the session for
-// SessionLifetime, unless the token ends or the secret is retired before that.
+// SessionLifetime, unless it is logged out, the token ends or the secret is retired before that.
 func (k *Keeper) Session(said string) (string, error) {
 	who, err := k.Who(said)
 	switch {
@@ -34,11 +34,14 @@ func (k *Keeper) Session(said string) (string, error) {
 	case strings.HasPrefix(said, sessionPrefix) || strings.HasPrefix(said, passPrefix):
 		return "", errors.New("a session or the token of a task cannot log in: use an access token")
 	}
-	s := session{Expires: k.now().Add(SessionLifetime).UnixMicro()}
-	if who.Name != secretName {
-		s.Hash = hash(said)
+	if who.Name == secretName {
+		return k.newSession("")
 	}
-	text, err := json.Marshal(s)
+	return k.newSession(hash(said))
+}
+
+func (k *Keeper) newSession(hash string) (string, error) {
+	text, err := json.Marshal(session{hash, k.now().Add(SessionLifetime).UnixMicro()})
 	return sessionPrefix + k.sign(sessionPurpose, text), err
 }
 
@@ -50,6 +53,8 @@ func (k *Keeper) resume(said string) (Caller, error) {
 		return Caller{}, errors.New("this session is not of this cluster")
 	case k.now().UnixMicro() >= s.Expires:
 		return Caller{}, errors.New("this session has expired")
+	case k.Book.hasEnded(s):
+		return Caller{}, errors.New("this session was logged out")
 	case s.Hash == "":
 		return Caller{Name: secretName, Role: Admin}, nil
 	}

@@ -117,7 +117,8 @@ func TestPass(t *testing.T) {
 	if _, err := k.Create("anna", Submitter, 24*time.Hour); err != nil {
 		t.Fatal(err)
 	}
-	said := k.Pass("anna", "load")
+	anna := Caller{Name: "anna", ID: k.IDs()["anna"]}.Reference()
+	said := k.Pass(anna, "load")
 	other := &Keeper{Book: k.Book, Secret: "another", Runs: k.Runs}
 	is := func(what, said string, want Caller, why string) {
 		t.Helper()
@@ -130,16 +131,16 @@ func TestPass(t *testing.T) {
 	is("a task", said, Caller{Name: "anna", Role: Submitter}, "")
 	is("one that the cluster's secret submitted", k.Pass(secretName, "check"), Caller{Name: secretName, Role: Admin}, "")
 	is("one that was there before the secret", k.Pass(openName, "check"), Caller{Name: openName, Role: Admin}, "")
-	is("one of another cluster", other.Pass("anna", "load"), Caller{}, "no task of this cluster")
+	is("one of another cluster", other.Pass(anna, "load"), Caller{}, "no task of this cluster")
 	is("one that says another name", strings.Replace(said, said[12:16], "AAAA", 1), Caller{}, "no task of this cluster")
 	delete(running, "load")
 	is("one that ended", said, Caller{}, "has ended")
 	now.Advance(24 * time.Hour)
-	is("a day later", k.Pass("anna", "check"), Caller{}, "the token of anna expired")
+	is("a day later", k.Pass(anna, "check"), Caller{}, "the token of anna expired")
 	if err := k.Revoke("anna"); err != nil {
 		t.Fatal(err)
 	}
-	is("without her token", k.Pass("anna", "check"), Caller{}, "the token of anna was revoked")
+	is("without her token", k.Pass(anna, "check"), Caller{}, "the token of anna was revoked")
 }
 
 // Without a secret nobody is asked, and a token would be of no use.
@@ -167,7 +168,7 @@ func TestStoredEntries(t *testing.T) {
 			t.Errorf("%s: %v", e, answer)
 		}
 	}
-	want := []Token{{"anna", Viewer, "01", 5, 9}}
+	want := []Token{{Name: "anna", Role: Viewer, Hash: "01", Created: 5, Expires: 9}}
 	if !reflect.DeepEqual(b.list(), want) {
 		t.Errorf("got %v, want %v", b.list(), want)
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/schedule"
@@ -37,7 +38,7 @@ type State struct {
 type DAG struct {
 	Definition string `json:"definition"`
 	Submitted  int64  `json:"submitted_us"`
-	By         string `json:"by,omitempty"`
+	By         string `json:"by,omitempty"` // NAME or NAME|ID, as token.Caller.Reference
 	Paused     bool   `json:"paused,omitempty"`
 	Next       int64  `json:"next_us,omitempty"` // when a run is due; 0: never
 	Made       int    `json:"made,omitempty"`    // runs that people began
@@ -55,6 +56,12 @@ type DAG struct {
 
 	Events   []schedule.AssetEvent `json:"asset_events,omitempty"` // that have not started a run yet
 	Failures []string              `json:"failures,omitempty"`     // the runs that failed in a row, if the DAG limits them
+}
+
+// Submitter returns the name that the DAG's submitter had.
+func (d *DAG) Submitter() string {
+	name, _, _ := strings.Cut(d.By, "|")
+	return name
 }
 
 // News are what people are to hear of a DAG.

@@ -132,7 +132,7 @@ func (s *step) begin(b *book.State, ready []instance, u *usage) {
 func (s *step) forbids(b *book.State, x *instance) string {
 	d := b.DAGs[x.run.DAG]
 	if why := s.r.may(d); why != nil {
-		return fmt.Sprintf("%s submitted %s, whose tasks run with those rights: %v. Submit it again with a token that may run jobs (weir dag submit)", d.By, x.run.DAG, why)
+		return fmt.Sprintf("%s submitted %s, whose tasks run with those rights: %v. Submit it again with a token that may run jobs (weir dag submit)", d.Submitter(), x.run.DAG, why)
 	}
 	if why := b.Definitions[x.run.Definition].CheckSigner(s.r.opts.Signers); why != nil && x.def.Process != nil {
 		return why.Error()

@@ -1,0 +1,59 @@
+package token
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// rotate replaces the token with the hash From.
+type rotate struct {
+	From  string `json:"from"`
+	To    Token  `json:"to"`
+	Until int64  `json:"until_us"` // the latest end of all earlier tokens of the name
+}
+
+// Rotate replaces a token, even an expired one, and keeps its ID. Earlier tokens of the name stay valid for at most the
+// overlap. A zero role or lifetime means that of the old token.
+func (k *Keeper) Rotate(name string, role Role, lifetime, overlap time.Duration) (string, error) {
+	if err := k.upgraded(); err != nil {
+		return "", err
+	}
+	old, err := k.named(name)
+	switch {
+	case err != nil:
+		return "", err
+	case old.IsUser():
+		return "", fmt.Errorf("%s uses single sign-on and has no token: weir token revoke ends their sessions", name)
+	case overlap < 0:
+		return "", fmt.Errorf("the overlap %v is negative: 0 ends the old token at once", overlap)
+	case lifetime == 0 && old.Expires != 0:
+		lifetime = time.Duration(max(1, old.Expires-old.Created)) * time.Microsecond
+	}
+	secret, t, err := k.mint(name, cmp.Or(role, old.Role), lifetime)
+	if err != nil {
+		return "", err
+	}
+	return secret, k.append(entry{Rotate: &rotate{From: old.Hash, To: t, Until: t.Created + overlap.Microseconds()}})
+}
+
+// rotate returns nil or a refusal. b.mu is held.
+func (b *Book) rotate(r *rotate) any {
+	i, there := b.find(r.To.Name)
+	switch {
+	case there && b.tokens[i].has(r.To.Hash): // it came twice
+		return nil
+	case !there || b.tokens[i].Hash != r.From:
+		return refusal(fmt.Sprintf("the token of %s was rotated or revoked meanwhile: see weir token list", r.To.Name))
+	}
+	old, t := b.tokens[i], r.To
+	limit := min(r.Until, cmp.Or(old.Expires, r.Until))
+	t.ID, t.Replaced = old.ID, map[string]int64{old.Hash: limit}
+	for hash, until := range old.Replaced {
+		if until > t.Created {
+			t.Replaced[hash] = min(until, limit)
+		}
+	}
+	b.tokens[i] = t
+	return nil
+}

@@ -1,0 +1,68 @@
+package token
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const userPrefix = "user:"
+
+// UserID returns the ID of a subject of an OpenID provider.
+func UserID(issuer, subject string) string { return userPrefix + hash(issuer+"\n"+subject) }
+
+// IsUser reports whether t is a user of single sign-on.
+func (t *Token) IsUser() bool { return strings.HasPrefix(t.ID, userPrefix) }
+
+var goodUserName = regexp.MustCompile(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
+
+// SignOn records a user whom the OpenID provider has identified, and returns a session. Their other sessions and their
+// DAGs get the new name, role and groups too. A user without a role is refused, and loses those.
+func (k *Keeper) SignOn(who Caller) (string, error) {
+	if err := k.upgraded(); err != nil {
+		return "", err
+	}
+	same := func(t *Token) bool { return t.ID == who.ID }
+	if who.Role == Anyone {
+		err := fmt.Errorf("none of the groups %q of %s has a role in this cluster: ask its admin", who.Groups, who.Name)
+		if t, ok := k.Book.first(same); ok {
+			err = errors.Join(err, k.append(entry{Revoke: &revoke{t.Name, t.Hash}}))
+		}
+		return "", err
+	}
+	if !goodUserName.MatchString(who.Name) || who.Name == openName || who.Name == "public" {
+		return "", fmt.Errorf("a user cannot be named %q: choose another claim with --oidc-name-claim", who.Name)
+	}
+	t := Token{Name: who.Name, Role: who.Role, ID: who.ID, Groups: who.Groups}
+	t.Hash, t.Created = hash(rand.Text()), k.now().UnixMicro()
+	if err := k.append(entry{SignOn: &t}); err != nil {
+		return "", err
+	}
+	t, ok := k.Book.first(same)
+	if !ok {
+		return "", fmt.Errorf("%s was revoked during the login: log in again", who.Name)
+	}
+	return k.newSession(t.Hash)
+}
+
+// signOn returns nil or a refusal. b.mu is held.
+func (b *Book) signOn(user Token) any {
+	if i, there := b.find(user.Name); there && !b.tokens[i].IsUser() {
+		return refusal(fmt.Sprintf("a token has the name %s: ask an admin to run weir token revoke %[1]s", user.Name))
+	}
+	if i := b.indexOfID(user.ID); i >= 0 {
+		user.Hash, user.Created = b.tokens[i].Hash, b.tokens[i].Created
+	}
+	// The provider may have renamed this user, or given them the name of a former one.
+	b.tokens = slices.DeleteFunc(b.tokens, func(t Token) bool { return t.ID == user.ID || t.Name == user.Name })
+	i, _ := b.find(user.Name)
+	b.tokens = slices.Insert(b.tokens, i, user)
+	return nil
+}
+
+func (b *Book) indexOfID(id string) int {
+	return slices.IndexFunc(b.tokens, func(t Token) bool { return t.ID == id })
+}
