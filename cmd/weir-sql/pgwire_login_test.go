@@ -98,7 +98,7 @@ func TestTokenIsRenewedInBackground(t *testing.T) {
 	defer resume()
 	now := clock.NewFake(time.Unix(0, 0))
 	cluster := people.New(&target.Target{Cluster: target.Cluster{Address: manager.URL}}, now)
-	for _, pause := range []time.Duration{0, 40 * time.Second, 0} {
+	for _, pause := range []time.Duration{0, 3 * time.Second, 5 * time.Second} {
 		now.Advance(pause)
 		if who, err := cluster.Who(t.Context(), "token"); who.Name != "anna" || err != nil {
 			t.Fatalf("got %v, %v", who, err)
@@ -109,4 +109,32 @@ func TestTokenIsRenewedInBackground(t *testing.T) {
 		_, err := cluster.Who(t.Context(), "token")
 		return err != nil
 	})
+}
+
+func TestRevocationEndsARunningStatement(t *testing.T) {
+	testenv.Part(t, "full-size")
+	var revoked atomic.Bool
+	address := start(t, &pgwire.Server{Who: func(context.Context, string) (catalog.Person, error) {
+		if revoked.Load() {
+			return catalog.Person{}, errors.New("revoked")
+		}
+		return catalog.Person{Name: "anna"}, nil
+	}})
+	c, err := pgx.Connect(t.Context(), "postgres://anna:token@"+address+"/lake?sslmode=disable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close(t.Context())
+	ctx, cancel := context.WithTimeout(t.Context(), testenv.Patience)
+	defer cancel()
+	rows, err := c.Query(ctx, "select i, repeat('x', 1000) from range(1000000000000000) a(i)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for rows.Next() {
+		revoked.Store(true)
+	}
+	if err := rows.Err(); err == nil || !strings.Contains(err.Error(), "revoked") {
+		t.Errorf("the statement ended with %v", err)
+	}
 }

@@ -82,6 +82,14 @@ func TestWho(t *testing.T) {
 			t.Errorf("there is a token of %s: %v, %v", name, got, err)
 		}
 	}
+	ben, err := k.Create("ben", token.Viewer, 0)
+	if _, refused := c.Who(t.Context(), ben); err != nil || refused != nil || k.Revoke("ben") != nil {
+		t.Fatal(err, refused)
+	}
+	now.skipped = 5 * time.Second
+	if got, err := c.Who(t.Context(), ben); err == nil {
+		t.Errorf("five seconds after the revocation: %v", got)
+	}
 	server.Close()
 	now.skipped = time.Hour // the answer has expired
 	if got, err := c.Who(t.Context(), anna); err != nil || got.Name != "anna" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/sql"
 )
 
@@ -68,6 +69,8 @@ func (c *conn) during(ctx context.Context, run func(context.Context) error) erro
 			return err
 		}
 	}
+	ctx, end := c.whileLoggedIn(ctx)
+	defer end()
 	ctx, cancel := context.WithCancelCause(ctx)
 	c.mu.Lock()
 	c.running = cancel
@@ -85,11 +88,24 @@ func (c *conn) during(ctx context.Context, run func(context.Context) error) erro
 	switch {
 	case err == nil || ctx.Err() == nil:
 		return err
+	case conns.Withdrawn(ctx) != nil:
+		return conns.Withdrawn(ctx)
 	case errors.Is(context.Cause(ctx), errClientLeft):
 		c.lost = errClientLeft
 		return c.lost
 	}
 	return fault("57014", errors.New("canceling statement due to user request"))
+}
+
+// whileLoggedIn returns a context that ends soon after the connection's token or session does.
+func (c *conn) whileLoggedIn(ctx context.Context) (_ context.Context, end func()) {
+	if c.person == nil {
+		return ctx, func() {}
+	}
+	return conns.WhileAllowed(ctx, func() error {
+		_, err := c.who(ctx)
+		return err
+	})
 }
 
 // who returns the connection's user as of now.

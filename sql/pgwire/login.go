@@ -97,7 +97,7 @@ func (s *Server) login(ctx context.Context, c *conn, o *sql.Options) (name strin
 	}
 	who, err := o.Person(ctx)
 	if err != nil {
-		return "", fmt.Errorf("the password is a token of the cluster, whatever the user's name: %w", err)
+		return "", fmt.Errorf("the password is a token of the cluster or the output of weir login --print, whatever the user's name: %w", err)
 	}
 	return cmp.Or(who.Name, "anyone"), nil
 }

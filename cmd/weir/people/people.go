@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -32,12 +33,13 @@ type Cluster struct {
 
 // known is what a token was good for.
 type known struct {
-	who  catalog.Person
-	when time.Duration
+	who      catalog.Person
+	when     time.Duration
+	renewing *atomic.Bool // a question about it has started in the background
 }
 
 const (
-	counts  = time.Minute      // so long an answer counts; a token that is revoked does as well
+	counts  = 5 * time.Second  // so long an answer counts; a token that is revoked does as well
 	patient = 10 * time.Second // for an answer
 	most    = 1000             // tokens that are remembered
 )
@@ -93,13 +95,14 @@ func (c *Cluster) Known(ctx context.Context, token, name string) (id string, kno
 func (c *Cluster) Who(ctx context.Context, token string) (catalog.Person, error) {
 	before, ok := c.recall(token)
 	age := c.clock.Monotonic() - before.when
-	if !ok || age >= counts {
+	if !ok || age >= counts && !before.renewing.Load() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return c.renew(ctx, token)
 	}
-	if age >= counts/2 && c.mu.TryLock() {
+	if age >= counts/2 && before.renewing.CompareAndSwap(false, true) {
 		go func() {
+			c.mu.Lock()
 			defer c.mu.Unlock()
 			_, _ = c.renew(context.WithoutCancel(ctx), token) // after an error, the next call asks again
 		}()
@@ -138,7 +141,7 @@ func (c *Cluster) renew(ctx context.Context, token string) (catalog.Person, erro
 	if c.known == nil || len(c.known) >= most {
 		c.known = map[string]known{}
 	}
-	c.known[token] = known{who, now}
+	c.known[token] = known{who, c.clock.Monotonic(), new(atomic.Bool)}
 	return who, nil
 }
 
