@@ -37,6 +37,16 @@ type Token struct {
 	Role    Role      `json:"role"`
 	Created time.Time `json:"created"`
 	Expires time.Time `json:"expires,omitzero" doc:"It is missing if the token never expires."`
+
+	SingleSignOn bool `json:"single_sign_on,omitempty" doc:"This is a user of the OpenID provider, who has only sessions."`
+}
+
+// A Rotation is both the request and the response of RotateToken.
+type Rotation struct {
+	Overlap time.Duration `json:"overlap_ns,omitempty" doc:"How long the old token stays valid. By default it ends at once."`
+	For     time.Duration `json:"for_ns,omitempty" doc:"How long the new token is valid. By default as long as the old one was."`
+	Role    Role          `json:"role,omitempty" enum:"viewer,operator,submitter,admin" doc:"A new role for both tokens."`
+	Token   string        `json:"token,omitempty" readOnly:"true" doc:"The secret, which is shown only this once."`
 }
 
 // A NewToken is both the request and the response of CreateToken.
@@ -74,7 +84,7 @@ func (c *Client) LogIn(ctx context.Context) error {
 	return c.do(ctx, to("POST", "/session").ifSupported())
 }
 
-// LogOut is the counterpart of LogIn.
+// LogOut ends the session that is the client's token. An access token stays valid.
 func (c *Client) LogOut(ctx context.Context) error {
 	return c.do(ctx, to("DELETE", "/session").ifSupported())
 }
@@ -87,6 +97,11 @@ func (c *Client) Tokens(ctx context.Context) (Tokens, error) {
 // CreateToken creates an access token.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (NewToken, error) {
 	return call[NewToken](ctx, c, to("POST", "/tokens").withBody(t))
+}
+
+// RotateToken replaces an access token with one that keeps its grants and DAGs.
+func (c *Client) RotateToken(ctx context.Context, name string, r Rotation) (Rotation, error) {
+	return call[Rotation](ctx, c, to("POST", "/tokens/{}/rotate", name).withBody(r))
 }
 
 // RevokeToken revokes an access token.

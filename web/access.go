@@ -15,8 +15,10 @@ func (s *server) accessOperations() []operation {
 			summary: "List the access tokens"},
 		{name: "CreateToken", route: "POST /tokens", role: token.Admin, handler: withBody(s.createToken),
 			summary: "Create an access token"},
+		{name: "RotateToken", route: "POST /tokens/{name}/rotate", role: token.Admin, handler: withBody(s.rotateToken),
+			summary: "Replace an access token with one that keeps its grants and DAGs"},
 		{name: "RevokeToken", route: "DELETE /tokens/{name}", role: token.Admin, handler: plain(s.revokeToken),
-			summary: "Revoke an access token"},
+			summary: "Revoke an access token, or all sessions of a user"},
 		{name: "AuditLog", route: "GET /audit", role: token.Admin, handler: plain(s.Audit.newest),
 			summary: "List the newest entries of the audit log, newest last"},
 	}
@@ -51,7 +53,8 @@ func (s *server) me(r *http.Request, p api.MeParams) (api.Me, error) {
 func (s *server) listTokens(*http.Request) (api.Tokens, error) {
 	all := api.Tokens{Tokens: []api.Token{}}
 	for _, t := range s.tokens.List() {
-		all.Tokens = append(all.Tokens, api.Token{Name: t.Name, Role: api.Role(t.Role), Created: timeOf(t.Created), Expires: timeOf(t.Expires)})
+		all.Tokens = append(all.Tokens, api.Token{Name: t.Name, Role: api.Role(t.Role), SingleSignOn: t.IsUser(),
+			Created: timeOf(t.Created), Expires: timeOf(t.Expires)})
 	}
 	return all, nil
 }
@@ -60,6 +63,13 @@ func (s *server) createToken(r *http.Request, t api.NewToken) (_ api.NewToken, e
 	note(r, "name", t.Name)
 	note(r, "role", string(t.Role))
 	t.Token, err = s.tokens.Create(t.Name, token.Role(t.Role), t.For)
+	return t, err
+}
+
+func (s *server) rotateToken(r *http.Request, t api.Rotation) (_ api.Rotation, err error) {
+	note(r, "overlap", t.Overlap.String())
+	note(r, "role", string(t.Role))
+	t.Token, err = s.tokens.Rotate(r.PathValue("name"), token.Role(t.Role), t.For, t.Overlap)
 	return t, err
 }
 

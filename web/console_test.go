@@ -58,9 +58,10 @@ func TestSessionCookie(t *testing.T) {
 		want                    int
 	}{
 		{"the console reads", "GET", "http://weir:8081/tokens", "same-origin", http.StatusOK},
-		{"the console changes something", "DELETE", "http://weir:8081/session", "same-origin", http.StatusOK},
 		{"a page at another port changes something", "DELETE", "http://weir:8081/session", "same-site", http.StatusForbidden},
 		{"a cluster at another port has its own cookie", "GET", "http://weir:8082/tokens", "same-origin", http.StatusUnauthorized},
+		{"the console changes something", "DELETE", "http://weir:8081/session", "same-origin", http.StatusOK},
+		{"a copy of the cookie after the logout", "GET", "http://weir:8081/tokens", "same-origin", http.StatusUnauthorized},
 	} {
 		if got := send(tt.method, tt.url, "Cookie", c.Name+"="+c.Value, "Sec-Fetch-Site", tt.site); got.Code != tt.want {
 			t.Errorf("%s: %d %s, want %d", tt.name, got.Code, got.Body, tt.want)

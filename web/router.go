@@ -2,12 +2,16 @@ package web
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/conns"
 )
 
 // A router serves operations, each as its declaration says.
@@ -62,11 +66,13 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 		if who, err = rt.keeper.Who(tokenOf(r)); err != nil {
 			rt.audit.stranger(r)
 			w.Header().Set("WWW-Authenticate", challenge(r))
-			api.Errorf(api.Unauthenticated, "%w, and this needs the role %s: pass a token that has it with --token or WEIR_TOKEN, or the cluster's secret with --secret-file", err, op.role).Write(w)
+			api.Errorf(api.Unauthenticated, "%w, and this needs the role %s: pass a token that has it with --token or WEIR_TOKEN, or the cluster's secret with --secret-file; with single sign-on, run weir login", err, op.role).Write(w)
 			return
 		}
 	}
-	r = r.WithContext(token.WithCaller(r.Context(), who))
+	ctx, end := rt.whileUnchanged(token.WithCaller(r.Context(), who), tokenOf(r), who)
+	defer end()
+	r = r.WithContext(ctx)
 	run := func(r *http.Request) *api.Error { return op.run(w, r, who) }
 	var err *api.Error
 	if op.audited() && rt.audit != nil {
@@ -77,6 +83,20 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		err.Write(w)
 	}
+}
+
+// whileUnchanged returns a context that ends soon after a credential stops giving its holder the same role and groups.
+func (rt *router) whileUnchanged(ctx context.Context, said string, who token.Caller) (_ context.Context, end func()) {
+	if who.Role == token.Anyone || rt.keeper.Secret == "" {
+		return ctx, func() {}
+	}
+	return conns.WhileAllowed(ctx, func() error {
+		now, err := rt.keeper.Who(said)
+		if err == nil && (now.Role != who.Role || !slices.Equal(now.Groups, who.Groups)) {
+			return errors.New("your role or your groups have changed: send the request again")
+		}
+		return err
+	})
 }
 
 // run applies the operation's role, body limit and view around its handler.
@@ -98,6 +118,9 @@ func (op *operation) run(w http.ResponseWriter, r *http.Request, who token.Calle
 	err := op.serve(w, r, show)
 	if err == nil {
 		return nil
+	}
+	if cause := conns.Withdrawn(r.Context()); cause != nil {
+		return api.Errorf(api.Unauthenticated, "the request was interrupted: %w", cause)
 	}
 	failure := op.classify(err)
 	if redacted && failure.Code.Status() >= http.StatusInternalServerError { // other errors are about the request

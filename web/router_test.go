@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	testcluster "github.com/weirstream/weir/test/rig/cluster"
 )
@@ -65,11 +66,12 @@ func TestRoles(t *testing.T) {
 	give("expired", token.Admin, 1)
 	noError(t, keeper.Revoke("revoked"))
 
-	open := map[string]bool{"/{$}": true, "/assets/{file}": true, "/openapi.json": true, "/healthz": true, "/readyz": true}
+	open := map[string]bool{"/{$}": true, "/assets/{file}": true, "/openapi.json": true, "/healthz": true, "/readyz": true,
+		"/sign-on": true, "/sign-on/finish": true}
 	wildcards := regexp.MustCompile(`\{\w+\}`)
 	for _, op := range new(server).operations() {
 		method, path := op.methodAndPath()
-		if (op.role == token.Anyone) != open[path] || method != "GET" && path != "/session" && !op.role.Allows(token.Operator) {
+		if (op.role == token.Anyone) != open[path] || method != "GET" && path != "/session" && !strings.HasPrefix(path, "/sign-on") && !op.role.Allows(token.Operator) {
 			t.Errorf("%s is open to the role %q", op.route, op.role)
 		}
 		if (op.viewer != nil) != (op.role == token.Viewer) {
@@ -122,6 +124,33 @@ func TestBodyLimits(t *testing.T) {
 		r.SetBasicAuth("", keeper.Secret)
 		if h.ServeHTTP(w, r); w.Code != tt.code || !strings.Contains(w.Body.String(), tt.want) {
 			t.Errorf("%s with length %d: %d %.200s, want %d %s", tt.path, tt.length, w.Code, w.Body, tt.code, tt.want)
+		}
+	}
+}
+
+// A request that only waits ends with its session, or when its caller's role changes.
+func TestOpenRequestsEnd(t *testing.T) {
+	t.Parallel()
+	_, keeper, _ := guarded(t, node.Options{})
+	said, err := keeper.Create("anna", token.Operator, 0)
+	noError(t, err)
+	for _, tt := range []struct {
+		want     string
+		withdraw func(session string) error
+	}{
+		{"logged out", keeper.LogOut},
+		{"have changed", func(string) error { return errorOf(keeper.Rotate("anna", token.Viewer, 0, time.Hour)) }},
+	} {
+		session, err := keeper.Session(said)
+		noError(t, err)
+		wait := plain(func(r *http.Request) (empty, error) {
+			noError(t, tt.withdraw(session))
+			testenv.Eventually(t, "the request to end", func() bool { return r.Context().Err() != nil })
+			return empty{}, r.Context().Err()
+		})
+		got := ask(newRouter(keeper, nil, []operation{{route: "GET /x", role: token.Operator, handler: wait}}), "GET", "/x", session)
+		if got.Code != http.StatusUnauthorized || !strings.Contains(got.Body.String(), tt.want) {
+			t.Errorf("%s: %d %s", tt.want, got.Code, got.Body)
 		}
 	}
 }

@@ -23,12 +23,14 @@ import (
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/history"
 	"github.com/weirstream/weir/project"
+	"github.com/weirstream/weir/web/sso"
 )
 
 // Options configures the API of a job manager.
 type Options struct {
 	JobManager  *node.JobManager // nil in a cluster of one process
 	Keys        *cluster.Keys    // nil: there is no authentication
+	SSO         *sso.Provider    // nil: there is no single sign-on
 	Uploads     string           // folder for uploaded packs
 	Audit       *Audit           // nil: there is no audit log
 	Version     string           // of this program
@@ -61,7 +63,7 @@ type server struct {
 	rebuilding sync.Map     // has the names of the projects whose rebuilds this leader drives
 	upgrades   sync.Map     // has the dataflow.JobID of each *http.Request that is changing a job's version
 
-	reads, statements, queues, streams gate
+	reads, statements, queues, streams, signOns gate
 
 	authoring authoring
 	queries   gate
@@ -100,7 +102,7 @@ func (s *server) operations() []operation {
 	return slices.Concat(consoleOperations(), s.sessionOperations(), s.processOperations(), s.jobOperations(), s.flinkOperations(), s.savepointOperations(),
 		s.diagnosticOperations(), s.stateOperations(), s.clusterOperations(), s.historyOperations(), s.accessOperations(),
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
-		s.lineageOperations(), s.stepOperations(),
+		s.signOnOperations(), s.lineageOperations(), s.stepOperations(),
 		s.authoringOperations(), s.workspaceOperations(),
 		s.changeOperations(), s.projectOperations(), dagAPI{s.cluster}.folderOperations())
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/web/isolate"
 	"github.com/weirstream/weir/web/sqlproc"
@@ -60,13 +61,13 @@ func (s *server) followSQL(w http.ResponseWriter, r *http.Request, _ view) error
 			return out.send(e)
 		})
 	})
-	err = s.cluster.Secrets().HideError(err)
+	err = s.cluster.Secrets().HideError(cmp.Or(conns.Withdrawn(ctx), err))
 	switch {
 	case !out.begun:
 		return err
 	case err == nil:
 		_ = out.send(api.QueryEvent{Done: true}) // the client may be gone
-	case !errors.Is(r.Context().Err(), context.Canceled):
+	case !errors.Is(context.Cause(r.Context()), context.Canceled):
 		_ = out.send(api.QueryEvent{Error: err.Error()})
 	}
 	return nil

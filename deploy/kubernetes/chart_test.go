@@ -27,10 +27,15 @@ type shop struct {
 	orders int    // acknowledged so far; their ids count from 0
 }
 
+// A job manager starts with these values only if it can read the client secret. Nobody logs in, so it sends no request.
+const signOnValues = `oidcSecret: oidc
+config: {oidc-issuer: "https://localhost", oidc-client-id: weir, oidc-console-url: "https://weir", oidc-role: [admin=a]}
+`
+
 // A new installation with every component starts, does each kind of work, and survives the loss of pods.
 func TestChart(t *testing.T) {
 	testenv.Part(t, "kubernetes")
-	s := &shop{release: newRelease(t, "secrets: mine\nwebhooks: {enabled: true}\nsql: {enabled: true}\nmetastore: {enabled: true}\n")}
+	s := &shop{release: newRelease(t, signOnValues+"secrets: mine\nwebhooks: {enabled: true}\nsql: {enabled: true}\nmetastore: {enabled: true}\n")}
 	for _, step := range []struct {
 		name string
 		run  func()

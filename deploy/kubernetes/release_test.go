@@ -44,6 +44,7 @@ func newRelease(t *testing.T, values string) *release {
 		credentials[name] = testenv.Server(t, "s3", name)
 	}
 	r.createSecret("bucket", credentials)
+	r.createSecret("oidc", object{"client-secret": "of the client"})
 	r.createSecret("mine", object{"hook": webhookToken})
 	return r
 }

@@ -9,7 +9,8 @@ import (
 // Commands returns the commands that administer a running cluster.
 func Commands() []*cobra.Command {
 	c := new(client.Conn)
-	return c.Bind(nodesCommand(c), tokenCommand(c), auditCommand(c), historyCommand(c), recoverClusterCommand(c))
+	all := c.Bind(nodesCommand(c), tokenCommand(c), auditCommand(c), historyCommand(c), recoverClusterCommand(c))
+	return append(all, c.BindLazily(loginCommand(c), logoutCommand(c))...)
 }
 
 // ServerCommands returns the commands that start the nodes of a cluster and create their keys.

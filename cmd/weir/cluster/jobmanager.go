@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/web"
+	"github.com/weirstream/weir/web/sso"
 )
 
 // managerOptions is what the command line of weir jobmanager says.
@@ -39,6 +40,7 @@ type managerOptions struct {
 	stayPut                                                  bool
 	join, settings, signers                                  []string
 	keys                                                     cluster.KeyFiles
+	oidc                                                     sso.Config
 	settingsVersion                                          uint
 }
 
@@ -83,6 +85,7 @@ secret that weir ca creates.`,
 	cli.AddSecrets(f, &o.secrets)
 	daemon.AddKeys(f, &o.keys)
 	daemon.AddMetricsKeys(f, &o.metricsKeys)
+	addOIDC(f, &o.oidc)
 	cli.ByFile(cmd)
 	cmd.AddCommand(recoverCommand())
 	return cmd
@@ -190,6 +193,10 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 	if err := cli.ParsePairs("--set", o.settings, m.settings); err != nil {
 		return nil, err
 	}
+	provider, err := openIDProvider(o.oidc, keys)
+	if err != nil {
+		return nil, err
+	}
 	apart, err := process.PluginCommand()
 	if err != nil {
 		return nil, err
@@ -207,7 +214,7 @@ func (m *manager) start(ctx context.Context, keys *cluster.Keys, log *slog.Logge
 			KeepRuns: time.Duration(o.keepRuns.Age), KeepRunBytes: int64(o.keepRuns.Bytes), Signers: o.signers, StateBudget: budget, Settings: m.settings, Log: log, JobLogs: m.log.Jobs, Secrets: secrets},
 		Advertise: o.advertise, Join: o.join, Keys: keys, SettingsVersion: o.settingsVersion,
 		API: func(c *node.Cluster) http.Handler {
-			return web.New(c, web.Options{JobManager: jm, Keys: keys, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.Audit, Version: process.Version(), MetricsKeys: o.metricsKeys, Isolated: process.Isolated})
+			return web.New(c, web.Options{JobManager: jm, Keys: keys, SSO: provider, Uploads: filepath.Join(o.dir, "packs"), Audit: m.log.Audit, Version: process.Version(), MetricsKeys: o.metricsKeys, Isolated: process.Isolated})
 		},
 	})
 	return jm, err

@@ -24,9 +24,12 @@ admin can do everything.`,
 		Example: `  weir token create --name anna --role operator
   weir token list`,
 	}
-	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), &cobra.Command{
+	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), rotateTokenCommand(c), &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
-		Long:    `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks.`,
+		Long: `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks. A new
+token of the same name gets neither those nor its grants: weir token rotate keeps them.
+
+For a user of single sign-on, it ends all sessions.`,
 		Example: `  weir token revoke anna`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := c.API.RevokeToken(cmd.Context(), args[0]); err != nil {
@@ -62,6 +65,29 @@ WEIR_TOKEN.`,
 	return cmd
 }
 
+func rotateTokenCommand(c *client.Conn) *cobra.Command {
+	var r api.Rotation
+	cmd := &cobra.Command{
+		Use: "rotate NAME", Short: "Replace an access token without an outage", Args: cobra.ExactArgs(1),
+		Long: `Prints a new token that keeps the grants and DAGs of the old one, even if that has expired. Both are
+valid during the overlap.`,
+		Example: `  weir token rotate ci --overlap 24h`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r, err := c.API.RotateToken(cmd.Context(), args[0], r)
+			if err != nil {
+				return client.OrTooOld(err)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "the old token ends within %v; the new one is not shown again\n", r.Overlap)
+			return c.Print(r, func(w io.Writer) { fmt.Fprintln(w, r.Token) })
+		},
+	}
+	f := cmd.Flags()
+	f.DurationVar(&r.Overlap, "overlap", time.Hour, "how long the old token stays valid; 0 ends it at once")
+	f.Var((*cli.Span)(&r.For), "for", "how long the new token is valid (default: as long as the old one was)")
+	f.Var((*token.Role)(&r.Role), "role", "new role, which applies to the old token too (default: unchanged)")
+	return cmd
+}
+
 func listTokensCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "list", Short: "List access tokens", Args: cobra.NoArgs,
@@ -76,7 +102,9 @@ func listTokensCommand(c *client.Conn) *cobra.Command {
 				fmt.Fprintln(w, "NAME\tROLE\tCREATED\tEXPIRES")
 				for _, t := range all.Tokens {
 					until := "never"
-					if !t.Expires.IsZero() {
+					if t.SingleSignOn {
+						until = "(single sign-on)"
+					} else if !t.Expires.IsZero() {
 						until = t.Expires.Format(time.RFC3339)
 					}
 					fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", t.Name, t.Role, t.Created.Format(time.RFC3339), until)

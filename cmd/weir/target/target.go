@@ -2,7 +2,7 @@
 // flag, the environment that --env names in weir.yaml, its variable, the project's weir dev, and the default.
 // docs/reference/command-line.md is the manual.
 //
-// Concurrency: a Target does not change after Find. Durability: none.
+// Concurrency: a Target does not change after Find. Durability: only the sessions of weir login.
 package target
 
 import (
@@ -67,6 +67,13 @@ func Find(cmd *cobra.Command, dir string) *Target {
 		t.dev, t.unusable = t.Project.Running()
 	}
 	t.Address = cmp.Or(t.Address, t.dev.REST, DefaultAddress)
+	if t.Token == "" && t.Keys.Secret == "" && !t.flagged("token") {
+		session, err := t.Session()
+		if err != nil {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning: the session of weir login cannot be read:", err)
+		}
+		t.Token = session
+	}
 	return t
 }
 

@@ -22,6 +22,10 @@ envFrom: []        # - secretRef: {name: weir-bucket}
 # Any flag of `weir jobmanager` as a key: lease, keep-jobs, set, ...
 config: {}
 
+# For single sign-on, put the oidc-... flags into config, and name a Secret with the key client-secret here.
+# Only the job managers mount it.
+oidcSecret: ""
+
 # /tmp and the home folder are writable in either case.
 readOnlyRootFilesystem: true
 

@@ -59,6 +59,9 @@ spec:
       terminationGracePeriodSeconds: 120 # a single job manager takes up to a minute to suspend its jobs
       {{- include "weir.pod" $self | nindent 6 }}
         - {name: config, configMap: {name: {{ $n }}-jobmanager}}
+        {{- with .Values.oidcSecret }}
+        - {name: oidc, secret: {secretName: {{ quote . }}, defaultMode: 0440}}
+        {{- end }}
       containers:
         - name: weir
           image: {{ .Values.image | quote }}
@@ -74,6 +77,9 @@ spec:
             {{- if .Values.secrets }}
             - --secrets=/secrets
             {{- end }}
+            {{- if .Values.oidcSecret }}
+            - --oidc-client-secret-file=/oidc/client-secret
+            {{- end }}
           ports:
             - {name: api, containerPort: 8081}
             - {name: health, containerPort: 8082}
@@ -83,6 +89,9 @@ spec:
           {{- include "weir.container" . | nindent 10 }}
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /config, readOnly: true}
+            {{- if .Values.oidcSecret }}
+            - {name: oidc, mountPath: /oidc, readOnly: true}
+            {{- end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
