@@ -71,10 +71,10 @@ function viewOf({ path }: Route): View {
   return { section, content };
 }
 
-export function App(): ReactNode {
+export function App({ signOnError }: { signOnError?: Error }): ReactNode {
   const route = useRoute();
   const me = useQuery({ queryKey: ["me"], queryFn: () => body(api.GET("/me")), staleTime: Infinity });
-  if (hasCode(me.error, "unauthenticated")) return <Login expired={me.data !== undefined} />;
+  if (hasCode(me.error, "unauthenticated")) return <Login expired={me.data !== undefined} signOnError={signOnError} />;
   const { section, content, ...subscription } = viewOf(route);
   const page = route.path.slice(0, section === "dags" ? 2 : undefined).join("/"); // the runs of a DAG share its page
   return (

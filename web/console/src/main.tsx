@@ -9,12 +9,18 @@ import "./styles/components.css";
 import "./styles/graph.css";
 import "./styles/views.css";
 import { lineageQuery, queries } from "./api/queries";
+import { finishSignOn } from "./api/signOn";
 import { App } from "./App";
 
-if (!location.hash) void queries.prefetchQuery(lineageQuery); // beside the request for the user, not after it
+function start(signOnError?: Error): void {
+  if (!location.hash) void queries.prefetchQuery(lineageQuery); // beside the request for the user, not after it
+  createRoot(document.getElementById("root")!).render(
+    <QueryClientProvider client={queries}>
+      <App signOnError={signOnError} />
+    </QueryClientProvider>,
+  );
+}
 
-createRoot(document.getElementById("root")!).render(
-  <QueryClientProvider client={queries}>
-    <App />
-  </QueryClientProvider>,
-);
+finishSignOn().then((stays) => {
+  if (stays) start();
+}, start);

@@ -42,13 +42,14 @@ export class Site {
     });
   }
 
-  start(args) {
+  start(args, env) {
     // A pipe would fill up and block the server while a command runs.
     const log = join(this.folder, `.server-${this.servers.length}.log`);
     const output = openSync(log, "w");
-    const server = spawn(executable, args, { cwd: this.folder, stdio: ["ignore", output, output] });
+    const server = spawn(executable, args, { cwd: this.folder, env, stdio: ["ignore", output, output] });
     closeSync(output);
-    server.says = (pattern) => expect.poll(() => readFileSync(log, "utf8"), { timeout: 180_000 }).toMatch(pattern);
+    server.output = () => readFileSync(log, "utf8");
+    server.says = (pattern) => expect.poll(server.output, { timeout: 180_000 }).toMatch(pattern);
     this.servers.push(server);
     return server;
   }
@@ -59,10 +60,10 @@ export class Site {
   }
 
   /** Starts some job managers and a task manager, each in its own process. */
-  async startCluster(count, { managers: flags = [], worker = [] } = {}) {
+  async startCluster(count, { managers: flags = [], worker = [], addresses = [] } = {}) {
     const managers = [];
     for (let i = 0; i < count; i++) {
-      const [rest, nodes] = [await freeAddress(), await freeAddress()];
+      const [rest, nodes] = [addresses[i] ?? (await freeAddress()), await freeAddress()];
       const join = i ? ["--join", managers[0].nodes] : [];
       const server = this.start([
         "jobmanager",
