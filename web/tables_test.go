@@ -77,6 +77,7 @@ func (c *console) catalog() *catalog.Catalog {
 
 // grant closes a database to all but one person.
 func (c *console) grant(database, to string, rights ...catalog.Right) {
+	to = catalog.Person{Name: to, ID: c.keeper.IDs()[to]}.Grantee()
 	noError(c.t, c.catalog().ChangeRights(c.t.Context(), catalog.Person{Admin: true}, database, func(g *catalog.Grants) { g.Grant([]string{to}, rights) }))
 }
 
