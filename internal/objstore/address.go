@@ -11,11 +11,14 @@ import (
 // ProbeOption is the option of a URL that says whether its server is tested for conditional writes.
 const ProbeOption = "check_conditional_writes"
 
+// KMSKeyOption is the option of an S3 URL that names the key for new objects. Every writer of the store needs it.
+const KMSKeyOption = "sse_kms_key_id"
+
 // publicOptions are the options of a URL that say where and how its server is reached, by all their names.
 var publicOptions = map[string]string{
 	"endpoint": "endpoint", "base_url": "endpoint", "region": "region", "path_style": "path_style",
 	"account": "account", "account_name": "account", "use_emulator": "use_emulator", "api_version": "api_version",
-	"anonymous": "anonymous", "skip_signature": "anonymous", ProbeOption: ProbeOption,
+	"anonymous": "anonymous", "skip_signature": "anonymous", ProbeOption: ProbeOption, KMSKeyOption: KMSKeyOption,
 }
 
 // vendorPrefix matches what delta-rs puts before the names of options.

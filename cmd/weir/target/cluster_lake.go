@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/url"
 	"os"
@@ -39,7 +40,7 @@ func (t *Target) locate(ctx context.Context, lake api.Connection) (string, error
 		}
 	}
 	own, ownHidden := objstore.PublicOptions(root)
-	if !strings.Contains(root, "://") || own.Has("endpoint") || ownHidden {
+	if !strings.Contains(root, "://") {
 		return root, nil
 	}
 	options, _ := objstore.PublicOptions("?" + lake.Options)
@@ -49,6 +50,8 @@ func (t *Target) locate(ctx context.Context, lake api.Connection) (string, error
 	hasOwnServer := strings.HasPrefix(root, "s3") &&
 		cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL")) != ""
 	switch {
+	case own.Has("endpoint") || ownHidden: // another way to the same objects
+		maps.DeleteFunc(options, func(name string, _ []string) bool { return name != objstore.KMSKeyOption })
 	case hasOwnServer && (lake.HiddenEndpoint || isUnknownHost(ctx, options.Get("endpoint"))):
 		options.Del("endpoint")
 		fmt.Fprintf(t.cmd.ErrOrStderr(), "warning: using AWS_ENDPOINT_URL for %s, because this machine does not know "+

@@ -47,7 +47,7 @@ type loadedConfig struct {
 }
 
 func sharedConfig(ctx context.Context, opts Options) (aws.Config, error) {
-	opts.Bucket, opts.Prefix, opts.PathStyle = "", "", nil
+	opts.Bucket, opts.Prefix, opts.KMSKey, opts.PathStyle = "", "", "", nil
 	env := slices.DeleteFunc(os.Environ(), func(pair string) bool { return !strings.HasPrefix(pair, "AWS_") })
 	key, now := configKey{opts, strings.Join(env, "\x00")}, clock.Wall().Monotonic()
 	configs.Lock()
@@ -87,6 +87,9 @@ func loadConfig(ctx context.Context, opts Options) (aws.Config, error) {
 				o.MaxAttempts, o.RateLimiter = opts.Tries, ratelimit.None
 			})
 		}
+	}
+	if err == nil && opts.RoleARN != "" {
+		cfg.Credentials = assumeRole(cfg, opts)
 	}
 	return cfg, err
 }

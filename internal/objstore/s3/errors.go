@@ -55,6 +55,12 @@ func (s *Store) fail(ctx context.Context, e effect, op, key string, err error) e
 //	no answer                                 ErrRetry     ErrAmbiguous
 //	anything else                             final        final
 func classify(e effect, err error) (hint string, class error) {
+	if role, ok := errors.AsType[roleError](err); ok { // the answer is that of STS, and says nothing about the object
+		if _, class := classify(reading, role.cause); class == objstore.ErrRetry {
+			return "is STS reachable?", class
+		}
+		return "check role_arn, external_id and the role's trust policy", nil
+	}
 	var code string
 	var status int
 	if api, ok := errors.AsType[smithy.APIError](err); ok {

@@ -43,6 +43,12 @@ type Options struct {
 
 	AccessKey, SecretKey, SessionToken string // the AWS_* environment, files and instance roles
 
+	RoleARN     string // the role that is assumed with those credentials; none
+	ExternalID  string // what the role's trust policy asks for; none
+	STSEndpoint string // AWS's own, or AWS_ENDPOINT_URL_STS
+
+	KMSKey string // the key that encrypts new objects by SSE-KMS; the bucket's default encryption
+
 	PartBytes int64 // size of a part, and of the largest body sent in one request; 8 MiB
 	Parallel  int   // parts in flight per object; 4
 
@@ -77,6 +83,9 @@ func (o *Options) fill() error {
 	if (o.AccessKey == "") != (o.SecretKey == "") {
 		errs = append(errs, errors.New("access_key and secret_key go together: give both or none"))
 	}
+	if o.RoleARN == "" && o.ExternalID+o.STSEndpoint != "" {
+		errs = append(errs, errors.New("external_id and sts_endpoint belong to a role: add role_arn"))
+	}
 	if o.PartBytes < minPart {
 		errs = append(errs, fmt.Errorf("part_bytes %d is below S3's smallest part, %d", o.PartBytes, minPart))
 	}
@@ -89,6 +98,7 @@ func (o *Options) fill() error {
 // Open opens the bucket that u names: s3://bucket/prefix with any of the options
 //
 //	endpoint region path_style access_key secret_key session_token
+//	role_arn external_id sts_endpoint sse_kms_key_id
 //	part_bytes parallel tries response_timeout
 //
 // It makes no request: what is wrong with the bucket is told by the first call. It
@@ -106,8 +116,15 @@ func parseURL(u *url.URL) (Options, error) {
 	err := objstore.URLOptions{
 		"endpoint": &o.Endpoint, "region": &o.Region, "path_style": &o.PathStyle,
 		"access_key": &o.AccessKey, "secret_key": &o.SecretKey, "session_token": &o.SessionToken,
-		"part_bytes": &o.PartBytes, "parallel": &o.Parallel, "tries": &o.Tries, "response_timeout": &o.ResponseTimeout,
+		"role_arn": &o.RoleARN, "external_id": &o.ExternalID, "sts_endpoint": &o.STSEndpoint,
+		objstore.KMSKeyOption: &o.KMSKey,
+		"part_bytes":          &o.PartBytes, "parallel": &o.Parallel, "tries": &o.Tries, "response_timeout": &o.ResponseTimeout,
 	}.Parse(u.Query(), nil)
+	for _, name := range []string{"role_arn", objstore.KMSKeyOption} {
+		if query := u.Query(); query.Has(name) && query.Get(name) == "" { // as from a variable that is not set
+			err = errors.Join(err, fmt.Errorf("%s is empty: give it a value, or remove it", name))
+		}
+	}
 	return o, err
 }
 

@@ -54,9 +54,18 @@ func (s *Store) put(ctx context.Context, key string, body io.Reader, size int64,
 	})
 }
 
+// encryption returns what every request that creates an object must have. A copy does not inherit it from its source.
+func (s *Store) encryption() (types.ServerSideEncryption, *string) {
+	if s.opts.KMSKey == "" {
+		return "", nil
+	}
+	return types.ServerSideEncryptionAwsKms, &s.opts.KMSKey
+}
+
 // putWhole writes the object in one request.
 func (s *Store) putWhole(ctx context.Context, key string, b []byte, ifAbsent bool) error {
 	in := &s3.PutObjectInput{Bucket: &s.opts.Bucket, Key: aws.String(s.base + key), Body: bytes.NewReader(b), ContentLength: aws.Int64(int64(len(b)))}
+	in.ServerSideEncryption, in.SSEKMSKeyId = s.encryption()
 	var opts []func(*s3.Options)
 	if ifAbsent {
 		in.IfNoneMatch = aws.String("*")
@@ -75,7 +84,9 @@ func (s *Store) putWhole(ctx context.Context, key string, b []byte, ifAbsent boo
 // abort fails is left to the bucket's life-cycle rule.
 func (s *Store) inParts(ctx context.Context, op, key string, ifAbsent bool, sums types.ChecksumAlgorithm, send func(ctx context.Context, upload *string) ([]types.CompletedPart, error)) (err error) {
 	name := aws.String(s.base + key)
-	created, err := s.client.CreateMultipartUpload(ctx, &s3.CreateMultipartUploadInput{Bucket: &s.opts.Bucket, Key: name, ChecksumAlgorithm: sums})
+	create := &s3.CreateMultipartUploadInput{Bucket: &s.opts.Bucket, Key: name, ChecksumAlgorithm: sums}
+	create.ServerSideEncryption, create.SSEKMSKeyId = s.encryption()
+	created, err := s.client.CreateMultipartUpload(ctx, create)
 	if err != nil {
 		return s.fail(ctx, reading, op, key, err)
 	}
@@ -162,7 +173,9 @@ func (s *Store) copyFrom(ctx context.Context, dst, src string, info objstore.Inf
 	source := aws.String(copySource(s.opts.Bucket, s.base+src))
 	match := aws.String(`"` + info.ETag + `"`)
 	if info.Size <= limit {
-		_, err := s.client.CopyObject(ctx, &s3.CopyObjectInput{Bucket: &s.opts.Bucket, Key: aws.String(s.base + dst), CopySource: source})
+		in := &s3.CopyObjectInput{Bucket: &s.opts.Bucket, Key: aws.String(s.base + dst), CopySource: source}
+		in.ServerSideEncryption, in.SSEKMSKeyId = s.encryption()
+		_, err := s.client.CopyObject(ctx, in)
 		if err != nil {
 			return s.fail(ctx, writing, "copy from "+src+" to", dst, err)
 		}

@@ -122,6 +122,7 @@ func TestPublicOptions(t *testing.T) {
 	for location, want := range map[string]string{
 		"s3://b/l?secret_key=k&access_key=a&endpoint=e&region=r":        "endpoint=e&region=r false",
 		"az://c?AZURE_STORAGE_ACCOUNT_NAME=a&key=k&connection_string=k": "account=a false",
+		"s3://b?sse_kms_key_id=k&role_arn=r&external_id=x":              "sse_kms_key_id=k false",
 		"gs://b?google_base_url=e&credentials_json=k":                   "endpoint=e false",
 		"s3://b?endpoint=http://me:k@host":                              " true",
 		"s3://b?endpoint=${secret:e}&region=${env:R}":                   " true",

@@ -1,0 +1,97 @@
+package s3
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/testenv"
+)
+
+func openURL(t *testing.T, location string) *Store {
+	t.Helper()
+	u, _ := url.Parse(location)
+	s, err := Open(t.Context(), u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s.(*Store)
+}
+
+// The server has a policy that demands the key for each new object. Like S3, it refuses the key on other requests.
+func TestEveryNewObjectHasTheKMSKey(t *testing.T) {
+	testenv.IsolateAWS(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		const header = "X-Amz-Server-Side-Encryption"
+		encrypted := r.Header.Get(header) == "aws:kms" && r.Header.Get(header+"-Aws-Kms-Key-Id") == "alias/lake"
+		if creates := !r.URL.Query().Has("uploadId"); creates != encrypted {
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+			return
+		}
+		fmt.Fprint(w, "<Result><UploadId>u</UploadId><ETag>e</ETag></Result>")
+	})).Endpoint)
+	for options, allowed := range map[string]bool{"&sse_kms_key_id=alias/lake": true, "": false} {
+		ctx, s := t.Context(), openURL(t, fmt.Sprint("s3://b?part_bytes=", minPart, options))
+		for name, err := range map[string]error{
+			"put":           objstore.PutBytes(ctx, s, "k", []byte("x")),
+			"put if absent": objstore.PutBytesIfAbsent(ctx, s, "k", []byte("x")),
+			"put in parts":  objstore.PutBytes(ctx, s, "k", make([]byte, minPart+1)),
+			"copy":          s.copyFrom(ctx, "l", "k", objstore.Info{Size: 2}, 2),
+			"copy in parts": s.copyFrom(ctx, "l", "k", objstore.Info{Size: 2}, 1),
+		} {
+			if (err == nil) != allowed {
+				t.Errorf("%s with %q: %v", name, options, err)
+			}
+		}
+	}
+}
+
+// Each bucket admits only the role with its own name.
+func TestRoleForEachBucket(t *testing.T) {
+	signedBy := func(r *http.Request, key string) bool {
+		return strings.Contains(r.Header.Get("Authorization"), "Credential="+key+"/")
+	}
+	testenv.IsolateAWS(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !signedBy(r, strings.Split(r.URL.Path, "/")[1]) {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})).Endpoint)
+	var assumed atomic.Int64
+	sts := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		role := r.FormValue("RoleArn")
+		year := map[string]int{"lasting": 2200, "expiring": 2000}[role]
+		if year == 0 || !signedBy(r, "base") || r.FormValue("ExternalId") != "x" {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		assumed.Add(1)
+		fmt.Fprintf(w, testenv.AssumedRole, role, year)
+	})).Endpoint
+	for _, tt := range []struct {
+		bucket, role string
+		assumed      int64
+		want         string
+	}{
+		{"lasting", "lasting", 1, "<nil>"},
+		{"expiring", "expiring", 2, "<nil>"},
+		{"lasting", "expiring", 2, "403"},
+		{"base", "unknown", 0, "cannot assume the role unknown"}, // although the base credentials would do
+	} {
+		s := openURL(t, "s3://"+tt.bucket+"?external_id=x&sts_endpoint="+sts+"&role_arn="+tt.role)
+		for range 2 {
+			_, err := s.Stat(t.Context(), "k")
+			if !strings.Contains(fmt.Sprint(err), tt.want) || errors.Is(err, objstore.ErrNotFound) {
+				t.Errorf("%+v: %v", tt, err)
+			}
+		}
+		if n := assumed.Swap(0); min(n, 2) != tt.assumed {
+			t.Errorf("%+v: the role was assumed %d times", tt, n)
+		}
+	}
+}
