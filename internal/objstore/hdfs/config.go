@@ -14,10 +14,8 @@ import (
 
 	"github.com/colinmarc/hdfs/v2"
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
-	krb "github.com/jcmturner/gokrb5/v8/client"
-	krbconfig "github.com/jcmturner/gokrb5/v8/config"
-	"github.com/jcmturner/gokrb5/v8/credentials"
-	"github.com/jcmturner/gokrb5/v8/keytab"
+
+	"github.com/weirstream/weir/internal/kerberos"
 )
 
 // An account is a cluster and a way to log in to it. Stores with equal accounts share a connection.
@@ -29,7 +27,7 @@ type account struct {
 func accountOf(u *url.URL) (account, error) {
 	a := account{
 		host: u.Host, confDir: os.Getenv("HADOOP_CONF_DIR"), user: cmp.Or(u.User.Username(), os.Getenv("HADOOP_USER_NAME")),
-		keytab: strings.TrimPrefix(os.Getenv("KRB5_CLIENT_KTNAME"), "FILE:"),
+		keytab: kerberos.DefaultKeytab(),
 	}
 	if _, has := u.User.Password(); has {
 		return a, errors.New("HDFS takes no password: remove it, and use the option keytab for Kerberos")
@@ -116,7 +114,7 @@ func (a account) readFiles() (conf hadoopconf.HadoopConf, err error) {
 func (a account) login(o *hdfs.ClientOptions) (err error) {
 	o.User = a.user
 	if o.KerberosClient != nil {
-		if o.KerberosClient, err = a.kerberos(); err != nil {
+		if o.KerberosClient, err = kerberos.Login(a.keytab, a.principal); err != nil {
 			return fmt.Errorf("login with Kerberos: %w", err)
 		}
 	} else if o.User == "" {
@@ -127,32 +125,4 @@ func (a account) login(o *hdfs.ClientOptions) (err error) {
 		o.User = current.Username
 	}
 	return nil
-}
-
-func (a account) kerberos() (*krb.Client, error) {
-	conf, err := krbconfig.Load(cmp.Or(os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: set KRB5_CONFIG", err)
-	}
-	noFAST := krb.DisablePAFXFAST(true) // Active Directory does not answer that negotiation
-	if a.keytab == "" {
-		file := cmp.Or(strings.TrimPrefix(os.Getenv("KRB5CCNAME"), "FILE:"), fmt.Sprint("/tmp/krb5cc_", os.Getuid()))
-		cache, err := credentials.LoadCCache(file)
-		if err != nil {
-			return nil, fmt.Errorf("%w: name a keytab in KRB5_CLIENT_KTNAME, or run kinit with a FILE cache", err)
-		}
-		return krb.NewFromCCache(cache, conf, noFAST)
-	}
-	content, err := os.ReadFile(a.keytab)
-	if err != nil {
-		return nil, err
-	}
-	keys := keytab.New()
-	if keys.Unmarshal(content) != nil || len(keys.Entries) == 0 { // that error would quote the keys
-		return nil, fmt.Errorf("%s is not a keytab with keys", a.keytab)
-	}
-	first := keys.Entries[0].Principal
-	name, realm, _ := strings.Cut(cmp.Or(a.principal, first.String()), "@")
-	client := krb.NewWithKeytab(name, cmp.Or(realm, first.Realm), keys, conf, noFAST)
-	return client, client.Login()
 }
