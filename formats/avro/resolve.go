@@ -37,7 +37,7 @@ func (x resolver) resolve(w, r *Type) conversion {
 	case w.kind == kindRecord:
 		return x.record(w, r)
 	case w.kind == kindArray || w.kind == kindMap:
-		return x.collection(w, r)
+		return eachItem(w, x.resolve(w.children[0], r.children[0]))
 	case w.kind == kindEnum:
 		return resolveEnum(w, r)
 	case w.meaning == temporal && r.meaning == temporal && w.time.Unit != r.time.Unit:
@@ -123,9 +123,8 @@ func resolveEnum(w, r *Type) conversion {
 	}
 }
 
-// collection writes each item as a block of its own.
-func (x resolver) collection(w, r *Type) conversion {
-	item := x.resolve(w.children[0], r.children[0])
+// eachItem converts an array or a map. It writes each item as a block of its own.
+func eachItem(w *Type, item conversion) conversion {
 	return func(in *cursor) {
 		for left := int64(0); in.more(&left); {
 			in.out = binary.AppendVarint(in.out, 1)
@@ -144,7 +143,26 @@ func (x resolver) record(w, r *Type) conversion {
 		return x[pair]
 	}
 	from, fields := make([]int, len(r.children)), make([]conversion, len(r.children))
-	x[pair] = func(in *cursor) {
+	x[pair] = eachField(w, r, from, fields)
+	for k, name := range r.names {
+		from[k] = slices.Index(w.names, name)
+		for _, alias := range aliasesOf(r.fieldAttributes(k)) {
+			if from[k] < 0 && !slices.Contains(r.names, alias) {
+				from[k] = slices.Index(w.names, alias)
+			}
+		}
+		if from[k] >= 0 {
+			fields[k] = x.resolve(w.children[from[k]], r.children[k])
+		} else {
+			fields[k] = defaultOf(r, k)
+		}
+	}
+	return x[pair]
+}
+
+// eachField converts a record. fields[k] makes field k of r from field from[k] of w, or from nothing if that is -1.
+func eachField(w, r *Type, from []int, fields []conversion) conversion {
+	return func(in *cursor) {
 		starts := make([]int, 0, 32)
 		for _, t := range w.children {
 			starts = append(starts, in.at)
@@ -163,18 +181,4 @@ func (x resolver) record(w, r *Type) conversion {
 		}
 		in.at = end
 	}
-	for k, name := range r.names {
-		from[k] = slices.Index(w.names, name)
-		for _, alias := range aliasesOf(r.fieldAttributes(k)) {
-			if from[k] < 0 && !slices.Contains(r.names, alias) {
-				from[k] = slices.Index(w.names, alias)
-			}
-		}
-		if from[k] >= 0 {
-			fields[k] = x.resolve(w.children[from[k]], r.children[k])
-		} else {
-			fields[k] = defaultOf(r, k)
-		}
-	}
-	return x[pair]
 }

@@ -90,9 +90,7 @@ func AppendField(dst []byte, v *column.Vector, i int) (_ []byte, err error) {
 		return appendBytes(dst, v.Bytes(i)), nil
 	case column.KindDecimal:
 		n := v.Decimals[i].Big()
-		size := n.BitLen()/8 + 1
-		n.Mod(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size))) // two's complement
-		return appendBytes(dst, n.FillBytes(make([]byte, size))), nil
+		return appendBytes(dst, twosComplement(n, n.BitLen()/8+1)), nil
 	case column.KindStruct:
 		for k := 0; k < len(v.Children) && err == nil; k++ {
 			dst, err = AppendField(dst, v.Children[k], i)
@@ -137,4 +135,9 @@ func appendString(dst, b []byte) ([]byte, error) {
 		return dst, errors.New(cell.NotUTF8(b))
 	}
 	return appendBytes(dst, b), nil
+}
+
+// twosComplement returns n in size bytes, and overwrites n.
+func twosComplement(n *big.Int, size int) []byte {
+	return n.Mod(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size))).FillBytes(make([]byte, size))
 }
