@@ -19,7 +19,7 @@ import (
 
 var (
 	credentialKey = regexp.MustCompile(`(?i)(^|[._-])(password|bearer|hmac|secret|(api|secret)[._-]?key|authorization|` +
-		`(api|access|auth)[._-]token|user[.-]info|jaas\.config)$`)
+		`(api|access|auth|oauthbearer)[._-]token|user[.-]info|jaas\.config|client\.properties)$`)
 	sqlOption = regexp.MustCompile(`'([\w.-]+)'\s*=\s*'((?:[^']|'')*)'`)
 	// columnKeys are those of a flow under which the keys name columns.
 	columnKeys = []string{"fields", "columns", "select", "set", "rename"}

@@ -58,7 +58,7 @@ type canarySite struct {
 	connector, side, option string
 	form                    string // of its value, with <KEY> for the credential; empty: only that
 	with                    string // further options
-	sqlOnly, refused        bool
+	sqlOnly                 bool
 }
 
 // canarySites returns the secret options of all Specs, and Flink's aliases for them.
@@ -93,7 +93,10 @@ func canarySites() (all []canarySite) {
 		{option: "avro-confluent.schema-registry.url", form: login, with: avro},
 		{option: "properties.basic.auth.user.info", form: "ann:<KEY>", with: avro + "avro-confluent.url=http://<WEB>"},
 		{option: "avro-confluent.basic-auth.user-info", form: "ann:<KEY>", with: avro + "avro-confluent.url=http://<WEB>"},
-		{option: "properties.sasl.jaas.config", form: `PlainLoginModule required username="ann" password="<KEY>";`, refused: true},
+		{option: "properties.sasl.jaas.config", form: `PlainLoginModule required username="ann" password="<KEY>";`},
+		{option: "properties.sasl.oauthbearer.client.secret"},
+		{option: "properties.bearer.auth.token", with: avro + "avro-confluent.url=http://<WEB>"},
+		{option: "avro-confluent.bearer-auth.token", with: avro + "avro-confluent.url=http://<WEB>"},
 	} {
 		s.connector, s.side, s.sqlOnly = "kafka", "source", true
 		all = append(all, s)
@@ -197,7 +200,7 @@ func (r *canaryRig) submitCanary(s canarySite, spelling string, asFlow bool) {
 		r.must(jobfile.Pack(job, request.Pack, ""))
 		_, err = r.Cluster.Run(r.Context(), request)
 	}
-	if err != nil && !s.refused {
+	if err != nil {
 		r.Errorf("%s does not start, and may need an entry in canaryOptions: %v", r.cases[canary], err)
 	}
 	r.search("the answer to its submission", fmt.Append(nil, err), false)

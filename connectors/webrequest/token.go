@@ -42,7 +42,7 @@ func (t *Tokens) Do(ctx context.Context, client *http.Client, req *http.Request)
 	}
 	var rejected *oauth2.Token
 	for {
-		token, err := t.current(ctx, client, rejected)
+		token, err := t.Current(ctx, client, rejected)
 		try := req.Clone(req.Context())
 		if err == nil && req.GetBody != nil {
 			try.Body, err = req.GetBody()
@@ -60,8 +60,8 @@ func (t *Tokens) Do(ctx context.Context, client *http.Client, req *http.Request)
 	}
 }
 
-// current returns a token that has not expired and is not the rejected one.
-func (t *Tokens) current(ctx context.Context, client *http.Client, rejected *oauth2.Token) (*oauth2.Token, error) {
+// Current returns a token that has not expired and is not the rejected one.
+func (t *Tokens) Current(ctx context.Context, client *http.Client, rejected *oauth2.Token) (*oauth2.Token, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.token.Valid() && t.token != rejected {

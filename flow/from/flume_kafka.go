@@ -110,7 +110,7 @@ var loggedIn = regexp.MustCompile(`(username|password)="([^"]*)"`)
 func (x *part) kafkaConnection(prefix string, except ...string) string {
 	own := map[string]string{}
 	for name, value := range x.below(prefix) {
-		if name == "sasl.jaas.config" {
+		if name == "sasl.jaas.config" && loggedIn.MatchString(value) {
 			for _, m := range loggedIn.FindAllStringSubmatch(value, -1) {
 				own["sasl."+m[1]] = m[2]
 			}

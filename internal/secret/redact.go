@@ -15,10 +15,12 @@ const shortestPart = 8
 
 var (
 	passwordInURL = regexp.MustCompile(`(://[^/:@\s]*):([^/?#\s"]*)@`)
-	passwordIn    = regexp.MustCompile(`(?i)^(?:[^:/\s]+:|bearer |basic )([^/\s]\S*)$|password\s*=\s*["']?([^"'\s;&]+)`)
-	basicLogin    = regexp.MustCompile(`Basic [A-Za-z0-9+/]{4,}={0,2}`)
+	passwordIn    = regexp.MustCompile(`(?i)^(?:[^:/\s]+:|bearer |basic )([^/\s]\S*)$|` +
+		`(?:password|client\.?secret|(?:auth|bearer)\.token|user\.info|SharedAccessKey)\s*=\s*["']?([^"'\s;&]+)`)
+	basicLogin = regexp.MustCompile(`Basic [A-Za-z0-9+/]{4,}={0,2}`)
 	// credentialName matches the bindings of options and settings that hold credentials.
-	credentialName = regexp.MustCompile(`(?i)[._](password|bearer|hmac|client_secret|user\.info)$|` +
+	credentialName = regexp.MustCompile(`(?i)[._](password|bearer|hmac|client[._]secret|user\.info)$|` +
+		`\.(jaas\.config|client\.properties|(auth|oauthbearer)\.token)$|` +
 		`\.(header|parameter|env)\..*(key|token|secret|authorization|cookie)$`)
 	// credentialParameter matches the names of query parameters that hold credentials.
 	credentialParameter = regexp.MustCompile(`(?i)secret|passw|^(key|token|sig)$|` +
@@ -90,6 +92,9 @@ func partsOf(value string) (parts []string) {
 	}
 	for _, m := range passwordIn.FindAllStringSubmatch(value, -1) {
 		parts = append(parts, m[1]+m[2])
+		if _, password, ok := strings.Cut(m[2], ":"); ok && !strings.HasPrefix(password, "//") {
+			parts = append(parts, password)
+		}
 	}
 	if u, err := url.Parse(value); err == nil {
 		for name, values := range u.Query() {

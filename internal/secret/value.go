@@ -70,6 +70,13 @@ func (v Value) Reveal() string {
 	return v.read()
 }
 
+// Part returns the Value of what extract finds in the credential. It follows a rotation as v does.
+func (v Value) Part(extract func(whole string) string) Value {
+	part := v
+	part.read = func() string { return extract(v.Reveal()) }
+	return part
+}
+
 // Refers reports whether the credential comes from a secret.
 func (v Value) Refers() bool { return len(v.refs) > 0 }
 

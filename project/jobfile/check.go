@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -140,6 +141,11 @@ var placeholders = map[string]map[string]string{
 	"mysql":    {"host": "host.invalid", "database": "database"},
 }
 
+// kafkaLogins are the properties that the Kafka driver must know to be set, and accepts as unresolved references.
+var kafkaLogins = []string{
+	"client.properties", "sasl.jaas.config", "sasl.oauthbearer.token", "sasl.oauthbearer.token.endpoint.url",
+}
+
 // complete returns the deployment with the settings that a connector may use, and the keys of the placeholders in them.
 // A known connection replaces the whole of the cluster's, so it gets placeholders only for its secrets.
 func (r *dryRun) complete(c dataflow.Connector, known map[string]string) (d Deployment, assumed []string) {
@@ -161,6 +167,8 @@ func (r *dryRun) complete(c dataflow.Connector, known map[string]string) (d Depl
 				case !ok:
 				case !secret.Refers(value):
 					d.Settings[key] = value
+				case kind == "kafka" && slices.Contains(kafkaLogins, property):
+					assume(key, secret.Redacted)
 				case property == "url":
 					assume(key, kind+"://host.invalid")
 				case values[property] != "":

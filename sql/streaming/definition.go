@@ -104,7 +104,8 @@ var secretName = regexp.MustCompile(`(?i)passw|secret|token|credential|authoriz|
 
 // isSecret reports whether an option holds a secret itself, and no reference to one.
 func isSecret(o *syntax.Option, t *table) bool {
-	if o.Value == "" || secret.Refers(o.Value) || strings.HasSuffix(o.Key, "credentials.source") {
+	if o.Value == "" || secret.Refers(o.Value) || strings.HasSuffix(o.Key, "credentials.source") ||
+		strings.HasSuffix(o.Key, "oauthbearer.token.endpoint.url") && secret.WithoutCredentials(o.Value) == o.Value {
 		return false
 	}
 	if t == nil {

@@ -20,6 +20,9 @@ var schemaFormats = map[string]string{
 var registryProperties = [][2]string{
 	{"url", "schema.registry.url"}, {"schema-registry.url", "schema.registry.url"},
 	{"basic-auth.user-info", "basic.auth.user.info"}, {"basic-auth.credentials-source", "basic.auth.credentials.source"},
+	{"bearer-auth.token", "bearer.auth.token"}, {"bearer-auth.credentials-source", "bearer.auth.credentials.source"},
+	{"ssl.truststore.location", "schema.registry.ssl.ca.location"},
+	{"ssl.keystore.location", "schema.registry.ssl.certificate.location"},
 }
 
 // readSchemaFormat takes the options of one of schemaFormats, and makes f the format of the records' dead letters.

@@ -16,6 +16,10 @@ func checkClient(mine side, props map[string]string, more []kgo.Opt) error {
 	props = maps.Clone(props)
 	delete(props, "ssl.ca.location")
 	delete(props, "ssl.certificate.location")
+	delete(props, "https.ca.location")
+	if secret.Refers(props[jaasConfig]) {
+		delete(props, "security.protocol")
+	}
 	if secret.Refers(props["bootstrap.servers"]) {
 		props["bootstrap.servers"] = "host.invalid"
 	}

@@ -21,7 +21,7 @@ func TestLoginsFollowRotation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mechanism, authorize := saslMechanism(cfg.props), authorizeRegistry(cfg.props)
+		mechanism, authorize := mechanismOf(t, cfg.props), basicLogin(cfg.props)
 		rotate("second")
 		if _, sent, err := mechanism.Authenticate(t.Context(), ""); err != nil || !strings.HasSuffix(string(sent), want) {
 			t.Errorf("the broker gets %q, %v; want %s", sent, err, want)

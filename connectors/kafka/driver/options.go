@@ -213,6 +213,9 @@ func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflo
 	if o.Has(avroColumnsOption) && s.props[registryURL] == "" {
 		errs = append(errs, errNoRegistry(who, s.connection))
 	}
+	if s.props[useLatest] == "true" && s.props["auto.register.schemas"] == "true" {
+		errs = append(errs, fmt.Errorf("%s: %s and auto.register.schemas are both true: remove one", who, useLatest))
+	}
 	s.buffer = cmp.Or(o.Size("buffer_bytes"), int64(number(def(s.props["buffer.memory"], "33554432"))))
 	s.txnTimeout = leastTimeout
 	if v := s.props["transaction.timeout.ms"]; v != "" {

@@ -1,12 +1,8 @@
 package driver
 
 import (
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,12 +36,7 @@ type property struct {
 
 // clientConfig gathers what the properties ask for.
 type clientConfig struct {
-	opts     []kgo.Opt
-	props    map[string]string // in force
-	protocol string
-	ca, crt  string
-	key      string
-	noVerify bool
+	opts []kgo.Opt
 }
 
 func whole(min int64) spec.Option { return spec.Option{Type: spec.Integer, Min: min} }
@@ -64,26 +55,60 @@ func withTime(f func(d time.Duration) kgo.Opt) func(c *clientConfig, v string) {
 	return func(c *clientConfig, v string) { c.opts = append(c.opts, f(millis(v))) }
 }
 
+// loginProperties take any text.
+var loginProperties = []string{
+	"sasl.username", "sasl.password", jaasConfig, loginHandler, clientHandler,
+	"sasl.kerberos.service.name", "sasl.kerberos.keytab", "sasl.kerberos.principal",
+	tokenEndpoint, "sasl.oauthbearer.client.id", "sasl.oauthbearer.client.secret", "sasl.oauthbearer.scope",
+	"sasl.oauthbearer.extensions", "sasl.oauthbearer.token", "https.ca.location",
+	"ssl.ca.location", "ssl.certificate.location", "ssl.key.location",
+	"schema.registry.ssl.ca.location", "schema.registry.ssl.certificate.location", "schema.registry.ssl.key.location",
+	"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
+	"bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
+}
+
+// aliases has the other names that Java's client and librdkafka have for a property.
+var aliases = map[string]string{
+	"sasl.mechanisms":         "sasl.mechanism",
+	"ssl.truststore.location": "ssl.ca.location",
+	"ssl.keystore.location":   "ssl.certificate.location",
+
+	"sasl.oauthbearer.client.credentials.client.id":     "sasl.oauthbearer.client.id",
+	"sasl.oauthbearer.client.credentials.client.secret": "sasl.oauthbearer.client.secret",
+	"schema.registry.basic.auth.user.info":              registryLogin,
+	"schema.registry.ssl.truststore.location":           "schema.registry.ssl.ca.location",
+	"schema.registry.ssl.keystore.location":             "schema.registry.ssl.certificate.location",
+}
+
 // properties returns every client property that is known, by name.
 func properties() map[string]property {
 	text := spec.Option{Type: spec.Text}
 	flag := spec.Option{Type: spec.Boolean}
-	return map[string]property{
+	all := map[string]property{
 		"bootstrap.servers": {opt: text},
 		"client.id":         {opt: text, apply: func(c *clientConfig, v string) { c.opts = append(c.opts, kgo.ClientID(v)) }},
 		"client.rack":       {side: sourceSide, opt: text, apply: func(c *clientConfig, v string) { c.opts = append(c.opts, kgo.Rack(v)) }},
 
-		"security.protocol":                     {opt: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), apply: func(c *clientConfig, v string) { c.protocol = v }},
-		"sasl.mechanism":                        {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512")},
-		"sasl.username":                         {opt: text},
-		"sasl.password":                         {opt: text},
-		"sasl.jaas.config":                      {opt: text, refuse: "set sasl.username and sasl.password instead"},
-		"ssl.ca.location":                       {opt: text, apply: func(c *clientConfig, v string) { c.ca = v }},
-		"ssl.certificate.location":              {opt: text, apply: func(c *clientConfig, v string) { c.crt = v }},
-		"ssl.key.location":                      {opt: text, apply: func(c *clientConfig, v string) { c.key = v }},
-		"ssl.truststore.location":               {opt: text, refuse: "set ssl.ca.location to a PEM file instead"},
-		"ssl.keystore.location":                 {opt: text, refuse: "set ssl.certificate.location and ssl.key.location to PEM files instead"},
-		"ssl.endpoint.identification.algorithm": {opt: choice("https", "none"), apply: func(c *clientConfig, v string) { c.noVerify = v == "none" }},
+		pastedFile: {opt: text, refuse: "it belongs to a connection"},
+
+		"security.protocol":       {opt: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")},
+		"sasl.mechanism":          {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", oauthBearer, mskIAM, gssapi)},
+		"sasl.oauthbearer.method": {opt: choice("oidc", "OIDC")},
+		"ssl.truststore.type":     {opt: choice("PEM")},
+		"ssl.keystore.type":       {opt: choice("PEM")},
+		"ssl.truststore.password": {opt: text, refuse: convertKeystore},
+		"ssl.keystore.password":   {opt: text, refuse: convertKeystore},
+		"ssl.key.password":        {opt: text, refuse: "decrypt the key with openssl pkey"},
+
+		"ssl.endpoint.identification.algorithm":                 {opt: choice("https", "none")},
+		"schema.registry.ssl.endpoint.identification.algorithm": {opt: choice("https", "none")},
+
+		// Vendors print these. The client always works as the first two say, and it joins no consumer group.
+		"client.dns.lookup":       {opt: choice("use_all_dns_ips")},
+		"socket.keepalive.enable": {opt: choice("true")},
+		"session.timeout.ms":      {opt: whole(1)},
+		"heartbeat.interval.ms":   {opt: whole(1)},
+		"max.poll.interval.ms":    {opt: whole(1)},
 
 		"request.timeout.ms":                 {opt: whole(1), apply: withTime(func(d time.Duration) kgo.Opt { return kgo.RequestTimeoutOverhead(d) })},
 		"connections.max.idle.ms":            {opt: whole(1), apply: withTime(func(d time.Duration) kgo.Opt { return kgo.ConnIdleTimeout(d) })},
@@ -94,6 +119,9 @@ func properties() map[string]property {
 		"schema.registry.url":           {opt: text},
 		"basic.auth.user.info":          {opt: text},
 		"basic.auth.credentials.source": {opt: choice("USER_INFO")},
+		bearerSource:                    {opt: choice("STATIC_TOKEN", oauthBearer, inheritBearer)},
+		useLatest:                       {side: sinkSide, opt: flag},
+		"value.subject.name":            {side: sinkSide, opt: text},
 		"auto.register.schemas":         {side: sinkSide, opt: flag},
 		"value.subject.name.strategy":   {side: sinkSide, opt: choice(slices.Sorted(maps.Keys(subjects))...)},
 
@@ -125,6 +153,13 @@ func properties() map[string]property {
 		"transaction.timeout.ms":                {side: sinkSide, opt: whole(1000)},
 		"transactional.id":                      {side: sinkSide, opt: text, refuse: "each subtask owns a pool of them; set transactional_id_prefix"},
 	}
+	for _, name := range loginProperties {
+		all[name] = property{opt: text}
+	}
+	for alias, name := range aliases {
+		all[alias] = all[name]
+	}
+	return all
 }
 
 // checkProperty tells whether name is a client property (all dotted names are
@@ -153,39 +188,6 @@ func checkProperty(mine side, name, v string) (handled bool, err error) {
 	return true, nil
 }
 
-// connectionPrefix is where the settings of a named connection stand.
-func connectionPrefix(name string) string { return "connections.kafka." + name + "." }
-
-// gather merges the settings of the named connection with the declaration's own
-// dotted options, which win.
-func gather(name string, settings, options map[string]string) (map[string]string, error) {
-	var errs []error
-	props := map[string]string{}
-	prefix := connectionPrefix(name)
-	for _, k := range slices.Sorted(maps.Keys(settings)) {
-		p, ok := strings.CutPrefix(k, prefix)
-		if !ok {
-			continue
-		}
-		if handled, err := checkProperty(anySide, p, settings[k]); !handled {
-			errs = append(errs, fmt.Errorf("kafka connection %q: unknown client property %q", name, p))
-		} else if err != nil {
-			errs = append(errs, fmt.Errorf("kafka connection %q: %w", name, err))
-		}
-		props[p] = settings[k]
-	}
-	all := properties()
-	for k, v := range options {
-		if _, ok := all[k]; ok {
-			props[k] = v
-		}
-	}
-	if props["bootstrap.servers"] == "" {
-		errs = append(errs, fmt.Errorf("kafka: no broker is known for connection %q: set %sbootstrap.servers=HOST:PORT", name, prefix))
-	}
-	return props, errors.Join(errs...)
-}
-
 // metadataPause is the least time between two looks at the cluster: short, so
 // that a new partition or leader is used soon.
 const metadataPause = 250 * time.Millisecond
@@ -200,7 +202,7 @@ var backoff = retry.Policy{First: 5 * time.Millisecond, Max: 2500 * time.Millise
 // clientOptions turns properties into client options common to both sides and
 // those of the given side. Requests are counted and the client logs where env can.
 func clientOptions(mine side, props map[string]string, env spi.Env) ([]kgo.Opt, error) {
-	c := clientConfig{props: props, opts: []kgo.Opt{kgo.RetryBackoffFn(backoff.Pause)}}
+	c := clientConfig{opts: []kgo.Opt{kgo.RetryBackoffFn(backoff.Pause)}}
 	all := properties()
 	for _, k := range slices.Sorted(maps.Keys(props)) {
 		p := all[k]
@@ -224,62 +226,20 @@ func clientOptions(mine side, props map[string]string, env spi.Env) ([]kgo.Opt, 
 	if env.Count != nil {
 		c.opts = append(c.opts, kgo.WithHooks(requestCount{env.Count}))
 	}
-	if err := c.security(); err != nil {
-		return nil, err
+	protocol := props["security.protocol"]
+	if strings.HasPrefix(protocol, "SASL") {
+		mechanism, err := saslMechanism(props)
+		if err != nil {
+			return nil, err
+		}
+		c.opts = append(c.opts, kgo.SASL(mechanism))
+	}
+	if strings.HasSuffix(protocol, "SSL") {
+		conf, err := tlsConfig(props, "ssl.")
+		if err != nil {
+			return nil, err
+		}
+		c.opts = append(c.opts, kgo.DialTLSConfig(conf))
 	}
 	return c.opts, nil
-}
-
-func (c *clientConfig) security() error {
-	if strings.HasPrefix(c.protocol, "SASL") {
-		if c.props["sasl.username"] == "" {
-			return fmt.Errorf("kafka: security.protocol is %s but sasl.username is not set", c.protocol)
-		}
-		c.opts = append(c.opts, kgo.SASL(saslMechanism(c.props)))
-	}
-	if !strings.HasSuffix(c.protocol, "SSL") {
-		return nil
-	}
-	conf, err := trust(c.ca)
-	if err != nil {
-		return err
-	}
-	if c.noVerify { // the chain is verified, only the host's name is not
-		conf.InsecureSkipVerify = true
-		conf.VerifyConnection = func(s tls.ConnectionState) error {
-			o := x509.VerifyOptions{Roots: conf.RootCAs, Intermediates: x509.NewCertPool()}
-			for _, cert := range s.PeerCertificates[1:] {
-				o.Intermediates.AddCert(cert)
-			}
-			_, err := s.PeerCertificates[0].Verify(o)
-			return err
-		}
-	}
-	if c.crt != "" {
-		pair, err := tls.LoadX509KeyPair(c.crt, c.key)
-		if err != nil {
-			return fmt.Errorf("kafka: ssl.certificate.location: %w", err)
-		}
-		conf.Certificates = []tls.Certificate{pair}
-	}
-	c.opts = append(c.opts, kgo.DialTLSConfig(conf))
-	return nil
-}
-
-// trust returns the configuration for servers that the authority in a PEM file vouches for,
-// or those of this machine if none is named.
-func trust(ca string) (*tls.Config, error) {
-	conf := &tls.Config{MinVersion: tls.VersionTLS12}
-	if ca == "" {
-		return conf, nil
-	}
-	pem, err := os.ReadFile(ca)
-	if err != nil {
-		return nil, fmt.Errorf("kafka: ssl.ca.location: %w", err)
-	}
-	conf.RootCAs = x509.NewCertPool()
-	if !conf.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("kafka: ssl.ca.location: %s holds no PEM certificate", ca)
-	}
-	return conf, nil
 }

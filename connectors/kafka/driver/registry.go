@@ -91,6 +91,9 @@ func absent(err error) bool {
 
 // fits asks the registry whether it would take the schema of what a sink writes.
 func (r *registered) fits(ctx context.Context, clk clock.Clock, cfg *sinkConfig) error {
+	if cfg.props[useLatest] == "true" {
+		return r.adoptLatest(ctx, clk, cfg)
+	}
 	return r.offer(ctx, clk, cfg, func(ctx context.Context, subject string, schema sr.Schema) (s sr.SubjectSchema, err error) {
 		if cfg.props["auto.register.schemas"] == "false" {
 			return r.client.LookupSchema(ctx, subject, schema)
@@ -108,6 +111,9 @@ func (r *registered) fits(ctx context.Context, clk clock.Clock, cfg *sinkConfig)
 
 // register puts the schema of what a sink writes into the registry, or finds it there.
 func (r *registered) register(ctx context.Context, clk clock.Clock, cfg *sinkConfig) error {
+	if cfg.props[useLatest] == "true" {
+		return r.adoptLatest(ctx, clk, cfg)
+	}
 	if cfg.props["auto.register.schemas"] == "false" {
 		return r.offer(ctx, clk, cfg, r.client.LookupSchema)
 	}
@@ -120,9 +126,14 @@ func (r *registered) register(ctx context.Context, clk clock.Clock, cfg *sinkCon
 	})
 }
 
+func (r *registered) subject(cfg *sinkConfig) string {
+	strategy := subjects[def(cfg.props["value.subject.name.strategy"], "TopicNameStrategy")]
+	return def(cfg.props["value.subject.name"], strategy(cfg.topic, r.Name()))
+}
+
 func (r *registered) offer(ctx context.Context, clk clock.Clock, cfg *sinkConfig, put func(context.Context, string, sr.Schema) (sr.SubjectSchema, error)) error {
 	schema := r.definition()
-	subject := subjects[def(cfg.props["value.subject.name.strategy"], "TopicNameStrategy")](cfg.topic, r.Name())
+	subject := r.subject(cfg)
 	var refused *sr.ResponseError
 	err := until(ctx, clk, cfg.startup, func(ctx context.Context) (bool, error) {
 		s, err := put(ctx, subject, schema)
@@ -132,6 +143,9 @@ func (r *registered) offer(ctx context.Context, clk clock.Clock, cfg *sinkConfig
 	switch {
 	case err == nil:
 		return nil
+	case absent(err) && cfg.props[useLatest] == "true":
+		return fmt.Errorf("kafka sink: subject %q of the registry %s has no schema: register one, or remove %s: %w",
+			subject, r.url, useLatest, spi.ErrStop)
 	case absent(err):
 		return fmt.Errorf("kafka sink: the schema of %v is not in subject %q of the registry %s, and auto.register.schemas is false: register it, or drop that: %w", r.Elem(), subject, r.url, spi.ErrStop)
 	case refused != nil && refused.StatusCode < 500:

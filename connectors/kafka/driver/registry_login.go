@@ -1,48 +1,19 @@
 package driver
 
 import (
-	"context"
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
-
-	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
 )
 
-const registryLogin = "basic.auth.user.info"
-
-// bindCredentials lets secret.Setting find the secrets behind the properties that gather has merged.
-func bindCredentials(props map[string]string, connection string, op dataflow.OperatorID, settings, options map[string]string) {
-	for _, name := range []string{"sasl.username", "sasl.password", registryURL, registryLogin} {
-		from := connectionPrefix(connection) + name
-		if _, own := options[name]; own {
-			from = secret.OptionName(string(op), name)
-		}
-		secret.CopyBinding(props, name, settings, from)
-	}
-}
-
-// saslMechanism returns a mechanism that reads its credentials for each connection.
-func saslMechanism(props map[string]string) sasl.Mechanism {
-	user, password := secret.Setting(props, "sasl.username"), secret.Setting(props, "sasl.password")
-	scramAuth := func(context.Context) (scram.Auth, error) {
-		return scram.Auth{User: user.Reveal(), Pass: password.Reveal()}, nil
-	}
-	switch props["sasl.mechanism"] {
-	case "SCRAM-SHA-256":
-		return scram.Sha256(scramAuth)
-	case "SCRAM-SHA-512":
-		return scram.Sha512(scramAuth)
-	}
-	return plain.Plain(func(context.Context) (plain.Auth, error) {
-		return plain.Auth{User: user.Reveal(), Pass: password.Reveal()}, nil
-	})
-}
+const (
+	registryLogin = "basic.auth.user.info"
+	bearerSource  = "bearer.auth.credentials.source"
+	inheritBearer = "SASL_OAUTHBEARER_INHERIT"
+)
 
 func splitURLs(list string) []string { return strings.Split(strings.ReplaceAll(list, " ", ""), ",") }
 
@@ -52,8 +23,46 @@ func registryAddresses(props map[string]string) string {
 }
 
 // authorizeRegistry returns the function that adds the current login to a request.
-func authorizeRegistry(props map[string]string) func(*http.Request) error {
-	urls, login := secret.Setting(props, registryURL), secret.Setting(props, registryLogin)
+func authorizeRegistry(props map[string]string) (func(*http.Request) error, error) {
+	prefix, endpoint := "bearer.auth.", "bearer.auth.issuer.endpoint.url"
+	switch {
+	case props[bearerSource]+props[prefix+"token"]+props[endpoint] == "":
+		return basicLogin(props), nil
+	case props[registryLogin] != "":
+		return nil, fmt.Errorf("kafka: the schema registry has two logins: remove %s or bearer.auth.*", registryLogin)
+	case props[bearerSource] == inheritBearer:
+		prefix, endpoint = "sasl.oauthbearer.", tokenEndpoint
+	}
+	tokens, err := newBearer(props, prefix, endpoint)
+	if err != nil {
+		return nil, err
+	}
+	pool := props["bearer.auth.identity.pool.id"]
+	if pool == "" && props[bearerSource] == inheritBearer {
+		extensions, err := saslExtensions(props)
+		if err != nil {
+			return nil, err
+		}
+		pool = extensions["identityPoolId"]
+	}
+	return func(req *http.Request) error {
+		token, err := tokens.current(req.Context())
+		if err != nil {
+			return err
+		}
+		req.Header.Set("Authorization", "Bearer "+token.AccessToken)
+		if cluster := props["bearer.auth.logical.cluster"]; cluster != "" {
+			req.Header.Set("Target-Sr-Cluster", cluster)
+		}
+		if pool != "" {
+			req.Header.Set("Confluent-Identity-Pool-Id", pool)
+		}
+		return nil
+	}, nil
+}
+
+func basicLogin(props map[string]string) func(*http.Request) error {
+	urls, login := credential(props, registryURL), credential(props, registryLogin)
 	return func(req *http.Request) error {
 		if user, password, ok := strings.Cut(login.Reveal(), ":"); ok {
 			req.SetBasicAuth(user, password)

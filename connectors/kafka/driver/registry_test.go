@@ -269,3 +269,41 @@ func TestProbe(t *testing.T) {
 		t.Errorf("the registry has %v: %v", all, err)
 	}
 }
+
+func TestSinkWritesTheSubjectsSchema(t *testing.T) {
+	const schema = `{"type":"record","name":"Sale","namespace":"shop","fields":[{"name":"n","type":"int"},
+		{"name":"at","type":{"type":"long","logicalType":"timestamp-millis"}},
+		{"name":"id","type":"string"},{"name":"shop","type":"string","default":"web"}]}`
+	everyRegistry(t, func(t *testing.T, url string, reg *sr.Client) {
+		c, subject := cluster(t, map[string]int32{"out": 1}), unique("sales")
+		to := sink(useLatest, "true", "value.subject.name", subject)
+		env := avroEnv[order](newWorld(), "snk", to, c.ListenAddrs(), url)
+		stops := func(env spi.Env, want string) {
+			if err := (Sink{}).Probe(t.Context(), env); !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %s", err, want)
+			}
+		}
+		stops(env, "has no schema")
+		s, err := reg.CreateSchema(t.Context(), subject, sr.Schema{Schema: schema})
+		if err != nil {
+			t.Fatal(err)
+		}
+		stops(avroEnv[event](newWorld(), "snk", to, c.ListenAddrs(), url), "has no field user")
+
+		w, row := openWriter(t, env, nil), order{"a", time.UnixMilli(1234).UTC(), 7}
+		if n, err := w.Write(batchOf(row), 0); n != 1 || err != nil {
+			t.Fatal(n, err)
+		}
+		commit(t, openCommitter(t, env), 1, handles(0, 1, prepare(t, w, 1)))
+		value := client(t, c.ListenAddrs(), kgo.ConsumeTopics("out")).PollFetches(t.Context()).Records()[0].Value
+		other, err := goavro.NewCodec(schema)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, _, err := other.NativeFromBinary(value[framing:])
+		want := map[string]any{"id": "a", "at": row.At, "n": int32(7), "shop": "web"}
+		if id, _ := schemaID(value); int(id) != s.ID || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %v with schema %d (%v), want %v with %d", got, id, err, want, s.ID)
+		}
+	})
+}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/weirstream/weir/formats/transcode"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -21,16 +20,19 @@ import (
 const registryURL = "schema.registry.url"
 
 func connectRegistry(props map[string]string) (*sr.Client, error) {
-	conf, err := trust(props["ssl.ca.location"])
+	conf, err := tlsConfig(props, "schema.registry.ssl.")
+	if err == nil && conf.RootCAs == nil {
+		conf.RootCAs, err = authorities(props, "ssl.ca.location")
+	}
 	if err != nil {
 		return nil, err
 	}
-	// It is asked too rarely to keep connections for.
-	over := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true}
+	authorize, err := authorizeRegistry(props)
+	if err != nil {
+		return nil, err
+	}
 	opts := []sr.ClientOpt{
-		sr.URLs(splitURLs(registryAddresses(props))...),
-		sr.PreReq(authorizeRegistry(props)),
-		sr.HTTPClient(&http.Client{Timeout: registryTry, Transport: over, CheckRedirect: webclient.CheckRedirect}),
+		sr.URLs(splitURLs(registryAddresses(props))...), sr.PreReq(authorize), sr.HTTPClient(httpClient(conf)),
 	}
 	client, err := sr.NewClient(opts...)
 	if err != nil {

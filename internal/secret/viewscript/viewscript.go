@@ -19,7 +19,8 @@ const ExposedProperty = "weir.view.exposedSecrets"
 
 var (
 	credentialOption = regexp.MustCompile(
-		`(?i)(^|\.)(password|bearer|hmac|client_secret|user[.-]info|jaas\.config)$|^token$|^(headers|parameters|env)\.`)
+		`(?i)(^|\.)(password|bearer|hmac|client[._]secret|user[.-]info|jaas\.config)$|` +
+			`(^|auth\.|bearer\.)token$|^(headers|parameters|env)\.`)
 	// printedOption also finds the options of a script that the value of a secret has made invalid.
 	printedOption = regexp.MustCompile(`'([\w.-]+)' = '((?:[^'\\]|''|\\.)*)'`)
 	reference     = regexp.MustCompile(`\$\{(?:secret|env):[\w.-]+\??\}`)
