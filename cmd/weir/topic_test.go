@@ -9,11 +9,14 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
@@ -238,3 +241,21 @@ func TestWriteGivesUp(t *testing.T) {
 type closing struct{ b *broker.Broker }
 
 func (c closing) Read([]byte) (int, error) { return 0, cmp.Or(c.b.Close(), io.EOF) }
+
+func TestTopicLogsIn(t *testing.T) {
+	c := must(kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"),
+		kfake.EnableSASL(), kfake.Superuser("PLAIN", "ann", "walnut")))
+	defer c.Close()
+	file := filepath.Join(t.TempDir(), "client.properties")
+	text := "security.protocol=SASL_PLAINTEXT\nsasl.username=ann\nsasl.password=walnut\nbootstrap.servers="
+	if err := os.WriteFile(file, []byte(text+c.ListenAddrs()[0]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	cmd := topic.Command()
+	cmd.SetOut(&out)
+	cmd.SetArgs([]string{"list", "--kafka-config", file})
+	if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), "orders") {
+		t.Errorf("got %q, %v", &out, err)
+	}
+}

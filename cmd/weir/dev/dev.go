@@ -148,7 +148,7 @@ type dev struct {
 }
 
 func (d *dev) data() report.Data {
-	return report.Data{Dir: d.opts.dir, Lake: d.opts.lake, Brokers: d.brokers}
+	return report.Data{Dir: d.opts.dir, Lake: d.opts.lake, Settings: d.settings, Secrets: d.opts.secrets}
 }
 
 func runDev(ctx context.Context, o devOptions, jobs []string, out io.Writer) (err error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/topic"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/project/deadletter"
@@ -37,6 +38,7 @@ no queue can skip a record with weir errors skip.`,
 	}
 	for _, sub := range []*cobra.Command{errorsList(c), errorsShow(c), errorsReplay(c), errorsDone(c)} {
 		cli.AddParams(sub, "the job")
+		topic.AddConfigFlag(sub.Flags(), new(string))
 		cmd.AddCommand(sub)
 	}
 	cmd.AddCommand(errorsSkip(c))
@@ -78,7 +80,7 @@ func flowOf(cmd *cobra.Command, c *client.Conn, args []string) (f jobfile.Defini
 
 // deadLetters reads the dead-letter queue of the job or flow that a command names first. ids are the arguments after it.
 func deadLetters(cmd *cobra.Command, c *client.Conn, args []string) (q *deadletter.Queue, ids []string, err error) {
-	ctx, cluster := cmd.Context(), remoteCluster{c, cmd.ErrOrStderr()}
+	ctx, cluster := cmd.Context(), remoteCluster{c, cmd.ErrOrStderr(), cmd.Flag("kafka-config").Value.String()}
 	var params map[string]string
 	if namesJobFile(args[0]) {
 		var f jobfile.Definition

@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -18,9 +17,9 @@ import (
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/table"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/cmd/weir/topic"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
-	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -78,8 +77,9 @@ func tableOf(ctx context.Context, c *client.Conn, path string) (*deltalake.Table
 
 // A remoteCluster is the deadletter.Cluster of a command.
 type remoteCluster struct {
-	c      *client.Conn
-	stderr io.Writer
+	c           *client.Conn
+	stderr      io.Writer
+	kafkaConfig string // a file of client properties, or ""
 }
 
 func (r remoteCluster) Job(ctx context.Context, name string) (api.JobInfo, error) {
@@ -99,7 +99,11 @@ func (r remoteCluster) Kafka(ctx context.Context, connection string) (*kgo.Clien
 	if err != nil {
 		return nil, err
 	}
-	cl, err := fetch.Connect(ctx, kgo.SeedBrokers(strings.Split(k.Servers, ",")...))
+	properties, err := topic.ReadConfig(r.kafkaConfig)
+	if err != nil {
+		return nil, err
+	}
+	cl, err := topic.Connect(ctx, k.Servers, properties)
 	if err != nil {
 		return nil, fmt.Errorf("no Kafka answers at %s, which the cluster names: %w", k.Servers, err)
 	}

@@ -146,6 +146,11 @@ func (t *Target) envText() string {
 	return cli.Variable("env") + "=" + t.Env
 }
 
+// NamesKafka reports whether the command line itself names brokers or a cluster.
+func (t *Target) NamesKafka() bool {
+	return t.flagged("kafka") || t.flagged("env") || t.flagged("job-manager")
+}
+
 func (t *Target) flagged(name string) bool { return t.cmd.Flags().Changed(name) }
 
 // given returns the value of a flag on the command line, or else that of its variable.

@@ -29,11 +29,11 @@ const maxSampleBytes = 256 << 20
 
 // An inference is a run of weir infer.
 type inference struct {
-	topic, registry string
-	encoding        string
-	limit           int
-	sql             bool
-	format          cli.Format
+	topic, registry  string
+	config, encoding string
+	limit            int
+	sql              bool
+	format           cli.Format
 
 	sampler kafka.Sampler
 	sample  infer.Sample
@@ -79,6 +79,7 @@ schemas in the registry. A field that was ever missing or null is optional.`,
 	f.BoolVar(&x.sql, "sql", false, "print the column list of CREATE TABLE")
 	f.String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
 	cli.NameVariables(cmd, "kafka")
+	AddConfigFlag(f, &x.config)
 	cli.AddFormat(cmd, &x.format)
 	target.AddFlags(cmd)
 	return cmd
@@ -91,7 +92,7 @@ func (x *inference) read(cmd *cobra.Command, args []string) error {
 	case x.topic != "" && len(args) > 0:
 		return errors.New("give a file or --topic, not both")
 	case x.topic != "":
-		return x.readTopic(cmd.Context(), &where{target: target.Find(cmd, ".")})
+		return x.readTopic(cmd.Context(), &where{target: target.Find(cmd, "."), config: x.config})
 	case x.registry != "":
 		return errors.New("--registry needs --topic")
 	}
@@ -199,7 +200,7 @@ func (x *inference) readTopic(ctx context.Context, w *where) error {
 	if err != nil {
 		return err
 	}
-	x.sampler.Properties, err = registryProperties(x.registry)
+	x.sampler.Properties, err = registryProperties(x.registry, w.properties)
 	if err != nil {
 		return err
 	}
@@ -215,13 +216,15 @@ func (x *inference) readTopic(ctx context.Context, w *where) error {
 	return nil
 }
 
-// registryProperties takes the login out of a URL, so that no error shows it.
-func registryProperties(address string) (map[string]string, error) {
+// registryProperties adds a URL to properties. It takes the login out of it, so that no error shows it.
+func registryProperties(address string, properties map[string]string) (map[string]string, error) {
+	if address == "" {
+		return properties, nil
+	}
 	u, err := url.Parse(address)
 	if err != nil {
 		return nil, errors.New("--registry: want a URL such as http://registry:8081")
 	}
-	properties := map[string]string{}
 	if password, ok := u.User.Password(); ok {
 		properties["basic.auth.user.info"] = u.User.Username() + ":" + password
 	}

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -19,7 +18,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/connectors/kafka/fetch"
 	"github.com/weirstream/weir/project/browse"
 )
 
@@ -28,8 +26,12 @@ const defaultBroker = "127.0.0.1:9092"
 
 // where is the Kafka of a command.
 type where struct {
-	target  *target.Target
-	brokers string // set by connect
+	target *target.Target
+	config string // the file of --kafka-config
+
+	// These are set by connect.
+	brokers    string
+	properties map[string]string
 }
 
 // Command is weir topic.
@@ -47,6 +49,7 @@ embedded broker by default. Use --kafka to name brokers directly.`,
 	for _, c := range subs {
 		c.Flags().String("kafka", "", "bootstrap servers (default: those of the cluster, or "+defaultBroker+")")
 		cli.NameVariables(c, "kafka")
+		AddConfigFlag(c.Flags(), &w.config)
 		target.AddFlags(c)
 		run := c.RunE
 		c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -61,9 +64,19 @@ embedded broker by default. Use --kafka to name brokers directly.`,
 // connect finds the brokers and reaches one of them.
 func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, error) {
 	t := w.target
-	found, err := t.Kafka(ctx)
+	properties, err := ReadConfig(w.config)
+	if err != nil {
+		return nil, err
+	}
+	found := properties["bootstrap.servers"]
+	inFile := found != "" && !t.NamesKafka()
+	if !inFile {
+		found, err = t.Kafka(ctx)
+	}
 	none := "no Kafka answers at %s, which the cluster at " + t.Address + " names: %w"
 	switch {
+	case inFile:
+		none = "no Kafka answers at %s, which --kafka-config names: %w"
 	case err == nil && t.Brokers() != "":
 		none = "no Kafka answers at %s, which --kafka names: %w"
 	case err == nil:
@@ -72,8 +85,8 @@ func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, erro
 	default:
 		found, none = defaultBroker, "no cluster answers at "+t.Address+" and no Kafka at %s: start weir dev, or name one with --job-manager or --kafka: %w"
 	}
-	w.brokers = found
-	cl, err := fetch.Connect(ctx, append(opts, kgo.SeedBrokers(strings.Split(w.brokers, ",")...))...)
+	w.brokers, w.properties = found, properties
+	cl, err := Connect(ctx, found, properties, opts...)
 	if err != nil {
 		return nil, fmt.Errorf(none, w.brokers, err)
 	}

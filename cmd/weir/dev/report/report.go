@@ -25,9 +25,10 @@ import (
 
 // Data says where a weir dev keeps its output.
 type Data struct {
-	Dir     string // the value of --dir
-	Lake    string // the value of --lake; empty for the lake in Dir
-	Brokers string // the bootstrap servers, separated by commas
+	Dir      string            // the value of --dir
+	Lake     string            // the value of --lake; empty for the lake in Dir
+	Settings map[string]string // of the cluster
+	Secrets  string            // the folder of the secrets that they refer to
 }
 
 // devReport is DEMO_DIR/report.json.

@@ -14,13 +14,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // records counts what a read_committed consumer finds in a topic.
 func (d Data) records(ctx context.Context, topic string) (n int64, err error) {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(d.Brokers, ",")...), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.KeepControlRecords())
+	settings, err := secret.New(d.Secrets).RevealAll(control.SettingsUnder(d.Settings, "connections.kafka.default."))
+	if err != nil {
+		return 0, err
+	}
+	opts, err := kafka.ConnectionOptions("default", settings)
+	if err != nil {
+		return 0, err
+	}
+	cl, err := kgo.NewClient(append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.KeepControlRecords())...)
 	if err != nil {
 		return 0, err
 	}
