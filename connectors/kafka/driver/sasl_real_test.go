@@ -19,8 +19,8 @@ import (
 
 // The listeners of the broker that startSASLBroker starts. Kerberos needs a host name.
 const (
-	openListener = "127.0.0.1:19492"
-	saslListener = "localhost:19494"
+	openListener = "127.0.0.1:19462"
+	saslListener = "localhost:19464"
 )
 
 // startScript runs a server of deploy/real on empty data until the test ends.
@@ -39,11 +39,11 @@ func startScript(t *testing.T, script, port string, env ...string) {
 
 func startSASLBroker(t *testing.T, javaOption string, settings ...string) {
 	settings = append(settings,
-		"listeners=PLAINTEXT://"+openListener+",CONTROLLER://127.0.0.1:19493,SASL_PLAINTEXT://127.0.0.1:19494",
+		"listeners=PLAINTEXT://"+openListener+",CONTROLLER://127.0.0.1:19463,SASL_PLAINTEXT://127.0.0.1:19464",
 		"advertised.listeners=PLAINTEXT://"+openListener+",SASL_PLAINTEXT://"+saslListener,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT")
 	words := strings.ReplaceAll(strings.Join(settings, "\n"), " ", `\u0020`)
-	startScript(t, "kafka.sh", "19492", "JAVA_TOOL_OPTIONS="+javaOption, "KAFKA_SETTINGS="+words)
+	startScript(t, "kafka.sh", "19462", "JAVA_TOOL_OPTIONS="+javaOption, "KAFKA_SETTINGS="+words)
 }
 
 // checkLogin commits a row and reads it with a pasted login. With each line of refused added, it must get that error.
