@@ -134,6 +134,11 @@ func (r *Rights) HasGrants(who Person) bool {
 	return false
 }
 
+// Names reports whether a table or one of its columns has grants of its own.
+func (r *Rights) Names(table Object) bool {
+	return slices.ContainsFunc(r.Objects, func(g *ObjectGrants) bool { return table.Covers(g.Object) })
+}
+
 // MayGrant returns why somebody may not change the grants on an object, or nil.
 func (r *Rights) MayGrant(who Person, on Object) error {
 	switch {
@@ -154,24 +159,29 @@ func Quoted(name string) string {
 	return name
 }
 
+// CheckGrantable refuses a database that does not exist, or that has the rights of another.
+func (c *Catalog) CheckGrantable(ctx context.Context, database string) error {
+	if err := (Change{On: Object{Kind: KindDatabase, Database: database}}).validate(); err != nil {
+		return err
+	}
+	if Top(database) == Default {
+		database = Default
+	}
+	_, err := c.Database(ctx, database)
+	return err
+}
+
 // ChangeRights changes what is said of one database, which must be there. The change sees the
 // newest, and may be called again.
 func (c *Catalog) ChangeRights(ctx context.Context, by Person, database string, change func(*Grants)) error {
-	top := Top(database)
-	if !hasOwnRights(database) {
-		return fmt.Errorf("rights in %s are those in its database %s: name that one", database, top)
-	}
-	if top == Default {
-		database = top
-	}
-	if _, err := c.Database(ctx, database); err != nil {
+	if err := c.CheckGrantable(ctx, database); err != nil {
 		return err
 	}
 	return c.rewriteRights(ctx, by, func(r *Rights) error {
-		if err := r.MayGrant(by, OnDatabase(top)); err != nil {
+		if err := r.MayGrant(by, OnDatabase(database)); err != nil {
 			return err
 		}
-		change(r.grantsOn(OnDatabase(top)))
+		change(r.grantsOn(OnDatabase(database)))
 		return nil
 	})
 }

@@ -118,8 +118,7 @@ func (c *Catalog) moveGrants(ctx context.Context, old, next *Entry) error {
 	if err != nil {
 		return err
 	}
-	affected := func(g *ObjectGrants) bool { return from != to && from.Covers(g.Object) }
-	if !slices.ContainsFunc(r.Objects, affected) && (old.View == nil || !r.HasGrants(old.AsReader())) {
+	if (from == to || !r.Names(from)) && (old.View == nil || !r.HasGrants(old.AsReader())) {
 		return nil
 	}
 	return c.rewriteRights(ctx, Person{}, func(r *Rights) error {

@@ -226,6 +226,9 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		from := syntax.Print(&syntax.TableName{Name: syntax.NewName(x.Name.Parts()...), AsOf: r.AsOf()}, syntax.DuckDB)
 		table, snap, err := s.lake.Snapshot(ctx, r)
 		if v, ok := errors.AsType[*lake.ViewError](err); ok && x.AsOf == nil {
+			if s.barrier.isolates(v) {
+				return s.described(ctx, f, from)
+			}
 			return s.printableView(ctx, f, r, v.View, from)
 		}
 		if other, ok := errors.AsType[*lake.NotDeltaError](err); ok {
@@ -238,7 +241,8 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		if external.ReadsVariant(f, snap.Schema().Fields) {
 			return s.external.WithVariantBytes(ctx, r, table, snap)
 		}
-		return &ducksql.Table{From: from, Columns: snap.Schema().Fields}, s.lake.May(ctx, r.Path, catalog.Select)
+		_, err = s.lake.GrantedColumns(ctx, r.Path, snap.Schema())
+		return &ducksql.Table{From: from, Columns: snap.Schema().Fields}, err
 	case *syntax.TableFile:
 		return s.described(ctx, f, sqltext.Literal(x.Path))
 	case *syntax.TableFunc:

@@ -52,12 +52,8 @@ func (s *Session) Contents(ctx context.Context) (databases []string, tables []Ta
 	}
 	for i := range tables {
 		t := &tables[i]
-		if i > 0 && tables[i-1].Schema == t.Schema { // rights are those of a database
-			t.MaySelect, t.MayModify = tables[i-1].MaySelect, tables[i-1].MayModify
-			continue
-		}
 		path := stmt.InLake([]string{t.Schema, t.Name})
-		t.MaySelect, t.MayModify = s.lake.May(ctx, path, catalog.Select) == nil, s.lake.May(ctx, path, catalog.Modify) == nil
+		t.MaySelect, t.MayModify = s.lake.Allows(ctx, path, catalog.Select), s.lake.Allows(ctx, path, catalog.Modify)
 	}
 	databases, err = s.lake.Databases(ctx)
 	return databases, tables, err

@@ -19,7 +19,7 @@ func (s *Session) MayHaveNulls(ctx context.Context, table []string, column strin
 		return true
 	}
 	path := stmt.New("", s.within).Table(name)
-	if s.lookAgain(ctx) != nil || s.lake.May(ctx, path, catalog.Select) != nil || s.lake.Tx.Flush(ctx) != nil {
+	if s.lookAgain(ctx) != nil || !s.lake.Allows(ctx, path, catalog.Select) || s.lake.Tx.Flush(ctx) != nil {
 		return true
 	}
 	t, err := s.lake.Open(ctx, path)

@@ -42,6 +42,9 @@ func (s *Session) prepare(ctx context.Context, f *stmt.Fragment) (q duck.Query, 
 		}
 		text = strings.ReplaceAll(text, t.View(), asked[i].View())
 	}
+	if err := s.identity.define(ctx, text); err != nil {
+		return q, err
+	}
 	q.Text = text
 	var named []stmt.Ref
 	if !f.NoTables {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -54,6 +55,9 @@ func (s *Session) Describe(ctx context.Context, text string, args map[string]any
 		return nil, err
 	}
 	s.args = args
+	// The columns of a PIVOT depend on its rows.
+	s.barrier.noRows = !strings.Contains(strings.ToLower(text), "pivot")
+	defer func() { s.barrier.noRows = false }()
 	p := &probe{}
 	err := s.statement(ctx, text, all[0], p)
 	return p.Cols, err

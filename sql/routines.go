@@ -146,7 +146,10 @@ func (r *routines) load(ctx context.Context, at stmt.Ref) (*routine, error) {
 	if fn := r.temporary[at.Path[1]]; fn != nil && at.Path[0] == stmt.SessionsDatabase {
 		return fn, nil
 	}
-	if err := r.s.lake.May(ctx, at.Path, catalog.Select); err != nil || r.loaded[at.View()] != nil {
+	if r.s.barrier.reader != nil {
+		return nil, errFunctionInView
+	}
+	if err := r.s.lake.MayIn(ctx, at.Path[0], catalog.Select); err != nil || r.loaded[at.View()] != nil {
 		return r.loaded[at.View()], err
 	}
 	c, err := r.s.lake.Catalog(ctx)

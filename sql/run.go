@@ -118,7 +118,7 @@ func (s *Session) dispatchSession(ctx context.Context, f *stmt.Fragment, stateme
 	case *syntax.Use:
 		return s.use(ctx, n.Database.Name, out)
 	case *syntax.Grant:
-		return s.ddl.Grant(ctx, n, out)
+		return s.ddl.Grant(ctx, f, n, out)
 	case *syntax.Show:
 		return s.listing(ctx, f, n, describe.Matching(n, out))
 	case *syntax.Describe:
@@ -172,7 +172,7 @@ func (s *Session) listing(ctx context.Context, f *stmt.Fragment, n *syntax.Show,
 	case "USER FUNCTIONS":
 		return s.routines.list(ctx, f, n, out)
 	case "GRANTS":
-		return s.describer.ShowGrants(ctx, n, out)
+		return s.describer.ShowGrants(ctx, f, n, out)
 	case "COLUMNS":
 		return s.describer.ShowColumns(ctx, f.Table(n.Name), out)
 	case "INDEXES":

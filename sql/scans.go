@@ -51,8 +51,11 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 	s.db.Scanner.Begin(ctx)
 	tbl, snap, err := s.lake.Snapshot(ctx, full)
 	other, isHive := errors.AsType[*lake.NotDeltaError](err)
-	if err != nil && !isHive || s.lake.May(ctx, full.Path, catalog.Select) != nil {
+	if err != nil && !isHive || !s.lake.Allows(ctx, full.Path, catalog.Select) {
 		return "", nil // it is for show to say why
+	}
+	if err := s.lake.May(ctx, full.Path, catalog.Select); err != nil { // which reports the read
+		return "", err
 	}
 	full.Version = fmt.Sprintf("part%d", len(s.scans)+1)
 	if isHive {

@@ -120,6 +120,8 @@ type Session struct {
 	refresher *matview.Refresher
 	checker   *verify.Checker
 
+	barrier    *barrier
+	identity   *identity
 	python     *python
 	declared   *declarations
 	routines   *routines
@@ -128,6 +130,9 @@ type Session struct {
 	settings   sparksql.Settings
 	semantics  *semantics
 	translator *translator // nil for DuckDB's dialect
+
+	user     catalog.Person // of the last statement of a Confined session
+	outdated bool           // DuckDB may reach what the user no longer may
 
 	sent bool // the rows of a query went to Options.Parquet
 
@@ -174,6 +179,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 func (s *Session) initialize() (err error) {
 	o := s.opts
 	s.db = &duck.DB{}
+	s.barrier, s.identity = &barrier{s: s}, &identity{s, map[string]string{}}
 	s.views, s.places, s.kept = map[string]shownAt{}, map[string][]lake.Place{}, map[string][]stmt.Ref{}
 	s.declared = &declarations{s, map[string]*declaration{}}
 	if s.routines, err = newRoutines(s); err != nil {
@@ -207,6 +213,9 @@ func (s *Session) connect(ctx context.Context) error {
 	folders, paths, err := s.lake.Paths(ctx)
 	if err != nil {
 		return err
+	}
+	if r := s.lake.Rights(); r != nil && r.Version() > 0 {
+		s.user = s.barrier.user(ctx)
 	}
 	return s.db.Confine(ctx, folders, paths)
 }
@@ -375,15 +384,29 @@ func (s *Session) renewed(ctx context.Context) error {
 	}
 	before := s.lake.Rights()
 	s.lake.ForgetRights()
-	if before == nil {
+	if before == nil && !s.outdated {
 		return nil
 	}
 	if err := s.lake.LoadRights(ctx); err != nil {
+		s.outdated = true
 		return err
 	}
-	if s.lake.Rights().Version() == before.Version() {
+	s.outdated = s.outdated || s.lake.Rights().Version() != before.Version()
+	if s.opts.Confined && s.lake.Rights().Version() > 0 {
+		user := s.barrier.user(ctx)
+		s.outdated = s.outdated || user.Admin != s.user.Admin || !slices.Equal(user.Groups, s.user.Groups)
+		s.user = user
+	}
+	if !s.outdated {
 		return nil
 	}
+	err := s.forgetShown(ctx)
+	s.outdated = err != nil
+	return err
+}
+
+// forgetShown takes all tables from DuckDB. It fails if that can still open a folder which the user may not read.
+func (s *Session) forgetShown(ctx context.Context) error {
 	for view := range s.views {
 		if err := s.db.Exec(ctx, duck.Query{Text: "DROP VIEW IF EXISTS " + view}); err != nil {
 			return err

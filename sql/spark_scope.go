@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake/column"
@@ -40,13 +39,11 @@ func (p *sparkScope) warn(message string) {
 
 // options are those for a text in Spark's dialect that sees only the lake.
 func (p *sparkScope) options(ctx context.Context, f *stmt.Fragment) ducksql.Options {
-	database, user := cmp.Or(f.Within, "default"), cmp.Or(p.s.opts.Who, whoami())
-	if at := strings.LastIndexByte(user, '@'); at >= 0 { // before the host
-		user = user[:at]
-	}
+	database, user := cmp.Or(f.Within, "default"), p.s.identity.name()
 	return ducksql.Options{
 		Scope: dialect.Scope{Dialect: dialect.Spark, Settings: f.Settings, Warn: p.warn}, PadChars: true,
 		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},
+		Groups:  func() []string { return p.s.barrier.user(ctx).Groups },
 		Table:   func(x syntax.Table) (*ducksql.Table, error) { return p.s.printable(ctx, f, x) },
 		Routine: func(name syntax.Name) (*resolve.Routine, error) { return p.s.routines.signature(ctx, f, name) },
 	}

@@ -220,7 +220,11 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 		return s.declare(ctx, t, text, shownAt{})
 	}
 	tbl, snap, err := s.lake.Snapshot(ctx, t)
-	if err == nil || errors.As(err, new(*lake.ViewError)) || errors.As(err, new(*lake.NotDeltaError)) {
+	var granted []string
+	if err == nil {
+		granted, err = s.lake.GrantedColumns(ctx, t.Path, snap.Schema())
+	} else if errors.As(err, new(*lake.ViewError)) || errors.As(err, new(*lake.NotDeltaError)) ||
+		errors.As(err, new(*catalog.DeniedError)) && !t.Guessed { // so that the refusal is observed
 		err = cmp.Or(s.lake.May(ctx, t.Path, catalog.Select), err)
 	}
 	if errors.As(err, new(*catalog.DeniedError)) && t.Version == "" && len(t.Path) == 1 {
@@ -238,6 +242,9 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 		return s.showHive(ctx, other.Table, t, nil)
 	}
 	if v, ok := errors.AsType[*lake.ViewError](err); ok && t.Version == "" {
+		if s.barrier.isolates(v) {
+			return s.barrier.showView(ctx, t, v)
+		}
 		return s.showView(ctx, t, v.View)
 	}
 	if errors.As(err, new(*catalog.DeniedError)) {
@@ -250,6 +257,9 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 		Bytes: snap.SizeBytes(), Whole: snap.SizeBytes(), Partitions: false}), s.read+snap.SizeBytes()
 	if t.Version == "" && snap == s.lake.Pinned(tbl) { // A path may name an earlier version.
 		s.lake.NoteRead(tbl, snap, t.Within)
+	}
+	if granted != nil {
+		return s.barrier.showColumns(ctx, t, snap, granted)
 	}
 	at := shownAt{tbl, snap.Version()}
 	if s.views[t.View()] == at {

@@ -193,7 +193,7 @@ func (p *parser) show() Statement {
 		s.What, s.Like = "DATABASES", p.namePattern()
 	case "GRANTS":
 		if p.accept("ON") {
-			s.Name = Name{p.grantedDatabase()}
+			s.Kind, s.Name = p.grantedObject()
 		}
 	case "COLUMNS":
 		if p.oneOf("IN", "FROM") == "" {
@@ -265,33 +265,6 @@ func (p *parser) describeTable() Statement {
 		return nil
 	}
 	return s
-}
-
-func (p *parser) grant(revoke bool) Statement {
-	s := &Grant{Revoke: revoke}
-	s.Rights = commaList(p, func() string {
-		right := p.oneOf("SELECT", "MODIFY", "CREATE", "ALL PRIVILEGES", "ALL")
-		if right == "" {
-			p.expected("SELECT, MODIFY, CREATE or ALL")
-		}
-		return strings.TrimSuffix(right, " PRIVILEGES")
-	})
-	p.expect("ON")
-	s.Database = p.grantedDatabase()
-	if revoke {
-		p.expect("FROM")
-	} else {
-		p.expect("TO")
-	}
-	s.People = commaList(p, p.person)
-	return s
-}
-
-func (p *parser) grantedDatabase() Ident {
-	if !p.database() {
-		p.fail(Unexpected, p.pos(), "expected DATABASE: rights are those in a database, for all of its tables")
-	}
-	return p.databaseName()
 }
 
 func (p *parser) vacuum() Statement {

@@ -34,6 +34,8 @@ var printed = []struct {
 	{DuckDB, "alter table t add s.x int", "ALTER TABLE t ADD COLUMNS (s.x int)"},
 	{DuckDB, "ALTER TABLE t UNSET TBLPROPERTIES IF EXISTS ('a')", ""},
 	{DuckDB, "alter schema d set owner to 'a b';;", `ALTER DATABASE d OWNER TO "a b"`},
+	{DuckDB, "grant select (a, b) on d.t to view d.v, group g, u", "GRANT SELECT (a, b) ON TABLE d.t TO u, GROUP g, VIEW d.v"},
+	{DuckDB, "show grants on topic pay.eu", "SHOW GRANTS ON TOPIC pay.eu"},
 	{DuckDB, "revoke all privileges, select on schema d from public", "REVOKE ALL, SELECT ON DATABASE d FROM public"},
 	{DuckDB, "show columns from t in d", "SHOW COLUMNS IN d.t"},
 	{DuckDB, "desc history.t", "DESCRIBE TABLE history.t"},

@@ -2,7 +2,6 @@ package syntax
 
 import (
 	"fmt"
-	"strings"
 )
 
 // command writes the statements that are no queries and do not write rows.
@@ -12,7 +11,7 @@ func (p *printer) command(statement Statement) {
 		p.write("USE ", s.Database)
 	case *Show:
 		p.write("SHOW ", s.What)
-		p.when(s.What == "GRANTS" && s.Name != nil, " ON DATABASE")
+		p.when(s.What == "GRANTS" && s.Name != nil, " ON ", s.Kind)
 		p.when(s.What == "INDEXES", " IN")
 		p.when(s.What == "COLUMNS" || s.Name != nil && (s.What == "TABLES" || s.What == "VIEWS" || s.What == "USER FUNCTIONS"), " IN")
 		p.when(s.Name != nil, " ", s.Name)
@@ -25,12 +24,7 @@ func (p *printer) command(statement Statement) {
 		p.clause(" LIMIT ", s.Limit)
 		p.clause("", s.Query)
 	case *Grant:
-		verb, preposition := "GRANT ", " TO "
-		if s.Revoke {
-			verb, preposition = "REVOKE ", " FROM "
-		}
-		p.write(verb, strings.Join(s.Rights, ", "), " ON DATABASE ", s.Database)
-		list(p, preposition, s.People, "")
+		p.grant(s)
 	case *Optimize:
 		p.write("OPTIMIZE ", s.Table)
 		p.when(s.Full, " FULL")

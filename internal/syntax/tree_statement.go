@@ -82,6 +82,7 @@ type (
 		Span
 		What      string
 		Name      Name
+		Kind      string        // of the object of GRANTS, as in Grant
 		Property  string        // the one that TBLPROPERTIES asks for
 		Like      *Literal      // a pattern for the names that are listed
 		Partition []*Assignment // the values that PARTITIONS asks for
@@ -98,13 +99,16 @@ type (
 		Query *Query
 	}
 
-	// Grant is GRANT rights ON DATABASE name TO people, or REVOKE .. FROM people.
+	// Grant is GRANT rights [(columns)] ON object TO grantees, or REVOKE .. FROM grantees.
 	Grant struct {
 		Span
-		Revoke   bool
-		Rights   []string // SELECT, MODIFY, CREATE or ALL
-		Database Ident
-		People   []Ident
+		Revoke         bool
+		Rights         []string // SELECT, MODIFY, CREATE, USAGE or ALL
+		Columns        []Ident
+		Kind           string // DATABASE, TABLE, TOPIC or SECRET
+		Object         Name
+		People, Groups []Ident
+		Views          []Name
 	}
 
 	// Optimize is OPTIMIZE table [FULL] [WHERE ..] [ZORDER BY (columns)].

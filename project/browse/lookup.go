@@ -25,7 +25,7 @@ func FromIndex(
 	if err != nil {
 		return none, api.Wrap(api.Internal, err)
 	}
-	if err := rights.May(who, database, catalog.Select); err != nil {
+	if err := rights.Read(ctx, who, catalog.OnTable(database, table)); err != nil {
 		return none, err
 	}
 	fresh := index.Freshness{MinVersion: r.MinVersion}

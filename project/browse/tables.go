@@ -45,21 +45,24 @@ func OpenLake(ctx context.Context, root string, who catalog.Person) (*Lake, erro
 // Databases returns the names of the databases in which the person has any right, in order.
 func (l *Lake) Databases(ctx context.Context) ([]string, error) {
 	all, err := l.names.Databases(ctx)
-	return slices.DeleteFunc(all, func(name string) bool { return l.rights.May(l.who, name, catalog.See) != nil }), err
+	return slices.DeleteFunc(all, func(name string) bool { return l.rights.May(l.who, name, catalog.Browse) != nil }), err
 }
 
 // Tables returns the names of a database's tables and views, in order.
 func (l *Lake) Tables(ctx context.Context, database string) ([]string, error) {
-	database, err := l.database(ctx, database, catalog.See)
+	database, err := l.database(ctx, database)
 	if err != nil {
 		return nil, err
 	}
-	return l.names.Tables(ctx, database)
+	all, err := l.names.Tables(ctx, database)
+	return slices.DeleteFunc(all, func(name string) bool {
+		return l.rights.Decide(l.who, catalog.OnTable(database, name), catalog.See) != nil
+	}), err
 }
 
-// database checks a right in a database, and returns its name as the lake spells it.
-func (l *Lake) database(ctx context.Context, name string, need catalog.Right) (string, error) {
-	if err := l.rights.May(l.who, name, need); err != nil {
+// database checks for any right in a database, and returns its name as the lake spells it.
+func (l *Lake) database(ctx context.Context, name string) (string, error) {
+	if err := l.rights.May(l.who, name, catalog.Browse); err != nil {
 		return "", err
 	}
 	spelled, there, err := l.names.Spelled(ctx, "", name, false)
@@ -71,7 +74,10 @@ func (l *Lake) database(ctx context.Context, name string, need catalog.Right) (s
 
 // open returns the entry of a table and its store, which is nil for a view.
 func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry, deltalake.Store, error) {
-	database, err := l.database(ctx, database, catalog.Select)
+	if err := l.rights.Read(ctx, l.who, catalog.OnTable(database, name)); err != nil {
+		return nil, nil, err
+	}
+	database, err := l.database(ctx, database)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -90,7 +96,7 @@ func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry,
 	if owner == "" {
 		return nil, nil, api.Errorf(api.Refused, "table %s.%s lies outside of the lake: read it with weir sql on your own machine", database, name)
 	}
-	if err := l.rights.May(l.who, owner, catalog.Select); err != nil {
+	if err := l.rights.May(l.who, owner, catalog.Select); err != nil && owner != catalog.Top(database) {
 		return nil, nil, err
 	}
 	store, err := l.store(ctx, e.Location)

@@ -46,6 +46,7 @@ func (s *session) resolveTypes(q *syntax.Query, onlyNames bool) (_ *Table, done 
 	o := resolve.Options{
 		Scope:   dialect.Scope{Dialect: dialect.Spark, Settings: s.settings, Functions: python, Warn: func(string) {}},
 		Routine: s.routines.Finder(python),
+		Groups:  func() []string { return nil },
 		Session: map[string]string{"current_database": "?", "current_schema": "?", "current_user": "?", "session_user": "?"},
 	}
 	o.Parameter = func(string) syntax.Expr {

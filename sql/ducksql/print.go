@@ -23,6 +23,7 @@ type Options struct {
 	Variable   func(syntax.Name) syntax.Expr
 	Parameter  func(name string) syntax.Expr
 	Session    map[string]string
+	Groups     func() []string
 	Rows       []Row
 	PadChars   bool
 	SparkNames bool
@@ -37,7 +38,7 @@ type Options struct {
 func (o Options) names() resolve.Options {
 	names := resolve.Options{
 		Scope: o.Scope, Routine: o.Routine, Variable: o.Variable, Parameter: o.Parameter, Session: o.Session,
-		PadChars: o.PadChars, SparkNames: o.SparkNames, Note: o.Note,
+		PadChars: o.PadChars, SparkNames: o.SparkNames, Note: o.Note, Groups: o.Groups,
 	}
 	for _, row := range o.Rows {
 		names.Rows = append(names.Rows, resolve.Row{Name: row.Name, Columns: row.Columns})

@@ -34,9 +34,9 @@ type fastPath struct {
 // An indexPlan is how an index answers a statement during one epoch.
 type indexPlan struct {
 	*lookup.Plan
-	handle   *index.Handle
-	database string
-	epoch    int
+	handle *index.Handle
+	table  catalog.Object
+	epoch  int
 }
 
 // keptRows bounds the keys and rows of a lookup whose buffers a prepared statement keeps.
@@ -51,7 +51,7 @@ func (f *fastPath) plan(ctx context.Context, st *statement) *indexPlan {
 	if st.plan == nil || st.plan.epoch != f.epoch || st.plan.handle.Stale() {
 		st.plan = f.newPlan(ctx, st.lookup)
 	}
-	if st.plan == nil || !f.maySelect(ctx, st.plan.database) {
+	if st.plan == nil || !f.maySelect(ctx, st.plan.table) {
 		return nil
 	}
 	return st.plan
@@ -63,7 +63,8 @@ func (f *fastPath) newPlan(ctx context.Context, q *lookup.Query) *indexPlan {
 		return nil
 	}
 	database, table, ok := c.sql.InCatalog(ctx, q.Table)
-	if !ok || c.settings.maxLag > 0 && !f.maySelect(ctx, database) { // with a bound, Find may start to build an index
+	on := catalog.OnTable(database, table)
+	if !ok || c.settings.maxLag > 0 && !f.maySelect(ctx, on) { // with a bound, Find may start to build an index
 		return nil
 	}
 	handle := c.server.Indexes.Find(database, table, q.KeyColumns, c.settings.maxLag)
@@ -74,16 +75,16 @@ func (f *fastPath) newPlan(ctx context.Context, q *lookup.Query) *indexPlan {
 	if plan == nil {
 		return nil
 	}
-	return &indexPlan{plan, handle, database, f.epoch}
+	return &indexPlan{plan, handle, on, f.epoch}
 }
 
-func (f *fastPath) maySelect(ctx context.Context, database string) bool {
+func (f *fastPath) maySelect(ctx context.Context, table catalog.Object) bool {
 	who, err := f.c.who(ctx)
 	if err != nil {
 		return false
 	}
 	rights, err := f.c.server.Indexes.Rights(ctx)
-	return err == nil && rights.May(who, database, catalog.Select) == nil
+	return err == nil && rights.Decide(who, table, catalog.Select) == nil
 }
 
 // search sets batch and rows, and reports whether the index is recent enough.
@@ -144,6 +145,7 @@ func (f *fastPath) execute(ctx context.Context, p *portal, limit int64) (done bo
 	if !ok {
 		return false, nil
 	}
+	catalog.Observe(ctx, catalog.Event{Action: "read", On: plan.table})
 	c.activity.lookups.Add(1)
 	c.differences.suspected = nil
 	out := &answer{c: c, of: st, formats: p.formats}

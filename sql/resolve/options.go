@@ -27,6 +27,8 @@ type Options struct {
 	Parameter func(name string) syntax.Expr
 	// Session has the results of functions such as current_database, by their names.
 	Session map[string]string
+	// Groups returns those of the user, for MembershipFunctions; nil: the query has no user.
+	Groups func() []string
 	// Rows have the columns that surround the text. Their ids count from 1, in this order.
 	Rows []Row
 	// FieldNames replaces the names that some columns give to the fields of structs. Ids are the same in each call.
@@ -81,3 +83,6 @@ type Routine struct {
 	Scope  *dialect.Scope // of Body; nil for that of the caller
 	Handle any
 }
+
+// MembershipFunctions tell whether the user is in a group.
+var MembershipFunctions = []string{"is_member", "is_account_group_member"}

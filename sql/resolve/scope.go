@@ -141,6 +141,15 @@ func (s *scope) call(x *syntax.Call) syntax.Expr {
 		return s.newColumn(Column{Name: name, Type: of.Type, Nullable: true, Def: &CurrentWatermark{x, of}}).pin(x)
 	case x.Args == nil && x.Over == nil && s.Session[name] != "":
 		return stringOf(x, s.Session[name])
+	case len(x.Args) == 1 && x.Over == nil && s.Groups != nil && s.isBuiltin(x, MembershipFunctions...):
+		var groups []syntax.Expr
+		for _, group := range s.Groups() {
+			groups = append(groups, stringOf(x, group))
+		}
+		if groups == nil { // false, or null for null
+			return s.pinParts(infix(x.Args[0], "<", stringOf(x, "")))
+		}
+		return s.pinParts(&syntax.In{Span: x.Span, X: x.Args[0], List: groups})
 	case x.Args == nil && s.allowsWindow && s.isBuiltin(x, "monotonically_increasing_id"):
 		return infix(s.rowNumber(x).pin(x), "-", literalOf(x, syntax.Number, "1"))
 	case x.Over != nil:

@@ -28,7 +28,7 @@ func (x *Executor) AlterTable(ctx context.Context, f *stmt.Fragment, n *syntax.A
 	if c, ok := n.Change.(*syntax.RenameTable); ok {
 		return x.rename(ctx, path, c.To, out)
 	}
-	if err := x.lake.May(ctx, path, catalog.Modify); err != nil {
+	if err := x.lake.MayTestRows(ctx, path); err != nil {
 		return err
 	}
 	t, err := x.lake.Existing(ctx, path)

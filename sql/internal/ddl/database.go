@@ -66,8 +66,17 @@ func (x *Executor) DropDatabase(ctx context.Context, n *syntax.Drop, out result.
 // AlterDatabase is ALTER DATABASE name OWNER TO somebody.
 func (x *Executor) AlterDatabase(ctx context.Context, n *syntax.AlterDatabase, out result.Output) error {
 	name, owner := n.Database.Name, n.Owner.Name
-	if err := x.changeRights(ctx, name, []string{owner}, func(g *catalog.Grants) { g.Owner = owner }); err != nil {
+	c, who, err := x.grantor(ctx)
+	if err != nil {
 		return err
 	}
+	grantee, err := x.user(ctx, owner, true)
+	if err != nil {
+		return err
+	}
+	if err := c.ChangeRights(ctx, who, name, func(g *catalog.Grants) { g.Owner = grantee }); err != nil {
+		return err
+	}
+	catalog.Observe(ctx, catalog.Event{Action: "owner", On: catalog.OnDatabase(name), Grantees: []string{grantee}})
 	return out.Done(fmt.Sprintf("database %s belongs to %s", catalog.Top(name), owner), 0)
 }

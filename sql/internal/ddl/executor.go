@@ -46,7 +46,7 @@ type Executor struct {
 	knows    func(ctx context.Context, name string) (id string, known bool, err error)
 }
 
-// New returns the Executor of a session. knows, which may be nil, reports whether a user exists.
+// New returns the Executor of a session. knows returns the ID of a user, and whether they exist.
 func New(
 	session Session, l *lake.Lake, db *duck.DB, printer *sparksql.Printer, settings sparksql.Settings,
 	files *external.Reader, writer *write.Writer, knows func(ctx context.Context, name string) (id string, known bool, err error),

@@ -122,7 +122,7 @@ func (x *Executor) DropIndex(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 	}
 	all = slices.DeleteFunc(all, func(d catalog.Index) bool {
 		return !strings.EqualFold(d.Name, name) || !strings.EqualFold(d.Database, database) ||
-			table != "" && !d.On(database, table) || x.lake.MayIn(ctx, database, catalog.See) != nil
+			table != "" && !d.On(database, table) || x.lake.May(ctx, []string{database, d.Table}, catalog.See) != nil
 	})
 	switch {
 	case len(all) == 0 && n.IfExists:
@@ -140,7 +140,7 @@ func (x *Executor) DropIndex(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 		}
 		return f.ErrorAt(n.Span, "%s", text)
 	}
-	if err := x.lake.MayIn(ctx, database, catalog.Modify); err != nil {
+	if err := x.lake.May(ctx, []string{database, all[0].Table}, catalog.Modify); err != nil {
 		return err
 	}
 	if err := x.lake.ChangeIndexes(ctx, all[0].Drop, false); err != nil {

@@ -80,10 +80,22 @@ func (x *Executor) CreateView(ctx context.Context, f *stmt.Fragment, n *syntax.C
 		if err != nil {
 			return err
 		}
+		if x.lostGrants(ctx, c, old.Reader) {
+			return out.Done(called+" is a view, and has lost the grants to its old definition: repeat GRANT … TO VIEW", 0)
+		}
 	} else if err := x.lake.Register(ctx, path, catalog.Entry{View: v}); err != nil {
 		return err
 	}
 	return out.Done(called+" is a view", 0)
+}
+
+// lostGrants reports whether a view had grants when the statement began, and has none now.
+func (x *Executor) lostGrants(ctx context.Context, c *catalog.Catalog, view catalog.Person) bool {
+	if !x.lake.Rights().HasGrants(view) {
+		return false
+	}
+	now, err := c.Rights(ctx)
+	return err == nil && !now.HasGrants(view)
 }
 
 // ForSpark writes a query as Spark reads it: there "x" is a text, and \ begins an escape.

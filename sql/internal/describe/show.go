@@ -28,7 +28,7 @@ func (d *Describer) Refresh(ctx context.Context, f *stmt.Fragment, n *syntax.Ref
 
 // ShowColumns is SHOW COLUMNS IN name [IN database].
 func (d *Describer) ShowColumns(ctx context.Context, path []string, out result.Output) error {
-	if err := d.lake.May(ctx, path, catalog.Select); err != nil {
+	if err := d.lake.May(ctx, path, catalog.See); err != nil {
 		return err
 	}
 	fields, _, err := d.lake.ColumnsOf(ctx, path)
@@ -232,32 +232,4 @@ func (d *Describer) ShowDatabases(ctx context.Context, out result.Output) error 
 			row(name)
 		}
 	})
-}
-
-var grantColumns = result.TextColumns("database", "name", "rights")
-
-// ShowGrants is SHOW GRANTS [ON DATABASE name]. The owner of a database has the right own.
-func (d *Describer) ShowGrants(ctx context.Context, n *syntax.Show, out result.Output) error {
-	only := ""
-	if n.Name != nil {
-		only = catalog.Top(n.Name.String())
-	}
-	if err := d.lake.LoadRights(ctx); err != nil {
-		return err
-	}
-	if err := out.Columns(grantColumns); err != nil {
-		return err
-	}
-	for _, row := range d.lake.Rights().Rows() {
-		if only != "" && row[0] != only {
-			continue
-		}
-		if d.lake.MayIn(ctx, row[0], catalog.See) != nil {
-			continue
-		}
-		if err := out.Row([]any{row[0], row[1], row[2]}); err != nil {
-			return err
-		}
-	}
-	return out.End()
 }

@@ -75,7 +75,7 @@ func (e *Reader) FeedQuery(ctx context.Context, r stmt.Ref) (string, error) {
 		return "", err
 	}
 	e.lake.NoteRead(feed.table, e.lake.Pinned(feed.table), nil)
-	file, err := e.copyOf(fmt.Sprint(r.View(), feed.last.Version()), "changes.parquet", func(w io.Writer) error {
+	file, err := e.CopyOf(fmt.Sprint(r.View(), feed.last.Version()), "changes.parquet", func(w io.Writer) error {
 		changes := feed.table.Changes(ctx, feed.options)
 		if feed.empty {
 			changes = deltalake.Batches()

@@ -38,8 +38,8 @@ func (e *Reader) Begin() error {
 	return errors.Join(os.RemoveAll(folder), e.dropUnusedTexts())
 }
 
-// copyOf returns a file that DuckDB may read, whose path ends with name. It is written once for each key.
-func (e *Reader) copyOf(key, name string, write func(io.Writer) error) (_ string, err error) {
+// CopyOf returns a file that DuckDB may read, whose path ends with name. It is written once for each key.
+func (e *Reader) CopyOf(key, name string, write func(io.Writer) error) (_ string, err error) {
 	if e.copies[key] != "" {
 		return e.copies[key], nil
 	}

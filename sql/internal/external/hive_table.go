@@ -77,13 +77,18 @@ func (e *Reader) mayUseFolder(ctx context.Context, location string, text bool, n
 		return result.Refused("a location has .. or options: register the table with a plain path or URL")
 	}
 	rest, inside := strings.CutPrefix(location+"/", catalog.Canonical(l.Root)+"/")
-	top, _, _ := strings.Cut(rest, "/")
+	top, below, _ := strings.Cut(rest, "/")
 	switch {
 	case inside && (top == "" || top[0] == '_' || top[0] == '.'):
 		return result.Refused("%s has the lake's own files, which no statement reads or writes", location)
 	case inside:
 		if _, err := l.Names.Table(ctx, catalog.Default, top); err == nil { // the folder may be that of a table
-			return cmp.Or(l.MayIn(ctx, catalog.Default, need...), l.MayIn(ctx, top, need...))
+			return cmp.Or(l.May(ctx, []string{top}, need...), l.MayIn(ctx, top, need...))
+		}
+		if table, _, _ := strings.Cut(below, "/"); l.MayIn(ctx, top, need...) != nil {
+			if e, err := l.Names.Table(ctx, top, table); err == nil && e.Managed { // its grants cover its own folder
+				return l.May(ctx, []string{top, table}, need...)
+			}
 		}
 		return l.MayIn(ctx, top, need...)
 	case l.Confined:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -75,6 +76,9 @@ func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[s
 			return nil, result.Refused("%v", err)
 		}
 	}
+	if err := l.mayReadTopics(ctx, c); err != nil {
+		return nil, err
+	}
 	if l.systems.Settings != nil && c.Name == "kafka" && c.Options["properties.bootstrap.servers"] == nil {
 		settings, err = l.systems.Settings(ctx)
 	}
@@ -84,9 +88,28 @@ func (l *Loader) settings(ctx context.Context, c plan.Connector) (settings map[s
 	return settings, err
 }
 
+// mayReadTopics checks the grants on the topics of a source. A pattern may come to match any topic.
+func (l *Loader) mayReadTopics(ctx context.Context, c plan.Connector) error {
+	if c.Name != "kafka" {
+		return nil
+	}
+	topics := strings.FieldsFunc(strings.Join(c.Options["topic"], ","), func(r rune) bool {
+		return r == ',' || r == ';' || unicode.IsSpace(r)
+	})
+	if len(topics) == 0 || len(c.Options["topic_pattern"]) > 0 {
+		topics = []string{"*"}
+	}
+	for _, topic := range topics {
+		if err := l.lake.MayUse(ctx, catalog.OnTopic(topic), catalog.Select); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Topic loads the records of a topic as they are.
 func (l *Loader) Topic(ctx context.Context, connection, topic string) (*ducksql.Table, error) {
-	settings, err := l.settings(ctx, plan.Connector{Name: "kafka"})
+	settings, err := l.settings(ctx, plan.Connector{Name: "kafka", Options: map[string][]string{"topic": {topic}}})
 	if err != nil {
 		return nil, err
 	}

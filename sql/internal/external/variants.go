@@ -38,7 +38,7 @@ func (e *Reader) WithVariantBytes(
 		e.lake.NoteRead(t, snap, nil)
 	}
 	fields := snap.Schema().Fields
-	file, err := e.copyOf(fmt.Sprint(snap.Fingerprint()), "variants.parquet", func(w io.Writer) error {
+	file, err := e.CopyOf(fmt.Sprint(snap.Fingerprint()), "variants.parquet", func(w io.Writer) error {
 		return duck.ExportBytes(w, fields, snap.Scan(ctx, deltalake.ScanOptions{}))
 	})
 	return &ducksql.Table{From: sqltext.ReadParquet(file), Columns: fields}, err

@@ -267,7 +267,7 @@ func (l *Lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 		}
 	}
 	if err == nil && e.View != nil {
-		return nil, &ViewError{strings.Join(path, "."), e.View}
+		return nil, &ViewError{strings.Join(path, "."), e.View, e.AsReader()}
 	}
 	if err == nil {
 		err = requireDelta(ctx, c, e)

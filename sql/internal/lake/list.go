@@ -159,7 +159,7 @@ func (l *Lake) ListIn(ctx context.Context, database string) (names []string, err
 	if len(names) > 0 || top {
 		return names, nil
 	}
-	err = l.MayIn(ctx, database, catalog.See)
+	err = l.MayIn(ctx, database, catalog.Browse)
 	if err == nil {
 		var c *catalog.Catalog
 		if c, err = l.Catalog(ctx); err == nil {
@@ -180,7 +180,7 @@ func (l *Lake) Databases(ctx context.Context) (seen []string, err error) {
 		return nil, err
 	}
 	for _, name := range all {
-		err := l.MayIn(ctx, name, catalog.See)
+		err := l.MayIn(ctx, name, catalog.Browse)
 		if errors.As(err, new(*catalog.DeniedError)) {
 			continue
 		}

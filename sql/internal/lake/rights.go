@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/localpath"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/stmt"
@@ -48,11 +50,66 @@ func (l *Lake) Who(ctx context.Context) (catalog.Person, error) {
 	return l.guard.person(ctx)
 }
 
-// May returns why something may not be done with the table at a path, or nil. In a database that is open
-// to all, it matters only who writes.
+// object returns the table at a path as grants name it.
+func (l *Lake) object(path []string) catalog.Object {
+	return catalog.OnTable(stmt.InCatalog(l.below(path)))
+}
+
+// Securable returns what a statement names after ON.
+func (l *Lake) Securable(f *stmt.Fragment, kind string, name syntax.Name) catalog.Object {
+	switch text := strings.Join(name.Parts(), "."); kind {
+	case "DATABASE":
+		return catalog.OnDatabase(text)
+	case "TOPIC":
+		return catalog.OnTopic(text)
+	case "SECRET":
+		return catalog.OnSecret(text)
+	}
+	return l.object(f.Table(name))
+}
+
+// May returns why something may not be done with the whole table at a path, or nil.
 func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) error {
-	database, _ := stmt.InCatalog(l.below(path))
-	return l.MayIn(ctx, database, need...)
+	return l.MayUse(ctx, l.object(path), need...)
+}
+
+// MayUse is May for any object. It reports a read to the observer of the context.
+func (l *Lake) MayUse(ctx context.Context, on catalog.Object, need ...catalog.Right) error {
+	err := l.decide(ctx, on, need...)
+	if slices.Contains(need, catalog.Select) {
+		catalog.Observe(ctx, catalog.Event{Action: "read", On: on, Denied: err != nil})
+	}
+	return err
+}
+
+// Allows is May for a caller that only wants to know.
+func (l *Lake) Allows(ctx context.Context, path []string, need catalog.Right) bool {
+	return l.decide(ctx, l.object(path), need) == nil
+}
+
+// MayTestRows is May for a change whose outcome tells something of the rows, such as a new constraint. Modify on the
+// database has always been enough for those.
+func (l *Lake) MayTestRows(ctx context.Context, path []string) error {
+	if l.MayIn(ctx, l.object(path).Database, catalog.Modify) == nil {
+		return nil
+	}
+	return l.May(ctx, path, catalog.Modify, catalog.Select)
+}
+
+// GrantedColumns returns the columns of a table that may be read, or nil if the whole table may. It fails if none may.
+func (l *Lake) GrantedColumns(ctx context.Context, path []string, of *deltalake.Schema) (names []string, err error) {
+	if !l.Allows(ctx, path, catalog.Select) {
+		for _, f := range of.Fields {
+			if on := catalog.OnColumn(l.object(path), f); l.decide(ctx, on, catalog.Select) == nil {
+				catalog.Observe(ctx, catalog.Event{Action: "read", On: on})
+				names = append(names, f.Name)
+			}
+		}
+	}
+	if names == nil {
+		return nil, l.May(ctx, path, catalog.Select)
+	}
+	return names, nil
 }
 
 // CatalogToChange returns the catalog, to make, rename or drop what is at some paths.
@@ -82,6 +139,11 @@ func (l *Lake) LoadRights(ctx context.Context) error {
 
 // MayIn is May for a database.
 func (l *Lake) MayIn(ctx context.Context, database string, need ...catalog.Right) error {
+	return l.decide(ctx, catalog.OnDatabase(database), need...)
+}
+
+// decide asks who the user is only if that matters. Where all may read, it matters only who writes.
+func (l *Lake) decide(ctx context.Context, on catalog.Object, need ...catalog.Right) error {
 	if catalog.Writes(need...) && (l.guard.readOnly || !l.guard.stages()) {
 		if err := l.MayChangeNow(); err != nil {
 			return err
@@ -90,18 +152,21 @@ func (l *Lake) MayIn(ctx context.Context, database string, need ...catalog.Right
 	if err := l.LoadRights(ctx); err != nil {
 		return err
 	}
-	if !l.guard.rights.Binds(database) {
-		return l.guard.mayInOpen(ctx, database, need)
+	if !l.guard.rights.Closed(on) {
+		return l.guard.mayInOpen(ctx, on, need)
 	}
 	who, err := l.Who(ctx)
-	if err != nil {
-		return fmt.Errorf("database %s is open to some alone: %w", catalog.Top(database), err)
+	if err != nil && on.Database == "" {
+		return fmt.Errorf("%s needs a grant: %w", on, err)
 	}
-	return l.guard.rights.May(who, database, need...)
+	if err != nil {
+		return fmt.Errorf("database %s is open to some alone: %w", catalog.Top(on.Database), err)
+	}
+	return l.guard.rights.Decide(who, on, need...)
 }
 
-// mayInOpen is MayIn for a database without grants, in which a viewer may only read.
-func (g *guard) mayInOpen(ctx context.Context, database string, need []catalog.Right) error {
+// mayInOpen is decide for an object without grants, which a viewer may only read.
+func (g *guard) mayInOpen(ctx context.Context, on catalog.Object, need []catalog.Right) error {
 	if g.writer == nil || !catalog.Writes(need...) {
 		return nil
 	}
@@ -109,7 +174,7 @@ func (g *guard) mayInOpen(ctx context.Context, database string, need []catalog.R
 	if err != nil {
 		return err
 	}
-	return g.rights.May(who, database, need...)
+	return g.rights.Decide(who, on, need...)
 }
 
 // below returns the path in the lake of a table that is named by its folder, if it lies there.

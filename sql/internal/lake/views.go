@@ -18,8 +18,9 @@ import (
 
 // A ViewError is what a view is to those who want a table.
 type ViewError struct {
-	Name string
-	View *catalog.View
+	Name   string
+	View   *catalog.View
+	Reader catalog.Person // the view as a grantee
 }
 
 func (e *ViewError) Error() string {

@@ -35,6 +35,11 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	if err != nil {
 		return err
 	}
+	if n.ReplaceWhere != nil {
+		if err := w.lake.MayTestRows(ctx, f.Table(n.Table)); err != nil {
+			return err
+		}
+	}
 	into := newTarget(t, n)
 	if err := into.partition(f, n.Partition); err != nil {
 		return err

@@ -42,6 +42,9 @@ func (w *Writer) Truncate(ctx context.Context, f *stmt.Fragment, n *syntax.Trunc
 
 // Optimize is OPTIMIZE.
 func (w *Writer) Optimize(ctx context.Context, f *stmt.Fragment, n *syntax.Optimize, out result.Output) error {
+	if err := w.lake.MayTestRows(ctx, f.Table(n.Table)); err != nil {
+		return err
+	}
 	return w.maintain(ctx, f, n.Table, out, func(name string, t *deltalake.Table) (_ *deltalake.Metrics, err error) {
 		o := deltalake.OptimizeOptions{ZOrder: syntax.Names(n.ZOrder), Full: n.Full}
 		if o.Where, err = w.partitionFilter(ctx, f, name, t, n.Where); err != nil {
@@ -105,6 +108,9 @@ const mostHours = 2_500_000
 
 // Vacuum is VACUUM.
 func (w *Writer) Vacuum(ctx context.Context, f *stmt.Fragment, n *syntax.Vacuum, out result.Output) error {
+	if err := w.lake.MayTestRows(ctx, f.Table(n.Table)); err != nil {
+		return err
+	}
 	name, t, err := w.session.Target(ctx, f, n.Table, catalog.Modify)
 	if err != nil {
 		return err

@@ -1,0 +1,63 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/duck"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/resolve"
+)
+
+// An identity gives queries the name and the groups of their user.
+type identity struct {
+	s      *Session
+	macros map[string]string // the definitions that DuckDB has, by name
+}
+
+// name is the value of current_user.
+func (id *identity) name() string {
+	user := cmp.Or(id.s.opts.Who, whoami())
+	if at := strings.LastIndexByte(user, '@'); at >= 0 { // before the host
+		user = user[:at]
+	}
+	return user
+}
+
+// define makes macros of the functions that a text in DuckDB's dialect uses. A user's own is_member stays.
+func (id *identity) define(ctx context.Context, text string) error {
+	if lower := strings.ToLower(text); !strings.Contains(lower, "_user") && !strings.Contains(lower, "_member") {
+		return nil
+	}
+	toks := sqltext.Lex(text)
+	for i := 1; i < len(toks)-1; i++ {
+		name, definition := strings.ToLower(toks[i].Text), ""
+		switch {
+		case toks[i].Kind != syntax.WordToken, slices.ContainsFunc([]string{".", "macro", "function", "exists"}, toks[i-1].Is):
+		case name == "current_user" || name == "session_user":
+			definition = "() AS " + sqltext.Literal(id.name())
+		case slices.Contains(resolve.MembershipFunctions, name) && toks[i+1].Is("("):
+			if id.macros[name] == "" {
+				if taken, err := id.s.routines.isDuckDBs(ctx, name); err != nil {
+					return err
+				} else if taken {
+					continue
+				}
+			}
+			definition = "(g) AS list_contains(CAST(" + sqltext.Literals(id.s.barrier.user(ctx).Groups) + " AS VARCHAR[]), g)"
+		}
+		if definition == "" || definition == id.macros[name] {
+			continue
+		}
+		create := "CREATE OR REPLACE MACRO memory.main." + sqltext.Ident(name) + definition
+		if err := id.s.db.Exec(ctx, duck.Query{Text: create}); err != nil {
+			return err
+		}
+		id.s.db.Invalidate()
+		id.macros[name] = definition
+	}
+	return nil
+}
