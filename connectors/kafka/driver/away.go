@@ -348,6 +348,15 @@ func again(r *kgo.Record, lim limits, now int64) *kgo.Record {
 // What was prepared again is noted as a group offset, which is durable when the
 // coordinator answers. The group has the transactional id of the new transaction, and the
 // partition counts the tries: who comes late writes beside the others, not over them.
+//
+// Kafka refuses an offset for a partition that the topic lacks. Such a note has a group of its own. Readers cannot
+// bound the epochs, which restart when the id expires. So a group marks each block of epochs up to the highest in use.
+
+// notesPerBlock is part of the stored format.
+const notesPerBlock = 8
+
+func noteGroup(id string, epoch int) string  { return fmt.Sprintf("%s~note-%d", id, epoch) }
+func blockGroup(id string, block int) string { return fmt.Sprintf("%s~block-%d", id, block) }
 
 // offsetCommitVersion is the newest version of the request that says how long an offset is
 // kept.
@@ -358,36 +367,77 @@ const keepTries = 365 * 24 * time.Hour
 
 // note makes the handle of a transaction durable before its commit.
 func (c *committer) note(ctx context.Context, h handle) error {
+	var noPartition bool
+	err := c.ask(ctx, func() error {
+		err := c.writeNote(ctx, h.ID, int32(h.Epoch), h)
+		if noPartition = errors.Is(err, kerr.UnknownTopicOrPartition); noPartition {
+			return nil
+		}
+		return err
+	})
+	if err != nil || !noPartition {
+		return err
+	}
+	groups := []string{noteGroup(h.ID, int(h.Epoch))}
+	for block := range int(h.Epoch)/notesPerBlock + 1 {
+		groups = append(groups, blockGroup(h.ID, block))
+	}
+	for _, group := range groups {
+		if err := c.ask(ctx, func() error { return c.writeNote(ctx, group, 0, h) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *committer) writeNote(ctx context.Context, group string, partition int32, h handle) error {
 	h.At = h.At[:1] // enough to tell its fate
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Group, req.Generation, req.RetentionTimeMillis = h.ID, -1, keepTries.Milliseconds()
+	req.Group, req.Generation, req.RetentionTimeMillis = group, -1, keepTries.Milliseconds()
 	t := kmsg.NewOffsetCommitRequestTopic()
 	t.Topic = c.cfg.topic
 	p := kmsg.NewOffsetCommitRequestTopicPartition()
 	text := string(h.encode())
-	p.Partition, p.Offset, p.Metadata = int32(h.Epoch), h.Records, &text
+	p.Partition, p.Offset, p.Metadata = partition, h.Records, &text
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
-	return c.ask(ctx, func() error {
-		resp, err := req.RequestWith(ctx, c.client)
-		if err != nil {
-			return err
-		}
-		for _, t := range resp.Topics {
-			for _, p := range t.Partitions {
-				err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
-			}
-		}
+	resp, err := req.RequestWith(ctx, c.client)
+	if err != nil {
 		return err
-	})
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
+		}
+	}
+	return err
 }
 
 // tries returns what was prepared again under id before.
-func (c *committer) tries(ctx context.Context, id string) (out []handle, err error) {
+func (c *committer) tries(ctx context.Context, id string) ([]handle, error) {
+	all, err := c.readNotes(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	for block := 0; ; block++ {
+		if mark, err := c.readNotes(ctx, blockGroup(id, block)); err != nil || len(mark) == 0 {
+			return all, err
+		}
+		for i := range notesPerBlock {
+			notes, err := c.readNotes(ctx, noteGroup(id, block*notesPerBlock+i))
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, notes...)
+		}
+	}
+}
+
+func (c *committer) readNotes(ctx context.Context, group string) (out []handle, err error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group = id
+	req.Group = group
 	g := kmsg.NewOffsetFetchRequestGroup()
-	g.Group = id
+	g.Group = group
 	req.Groups = append(req.Groups, g)
 	err = c.ask(ctx, func() error {
 		resp, err := req.RequestWith(ctx, c.client)

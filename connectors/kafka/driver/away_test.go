@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
@@ -152,6 +153,46 @@ func TestAway(t *testing.T) {
 				commit(t, openCommitter(t, a.env), 2, handles(0, 2, prepare(t, w, 2)))
 			})
 		})
+	}
+}
+
+// There can be more tries than the topic has partitions, and a late one does not hide the one that was committed.
+func TestAwayManyTries(t *testing.T) {
+	t.Parallel()
+	brokers := realBrokers()
+	if brokers == nil {
+		fake := cluster(t, nil)
+		brokers = fake.ListenAddrs()
+		fake.ControlKey(int16(kmsg.OffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			topic := req.(*kmsg.OffsetCommitRequest).Topics[0]
+			p := topic.Partitions[0].Partition
+			if p < 3 {
+				return nil, nil, false
+			}
+			refused := []kmsg.OffsetCommitResponseTopicPartition{{Partition: p, ErrorCode: kerr.UnknownTopicOrPartition.Code}}
+			resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
+			resp.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: topic.Topic, Partitions: refused}}
+			return resp, nil, true
+		})
+	}
+	a := newAway(t, brokers, false)
+	c := openCommitter(t, a.env).(*committer)
+	late := new(handle)
+	for late.Epoch < notesPerBlock {
+		var err error
+		if late, err = c.prepareAgain(t.Context(), a.parsed(), aborted); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(a.commit(), c.note(t.Context(), *late), a.commit()); err != nil {
+		t.Fatal(err)
+	}
+	a.once()
+	for _, suffix := range []string{"~block-0", "~block-1", fmt.Sprint("~note-", late.Epoch)} { // stored names
+		if notes, err := c.readNotes(t.Context(), late.ID+suffix); len(notes) != 1 {
+			t.Errorf("the group %s has %v, %v", suffix, notes, err)
+		}
 	}
 }
 
