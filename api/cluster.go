@@ -81,6 +81,7 @@ type Connection struct {
 
 	Options        string `json:"options,omitempty" doc:"The query of the lake's URL, without its credentials."`
 	HiddenEndpoint bool   `json:"hidden_endpoint,omitempty" doc:"The lake's endpoint is left out as a secret."`
+	HiddenKMSKey   bool   `json:"hidden_kms_key,omitempty" doc:"The lake's KMS key is left out as a secret."`
 }
 
 // Sinks lists the Delta tables that unfinished jobs write.

@@ -127,8 +127,10 @@ func (s *server) connections(r *http.Request) (api.Connections, error) {
 			root = at
 		}
 		options, hiddenEndpoint := objstore.PublicOptions(lake)
+		revealed, _ := s.cluster.Lake() // if a secret is missing, the setting alone tells
 		list = append(list, api.Connection{
 			Kind: "lake", Name: "default", Root: root, Options: options.Encode(), HiddenEndpoint: hiddenEndpoint,
+			HiddenKMSKey: (objstore.HasKMSKey(lake) || objstore.HasKMSKey(revealed)) && !options.Has(objstore.KMSKeyOption),
 		})
 	}
 	return api.Connections{Connections: list}, nil

@@ -42,3 +42,10 @@ func PublicOptions(location string) (options url.Values, hiddenEndpoint bool) {
 	}
 	return options, hiddenEndpoint
 }
+
+// HasKMSKey reports whether a store's URL names a KMS key, which may be a reference to a secret.
+func HasKMSKey(location string) bool {
+	_, query, _ := strings.Cut(location, "?")
+	all, _ := url.ParseQuery(query) // as in PublicOptions
+	return all.Has(KMSKeyOption)
+}

@@ -40,10 +40,19 @@ func (t *Target) locate(ctx context.Context, lake api.Connection) (string, error
 		}
 	}
 	own, ownHidden := objstore.PublicOptions(root)
-	if !strings.Contains(root, "://") {
+	options, _ := objstore.PublicOptions("?" + lake.Options)
+	revealed, _ := t.reveal(root) // a missing secret is reported when the lake is opened
+	isURL := strings.Contains(root, "://")
+	switch {
+	case objstore.HasKMSKey(cmp.Or(revealed, root)):
+		options.Del(objstore.KMSKeyOption)
+	case lake.HiddenKMSKey || !isURL && options.Has(objstore.KMSKeyOption):
+		return "", fmt.Errorf("the cluster encrypts %s with a KMS key, but keeps the key or the URL in a secret: set %s "+
+			"to the whole URL, with %s", place(root), cli.Variable("lake"), objstore.KMSKeyOption)
+	}
+	if !isURL {
 		return root, nil
 	}
-	options, _ := objstore.PublicOptions("?" + lake.Options)
 	for name := range own {
 		options.Del(name)
 	}

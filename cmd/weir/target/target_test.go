@@ -126,3 +126,25 @@ func TestHiddenEndpoint(t *testing.T) {
 		t.Errorf("the lake is %s, %v", root, err)
 	}
 }
+
+// A command has the cluster's KMS key or its own, and never falls back on the bucket's default encryption.
+func TestKMSKey(t *testing.T) {
+	for _, name := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "WEIR_LAKE"} {
+		t.Setenv(name, "")
+	}
+	const root, own = "s3://b/lake", "s3://b/lake?sse_kms_key_id=${secret:key}"
+	told, hidden := api.Connection{Root: root, Options: "sse_kms_key_id=k"}, api.Connection{Root: root, HiddenKMSKey: true}
+	for _, tt := range []struct {
+		lake        api.Connection
+		known, want string
+	}{
+		{told, "", root + "?sse_kms_key_id=k"}, {told, own, own},
+		{hidden, "", ""}, {hidden, root + "?region=r", ""}, {hidden, own, own},
+		{api.Connection{Root: "${secret:root}", Options: told.Options}, "", ""},
+	} {
+		got, err := OfDev(config.Running{Lake: tt.known}, t.TempDir()).locate(t.Context(), tt.lake)
+		if got != tt.want || (err != nil) != (tt.want == "") {
+			t.Errorf("%+v: got %q, %v", tt, got, err)
+		}
+	}
+}
