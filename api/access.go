@@ -55,6 +55,8 @@ type NewToken struct {
 	Role  Role          `json:"role" required:"true" enum:"viewer,operator,submitter,admin"`
 	For   time.Duration `json:"for_ns,omitempty" doc:"How long it is valid. By default it never expires."`
 	Token string        `json:"token,omitempty" readOnly:"true" doc:"The secret, which is shown only this once."`
+
+	Warning string `json:"warning,omitempty" readOnly:"true" doc:"What it takes over from an earlier token of its name."`
 }
 
 // An AuditLog has the newest entries of the audit log, newest last.

@@ -66,11 +66,18 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			if err := users.Revoke("anna"); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := users.Create("anna", token.Admin, 0); err != nil { // somebody else
-				t.Fatal(err)
-			}
 			if got := run("2"); !strings.HasPrefix(got, "failed, ask=failed anna submitted d") {
 				t.Error(got)
+			}
+			if _, warning, err := c.CreateToken(users, "ben", token.Admin, 0); err != nil || warning != "" {
+				t.Fatal(warning, err)
+			}
+			_, warning, err := c.CreateToken(users, "anna", token.Admin, 0)
+			if err != nil || !strings.Contains(warning, "weir token rotate anna") {
+				t.Fatal(warning, err)
+			}
+			if got := run("3"); !strings.HasPrefix(got, "success") {
+				t.Errorf("with a new token of her name: %s", got)
 			}
 		})
 	}

@@ -124,9 +124,18 @@ func TestNewHolderOfANameInheritsNothing(t *testing.T) {
 			t.Errorf("%s after a rotation: %+v, %v", reference, who, err)
 		}
 		k.check(k.Revoke("anna"))
-		said = k.must(k.Create("anna", Submitter, 0))
+		user := Caller{Name: "anna", Role: Admin, ID: UserID("idp", "2")}
+		k.must(k.SignOn(user))
 		if who, err := k.Rights(reference); err == nil {
 			t.Errorf("%s has passed to %+v", reference, who)
+		}
+		k.check(k.Revoke("anna"))
+		said = k.must(k.Create("anna", Submitter, 0))
+		if who, err := k.Rights(reference); err != nil || who.Reference() == reference {
+			t.Errorf("%s is %+v, %v: want the new token, with its own ID", reference, who, err)
+		}
+		if who, err := k.Rights(user.Reference()); err == nil {
+			t.Errorf("a user's work has passed to %+v", who)
 		}
 	}
 }

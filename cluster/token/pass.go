@@ -62,8 +62,8 @@ func (k *Keeper) passed(said string) (Caller, error) {
 // idMark separates the name in a reference from the ID. No name has it.
 const idMark = "|"
 
-// Reference returns what is stored with work that runs on the caller's behalf later. It never refers to a later holder
-// of the name.
+// Reference returns what is stored with work that runs on the caller's behalf later. That of a token passes to a
+// later token of its name. Nothing passes to or from a user of single sign-on.
 func (c Caller) Reference() string {
 	if c.ID == "" {
 		return c.Name
@@ -71,13 +71,22 @@ func (c Caller) Reference() string {
 	return c.Name + idMark + c.ID
 }
 
+// Holds reports whether a Caller.Reference means t.
+func (t *Token) Holds(reference string) bool {
+	name, id, _ := strings.Cut(reference, idMark)
+	if t.IsUser() || strings.HasPrefix(id, userPrefix) {
+		return t.ID == id
+	}
+	return t.Name == name
+}
+
 // Rights returns who a Caller.Reference is now. The error says why they have no rights any more.
 func (k *Keeper) Rights(reference string) (Caller, error) {
-	name, id, _ := strings.Cut(reference, idMark)
+	name, _, _ := strings.Cut(reference, idMark)
 	if k.Secret == "" || reference == "" || reference == secretName {
 		return Caller{Name: name, Role: Admin}, nil
 	}
-	if t, ok := k.Book.first(func(t *Token) bool { return t.ID == id && (id != "" || t.Name == name) }); ok {
+	if t, ok := k.Book.first(func(t *Token) bool { return t.Holds(reference) }); ok {
 		return k.callerOf(t)
 	}
 	if reference == openName { // it was before the cluster had a secret

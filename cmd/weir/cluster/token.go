@@ -27,7 +27,7 @@ admin can do everything.`,
 	cmd.AddCommand(createTokenCommand(c), listTokensCommand(c), rotateTokenCommand(c), &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
 		Long: `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks. A new
-token of the same name gets neither those nor its grants: weir token rotate keeps them.
+token of the same name takes them over, but not the grants: weir token rotate keeps both.
 
 For a user of single sign-on, it ends all sessions.`,
 		Example: `  weir token revoke anna`,
@@ -54,6 +54,9 @@ WEIR_TOKEN.`,
 			t, err := c.API.CreateToken(cmd.Context(), t)
 			if err != nil {
 				return err
+			}
+			if t.Warning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", t.Warning)
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
 			return c.Print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })
