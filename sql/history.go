@@ -23,6 +23,9 @@ func (s *Session) noted(ctx context.Context, text string, out Output, run func(c
 	if err := s.start(ctx); err != nil {
 		return err
 	}
+	if s.opts.Confined && s.journal.UserID == "" {
+		s.journal.UserID = s.barrier.user(ctx).ID
+	}
 	ctx, st, end := s.journal.Begin(ctx, text)
 	if s.timeout > 0 {
 		var cancel context.CancelFunc
@@ -95,18 +98,18 @@ func (s *Session) cancel(ctx context.Context, f *stmt.Fragment, n *syntax.Cancel
 	return out.Done("the statement is told to stop", 0)
 }
 
-// own returns what tells whose statements the session's user may see and stop: on a server, those of
-// his name, wherever he comes from. An admin may all.
-func (s *Session) own(ctx context.Context) (func(who string) bool, error) {
-	all := !s.opts.Confined
+// own returns what tells whose statements the session's user may see and stop: on a server, their own,
+// from any address. An admin may all.
+func (s *Session) own(ctx context.Context) (func(Statement) bool, error) {
+	all, me := !s.opts.Confined, journal.User{Name: userOf(s.journal.Who)}
 	if !all {
 		who, err := s.lake.Who(ctx)
 		if err != nil {
 			return nil, err
 		}
-		all = who.Admin
+		all, me.ID = who.Admin, who.ID
 	}
-	return func(who string) bool { return all || userOf(who) == userOf(s.journal.Who) }, nil
+	return func(st Statement) bool { return all || me.Is(journal.User{Name: userOf(st.Who), ID: st.UserID}) }, nil
 }
 
 // userOf takes the address off who ran a statement.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -17,9 +18,10 @@ import (
 
 const endless = "select count(*) from range(1000000000000000) a(i) where hash(i) = 5"
 
-// tokenIsName is a Server.Who. The user root is an admin.
+// tokenIsName is a Server.Who. The user root is an admin, and an ID may follow a hyphen.
 func tokenIsName(_ context.Context, token string) (catalog.Person, error) {
-	return catalog.Person{Name: token, Admin: token == "root"}, nil
+	name, id, _ := strings.Cut(token, "-")
+	return catalog.Person{Name: name, ID: id, Admin: token == "root"}, nil
 }
 
 func connectAs(t *testing.T, address, user string) *pgx.Conn {
@@ -181,4 +183,20 @@ func TestConnectionsAloneDoNotQueue(t *testing.T) {
 	}
 	all := fmt.Sprint("select count(*) filter (where holds_duckdb) > ", count, " from pg_stat_activity")
 	awaitTrue(t, connectAs(t, address, "x"), all)
+}
+
+// The statements of a name's former holders, with or without an ID, are hidden from the next. A renamed user keeps theirs.
+func TestReusedNameSeesNoStatements(t *testing.T) {
+	testenv.Part(t, "full-size")
+	address := start(t, &pgwire.Server{Who: tokenIsName})
+	const history = " from information_schema.statements where statement ilike 'select 77%'"
+	next := connectAs(t, address, "anna-2")
+	for former, same := range map[string]string{"anna": "anna", "anna-1": "renamed-1"} {
+		c := connectAs(t, address, former)
+		expect(t, c, "select 77 from range(1)", "77")
+		awaitTrue(t, connectAs(t, address, same), "select count(*) > 0"+history)
+		expect(t, next, "select count(*)"+history, "0")
+		expect(t, next, activityOf(c, "query"), "<insufficient privilege>")
+		expect(t, next, activityOf(c, "pg_cancel_backend(pid)"), "error 42501")
+	}
 }

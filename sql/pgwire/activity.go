@@ -18,8 +18,8 @@ const maxActivityText = 1024
 
 // An activity is what other connections see of one. Only its own goroutine writes it.
 type activity struct {
-	user      string    // constant
-	connected time.Time // constant
+	user      journal.User // constant
+	connected time.Time    // constant
 	queued    atomic.Bool
 	lookups   atomic.Int64
 
@@ -65,7 +65,7 @@ func (a *activity) end(txStatus byte, application string) {
 // the same rule.
 type observer struct {
 	server *Server
-	user   string
+	user   journal.User
 	admin  bool
 	denied atomic.Bool // a cancel was refused
 }
@@ -77,7 +77,7 @@ func (c *conn) newObserver(ctx context.Context) (*observer, error) {
 	return &observer{server: c.server, user: c.activity.user, admin: who.Admin}, err
 }
 
-func (o *observer) controls(c *conn) bool { return o.admin || o.user == c.activity.user }
+func (o *observer) controls(c *conn) bool { return o.admin || o.user.Is(c.activity.user) }
 
 // cancel is pg_cancel_backend. It reports whether there is such a connection.
 func (o *observer) cancel(pid int64) (bool, error) {
@@ -111,7 +111,7 @@ func (o *observer) rows() (rows []string) {
 				timeLiteral(a.connected), timeLiteral(now.transaction), timeLiteral(now.queryStart),
 				timeLiteral(now.lastChange), a.lookups.Load(), c.engine.counted.Load())
 		}
-		row := fmt.Sprintf("(%d, %s, %s, %s)", c.id, shortLiteral(a.user), shortLiteral(now.application), private)
+		row := fmt.Sprintf("(%d, %s, %s, %s)", c.id, shortLiteral(a.user.Name), shortLiteral(now.application), private)
 		rows = append(rows, row)
 	}
 	return rows

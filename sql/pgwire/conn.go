@@ -144,7 +144,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 		return err
 	}
 	c.person, o.Who = o.Person, user+"@"+n.RemoteAddr().String()
-	c.activity.user, c.activity.connected = user, clock.Wall().Now()
+	c.activity.user.Name, c.activity.connected = user, clock.Wall().Now()
 	err = s.enter(c)
 	if err == nil {
 		defer s.leave(c)

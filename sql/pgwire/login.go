@@ -99,5 +99,6 @@ func (s *Server) login(ctx context.Context, c *conn, o *sql.Options) (name strin
 	if err != nil {
 		return "", fmt.Errorf("the password is a token of the cluster or the output of weir login --print, whatever the user's name: %w", err)
 	}
+	c.activity.user.ID = who.ID
 	return cmp.Or(who.Name, "anyone"), nil
 }

@@ -32,7 +32,15 @@ type Statement struct {
 	Bytes int64      `json:"bytes"` // of the data files that its tables have
 	Error string     `json:"error,omitempty"`
 	Text  string     `json:"statement"`
+
+	UserID string `json:"user_id,omitempty"` // as catalog.Person.ID
 }
+
+// A User owns statements.
+type User struct{ Name, ID string }
+
+// Is reports whether two users are the same. Names count only where neither has an ID, because names are reused.
+func (u User) Is(other User) bool { return u.ID == other.ID && (u.ID != "" || u.Name == other.Name) }
 
 const (
 	statementsDir = "_statements/"
@@ -57,12 +65,13 @@ func (*StoppedError) Unwrap() error { return context.Canceled }
 
 // A Journal keeps the statements of one session in the lake, where every session sees them.
 type Journal struct {
-	store deltalake.Store
-	clock clock.Clock
-	Who   string
-	local bool
-	close chan struct{} // nil: nothing is kept
-	ended chan struct{}
+	store  deltalake.Store
+	clock  clock.Clock
+	Who    string
+	UserID string
+	local  bool
+	close  chan struct{} // nil: nothing is kept
+	ended  chan struct{}
 
 	mu     sync.Mutex
 	file   string
@@ -200,6 +209,7 @@ func (j *Journal) Begin(ctx context.Context, text string) (_ context.Context, s 
 	ctx, stop := context.WithCancelCause(ctx)
 	now := j.clock.Now().UTC()
 	s = &Statement{ID: now.Format(idLayout) + "-" + uuid.NewString()[:8], Who: j.Who, Began: now, Text: Redact(text)}
+	s.UserID = j.UserID
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if len(j.all) == 0 {
@@ -233,7 +243,7 @@ func (j *Journal) Close() {
 
 // Rows returns the history of all sessions, as far as who asks may see it, the newest first.
 // Each value is a constant in DuckDB's SQL.
-func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(who string) bool) (rows [][]string, err error) {
+func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) bool) (rows [][]string, err error) {
 	store, err := cloud.Open(ctx, l.URI())
 	if err != nil {
 		return nil, err
@@ -263,7 +273,7 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(who string) 
 			if json.Unmarshal(line, &s) != nil {
 				continue // of a later version
 			}
-			if !of(s.Who) {
+			if !of(s) {
 				continue
 			}
 			state, ended := "done", "NULL"
