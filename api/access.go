@@ -62,18 +62,20 @@ type NewToken struct {
 // An AuditLog has the newest entries of the audit log, newest last.
 type AuditLog struct {
 	Changes []AuditEntry `json:"changes" nullable:"false"`
+	Warning string       `json:"warning,omitempty" doc:"Why entries may be missing."`
 }
 
-// An AuditEntry records one request other than a GET, and its result. It has no secrets.
+// An AuditEntry records a request other than a GET, a read, a grant or a drop, and its result. It has no secrets.
 type AuditEntry struct {
 	At     time.Time         `json:"at"`
 	Who    string            `json:"who"`
 	Role   Role              `json:"role"`
 	From   string            `json:"from" doc:"The caller's address."`
-	What   string            `json:"what" doc:"The method and the path."`
+	What   string            `json:"what" doc:"The method and the path, or an action and its object."`
 	With   map[string]string `json:"with,omitempty" doc:"Selected arguments."`
 	Status int               `json:"status" doc:"The HTTP status."`
 	Error  string            `json:"error,omitempty"`
+	UserID string            `json:"user_id,omitempty" doc:"It tells apart the holders of a name."`
 }
 
 // Me says who the caller is.
@@ -111,7 +113,7 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	return c.do(ctx, to("DELETE", "/tokens/{}", name))
 }
 
-// AuditLog returns the newest entries of the leader's audit log.
+// AuditLog returns the newest entries of the audit log.
 func (c *Client) AuditLog(ctx context.Context) (AuditLog, error) {
 	return call[AuditLog](ctx, c, to("GET", "/audit"))
 }

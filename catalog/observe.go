@@ -14,8 +14,8 @@ type Event struct {
 
 type observerKey struct{}
 
-// WithObserver returns a context whose events go to observe, which must be quick and safe for concurrent use. The
-// caller knows whose they are. A statement may report the same read several times.
+// WithObserver returns a context whose events go to observe, which must be safe for concurrent use, and quick for
+// reads. The caller knows whose they are. A statement may report the same read several times.
 func WithObserver(ctx context.Context, observe func(Event)) context.Context {
 	return context.WithValue(ctx, observerKey{}, observe)
 }

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/gossip"
 	"github.com/weirstream/weir/cluster/token"
@@ -102,7 +103,8 @@ type Build func(*stream.Graph) error
 
 // A Cluster is a running one-process cluster.
 type Cluster struct {
-	Jobs *jobmanager.Manager
+	Jobs  *jobmanager.Manager
+	Audit *audit.Log // of the lake
 
 	opts    Options
 	log     *cluster.Log  // nil if it is not this one's to close
@@ -239,6 +241,8 @@ func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }
 func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, others func() []string) (err error) {
 	opts := c.opts
 	c.tokens, c.book, c.decides = decided.tokens, decided.schedules, log
+	lake, _ := c.Lake() // a secret that has gone since the start must not keep this node from leading
+	c.Audit = audit.New(cmp.Or(lake, opts.Lake), clock.Wall(), opts.Log)
 	c.settings = &projects.Settings{
 		Cluster: opts.Settings, Secrets: opts.Secrets, SignedOnly: len(opts.Signers) > 0, Log: opts.Log,
 	}
@@ -356,6 +360,7 @@ func (c *Cluster) Close() error {
 	if c.store != nil {
 		errs = append(errs, c.store.Close())
 	}
+	c.Audit.Close()
 	return errors.Join(errs...)
 }
 

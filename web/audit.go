@@ -8,18 +8,24 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/secret"
 )
 
-// An Audit writes changes to a file as JSON Lines and remembers the newest.
+// An Audit writes changes to a file as JSON Lines and remembers the newest. It also adds them to the lake's log.
 type Audit struct {
+	lake atomic.Pointer[audit.Log] // of the newest cluster that this process has led; may be nil
+
 	log *slog.Logger
 	mu  sync.Mutex
 	to  io.Writer        // guarded by mu
@@ -115,7 +121,8 @@ func (a *Audit) tellOfStrangers() {
 // noted is the key of the arguments that a handler adds to a request's entry.
 type noted struct{}
 
-// note adds an argument to the audit log's entry for r. Never note a secret.
+// note adds an argument to the audit log's entry for r. Never note a secret. Only "key" and "statement" may have
+// users' data, because they stay out of the lake.
 func note(r *http.Request, key, value string) {
 	if with, ok := r.Context().Value(noted{}).(map[string]string); ok && value != "" {
 		with[key] = value
@@ -126,26 +133,58 @@ func note(r *http.Request, key, value string) {
 func (a *Audit) record(r *http.Request, serve func(*http.Request) *api.Error) *api.Error {
 	who := caller(r)
 	entry := api.AuditEntry{Who: who.Name, Role: api.Role(who.Role), From: r.RemoteAddr, What: r.Method + " " + r.URL.Path, With: map[string]string{}, Status: http.StatusOK}
+	entry.UserID = who.ID
+	lake, by := a.lake.Load(), audit.Actor{Who: who.Name, ID: who.ID, Role: string(who.Role), From: r.RemoteAddr}
 	err := api.Errorf(api.Internal, "the request was aborted; the job manager's log has the cause")
 	defer func() {
 		entry.At = clock.Wall().Now().UTC()
 		if err != nil {
 			entry.Status, entry.Error = err.Code.Status(), err.Message
+			if entry.With["statement"] != "" { // the message may quote it
+				entry.Error = string(err.Code)
+			}
 		}
 		a.add(entry)
+		if lake != nil && entry.With["rows"] == "" { // a lookup or a page of rows is there as a read of its table
+			with := maps.Clone(entry.With)
+			delete(with, "key")
+			delete(with, "statement")
+			lake.Add(audit.Entry{At: entry.At, Actor: by, What: entry.What, With: with, Status: entry.Status})
+		}
 	}()
-	err = serve(r.WithContext(context.WithValue(r.Context(), noted{}, entry.With)))
+	err = serve(r.WithContext(context.WithValue(lake.Watch(r.Context(), by), noted{}, entry.With)))
 	return err
 }
 
-// newest returns the entries that are remembered. a may be nil.
-func (a *Audit) newest(*http.Request) (api.AuditLog, error) {
+// auditTimeout bounds the reading of the lake's log.
+const auditTimeout = 10 * time.Second
+
+// newest merges the entries that are remembered with the newest of the lake, which cannot push them out. a may be nil.
+func (a *Audit) newest(r *http.Request) (api.AuditLog, error) {
 	all := api.AuditLog{Changes: []api.AuditEntry{}}
-	if a != nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		all.Changes = append(all.Changes, a.all[max(0, len(a.all)-shownChanges):]...)
+	if a == nil {
+		return all, nil
 	}
+	ctx, cancel := context.WithTimeout(r.Context(), auditTimeout)
+	defer cancel()
+	stored, err := a.lake.Load().Newest(ctx, shownChanges)
+	if err != nil {
+		all.Warning = secret.Redact("entries of the lake's audit log may be missing: " + err.Error())
+	}
+	a.mu.Lock()
+	own := slices.Clone(a.all[max(0, len(a.all)-shownChanges):])
+	a.mu.Unlock()
+	for _, e := range stored {
+		same := func(o api.AuditEntry) bool { return o.At.Equal(e.At) && o.From == e.From && o.Who == e.Who }
+		if !slices.ContainsFunc(own, same) {
+			all.Changes = append(all.Changes, api.AuditEntry{
+				At: e.At, Who: e.Who, UserID: e.ID, Role: api.Role(e.Role), From: e.From,
+				What: e.What, With: e.With, Status: e.Status,
+			})
+		}
+	}
+	all.Changes = append(all.Changes, own...)
+	slices.SortStableFunc(all.Changes, func(a, b api.AuditEntry) int { return a.At.Compare(b.At) })
 	return all, nil
 }
 

@@ -55,4 +55,25 @@ func TestLookup(t *testing.T) {
 	noError(t, errorOf(lookup(c.submitter, byID)))
 	wantCode(t, "without select", errorOf(lookup(c.operator, byID)), api.Forbidden)
 	wantCode(t, "without modify", errorOf(c.submitter.ApplyDatasets(ctx, declare)), api.Forbidden)
+
+	table := catalog.OnTable("gold", "t")
+	column := table
+	column.Column = "id"
+	operator := catalog.Person{Name: "operator", ID: c.keeper.IDs()["operator"]}.Grantee()
+	for _, on := range []catalog.Object{catalog.OnTable("gold", "other"), column, table} {
+		grant := catalog.Change{On: on, Rights: []catalog.Right{catalog.Select}, Grantees: []string{operator}}
+		noError(t, c.catalog().Grant(ctx, catalog.Person{Admin: true}, grant))
+		for _, body := range []string{byID, byID + `, "max_lag_ns": 0`} {
+			if _, err := lookup(c.operator, body); on == table {
+				noError(t, err)
+			} else {
+				wantCode(t, "with a grant on "+on.String(), err, api.Forbidden)
+			}
+		}
+	}
+	stored := c.storedAudit()
+	if !strings.Contains(stored, "submitter read TABLE gold.t map[] 200") || strings.Contains(stored, id) ||
+		!strings.Contains(stored, "operator read TABLE gold.t map[] 403") || strings.Contains(stored, "lookup map[rows") {
+		t.Errorf("the lake's audit log has\n%s", stored)
+	}
 }

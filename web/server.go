@@ -81,6 +81,9 @@ func New(c *node.Cluster, o Options) http.Handler {
 	})
 	s.changes = newChangeFeed(s.leaderAddress, s.survey)
 	s.lineage.compute, s.lineage.news = s.computeLineage, s.lineageNews
+	if o.Audit != nil {
+		o.Audit.lake.Store(c.Audit)
+	}
 	s.routes = newRouter(s.tokens, o.Audit, s.operations())
 	return s.routes
 }

@@ -95,8 +95,8 @@ func (s *server) sqlRequest(r *http.Request, in api.SQLRequest) (req sqlproc.Req
 	return req, err
 }
 
-// withoutStrings returns the start of a statement for the audit log. It leaves out strings and comments, which may
-// have passwords.
+// withoutStrings returns the start of a statement for the audit log. It leaves out strings, numbers, URLs and
+// comments, which may have passwords or personal data.
 func withoutStrings(statement string, grammar syntax.Dialect) string {
 	var words []string
 	for t := range syntax.Tokens(statement, grammar) {
@@ -104,8 +104,10 @@ func withoutStrings(statement string, grammar syntax.Dialect) string {
 			break
 		}
 		word := t.Of(statement)
-		if t.Kind == syntax.StringToken || t.Kind == syntax.UnclosedToken {
+		if t.Kind == syntax.StringToken || t.Kind == syntax.UnclosedToken || strings.Contains(word, "://") {
 			word = "'…'"
+		} else if t.Kind == syntax.NumberToken {
+			word = "…"
 		}
 		words = append(words, word)
 	}

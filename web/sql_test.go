@@ -45,7 +45,10 @@ func TestSQL(t *testing.T) {
 	}
 	done, err := c.operator.RunSQL(ctx, api.SQLRequest{Statement: `insert into open."<b>" values (2, 'b')`})
 	wantJSON(t, done.Changed, err, `1`)
-	c.wantAudited(`operator POST /sql map[statement:insert into open . "<b>" values ( 2 , '…' )]`)
+	c.wantAudited(`operator POST /sql map[statement:insert into open . "<b>" values ( … , '…' )]`)
+	if stored := c.storedAudit(); !strings.Contains(stored, "submitter read TABLE hr.pay map[] 200") {
+		t.Errorf("the lake's audit log has\n%s", stored)
+	}
 
 	got, err := c.operator.RunSQL(ctx, api.SQLRequest{Dialect: "spark", Statement: "select \"a;b\" as s, id from open.`<b>` order by id", Limit: 1})
 	wantJSON(t, []any{got.Rows.Rows, got.More}, err, `[[["a;b",2]],true]`)

@@ -20,6 +20,7 @@ import (
 // A caller is who uses a connection.
 type caller struct {
 	ask    func(ctx context.Context, token string) (catalog.Person, error) // nil: nobody is asked
+	from   string
 	token  string
 	called bool // he has said a token
 }

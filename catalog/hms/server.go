@@ -6,6 +6,7 @@
 package hms
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/internal/conns"
 )
 
@@ -30,6 +32,8 @@ type Server struct {
 	Log     *slog.Logger
 	// Who returns who says a token; nil: nobody is asked.
 	Who func(ctx context.Context, token string) (catalog.Person, error)
+	// Audit records drops, unless it is nil. The caller closes it.
+	Audit *audit.Log
 
 	locks  locks
 	alters sync.Mutex // held while a table is compared and altered
@@ -47,7 +51,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 // serve answers the calls of one connection.
 func (s *Server) serve(ctx context.Context, c net.Conn) error {
 	conf := &thrift.TConfiguration{MaxMessageSize: maxMessage, MaxFrameSize: maxMessage}
-	who := &caller{ask: s.Who}
+	who := &caller{ask: s.Who, from: c.RemoteAddr().String()}
 	carried, err := who.transport(c, conf)
 	if err != nil {
 		return err
@@ -90,7 +94,8 @@ func (s *Server) reply(ctx context.Context, p thrift.TProtocol, who *caller, nam
 		return raise(ctx, p, name, seq, thrift.NewTApplicationException(thrift.UNKNOWN_METHOD, fmt.Sprintf("Weir's metastore does not know %s", name)))
 	}
 	var result any
-	_, err := who.person(ctx)
+	person, err := who.person(ctx)
+	ctx = s.Audit.Watch(ctx, audit.Actor{Who: cmp.Or(person.Name, "anyone"), ID: person.ID, From: who.from})
 	if err == nil || name == "set_ugi" {
 		result, err = call.run(&request{ctx, s.Catalog, args, who, &s.locks, &s.alters})
 	}

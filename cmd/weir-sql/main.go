@@ -20,9 +20,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/sql"
@@ -157,6 +159,7 @@ func command() *cobra.Command {
 				}
 				o.Parquet = cmd.OutOrStdout()
 			}
+			defer auditCommand(cmd, &o).Close()
 			s, err := sql.New(cmd.Context(), o)
 			if err != nil {
 				return err
@@ -293,6 +296,8 @@ func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, 
 	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
 	s.SQL, s.TLS = o, sealed
 	s.Who, s.Resolve, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
+	s.Audit = audit.New(o.Lake, clock.Wall(), s.Log)
+	defer s.Audit.Close()
 	return s.Serve(cmd.Context(), l)
 }
 

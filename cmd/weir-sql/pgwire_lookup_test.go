@@ -2,6 +2,7 @@ package main_test
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,8 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/index"
@@ -22,6 +25,7 @@ type indexedServer struct {
 	t       *testing.T
 	address string
 	root    *pgx.Conn
+	audit   *audit.Log
 }
 
 const priceLookup = "select price from s.t where shop = 1 and sku = 'k4'"
@@ -33,8 +37,10 @@ func serveIndexed(t *testing.T) *indexedServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { indexes.Close() })
-	address := start(t, &pgwire.Server{SQL: sql.Options{Lake: lake}, Indexes: indexes, Who: tokenIsName})
-	s := &indexedServer{t, address, connectAs(t, address, "root")}
+	log := audit.New(lake, clock.Wall(), slog.Default())
+	t.Cleanup(log.Close)
+	address := start(t, &pgwire.Server{SQL: sql.Options{Lake: lake}, Indexes: indexes, Who: tokenIsName, Audit: log})
+	s := &indexedServer{t, address, connectAs(t, address, "root"), log}
 	expect(t, s.root, `create schema s; create table s.t as select (i % 3)::int as Shop, 'k' || i as sku,
 		(i * 1.25)::decimal(10, 2) as price, i::tinyint as tiny, nullif(i, 4) as gap, (i / 10)::real as f, i > 3 as b,
 		date '1969-12-29' + i::int as day, timestamptz '2026-01-01 00:00:00Z' + to_microseconds(i) as seen,
@@ -131,6 +137,49 @@ func TestLookupDeclines(t *testing.T) {
 	expect(t, s.root, "update s.t set price = 6")
 	s.awaitIndex(s.root, priceLookup, "6.00") // so it is also newer than the temporary table
 	expect(t, c, "select price from t where shop = 1", "2")
+}
+
+// An index answers only those who may read the whole table. The audit log has its reads like any others.
+func TestLookupGrantsAndAudit(t *testing.T) {
+	testenv.Part(t, "full-size")
+	s := serveIndexed(t)
+	expect(t, s.root, "create table s.other (a int)")
+	expect(t, s.root, "grant select on table s.other to carl")
+	expect(t, s.root, "grant select (shop, sku, price) on table s.t to ben")
+	expect(t, s.root, "grant select on table s.t to anna")
+	anna, ben := connectAs(t, s.address, "anna"), connectAs(t, s.address, "ben")
+	expect(t, anna, priceLookup, "5.00")
+	expect(t, ben, priceLookup, "5.00")
+	var hidden int
+	if ben.QueryRow(t.Context(), "select tiny from s.t where shop = 1 and sku = 'k4'").Scan(&hidden) == nil {
+		t.Errorf("ben has read %d from a column without a grant", hidden)
+	}
+	if a, b := s.lookups(anna), s.lookups(ben); a != 1 || b != 0 {
+		t.Errorf("the index has answered anna %d times and ben %d times, want 1 and 0", a, b)
+	}
+	expect(t, connectAs(t, s.address, "carl"), priceLookup, "error 42501")
+	expect(t, connectAs(t, s.address, "anna-2"), priceLookup, "error 42501")
+	expect(t, s.root, "revoke select on table s.t from anna")
+	expect(t, anna, priceLookup, "error 42501")
+	expect(t, s.root, "drop table s.other")
+
+	entries, err := s.audit.Newest(t.Context(), 1000)
+	var got []string
+	for _, e := range entries {
+		got = append(got, fmt.Sprint(e.Who, " ", e.What, " ", e.With, " ", e.Status))
+	}
+	if err != nil || strings.Contains(fmt.Sprint(entries), "k4") {
+		t.Errorf("the audit log has %v, %v", entries, err)
+	}
+	for _, want := range []string{
+		"root grant TABLE s.t map[grantees:anna privileges:select] 200", "anna read TABLE s.t map[] 200",
+		"root revoke TABLE s.t map[grantees:anna privileges:select] 200", "carl read TABLE s.t map[] 403",
+		"ben read TABLE s.t map[column:price] 200", "root drop TABLE s.other map[] 200",
+	} {
+		if !slices.Contains(got, want) {
+			t.Errorf("%q is not among %q", want, got)
+		}
+	}
 }
 
 // awaitIndex repeats a lookup until an index answers it. Each answer must be right.

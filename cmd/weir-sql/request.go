@@ -35,11 +35,11 @@ func serveRequest(ctx context.Context, in io.Reader, out io.Writer) error {
 		_, _ = io.Copy(io.Discard, in) // an error ends the input too
 	}()
 	result := &resultPage{page: browse.NewRowPage(req.Limit)}
-	if err := runRequest(ctx, req, result); err != nil {
-		return json.NewEncoder(out).Encode(sqlproc.Response{Error: withCode(err)})
+	if err := runRequest(catalog.WithObserver(ctx, result.observe), req, result); err != nil {
+		return json.NewEncoder(out).Encode(sqlproc.Response{Error: withCode(err), Events: result.events})
 	}
 	answer := api.SQLResult{Rows: result.page.Rows, Done: result.done, Changed: result.changed, Warnings: result.warnings}
-	return json.NewEncoder(out).Encode(sqlproc.Response{Result: answer})
+	return json.NewEncoder(out).Encode(sqlproc.Response{Result: answer, Events: result.events})
 }
 
 // runRequest runs a statement in a session like that of a PostgreSQL client.
@@ -125,8 +125,15 @@ type resultPage struct {
 	done    string
 	changed int64
 
-	mu       sync.Mutex // guards warnings, which may come from DuckDB's threads
+	mu       sync.Mutex // guards warnings and events, which may come from DuckDB's threads
 	warnings []string
+	events   []catalog.Event
+}
+
+func (r *resultPage) observe(e catalog.Event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.events = append(r.events, e)
 }
 
 func (r *resultPage) warn(text string) {

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/sql"
@@ -145,6 +146,7 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	}
 	c.person, o.Who = o.Person, user+"@"+n.RemoteAddr().String()
 	c.activity.user.Name, c.activity.connected = user, clock.Wall().Now()
+	ctx = s.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.activity.user.ID, From: n.RemoteAddr().String()})
 	err = s.enter(c)
 	if err == nil {
 		defer s.leave(c)

@@ -29,6 +29,7 @@ import (
 	duckdb "github.com/duckdb/duckdb-go/v2"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/internal/syntax"
@@ -60,6 +61,8 @@ type Server struct {
 	Queries int
 	// Indexes answers lookups by key, and is that of SQL.Lake; nil: DuckDB answers them. The caller closes it.
 	Indexes *index.Set
+	// Audit records reads, grants and drops, unless it is nil. The caller closes it.
+	Audit *audit.Log
 
 	scheduler scheduler
 

@@ -49,6 +49,7 @@ type Request struct {
 type Response struct {
 	Result api.SQLResult
 	Error  *api.Error
+	Events []catalog.Event // which Run reports to the observer of its context
 }
 
 // Executable returns the path of weir-sql. version is that of this program, for the advice on how to install it.
@@ -88,6 +89,9 @@ func Run(ctx context.Context, executable string, req Request) (api.SQLResult, er
 	}
 	var resp Response
 	answered := json.Unmarshal(stdout.Bytes(), &resp) == nil
+	for _, e := range resp.Events {
+		catalog.Observe(ctx, e)
+	}
 	switch {
 	case answered && resp.Error == nil:
 		return resp.Result, nil // also if the cancellation came too late

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/catalog/hms"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/people"
@@ -105,6 +106,8 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "ready: thrift://%s\n", l.Addr())
 			s := hms.Server{Catalog: c, Who: door.Asks(), Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
+			s.Audit = audit.New(lake, clock.Wall(), s.Log)
+			defer s.Audit.Close()
 			return s.Serve(cmd.Context(), l)
 		},
 	}

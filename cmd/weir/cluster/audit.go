@@ -16,13 +16,16 @@ import (
 func auditCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
 		Use: "audit", Short: "Show the audit log", Args: cobra.NoArgs,
-		Long: `Shows who changed what in the cluster, from which address and with which result. The newest entry
-comes last.`,
+		Long: `Shows who changed the cluster, and who read, granted or dropped what in its lake, from which address
+and with which result. The newest entry comes last.`,
 		Example: `  weir audit`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			all, err := c.API.AuditLog(cmd.Context())
 			if err != nil {
 				return err
+			}
+			if all.Warning != "" {
+				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", all.Warning)
 			}
 			return c.Print(all.Changes, func(w io.Writer) {
 				fmt.Fprintln(w, "AT\tWHO\tROLE\tFROM\tWHAT\tANSWER")

@@ -24,7 +24,7 @@ function Audit(): ReactNode {
     </>
   );
   return (
-    <Card title="Requests to this leader" tools={tools} flush>
+    <Card title={audit.data?.warning ?? "Requests, reads, grants and drops"} tools={tools} flush>
       <Load query={audit}>
         {({ changes }) => (
           <List
