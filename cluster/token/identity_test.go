@@ -103,7 +103,8 @@ func TestRotation(t *testing.T) {
 }
 
 // Until the upgrade, the state stays readable for an older weir. A token of that time keeps its work when it is rotated.
-func TestNewHolderOfANameInheritsNothing(t *testing.T) {
+// Work passes from token to token of a name, but never to or from a user.
+func TestNewHolderOfAName(t *testing.T) {
 	k := newTestKeeper(t)
 	errOld := errors.New("a job manager is old")
 	k.Upgraded = func() error { return errOld }

@@ -85,10 +85,9 @@ func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
 	var listen, remote, cache string
-	server := new(sqlServer)
+	server, door := new(sqlServer), new(people.Door)
 	var kafka connections
 	var escapeFormulas, ansi bool
-	door := new(people.Door)
 	format, on := format("table"), engine("duckdb")
 	cmd := &cobra.Command{
 		Use: "weir sql [STATEMENTS]", Short: "Run SQL on the Delta tables of a lake", Args: cobra.MaximumNArgs(1),
