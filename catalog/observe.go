@@ -20,6 +20,9 @@ func WithObserver(ctx context.Context, observe func(Event)) context.Context {
 	return context.WithValue(ctx, observerKey{}, observe)
 }
 
+// Unobserved returns a context whose events go nowhere, for decisions that are not reads.
+func Unobserved(ctx context.Context) context.Context { return WithObserver(ctx, func(Event) {}) }
+
 // Observe reports an event to the observer of a context, if it has one.
 func Observe(ctx context.Context, e Event) {
 	if observe, ok := ctx.Value(observerKey{}).(func(Event)); ok {

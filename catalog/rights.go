@@ -53,6 +53,8 @@ type Rights struct {
 	Databases map[string]*Grants `json:"databases"`
 	// Objects has the grants on tables, columns, topics and secrets.
 	Objects []*ObjectGrants `json:"objects,omitempty"`
+	// Projects has what each project has declared, so that a grant which leaves its file is revoked.
+	Projects map[string][]Declared `json:"projects,omitempty"`
 
 	version int64 // 0: nothing was ever said
 }

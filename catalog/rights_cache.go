@@ -37,7 +37,7 @@ type rightsFile struct {
 	listed, checked time.Duration
 }
 
-// storedRights is the form of rights that have Objects. Older versions would neither enforce those nor keep them, so
+// storedRights is the form of rights that are Strict. Older versions would neither enforce those nor keep them, so
 // they find needsNewer where they expect a time, and fail with that text.
 type storedRights struct {
 	*Rights
@@ -48,7 +48,7 @@ type storedRights struct {
 const needsNewer = "these grants need a newer Weir"
 
 func (r *Rights) encode() ([]byte, error) {
-	if len(r.Objects) == 0 {
+	if !r.Strict() {
 		return json.Marshal(r)
 	}
 	return json.Marshal(storedRights{r, needsNewer, &r.At})

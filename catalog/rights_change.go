@@ -34,6 +34,11 @@ func (c *Catalog) Grant(ctx context.Context, by Person, changes ...Change) error
 		}
 		return nil
 	})
+	return observeChanges(ctx, changes, err)
+}
+
+// observeChanges reports changes that were made or denied, and returns their error.
+func observeChanges(ctx context.Context, changes []Change, err error) error {
 	if err != nil && !errors.As(err, new(*DeniedError)) {
 		return err
 	}

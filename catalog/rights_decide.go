@@ -25,6 +25,21 @@ func (r *Rights) May(who Person, database string, rights ...Right) error {
 	return r.Decide(who, OnDatabase(database), rights...)
 }
 
+// MayReadAllOf returns why somebody may not read everything that another person may, or nil.
+func (r *Rights) MayReadAllOf(who, other Person) error {
+	for on := range r.all {
+		if on.Kind != KindSecret && r.has(other, on, Select) && !r.has(who, on, Select) {
+			return r.denial(who, on, Select)
+		}
+	}
+	return nil
+}
+
+// Strict reports whether the lake has more than the grants on databases that released versions knew. Those versions
+// showed every operator the errors of jobs and the output of tasks, and let jobs read the lake as files. Scripts may
+// rely on that, so only a strict lake restricts it.
+func (r *Rights) Strict() bool { return len(r.Objects)+len(r.Projects) > 0 }
+
 // Closed reports whether an object, or a part of it, needs a grant. Otherwise it does not matter who reads it.
 func (r *Rights) Closed(on Object) bool {
 	if on.inLake() {
