@@ -40,6 +40,7 @@ type Project struct {
 	SQL *ProjectSQL `json:"sql,omitempty" doc:"Only if the project has a dialect, a time zone or SQL functions."`
 
 	Indexed bool `json:"indexed,omitempty" doc:"The catalog may have indexes that the project owns."`
+	Granted bool `json:"granted,omitempty" doc:"The catalog may have grants that the project has declared."`
 }
 
 // A Wait says that a job is suspended when a table changes, until an apply upgrades it.
@@ -216,7 +217,21 @@ type DatasetsRequest struct {
 
 	Views []ViewPlacement `json:"views,omitempty" doc:"Views to rename, to hand to another job, or to mark as removed."`
 
-	Indexes *IndexChanges `json:"indexes,omitempty"`
+	Indexes *IndexChanges  `json:"indexes,omitempty"`
+	Grants  *ProjectGrants `json:"grants,omitempty"`
+}
+
+// ProjectGrants are all grants that a project declares. Those that it declared before, and no longer does, are revoked.
+type ProjectGrants struct {
+	Project string  `json:"project" required:"true"`
+	Grants  []Grant `json:"grants,omitempty"`
+}
+
+// A Grant gives one privilege to one grantee. Without both, it only closes a database, a topic or a secret.
+type Grant struct {
+	On        string `json:"on" required:"true" doc:"DATABASE, DATABASE.TABLE, topic:NAME, secret:NAME or env:NAME."`
+	Privilege string `json:"privilege,omitempty"`
+	To        string `json:"to,omitempty" doc:"The name of a user or a token, group:NAME, or public."`
 }
 
 // A TopicDefinition says how a topic is to be. What it leaves out has the broker's default, and is not compared.
@@ -246,6 +261,7 @@ type DatasetChanges struct {
 	Changes []DatasetChange `json:"changes" nullable:"false"`
 	Views   []StoredView    `json:"views,omitempty" doc:"One for each view of the request."`
 	Indexes []Index         `json:"indexes,omitempty" doc:"All that the caller may see, if the request has indexes."`
+	Grants  []string        `json:"grants,omitempty" doc:"How the grants of the request differ from the stored ones."`
 }
 
 // A DatasetChange is what makes a topic or a table match its definition. If it has only a dataset, they match.

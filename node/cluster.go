@@ -106,6 +106,9 @@ type Cluster struct {
 	Jobs  *jobmanager.Manager
 	Audit *audit.Log // of the lake
 
+	grants  grantCache
+	lookups lookupCache
+
 	opts    Options
 	log     *cluster.Log  // nil if it is not this one's to close
 	port    *cluster.Port // likewise

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/streaming"
 	"github.com/weirstream/weir/sql/udf"
@@ -44,18 +45,19 @@ func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
 
 // MayRead returns why the table that a job names by path may not be read, or nil.
 func (a LakeAccess) MayRead(ctx context.Context, path string) error {
-	lake := lakeRoot(a.Lake)
 	if a.OnlyLake && !isPlainName(path) {
 		return fmt.Errorf("%s is not the name of a table in the cluster's lake, and no other table can be read here", path)
 	}
-	if a.Admin {
-		return nil
-	}
-	names, rights, err := lake.grants(ctx)
+	return a.MayReadDataset(ctx, spec.Dataset{Kind: spec.LakeTable, Name: path})
+}
+
+// MayReadDataset returns why the grants do not allow reading a dataset, or nil.
+func (a LakeAccess) MayReadDataset(ctx context.Context, d spec.Dataset) error {
+	p, err := a.Permit(ctx)
 	if err != nil {
 		return err
 	}
-	return lake.may(ctx, names, rights, a.Person, "this reads", path, []catalog.Right{catalog.Select})
+	return p.May(ctx, "this reads", d, catalog.Select)
 }
 
 // isPlainName reports whether a path can only mean the table of the lake that the grants take it for. The lake's own

@@ -4,27 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/node/steps"
+	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // MayInspect returns why the caller of ctx may not see the rows and keys inside a job, or nil. That needs the select
-// privilege on every table that the job reads. The job is named by its id or its pipeline.
+// privilege on every table and topic that the job reads. The job is named by its id or its pipeline.
 func (c *Cluster) MayInspect(ctx context.Context, job string) error {
-	return c.checkInputGrants(ctx, func(g inputGrants) error {
-		j, err := c.Jobs.Job(job)
-		if err != nil {
-			return err
-		}
-		return g.check(ctx, jobVersion{j.Pipeline, &j.Plan.Graph, j.Pack, j.Params})
-	})
+	return c.checkInputGrants(ctx, func(g inputGrants) error { return g.checkJob(ctx, job) })
 }
 
 // mayReadState is MayInspect for a checkpoint, which an earlier job of the pipeline may have written.
@@ -47,30 +47,65 @@ func (c *Cluster) mayResume(ctx context.Context, s *jobmanager.Submission, resto
 	})
 }
 
-// checkInputGrants calls check unless the caller of ctx may read every database.
+// checkInputGrants calls check unless the caller of ctx may read everything.
 func (c *Cluster) checkInputGrants(ctx context.Context, check func(inputGrants) error) error {
-	who := c.LakeAccess(ctx).Person
-	if who.Admin {
-		return nil
+	p, err := c.Permit(ctx)
+	if err != nil || p.readsAll() {
+		return err
 	}
-	names, rights, err := c.lakeRoot().grants(ctx)
-	if err != nil {
-		return c.opts.Secrets.HideError(err)
-	}
-	for database := range rights.Databases {
-		if rights.May(who, database, catalog.Select) != nil {
-			return c.opts.Secrets.HideError(check(inputGrants{c: c, who: who, names: names, rights: rights}))
+	return c.opts.Secrets.HideError(check(inputGrants{c: c, permit: p}))
+}
+
+func (p *Permit) readsAll() bool {
+	return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true}) == nil
+}
+
+// quotesTimeout keeps a lake that is down from blocking the list of jobs.
+const quotesTimeout = 3 * time.Second
+
+// MayQuote returns a function that says why the caller of ctx may not see the errors and the output of a job or a DAG,
+// which can quote rows. While the lake is down, errors matter most, so the last known grants apply then.
+func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
+	permit := sync.OnceValues(func() (*Permit, error) {
+		ctx, cancel := context.WithTimeout(ctx, quotesTimeout)
+		defer cancel()
+		p, err := c.Permit(ctx)
+		if last := c.grants.last.Load(); err != nil && last != nil {
+			return &Permit{lake: c.lakeRoot(), who: c.LakeAccess(ctx).Person, rights: last}, nil
 		}
+		return p, err
+	})
+	return func(kind api.ResourceKind, name string) error {
+		p, err := permit()
+		switch {
+		case err != nil || !p.rights.Strict() || p.readsAll():
+			return err
+		case kind == api.DAGResource: // nobody knows what a task reads, but it has only its submitter's grants
+			return p.rights.MayReadAllOf(p.who, c.submitterOf(ctx, name))
+		}
+		return c.opts.Secrets.HideError(inputGrants{c: c, permit: p}.checkJob(catalog.Unobserved(ctx), name))
 	}
-	return nil
+}
+
+// submitterOf returns whose grants the tasks of a DAG have. If that is no longer known, they may have had any.
+func (c *Cluster) submitterOf(ctx context.Context, dag string) catalog.Person {
+	var by string
+	c.book.Look(func(s *book.State) {
+		if d := s.DAGs[dag]; d != nil {
+			by = d.By
+		}
+	})
+	who, err := c.Tokens(c.opts.Secret).Rights(by)
+	if err != nil {
+		return catalog.Person{Admin: true}
+	}
+	return c.LakeAccess(token.WithCaller(ctx, who)).Person
 }
 
 // inputGrants compares the inputs of jobs with the grants of one user.
 type inputGrants struct {
 	c            *Cluster
-	who          catalog.Person
-	names        *catalog.Catalog
-	rights       *catalog.Rights
+	permit       *Permit
 	packOptional bool // if a job's pack is gone, only its sources are checked
 }
 
@@ -91,41 +126,62 @@ func (g inputGrants) writerOf(m *checkpoint.Manifest) jobVersion {
 	return v
 }
 
+func (g inputGrants) checkJob(ctx context.Context, job string) error {
+	j, err := g.c.Jobs.Job(job)
+	if err != nil {
+		return err
+	}
+	return g.check(ctx, jobVersion{j.Pipeline, &j.Plan.Graph, j.Pack, j.Params})
+}
+
 func (g inputGrants) check(ctx context.Context, v jobVersion) error {
-	tables, err := g.lookupTables(ctx, v)
+	inputs, err := g.lookedUp(ctx, v)
 	if err != nil && !g.packOptional {
 		return api.Errorf(api.Forbidden, "the lookup tables of job %s are unknown (%v), so its data is shown only to "+
 			"users who may read every database: ask an admin", v.pipeline, err)
 	}
 	for _, op := range v.graph.Operators {
-		for _, d := range g.c.opts.connectors().Datasets(op) {
-			if d.Kind == spec.LakeTable && op.Kind != dataflow.KindSink {
-				tables = append(tables, d.Name)
-			}
+		if op.Kind != dataflow.KindSink {
+			inputs = append(inputs, g.c.opts.connectors().Datasets(op)...)
 		}
 	}
 	var errs []error
 	does := fmt.Sprintf("job %s has data from", v.pipeline)
-	for _, table := range tables {
-		path, err := g.c.opts.Secrets.Reveal(table)
-		if err != nil { // only task managers may have the keys in its URL, and they do not change which table it is
-			path = table
-		}
-		errs = append(errs, g.c.lakeRoot().may(ctx, g.names, g.rights, g.who, does, path, []catalog.Right{catalog.Select}))
+	for _, d := range inputs {
+		errs = append(errs, g.c.may(ctx, g.permit, does, d, catalog.Select))
 	}
 	return errors.Join(errs...)
 }
 
-// lookupTables returns the tables that a flow or an SQL job reads without a source. Only its pack names them.
-func (g inputGrants) lookupTables(ctx context.Context, v jobVersion) ([]string, error) {
+// lookedUp returns what a flow or an SQL job reads without a source. Only its pack names that.
+func (g inputGrants) lookedUp(ctx context.Context, v jobVersion) ([]spec.Dataset, error) {
 	if v.packHash == "" || !steps.IsFile(v.graph) {
 		return nil, nil
+	}
+	cache, key := &g.c.lookups, fmt.Sprintf("%s %q", v.packHash, v.params)
+	if known, ok := cache.Load(key); ok {
+		return known.([]spec.Dataset), nil
 	}
 	path, err := g.c.loader.fetch(ctx, g.c.store, v.packHash+pack.Suffix)
 	if err != nil {
 		return nil, err
 	}
 	s := jobmanager.Submission{Request: jobmanager.Request{Pack: path, Params: v.params}, PackHash: v.packHash}
-	tables, _, err := flowTables(g.c.opts.connectors(), &s)
-	return tables, err
+	ends, err := endpointsOf(g.c.opts.connectors(), &s)
+	if err != nil {
+		return nil, err
+	}
+	if cache.added.Add(1)%maxLookupCache == 0 {
+		cache.Clear()
+	}
+	cache.Store(key, slices.Clip(ends.LookedUp()))
+	return ends.LookedUp(), nil
 }
+
+// A lookupCache has the results of lookedUp, so that a list of jobs does not plan each of them again.
+type lookupCache struct {
+	sync.Map
+	added atomic.Int64
+}
+
+const maxLookupCache = 4096

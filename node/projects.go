@@ -24,6 +24,9 @@ func (c *Cluster) Projects() *projects.Store { return c.settings.Store }
 // SettingsWith returns the cluster's settings with the connections that a request brings, if its caller may use those.
 // Secrets remain references.
 func (c *Cluster) SettingsWith(ctx context.Context, given map[string]string) (map[string]string, error) {
+	if err := c.MayRefer(ctx, given); err != nil {
+		return nil, err
+	}
 	own, err := c.settings.Admit(ctx, given)
 	return control.MergeSettings(c.opts.Settings, own), err
 }
@@ -45,7 +48,15 @@ func (c *Cluster) settleConnections(ctx context.Context, s *jobmanager.Submissio
 
 // PutProject stores the next record of a project, if the cluster can use its settings and its alert rules.
 func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, error) {
+	if err := c.MayRefer(ctx, p.Settings, map[string]string{"": p.OpenLineage}); err != nil {
+		return nil, err
+	}
 	return c.settings.PutProject(ctx, p)
+}
+
+// CheckDeclaresGrants refuses the grants of a project while an older node, which could not read them, is left.
+func (c *Cluster) CheckDeclaresGrants(ctx context.Context) error {
+	return c.checkSpeaks(ctx, control.ProjectGrants, "enforce the grants of a project")
 }
 
 // PutProjectFiles stores the files of an apply, once all job managers accept a record that names them.

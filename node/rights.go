@@ -1,128 +1,118 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/exec"
 )
 
-// flowTables returns the tables that a flow or an SQL job looks into and those that it writes. Its graph does not name
-// the first, nor a sink that has a failover or retries.
-func flowTables(connectors *spec.Registry, s *jobmanager.Submission) (looks, writes []string, err error) {
+// endpointsOf returns what a flow or an SQL job reads and writes. Its graph names neither its lookup tables nor a sink
+// that has a failover or retries.
+func endpointsOf(connectors *spec.Registry, s *jobmanager.Submission) (none exec.Endpoints, err error) {
 	if s.PackHash == "" { // linked into this program
-		return nil, nil, nil
+		return none, nil
 	}
 	d, err := jobfile.OpenPackToRun(connectors, s.Pack)
 	if err != nil || d == nil {
-		return nil, nil, err
+		return none, err
 	}
 	plan, err := d.Plan(s.Params)
 	if err != nil {
-		return nil, nil, err
+		return none, err
 	}
-	ends, err := exec.EndpointsOf(plan, connectors)
-	for _, set := range ends.Writes() {
-		if set.Kind == spec.LakeTable {
-			writes = append(writes, set.Name)
-		}
-	}
-	return ends.Lookups, writes, err
+	return exec.EndpointsOf(plan, connectors)
 }
 
-// mayTouch refuses a job that reads or writes tables in databases where who asks for it has no right to. Who starts
-// one within this process has the lake's files anyway.
+// mayTouch refuses a job unless the caller of ctx has the grants for its inputs, outputs and secrets. Who starts one
+// within this process has the lake's files anyway.
 func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error {
-	asker := c.LakeAccess(ctx).Person
-	if asker.Admin {
-		return nil
-	}
-	names, rights, err := c.lakeRoot().grants(ctx)
-	if err != nil || len(rights.Databases) == 0 {
+	p, err := c.Permit(ctx)
+	if err != nil || len(p.rights.Databases)+len(p.rights.Objects) == 0 {
 		return err
 	}
 	connectors := c.opts.connectors()
-	looks, writes, err := flowTables(connectors, s)
+	ends, err := endpointsOf(connectors, s)
 	if err != nil {
 		return err
 	}
-	var checks tableChecks
-	may := func(does, path string, need ...catalog.Right) {
-		checks.add(func() error { return c.lakeRoot().may(ctx, names, rights, asker, does, path, need) })
+	if err := c.mayResolve(ctx, p, s, ends); err != nil { // first, because a secret can be the name of a dataset
+		return err
 	}
+	var checks tableChecks
+	may := func(does string, d spec.Dataset, need catalog.Right) {
+		checks.add(func() error { return c.may(ctx, p, does, d, need) })
+	}
+	writes := ends.Writes()
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
-			switch {
-			case d.Kind != spec.LakeTable:
-			case op.Kind == dataflow.KindSink:
-				may(fmt.Sprintf("operator %q writes", op.Name), d.Name, catalog.Modify)
-				writes = slices.DeleteFunc(writes, func(table string) bool { return table == d.Name })
-			default:
-				may(fmt.Sprintf("operator %q reads", op.Name), d.Name, catalog.Select)
+			if op.Kind == dataflow.KindSink {
+				may(fmt.Sprintf("operator %q writes", op.Name), d, catalog.Modify)
+				writes = slices.DeleteFunc(writes, func(other spec.Dataset) bool { return other == d })
+			} else {
+				may(fmt.Sprintf("operator %q reads", op.Name), d, catalog.Select)
 			}
 		}
 	}
-	for _, table := range writes {
-		may("the flow writes", table, catalog.Modify)
+	for _, d := range writes {
+		may("the flow writes", d, catalog.Modify)
 	}
-	for _, table := range looks {
-		may("the flow looks into", table, catalog.Select)
+	for _, d := range ends.LookedUp() {
+		may("the flow looks into", d, catalog.Select)
 	}
 	return checks.run()
+}
+
+// mayResolve checks the grants on the secrets that resolver.resolve would give a job.
+func (c *Cluster) mayResolve(ctx context.Context, p *Permit, s *jobmanager.Submission, ends exec.Endpoints) error {
+	params := map[string]string{}
+	maps.Copy(params, s.Graph.Params)
+	maps.Copy(params, s.Params)
+	errs := []error{p.MayRefer(ctx, params, s.Settings)}
+	settings := control.MergeSettings(c.opts.Settings, s.Settings)
+	for _, op := range s.Graph.Operators {
+		if op.Connector != nil {
+			errs = append(errs, p.MayConnect(ctx, op.Connector.Kind, op.Connector.Options, settings))
+		}
+	}
+	for _, out := range ends.Outputs {
+		errs = append(errs, p.MayConnect(ctx, out.Sink.Kind, out.Options, settings))
+	}
+	for _, out := range ends.Queues() {
+		errs = append(errs, p.MayConnect(ctx, out.Sink.Kind, out.Options, settings))
+	}
+	return cmp.Or(errs...)
+}
+
+// may is Permit.May for a name that can refer to secrets. Only task managers may have the keys in a URL, and those do
+// not change which table it is.
+func (c *Cluster) may(ctx context.Context, p *Permit, does string, d spec.Dataset, need catalog.Right) error {
+	if !secret.Refers(d.Name) {
+		return p.May(ctx, does, d, need)
+	}
+	if name, err := c.opts.Secrets.Reveal(d.Name); err == nil {
+		d.Name = name
+	}
+	return c.opts.Secrets.HideError(p.May(catalog.Unobserved(ctx), does, d, need)) // an event would have the value
 }
 
 // A lakeRoot is the folder or URL of a lake.
 type lakeRoot string
 
 func (c *Cluster) lakeRoot() lakeRoot { return lakeRoot(c.opts.Lake) }
-
-// grants reads who may do what in the lake.
-func (l lakeRoot) grants(ctx context.Context) (*catalog.Catalog, *catalog.Rights, error) {
-	names, err := catalog.Open(ctx, string(l), clock.Wall())
-	if err != nil {
-		return nil, nil, api.Wrap(api.Internal, err)
-	}
-	rights, err := names.Rights(ctx)
-	return names, rights, api.Wrap(api.Internal, err)
-}
-
-// may returns why somebody may not do something with the table at a path, or nil.
-func (l lakeRoot) may(ctx context.Context, names *catalog.Catalog, rights *catalog.Rights, who catalog.Person, does, path string, need []catalog.Right) error {
-	table := l.inLake(path)
-	if len(table) == 0 {
-		return nil
-	}
-	database, name := catalog.Default, table[len(table)-1]
-	if len(table) > 1 {
-		database = strings.Join(table[:len(table)-1], ".")
-	}
-	if strings.Contains(catalog.Top(database), "{") {
-		return fmt.Errorf("%s %s: some databases here are open to some alone, so say which one it is, as in bronze.{table}", does, path)
-	}
-	if !rights.Binds(database) {
-		return nil
-	}
-	// A job makes a folder in the very letters that it names, beside one in others.
-	if e, err := names.Table(ctx, database, name); need[0] == catalog.Modify && (errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database) {
-		need = append(need, catalog.Create)
-	}
-	if err := rights.May(who, database, need...); err != nil {
-		return fmt.Errorf("%s %s: %w", does, strings.Join(table, "."), err)
-	}
-	return nil
-}
 
 // placeOf writes a folder or URL so that equal ones are alike.
 func placeOf(at string) string {

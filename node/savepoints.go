@@ -38,6 +38,9 @@ func (c *Cluster) withLocation(ctx context.Context, location string, f func(loca
 	if asker, ok := token.CallerOf(ctx); ok && !asker.Role.Allows(needs) {
 		return api.Errorf(api.Forbidden, "%s has the role %s, and a location outside the checkpoint store needs the role %s: ask an admin of the cluster for a token that has it", asker.Name, asker.Role, needs)
 	}
+	if err := c.MayRefer(ctx, map[string]string{"": location}); err != nil {
+		return err
+	}
 	revealed, err := c.opts.Secrets.Reveal(location)
 	if err != nil {
 		return err

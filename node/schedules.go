@@ -339,6 +339,15 @@ func (c *Cluster) SubmitDAG(ctx context.Context, d schedule.DAG, by string) erro
 	if err := d.Check(); err != nil {
 		return err
 	}
+	values := []map[string]string{d.Parameters}
+	for _, t := range d.Tasks {
+		if t.Process != nil { // a job is checked when it starts
+			values = append(values, t.Process.Env)
+		}
+	}
+	if err := c.MayRefer(ctx, values...); err != nil {
+		return err
+	}
 	c.awaitLevel(ctx, control.Schedules)
 	if d.NeedsAirflowProtocol() {
 		if err := c.checkLevel(ctx, control.Airflow, "run DAGs with folders or Airflow's newer features"); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/checkpoint/savepoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
@@ -103,15 +104,11 @@ func (t StateTables) withTable(ctx context.Context, table, does string, need cat
 }
 
 func (t StateTables) mayUse(ctx context.Context, table, does string, need catalog.Right) error {
-	asker := t.c.LakeAccess(ctx).Person
-	if asker.Admin {
-		return nil
-	}
-	names, rights, err := t.c.lakeRoot().grants(ctx)
-	if err != nil || len(rights.Databases) == 0 {
+	p, err := t.c.Permit(ctx)
+	if err != nil {
 		return err
 	}
-	return t.c.lakeRoot().may(ctx, names, rights, asker, does, table, []catalog.Right{need})
+	return p.May(ctx, does, spec.Dataset{Kind: spec.LakeTable, Name: table}, need)
 }
 
 // sortDir holds the rows of tables while they are sorted.

@@ -66,8 +66,8 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 		return err
 	}
 	for _, part := range []func(context.Context) error{
-		a.remove, a.applyDatasets, a.handOverViews, a.applyJobs, a.retireViews, a.applyIndexes, a.applyDAGs,
-		a.finishRebuilds,
+		a.applyGrants, a.remove, a.applyDatasets, a.handOverViews, a.applyJobs, a.retireViews, a.applyIndexes,
+		a.applyDAGs, a.finishRebuilds,
 	} {
 		if err := part(ctx); err != nil {
 			return fmt.Errorf("%w; run the command again to finish the apply", err)

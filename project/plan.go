@@ -123,6 +123,7 @@ type Plan struct {
 
 	names   names
 	indexed bool // as in api.Project
+	grants  []api.Grant
 
 	sources map[string]api.DAGSource // by DAG; nil on a cluster that is too old to retire DAGs
 	held    []api.Resource           // the DAGs of broken files
@@ -187,8 +188,8 @@ func planOnce(
 		partial: map[api.ColumnRef]bool{}, successors: map[api.Dataset]map[string]string{},
 	}
 	for _, part := range []func(context.Context) error{
-		p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planDatasets, p.planRemovals, p.planJobs,
-		p.planIndexes, p.planDAGs, p.planLateRebuilds,
+		p.readRecords, p.readJobs, p.planNames, p.readDAGSources, p.planGrants, p.planDatasets, p.planRemovals,
+		p.planJobs, p.planIndexes, p.planDAGs, p.planLateRebuilds,
 	} {
 		if err := part(ctx); err != nil {
 			return nil, err
@@ -444,7 +445,7 @@ func (p *Plan) record() api.Project {
 	r := api.Project{
 		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
-		Writers: map[string]string{}, Indexed: p.indexed,
+		Writers: map[string]string{}, Indexed: p.indexed, Granted: p.before.Granted || len(p.grants) > 0,
 	}
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.
 	if sql := p.project.SQL(); sql.Dialect != "" || sql.TimeZone != "" || sql.Functions != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/project/jobfile"
@@ -35,7 +36,13 @@ func noError(t *testing.T, err error) {
 func options() preview.Options {
 	return preview.Options{
 		Options: jobfile.Options{ReadFile: jobfile.FilesWithin("")}.ForFlow(builtin.Connectors()), Settings: map[string]string{}, Secrets: secret.New(""), Programs: true,
-		MayRead: func(_ context.Context, table string) error { return errors.New(table + " is closed") },
+		MayRead: func(_ context.Context, d spec.Dataset) error {
+			if d.Kind != spec.LakeTable {
+				return nil
+			}
+			return errors.New(d.Name + " is closed")
+		},
+		MayReveal: func(string, map[string]string) error { return nil },
 
 		ReadTimeout: testenv.Patience,
 	}

@@ -119,6 +119,7 @@ func (s *server) previewFlow(r *http.Request, in api.FlowPreviewRequest) (result
 		Programs: s.JobManager == nil, Sealed: s.cluster.RequiresSignatures(),
 	}
 	err = s.within(r, previewTimeout, func(ctx context.Context) (err error) {
+		req.Kafka = s.cluster.KafkaSettings(ctx)
 		if req.Settings, err = s.previewSettings(ctx); err == nil {
 			result, err = req.Run(ctx, s.Isolated)
 		}

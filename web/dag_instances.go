@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
@@ -184,5 +185,10 @@ func (h runHistory) search(ctx context.Context, dag string, q api.InstanceQuery)
 }
 
 func (a dagAPI) instances(r *http.Request, q api.InstanceQuery) (api.Instances, error) {
+	if q.Results {
+		if err := quotesFor(a.c, r)(api.DAGResource, r.PathValue("dag")); err != nil {
+			return api.Instances{}, fmt.Errorf("the results of tasks need all grants of the DAG's submitter: %w", err)
+		}
+	}
 	return runHistory(a).search(r.Context(), r.PathValue("dag"), q)
 }

@@ -153,7 +153,9 @@ func (a dagAPI) list(r *http.Request, p api.DAGParams) (_ api.DAGs, err error) {
 			return api.DAGs{}, err
 		}
 	}
-	return api.DAGs{DAGs: all}, nil
+	may := quotesFor(a.c, r)
+	err = hideUngranted(all, dagFields, func(d *api.DAG) error { return may(api.DAGResource, d.Name) })
+	return api.DAGs{DAGs: all}, err
 }
 
 func (a dagAPI) show(r *http.Request, p api.DAGParams) (v api.DAG, err error) {

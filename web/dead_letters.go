@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/delta/driver"
@@ -186,7 +187,10 @@ func (c ownCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, error
 	return text, api.Wrap(api.Internal, err)
 }
 
-func (c ownCluster) Kafka(ctx context.Context, connection string) (*kgo.Client, error) {
+func (c ownCluster) Kafka(ctx context.Context, connection, topic string) (*kgo.Client, error) {
+	if err := c.s.cluster.MayUseTopic(ctx, topic, catalog.Select); err != nil {
+		return nil, err
+	}
 	return c.s.cluster.ConnectKafka(ctx, control.MergeSettings(c.s.cluster.Settings(), c.settings), connection)
 }
 

@@ -43,11 +43,18 @@ func (s *server) figureSources(r *http.Request, p api.ChangeParams) (all []figur
 				return nil
 			}
 			due, transitions = now+stepsEvery-watchInterval/2, count
+			r, show := r, view(everything)
+			if quotesFor(s.cluster, r)(api.JobResource, p.Job) != nil {
+				r, show = demoted(r), forUngranted(everything)
+			}
 			steps, err := s.jobSteps(r, p.Job)
 			if err != nil {
 				return nil
 			}
 			body, err := encodeFor(steps, !seesData(caller(r)), stepsFields)
+			if err == nil {
+				body, err = show(body)
+			}
 			if err != nil {
 				return nil
 			}

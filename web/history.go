@@ -50,6 +50,7 @@ func (s *server) history(r *http.Request, p api.HistoryParams) (api.History, err
 		all.Problems = append(all.Problems, fmt.Sprintf("older DAG runs could not be read: %v", err))
 	}
 	all.Events = append([]api.Event{}, history.Newest(append(all.Events, archived...), p.Of, limit)...)
+	quotesFor(s.cluster, r).hideInEvents(all.Events)
 	return all, nil
 }
 
@@ -62,7 +63,7 @@ func tableHistory(ctx context.Context, tables *history.Tables, who catalog.Perso
 	return readable(ctx, tables.Lake, who, events, unread)
 }
 
-// readable leaves out the events and the errors of tables in databases that somebody has no right to read.
+// readable leaves out the events and the errors of tables that somebody has no right to read.
 func readable(ctx context.Context, lake string, who catalog.Person, events []api.Event, unread map[string]error) (all api.History, err error) {
 	if lake == "" {
 		return all, nil
@@ -76,11 +77,11 @@ func readable(ctx context.Context, lake string, who catalog.Person, events []api
 		return all, err
 	}
 	denied := func(table string) bool {
-		database, _, deeper := strings.Cut(table, ".")
+		database, name, deeper := strings.Cut(table, ".")
 		if !deeper {
-			database = catalog.Default
+			database, name = catalog.Default, table
 		}
-		return rights.May(who, database, catalog.Select) != nil
+		return rights.Decide(who, catalog.OnTable(database, name), catalog.Select) != nil
 	}
 	all.Events = slices.DeleteFunc(events, func(e api.Event) bool { return denied(e.Name) })
 	for _, table := range slices.DeleteFunc(slices.Sorted(maps.Keys(unread)), denied) {

@@ -69,7 +69,7 @@ func (s *server) getJob(r *http.Request) (api.Job, error) {
 	return jobOf(i), nil
 }
 
-func (s *server) listJobs(*http.Request) (api.Jobs, error) {
+func (s *server) listJobs(r *http.Request) (api.Jobs, error) {
 	all := api.Jobs{Jobs: []api.Job{}, Refused: s.jobs.Refusals()}
 	upgrading := s.upgradingJobs() // first, so that a job without the note shows the result of its upgrade
 	for _, i := range s.jobs.Jobs() {
@@ -78,7 +78,8 @@ func (s *server) listJobs(*http.Request) (api.Jobs, error) {
 		}
 		all.Jobs = append(all.Jobs, jobOf(i))
 	}
-	return all, nil
+	may := quotesFor(s.cluster, r)
+	return all, hideUngranted(all.Jobs, jobFields, func(j *api.Job) error { return may(api.JobResource, string(j.ID)) })
 }
 
 func checkpointsOf(i api.JobInfo) api.Checkpoints {

@@ -168,6 +168,10 @@ func (s *server) lineageNews() int64 {
 
 // lineageFor returns what the caller of a request gets of a graph.
 func (s *server) lineageFor(r *http.Request, g *lineageGraph) ([]byte, error) {
+	if problems, changed := quotesFor(s.cluster, r).problems(g.Problems); changed {
+		g = &lineageGraph{Lineage: g.Lineage, err: g.err, bodies: map[audience][]byte{}}
+		g.Problems = problems
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), grantsTimeout)
 	defer cancel()
 	return g.body(!seesData(caller(r)), s.denials(ctx, s.person(r)))

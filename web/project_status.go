@@ -36,6 +36,7 @@ func (s *server) projectStatus(r *http.Request) (out api.ProjectStatus, err erro
 			return err
 		}
 		s.letters.count(ctx, s, p, out.Datasets)
+		out.Problems, _ = quotesFor(s.cluster, r).problems(out.Problems)
 		denied := s.denials(ctx, s.person(r))
 		for i, row := range out.Datasets {
 			if err := denied(row.Dataset); err != nil {
@@ -57,20 +58,16 @@ func (s *server) denials(ctx context.Context, who catalog.Person) func(api.Datas
 		}
 		return browse.OpenLake(ctx, root, who)
 	})
-	byDatabase := map[string]error{}
 	return func(d api.Dataset) error {
-		database, _, inLake := tablename.Split(d.Name)
+		database, name, inLake := tablename.Split(d.Name)
 		if who.Admin || d.Kind != api.TableDataset || !inLake {
 			return nil
 		}
-		if _, known := byDatabase[database]; !known {
-			lake, err := open()
-			if err == nil {
-				err = lake.May(database, catalog.Select)
-			}
-			byDatabase[database] = s.cluster.Secrets().HideError(err)
+		lake, err := open()
+		if err == nil {
+			err = lake.MayTable(database, name, catalog.Select)
 		}
-		return byDatabase[database]
+		return s.cluster.Secrets().HideError(err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/node"
@@ -80,7 +81,7 @@ func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	all := api.Projects{Projects: []api.Project{}, Development: s.Development, Billing: s.cluster.Billing()}
 	all.Protocol = s.cluster.Protocol()
 	for _, p := range records {
-		all.Projects = append(all.Projects, *p)
+		all.Projects = append(all.Projects, quotesFor(s.cluster, r).project(*p))
 	}
 	for key := range s.cluster.Settings() {
 		if name, ok := strings.CutPrefix(control.SettingGroup(key), "alerts."); ok {
@@ -93,7 +94,11 @@ func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 }
 
 func (s *server) project(r *http.Request) (*api.Project, error) {
-	return s.cluster.Projects().Get(r.Context(), r.PathValue("project"))
+	p, err := s.cluster.Projects().Get(r.Context(), r.PathValue("project"))
+	if err != nil {
+		return nil, err
+	}
+	return new(quotesFor(s.cluster, r).project(*p)), nil
 }
 
 func (s *server) projectHistory(r *http.Request) (api.ProjectHistory, error) {
@@ -143,6 +148,7 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 	changes := []api.DatasetChange{}
 	var views []api.StoredView
 	var indexes []api.Index
+	var grants []string
 	timeout := datasetsTimeout
 	if req.Views != nil || slices.ContainsFunc(req.Tables, func(t api.TableDefinition) bool { return t.Rewrite }) {
 		timeout = rewriteTimeout
@@ -156,12 +162,18 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		if err != nil {
 			return api.Wrap(api.Internal, err)
 		}
+		if req.Grants != nil {
+			if grants, err = s.declareGrants(r.WithContext(ctx), lake, req); err != nil {
+				return err
+			}
+		}
 		tables, err := provision.Tables(ctx, lake, s.person(r), req.Tables, req.DryRun, s.cluster.WhileChanging)
 		if err != nil {
 			return err
 		}
 		connect := func(connection string) (*kgo.Client, error) { return s.cluster.ConnectKafka(ctx, settings, connection) }
-		changes = append(append(changes, provision.Topics(ctx, connect, req.Topics, req.DryRun)...), tables...)
+		mayModify := func(topic string) error { return s.cluster.MayUseTopic(ctx, topic, catalog.Modify) }
+		changes = append(append(changes, provision.Topics(ctx, connect, mayModify, req.Topics, req.DryRun)...), tables...)
 		if req.Indexes != nil {
 			if indexes, err = provision.Indexes(ctx, lake, s.person(r), *req.Indexes, req.DryRun); err != nil {
 				return err
@@ -205,5 +217,16 @@ func (s *server) applyDatasets(r *http.Request, req api.DatasetsRequest) (api.Da
 		note(r, what, strings.Join(all, " "))
 	}
 	noteDryRun(r, req.DryRun)
-	return api.DatasetChanges{Changes: changes, Views: views, Indexes: indexes}, err
+	return api.DatasetChanges{Changes: changes, Views: views, Indexes: indexes, Grants: grants}, err
+}
+
+func (s *server) declareGrants(r *http.Request, lake string, req api.DatasetsRequest) ([]string, error) {
+	if s.tokens.Secret == "" {
+		return nil, api.Errorf(api.Refused, "this cluster has no authentication, so grants would restrict nobody: "+
+			"start it with --secret-file, or remove closed and grants from the environment")
+	}
+	if err := s.cluster.CheckDeclaresGrants(r.Context()); err != nil {
+		return nil, err
+	}
+	return provision.Grants(r.Context(), lake, s.person(r), s.tokens.IDs(), *req.Grants, req.DryRun)
 }

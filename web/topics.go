@@ -5,12 +5,15 @@ import (
 	"context"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/browse"
 )
 
@@ -41,16 +44,30 @@ func (s *server) withKafka(r *http.Request, f func(context.Context, *kgo.Client)
 
 func (s *server) listTopics(r *http.Request, p api.PageParams) (page api.Topics, err error) {
 	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
+		permit, err := s.cluster.Permit(ctx)
+		if err != nil {
+			return err
+		}
 		all, err := browse.Topics(ctx, cl)
+		all = slices.DeleteFunc(all, func(t api.TopicSummary) bool {
+			return permit.May(ctx, "this lists", spec.Dataset{Kind: spec.Topic, Name: t.Topic}, catalog.See) != nil
+		})
 		page.Topics, page.Next = pageOf(all, func(t api.TopicSummary) string { return t.Topic }, p)
 		return err
 	})
 	return page, err
 }
 
+func (s *server) openTopic(ctx context.Context, cl *kgo.Client, name string, need catalog.Right) (*browse.Topic, error) {
+	if err := s.cluster.MayUseTopic(ctx, name, need); err != nil {
+		return nil, err
+	}
+	return browse.OpenTopic(ctx, cl, name)
+}
+
 func (s *server) topic(r *http.Request) (d api.Topic, err error) {
 	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
-		t, err := browse.OpenTopic(ctx, cl, r.PathValue("topic"))
+		t, err := s.openTopic(ctx, cl, r.PathValue("topic"), catalog.See)
 		if err != nil {
 			return err
 		}
@@ -74,7 +91,7 @@ func (s *server) messages(r *http.Request, req api.MessagesRequest) (page api.Me
 	}
 	req.Limit = cmp.Or(req.Limit, defaultPage)
 	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
-		t, err := browse.OpenTopic(ctx, cl, r.PathValue("topic"))
+		t, err := s.openTopic(ctx, cl, r.PathValue("topic"), catalog.Select)
 		if err == nil {
 			page, err = t.Messages(ctx, req)
 		}

@@ -43,6 +43,7 @@ const (
 	GroupIDs       = 17
 	SQLKeys        = 17
 	Identities     = 18
+	ProjectGrants  = 18
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -61,7 +62,38 @@ func Compile(ctx context.Context, req api.FollowRequest, p Project, access node.
 	if err != nil {
 		return nil, api.Wrap(api.InvalidSource, err)
 	}
-	return job, confine(job, tables.mayRead)
+	if err := confine(job, tables.mayRead); err != nil {
+		return nil, err
+	}
+	return job, MayRead(ctx, job, access)
+}
+
+// MayRead returns why the present grants do not allow reading the tables and topics of a query, or nil.
+func MayRead(ctx context.Context, job *sqljob.Job, access node.LakeAccess) error {
+	p, err := access.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	for _, n := range job.Compiled.Plan.Nodes {
+		var options spec.Values
+		switch op := n.Op.(type) {
+		case plan.Scan:
+			options = op.Source.Options
+		case plan.LookupTable:
+			options = spec.Values{"table": {op.Table}}
+		}
+		for option, kind := range datasetOptions {
+			for _, name := range options[option] {
+				err = cmp.Or(err, p.May(ctx, "this reads", spec.Dataset{Kind: kind, Name: name}, catalog.Select))
+			}
+		}
+	}
+	return api.Wrap(api.Forbidden, err)
+}
+
+// datasetOptions are those of the connectors that checkSource admits.
+var datasetOptions = map[string]spec.DatasetKind{
+	"table": spec.LakeTable, "topic": spec.Topic, "topic_pattern": spec.TopicPattern,
 }
 
 // A guardedLake finds the tables that may be read, and remembers that another one was asked for.

@@ -150,6 +150,11 @@ func (l *Lake) May(database string, need catalog.Right) error {
 	return l.rights.May(l.who, database, need)
 }
 
+// MayTable is May for one table.
+func (l *Lake) MayTable(database, name string, need ...catalog.Right) error {
+	return l.rights.Decide(l.who, catalog.OnTable(database, name), need...)
+}
+
 // NewTable returns the store in which the person may create a table. The names are from tablename.Split.
 func (l *Lake) NewTable(ctx context.Context, database, name string) (deltalake.Store, error) {
 	if err := l.May(database, catalog.Create); err != nil {

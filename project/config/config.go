@@ -128,7 +128,13 @@ type Environment struct {
 
 	Topics map[string]Topic // replace options of Config.Topics
 	Jobs   map[string]Job   // replace options of Config.Jobs
+
+	Closed bool // the databases and topics that the project declares or writes need a grant
+	Grants []Grant
 }
+
+// A Grant is as api.Grant.
+type Grant struct{ On, Privilege, To string }
 
 // Find returns the project that a folder is in, or nil if it is in none.
 func Find(dir string) (*Config, error) {

@@ -77,6 +77,7 @@ func (r *reader) root(root *yaml.Node) {
 		"ignore":       r.list(r.ignore),
 		"environments": func(n *yaml.Node) { environments = n },
 		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,
+		"closed": misplaced, "grants": misplaced,
 	})
 	if c.Name == "" && len(r.All) == 0 {
 		r.At(root, "the project has no name: begin with project: NAME")
@@ -242,6 +243,8 @@ func (r *reader) environment(key, n *yaml.Node) {
 		"cluster":     r.addresses(&e.Cluster),
 		"tls_ca":      r.text(&e.TLSCA),
 		"freshness":   r.duration(&e.Freshness),
+		"closed":      r.flag(&e.Closed),
+		"grants":      r.grants(e),
 		"openlineage": r.text(&e.OpenLineage),
 		"parameters": r.each("parameters", func(key, n *yaml.Node) {
 			value := pinned(key)
@@ -284,9 +287,25 @@ func (r *reader) inherit(e *Environment, n *yaml.Node) {
 	case parent == nil:
 		r.At(n, "inherit names an environment above this one, and %q is none", n.Value)
 	default:
-		e.Freshness = parent.Freshness
+		e.Freshness, e.Closed, e.Grants = parent.Freshness, parent.Closed, slices.Clone(parent.Grants)
 		e.Parameters, e.Settings, e.Topics, e.Jobs = maps.Clone(parent.Parameters), maps.Clone(parent.Settings), maps.Clone(parent.Topics), maps.Clone(parent.Jobs)
 	}
+}
+
+// grants reads the grantees of each privilege on each object. They replace the inherited grants on that object.
+func (r *reader) grants(e *Environment) func(*yaml.Node) {
+	return r.each("grants", func(on, n *yaml.Node) {
+		e.Grants = slices.DeleteFunc(e.Grants, func(g Grant) bool { return g.On == on.Value })
+		privileges := keys{}
+		for _, privilege := range []string{"select", "modify", "create", "usage"} {
+			privileges[privilege] = r.list(func(n *yaml.Node) {
+				g := Grant{On: on.Value, Privilege: privilege}
+				r.text(&g.To)(n)
+				e.Grants = append(e.Grants, g)
+			})
+		}
+		r.mapping(n, "a grant", privileges)
+	})
 }
 
 // named reads connections or channels into settings. Each replaces all properties of an inherited one of its name.

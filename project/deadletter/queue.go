@@ -37,7 +37,7 @@ type Cluster interface {
 	// Flow returns the text of the flow or the SQL job that a job runs, or nil for a Go job.
 	Flow(ctx context.Context, job dataflow.JobID) ([]byte, error)
 	// Kafka connects to the brokers of a named connection.
-	Kafka(ctx context.Context, connection string) (*kgo.Client, error)
+	Kafka(ctx context.Context, connection, topic string) (*kgo.Client, error)
 	// Table opens the table that a sink names by path.
 	Table(ctx context.Context, path string) (*deltalake.Table, error)
 	// RunFlow submits the text of a flow, and returns its job.

@@ -90,7 +90,7 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Re
 		}
 		return readFolder(from.Options["path"], decode)
 	case kafka.Kind:
-		cl, err := c.Kafka(ctx, cmp.Or(from.Options["connection"], "default"))
+		cl, err := c.Kafka(ctx, cmp.Or(from.Options["connection"], "default"), from.Options["topic"])
 		if err != nil {
 			return err
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/flow/flowtest"
 	"github.com/weirstream/weir/internal/clock"
@@ -31,8 +32,10 @@ type Options struct {
 	flow.Options
 	Settings map[string]string // the named connections and lake.root, with the values of their secrets
 	Secrets  *secret.Store
-	// MayRead returns why a table must not be read.
-	MayRead func(ctx context.Context, table string) error
+	// MayRead returns why a dataset must not be read.
+	MayRead func(ctx context.Context, d spec.Dataset) error
+	// MayReveal returns why the secrets in the options of a connector, or with no kind in parameters, must not be used.
+	MayReveal func(kind string, values map[string]string) error
 
 	Programs bool // scripts and Python functions may run
 	Sealed   bool // nothing outside the text may be read, not even a secret
@@ -73,6 +76,9 @@ func (r *run) reveal(values map[string]string) (map[string]string, error) {
 	if r.Sealed {
 		return values, nil
 	}
+	if err := r.MayReveal("", values); err != nil {
+		return nil, err
+	}
 	return r.Secrets.RevealAll(values)
 }
 
@@ -93,7 +99,9 @@ func (r *run) admit(ctx context.Context, op plan.Op, python bool) error {
 	case lookup.Query != nil:
 		return errors.New("a preview does not run the queries of a step; try it with weir dev")
 	case lookup.Table != "":
-		return r.MayRead(ctx, lookup.Table)
+		return r.MayRead(ctx, spec.Dataset{Kind: spec.LakeTable, Name: lookup.Table})
+	case lookup.File != "":
+		return r.MayRead(ctx, spec.Dataset{Kind: spec.Files, Name: lookup.File})
 	}
 	return nil
 }

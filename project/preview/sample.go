@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow"
@@ -106,15 +107,19 @@ func (r *run) connectorOf(ctx context.Context, in *spec.Input, c dataflow.Connec
 	case in.Source.Preview == nil:
 		return c, fmt.Errorf("%s cannot be read without taking its records, opening a port or running a program", in.Source.Name)
 	}
+	if err := r.MayReveal(c.Kind, c.Options); err != nil {
+		return c, err
+	}
 	options, err := r.Secrets.RevealAll(c.Options)
 	if err != nil {
 		return c, err
 	}
 	for _, d := range in.Source.Datasets(options) {
-		if d.Kind != spec.LakeTable {
-			continue
+		ctx := ctx
+		if !slices.Contains(in.Source.Datasets(c.Options), d) { // an event would have the value of a secret
+			ctx = catalog.Unobserved(ctx)
 		}
-		if err := r.MayRead(ctx, d.Name); err != nil {
+		if err := r.MayRead(ctx, d); err != nil {
 			return c, err
 		}
 	}

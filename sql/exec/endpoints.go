@@ -16,6 +16,7 @@ type Endpoints struct {
 	Lookups []string // the tables of the lake that are looked into
 
 	QueueFailover []*spec.Output
+	LookupFiles   []string
 }
 
 // A NamedOutput is a sink with the name of its node.
@@ -60,6 +61,9 @@ func (e *Endpoints) add(b *builder, n *plan.Node) (err error) {
 			e.Lookups = append(e.Lookups, op.Table)
 		}
 	case plan.Lookup:
+		if op.File != "" {
+			e.LookupFiles = append(e.LookupFiles, op.File)
+		}
 		if op.Table != "" {
 			e.Lookups = append(e.Lookups, op.Table)
 		}
@@ -79,6 +83,17 @@ func (e Endpoints) Queues() []*spec.Output {
 func (e Endpoints) Reads() (all []spec.Dataset) {
 	for _, in := range e.Inputs {
 		all = append(all, in.Datasets()...)
+	}
+	return all
+}
+
+// LookedUp returns the tables of the lake and the files that are read without a source.
+func (e Endpoints) LookedUp() (all []spec.Dataset) {
+	for _, table := range e.Lookups {
+		all = append(all, spec.Dataset{Kind: spec.LakeTable, Name: table})
+	}
+	for _, file := range e.LookupFiles {
+		all = append(all, spec.Dataset{Kind: spec.Files, Name: file})
 	}
 	return all
 }

@@ -19,10 +19,12 @@ import (
 	"os/signal"
 	"runtime/debug"
 	"runtime/metrics"
+	"sync"
 	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -36,6 +38,7 @@ type request struct {
 type message struct {
 	Preview *api.FlowPreview `json:",omitempty"`
 	Event   *api.QueryEvent  `json:",omitempty"`
+	Read    *catalog.Event   `json:",omitempty"` // for the parent's audit log
 	Error   *api.Error       `json:",omitempty"`
 }
 
@@ -73,6 +76,8 @@ func run(ctx context.Context, command []string, req request, each func(message) 
 		}
 		if m.Error != nil {
 			cancel(m.Error)
+		} else if m.Read != nil {
+			catalog.Observe(ctx, *m.Read)
 		} else if err := each(m); err != nil {
 			cancel(err)
 		}
@@ -114,14 +119,20 @@ func Serve(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	}()
 	go limitMemory()
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // so that it cleans up if the parent has died
-	out := json.NewEncoder(stdout)
+	var sending sync.Mutex
+	send := func(m message) error {
+		sending.Lock()
+		defer sending.Unlock()
+		return json.NewEncoder(stdout).Encode(m)
+	}
+	ctx = catalog.WithObserver(ctx, func(e catalog.Event) { _ = send(message{Read: &e}) }) // the result then fails too
 	switch {
 	case req.Preview != nil:
-		return out.Encode(message{Preview: req.Preview.serve(ctx)})
+		return send(message{Preview: req.Preview.serve(ctx)})
 	case req.Query == nil:
 		return errors.New("the job manager's request is empty")
 	}
-	err := req.Query.serve(ctx, func(e api.QueryEvent) error { return out.Encode(message{Event: &e}) })
+	err := req.Query.serve(ctx, func(e api.QueryEvent) error { return send(message{Event: &e}) })
 	if err == nil {
 		return nil
 	}
@@ -129,7 +140,7 @@ func Serve(ctx context.Context, stdin io.Reader, stdout io.Writer) error {
 	if !coded {
 		failure = api.Errorf(api.Refused, "%w", err)
 	}
-	return out.Encode(message{Error: failure})
+	return send(message{Error: failure})
 }
 
 // limitMemory watches the Go runtime's memory. A resource limit would also apply to scripts, which inherit it.

@@ -21,6 +21,8 @@ type Preview struct {
 	Secrets string // their folder
 	Project string // the folder of the workspace, if there is one
 
+	Kafka map[string]string // the settings of the Kafka connections, with references in place of secrets
+
 	// These are as in preview.Options.
 	Settings         map[string]string
 	Programs, Sealed bool
@@ -51,7 +53,14 @@ func (p *Preview) serve(ctx context.Context) *api.FlowPreview {
 	}
 	result := preview.Run(ctx, p.FlowPreviewRequest, preview.Options{
 		Options:  around.In(project).ForFlow(builtin.Connectors()),
-		Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayRead,
+		Settings: p.Settings, Secrets: secret.New(p.Secrets), MayRead: p.Access.MayReadDataset,
+		MayReveal: func(kind string, values map[string]string) error {
+			permit, err := p.Access.Permit(ctx)
+			if err != nil {
+				return err
+			}
+			return permit.MayConnect(ctx, kind, values, p.Kafka)
+		},
 		Programs: p.Programs, Sealed: p.Sealed,
 	})
 	result.Faults = append(jobfile.Faults(p.File, err), result.Faults...)

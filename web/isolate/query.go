@@ -1,10 +1,14 @@
 package isolate
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"os"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/conns"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/node/follow"
 )
@@ -41,5 +45,13 @@ func (q *Query) serve(ctx context.Context, send func(api.QueryEvent) error) erro
 		return err
 	}
 	cluster := node.Options{Dir: q.Dir, Lake: q.Access.Lake, Settings: q.Kafka, StateBudget: stateMemory}
-	return follow.Events(ctx, job, follow.Options{Cluster: cluster, MaxState: maxState}, send)
+	allowed, end := conns.WhileAllowed(ctx, func() error {
+		if err := follow.MayRead(catalog.Unobserved(ctx), job, q.Access); errors.Is(err, api.Forbidden) {
+			return err
+		}
+		return nil // a store that is briefly down revokes nothing
+	})
+	defer end()
+	err = follow.Events(allowed, job, follow.Options{Cluster: cluster, MaxState: maxState}, send)
+	return cmp.Or(conns.Withdrawn(allowed), err)
 }

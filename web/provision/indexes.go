@@ -30,7 +30,7 @@ func Indexes(
 			return nil, api.Errorf(api.InvalidRequest,
 				"the index %q of %q needs a name, DATABASE.TABLE, columns and no negative bound", x.Name, x.Table)
 		}
-		if err := rights.May(who, database, catalog.Modify); err != nil {
+		if err := rights.Decide(who, catalog.OnTable(database, table), catalog.Modify); err != nil {
 			return nil, err
 		}
 		d := catalog.Index{
@@ -49,7 +49,7 @@ func Indexes(
 	}
 	all, err := names.Indexes(ctx)
 	for _, d := range all {
-		if rights.May(who, d.Database, catalog.See) == nil {
+		if rights.Decide(who, catalog.OnTable(d.Database, d.Table), catalog.See) == nil {
 			visible = append(visible, api.Index{
 				Table: d.Database + "." + d.Table, Name: d.Name, Columns: d.Columns, MaxLag: d.MaxLag, Project: d.Project,
 			})

@@ -110,7 +110,7 @@ func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefi
 	}
 	a, err := compare(head, schema, d)
 	if err != nil && d.Rewrite {
-		if err := errors.Join(l.May(database, catalog.Select), l.May(database, catalog.Modify)); err != nil {
+		if err := l.MayTable(database, name, catalog.Select, catalog.Modify); err != nil {
 			return err
 		}
 		return l.rewrite(ctx, store, schema, d, change)
@@ -121,7 +121,7 @@ func (l *lake) apply(ctx context.Context, database, name string, d api.TableDefi
 	if change.Alter = a.words; a.words == nil {
 		return nil
 	}
-	if err := l.May(database, catalog.Modify); err != nil {
+	if err := l.MayTable(database, name, catalog.Modify); err != nil {
 		return err
 	}
 	if l.dryRun { // a copy of the definition in memory refuses what the table would

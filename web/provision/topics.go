@@ -39,7 +39,10 @@ func (t *topic) refuse(format string, args ...any) {
 }
 
 // Topics returns the change of each topic, and makes it unless dryRun. It calls connect once for each connection.
-func Topics(ctx context.Context, connect func(connection string) (*kgo.Client, error), all []api.TopicDefinition, dryRun bool) []api.DatasetChange {
+func Topics(
+	ctx context.Context, connect func(connection string) (*kgo.Client, error), mayModify func(topic string) error,
+	all []api.TopicDefinition, dryRun bool,
+) []api.DatasetChange {
 	changes := make([]api.DatasetChange, len(all))
 	byConnection, seen := map[string][]*topic{}, map[api.Dataset]bool{}
 	for i, d := range all {
@@ -65,7 +68,7 @@ func Topics(ctx context.Context, connect func(connection string) (*kgo.Client, e
 			continue
 		}
 		for some := range slices.Chunk(topics, topicsAtOnce) {
-			b := batch{cl, dryRun, map[string]*topic{}}
+			b := batch{cl, mayModify, dryRun, map[string]*topic{}}
 			refuseAll(some, b.apply(ctx, some))
 		}
 		cl.Close()
@@ -84,9 +87,10 @@ func refuseAll(topics []*topic, err error) {
 // A batch handles some topics of one connection with one request of each kind. In a dry run the brokers only validate
 // the changes.
 type batch struct {
-	cl     *kgo.Client
-	dryRun bool
-	topics map[string]*topic
+	cl        *kgo.Client
+	mayModify func(topic string) error
+	dryRun    bool
+	topics    map[string]*topic
 }
 
 func (b batch) apply(ctx context.Context, topics []*topic) error {
@@ -95,6 +99,11 @@ func (b batch) apply(ctx context.Context, topics []*topic) error {
 	}
 	if err := b.compare(ctx); err != nil {
 		return err
+	}
+	for _, t := range topics {
+		if t.change.Create || t.grow || len(t.set) > 0 {
+			refuseAll([]*topic{t}, b.mayModify(t.Dataset.Name))
+		}
 	}
 	return errors.Join(b.create(ctx), b.addPartitions(ctx), b.configure(ctx))
 }

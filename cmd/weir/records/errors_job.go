@@ -91,7 +91,7 @@ func (r remoteCluster) Flow(ctx context.Context, job dataflow.JobID) ([]byte, er
 	return file.Text, err
 }
 
-func (r remoteCluster) Kafka(ctx context.Context, connection string) (*kgo.Client, error) {
+func (r remoteCluster) Kafka(ctx context.Context, connection, _ string) (*kgo.Client, error) {
 	if err := r.c.Reach(ctx); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,224 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/kafka"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret"
+)
+
+// A Permit translates what jobs and requests name into objects of the catalog, and asks catalog.Rights.Decide about
+// them for one person. It has the grants of the moment at which it was made, and is safe for concurrent use.
+type Permit struct {
+	lake   lakeRoot
+	who    catalog.Person
+	names  *catalog.Catalog // nil for an admin
+	rights *catalog.Rights  // empty for an admin
+}
+
+// A grantCache saves the requests that opening the catalog for each Permit would cost.
+type grantCache struct {
+	names atomic.Pointer[catalog.Catalog]
+	last  atomic.Pointer[catalog.Rights]
+}
+
+func (g *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
+	p := &Permit{lake: lakeRoot(a.Lake), who: a.Person, rights: new(catalog.Rights)}
+	if a.Admin {
+		return p, nil
+	}
+	if p.names = g.names.Load(); p.names == nil {
+		if p.names, err = catalog.Open(context.WithoutCancel(ctx), a.Lake, clock.Wall()); err != nil {
+			return nil, api.Wrap(api.Internal, err)
+		}
+	}
+	if p.rights, err = p.names.Rights(ctx); err != nil {
+		g.names.Store(nil) // its keys may have been rotated
+		return nil, api.Wrap(api.Internal, err)
+	}
+	g.names.Store(p.names)
+	g.last.Store(p.rights)
+	return p, nil
+}
+
+// Permit returns that of the caller of ctx.
+func (c *Cluster) Permit(ctx context.Context) (*Permit, error) {
+	p, err := c.grants.permit(ctx, c.LakeAccess(ctx))
+	if err != nil {
+		return nil, c.opts.Secrets.HideError(err)
+	}
+	return p, nil
+}
+
+// Permit reads the grants.
+func (a LakeAccess) Permit(ctx context.Context) (*Permit, error) {
+	return new(grantCache).permit(ctx, a)
+}
+
+// MayRefer is Permit.MayRefer for the caller of ctx. It reads the grants only if a value has a reference.
+func (c *Cluster) MayRefer(ctx context.Context, values ...map[string]string) error {
+	if len(referencesIn(values)) == 0 {
+		return nil
+	}
+	p, err := c.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	return p.MayRefer(ctx, values...)
+}
+
+// MayUseTopic returns why the caller of ctx lacks a right on a topic, or nil.
+func (c *Cluster) MayUseTopic(ctx context.Context, topic string, need catalog.Right) error {
+	p, err := c.Permit(ctx)
+	if err != nil {
+		return err
+	}
+	return p.decide(ctx, catalog.OnTopic(topic), need)
+}
+
+// decide also reports a read to the observer of ctx.
+func (p *Permit) decide(ctx context.Context, on catalog.Object, need catalog.Right) error {
+	if need == catalog.Select || need == catalog.Usage {
+		return p.rights.Read(ctx, p.who, on)
+	}
+	return p.rights.Decide(p.who, on, need)
+}
+
+// May returns why the person lacks a right on a dataset, or nil. The error begins with does.
+func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need catalog.Right) (err error) {
+	name := secret.WithoutLogin(d.Name)
+	switch d.Kind {
+	case spec.LakeTable:
+		if table := p.lake.inLake(d.Name); len(table) > 0 {
+			name, err = strings.Join(table, "."), p.mayTable(ctx, table, need)
+		}
+	case spec.Topic:
+		err = p.mayTopics(ctx, d.Name, need)
+	case spec.TopicPattern: // which may come to match any topic
+		err = p.decide(ctx, catalog.OnTopic("*"), need)
+	case spec.Files:
+		err = p.mayFiles(d.Name, need)
+	default: // other systems have logins of their own
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", does, name, err)
+	}
+	return nil
+}
+
+func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Right) error {
+	database, name := catalog.Default, table[len(table)-1]
+	if len(table) > 1 {
+		database = strings.Join(table[:len(table)-1], ".")
+	}
+	if strings.Contains(catalog.Top(database), "{") && len(p.rights.Databases) > 0 {
+		return errors.New("some databases here are open to some alone, so say which one it is, as in bronze.{table}")
+	}
+	if strings.HasPrefix(table[0], "_") && p.rights.Strict() { // such as _trash, which has tables of any database
+		return p.mayAllDatabases(need)
+	}
+	err := p.decide(ctx, catalog.OnTable(database, name), need)
+	if err != nil || need != catalog.Modify || !p.rights.Binds(database) {
+		return err
+	}
+	// A job makes a folder in the very letters that it names, beside one in others.
+	e, err := p.names.Table(ctx, database, name)
+	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Database != database {
+		return p.rights.May(p.who, database, catalog.Create)
+	}
+	return nil
+}
+
+var plainTopic = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
+
+func (p *Permit) mayTopics(ctx context.Context, list string, need catalog.Right) (err error) {
+	for topic := range strings.SplitSeq(list, ",") {
+		topic = strings.TrimSpace(topic)
+		if !plainTopic.MatchString(topic) { // such as a secret that only task managers have
+			topic = "*"
+		}
+		err = cmp.Or(err, p.decide(ctx, catalog.OnTopic(topic), need))
+	}
+	return err
+}
+
+// mayFiles asks about the databases whose files a path or a pattern can reach.
+func (p *Permit) mayFiles(pattern string, need catalog.Right) error {
+	if !p.rights.Strict() {
+		return nil
+	}
+	if !strings.Contains(pattern, "://") { // in a URL, the options follow it
+		pattern = strings.ReplaceAll(pattern, "?", "*")
+	}
+	lake, prefix := placeOf(string(p.lake))+"/", strings.TrimSuffix(placeOf(pattern), "/")+"/"
+	if i := strings.IndexAny(prefix, `*[{%\`); i >= 0 {
+		prefix = prefix[:i]
+	}
+	rest, below := strings.CutPrefix(prefix, lake)
+	top, _, whole := strings.Cut(rest, "/")
+	switch {
+	case !below && !strings.HasPrefix(lake, prefix):
+		return nil
+	case !below || !whole || strings.HasPrefix(top, "_"):
+		return api.Errorf(api.Forbidden, "that includes the lake's own files, which only an admin may use: "+
+			"name a table, or a folder outside the lake")
+	case p.rights.Databases[catalog.Top(top)] == nil: // it may be a table of the default database
+		top = catalog.Default
+	}
+	return p.rights.May(p.who, top, need)
+}
+
+func (p *Permit) mayAllDatabases(need catalog.Right) (err error) {
+	for _, database := range slices.Sorted(maps.Keys(p.rights.Databases)) {
+		err = cmp.Or(err, p.rights.May(p.who, database, need))
+	}
+	return err
+}
+
+// MayRefer returns why the person may not use a secret or a variable to which one of the values refers, or nil.
+func (p *Permit) MayRefer(ctx context.Context, values ...map[string]string) (err error) {
+	for _, ref := range referencesIn(values) {
+		err = cmp.Or(err, p.decide(ctx, catalog.OnSecret(ref), catalog.Usage))
+	}
+	return err
+}
+
+func referencesIn(values []map[string]string) (refs []string) {
+	for _, some := range values {
+		for _, text := range some {
+			refs = append(refs, secret.References(text)...)
+		}
+	}
+	slices.Sort(refs)
+	return slices.Compact(refs)
+}
+
+// MayConnect is MayRefer for the stored options of a connector. Naming a connection needs no grant on its secrets.
+// Overriding its Kafka properties does, because those can send the login to another server.
+func (p *Permit) MayConnect(ctx context.Context, kind string, options, settings map[string]string) error {
+	prefix := "connections.kafka."
+	if name := options[spec.ConnectionOption]; !secret.Refers(name) {
+		prefix += cmp.Or(name, "default") + "."
+	}
+	for _, option := range slices.Sorted(maps.Keys(options)) {
+		if kind == kafka.Kind && strings.Contains(option, ".") && option != "group.id" { // only properties have dots
+			if err := p.MayRefer(ctx, control.SettingsUnder(settings, prefix)); err != nil {
+				return fmt.Errorf("%s overrides a connection that has secrets: %w", option, err)
+			}
+		}
+	}
+	return p.MayRefer(ctx, options)
+}

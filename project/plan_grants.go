@@ -1,0 +1,93 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/project/config"
+)
+
+// grantsKind is the kind of the one step for all grants of a project. The catalog keeps them, and not the record.
+const grantsKind api.ResourceKind = "grants"
+
+// planGrants compares the project's grants with the catalog. A plan for a part of the project has them all.
+func (p *Plan) planGrants(ctx context.Context) error {
+	var open []string
+	if p.project.Environment.Closed {
+		p.grants, open = closing(p.project.Resources())
+	}
+	for _, g := range p.project.Environment.Grants {
+		p.grants = append(p.grants, api.Grant(g))
+	}
+	if len(p.grants)+len(open) == 0 && !p.before.Granted {
+		return nil
+	}
+	all, err := p.cluster.ApplyDatasets(ctx, p.grantsRequest(true))
+	s := &Step{Action: Change, Kind: grantsKind, Name: p.Project, File: config.FileName, Details: all.Grants}
+	switch {
+	case errors.Is(err, api.InvalidRequest):
+		return fmt.Errorf("the cluster is too old for the grants of a project: upgrade it: %w", err)
+	case isLost(ctx, err):
+		return err
+	case err != nil:
+		s.Refused = err.Error()
+	case len(open) > 0:
+		s.Refused = "closed cannot protect " + open[0] + ": name it as DATABASE.TABLE, or use grants without closed"
+	case len(all.Grants) == 0:
+		return nil
+	}
+	p.add(s)
+	return nil
+}
+
+// closing returns what closes the topics and databases of some resources, with those of their dead letters. open has
+// the tables that are named by a location.
+func closing(resources []api.Resource) (all []api.Grant, open []string) {
+	for _, r := range resources {
+		datasets := providedBy(r)
+		for _, o := range r.Outputs {
+			datasets = append(datasets, o.Dataset)
+		}
+		for _, d := range datasets {
+			database, _, qualified := strings.Cut(d.Name, ".")
+			switch {
+			case d.Kind == api.TopicDataset:
+				all = append(all, api.Grant{On: "topic:" + d.Name})
+			case d.Kind != api.TableDataset:
+			case strings.Contains(d.Name, "/"):
+				open = append(open, d.Name)
+			case qualified:
+				all = append(all, api.Grant{On: database})
+			default:
+				all = append(all, api.Grant{On: tablename.DefaultDatabase})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b api.Grant) int { return strings.Compare(a.On, b.On) })
+	return slices.Compact(all), open
+}
+
+func (p *Plan) grantsRequest(dryRun bool) api.DatasetsRequest {
+	return api.DatasetsRequest{Grants: &api.ProjectGrants{Project: p.Project, Grants: p.grants}, DryRun: dryRun}
+}
+
+// applyGrants comes first, and its failure ends the apply, so that no row is written to a dataset that is still open.
+func (a *application) applyGrants(ctx context.Context) error {
+	steps := a.steps(func(s *Step) bool { return s.Kind == grantsKind })
+	if len(steps) == 0 {
+		return nil
+	}
+	err := a.retry(ctx, func() error {
+		_, err := a.cluster.ApplyDatasets(ctx, a.grantsRequest(false))
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("the grants were not applied: %w", err)
+	}
+	return a.end(ctx, steps[0], nil)
+}
