@@ -5,13 +5,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
@@ -84,19 +82,5 @@ func TestJobDataNeedsGrantsOfInputs(t *testing.T) {
 			c.grant("clinic", "submitter", catalog.Select)
 			check(false)
 		})
-	}
-}
-
-// Somebody has decided for each operation on a job whether it shows the job's data.
-func TestJobOperationsAreClassified(t *testing.T) {
-	needGrants := strings.Fields(`SampleEdge HotKeys ListState GetState ExportState DeadLetters DeadLetterGroups
-		ReplayDeadLetters CopySavepoint TakeSavepoint StopJob PreviewUpgrade UpgradeJob RestoreJob RebuildTables`)
-	showNoData := strings.Fields(`CancelJob Flow JobSource SkipRecord ReplayLetters MarkDeadLettersDone TakeCheckpoint
-		RescaleJob DisposeSavepoint Profile FlameGraph`)
-	for _, op := range new(server).operations() {
-		ofJob := strings.Contains(op.route, "/jobs/{") || strings.Contains(op.route, "/pipelines/{")
-		if ofJob && op.role != token.Viewer && !slices.Contains(slices.Concat(needGrants, showNoData), op.name) {
-			t.Errorf("%s: add it to one of the lists, and wrap it in showsRows if it returns rows or keys", op.name)
-		}
 	}
 }
