@@ -67,7 +67,7 @@ func (l *logStream) writeCheckpoint(ctx context.Context, o CheckpointOptions) (d
 		}
 		files += n
 	}
-	oldest := l.t.opts.Now().Add(-s.tombstoneRetention()).UnixMilli()
+	oldest := s.tombstonesAfter(l.t.opts.Now())
 	w, err := l.t.newCheckpointWriter(ctx, s, files, o)
 	if err != nil {
 		return false, err

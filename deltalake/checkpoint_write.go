@@ -53,7 +53,7 @@ func (t *Table) WriteCheckpointWith(ctx context.Context, s *Snapshot, o Checkpoi
 	if err != nil {
 		return err
 	}
-	oldest := t.opts.Now().Add(-s.tombstoneRetention()).UnixMilli()
+	oldest := s.tombstonesAfter(t.opts.Now())
 	removes := make([]*RemoveFile, 0)
 	for rm := range s.removes.all() {
 		if rm.DeletionTimestamp > oldest {

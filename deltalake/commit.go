@@ -252,7 +252,7 @@ func (t *Table) allowed(ctx context.Context, c *Commit, s *Snapshot) error {
 		return errors.New("deltalake: the table has no metadata domains; set delta.feature.domainMetadata to supported first")
 	}
 	for _, r := range c.Removes {
-		if r.DataChange && !c.redefines {
+		if r.DataChange && !c.redefines && c.Parameters[erasureParameter] == "" {
 			if err := appendOnly(protocol, meta, c.Operation); err != nil {
 				return err
 			}

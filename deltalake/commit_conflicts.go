@@ -33,6 +33,13 @@ func (t *Table) checkConflicts(ctx context.Context, c *Commit, after int64, late
 	}
 	for v := after + 1; v <= latest.version; v++ {
 		actions, err := t.commitAt(ctx, v)
+		if errors.Is(err, ErrNotFound) && v < latest.Sealed() {
+			if c.Base != nil || c.Metadata != nil || c.Protocol != nil || len(c.Domains)+len(c.system)+len(c.parts) > 0 {
+				return &ConflictError{ConcurrentDeleteRead, latest.Sealed(), "cut the history that was read"}
+			}
+			v = latest.Sealed() // a blind append depends only on the newest version
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -66,6 +73,8 @@ func (c *Commit) conflict(v int64, actions []action, latest *Snapshot, reads, re
 			// This one gives out no identity values, and the marks stay as they are now.
 		case a.Metadata != nil && (c.Base != nil || c.Metadata != nil):
 			return &ConflictError{MetadataChanged, v, "changed the schema or the properties"}
+		case a.Txn != nil && a.Txn.AppID == sealApp && len(c.Changes) > 0:
+			return &ConflictError{ConcurrentTransaction, v, "sealed the history, so older change files may be deleted"}
 		case a.Txn != nil && a.Txn.AppID == c.AppID && c.AppID != "" && a.Txn.Version < c.AppVersion && c.Base != nil:
 			return &ConflictError{ConcurrentTransaction, v, fmt.Sprintf("recorded version %d of application %q", a.Txn.Version, a.Txn.AppID)}
 		case a.Txn != nil && slices.ContainsFunc(c.txns, func(x Txn) bool { return x.AppID == a.Txn.AppID }):

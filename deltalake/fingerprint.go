@@ -139,7 +139,11 @@ func (s *Snapshot) stillThere(ctx context.Context) error {
 // damage the next table at this path. moved tells that the commit was made in time, and left with its table.
 func (t *Table) confirm(ctx context.Context, base *Snapshot, commit, checksum []byte) (moved bool, err error) {
 	ctx = context.WithoutCancel(ctx)
-	replaced, ok := errors.AsType[*ReplacedError](base.stillThere(ctx))
+	outrun, err := base.Fingerprint().check(ctx, t.store)
+	if outrun && base.digest.bytes > 0 {
+		return false, t.confirmUncut(ctx, base.version+1)
+	}
+	replaced, ok := errors.AsType[*ReplacedError](err)
 	if !ok {
 		return false, nil // the commit stands, also where the store does not answer now
 	}

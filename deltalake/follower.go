@@ -199,6 +199,8 @@ func (t *Table) readOwnEntries(ctx context.Context, known *Snapshot, from, to in
 func (c *Commits) Added(version int64, on OnChange) ([]*AddFile, error) {
 	removed, added := c.entries[version-c.First].dataFiles()
 	switch {
+	case c.Info(version).OperationParameters[erasureParameter] != "": // it adds only copies
+		return nil, nil
 	case len(removed) > 0 && on == RefuseChanges:
 		return nil, &ChangedRowsError{Version: version}
 	case len(removed) > 0 && on == SkipChanges:

@@ -178,7 +178,7 @@ func (t *Table) CompactLog(ctx context.Context, first, last int64) error {
 // maybeCompactLog writes the log compaction file that a commit made due.
 func (t *Table) maybeCompactLog(ctx context.Context, s *Snapshot) error {
 	n, err := s.commitsToCompact()
-	if n == 0 {
+	if n == 0 || s.version+1-n < s.Sealed() { // the commits before a seal are about to go
 		return err
 	}
 	return t.CompactLog(ctx, s.version+1-n, s.version)

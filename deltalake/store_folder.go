@@ -225,6 +225,43 @@ func (f *FolderStore) unfinished(ctx context.Context) (found []ObjectInfo, err e
 	return found, err
 }
 
+// folderOf returns the local folder that is the root of a store, or nil.
+func folderOf(s Store) *FolderStore {
+	switch s := bare(s).(type) {
+	case *FolderStore:
+		return s
+	case subStore:
+		if f := folderOf(s.s); f != nil {
+			return NewFolderStore(filepath.Join(f.root, filepath.FromSlash(s.dir)))
+		}
+	}
+	return nil
+}
+
+// removeEmptyPartitions removes the empty folders that have a value in their path.
+func (f *FolderStore) removeEmptyPartitions() error {
+	var dirs []string
+	err := fs.WalkDir(os.DirFS(f.root), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && strings.Contains(path, "=") {
+			dirs = append(dirs, filepath.Join(f.root, filepath.FromSlash(path)))
+		}
+		return err
+	})
+	for _, dir := range slices.Backward(dirs) {
+		if failed := os.Remove(dir); !errors.Is(failed, fs.ErrExist) { // that says that it is not empty
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+func createTemp(dir string) (*os.File, error) {
+	if err := makeDirs(dir); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(filepath.Join(dir, tempPrefix+uuid.NewString()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+}
+
 func isTemp(path string) bool { return strings.HasPrefix(filepath.Base(path), tempPrefix) }
 
 // Put implements Store.
@@ -268,10 +305,10 @@ func (f *FolderStore) create(ctx context.Context, path string, absent bool) (*fo
 		}
 	}
 	dir := filepath.Dir(name)
-	if err := makeDirs(dir); err != nil {
-		return nil, fmt.Errorf("deltalake: %w", err)
+	file, err := createTemp(dir)
+	if errors.Is(err, fs.ErrNotExist) { // removeEmptyPartitions came between
+		file, err = createTemp(dir)
 	}
-	file, err := os.OpenFile(filepath.Join(dir, tempPrefix+uuid.NewString()), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("deltalake: %w", err)
 	}

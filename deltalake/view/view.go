@@ -76,6 +76,12 @@ func (i Info) Properties() map[string]string {
 // Domain is the metadata domain that holds the Record of a version.
 const Domain = "weir.view"
 
+// The folders of a view with the logs of unpublished builds, and with input positions that are too long for a Record.
+const (
+	StagingDir = "_weir_view/staging/"
+	InputsDir  = "_weir_view/inputs/"
+)
+
 // Format is the version of the stored form.
 const Format = 1
 

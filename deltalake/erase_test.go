@@ -1,0 +1,248 @@
+package deltalake_test
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/storetest"
+)
+
+const canary = "zz-canary" // it sorts last, so statistics have it
+
+type isCanary struct{}
+
+func (isCanary) Columns() []string { return []string{"name"} }
+
+func (isCanary) Rows(b *deltalake.Batch) (rows []int32, _ error) {
+	for i := range b.Len {
+		if b.Column("name").StringAt(i) == canary {
+			rows = append(rows, int32(i))
+		}
+	}
+	return rows, nil
+}
+
+// A guestList is a table with ann, bob and the canary.
+type guestList struct {
+	*testing.T
+	table *deltalake.Table
+}
+
+func newGuestList(t *testing.T, store deltalake.Store, o deltalake.CreateOptions) guestList {
+	text := deltalake.Of(deltalake.KindString)
+	o.Schema = deltalake.NewSchema(deltalake.Col("name", text), deltalake.Col("mail", text))
+	table, err := deltalake.Create(t.Context(), store, o)
+	g := guestList{t, table}
+	g.ok(nil, err)
+	g.ok(g.add("ann", canary, "bob"))
+	return g
+}
+
+func (g guestList) ok(_ any, err error) {
+	g.Helper()
+	if err != nil {
+		g.Fatal(err)
+	}
+}
+
+func (g guestList) add(names ...string) (any, error) {
+	b := deltalake.NewBatch(g.table.Latest().Schema())
+	for _, name := range names {
+		b.Columns[0].AppendString(name)
+		b.Columns[1].AppendString(name + "@example.test")
+		b.Len++
+	}
+	return g.table.Append(g.Context(), deltalake.Batches(b), deltalake.WriteOptions{})
+}
+
+func (g guestList) has(want ...string) {
+	g.Helper()
+	table, err := deltalake.Open(g.Context(), g.table.Store(), deltalake.TableOptions{})
+	g.ok(nil, err)
+	var got []string
+	for b, err := range table.Latest().Scan(g.Context(), deltalake.ScanOptions{}) {
+		g.ok(nil, err)
+		for i := range b.Len {
+			got = append(got, b.Columns[0].StringAt(i))
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		g.Fatalf("the table has %v, want %v", got, want)
+	}
+}
+
+// traces returns the objects that have the canary in their name, their bytes or their decoded rows.
+func (g guestList) traces() (paths []string) {
+	store := g.table.Store()
+	for info, err := range store.List(g.Context(), "", "") {
+		g.ok(nil, err)
+		data, err := store.Get(g.Context(), info.Path)
+		g.ok(nil, err)
+		text := info.Path + string(data)
+		if strings.HasSuffix(info.Path, ".parquet") {
+			for b, err := range deltalake.ReadParquet(g.Context(), store, info.Path) {
+				g.ok(nil, err)
+				for all := slices.Clone(b.Columns); len(all) > 0; all = append(all[1:], all[0].Children...) {
+					text += string(all[0].Data)
+				}
+			}
+		}
+		if strings.Contains(text, canary) {
+			paths = append(paths, info.Path)
+		}
+	}
+	return paths
+}
+
+// eraseCanary takes all steps through a Table of its own, and leaves recent orphans.
+func eraseCanary(ctx context.Context, store deltalake.Store) (rows int64, err error) {
+	table, err := deltalake.Open(ctx, store, deltalake.TableOptions{Patience: time.Nanosecond})
+	if err != nil {
+		return 0, err
+	}
+	m, err := table.Erase(ctx, 1, isCanary{})
+	if err != nil {
+		return 0, err
+	}
+	seal, err := table.SealHistory(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return m.RowsDeleted, table.CutHistory(ctx, seal, time.Unix(1, 0))
+}
+
+func TestErasureLeavesNoTrace(t *testing.T) {
+	for _, tt := range []struct {
+		property, value string
+		partitions      []string
+		deleted         bool // earlier, by a condition that names the canary
+	}{
+		{"delta.appendOnly", "true", nil, false},
+		{"delta.enableDeletionVectors", "true", nil, false},
+		{"delta.enableDeletionVectors", "true", nil, true},
+		{"delta.enableChangeDataFeed", "true", []string{"name"}, false},
+		{"delta.columnMapping.mode", "name", nil, false},
+		{"delta.checkpointPolicy", "v2", []string{"name"}, true},
+		{"weir.logCompactionInterval", "2", nil, false},
+	} {
+		t.Run(fmt.Sprint(tt), func(t *testing.T) {
+			ctx, store := t.Context(), deltalake.NewFolderStore(t.TempDir())
+			g := newGuestList(t, store, deltalake.CreateOptions{
+				Properties: map[string]string{tt.property: tt.value}, PartitionColumns: tt.partitions,
+			})
+			g.ok(nil, g.table.WriteCheckpointWith(ctx, g.table.Latest(), deltalake.CheckpointOptions{SidecarFiles: 1}))
+			if tt.partitions != nil {
+				g.ok(nil, g.table.Latest().WriteManifest(ctx, store.Root()))
+			}
+			if tt.deleted {
+				where, err := deltalake.ParseExpr("name = '" + canary + "'")
+				g.ok(nil, err)
+				g.ok(g.table.Delete(ctx, where))
+			}
+			if found := g.traces(); len(found) < 3 {
+				t.Fatalf("at first the search finds only %v, want a data file, a commit and a checkpoint", found)
+			}
+			g.ok(g.table.Erase(ctx, 1, isCanary{}))
+			seal, err := g.table.SealHistory(ctx)
+			g.ok(nil, err)
+			g.ok(nil, g.table.CutHistory(ctx, seal, time.Unix(1, 0)))
+			g.ok(g.add("cy"))
+			g.ok(nil, g.table.WriteCheckpoint(ctx, g.table.Latest())) // with the removed files in its memory
+			g.has("ann", "bob", "cy")
+			folders, err := fs.Glob(os.DirFS(store.Root()), "*"+canary)
+			if found := append(g.traces(), folders...); len(found) > 0 || err != nil {
+				t.Errorf("the canary is in %v (%v)", found, err)
+			}
+		})
+	}
+}
+
+func TestErasureContinuesAfterAnyRequest(t *testing.T) {
+	for at := 1; ; at++ {
+		store := deltalake.NewMemoryStore(nil)
+		g := newGuestList(t, store, deltalake.CreateOptions{})
+		dying := storetest.New(store, storetest.Faults{DieAt: at, DieAfter: true})
+		if _, err := eraseCanary(t.Context(), dying); dying.Calls() < at {
+			g.ok(nil, err)
+			return
+		}
+		if rows, err := eraseCanary(t.Context(), store); rows != 1 || err != nil || g.traces() != nil {
+			t.Fatalf("after request %d: %d rows, %v, and the canary is in %v", at, rows, err, g.traces())
+		}
+		g.has("ann", "bob")
+	}
+}
+
+func TestFollowersOfAnErasure(t *testing.T) {
+	feed := deltalake.CreateOptions{Properties: map[string]string{"delta.enableChangeDataFeed": "true"}}
+	ctx, g := t.Context(), newGuestList(t, deltalake.NewMemoryStore(nil), feed)
+	from := g.table.Latest().End()
+	g.ok(g.table.Erase(ctx, 1, isCanary{}))
+	for _, on := range []deltalake.OnChange{deltalake.RefuseChanges, deltalake.SkipChanges, deltalake.AppendsOnly} {
+		step, err := g.table.Follow(ctx, from, deltalake.FollowOptions{OnChange: on})
+		if err != nil || len(step.Files) > 0 || step.Next.Version != from.Version+1 {
+			t.Errorf("mode %d: %+v, %v", on, step, err)
+		}
+	}
+	var got []string
+	for b, err := range g.table.Changes(ctx, deltalake.ChangeOptions{From: from.Version}) {
+		g.ok(nil, err)
+		for i := range b.Len {
+			got = append(got, b.Column(deltalake.ChangeType).StringAt(i), b.Columns[0].StringAt(i))
+		}
+	}
+	if !slices.Equal(got, []string{"delete", canary}) {
+		t.Errorf("the feed has %v", got)
+	}
+}
+
+// An interruptedStore calls a function before the next commit.
+type interruptedStore struct {
+	deltalake.Store
+	before func()
+}
+
+func (s *interruptedStore) PutIfAbsent(ctx context.Context, path string, data []byte) error {
+	if f := s.before; f != nil && strings.HasSuffix(path, ".json") {
+		s.before = nil
+		f()
+	}
+	return s.Store.PutIfAbsent(ctx, path, data)
+}
+
+func TestAWriterFromBeforeTheCutLosesNoCommit(t *testing.T) {
+	store := &interruptedStore{Store: deltalake.NewMemoryStore(nil)}
+	g := newGuestList(t, store, deltalake.CreateOptions{})
+	store.before = func() { g.ok(eraseCanary(t.Context(), store.Store)) }
+	if _, err := g.add("lost"); err == nil {
+		t.Fatal("a commit into the deleted part of the log has succeeded")
+	}
+	g.ok(g.add("cy"))
+	g.has("ann", "bob", "cy")
+}
+
+// These names are stored, so they never change.
+func TestStoredErasureAndSeal(t *testing.T) {
+	ctx, g := t.Context(), newGuestList(t, deltalake.NewMemoryStore(nil), deltalake.CreateOptions{})
+	from := g.table.Latest().End()
+	for i, commit := range []string{
+		`{"commitInfo":{"operation":"ERASE","operationParameters":{"weirErasure":"7"}}}
+{"txn":{"appId":"weir.erasure.7","version":5}}
+{"remove":{"path":"a.parquet","deletionTimestamp":1,"dataChange":true}}`,
+		`{"commitInfo":{"operation":"SEAL HISTORY"}}
+{"txn":{"appId":"weir.seal","version":3,"lastUpdated":2}}`,
+	} {
+		g.ok(nil, g.table.Store().Put(ctx, fmt.Sprintf("_delta_log/%020d.json", 2+i), []byte(commit+"\n")))
+	}
+	g.ok(g.table.Follow(ctx, from, deltalake.FollowOptions{}))
+	if s := g.table.Latest(); s.ErasedRows(7) != 5 || s.Sealed() != 3 {
+		t.Errorf("%d rows were erased, and the seal is version %d", s.ErasedRows(7), s.Sealed())
+	}
+}
