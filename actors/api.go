@@ -201,6 +201,8 @@ type Options struct {
 	Skips []dataflow.Skip
 	// Overrides are the records that were skipped or corrected, for sources that read them again.
 	Overrides []dataflow.Override
+	// SourceContext, unless it is nil, adds values to the context with which a source is opened.
+	SourceContext func(context.Context) context.Context
 	// PlainSources are Sources without wrappers. They tell which overrides a source has passed.
 	PlainSources map[string]spi.SourceDriver
 	// Letters are dead letters that go back to their operators before any other row.

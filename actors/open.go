@@ -302,6 +302,9 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 	env.Until = c.Until
 	c.CatchUp = env.Watched && slices.ContainsFunc(env.Hooks, func(h spi.Hook) bool { return h.Name == spi.CatchUpHook })
 	ctx = jobmem.NewContext(ctx, d.memory(op.Name))
+	if a.opts.SourceContext != nil {
+		ctx = a.opts.SourceContext(ctx)
+	}
 	c.Reader, err = a.opts.Sources[op.Connector.Kind].Open(ctx, env, c.Splits, gen)
 	with.reader = c.Reader
 	return err

@@ -162,7 +162,7 @@ func (d *driver) step(ev job.Event, tick interface{ Reset(time.Duration) bool })
 			tick.Reset(e.At.Sub(now))
 		case job.Send:
 			d.view.sent(e.Message, now)
-			d.m.say(d.m.located(d.m.Records().attach(d.id, d.pipeline, e.Message)))
+			d.m.say(d.m.located(d.m.Records().attach(d.ctx, d.id, d.pipeline, e.Message)))
 		case job.Append:
 			d.entries.Put(func() { d.append(e) })
 		case job.Reply:

@@ -63,6 +63,8 @@ type Options struct {
 	Loads func() map[string]float64
 	// Level returns the newest version whose entries all job managers know; nil: there is one.
 	Level func() int
+	// Erases reports whether the lake may have erasures; nil: it has none. A job waits for it when it deploys subtasks.
+	Erases func(context.Context) bool
 	// Alias returns the new name of a renamed pipeline, or "". It must not block, and may be nil.
 	Alias func(pipeline string) string
 	Clock clock.Clock  // the wall clock

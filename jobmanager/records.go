@@ -111,9 +111,12 @@ func (r Records) restorePoint(ctx context.Context, id dataflow.JobID) (*checkpoi
 }
 
 // attach adds skips and replays to a message that opens subtasks.
-func (r Records) attach(id dataflow.JobID, p dataflow.Pipeline, msg control.Message) control.Message {
+func (r Records) attach(
+	ctx context.Context, id dataflow.JobID, p dataflow.Pipeline, msg control.Message,
+) control.Message {
 	due := func(restored dataflow.Epoch, g *dataflow.Graph) control.Records {
 		rec := control.Records{Skips: r.m.machine.pipeline(p).Skipping()}
+		rec.Erases = r.m.opts.Erases != nil && r.m.opts.Erases(ctx)
 		if j := r.m.machine.job(id); j != nil {
 			rec.Letters, rec.Overrides = j.Replay.Due(restored), r.overridesIn(cmp.Or(g, &j.Plan.Graph), j.Overrides)
 		}

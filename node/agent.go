@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/internal/busy"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/internal/joblog"
@@ -86,6 +87,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,
 		Memory:   jobmem.Limits{Job: opts.limits.Memory, Process: cmp.Or(opts.allJobs, memtune.ForJobs())},
 		Settings: settings, StateBudget: opts.StateBudget, BatchRows: opts.batchRows, Exchange: rows, Crowded: busy.Here().Crowded, Scarce: memtune.CollectEarly, Calm: memtune.Calm, Log: opts.Log,
+		Stores: builtin.Openers(),
 	}); err != nil {
 		a.Workers.Close()
 		return nil, err

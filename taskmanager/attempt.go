@@ -152,6 +152,7 @@ func (a *attempt) open() error {
 	}
 	opts.Topology = a.topology
 	opts.Skips, opts.Letters, opts.Overrides = d.Records.Skips, d.Records.Letters, d.Records.Overrides
+	opts.SourceContext = a.m.sourceContext(d.Records)
 	if d.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: d.Restored, Parts: d.Parts}
 	}

@@ -66,6 +66,8 @@ type Options struct {
 	Calm  func(context.Context)
 	Clock clock.Clock  // the wall clock
 	Log   *slog.Logger // discards
+	// Stores open the lake, for its erasures. Without them it must be a local folder.
+	Stores objstore.Openers
 }
 
 func (o *Options) validate() error {

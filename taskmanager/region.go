@@ -144,6 +144,7 @@ func (a *attempt) resumeRegion(e decide.Resume) {
 	opts := r.opts
 	opts.Attempt, opts.LastEpoch, opts.Trace, opts.Ahead, opts.Restored = e.As, e.LastEpoch, e.Trace, false, nil
 	opts.Skips, opts.Letters, opts.Overrides = e.Records.Skips, e.Records.Letters, e.Records.Overrides
+	opts.SourceContext = a.m.sourceContext(e.Records)
 	if opts.Log = a.log.With("as", e.As); e.Restored != 0 {
 		opts.Restored = &actors.Restored{Epoch: e.Restored, Parts: e.Parts}
 	}

@@ -136,6 +136,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
+	if s.Input.Source.Replayable && reflect.TypeFor[T]() != reflect.TypeFor[record.Row]() { // its driver knows the columns
+		source.Hooks = append(source.Hooks, eraseHook(s, f))
+	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))

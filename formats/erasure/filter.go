@@ -2,10 +2,11 @@ package erasure
 
 import "time"
 
-// A Cut says which records of a source are from before an erasure. It has one of its fields.
+// A Cut says which records of a source are from before an erasure. It has Offsets or a Time.
 type Cut struct {
 	Offsets map[string]int64 `json:"offsets,omitempty"` // of a topic: the first later offset of each split
 	Time    time.Time        `json:"time,omitzero"`     // of files: those that were not modified after it
+	Path    string           `json:"path,omitempty"`    // of files, as their source resolves it
 }
 
 // A Position is where a source has read a record.
@@ -30,18 +31,24 @@ type Filter struct {
 
 // Filter returns the filter of a dataset, or nil if no erasure has a cut of it.
 func (l *Ledger) Filter(dataset string) *Filter {
+	return l.FilterOf(func(name string, _ Cut) bool { return name == dataset })
+}
+
+// FilterOf is Filter for records that several datasets may name.
+func (l *Ledger) FilterOf(applies func(dataset string, cut Cut) bool) *Filter {
 	f := &Filter{latest: Cut{Offsets: map[string]int64{}}}
 	for _, r := range l.Records {
-		cut, ok := r.Cuts[dataset]
-		if !ok {
-			continue
-		}
-		f.all.add(l.secret, r, r.ColumnsOf(dataset), &cut)
-		for split, offset := range cut.Offsets {
-			f.latest.Offsets[split] = max(f.latest.Offsets[split], offset)
-		}
-		if cut.Time.After(f.latest.Time) {
-			f.latest.Time = cut.Time
+		for dataset, cut := range r.Cuts {
+			if !applies(dataset, cut) {
+				continue
+			}
+			f.all.add(l.secret, r, r.ColumnsOf(dataset), &cut)
+			for split, offset := range cut.Offsets {
+				f.latest.Offsets[split] = max(f.latest.Offsets[split], offset)
+			}
+			if cut.Time.After(f.latest.Time) {
+				f.latest.Time = cut.Time
+			}
 		}
 	}
 	if f.all.columns == nil {

@@ -9,4 +9,7 @@ type Records struct {
 	Letters []dataflow.Letter `json:"letters,omitempty"` // to replay before the first barrier
 
 	Overrides []dataflow.Override `json:"overrides,omitempty"` // since version 16
+
+	// Erases says that the lake may have erasures, which sources must load. Since version 18.
+	Erases bool `json:"erases,omitempty"`
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/replay"
 	"github.com/weirstream/weir/stream/spi"
@@ -88,7 +90,7 @@ func (r *run) read(ctx context.Context, job spi.Job, stage flow.Stage) (sample, 
 		return sample{}, err
 	}
 	env.Pipeline, env.Settings, env.Wake = "weir-preview", r.Settings, func() {}
-	reader, err := source.Driver.Open(ctx, env, nil, runner)
+	reader, err := source.Driver.Open(erasure.NewContext(ctx, erasure.Reading{Load: r.loadErasures}), env, nil, runner)
 	if err != nil {
 		return sample{}, err
 	}
@@ -97,6 +99,18 @@ func (r *run) read(ctx context.Context, job spi.Job, stage flow.Stage) (sample, 
 	err = s.poll(ctx, reader, source.Preview, r.limit, r.readTimeout())
 	s.records, s.rejected = newest(s.records, r.limit), s.rejected[max(0, len(s.rejected)-r.limit):]
 	return s, err
+}
+
+func (r *run) loadErasures(ctx context.Context) (*erasure.Ledger, error) {
+	root := r.Settings["lake.root"]
+	if root == "" {
+		return new(erasure.Ledger), nil
+	}
+	lake, err := cloud.Open(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	return erasure.Load(ctx, lake)
 }
 
 // connectorOf returns the declaration by which a preview reads a source, or why it must not.

@@ -294,4 +294,14 @@ type Hook struct {
 	// Wrap returns what takes the rows of a subtask in place of the sink's own writer. The engine calls it, not the driver.
 	// The job skips checkpoints only if both writers are Idlers.
 	Wrap func(w Writer) Writer
+	// Erase reports whether the row of a source is of erased people. If only a part of it is, it removes that part.
+	Erase func(p Pointer, people Erased) bool
+}
+
+// Erased recognizes the people who were erased after a record was written.
+type Erased interface {
+	// JSON reports whether an object is of one of them, and whether it has a field that identifies people.
+	JSON(object []byte) (erased, known bool)
+	// Mentions reports whether a text has one of their values anywhere.
+	Mentions(text []byte) bool
 }

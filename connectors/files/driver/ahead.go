@@ -52,6 +52,8 @@ type chunk struct {
 	fault  error
 	last   bool // the file had no more
 	visit  int  // with last: which of its visits found that
+
+	modified time.Time // of its file, if the reader has a filter
 }
 
 // size is the memory that the records take.
@@ -172,6 +174,8 @@ type visit struct {
 
 	endsWithObject bool           // what follows the last line end is a JSON object
 	headers        *[]spec.Header // for rows
+
+	modified time.Time // as in a chunk
 }
 
 // findAndRun reads the split's file under the name that it has now.
@@ -193,6 +197,13 @@ func (v *visit) findAndRun() (err error) {
 }
 
 func (v *visit) run() error {
+	if v.filter != nil {
+		info, err := v.disk.Stat(v.path)
+		if err != nil {
+			return err
+		}
+		v.modified = time.UnixMicro(stampOf(info).mod)
+	}
 	if v.content == "whole" {
 		return v.whole()
 	}

@@ -114,7 +114,7 @@ func (r *reader) handOutAvro(b spi.Batch, most int) (n int) {
 	out := unsafe.Slice((*spec.Record)(b.Extend(taken)), taken)
 	for i, v := range h.values[h.row : h.row+taken] {
 		line := h.line + int64(i) + 1
-		if skipping && r.env.Skip(h.path, line, line, v.Text(nil)) {
+		if skipping && r.skip(h, line, line, v.Text(nil)) {
 			continue
 		}
 		headers := h.rows.described[v.Type]
@@ -123,6 +123,10 @@ func (r *reader) handOutAvro(b spi.Batch, most int) (n int) {
 			h.rows.described[v.Type] = headers
 		}
 		out[n] = spec.Record{Value: v.Data, Split: h.path, Offset: line, Headers: headers}
+		if r.filter != nil && r.filter.Drops(h.recordAt(line), spi.Pointer(&out[n]), nil) {
+			out[n] = spec.Record{}
+			continue
+		}
 		n++
 	}
 	b.Truncate(first + n)

@@ -69,7 +69,8 @@ type csvColumns struct {
 	rules  csvcodec.Rules // of a flow
 	count  func(metric string, n int64)
 
-	rescued string // see rescuedOption
+	rescued string    // see rescuedOption
+	json    spi.Codec // of the rows, once dropsLine has needed it
 
 	batch   *column.Batch
 	origins []record.Origin // for the rows to come

@@ -34,7 +34,7 @@ func (r *reader) Poll(b spi.Batch, most int, bad *[]spi.Rejected) (split, n int,
 		n = r.handOutAvro(b, most)
 	case r.head.fault != nil || len(r.head.data) == 0:
 		err = r.note(bad)
-	case r.head.lines != nil && !r.env.Skips.Any():
+	case r.head.lines != nil && !r.env.Skips.Any() && !r.filters():
 		n = r.handOutLines(b, most)
 	default:
 		r.head.lines = nil
@@ -133,7 +133,7 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 		locate = r.columns.locate
 	}
 	data, line := h.data, h.line
-	skipping := r.env.Skips.Any()
+	skipping, filtering := r.env.Skips.Any(), r.filters()
 	for n < records && len(data) > 0 {
 		whole := form.Record(data, true)
 		record := form.Trim(data[:whole])
@@ -154,6 +154,8 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 			if err = r.reject(h, at, record, fmt.Errorf("cannot decode the line%s: %w", option.As(r.shape.Elem), e), bad); err != nil {
 				break
 			}
+		} else if !empty && filtering && r.dropsLine(line+1, p, record) {
+			reflect.NewAt(b.Elem(), p).Elem().SetZero()
 		} else if !empty {
 			locate(p, h.path, line+1)
 			n++
@@ -217,6 +219,9 @@ func (r *reader) row(rows *rows, record []byte, p unsafe.Pointer) (empty bool, e
 
 // reject treats a record by the policy; its error fails the attempt.
 func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi.Rejected) error {
+	if r.filter != nil && h.rows != nil && r.filter.DropsRejected(h.recordAt(0), nil, h.rows.letterText(record)) {
+		return nil
+	}
 	path := h.path
 	if h.fault == nil && !utf8.Valid(record) && r.form.Encoding == "" && (!r.form.AnyBytes || r.form.Cells) {
 		why = fmt.Errorf("%w: set the option encoding to the file's, such as windows-1252", why)

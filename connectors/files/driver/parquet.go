@@ -116,10 +116,13 @@ func (r *reader) handOut(b spi.Batch, most int) (n int) {
 	h, first := &r.head, b.Len()
 	taken := min(most, h.batch.Len-h.row)
 	out, origins := unsafe.Slice((*record.Row)(b.Extend(taken)), taken), make([]record.Origin, taken)
-	skipping := r.env.Skips.Any()
+	skipping, filtering := r.env.Skips.Any(), r.filters()
 	for i := range taken {
 		row, line := record.Row{Batch: h.batch, At: int32(h.row + i), From: &origins[n]}, h.line+int64(i)+1
-		if !skipping || !r.env.Skip(h.path, line, line, r.rowText(row)) {
+		if filtering && r.filter.Drops(h.recordAt(line), nil, r.rowText(row)) {
+			continue
+		}
+		if !skipping || !r.skip(h, line, line, r.rowText(row)) {
 			out[n], origins[n] = row, record.Origin{Split: h.path, Offset: line}
 			n++
 		}

@@ -61,5 +61,10 @@ func (Source) Passed(at dataflow.SplitState, line int64) (bool, error) {
 
 // skips reports whether a user has named a record of a chunk, which follows a number of lines.
 func (r *reader) skips(h *chunk, lines int64, record []byte) bool {
-	return lines >= 0 && r.env.Skips.Any() && r.env.Skip(h.path, lines+1, lines+1+count(record, h.rows.form.End), record)
+	return lines >= 0 && r.env.Skips.Any() && r.skip(h, lines+1, lines+1+count(record, h.rows.form.End), record)
+}
+
+// skip is spi.Env.Skip, which logs the record unless that is of an erased person.
+func (r *reader) skip(h *chunk, first, last int64, record []byte) bool {
+	return r.env.Skip(h.path, first, last, r.filter.Loggable(h.recordAt(first), record))
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/connectors/internal/erased"
 	"github.com/weirstream/weir/connectors/internal/located"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/internal/outside"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/codec"
 	"github.com/weirstream/weir/formats/csvcodec"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/clock"
@@ -117,7 +119,9 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	s.Stores = s.Stores.Counting(ctx)
 	r, err := s.open(ctx, env, restored)
 	if isRefused(err) {
-		return newRefused(env, cmp.Or(s.Clock, clock.Wall()), restored, func() (*reader, error) { return s.open(context.Background(), env, restored) }, err), nil
+		later := erasure.NewContext(context.Background(), erasure.FromContext(ctx))
+		open := func() (*reader, error) { return s.open(later, env, restored) }
+		return newRefused(env, cmp.Or(s.Clock, clock.Wall()), restored, open, err), nil
 	}
 	if err != nil {
 		return nil, err
@@ -167,6 +171,11 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 			r.closePlace()
 		}
 	}()
+	erasures, err := erased.Open(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	r.filter = erasures.Filter(r.hasCut)
 	r.unopened = map[string]failedOpens{}
 	r.changed = sync.NewCond(&r.mu)
 	r.claims = samefile.Join(env)
@@ -291,9 +300,10 @@ type split struct {
 
 // A reader is the spi.Reader of one subtask.
 type reader struct {
-	readerSchema string       // of Avro files
-	rescuer      *jsonRescuer // nil without rescuedOption, and for CSV
-	stamps       bool         // see stampsOption
+	readerSchema string         // of Avro files
+	rescuer      *jsonRescuer   // nil without rescuedOption, and for CSV
+	stamps       bool           // see stampsOption
+	filter       *erased.Filter // nil without erasures
 
 	outside.State
 

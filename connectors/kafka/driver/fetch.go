@@ -247,6 +247,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	size := r.row.size
 	next, leader := c.split.next, c.split.leader
 	done, end := 0, r.endOf(c.split)
+	filter := r.filterOf(c.split.topic)
 	for _, rec := range recs {
 		if end >= 0 && rec.Offset >= end {
 			next = end
@@ -259,7 +260,8 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 		if r.env.Skips.Any() {
 			rec.Value = r.env.Skips.Corrected(c.split.id, rec.Offset, rec.Value)
 		}
-		if r.env.Skips.Any() && r.env.Skip(c.split.id, rec.Offset, rec.Offset, rec.Value) {
+		if r.env.Skips.Any() &&
+			r.env.Skip(c.split.id, rec.Offset, rec.Offset, filter.Loggable(c.split.recordAt(rec.Offset), rec.Value)) {
 			keep = false
 		} else if rec.Value == nil || len(rec.Value) > r.cfg.maxRecord || rec.Key == nil && r.cfg.nullKeys == "bad" || rec.Attrs.IsControl() {
 			keep, err = r.special(rec, bad)
@@ -270,6 +272,9 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 				r.row.zero(p)
 				keep = false
 				err = r.reject(rec, fmt.Errorf("cannot decode the value%s: %w", option.As(r.row.elem), err), bad)
+			} else if filter != nil && filter.Drops(c.split.recordAt(rec.Offset), p, rec.Value) {
+				r.row.zero(p)
+				keep = false
 			}
 		}
 		if err != nil {
@@ -329,16 +334,19 @@ func (r *reader) special(rec *kgo.Record, bad *[]spi.Rejected) (keep bool, err e
 
 // reject treats a record by the policy; its error fails the attempt.
 func (r *reader) reject(rec *kgo.Record, why error, bad *[]spi.Rejected) error {
+	value := rec.Value
+	if unresolved, ok := errors.AsType[*avro.UnresolvedError](why); ok {
+		value = unresolved.JSON
+	}
+	if f := r.filterOf(rec.Topic); f != nil && f.DropsRejected(r.head.split.recordAt(rec.Offset), rec.Key, value) {
+		return nil
+	}
 	switch r.cfg.bad {
 	case spi.BadDrop:
 		r.env.Count("bad_records_total", 1)
 		return nil
 	case spi.BadRoute:
 		r.env.Count("bad_records_total", 1)
-		value := rec.Value
-		if unresolved, ok := errors.AsType[*avro.UnresolvedError](why); ok {
-			value = unresolved.JSON
-		}
 		*bad = append(*bad, spi.Rejected{
 			Source: rec.Topic, Split: splitID(rec.Topic, rec.Partition), Offset: rec.Offset, Error: why.Error(),
 			Key: append([]byte(nil), rec.Key...), Value: append([]byte(nil), value...),

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/connectors/internal/erased"
 	"github.com/weirstream/weir/connectors/internal/outside"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
@@ -45,11 +46,16 @@ func (s Source) Bound(c dataflow.Connector) (map[string]string, error) {
 // fetch those that this subtask owns. It waits at most startup_timeout for
 // brokers and topics.
 func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, gen spi.SourceRunner) (spi.Reader, error) {
+	erasures, err := erased.Open(ctx, env)
+	if err != nil {
+		return nil, err
+	}
 	l, limited := gen.(spi.Limited)
 	r, err := s.reader(env, limited && l.Drift() > 0)
 	if err != nil {
 		return nil, err
 	}
+	r.erasures, r.filters = erasures, map[string]*erased.Filter{}
 	if err := r.start(ctx, restored); err != nil {
 		r.cancel(errClosed)
 		r.client.Close()
@@ -178,6 +184,9 @@ type reader struct {
 	// Owned by the subtask's turn.
 	arena *spi.Arena
 	head  chunk // being decoded; no records: none
+
+	erasures *erased.Source            // nil without any
+	filters  map[string]*erased.Filter // by topic; the turn owns them too
 
 	// mu guards what the turn shares with the goroutines.
 	mu       sync.Mutex

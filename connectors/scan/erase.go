@@ -1,0 +1,89 @@
+package scan
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/stream/spi"
+)
+
+// eraseHook returns the hook by which a driver recognizes the records of erased people. It reads the text that a dead
+// letter would hold, because that has the fields of the key and those that the plan has pruned.
+func eraseHook[T any](s *Scan, f form[T]) stream.Hook {
+	return stream.Hook{Name: "erase", Elem: reflect.TypeFor[T](), Erase: func(p spi.Pointer, people spi.Erased) bool {
+		rec := (*T)(p)
+		text := []byte(f.text(rec))
+		r, _ := any(rec).(*spec.Record)
+		if added := s.addedFields(r, text); added != nil {
+			if erased, _ := people.JSON(added); erased {
+				return true
+			}
+		}
+		var erased, known bool
+		if s.readsEvents() && r != nil {
+			erased, known = eraseEvent(r, text, people)
+		} else {
+			erased, known = people.JSON(text)
+		}
+		if known || !people.Mentions(text) {
+			return erased
+		}
+		d, err := f.convert(s, []T{*rec})
+		return err == nil && d.rejected != nil // it would become a dead letter again
+	}}
+}
+
+// addedFields returns the text columns that are not in the JSON of a record as an object, or nil. r may be nil.
+func (s *Scan) addedFields(r *spec.Record, text []byte) []byte {
+	fields := map[string]string{}
+	if s.Input.Encoding == spec.TextLines {
+		fields[spec.LineField] = string(text)
+	}
+	for _, m := range s.Input.Metadata {
+		if r == nil || m.Type.Kind != column.KindString && m.Type.Kind != column.KindBinary {
+			continue
+		}
+		v := column.NewVector(m.Type)
+		if m.Append(v, r); !v.Null(0) {
+			fields[m.Column] = v.StringAt(0)
+		}
+	}
+	if len(fields) == 0 {
+		return nil
+	}
+	object, _ := json.Marshal(fields) // strings cannot fail
+	return object
+}
+
+// eraseEvent is spi.Erased.JSON for Debezium's event. If an update moves a row between an erased person and another, it
+// makes the record the insert or the delete that the other person sees.
+func eraseEvent(r *spec.Record, text []byte, people spi.Erased) (erased, known bool) {
+	var message, payload map[string]json.RawMessage
+	if json.Unmarshal(text, &message) != nil {
+		return false, false
+	}
+	event := message
+	if json.Unmarshal(message["payload"], &payload) == nil && payload != nil {
+		event = payload
+	}
+	before, hasBefore := people.JSON(event["before"])
+	after, hasAfter := people.JSON(event["after"])
+	if before == after || !hasBefore || !hasAfter {
+		return before || after, hasBefore || hasAfter
+	}
+	if before {
+		event["op"], event["before"] = []byte(`"c"`), nil
+	} else {
+		event["op"], event["after"] = []byte(`"d"`), nil
+	}
+	if payload != nil {
+		message["payload"], _ = json.Marshal(payload) // all values are JSON
+	}
+	r.Value, _ = json.Marshal(message) // likewise
+	r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h spec.Header) bool { return h.Key == spec.AvroHeader })
+	return false, true
+}

@@ -1,0 +1,32 @@
+package taskmanager
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/control"
+)
+
+// sourceContext returns actors.Options.SourceContext.
+func (m *Manager) sourceContext(r control.Records) func(context.Context) context.Context {
+	if !r.Erases {
+		return nil
+	}
+	return func(ctx context.Context) context.Context {
+		return erasure.NewContext(ctx, erasure.Reading{Load: m.loadErasures})
+	}
+}
+
+func (m *Manager) loadErasures(ctx context.Context) (*erasure.Ledger, error) {
+	root := m.opts.Settings["lake.root"]
+	if root == "" {
+		return nil, errors.New("this node has no lake, so it cannot know who was erased: start it with --lake")
+	}
+	lake, err := tablestore.Open(ctx, m.opts.Stores, root)
+	if err != nil {
+		return nil, err
+	}
+	return erasure.Load(ctx, lake)
+}
