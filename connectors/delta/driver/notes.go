@@ -91,10 +91,12 @@ func (k *noteKeeper) advance(at []dataflow.SplitState) {
 			unread = min(unread, k.unreadAt(p))
 		}
 	}
-	moved, now := k.unread.Swap(unread) != unread, k.r.clock.Monotonic()
+	was, now, seal := k.unread.Swap(unread), k.r.clock.Monotonic(), k.r.table.Latest().Sealed()
+	moved := was != unread
+	passedSeal := seal > 0 && was <= seal && seal < unread // an erasure waits for the note
 	k.behind = k.behind || moved
 	switch {
-	case !k.completed, k.behind && (unread == needsNothing || now-k.noted >= noteEvery || k.r.Ended()):
+	case !k.completed, passedSeal, k.behind && (unread == needsNothing || now-k.noted >= noteEvery || k.r.Ended()):
 		k.noted, k.behind = now, false
 		k.write.Schedule(0)
 	case moved:

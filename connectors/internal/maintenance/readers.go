@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 
@@ -27,9 +28,17 @@ type Note struct {
 
 // FirstUnread returns the first version that some job has yet to read, or next if that is lower.
 func FirstUnread(ctx context.Context, store deltalake.Store, next int64, now time.Time) (int64, error) {
+	if err := EachNote(ctx, store, now, func(_ string, note Note) { next = min(next, note.Version) }); err != nil {
+		return 0, err
+	}
+	return next, nil
+}
+
+// EachNote calls f for the notes that have not expired, with the names of their folders.
+func EachNote(ctx context.Context, store deltalake.Store, now time.Time, f func(reader string, note Note)) error {
 	for info, err := range store.List(ctx, ReadersDir, "") {
 		if err != nil {
-			return 0, err
+			return err
 		}
 		if now.Sub(info.Modified) > noteLasts || strings.Contains(info.Path[len(ReadersDir):], "/start-") {
 			continue
@@ -43,9 +52,9 @@ func FirstUnread(ctx context.Context, store deltalake.Store, next int64, now tim
 			err = json.Unmarshal(text, &note)
 		}
 		if err != nil {
-			return 0, fmt.Errorf("%s: %w", info.Path, err)
+			return fmt.Errorf("%s: %w", info.Path, err)
 		}
-		next = min(next, note.Version)
+		f(path.Dir(info.Path[len(ReadersDir):]), note)
 	}
-	return next, nil
+	return nil
 }

@@ -30,7 +30,7 @@ const (
 	replacedBuilds = 16          // that a view remembers, to refuse their state by name
 )
 
-// A committer is the only writer of a view's log.
+// A committer is the only writer of a view's log, apart from an editor.
 type committer struct {
 	*target
 	upkeep
@@ -329,8 +329,19 @@ func (c *committer) commitCheckpoint(ctx context.Context, l *log, tx *transactio
 	return nil
 }
 
-// commit makes the version after l.snap, with a record.
+// commit is log.commit that also tells the readers and the tasks.
 func (c *committer) commit(ctx context.Context, l *log, tx *transaction, r stored.Record) error {
+	before := l.snap
+	if err := l.commit(ctx, tx, r); err != nil {
+		return err
+	}
+	c.announce(ctx, l)
+	c.committed(l, before, tx)
+	return nil
+}
+
+// commit makes the version after l.snap, with a record.
+func (l *log) commit(ctx context.Context, tx *transaction, r stored.Record) error {
 	r.Format, r.Version, r.Swept = stored.Format, l.snap.Version()+1, l.retired.swept
 	text, err := json.Marshal(r)
 	if err != nil {
@@ -342,9 +353,6 @@ func (c *committer) commit(ctx context.Context, l *log, tx *transaction, r store
 	if err != nil {
 		return err
 	}
-	before := l.snap
 	l.snap, l.record = done.Snapshot, r
-	c.announce(ctx, l)
-	c.committed(l, before, tx)
 	return nil
 }

@@ -15,10 +15,10 @@ import (
 // The folders in which a view keeps what Delta does not know.
 const (
 	ownDir     = "_weir_view/"
-	stagingDir = ownDir + "staging/"
+	stagingDir = stored.StagingDir
 	idsDir     = ownDir + "ids/"
 	deletesDir = ownDir + "deletes/"
-	inputsDir  = ownDir + "inputs/"
+	inputsDir  = stored.InputsDir
 	deltaLog   = "_delta_log/"
 )
 

@@ -16,8 +16,21 @@ import (
 // A pin is the note of a reader that never comes. It keeps a version for the week that such a note lasts. Its name says
 // which state the version belongs to, and a job that restores that state brings the version back.
 
+const pinsDir = maintenance.ReadersDir + "pins/"
+
 func pinPath(build string, changed uint64) string {
-	return fmt.Sprintf("%spins/%s-%d", maintenance.ReadersDir, build, changed)
+	return fmt.Sprintf("%s%s-%d", pinsDir, build, changed)
+}
+
+func deletePins(ctx context.Context, store deltalake.Store) error {
+	var pins []string
+	for info, err := range store.List(ctx, pinsDir, "") {
+		if err != nil {
+			return err
+		}
+		pins = append(pins, info.Path)
+	}
+	return deltalake.DeleteAll(ctx, store, pins)
 }
 
 // IsOnlyCopy reports whether a view has rows of an earlier query whose input cannot be replayed.

@@ -119,6 +119,14 @@ func (c *committer) eachRetirement(ctx context.Context, l *log, from, to int64, 
 		return nil
 	}
 	at, err := l.table.At(ctx, from)
+	if seal := min(to, l.table.Latest().Sealed()); from < seal && errors.As(err, new(*deltalake.VersionError)) {
+		for ; from < seal; from++ { // an erasure has deleted these commits, and the files that they replaced
+			if !f(retirement{}) {
+				return nil
+			}
+		}
+		return c.eachRetirement(ctx, l, seal, to, f)
+	}
 	for err == nil && at.Version() < to {
 		var x *deltalake.Transition
 		if x, err = at.Next(ctx); x == nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/catalog"
+	viewdriver "github.com/weirstream/weir/connectors/view/driver"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/result"
@@ -61,7 +62,13 @@ func (w *Writer) Reorg(ctx context.Context, f *stmt.Fragment, n *syntax.Reorg, o
 		if err != nil {
 			return nil, err
 		}
-		return t.Purge(ctx, where)
+		if !t.Latest().Protocol().IsView() {
+			return t.Purge(ctx, where)
+		}
+		if err := w.lake.MayChangeNow(); err != nil {
+			return nil, err
+		}
+		return viewdriver.Purge(ctx, t.Store(), where)
 	})
 }
 
