@@ -82,7 +82,7 @@ func (o *world) commitView(
 	table, err := deltalake.CreateFrom(ctx, store, deltalake.CreateOptions{Schema: r.Schema, Properties: properties,
 		Table: matview.TableOptions}, r.All, deltalake.WriteOptions{})
 	o.must(err)
-	record := view.Record{Format: view.Format, Version: 1, Progress: progress,
+	record := view.Record{Format: view.Format, Version: 1, Build: "build", Progress: progress,
 		Inputs: json.RawMessage(sqltext.JSON(inputs))}
 	_, err = table.Commit(ctx, deltalake.Commit{Domains: []deltalake.DomainMetadata{{Domain: view.Domain,
 		Configuration: sqltext.JSON(record)}}})

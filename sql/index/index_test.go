@@ -128,3 +128,16 @@ func TestSetFollowsCatalogAndTable(t *testing.T) {
 		t.Errorf("the set has left %v", left)
 	}
 }
+
+func TestASealReplacesTheStore(t *testing.T) {
+	r := newRig(t, 1)
+	r.append(10)
+	r.catchUp()
+	old := r.store
+	r.ok(r.writer.SealHistory(t.Context()))
+	r.catchUp()
+	if r.store == old {
+		t.Error("the store from before the seal is still used")
+	}
+	r.ok(nil, r.differences(r.set, r.writer.Latest()))
+}

@@ -31,6 +31,9 @@ func shapeOf(table catalog.Folder, snap *deltalake.Snapshot, columns []string) (
 		return nil, err
 	}
 	id := fmt.Appendln(nil, storeFormat, table, meta.ID, meta.PartitionColumns, key, schema.Struct())
+	if seal := snap.Sealed(); seal > 0 { // only a new store has no erased keys in its older files and its manifest
+		id = fmt.Appendln(id, "sealed", seal)
+	}
 	return &shape{table, schema, column.NewLayout(schema), key, string(appendMapping(id, schema.Struct()))}, nil
 }
 

@@ -66,3 +66,14 @@ func TestRandomReads(t *testing.T) {
 		}
 	}
 }
+
+func TestASealEmptiesTheFileOnce(t *testing.T) {
+	c := newCache(t, 1<<20)
+	for _, want := range []int64{0, 50} {
+		err := errors.Join(c.Read("a", make([]byte, 50), 0, func([]byte, int64) error { return nil }), c.NoteSeal("t", 3))
+		info, statErr := c.file.Stat()
+		if err != nil || statErr != nil || info.Size() != want {
+			t.Fatalf("the file is %+v (%v, %v), want %d bytes", info, err, statErr, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
@@ -34,6 +35,8 @@ type Source struct {
 	AllowGaps bool
 	// Overrides are the records that the job has skipped or corrected.
 	Overrides []dataflow.Override
+	// Erasures, if set, loads the ledger. Bad records of erased people are then left out, and their rows are marked.
+	Erasures func(context.Context) (*erasure.Ledger, error)
 	// Warn, if set, gets the notes of the connector, such as the files that it skips.
 	Warn func(text string)
 }
@@ -43,6 +46,8 @@ type Row struct {
 	record.Row
 	// Watermark is the highest that the job can have had when it got the row, unless the source was idle.
 	Time, Watermark int64
+	// Erased says that a job would no longer read the row. It may have advanced the watermark before its erasure.
+	Erased bool
 }
 
 // Readable reports whether a Source can read a connector. Reading the others has effects, or cannot be repeated.
@@ -75,16 +80,23 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 	if op.Time != nil {
 		clocks.lag = op.Time.Lag.Microseconds()
 	}
+	type place struct {
+		split  string
+		offset int64
+	}
+	erased := map[place]bool{}
+	mark := func(at erasure.Position) { erased[place{at.Split, at.Offset}] = true }
+	ctx = erasure.NewContext(ctx, erasure.Reading{Load: s.Erasures, Mark: mark})
 	c, err := newChain(job, func(sink dataflow.OperatorID, r record.Row, time int64) error {
 		switch {
 		case sink != "output 0":
 			value := func(name string) int { return plan.DeadLetterSchema.Index(name) }
 			split, offset := r.Value(value("split")).Str, r.Value(value("offset")).Int
-			if read(split, offset) {
+			if read(split, offset) && !erased[place{split, offset}] {
 				return bad(fmt.Sprintf("%s at %d: %s", split, offset, r.Value(value("reason")).Str))
 			}
 		case read(r.From.Split, r.From.Offset):
-			return each(Row{r, time, clocks.before(r.From.Split, time)})
+			return each(Row{r, time, clocks.before(r.From.Split, time), erased[place{r.From.Split, r.From.Offset}]})
 		}
 		return nil
 	})

@@ -13,7 +13,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/ducksql/callback"
@@ -139,6 +141,17 @@ type Input struct {
 	Loaded  bool           // from has the columns of a loader too
 	Skipped int            // bad records
 	Deletes int
+
+	WithErased string // From with the rows of erased people; "" if there are none
+}
+
+// Erasures loads the erasures of the lake.
+func (l *Loader) Erasures(ctx context.Context) (*erasure.Ledger, error) {
+	store, err := cloud.Open(ctx, l.lake.URI())
+	if err != nil {
+		return nil, err
+	}
+	return erasure.Load(ctx, store)
 }
 
 // Scan loads the rows of a table, by a scan that may read only some of its columns. Bad records are skipped or fail.
@@ -168,7 +181,7 @@ func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Sou
 		return nil, err
 	}
 	source.Connectors, source.Settings, source.Reveal = l.systems.Connectors, settings, l.systems.Reveal
-	source.Warn = l.systems.Warn
+	source.Warn, source.Erasures = l.systems.Warn, l.Erasures
 	if l.db.Confined || source.Reveal == nil {
 		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }
 	}
@@ -177,15 +190,22 @@ func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Sou
 		column.Col(ducksql.DeletedColumn, column.Of(column.KindBoolean)), column.Col(TimeColumn, long),
 		column.Col(WatermarkColumn, long))
 	in := &Input{Table: t, Schema: scan.Schema, Loaded: true}
+	var erased []int64 // sequence numbers
 	in.From, err = l.db.FillTemporary(ctx, fields, func(add func(...driver.Value) error) error {
 		var values []driver.Value
 		return source.Read(ctx, func(r replay.Row) error {
+			if r.Erased && source.Until == nil { // only the result of a job can depend on it
+				return nil
+			}
 			values = values[:0]
 			for _, v := range r.Batch.Columns {
 				values = append(values, callback.Value(v, int(r.At)))
 			}
 			if l.sequence++; r.Gone() {
 				in.Deletes++
+			}
+			if r.Erased {
+				erased = append(erased, l.sequence)
 			}
 			return add(append(values, l.sequence, r.Gone(), r.Time, r.Watermark)...)
 		}, func(reason string) error {
@@ -195,7 +215,30 @@ func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Sou
 			return fmt.Errorf("%s: the option 'json.ignore-parse-errors' = 'true' skips such records", reason)
 		})
 	})
+	if err == nil && erased != nil {
+		err = l.hideErased(ctx, in, erased)
+	}
 	return in, err
+}
+
+// hideErased leaves the rows with some sequence numbers only in Input.WithErased.
+func (l *Loader) hideErased(ctx context.Context, in *Input, sequences []int64) error {
+	fields := []column.Field{column.Col("sequence", column.Of(column.KindLong))}
+	erased, err := l.db.FillTemporary(ctx, fields, func(add func(...driver.Value) error) error {
+		for _, n := range sequences {
+			if err := add(n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	in.WithErased = in.From
+	in.From, err = l.db.CreateTemporary(ctx,
+		fmt.Sprintf("AS FROM %s WHERE %s NOT IN (FROM %s)", in.From, sqltext.Ident(ducksql.SequenceColumn), erased))
+	return err
 }
 
 // scanOf returns the scan below the rows of a table, and the projections between the two, from the scan up.

@@ -32,6 +32,9 @@ type judge struct {
 	differences string // the table that the last check has made
 	skipBadRows bool
 	rounded     bool // floating-point numbers that are nearly equal count as equal
+
+	erasures  []int64 // the ids of those whose rows the view may count
+	uncertain string  // describes the rows that only some results have
 }
 
 const (
@@ -53,7 +56,10 @@ func (b *bounds) add(upper, lower int) {
 }
 
 func (v *verifier) compare(ctx context.Context, out result.Output) error {
-	c := &judge{verifier: v}
+	c := &judge{verifier: v, uncertain: "late"}
+	if err := c.findErasures(ctx); err != nil {
+		return err
+	}
 	q, err := v.checker.session.PrepareText(ctx,
 		fmt.Sprintf("SELECT %d AS result, * FROM (FROM %s) AS v(%s)", theView, v.from, c.columns(nil)))
 	if err == nil {
@@ -68,7 +74,11 @@ func (v *verifier) compare(ctx context.Context, out result.Output) error {
 	if stamped := v.behavior.Stamped; len(stamped) > 0 {
 		v.Allowed = append(v.Allowed, "any value of "+strings.Join(stamped, ", ")+" (derived from now())")
 	}
-	if v.Differences, err = c.search(ctx); err != nil || v.Differences == 0 {
+	v.Differences, err = c.search(ctx)
+	if err == nil {
+		err = c.allowErasedRows(ctx)
+	}
+	if err != nil || v.Differences == 0 {
 		v.Verdict = Equal
 		return err
 	}
@@ -198,6 +208,9 @@ func (c *judge) searchVariants(ctx context.Context, base variant, first int) (in
 	if base.ClosedAt != nil && c.behavior.Ahead {
 		variants = append(variants, c.aheadVariants()...)
 	}
+	if more := c.erasedVariants(variants); more != nil { // the job may have read only some of those records
+		variants, complete = append(variants, more...), false
+	}
 	ties, err := c.tiesMatter(ctx, base)
 	if err != nil {
 		return 0, err
@@ -265,7 +278,8 @@ func (c *judge) checkAll(ctx context.Context, whole, untied bounds, ties, comple
 			return n, err
 		}
 	}
-	c.differences, c.behavior.Doubt = uncertain, cmp.Or(c.behavior.Doubt, "they depend on more late rows than can be tried in all combinations")
+	why := "they depend on more " + c.uncertain + " rows than can be tried in all combinations"
+	c.differences, c.behavior.Doubt = uncertain, cmp.Or(c.behavior.Doubt, why)
 	return uncertainRows, nil
 }
 

@@ -227,6 +227,12 @@ func (v *verifier) read(
 	at.Name, at.Version = scan.Op.(plan.Scan).Source.Options["table"][0], max(at.Version, instead.version)
 	in, id, err := v.checker.loader.Delta(ctx, t, name, at.Version)
 	if err != nil {
+		if seal, ok := v.sealAfter(ctx, at); ok {
+			at.Version = seal
+			in, id, err = v.checker.loader.Delta(ctx, t, name, seal)
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	if at.id != "" && at.id != id {
@@ -242,7 +248,8 @@ func (v *verifier) read(
 // A variant is one way in which the job may have computed its result.
 type variant struct {
 	ducksql.Replay
-	records string // the condition that the records meet which count; "" for all
+	records    string // the condition that the records meet which count; "" for all
+	withErased bool   // the records of erased people count too
 }
 
 // print returns the view's query. The other views of its file are part of it, as they are in the job.
@@ -267,6 +274,10 @@ func (v *verifier) print(how variant) (*ducksql.Query, error) {
 			in := v.inputs[strings.ToLower(t.Name)]
 			if in == nil { // the optimizer has found that none of its rows matter
 				in = &external.Input{Table: t, From: "(SELECT 1 WHERE false)", Schema: new(deltalake.Schema)}
+			}
+			if how.withErased && in.WithErased != "" {
+				in = new(*in)
+				in.From = in.WithErased
 			}
 			return in.Rows(cmp.Or(how.records, "true")), nil
 		}
