@@ -140,6 +140,8 @@ type (
 		Pipeline dataflow.Pipeline `json:"pipeline"`
 		Epochs   []dataflow.Epoch  `json:"epochs"`
 		All      bool              `json:"all,omitempty"` // the job is being cancelled: even what a restart would need
+
+		Unpin bool `json:"unpin,omitempty" since:"18"` // even pinned ones
 	}
 	// ForgetEpochs says that nothing of these given-up epochs is left.
 	ForgetEpochs struct {

@@ -145,7 +145,8 @@ func (m *Machine) drop(c *DropEpochs) Result {
 	if err := p.before(c.Epochs); err != nil {
 		return Result{Err: err}
 	}
-	p.giveUp(slices.DeleteFunc(slices.Clone(c.Epochs), p.Pinned)) // the proposer may not have known of a pin
+	stays := func(e dataflow.Epoch) bool { return p.Pinned(e) && !c.Unpin } // the proposer may not have known of a pin
+	p.giveUp(slices.DeleteFunc(slices.Clone(c.Epochs), stays))
 	return Result{}
 }
 

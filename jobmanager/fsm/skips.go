@@ -17,6 +17,8 @@ type SetSkip struct {
 
 	// Overrides are added to those of the job. If Skip is zero, that is all.
 	Overrides []dataflow.Override `json:"overrides,omitempty" since:"16"`
+	// Blank has the ids of dead letters whose corrected records become skipped ones.
+	Blank []string `json:"blank,omitempty" since:"18"`
 }
 
 // WithOverrides returns some overrides followed by those of more that they lack. It does not change them.
@@ -73,5 +75,10 @@ func (m *Machine) setSkip(at int64, c *SetSkip) Result {
 	j.Overrides = slices.DeleteFunc(slices.Clone(j.Overrides), func(o dataflow.Override) bool {
 		return c.Cancel && o.Skip == c.Skip && o.Letter == ""
 	})
+	for i := range j.Overrides {
+		if o := &j.Overrides[i]; slices.Contains(c.Blank, o.Letter) {
+			o.Record, o.Patch = "", false
+		}
+	}
 	return Result{}
 }
