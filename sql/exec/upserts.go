@@ -19,6 +19,12 @@ func (b *builder) upserts(n *plan.Node, op plan.Upserts, rows Rows) (Rows, error
 	switches, keepsRows := b.roleOf(n)
 	appends := n.Inputs[0].Mode == plan.Append
 	if appends && !switches { // each row replaces that of its key, which needs no state
+		if op.Deletes {
+			rows = stream.Map(rows, n.Name, func(r Row) Row {
+				r.Change = stream.Delete
+				return r
+			})
+		}
 		keyOf := binaryKeyOf(key)
 		return stream.Partition(rows, func(r Row, subtasks int) int {
 			return int(crc32.ChecksumIEEE([]byte(keyOf(r))) % uint32(subtasks))

@@ -32,6 +32,8 @@ type Upserts struct {
 	Key []string `plan:"Key"`
 	// Volatile are columns, such as the current time, in which a retraction may differ from the row that it takes back.
 	Volatile []string `plan:"Volatile"`
+	// Deletes makes each row of an input that only appends delete its key.
+	Deletes bool `plan:"Deletes"`
 }
 
 func (o Upserts) String() string { return "Upserts by " + list(o.Key) }
