@@ -143,24 +143,31 @@ func (c *Cluster) withSavepoint(ctx context.Context, location string, f func(*ch
 // submit records the job of a request, after it has copied in a savepoint from outside the cluster's store, or state
 // from tables.
 func (c *Cluster) submit(ctx context.Context, r RunRequest, s jobmanager.Submission) (id dataflow.JobID, err error) {
-	_, external := c.restoreKey(r.Restore)
-	switch {
-	case !external && len(s.State) == 0:
-		return c.submitUpgrade(ctx, s)
-	case !external:
-		base, err := c.Jobs.StartOf(ctx, s)
-		if err != nil {
-			return "", err
-		}
-		return StateTables{c}.submit(ctx, s, base)
+	if _, external := c.restoreKey(r.Restore); !external {
+		return c.submitFrom(ctx, s, nil)
 	}
 	err = c.withSavepoint(ctx, r.Restore, func(from *checkpoint.Source) (err error) {
-		if len(s.State) > 0 {
-			id, err = StateTables{c}.submit(ctx, s, from)
-		} else {
-			id, err = c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
-		}
+		id, err = c.submitFrom(ctx, s, from)
 		return err
 	})
 	return id, err
+}
+
+// submitFrom is submit with the savepoint from outside the store, which may be nil.
+func (c *Cluster) submitFrom(ctx context.Context, s jobmanager.Submission, from *checkpoint.Source) (dataflow.JobID, error) {
+	erased, err := jobEraser{c}.restorable(ctx, s, from)
+	if err == nil && from == nil && len(s.State) > 0 {
+		from, err = c.Jobs.StartOf(ctx, s)
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case erased != nil:
+		return c.Jobs.SubmitFrom(ctx, s, *erased)
+	case len(s.State) > 0:
+		return StateTables{c}.submit(ctx, s, from)
+	case from == nil:
+		return c.submitUpgrade(ctx, s)
+	}
+	return c.Jobs.SubmitFrom(ctx, s, jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: from.CopyFiles})
 }

@@ -70,6 +70,11 @@ func (m Matcher) Columns() (names []string) {
 	return names
 }
 
+// Equals reports whether a value is an erased one of any of the columns.
+func (m Matcher) Equals(value string) bool {
+	return slices.ContainsFunc(m.columns, func(e *erasedValues) bool { return e.has([]byte(value), m.at) })
+}
+
 // CanIdentify reports whether a column of a type can be an identity column. Other values have several spellings.
 func CanIdentify(t *column.Type) bool {
 	switch t.Kind {

@@ -230,6 +230,20 @@ func (b *Bootstrap) fill(ctx context.Context, m *checkpoint.Manifest, l *load, t
 	if err != nil {
 		return w.explain(err)
 	}
+	for _, part := range m.Parts {
+		if st, ran := part.Operators[l.def.Name]; ran && l.broadcast() != nil && part.Subtask.Index == 0 {
+			st.Extra = w.extra
+			part.Operators[l.def.Name] = st
+		}
+	}
+	return addFiles(ctx, m, l.def.Name, files, to, prefix)
+}
+
+// addFiles uploads files to objects with a prefix, and lists them in the parts of m that ran an operator.
+func addFiles(
+	ctx context.Context, m *checkpoint.Manifest, name dataflow.OperatorID, files []dataflow.FileRef,
+	to objstore.Store, prefix string,
+) error {
 	for i := range files {
 		files[i].Object = fmt.Sprintf("%s-%06d.data", prefix, i)
 		if err := upload(ctx, to, files[i]); err != nil {
@@ -239,18 +253,13 @@ func (b *Bootstrap) fill(ctx context.Context, m *checkpoint.Manifest, l *load, t
 	}
 	for i := range m.Parts {
 		part := &m.Parts[i]
-		st, ran := part.Operators[l.def.Name]
-		if !ran {
+		if _, ran := part.Operators[name]; !ran {
 			continue
 		}
 		for _, f := range files {
 			if f.Groups = f.Groups.Intersect(part.Groups); f.Groups.Len() > 0 {
 				part.Files = append(part.Files, f)
 			}
-		}
-		if l.broadcast() != nil && part.Subtask.Index == 0 {
-			st.Extra = w.extra
-			part.Operators[l.def.Name] = st
 		}
 	}
 	return nil

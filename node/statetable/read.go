@@ -33,6 +33,10 @@ func openSource(from *checkpoint.Source, name dataflow.OperatorID) (*source, err
 	if err != nil {
 		return nil, err
 	}
+	return &source{o, from.Manifest, snapshotOf(from, name)}, nil
+}
+
+func snapshotOf(from *checkpoint.Source, name dataflow.OperatorID) *state.Snapshot {
 	wait := objstore.Backoff{Sleep: clock.Sleeper(clock.Wall())}
 	read := func(ctx context.Context, object string, p []byte, offset int64) error {
 		err := wait.Do(ctx, func() error { return objstore.ReadAt(ctx, from.Objects.Store, object, p, offset) })
@@ -41,7 +45,7 @@ func openSource(from *checkpoint.Source, name dataflow.OperatorID) (*source, err
 		}
 		return err
 	}
-	return &source{o, from.Manifest, state.NewSnapshot(filesOf(from.Manifest, name), read)}, nil
+	return state.NewSnapshot(filesOf(from.Manifest, name), read)
 }
 
 func (s *source) close() { _ = s.snapshot.Close() } // it has only read

@@ -97,6 +97,17 @@ func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize
 	return size, nil
 }
 
+// IsPast reports whether a reader with some positions has all changes up to a version, or has begun after them.
+func IsPast(read []dataflow.SplitState, version int64) bool {
+	for _, st := range read {
+		var p place
+		if json.Unmarshal(st.Position, &p) != nil || p.Version < version || p.Version == version && !p.Initial && !p.Static {
+			return false
+		}
+	}
+	return true
+}
+
 // VersionRead returns the newest version whose rows a reader with some positions has begun to read, or nil.
 func VersionRead(read []dataflow.SplitState) *int64 {
 	for _, st := range read {

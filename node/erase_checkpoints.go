@@ -1,0 +1,150 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/sql/identity"
+)
+
+// purge deletes the checkpoints from before resume, and returns what stays.
+func (e jobEraser) purge(
+	ctx context.Context, p dataflow.Pipeline, _ *erasure.Ledger, r *erasure.Record,
+) ([]model.Unreached, error) {
+	lake, err := e.open(ctx, "")
+	if err == nil {
+		err = unstageValues(ctx, lake, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var done erasedState
+	text, err := lake.Get(ctx, erasedStatePath(r, p))
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return nil, blockedBy("the state of the job %s is not erased yet: it must run for that", p)
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &done)
+	}
+	if err == nil && e.c.Jobs.Live(p) != nil {
+		err = e.awaitRestart(ctx, p)
+	}
+	if err != nil {
+		return nil, err
+	}
+	savepoints, others, err := e.c.Jobs.Rewriter(p).DeleteBefore(ctx, done.Epoch)
+	if err != nil {
+		return nil, err
+	}
+	left := done.Unreached
+	add := func(kind, name, reason, cure string) {
+		left = append(left, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
+	}
+	for _, ref := range savepoints {
+		add("savepoint", ref.Key, "it is from before the erasure", "dispose of it, and of its copies")
+	}
+	for _, folder := range others {
+		add("files", folder, "this cluster cannot delete that checkpoint", "delete it if no job needs it")
+	}
+	for info, err := range lake.List(ctx, outboxFolder(p), "") {
+		if err != nil {
+			return nil, err
+		}
+		if hasOutboxRows(info.Path) && info.Modified.Before(newestStateStep(r, p).Began) {
+			add("files", info.Path, "it has undelivered rows from before the erasure", "delete it if its sink was removed")
+		}
+	}
+	return left, e.c.Jobs.TidyImports(ctx, r.Began)
+}
+
+func hasOutboxRows(object string) bool {
+	return path.Ext(object) == ".json" || path.Ext(object) == ".rows"
+}
+
+// awaitRestart waits for a checkpoint of the resumed job. By then, its subtasks have deleted what the last attempt left.
+func (e jobEraser) awaitRestart(ctx context.Context, p dataflow.Pipeline) error {
+	j, err := e.running(ctx, p)
+	if err != nil {
+		return err
+	}
+	ref, err := e.c.Jobs.Checkpoint(ctx, j.ID, false)
+	if err != nil {
+		return err
+	}
+	return e.c.Jobs.AwaitCommit(ctx, p, ref.Epoch)
+}
+
+// since returns the erasures that a checkpoint has missed. One that has yet to erase the restored job does not count,
+// because the job's views still have the rows that its state refers to.
+func (jobEraser) since(l *erasure.Ledger, m *checkpoint.Manifest, restored dataflow.Pipeline) []*erasure.Record {
+	pending := func(s model.ErasureStep) bool {
+		return s.Action == model.EraseState && s.Job == string(restored) && s.Done.IsZero()
+	}
+	return slices.DeleteFunc(slices.Clone(l.Records), func(r *erasure.Record) bool {
+		erased := newestStateStep(r, m.Pipeline).Done
+		if erased.IsZero() {
+			erased = r.Finished
+		}
+		return slices.ContainsFunc(r.Steps, pending) || !erased.IsZero() && time.UnixMicro(m.TimeMicros).After(erased)
+	})
+}
+
+// restorable returns a savepoint without the people who were erased after it, or nil if it can be restored as it is.
+// from is nil for a savepoint in the cluster's store.
+func (e jobEraser) restorable(
+	ctx context.Context, s jobmanager.Submission, from *checkpoint.Source,
+) (*jobmanager.Import, error) {
+	if s.Restore == "" || e.c.opts.Settings["lake.root"] == "" {
+		return nil, nil
+	}
+	lake, err := e.open(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	l, err := erasure.Load(ctx, lake)
+	if err != nil || len(l.Records) == 0 {
+		return nil, err
+	}
+	if from == nil {
+		if from, err = e.c.Jobs.StartOf(ctx, s); err != nil {
+			return nil, err
+		}
+	}
+	missed := e.since(l, from.Manifest, s.Pipeline)
+	var columns []model.IdentityColumn
+	for _, r := range missed {
+		columns = append(columns, r.Columns...)
+	}
+	j := &fsm.Job{Pipeline: s.Pipeline, PackHash: s.PackHash, Params: s.Params, Graph: from.Manifest.Plan.Graph}
+	reach, err := e.traceJob(ctx, j, columns, nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range reach.Unreached {
+		e.c.opts.Log.Warn("the savepoint may have erased people", "pipeline", s.Pipeline, "in", u.Name, "reason", u.Reason)
+	}
+	if !slices.ContainsFunc(reach.States, func(s identity.State) bool { return s.Drop }) {
+		return nil, nil
+	}
+	if len(s.State) > 0 {
+		return nil, fmt.Errorf("the savepoint is older than erasure %d: restore it without tables of state first, "+
+			"which removes the erased people", missed[0].ID)
+	}
+	state, err := e.stateEraser(from, reach, l, missed...)
+	if err != nil {
+		return nil, err
+	}
+	return &jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: state.Copy}, nil
+}
