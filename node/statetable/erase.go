@@ -208,6 +208,10 @@ func (e *Eraser) copyOperator(
 	if i := slices.IndexFunc(e.States, func(s identity.State) bool { return s.Operator == string(name) }); i >= 0 {
 		s = e.States[i]
 	}
+	edited, err := e.resetTrees(ctx, s)
+	if err != nil {
+		return err
+	}
 	sorter, dropped := &state.Sorter{Dir: dir, Epoch: m.Epoch}, map[string]bool{}
 	err = e.each(ctx, name, func(row storedRow) error {
 		hasState, theirs := e.found[s.Operator][string(row.key)]
@@ -217,8 +221,9 @@ func (e *Eraser) copyOperator(
 			return nil
 		case theirs:
 			e.Left[s.Operator] = "it still has keys of the people, whose rows were not retracted or have come again"
-		case s.Operator != "" && !s.Drop && len(s.Parts) == 0 && row.info.Name == "pages":
-			e.Left[s.Operator] = "the index of a key with many rows may have the first bytes of deleted rows"
+		}
+		if value, ok := edited[string(row.Key)]; ok {
+			return sorter.Add(row.Key, value)
 		}
 		return sorter.Add(row.Key, row.Value)
 	})

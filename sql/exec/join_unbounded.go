@@ -51,6 +51,10 @@ var aloneOf = [...][2]int64{
 	plan.InnerJoin: {0, 0}, plan.LeftJoin: {-1, 0}, plan.RightJoin: {0, -1}, plan.FullJoin: {-1, -1}, plan.SemiJoin: {1, 0}, plan.AntiJoin: {-1, 0},
 }
 
+func (s *storedSide) addCounters(perRow, expires bool) {
+	s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(perRow && s.alone != 0), s.addCounter(expires)
+}
+
 // addCounter returns the place of a new counter if it is needed.
 func (s *storedSide) addCounter(needed bool) int {
 	if !needed {
@@ -91,7 +95,7 @@ func (b *builder) unboundedJoin(
 		s := &j.sides[i]
 		s.joinSide, s.retracts, s.alone = side, n.Inputs[i].Mode == plan.Retract, aloneOf[op.Kind][i]
 		s.unique, s.countOnly = op.Unique.Is(i), i == 1 && !j.pairs && !j.perRow
-		s.copies, s.matches, s.stamp = s.addCounter(s.retracts), s.addCounter(j.perRow && s.alone != 0), s.addCounter(j.ttl > 0)
+		s.addCounters(j.perRow, j.ttl > 0)
 		if bounds[i] != nil {
 			s.sortBy(bounds[i])
 		}

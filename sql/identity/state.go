@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -20,6 +21,8 @@ type State struct {
 	KeysOf   string         // if set, the keys are those that are found in this other operator
 	// Drop says that the keys are to be removed. Otherwise retractions should have removed the people's rows.
 	Drop bool
+
+	LeafWidths []int // as exec.LeafWidths
 }
 
 // A Part is the position of an identity column.
@@ -97,7 +100,7 @@ func (t *tracer) findKeys(n *plan.Node, in []rows) {
 	if _, groups := n.Op.(plan.Aggregate); groups && held.appended() {
 		held = out
 	}
-	s := State{Operator: operator, Drop: held.appended()}
+	s := State{Operator: operator, Drop: held.appended(), LeafWidths: exec.LeafWidths(t.Plan, n)}
 	var covered bool
 	if j, joins := joinOf(n); joins {
 		s.Parts, covered = joinParts(j, in[0], in[1])
