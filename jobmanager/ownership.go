@@ -269,7 +269,7 @@ func (m *Manager) Recover(ctx context.Context, name dataflow.Pipeline, accept fu
 	if err := m.journals.Pipeline(name).TakeOver(ctx, accept); err != nil {
 		return err
 	}
-	if j := m.Live(name); j != nil {
+	if j := m.Live(name); j != nil && !m.waits(j) {
 		m.start(j)
 	}
 	return nil

@@ -39,7 +39,7 @@ func (e jobEraser) purge(
 		err = json.Unmarshal(text, &done)
 	}
 	if err == nil && e.c.Jobs.Live(p) != nil {
-		err = e.awaitRestart(ctx, p)
+		err = e.dropLocalState(ctx, p)
 	}
 	if err != nil {
 		return nil, err
@@ -51,6 +51,9 @@ func (e jobEraser) purge(
 	left := done.Unreached
 	add := func(kind, name, reason, cure string) {
 		left = append(left, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
+	}
+	if e.c.members != nil && hasKeyedOperator(e.c.Jobs.Last(p)) {
+		add("state", string(p), "a task manager that the job has left keeps its local state for an hour, or while it is down", "")
 	}
 	for _, ref := range savepoints {
 		add("savepoint", ref.Key, "it is from before the erasure", "dispose of it, and of its copies")
@@ -73,17 +76,24 @@ func hasOutboxRows(object string) bool {
 	return path.Ext(object) == ".json" || path.Ext(object) == ".rows"
 }
 
-// awaitRestart waits for a checkpoint of the resumed job. By then, its subtasks have deleted what the last attempt left.
-func (e jobEraser) awaitRestart(ctx context.Context, p dataflow.Pipeline) error {
+// dropLocalState restarts a job with keyed state once more, because a task manager keeps the files of an attempt until
+// the next one ends. It first waits for a checkpoint, by which sinks have deleted their abandoned objects.
+func (e jobEraser) dropLocalState(ctx context.Context, p dataflow.Pipeline) error {
 	j, err := e.running(ctx, p)
 	if err != nil {
 		return err
 	}
-	ref, err := e.c.Jobs.Checkpoint(ctx, j.ID, false)
-	if err != nil {
+	_, err = e.c.Jobs.Checkpoint(ctx, j.ID, false)
+	if err != nil || !hasKeyedOperator(j) {
 		return err
 	}
-	return e.c.Jobs.AwaitCommit(ctx, p, ref.Epoch)
+	err = e.c.Jobs.Hold(context.WithoutCancel(ctx), j.ID)
+	e.c.Jobs.Continue(j.ID)
+	return err
+}
+
+func hasKeyedOperator(j *fsm.Job) bool {
+	return j != nil && slices.ContainsFunc(j.Graph.Operators, func(op dataflow.Operator) bool { return op.Keyed })
 }
 
 // since returns the erasures that a checkpoint has missed. One that has yet to erase the restored job does not count,

@@ -178,7 +178,8 @@ func (e jobEraser) resume(
 		return 0, err
 	}
 	var done erasedState
-	done.Epoch, err = e.c.Jobs.Rewriter(p).Replace(ctx, jobmanager.Import{Manifest: h.state.From.Manifest, Copy: h.state.Copy})
+	edited := jobmanager.Import{Manifest: h.state.From.Manifest, Copy: h.state.Copy}
+	done.Epoch, err = e.c.Jobs.Rewriter(p).Replace(ctx, edited)
 	if err == nil {
 		done.Unreached, err = e.skipCorrected(ctx, h.job, l.Matcher(r, r.Columns))
 	}
