@@ -1,0 +1,127 @@
+package identity
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/sql/plan"
+)
+
+func TestTrace(t *testing.T) {
+	var p *plan.Plan
+	add := func(name string, op plan.Op, in ...*plan.Node) *plan.Node {
+		n, err := p.Add(name, op, in...)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		return n
+	}
+	scan := func(name string, s plan.Scan, columns ...string) *plan.Node {
+		s.Columns, s.Optional = new(column.Schema), make([]bool, len(columns))
+		for _, c := range columns {
+			s.Columns.Fields = append(s.Columns.Fields, column.Col(c, column.Of(column.KindString)))
+		}
+		return add(name, s)
+	}
+	orders := func(s plan.Scan) *plan.Node { return scan("orders", s, "id", "user") }
+	topic, table := plan.Scan{}, plan.Scan{Follow: plan.FollowChanges}
+	view := func(in *plan.Node) { add("v", plan.Materialize{Table: "v"}, in) }
+	count := func(in *plan.Node, key string) *plan.Node {
+		return add("count", plan.Aggregate{Keys: []string{key}, Calls: []plan.Call{{Name: "n", Function: "count"}}}, in)
+	}
+	pick := func(in *plan.Node, name string) *plan.Node {
+		return add("pick", plan.Project{Columns: []plan.Column{{Name: "x", Value: plan.Col(name)}}}, in)
+	}
+	join := func(kind plan.JoinKind, key, other string) *plan.Node {
+		j := plan.Join{Kind: kind, LeftKeys: []string{key}, RightKeys: []string{"k"}}
+		return add("join", j, orders(topic), scan(other, topic, "k"))
+	}
+	sink := func(in *plan.Node, key string) {
+		add("sink", plan.Write{Changes: true}, add("upserts", plan.Upserts{Key: []string{key}}, in))
+	}
+	var known []model.IdentityColumn
+	for _, c := range [][2]string{{"orders", "user"}, {"people", "k"}, {"pay", "payer"}, {"pay", "payee"}} {
+		known = append(known, model.IdentityColumn{Identity: "customer", Dataset: c[0], Column: c[1]})
+	}
+	for _, tt := range []struct {
+		name  string
+		build func()
+		want  string // ways and columns; -: keys are dropped; !: reported
+	}{
+		{"nobody", func() { view(scan("items", topic, "user")) }, ""},
+		{"renamed", func() { view(pick(orders(topic), "user")) }, "direct x"},
+		{"left out", func() { view(pick(orders(topic), "id")) }, "stuck"},
+		{"grouped by person", func() { view(count(orders(topic), "user")) }, "direct user -count -v ids"},
+		{"grouped otherwise", func() { view(count(orders(topic), "id")) }, "anonymous"},
+		{"changes", func() { view(count(orders(table), "user")) }, "follows user"},
+		{"changes that expire", func() { p.TTL = time.Hour; view(count(orders(table), "user")) }, "stuck user"},
+		{"a source that retracts", func() { view(count(orders(plan.Scan{Retracts: true}), "user")) },
+			"stuck user !count !v"},
+		{"an aggregate that names", func() {
+			calls := []plan.Call{{Name: "m", Function: "max", Argument: plan.Col("user")}}
+			view(add("max", plan.Aggregate{Keys: []string{"id"}, Calls: calls}, orders(topic)))
+		}, "stuck !max !v"},
+		{"a node that a stuck view shares", func() {
+			shared := count(orders(topic), "user")
+			view(shared)
+			add("w", plan.Materialize{Table: "w"}, pick(shared, "n"))
+		}, "stuck user stuck !count !v !w"},
+		{"a changelog by another key", func() {
+			view(add("rows", plan.Normalize{Key: []string{"id"}}, orders(plan.Scan{Changes: true})))
+		}, "direct user -rows -v ids"},
+		{"joined by person", func() { view(join(plan.InnerJoin, "user", "people")) }, "direct user k -join"},
+		{"joined otherwise", func() { view(join(plan.InnerJoin, "id", "items")) }, "direct user !join"},
+		{"joined to others' rows", func() { view(join(plan.RightJoin, "id", "items")) }, "stuck !join !v"},
+		{"merged with other values", func() {
+			view(add("all", plan.Union{}, orders(topic), scan("items", topic, "id", "user")))
+		}, "stuck"},
+		{"keyed by one of two", func() {
+			sink(scan("pay", topic, "payer", "payee"), "payer")
+		}, "stuck payer payee"},
+		{"a sink with state", func() { sink(count(orders(topic), "user"), "user") }, "direct user sink -count -upserts"},
+		{"a sink by person", func() { sink(orders(topic), "user") }, "direct user sink values"},
+		{"a script", func() {
+			in := orders(topic)
+			view(add("script", plan.Script{Command: []string{"cat"}, Fields: in.Schema.Fields}, in))
+		}, "stuck"},
+	} {
+		p = new(plan.Plan)
+		tt.build()
+		got := summary(Trace(Job{
+			Plan: p, DescribesKey: func(string) bool { return true },
+			Datasets: func(n *plan.Node) []Dataset { return []Dataset{{n.Name, n.Name != "sink"}} },
+		}, known, []string{"orders"}))
+		if got != tt.want {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
+		}
+	}
+}
+
+func summary(r Reach) string {
+	var words []string
+	for _, o := range r.Outputs {
+		words = append(words, fmt.Sprint(o.Way))
+		for _, c := range o.Columns {
+			words = append(words, c.Column)
+		}
+		if o.Sink != nil {
+			words = append(words, o.Sink.Name)
+		}
+		if o.NeedsValues {
+			words = append(words, "values")
+		}
+	}
+	for _, s := range r.States {
+		if s.Drop {
+			words = append(words, "-"+s.Operator)
+		}
+	}
+	for _, u := range r.Unreached {
+		words = append(words, "!"+strings.TrimPrefix(u.Name, "/"))
+	}
+	return strings.Join(words, " ")
+}
