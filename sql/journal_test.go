@@ -6,6 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/formats/erasure/erasuretest"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/internal/journal"
 )
@@ -75,4 +79,26 @@ func TestTimeout(t *testing.T) {
 	if got := ask(t, s, "select 1"); got[0] != "1" {
 		t.Errorf("%v", got)
 	}
+}
+
+// A session that outlives an erasure does not write the erased statements again.
+func TestHistoryStaysErased(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	lake, session := deltalake.NewFolderStore(dir), begin(t, Options{Lake: dir, Who: "ann", Threads: 1})
+	ask(t, session, "select 'walnut'; select 'walnuts'")
+	erasuretest.Erase(t, lake, "a.t", "name", "walnut", erasure.Cut{})
+	l, err := erasure.Load(t.Context(), lake)
+	if err == nil {
+		_, err = erasure.PurgeStatements(t.Context(), lake, l.People(l.Records[0]), clock.Wall().Now())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	ask(t, session, "select 3")
+	reader := begin(t, Options{Lake: dir, Who: "ben", Threads: 1})
+	testenv.Eventually(t, "only the first statement to be erased", func() bool {
+		got := ask(t, reader, "select statement from information_schema.statements where who = 'ann' order by began")
+		return strings.Join(got, "; ") == "[erased]; select 'walnuts'; select 3"
+	})
 }

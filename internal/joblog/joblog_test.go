@@ -345,3 +345,22 @@ func TestCheckpointLinesAreBatched(t *testing.T) {
 		})
 	}
 }
+
+// A purged line keeps its place, and the next attempt does not write it again.
+func TestPurge(t *testing.T) {
+	store := objstore.NewMem(nil)
+	n := startNode(t, store, "ann", secret.New(""))
+	n.say(1, "ann")
+	n.say(2, "ben")
+	n.flush()
+	count, err := Purge(t.Context(), store, nil, func(text []byte) bool { return bytes.Contains(text, []byte("ann")) })
+	if count != 1 || err != nil {
+		t.Fatalf("purged %d lines, want 1: %v", count, err)
+	}
+	n.Describe("j", Job{Attempt: 4})
+	n.say(3, "cat")
+	n.flush()
+	if got := messages(read(t, store, Query{Tail: 10})); got != "[erased] ben cat" {
+		t.Errorf("the log has %q", got)
+	}
+}

@@ -278,6 +278,7 @@ func (r *Recorder) flush(ctx context.Context, s *session, b *buffer) error {
 	}
 	for _, e := range r.take(b) {
 		e.attempt = cmp.Or(e.attempt, job.Attempt)
+		b.writer.enter(e.attempt)
 		b.writer.append(e.format(s.Node, r.hide))
 	}
 	return b.writer.sync(ctx)

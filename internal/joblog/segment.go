@@ -74,6 +74,9 @@ type writer struct {
 	lines  int64   // ever appended
 	drafts []draft // the last is the newest segment, and those before it are not stored yet
 	grown  bool    // the folder has a new segment since it was trimmed
+
+	attempt dataflow.Attempt // the highest so far
+	closed  bool             // the newest segment takes no more lines
 }
 
 type draft struct {
@@ -86,9 +89,16 @@ func newWriter(store objstore.Store, folder, node string) *writer {
 	return &writer{store: store, folder: folder, id: rand.Text()[:10], node: node}
 }
 
+// enter gives a new attempt a new segment, so that no write brings back what Purge has removed from earlier ones.
+func (w *writer) enter(attempt dataflow.Attempt) {
+	if attempt > w.attempt {
+		w.attempt, w.closed = attempt, true
+	}
+}
+
 func (w *writer) append(line string) {
-	if n := len(w.drafts); n == 0 || len(w.drafts[n-1].text)+len(line) > segmentBytes {
-		w.drafts, w.grown = append(w.drafts, draft{first: w.lines}), true
+	if n := len(w.drafts); n == 0 || w.closed || len(w.drafts[n-1].text)+len(line) > segmentBytes {
+		w.drafts, w.grown, w.closed = append(w.drafts, draft{first: w.lines}), true, false
 	}
 	d := &w.drafts[len(w.drafts)-1]
 	d.text, d.stored = append(d.text, line...), false

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // An Erasure is the plan, the progress and the report of erasing some people. It has none of their values. It is
 // stored, so its JSON names never change.
@@ -15,6 +18,25 @@ type Erasure struct {
 	Columns   []IdentityColumn `json:"columns,omitempty" doc:"The declared columns, and their copies."`
 	Steps     []ErasureStep    `json:"steps,omitempty" doc:"In the order in which they run."`
 	Unreached []Unreached      `json:"unreached,omitempty"`
+}
+
+// Changed returns the tables from which the erasure deletes the people's rows.
+func (e *Erasure) Changed() (tables []string) {
+	for _, s := range e.Steps {
+		if s.Action == EraseRows && (s.Way == ByIdentity || s.Way == ByRetractions) {
+			tables = append(tables, s.Dataset)
+		}
+	}
+	return tables
+}
+
+// Report adds the places to Unreached that it does not have yet.
+func (e *Erasure) Report(places ...Unreached) {
+	for _, u := range places {
+		if !slices.Contains(e.Unreached, u) {
+			e.Unreached = append(e.Unreached, u)
+		}
+	}
 }
 
 // An IdentityColumn is a column whose values identify people.
@@ -39,6 +61,21 @@ const (
 	EraseTexts       ErasureAction = "texts"       // purges dead letters, the query history or logs
 )
 
+// An ErasureWay says how a step finds what it removes.
+type ErasureWay string
+
+// The ways of steps.
+const (
+	ByIdentity     ErasureWay = "identity"    // by the identity columns
+	ByValues       ErasureWay = "values"      // the values themselves are the keys of a sink
+	ByRetractions  ErasureWay = "retractions" // the job deletes the rows
+	ByLetters      ErasureWay = "letters"     // by the record in a dead letter
+	BySamples      ErasureWay = "samples"     // by the record that a flow has sampled
+	Anonymous      ErasureWay = "anonymous"   // the rows name nobody, and stay
+	OnlyPurged     ErasureWay = "purge"       // the rows cannot be found, and stay
+	SparingOrphans ErasureWay = "shared"      // files that no version names stay, for other writers to commit
+)
+
 // An ErasureStep is a part of an erasure that can be repeated after a crash.
 type ErasureStep struct {
 	Action  ErasureAction `json:"action"`
@@ -47,6 +84,13 @@ type ErasureStep struct {
 	Began   time.Time     `json:"began,omitzero"`
 	Done    time.Time     `json:"done,omitzero"`
 	Blocked string        `json:"blocked,omitempty" doc:"Why it cannot be done yet, and the cure."`
+
+	Way    ErasureWay       `json:"way,omitempty" doc:"How it finds what it removes."`
+	After  []int            `json:"after,omitempty" doc:"The steps that it waits for, counted from 0."`
+	Reads  []string         `json:"reads,omitempty" doc:"The inputs by which the people reach the job."`
+	Known  []IdentityColumn `json:"known,omitempty" doc:"The columns with which the job was traced."`
+	Trace  string           `json:"trace,omitempty" doc:"A checksum of the result, which must still hold when the job is erased."`
+	Sealed time.Time        `json:"sealed,omitzero" doc:"The time of the version at which time travel ends."`
 
 	Rows    int64  `json:"rows,omitempty" doc:"The rows, keys or texts that it has removed."`
 	Version int64  `json:"version,omitempty" doc:"The table's first version without the people. Time travel ends there."`

@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/lake"
@@ -43,7 +44,7 @@ type User struct{ Name, ID string }
 func (u User) Is(other User) bool { return u.ID == other.ID && (u.ID != "" || u.Name == other.Name) }
 
 const (
-	statementsDir = "_statements/"
+	statementsDir = erasure.StatementsDir
 	cancelDir     = statementsDir + "cancel/"
 	longestText   = 10_000
 	inOneFile     = 500                   // statements
@@ -81,6 +82,8 @@ type Journal struct {
 	signed time.Duration // when the file was written
 
 	wasSlow bool // a slow statement ran a second ago, so its end is written at once
+
+	purged time.Time // of the last erasure that was applied to the statements in memory
 }
 
 // Open starts the journal of a session. A lake that is not there yet has none.
@@ -160,15 +163,52 @@ func (j *Journal) write(ctx context.Context, last bool) {
 		written, j.all = j.all[:n], []*Statement{j.all[n]}
 		j.file, j.fresh = fileOf(j.all[0]), true
 	}
-	var text bytes.Buffer
-	for _, s := range written {
-		_ = json.NewEncoder(&text).Encode(s) // a buffer takes it, and there is nothing that JSON cannot hold
-	}
+	text := encode(written)
 	j.mu.Unlock()
-	_ = j.store.Put(ctx, file, text.Bytes())
+	if j.store.Put(ctx, file, text) == nil && j.purge(ctx, file, written) != nil {
+		j.mu.Lock()
+		j.fresh = true
+		j.mu.Unlock()
+	}
 	if last {
 		j.sweep(ctx)
 	}
+}
+
+func encode(all []*Statement) []byte {
+	var text bytes.Buffer
+	for _, s := range all {
+		_ = json.NewEncoder(&text).Encode(s) // a buffer takes it, and there is nothing that JSON cannot hold
+	}
+	return text.Bytes()
+}
+
+// purge writes a file again if it has brought back what an erasure had removed. A check before the first write would
+// race with the erasure.
+func (j *Journal) purge(ctx context.Context, file string, written []*Statement) error {
+	at, err := erasure.StatementsPurged(ctx, j.store)
+	if err != nil || at.Equal(j.purged) || at.Before(written[0].Began) {
+		return err
+	}
+	ledger, err := erasure.Load(ctx, j.store)
+	if err != nil {
+		return err
+	}
+	m := ledger.Since(written[0].Began)
+	j.mu.Lock()
+	for _, s := range slices.Concat(written, j.all) {
+		for _, text := range []*string{&s.Text, &s.Error} {
+			if !s.Began.After(at) && m.Mentions([]byte(*text)) {
+				*text = erasure.Placeholder
+			}
+		}
+	}
+	if j.stop == nil || j.all[len(j.all)-1].Began.After(at) { // or its error is yet to come
+		j.purged = at
+	}
+	text := encode(written)
+	j.mu.Unlock()
+	return j.store.Put(ctx, file, text)
 }
 
 func fileOf(first *Statement) string {
