@@ -1,6 +1,11 @@
 package api
 
-import "github.com/weirstream/weir/internal/model"
+import (
+	"context"
+	"strconv"
+
+	"github.com/weirstream/weir/internal/model"
+)
 
 // An ErasureRequest asks to erase some people from all that a project stores.
 type ErasureRequest struct {
@@ -20,3 +25,24 @@ type (
 	// Unreached is a place that may still have data of erased people.
 	Unreached = model.Unreached
 )
+
+// Erasures are those of a project.
+type Erasures struct {
+	Erasures []Erasure `json:"erasures" nullable:"false" doc:"Oldest first."`
+}
+
+// Erase starts an erasure, and does not wait for it. It runs until it has Finished or an Error.
+func (c *Client) Erase(ctx context.Context, project string, r ErasureRequest) (Erasure, error) {
+	return call[Erasure](ctx, c, to("POST", "/projects/{}/erasures", project).withBody(r).ifSupported())
+}
+
+// Erasures returns those of a project, oldest first.
+func (c *Client) Erasures(ctx context.Context, project string) (Erasures, error) {
+	return call[Erasures](ctx, c, to("GET", "/projects/{}/erasures", project).ifSupported())
+}
+
+// ResumeErasure tries the blocked steps of an erasure again, and does not wait for them.
+func (c *Client) ResumeErasure(ctx context.Context, project string, id int64) (Erasure, error) {
+	request := to("POST", "/projects/{}/erasures/{}/resume", project, strconv.FormatInt(id, 10))
+	return call[Erasure](ctx, c, request.ifSupported())
+}

@@ -40,7 +40,10 @@ type Project struct {
 	SQL *ProjectSQL `json:"sql,omitempty" doc:"Only if the project has a dialect, a time zone or SQL functions."`
 
 	Indexed bool `json:"indexed,omitempty" doc:"The catalog may have indexes that the project owns."`
-	Granted bool `json:"granted,omitempty" doc:"The catalog may have grants that the project has declared."`
+
+	Identities []IdentityColumn `json:"identities,omitempty" doc:"The columns that identify people."`
+	Erases     bool             `json:"erases,omitempty" doc:"It has had identities. A request without this keeps them as they are."`
+	Granted    bool             `json:"granted,omitempty" doc:"The catalog may have grants that the project has declared."`
 }
 
 // A Wait says that a job is suspended when a table changes, until an apply upgrades it.
@@ -170,6 +173,7 @@ type ColumnLineage struct {
 	Name string      `json:"name"`
 	Type string      `json:"type,omitempty"`
 	From []ColumnRef `json:"from,omitempty"`
+	Copy bool        `json:"copy,omitempty" doc:"A task copies the values unchanged. Set only in projects with identities."`
 }
 
 // A ColumnRef names a column of a dataset.

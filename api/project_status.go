@@ -47,6 +47,7 @@ type ProblemKind string
 const (
 	ApplyUnfinished   ProblemKind = "apply_unfinished"
 	RebuildUnfinished ProblemKind = "rebuild_unfinished"
+	ErasureUnfinished ProblemKind = "erasure_unfinished"
 	ResourceMissing   ProblemKind = "missing"        // a job, a DAG or a topic
 	ResourceStopped   ProblemKind = "stopped"        // a job, or a DAG that is paused
 	JobFailed         ProblemKind = "job_failed"     // it no longer restarts

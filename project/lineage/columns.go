@@ -109,6 +109,7 @@ func (s *outputSet) add(o api.Output) {
 			to.Columns = append(to.Columns, c)
 			continue
 		}
+		to.Columns[k].Copy = bothCopy(to.Columns[k].Copy, to.Columns[k].From, c.Copy, c.From)
 		to.Columns[k].Type, to.Columns[k].From = cmp.Or(to.Columns[k].Type, c.Type), union(to.Columns[k].From, c.From)
 	}
 }

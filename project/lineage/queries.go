@@ -36,7 +36,7 @@ func (s *session) queryOver(q *syntax.Query, table func(syntax.Table) (relation,
 		return relation{{name: AnyColumn}}
 	}
 	for _, c := range tree.Items {
-		r = append(r, field{name: c.Name, from: originsOf(c)})
+		r = append(r, field{name: c.Name, from: originsOf(c), copied: isCopy(c, map[*resolve.Column]bool{})})
 	}
 	return r
 }
@@ -68,6 +68,36 @@ func originsOf(c *resolve.Column) origins {
 	return union(all...)
 }
 
+// isCopy reports whether a column is sure to have the unchanged values of its origins. known has the results so far.
+func isCopy(c *resolve.Column, known map[*resolve.Column]bool) bool {
+	if result, ok := known[c]; ok {
+		return result
+	}
+	known[c] = false // in a recursive query
+	if scan := c.Scan; scan != nil {
+		known[c] = scan.Handle.(relation)[slices.Index(scan.Columns, c)].copied
+		return known[c]
+	}
+	name := c.Name // which its origins must have, unlike the struct of a field
+	switch def := c.Def.(type) {
+	case nil:
+	case *resolve.Member:
+		name = AnyColumn
+	case *resolve.Expr:
+		x, ok := def.Syntax.(*syntax.Column)
+		if !ok {
+			return false
+		}
+		name = x.Name[len(x.Name)-1].Name
+	default:
+		return false
+	}
+	known[c] = len(c.From) > 0 && !slices.ContainsFunc(c.From, func(from *resolve.Column) bool {
+		return !strings.EqualFold(from.Name, name) || !isCopy(from, known)
+	})
+	return known[c]
+}
+
 // A scope has the tables that the expressions of a statement read.
 type scope struct {
 	with *syntax.With
@@ -85,6 +115,12 @@ func (sc scope) selecting(x syntax.Expr) *syntax.Query {
 
 // value returns the origins of an expression, which may be nil.
 func (s *session) value(x syntax.Expr, sc scope) origins { return s.query(sc.selecting(x)).origins() }
+
+// assign returns the column that gets the value of an expression at a path.
+func (s *session) assign(path []string, x syntax.Expr, sc scope) field {
+	r := s.query(sc.selecting(x))
+	return field{name: path[0], from: r.origins(), copied: len(path) == 1 && len(r) == 1 && r[0].copied}
+}
 
 // valueOver is value for an expression over some columns.
 func (s *session) valueOver(x syntax.Expr, columns relation) origins {

@@ -9,6 +9,7 @@ import (
 type field struct {
 	name, typ string
 	from      origins
+	copied    bool // its values are those of its origins, unchanged
 }
 
 // A relation is the columns of a table or a query. It is immutable.
@@ -49,7 +50,8 @@ func (r relation) at(i int) origins {
 // into returns the columns that get the values by position.
 func (r relation) into(names []string) (out relation) {
 	for i, name := range names {
-		out = append(out, field{name: name, from: r.at(i)})
+		copied := i < len(r) && r[i].copied && !slices.ContainsFunc(r[:i+1], isOpen)
+		out = append(out, field{name: name, from: r.at(i), copied: copied})
 	}
 	return out
 }
@@ -68,10 +70,16 @@ func (r relation) unionByName(other relation) relation {
 	out := slices.Clone(r)
 	for _, f := range other {
 		if i := slices.IndexFunc(out, func(known field) bool { return strings.EqualFold(known.name, f.name) }); i >= 0 {
+			out[i].copied = bothCopy(out[i].copied, out[i].from, f.copied, f.from)
 			out[i].from = union(out[i].from, f.from)
 		} else {
 			out = append(out, f)
 		}
 	}
 	return out
+}
+
+// bothCopy reports whether a column that is written twice has only copies. A declaration has no origins.
+func bothCopy(a bool, fromA origins, b bool, fromB origins) bool {
+	return (a || b) && (a || fromA == nil) && (b || fromB == nil)
 }

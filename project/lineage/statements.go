@@ -195,7 +195,7 @@ func (s *session) readDatasets(names []string, datasets ...api.Dataset) (r relat
 		names = []string{AnyColumn}
 	}
 	for _, name := range names {
-		r = append(r, field{name: name, from: columnOf(name, datasets...)})
+		r = append(r, field{name: name, from: columnOf(name, datasets...), copied: true})
 	}
 	return r
 }
@@ -222,7 +222,7 @@ func (s *session) writeDataset(d api.Dataset, mode api.WriteMode, columns relati
 	}
 	o := api.Output{Dataset: d, Mode: mode, Inputs: s.takeInputs()}
 	for _, f := range relation(nil).unionByName(columns) {
-		o.Columns = append(o.Columns, api.ColumnLineage{Name: f.name, Type: f.typ, From: f.from})
+		o.Columns = append(o.Columns, api.ColumnLineage{Name: f.name, Type: f.typ, From: f.from, Copy: f.copied})
 	}
 	s.outputs.add(o)
 }
@@ -311,7 +311,7 @@ func (s *session) assigned(all []*syntax.Assignment, sc scope, table syntax.Name
 				break
 			}
 		}
-		r = append(r, field{name: name[0], from: s.value(a.Value, sc)})
+		r = append(r, s.assign(name, a.Value, sc))
 	}
 	return r
 }
@@ -338,7 +338,7 @@ func (s *session) merge(n *syntax.Merge) {
 			columns = append(columns, s.query(source.selecting(new(syntax.Star)))...)
 		default:
 			for _, name := range names {
-				columns = append(columns, field{name: name, from: s.value(&syntax.Column{Name: syntax.NewName(name)}, source)})
+				columns = append(columns, s.assign([]string{name}, &syntax.Column{Name: syntax.NewName(name)}, source))
 			}
 		}
 	}

@@ -43,7 +43,8 @@ type Options struct {
 
 	// Partial, if it is not nil, makes the resolver follow only names, as lineage needs it. It then accepts unknown
 	// functions and tables with unknown columns, and calls Partial for each part that is not parsed. Of the tree, only
-	// the Items of the query are valid, and of columns only ID, Name, From, Scan, Open and a Def that is a *Member.
+	// the Items of the query are valid, and of columns only ID, Name, From, Scan, Open, a Def that is a *Member,
+	// and the Syntax of one that is an *Expr.
 	Partial func(unparsed *syntax.Raw, isQuery bool)
 	// Unknown, with Partial, gets each name that neither a known nor an Open column can have.
 	Unknown func(name *syntax.Column, mistake *syntax.Error)
