@@ -124,6 +124,18 @@ func (c *Catalog) DropDatabase(ctx context.Context, name string) error {
 	})
 }
 
+// Dropped returns the folders of the dropped tables that still have their files, by DATABASE.TABLE.
+func (c *Catalog) Dropped(ctx context.Context) (map[string][]string, error) {
+	names, err := c.folders(ctx, trash)
+	all := map[string][]string{}
+	for _, name := range names {
+		parts := strings.SplitN(name, "-", 3)
+		table := parts[len(parts)-1]
+		all[table] = append(all[table], trash+name)
+	}
+	return all, err
+}
+
 // EmptyTrash deletes the files of tables that were dropped longer ago than keep.
 func (c *Catalog) EmptyTrash(ctx context.Context, keep time.Duration) error {
 	names, err := c.folders(ctx, trash)

@@ -134,6 +134,7 @@ type Cluster struct {
 	settings    *projects.Settings
 	monitor     *monitor.Monitor
 	rebuilds    rebuilds
+	erasures    *Erasures
 	indexes     lazyIndexes
 	stopSlots   func() // it is set together with rebuilds.stop
 	diagnostics *diagnostics
@@ -260,6 +261,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	c.settings.Store = projects.NewStore(projects.Options{
 		Objects: c.store, Leads: log.Verify, Clock: clock.Wall(), Log: opts.Log,
 	})
+	c.erasures = &Erasures{c: c, wake: make(chan struct{}, 1)}
 	up, down := new(link), new(link)
 	joined := opts.TaskManagers != ""
 	if !joined || opts.Slots > 0 {
@@ -281,7 +283,8 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	}
 	if c.Jobs, err = jobmanager.New(jobmanager.Options{Store: c.store, Slots: opts.Slots, KeepJobs: opts.KeepJobs, Held: opts.Held, Release: c.releaseInputs, Lease: opts.Lease, StayPut: opts.StayPut, Pack: c.packPath, Log: opts.Log, Outlived: joined, Loads: c.loads, Runtime: jobRuntime{c}, Level: c.level,
 		Views:     lakeViews{c},
-		Waits:     c.waitsForApply,
+		Waits:     c.erasures.waits,
+		Erases:    c.settings.Store.MayErase,
 		Alias:     c.settings.Store.AliasOf,
 		ViewClock: opts.ViewClock}, decided.jobs, log, down); err != nil {
 		return err
@@ -341,6 +344,7 @@ func (c *Cluster) Close() error {
 	if c.rebuilds.stop != nil { // after the job manager, for whose handover it may be waiting
 		c.rebuilds.stop()
 		c.stopSlots()
+		c.erasures.driving.Wait()
 	}
 	if c.members != nil {
 		c.members.Close()
@@ -404,6 +408,9 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		s, err = c.firstSubmission(ctx, r)
 	} else {
 		s, err = c.submission(ctx, r, old)
+	}
+	if err == nil {
+		err = c.erasures.CheckFree(ctx, s.Pipeline)
 	}
 	if err == nil {
 		err = c.keepReplacing(ctx, &s, r.Restore)

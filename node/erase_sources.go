@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,6 +18,8 @@ import (
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/stream/spi"
 )
+
+var errNoCut = errors.New("only kafka and files sources can drop erased records")
 
 // A cutter is the driver of a source that drops the records of erased people.
 type cutter interface {
@@ -49,8 +52,7 @@ func (c *Cluster) cutOf(ctx context.Context, j *fsm.Job, dataset api.Dataset) (e
 			return driver.Cut(ctx, env)
 		}
 	}
-	return erasure.Cut{}, fmt.Errorf("the job %s has no source of %s that can drop erased records: "+
-		"only kafka and files can", j.Pipeline, dataset)
+	return erasure.Cut{}, fmt.Errorf("%s in the job %s: %w", dataset, j.Pipeline, errNoCut)
 }
 
 // sourceOfTopic returns a source that reaches a topic as another source or a sink reaches its own.

@@ -121,6 +121,8 @@ func (e jobEraser) traceCode(j *fsm.Job, known []model.IdentityColumn, changed [
 	reach.Unreached = []model.Unreached{{
 		Kind: "state", Name: string(j.Pipeline), Reason: "Weir cannot tell what the state of a Go job has of a person",
 		Cure: "edit it with weir state, or start the job with --fresh",
+	}, {
+		Kind: "job", Name: string(j.Pipeline), Reason: "the sources of a Go job drop erased records only if they are JSON",
 	}}
 	return reach
 }

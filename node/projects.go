@@ -51,7 +51,17 @@ func (c *Cluster) PutProject(ctx context.Context, p api.Project) (*api.Project, 
 	if err := c.MayRefer(ctx, p.Settings, map[string]string{"": p.OpenLineage}); err != nil {
 		return nil, err
 	}
-	return c.settings.PutProject(ctx, p)
+	if p.Erases || len(p.Identities) > 0 {
+		if err := c.checkSpeaks(ctx, control.Erasures, "erase people"); err != nil {
+			return nil, err
+		}
+	}
+	var stored *api.Project
+	err := c.erasures.whileIdle(ctx, p.Name, func() (err error) {
+		stored, err = c.settings.PutProject(ctx, p)
+		return err
+	})
+	return stored, err
 }
 
 // CheckDeclaresGrants refuses the grants of a project while an older node, which could not read them, is left.
@@ -92,6 +102,7 @@ func (c *Cluster) ConnectKafka(ctx context.Context, settings map[string]string, 
 func (c *Cluster) ProjectStatus(ctx context.Context, p *api.Project) (api.ProjectStatus, error) {
 	s, err := c.monitor.ProjectStatus(ctx, p)
 	sqlJobs{c}.noteTimeFilters(ctx, p, s.Datasets)
+	s.Problems = append(s.Problems, c.erasures.problems(ctx, p)...)
 	s.Cost = bill.OfProjects(c.Billing(), c.Jobs.Jobs(), p)
 	return s, err
 }

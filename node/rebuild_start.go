@@ -41,6 +41,9 @@ func (c *Cluster) Rebuild(ctx context.Context, pipeline string, req api.RebuildR
 	planning := c.rebuilds.planning(info.Pipeline)
 	planning.Lock()
 	defer planning.Unlock()
+	if err := c.erasures.CheckFree(ctx, info.Pipeline); err != nil {
+		return started, err
+	}
 	ctx = context.WithoutCancel(ctx) // a client that leaves must not leave the job stopped
 	for try := 1; ; try++ {
 		r := rebuild{RebuildRequest: req, c: c, last: c.Jobs.Last(info.Pipeline)}

@@ -24,6 +24,7 @@ func (c *Cluster) Recover(ctx context.Context, r api.RecoveryRequest) (done api.
 		Jobs: c.Jobs, Backups: c.backups, Store: c.opts.Checkpoints,
 		Packs: c.sharing.RLocker(), Unfit: c.unfit, Log: c.opts.Log,
 	}
+	defer c.erasures.kick()
 	return recoverer.Recover(ctx, r)
 }
 

@@ -124,6 +124,7 @@ func loadWith(
 		l.checkDeclaredColumns()
 		l.orderJobs()
 		l.readAlerts()
+		l.readIdentities()
 		l.configureJobs()
 		l.followGoals()
 	}

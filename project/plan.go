@@ -403,6 +403,7 @@ func (p *Plan) planRecord() {
 	}{
 		{"connections or channels", p.before.Settings, now.Settings, len(p.before.Settings)+len(now.Settings) == 0},
 		{"alerts", p.before.Alerts, now.Alerts, len(p.before.Alerts)+len(now.Alerts) == 0},
+		{"identities", p.before.Identities, now.Identities, len(p.before.Identities)+len(now.Identities) == 0},
 		{"the address for OpenLineage events", p.before.OpenLineage, now.OpenLineage, false},
 	} {
 		if !part.empty && digestOf(part.before) != digestOf(part.now) {
@@ -445,6 +446,7 @@ func (p *Plan) record() api.Project {
 	r := api.Project{
 		Name: p.Project, Environment: p.Environment, Revision: p.before.Revision, Resources: p.resources(),
 		Settings: p.project.Settings, Alerts: p.project.Alerts, OpenLineage: p.project.Environment.OpenLineage, Rebuilds: p.rebuilds,
+		Identities: p.project.Identities, Erases: p.before.Erases || p.project.Identities != nil,
 		Writers: map[string]string{}, Indexed: p.indexed, Granted: p.before.Granted || len(p.grants) > 0,
 	}
 	// Any other project keeps the record that earlier releases wrote, and that their clusters accept.

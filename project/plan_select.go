@@ -242,7 +242,7 @@ func (p *Plan) keepUnselected(r *api.Project) {
 	maps.Copy(r.Settings, p.before.Settings)
 	r.Alerts, r.Rebuilds = nil, slices.Clone(r.Rebuilds)
 	if p.before.Revision > 0 {
-		r.SQL, r.OpenLineage = p.before.SQL, p.before.OpenLineage
+		r.SQL, r.OpenLineage, r.Identities = p.before.SQL, p.before.OpenLineage, p.before.Identities
 	}
 	for _, rule := range p.before.Alerts {
 		rule.Jobs = slices.DeleteFunc(slices.Clone(rule.Jobs), func(job string) bool {

@@ -36,6 +36,8 @@ type Project struct {
 	Jobs   []*Job // that run all the time, each after those whose outputs it reads
 	DAGs   []*DAG
 	Alerts []api.AlertRule
+	// Identities are the columns that identify people.
+	Identities []api.IdentityColumn
 	// Freshness has the checkpoint intervals of the jobs that a freshness goal depends on.
 	Freshness []freshness.Choice
 
@@ -183,6 +185,11 @@ func (p *Project) Resources() []api.Resource {
 	if p.Freshness == nil { // it keeps the record that earlier releases wrote, and that their clusters accept
 		for i := range all {
 			all[i].Outputs = withoutLookupMarks(all[i].Outputs)
+		}
+	}
+	if p.Identities == nil {
+		for i := range all {
+			all[i].Outputs = withoutCopyMarks(all[i].Outputs)
 		}
 	}
 	return all

@@ -51,7 +51,7 @@ var (
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn JobSteps Trends FlameGraph Databases Tables Topics Workspace
-		ReadWorkspaceFile SaveWorkspaceFile`)
+		ReadWorkspaceFile SaveWorkspaceFile Erase Erasures ResumeErasure`)
 )
 
 func TestEveryOperationIsSearchedForCanaries(t *testing.T) {

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/browse"
@@ -213,6 +214,10 @@ func (c ownCluster) Table(ctx context.Context, path string) (*deltalake.Table, e
 		return nil, err
 	}
 	return deltalake.Open(ctx, store, deltalake.TableOptions{})
+}
+
+func (c ownCluster) Erasures(ctx context.Context) (*erasure.Ledger, error) {
+	return c.s.cluster.Erasures().Ledger(ctx)
 }
 
 func (c ownCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequest) (j api.JobInfo, err error) {

@@ -138,6 +138,9 @@ func (s *server) rebuildTables(r *http.Request, req api.RebuildRequest) (api.Reb
 func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, error) {
 	i, err := s.job(r)
 	if err == nil {
+		err = s.cluster.Erasures().CheckCancel(r.Context(), i.Pipeline)
+	}
+	if err == nil {
 		err = s.jobs.Cancel(r.Context(), i.ID)
 	}
 	return api.JobRef{Job: i.ID}, err

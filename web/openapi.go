@@ -191,6 +191,7 @@ var pathDocs = map[string]string{
 	"run":               "A run's id, the day of its data interval, or the word last.",
 	"request":           "The request-id of an earlier response.",
 	"connection":        "The name of a Kafka connection in the cluster's settings, such as default.",
+	"erasure":           "The id of an erasure.",
 	"epoch":             "The number of a savepoint.",
 	"from":              "The operator that sends the rows.",
 	"to":                "The operator that receives the rows.",

@@ -76,6 +76,9 @@ func (s *server) takeCheckpoint(r *http.Request) (api.Triggered, error) {
 
 func (s *server) takeSavepoint(r *http.Request) (api.Triggered, error) {
 	i, err := s.job(r)
+	if err == nil {
+		err = s.cluster.Erasures().CheckFree(r.Context(), i.Pipeline)
+	}
 	if err != nil {
 		return api.Triggered{}, err
 	}
@@ -94,6 +97,9 @@ func (s *server) takeSavepoint(r *http.Request) (api.Triggered, error) {
 
 func (s *server) stopJob(r *http.Request) (api.Triggered, error) {
 	i, err := s.job(r)
+	if err == nil {
+		err = s.cluster.Erasures().CheckFree(r.Context(), i.Pipeline)
+	}
 	if err != nil {
 		return api.Triggered{}, err
 	}

@@ -44,6 +44,7 @@ const (
 	SQLKeys        = 17
 	Identities     = 18
 	ProjectGrants  = 18
+	Erasures       = 18
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

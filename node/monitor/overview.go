@@ -127,6 +127,23 @@ func (o *Overview) Lineage(ctx context.Context) (api.Lineage, error) {
 	return status.Lineage(projects, facts, details, o.opts.Connectors), nil
 }
 
+// Outside returns the jobs and DAGs that a project does not own. Unlike Lineage, it waits for their files.
+func (o *Overview) Outside(ctx context.Context, p *api.Project) []api.Resource {
+	owned := map[api.ResourceKind]map[string]bool{api.JobResource: {}, api.DAGResource: {}}
+	for _, r := range p.Resources {
+		if names := owned[r.Kind]; names != nil {
+			names[r.Name] = true
+		}
+	}
+	all := o.otherDAGs(ctx, owned[api.DAGResource])
+	for _, j := range o.opts.Jobs.Jobs() {
+		if name := string(j.Pipeline); !owned[api.JobResource][name] {
+			all = append(all, api.Resource{Kind: api.JobResource, Name: name, Outputs: o.outlines.Of(ctx, &j).Outputs})
+		}
+	}
+	return all
+}
+
 // Lags returns the end-to-end lags and the freshness goals of the datasets of all projects.
 func (o *Overview) Lags(ctx context.Context) ([]api.DatasetStatus, error) {
 	projects, err := o.opts.Settings.Store.All(ctx)

@@ -27,7 +27,7 @@ import (
 
 const (
 	folder        = "projects/"
-	formatVersion = 1
+	formatVersion = 2
 	// keptRevisions is how many records of each project stay in the store.
 	keptRevisions = 100
 )
@@ -176,6 +176,20 @@ func (s *Store) All(ctx context.Context) (all []*api.Project, err error) {
 	return all, nil
 }
 
+// MayErase reports whether the lake may have erasures: a project has had identities, or the records cannot be read.
+func (s *Store) MayErase(ctx context.Context) bool {
+	now, err := s.cached(ctx)
+	if err != nil {
+		return true
+	}
+	for _, p := range now.byName {
+		if p.Erases {
+			return true
+		}
+	}
+	return false
+}
+
 func notFound(name string) error {
 	return api.Errorf(api.NotFound, "the cluster has no project %q: weir apply creates it", name)
 }
@@ -217,6 +231,10 @@ func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 		return nil, err
 	}
 	old := now.byName[p.Name]
+	p.Erases = p.Erases || len(p.Identities) > 0
+	if old != nil && old.Erases && !p.Erases { // the client does not know the fields
+		p.Identities, p.Erases = old.Identities, true
+	}
 	if old != nil && (p.Revision == old.Revision-1 || p.Revision == 0) && sameContent(*old, p) {
 		return old, nil
 	}
@@ -247,7 +265,11 @@ func sameContent(a, b api.Project) bool {
 }
 
 func (s *Store) write(ctx context.Context, p *api.Project) error {
-	text, err := json.Marshal(object{formatVersion, *p})
+	version := 1
+	if p.Erases { // an older leader would ignore the erasures
+		version = 2
+	}
+	text, err := json.Marshal(object{version, *p})
 	if err != nil {
 		return err
 	}

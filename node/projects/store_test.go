@@ -115,7 +115,9 @@ func TestHistoryIsBounded(t *testing.T) {
 func TestStoredRecords(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"version":1,"record":{"project":"shop","environment":"prod","revision":7,"state":"applied","resources":[{"kind":"job","name":"a"}]}}`: "",
-		`{"version":2,"record":[]}`: "use a newer weir",
+		`{"version":2,"record":{"project":"shop","revision":7,"resources":[{"kind":"job","name":"a"}],"erases":true,
+			"identities":[{"identity":"customer","dataset":"topic:orders","column":"user"}]}}`: "",
+		`{"version":3,"record":[]}`: "use a newer weir",
 		`{"version":1,"rec`:         "projects/shop/00000000000000000007.json in the checkpoint store is damaged",
 	} {
 		objects := newMem()
@@ -124,6 +126,24 @@ func TestStoredRecords(t *testing.T) {
 		}
 		if _, err := leader(objects).Get(t.Context(), "shop"); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}
+
+// An older client leaves the identities as they are, and a project that removes them still has its erasures.
+func TestIdentitiesOutlastOlderClients(t *testing.T) {
+	s, p := leader(newMem()), record("shop", 0, "a")
+	if put(t, s, p, 1); s.MayErase(t.Context()) {
+		t.Error("a project without identities erases")
+	}
+	p.Revision, p.Identities = 1, []api.IdentityColumn{{Identity: "customer", Dataset: "t", Column: "id"}}
+	put(t, s, p, 2)
+	for i, knows := range []bool{false, true} {
+		p = record("shop", int64(2+i), "a")
+		p.Erases = knows
+		got, err := s.Put(t.Context(), p)
+		if err != nil || (got.Identities == nil) != knows || !s.MayErase(t.Context()) {
+			t.Errorf("got %+v, %v", got, err)
 		}
 	}
 }

@@ -53,6 +53,7 @@ type Config struct {
 	Airflow  string   // the version whose defaults apply to Airflow files: "2" or "3"
 	Ignore   []Pinned // patterns of files that are not part of the project
 
+	Identities   []Identity
 	AirflowFiles AirflowFiles
 	Environments map[string]*Environment // always has Dev
 }
@@ -64,6 +65,12 @@ type Position struct{ Line, Column int }
 type Pinned struct {
 	Value string
 	Position
+}
+
+// An Identity is a column whose values identify people.
+type Identity struct {
+	Name   string // such as customer
+	Column Pinned // DATASET.COLUMN
 }
 
 // A Topic is a Kafka topic that the project owns. Its name may end in @CONNECTION.

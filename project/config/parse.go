@@ -74,6 +74,7 @@ func (r *reader) root(root *yaml.Node) {
 		},
 		"airflow":      func(n *yaml.Node) { r.airflow(c, n) },
 		"renamed":      r.each("renamed", r.renamed),
+		"identities":   r.each("identities", r.identity),
 		"ignore":       r.list(r.ignore),
 		"environments": func(n *yaml.Node) { environments = n },
 		"parameters":   misplaced, "connections": misplaced, "channels": misplaced, "cluster": misplaced,
@@ -93,6 +94,17 @@ func (r *reader) root(root *yaml.Node) {
 	}
 	if c.Environments[Dev] == nil {
 		c.Environments[Dev] = newEnvironment(Dev, root)
+	}
+}
+
+func (r *reader) identity(key, n *yaml.Node) {
+	var columns []Pinned
+	r.pinnedList(&columns)(n)
+	if !plainName.MatchString(key.Value) || columns == nil {
+		r.At(key, "an identity is a plain name with its columns, such as customer: [topic:orders.user]")
+	}
+	for _, c := range columns {
+		r.c.Identities = append(r.c.Identities, Identity{key.Value, c})
 	}
 }
 

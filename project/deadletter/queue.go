@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/stream"
 )
@@ -40,6 +41,8 @@ type Cluster interface {
 	Kafka(ctx context.Context, connection, topic string) (*kgo.Client, error)
 	// Table opens the table that a sink names by path.
 	Table(ctx context.Context, path string) (*deltalake.Table, error)
+	// Erasures returns those of the lake, or nil if no project has identities.
+	Erasures(ctx context.Context) (*erasure.Ledger, error)
 	// RunFlow submits the text of a flow, and returns its job.
 	RunFlow(ctx context.Context, text []byte, req api.JobRequest) (api.JobInfo, error)
 	// Replay gives letters to a running Go job.

@@ -24,6 +24,8 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -95,7 +97,18 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Re
 			return err
 		}
 		defer cl.Close()
-		return readTopic(ctx, cl, from.Options["topic"], decode)
+		ledger, err := c.Erasures(ctx)
+		if err != nil {
+			return err
+		}
+		topic := from.Options["topic"]
+		erased := ledger.ErasedLetters(lineage.Parse("topic:" + topic + "@" + from.Options["connection"]).String())
+		return readTopic(ctx, cl, topic, func(rec *kgo.Record) error {
+			if erased(erasure.Position{Split: fmt.Sprint(topic, "/", rec.Partition), Offset: rec.Offset}, rec.Value) {
+				return nil
+			}
+			return decode(rec.Value)
+		})
 	case delta.Kind:
 		t, err := c.Table(ctx, from.Options["path"])
 		if errors.Is(err, deltalake.ErrNotFound) {
@@ -143,7 +156,7 @@ func readFile(name string, each func([]byte) error) error {
 	return lines.Err()
 }
 
-func readTopic(ctx context.Context, cl *kgo.Client, name string, each func([]byte) error) error {
+func readTopic(ctx context.Context, cl *kgo.Client, name string, each func(*kgo.Record) error) error {
 	t, err := fetch.Open(ctx, cl, name)
 	if errors.As(err, new(*fetch.MissingError)) {
 		return api.Wrap(api.NotFound, err)
@@ -155,7 +168,7 @@ func readTopic(ctx context.Context, cl *kgo.Client, name string, each func([]byt
 	if err != nil {
 		return err
 	}
-	return t.Read(ctx, fetch.ReadOptions{Spans: spans}, func(rec *kgo.Record) error { return each(rec.Value) })
+	return t.Read(ctx, fetch.ReadOptions{Spans: spans}, each)
 }
 
 func readTable(ctx context.Context, t *deltalake.Table, each func(flowjob.Refusal) error) error {

@@ -9,7 +9,7 @@ import (
 // Commands returns the commands that act on a project in a cluster.
 func Commands() []*cobra.Command {
 	c := new(client.Conn)
-	connected := c.Bind(rebuildCommand(c), statusCommand(c))
+	connected := c.Bind(rebuildCommand(c), eraseCommand(c), statusCommand(c))
 	return append(connected, c.BindLazily(applyCommand(c))...)
 }
 

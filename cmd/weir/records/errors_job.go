@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -23,6 +24,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -112,6 +114,25 @@ func (r remoteCluster) Kafka(ctx context.Context, connection, _ string) (*kgo.Cl
 
 func (r remoteCluster) Table(ctx context.Context, path string) (*deltalake.Table, error) {
 	return tableOf(ctx, r.c, path)
+}
+
+func (r remoteCluster) Erasures(ctx context.Context) (*erasure.Ledger, error) {
+	all, err := r.c.API.Projects(ctx)
+	if errors.Is(err, api.NoRoute) {
+		return nil, nil
+	}
+	if err != nil || !slices.ContainsFunc(all.Projects, func(p api.Project) bool { return p.Erases }) {
+		return nil, err
+	}
+	root, err := r.c.Lake(ctx)
+	if err != nil {
+		return nil, err
+	}
+	lake, err := cloud.Open(ctx, root)
+	if err != nil {
+		return nil, err
+	}
+	return erasure.Load(ctx, lake)
 }
 
 func (r remoteCluster) RunFlow(ctx context.Context, text []byte, req api.JobRequest) (j api.JobInfo, err error) {

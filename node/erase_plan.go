@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/identity"
+)
+
+// erasureFacts are the erase.Facts of a cluster.
+type erasureFacts struct {
+	erase.Tables
+	c *Cluster
+}
+
+func newErasureFacts(c *Cluster) erasureFacts {
+	return erasureFacts{c: c, Tables: func(ctx context.Context, table string) (deltalake.Store, error) {
+		root, err := c.Lake()
+		if err != nil {
+			return nil, err
+		}
+		if _, _, named := tablename.Split(table); named && !strings.Contains(table, "/") {
+			if store, err := c.storeOfTable(ctx, table); store != nil || err != nil {
+				return store, err
+			}
+		}
+		at, err := driver.Find(ctx, cloud.Open, table, root)
+		if err != nil {
+			return nil, err
+		}
+		return cloud.Open(ctx, catalog.Reach(root, at))
+	}}
+}
+
+func (f erasureFacts) Trace(
+	ctx context.Context, job string, known []api.IdentityColumn, changed []string,
+) (identity.Reach, error) {
+	reach, err := jobEraser{f.c}.trace(ctx, dataflow.Pipeline(job), known, changed)
+	if err != nil || !f.finished(job) {
+		return reach, err
+	}
+	for i := range reach.Outputs { // it will never retract a row
+		switch o := &reach.Outputs[i]; {
+		case o.Way == identity.Anonymous || o.Way == identity.Stuck:
+		case len(o.Columns) > 0:
+			o.Way, o.Sink = identity.Direct, nil
+		default:
+			o.Way, o.Why = identity.Stuck, "its job has finished, so no deletes reach it"
+		}
+	}
+	reach.Unreached = append(reach.Unreached, api.Unreached{Kind: "job", Name: job,
+		Reason: "it has finished, so its checkpoints and savepoints stay", Cure: "delete them"})
+	return reach, nil
+}
+
+// finished reports whether a job has read all its input, and so cannot resume.
+func (f erasureFacts) finished(job string) bool {
+	p := dataflow.Pipeline(job)
+	return f.c.Jobs.Live(p) == nil && f.c.Jobs.Drained(p)
+}
+
+func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views []string) error {
+	if f.c.Jobs.Live(dataflow.Pipeline(job)) == nil {
+		return errors.New("its job does not run")
+	}
+	started, err := f.c.Rebuild(ctx, job, api.RebuildRequest{ID: "erasure", Tables: views, DryRun: true})
+	if err == nil && len(started.Readers) > 0 {
+		return errors.New("that would stop the jobs that read only its appends")
+	}
+	return err
+}
+
+// plan returns the checked plan of a request. That of a dry run has the numbers of rows.
+func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
+	if err := erasure.CheckValues(p.Identities, req.Values); err != nil {
+		return plan, api.Wrap(api.InvalidRequest, err)
+	}
+	plan, err = erase.Plan(ctx, f, p, f.c.Overview().Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
+	if err != nil {
+		return plan, err
+	}
+	if err = f.Check(ctx, &plan, req.Values); err == nil && req.DryRun {
+		err = f.Count(ctx, &plan, req.Values)
+	}
+	if err != nil {
+		return plan, err
+	}
+	err = f.reportStores(ctx, &plan)
+	return plan, err
+}
+
+// reportStores names the copies of a plan's tables that buckets, the trash and SQL servers may have.
+func (f erasureFacts) reportStores(ctx context.Context, plan *api.Erasure) error {
+	root, err := f.c.Lake()
+	if err != nil {
+		return err
+	}
+	names, err := catalog.Open(ctx, root, clock.Wall())
+	if err != nil {
+		return err
+	}
+	dropped, err := names.Dropped(ctx)
+	if err != nil {
+		return err
+	}
+	checkpoints, _ := f.c.opts.Secrets.Reveal(f.c.opts.Checkpoints) // that succeeded when the store was opened
+	places := map[string]string{"the lake": root, "the checkpoint store": checkpoints}
+	for _, s := range plan.Steps {
+		if s.Action == model.EraseHistory {
+			places[s.Dataset] = s.Dataset
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(places)) {
+		if at := places[name]; strings.Contains(at, "://") && !strings.HasPrefix(at, "file://") {
+			plan.Report(api.Unreached{Kind: "bucket", Name: name,
+				Reason: "it may keep old versions of objects, or empty folders",
+				Cure:   "let noncurrent versions and snapshots expire"})
+		}
+	}
+	for _, table := range slices.Sorted(maps.Keys(dropped)) {
+		for _, folder := range dropped[table] {
+			if places[lineage.Table(table).Name] != "" {
+				plan.Report(api.Unreached{Kind: "trash", Name: folder, Reason: "it is a dropped table of the same name",
+					Cure: "delete that folder of the lake, or let it expire"})
+			}
+		}
+	}
+	plan.Report(api.Unreached{Kind: "cache", Name: "servers",
+		Cure:   "query the tables on each server, and delete the folders of those that are down",
+		Reason: "each drops its indexes and cached files of a table only when it next reads that table's log"})
+	return nil
+}

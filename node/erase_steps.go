@@ -1,0 +1,282 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/view"
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+const (
+	stepTries     = 5
+	tasksPatience = time.Hour        // for the tasks that write a table
+	notesPatience = 20 * time.Second // for readers to note what they have read
+)
+
+// erasureSteps is the erase.Cluster of one erasure.
+type erasureSteps struct {
+	erasureFacts
+	lake   deltalake.Store
+	ledger *erasure.Ledger
+	record *erasure.Record
+}
+
+// pollUntil calls check at growing intervals, until it is done or fails.
+func pollUntil(ctx context.Context, check func(waited time.Duration) (done bool, _ error)) error {
+	began := clock.Wall().Monotonic()
+	for pause := 100 * time.Millisecond; ; pause = min(pause*3/2, 10*time.Second) {
+		if done, err := check(clock.Wall().Monotonic() - began); done || err != nil {
+			return err
+		}
+		if err := clock.Sleep(ctx, clock.Wall(), pause); err != nil {
+			return err
+		}
+	}
+}
+
+// Do repeats a step after errors that may pass, such as a declined checkpoint.
+func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
+	tries := 0
+	return pollUntil(ctx, func(time.Duration) (bool, error) {
+		err := x.try(ctx, s)
+		if tries++; err != nil && tries < stepTries && !errors.As(err, new(blockedError)) {
+			return false, nil
+		}
+		return true, err
+	})
+}
+
+// asTraced returns the record with only the columns that the plan of a job was made with. On a cycle, more would drop
+// keys whose rows stay in its views.
+func (x erasureSteps) asTraced(p dataflow.Pipeline) *erasure.Record {
+	r := *x.record
+	r.Columns = newestStateStep(x.record, p).Known
+	return &r
+}
+
+// checkUnwritten refuses to edit a view behind the back of a job that has taken it up since the plan was made.
+func (x erasureSteps) checkUnwritten(s *api.ErasureStep) error {
+	isView := func(op *dataflow.Operator) bool { return op.Connector.Kind == view.Kind }
+	for _, j := range x.c.Jobs.Jobs() {
+		writes := slices.ContainsFunc(x.c.writersOf(&j.Plan.Graph, s.Dataset), isView)
+		if writes && !j.Phase.Terminal() && string(j.Pipeline) != s.Job {
+			return blockedBy("the job %s writes it now: run weir erase with the same values again", j.Pipeline)
+		}
+	}
+	return nil
+}
+
+func (x erasureSteps) try(ctx context.Context, s *api.ErasureStep) (err error) {
+	jobs, p := jobEraser{x.c}, dataflow.Pipeline(s.Job)
+	switch s.Action {
+	case model.EraseFilter:
+		return x.filter(ctx, s)
+	case model.EraseRows:
+		if err := errors.Join(x.awaitTasks(ctx, s.Dataset), x.checkUnwritten(s)); err != nil {
+			return err
+		}
+		return x.Delete(ctx, x.ledger, x.record, s)
+	case model.EraseRebuild:
+		return x.rebuild(ctx, s)
+	case model.EraseSink:
+		s.Rows, err = jobs.deleteFromSink(ctx, p, x.ledger, x.asTraced(p), s.Dataset)
+		return err
+	case model.EraseCheckpoints:
+		if x.finished(s.Job) && newestStateStep(x.record, p).Epoch == 0 {
+			return nil // the plan has reported them
+		}
+		left, err := jobs.purge(ctx, p, x.ledger, x.record)
+		x.record.Report(left...)
+		return err
+	case model.EraseHistory:
+		return x.cutHistory(ctx, s)
+	case model.EraseTexts:
+		n, err := x.purgeTexts(ctx, s)
+		s.Rows += n
+		return err
+	default:
+		return fmt.Errorf("this weir does not know the step %q: use a newer one", s.Action)
+	}
+}
+
+func (x erasureSteps) filter(ctx context.Context, s *api.ErasureStep) error {
+	j := x.c.Jobs.Last(dataflow.Pipeline(s.Job))
+	if j == nil {
+		return blockedBy("the cluster has no job %s: run weir apply", s.Job)
+	}
+	cut, err := x.c.cutOf(ctx, j, lineage.Parse(s.Dataset))
+	if errors.Is(err, errNoCut) {
+		x.record.Report(api.Unreached{Kind: "source", Name: s.Dataset, Cure: "delete the records there",
+			Reason: "its connector cannot drop erased records, so a backlog or a rebuild brings the people back"})
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if x.record.Cuts == nil {
+		x.record.Cuts = map[string]erasure.Cut{}
+	}
+	x.record.Cuts[s.Dataset] = cut
+	return nil
+}
+
+// awaitTasks waits for the tries that are writing a table, because they may have read the people.
+func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
+	p, err := x.c.Projects().Get(ctx, x.record.Project)
+	if err != nil {
+		return err
+	}
+	writers, now := lineage.NewGraph(p.Resources).Writers(lineage.Parse(table)), clock.Wall().Now().UnixMicro()
+	runs := func(t *book.Task) bool { return t.Phase == book.Running && t.First <= now }
+	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
+		busy := ""
+		x.c.book.Look(func(s *book.State) {
+			for _, run := range s.Live() {
+				for _, w := range writers {
+					t := run.Tasks[w.Output.Task]
+					if t != nil && run.DAG == w.Resource.Name && (runs(t) || slices.ContainsFunc(t.Items, runs)) {
+						busy = run.DAG + "." + w.Output.Task
+					}
+				}
+			}
+		})
+		if busy != "" && waited > tasksPatience {
+			return false, blockedBy("the task %s is still writing it: let it end, or cancel its run", busy)
+		}
+		return busy == "", nil
+	})
+}
+
+// rebuild computes a view again, and waits until its old nodes have left the job's plan.
+func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
+	p, views := dataflow.Pipeline(s.Job), []string{s.Dataset}
+	if _, staged := rebuilding(x.c.Jobs.Live(p)); staged == nil {
+		if err := x.CheckRebuild(ctx, s.Job, views); err != nil {
+			return fmt.Errorf("it cannot be rebuilt: %w", err)
+		}
+	}
+	id := fmt.Sprintf("erasure-%d-%s", x.record.ID, s.Dataset)
+	started, err := x.c.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
+	if err != nil {
+		return err
+	}
+	return pollUntil(ctx, func(time.Duration) (bool, error) {
+		j := x.c.Jobs.Last(p)
+		tables, staged := rebuilding(j)
+		switch {
+		case x.c.Jobs.Drained(p):
+			return true, nil
+		case j == nil || j.Abandoned != "" || j.Phase.Terminal() && !needsRebuilder(j):
+			return false, blockedBy("its rebuild has failed: weir log %s says why", s.Job)
+		case !tables && staged == nil:
+			return true, nil
+		case j.Phase == fsm.Running && !started.Ends:
+			_, _ = x.c.Jobs.Checkpoint(ctx, j.ID, false) // if it fails, another follows
+		}
+		return false, nil
+	})
+}
+
+func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error {
+	if s.Version == 0 {
+		if err := x.Seal(ctx, x.ledger, x.record, s); err != nil || s.Version == 0 {
+			return err
+		}
+	}
+	for _, j := range x.c.Jobs.Jobs() {
+		reads := func(op dataflow.Operator) bool {
+			return op.Kind == dataflow.KindSource &&
+				slices.Contains(lineage.OfOperator(op, x.c.opts.connectors()), lineage.Parse(s.Dataset))
+		}
+		if !j.Phase.Terminal() && slices.ContainsFunc(j.Plan.Graph.Operators, reads) {
+			if err := (jobEraser{x.c}).awaitRead(ctx, j.Pipeline, map[string]int64{s.Dataset: s.Version}); err != nil {
+				return err
+			}
+		}
+	}
+	store, err := x.Tables(ctx, s.Dataset)
+	if err != nil {
+		return err
+	}
+	orphansBefore := x.record.Began
+	if s.Way == model.SparingOrphans {
+		orphansBefore = time.Time{}
+	}
+	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
+		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
+		if err == nil && behind != nil && waited > notesPatience {
+			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up",
+				strings.Join(behind, " and "))
+		}
+		return behind == nil, err
+	})
+}
+
+func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
+	if x.finished(s.Job) {
+		return nil
+	}
+	versions := map[string]int64{}
+	for _, input := range x.record.Steps {
+		if input.Action == model.EraseRows && input.Version > 0 && slices.Contains(s.Reads, input.Dataset) {
+			versions[input.Dataset] = input.Version
+		}
+	}
+	return jobEraser{x.c}.awaitRead(ctx, dataflow.Pipeline(s.Job), versions)
+}
+
+func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
+	p := dataflow.Pipeline(s.Job)
+	planning := x.c.rebuilds.planning(p) // an upgrade that has passed CheckFree ends first
+	planning.Lock()
+	defer planning.Unlock()
+	if tables, views := rebuilding(x.c.Jobs.Live(p)); tables || views != nil {
+		return errors.New("it is rebuilding tables: wait until that has finished")
+	}
+	_, sum, err := erase.Trace(ctx, x.erasureFacts, &x.record.Erasure, s)
+	if err == nil && sum != s.Trace {
+		err = errors.New("it has changed since the plan was made: run weir erase with the same values again")
+	}
+	if err != nil || x.finished(s.Job) {
+		return err
+	}
+	epoch, err := jobEraser{x.c}.hold(ctx, p)
+	if err == nil {
+		s.Epoch = uint64(epoch)
+	}
+	return err
+}
+
+func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {
+	if p := dataflow.Pipeline(s.Job); !x.finished(s.Job) {
+		s.Rows, err = jobEraser{x.c}.resume(ctx, p, x.ledger, x.asTraced(p))
+	}
+	return err
+}
+
+func (x erasureSteps) Resumed(ctx context.Context, s *api.ErasureStep) (bool, error) {
+	return jobEraser{x.c}.resumed(ctx, dataflow.Pipeline(s.Job), x.record)
+}
+
+func (x erasureSteps) Release(job string) {
+	if live := x.c.Jobs.Live(dataflow.Pipeline(job)); live != nil {
+		x.c.Jobs.Continue(live.ID)
+	}
+}
+
+func (x erasureSteps) Live(job string) bool { return x.c.Jobs.Live(dataflow.Pipeline(job)) != nil }

@@ -1,0 +1,71 @@
+package erase
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/model"
+)
+
+// Describe writes the plan or the report of an erasure.
+func Describe(w io.Writer, e api.Erasure) {
+	switch {
+	case e.ID == 0:
+		fmt.Fprintf(w, "The erasure takes these steps in project %s. It also deletes from append-only tables.\n", e.Project)
+	case e.Error != "":
+		fmt.Fprintf(w, "Erasure %d has not finished: %s\n", e.ID, e.Error)
+	case e.Finished.IsZero():
+		fmt.Fprintf(w, "Erasure %d has run since %s.\n", e.ID, e.Began.Format(time.RFC3339))
+	default:
+		fmt.Fprintf(w, "Erasure %d finished at %s.\n", e.ID, e.Finished.Format(time.RFC3339))
+	}
+	for _, s := range e.Steps {
+		text := describeStep(s)
+		if e.ID != 0 && s.Done.IsZero() {
+			text += "; NOT DONE: " + cmp.Or(s.Blocked, "it waits")
+		} else if s.Rows > 0 || s.Action == model.EraseRows && s.Way == model.ByIdentity {
+			text += fmt.Sprintf(" (%d found)", s.Rows)
+		}
+		fmt.Fprintf(w, "  %s: %s\n", subject(s), text)
+	}
+	fmt.Fprintln(w, "Not reached:")
+	isSink := func(s api.ErasureStep) bool { return s.Action == model.EraseSink }
+	if e.ID != 0 && e.Finished.IsZero() && slices.ContainsFunc(e.Steps, isSink) {
+		fmt.Fprintf(w, "  %swork/%d (files): it has their keys until all sinks have the deletes\n", erasure.Dir, e.ID)
+	}
+	for _, u := range e.Unreached {
+		fmt.Fprintf(w, "  %s (%s): %s\n", u.Name, u.Kind, u.Reason)
+		if u.Cure != "" {
+			fmt.Fprintf(w, "    help: %s\n", u.Cure)
+		}
+	}
+}
+
+func subject(s api.ErasureStep) string { return cmp.Or(s.Dataset, "job "+s.Job) }
+
+func describeStep(s api.ErasureStep) string {
+	if s.Action == model.EraseHistory && !s.Done.IsZero() && s.Version > 0 {
+		return fmt.Sprintf("time travel ends at version %d of %s", s.Version, s.Sealed.Format(time.RFC3339))
+	}
+	if s.Action == model.EraseRows {
+		return cmp.Or(map[model.ErasureWay]string{
+			model.ByRetractions: "let the deletes reach it, and purge its files",
+			model.Anonymous:     "keep its aggregates, which name nobody, and purge its files",
+			model.OnlyPurged:    "purge only rows that are already deleted",
+		}[s.Way], "delete their rows")
+	}
+	return map[model.ErasureAction]string{
+		model.EraseFilter:      "never read their earlier records again",
+		model.EraseRebuild:     "rebuild it",
+		model.EraseState:       "pause it, and remove them from its state",
+		model.EraseSink:        "send deletes for their keys",
+		model.EraseHistory:     "delete all earlier versions, and the rows kept for going back",
+		model.EraseCheckpoints: "delete its earlier checkpoints but no savepoint, which may pause it again",
+		model.EraseTexts:       "remove the texts that name them",
+	}[s.Action]
+}

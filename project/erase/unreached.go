@@ -1,0 +1,68 @@
+package erase
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/project/lineage"
+)
+
+// Unfiltered returns the sources of a declared column that have no column of its identity.
+func Unfiltered(g *lineage.Graph, declared []api.IdentityColumn, c api.IdentityColumn) (sources []api.Dataset) {
+	top, _, _ := strings.Cut(c.Column, ".")
+	for _, e := range g.Walk([]api.ColumnRef{{Dataset: lineage.Parse(c.Dataset), Column: top}}, lineage.Up) {
+		d := e.From.Dataset
+		has := func(k api.IdentityColumn) bool { return k.Identity == c.Identity && k.Dataset == d.String() }
+		if g.Writers(d) == nil && !slices.ContainsFunc(declared, has) && !slices.Contains(sources, d) {
+			sources = append(sources, d)
+		}
+	}
+	return sources
+}
+
+// reportRest names the places beside the walk in which the people may stay.
+func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
+	for _, c := range declared {
+		for _, d := range Unfiltered(p.graph, declared, c) {
+			p.miss(d.String(), "it has no declared identity, so a rebuild brings the people back",
+				"declare its column, and erase again")
+		}
+	}
+	for _, name := range p.cycles {
+		if p.personal(name) {
+			p.miss(name, "it lies on a cycle of jobs or tasks, so one of its readers was erased before it",
+				"declare its column, and erase again")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.places)) {
+		d, missed := lineage.Parse(name), p.places[name].missed
+		for _, below := range p.graph.Downstream(d) {
+			if missed && !p.place(below.String()).missed {
+				p.Report(api.Unreached{Kind: below.Kind, Name: below.String(), Reason: "it is computed from " + name})
+			}
+		}
+		if !missed && !p.personal(name) {
+			continue
+		}
+		for _, w := range outside.Readers(d) {
+			p.Report(api.Unreached{Kind: string(w.Resource.Kind), Name: w.Resource.Name,
+				Reason: fmt.Sprintf("it is not of this project, and computes %s from %s", w.Output.Dataset, name),
+				Cure:   "erase the people in its project too"})
+		}
+	}
+	former := slices.Sorted(maps.Keys(project.Writers))
+	for _, v := range project.Views {
+		former = append(former, v.Name)
+	}
+	for _, name := range former {
+		if d := lineage.Parse(name); p.graph.Writers(d) == nil && !p.personal(d.String()) {
+			p.miss(d.String(), "the project no longer writes it, so its lineage is not known",
+				"drop it, or declare it under external and identities, and erase again")
+		}
+	}
+	p.Report(api.Unreached{Kind: "other", Name: "copies", Reason: "lineage does not know ad-hoc tables, clones, " +
+		"exports, backups, sample files, the output and results of tasks, or the logs of processes"})
+}

@@ -1,0 +1,92 @@
+package erase
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
+)
+
+// TypeOf returns the type of an identity column, or why there can be none at that path. The schema may be nil.
+func TypeOf(schema *column.Schema, dataset, path string) (*column.Type, error) {
+	var fields []column.Field
+	if schema != nil {
+		fields = schema.Fields
+	}
+	rest := path
+	for column.FieldIndex(fields, rest) < 0 {
+		first, below, _ := strings.Cut(rest, ".")
+		i := column.FieldIndex(fields, first)
+		if i < 0 {
+			return nil, fmt.Errorf("%s has no column %s: correct identities in weir.yaml", dataset, path)
+		}
+		fields, rest = fields[i].Type.Fields, below
+	}
+	t := fields[column.FieldIndex(fields, rest)].Type
+	if !erasure.CanIdentify(t) {
+		return nil, fmt.Errorf("%s.%s has the type %s: declare a string or an integer as the identity", dataset, path, t)
+	}
+	return t, nil
+}
+
+// Check refuses identity columns that a table lacks, and values that its integer columns would miss.
+func (t Tables) Check(ctx context.Context, plan *api.Erasure, values map[string][]string) error {
+	for _, s := range plan.Steps {
+		if s.Action != model.EraseRows {
+			continue
+		}
+		schema, _, err := t.Schema(ctx, s.Dataset)
+		if err != nil {
+			return err
+		}
+		for _, c := range plan.Columns {
+			if schema == nil || c.Dataset != s.Dataset {
+				continue
+			}
+			kind, err := TypeOf(schema, c.Dataset, c.Column)
+			if err != nil {
+				return err
+			}
+			for i, value := range values[c.Identity] {
+				if n, ok := new(big.Int).SetString(value, 10); kind.Kind != column.KindString && (!ok || n.String() != value) {
+					return fmt.Errorf("value %d of %s cannot be in the integer column %s.%s: write only its digits, "+
+						"without leading zeros", i+1, c.Identity, c.Dataset, c.Column)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// Count sets how many rows the steps of a plan would delete now. It stores nothing.
+func (t Tables) Count(ctx context.Context, plan *api.Erasure, values map[string][]string) error {
+	scratch := deltalake.NewMemoryStore(clock.Wall().Now)
+	r, err := erasure.Begin(ctx, scratch, *plan, values)
+	if err != nil {
+		return err
+	}
+	l, err := erasure.Load(ctx, scratch)
+	if err != nil {
+		return err
+	}
+	for i, s := range plan.Steps {
+		if s.Action != model.EraseRows {
+			continue
+		}
+		table, err := t.open(ctx, s.Dataset)
+		if table != nil {
+			plan.Steps[i].Rows, err = table.Latest().CountRows(ctx, matcherOf(l, r, &s))
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.Dataset, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,120 @@
+package project_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/project/erase"
+	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/schedule"
+	"github.com/weirstream/weir/sql/identity"
+)
+
+// In fakeFacts, each job writes the dataset of its name in one way. Tables have the columns id and n.
+type fakeFacts map[string]identity.Way
+
+func idOf(dataset string) []api.IdentityColumn {
+	return []api.IdentityColumn{{Identity: "person", Dataset: dataset, Column: "id"}}
+}
+
+func (f fakeFacts) Trace(_ context.Context, job string, _ []api.IdentityColumn, _ []string) (identity.Reach, error) {
+	o := identity.Output{Dataset: job, Way: f[job]}
+	if o.Way != identity.Anonymous {
+		o.Columns = idOf(job)
+	}
+	return identity.Reach{Outputs: []identity.Output{o}}, nil
+}
+
+func (fakeFacts) Schema(_ context.Context, table string) (*column.Schema, bool, error) {
+	if table[0] == '_' {
+		return nil, false, nil
+	}
+	long := column.Of(column.KindLong)
+	return &column.Schema{Fields: []column.Field{column.Col("id", long), column.Col("n", long)}}, table[0] == 'v', nil
+}
+
+func (fakeFacts) CheckRebuild(_ context.Context, job string, _ []string) error {
+	if job == "vold" {
+		return errors.New("its input is gone")
+	}
+	return nil
+}
+
+// planOf plans for a chain of datasets, of which the first has the identity. The names of views begin with v.
+func planOf(t *testing.T, f fakeFacts, chain string, more ...api.Resource) api.Erasure {
+	t.Helper()
+	names := strings.Fields(chain)
+	p := &api.Project{Name: "p", Identities: idOf(names[0]), Resources: more}
+	for i, name := range names[1:] {
+		o := api.Output{Dataset: lineage.Parse(name), Inputs: []api.Input{{Dataset: lineage.Parse(names[i])}}}
+		if name[0] == 'v' {
+			o.Mode = api.WriteView
+		}
+		p.Resources = append(p.Resources, api.Resource{Kind: api.JobResource, Name: name, Outputs: []api.Output{o}})
+	}
+	plan, err := erase.Plan(t.Context(), f, p, nil, []string{"person"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return plan
+}
+
+// A dataset comes after its writers, and what no step reaches is reported.
+func TestErasurePlan(t *testing.T) {
+	f := fakeFacts{"t": identity.Direct, "topic:b": identity.Direct, "v": identity.Follows,
+		"vsum": identity.Anonymous, "vmax": identity.Stuck, "vold": identity.Stuck}
+	for chain, want := range map[string]string{
+		"topic:a t v":       "filter[] state[0] delete/identity[1] state[2] delete/retractions[3] | topic:a",
+		"topic:a topic:b t": "filter[] state[0] filter[1] state[2] delete/identity[3] | topic:a topic:b",
+		"topic:a vsum v":    "filter[] state[0] delete/anonymous[1] | topic:a",
+		"topic:a vmax":      "filter[] rebuild[0] state[0 1] delete/retractions[2] | topic:a",
+		"topic:a vold v":    "filter[] state[0] delete/purge[1] | topic:a vold v",
+		"postgres:a vmax":   "state[] delete/purge[0] | postgres:a vmax",
+		"vforeign v":        "state[] delete/retractions[0] | vforeign v",
+		"topic:b topic:b":   "state[] filter[0] | topic:b topic:b",
+	} {
+		plan, got := planOf(t, f, chain), ""
+		for _, s := range plan.Steps {
+			if s.Action == "checkpoints" {
+				break
+			}
+			got += fmt.Sprintf("%s%v ", strings.TrimSuffix(fmt.Sprint(s.Action, "/", s.Way), "/"), s.After)
+		}
+		got += "|"
+		for _, u := range plan.Unreached {
+			got += " " + u.Name
+		}
+		if want += " copies"; got != want {
+			t.Errorf("%s:\n got %s\nwant %s", chain, got, want)
+		}
+	}
+}
+
+// Only an unchanged copy identifies people in the table of a task. By any other column, others' rows would go.
+func TestErasureFollowsOnlyCopiesInTasks(t *testing.T) {
+	for query, want := range map[string]string{
+		"SELECT id AS n FROM a":                          "n",
+		"SELECT * FROM a":                                "id",
+		"SELECT id, count(id) AS n FROM a GROUP BY id":   "id",
+		"SELECT x AS n FROM (SELECT id AS x FROM a) s":   "n",
+		"SELECT id + 1 AS id FROM a":                     "",
+		"SELECT id FROM (SELECT max(id) AS id FROM a) s": "",
+		"SELECT id FROM a UNION ALL SELECT id FROM c":    "",
+	} {
+		task := schedule.Task{Name: "t", Process: &schedule.Process{Command: []string{"weir", "task", "sql", "t.sql"}}}
+		dag := &schedule.DAG{Tasks: []schedule.Task{task}, Files: map[string]string{"t.sql": "CREATE TABLE b AS " + query}}
+		outputs, _, _, _ := lineage.OfDAG(dag)
+		plan, got := planOf(t, nil, "a", api.Resource{Kind: api.DAGResource, Name: "d", Outputs: outputs}), ""
+		for _, c := range plan.Columns[1:] {
+			got += c.Column
+		}
+		if reported := plan.Unreached[0].Name == "b"; got != want || reported != (want == "") {
+			t.Errorf("%s: the identity is in %q, want %q; the report is %v", query, got, want, plan.Unreached)
+		}
+	}
+}
