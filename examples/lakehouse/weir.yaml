@@ -7,6 +7,10 @@ topics:
   pos_logs: {partitions: 1, retention: 7d}
   orders_refused: {partitions: 1, retention: 30d}
 
+identities: # for weir erase
+  customer: ["topic:orders.user", "topic:carts.user"]
+  card: ["topic:payments.card"]
+
 alerts:
   - {on: [orders, payments, gold.revenue], restart_loop: true, to: ops}
   - {on: bronze.competitor_prices, stale_after: 1h, to: ops}

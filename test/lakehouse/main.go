@@ -73,7 +73,7 @@ func (h *lakehouse) run(ctx context.Context, stay bool) (err error) {
 
 	spool := filepath.Join(h.dir, "tills")
 	params := []string{"--param", "api=http://" + prices.Addr().String(), "--param", "folder=" + spool}
-	stop, err := h.start(ctx, params, stay)
+	stop, err := h.start(ctx, append(params, "--fresh"), stay)
 	if err != nil {
 		return err
 	}
@@ -114,13 +114,23 @@ func (h *lakehouse) run(ctx context.Context, stay bool) (err error) {
 	if stay {
 		fmt.Printf("\nIt goes on until Ctrl-C, with its web console at %s. Look at it:\n  cd %s\n  %s lineage gold.revenue\n  %[3]s sql \"select * from gold.revenue limit 5\"\n", running.REST, h.here, h.weir)
 		<-ctx.Done()
+		return nil
 	}
-	return nil
+	return h.checkErasure(ctx, func() error {
+		if err := errors.Join(stop(), h.recoverCluster(ctx)); err != nil {
+			return err
+		}
+		next, err := h.start(ctx, params, false)
+		if err == nil {
+			stop = next
+		}
+		return err
+	})
 }
 
 // start runs weir dev until it has applied the project. Unless somebody is to look at it, it takes free ports.
 func (h *lakehouse) start(ctx context.Context, params []string, usualPorts bool) (stop func() error, err error) {
-	args := append([]string{"dev", h.here, "--dir", h.dir, "--fresh"}, params...)
+	args := append([]string{"dev", h.here, "--dir", h.dir}, params...)
 	for _, flag := range []string{"--listen", "--broker-listen", "--sql-listen", "--metastore-listen"} {
 		if !usualPorts {
 			args = append(args, flag, "127.0.0.1:0")
