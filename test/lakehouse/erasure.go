@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/test/rig/search"
 )
 
 // canary is a customer and their card. It sorts last, so it gets into the statistics of files.
@@ -28,9 +30,15 @@ var personal = [][2]string{
 	{"silver.payments", "card"}, {"gold.frauds", "card"}, {"gold.risky_cards", "card"},
 }
 
+// places are the kinds of files in which the search must find the canary before the erasure.
+var places = []string{
+	`^broker/partitions/orders\.`, `^broker/partitions/orders_refused\.`, `^lake/bronze/.*\.parquet`,
+	`^lake/gold/.*\.parquet`, `/_delta_log/`, `^lake/_statements/`, `^checkpoints/.*\.data`, `index.*\.sst`,
+}
+
 // checkErasure erases the canary, and searches all files for it, also after a rebuild and a recovery.
-func (h *lakehouse) checkErasure(ctx context.Context, loseCluster func() error) error {
-	if err := h.plantCanary(ctx); err != nil {
+func (h *lakehouse) checkErasure(ctx context.Context, restart func(lose bool) error) error {
+	if err := h.plantCanary(ctx, restart); err != nil {
 		return err
 	}
 	before, err := h.othersRows()
@@ -53,7 +61,7 @@ func (h *lakehouse) checkErasure(ctx context.Context, loseCluster func() error) 
 		{"a rebuild", func() error {
 			return h.all("rebuild bronze.orders gold.abandoned_carts silver.payments gold.frauds --yes")
 		}},
-		{"a recovery", loseCluster},
+		{"a recovery", func() error { return restart(true) }},
 	} {
 		err := step.do()
 		if err == nil {
@@ -101,7 +109,7 @@ func (h *lakehouse) addOrder(id int, price string) {
 }
 
 // plantCanary returns when the search finds the canary in each kind of place.
-func (h *lakehouse) plantCanary(ctx context.Context) error {
+func (h *lakehouse) plantCanary(ctx context.Context, restart func(lose bool) error) error {
 	s, at := h.story, day.Add(23*time.Hour+10*time.Minute)
 	s.records = nil
 	h.addOrder(-1, "5.00")
@@ -128,12 +136,20 @@ func (h *lakehouse) plantCanary(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := restart(false); err != nil { // an index has its newest rows only in memory until then
+		return err
+	}
 	return h.expect(ctx, "places without the canary", "[]", func() (string, error) {
-		found, err := search(h.dir, canary)
-		kinds := []string{"broker/", ".parquet", "_delta_log/", "_statements/", ".data"}
-		has := func(kind string) bool { return strings.Contains(strings.Join(found, " "), kind) }
-		return fmt.Sprint(slices.DeleteFunc(kinds, has)), err
+		found, err := h.filesWithCanary()
+		has := func(place string) bool { return slices.ContainsFunc(found, regexp.MustCompile(place).MatchString) }
+		return fmt.Sprint(slices.DeleteFunc(slices.Clone(places), has)), err
 	})
+}
+
+func (h *lakehouse) filesWithCanary() ([]string, error) {
+	stored, err := search.Files(h.dir, canary)
+	temporary, tempErr := search.Files(h.temp, canary)
+	return append(stored, temporary...), errors.Join(err, tempErr)
 }
 
 // othersRows returns the rows of all but the canary.
@@ -161,7 +177,7 @@ func (h *lakehouse) checkErased(ctx context.Context, report *api.Erasure, before
 		return err
 	}
 	return h.expect(ctx, "files with the canary that the report does not name", "[]", func() (string, error) {
-		found, err := search(h.dir, canary)
+		found, err := h.filesWithCanary()
 		return fmt.Sprint(slices.DeleteFunc(found, func(file string) bool {
 			return slices.ContainsFunc(reported, func(prefix string) bool { return strings.HasPrefix(file, prefix) })
 		})), err
@@ -174,8 +190,6 @@ func (h *lakehouse) reportedPaths(report *api.Erasure) (all []string, err error)
 		switch u.Kind {
 		case "topic":
 			all = append(all, "broker/partitions/"+strings.TrimPrefix(u.Name, "topic:")+".")
-		case "other":
-			all = append(all, "weir.log")
 		case "savepoint":
 			text, err := os.ReadFile(filepath.Join(h.dir, "checkpoints", u.Name))
 			if err != nil {

@@ -53,6 +53,7 @@ func main() {
 
 type lakehouse struct {
 	weir, dir, here, spark string
+	temp                   string // of all processes; the indexes are there
 	story                  *story
 	got                    map[string]string
 }
@@ -63,6 +64,13 @@ func (h *lakehouse) run(ctx context.Context, stay bool) (err error) {
 		if *path, err = filepath.Abs(*path); err != nil {
 			return err
 		}
+	}
+	if h.temp, err = os.MkdirTemp("", "lakehouse"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(h.temp)
+	if err := os.Setenv("TMPDIR", h.temp); err != nil {
+		return err
 	}
 	prices, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -116,8 +124,13 @@ func (h *lakehouse) run(ctx context.Context, stay bool) (err error) {
 		<-ctx.Done()
 		return nil
 	}
-	return h.checkErasure(ctx, func() error {
-		if err := errors.Join(stop(), h.recoverCluster(ctx)); err != nil {
+	return h.checkErasure(ctx, func(lose bool) error {
+		err := stop()
+		stop = func() error { return nil }
+		if err == nil && lose {
+			err = h.recoverCluster(ctx)
+		}
+		if err != nil {
 			return err
 		}
 		next, err := h.start(ctx, params, false)
@@ -263,14 +276,13 @@ func (h *lakehouse) askSpark(running config.Running, query string) (string, erro
 
 // await asks again and again until the answer is the known one, or for two minutes.
 func (h *lakehouse) await(ctx context.Context, what string, ask func() (string, error)) (err error) {
-	tick := time.NewTicker(300 * time.Millisecond)
-	defer tick.Stop()
-	for late := time.After(2 * time.Minute); ; {
+	late := time.After(2 * time.Minute)
+	for pause := 300 * time.Millisecond; ; pause += pause / 4 {
 		if h.got[what], err = ask(); err == nil && h.got[what] == h.story.want[what] {
 			return nil
 		}
 		select {
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-late:
 			return errors.Join(fmt.Errorf("%s: %s after 2 minutes, and not %s: %s has the log", what, h.got[what], h.story.want[what], filepath.Join(h.dir, "weir.log")), err)
 		case <-ctx.Done():
