@@ -147,7 +147,9 @@ func fetchMarker(ctx context.Context, client *kgo.Client, req *kmsg.OffsetFetchR
 		return false, err
 	}
 	see := func(code int16, metadata *string) {
-		err = errors.Join(err, kerr.ErrorForCode(code))
+		if code != kerr.GroupIDNotFound.Code { // which only means that there is no marker
+			err = errors.Join(err, kerr.ErrorForCode(code))
+		}
 		found = found || code == 0 && metadata != nil && *metadata == h.mark()
 	}
 	see(resp.ErrorCode, nil)
@@ -157,9 +159,7 @@ func fetchMarker(ctx context.Context, client *kgo.Client, req *kmsg.OffsetFetchR
 		}
 	}
 	for _, g := range resp.Groups {
-		if !errors.Is(kerr.ErrorForCode(g.ErrorCode), kerr.GroupIDNotFound) {
-			see(g.ErrorCode, nil)
-		}
+		see(g.ErrorCode, nil)
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
 				see(p.ErrorCode, p.Metadata)
