@@ -192,9 +192,10 @@ test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^Test(RealClients|DefaultSinksOnRealKafka)$$' ./test/jobs
 	$(TEST) -run '^TestAgainstFastavro$$' ./formats/avro
 
+# The tests TestReal... start brokers of their own.
 test-kafka-3: export KAFKA_VERSION = 3.9.1
 test-kafka-3: $(BIN)/faults.wj ## the Kafka connector on Apache Kafka 3.9, with kills of Weir and the broker
-	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -skip '^TestRealBrokerUpgrade$$' ./connectors/kafka/driver
+	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -skip '^TestReal' ./connectors/kafka/driver
 	$(WITH) kafka -- $(TEST) -run '^TestDefaultSinksOnRealKafka$$' ./test/jobs
 	$(SPARK) $(TEST) -timeout 60m -run '^TestExactlyOnceOnRealParts$$' ./test/faults
 

@@ -71,6 +71,7 @@ format() {
 		listeners=PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$((port + 1))
 		advertised.listeners=PLAINTEXT://127.0.0.1:$port
 		controller.listener.names=CONTROLLER
+		listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
 		controller.quorum.voters=1@127.0.0.1:$((port + 1))
 		log.dirs=$dir/data
 		offsets.topic.replication.factor=1

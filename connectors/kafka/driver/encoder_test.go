@@ -19,7 +19,11 @@ import (
 func TestTimestamps(t *testing.T) {
 	everyKafka(t, func(t *testing.T, brokers []string, real bool) {
 		topic := unique("times")
-		makeTopic(t, client(t, brokers), topic, 1)
+		var config []string
+		if real {
+			config = []string{"message.timestamp.after.max.ms", "3600000"} // the default since Kafka 4
+		}
+		makeTopic(t, client(t, brokers), topic, 1, config...)
 		wd := newWorld()
 		env := wd.env("snk", 0, 1, sink("topic", topic, "transactional_id_prefix", topic), brokers)
 		var said bytes.Buffer

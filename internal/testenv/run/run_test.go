@@ -58,7 +58,8 @@ func TestEveryTestIsRun(t *testing.T) {
 	if lost := notRun(tests, string(makefile)); lost != nil {
 		t.Errorf("no recipe of a part in .ci/parts.mk runs %q", lost)
 	}
-	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}}, {"state", "TestC", []string{"kafka"}}}
+	planted := []test{{"state", "TestA", []string{"no-such-part"}}, {"state", "TestB", []string{"fuzz"}},
+		{"state", "TestC", []string{"kafka"}}, {"test/jobs", "TestD", []string{"kafka"}}}
 	if lost := notRun(planted, string(makefile)); len(lost) != len(planted) {
 		t.Errorf("of the planted tests only %q are found", lost)
 	}
@@ -70,8 +71,10 @@ func notRun(tests []test, makefile string) (lost []string) {
 	for _, t := range tests {
 		for _, part := range t.parts {
 			recipe := regexp.MustCompile(`(?m)^test-` + regexp.QuoteMeta(part) + `:.*(\n\t.*)*`).FindString(makefile)
-			runs := strings.Contains(recipe, "$(PART)") || strings.Contains(recipe, "'^"+t.name+"$$' ./"+t.dir) ||
-				regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
+			runs := strings.Contains(recipe, "$(PART)") || regexp.MustCompile(`(?m)-run \. .*\./`+t.dir+`( |$)`).MatchString(recipe)
+			for _, named := range regexp.MustCompile(`-run '([^']+)' \./`+t.dir).FindAllStringSubmatch(recipe, -1) {
+				runs = runs || regexp.MustCompile(named[1]).MatchString(t.name)
+			}
 			if !runs || !slices.Contains(parts, part) {
 				lost = append(lost, t.name+" in "+part)
 			}
