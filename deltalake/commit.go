@@ -165,6 +165,11 @@ func (t *Table) Commit(ctx context.Context, c Commit) (*CommitResult, error) {
 		if err := t.allowed(ctx, &c, latest); err != nil {
 			return nil, &refusal{err}
 		}
+		if latest.Sealed() > base.Sealed() {
+			if err := t.checkUncut(ctx, &c, latest); err != nil {
+				return nil, &refusal{err}
+			}
+		}
 		actions, err := t.commitActions(ctx, &c, latest, base, txnID, blind)
 		if err != nil {
 			return nil, &refusal{err}

@@ -2,6 +2,7 @@ package deltalake_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -156,6 +157,9 @@ func TestErasureLeavesNoTrace(t *testing.T) {
 			g.ok(g.add("cy"))
 			g.ok(nil, g.table.WriteCheckpoint(ctx, g.table.Latest())) // with the removed files in its memory
 			g.has("ann", "bob", "cy")
+			if problems, err := g.table.Fsck(ctx); problems != nil || err != nil {
+				t.Errorf("fsck finds %v (%v)", problems, err)
+			}
 			folders, err := fs.Glob(os.DirFS(store.Root()), "*"+canary)
 			if found := append(g.traces(), folders...); len(found) > 0 || err != nil {
 				t.Errorf("the canary is in %v (%v)", found, err)
@@ -226,6 +230,62 @@ func TestAWriterFromBeforeTheCutLosesNoCommit(t *testing.T) {
 	}
 	g.ok(g.add("cy"))
 	g.has("ann", "bob", "cy")
+}
+
+// A slow writer's files look like orphans. Its commit would make the table unreadable.
+func TestAWriterWhoseFilesWereCutIsRefused(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		ctx, g := t.Context(), newGuestList(t, deltalake.NewMemoryStore(nil), deltalake.CreateOptions{})
+		store, add := g.table.Store(), *g.table.Latest().Files()[0]
+		data, err := store.Get(ctx, add.Path)
+		add.Path = "slow.parquet"
+		g.ok(nil, errors.Join(err, store.Put(ctx, add.Path, data)))
+		eraser, err := deltalake.Open(ctx, store, deltalake.TableOptions{})
+		g.ok(nil, err)
+		g.ok(eraser.Erase(ctx, 1, isCanary{}))
+		seal, err := eraser.SealHistory(ctx)
+		g.ok(nil, err)
+		g.ok(nil, eraser.CutHistory(ctx, seal, map[bool]time.Time{true: time.Unix(1<<40, 0)}[old]))
+		_, err = g.table.Commit(ctx, deltalake.Commit{Adds: []*deltalake.AddFile{&add}})
+		if !old {
+			g.ok(nil, err)
+			g.has("ann", "ann", "bob", "bob", canary)
+		} else if g.has("ann", "bob"); !errors.As(err, new(*deltalake.ConflictError)) {
+			t.Errorf("got %v, want a conflict", err)
+		}
+	}
+}
+
+// A writer appends between any two requests of an erasure, and once more after it.
+func TestAppendsBesideAnErasure(t *testing.T) {
+	for at := 1; ; at++ {
+		store := deltalake.NewMemoryStore(nil)
+		g := newGuestList(t, store, deltalake.CreateOptions{})
+		dying := storetest.New(store, storetest.Faults{DieAt: at})
+		if _, err := eraseCanary(t.Context(), dying); err == nil {
+			return
+		}
+		g.ok(g.add("cy"))
+		g.ok(eraseCanary(t.Context(), store))
+		g.ok(g.add("di"))
+		g.has("ann", "bob", "cy", "di")
+	}
+}
+
+func TestCommitsCostNoMoreAfterACut(t *testing.T) {
+	store := storetest.New(deltalake.NewMemoryStore(nil), storetest.Faults{})
+	g := newGuestList(t, store, deltalake.CreateOptions{})
+	cost := func() int {
+		before := store.Calls()
+		g.ok(g.add("cy"))
+		return store.Calls() - before
+	}
+	before := cost()
+	g.ok(eraseCanary(t.Context(), store))
+	cost() // it reads the log again
+	if after := cost(); after != before {
+		t.Errorf("an append takes %d requests, and took %d", after, before)
+	}
 }
 
 // These names are stored, so they never change.

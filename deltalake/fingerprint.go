@@ -97,8 +97,14 @@ func (f Fingerprint) Check(ctx context.Context, store Store) error {
 // check is Check. outrun tells that the commit was cleaned up and newer versions exist: the absence of the next
 // commit then proves nothing.
 func (f Fingerprint) check(ctx context.Context, store Store) (outrun bool, err error) {
+	newest, err := f.outrunBy(ctx, store)
+	return newest != nil, err
+}
+
+// outrunBy is check. If f is outrun, it returns the newest version without its files.
+func (f Fingerprint) outrunBy(ctx context.Context, store Store) (*Snapshot, error) {
 	if f.Table == "" {
-		return false, nil
+		return nil, nil
 	}
 	differs := false
 	if f.Bytes > 0 {
@@ -107,10 +113,10 @@ func (f Fingerprint) check(ctx context.Context, store Store) (outrun bool, err e
 			d, err = readDigest(ctx, store, f.Version, f.Bytes)
 		}
 		if err == nil && d.sum == f.Sum {
-			return false, nil
+			return nil, nil
 		}
 		if differs = err == nil; !differs && !errors.Is(err, ErrNotFound) {
-			return false, err
+			return nil, err
 		}
 	}
 	var h *Head
@@ -120,13 +126,15 @@ func (f Fingerprint) check(ctx context.Context, store Store) (outrun bool, err e
 	}
 	switch {
 	case errors.Is(err, ErrNotFound), errors.As(err, new(*VersionError)):
-		return false, &ReplacedError{Was: f}
+		return nil, &ReplacedError{Was: f}
 	case err != nil:
-		return false, err
+		return nil, err
 	case differs || h.Metadata.ID != f.Table || h.Version < f.Version:
-		return false, &ReplacedError{f, h}
+		return nil, &ReplacedError{f, h}
+	case h.Version == f.Version:
+		return nil, nil
 	}
-	return h.Version > f.Version, nil
+	return l.head, nil
 }
 
 // stillThere returns a *ReplacedError when the store no longer holds the snapshot's table.
@@ -139,9 +147,9 @@ func (s *Snapshot) stillThere(ctx context.Context) error {
 // damage the next table at this path. moved tells that the commit was made in time, and left with its table.
 func (t *Table) confirm(ctx context.Context, base *Snapshot, commit, checksum []byte) (moved bool, err error) {
 	ctx = context.WithoutCancel(ctx)
-	outrun, err := base.Fingerprint().check(ctx, t.store)
-	if outrun && base.digest.bytes > 0 {
-		return false, t.confirmUncut(ctx, base.version+1)
+	newest, err := base.Fingerprint().outrunBy(ctx, t.store)
+	if version := base.version + 1; newest != nil && version < min(newest.Sealed(), newest.base) {
+		return false, t.withdrawFromCut(ctx, version)
 	}
 	replaced, ok := errors.AsType[*ReplacedError](err)
 	if !ok {

@@ -307,6 +307,10 @@ func TestInterop(t *testing.T) {
 	t.Run("append", func(t *testing.T) { interopAppend(t, x) })
 	t.Run("encodings", func(t *testing.T) { interopEncodings(t, x) })
 	t.Run("features", func(t *testing.T) { interopFeatures(t, x) })
+	t.Run("erasure", func(t *testing.T) {
+		interopErasure(t, x, nil, "deltars", "deltars", "duckdb")
+		interopErasure(t, x, []string{"ChangeDataFeed"}, "deltars", "deltars", "duckdb")
+	})
 }
 
 // What we append in several codecs and row groups, delta-rs and DuckDB read,

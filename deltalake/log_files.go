@@ -338,7 +338,8 @@ func (e *VersionError) Error() string {
 	if e.Gone {
 		return fmt.Sprintf("deltalake: version %d cannot be rebuilt: the log no longer has version %d "+
 			"and no checkpoint stands in for it; "+
-			"time travel reaches back only as far as delta.logRetentionDuration: read a newer version", e.Version, e.Missing)
+			"time travel reaches back only as far as delta.logRetentionDuration or the last erasure: read a newer version",
+			e.Version, e.Missing)
 	}
 	return fmt.Sprintf("deltalake: version %d does not exist, the newest is %d", e.Version, e.Newest)
 }

@@ -200,14 +200,25 @@ func (c historyCut) mayBeOrphan(f ObjectInfo) bool {
 	return false
 }
 
-// confirmUncut runs after a commit whose predecessor has been deleted. If CutHistory has passed its version, that may
-// have been free only because of the cut, and then no reader sees the commit.
-func (t *Table) confirmUncut(ctx context.Context, version int64) error {
-	l, err := openStream(ctx, t.store, -1, anyCheckpoint, TableOptions{})
-	if err != nil || min(l.head.Sealed(), l.head.base) <= version {
-		return err
+// checkUncut refuses a commit that passes a seal, if CutHistory has taken one of its new files for an orphan.
+func (t *Table) checkUncut(ctx context.Context, c *Commit, latest *Snapshot) error {
+	var paths []string
+	for _, a := range c.Adds {
+		paths = append(paths, t.Objects(a)...)
 	}
-	err = fmt.Errorf("deltalake: the history was cut while version %d was written: "+
+	return eachAtOnce(ctx, paths, func(ctx context.Context, path string) error {
+		_, err := t.store.Stat(ctx, path)
+		if errors.Is(err, ErrNotFound) {
+			return &ConflictError{ConcurrentDeleteRead, latest.Sealed(), "cut the history, and deleted uncommitted files"}
+		}
+		return err
+	})
+}
+
+// withdrawFromCut deletes a commit that CutHistory has passed. Its version may have been free only because of the cut,
+// and then no reader sees it.
+func (t *Table) withdrawFromCut(ctx context.Context, version int64) error {
+	err := fmt.Errorf("deltalake: the history was cut while version %d was written: "+
 		"check whether the table has the change, and repeat it if not", version)
 	return errors.Join(err, DeleteAll(ctx, t.store, []string{checksumPath(version), commitPath(version)}))
 }

@@ -20,7 +20,7 @@ var sparkFeatures = []struct {
 	run  func(t *testing.T, o *others)
 }{
 	{"identity", sparkIdentity}, {"rowTracking", sparkRowTracking}, {"suspendedRows", sparkSuspendedRows}, {"clustering", sparkClustering},
-	{"schemas", sparkSchemas}, {"variant", sparkVariant},
+	{"schemas", sparkSchemas}, {"variant", sparkVariant}, {"erasure", sparkErasure},
 }
 
 // sparkRows runs a query and decodes its rows into []T.
