@@ -53,6 +53,7 @@ func (x Index) Drop(all []Index) []Index { return slices.DeleteFunc(all, x.Is) }
 
 type indexesFile struct {
 	Indexes []Index `json:"indexes"`
+	Erased  int64   `json:"erased,omitempty"` // the version that AnnounceErasure wrote last
 	version int64
 }
 
@@ -63,6 +64,15 @@ func (c *Catalog) Indexes(ctx context.Context) ([]Index, error) {
 	f, err := c.readIndexes(ctx)
 	return f.Indexes, err
 }
+
+// IndexesAndErasure is Indexes that also returns a number which changes with each AnnounceErasure. It is 0 at first.
+func (c *Catalog) IndexesAndErasure(ctx context.Context) ([]Index, int64, error) {
+	f, err := c.readIndexes(ctx)
+	return f.Indexes, f.Erased, err
+}
+
+// AnnounceErasure tells servers that their copies of tables may have erased rows. They poll the indexes anyway.
+func (c *Catalog) AnnounceErasure(ctx context.Context) error { return c.changeIndexes(ctx, true, nil) }
 
 func (c *Catalog) readIndexes(ctx context.Context) (f indexesFile, err error) {
 	for info, err := range c.store.List(ctx, indexesDir, "") {
@@ -89,6 +99,10 @@ func (c *Catalog) readIndexes(ctx context.Context) (f indexesFile, err error) {
 
 // ChangeIndexes makes some changes atomically. They see the newest declarations, and may be called again.
 func (c *Catalog) ChangeIndexes(ctx context.Context, changes ...IndexChange) error {
+	return c.changeIndexes(ctx, false, changes)
+}
+
+func (c *Catalog) changeIndexes(ctx context.Context, erased bool, changes []IndexChange) error {
 	for {
 		f, err := c.readIndexes(ctx)
 		if err != nil {
@@ -98,7 +112,9 @@ func (c *Catalog) ChangeIndexes(ctx context.Context, changes ...IndexChange) err
 		for _, change := range changes {
 			f.Indexes = change(f.Indexes)
 		}
-		if slices.EqualFunc(before, f.Indexes, Index.equal) {
+		if erased {
+			f.Erased = f.version + 1
+		} else if slices.EqualFunc(before, f.Indexes, Index.equal) {
 			return nil
 		}
 		text, err := json.Marshal(f)

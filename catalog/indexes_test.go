@@ -45,3 +45,16 @@ func TestIndexesSurviveInterruptedRename(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAnnouncedErasureOutlastsChangesOfIndexes(t *testing.T) {
+	const frozen = `{"indexes":null,"erased":7}`
+	ctx, m := t.Context(), newMovingTable(t, 1, nil)
+	m.must(m.lake.store.Put(ctx, indexesPath(7), []byte(frozen)))
+	m.must(m.lake.ChangeIndexes(ctx, Index{Name: "i"}.Put))
+	for _, want := range []int64{7, 9} {
+		if all, got, err := m.lake.IndexesAndErasure(ctx); len(all) != 1 || got != want || err != nil {
+			t.Errorf("got %v and %d (%v), want one index and %d", all, got, err, want)
+		}
+		m.must(m.lake.AnnounceErasure(ctx))
+	}
+}

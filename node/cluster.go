@@ -38,6 +38,7 @@ import (
 	"github.com/weirstream/weir/schedule/archive"
 	"github.com/weirstream/weir/schedule/book"
 	"github.com/weirstream/weir/schedule/runner"
+	"github.com/weirstream/weir/sql/index"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 	"github.com/weirstream/weir/taskmanager/exchange"
@@ -315,6 +316,7 @@ func (c *Cluster) lead(ctx context.Context, decided *state, log *cluster.Log, ot
 	if err := os.RemoveAll(opts.sortDir()); err != nil {
 		opts.Log.Warn("temporary files of an earlier run stay", "error", err)
 	}
+	index.RemoveAbandoned(opts.Dir)
 	c.rebuilds.start(c)
 	c.stopSlots = c.releaseSlots()
 	tidying, doors := c.keepTidy(), c.keepDoors(!joined)

@@ -141,7 +141,7 @@ func (f erasureFacts) reportStores(ctx context.Context, plan *api.Erasure) error
 		}
 	}
 	plan.Report(api.Unreached{Kind: "cache", Name: "servers",
-		Cure:   "query the tables on each server, and delete the folders of those that are down",
-		Reason: "each drops its indexes and cached files of a table only when it next reads that table's log"})
+		Cure:   "start those servers, and end those sessions",
+		Reason: "stopped servers keep their indexes, and open SQL sessions their temporary files"})
 	return nil
 }

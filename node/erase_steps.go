@@ -104,7 +104,10 @@ func (x erasureSteps) try(ctx context.Context, s *api.ErasureStep) (err error) {
 		x.record.Report(left...)
 		return err
 	case model.EraseHistory:
-		return x.cutHistory(ctx, s)
+		if err := x.cutHistory(ctx, s); err != nil {
+			return err
+		}
+		return x.c.purgeServers(ctx)
 	case model.EraseTexts:
 		n, err := x.purgeTexts(ctx, s)
 		s.Rows += n

@@ -280,7 +280,7 @@ func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, 
 		return fmt.Errorf("there is no dialect %q: use %s", o.Dialect, strings.Join(sql.Dialects, ", "))
 	}
 	s.Log = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-	indexes := index.Options{Lake: o.Lake, Dir: s.indexDir, Temp: o.Temp, Log: s.Log}
+	indexes := index.Options{Lake: o.Lake, Dir: s.indexDir, Temp: o.Temp, Erased: o.Cache.Clear, Log: s.Log}
 	if indexes.CacheBytes, err = spi.ParseSize(s.indexCache); err != nil || indexes.CacheBytes <= 0 {
 		return fmt.Errorf("--index-cache %s: want a size such as 1GiB", s.indexCache)
 	}

@@ -109,14 +109,6 @@ func (s *Scanner) Begin(ctx context.Context) {
 
 func (s *Scanner) context() context.Context { return *s.statement.Load() }
 
-// NoteSeal is rangecache.Cache.NoteSeal for the scanner's cache. The version of a table without a seal is 0.
-func (s *Scanner) NoteSeal(table string, version int64) error {
-	if version == 0 || s.opts.Cache == nil {
-		return nil
-	}
-	return s.opts.Cache.NoteSeal(table, version)
-}
-
 // Failure returns why a fetch has failed, once. DuckDB reports that only as an I/O error.
 func (s *Scanner) Failure() error {
 	if err := s.failure.Swap(nil); err != nil {

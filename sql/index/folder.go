@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -39,7 +40,7 @@ func (f *folder) open() (path string, err error) {
 	path = cmp.Or(f.kept, f.temp, os.TempDir())
 	err = os.MkdirAll(path, 0o700)
 	if err == nil && f.kept == "" {
-		removeAbandoned(path)
+		RemoveAbandoned(path)
 		path, err = os.MkdirTemp(path, tempPrefix)
 	}
 	if err == nil {
@@ -60,8 +61,8 @@ func lockFolder(path string) (*os.File, error) {
 	return dir, nil
 }
 
-// removeAbandoned deletes the temporary folders of killed servers, as far as it may.
-func removeAbandoned(temp string) {
+// RemoveAbandoned deletes the temporary folders of killed servers, as far as it may.
+func RemoveAbandoned(temp string) {
 	all, _ := os.ReadDir(temp)
 	for _, e := range all {
 		path := filepath.Join(temp, e.Name())
@@ -82,6 +83,12 @@ func storesIn(path string) (names []string) {
 		}
 	}
 	return names
+}
+
+func (f *folder) has(store string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.lock != nil && slices.Contains(storesIn(f.lock.Name()), store)
 }
 
 // keepOnly deletes the stores of the indexes that were dropped, also while no server ran.

@@ -26,7 +26,7 @@ type follower struct {
 // run returns when ctx ends. It leaves the store open.
 func (f *follower) run(ctx context.Context) {
 	x, o := f.index, &f.set.opts
-	for x.wanted.Load() == 0 && (x.maxLag.Load() == 0 || o.OnDemand) {
+	for x.wanted.Load() == 0 && !x.behind.Load() && (x.maxLag.Load() == 0 || o.OnDemand) {
 		select {
 		case <-x.wake:
 		case <-ctx.Done():
@@ -86,6 +86,9 @@ func (f *follower) sync(ctx context.Context) error {
 	err := errDamaged
 	if !f.index.damaged.Load() {
 		err = f.advance(ctx)
+	}
+	if kept := f.set.opts.Dir; errors.Is(err, errUnusable) && f.store == nil && kept != "" { // of an earlier run
+		return errors.Join(err, f.set.env.fs.RemoveAll(filepath.Join(kept, f.folder)))
 	}
 	if errors.Is(err, errDamaged) || pebble.IsCorruptionError(err) || errors.Is(err, errUnusable) ||
 		f.store != nil && f.store.torn {

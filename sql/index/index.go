@@ -22,7 +22,7 @@ type index struct {
 
 	maxLag  atomic.Int64  // as it is declared
 	wanted  atomic.Int64  // the smallest bound of the lookups since the follower last looked; 0: there were none
-	behind  atomic.Bool   // a lookup has found the version too old
+	behind  atomic.Bool   // a lookup has found the version too old, or an erasure was announced
 	damaged atomic.Bool   // a lookup could not read the store
 	wake    chan struct{} // for an idle follower
 

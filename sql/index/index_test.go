@@ -1,15 +1,20 @@
 package index
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure/erasuretest"
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -129,15 +134,51 @@ func TestSetFollowsCatalogAndTable(t *testing.T) {
 	}
 }
 
-func TestASealReplacesTheStore(t *testing.T) {
-	r := newRig(t, 1)
-	r.append(10)
-	r.catchUp()
-	old := r.store
-	r.ok(r.writer.SealHistory(t.Context()))
-	r.catchUp()
-	if r.store == old {
-		t.Error("the store from before the seal is still used")
+// No lookup comes after the erasure. After a restart, an index without a bound does not even follow its table.
+func TestAnIdleSetLosesErasedRows(t *testing.T) {
+	const canary = "zz-canary"
+	for _, restarted := range []bool{false, true} {
+		r, ctx, purges := newRig(t, 1), t.Context(), new(atomic.Int64)
+		o := Options{Lake: r.lake, Dir: t.TempDir(), Temp: t.TempDir(), Clock: r.clock}
+		o.Erased = func() error {
+			purges.Add(1)
+			return nil
+		}
+		stored := func() bool {
+			paths, _ := filepath.Glob(filepath.Join(o.Dir, "*", "*"))
+			return slices.ContainsFunc(paths, func(path string) bool {
+				data, _ := os.ReadFile(path) // it may just have been deleted
+				return bytes.Contains(data, []byte(canary))
+			})
+		}
+		await := func(what string, holds func() bool) {
+			testenv.Eventually(t, what, func() bool {
+				r.clock.Advance(time.Second)
+				return holds()
+			})
+		}
+		for b := range r.rows(1) {
+			b.Columns[1] = column.NewVector(text)
+			b.Columns[1].AppendString(canary)
+			r.ok(r.writer.Append(ctx, deltalake.Batches(b), deltalake.WriteOptions{}))
+		}
+		d := declared
+		d.MaxLag = 0
+		r.ok(nil, r.set.names.ChangeIndexes(ctx, d.Put))
+		start := func(used bool) *Set {
+			set, err := Open(ctx, o)
+			r.ok(nil, err)
+			await("the index", func() bool { return !used || set.Find("db", "t", d.Columns, time.Hour) != nil })
+			return set
+		}
+		r.ok(nil, start(true).Close())
+		defer start(!restarted).Close()
+		if !stored() || purges.Load() != 0 {
+			t.Fatalf("before the erasure: stored is %t, after %d purges", stored(), purges.Load())
+		}
+		r.ok(r.writer.Erase(ctx, 1, erasuretest.Equals{Column: "s", Value: canary}))
+		seal, err := r.writer.SealHistory(ctx)
+		r.ok(nil, errors.Join(err, r.writer.CutHistory(ctx, seal, time.Time{}), r.set.names.AnnounceErasure(ctx)))
+		await("the purge", func() bool { return !stored() && purges.Load() == 1 })
 	}
-	r.ok(nil, r.differences(r.set, r.writer.Latest()))
 }

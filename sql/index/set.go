@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,7 @@ type Options struct {
 	Temp       string       // the system's temporary folder
 	CacheBytes int64        // of memory, for all indexes together; 256 MiB
 	OnDemand   bool         // even an index that declares a bound is built only when Find asks for it
+	Erased     func() error // empties the server's other caches after an erasure; may be nil
 	Clock      clock.Clock  // the wall clock
 	Log        *slog.Logger // none
 }
@@ -42,6 +44,7 @@ type Set struct {
 	stop   func() error
 
 	running map[string]*running                         // by storeName; it belongs to watch
+	erased  int64                                       // the last announcement that watch has followed
 	byTable atomic.Pointer[map[catalog.Folder][]*index] // in lower case, shortest keys first
 }
 
@@ -128,9 +131,12 @@ func (s *Set) watch(ctx context.Context) {
 		every *= 10
 	}
 	for failing := false; ctx.Err() == nil; {
-		declared, err := s.names.Indexes(ctx)
+		declared, erased, err := s.names.IndexesAndErasure(ctx)
 		if err == nil {
 			err = s.follow(ctx, declared)
+		}
+		if err == nil && erased != s.erased {
+			err = s.purge(erased)
 		}
 		if err == nil {
 			err = s.folder.keepOnly(s.running)
@@ -141,6 +147,24 @@ func (s *Set) watch(ctx context.Context) {
 		failing = err != nil
 		_ = clock.Sleep(ctx, s.opts.Clock, clock.InStep(s.opts.Clock, every)) // the loop looks at ctx
 	}
+}
+
+// purge has each stored index look for a seal, even if it waits for its first lookup since the server started.
+func (s *Set) purge(erased int64) error {
+	for name, r := range s.running {
+		if s.folder.has(name) {
+			r.index.behind.Store(true)
+			r.index.signal()
+		}
+	}
+	RemoveAbandoned(cmp.Or(s.opts.Temp, os.TempDir()))
+	if s.opts.Erased != nil {
+		if err := s.opts.Erased(); err != nil {
+			return err
+		}
+	}
+	s.erased = erased
+	return nil
 }
 
 // follow starts a follower for each new declaration, and stops those that have none.

@@ -31,8 +31,7 @@ type Cache struct {
 	mu      sync.RWMutex         // also guards the contents of file
 	objects map[string][]*extent // ordered by from, without overlaps
 	byAge   []*extent
-	head    int64            // the at of the next extent
-	seals   map[string]int64 // by table
+	head    int64 // the at of the next extent
 }
 
 // New returns a cache that uses at most capacity bytes of the file system of dir.
@@ -44,26 +43,19 @@ func New(dir string, capacity int64) (*Cache, error) {
 	if err := os.Remove(f.Name()); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	return &Cache{file: f, capacity: capacity, objects: map[string][]*extent{}, seals: map[string]int64{}}, nil
+	return &Cache{file: f, capacity: capacity, objects: map[string][]*extent{}}, nil
 }
 
 // Close frees the disk space.
 func (c *Cache) Close() error { return c.file.Close() }
 
-// NoteSeal empties the cache if it does not know yet that rows of a table were erased before a version.
-func (c *Cache) NoteSeal(table string, version int64) error {
+// Clear empties the cache and its file.
+func (c *Cache) Clear() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if version <= c.seals[table] {
-		return nil
-	}
 	clear(c.objects)
 	c.byAge, c.head = nil, 0
-	if err := c.file.Truncate(0); err != nil {
-		return err
-	}
-	c.seals[table] = version
-	return nil
+	return c.file.Truncate(0)
 }
 
 // Read fills p with the bytes of an object from off on. It calls fetch for exactly the ranges that it does not have.

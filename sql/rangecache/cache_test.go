@@ -67,13 +67,17 @@ func TestRandomReads(t *testing.T) {
 	}
 }
 
-func TestASealEmptiesTheFileOnce(t *testing.T) {
-	c := newCache(t, 1<<20)
-	for _, want := range []int64{0, 50} {
-		err := errors.Join(c.Read("a", make([]byte, 50), 0, func([]byte, int64) error { return nil }), c.NoteSeal("t", 3))
+func TestClearEmptiesTheFile(t *testing.T) {
+	c, fetches := newCache(t, 1<<20), 0
+	fetch := func([]byte, int64) error {
+		fetches++
+		return nil
+	}
+	for want := 1; want <= 2; want++ {
+		err := errors.Join(c.Read("a", make([]byte, 50), 0, fetch), c.Clear())
 		info, statErr := c.file.Stat()
-		if err != nil || statErr != nil || info.Size() != want {
-			t.Fatalf("the file is %+v (%v, %v), want %d bytes", info, err, statErr, want)
+		if err != nil || statErr != nil || info.Size() != 0 || fetches != want {
+			t.Fatalf("the file is %+v (%v, %v) after %d fetches", info, err, statErr, fetches)
 		}
 	}
 }

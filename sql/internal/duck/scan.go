@@ -28,9 +28,6 @@ func (db *DB) ViewOf(
 	if err := db.CheckOwned(adds); err != nil {
 		return "", err
 	}
-	if err := db.Scanner.NoteSeal(snap.Metadata().ID, snap.Sealed()); err != nil {
-		return "", err
-	}
 	spec := snap.FileSpec()
 	t := &duckscan.Table{ID: snap.Metadata().ID, Fields: snap.Schema().Fields, Partition: spec.PartitionFields()}
 	if mode := snap.Metadata().Configuration["delta.columnMapping.mode"]; mode != "none" {
