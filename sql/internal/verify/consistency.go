@@ -70,6 +70,9 @@ func (c *cut) read(ctx context.Context, at TableVersion) *storedVersion {
 		case err == nil:
 			return s
 		case errors.As(err, new(obstacle)) || errors.As(err, new(*catalog.DeniedError)):
+			if _, sealed := c.checker.sealAfter(ctx, at); sealed {
+				err = errors.New("an erasure has cut its history")
+			}
 			c.unknown = append(c.unknown, fmt.Sprintf("unknown inputs of %s (%v)", at.Name, err))
 		default:
 			c.err = err

@@ -9,15 +9,24 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
-// sealAfter returns the version at which an erasure has cut the history of an input, if that is after the recorded one.
-// A running job had read it by then, and records that late if none of its rows have changed.
-func (v *verifier) sealAfter(ctx context.Context, at TableVersion) (int64, bool) {
-	input, err := v.checker.readVersion(ctx, TableVersion{at.Name, -1, at.id})
-	if err != nil || input.snapshot.Sealed() <= at.Version || v.Version != v.stored.newest {
+// sealAfter returns the version at which an erasure has cut the history of a table, if that is after a recorded one.
+func (checker *Checker) sealAfter(ctx context.Context, at TableVersion) (int64, bool) {
+	newest, err := checker.readVersion(ctx, TableVersion{at.Name, -1, at.id})
+	if err != nil {
+		return 0, false
+	}
+	return newest.snapshot.Sealed(), newest.snapshot.Sealed() > at.Version
+}
+
+// sealInPlaceOf returns the seal that stands for a recorded version of an input. A running job had read it before the
+// cut, and records that late if none of its rows have changed.
+func (v *verifier) sealInPlaceOf(ctx context.Context, at TableVersion) (int64, bool) {
+	seal, ok := v.checker.sealAfter(ctx, at)
+	if !ok || v.Version != v.stored.newest {
 		return 0, false
 	}
 	v.behavior.Doubt = cmp.Or(v.behavior.Doubt, "an erasure has deleted the version of "+at.Name+" that it records")
-	return input.snapshot.Sealed(), true
+	return seal, true
 }
 
 // findErasures notes the erasures whose rows the view still counts, because its aggregates name nobody.

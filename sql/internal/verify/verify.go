@@ -227,7 +227,7 @@ func (v *verifier) read(
 	at.Name, at.Version = scan.Op.(plan.Scan).Source.Options["table"][0], max(at.Version, instead.version)
 	in, id, err := v.checker.loader.Delta(ctx, t, name, at.Version)
 	if err != nil {
-		if seal, ok := v.sealAfter(ctx, at); ok {
+		if seal, ok := v.sealInPlaceOf(ctx, at); ok {
 			at.Version = seal
 			in, id, err = v.checker.loader.Delta(ctx, t, name, seal)
 		}
