@@ -12,10 +12,13 @@ import (
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -60,8 +63,62 @@ func sourceOfTopic(other dataflow.Connector, topic string) dataflow.Connector {
 	options := maps.Clone(other.Options)
 	maps.DeleteFunc(options, func(name, _ string) bool {
 		group, _, _ := strings.Cut(name, ".")
-		return !slices.Contains([]string{spec.ConnectionOption, "bootstrap", "security", "sasl", "ssl"}, group)
+		return !slices.Contains([]string{spec.ConnectionOption, "bootstrap", "security", "sasl", "ssl", "https"}, group)
 	})
 	options["topics"] = topic
 	return dataflow.Connector{Kind: kafka.Kind, Format: "raw", Options: options}
+}
+
+// unfilteredSources reports the sources of a job that may read erased records of a topic or of files again.
+func (c *Cluster) unfilteredSources(
+	job dataflow.Pipeline, p *plan.Plan, ends map[dataflow.OperatorID][]api.Dataset, known []api.IdentityColumn,
+) (all []api.Unreached) {
+	for _, n := range p.Nodes {
+		scan, isScan := n.Op.(plan.Scan)
+		for _, k := range known {
+			d := lineage.Parse(k.Dataset)
+			hasCut := d.Kind == api.TopicDataset || d.Kind == lineage.FilesDataset
+			if !isScan || !hasCut || !slices.Contains(ends[dataflow.OperatorID(n.Name)], d) {
+				continue
+			}
+			u := api.Unreached{Kind: "source", Name: k.Dataset + " in the job " + string(job)}
+			switch why := c.whyUnfiltered(scan, k.Column); {
+			case why != "":
+				u.Reason = why + ", so its outputs may keep the people, or get them back"
+				u.Cure = "delete the records there, rebuild the outputs, and erase again"
+			case scan.Retracts:
+				u.Reason = "it has no key, so a later change of an erased row retracts a row that a rebuild has not read"
+				u.Cure = "delete the rows in the database, and erase again"
+			default:
+				continue
+			}
+			all = append(all, u)
+		}
+	}
+	return all
+}
+
+func (c *Cluster) whyUnfiltered(scan plan.Scan, identity string) string {
+	if _, cuts := c.opts.connectors().Source(scan.Source.Name).Driver.(cutter); !cuts {
+		return "the connector " + scan.Source.Name + " cannot drop erased records"
+	}
+	top, _, _ := strings.Cut(identity, ".")
+	if name := scan.Source.Options[spec.MetadataOption+"."+top]; name != nil {
+		if name[0] == "key" || name[0] == "value" {
+			return ""
+		}
+		return identity + " is metadata, and not a part of the records"
+	}
+	fields := slices.Concat(scan.Declared, scan.Columns.Fields)
+	for _, f := range []*plan.Format{scan.Format, scan.KeyFormat} {
+		if f != nil {
+			fields = append(fields, f.Fields...)
+		}
+	}
+	for _, name := range []string{identity, top, record.Rest} {
+		if column.FieldIndex(fields, name) >= 0 {
+			return ""
+		}
+	}
+	return "it does not declare " + identity + " as a field of the records"
 }

@@ -50,6 +50,7 @@ func (e jobEraser) traceJob(
 			return op != nil && op.Layout != nil && (op.Layout.SQLKey != nil || op.Layout.Key.Kind == dataflow.KeyColumns)
 		},
 	}, known, changed)
+	reach.Unreached = append(reach.Unreached, e.c.unfilteredSources(j.Pipeline, p, ends, known)...)
 	for _, op := range j.Graph.Operators {
 		unfiltered := func(c model.IdentityColumn) bool {
 			d := lineage.Parse(c.Dataset)

@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -14,7 +18,11 @@ import (
 // eraseHook returns the hook by which a driver recognizes the records of erased people. It reads the text that a dead
 // letter would hold, because that has the fields of the key and those that the plan has pruned.
 func eraseHook[T any](s *Scan, f form[T]) stream.Hook {
-	return stream.Hook{Name: "erase", Elem: reflect.TypeFor[T](), Erase: func(p spi.Pointer, people spi.Erased) bool {
+	hook := stream.Hook{Name: "erase", Elem: reflect.TypeFor[T](), IsInteger: s.isInteger}
+	if hook.Elem == reflect.TypeFor[record.Row]() { // its driver knows the columns
+		return hook
+	}
+	hook.Erase = func(p spi.Pointer, people spi.Erased) bool {
 		rec := (*T)(p)
 		text := []byte(f.text(rec))
 		r, _ := any(rec).(*spec.Record)
@@ -29,12 +37,39 @@ func eraseHook[T any](s *Scan, f form[T]) stream.Hook {
 		} else {
 			erased, known = people.JSON(text)
 		}
+		if erased && r != nil && r.Key != nil && s.Changes && !s.Events && s.KeyFormat != nil {
+			// The upsert may have replaced the row of another person, so a tombstone remains, unless the key names them.
+			r.Value, r.Change, r.Headers = nil, dataflow.Delete, withoutAvroValue(r.Headers)
+			key := []byte(f.text(rec))
+			erased, _ = people.JSON(key)
+			return erased || people.Mentions(key)
+		}
 		if known || !people.Mentions(text) {
 			return erased
 		}
 		d, err := f.convert(s, []T{*rec})
 		return err == nil && d.rejected != nil // it would become a dead letter again
-	}}
+	}
+	return hook
+}
+
+// isInteger implements spi.Hook.IsInteger.
+func (s *Scan) isInteger(path string) bool {
+	in := func(f *record.Format) bool { return f != nil && hasInteger(f.Fields, path) }
+	return hasInteger(s.Input.Fields, path) || in(s.Format) || in(s.KeyFormat)
+}
+
+func hasInteger(fields []column.Field, path string) bool {
+	if i := column.FieldIndex(fields, path); i >= 0 {
+		return fields[i].Type.Kind != column.KindString && erasure.CanIdentify(fields[i].Type)
+	}
+	first, rest, _ := strings.Cut(path, ".")
+	i := column.FieldIndex(fields, first)
+	return i >= 0 && hasInteger(fields[i].Type.Fields, rest)
+}
+
+func withoutAvroValue(headers []spec.Header) []spec.Header {
+	return slices.DeleteFunc(slices.Clone(headers), func(h spec.Header) bool { return h.Key == spec.AvroHeader })
 }
 
 // addedFields returns the text columns that are not in the JSON of a record as an object, or nil. r may be nil.
@@ -84,6 +119,6 @@ func eraseEvent(r *spec.Record, text []byte, people spi.Erased) (erased, known b
 		message["payload"], _ = json.Marshal(payload) // all values are JSON
 	}
 	r.Value, _ = json.Marshal(message) // likewise
-	r.Headers = slices.DeleteFunc(slices.Clone(r.Headers), func(h spec.Header) bool { return h.Key == spec.AvroHeader })
+	r.Headers = withoutAvroValue(r.Headers)
 	return false, true
 }

@@ -136,7 +136,7 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})
 	}
-	if s.Input.Source.Replayable && reflect.TypeFor[T]() != reflect.TypeFor[record.Row]() { // its driver knows the columns
+	if s.Input.Source.Replayable {
 		source.Hooks = append(source.Hooks, eraseHook(s, f))
 	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)

@@ -3,6 +3,7 @@ package erasure
 import (
 	"bytes"
 	"encoding/json"
+	"math/big"
 	"regexp"
 	"strings"
 )
@@ -16,6 +17,9 @@ func (m Matcher) JSON(record []byte) (erased, known bool) {
 			if json.Unmarshal(value, &text) == nil { // a null leaves it empty
 				value = []byte(text)
 			}
+			if m.IsInteger != nil && m.IsInteger(e.column) {
+				value = plainInteger(value)
+			}
 			if e.has(value, m.at) {
 				return true, true
 			}
@@ -23,6 +27,18 @@ func (m Matcher) JSON(record []byte) (erased, known bool) {
 		}
 	}
 	return false, known
+}
+
+var number = regexp.MustCompile(`^[-+]?[0-9.]{1,80}([eE][-+]?[0-9]{1,2})?$`)
+
+// plainInteger returns 42 for texts such as 042, 42.0 and 4.2e1, and any other text as it is.
+func plainInteger(text []byte) []byte {
+	if trimmed := bytes.TrimSpace(text); number.Match(trimmed) {
+		if n, ok := new(big.Rat).SetString(string(trimmed)); ok && n.IsInt() {
+			return n.Num().Append(nil, 10)
+		}
+	}
+	return text
 }
 
 // jsonFields returns the values at a path, whose names may be in any case.

@@ -296,6 +296,8 @@ type Hook struct {
 	Wrap func(w Writer) Writer
 	// Erase reports whether the row of a source is of erased people. If only a part of it is, it removes that part.
 	Erase func(p Pointer, people Erased) bool
+	// IsInteger reports whether a source reads a field as an integer, so that the text 042 is of the person 42.
+	IsInteger func(path string) bool
 }
 
 // Erased recognizes the people who were erased after a record was written.

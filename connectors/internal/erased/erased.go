@@ -16,7 +16,7 @@ const Metric = "erased_records_total"
 // A Source has the erasures that there were when a reader was opened.
 type Source struct {
 	ledger *erasure.Ledger
-	hook   func(spi.Pointer, spi.Erased) bool // nil in a Go job
+	hook   spi.Hook // zero in a Go job
 	mark   func(erasure.Position)
 	count  func(metric string, n int64)
 }
@@ -33,8 +33,8 @@ func Open(ctx context.Context, env spi.Env) (*Source, error) {
 	}
 	s := &Source{ledger: ledger, mark: reading.Mark, count: env.Count}
 	for _, h := range env.Hooks {
-		if h.Erase != nil {
-			s.hook = h.Erase
+		if h.IsInteger != nil {
+			s.hook = h
 		}
 	}
 	return s, nil
@@ -66,15 +66,21 @@ func (f *Filter) Covers(at erasure.Position) bool {
 	return ok
 }
 
+func (f *Filter) matcher(at erasure.Position) erasure.Matcher {
+	m, _ := f.people.At(at)
+	m.IsInteger = f.source.hook.IsInteger
+	return m
+}
+
 // Drops reports whether a decoded row is not to be handed out. text is its record, which should be a JSON object.
 func (f *Filter) Drops(at erasure.Position, row spi.Pointer, text []byte) (erased bool) {
 	if !f.Covers(at) {
 		return false
 	}
 	s := f.source
-	m, _ := f.people.At(at)
-	if s.hook != nil {
-		erased = s.hook(row, m)
+	m := f.matcher(at)
+	if s.hook.Erase != nil {
+		erased = s.hook.Erase(row, m)
 	} else {
 		erased, _ = m.JSON(text)
 	}
@@ -93,7 +99,7 @@ func (f *Filter) DropsRejected(at erasure.Position, key, value []byte) bool {
 	if !f.Covers(at) {
 		return false
 	}
-	m, _ := f.people.At(at)
+	m := f.matcher(at)
 	erased, known := m.JSON(value)
 	if !known {
 		erased = m.Mentions(value) || m.Mentions(key)
