@@ -67,10 +67,16 @@ func (c *Cluster) packPath(kept string) string {
 	return here
 }
 
-// share puts a kept pack, and the weir that it was built for, where every task manager finds them.
+// share puts a kept pack, and the weir that it was built for, where every task manager finds them. A single process
+// shares only flows and SQL jobs, for a recovery: they are small, and the state of an SQL job needs its plan.
 func (c *Cluster) share(ctx context.Context, kept string) error {
-	if c.members == nil || c.opts.Jobs[kept] != nil {
+	if c.opts.Jobs[kept] != nil {
 		return nil
+	}
+	if c.members == nil {
+		if m, err := pack.Peek(kept); err != nil || !m.IsText() {
+			return err
+		}
 	}
 	f, err := os.Open(kept)
 	if err != nil {
@@ -78,6 +84,9 @@ func (c *Cluster) share(ctx context.Context, kept string) error {
 	}
 	defer f.Close()
 	err = putByChecksum(ctx, c.store, sharedPacks+filepath.Base(kept), f, -1)
+	if c.members == nil {
+		return err
+	}
 	return errors.Join(err, shareWeirs(ctx, c.store, c.opts.plugins()))
 }
 

@@ -30,6 +30,9 @@ var personal = [][2]string{
 	{"silver.payments", "card"}, {"gold.frauds", "card"}, {"gold.risky_cards", "card"},
 }
 
+// verifiable are all views but those with MATCH_RECOGNIZE, which has no batch form.
+const verifiable = "silver.orders silver.orders_quarantine silver.payments gold.customers gold.revenue"
+
 // places are the kinds of files in which the search must find the canary before the erasure.
 var places = []string{
 	`^broker/partitions/orders\.`, `^broker/partitions/orders_refused\.`, `^lake/bronze/.*\.parquet`,
@@ -166,8 +169,8 @@ func (h *lakehouse) checkErased(ctx context.Context, report *api.Erasure, before
 		now, err := h.othersRows()
 		return fmt.Sprint(now == before), err
 	})
-	if err == nil {
-		err = h.all("verify")
+	for view := range strings.FieldsSeq(verifiable) {
+		err = errors.Join(err, h.all("verify "+view))
 	}
 	if err != nil {
 		return err
