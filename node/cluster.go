@@ -412,7 +412,7 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		s, err = c.submission(ctx, r, old)
 	}
 	if err == nil {
-		err = c.erasures.CheckFree(ctx, s.Pipeline)
+		err = c.erasures.CheckFree(context.WithoutCancel(ctx), s.Pipeline) // ctx limits only the wait for slots
 	}
 	if err == nil {
 		err = c.keepReplacing(ctx, &s, r.Restore)
