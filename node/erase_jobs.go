@@ -154,7 +154,14 @@ func (e jobEraser) hold(ctx context.Context, p dataflow.Pipeline) (dataflow.Epoc
 	from, err := e.c.Jobs.Rewriter(p).AtRest(ctx)
 	if queued || errors.Is(err, jobmanager.ErrNotAtRest) {
 		e.c.Jobs.Continue(j.ID)
-		return 0, blockedBy("the job %s has output that is not delivered yet: weir why %[1]s names the sink", p)
+		if _, err := e.running(ctx, p); err != nil {
+			return 0, err
+		}
+		const undelivered = "the job %s has output that is not delivered yet: weir why %[1]s names the sink"
+		if queued {
+			return 0, blockedBy(undelivered, p)
+		}
+		return 0, fmt.Errorf(undelivered, p) // a kill may have interrupted the commit, so it is worth another try
 	}
 	if err != nil {
 		return 0, err

@@ -18,7 +18,6 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/project/erase"
-	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/sql/identity"
 )
 
@@ -68,6 +67,18 @@ func (f erasureFacts) Trace(
 	return reach, nil
 }
 
+func (f erasureFacts) Dropped(ctx context.Context) (map[string][]string, error) {
+	root, err := f.c.Lake()
+	if err != nil {
+		return nil, err
+	}
+	names, err := catalog.Open(ctx, root, clock.Wall())
+	if err != nil {
+		return nil, err
+	}
+	return names.Dropped(ctx)
+}
+
 // finished reports whether a job has read all its input, and so cannot resume.
 func (f erasureFacts) finished(job string) bool {
 	p := dataflow.Pipeline(job)
@@ -100,28 +111,20 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 	if err != nil {
 		return plan, err
 	}
-	err = f.reportStores(ctx, &plan)
+	err = f.reportStores(&plan)
 	return plan, err
 }
 
-// reportStores names the copies of a plan's tables that buckets, the trash and SQL servers may have.
-func (f erasureFacts) reportStores(ctx context.Context, plan *api.Erasure) error {
+// reportStores names the copies of a plan's tables that buckets and SQL servers may have.
+func (f erasureFacts) reportStores(plan *api.Erasure) error {
 	root, err := f.c.Lake()
-	if err != nil {
-		return err
-	}
-	names, err := catalog.Open(ctx, root, clock.Wall())
-	if err != nil {
-		return err
-	}
-	dropped, err := names.Dropped(ctx)
 	if err != nil {
 		return err
 	}
 	checkpoints, _ := f.c.opts.Secrets.Reveal(f.c.opts.Checkpoints) // that succeeded when the store was opened
 	places := map[string]string{"the lake": root, "the checkpoint store": checkpoints}
 	for _, s := range plan.Steps {
-		if s.Action == model.EraseHistory {
+		if s.Action == model.EraseHistory || s.Action == model.EraseTexts {
 			places[s.Dataset] = s.Dataset
 		}
 	}
@@ -130,14 +133,6 @@ func (f erasureFacts) reportStores(ctx context.Context, plan *api.Erasure) error
 			plan.Report(api.Unreached{Kind: "bucket", Name: name,
 				Reason: "it may keep old versions of objects, or empty folders",
 				Cure:   "let noncurrent versions and snapshots expire"})
-		}
-	}
-	for _, table := range slices.Sorted(maps.Keys(dropped)) {
-		for _, folder := range dropped[table] {
-			if places[lineage.Table(table).Name] != "" {
-				plan.Report(api.Unreached{Kind: "trash", Name: folder, Reason: "it is a dropped table of the same name",
-					Cure: "delete that folder of the lake, or let it expire"})
-			}
 		}
 	}
 	plan.Report(api.Unreached{Kind: "cache", Name: "servers",

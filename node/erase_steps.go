@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	stepTries     = 5
+	stepTries     = 12               // over 17 s
+	holdTries     = 4                // each restarts the job
 	tasksPatience = time.Hour        // for the tasks that write a table
 	notesPatience = 20 * time.Second // for readers to note what they have read
 )
@@ -49,12 +50,15 @@ func pollUntil(ctx context.Context, check func(waited time.Duration) (done bool,
 	}
 }
 
-// Do repeats a step after errors that may pass, such as a declined checkpoint.
 func (x erasureSteps) Do(ctx context.Context, s *api.ErasureStep) error {
-	tries := 0
+	return retryStep(ctx, stepTries, func() error { return x.try(ctx, s) })
+}
+
+// retryStep repeats a call after errors that may pass, such as a declined checkpoint.
+func retryStep(ctx context.Context, tries int, call func() error) error {
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
-		err := x.try(ctx, s)
-		if tries++; err != nil && tries < stepTries && !errors.As(err, new(blockedError)) {
+		err := call()
+		if tries--; err != nil && tries > 0 && !errors.As(err, new(blockedError)) {
 			return false, nil
 		}
 		return true, err
@@ -217,8 +221,13 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 		return err
 	}
 	orphansBefore := x.record.Began
-	if s.Way == model.SparingOrphans {
+	switch s.Way {
+	case model.SparingOrphans:
 		orphansBefore = time.Time{}
+	case model.InTrash:
+		if err := deleteBelow(ctx, store, driver.ReadersDir); err != nil {
+			return err
+		}
 	}
 	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
 		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
@@ -258,11 +267,13 @@ func (x erasureSteps) Hold(ctx context.Context, s *api.ErasureStep) error {
 	if err != nil || x.finished(s.Job) {
 		return err
 	}
-	epoch, err := jobEraser{x.c}.hold(ctx, p)
-	if err == nil {
-		s.Epoch = uint64(epoch)
-	}
-	return err
+	return retryStep(ctx, holdTries, func() error {
+		epoch, err := jobEraser{x.c}.hold(ctx, p)
+		if err == nil {
+			s.Epoch = uint64(epoch)
+		}
+		return err
+	})
 }
 
 func (x erasureSteps) Resume(ctx context.Context, s *api.ErasureStep) (err error) {

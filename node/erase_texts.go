@@ -2,17 +2,18 @@ package node
 
 import (
 	"context"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
-	"github.com/weirstream/weir/deltalake/cloud"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/joblog"
+	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 func (x erasureSteps) purgeTexts(ctx context.Context, s *api.ErasureStep) (int64, error) {
@@ -46,42 +47,42 @@ func (x erasureSteps) purgeLogs(ctx context.Context) (int64, error) {
 	return joblog.Purge(ctx, x.c.store, others, x.ledger.People(x.record).Mentions)
 }
 
-// purgeLetterFiles rewrites the JSON files of a dead-letter queue, as far as the job manager sees them.
-func (x erasureSteps) purgeLetterFiles(ctx context.Context, s *api.ErasureStep) (count int64, _ error) {
-	report := func(reason string) {
-		x.record.Report(api.Unreached{Kind: lineage.FilesDataset, Name: s.Dataset, Reason: reason,
-			Cure: "delete the people's dead letters there"})
+// A lineDropper is the driver of a sink whose files can be rewritten.
+type lineDropper interface {
+	DropLines(_ context.Context, _ spi.Env, drop func(line []byte) bool) (count int64, left []string, _ error)
+}
+
+// purgeLetterFiles rewrites the files of a dead-letter queue, as far as the job manager sees them.
+func (x erasureSteps) purgeLetterFiles(ctx context.Context, s *api.ErasureStep) (int64, error) {
+	report := func(reasons ...string) {
+		for _, reason := range reasons {
+			x.record.Report(api.Unreached{Kind: lineage.FilesDataset, Name: s.Dataset, Reason: reason,
+				Cure: "delete the people's dead letters there"})
+		}
 	}
-	folder := lineage.Parse(s.Dataset).Name
-	if strings.Contains(folder, "://") { // its name has neither the endpoint nor the keys
-		report("only dead letters in a table or a local folder are purged")
-		return 0, nil
-	}
-	if x.c.members != nil {
+	if x.c.members != nil && !strings.Contains(s.Dataset, "://") {
 		report("task managers may have their own folders of this name")
 	}
-	store, err := cloud.Open(ctx, folder)
-	if err != nil {
-		return 0, err
+	j, connectors := x.c.Jobs.Last(dataflow.Pipeline(s.Job)), x.c.opts.connectors()
+	if j == nil {
+		return 0, blockedBy("the cluster has no job %s: run weir apply", s.Job)
 	}
-	people := x.ledger.Letters(x.record, s)
-	for info, err := range store.List(ctx, "", "") {
-		if err != nil {
-			return count, err
-		}
-		if published, _ := path.Match("part-*.jsonl", info.Path); !published {
-			report("it has other files than part-*.jsonl, which are not purged")
+	job := &jobmanager.Submission{Pipeline: j.Pipeline, Graph: j.Plan.Graph}
+	job.Settings = j.Settings
+	for _, op := range job.Graph.Operators {
+		if op.Kind != dataflow.KindSink || !slices.Contains(lineage.OfOperator(op, connectors), lineage.Parse(s.Dataset)) {
 			continue
 		}
-		n, err := erasure.RewriteLines(ctx, store, info.Path, func(line []byte) []byte {
-			if people.StoredLetter(line) {
-				return nil
-			}
-			return line
-		})
-		if count += n; err != nil {
+		env, err := x.c.connectorEnv(job, op.Name)
+		if err != nil {
+			return 0, err
+		}
+		if driver, ok := connectors.SinkDrivers()[env.Connector.Kind].(lineDropper); ok {
+			count, left, err := driver.DropLines(ctx, env, x.ledger.Letters(x.record, s).StoredLetter)
+			report(left...)
 			return count, err
 		}
 	}
-	return count, nil
+	report("the job " + s.Job + " no longer writes it, or only as a failover")
+	return 0, nil
 }

@@ -45,6 +45,8 @@ func (fakeFacts) CheckRebuild(_ context.Context, job string, _ []string) error {
 	return nil
 }
 
+func (fakeFacts) Dropped(context.Context) (map[string][]string, error) { return nil, nil }
+
 // planOf plans for a chain of datasets, of which the first has the identity. The names of views begin with v.
 func planOf(t *testing.T, f fakeFacts, chain string, more ...api.Resource) api.Erasure {
 	t.Helper()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +60,18 @@ func TestFormat1IsFrozen(t *testing.T) {
 	check(t, err)
 	if !bytes.Equal(got, want) {
 		t.Errorf("written again as %s, want %s", got, want)
+	}
+	if at, err := StatementsPurged(t.Context(), lake); err != nil || !at.Equal(noon) {
+		t.Errorf("the history was purged at %v: %v", at, err)
+	}
+	names := fmt.Sprint([]any{
+		model.EraseFilter, model.EraseRows, model.EraseRebuild, model.EraseState, model.EraseSink, model.EraseHistory,
+		model.EraseCheckpoints, model.EraseTexts, model.ByIdentity, model.ByValues, model.ByRetractions, model.ByLetters,
+		model.BySamples, model.Anonymous, model.OnlyPurged, model.SparingOrphans, model.InTrash,
+	})
+	if names != "[filter delete rebuild state sink history checkpoints texts "+
+		"identity values retractions letters samples anonymous purge shared trash]" {
+		t.Errorf("the stored names of actions and ways have changed: %s", names)
 	}
 }
 

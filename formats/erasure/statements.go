@@ -34,7 +34,7 @@ func PurgeStatements(ctx context.Context, lake deltalake.Store, m Matcher, now t
 		if !strings.HasSuffix(info.Path, ".jsonl") {
 			continue
 		}
-		n, err := RewriteLines(ctx, lake, info.Path, m.purgeStatement)
+		n, err := rewriteLines(ctx, lake, info.Path, m.purgeStatement)
 		if count += n; err != nil {
 			return count, err
 		}
@@ -58,8 +58,8 @@ func (m Matcher) purgeStatement(line []byte) []byte {
 	return line
 }
 
-// RewriteLines replaces each line of a file by what edit returns, and counts those that differ.
-func RewriteLines(
+// rewriteLines replaces each line of a file by what edit returns, and counts those that differ.
+func rewriteLines(
 	ctx context.Context, store deltalake.Store, path string, edit func([]byte) []byte,
 ) (count int64, _ error) {
 	text, err := store.Get(ctx, path)

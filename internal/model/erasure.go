@@ -74,6 +74,7 @@ const (
 	Anonymous      ErasureWay = "anonymous"   // the rows name nobody, and stay
 	OnlyPurged     ErasureWay = "purge"       // the rows cannot be found, and stay
 	SparingOrphans ErasureWay = "shared"      // files that no version names stay, for other writers to commit
+	InTrash        ErasureWay = "trash"       // the table was dropped, so no reader is waited for
 )
 
 // An ErasureStep is a part of an erasure that can be repeated after a crash.

@@ -32,6 +32,8 @@ type Facts interface {
 	Schema(ctx context.Context, table string) (_ *column.Schema, isView bool, _ error)
 	// CheckRebuild returns why some views cannot be rebuilt without harm.
 	CheckRebuild(ctx context.Context, job string, views []string) error
+	// Dropped returns the folders in the lake's trash, by the names that their tables had.
+	Dropped(context.Context) (map[string][]string, error)
 }
 
 // A place is what the plan knows of a dataset.
@@ -215,6 +217,7 @@ func (p *planner) planLetters(d api.Dataset) {
 	case api.TableDataset:
 		s.Action = model.EraseRows
 	case lineage.FilesDataset:
+		s.Job = p.Steps[at.writers[0]].Job
 	default:
 		p.miss(name, "it keeps its dead letters", "delete the records there, or let them expire")
 		if d.Kind != api.TopicDataset {
@@ -248,6 +251,7 @@ func (p *planner) planPurges(outside *lineage.Graph) {
 		}
 		p.add(history, []int{i}, readers[s.Dataset])
 	}
+	p.planTrash()
 	p.add(api.ErasureStep{Action: model.EraseTexts, Dataset: QueryHistory})
 	p.add(api.ErasureStep{Action: model.EraseTexts, Dataset: JobLogs})
 }

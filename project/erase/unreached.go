@@ -23,6 +23,15 @@ func Unfiltered(g *lineage.Graph, declared []api.IdentityColumn, c api.IdentityC
 	return sources
 }
 
+// isGone reports whether a dataset is a table that no longer exists.
+func (p *planner) isGone(d api.Dataset) bool {
+	if d.Kind != api.TableDataset || strings.Contains(d.Name, "://") { // such a name lacks the endpoint
+		return false
+	}
+	schema, _, err := p.facts.Schema(p.ctx, d.Name)
+	return schema == nil && err == nil
+}
+
 // reportRest names the places beside the walk in which the people may stay.
 func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
 	for _, c := range declared {
@@ -58,11 +67,12 @@ func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn
 		former = append(former, v.Name)
 	}
 	for _, name := range former {
-		if d := lineage.Parse(name); p.graph.Writers(d) == nil && !p.personal(d.String()) {
+		if d := lineage.Parse(name); p.graph.Writers(d) == nil && !p.personal(d.String()) && !p.isGone(d) {
 			p.miss(d.String(), "the project no longer writes it, so its lineage is not known",
 				"drop it, or declare it under external and identities, and erase again")
 		}
 	}
 	p.Report(api.Unreached{Kind: "other", Name: "copies", Reason: "lineage does not know ad-hoc tables, clones, " +
-		"exports, backups, sample files, the output and results of tasks, or the logs of processes"})
+		"exports, backups, sample files, the output and results of tasks, the logs of processes, " +
+		"or the uncommitted files of a writer that is killed during the erasure"})
 }

@@ -2,10 +2,13 @@ package jobs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/test/rig"
+	"github.com/weirstream/weir/test/rig/search"
 )
 
 // An erasure of many people needs consent, is blocked by a stopped job, and finishes once that runs again.
@@ -49,4 +52,84 @@ func TestEraseCommand(t *testing.T) {
 	f.Weir("sql", "insert into crm.people values (700042)")
 	f.answers("11", "select count(*) from silver.people")
 	f.Weir("verify", "silver.people")
+}
+
+// filesWith returns the files of the cluster that have a text, without those of topics.
+func (p *numbersProject) filesWith(text string) []string {
+	found, err := search.Files(p.home.Dir, text)
+	rig.Check(p, err)
+	return slices.DeleteFunc(found, func(file string) bool { return strings.Contains(file, "/broker/") })
+}
+
+// An erasure reaches what no query shows: dead letters of each kind, samples, the query history, the rows that are kept
+// for going back, a view that was removed, and the trash. Other people stay in all of them.
+func TestEraseReachesCopies(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	const byPerson = " AS SELECT text, sum(v) AS v FROM n WHERE v > 0 GROUP BY text;\n"
+	const retired = "CREATE MATERIALIZED VIEW s.retired" + byPerson
+	flow := func(name, rest string) {
+		p.Write(name+".yaml", fmt.Sprintf("flow: %s\nsource: {kafka: {topic: n, fields: {v: long, text: string}}}\n"+
+			"steps: [{select: {v: v, who: text}}]\nsink: {delta: s.%[1]s}\n%s", name, rest))
+	}
+	p.Edit("weir.yaml", "topics: {", "external: [s.people]\nidentities: {person: ['topic:n.text', s.people.name]}\n"+
+		"topics: {letters: {partitions: 1}, ")
+	p.Write("a.sql", "SET 'errors' = 'kafka'; SET 'errors.topic' = 'letters';"+numbersTable+
+		"CREATE MATERIALIZED VIEW s.sum"+byPerson+retired)
+	flow("b", "errors: {delta: s.letters}\norigin: full")
+	flow("c", "errors: {files: {path: "+p.home.Path("queue")+"}}")
+	const people = "create table s.people as select 'zzcanary' as name union all select 'other'"
+	p.prod("sql", "create table s.people as select 1 as v; drop table s.people;"+people+"; drop table s.people;"+people)
+	p.prod("apply", "--yes")
+	p.send(`{"text": "zzcanary", "v": 100}`, `{"text": "other", "v": 1}`,
+		`{"text": "zzcanary", "v": "x"}`, `{"text": "zzcanary", `, `{"text": "other", "v": "x"}`)
+	p.sums("101 101 101 101", "sum", "retired", "b", "c")
+	for _, job := range []string{"a", "b", "c"} {
+		p.letters(job, 3)
+	}
+	p.expire()
+	p.Edit("a.sql", retired, "")
+	p.Edit("a.sql", "v > 0", "v > -1")
+	p.prod("apply", "--yes", "--lose-history", "s.sum")
+	p.send(`{"text": "other", "v": 2}`)
+	p.sums("2", "sum")
+	shows(t, p.prod("info", "a"), "pinned")
+	shows(t, p.prod("erase", "person=zzcanary", "--dry-run"), "s.retired (table): the project no longer writes it")
+	p.Edit("weir.yaml", "[s.people]", "[s.people, s.retired]")
+	p.Edit("weir.yaml", "s.people.name", "s.people.name, s.retired.text")
+	p.prod("apply", "--yes")
+	p.answers("100", "select v from s.b where who = 'zzcanary'", "--env", "prod")
+	p.answers("3", "select sum(v) from s.b where who = 'other'", "--env", "prod")
+	places := []string{
+		"/_statements/", "queue/", "/s/letters/", "/_origin/", "/s/sum/", "/s/retired/", "/_trash/", "/checkpoints/",
+	}
+	isIn := func(person string) {
+		found := p.filesWith(person)
+		for _, place := range places {
+			if !slices.ContainsFunc(found, func(file string) bool { return strings.Contains(file, place) }) {
+				t.Errorf("%s is not in %s, but in %v", person, place, found)
+			}
+		}
+	}
+	isIn("zzcanary")
+
+	report := p.prod("erase", "person=zzcanary", "--yes")
+	shows(t, report, "topic:letters (topic)", "-s.people (trash)")
+	if found := p.filesWith("zzcanary"); len(found) > 0 {
+		t.Errorf("the person is in %v after\n%s", found, report)
+	}
+	isIn("other")
+	if info := p.prod("info", "a"); strings.Contains(info, "pinned") {
+		t.Errorf("the job still offers to go back:\n%s", info)
+	}
+	p.sums("2 1 3 3", "sum", "retired", "b", "c")
+	for _, job := range []string{"a", "b", "c"} {
+		p.letters(job, 1)
+	}
+
+	p.send(`{"text": "zzcanary", "v": 10}`, `{"text": "zzcanary", "v": "y"}`)
+	p.sums("12 13 13", "sum", "b", "c")
+	for _, job := range []string{"a", "b", "c"} {
+		p.letters(job, 2)
+	}
 }

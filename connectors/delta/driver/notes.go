@@ -179,3 +179,6 @@ func (s Source) Release(ctx context.Context, env spi.Env) error {
 	}
 	return deleteNotes(ctx, store, env, func(string, time.Time) bool { return true })
 }
+
+// ReadersDir is the folder of a table in which jobs note how far they have read it.
+const ReadersDir = maintenance.ReadersDir
