@@ -29,6 +29,9 @@ func (c *Catalog) Create(ctx context.Context, e Entry) error {
 			return err
 		}
 		e.Database = there.Database
+		if err := c.claim(ctx, e.Database, e.Name); err != nil {
+			return err
+		}
 	} else if err == nil && there.Database != e.Database {
 		return fmt.Errorf("%s %w, as %s: names ignore the case of letters", what, ErrExists, there.Database)
 	} else if err == nil {
@@ -92,6 +95,9 @@ func (c *Catalog) Alter(ctx context.Context, database, name string, e Entry) err
 	}
 	if _, err := c.Table(ctx, e.Database, e.Name); err == nil && began != where(e.Database, e.Name) {
 		return fmt.Errorf("table %s.%s %w", e.Database, e.Name, ErrExists)
+	}
+	if err := c.claim(ctx, e.Database, e.Name); err != nil {
+		return err
 	}
 	if err := c.rename(ctx, old, e); err != nil {
 		return err

@@ -48,6 +48,9 @@ func (c *Catalog) MoveFolder(ctx context.Context, from, to Folder) error {
 	if err := valid(to.Database, to.Name); err != nil {
 		return err
 	}
+	if err := c.claim(ctx, to.Database, to.Name); err != nil {
+		return err
+	}
 	if err := c.copyIndexes(ctx, from, to); err != nil {
 		return err
 	}

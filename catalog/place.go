@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"context"
 	"net/url"
 	"path"
 	"strings"
@@ -21,4 +22,22 @@ func (c *Catalog) DatabaseAt(place string) string {
 		return Default
 	}
 	return Top(database)
+}
+
+// InClosedTable reports whether the folder of a database is that of a table in the closed database default. A table
+// that is created there would have that one's partitions as its files.
+func (c *Catalog) InClosedTable(ctx context.Context, r *Rights, database string) (bool, error) {
+	if !r.Binds(Default) || Top(database) == Default {
+		return false, nil
+	}
+	top, _, _ := strings.Cut(database, ".")
+	if _, there, err := c.Spelled(ctx, "", top, true); there || err != nil {
+		return there, err
+	}
+	top, err := c.database(ctx, top)
+	if err != nil {
+		return false, err
+	}
+	e, err := c.entry(ctx, Default, top)
+	return e != nil && e.Managed, err
 }

@@ -109,6 +109,42 @@ func (r *Rights) forget(on Object) {
 	r.Objects = slices.DeleteFunc(r.Objects, func(g *ObjectGrants) bool { return on.Covers(g.Object) })
 }
 
+// ResetGrants prepares a name for a new table. It removes the grants of a former one, whose folder may have been deleted
+// by hand. Those that a project declares for the name stay.
+func (c *Catalog) ResetGrants(ctx context.Context, table Object) error {
+	r, err := c.Rights(ctx)
+	if err != nil || !r.Names(table) {
+		return err
+	}
+	return c.rewriteRights(ctx, Person{}, func(r *Rights) error {
+		for _, g := range r.Objects {
+			if !table.Covers(g.Object) {
+				continue
+			}
+			for grantee, rights := range maps.Clone(g.To) {
+				g.To[grantee] = slices.DeleteFunc(rights, func(right Right) bool {
+					return !r.isDeclared(Declared{g.Object, right, grantee})
+				})
+			}
+			maps.DeleteFunc(g.To, func(_ string, rights []Right) bool { return len(rights) == 0 })
+		}
+		return nil
+	})
+}
+
+// claim is ResetGrants for a name that may have a table, which then keeps its grants.
+func (c *Catalog) claim(ctx context.Context, database, name string) error {
+	r, err := c.Rights(ctx)
+	if err != nil || !r.Names(OnTable(database, name)) {
+		return err
+	}
+	all, err := c.Tables(ctx, database)
+	if err != nil || slices.ContainsFunc(all, func(other string) bool { return strings.EqualFold(other, name) }) {
+		return err
+	}
+	return c.ResetGrants(ctx, OnTable(database, name))
+}
+
 // moveGrants makes the grants on and to a table or view follow a change of its entry. next is nil for a drop.
 func (c *Catalog) moveGrants(ctx context.Context, old, next *Entry) error {
 	from, to := OnTable(old.Database, old.Name), Object{}

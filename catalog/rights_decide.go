@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -13,6 +14,15 @@ import (
 // asks about more than it reads may refuse too much, but never allows too much.
 func (r *Rights) Decide(who Person, on Object, rights ...Right) error {
 	for _, right := range rights {
+		if r.isInternal(on) && !who.Admin && (Writes(right) || r.Closed(on)) {
+			return denied("the folder %s has the lake's own files: only an admin can use it", on.topFolder())
+		}
+		// Who moves or vacuums a table in the lake's root does so to a database in the same folder.
+		shared := OnDatabase(on.topFolder())
+		if on.Database == Default && shared.Database != Default && Writes(right) && r.Closed(shared) &&
+			!r.has(who, shared, right) {
+			return r.denial(who, shared, right)
+		}
 		if !r.has(who, on, right) {
 			return r.denial(who, on, right)
 		}
@@ -42,6 +52,9 @@ func (r *Rights) Strict() bool { return len(r.Objects)+len(r.Projects) > 0 }
 
 // Closed reports whether an object, or a part of it, needs a grant. Otherwise it does not matter who reads it.
 func (r *Rights) Closed(on Object) bool {
+	if r.isInternal(on) { // _trash has tables of any database
+		return r.Strict() || slices.ContainsFunc(slices.Collect(maps.Keys(r.Databases)), r.Binds)
+	}
 	if on.inLake() {
 		return r.Binds(on.Database)
 	}

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake"
@@ -81,6 +82,22 @@ func (o Object) String() string {
 }
 
 func (o Object) inLake() bool { return o.Kind == KindDatabase || o.Kind == KindTable }
+
+// topFolder returns the folder right below the lake that has a table or a database.
+func (o Object) topFolder() string {
+	if o.Database == Default {
+		return o.Name
+	}
+	return Top(o.Database)
+}
+
+// internalFolders are Weir's own. Other names with an underscore may be users' tables.
+var internalFolders = []string{"_audit", "_catalog", "_erasures", "_statements", "_trash"}
+
+// isInternal also counts the rows that flows have sampled in _origin, which released versions showed to everyone.
+func (r *Rights) isInternal(o Object) bool {
+	return slices.Contains(internalFolders, o.topFolder()) || o.topFolder() == "_origin" && r.Strict()
+}
 
 // Covers reports whether other is o or a part of it.
 func (o Object) Covers(other Object) bool {

@@ -127,7 +127,7 @@ func databases(r *request) (any, error) {
 	fits := matcher(r.text(1))
 	var out []string
 	for _, name := range all {
-		if fits(name) && r.may(name, catalog.See) == nil {
+		if fits(name) && r.may(name, catalog.Browse) == nil {
 			out = append(out, name)
 		}
 	}
@@ -136,7 +136,7 @@ func databases(r *request) (any, error) {
 
 func getDatabase(r *request) (any, error) {
 	name := plain(r.text(1))
-	if err := r.may(name, catalog.See); err != nil {
+	if err := r.may(name, catalog.Browse); err != nil {
 		return nil, err
 	}
 	e, err := r.Database(r, name)

@@ -132,26 +132,52 @@ func setUGI(r *request) (any, error) {
 
 // may returns why the caller may not do something in a database, or nil.
 func (r *request) may(database string, need catalog.Right) error {
+	return r.mayUse(catalog.OnDatabase(database), need)
+}
+
+func (r *request) mayUse(on catalog.Object, need catalog.Right) error {
 	rights, err := r.Rights(r)
-	if err != nil || !rights.Binds(database) && !catalog.Writes(need) {
+	if err != nil || !rights.Closed(on) && !catalog.Writes(need) {
 		return err
 	}
 	who, err := r.caller.person(r)
 	if err != nil {
 		return err
 	}
-	return rights.May(who, database, need)
+	return rights.Decide(who, on, need)
 }
 
-// mayName refuses a name for a table in the folder of another database, unless the caller may read and write there.
-// Statements that use the name are checked only against the database of the name.
+// maySee guards the entry of a table. That has its location and may have statistics, so a grant on columns is too little.
+func (r *request) maySee(database, table string) error {
+	if r.may(database, catalog.See) == nil {
+		return nil
+	}
+	return r.mayUse(catalog.OnTable(database, table), catalog.Select)
+}
+
+// mayChange guards changes to an entry, which need a right on the whole database.
+func (r *request) mayChange(e *catalog.Entry, need catalog.Right) error {
+	rights, err := r.Rights(r)
+	if err := cmp.Or(err, r.may(e.Database, need), r.mayUse(catalog.OnTable(e.Database, e.Name), need)); err != nil {
+		return err
+	}
+	if nested, err := r.InClosedTable(r, rights, e.Database); !nested {
+		return err
+	}
+	return r.may(catalog.Default, need)
+}
+
+// mayName refuses a name for a folder that has other grants than the name, unless the caller may read and write there.
+// Statements are checked only against the name.
 func (r *request) mayName(e catalog.Entry) error {
 	if e.Location == "" {
 		return nil
 	}
+	rights, err := r.Rights(r)
 	database := r.DatabaseAt(e.Location)
-	if database == "" || database == catalog.Top(e.Database) {
-		return nil
+	if err != nil || database == "" ||
+		database == catalog.Top(e.Database) && !rights.Names(catalog.OnTable(e.Database, e.Name)) {
+		return err
 	}
 	return cmp.Or(r.may(database, catalog.Select), r.may(database, catalog.Modify))
 }

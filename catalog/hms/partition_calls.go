@@ -73,7 +73,11 @@ func (r *request) partitioned(need catalog.Right) (*Table, error) {
 		return nil, err
 	}
 	t, err := OpenTable(r, r.Catalog, e)
-	return cmp.Or(t, &Table{Entry: e, names: r.Catalog}), cmp.Or(err, r.may(e.Database, need))
+	denied := r.mayUse(catalog.OnTable(e.Database, e.Name), need)
+	if catalog.Writes(need) {
+		denied = r.mayChange(e, need)
+	}
+	return cmp.Or(t, &Table{Entry: e, names: r.Catalog}), cmp.Or(err, denied)
 }
 
 // A selector reads from argument 3 which partitions a call means.

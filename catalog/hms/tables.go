@@ -28,7 +28,7 @@ const provider = "spark.sql.sources.provider"
 // find returns a table by its name in any letter case: Hive's clients write small letters.
 func (r *request) find(database, name string) (*catalog.Entry, error) {
 	database, name = plain(database), strings.ToLower(name)
-	if err := r.may(database, catalog.See); err != nil {
+	if err := r.maySee(database, name); err != nil {
 		return nil, err
 	}
 	e, err := r.Table(r, database, name)
@@ -111,7 +111,7 @@ func deltaTable(e *catalog.Entry) Struct {
 
 // tables returns the names of a database's tables that fit a pattern and a type.
 func (r *request) tables(database, pattern, of string) (any, error) {
-	err := r.may(plain(database), catalog.See)
+	err := r.may(plain(database), catalog.Browse)
 	if errors.As(err, new(*catalog.DeniedError)) {
 		return texts(nil), nil
 	}
@@ -122,9 +122,10 @@ func (r *request) tables(database, pattern, of string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	whole := r.may(plain(database), catalog.See) == nil
 	fits, out := matcher(pattern), []string(nil)
 	for _, name := range all {
-		if !fits(name) {
+		if !fits(name) || !whole && r.maySee(plain(database), name) != nil {
 			continue
 		}
 		if of != "" {
@@ -147,7 +148,7 @@ func tableMeta(r *request) (any, error) {
 	databases, err := r.databases()
 	fits, names, types, out := matcher(r.text(1)), matcher(r.text(2)), r.texts(3), structs()
 	for _, d := range databases {
-		if !fits(d) || r.may(d, catalog.See) != nil {
+		if !fits(d) || r.may(d, catalog.Browse) != nil {
 			continue
 		}
 		tables, err := r.Tables(r, d)
@@ -159,8 +160,8 @@ func tableMeta(r *request) (any, error) {
 				continue
 			}
 			t, err := r.table(d, name)
-			if errors.Is(err, catalog.ErrNotFound) {
-				continue // dropped in between
+			if errors.Is(err, catalog.ErrNotFound) || errors.As(err, new(*catalog.DeniedError)) {
+				continue // dropped in between, or hidden
 			}
 			if err != nil {
 				return nil, err
@@ -227,7 +228,7 @@ func same(a, b string) bool {
 func createTable(r *request) (any, error) {
 	e, err := r.entry(r.of(1))
 	if err == nil {
-		err = cmp.Or(r.may(e.Database, catalog.Create), r.mayName(e))
+		err = cmp.Or(r.mayChange(&e, catalog.Create), r.mayName(e))
 	}
 	if err != nil {
 		return nil, err
@@ -256,7 +257,7 @@ func alterTable(r *request) (any, error) {
 	if e.Database != old.Database || !strings.EqualFold(e.Name, old.Name) {
 		need = catalog.Create
 	}
-	if err := errors.Join(r.may(old.Database, need), r.may(e.Database, need)); err != nil {
+	if err := errors.Join(r.mayChange(old, need), r.mayChange(&e, need)); err != nil {
 		return nil, err
 	}
 	if need == catalog.Create || !same(e.Location, old.Location) {
@@ -295,7 +296,7 @@ func dropTable(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := r.may(e.Database, catalog.Create); err != nil {
+	if err := r.mayChange(e, catalog.Create); err != nil {
 		return nil, err
 	}
 	return nil, r.drop(e.Database, e.Name, r.yes(3))
