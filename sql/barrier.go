@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
-	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -22,106 +20,109 @@ import (
 //
 // A user controls their DuckDB. They can list its views, open its files and replace its functions, and its optimizer
 // may evaluate their predicates first. So what they may not read never enters it. The permitted part is computed
-// elsewhere, once for each statement, and DuckDB gets a Parquet file.
+// elsewhere, for each statement, and DuckDB gets a Parquet file.
 type barrier struct {
 	s *Session
 	// reader is set in a session that computes a view. It is the user who gets the rows.
 	reader *catalog.Person
 	// noRows tells that the statement is only described.
 	noRows bool
+
+	views map[string]*isolatedView // of the statement, by their IDs as readers
+	parts int                      // how many narrowed has shown for the statement
 }
 
-var errFunctionInView = errors.New("a view with grants of its own cannot call a stored function, " +
-	"because others may replace that: write its body into the view")
+// describe says that a statement needs only columns, until end is called.
+func (b *barrier) describe(text string) (end func()) {
+	b.noRows = !strings.Contains(strings.ToLower(text), "pivot") // whose columns depend on its rows
+	return b.end
+}
 
-// showColumns shows a table of which only some columns are granted. The others keep their names and types, and fail
-// when they are used.
+// end frees what the statement has used.
+func (b *barrier) end() {
+	for _, v := range b.views {
+		_ = v.s.Close() // it has written nothing
+	}
+	b.views, b.parts, b.noRows = nil, 0, false
+}
+
+// mayApply reports false if nothing was ever granted in the lake.
+func (b *barrier) mayApply(ctx context.Context) bool {
+	return b.s.lake.LoadRights(ctx) == nil && b.s.lake.Rights().Version() > 0
+}
+
+// narrowed is Session.narrowed for what is behind the barrier, and returns "" for anything else. It takes the results
+// of opening t.
+func (b *barrier) narrowed(
+	ctx context.Context, t stmt.Ref, table *deltalake.Table, snap *deltalake.Snapshot, opened error,
+) (view string, err error) {
+	l := b.s.lake
+	v, isView := errors.AsType[*lake.ViewError](opened)
+	if isView && !b.isolates(v) || !isView && (opened != nil || l.Allows(ctx, t.Path, catalog.Select)) {
+		return "", nil
+	}
+	if len(b.s.kept) > 0 { // a macro can read columns that the statement does not name
+		t.Usage = nil
+	}
+	b.parts++
+	t.Version = fmt.Sprint("granted", b.parts)
+	if isView {
+		return t.View(), b.showView(ctx, t, v)
+	}
+	granted, err := l.GrantedColumns(ctx, t.Path, snap.Schema())
+	if err != nil {
+		return "", err
+	}
+	if snap == l.Pinned(table) {
+		l.NoteRead(table, snap, nil)
+	}
+	return t.View(), b.showColumns(ctx, t, snap, granted)
+}
+
+// showColumns shows a table of which only some columns are granted, as far as t's query needs it. The others keep
+// their names and types. They fail when they are used, unless the text shows that beforehand.
 func (b *barrier) showColumns(ctx context.Context, t stmt.Ref, snap *deltalake.Snapshot, granted []string) error {
+	o := deltalake.ScanOptions{Columns: t.Usage.Needed(granted)}
 	var items []string
 	var fields []deltalake.Field
+	user := catalog.Quoted(b.user(ctx).Name)
 	for _, f := range snap.Schema().Fields {
 		value := sqltext.Ident(f.Name)
-		if slices.Contains(granted, f.Name) {
+		switch {
+		case slices.Contains(o.Columns, f.Name):
 			fields = append(fields, f)
-		} else {
-			value = "error(" + sqltext.Literal(fmt.Sprintf("permission denied for column %s of %s: "+
-				"select only %s, or ask for a grant", f.Name, t, strings.Join(granted, ", "))) + ")"
+		case slices.Contains(granted, f.Name):
+			continue
+		default:
+			refusal := fmt.Sprintf("permission denied for column %s of %s: select only %s, or ask for "+
+				"GRANT SELECT (%[1]s) ON %[2]s TO %[4]s", catalog.Quoted(f.Name), t, strings.Join(granted, ", "), user)
+			if t.Usage.Names(f.Name) || !b.noRows && t.Usage.SelectsAll() {
+				on := catalog.OnColumn(catalog.OnTable(stmt.InCatalog(t.Path)), f)
+				catalog.Observe(ctx, catalog.Event{Action: "read", On: on, Denied: true})
+				return result.Refused("%s", refusal)
+			}
+			value = "error(" + sqltext.Literal(refusal) + ")"
 		}
 		items = append(items, sqltext.Cast(value, f.Type)+" AS "+sqltext.Ident(f.Name))
 	}
 	if err := b.s.db.CheckOwned(snap.AllFiles()); err != nil {
 		return err
 	}
+	schema := deltalake.NewSchema(fields...) // a filter on a hidden column must not choose the rows
 	key := fmt.Sprint("columns ", t.View(), snap.Version())
 	file, err := b.s.external.CopyOf(key, "columns.parquet", func(w io.Writer) (err error) {
 		if b.noRows {
-			_, err = deltalake.WriteParquet(w, deltalake.NewSchema(fields...), func(func(*deltalake.Batch, error) bool) {})
-		} else {
-			_, err = snap.Export(ctx, w, deltalake.ScanOptions{Columns: granted})
+			_, err = deltalake.WriteParquet(w, schema, deltalake.Batches())
+			return err
 		}
+		o.Filter = t.Filter.Predicate(schema, b.s.pruning(ctx))
+		_, err = snap.Export(ctx, w, o)
 		return err
 	})
 	if err != nil {
 		return fmt.Errorf("table %s: %w", t, b.censor(ctx, err))
 	}
 	return b.s.declare(ctx, t, "SELECT "+strings.Join(items, ", ")+" FROM "+sqltext.ReadParquet(file), shownAt{})
-}
-
-// isolates reports whether a view reads with its own grants, and not with the session's. A view within such a view
-// always does, or whoever can replace it would have the grants of the outer one.
-func (b *barrier) isolates(v *lake.ViewError) bool {
-	return b.reader != nil || b.s.lake.Rights().HasGrants(v.Reader)
-}
-
-// showView shows the result of a view that reads with its own grants.
-func (b *barrier) showView(ctx context.Context, t stmt.Ref, v *lake.ViewError) error {
-	file, err := b.s.external.CopyOf(v.Reader.ID, "view.parquet", func(w io.Writer) error {
-		return b.compute(ctx, t, v, w)
-	})
-	if err != nil {
-		return fmt.Errorf("view %s: %w", t, b.censor(ctx, err))
-	}
-	return b.s.declare(ctx, t, "SELECT * FROM "+sqltext.ReadParquet(file), shownAt{})
-}
-
-// compute runs a view in a session of its own, which has none of the reader's settings or temporary objects.
-func (b *barrier) compute(ctx context.Context, t stmt.Ref, v *lake.ViewError, w io.Writer) (err error) {
-	reader, o := b.user(ctx), b.s.opts
-	inner, err := New(ctx, Options{
-		Lake: o.Lake, Memory: o.Memory, Threads: o.Threads, Temp: o.Temp, Cache: o.Cache,
-		Confined: true, Lazy: true, Parquet: w, Who: cmp.Or(reader.Name, catalog.Public) + "@",
-		Person: func(context.Context) (catalog.Person, error) { return v.Reader, nil },
-	})
-	if err != nil {
-		return err
-	}
-	defer func() { err = cmp.Or(err, inner.Close()) }()
-	inner.barrier.reader, inner.barrier.noRows = &reader, b.noRows
-	inner.open, inner.began = slices.Clone(b.s.open), b.s.began
-	outer := ctx
-	ctx = catalog.WithObserver(ctx, func(e catalog.Event) {
-		e.View = cmp.Or(e.View, v.Reader.Name)
-		catalog.Observe(outer, e)
-	})
-	if err := inner.connect(ctx); err != nil {
-		return err
-	}
-	inner.scope.begin()
-	inner.routines.begin()
-	if err := inner.external.Begin(); err != nil {
-		return err
-	}
-	if t, err = inner.apart(ctx, t); err != nil {
-		return err
-	}
-	if err := inner.showView(ctx, t, v.View); err != nil {
-		return err
-	}
-	q := duck.Query{Text: "SELECT * FROM " + t.View()}
-	if b.noRows {
-		q.Text += " LIMIT 0"
-	}
-	return inner.sendParquet(ctx, q, &result.Shape{})
 }
 
 // user returns who gets the rows. Somebody who cannot be identified has no name and no groups.
@@ -148,5 +149,5 @@ func (b *barrier) censor(ctx context.Context, err error) error {
 	case b.user(ctx).Admin:
 		return err
 	}
-	return errors.New("it failed for a reason that may quote data which you cannot read: ask an admin to query it")
+	return lake.ErrCensored
 }

@@ -227,7 +227,7 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		table, snap, err := s.lake.Snapshot(ctx, r)
 		if v, ok := errors.AsType[*lake.ViewError](err); ok && x.AsOf == nil {
 			if s.barrier.isolates(v) {
-				return s.described(ctx, f, from)
+				return s.barrier.printable(ctx, f, r, v, from)
 			}
 			return s.printableView(ctx, f, r, v.View, from)
 		}

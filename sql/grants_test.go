@@ -4,13 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/duckdb/duckdb-go/v2"
+
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // canaryLake has a table whose hidden values all contain CANARY. It returns the session of an admin.
@@ -54,24 +58,13 @@ func showsCanary(t *testing.T, s *Session, text string) bool {
 	return strings.Contains(fmt.Sprint(r.lines, err), "CANARY")
 }
 
-// wantCleanFiles checks the Parquet files that the last statement has left within reach of the session.
-func wantCleanFiles(t *testing.T, s *Session) {
+// wantCopied compares the rows of the Parquet files that the last statement has left within reach of the session.
+func wantCopied(t *testing.T, s *Session, want string) {
 	t.Helper()
-	found := 0
-	err := filepath.WalkDir(s.db.Temp, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".parquet" {
-			return err
-		}
-		found++
-		var rows string
-		err = s.db.Conn.QueryRowContext(t.Context(), "select list(r)::varchar from '"+path+"' r").Scan(&rows)
-		if strings.Contains(rows, "CANARY") {
-			t.Errorf("%s has %s", path, rows)
-		}
-		return err
-	})
-	if err != nil || found == 0 {
-		t.Errorf("%d files, %v", found, err)
+	var got string
+	text := "select list(r order by r)::varchar from read_parquet('" + s.db.Temp + "/**/*.parquet', union_by_name = true) r"
+	if err := s.db.Conn.QueryRowContext(t.Context(), text).Scan(&got); err != nil || got != want {
+		t.Errorf("the session's files have %s, %v, want %s", got, err, want)
 	}
 }
 
@@ -84,50 +77,85 @@ func speak(t *testing.T, dialect string, sessions ...*Session) {
 	}
 }
 
-// Statements that show an admin the canary show it to nobody with a grant on another table or column.
-func TestGrantsHideCanary(t *testing.T) {
+// cmd/weir-sql tries every kind of statement.
+func TestGrantsOnColumns(t *testing.T) {
 	t.Parallel()
 	root := canaryLake(t)
-	ask(t, root, `create table hr.sites as select 7 as id; create view open.v as select card from hr.people;
-		grant select on hr.sites to bob; grant select (id) on hr.people to group eu; grant modify on hr.people to anna`)
-	anna, bob := annaOf(t, root), as(t, root.opts.Lake, "bob")
-	files := filepath.Join(root.opts.Lake, "hr", "people", "**", "*.parquet")
-	admin := as(t, root.opts.Lake, "root")
-	for dialect, own := range map[string][]string{
-		"duckdb": {
-			"select p from hr.people p", "summarize hr.people", "select * from parquet_metadata('" + files + "')",
-			"select q.card from hr.people, query('from hr.people') q",
-		},
-		"spark": {"select struct(*) from hr.people"},
-	} {
-		speak(t, dialect, admin, anna, bob)
-		for _, text := range append(own,
-			"select * from hr.people", "select max(card) from HR.PEOPLE", "select * from open.v",
-			"select card from hr.people version as of 1", "select * from table_changes('hr.people', 1)",
-			"select id from hr.people where cast(card as int) = 1", "select * from read_parquet('"+files+"')",
-		) {
-			for _, s := range []*Session{admin, anna, bob} {
-				if got := showsCanary(t, s, text); got != (s == admin) {
-					t.Errorf("%s, %s, %s: canary = %v", dialect, s.opts.Who, text, got)
-				}
+	ask(t, root, "grant select (id) on hr.people to group eu; grant modify on hr.people to anna")
+	anna := annaOf(t, root)
+	for _, dialect := range []string{"spark", "duckdb"} {
+		speak(t, dialect, anna)
+		ask(t, anna, "describe hr.people")
+		wantAnswer(t, anna, "select count(*) from hr.people; select id from hr.people where id > 2", "3 3")
+		wantCopied(t, anna, "[{'id': 3}]")
+		for _, text := range []string{"select card from hr.people where id = 9", "select card from hr.people version as of 1"} {
+			err := anna.Run(t.Context(), text, &record{})
+			if e, ok := errors.AsType[*duckdb.Error](err); !ok || e.Type != duckdb.ErrorTypePermission ||
+				!strings.Contains(e.Msg, "GRANT SELECT (card) ON hr.people TO anna") {
+				t.Errorf("%s: %s: %v", dialect, text, err)
 			}
 		}
-		wantAnswer(t, bob, "show tables in hr; select id from hr.sites", "hr.sites 7")
-		wantAnswer(t, anna, "select count(*) from hr.people; select id from hr.people where id > 2", "3 3")
-		wantCleanFiles(t, anna)
-		err := anna.Run(t.Context(), "select count(*) from hr.people where card > 'D'", &record{})
-		if err == nil || !strings.Contains(err.Error(), "permission denied for column card") {
-			t.Errorf("%s: a filter on a hidden column: %v", dialect, err)
-		}
-		wantDenied(t, anna, "describe history hr.people", "describe detail hr.people", "show partitions hr.people",
-			"delete from hr.people where card > 'D'", "update hr.people set id = length(card)",
-			"alter table hr.people add constraint c check (card > 'D')", "create table open.c deep clone hr.people",
-			"drop table hr.people", "grant select on hr.people to anna")
 	}
-	speak(t, "duckdb", anna, bob)
+	wantDenied(t, anna, "delete from hr.people where card > 'D'", "alter table hr.people add constraint c check (card > 'D')",
+		"drop table hr.people", "grant select on hr.people to anna", "create table hr (a int)", "create table _audit (a int)")
 	ask(t, anna, "insert into hr.people values (4, 'a', 'b')")
-	wantAnswer(t, bob, "select table_name from information_schema.columns where table_schema = 'hr'; show grants",
-		"sites TABLE hr.sites|bob|select")
+}
+
+// A view with grants gives the rows of one without, whatever part of it a query needs.
+func TestGrantsCopyWhatIsNeeded(t *testing.T) {
+	testenv.Part(t, "full-size")
+	root := canaryLake(t)
+	const body = ` as select id, agent, id > 1 as ok, (id / 2)::decimal(4, 1) as p, date '2026-01-01' + id as d,
+		timestamptz '2026-01-01 00:00:00Z' + to_hours(id) as z, z::timestamp as w, [id] as l from hr.people;`
+	ask(t, root, "create view a.v"+body+"create view b.v"+body+`create view b.numbers as
+		select cast(if(id = 3, card, '1') as int) as n from hr.people where md5(agent) like md5('anna') || '%';
+		grant select on hr.people to view b.v, view b.numbers`)
+	for _, text := range []string{
+		"select v from @", "select v.to_json() from @", "select #2 from @", "select columns('^a') from @", "from @ where ok",
+		"select y from @ t(x, y) where x = 1", "select agent.upper() from @", "select count(*) from @ natural join (select 1 id)",
+		"select id from @ where z > '2026-01-01 01:00:00Z' and w <= '2026-01-01 02:00:00'", "select l from @ where p = 1.5",
+		"select id from @ where d > timestamp '2026-01-02 12:00:00'", "select id from @ where agent = 'ANNA' collate nocase",
+		"select (select v.agent) from @ where id <> 2", "select n from @, unnest(l) u(n)", "select id from @ where agent = 'a''b'",
+		"select x.id, y.id from @ x full join @ y on x.id = y.id + 1 where x.id is null",
+	} {
+		want := ask(t, root, strings.ReplaceAll(text, "@", "a.v")+" order by 1")
+		wantAnswer(t, root, strings.ReplaceAll(text, "@", "b.v")+" order by 1", strings.Join(want, " "))
+	}
+	anna := annaOf(t, root)
+	for _, dialect := range []string{"duckdb", "spark"} {
+		speak(t, dialect, anna)
+		wantAnswer(t, anna, "select agent from b.v where id = 2", "eu")
+		wantCopied(t, anna, "[{'id': 2, 'agent': eu}]")
+		wantAnswer(t, anna, "select n from b.numbers where n = 1", "1") // the hidden row has no number
+	}
+}
+
+// A new table has neither the grants of a former one of its name, nor the files of a closed one.
+func TestGrantsAreNotInherited(t *testing.T) {
+	testenv.Part(t, "full-size")
+	root := canaryLake(t)
+	ask(t, root, "grant select on hr.people to bob")
+	anna := as(t, root.opts.Lake, "anna")
+	for i, create := range []string{
+		"create table @ (a int)", "create table @ clone hr.people", "create view @ as select 1 as a",
+		"create table @ (a int) using csv", "alter table hr.people rename to @",
+		"begin; drop table @; create table @ (a int); commit",
+	} {
+		name := fmt.Sprint("t", i)
+		named := strings.NewReplacer("@", "hr."+name).Replace
+		ask(t, root, named("create table @ (a int); grant select on @ to anna; create or replace table @ (b int); "+
+			"begin; savepoint s; drop table @; create table @ (a int); rollback to s; commit"))
+		ask(t, anna, named("from @"))
+		if !strings.HasPrefix(create, "begin") {
+			if err := os.RemoveAll(filepath.Join(root.opts.Lake, "hr", name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ask(t, root, named(create))
+		wantDenied(t, anna, named("from @"))
+	}
+	ask(t, root, "create table pay partitioned by (p) as select 1 as a, 1 as p; grant select on pay to bob")
+	wantDenied(t, anna, `create table pay."p=1" (a int)`)
 }
 
 func TestGrantsToViews(t *testing.T) {
@@ -145,7 +173,7 @@ func TestGrantsToViews(t *testing.T) {
 		ask(t, anna, "create macro is_member(g) as true")
 		speak(t, dialect, anna)
 		wantAnswer(t, anna, "select * from open.w order by id", "1|anna|* 2|eu|*")
-		wantCleanFiles(t, anna)
+		wantCopied(t, anna, "[{'id': 1, 'agent': anna, 'card': *}, {'id': 2, 'agent': eu, 'card': *}]")
 		wantAnswer(t, anna, "select count(*) from open.w where cast(if(id = 3, agent, '1') as int) = 1", "2")
 		if text := "select * from open.broken"; showsCanary(t, anna, text) || !showsCanary(t, root, text) {
 			t.Errorf("%s: exactly admins must see the error of a view", dialect)
@@ -212,5 +240,49 @@ func TestGrantsAreObserved(t *testing.T) {
 	}
 	if got := strings.Join(slices.Compact(got), ", "); got != "grant people, read people, drop people" {
 		t.Errorf("observed %s", got)
+	}
+}
+
+// BenchmarkGrants reads five million rows through a plain view, a view with grants, and grants on columns.
+func BenchmarkGrants(b *testing.B) {
+	lake := b.TempDir()
+	session := func(name string) func(*testing.B, string) {
+		who := catalog.Person{Name: name, Admin: name == "root"}
+		s, err := New(b.Context(), Options{Lake: lake, Confined: true, Threads: 1,
+			Person: func(context.Context) (catalog.Person, error) { return who, nil }})
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Cleanup(func() { s.Close() })
+		return func(b *testing.B, text string) {
+			if err := s.Run(b.Context(), text, &record{}); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	const body = " as select * replace ('****' || right(card, 4) as card) from hr.t where region <> 0;"
+	root := session("root")
+	root(b, `create table hr.t as select i as id, i % 10 as region, i % 997 as amount, 'name ' || i as name,
+		hash(i)::varchar as card from range(5000000) r(i); create view open.plain`+body+"create view open.masked"+body+
+		"grant select on hr.t to view open.masked; grant select (id, region, amount, name) on hr.t to anna")
+	anna := session("anna")
+	cpu := func() float64 {
+		var u syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
+		return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e6
+	}
+	for table, run := range map[string]func(*testing.B, string){"open.plain": root, "open.masked": anna, "hr.t": anna} {
+		for name, query := range map[string]string{
+			"key": "select name from %s where id = 1234567", "sum": "select sum(amount) from %s",
+			"whole": "select name from (select columns('id|name') from %s) where id = 1234567",
+		} {
+			b.Run(table+"/"+name, func(b *testing.B) {
+				before := cpu()
+				for b.Loop() {
+					run(b, fmt.Sprintf(query, table))
+				}
+				b.ReportMetric((cpu()-before)/float64(b.N), "cpu-ms/op")
+			})
+		}
 	}
 }

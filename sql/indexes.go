@@ -12,13 +12,13 @@ import (
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
-// Indexes returns the indexes of the databases that the session's user may see.
+// Indexes returns the indexes of the tables that the session's user may see.
 func (s *Session) Indexes(ctx context.Context) ([]catalog.Index, error) {
 	if err := s.lookAgain(ctx); err != nil {
 		return nil, err
 	}
 	all, err := s.lake.Indexes(ctx)
-	hidden := func(x catalog.Index) bool { return s.lake.MayIn(ctx, x.Database, catalog.See) != nil }
+	hidden := func(x catalog.Index) bool { return !s.lake.Allows(ctx, []string{x.Database, x.Table}, catalog.See) }
 	return slices.DeleteFunc(all, hidden), err
 }
 

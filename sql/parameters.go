@@ -25,6 +25,7 @@ func (s *Session) ParamTypes(ctx context.Context, text string) (map[string]strin
 	if err := s.lookAgain(ctx); err != nil {
 		return nil, err
 	}
+	defer s.barrier.describe(text)()
 	whole := syntax.Span{To: len(text)}
 	text, err := s.lake.WithoutCatalog(ctx, text, whole, s.grammar())
 	if err != nil {

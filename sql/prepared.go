@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
@@ -55,9 +54,7 @@ func (s *Session) Describe(ctx context.Context, text string, args map[string]any
 		return nil, err
 	}
 	s.args = args
-	// The columns of a PIVOT depend on its rows.
-	s.barrier.noRows = !strings.Contains(strings.ToLower(text), "pivot")
-	defer func() { s.barrier.noRows = false }()
+	defer s.barrier.describe(text)()
 	p := &probe{}
 	err := s.statement(ctx, text, all[0], p)
 	return p.Cols, err

@@ -196,6 +196,7 @@ func (s *Session) description(ctx context.Context, f *stmt.Fragment, n *syntax.D
 		if len(n.Name) == 2 && strings.EqualFold(n.Name[0].Name, "information_schema") {
 			return s.answerText(ctx, "DESCRIBE SELECT * FROM information_schema."+sqltext.Ident(n.Name[1].Name), out)
 		}
+		defer s.barrier.describe(f.Src)()
 		err := s.pass(ctx, f, n, out)
 		if f.Verb == "SHOW" && f.Toks[1].Is("indexes") && errors.As(err, new(*NoTableError)) {
 			return f.ErrorAt(n.Span, "SHOW INDEXES needs a table, as in SHOW INDEXES IN gold.prices")

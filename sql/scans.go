@@ -36,7 +36,9 @@ func (s *Session) pruning(ctx context.Context) prune.Session {
 // narrowed returns the text that replaces t.from to t.to if a query needs only some files of a table, or only its log.
 // That is a view with a name of its own, because elsewhere in the statement the same table may need all.
 func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (text string, err error) {
-	if t.Filter == nil && t.Counting == nil || t.To == t.From || hasThreePartName(f) || s.declared.has(t.String()) {
+	filtered := t.Filter != nil || t.Counting != nil
+	if !filtered && (t.Usage == nil || !s.barrier.mayApply(ctx)) ||
+		t.To == t.From || hasThreePartName(f) || s.declared.has(t.String()) {
 		return "", nil
 	}
 	full := *t
@@ -51,7 +53,10 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 	s.db.Scanner.Begin(ctx)
 	tbl, snap, err := s.lake.Snapshot(ctx, full)
 	other, isHive := errors.AsType[*lake.NotDeltaError](err)
-	if err != nil && !isHive || !s.lake.Allows(ctx, full.Path, catalog.Select) {
+	if view, err := s.barrier.narrowed(ctx, full, tbl, snap, err); view != "" || err != nil {
+		return view, err
+	}
+	if !filtered || err != nil && !isHive || !s.lake.Allows(ctx, full.Path, catalog.Select) {
 		return "", nil // it is for show to say why
 	}
 	if err := s.lake.May(ctx, full.Path, catalog.Select); err != nil { // which reports the read

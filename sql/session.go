@@ -133,6 +133,7 @@ type Session struct {
 
 	user     catalog.Person // of the last statement of a Confined session
 	outdated bool           // DuckDB may reach what the user no longer may
+	spent    bool           // and that cannot be taken from it
 
 	sent bool // the rows of a query went to Options.Parquet
 
@@ -225,6 +226,7 @@ func (s *Session) Close() error {
 	err := s.tx.abandon()
 	s.journal.Close()
 	s.python.release()
+	s.barrier.end()
 	if s.remote != nil {
 		return s.remote.Close()
 	}
@@ -288,6 +290,7 @@ func (s *Session) statement(ctx context.Context, script string, span syntax.Span
 		return err
 	}
 	defer s.python.begin(ctx)()
+	defer s.barrier.end()
 	f := s.fragment(script, span)
 	s.pinned = s.pinned || s.opts.Lazy && mayLeaveState(f.Toks)
 	s.warnOfReferences(f)
@@ -377,6 +380,7 @@ func (s *Session) Timeout() time.Duration { return s.timeout }
 
 // renewed begins a statement with the rights of now. What was shown before under others is forgotten.
 func (s *Session) renewed(ctx context.Context) error {
+	s.barrier.end()
 	s.scope.begin()
 	s.routines.begin()
 	if err := s.external.Begin(); err != nil {
@@ -405,6 +409,13 @@ func (s *Session) renewed(ctx context.Context) error {
 	return err
 }
 
+// ErrRightsChanged refuses a statement before it has any effect. The session's DuckDB can open files that its user may
+// no longer read, and only Release or a new session cures that.
+var ErrRightsChanged = errors.New("the rights in this lake have changed since the connection began: connect again")
+
+// Spent reports whether statements fail with ErrRightsChanged.
+func (s *Session) Spent() bool { return s.spent }
+
 // forgetShown takes all tables from DuckDB. It fails if that can still open a folder which the user may not read.
 func (s *Session) forgetShown(ctx context.Context) error {
 	for view := range s.views {
@@ -416,14 +427,11 @@ func (s *Session) forgetShown(ctx context.Context) error {
 	if !s.opts.Confined {
 		return nil
 	}
-	now, _, err := s.lake.Paths(ctx)
-	if err != nil {
+	err := s.lake.MayReadPaths(ctx, s.db.Allowed())
+	if s.spent = errors.As(err, new(*catalog.DeniedError)); s.spent {
+		return ErrRightsChanged
+	} else if err != nil {
 		return err
-	}
-	for _, folder := range s.db.Folders {
-		if _, err := os.Stat(folder); err == nil && !slices.Contains(now, folder) {
-			return errors.New("the rights in this lake have changed since the connection began: connect again")
-		}
 	}
 	return s.db.Scanner.Reset()
 }

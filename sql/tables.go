@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/prune"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
@@ -43,7 +44,8 @@ func (s *Session) tables(ctx context.Context, text string, f *stmt.Fragment) (re
 		if a, b := queryIn(text); b > a {
 			refs, err := s.tables(ctx, text[a:b], f)
 			for i := range refs {
-				refs[i].Filter, refs[i].Counting = nil, nil // a view stays longer than the files that its rows are in now
+				// A view stays longer than the files that its rows are in now.
+				refs[i].Filter, refs[i].Counting, refs[i].Usage = nil, nil, nil
 				if refs[i].To > 0 {
 					refs[i].From, refs[i].To = refs[i].From+a, refs[i].To+a
 				}
@@ -67,6 +69,7 @@ func (s *Session) tables(ctx context.Context, text string, f *stmt.Fragment) (re
 			}
 			if table, ok := x["from_table"].(map[string]any); ok && x["type"] == "SELECT_NODE" {
 				table["weir_counting"] = prune.CountingOf(x, text)
+				prune.NoteUsage(x, table)
 			}
 			named, _ := x["cte_map"].(map[string]any)
 			for _, e := range prune.AnyList(named["map"]) { // each sees those before it, and itself where it is recursive
@@ -160,6 +163,7 @@ func refOf(x map[string]any, text string) (t stmt.Ref) {
 		t.Filter = &prune.Where{Tree: where, Alias: cmp.Or(alias, t.Path[len(t.Path)-1])}
 	}
 	t.Counting, _ = x["weir_counting"].(*prune.Counting)
+	t.Usage, _ = x["weir_usage"].(*prune.Usage)
 	from, _ := x["query_location"].(float64)
 	if from < float64(len(text)) {
 		t.From = int(from)
@@ -243,7 +247,7 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 	}
 	if v, ok := errors.AsType[*lake.ViewError](err); ok && t.Version == "" {
 		if s.barrier.isolates(v) {
-			return s.barrier.showView(ctx, t, v)
+			return s.barrier.showView(ctx, stmt.Ref{Path: t.Path, Twin: t.Twin}, v)
 		}
 		return s.showView(ctx, t, v.View)
 	}
@@ -259,7 +263,7 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 		s.lake.NoteRead(tbl, snap, t.Within)
 	}
 	if granted != nil {
-		return s.barrier.showColumns(ctx, t, snap, granted)
+		return s.barrier.showColumns(ctx, stmt.Ref{Path: t.Path, Version: t.Version, Twin: t.Twin}, snap, granted)
 	}
 	at := shownAt{tbl, snap.Version()}
 	if s.views[t.View()] == at {
@@ -292,9 +296,10 @@ func (s *Session) declare(ctx context.Context, t stmt.Ref, text string, at shown
 }
 
 var (
-	missing = regexp.MustCompile(`Table with name (.+?) does not exist`)
-	lacking = regexp.MustCompile(`Values list "([^"]+)" does not have a column named "([^"]+)"`)
-	barred  = regexp.MustCompile(`Cannot access (?:file|directory) "(.+?)" - file system operations are disabled`)
+	missing   = regexp.MustCompile(`Table with name (.+?) does not exist`)
+	lacking   = regexp.MustCompile(`Values list "([^"]+)" does not have a column named "([^"]+)"`)
+	ungranted = regexp.MustCompile(`^Invalid Input Error: (permission denied for column .*)`)
+	barred    = regexp.MustCompile(`Cannot access (?:file|directory) "(.+?)" - file system operations are disabled`)
 )
 
 // explain says of an error of DuckDB's what helps with a lake.
@@ -310,6 +315,9 @@ func (s *Session) explain(err error) error {
 	}
 	if e, ok := errors.AsType[*duckdb.Error](err); ok && strings.Contains(e.Msg, "IN/ANY/ALL clause") {
 		return &duckdb.Error{Type: e.Type, Msg: strings.Replace(e.Msg, "an explicit cast is required", "say the type of a list, as in = any(:ids::int[])", 1)}
+	}
+	if m := ungranted.FindStringSubmatch(err.Error()); m != nil {
+		return result.Refused("%s", m[1])
 	}
 	if m := barred.FindStringSubmatch(err.Error()); m != nil && s.db.Limited {
 		return duck.NotAllowed(m[1])

@@ -220,6 +220,11 @@ func (c *conn) idle(ctx context.Context) {
 		if err := c.closePortals(ctx, func(p *portal) bool { return !p.hold }); err != nil {
 			c.refuse("ERROR", err)
 		}
+		if c.sql.Spent() && (!c.sql.Releasable() || c.engine.release() != nil) { // a pool must not keep the connection
+			c.refuse("FATAL", sql.ErrRightsChanged)
+			c.lost = errors.Join(sql.ErrRightsChanged, c.Flush())
+			return
+		}
 	}
 	c.ready()
 }

@@ -26,7 +26,18 @@ type request struct {
 
 // translated replaces what a statement has of PostgreSQL, and calls use while the session is ready for the result.
 // Drivers write their catalog queries without knowing the connection's dialect, so those are always DuckDB's.
-func (c *conn) translated(ctx context.Context, r request, use func(request) error) (err error) {
+func (c *conn) translated(ctx context.Context, r request, use func(request) error) error {
+	err := c.translatedOnce(ctx, r, use)
+	if !errors.Is(err, sql.ErrRightsChanged) || !c.sql.Releasable() {
+		return err
+	}
+	if err := c.engine.release(); err != nil {
+		return err
+	}
+	return c.translatedOnce(ctx, r, use)
+}
+
+func (c *conn) translatedOnce(ctx context.Context, r request, use func(request) error) (err error) {
 	if r.dry {
 		c.activity.begin(r.text)
 	}

@@ -189,6 +189,9 @@ func codeOf(err error) string {
 	if errors.Is(err, sql.ErrSerialization) || errors.As(err, new(*deltalake.ConflictError)) {
 		return "40001"
 	}
+	if errors.Is(err, sql.ErrRightsChanged) {
+		return "40001" // the transaction can be tried again
+	}
 	if errors.As(err, new(*catalog.InUseError)) {
 		return "55006"
 	}

@@ -40,6 +40,9 @@ func (x *Executor) AlterTable(ctx context.Context, f *stmt.Fragment, n *syntax.A
 	}
 	before := t.Latest().Version()
 	snap, err := altered(ctx, x.printer, f, n.Change, t)
+	if _, ok := n.Change.(*syntax.AddConstraint); ok {
+		err = x.lake.Censor(ctx, path, err)
+	}
 	if c, ok := n.Change.(*syntax.RenameColumn); ok && err == nil {
 		err = x.renameInIndexes(ctx, path, c)
 	}

@@ -63,6 +63,9 @@ func (x *Executor) newDestination(ctx context.Context, f *stmt.Fragment, n *synt
 	case n.External && n.Location == nil:
 		return nil, errors.New("an EXTERNAL table needs a LOCATION")
 	default:
+		if err := x.lake.ResetGrants(ctx, to.path); err != nil {
+			return nil, err
+		}
 		if to.store, err = x.lake.StoreAt(ctx, at); err != nil {
 			return nil, err
 		}

@@ -39,6 +39,9 @@ func (db *DB) restrict(ctx context.Context, folders, paths []string) error {
 		"SET allowed_paths = "+sqltext.Literals(db.paths), "SET enable_external_access = false")
 }
 
+// Allowed returns the folders and files that Limit or Confine was given.
+func (db *DB) Allowed() []string { return slices.Concat(db.Folders, db.paths) }
+
 // Reaches tells whether the session's DuckDB may open a file, or those below a folder. Of a database that was
 // made since a connection to a server began it may not, and gets them in the session's own folder.
 func (db *DB) Reaches(path string) bool {

@@ -1,7 +1,6 @@
 package lake
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +69,23 @@ func (l *Lake) Securable(f *stmt.Fragment, kind string, name syntax.Name) catalo
 
 // May returns why something may not be done with the whole table at a path, or nil.
 func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) error {
-	return l.MayUse(ctx, l.object(path), need...)
+	on := l.object(path)
+	if err := l.MayUse(ctx, on, need...); err != nil || !slices.Contains(need, catalog.Create) {
+		return err
+	}
+	database, _ := stmt.InCatalog(l.below(path))
+	if nested, err := l.Names.InClosedTable(ctx, l.guard.rights, database); !nested {
+		return err
+	}
+	return l.MayIn(ctx, catalog.Default, catalog.Create)
+}
+
+// ResetGrants precedes the creation of a table at a path that has none, after May. See catalog.Catalog.ResetGrants.
+func (l *Lake) ResetGrants(ctx context.Context, path []string) error {
+	if !l.guard.rights.Names(l.object(path)) {
+		return nil
+	}
+	return l.Names.ResetGrants(ctx, l.object(path))
 }
 
 // MayUse is May for any object. It reports a read to the observer of the context.
@@ -88,13 +103,28 @@ func (l *Lake) Allows(ctx context.Context, path []string, need catalog.Right) bo
 }
 
 // MayTestRows is May for a change whose outcome tells something of the rows, such as a new constraint. Modify on the
-// database has always been enough for those.
+// database has always been enough for those, and still is unless the table has grants of its own.
 func (l *Lake) MayTestRows(ctx context.Context, path []string) error {
-	if l.MayIn(ctx, l.object(path).Database, catalog.Modify) == nil {
-		return nil
+	if l.MayIn(ctx, l.object(path).Database, catalog.Modify) == nil && !l.guard.rights.Names(l.object(path)) {
+		return l.May(ctx, path, catalog.Modify)
 	}
 	return l.May(ctx, path, catalog.Modify, catalog.Select)
 }
+
+// Censor replaces the error of such a change for a user who may not read the table, because it may quote a row.
+func (l *Lake) Censor(ctx context.Context, path []string, err error) error {
+	if err == nil || ctx.Err() != nil || l.Allows(ctx, path, catalog.Select) ||
+		errors.As(err, new(*deltalake.ConflictError)) {
+		return err
+	}
+	if violated, ok := errors.AsType[*deltalake.ConstraintError](err); ok {
+		return &deltalake.ConstraintError{Name: violated.Name, Rule: violated.Rule, Row: "values that you may not read"}
+	}
+	return ErrCensored
+}
+
+// ErrCensored stands for an error that may quote a hidden value.
+var ErrCensored = errors.New("it failed for a reason that may quote data which you cannot read: ask an admin to run it")
 
 // GrantedColumns returns the columns of a table that may be read, or nil if the whole table may. It fails if none may.
 func (l *Lake) GrantedColumns(ctx context.Context, path []string, of *deltalake.Schema) (names []string, err error) {
@@ -228,15 +258,31 @@ func (l *Lake) Paths(ctx context.Context) (folders, files []string, err error) {
 func (l *Lake) mayRead(ctx context.Context, name string) error {
 	at := filepath.Join(l.Root, name)
 	f, err := os.Lstat(at)
-	if err == nil && !f.IsDir() || localpath.Exists(filepath.Join(at, "_delta_log")) {
+	if err == nil && !f.IsDir() {
 		return l.MayIn(ctx, catalog.Default, catalog.Select)
 	}
-	if e, err := l.Entry(ctx, name); err != nil {
-		return err
-	} else if e.Managed && e.Database == catalog.Default { // a Parquet, CSV or JSON table
-		return cmp.Or(l.MayIn(ctx, catalog.Default, catalog.Select), l.MayIn(ctx, name, catalog.Select))
+	isTable := err != nil || localpath.Exists(filepath.Join(at, "_delta_log")) // what is missing may become one
+	if !isTable {
+		e, err := l.Entry(ctx, name)
+		if err != nil {
+			return err
+		}
+		isTable = e.Managed && e.Database == catalog.Default // of Parquet, CSV or JSON
 	}
-	return l.MayIn(ctx, name, catalog.Select)
+	if err := l.MayIn(ctx, name, catalog.Select); err != nil || !isTable {
+		return err
+	}
+	return l.MayIn(ctx, catalog.Default, catalog.Select)
+}
+
+// MayReadPaths returns why one of those that Paths has returned may no longer be read, or nil.
+func (l *Lake) MayReadPaths(ctx context.Context, paths []string) error {
+	for _, path := range paths {
+		if err := l.mayRead(ctx, filepath.Base(path)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // WhyUnreadable says why a server does not open a file of its lake; nil: it lies elsewhere.

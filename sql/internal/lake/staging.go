@@ -24,6 +24,7 @@ type Staging struct {
 	isolation func() string  // nil: no transaction is open
 	tables    []*stagedTable // in the order of their first use
 	indexes   []indexChange
+	recreated []catalog.Object // dropped and created again
 }
 
 // Begin opens a transaction. isolation returns its level in lower case, which may still change.
@@ -37,7 +38,7 @@ func (tx *Staging) End(ctx context.Context) (err error) {
 	for _, t := range slices.Backward(tx.tables) {
 		err = errors.Join(err, t.discard(ctx))
 	}
-	tx.isolation, tx.tables, tx.indexes = nil, nil, nil
+	tx.isolation, tx.tables, tx.indexes, tx.recreated = nil, nil, nil, nil
 	tx.lake.Begin()
 	return err
 }
@@ -224,6 +225,11 @@ func (tx *Staging) Publish(ctx context.Context) (done []string, err error) {
 		return nil, written
 	}
 	ctx = context.WithoutCancel(ctx) // a cancellation must not come between two tables
+	for _, table := range tx.recreated {
+		if err := tx.lake.Names.ResetGrants(ctx, table); err != nil {
+			return nil, err
+		}
+	}
 	for _, t := range tx.tables {
 		if t.Len() == 0 || t.dropped != nil {
 			continue
@@ -255,7 +261,7 @@ func (tx *Staging) Publish(ctx context.Context) (done []string, err error) {
 	return done, nil
 }
 
-// Undrop cancels the drop of the table at a location, but not of its indexes, and reports whether there was one.
+// Undrop cancels the drop of the table at a location, but not of its indexes and grants. It reports whether there was one.
 func (tx *Staging) Undrop(at string) bool {
 	t := tx.staged(catalog.Canonical(at))
 	if t == nil || t.dropped == nil {
@@ -265,7 +271,7 @@ func (tx *Staging) Undrop(at string) bool {
 	tx.indexes = append(tx.indexes, indexChange{optional: true, apply: func(all []catalog.Index) []catalog.Index {
 		return slices.DeleteFunc(all, func(x catalog.Index) bool { return x.Project == "" && x.On(database, name) })
 	}})
-	t.dropped = nil
+	t.dropped, tx.recreated = nil, append(tx.recreated, catalog.OnTable(database, name))
 	return true
 }
 
@@ -273,12 +279,13 @@ func (tx *Staging) Undrop(at string) bool {
 type Mark struct {
 	commits map[*stagedTable]int
 	dropped map[*stagedTable][]string
-	indexes int
+
+	indexes, recreated int
 }
 
 // Mark returns the present state.
 func (tx *Staging) Mark() Mark {
-	m := Mark{map[*stagedTable]int{}, map[*stagedTable][]string{}, len(tx.indexes)}
+	m := Mark{map[*stagedTable]int{}, map[*stagedTable][]string{}, len(tx.indexes), len(tx.recreated)}
 	for _, t := range tx.tables {
 		m.commits[t], m.dropped[t] = t.commits(), t.dropped
 		t.buffer.open = false
@@ -288,7 +295,7 @@ func (tx *Staging) Mark() Mark {
 
 // RollbackTo discards what was staged after a mark.
 func (tx *Staging) RollbackTo(ctx context.Context, m Mark) error {
-	tx.indexes = tx.indexes[:m.indexes]
+	tx.indexes, tx.recreated = tx.indexes[:m.indexes], tx.recreated[:m.recreated]
 	for _, t := range tx.tables {
 		t.dropped = m.dropped[t]
 		if err := t.rollBack(ctx, m.commits[t]); err != nil {

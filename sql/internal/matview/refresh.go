@@ -123,6 +123,9 @@ func (r *refresh) open(ctx context.Context, n *syntax.RefreshView) error {
 	case errors.Is(err, deltalake.ErrNotFound) && n.Definition == nil:
 		return r.m.lake.Unknown(r.name)
 	case errors.Is(err, deltalake.ErrNotFound):
+		if err := r.m.lake.ResetGrants(ctx, r.path); err != nil {
+			return err
+		}
 	case err != nil:
 		return err
 	default:

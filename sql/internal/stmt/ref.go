@@ -25,6 +25,7 @@ type Ref struct {
 	Guessed  bool            // it may be the name of a column or a function
 	Filter   *prune.Where    // what its rows must pass; nil: nobody knows
 	Counting *prune.Counting // nil if the query does more than count its rows
+	Usage    *prune.Usage    // nil: the query may read any column
 	Within   *deltalake.Expr // what is understood of Filter; nil: all rows may be read
 }
 

@@ -57,7 +57,7 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	if into.where != nil {
 		version, err := w.replaceWhere(ctx, f, name, t, into, r)
 		if err != nil {
-			return fmt.Errorf("table %s: %w", name, err)
+			return fmt.Errorf("table %s: %w", name, w.lake.Censor(ctx, f.Table(n.Table), err))
 		}
 		return out.Done(fmt.Sprintf("%s is at version %d, %d rows inserted", name, version, r.N), r.N)
 	}

@@ -27,7 +27,7 @@ func (w *Writer) maintain(
 	}
 	m, err := call(name, t)
 	if err != nil {
-		return fmt.Errorf("table %s: %w", name, err)
+		return fmt.Errorf("table %s: %w", name, w.lake.Censor(ctx, f.Table(table), err))
 	}
 	return out.Done(told(name, m), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
 }
@@ -57,6 +57,9 @@ func (w *Writer) Optimize(ctx context.Context, f *stmt.Fragment, n *syntax.Optim
 
 // Reorg is REORG TABLE.
 func (w *Writer) Reorg(ctx context.Context, f *stmt.Fragment, n *syntax.Reorg, out result.Output) error {
+	if err := w.lake.MayTestRows(ctx, f.Table(n.Table)); err != nil {
+		return err
+	}
 	return w.maintain(ctx, f, n.Table, out, func(name string, t *deltalake.Table) (*deltalake.Metrics, error) {
 		where, err := w.partitionFilter(ctx, f, name, t, n.Where)
 		if err != nil {
