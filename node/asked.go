@@ -87,28 +87,3 @@ func mayRun(k *token.Keeper) func(by string) error {
 		return err
 	}
 }
-
-// CreateToken is Keeper.Create with a warning if the token takes over the DAGs of an earlier one.
-func (c *Cluster) CreateToken(
-	k *token.Keeper, name string, role token.Role, lifetime time.Duration,
-) (secret, warning string, err error) {
-	if secret, err = k.Create(name, role, lifetime); err != nil {
-		return "", "", err
-	}
-	created := token.Token{Name: name}
-	var dags []string
-	c.book.Look(func(s *book.State) {
-		for dag, d := range s.DAGs {
-			if created.Holds(d.By) {
-				dags = append(dags, dag)
-			}
-		}
-	})
-	if len(dags) > 0 {
-		slices.Sort(dags)
-		warning = fmt.Sprintf("this token takes over the DAGs of an earlier token named %[1]s (%[2]s), but needs grants "+
-			"of its own: weir token rotate %[1]s replaces a token and keeps both", name, strings.Join(dags, ", "))
-		c.opts.Log.Warn("a token has reused a name", "warning", warning) // older clients do not show it
-	}
-	return secret, warning, nil
-}

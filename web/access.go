@@ -62,7 +62,7 @@ func (s *server) listTokens(*http.Request) (api.Tokens, error) {
 func (s *server) createToken(r *http.Request, t api.NewToken) (_ api.NewToken, err error) {
 	note(r, "name", t.Name)
 	note(r, "role", string(t.Role))
-	t.Token, t.Warning, err = s.cluster.CreateToken(s.tokens, t.Name, token.Role(t.Role), t.For)
+	t.Token, t.Warning, err = s.cluster.CreateToken(r.Context(), s.tokens, t.Name, token.Role(t.Role), t.For)
 	return t, err
 }
 

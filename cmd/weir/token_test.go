@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/node"
 )
 
@@ -51,5 +53,34 @@ func TestTokenCommand(t *testing.T) {
 		if got := w.Header().Get("WWW-Authenticate"); w.Code != http.StatusUnauthorized || !strings.HasPrefix(got, want) {
 			t.Errorf("mode %q: %d, %q, want %s", mode, w.Code, got, want)
 		}
+	}
+}
+
+// A rotation keeps grants. A new token of the name lacks them, and its creation says so.
+func TestTokenWithAnOldName(t *testing.T) {
+	lake := t.TempDir()
+	c := startGuarded(t, node.Options{Lake: lake})
+	names, table := must(catalog.Open(t.Context(), lake, clock.Wall())), catalog.OnTable("s", "t")
+	holder := func(args ...string) (catalog.Person, string) {
+		out, said, err := c.weir(args...)
+		c.must(err)
+		who := must(c.keeper.Who(strings.TrimSpace(out)))
+		return catalog.Person{Name: who.Name, ID: who.ID}, said
+	}
+	create := []string{"token", "create", "--name", "ci", "--role", "operator"}
+	first, said := holder(create...)
+	if strings.Contains(said, "warning") {
+		t.Errorf("a new name: %s", said)
+	}
+	grant := catalog.Change{On: table, Rights: []catalog.Right{catalog.Select}, Grantees: []string{first.Grantee()}}
+	c.must(names.Grant(t.Context(), catalog.Person{Name: "root", Admin: true}, grant))
+	rights := must(names.Rights(t.Context()))
+	rotated, _ := holder("token", "rotate", "ci")
+	c.must(rights.Decide(rotated, table, catalog.Select))
+	c.ok("token", "revoke", "ci")
+	next, said := holder(create...)
+	if rights.Decide(next, table, catalog.Select) == nil || !strings.Contains(said, "weir token rotate ci") ||
+		!strings.Contains(said, "warning: this token does not inherit the grants of the earlier ci on TABLE s.t") {
+		t.Errorf("an old name has kept its grant, or lost it silently: %s", said)
 	}
 }

@@ -47,7 +47,9 @@ func createTokenCommand(c *client.Conn) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "create --role ROLE --name NAME", Short: "Create an access token", Args: cobra.NoArgs,
 		Long: `Creates a token and prints it. It is shown only once. Its owner passes it with --token or
-WEIR_TOKEN.`,
+WEIR_TOKEN.
+
+It inherits no grants from an earlier token of its name. To replace a token, use weir token rotate.`,
 		Example: `  weir token create --name anna --role submitter --for 90d`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			t.For = time.Duration(last)

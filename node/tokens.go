@@ -1,0 +1,77 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/schedule/book"
+)
+
+// grantsTimeout bounds the wait for the lake, without which a token can be created too.
+const grantsTimeout = 5 * time.Second
+
+// CreateToken is Keeper.Create with a warning if an earlier holder of the name has left grants or DAGs.
+func (c *Cluster) CreateToken(
+	ctx context.Context, k *token.Keeper, name string, role token.Role, lifetime time.Duration,
+) (secret, warning string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, grantsTimeout)
+	defer cancel()
+	permit, unread := c.grants.permit(ctx, LakeAccess{Lake: c.LakeAccess(ctx).Lake}) // that of an admin has no grants
+	secret, err = k.Create(name, role, lifetime)
+	if err != nil {
+		return "", "", err
+	}
+	var facts []string
+	if unread != nil {
+		facts = append(facts, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
+			"whether there are some (%v)", name, c.opts.Secrets.HideError(unread)))
+	} else if lost := grantsOfNamesakes(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]}); lost != nil {
+		facts = append(facts, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
+			name, strings.Join(lost, ", ")))
+	}
+	if dags := c.dagsOf(token.Token{Name: name}); dags != nil {
+		facts = append(facts, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
+	}
+	if facts != nil {
+		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+
+			"of revoke and create", strings.Join(facts, "; it "), name)
+		c.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show it
+	}
+	return secret, warning, nil
+}
+
+// grantsOfNamesakes returns the objects that other holders of a person's name own or have grants on.
+func grantsOfNamesakes(r *catalog.Rights, p catalog.Person) (objects []string) {
+	isNamesake := func(grantee string) bool { return grantee != p.Grantee() && catalog.GranteeName(grantee) == p.Name }
+	check := func(on catalog.Object, g *catalog.Grants) {
+		if isNamesake(g.Owner) || slices.ContainsFunc(slices.Collect(maps.Keys(g.To)), isNamesake) {
+			objects = append(objects, on.String())
+		}
+	}
+	for name, g := range r.Databases {
+		check(catalog.OnDatabase(name), g)
+	}
+	for _, g := range r.Objects {
+		check(g.Object, &g.Grants)
+	}
+	slices.Sort(objects)
+	return slices.Compact(objects)
+}
+
+func (c *Cluster) dagsOf(t token.Token) (dags []string) {
+	c.book.Look(func(s *book.State) {
+		for dag, d := range s.DAGs {
+			if t.Holds(d.By) {
+				dags = append(dags, dag)
+			}
+		}
+	})
+	slices.Sort(dags)
+	return dags
+}
