@@ -56,13 +56,23 @@ type NewToken struct {
 	For   time.Duration `json:"for_ns,omitempty" doc:"How long it is valid. By default it never expires."`
 	Token string        `json:"token,omitempty" readOnly:"true" doc:"The secret, which is shown only this once."`
 
-	Warning string `json:"warning,omitempty" readOnly:"true" doc:"What it takes over from an earlier token of its name."`
+	Warning string `json:"warning,omitempty" readOnly:"true" doc:"What it does not inherit from an earlier token."`
 }
 
 // An AuditLog has the newest entries of the audit log, newest last.
 type AuditLog struct {
-	Changes []AuditEntry `json:"changes" nullable:"false"`
-	Warning string       `json:"warning,omitempty" doc:"Why entries may be missing."`
+	Changes  []AuditEntry `json:"changes" nullable:"false"`
+	Warning  string       `json:"warning,omitempty" doc:"Why entries may be missing."`
+	Filtered bool         `json:"filtered,omitempty" doc:"Parameters were applied. Older versions ignore them."`
+	Next     string       `json:"next,omitempty" doc:"The parameter until that finds older entries, if there may be some."`
+}
+
+// AuditParams select entries of the audit log.
+type AuditParams struct {
+	Since  string `query:"since" doc:"The earliest time: in RFC 3339, a day in UTC, or an age such as 30d."`
+	Until  string `query:"until" doc:"The first time that is left out, in the same forms."`
+	User   string `query:"user" doc:"The name or the ID of who did it."`
+	Object string `query:"object" doc:"The name of a table, a database, a topic, a job or another object."`
 }
 
 // An AuditEntry records a request other than a GET, a read, a grant or a drop, and its result. It has no secrets.
@@ -115,5 +125,14 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 
 // AuditLog returns the newest entries of the audit log.
 func (c *Client) AuditLog(ctx context.Context) (AuditLog, error) {
-	return call[AuditLog](ctx, c, to("GET", "/audit"))
+	return c.SearchAuditLog(ctx, AuditParams{})
+}
+
+// SearchAuditLog returns the newest entries of the audit log that match.
+func (c *Client) SearchAuditLog(ctx context.Context, p AuditParams) (AuditLog, error) {
+	log, err := call[AuditLog](ctx, c, to("GET", "/audit").withQuery(p))
+	if err == nil && p != (AuditParams{}) && !log.Filtered {
+		return AuditLog{}, Errorf(Refused, "this job manager is too old to search the audit log: upgrade it")
+	}
+	return log, err
 }

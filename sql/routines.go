@@ -295,6 +295,10 @@ func (r *routines) drop(ctx context.Context, f *stmt.Fragment, n *syntax.Drop, o
 		if c, err = r.s.lake.CatalogToChange(ctx, at.Path); err == nil {
 			err = c.DropFunction(ctx, at.Path[0], at.Path[1])
 		}
+		if err == nil {
+			on := catalog.Object{Kind: "function", Name: strings.Join(at.Path, ".")}
+			catalog.Observe(ctx, catalog.Event{Action: "drop", On: on})
+		}
 	case !f.Spark && n.Kind == "FUNCTION": // DuckDB's word for DROP MACRO
 		return r.s.pass(ctx, f, n, out)
 	case n.IfExists:

@@ -41,7 +41,8 @@ func (s *Session) run(ctx context.Context, f *stmt.Fragment, out Output) error {
 	return s.python.run(ctx, f, statement, out)
 }
 
-func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
+func (s *Session) dispatch(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) (err error) {
+	defer func() { s.observeRemoval(ctx, f, statement, err) }()
 	if done, err := s.tx.intercept(ctx, f, statement, out); done || err != nil {
 		return err
 	}

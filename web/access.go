@@ -19,8 +19,8 @@ func (s *server) accessOperations() []operation {
 			summary: "Replace an access token with one that keeps its grants and DAGs"},
 		{name: "RevokeToken", route: "DELETE /tokens/{name}", role: token.Admin, handler: plain(s.revokeToken),
 			summary: "Revoke an access token, or all sessions of a user"},
-		{name: "AuditLog", route: "GET /audit", role: token.Admin, handler: plain(s.Audit.newest),
-			summary: "List the newest entries of the audit log, newest last"},
+		{name: "AuditLog", route: "GET /audit", role: token.Admin, handler: withQuery(s.Audit.search),
+			summary: "List the newest matching entries of the audit log, newest last"},
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/internal/clock"
-	"github.com/weirstream/weir/internal/secret"
 )
 
 // An Audit writes changes to a file as JSON Lines and remembers the newest. It also adds them to the lake's log.
@@ -154,38 +153,6 @@ func (a *Audit) record(r *http.Request, serve func(*http.Request) *api.Error) *a
 	}()
 	err = serve(r.WithContext(context.WithValue(lake.Watch(r.Context(), by), noted{}, entry.With)))
 	return err
-}
-
-// auditTimeout bounds the reading of the lake's log.
-const auditTimeout = 10 * time.Second
-
-// newest merges the entries that are remembered with the newest of the lake, which cannot push them out. a may be nil.
-func (a *Audit) newest(r *http.Request) (api.AuditLog, error) {
-	all := api.AuditLog{Changes: []api.AuditEntry{}}
-	if a == nil {
-		return all, nil
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), auditTimeout)
-	defer cancel()
-	stored, err := a.lake.Load().Newest(ctx, shownChanges)
-	if err != nil {
-		all.Warning = secret.Redact("entries of the lake's audit log may be missing: " + err.Error())
-	}
-	a.mu.Lock()
-	own := slices.Clone(a.all[max(0, len(a.all)-shownChanges):])
-	a.mu.Unlock()
-	for _, e := range stored {
-		same := func(o api.AuditEntry) bool { return o.At.Equal(e.At) && o.From == e.From && o.Who == e.Who }
-		if !slices.ContainsFunc(own, same) {
-			all.Changes = append(all.Changes, api.AuditEntry{
-				At: e.At, Who: e.Who, UserID: e.ID, Role: api.Role(e.Role), From: e.From,
-				What: e.What, With: e.With, Status: e.Status,
-			})
-		}
-	}
-	all.Changes = append(all.Changes, own...)
-	slices.SortStableFunc(all.Changes, func(a, b api.AuditEntry) int { return a.At.Compare(b.At) })
-	return all, nil
 }
 
 // noteDryRun tells a request that changes nothing from the one that it tries out.

@@ -17,10 +17,10 @@ import (
 
 // storedAudit returns the lake's audit log, with an entry on each line.
 func (c *console) storedAudit() string {
-	entries, err := c.Audit.Newest(c.t.Context(), shownChanges)
+	page, err := c.Audit.Search(c.t.Context(), audit.Query{}, shownChanges)
 	noError(c.t, err)
 	var text strings.Builder
-	for _, e := range entries {
+	for _, e := range page.Entries {
 		fmt.Fprintln(&text, e.Who, e.What, e.With, e.Status)
 	}
 	return text.String()
@@ -32,6 +32,7 @@ func TestOneAuditLog(t *testing.T) {
 	c, ctx := newConsole(t, node.Options{}), t.Context()
 	other := audit.New(c.lake, clock.Wall(), slog.Default())
 	other.Record(audit.Actor{Who: "anna"}, catalog.Event{Action: "drop", On: catalog.OnTable("s", "t")})
+	other.Close()
 	two := api.SQLRequest{Statement: "select 'walnut'; select 7"}
 	wantCode(t, "two statements", errorOf(c.operator.RunSQL(ctx, two)), api.InvalidRequest)
 	c.wantAudited("operator POST /sql map[statement:select '…' ; select …]")

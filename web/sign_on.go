@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
@@ -72,7 +73,7 @@ func (s *server) finishSignOn(r *http.Request, in api.SignOnCode) (out api.Sessi
 	out.Token, err = s.tokens.SignOn(who)
 	if s.Audit != nil {
 		_ = s.Audit.record(r.WithContext(token.WithCaller(r.Context(), who)), func(r *http.Request) *api.Error {
-			note(r, "id", who.ID)
+			note(r, "groups", strings.Join(who.Groups, ","))
 			if err != nil {
 				return api.Errorf(api.Refused, "%w", err)
 			}

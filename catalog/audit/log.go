@@ -8,8 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/catalog"
@@ -20,9 +22,6 @@ import (
 )
 
 const (
-	dir        = "_audit/"
-	fileLayout = "2006-01-02/150405.000"
-
 	flushEvery = 30 * time.Second
 	maxWait    = 5 * time.Second // of a statement or a shutdown for the store
 	maxBatch   = 100_000         // entries; further ones are only counted, except grants and drops
@@ -34,17 +33,20 @@ type Log struct {
 	clock clock.Clock
 	log   *slog.Logger
 
-	// writing is the lock of file and unsent. A failed write is repeated under the same name, so no entry is doubled.
-	writing chan struct{}
-	file    string
-	unsent  []byte
+	running     context.Context // until Close
+	stop        context.CancelFunc
+	mergedUntil atomic.Int64 // in Unix seconds
+	failing     atomic.Bool  // the last flush has failed, so statements do not wait for the store
 
-	mu     sync.Mutex // guards the rest; never held during a request
-	batch  []Entry
-	reads  map[read]bool // that batch has
-	lost   int
-	timer  clock.Timer // nil: no flush is scheduled
-	closed bool
+	// writing is the lock of unsent. A failed write is repeated under the same name, so no entry is doubled.
+	writing chan struct{}
+	unsent  map[string][]byte // by path
+
+	mu    sync.Mutex // guards the rest; never held during a request
+	batch []Entry
+	reads map[read]bool // that batch has
+	lost  int
+	timer clock.Timer // nil: no flush is scheduled
 }
 
 type read struct {
@@ -59,7 +61,14 @@ func New(lake string, now clock.Clock, log *slog.Logger) *Log {
 	open := func(ctx context.Context) (deltalake.Store, error) {
 		return cloud.Open(ctx, secret.CurrentLocation(lake))
 	}
-	return &Log{open: open, clock: now, log: log, writing: make(chan struct{}, 1), reads: map[read]bool{}}
+	return NewIn(open, now, log)
+}
+
+// NewIn is New for the store that open returns. It is called for each use, because a lake's keys can change.
+func NewIn(open func(context.Context) (deltalake.Store, error), now clock.Clock, log *slog.Logger) *Log {
+	l := &Log{open: open, clock: now, log: log, writing: make(chan struct{}, 1), reads: map[read]bool{}}
+	l.running, l.stop = context.WithCancel(context.Background())
+	return l
 }
 
 // Watch returns a context whose catalog events are recorded. l may be nil.
@@ -87,8 +96,11 @@ func (l *Log) Record(by Actor, e catalog.Event) {
 	default:
 		l.mu.Lock()
 		l.batch = append(l.batch, entryOf(l.clock.Now(), by, e).redacted())
+		l.schedule()
 		l.mu.Unlock()
-		l.flush(maxWait)
+		if !l.failing.Load() {
+			l.flush(maxWait)
+		}
 	}
 }
 
@@ -113,39 +125,52 @@ func (l *Log) add(e Entry) bool {
 // schedule makes sure that a flush follows. l.mu is held.
 func (l *Log) schedule() {
 	if l.timer == nil {
-		l.timer = l.clock.AfterFunc(flushEvery, func() { l.flush(flushEvery) })
+		l.timer = l.clock.AfterFunc(flushEvery, l.tick)
+	}
+}
+
+// tick writes all entries, or schedules another try.
+func (l *Log) tick() {
+	l.unschedule()
+	switch written := l.flush(flushEvery); {
+	case l.running.Err() != nil:
+	case written:
+		l.mergeDaily()
+	default:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.schedule()
+	}
+}
+
+func (l *Log) unschedule() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.timer != nil {
+		l.timer.Stop()
+		l.timer = nil
 	}
 }
 
 // Close writes what is left, and ends the retries. l may be nil.
 func (l *Log) Close() {
-	if l == nil {
-		return
+	if l != nil {
+		l.stop()
+		l.unschedule()
+		l.flush(maxWait)
 	}
-	l.mu.Lock()
-	l.closed = true
-	l.mu.Unlock()
-	l.flush(maxWait)
 }
 
-// flush writes all entries, or schedules another try.
-func (l *Log) flush(limit time.Duration) {
-	l.mu.Lock()
-	if l.timer != nil {
-		l.timer.Stop()
-		l.timer = nil
-	}
-	l.mu.Unlock()
+// flush reports whether it has written all entries.
+func (l *Log) flush(limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	if err := l.write(ctx); err != nil {
+	err := l.write(ctx)
+	l.failing.Store(err != nil)
+	if err != nil {
 		l.log.Error("the audit log cannot be written: check that this process can write _audit/ in the lake", "err", err)
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if !l.closed {
-			l.schedule()
-		}
 	}
+	return err == nil
 }
 
 func (l *Log) write(ctx context.Context) error {
@@ -158,15 +183,23 @@ func (l *Log) write(ctx context.Context) error {
 	if err := l.send(ctx); err != nil {
 		return err
 	}
-	var text bytes.Buffer
-	for _, e := range l.take() {
-		_ = json.NewEncoder(&text).Encode(e) // strings and numbers, to memory
-	}
-	l.file, l.unsent = pathAt(l.clock.Now())+"-"+rand.Text()[:12]+".jsonl", text.Bytes()
+	l.unsent = encode(l.take())
 	return l.send(ctx)
 }
 
-func pathAt(t time.Time) string { return dir + t.UTC().Format(fileLayout) }
+// encode returns a file for each day of a batch, by its path.
+func encode(batch []Entry) map[string][]byte {
+	slices.SortStableFunc(batch, func(a, b Entry) int { return a.At.Compare(b.At) })
+	files := map[string][]byte{}
+	text := new(bytes.Buffer)
+	for i, e := range batch {
+		_ = json.NewEncoder(text).Encode(e) // strings and numbers, to memory
+		if name := pathAt(e.At); i+1 == len(batch) || dayOf(name) != dayOf(pathAt(batch[i+1].At)) {
+			files[name+"-"+rand.Text()[:12]+batchSuffix], text = text.Bytes(), new(bytes.Buffer)
+		}
+	}
+	return files
+}
 
 // take ends the batch.
 func (l *Log) take() []Entry {
@@ -182,15 +215,15 @@ func (l *Log) take() []Entry {
 }
 
 func (l *Log) send(ctx context.Context) error {
-	if len(l.unsent) == 0 {
-		return nil
+	for path, text := range l.unsent {
+		store, err := l.open(ctx)
+		if err == nil {
+			err = store.Put(ctx, path, text)
+		}
+		if err != nil {
+			return err
+		}
+		delete(l.unsent, path)
 	}
-	store, err := l.open(ctx)
-	if err == nil {
-		err = store.Put(ctx, l.file, l.unsent)
-	}
-	if err == nil {
-		l.unsent = nil
-	}
-	return err
+	return nil
 }

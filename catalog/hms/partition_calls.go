@@ -261,6 +261,7 @@ func dropping(which selector) handler {
 		if len(partitions) == 0 {
 			return nil, noSuchPartition(t)
 		}
+		catalog.Observe(r, catalog.Event{Action: "drop partitions of", On: catalog.OnTable(t.Database, t.Name)})
 		return true, t.Drop(r, partitions, r.yes(4))
 	}
 }

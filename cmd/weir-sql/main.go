@@ -158,7 +158,7 @@ func command() *cobra.Command {
 				}
 				o.Parquet = cmd.OutOrStdout()
 			}
-			defer auditCommand(cmd, &o).Close()
+			defer auditCommand(cmd, door.Cluster, &o).Close()
 			s, err := sql.New(cmd.Context(), o)
 			if err != nil {
 				return err

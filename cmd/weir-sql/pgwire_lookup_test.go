@@ -161,17 +161,20 @@ func TestLookupGrantsAndAudit(t *testing.T) {
 	expect(t, connectAs(t, s.address, "anna-2"), priceLookup, "error 42501")
 	expect(t, s.root, "revoke select on table s.t from anna")
 	expect(t, anna, priceLookup, "error 42501")
+	expect(t, anna, "drop table s.other", "error 42501")
+	expect(t, s.root, "truncate table s.other")
 	expect(t, s.root, "drop table s.other")
 
-	entries, err := s.audit.Newest(t.Context(), 1000)
+	page, err := s.audit.Search(t.Context(), audit.Query{}, 1000)
 	var got []string
-	for _, e := range entries {
+	for _, e := range page.Entries {
 		got = append(got, fmt.Sprint(e.Who, " ", e.What, " ", e.With, " ", e.Status))
 	}
-	if err != nil || strings.Contains(fmt.Sprint(entries), "k4") {
-		t.Errorf("the audit log has %v, %v", entries, err)
+	if err != nil || strings.Contains(fmt.Sprint(page), "k4") {
+		t.Errorf("the audit log has %v, %v", page, err)
 	}
 	for _, want := range []string{
+		"anna drop TABLE s.other map[] 403", "root truncate TABLE s.other map[] 200",
 		"root grant TABLE s.t map[grantees:anna privileges:select] 200", "anna read TABLE s.t map[] 200",
 		"root revoke TABLE s.t map[grantees:anna privileges:select] 200", "carl read TABLE s.t map[] 403",
 		"ben read TABLE s.t map[column:price] 200", "root drop TABLE s.other map[] 200",

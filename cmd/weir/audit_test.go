@@ -1,12 +1,16 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/test/rig/cluster"
 )
 
 // What was changed, or refused to somebody known, is in the file and in weir audit, also after
@@ -52,4 +56,36 @@ func TestAudit(t *testing.T) {
 	if got := ask(c.api, "GET", "/audit", keeper.Secret); strings.Count(got.Body.String(), `"at"`) != len(want)/2 {
 		t.Errorf("after a restart: %s", got.Body)
 	}
+}
+
+// Commands that go to the store or to Kafka directly record what they remove, without their conditions.
+func TestAuditOfCommands(t *testing.T) {
+	broker, lake := cluster.StartBroker(t, 1, "in"), t.TempDir()
+	c := startGuarded(t, node.Options{Lake: lake, Settings: broker.Settings()}).export()
+	operator := c.as(token.Operator)
+	c.ok("table", "create", "s.t", "--columns", "a string, b int", "--property", "delta.columnMapping.mode=name")
+	c.ok("table", "vacuum", "s.t", "--dry-run")
+	c.refuses("--where", "table", "delete", "s.t")
+	c.ok("table", "delete", "s.t", "--where", "a = 'walnut'", operator)
+	c.ok("table", "alter", lake+"/s/t", "--lake", lake, "--drop", "b")
+	c.ok("topic", "delete", "in", operator)
+	const rows, column = "operator delete TABLE s.t map[]\n", "cluster secret drop column of TABLE s.t map[column:b]\n"
+	const topic = "operator drop TOPIC in map[]\n"
+	for flags, want := range map[string]string{
+		"--since 1d": rows + column + topic, "--user operator": rows + topic, "--object s.t": rows + column,
+		"--until 2020-01-01": "",
+	} {
+		var entries []api.AuditEntry
+		c.must(json.Unmarshal([]byte(c.ok(strings.Fields("audit -o json "+flags)...)), &entries))
+		got := ""
+		for _, e := range entries {
+			delete(e.With, "brokers")
+			got += fmt.Sprintln(e.Who, e.What, e.With)
+		}
+		if got != want {
+			t.Errorf("%s: got\n%swant\n%s", flags, got, want)
+		}
+	}
+	c.refuses("such as 30d", "audit", "--since", "yesterday")
+	c.refuses("earlier than", "audit", "--since", "2026-01-31", "--until", "2026-01-31")
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -106,7 +107,7 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "ready: thrift://%s\n", l.Addr())
 			s := hms.Server{Catalog: c, Who: door.Asks(), Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
-			s.Audit = audit.New(lake, clock.Wall(), s.Log)
+			s.Audit = people.AuditLog(cmd, lake)
 			defer s.Audit.Close()
 			return s.Serve(cmd.Context(), l)
 		},
@@ -135,11 +136,14 @@ dropped only on the other side is registered again.`,
 				return err
 			}
 			f := &hms.Follower{Catalog: c, Address: args[0], Clock: clock.Wall(), Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))}
-			if err := f.Once(cmd.Context()); err != nil || once {
+			log := people.AuditLog(cmd, lake)
+			defer log.Close()
+			ctx := log.Watch(cmd.Context(), audit.Actor{Who: "catalog follow", From: strings.TrimPrefix(args[0], "thrift://")})
+			if err := f.Once(ctx); err != nil || once {
 				return err
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "ready: the names are those of %s\n", args[0])
-			f.Run(cmd.Context(), every)
+			f.Run(ctx, every)
 			return nil
 		},
 	}

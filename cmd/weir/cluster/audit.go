@@ -9,23 +9,30 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 )
 
 func auditCommand(c *client.Conn) *cobra.Command {
-	return &cobra.Command{
+	var p api.AuditParams
+	cmd := &cobra.Command{
 		Use: "audit", Short: "Show the audit log", Args: cobra.NoArgs,
 		Long: `Shows who changed the cluster, and who read, granted or dropped what in its lake, from which address
-and with which result. The newest entry comes last.`,
-		Example: `  weir audit`,
+and with which result. It shows the newest 1,000 entries that match, the newest last.`,
+		Example: `  weir audit
+  weir audit --object gold.orders --since 30d
+  weir audit --user anna@example.com --since 2026-01-01 --until 2026-02-01`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			all, err := c.API.AuditLog(cmd.Context())
+			all, err := c.API.SearchAuditLog(cmd.Context(), p)
 			if err != nil {
 				return err
 			}
 			if all.Warning != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", all.Warning)
+			}
+			if all.Next != "" {
+				defer fmt.Fprintln(cmd.ErrOrStderr(), "for older entries, use --until", all.Next)
 			}
 			return c.Print(all.Changes, func(w io.Writer) {
 				fmt.Fprintln(w, "AT\tWHO\tROLE\tFROM\tWHAT\tANSWER")
@@ -42,4 +49,10 @@ and with which result. The newest entry comes last.`,
 			})
 		},
 	}
+	f := cmd.Flags()
+	f.StringVar(&p.Since, "since", "", "earliest time, such as 2026-01-31T12:00:00Z, a day in UTC, or an age such as 30d")
+	f.StringVar(&p.Until, "until", "", "first time that is left out, in the same forms")
+	f.StringVar(&p.User, "user", "", "name or ID of the user or token")
+	f.StringVar(&p.Object, "object", "", "name of a table, a database, a topic, a job or another object")
+	return cmd
 }

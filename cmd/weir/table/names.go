@@ -22,14 +22,21 @@ func AcceptNames(cmd *cobra.Command) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t := target.Find(cmd, ".")
 		if !inLake(cmd, t, args[0]) {
-			return run(cmd, append([]string{catalog.Reach(t.KnownLake(), args[0])}, args[1:]...))
+			err := run(cmd, append([]string{catalog.Reach(t.KnownLake(), args[0])}, args[1:]...))
+			if root, table, ok := t.LakeAround(args[0]); ok && err == nil {
+				record(cmd, root, table)
+			}
+			return err
 		}
 		return t.WithLake(cmd.Context(), func(root string) error {
 			at, err := locate(cmd, root, args[0])
-			if err != nil {
-				return err
+			if err == nil {
+				err = run(cmd, append([]string{at}, args[1:]...))
 			}
-			return run(cmd, append([]string{at}, args[1:]...))
+			if err == nil {
+				record(cmd, root, args[0])
+			}
+			return err
 		})
 	}
 }

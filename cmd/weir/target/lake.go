@@ -67,6 +67,13 @@ func (t *Target) reveal(root string) (string, error) { return secret.New(t.Secre
 // KnownLake returns the lake of a flag, a variable or the project's weir dev, or "". It asks no cluster.
 func (t *Target) KnownLake() string { return cmp.Or(t.given("lake"), t.dev.Lake) }
 
+// LakeAround returns the known or the default lake if a folder or a URL is in it, and the path from there.
+func (t *Target) LakeAround(at string) (root, path string, ok bool) {
+	root, err := t.reveal(cmp.Or(t.KnownLake(), DefaultLake))
+	path, ok = strings.CutPrefix(place(at), place(root)+"/")
+	return root, path, ok && err == nil
+}
+
 // HasLake reports whether anything points to a lake: a flag, a variable, a project, or the default folder.
 func (t *Target) HasLake() bool {
 	return t.given("lake") != "" || t.Named || t.Env != "" || t.Project != nil || t.unusable != nil || !missing(DefaultLake)

@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/people"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/project/browse"
 )
@@ -31,6 +33,7 @@ type where struct {
 
 	// These are set by connect.
 	brokers    string
+	ofCluster  bool // a cluster has named the brokers
 	properties map[string]string
 }
 
@@ -80,6 +83,7 @@ func (w *where) connect(ctx context.Context, opts ...kgo.Opt) (*kgo.Client, erro
 	case err == nil && t.Brokers() != "":
 		none = "no Kafka answers at %s, which --kafka names: %w"
 	case err == nil:
+		w.ofCluster = true
 	case t.Named || t.Env != "" || t.Err() != nil:
 		return nil, err
 	default:
@@ -173,12 +177,32 @@ func deleteCommand(w *where) *cobra.Command {
 				}
 			}
 			all, err := kadm.NewClient(cl).DeleteTopics(cmd.Context(), args...)
+			var drops []string
 			for _, r := range all.Sorted() {
 				err = errors.Join(err, refusal(r.Topic, r.ErrMessage, r.Err))
+				if r.Err == nil {
+					drops = append(drops, "drop "+catalog.OnTopic(r.Topic).String())
+				}
 			}
+			w.record(cmd, drops)
 			return err
 		},
 	}
+}
+
+// record adds drops to the audit log, if the command has a cluster or a lake.
+func (w *where) record(cmd *cobra.Command, drops []string) {
+	t := *w.target
+	t.Named = t.Named || w.ofCluster && t.KnownLake() == "" // the one at the default address
+	if len(drops) == 0 || !t.Named && t.KnownLake() == "" {
+		return
+	}
+	lake, err := t.RevealedLake(cmd.Context())
+	if err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this is not in the audit log:", err)
+		return
+	}
+	people.Record(cmd, lake, map[string]string{"brokers": w.brokers}, drops...)
 }
 
 func listCommand(w *where) *cobra.Command {
