@@ -29,10 +29,11 @@ import (
 // control.Link down to all of them.
 type agent struct {
 	*process.Workers
-	tm    *taskmanager.Manager
-	tasks *process.Tasks
-	keep  func() bool // what the one before tm left
-	up    control.Link
+	tm     *taskmanager.Manager
+	tasks  *process.Tasks
+	keep   func() bool // what the one before tm left
+	former string      // the folder of that
+	up     control.Link
 
 	airflow *supervisor.Supervisor
 	hosted  *hosted
@@ -81,7 +82,7 @@ func startAgent(opts Options, node string, store objstore.Store, jobs *loader, r
 		a.Workers.Close()
 		return nil, fmt.Errorf("local state: %w", err)
 	}
-	a.keep = keep
+	a.keep, a.former = keep, former
 	connectors := opts.connectors()
 	if a.tm, err = taskmanager.New(taskmanager.Options{
 		Node: node, Dir: state, Former: []string{former}, Store: store, Up: a.Workers.Up(), Loader: a.hosted, Sources: connectors.SourceDrivers(), Sinks: connectors.SinkDrivers(), Value: connectors.ValueCodec,

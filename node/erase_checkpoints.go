@@ -5,10 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
+	"os"
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -41,6 +42,9 @@ func (e jobEraser) purge(
 	if err == nil && e.c.Jobs.Live(p) != nil {
 		err = e.dropLocalState(ctx, p)
 	}
+	if err == nil && e.c.agent != nil {
+		err = os.RemoveAll(e.c.agent.former) // a job that has yet to start reads the store instead
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -52,11 +56,11 @@ func (e jobEraser) purge(
 	add := func(kind, name, reason, cure string) {
 		left = append(left, model.Unreached{Kind: kind, Name: name, Reason: reason, Cure: cure})
 	}
-	if e.c.members != nil && hasKeyedOperator(e.c.Jobs.Last(p)) {
-		add("state", string(p), "a task manager that the job has left keeps its local state for an hour, or while it is down", "")
-	}
+	add("cache", "task managers",
+		"each keeps the local files of a job that was killed or has moved for an hour, and while it is down", "")
 	for _, ref := range savepoints {
-		add("savepoint", ref.Key, "it is from before the erasure", "dispose of it, and of its copies")
+		add("savepoint", ref.Key, "it is from before the erasure, and the job may fall back to it if all later "+
+			"checkpoints are damaged", "dispose of it, and of its copies")
 	}
 	for _, folder := range others {
 		add("files", folder, "this cluster cannot delete that checkpoint", "delete it if no job needs it")
@@ -65,15 +69,12 @@ func (e jobEraser) purge(
 		if err != nil {
 			return nil, err
 		}
-		if hasOutboxRows(info.Path) && info.Modified.Before(newestStateStep(r, p).Began) {
-			add("files", info.Path, "it has undelivered rows from before the erasure", "delete it if its sink was removed")
+		if hasOutboxRows(info.Path) && info.Modified.Before(newestStateStep(r, p).Done) {
+			add("files", info.Path, "it has undelivered rows from before the erasure",
+				"erase again when its sink has taken it, or delete it if that was removed")
 		}
 	}
 	return left, e.c.Jobs.TidyImports(ctx, r.Began)
-}
-
-func hasOutboxRows(object string) bool {
-	return path.Ext(object) == ".json" || path.Ext(object) == ".rows"
 }
 
 // dropLocalState restarts a job with keyed state once more, because a task manager keeps the files of an attempt until
@@ -111,6 +112,21 @@ func (jobEraser) since(l *erasure.Ledger, m *checkpoint.Manifest, restored dataf
 	})
 }
 
+// unrestorable returns what an erasure has done that no copy of an earlier checkpoint can make up for, or "".
+func (e jobEraser) unrestorable(m *checkpoint.Manifest, reach identity.Reach, r *erasure.Record) string {
+	needsDeletes := slices.ContainsFunc(reach.States, func(s identity.State) bool { return !s.Drop })
+	for _, s := range r.Steps {
+		switch {
+		case s.Done.IsZero():
+		case s.Action == model.EraseRebuild && s.Job == string(m.Pipeline):
+			return "rebuilt " + s.Dataset + " to remove them"
+		case s.Action == model.EraseHistory && needsDeletes && !e.hasRead(m, map[string]int64{s.Dataset: s.Version}):
+			return "deleted the versions of " + s.Dataset + " that retract them"
+		}
+	}
+	return ""
+}
+
 // restorable returns a savepoint without the people who were erased after it, or nil if it can be restored as it is.
 // from is nil for a savepoint in the cluster's store.
 func (e jobEraser) restorable(
@@ -134,13 +150,20 @@ func (e jobEraser) restorable(
 	}
 	missed := e.since(l, from.Manifest, s.Pipeline)
 	var columns []model.IdentityColumn
+	var changed []string
 	for _, r := range missed {
-		columns = append(columns, r.Columns...)
+		columns, changed = append(columns, r.Columns...), append(changed, r.Changed()...)
 	}
 	j := &fsm.Job{Pipeline: s.Pipeline, PackHash: s.PackHash, Params: s.Params, Graph: from.Manifest.Plan.Graph}
-	reach, err := e.traceJob(ctx, j, columns, nil)
+	reach, err := e.traceJob(ctx, j, columns, changed)
 	if err != nil {
 		return nil, err
+	}
+	for _, r := range missed {
+		if why := e.unrestorable(from.Manifest, reach, r); why != "" {
+			return nil, api.Errorf(api.InvalidRequest, "the savepoint may have the people of erasure %d, which has %s: "+
+				"restore a later one, or start with --fresh", r.ID, why)
+		}
 	}
 	for _, u := range reach.Unreached {
 		e.c.opts.Log.Warn("the savepoint may have erased people", "pipeline", s.Pipeline, "in", u.Name, "reason", u.Reason)

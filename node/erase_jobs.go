@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -181,6 +182,9 @@ func (e jobEraser) resume(
 		return 0, err
 	}
 	h, err := e.held(ctx, p, l, r)
+	if err == nil {
+		err = clearOutbox(ctx, lake, p)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -208,6 +212,25 @@ func (e jobEraser) resume(
 	}
 	e.c.Jobs.Continue(h.job.ID)
 	return h.state.Dropped, nil
+}
+
+// clearOutbox deletes the abandoned rows of a job at rest, also those of sinks that it no longer has. Only a mirror's
+// rows may still be needed then.
+func clearOutbox(ctx context.Context, lake deltalake.Store, p dataflow.Pipeline) error {
+	for info, err := range lake.List(ctx, outboxFolder(p), "") {
+		mirrored := path.Ext(info.Path) == ".rows" && path.Ext(path.Dir(info.Path)) != ".standby"
+		if err == nil && hasOutboxRows(info.Path) && !mirrored {
+			err = lake.Delete(ctx, info.Path)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func hasOutboxRows(object string) bool {
+	return slices.Contains([]string{".json", ".rows", ".refused"}, path.Ext(object))
 }
 
 // skipCorrected removes the people's corrected records from a job, and reports what the cluster's log has of them.

@@ -108,6 +108,18 @@ func (s *erasedShop) names(p dataflow.Pipeline, e dataflow.Epoch) (found bool) {
 	return found
 }
 
+// A later version must continue an erasure from these objects.
+func TestErasedStateIsFrozen(t *testing.T) {
+	var r erasure.Record
+	r.ID, r.Steps = 7, []model.ErasureStep{{Action: model.EraseState, Job: "a b", Began: time.UnixMicro(9)}}
+	var s erasedState
+	err := json.Unmarshal([]byte(`{"epoch":3,"unreached":[{"kind":"state","name":"n","reason":"r","cure":"c"}]}`), &s)
+	const want = "_erasures/jobs/7/a%20b/9.json{3 [{state n r c}]}_erasures/work/7/values.json"
+	if got := fmt.Sprint(erasedStatePath(&r, "a b"), s, erasureScratch(7)+stagedValues); err != nil || got != want {
+		t.Errorf("got %s, %v; want %s", got, err, want)
+	}
+}
+
 // A person who returns after an erasure starts from nothing, also in a job that restores an earlier savepoint. Each
 // step runs twice, as after a crash.
 func TestEraseJob(t *testing.T) {
@@ -137,6 +149,7 @@ func TestEraseJob(t *testing.T) {
 	s.ok(nil, err)
 	l, err := erasure.Load(ctx, lake)
 	s.ok(nil, err)
+	s.ok(nil, lake.PutIfAbsent(ctx, "_erasures/work/1/values.json", []byte(`{"customer":["`+erasedName+`"]}`))) // frozen
 	var held dataflow.Epoch
 	for range 2 {
 		held, err = s.hold(ctx, "shop")
@@ -150,8 +163,8 @@ func TestEraseJob(t *testing.T) {
 	r.Steps[0].Done, r.Finished = clock.Wall().Now(), clock.Wall().Now()
 	s.ok(nil, r.Save(ctx, lake))
 	for range 2 {
-		if left, err := s.purge(ctx, "shop", l, r); err != nil || len(left) != 1 || left[0].Name != saved.Key {
-			t.Fatalf("the purge has left %v, %v; want only the savepoint", left, err)
+		if left, err := s.purge(ctx, "shop", l, r); err != nil || len(left) != 2 || left[1].Name != saved.Key {
+			t.Fatalf("the purge has left %v, %v; want only the task managers and the savepoint", left, err)
 		}
 	}
 	if _, err := s.c.Jobs.Source(ctx, "shop", held); err == nil || s.names("shop", 0) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -169,9 +170,19 @@ func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
 	})
 }
 
-// rebuild computes a view again, and waits until its old nodes have left the job's plan.
+// rebuild computes all such views of a job again, so that they share nodes as before. It waits until the old nodes have
+// left the job's plan.
 func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
-	p, views := dataflow.Pipeline(s.Job), []string{s.Dataset}
+	p := dataflow.Pipeline(s.Job)
+	var views []string
+	for _, other := range x.record.Steps {
+		if other.Action == model.EraseRebuild && other.Job == s.Job {
+			views = append(views, other.Dataset)
+		}
+	}
+	if views[0] != s.Dataset { // it has waited for that step
+		return nil
+	}
 	if _, staged := rebuilding(x.c.Jobs.Live(p)); staged == nil {
 		if err := x.CheckRebuild(ctx, s.Job, views); err != nil {
 			return fmt.Errorf("it cannot be rebuilt: %w", err)
@@ -182,8 +193,12 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	if err != nil {
 		return err
 	}
+	restarts := math.MaxInt // the fewest that the job has had meanwhile
 	return pollUntil(ctx, func(time.Duration) (bool, error) {
 		j := x.c.Jobs.Last(p)
+		if j != nil {
+			restarts = min(restarts, j.Restarts)
+		}
 		tables, staged := rebuilding(j)
 		switch {
 		case x.c.Jobs.Drained(p):
@@ -192,6 +207,8 @@ func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 			return false, blockedBy("its rebuild has failed: weir log %s says why", s.Job)
 		case !tables && staged == nil:
 			return true, nil
+		case j.Restarts >= restarts+stepTries:
+			return false, blockedBy("its job keeps failing: weir why %s names the cause", s.Job)
 		case j.Phase == fsm.Running && !started.Ends:
 			_, _ = x.c.Jobs.Checkpoint(ctx, j.ID, false) // if it fails, another follows
 		}

@@ -13,8 +13,10 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/statetable"
+	"github.com/weirstream/weir/project/erase"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/lineage"
+	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/identity"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -43,7 +45,7 @@ func (e jobEraser) traceJob(
 		return reach, err
 	}
 	reach = identity.Trace(identity.Job{
-		Name: string(j.Pipeline), Plan: p,
+		Name: string(j.Pipeline), Plan: p, LeafWidths: exec.LeafWidths,
 		Datasets: func(n *plan.Node) []identity.Dataset { return datasetsOfNode(n, ends) },
 		DescribesKey: func(name string) bool {
 			op := j.Graph.Operator(dataflow.OperatorID(name))
@@ -87,8 +89,6 @@ func (e jobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 func datasetsOfNode(n *plan.Node, ends map[dataflow.OperatorID][]api.Dataset) (all []identity.Dataset) {
 	own := ends[dataflow.OperatorID(n.Name)]
 	switch op := n.Op.(type) {
-	case plan.Mirror:
-		own = ends[dataflow.OperatorID(op.SinkName)]
 	case plan.LookupTable:
 		own = []api.Dataset{lineage.Table(op.Table)}
 	case plan.Lookup:
@@ -144,7 +144,7 @@ func (e jobEraser) held(
 	}
 	from, err := e.c.Jobs.Rewriter(p).AtRest(ctx)
 	if err == nil {
-		h.reach, err = e.traceJob(ctx, h.job, r.Columns, nil)
+		h.reach, err = e.traceJob(ctx, h.job, r.Columns, erase.ChangedInputs(&r.Erasure, newestStateStep(r, p)))
 	}
 	if err == nil {
 		h.state, err = e.stateEraser(from, h.reach, l, r)
@@ -164,6 +164,9 @@ func (e jobEraser) stateEraser(
 	erased := func(name, value string) bool {
 		return slices.ContainsFunc(matchers[name], func(m erasure.Matcher) bool { return m.Equals(value) })
 	}
-	dir := e.c.opts.sortDir()
-	return &statetable.Eraser{From: from, States: reach.States, Erased: erased, Dir: dir}, os.MkdirAll(dir, 0o755)
+	state := &statetable.Eraser{From: from, States: reach.States, Erased: erased, Dir: e.c.opts.sortDir()}
+	state.ResetBounds = func(t statetable.StoredTrees, root []byte, height int) ([]byte, error) {
+		return exec.StoredTrees(t).ResetBounds(root, height)
+	}
+	return state, os.MkdirAll(state.Dir, 0o755)
 }

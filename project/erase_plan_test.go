@@ -75,10 +75,10 @@ func TestErasurePlan(t *testing.T) {
 		"topic:a topic:b t": "filter[] state[0] filter[1] state[2] delete/identity[3] | topic:a topic:b",
 		"topic:a vsum v":    "filter[] state[0] delete/anonymous[1] | topic:a",
 		"topic:a vmax":      "filter[] rebuild[0] state[0 1] delete/retractions[2] | topic:a",
-		"topic:a vold v":    "filter[] state[0] delete/purge[1] | topic:a vold v",
+		"topic:a vold v":    "filter[] state[0] delete/purge[1] | topic:a vold v/state v",
 		"postgres:a vmax":   "state[] delete/purge[0] | postgres:a vmax",
-		"vforeign v":        "state[] delete/retractions[0] | vforeign v",
-		"topic:b topic:b":   "state[] filter[0] | topic:b topic:b",
+		"vforeign v":        "state[] delete/retractions[0] | vforeign v/state v",
+		"topic:b topic:b":   "state[] filter[0] | topic:b topic:b topic:b/state",
 	} {
 		plan, got := planOf(t, f, chain), ""
 		for _, s := range plan.Steps {
@@ -89,7 +89,9 @@ func TestErasurePlan(t *testing.T) {
 		}
 		got += "|"
 		for _, u := range plan.Unreached {
-			got += " " + u.Name
+			if got += " " + u.Name; u.Kind == "state" {
+				got += "/state"
+			}
 		}
 		if want += " copies"; got != want {
 			t.Errorf("%s:\n got %s\nwant %s", chain, got, want)

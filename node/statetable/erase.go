@@ -1,7 +1,6 @@
 package statetable
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -24,6 +23,8 @@ type Eraser struct {
 	States []identity.State
 	Erased func(identity, value string) bool
 	Dir    string // exists, for temporary files
+	// ResetBounds is that of sql/exec, whose tests import this package.
+	ResetBounds func(_ StoredTrees, root []byte, height int) ([]byte, error)
 
 	// Copy sets these.
 	Dropped int64             // keys
@@ -124,7 +125,11 @@ func (e *Eraser) valuesOf(o *operator, s identity.State, row storedRow) (values 
 		return nil, nil
 	}
 	key, err := o.key.decode(row.key)
-	if err != nil && len(o.key.valueType().fields) > 1 {
+	_, isSQL := o.key.(sqlKey)
+	switch nullInJoin := isSQL && len(row.key) > 0 && row.key[0] > 1; { // no sort key begins so
+	case err != nil && !nullInJoin:
+		e.Left[s.Operator] = "some of its keys cannot be decoded"
+	case err != nil && len(o.key.valueType().fields) > 1:
 		e.Left[s.Operator] = "it has rows with a null in their join key, which are not stored by person"
 	}
 	parts, _ := key.([]any)
@@ -133,9 +138,6 @@ func (e *Eraser) valuesOf(o *operator, s identity.State, row storedRow) (values 
 			v = pair[1]
 		}
 		values = append(values, textOf(toScalar(normalize(v))))
-	}
-	if err != nil && !bytes.HasPrefix(row.key, []byte{0xff}) {
-		e.Left[s.Operator] = "some of its keys cannot be decoded"
 	}
 	return values, nil
 }

@@ -7,9 +7,15 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/identity"
 )
+
+// StoredTrees are the trees of one key, as in sql/exec.
+type StoredTrees struct {
+	Widths []int
+	Read   func(id int64) ([]byte, error)
+	Write  func(id int64, entries []byte)
+}
 
 // resetTrees returns new values, by row key, for the rows that have the inner pages of an operator's trees.
 func (e *Eraser) resetTrees(ctx context.Context, s identity.State) (map[string][]byte, error) {
@@ -32,7 +38,7 @@ func (e *Eraser) resetTrees(ctx context.Context, s identity.State) (map[string][
 		keyOf := func(id int64) []byte {
 			return at.rowKey(pages.info.ID, appendValue(appendSized(nil, row.key), pages.key, id))
 		}
-		trees := exec.StoredTrees{
+		trees := StoredTrees{
 			Widths: s.LeafWidths,
 			Read:   func(id int64) ([]byte, error) { return src.page(ctx, pages, keyOf(id)) },
 			Write:  func(id int64, entries []byte) { edited[string(keyOf(id))] = pages.encode(nil, []any{entries}) },
@@ -42,7 +48,7 @@ func (e *Eraser) resetTrees(ctx context.Context, s identity.State) (map[string][
 		v, err := actor.decode(r.rest)
 		tall := tallTrees(actor.valueType(), v)
 		for i := 0; err == nil && i < len(tall); i++ {
-			tall[i][0], err = trees.ResetBounds(tall[i][0].([]byte), int(tall[i][1].(int64)))
+			tall[i][0], err = e.ResetBounds(trees, tall[i][0].([]byte), int(tall[i][1].(int64)))
 		}
 		if err != nil { // the job can run on, so this does not hold it up
 			e.Left[s.Operator] = "its indexes may have the first bytes of deleted rows: " + err.Error()

@@ -48,8 +48,8 @@ func (p *planner) visitJob(r *api.Resource) {
 		return
 	}
 	s.Trace = sum
+	after = append(after, p.planRebuilds(r.Name, &reach, views, reads, after)...)
 	p.Report(reach.Unreached...)
-	after = append(after, p.planRebuilds(r.Name, reach.Outputs, views, reads, after)...)
 	state := p.add(s, after)
 	for _, o := range reach.Outputs {
 		p.planOutput(r.Name, o, views[o.Dataset], state)
@@ -61,7 +61,8 @@ func (p *planner) visitJob(r *api.Resource) {
 			at.way, at.reads = model.ByLetters, append(at.reads, reads...)
 		}
 		isRead := func(in api.Input) bool { return slices.Contains(reads, in.Dataset.String()) }
-		if at.way == "" && !p.personal(o.Dataset.String()) && slices.ContainsFunc(o.Inputs, isRead) {
+		mirrored := o.Mode == api.WriteChange && o.Columns == nil // from the same database as a table of the people
+		if at.way == "" && !p.personal(o.Dataset.String()) && (mirrored || slices.ContainsFunc(o.Inputs, isRead)) {
 			p.miss(o.Dataset.String(), "no identity can be followed to it", "declare its column, and erase again")
 		}
 	}
@@ -72,10 +73,14 @@ func (p *planner) visitJob(r *api.Resource) {
 	}
 }
 
+// ChangedInputs returns the inputs of a state step from which the erasure deletes rows.
+func ChangedInputs(e *api.Erasure, s api.ErasureStep) []string {
+	return slices.DeleteFunc(e.Changed(), func(table string) bool { return !slices.Contains(s.Reads, table) })
+}
+
 // Trace traces the job of a state step. The checksum changes if its outputs need other steps.
 func Trace(ctx context.Context, f Facts, e *api.Erasure, s *api.ErasureStep) (_ identity.Reach, sum string, _ error) {
-	changed := slices.DeleteFunc(e.Changed(), func(table string) bool { return !slices.Contains(s.Reads, table) })
-	reach, err := f.Trace(ctx, s.Job, s.Known, changed)
+	reach, err := f.Trace(ctx, s.Job, s.Known, ChangedInputs(e, *s))
 	var lines []string
 	for _, o := range reach.Outputs {
 		lines = append(lines, fmt.Sprintln(o.Dataset, o.Way, o.Columns, o.Sink != nil, o.NeedsValues))
@@ -84,29 +89,46 @@ func Trace(ctx context.Context, f Facts, e *api.Erasure, s *api.ErasureStep) (_ 
 	return reach, fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(lines, "")))), err
 }
 
-// planRebuilds plans those of the stuck views that allow it. These then count as views that follow.
+// planRebuilds plans those of the views that need and allow it, and takes what that cures out of reach.
 func (p *planner) planRebuilds(
-	job string, outputs []identity.Output, views map[string]bool, reads []string, after []int,
+	job string, reach *identity.Reach, views map[string]bool, reads []string, after []int,
 ) (steps []int) {
 	unfiltered := slices.IndexFunc(reads, func(name string) bool {
 		return !slices.ContainsFunc(p.Steps, func(s api.ErasureStep) bool { return s.Dataset == name })
 	})
-	for i := range outputs {
-		o := &outputs[i]
-		if o.Way != identity.Stuck || !views[o.Dataset] {
+	var replaced []api.Unreached
+	for i := range reach.Outputs {
+		o := &reach.Outputs[i]
+		clean := o.Way != identity.Stuck && o.Why == "" && o.Upstream == nil
+		if clean || !views[o.Dataset] || o.Way == identity.Anonymous {
 			continue
 		}
+		obstacle := ""
 		if unfiltered >= 0 {
-			o.Why += "; a rebuild would read the people from " + reads[unfiltered]
+			obstacle = "; a rebuild would read the people from " + reads[unfiltered]
 		} else if err := p.facts.CheckRebuild(p.ctx, job, []string{o.Dataset}); err != nil {
-			o.Why += "; it is not rebuilt: " + err.Error()
+			obstacle = "; it is not rebuilt: " + err.Error()
 		} else {
-			o.Way = identity.Follows
+			if o.Way == identity.Stuck {
+				o.Way = identity.Follows
+			}
+			replaced = append(replaced, o.Upstream...)
+			o.Why, o.Counts, o.Upstream = "", false, nil
 			steps = p.add(api.ErasureStep{Action: model.EraseRebuild, Dataset: o.Dataset, Job: job}, after, steps)
 		}
+		if o.Why != "" {
+			o.Why += obstacle
+		}
 	}
+	reach.Unreached = slices.DeleteFunc(reach.Unreached, func(u api.Unreached) bool {
+		needs := func(o identity.Output) bool { return slices.Contains(o.Upstream, u) }
+		return slices.Contains(replaced, u) && !slices.ContainsFunc(reach.Outputs, needs)
+	})
 	return steps
 }
+
+// currentBuild stands for the build of a view until its step has run.
+const currentBuild = "current"
 
 var ways = map[identity.Way]model.ErasureWay{
 	identity.Follows: model.ByRetractions, identity.Direct: model.ByIdentity,
@@ -120,14 +142,22 @@ func (p *planner) planOutput(job string, o identity.Output, isView bool, state [
 	}
 	p.addColumns(o.Columns...)
 	s := api.ErasureStep{Action: model.EraseRows, Dataset: o.Dataset, Job: job, Way: ways[o.Way]}
+	cure := "delete the rows there"
+	if isView {
+		cure = "run weir rebuild " + o.Dataset + ", and erase again"
+	}
+	if isView && o.Counts {
+		s.Build = currentBuild
+	}
 	switch {
 	case o.Way == identity.Stuck && isView:
-		p.leaveView(o.Dataset, o.Why, "run weir rebuild "+o.Dataset+", and erase again")
+		p.leaveView(o.Dataset, o.Why, cure)
 	case o.Way == identity.Anonymous && isView && p.personal(o.Dataset):
 		p.leaveView(o.Dataset, "its identity is no copy of an input's", "declare the column that it comes from")
-	case o.Way == identity.Stuck:
-		p.miss(o.Dataset, o.Why, "delete the rows there")
-	case o.Way == identity.Direct && o.Sink != nil:
+	case o.Way == identity.Stuck || o.Why != "":
+		p.miss(o.Dataset, o.Why, cure)
+	}
+	if o.Way == identity.Direct && o.Sink != nil {
 		at.handled = true
 		if s.Action = model.EraseSink; o.NeedsValues {
 			s.Way = model.ByValues

@@ -55,7 +55,7 @@ func describeStep(s api.ErasureStep) string {
 	if s.Action == model.EraseRows {
 		return cmp.Or(map[model.ErasureWay]string{
 			model.ByRetractions: "let the deletes reach it, and purge its files",
-			model.Anonymous:     "keep its aggregates, which name nobody, and purge its files",
+			model.Anonymous:     "keep its aggregates, which have no identity column, and purge its files",
 			model.OnlyPurged:    "purge only rows that are already deleted",
 		}[s.Way], "delete their rows")
 	}

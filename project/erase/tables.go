@@ -61,7 +61,7 @@ func (t Tables) Delete(ctx context.Context, l *erasure.Ledger, r *erasure.Record
 	if table.Latest().Protocol().IsView() {
 		var build string
 		s.Rows, s.Version, build, err = viewdriver.EraseView(ctx, table.Store(), r.ID, m)
-		if s.Way == model.Anonymous || s.Way == model.OnlyPurged {
+		if s.Way == model.Anonymous || s.Way == model.OnlyPurged || s.Build != "" {
 			s.Build = build
 		}
 		return err

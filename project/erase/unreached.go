@@ -32,6 +32,21 @@ func (p *planner) isGone(d api.Dataset) bool {
 	return schema == nil && err == nil
 }
 
+// reportReaders names the readers of a dataset in other projects. If the people may stay in it, so they may in the
+// state of the project's own jobs.
+func (p *planner) reportReaders(d api.Dataset, missed bool, outside *lineage.Graph) {
+	for _, w := range outside.Readers(d) {
+		p.Report(api.Unreached{Kind: string(w.Resource.Kind), Name: w.Resource.Name,
+			Reason: fmt.Sprintf("it is not of this project, and computes %s from %s", w.Output.Dataset, d),
+			Cure:   "erase the people in its project too"})
+	}
+	for _, w := range p.graph.Readers(d) {
+		if missed && w.Resource.Kind == api.JobResource {
+			p.Report(api.Unreached{Kind: "state", Name: w.Resource.Name, Reason: "it is computed from " + d.String()})
+		}
+	}
+}
+
 // reportRest names the places beside the walk in which the people may stay.
 func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
 	for _, c := range declared {
@@ -48,18 +63,14 @@ func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.places)) {
 		d, missed := lineage.Parse(name), p.places[name].missed
+		if missed || p.personal(name) {
+			p.reportReaders(d, missed, outside)
+		}
 		for _, below := range p.graph.Downstream(d) {
 			if missed && !p.place(below.String()).missed {
 				p.Report(api.Unreached{Kind: below.Kind, Name: below.String(), Reason: "it is computed from " + name})
+				p.reportReaders(below, true, outside)
 			}
-		}
-		if !missed && !p.personal(name) {
-			continue
-		}
-		for _, w := range outside.Readers(d) {
-			p.Report(api.Unreached{Kind: string(w.Resource.Kind), Name: w.Resource.Name,
-				Reason: fmt.Sprintf("it is not of this project, and computes %s from %s", w.Output.Dataset, name),
-				Cure:   "erase the people in its project too"})
 		}
 	}
 	former := slices.Sorted(maps.Keys(project.Writers))

@@ -22,7 +22,7 @@ type Way int
 const (
 	Follows   Way = iota // retractions delete the people's rows
 	Direct               // the rows can be deleted by their identity columns while the job is held
-	Anonymous            // an aggregate that names nobody, and still counts the rows
+	Anonymous            // an aggregate that has no identity column, and still counts the rows
 	Stuck                // only a rebuild removes the rows
 )
 
@@ -33,11 +33,14 @@ type Output struct {
 	Dataset string
 	Columns []model.IdentityColumn
 	Way     Way
-	Why     string // it is Stuck
+	Why     string // data of the people may stay in it, or come back; empty if its Way removes all
+	Counts  bool   // the rows of others still depend on the erased ones
+	// Upstream is the part of Reach.Unreached that a rebuild replaces, if all outputs that have it are rebuilt.
+	Upstream []model.Unreached
 
 	// Sink is set if deletes must be sent to an outside system. It is a Write after an Upserts.
 	Sink *plan.Node
-	// NeedsValues says that no state has the keys of that sink. They are the erased values of Columns.
+	// NeedsValues says that the keys of that sink are the erased values themselves. Otherwise its state has them.
 	NeedsValues bool
 }
 
@@ -58,10 +61,12 @@ type Dataset struct {
 type Job struct {
 	Name string
 	Plan *plan.Plan
-	// Datasets returns those of a source, a lookup, a sink or a view. For a Mirror, it returns what that writes.
+	// Datasets returns those of a source, a lookup, a sink or a view.
 	Datasets func(*plan.Node) []Dataset
 	// DescribesKey reports whether the job's graph has an operator, and says which columns its keys have.
 	DescribesKey func(operator string) bool
+	// LeafWidths is that of sql/exec, which the users of a Reach need not link.
+	LeafWidths func(*plan.Plan, *plan.Node) []int
 }
 
 type tracer struct {
@@ -71,14 +76,14 @@ type tracer struct {
 	rows    map[*plan.Node]rows
 	states  map[*plan.Node][]State
 	keeps   map[*plan.Node]string // why a node must remember the people's appended rows
+	reports map[*plan.Node][]model.Unreached
 	reach   Reach
 }
 
-// Trace follows identity columns through a job. changed are the tables whose rows the erasure deletes. Which keys are
-// dropped does not depend on them.
+// Trace follows identity columns through a job. changed are the tables whose rows the erasure deletes.
 func Trace(j Job, known []model.IdentityColumn, changed []string) Reach {
 	t := &tracer{
-		Job: j, known: known, changed: changed,
+		Job: j, known: known, changed: changed, reports: map[*plan.Node][]model.Unreached{},
 		rows: map[*plan.Node]rows{}, states: map[*plan.Node][]State{}, keeps: map[*plan.Node]string{},
 	}
 	for _, n := range j.Plan.Nodes {
@@ -92,8 +97,6 @@ func Trace(j Job, known []model.IdentityColumn, changed []string) Reach {
 		switch n.Op.(type) {
 		case plan.Materialize, plan.Write:
 			t.addOutputs(n)
-		case plan.Mirror:
-			t.addMirrored(n)
 		}
 	}
 	return t.reach
@@ -102,18 +105,37 @@ func Trace(j Job, known []model.IdentityColumn, changed []string) Reach {
 func (t *tracer) report(n *plan.Node, reason, cure string) {
 	u := model.Unreached{Kind: "state", Name: t.Name + "/" + n.Name, Reason: reason, Cure: cure}
 	t.reach.Unreached = append(t.reach.Unreached, u)
+	if cure == rebuildCure {
+		t.reports[n] = append(t.reports[n], u)
+	}
 }
 
 func (t *tracer) columnsOf(dataset string) []model.IdentityColumn {
 	return slices.DeleteFunc(slices.Clone(t.known), func(c model.IdentityColumn) bool { return c.Dataset != dataset })
 }
 
-func (t *tracer) addMirrored(n *plan.Node) {
-	for _, d := range t.Datasets(n) {
-		if columns := t.columnsOf(d.Name); len(columns) > 0 && d.Table {
-			t.reach.Outputs = append(t.reach.Outputs, Output{Dataset: d.Name, Columns: columns, Way: Direct})
+// lookUpstream adds to an output what follows from the state that a node and those above it keep of the people.
+func (t *tracer) lookUpstream(n *plan.Node, seen map[*plan.Node]bool, o *Output) {
+	if seen[n] {
+		return
+	}
+	seen[n], o.Upstream = true, append(o.Upstream, t.reports[n]...)
+	if t.remembers(n) && o.Way == Direct {
+		o.Counts = true
+		if _, onlyKeys := n.Op.(plan.Deduplicate); !onlyKeys {
+			o.Why = cmp.Or(o.Why, fmt.Sprintf("the state of %q may emit the people's rows again", n.Name))
 		}
 	}
+	for _, in := range n.Inputs {
+		t.lookUpstream(in, seen, o)
+	}
+}
+
+// hasOlderRows reports whether an earlier query has written rows that the plan of a view or a sink does not explain.
+func hasOlderRows(n *plan.Node) bool {
+	view, _ := n.Op.(plan.Materialize)
+	s := plan.SwitchOf(n)
+	return view.Continued != nil || s.Continued != nil || s.KeepsRows || s.Former != nil
 }
 
 func (t *tracer) addOutputs(n *plan.Node) {
@@ -122,7 +144,7 @@ func (t *tracer) addOutputs(n *plan.Node) {
 		if !r.personal {
 			continue
 		}
-		o := Output{Dataset: d.Name, Why: cmp.Or(t.keeps[n], r.missed)}
+		o := Output{Dataset: d.Name, Why: cmp.Or(t.keeps[n], r.missed), Counts: r.counted}
 		for _, s := range r.subjects {
 			for _, path := range storedColumns(n, s) {
 				c := model.IdentityColumn{Identity: s.identity, Dataset: d.Name, Column: path}
@@ -131,17 +153,23 @@ func (t *tracer) addOutputs(n *plan.Node) {
 				}
 			}
 		}
-		write, _ := n.Op.(plan.Write)
-		if o.Why == "" && r.appended() && write.Changes && !d.Table {
-			t.planDeletes(n, &o)
-		}
+		write, isSink := n.Op.(plan.Write)
 		switch {
+		case !isSink && n.Mode == plan.Append && r.appended() && len(o.Columns) > 0: // no state refers to its rows
+			o.Way, o.Counts = Direct, o.Counts || o.Why != ""
 		case o.Why != "":
 			o.Way = Stuck
+		case r.appended() && write.Changes && !d.Table:
+			t.planDeletes(n, &o)
 		case r.appended():
 			o.Way = Direct
 		case r.counted:
 			o.Way = Anonymous
+		}
+		t.lookUpstream(n, map[*plan.Node]bool{}, &o)
+		o.Why = cmp.Or(o.Why, r.retained)
+		if hasOlderRows(n) {
+			o.Why = cmp.Or(o.Why, "an earlier query has written some of its rows or its state, maybe without the identity")
 		}
 		t.reach.Outputs = append(t.reach.Outputs, o)
 	}
@@ -165,11 +193,14 @@ func (t *tracer) planDeletes(n *plan.Node, o *Output) {
 	upserts, ok := in.Op.(plan.Upserts)
 	_, covered := t.rows[n].partsOf(upserts.Key)
 	switch {
+	case ok && covered && len(upserts.Key) == 1: // this also finds the keys that the state has forgotten
+		o.Way, o.Sink, o.NeedsValues = Direct, n, true
 	case ok && len(t.states[in]) > 0:
-		o.Sink = n
-	case ok && covered && len(upserts.Key) == 1:
-		o.Sink, o.NeedsValues = n, true
+		o.Way, o.Sink = Direct, n
+		if t.Plan.TTL > 0 {
+			o.Why = "it gets no deletes for the keys that have expired from the job's state"
+		}
 	default:
-		o.Why = fmt.Sprintf("no state says which keys of %s are the people's", o.Dataset)
+		o.Way, o.Why = Stuck, fmt.Sprintf("no state says which keys of %s are the people's", o.Dataset)
 	}
 }

@@ -50,13 +50,28 @@ func TestTrace(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		build func()
-		want  string // ways and columns; -: keys are dropped; !: reported
+		want  string // ways and columns; -: keys are dropped; !: reported; ?: the output is reported too
 	}{
 		{"nobody", func() { view(scan("items", topic, "user")) }, ""},
 		{"renamed", func() { view(pick(orders(topic), "user")) }, "direct x"},
 		{"left out", func() { view(pick(orders(topic), "id")) }, "stuck"},
 		{"grouped by person", func() { view(count(orders(topic), "user")) }, "direct user -count -v ids"},
-		{"grouped otherwise", func() { view(count(orders(topic), "id")) }, "anonymous"},
+		{"grouped otherwise", func() { view(count(orders(topic), "id")) }, "anonymous ? !count"},
+		{"a total", func() {
+			view(add("count", plan.Aggregate{Calls: []plan.Call{{Name: "n", Function: "count"}}}, orders(topic)))
+		}, "anonymous"},
+		{"grouped by one of two", func() { view(count(scan("pay", topic, "payer", "payee"), "payer")) },
+			"direct payer counts -count -v ids"},
+		{"appends of a changed table without the identity", func() { view(scan("emails", topic, "email")) }, "stuck"},
+		{"appends with one of two", func() { view(pick(scan("pay", topic, "payer", "payee"), "payer")) },
+			"direct x counts ?"},
+		{"rows of an earlier query", func() {
+			add("v", plan.Materialize{Table: "v", Continued: &plan.Continuation{Frozen: true}}, orders(topic))
+		}, "direct user ?"},
+		{"a sink whose keys expire", func() {
+			p.TTL = time.Hour
+			sink(add("rows", plan.Normalize{Key: []string{"id"}}, orders(plan.Scan{Changes: true})), "id")
+		}, "direct user ? sink -rows -upserts"},
 		{"changes", func() { view(count(orders(table), "user")) }, "follows user"},
 		{"changes that expire", func() { p.TTL = time.Hour; view(count(orders(table), "user")) }, "stuck user"},
 		{"a source that retracts", func() { view(count(orders(plan.Scan{Retracts: true}), "user")) },
@@ -74,7 +89,8 @@ func TestTrace(t *testing.T) {
 			view(add("rows", plan.Normalize{Key: []string{"id"}}, orders(plan.Scan{Changes: true})))
 		}, "direct user -rows -v ids"},
 		{"joined by person", func() { view(join(plan.InnerJoin, "user", "people")) }, "direct user k -join"},
-		{"joined otherwise", func() { view(join(plan.InnerJoin, "id", "items")) }, "direct user !join"},
+		{"without a key", func() { view(join(plan.LeftJoin, "user", "people")) }, "direct user k -join !v"},
+		{"joined otherwise", func() { view(join(plan.InnerJoin, "id", "items")) }, "direct user counts ? !join"},
 		{"joined to others' rows", func() { view(join(plan.RightJoin, "id", "items")) }, "stuck !join !v"},
 		{"merged with other values", func() {
 			view(add("all", plan.Union{}, orders(topic), scan("items", topic, "id", "user")))
@@ -82,7 +98,7 @@ func TestTrace(t *testing.T) {
 		{"keyed by one of two", func() {
 			sink(scan("pay", topic, "payer", "payee"), "payer")
 		}, "stuck payer payee"},
-		{"a sink with state", func() { sink(count(orders(topic), "user"), "user") }, "direct user sink -count -upserts"},
+		{"a sink with state", func() { sink(count(orders(topic), "user"), "user") }, "direct user sink values -count -upserts"},
 		{"a sink by person", func() { sink(orders(topic), "user") }, "direct user sink values"},
 		{"a script", func() {
 			in := orders(topic)
@@ -93,8 +109,9 @@ func TestTrace(t *testing.T) {
 		tt.build()
 		got := summary(Trace(Job{
 			Plan: p, DescribesKey: func(string) bool { return true },
-			Datasets: func(n *plan.Node) []Dataset { return []Dataset{{n.Name, n.Name != "sink"}} },
-		}, known, []string{"orders"}))
+			LeafWidths: func(*plan.Plan, *plan.Node) []int { return nil },
+			Datasets:   func(n *plan.Node) []Dataset { return []Dataset{{n.Name, n.Name != "sink"}} },
+		}, known, []string{"orders", "emails"}))
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
@@ -107,6 +124,12 @@ func summary(r Reach) string {
 		words = append(words, fmt.Sprint(o.Way))
 		for _, c := range o.Columns {
 			words = append(words, c.Column)
+		}
+		if o.Counts && o.Way == Direct {
+			words = append(words, "counts")
+		}
+		if o.Why != "" && o.Way != Stuck {
+			words = append(words, "?")
 		}
 		if o.Sink != nil {
 			words = append(words, o.Sink.Name)

@@ -26,6 +26,7 @@ type rows struct {
 	subjects []subject
 	naming   []string // the columns that are computed from an identity
 	counted  bool     // an aggregate keeps counting erased rows
+	retained string   // which of their values it keeps
 	missed   string   // why retractions may not arrive
 
 	// Each row comes from the row that the state of owner has under the values of ownerKey.
@@ -76,6 +77,7 @@ func merge(all ...rows) (r rows) {
 	for _, in := range all {
 		r.personal, r.counted, r.missed = r.personal || in.personal, r.counted || in.counted, cmp.Or(r.missed, in.missed)
 		r.subjects, r.naming = append(r.subjects, in.subjects...), append(r.naming, in.naming...)
+		r.retained = cmp.Or(r.retained, in.retained)
 	}
 	return r
 }
@@ -173,8 +175,8 @@ func (t *tracer) read(n *plan.Node, appended bool) (r rows) {
 	for _, d := range datasets {
 		columns, changes := t.columnsOf(d.Name), slices.Contains(t.changed, d.Name)
 		r.personal = r.personal || changes || len(columns) > 0
-		if changes && appended && len(columns) == 0 {
-			t.report(n, "it has copied rows of "+d.Name+", which has no identity column", rebuildCure)
+		if changes && len(columns) == 0 {
+			r.subjects = append(r.subjects, subject{identity: "person", appended: appended})
 		}
 		if !changes && !appended && len(columns) > 0 {
 			t.report(n, "it follows "+d.Name+", from which the people's rows are not deleted", "erase them there")
@@ -259,39 +261,58 @@ func copiedPath(e *expr.Expr, in *column.Schema) string {
 	return ""
 }
 
-// aggregated leaves out the subjects that no group names.
+// aggregated leaves out the appended subjects that no group names.
 func (t *tracer) aggregated(n *plan.Node, op plan.Aggregate, in rows) rows {
 	grouped := in.only(n, op.Keys)
 	r := grouped
 	r.subjects, r.naming = nil, nil
 	names, keepsValues := false, false
+	var copied []string // from single rows
 	for _, key := range op.Keys {
 		if column.ContainsFold(in.naming, key) {
 			r.naming = append(r.naming, key)
 			names = names || !slices.ContainsFunc(in.subjects, func(s subject) bool { return s.has(key) })
+		} else {
+			copied = append(copied, key)
 		}
 	}
 	for _, c := range op.Calls {
 		result := typeAt(n.Schema.Struct(), c.Name)
 		isText := !result.Primitive() || result.Kind == column.KindString || result.Kind == column.KindBinary
-		if isText || c.Function != "count" && in.readsName(c.Argument) {
+		if isText || (c.Function != "count" || c.Distinct && op.Window == nil) && in.readsName(c.Argument) {
 			names, r.naming = true, append(r.naming, c.Name)
+		} else if !slices.Contains(statistics, c.Function) {
+			copied = append(copied, c.Name)
 		}
 		keepsValues = keepsValues || c.Distinct
 	}
 	counts := false
 	for _, s := range grouped.subjects {
-		if names || len(s.columns) > 0 {
+		if names || len(s.columns) > 0 || !s.appended {
 			r.subjects = append(r.subjects, s)
-		} else if s.appended {
+		} else {
 			r.counted, counts = true, true
 		}
 	}
 	if counts && keepsValues {
 		t.report(n, "it keeps the distinct values of each group", rebuildCure)
 	}
+	copied = slices.DeleteFunc(copied, func(name string) bool {
+		return slices.Contains(impersonal, typeAt(n.Schema.Struct(), name).Kind)
+	})
+	if counts && len(copied) > 0 {
+		r.retained = fmt.Sprintf("its aggregates keep the people's values of %s, which matters if those can identify them",
+			strings.Join(copied, ", "))
+		t.report(n, r.retained, rebuildCure)
+	}
 	return r
 }
+
+// The functions that return the value of no single row, and the types whose values identify nobody.
+var (
+	statistics = []string{"count", "sum", "avg", "var_pop", "var_samp", "stddev_pop", "stddev_samp", "covariance"}
+	impersonal = []column.Kind{column.KindBoolean, column.KindDate, column.KindTimestamp, column.KindTimestampNTZ}
+)
 
 func joinOf(n *plan.Node) (plan.Join, bool) {
 	switch op := n.Op.(type) {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -97,10 +96,15 @@ func (t *tracer) findKeys(n *plan.Node, in []rows) {
 	if operator == "" || !held.personal {
 		return
 	}
+	if _, isView := n.Op.(plan.Materialize); isView && key == nil && held.appended() && t.keeps[n] == "" {
+		// The ids of the deleted rows do no harm, because a retraction takes the newest copy of its row.
+		t.report(n, "the view has no key, so it remembers each row by a hash, and a short one by its values", rebuildCure)
+		return
+	}
 	if _, groups := n.Op.(plan.Aggregate); groups && held.appended() {
 		held = out
 	}
-	s := State{Operator: operator, Drop: held.appended(), LeafWidths: exec.LeafWidths(t.Plan, n)}
+	s := State{Operator: operator, Drop: held.appended(), LeafWidths: t.LeafWidths(t.Plan, n)}
 	var covered bool
 	if j, joins := joinOf(n); joins {
 		s.Parts, covered = joinParts(j, in[0], in[1])
@@ -199,10 +203,15 @@ func (t *tracer) spreadKeeps() {
 	}
 }
 
+// remembers reports whether the state of a node still has the people's rows after the erasure.
+func (t *tracer) remembers(n *plan.Node) bool {
+	return len(t.states[n]) > 0 && t.states[n][0].Drop && t.keeps[n] != ""
+}
+
 func (t *tracer) addStates(n *plan.Node) {
-	if states := t.states[n]; len(states) > 0 && states[0].Drop && t.keeps[n] != "" {
+	if t.remembers(n) {
 		t.report(n, t.keeps[n], rebuildCure)
 	} else {
-		t.reach.States = append(t.reach.States, states...)
+		t.reach.States = append(t.reach.States, t.states[n]...)
 	}
 }
