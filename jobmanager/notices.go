@@ -64,7 +64,7 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 	}
 	if attempt != e.attempt {
 		if e.attempt != 0 {
-			e.send(p.End(now))
+			e.d.m.sendNotices(p.End(now))
 		}
 		e.attempt = attempt
 		if attempt == 0 {
@@ -77,7 +77,7 @@ func (e *boardEntry) follow(ev job.Event, now time.Time) {
 		case control.TablesChanged:
 			e.update(p, now, m.To, &m.Tables, false)
 		case control.Report:
-			e.send(p.RunsOn(e.runsOn))
+			e.d.m.sendNotices(p.RunsOn(e.runsOn))
 			e.update(p, now, m.To, m.Tables, true)
 			e.observe(p, now)
 		}
@@ -93,15 +93,22 @@ func (e *boardEntry) update(p *chain.Pipeline, now time.Time, from control.To, s
 		return
 	}
 	notices, due := p.Update(now, from, *said, all)
-	e.send(notices)
+	e.d.m.sendNotices(notices)
 	if due {
 		e.d.inbox.Put(job.InputRead{})
 	}
 }
 
-func (e *boardEntry) send(notices []control.Notice) {
+// Announce tells the readers of a table, which has a key as in notices, of a commit that no job has made.
+func (m *Manager) Announce(table string, version int64) {
+	m.board.Lock()
+	defer m.board.Unlock()
+	m.sendNotices(m.board.Announce(table, version))
+}
+
+func (m *Manager) sendNotices(notices []control.Notice) {
 	for _, n := range notices {
-		if m := e.d.m; m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
+		if m.ctx.Err() == nil && (m.opts.Level == nil || m.opts.Level() >= control.Fleets) {
 			m.say(n)
 		}
 	}

@@ -222,6 +222,7 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 			return err
 		}
 	}
+	x.announce(ctx, s.Dataset)
 	for _, j := range x.c.Jobs.Jobs() {
 		reads := func(op dataflow.Operator) bool {
 			return op.Kind == dataflow.KindSource &&
@@ -237,7 +238,7 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	if err != nil {
 		return err
 	}
-	orphansBefore := x.record.Began
+	orphansBefore := x.writersRested(ctx, s.Dataset)
 	switch s.Way {
 	case model.SparingOrphans:
 		orphansBefore = time.Time{}
@@ -256,6 +257,43 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	})
 }
 
+// announce tells the readers of a table of the erasure's commits. Without that, or after an error, they find them by
+// a poll, which in an object store takes up to a minute.
+func (x erasureSteps) announce(ctx context.Context, table string) {
+	root, _ := x.c.Lake() // the ledger was read from it
+	store, err := x.Tables(ctx, table)
+	if err != nil {
+		return
+	}
+	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{})
+	if err != nil {
+		return
+	}
+	for _, at := range driver.Candidates(table, root) {
+		x.c.Jobs.Announce(driver.TableKey(at, t), t.Latest().Version())
+	}
+}
+
+// writersRested returns a time before which the jobs that write a table have committed or abandoned all their files.
+// The later it is, the more of what killed attempts have left is deleted.
+func (x erasureSteps) writersRested(ctx context.Context, table string) time.Time {
+	var rested []time.Time
+	for _, j := range x.c.Jobs.Jobs() {
+		if x.c.writersOf(&j.Plan.Graph, table) == nil {
+			continue
+		}
+		proof, err := x.lake.Stat(ctx, erasedStatePath(x.record, j.Pipeline)) // it is written while the job is held
+		if err != nil {
+			return x.record.Began
+		}
+		rested = append(rested, proof.Modified)
+	}
+	if rested == nil {
+		return x.record.Began
+	}
+	return slices.MinFunc(rested, time.Time.Compare)
+}
+
 func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
 	if x.finished(s.Job) {
 		return nil
@@ -264,6 +302,7 @@ func (x erasureSteps) CatchUp(ctx context.Context, s *api.ErasureStep) error {
 	for _, input := range x.record.Steps {
 		if input.Action == model.EraseRows && input.Version > 0 && slices.Contains(s.Reads, input.Dataset) {
 			versions[input.Dataset] = input.Version
+			x.announce(ctx, input.Dataset)
 		}
 	}
 	return jobEraser{x.c}.awaitRead(ctx, dataflow.Pipeline(s.Job), versions)

@@ -23,6 +23,7 @@ func NewBoard() *Board {
 type table struct {
 	announced control.Announcement
 	writers   map[*part]int64 // the version that each knows
+	outside   int64           // the newest version that the job manager itself has committed
 	readers   []*reader
 	reports   reports
 }
@@ -254,10 +255,20 @@ func (b *Board) release(key string) {
 	}
 }
 
+// Announce returns the notices of a commit that no job has made.
+func (b *Board) Announce(key string, version int64) []control.Notice {
+	var out outbox
+	if t := b.tables[key]; t != nil {
+		t.outside = max(t.outside, version)
+		b.announce(key, &out)
+	}
+	return out
+}
+
 // announce tells the readers of a table what its writers know, if that is new.
 func (b *Board) announce(key string, out *outbox) {
 	t := b.tables[key]
-	var a control.Announcement
+	a := control.Announcement{Version: t.outside}
 	for _, version := range t.writers {
 		a = control.Announcement{Version: max(a.Version, version), Written: true}
 	}

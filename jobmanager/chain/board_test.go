@@ -71,6 +71,20 @@ func TestAReaderOfTwoTablesCheckpointsOnce(t *testing.T) {
 	}
 }
 
+// A writer that does not know of the commit must not take its announcement back.
+func TestACommitOfNoJobIsAnnounced(t *testing.T) {
+	b := NewBoard()
+	w, r := begin(b, "writer"), begin(b, "reader")
+	read(r, 1, "a", 0, -1)
+	write(w, 2, "a", 1)
+	if got := b.Announce("a", 2); len(got) != 1 || got[0].Tables["a"].Version != 2 {
+		t.Errorf("the notices of the commit: %+v", got)
+	}
+	if got := append(write(w, 3, "a", 1), b.Announce("unread", 1)...); len(got) > 0 {
+		t.Errorf("further notices: %+v", got)
+	}
+}
+
 // Rows that a governed source has read are pending until their checkpoint is committed, however long that takes.
 func TestABacklogInARoundIsPending(t *testing.T) {
 	p := begin(NewBoard(), "reader")

@@ -97,7 +97,7 @@ func AnnounceProgress(
 	_, staging := t.Store().(StagingStore)
 	if c := tablewatch.FromContext(ctx); c != nil && !staging {
 		r.Table, r.Version = t.Latest().Metadata().ID, version
-		c.AnnounceProgress(tableKey(location, t), sink, &r)
+		c.AnnounceProgress(TableKey(location, t), sink, &r)
 	}
 }
 

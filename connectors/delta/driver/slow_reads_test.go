@@ -113,7 +113,7 @@ func TestCostOfFollowingACommit(t *testing.T) {
 				read := func(rows int) (trips time.Duration) {
 					began := time.Now()
 					notices.Notice(control.Notice{Interval: 10 * time.Second, Tables: map[string]control.Announcement{
-						tableKey(r.cfg.location, table): {Version: table.Latest().Version(), Written: true},
+						TableKey(r.cfg.location, table): {Version: table.Latest().Version(), Written: true},
 					}})
 					take[record.Row](s, r, rows)
 					trips = time.Since(began) / storeLatency

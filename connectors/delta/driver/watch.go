@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/tablewatch"
 )
 
-// tableKey names a table in notices. Neither part suffices: a copied folder keeps its id, and a location can get a new
+// TableKey names a table in notices. Neither part suffices: a copied folder keeps its id, and a location can get a new
 // table. It is a hash, because a location may hold secrets.
-func tableKey(location string, t *deltalake.Table) string {
+func TableKey(location string, t *deltalake.Table) string {
 	folder, _, _ := strings.Cut(strings.TrimPrefix(location, "file://"), "?")
 	sum := sha256.Sum256([]byte(path.Clean(folder) + "\x00" + t.Latest().Metadata().ID))
 	return hex.EncodeToString(sum[:12])
@@ -28,7 +28,7 @@ func tableKey(location string, t *deltalake.Table) string {
 func Announce(ctx context.Context, sink dataflow.OperatorID, location string, t *deltalake.Table) {
 	_, staging := t.Store().(StagingStore)
 	if c := tablewatch.FromContext(ctx); c != nil && !staging {
-		c.Announce(tableKey(location, t), sink, func() int64 { return t.Latest().Version() })
+		c.Announce(TableKey(location, t), sink, func() int64 { return t.Latest().Version() })
 	}
 }
 
@@ -53,7 +53,7 @@ func Watch(
 		return after + 1, err
 	}
 	local := !strings.Contains(strings.TrimPrefix(location, "file://"), "://")
-	return client.Follow(tablewatch.FollowOptions{Table: tableKey(location, t), Poll: poll, Local: local, Source: source})
+	return client.Follow(tablewatch.FollowOptions{Table: TableKey(location, t), Poll: poll, Local: local, Source: source})
 }
 
 // A logWatch connects the reader of a table's log with its Follower. reader.mu guards the flags.
