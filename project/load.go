@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/yamlfile"
@@ -325,7 +326,7 @@ func (l *loader) lendKafka() {
 	}
 	for d := range l.declared {
 		key := "connections.kafka." + d.Connection + ".bootstrap.servers"
-		if d.Kind == api.TopicDataset && d.Connection != "" && l.Settings[key] == "" && running.Kafka != "" {
+		if d.Kind == api.TopicDataset && d.Connection != "" && !kafka.NamesBrokers(d.Connection, l.Settings) && running.Kafka != "" {
 			l.Settings[key] = running.Kafka
 		}
 	}

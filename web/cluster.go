@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 )
@@ -116,9 +117,11 @@ func (s *server) listKeys(r *http.Request) (api.Keys, error) {
 func (s *server) connections(r *http.Request) (api.Connections, error) {
 	settings, list := s.cluster.KafkaSettings(r.Context()), []api.Connection{}
 	for _, k := range slices.Sorted(maps.Keys(settings)) {
-		name, ok := strings.CutPrefix(k, "connections.kafka.")
-		if name, isServers := strings.CutSuffix(name, ".bootstrap.servers"); ok && isServers {
-			list = append(list, api.Connection{Kind: "kafka", Name: name, Servers: settings[k]})
+		name := strings.TrimPrefix(k, "connections.kafka.")
+		name = strings.TrimSuffix(strings.TrimSuffix(name, ".bootstrap.servers"), ".client.properties")
+		servers, _ := kafka.Brokers(name, settings, s.cluster.Secrets()) // whoever uses a faulty file gets that error
+		if c := (api.Connection{Kind: "kafka", Name: name, Servers: servers}); servers != "" && !slices.Contains(list, c) {
+			list = append(list, c)
 		}
 	}
 	lake := s.cluster.Settings()["lake.root"]

@@ -34,19 +34,20 @@ func (c *connections) addFlags(cmd *cobra.Command) {
 // and only if the flags name no brokers.
 func (c *connections) external(cmd *cobra.Command, cluster *people.Cluster) (sql.External, error) {
 	t := target.Find(cmd, ".")
-	if cluster != nil { // a server reads topics only if its flags say so
-		c.brokers = t.Brokers()
-	}
-	given, hasBrokers := map[string]string{}, c.brokers != ""
+	given, hasBrokers := map[string]string{}, false
 	for _, pair := range c.settings {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok || !strings.HasPrefix(key, "connections.kafka.") {
 			return sql.External{}, fmt.Errorf("--set %q: want connections.kafka.NAME.PROPERTY=VALUE", key)
 		}
-		given[key], hasBrokers = value, hasBrokers || strings.HasSuffix(key, ".bootstrap.servers")
+		given[key] = value
+		hasBrokers = hasBrokers || strings.HasSuffix(key, ".bootstrap.servers") || strings.HasSuffix(key, ".client.properties")
+	}
+	if cluster != nil { // a server reads topics only if its flags say so
+		c.brokers = t.BrokersFor(given)
 	}
 	if c.brokers != "" {
-		given["connections.kafka.default.bootstrap.servers"] = c.brokers
+		given["connections.kafka.default.bootstrap.servers"], hasBrokers = c.brokers, true
 	}
 	secrets := secret.New(t.SecretsDir())
 	warn := func(text string) { fmt.Fprintln(os.Stderr, "warning:", text) }

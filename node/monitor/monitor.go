@@ -109,7 +109,7 @@ func (m *Monitor) ProjectStatus(ctx context.Context, p *api.Project) (api.Projec
 // ConnectKafka connects to the brokers that some settings give a connection.
 func (m *Monitor) ConnectKafka(ctx context.Context, settings map[string]string, connection string) (*kgo.Client, error) {
 	prefix := "connections.kafka." + connection + "."
-	if settings[prefix+"bootstrap.servers"] == "" {
+	if !kafka.NamesBrokers(connection, settings) {
 		return nil, api.Errorf(api.NotFound, "the cluster has no Kafka connection %q: GET /connections lists them", connection)
 	}
 	settings, err := m.opts.Settings.Secrets.RevealAll(control.SettingsUnder(settings, prefix))

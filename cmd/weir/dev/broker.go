@@ -13,8 +13,12 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/source"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/internal/child"
+	"github.com/weirstream/weir/internal/secret"
 )
 
 // A brokerChild is the embedded broker in a process of its own, which is started again
@@ -30,6 +34,16 @@ type brokerChild struct {
 // startBroker starts the embedded broker, unless there is a Kafka to use, and returns
 // what stops it.
 func (d *dev) startBroker(ctx context.Context) (stop func() error, err error) {
+	said := map[string]string{}
+	if err := cli.ParsePairs("--set", d.opts.settings, said); err != nil {
+		return nil, err
+	}
+	if d.opts.broker == "" && said[source.ServersSetting("default")] == "" { // a file of client properties is like --kafka
+		d.opts.broker, err = kafka.Brokers("default", said, secret.New(d.opts.secrets))
+		if err != nil {
+			return nil, err
+		}
+	}
 	if d.opts.broker != "" {
 		if d.opts.brokerAdvertise != "" || d.opts.brokerAutoCreate != 0 {
 			return nil, errors.New("--kafka starts no embedded broker: leave out --broker-advertise and --broker-auto-create-partitions")

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/review"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/advice"
@@ -219,7 +220,8 @@ func (r *reloader) apply(ctx context.Context) error {
 func (r *reloader) writeSamples(ctx context.Context, p *project.Project) error {
 	for _, t := range p.Config.Topics {
 		d := project.TopicOf(t)
-		brokers, named := p.Settings[source.ServersSetting(cmp.Or(d.Connection, "default"))]
+		connection := cmp.Or(d.Connection, "default")
+		brokers, named := p.Settings[source.ServersSetting(connection)], kafka.NamesBrokers(connection, p.Settings)
 		if t.Sample.Value == "" || r.brokers == "" || named && brokers != r.brokers {
 			continue
 		}

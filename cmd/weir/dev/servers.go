@@ -71,7 +71,13 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 		d.out.Linef("%s %s", what, reach)
 		return reach
 	}
-	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(process.Version()) }, "--kafka", d.brokers)
+	var connection []string
+	for key, value := range d.settings {
+		if strings.HasPrefix(key, "connections.kafka.default.") {
+			connection = append(connection, "--set", key+"="+value)
+		}
+	}
+	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(process.Version()) }, connection...)
 	if fields := strings.Fields(psql); len(fields) == 5 { // psql -h HOST -p PORT
 		d.running.SQL = net.JoinHostPort(fields[2], fields[4])
 	}

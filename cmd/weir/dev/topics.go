@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/connectors/builtin"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/exec"
@@ -65,7 +66,7 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 		}
 		for _, set := range all {
 			name := set.Connection
-			if said[source.ServersSetting(name)] != "" {
+			if kafka.NamesBrokers(name, said) {
 				continue // it is another Kafka
 			}
 			names = append(names, name)
@@ -77,7 +78,9 @@ func (d *dev) lendBroker(ctx context.Context, jobs []string) error {
 	slices.Sort(names)
 	names = slices.Compact(names)
 	for _, name := range names {
-		d.settings[source.ServersSetting(name)] = cmp.Or(said[source.ServersSetting(name)], d.brokers)
+		if !kafka.NamesBrokers(name, said) {
+			d.settings[source.ServersSetting(name)] = d.brokers
+		}
 	}
 	if len(topics) == 0 {
 		return nil
@@ -121,7 +124,7 @@ func (d *dev) provide(ctx context.Context, req *api.JobRequest, replaced string)
 	var topics []string
 	for _, set := range all {
 		key := source.ServersSetting(set.Connection)
-		if d.settings[key] == "" && settings[key] == "" {
+		if !kafka.NamesBrokers(set.Connection, d.settings) && !kafka.NamesBrokers(set.Connection, settings) {
 			settings[key] = d.brokers
 		}
 		if set.Kind == spec.Topic && cmp.Or(d.settings[key], settings[key]) == d.brokers {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
+	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/secret"
@@ -142,11 +143,11 @@ func (f *follower) compile(ctx context.Context, args []string, stderr io.Writer)
 // connections returns the settings of the process. It asks the cluster for a Kafka that the job needs and no flag names.
 func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string]string, error) {
 	settings, key := map[string]string{}, source.ServersSetting("default")
-	if brokers := f.target.Brokers(); brokers != "" {
-		settings[key] = brokers
-	}
 	if err := cli.ParsePairs("--set", f.settings, settings); err != nil {
 		return nil, err
+	}
+	if brokers := f.target.BrokersFor(settings); brokers != "" && settings[key] == "" {
+		settings[key] = brokers
 	}
 	ends, err := exec.EndpointsOf(job.Compiled.Plan, builtin.Connectors())
 	needsKafka := slices.ContainsFunc(ends.Inputs, func(in spec.NamedInput) bool {
@@ -154,7 +155,7 @@ func (f *follower) connections(ctx context.Context, job *sqljob.Job) (map[string
 			return (d.Kind == spec.Topic || d.Kind == spec.TopicPattern) && d.Connection == "default"
 		})
 	})
-	if err != nil || settings[key] != "" || !needsKafka {
+	if err != nil || kafka.NamesBrokers("default", settings) || !needsKafka {
 		return settings, err
 	}
 	if settings[key], err = f.target.Kafka(ctx); err != nil {

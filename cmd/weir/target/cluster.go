@@ -113,6 +113,15 @@ func (t *Target) Brokers() string {
 	return ""
 }
 
+// BrokersFor is Brokers for a command with some settings. Only the flag replaces the brokers in a file of client
+// properties, so that its login does not go to those of a forgotten variable.
+func (t *Target) BrokersFor(settings map[string]string) string {
+	if settings["connections.kafka.default.client.properties"] != "" && !t.flagged("kafka") {
+		return ""
+	}
+	return t.Brokers()
+}
+
 // Kafka returns the bootstrap servers of the default Kafka connection.
 func (t *Target) Kafka(ctx context.Context) (string, error) {
 	brokers := t.Brokers()

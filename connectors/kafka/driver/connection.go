@@ -29,6 +29,27 @@ func FileOptions(props map[string]string) ([]kgo.Opt, error) {
 	return clientOptions(anySide, props, spi.Env{})
 }
 
+// NamesBrokers reports whether a connection says where its brokers are, or has a file that may. It must then get no
+// default brokers, because they would replace those of the file and receive its login.
+func NamesBrokers(name string, settings map[string]string) bool {
+	prefix := connectionPrefix(name)
+	return settings[prefix+"bootstrap.servers"] != "" || settings[prefix+pastedFile] != ""
+}
+
+// Brokers returns the bootstrap.servers of a connection as they were set, or else those of its file, or else "".
+func Brokers(name string, settings map[string]string, secrets *secret.Store) (string, error) {
+	prefix := connectionPrefix(name)
+	if own := settings[prefix+"bootstrap.servers"]; own != "" || settings[prefix+pastedFile] == "" {
+		return own, nil
+	}
+	text, err := secrets.Reveal(settings[prefix+pastedFile])
+	if err != nil {
+		return "", err
+	}
+	props, err := gather(name, map[string]string{prefix + pastedFile: text}, nil)
+	return props["bootstrap.servers"], err
+}
+
 // connectionPrefix is where the settings of a named connection stand.
 func connectionPrefix(name string) string { return "connections.kafka." + name + "." }
 
@@ -60,7 +81,7 @@ func gather(name string, settings, options map[string]string) (map[string]string
 		shared[p] = settings[k]
 	}
 	errs = append(errs, override(props, shared), override(props, options))
-	if props["bootstrap.servers"] == "" {
+	if props["bootstrap.servers"] == "" && err == nil {
 		errs = append(errs, fmt.Errorf("kafka: no broker is known for connection %q: set %sbootstrap.servers=HOST:PORT", name, prefix))
 	}
 	return props, errors.Join(errs...)
@@ -98,7 +119,7 @@ func bindCredentials(props map[string]string, connection string, op dataflow.Ope
 }
 
 // credential returns a property, or else the JAAS option that stands for it, as a value that follows the rotation of its
-// secret. While a rotated text is not valid, it has the value that it began with.
+// secret. While a rotated text is not valid or is for other servers, it has the value that it began with.
 func credential(props map[string]string, name string) secret.Value {
 	switch option := jaasOptions[name]; {
 	case option != "" && props[name] == "" && props[jaasConfig] != "":
@@ -110,8 +131,14 @@ func credential(props map[string]string, name string) secret.Value {
 			return login.options[option]
 		})
 	case props[originPrefix+name] == pastedFile:
+		first, _ := ParseProperties(props[pastedFile]) // gather reports this error
 		return secret.Lookup(props, name, props[pastedFile]).Part(func(text string) string {
 			file, _ := ParseProperties(text) // nil if it is not valid
+			for _, address := range []string{"bootstrap.servers", registryURL, tokenEndpoint, issuerEndpoint} {
+				if secret.WithoutPasswords(file[address]) != secret.WithoutPasswords(first[address]) {
+					return props[name]
+				}
+			}
 			return def(file[name], props[name])
 		})
 	}

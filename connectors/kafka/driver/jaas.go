@@ -66,7 +66,7 @@ func parseJAAS(text string) (jaasLogin, error) {
 func (l jaasLogin) check(mechanism string) error {
 	accepted := acceptedOptions[mechanism]
 	if accepted == nil {
-		accepted = []string{"username", "password", "serviceName"}
+		accepted = []string{"username", "password", "serviceName", "tokenauth"}
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.options)) {
 		if !slices.Contains(accepted, name) && (mechanism != oauthBearer || !strings.HasPrefix(name, extensionPrefix)) {

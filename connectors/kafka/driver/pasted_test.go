@@ -87,7 +87,10 @@ acks=all
 schema.registry.url=https://host.invalid
 basic.auth.credentials.source=USER_INFO
 basic.auth.user.info=a:b`, "\x00KEY\x00a+b/c"},
-		{"Confluent for librdkafka", "sasl.mechanisms=PLAIN\nsasl.username=KEY\nsasl.password=a=b", "\x00KEY\x00a=b"},
+		{"Confluent for librdkafka", "sasl.mechanisms=plain\nsasl.username=KEY\nsasl.password=a=b", "\x00KEY\x00a=b"},
+		{"a delegation token", `sasl.mechanism=SCRAM-SHA-256
+key.serializer=org.apache.kafka.common.serialization.StringSerializer
+sasl.jaas.config=KAFKA.scram.ScramLoginModule required username=a password=b tokenauth=true;`, "tokenauth=true"},
 		{"Confluent with OAuth", `sasl.mechanism=OAUTHBEARER
 sasl.oauthbearer.token.endpoint.url=ISSUER
 sasl.login.callback.handler.class=KAFKA.oauthbearer.secured.OAuthBearerLoginCallbackHandler
@@ -120,7 +123,7 @@ sasl.client.callback.handler.class=AMAZON.IAMOAuthBearerLoginCallbackHandler`, `
 func TestPastedMistakes(t *testing.T) {
 	for text, want := range map[string]string{
 		"walnut":                          "line 2 is not NAME=VALUE",
-		"ssl.truststore.password=walnut":  "convert a Java keystore",
+		"sasl.pasword=walnut":             "no client property sasl.pasword",
 		"sasl.mechanism=OAUTHBEARER":      "needs exactly one of",
 		loginHandler + "=com.example.Own": "Weir cannot run",
 
@@ -155,6 +158,23 @@ func TestPastedSecret(t *testing.T) {
 	wantLogin(t, mechanismOf(t, propsOf(t, settings)), "\x00bob\x00second")
 	own := "PlainLoginModule required username=cy password=own;"
 	wantLogin(t, mechanismOf(t, propsOf(t, settings, jaasConfig, own)), "\x00cy\x00own")
+}
+
+func TestPastedBrokers(t *testing.T) {
+	const login = "\nsasl.username=ann\nsasl.password="
+	settings := map[string]string{connectionPrefix("default") + pastedFile: "secret:key"}
+	propsOf(t, settings) // as weir check does, without the secret
+	rotate := secrettest.Bind(t, settings, "bootstrap.servers=SASL_SSL://127.0.0.1:1"+login+"first")
+	props := propsOf(t, settings)
+	if got := props["bootstrap.servers"]; got != "127.0.0.1:1" {
+		t.Errorf("the brokers are %s", got)
+	}
+	rotate("bootstrap.servers=127.0.0.1:2" + login + "for-other-brokers")
+	wantLogin(t, mechanismOf(t, props), "first")
+	settings[connectionPrefix("default")+"bootstrap.servers"] = "127.0.0.1:3"
+	if got := propsOf(t, settings)["bootstrap.servers"]; got != "127.0.0.1:3" {
+		t.Errorf("the brokers are %s, although a setting overrides the file", got)
+	}
 }
 
 func TestTokenIsKeptUntilRefused(t *testing.T) {

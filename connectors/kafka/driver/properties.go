@@ -63,13 +63,16 @@ var loginProperties = []string{
 	"sasl.oauthbearer.extensions", "sasl.oauthbearer.token", "https.ca.location",
 	"ssl.ca.location", "ssl.certificate.location", "ssl.key.location",
 	"schema.registry.ssl.ca.location", "schema.registry.ssl.certificate.location", "schema.registry.ssl.key.location",
-	"bearer.auth.issuer.endpoint.url", "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
+	"ssl.truststore.password", "ssl.keystore.password", "ssl.key.password",
+	"schema.registry.ssl.truststore.password", "schema.registry.ssl.keystore.password", "schema.registry.ssl.key.password",
+	issuerEndpoint, "bearer.auth.client.id", "bearer.auth.client.secret", "bearer.auth.scope",
 	"bearer.auth.token", "bearer.auth.logical.cluster", "bearer.auth.identity.pool.id",
 }
 
 // aliases has the other names that Java's client and librdkafka have for a property.
 var aliases = map[string]string{
 	"sasl.mechanisms":         "sasl.mechanism",
+	"compression.codec":       "compression.type",
 	"ssl.truststore.location": "ssl.ca.location",
 	"ssl.keystore.location":   "ssl.certificate.location",
 
@@ -94,18 +97,12 @@ func properties() map[string]property {
 		"security.protocol":       {opt: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL")},
 		"sasl.mechanism":          {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", oauthBearer, mskIAM, gssapi)},
 		"sasl.oauthbearer.method": {opt: choice("oidc", "OIDC")},
-		"ssl.truststore.type":     {opt: choice("PEM")},
-		"ssl.keystore.type":       {opt: choice("PEM")},
-		"ssl.truststore.password": {opt: text, refuse: convertKeystore},
-		"ssl.keystore.password":   {opt: text, refuse: convertKeystore},
-		"ssl.key.password":        {opt: text, refuse: "decrypt the key with openssl pkey"},
 
-		"ssl.endpoint.identification.algorithm":                 {opt: choice("https", "none")},
-		"schema.registry.ssl.endpoint.identification.algorithm": {opt: choice("https", "none")},
-
-		// Vendors print these. The client always works as the first two say, and it joins no consumer group.
+		// Vendors print these. The client always works as the choices say, and it joins no consumer group.
 		"client.dns.lookup":       {opt: choice("use_all_dns_ips")},
 		"socket.keepalive.enable": {opt: choice("true")},
+		"api.version.request":     {opt: choice("true")},
+		"metadata.max.idle.ms":    {opt: whole(1)},
 		"session.timeout.ms":      {opt: whole(1)},
 		"heartbeat.interval.ms":   {opt: whole(1)},
 		"max.poll.interval.ms":    {opt: whole(1)},
@@ -155,6 +152,13 @@ func properties() map[string]property {
 	}
 	for _, name := range loginProperties {
 		all[name] = property{opt: text}
+	}
+	for _, prefix := range []string{"ssl.", "schema.registry.ssl."} {
+		all[prefix+"truststore.type"] = property{opt: choice("PEM", "JKS", "PKCS12")}
+		all[prefix+"keystore.type"] = all[prefix+"truststore.type"]
+		all[prefix+"protocol"] = property{opt: choice("TLS", "TLSv1.2", "TLSv1.3")}
+		all[prefix+"enabled.protocols"] = property{opt: text}
+		all[prefix+"endpoint.identification.algorithm"] = property{opt: choice("https", "none")}
 	}
 	for alias, name := range aliases {
 		all[alias] = all[name]

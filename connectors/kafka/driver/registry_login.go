@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	registryLogin = "basic.auth.user.info"
-	bearerSource  = "bearer.auth.credentials.source"
-	inheritBearer = "SASL_OAUTHBEARER_INHERIT"
+	registryLogin  = "basic.auth.user.info"
+	bearerSource   = "bearer.auth.credentials.source"
+	issuerEndpoint = "bearer.auth.issuer.endpoint.url"
+	inheritBearer  = "SASL_OAUTHBEARER_INHERIT"
 )
 
 func splitURLs(list string) []string { return strings.Split(strings.ReplaceAll(list, " ", ""), ",") }
@@ -24,7 +25,7 @@ func registryAddresses(props map[string]string) string {
 
 // authorizeRegistry returns the function that adds the current login to a request.
 func authorizeRegistry(props map[string]string) (func(*http.Request) error, error) {
-	prefix, endpoint := "bearer.auth.", "bearer.auth.issuer.endpoint.url"
+	prefix, endpoint := "bearer.auth.", issuerEndpoint
 	switch {
 	case props[bearerSource]+props[prefix+"token"]+props[endpoint] == "":
 		return basicLogin(props), nil

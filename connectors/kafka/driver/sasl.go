@@ -51,6 +51,9 @@ func chooseMechanism(props map[string]string, module string) (string, error) {
 			return "", errJavaClass(property, class)
 		}
 	}
+	if name == "" && props["sasl.username"] == "" && props["sasl.kerberos.service.name"]+props["sasl.kerberos.keytab"] != "" {
+		return gssapi, nil // the default of other clients
+	}
 	return def(name, "PLAIN"), nil
 }
 
@@ -84,7 +87,7 @@ func saslMechanism(props map[string]string) (sasl.Mechanism, error) {
 		return nil, fmt.Errorf("kafka: security.protocol is %s but sasl.username is not set", props["security.protocol"])
 	}
 	scramAuth := func(context.Context) (scram.Auth, error) {
-		return scram.Auth{User: user.Reveal(), Pass: password.Reveal()}, nil
+		return scram.Auth{User: user.Reveal(), Pass: password.Reveal(), IsToken: login.options["tokenauth"] == "true"}, nil
 	}
 	switch name {
 	case "SCRAM-SHA-256":

@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/internal/testenv"
 )
 
@@ -37,21 +40,20 @@ func startScript(t *testing.T, script, port string, env ...string) {
 	run("start")
 }
 
-func startSASLBroker(t *testing.T, javaOption string, settings ...string) {
+func startSASLBroker(t *testing.T, protocol, javaOption string, settings ...string) {
 	settings = append(settings,
-		"listeners=PLAINTEXT://"+openListener+",CONTROLLER://127.0.0.1:19463,SASL_PLAINTEXT://127.0.0.1:19464",
-		"advertised.listeners=PLAINTEXT://"+openListener+",SASL_PLAINTEXT://"+saslListener,
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT")
+		"listeners=PLAINTEXT://"+openListener+",CONTROLLER://127.0.0.1:19463,LOGIN://127.0.0.1:19464",
+		"advertised.listeners=PLAINTEXT://"+openListener+",LOGIN://"+saslListener,
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,LOGIN:"+protocol)
 	words := strings.ReplaceAll(strings.Join(settings, "\n"), " ", `\u0020`)
 	startScript(t, "kafka.sh", "19462", "JAVA_TOOL_OPTIONS="+javaOption, "KAFKA_SETTINGS="+words)
 }
 
-// checkLogin commits a row and reads it with a pasted login. With each line of refused added, it must get that error.
-func checkLogin(t *testing.T, login string, refused map[string]string) {
+// checkLogin commits a row and reads it with a pasted login. With each variant added, it must get that error.
+func checkLogin(t *testing.T, login string, variants map[string]string) {
 	settings := func(more string) map[string]string {
-		all := pastedSettings("security.protocol=SASL_PLAINTEXT\n" + login + "\n" + more)
-		all[connectionPrefix("default")+"bootstrap.servers"] = saslListener
-		return all
+		file := "bootstrap.servers=" + saslListener + "\n" + login + "\n" + more
+		return map[string]string{connectionPrefix("default") + pastedFile: file}
 	}
 	makeTopic(t, client(t, []string{openListener}), "out", 1)
 	wd, row := newWorld(), event{1, "ann"}
@@ -66,18 +68,43 @@ func checkLogin(t *testing.T, login string, refused map[string]string) {
 	if got, _ := drain[event](t, open(t, from, nil), wd, 1); len(got) != 1 || got[0] != row {
 		t.Errorf("got %v, want %v", got, row)
 	}
-	for more, want := range refused {
+	for more, want := range variants {
 		opts, err := ConnectionOptions("default", settings(more))
-		if err != nil {
-			t.Fatal(err)
+		if err == nil {
+			_, err = kadm.NewClient(client(t, []string{saslListener}, append(opts, kgo.RequestRetries(0))...)).ListTopics(t.Context())
 		}
-		err = client(t, []string{saslListener}, opts...).Ping(t.Context())
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("with %s: got %v, want an error with %q", more, err, want)
+		t.Logf("with %s: %v", more, err)
+		if (err == nil) != (want == admitted) || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("want %q", want)
 		}
 	}
 }
 
+const admitted = "<nil>"
+
+// javaKeystores has keytool make one key for localhost. It returns the properties for a choice among the files.
+func javaKeystores(t *testing.T) func(key, trust string) string {
+	dir := t.TempDir()
+	for _, args := range []string{
+		"-genkeypair -keystore key.p12 -keyalg RSA -dname CN=localhost -ext san=dns:localhost",
+		"-exportcert -keystore key.p12 -file cert",
+		"-importcert -keystore trust.p12 -file cert",
+		"-importcert -keystore trust.jks -storetype JKS -file cert",
+		"-importkeystore -srckeystore key.p12 -srcstorepass hazelnut -destkeystore key.jks -deststoretype JKS -destkeypass almond",
+	} {
+		cmd := exec.Command(testenv.Program(t, "keytool"), strings.Fields(args+" -alias a -noprompt -storepass hazelnut")...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("keytool %s: %v: %s", args, err, out)
+		}
+	}
+	return func(key, trust string) string {
+		return fmt.Sprintf("ssl.keystore.location=%s\nssl.keystore.password=hazelnut\nssl.truststore.location=%s",
+			filepath.Join(dir, key), filepath.Join(dir, trust))
+	}
+}
+
+// The broker also demands a client certificate.
 func TestRealOAuth(t *testing.T) {
 	testenv.Part(t, "kafka")
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
@@ -103,18 +130,27 @@ func TestRealOAuth(t *testing.T) {
 		}
 		return text + "." + encode(signature)
 	})
-	const listener, classes = "listener.name.sasl_plaintext.oauthbearer.", "org.apache.kafka.common.security.oauthbearer."
+	const listener, classes = "listener.name.login.oauthbearer.", "org.apache.kafka.common.security.oauthbearer."
 	const module = "sasl.jaas.config=" + classes + "OAuthBearerLoginModule required"
-	startSASLBroker(t, "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file:"+keys,
+	stores := javaKeystores(t)
+	pkcs12 := stores("key.p12", "trust.p12") + "\nssl.truststore.password=hazelnut\nssl.key.password=hazelnut"
+	startSASLBroker(t, "SASL_SSL", "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=file:"+keys,
+		pkcs12, "listener.name.login.ssl.client.auth=required",
 		"sasl.enabled.mechanisms=OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url=file:"+keys,
 		"sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.expected.issuer=test", listener+module+";",
 		listener+"sasl.server.callback.handler.class="+classes+"OAuthBearerValidatorCallbackHandler")
-	checkLogin(t, module+" clientId='weir' clientSecret='walnut' scope='kafka';\n"+tokenEndpoint+"="+issuer,
+	jks := "security.protocol=SASL_SSL\nssl.key.password=almond\n" + stores("key.jks", "trust.jks") + "\n"
+	checkLogin(t, jks+module+" clientId='weir' clientSecret='walnut' scope='kafka';\n"+tokenEndpoint+"="+issuer,
 		map[string]string{
 			"sasl.oauthbearer.scope=other":         "invalid_token",
 			"sasl.oauthbearer.scope=expired":       "invalid_token",
 			"sasl.oauthbearer.client.secret=wrong": "refuses the client",
-			"security.protocol=PLAINTEXT":          "",
+			"security.protocol=SSL":                "",
+			"ssl.keystore.location=":               "",
+			"ssl.truststore.location=":             "unknown authority",
+			"ssl.truststore.password=wrong":        "check its passwords",
+			"ssl.key.password=wrong":               "check its passwords",
+			pkcs12:                                 admitted,
 		})
 }
 
@@ -129,9 +165,12 @@ func TestRealKerberos(t *testing.T) {
 			"useKeyTab=true storeKey=true keyTab=%q principal=%q;", dir+"/all.keytab", principal+"@WEIR.TEST")
 	}
 	const service = "sasl.kerberos.service.name="
-	startSASLBroker(t, "-Djava.security.krb5.conf="+dir+"/krb5.conf", "sasl.enabled.mechanisms=GSSAPI", service+"hdfs",
-		"listener.name.sasl_plaintext.gssapi."+login("hdfs/localhost"))
-	checkLogin(t, service+"hdfs\n"+login("guest"), map[string]string{
+	startSASLBroker(t, "SASL_PLAINTEXT", "-Djava.security.krb5.conf="+dir+"/krb5.conf",
+		"sasl.enabled.mechanisms=GSSAPI", service+"hdfs",
+		"listener.name.login.gssapi."+login("hdfs/localhost"))
+	checkLogin(t, "security.protocol=SASL_PLAINTEXT\n"+service+"hdfs\n"+login("guest"), map[string]string{
+		jaasConfig + "=\nsasl.kerberos.principal=guest\nsasl.kerberos.keytab=" + dir + "/all.keytab": admitted,
+
 		login("nobody"):               "login with Kerberos",
 		service + "unknown":           "no Kerberos ticket",
 		service + "HTTP":              "", // the broker cannot read that ticket

@@ -22,7 +22,7 @@ const registryURL = "schema.registry.url"
 func connectRegistry(props map[string]string) (*sr.Client, error) {
 	conf, err := tlsConfig(props, "schema.registry.ssl.")
 	if err == nil && conf.RootCAs == nil {
-		conf.RootCAs, err = authorities(props, "ssl.ca.location")
+		conf.RootCAs, err = authorities(props, "ssl.")
 	}
 	if err != nil {
 		return nil, err

@@ -1,25 +1,28 @@
 package driver
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 
 	"github.com/weirstream/weir/internal/webclient"
 )
 
-const convertKeystore = "convert a Java keystore to PEM, or remove the truststore if a public authority has signed " +
-	"the server's certificate"
-
 // tlsConfig returns what the properties with a prefix, such as "ssl.", ask for.
 func tlsConfig(props map[string]string, prefix string) (*tls.Config, error) {
-	roots, err := authorities(props, prefix+"ca.location")
+	roots, err := authorities(props, prefix)
 	if err != nil {
 		return nil, err
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	if list := props[prefix+"enabled.protocols"]; list != "" && !strings.Contains(list, "TLSv1.2") {
+		conf.MinVersion = tls.VersionTLS13
+	}
 	if props[prefix+"endpoint.identification.algorithm"] == "none" { // the chain is still verified
 		conf.InsecureSkipVerify = true
 		conf.VerifyConnection = func(s tls.ConnectionState) error {
@@ -31,34 +34,58 @@ func tlsConfig(props map[string]string, prefix string) (*tls.Config, error) {
 			return err
 		}
 	}
-	if file := props[prefix+"certificate.location"]; file != "" {
-		pair, err := tls.LoadX509KeyPair(file, def(props[prefix+"key.location"], file))
+	if name := prefix + "certificate.location"; props[name] != "" {
+		pair, err := clientCertificate(props, prefix)
 		if err != nil {
-			return nil, fmt.Errorf("kafka: %scertificate.location: %w", prefix, err)
+			return nil, fmt.Errorf("kafka: %s: %w", givenName(props, name), err)
 		}
 		conf.Certificates = []tls.Certificate{pair}
 	}
 	return conf, nil
 }
 
-// authorities returns the certificates in the PEM file that a property names, or nil for those of this machine.
-func authorities(props map[string]string, name string) (*x509.CertPool, error) {
-	file, given := props[name], name
-	if file == "" {
+func clientCertificate(props map[string]string, prefix string) (tls.Certificate, error) {
+	// The files are read now, so their passwords must be the current ones too.
+	password := credential(props, prefix+"keystore.password").Reveal()
+	keyPassword := def(credential(props, prefix+"key.password").Reveal(), password)
+	chain, err := readAsPEM(props[prefix+"certificate.location"], password, &keyPassword)
+	key := chain
+	if file := props[prefix+"key.location"]; file != "" && err == nil {
+		key, err = os.ReadFile(file)
+	}
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	pair, err := tls.X509KeyPair(chain, key)
+	if err != nil && bytes.Contains(key, []byte("ENCRYPTED")) {
+		err = errors.New("its PEM key is encrypted: decrypt it with openssl pkey, or use a PKCS #12 file")
+	}
+	return pair, err
+}
+
+// authorities returns the certificates that the properties with a prefix trust, or nil for those of this machine.
+func authorities(props map[string]string, prefix string) (*x509.CertPool, error) {
+	name := prefix + "ca.location"
+	if props[name] == "" {
 		return nil, nil
 	}
-	if origin := props[originPrefix+name]; aliases[origin] != "" {
-		given = origin
-	}
-	pem, err := os.ReadFile(file)
+	pem, err := readAsPEM(props[name], credential(props, prefix+"truststore.password").Reveal(), nil)
 	if err != nil {
-		return nil, fmt.Errorf("kafka: %s: %w", given, err)
+		return nil, fmt.Errorf("kafka: %s: %w", givenName(props, name), err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("kafka: %s: %s holds no PEM certificate: %s", given, file, convertKeystore)
+		return nil, fmt.Errorf("kafka: %s: %s holds no trusted certificate", givenName(props, name), props[name])
 	}
 	return pool, nil
+}
+
+// givenName returns the alias by which a property was set, or else its name.
+func givenName(props map[string]string, name string) string {
+	if origin := props[originPrefix+name]; aliases[origin] != "" {
+		return origin
+	}
+	return name
 }
 
 // httpClient returns a client for a registry or a token endpoint. They are asked too rarely to keep connections for.
