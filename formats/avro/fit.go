@@ -15,6 +15,8 @@ import (
 // It differs from schema resolution, which serves readers. Names of types do not matter, no field is dropped, and types
 // that can never fit are refused before the first value. A narrower type takes the values that it can hold.
 type Fitter struct {
+	Name string // the full name of the target
+
 	convert conversion
 	in      cursor
 }
@@ -31,7 +33,7 @@ func NewFitter(own string, target Definition, nullIsEmpty bool) (*Fitter, error)
 		return nil, err
 	}
 	convert, err := fitting{map[[2]*Type]conversion{}, nullIsEmpty}.fit(from[0], to[0])
-	return &Fitter{convert: convert}, err
+	return &Fitter{Name: to[0].parsed.Name, convert: convert}, err
 }
 
 // Fit returns a value in the target's encoding. The result is valid until the next call.
@@ -140,10 +142,12 @@ func (x fitting) record(w, r *Type) (_ conversion, err error) {
 
 // fitLeaf returns nil if the types do not fit.
 func fitLeaf(w, r *Type) conversion {
+	// Flink writes its TIMESTAMP, which has no zone, as an instant in UTC.
+	sameClock := w.time.Kind == r.time.Kind || w.time.Kind == column.KindTimestampNTZ && r.time.Kind == column.KindTimestamp
 	switch {
 	case w.meaning == decimal && r.meaning == decimal && !r.wide:
 		return fitDecimal(w, r)
-	case w.meaning == temporal && r.meaning == temporal && w.time.Kind == r.time.Kind && w.time.Unit < r.time.Unit:
+	case w.meaning == temporal && r.meaning == temporal && sameClock && w.time.Unit <= r.time.Unit:
 		return roundDown(int64(r.time.Unit / w.time.Unit))
 	case w.meaning != r.meaning && (w.meaning != plain || r.meaning != temporal && r.meaning != uuid):
 		return nil

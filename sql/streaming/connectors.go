@@ -86,7 +86,8 @@ var (
 	// The client properties that only a consumer or only a producer takes. A table that is read and written has both.
 	consumerProperties = regexp.MustCompile(`^properties\.(group\.id|auto\.offset\.reset|isolation\.level|enable\.auto\.commit|max\.poll\.|fetch\.|max\.partition\.fetch|check\.crcs|client\.rack)`)
 	producerProperties = regexp.MustCompile(`^properties\.(enable\.idempotence|linger\.ms|batch\.size|max\.request\.size|` +
-		`buffer\.memory|compression\.type|delivery\.timeout|max\.in\.flight|transaction\.timeout)`)
+		`buffer\.memory|compression\.type|delivery\.timeout|max\.in\.flight|transaction\.timeout|` +
+		`auto\.register\.schemas|use\.latest\.version|value\.subject\.name)`)
 )
 
 var flavors = map[string]flavor{

@@ -44,7 +44,7 @@ func (e *endpoint) readFormats(t *table, sink bool) {
 	if named != nil && (named.Value == "parquet" || named.Value == "avro") && t.connector == "filesystem" {
 		e.set(e.values, "format", named, named.Value)
 		if named.Value == "avro" {
-			e.readReaderSchema("avro.schema")
+			e.readAvroSchema("avro.schema")
 		}
 		return
 	}

@@ -2,6 +2,8 @@ package streaming
 
 import (
 	"errors"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -23,7 +25,13 @@ var registryProperties = [][2]string{
 	{"bearer-auth.token", "bearer.auth.token"}, {"bearer-auth.credentials-source", "bearer.auth.credentials.source"},
 	{"ssl.truststore.location", "schema.registry.ssl.ca.location"},
 	{"ssl.keystore.location", "schema.registry.ssl.certificate.location"},
+	{"ssl.truststore.password", "schema.registry.ssl.truststore.password"},
+	{"ssl.keystore.password", "schema.registry.ssl.keystore.password"},
+	{"subject", "value.subject.name"}, {"schema-registry.subject", "value.subject.name"},
 }
+
+// registryClient matches the client properties that concern the registry.
+var registryClient = regexp.MustCompile(`^(schema\.registry|(basic|bearer)\.auth|auto\.register|use\.latest|value\.subject)\.`)
 
 // readSchemaFormat takes the options of one of schemaFormats, and makes f the format of the records' dead letters.
 func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax.Option) {
@@ -44,7 +52,7 @@ func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax
 		e.readRegistry(prefix)
 	}
 	if !bare && option == "format" && schemaFormats[named.Value] == "avro" {
-		e.readReaderSchema(prefix + "schema")
+		e.readAvroSchema(prefix + "schema")
 	}
 	switch {
 	case !e.kafka:
@@ -70,10 +78,16 @@ func (e *endpoint) readSchemaFormat(prefix string, f *plan.Format, named *syntax
 }
 
 func (e *endpoint) readRegistry(prefix string) {
-	for _, p := range registryProperties {
+	all := slices.Clone(registryProperties)
+	for _, o := range e.unread { // Flink passes these to the registry's client
+		if name, ok := strings.CutPrefix(o.Key, prefix+"properties."); ok && registryClient.MatchString(name) {
+			all = append(all, [2]string{"properties." + name, name})
+		}
+	}
+	for _, p := range all {
 		o, path := e.take(prefix+p[0]), "properties."+p[1]
 		switch other := e.from[path]; {
-		case o == nil:
+		case o == nil, !e.writes && producerProperties.MatchString(path):
 		case other == nil:
 			e.set(e.values, path, o, e.valueOf(spec.Option{Secret: true}, o)...)
 		case other.Value != o.Value:
@@ -82,10 +96,12 @@ func (e *endpoint) readRegistry(prefix string) {
 	}
 }
 
-// readReaderSchema takes the option with the Avro schema that records are resolved to.
-func (e *endpoint) readReaderSchema(key string) {
+// readAvroSchema takes the option with the Avro schema that records are resolved to, or written in.
+func (e *endpoint) readAvroSchema(key string) {
 	switch o := e.take(key); {
 	case o == nil:
+	case e.writes && e.kafka:
+		e.set(e.values, "writer_schema", o, o.Value)
 	case e.writes:
 		e.fail(o, "a table is written with the schema of its columns: remove '%s'", key)
 	default:

@@ -216,6 +216,9 @@ func readSink(c dataflow.Connector, settings map[string]string, pipeline dataflo
 	if s.props[useLatest] == "true" && s.props["auto.register.schemas"] == "true" {
 		errs = append(errs, fmt.Errorf("%s: %s and auto.register.schemas are both true: remove one", who, useLatest))
 	}
+	if o.Has(givenSchemaOption) && (s.props[useLatest] == "true" || !o.Has(avroColumnsOption)) {
+		errs = append(errs, fmt.Errorf("%s: %s is for the Avro of flows and SQL, without %s: remove one", who, givenSchemaOption, useLatest))
+	}
 	s.buffer = cmp.Or(o.Size("buffer_bytes"), int64(number(def(s.props["buffer.memory"], "33554432"))))
 	s.txnTimeout = leastTimeout
 	if v := s.props["transaction.timeout.ms"]; v != "" {

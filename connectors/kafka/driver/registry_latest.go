@@ -41,7 +41,7 @@ func (r *registered) adoptLatest(ctx context.Context, clk clock.Clock, cfg *sink
 		return fmt.Errorf("kafka sink: the rows do not fit version %d of subject %q: %w: %w",
 			latest.Version, r.subject(cfg), err, spi.ErrStop)
 	}
-	r.values = fittedValues{r.values, fitter}
+	r.values = fittedValues{r.values, fitter, latest.Schema}
 	return nil
 }
 
@@ -49,7 +49,11 @@ func (r *registered) adoptLatest(ctx context.Context, clk clock.Clock, cfg *sink
 type fittedValues struct {
 	values
 	fitter *avro.Fitter
+	schema sr.Schema
 }
+
+func (v fittedValues) Name() string          { return v.fitter.Name }
+func (v fittedValues) definition() sr.Schema { return v.schema }
 
 // Append implements spi.Codec.
 func (v fittedValues) Append(dst []byte, p unsafe.Pointer) ([]byte, error) {

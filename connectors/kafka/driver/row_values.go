@@ -19,6 +19,9 @@ import (
 // avroColumnsOption holds the schema of the columns that a flow or an SQL job writes as Avro.
 const avroColumnsOption = "avro_columns"
 
+// givenSchemaOption is the option with the Avro schema that those columns are fitted to.
+const givenSchemaOption = "writer_schema"
+
 // rowRecordName is the name of the Avro record of such rows.
 const rowRecordName = "Row"
 
@@ -31,8 +34,8 @@ type rowValues struct {
 	at []int          // the positions of the columns in it
 }
 
-// newRowRegistered returns the codec for the value of avroColumnsOption.
-func newRowRegistered(columns string, props map[string]string) (*registered, error) {
+// newRowRegistered returns the codec for the values of avroColumnsOption and givenSchemaOption.
+func newRowRegistered(columns, given string, props map[string]string) (*registered, error) {
 	v := new(rowValues)
 	err := json.Unmarshal([]byte(columns), &v.columns)
 	if err == nil {
@@ -41,7 +44,14 @@ func newRowRegistered(columns string, props map[string]string) (*registered, err
 	if err != nil {
 		return nil, fmt.Errorf("kafka sink: option %q: %w", avroColumnsOption, err)
 	}
-	return registeredOf(v, props)
+	if given == "" {
+		return registeredOf(v, props)
+	}
+	fitter, err := avro.NewFitter(v.schema, avro.Definition{Text: given}, false)
+	if err != nil {
+		return nil, fmt.Errorf("kafka sink: option %q: %w", givenSchemaOption, err)
+	}
+	return registeredOf(fittedValues{v, fitter, sr.Schema{Schema: given}}, props)
 }
 
 func (*rowValues) Elem() reflect.Type      { return reflect.TypeFor[untyped.Row]() }

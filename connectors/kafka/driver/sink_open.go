@@ -82,7 +82,7 @@ func (w *writer) look(ctx context.Context) (partitions int, known *registered, e
 		return 0, nil, err
 	}
 	if columns := w.env.Connector.Options[avroColumnsOption]; columns != "" {
-		known, err = newRowRegistered(columns, w.cfg.props)
+		known, err = newRowRegistered(columns, w.env.Connector.Options[givenSchemaOption], w.cfg.props)
 	} else {
 		known, err = newRegistered(w.env.Connector.Format, w.cfg.props, w.env.Elem)
 	}

@@ -260,6 +260,7 @@ var sinkOptions = []spec.Option{
 	{Name: "value", Stored: spec.NotStored, Type: spec.Column, Doc: "The column whose text becomes the record value, in place of the row as JSON."},
 	{Name: "format", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"json", "avro"}, Default: "json", Doc: "`avro` [registers a schema](formats.md#writing-avro) for the columns."},
 	{Name: "value_columns", Stored: spec.NotStored, Type: spec.Columns, Doc: "With `avro`: the columns that values have, if not all."},
+	{Name: givenSchemaOption, Doc: "With `avro`: the text of the schema that is written, in place of that of the columns."},
 	{Name: avroColumnsOption, Internal: true},
 	{Name: "headers", Stored: spec.NotStored, Type: spec.ColumnMap, Doc: "Headers with the columns that hold their values, such as `{trace-id: trace}`."},
 	{Name: "inherit", Stored: spec.NotStored, Type: spec.Choice, Choices: []string{"all", "key", "headers", "none"}, Default: "all",
@@ -375,8 +376,10 @@ func writesAvro(v spec.Values) bool { return v.Text("format") == "avro" }
 func declareAvroSink(out *spec.Output) {
 	v := out.Values
 	if !writesAvro(v) {
-		if v.Has("value_columns") {
-			out.Fail("value_columns", "value_columns needs format: avro")
+		for _, name := range []string{"value_columns", givenSchemaOption} {
+			if v.Has(name) {
+				out.Fail(name, "%s needs format: avro", name)
+			}
 		}
 		return
 	}
@@ -389,8 +392,12 @@ func declareAvroSink(out *spec.Output) {
 			schema.Fields = append(schema.Fields, column.Col(f.Name, f.Type))
 		}
 	}
-	_, err := avro.SchemaOf(rowRecordName, schema.Fields)
+	own, err := avro.SchemaOf(rowRecordName, schema.Fields)
 	out.Check("format", err)
+	if err == nil && v.Has(givenSchemaOption) {
+		_, err := avro.NewFitter(own, avro.Definition{Text: v.Text(givenSchemaOption)}, false)
+		out.Check(givenSchemaOption, err)
+	}
 	text, err := schema.MarshalJSON()
 	out.Check("format", err)
 	out.Options[avroColumnsOption] = string(text)
