@@ -200,7 +200,7 @@ test-kafka-3: $(BIN)/faults.wj ## the Kafka connector on Apache Kafka 3.9, with 
 	$(SPARK) $(TEST) -timeout 60m -run '^TestExactlyOnceOnRealParts$$' ./test/faults
 
 test-stores: ## checkpoints and tables on S3, GCS and Azure servers
-	GCS_BACKEND=memory $(WITH) s3 gcs azure -- $(PART)
+	GCS_BACKEND=memory $(WITH) s3 minio gcs azure -- $(PART)
 	$(SLOW_STORE) $(TEST) -timeout 30m -run '^TestProjectsConvergeAfterKills$$' ./test/faults
 	$(SLOW_STORE) $(TEST) -timeout 30m -short -run '^Test(EachVersionEquals|AQueryOfAppends|ViewIsNever|ViewsOfAJob)' ./test/jobs
 

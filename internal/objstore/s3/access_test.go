@@ -1,11 +1,14 @@
 package s3
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
+	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -94,4 +97,33 @@ func TestRoleForEachBucket(t *testing.T) {
 			t.Errorf("%+v: the role was assumed %d times", tt, n)
 		}
 	}
+}
+
+// MinIO's policy demands a role for each request, and the key for each write.
+func TestProgramsOnMinIO(t *testing.T) {
+	testenv.Part(t, "stores")
+	testenv.IsolateAWS(t, testenv.Server(t, "minio", "WEIR_MINIO"))
+	t.Setenv("WEIR_JOB_MANAGER", "127.0.0.1:1") // and not a cluster that happens to run here
+	weir, dir, root := testenv.Weir(t), t.TempDir(), "s3://company/"+rand.Text()
+	run := func(want, options string, args ...string) {
+		cmd := exec.CommandContext(t.Context(), weir, append(args, "--lake", root+"/lake?"+options)...)
+		cmd.Dir = dir
+		out, err := cmd.CombinedOutput()
+		if !strings.Contains(string(out), want) || (err != nil) != (want == "AccessDenied") {
+			t.Errorf("%v with %s: got %s (%v), want %s", args, options, out, err, want)
+		}
+	}
+	const job = `CREATE TABLE g (n BIGINT) WITH ('connector' = 'datagen', 'fields.n.kind' = 'sequence',
+		'fields.n.start' = '1', 'fields.n.end' = '100');
+		CREATE MATERIALIZED VIEW v AS SELECT n % 3 AS k, sum(n) AS s FROM g GROUP BY n % 3`
+	if err := os.WriteFile(dir+"/job.sql", []byte(job), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const role, key = "role_arn=arn:aws:iam::123456789012:role/lake&", "sse_kms_key_id=lake"
+	run("3 rows", role+key, "dev", "job.sql", "--until-done", "--listen=", "--checkpoints", root+"/state?"+role+key)
+	const statements = "CREATE TABLE c AS SELECT * FROM v; SELECT sum(s) FROM c"
+	for _, options := range []string{role, key, role + key + "-other"} {
+		run("AccessDenied", options, "sql", statements)
+	}
+	run("5050", role+key, "sql", statements)
 }

@@ -91,7 +91,8 @@ func classify(e effect, err error) (hint string, class error) {
 	case "ConditionalRequestConflict", "OperationAborted", "NoSuchUpload", "RequestTimeout":
 		return "", objstore.ErrRetry
 	case "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken":
-		return "check access_key and secret_key, or the AWS_* environment, and the bucket's policy", nil
+		return "check access_key and secret_key, or the AWS_* environment, and whether the bucket's policy " +
+			"asks for role_arn or sse_kms_key_id", nil
 	case "RequestTimeTooSkewed":
 		return "set this machine's clock", nil
 	}
