@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +23,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/cmd/weir/topic"
+	"github.com/weirstream/weir/internal/testenv"
 )
 
 // topicBroker is a broker, and a cluster that names it.
@@ -242,7 +244,8 @@ type closing struct{ b *broker.Broker }
 
 func (c closing) Read([]byte) (int, error) { return 0, cmp.Or(c.b.Close(), io.EOF) }
 
-func TestTopicLogsIn(t *testing.T) {
+// The file alone leads weir dev, its job and weir topic to the brokers.
+func TestPastedClientProperties(t *testing.T) {
 	c := must(kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"),
 		kfake.EnableSASL(), kfake.Superuser("PLAIN", "ann", "walnut")))
 	defer c.Close()
@@ -251,11 +254,21 @@ func TestTopicLogsIn(t *testing.T) {
 	if err := os.WriteFile(file, []byte(text+c.ListenAddrs()[0]), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	job := filepath.Join(t.TempDir(), "job.sql")
+	text = `CREATE TABLE t (n INT) WITH ('connector' = 'kafka', 'topic' = 'orders', 'format' = 'json'); INSERT INTO t VALUES (7)`
+	if err := os.WriteFile(job, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	said, err := exec.CommandContext(t.Context(), testenv.Weir(t), "dev", job, "--until-done", "--dir", t.TempDir(), "--listen=",
+		"--secrets", filepath.Dir(file), "--set", "connections.kafka.default.client.properties=secret:client.properties").CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, said)
+	}
 	var out bytes.Buffer
 	cmd := topic.Command()
 	cmd.SetOut(&out)
-	cmd.SetArgs([]string{"list", "--kafka-config", file})
-	if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), "orders") {
+	cmd.SetArgs([]string{"read", "orders", "--kafka-config", file})
+	if err := cmd.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), `{"n":7}`) {
 		t.Errorf("got %q, %v", &out, err)
 	}
 }

@@ -93,6 +93,7 @@ key.serializer=org.apache.kafka.common.serialization.StringSerializer
 sasl.jaas.config=KAFKA.scram.ScramLoginModule required username=a password=b tokenauth=true;`, "tokenauth=true"},
 		{"Confluent with OAuth", `sasl.mechanism=OAUTHBEARER
 sasl.oauthbearer.token.endpoint.url=ISSUER
+sasl.login.connect.timeout.ms=15000
 sasl.login.callback.handler.class=KAFKA.oauthbearer.secured.OAuthBearerLoginCallbackHandler
 sasl.jaas.config= \
   KAFKA.oauthbearer.OAuthBearerLoginModule required \

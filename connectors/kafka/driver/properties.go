@@ -98,6 +98,9 @@ func properties() map[string]property {
 		"sasl.mechanism":          {opt: choice("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", oauthBearer, mskIAM, gssapi)},
 		"sasl.oauthbearer.method": {opt: choice("oidc", "OIDC")},
 
+		"sasl.login.connect.timeout.ms": {opt: whole(1)},
+		"sasl.login.read.timeout.ms":    {opt: whole(1)},
+
 		// Vendors print these. The client always works as the choices say, and it joins no consumer group.
 		"client.dns.lookup":       {opt: choice("use_all_dns_ips")},
 		"socket.keepalive.enable": {opt: choice("true")},

@@ -42,7 +42,9 @@ func newBearer(props map[string]string, prefix, endpoint string) (*bearer, error
 	}
 	get := func(name string) secret.Value { return credential(props, prefix+name) }
 	issuer := webrequest.NewTokens(url, get("client.id"), get("client.secret"), strings.Fields(get("scope").Reveal()))
-	return &bearer{given: get("token"), issuer: issuer, endpoint: endpoint, client: httpClient(conf)}, nil
+	client := httpClient(conf)
+	client.Timeout = max(client.Timeout, millis(props["sasl.login.connect.timeout.ms"])+millis(props["sasl.login.read.timeout.ms"]))
+	return &bearer{given: get("token"), issuer: issuer, endpoint: endpoint, client: client}, nil
 }
 
 func (b *bearer) current(ctx context.Context) (*oauth2.Token, error) {

@@ -173,7 +173,7 @@ func TestRealKerberos(t *testing.T) {
 
 		login("nobody"):               "login with Kerberos",
 		service + "unknown":           "no Kerberos ticket",
-		service + "HTTP":              "", // the broker cannot read that ticket
+		service + "HTTP":              "SASL_AUTHENTICATION_FAILED", // the broker cannot read that ticket
 		"security.protocol=PLAINTEXT": "",
 	})
 }
