@@ -108,6 +108,7 @@ type Cluster struct {
 	Audit *audit.Log // of the lake
 
 	grants  grantCache
+	files   FileRules
 	lookups lookupCache
 
 	opts    Options
@@ -203,7 +204,7 @@ func (o Options) withDefaults() (_ Options, err error) {
 			return o, fmt.Errorf("signers: %w", err)
 		}
 	}
-	if err := o.checkDAGSignatures(); err != nil {
+	if err := cmp.Or(o.checkDAGSignatures(), o.checkAllowedFiles()); err != nil {
 		return o, err
 	}
 	o.Checkpoints = cmp.Or(o.Checkpoints, filepath.Join(o.Dir, "checkpoints"))
@@ -236,7 +237,7 @@ func (o Options) connectors() *spec.Registry {
 
 func newCluster(opts Options) *Cluster {
 	alone := opts.TaskManagers != "" // what a cluster's job manager wants to know of users' code it asks another process
-	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Text: jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
+	return &Cluster{idle: idleness{rows: map[dataflow.JobID]int64{}, since: map[dataflow.JobID]time.Duration{}}, opts: opts, files: opts.fileRules(), loader: &loader{jobs: opts.Jobs, kept: filepath.Join(opts.Dir, "packs"), packs: pack.Loader{Dir: opts.plugins(), Apart: opts.Apart, Alone: alone, Text: jobfile.Loader(opts.connectors(), flowSettings(opts.Secrets, opts.Settings))}}}
 }
 
 func (o *Options) plugins() string { return filepath.Join(o.Dir, "plugins") }

@@ -34,13 +34,14 @@ type LakeAccess struct {
 	Lake           string // with the values of secrets
 	catalog.Person        // the reader
 	OnlyLake       bool   // tables at other paths and URLs are refused
+	Files          FileRules
 }
 
 // LakeAccess returns that of the caller of ctx.
 func (c *Cluster) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
 	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
-	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Person: reader}
+	return LakeAccess{Lake: secret.CurrentLocation(c.opts.Lake), Person: reader, Files: c.files}
 }
 
 // MayRead returns why the table that a job names by path may not be read, or nil.

@@ -71,7 +71,7 @@ func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name
 		defer cancel()
 		p, err := c.Permit(ctx)
 		if last := c.grants.last.Load(); err != nil && last != nil {
-			return &Permit{lake: c.lakeRoot(), who: c.LakeAccess(ctx).Person, rights: last}, nil
+			return &Permit{lake: c.lakeRoot(), who: c.LakeAccess(ctx).Person, files: c.files, rights: last}, nil
 		}
 		return p, err
 	})
@@ -145,10 +145,12 @@ func (g inputGrants) check(ctx context.Context, v jobVersion) error {
 			inputs = append(inputs, g.c.opts.connectors().Datasets(op)...)
 		}
 	}
+	permit := *g.permit
+	permit.inspects = true
 	var errs []error
 	does := fmt.Sprintf("job %s has data from", v.pipeline)
 	for _, d := range inputs {
-		errs = append(errs, g.c.may(ctx, g.permit, does, d, catalog.Select))
+		errs = append(errs, g.c.may(ctx, &permit, does, d, catalog.Select))
 	}
 	return errors.Join(errs...)
 }

@@ -27,6 +27,9 @@ type Permit struct {
 	who    catalog.Person
 	names  *catalog.Catalog // nil for an admin
 	rights *catalog.Rights  // empty for an admin
+	files  FileRules
+
+	inspects bool // it is asked about a job that was admitted earlier, so folders are not searched for links again
 }
 
 // A grantCache saves the requests that opening the catalog for each Permit would cost.
@@ -36,7 +39,7 @@ type grantCache struct {
 }
 
 func (g *grantCache) permit(ctx context.Context, a LakeAccess) (_ *Permit, err error) {
-	p := &Permit{lake: lakeRoot(a.Lake), who: a.Person, rights: new(catalog.Rights)}
+	p := &Permit{lake: lakeRoot(a.Lake), who: a.Person, files: a.Files, rights: new(catalog.Rights)}
 	if a.Admin {
 		return p, nil
 	}
@@ -70,7 +73,7 @@ func (a LakeAccess) Permit(ctx context.Context) (*Permit, error) {
 
 // MayRefer is Permit.MayRefer for the caller of ctx. It reads the grants only if a value has a reference.
 func (c *Cluster) MayRefer(ctx context.Context, values ...map[string]string) error {
-	if len(referencesIn(values)) == 0 {
+	if len(c.files.referencesIn(values)) == 0 {
 		return nil
 	}
 	p, err := c.Permit(ctx)
@@ -102,8 +105,14 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 	name := secret.WithoutLogin(d.Name)
 	switch d.Kind {
 	case spec.LakeTable:
-		if table := p.lake.inLake(d.Name); len(table) > 0 {
-			name, err = strings.Join(table, "."), p.mayTable(ctx, table, need)
+		table := p.lake.inLake(d.Name)
+		if len(table) == 0 {
+			err = p.mayFiles(d.Name, need)
+			break
+		}
+		name, err = strings.Join(table, "."), p.mayTable(ctx, table, need)
+		if err == nil && p.rights.Strict() {
+			err = p.mayAliased(ctx, d.Name, need)
 		}
 	case spec.Topic:
 		err = p.mayTopics(ctx, d.Name, need)
@@ -127,8 +136,8 @@ func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Righ
 	if strings.Contains(catalog.Top(database), "{") && len(p.rights.Databases) > 0 {
 		return errors.New("some databases here are open to some alone, so say which one it is, as in bronze.{table}")
 	}
-	if strings.HasPrefix(table[0], "_") && p.rights.Strict() { // such as _trash, which has tables of any database
-		return p.mayAllDatabases(need)
+	if strings.HasPrefix(table[0], "_") && p.rights.Strict() { // _trash and _origin have rows of any table or topic
+		return errOwnFiles()
 	}
 	err := p.decide(ctx, catalog.OnTable(database, name), need)
 	if err != nil || need != catalog.Modify || !p.rights.Binds(database) {
@@ -155,51 +164,18 @@ func (p *Permit) mayTopics(ctx context.Context, list string, need catalog.Right)
 	return err
 }
 
-// mayFiles asks about the databases whose files a path or a pattern can reach.
-func (p *Permit) mayFiles(pattern string, need catalog.Right) error {
-	if !p.rights.Strict() {
-		return nil
-	}
-	if !strings.Contains(pattern, "://") { // in a URL, the options follow it
-		pattern = strings.ReplaceAll(pattern, "?", "*")
-	}
-	lake, prefix := placeOf(string(p.lake))+"/", strings.TrimSuffix(placeOf(pattern), "/")+"/"
-	if i := strings.IndexAny(prefix, `*[{%\`); i >= 0 {
-		prefix = prefix[:i]
-	}
-	rest, below := strings.CutPrefix(prefix, lake)
-	top, _, whole := strings.Cut(rest, "/")
-	switch {
-	case !below && !strings.HasPrefix(lake, prefix):
-		return nil
-	case !below || !whole || strings.HasPrefix(top, "_"):
-		return api.Errorf(api.Forbidden, "that includes the lake's own files, which only an admin may use: "+
-			"name a table, or a folder outside the lake")
-	case p.rights.Databases[catalog.Top(top)] == nil: // it may be a table of the default database
-		top = catalog.Default
-	}
-	return p.rights.May(p.who, top, need)
-}
-
-func (p *Permit) mayAllDatabases(need catalog.Right) (err error) {
-	for _, database := range slices.Sorted(maps.Keys(p.rights.Databases)) {
-		err = cmp.Or(err, p.rights.May(p.who, database, need))
-	}
-	return err
-}
-
 // MayRefer returns why the person may not use a secret or a variable to which one of the values refers, or nil.
 func (p *Permit) MayRefer(ctx context.Context, values ...map[string]string) (err error) {
-	for _, ref := range referencesIn(values) {
+	for _, ref := range p.files.referencesIn(values) {
 		err = cmp.Or(err, p.decide(ctx, catalog.OnSecret(ref), catalog.Usage))
 	}
 	return err
 }
 
-func referencesIn(values []map[string]string) (refs []string) {
+func (r FileRules) referencesIn(values []map[string]string) (refs []string) {
 	for _, some := range values {
 		for _, text := range some {
-			refs = append(refs, secret.References(text)...)
+			refs = append(append(refs, secret.References(text)...), r.secretsByPath(text)...)
 		}
 	}
 	slices.Sort(refs)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/delta/driver"
+	execsource "github.com/weirstream/weir/connectors/exec"
+	"github.com/weirstream/weir/connectors/files"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
@@ -18,11 +20,18 @@ import (
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/plan"
 )
+
+// jobEndpoints also has the steps and sources that start programs.
+type jobEndpoints struct {
+	exec.Endpoints
+	programs []string
+}
 
 // endpointsOf returns what a flow or an SQL job reads and writes. Its graph names neither its lookup tables nor a sink
 // that has a failover or retries.
-func endpointsOf(connectors *spec.Registry, s *jobmanager.Submission) (none exec.Endpoints, err error) {
+func endpointsOf(connectors *spec.Registry, s *jobmanager.Submission) (none jobEndpoints, err error) {
 	if s.PackHash == "" { // linked into this program
 		return none, nil
 	}
@@ -30,11 +39,22 @@ func endpointsOf(connectors *spec.Registry, s *jobmanager.Submission) (none exec
 	if err != nil || d == nil {
 		return none, err
 	}
-	plan, err := d.Plan(s.Params)
+	p, err := d.Plan(s.Params)
 	if err != nil {
 		return none, err
 	}
-	return exec.EndpointsOf(plan, connectors)
+	var ends jobEndpoints
+	ends.Endpoints, err = exec.EndpointsOf(p, connectors)
+	for _, n := range p.Nodes {
+		script, _ := n.Op.(plan.Script)
+		scan, _ := n.Op.(plan.Scan)
+		if script.Command != nil || scan.Source.Name == execsource.Kind {
+			ends.programs = append(ends.programs, n.Name)
+		} else if script.Folder != "" { // which a module can read
+			ends.LookupFiles = append(ends.LookupFiles, script.Folder)
+		}
+	}
+	return ends, err
 }
 
 // mayTouch refuses a job unless the caller of ctx has the grants for its inputs, outputs and secrets. Who starts one
@@ -49,14 +69,25 @@ func (c *Cluster) mayTouch(ctx context.Context, s *jobmanager.Submission) error 
 	if err != nil {
 		return err
 	}
-	if err := c.mayResolve(ctx, p, s, ends); err != nil { // first, because a secret can be the name of a dataset
+	if err := c.mayResolve(ctx, p, s, ends.Endpoints); err != nil { // first, because a secret can name a dataset
 		return err
 	}
 	var checks tableChecks
 	may := func(does string, d spec.Dataset, need catalog.Right) {
 		checks.add(func() error { return c.may(ctx, p, does, d, need) })
 	}
+	for _, name := range ends.programs {
+		checks.add(func() error { return p.mayAnyFile(fmt.Sprintf("the program of %q", name)) })
+	}
 	writes := ends.Writes()
+	for _, in := range ends.Inputs {
+		if in.Source.Kind == files.Kind {
+			writes = append(writes, tidied(in.Options)...)
+		}
+		if in.WholeFiles && s.Graph.Operator(dataflow.LetterReplayed) != nil { // the dead letters name the files
+			checks.add(func() error { return p.mayAnyFile("a replay of whole files") })
+		}
+	}
 	for _, op := range s.Graph.Operators {
 		for _, d := range connectors.Datasets(op) {
 			if op.Kind == dataflow.KindSink {
@@ -137,6 +168,11 @@ func (l lakeRoot) inLake(path string) []string {
 	if !below {
 		return nil
 	}
+	return tableFolders(rest)
+}
+
+// tableFolders splits the path of a table below the lake.
+func tableFolders(rest string) []string {
 	parts := strings.FieldsFunc(rest, func(r rune) bool { return r == '/' })
 	if len(parts) == 1 {
 		parts = strings.Split(rest, ".")

@@ -93,6 +93,8 @@ func TestReferenceConfiguration(t *testing.T) {
 	p.Item("`alerts.page`: the public URL of the web console, which alerts link to.")
 	p.Prose("With `dags.require_signature=true`, a cluster with `--signers` refuses " +
 		"[unsigned DAGs](security.md#signed-packs).")
+	p.Prose("`files.allow` lists the [folders and URLs](catalog.md#files-outside-the-lake) that the jobs of all users " +
+		"may name, with commas between them.")
 
 	p.Block("## Environment variables of client commands")
 	p.Prose("These variables set a flag of the listed commands, and of those of their subcommands that have the flag. " +

@@ -87,13 +87,17 @@ var errSealed = errors.New("this cluster runs only signed packs, and a preview i
 
 // admit returns why an operator must not run in this preview.
 func (r *run) admit(ctx context.Context, op plan.Op, python bool) error {
-	_, script := op.(plan.Script)
+	program, script := op.(plan.Script)
 	lookup, looks := op.(plan.Lookup)
 	switch {
 	case r.Sealed && (script || python || looks):
 		return errSealed
 	case !r.Programs && (script || python):
 		return errors.New("programs run only on task managers, as the user that these choose; try the step with weir test or weir dev")
+	case program.Command != nil:
+		return r.MayRead(ctx, spec.Dataset{Kind: spec.Files, Name: "/"}) // it can open any file
+	case program.Folder != "":
+		return r.MayRead(ctx, spec.Dataset{Kind: spec.Files, Name: program.Folder})
 	case lookup.Request != nil && !lookup.Request.Safe():
 		return errors.New("its requests use " + lookup.Request.Method + ", which may change something on the server")
 	case lookup.Query != nil:

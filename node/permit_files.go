@@ -1,0 +1,255 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/delta/driver"
+	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/internal/secret"
+)
+
+// allowedFiles is the setting with the folders and URLs that everybody's jobs may use while the lake is strict. It
+// lists what is open, because a job manager does not know where task managers and brokers keep their data.
+const allowedFiles = "files.allow"
+
+// FileRules say which files outside the lake the jobs of users may name. Jobs open them with the node's own access.
+type FileRules struct {
+	Allowed []string // folders and URLs
+	Own     []string // those of the cluster, which stay closed within Allowed
+	Secrets string   // their folder
+}
+
+func (o *Options) allowedFiles() (all []string) {
+	for place := range strings.SplitSeq(o.Settings[allowedFiles], ",") {
+		if place = strings.TrimSpace(place); place != "" {
+			all = append(all, place)
+		}
+	}
+	return all
+}
+
+func (o *Options) checkAllowedFiles() error {
+	for _, place := range o.allowedFiles() {
+		if !isURL(place) && !filepath.IsAbs(place) || strings.ContainsAny(place, wildcards) {
+			return fmt.Errorf("the setting %s has %q: want absolute folders or URLs, without wildcards, options or "+
+				"secrets, and with commas between them", allowedFiles, secret.WithoutLogin(place))
+		}
+	}
+	return nil
+}
+
+func (o *Options) fileRules() FileRules {
+	checkpoints, _ := o.Secrets.Reveal(o.Checkpoints) // opening the store reports that
+	return FileRules{o.allowedFiles(), []string{o.Dir, o.Secrets.Dir(), placeOf(checkpoints)}, o.Secrets.Dir()}
+}
+
+// wildcards begin the part of a path that a pattern or a template fills in.
+const wildcards = `*?[{%\`
+
+func isURL(location string) bool { return strings.Contains(location, "://") }
+
+// splitLocation returns the store of a location, which is "" for this machine, and the path in it.
+func splitLocation(location string) (store, name string) {
+	scheme, rest, ok := strings.Cut(location, "://")
+	if !ok {
+		return "", location
+	}
+	rest, _, _ = strings.Cut(rest, "?")
+	rest, _, _ = strings.Cut(rest, "#")
+	host, name, _ := strings.Cut(rest, "/")
+	if plain, err := url.PathUnescape(name); err == nil {
+		name = plain
+	}
+	if login, after, ok := strings.Cut(host, "@"); ok && strings.Contains(login, ":") { // or else Azure's container
+		host = after
+	}
+	switch scheme = strings.ToLower(scheme); scheme {
+	case "file":
+		return "", "/" + name
+	case "s3a":
+		scheme = "s3"
+	}
+	return scheme + "://" + host, "/" + name
+}
+
+// realPlace returns where a location leads, with a final slash, so that what contains it is a prefix.
+func realPlace(location string) string {
+	store, name := splitLocation(location)
+	if store == "" {
+		name = followLinks(name)
+	}
+	return store + strings.TrimSuffix(path.Clean(name), "/") + "/"
+}
+
+// followLinks resolves the part of a path that exists.
+func followLinks(name string) string {
+	if !filepath.IsAbs(name) {
+		dir, _ := os.Getwd() // without one, no relative path can be opened
+		name = dir + "/" + name
+	}
+	if resolved, err := filepath.EvalSymlinks(name); err == nil {
+		return resolved
+	}
+	name = filepath.Clean(name)
+	return filepath.Join(followLinks(filepath.Dir(name)), filepath.Base(name))
+}
+
+// reachOf returns the realPlace that contains all that a pattern can match.
+func reachOf(pattern string) (string, error) {
+	store, name := splitLocation(pattern)
+	climbs := slices.Contains(strings.Split(strings.ReplaceAll(name, `\`, ""), "/"), "..")
+	if climbs || !path.IsAbs(name) || secret.Refers(name) || store != "" && strings.Contains(pattern, "#") {
+		return "", api.Errorf(api.Forbidden, "the job manager cannot tell where that leads: "+
+			"write an absolute path or a URL, without .. or #, and without secrets that only task managers have")
+	}
+	if i := strings.IndexAny(name, wildcards); i >= 0 {
+		name = path.Dir(name[:i] + "x")
+	}
+	return realPlace(store + name), nil
+}
+
+// mayFiles decides on a path or a pattern.
+func (p *Permit) mayFiles(pattern string, need catalog.Right) error {
+	scheme, _, _ := strings.Cut(pattern, "://")
+	hasLogin := isURL(pattern) && slices.Contains([]string{"sftp", "ftp", "ftps"}, scheme)
+	if !p.rights.Strict() || hasLogin {
+		return nil
+	}
+	place, err := reachOf(pattern)
+	if err != nil {
+		return err
+	}
+	return p.mayPlace(place, need, map[string]bool{})
+}
+
+// mayPlace decides on a realPlace, and on the links in it. seen has those that are decided.
+func (p *Permit) mayPlace(place string, need catalog.Right, seen map[string]bool) error {
+	if seen[place] {
+		return nil
+	}
+	seen[place] = true
+	rest, inLake := strings.CutPrefix(place, realPlace(string(p.lake)))
+	top, _, _ := strings.Cut(rest, "/")
+	contains := func(folder string) bool { return strings.HasPrefix(place, realPlace(folder)) }
+	switch {
+	case p.isOwn(place), inLake && strings.IndexAny(top, "_.") == 0:
+		return errOwnFiles()
+	case inLake && p.rights.Databases[catalog.Top(top)] == nil: // it may be a table of the default database
+		return p.rights.May(p.who, catalog.Default, need)
+	case inLake:
+		return p.rights.May(p.who, top, need)
+	case !slices.ContainsFunc(p.files.Allowed, contains):
+		return api.Errorf(api.Forbidden, "this cluster has grants, so files outside its lake are closed to all but "+
+			"admins: an admin can open a folder or a URL with the cluster setting %s", allowedFiles)
+	case isURL(place) || p.inspects:
+		return nil
+	}
+	// What is missing or unreadable here has no links that this node could follow.
+	return filepath.WalkDir(filepath.Clean(place), func(name string, entry fs.DirEntry, unreadable error) error {
+		if unreadable != nil || entry.Type() != fs.ModeSymlink {
+			return nil
+		}
+		if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) {
+			return api.Errorf(api.Forbidden, "the link %s is broken, and may come to lead anywhere: remove it", name)
+		}
+		if err := p.mayPlace(realPlace(name), need, seen); err != nil {
+			return fmt.Errorf("the link %s: %w", name, err)
+		}
+		return nil
+	})
+}
+
+func errOwnFiles() error {
+	return api.Errorf(api.Forbidden, "that includes the cluster's own files, which only an admin may use: "+
+		"name a table, or another folder")
+}
+
+// isOwn reports whether a realPlace contains the whole lake, or overlaps the cluster's other files.
+func (p *Permit) isOwn(place string) bool {
+	lake := realPlace(string(p.lake))
+	return strings.HasPrefix(lake, place) || slices.ContainsFunc(p.files.Own, func(own string) bool {
+		own = realPlace(own)
+		if strings.HasPrefix(place, lake) && strings.HasPrefix(lake, own) { // as the default lake is in --dir
+			return false
+		}
+		return strings.HasPrefix(place, own) || strings.HasPrefix(own, place)
+	})
+}
+
+// mayAliased decides on what the location of a table in the lake leads to, by a link or by the escapes of a URL.
+func (p *Permit) mayAliased(ctx context.Context, table string, need catalog.Right) error {
+	if driver.IsName(table) {
+		table = path.Join(tableFolders(table)...)
+	}
+	location, err := driver.Locate(table, placeOf(string(p.lake)))
+	if err != nil {
+		return err
+	}
+	if _, err := reachOf(location); err != nil {
+		return err
+	}
+	place := realPlace(location)
+	if p.isOwn(place) {
+		return errOwnFiles()
+	}
+	rest, inLake := strings.CutPrefix(place, realPlace(string(p.lake)))
+	if !inLake { // whoever keeps the lake has moved the table to another disk
+		return nil
+	}
+	return p.mayTable(catalog.Unobserved(ctx), tableFolders(strings.TrimSuffix(rest, "/")), need)
+}
+
+// mayAnyFile decides on a part of a job that does not name the files that it opens.
+func (p *Permit) mayAnyFile(what string) error {
+	if !p.rights.Strict() || slices.Contains(p.files.Allowed, "/") {
+		return nil
+	}
+	return api.Errorf(api.Forbidden, "%s can open any file of a node, and this cluster has grants: "+
+		"ask an admin to submit the job, or to add / to the cluster setting %s", what, allowedFiles)
+}
+
+// tidied returns what a source of files changes when it has read one.
+func tidied(options map[string]string) (all []spec.Dataset) {
+	if cmp.Or(options["after"], "keep") != "keep" {
+		all = append(all, spec.Dataset{Kind: spec.Files, Name: options["path"]})
+	}
+	if to := options["move_to"]; to != "" {
+		store, _ := splitLocation(options["path"])
+		all = append(all, spec.Dataset{Kind: spec.Files, Name: store + to})
+	}
+	return all
+}
+
+// secretsByPath returns the secrets whose files a text names, as the option for a private key or a keytab does.
+func (r FileRules) secretsByPath(text string) (refs []string) {
+	if plain, err := url.PathUnescape(text); err == nil {
+		text = plain
+	}
+	for word := range strings.FieldsFuncSeq(text, func(c rune) bool { return strings.ContainsRune("\"'=&;,: \t\n", c) }) {
+		if !strings.Contains(word, "/") || len(word) > maxPath {
+			continue
+		}
+		if _, err := os.Stat(word); err != nil && !filepath.IsAbs(word) { // it may be any text, even a password
+			continue
+		}
+		if place := realPlace(word); strings.HasPrefix(place, realPlace(r.Secrets)) {
+			refs = append(refs, "secret:"+path.Base(place))
+		}
+	}
+	return refs
+}
+
+// maxPath is the length of the longest path that Linux opens.
+const maxPath = 4096
