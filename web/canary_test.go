@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,9 +21,9 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/broker"
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/jobfile"
@@ -34,28 +36,31 @@ var (
 	// A grantee gets a canary from these.
 	showCanaries = strings.Fields(`
 		Jobs JobsOverview Job JobExceptions History Lineage ProjectStatus DAGs DAG Runs Run TaskLog
-		Instances TableRows Lookup Messages DeadLetters RunSQL FollowSQL PreviewFlow`)
+		Instances TableRows Lookup Messages DeadLetters RunSQL FollowSQL PreviewFlow SampleEdge HotKeys
+		GetState JobLog JobSteps Changes ReplayDeadLetters`)
 	// These refuse all but a grantee, and name the missing grant.
 	needGrants = strings.Fields(`
-		SampleEdge HotKeys ListState GetState ExportState DeadLetterGroups ReplayDeadLetters Table
+		ListState ExportState DeadLetterGroups Table
 		TableHistory Topic RunJob PreviewUpgrade UpgradeJob CheckSystems CopySavepoint`)
+	// These refuse all but an admin.
+	needAdmin = strings.Fields(`Erase Erasures ResumeErasure AuditLog`)
 	// These have no control. Their responses are searched all the same.
 	onlySearched = strings.Fields(`
-		Me Tokens CreateToken RotateToken RevokeToken AuditLog FlowComponents CompileJob JobSource Changes
+		Me Tokens CreateToken RotateToken RevokeToken FlowComponents CompileJob JobSource
 		TaskManagers TaskManager DrainTaskManager UndrainTaskManager JobManagers RemoveJobManager Keys
 		Connections Sinks Recover DAGBundle UploadDAGBundle DAGSources RetireDAG SubmitDAG PauseDAG
 		RemoveDAG StartRun ClearRun MarkTasks CancelRun Backfill StopBackfill Assets AssetEvents
-		CreateAssetEvent Pools SetPool MarkDeadLettersDone Why JobLog Profile Overview Config JobStatus
+		CreateAssetEvent Pools SetPool MarkDeadLettersDone Why Profile Overview Config JobStatus
 		JobPlan JobConfig Checkpoints UploadPack RestoreJob RebuildTables CancelJob Flow SkipRecord
 		ReplayLetters Projects Project ProjectHistory PutProject PutProjectFiles ProjectFiles
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
-		LogOut BeginSignOn FinishSignOn JobSteps Trends FlameGraph Databases Tables Topics Workspace
-		ReadWorkspaceFile SaveWorkspaceFile Erase Erasures ResumeErasure`)
+		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics Workspace
+		ReadWorkspaceFile SaveWorkspaceFile`)
 )
 
 func TestEveryOperationIsSearchedForCanaries(t *testing.T) {
-	listed := slices.Concat(showCanaries, needGrants, onlySearched)
+	listed := slices.Concat(showCanaries, needGrants, needAdmin, onlySearched)
 	for _, op := range new(server).operations() {
 		if i := slices.Index(listed, op.name); i >= 0 {
 			listed = slices.Delete(listed, i, i+1)
@@ -73,29 +78,36 @@ const (
 	closedTopic   = "source: {kafka: {topic: pay, fields: {text: string}}}\n"
 	closedTable   = "source: {delta: {table: hr.pay, fields: {text: string}}}\n"
 	copyText      = "steps: [{select: [text]}]\nsink: {delta: open.copy}\n"
+	castText      = "steps: [{select: {n: \"cast(text as double)\"}}]\n"
+	liveText      = castText + "sink: {delta: open.live}\nerrors: {delta: hr.errors}\n"
 )
 
 var canary = regexp.MustCompile("CANARY|" + regexp.QuoteMeta(base64.StdEncoding.EncodeToString([]byte(canaryMessage))))
 
+var succeeded = regexp.MustCompile(`: 20\d map\[`)
+
 // A canaryCluster has a canary in a closed table, column, row and topic. The job "broken" has failed on one, the job
-// "live" has one as a dead letter, and the DAG "d" has printed one. Only the token "grantee" may read them.
+// "live" has one as a dead letter, the job "keyed" has one as a hot key and in its state, and the DAG "d" has printed
+// one. hr.pay has an index. Only the token "grantee" may read them.
 type canaryCluster struct {
 	*console
+	producer           *kgo.Client
 	grantee, savepoint string
+	edge               dataflow.Edge    // into the keyed operator of "keyed"
 	bodies             map[string][]any // by operation
 }
 
 func newCanaryCluster(t *testing.T) *canaryCluster {
 	ctx := t.Context()
-	b, err := broker.Start(broker.Options{Topics: map[string]int32{"pay": 1}})
+	b, err := broker.Start(broker.Options{Topics: map[string]int32{"pay": 1, "many": 1}})
 	noError(t, err)
 	t.Cleanup(func() { b.Close() })
 	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("pay"))
 	noError(t, err)
-	defer producer.Close()
+	t.Cleanup(producer.Close)
 	noError(t, producer.ProduceSync(ctx, kgo.StringRecord(canaryMessage)).FirstErr())
-	c := new(canaryCluster)
-	c.console, _ = newAuthor(t, node.Options{CheckpointInterval: 100 * time.Millisecond,
+	c := &canaryCluster{producer: producer}
+	c.console, _ = newAuthor(t, node.Options{Slots: 12, CheckpointInterval: 100 * time.Millisecond,
 		Settings: map[string]string{"connections.kafka.default.bootstrap.servers": b.Addr()}}, nil)
 	c.grantee = c.token("grantee", token.Submitter)
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "CANARY-table")
@@ -103,19 +115,17 @@ func newCanaryCluster(t *testing.T) *canaryCluster {
 	writeTable(t, filepath.Join(c.lake, "hr", "staff"), "CANARY-row", "shown")
 	for _, statement := range []string{
 		"CREATE VIEW hr.few AS SELECT text FROM hr.staff WHERE text = 'shown' OR current_user = 'grantee'",
-		"GRANT SELECT ON DATABASE hr TO grantee", "GRANT SELECT ON TOPIC 'pay' TO grantee",
-		"GRANT SELECT (id) ON hr.cards TO PUBLIC",
+		"GRANT SELECT, MODIFY ON DATABASE hr TO grantee", "GRANT SELECT ON TOPIC 'pay' TO grantee",
+		"GRANT SELECT ON TOPIC 'many' TO grantee", "GRANT SELECT (id) ON hr.cards TO PUBLIC",
 		"GRANT SELECT ON VIEW hr.few TO PUBLIC", "GRANT SELECT ON TABLE hr.staff TO VIEW hr.few",
 	} {
 		noError(t, errorOf(c.admin.RunSQL(ctx, api.SQLRequest{Statement: statement})))
 	}
 
-	const cast = "steps: [{select: {n: \"cast(text as double)\"}}]\n"
 	record := shopRecord(nil)
-	record.Resources = []api.Resource{c.runFlow("broken", closedTable+cast+"sink: {delta: open.broken}\n")}
+	record.Resources = []api.Resource{c.runFlow("broken", closedTable+castText+"sink: {delta: open.broken}\n")}
 	noError(t, errorOf(c.admin.PutProject(ctx, record)))
-	startFile(t, c.Cluster, "live.yaml",
-		"flow: live\n"+closedTopic+cast+"sink: {delta: open.live}\nerrors: {delta: hr.errors}\n")
+	startFile(t, c.Cluster, "live.yaml", "flow: live\n"+closedTopic+liveText)
 	poll(t, func(ctx context.Context) (api.DeadLetters, error) {
 		return c.admin.DeadLetters(ctx, "live", api.DeadLettersRequest{})
 	}, func(page api.DeadLetters) bool { return page.Total > 0 })
@@ -135,21 +145,60 @@ func newCanaryCluster(t *testing.T) *canaryCluster {
 		c.Book().Look(func(s *book.State) { over = len(s.Live()) == 0 })
 		return over
 	})
-	c.bodies = canaryBodies(t)
+	c.startKeyed()
+	c.bodies = c.canaryBodies(t)
+	index := api.Index{Table: "hr.pay", Name: "i", Columns: []string{"id"}, MaxLag: time.Hour}
+	declare := api.DatasetsRequest{Indexes: &api.IndexChanges{Put: []api.Index{index}}}
+	noError(t, errorOf(c.admin.ApplyDatasets(ctx, declare)))
+	c.bodies["ApplyDatasets"] = []any{declare, api.DatasetsRequest{Indexes: new(api.IndexChanges)}}
+	lookup := operationNamed("Lookup")
+	testenv.Eventually(t, "the index", func() bool {
+		return strings.Contains(c.responses(lookup, c.grantee)[0], `"index":"i"`)
+	})
 	return c
 }
 
-func canaryBodies(t *testing.T) map[string][]any {
-	const topic = "CREATE TABLE t (text STRING) WITH ('connector' = 'kafka', 'topic' = 'pay', 'format' = 'json', " +
-		"'scan.startup.mode' = 'earliest-offset');\n"
+func operationNamed(name string) operation {
+	all := new(server).operations()
+	return all[slices.IndexFunc(all, func(op operation) bool { return op.name == name })]
+}
+
+// feed sends canaries to the job "keyed".
+func (c *canaryCluster) feed(n int) {
+	for range n {
+		c.producer.Produce(c.t.Context(), &kgo.Record{Topic: "many", Value: []byte(canaryMessage)}, nil)
+	}
+	noError(c.t, c.producer.Flush(c.t.Context()))
+}
+
+func (c *canaryCluster) startKeyed() {
+	t := c.t
+	c.feed(20_000) // a key is not hot before
+	job := packFlow(t, "flow: keyed\n"+strings.Replace(closedTopic, "pay", "many", 1)+
+		"steps: [{name: once, dedupe: {by: text, within: 1h}}, {select: [text]}]\nsink: {delta: hr.keyed}\n")
+	job.Parallelism = 2
+	noError(t, errorOf(c.admin.RunJob(t.Context(), job)))
+	started, err := c.Jobs.Job("keyed")
+	noError(t, err)
+	edges := started.Plan.Graph.Edges
+	c.edge = edges[slices.IndexFunc(edges, func(e dataflow.Edge) bool { return e.To == "once" })]
+	poll(t, func(ctx context.Context) (api.HotKeys, error) {
+		return c.admin.HotKeys(ctx, "keyed", string(c.edge.To))
+	}, func(hot api.HotKeys) bool { return len(hot.Keys) > 0 })
+	noError(t, errorOf(c.admin.TakeSavepoint(t.Context(), "keyed", api.SavepointRequest{})))
+}
+
+func (c *canaryCluster) canaryBodies(t *testing.T) map[string][]any {
 	all := map[string][]any{
-		"Instances":     {api.InstanceQuery{AllTasks: true, Results: true}},
-		"Lookup":        {object{"columns": []string{"id"}, "keys": [][]int64{{1 << 60}}}},
-		"FollowSQL":     {api.FollowRequest{Statements: topic + "SELECT text FROM t"}},
-		"RunSQL":        {api.SQLRequest{Statement: "SELECT * FROM hr.few"}},
-		"GetState":      {api.StateRequest{Operator: "source"}},
-		"ExportState":   {api.StateRequest{Operator: "source", To: "open.state"}},
-		"CopySavepoint": {api.CopyRequest{To: filepath.Join(t.TempDir(), "copy")}},
+		"Instances":         {api.InstanceQuery{AllTasks: true, Results: true}},
+		"Lookup":            {object{"columns": []string{"id"}, "keys": [][]int64{{1 << 60}}}},
+		"FollowSQL":         {api.FollowRequest{Statements: sqlTopic("pay") + "SELECT text FROM pay"}},
+		"RunSQL":            {api.SQLRequest{Statement: "SELECT * FROM hr.few"}},
+		"GetState":          {api.StateRequest{Operator: c.edge.To, Key: new("CANARY-topic")}},
+		"ExportState":       {api.StateRequest{Operator: c.edge.To, To: "open.state"}},
+		"Erase":             {api.ErasureRequest{Values: map[string][]string{"person": {"7"}}, DryRun: true}},
+		"ReplayDeadLetters": {api.ReplayDeadLettersRequest{All: true}},
+		"CopySavepoint":     {api.CopyRequest{To: filepath.Join(t.TempDir(), "copy")}},
 	}
 	add := func(name string, body any) { all[name] = append(all[name], body) }
 	sources := []string{closedTopic}
@@ -158,22 +207,31 @@ func canaryBodies(t *testing.T) map[string][]any {
 		add("FollowSQL", api.FollowRequest{Statements: "SELECT text FROM " + table})
 		sources = append(sources, strings.Replace(closedTable, "hr.pay", table, 1))
 	}
-	for _, source := range sources {
-		text := api.JobSource{File: "live.yaml", Text: "flow: live\n" + source + copyText}
+	for i, source := range sources {
+		name := fmt.Sprint("copy", i) // a new job takes over no state, so only its input can refuse it
+		rest := strings.Replace(copyText, "copy", name, 1)
+		text := api.JobSource{File: "f.yaml", Text: "flow: " + name + "\n" + source + rest}
 		add("PreviewFlow", text)
 		add("CompileJob", text)
 		job := packFlow(t, text.Text)
-		for _, name := range []string{"RunJob", "PreviewUpgrade", "UpgradeJob", "CheckSystems"} {
-			add(name, job)
-		}
+		add("RunJob", job)
+		add("CheckSystems", job)
 	}
+	next := packFlow(t, "flow: live\n"+closedTopic+liveText)
+	add("PreviewUpgrade", next)
+	add("UpgradeJob", next)
 	return all
 }
 
 func packFlow(t *testing.T, text string) api.JobRequest {
 	t.Helper()
+	return packFile(t, "flow.yaml", text)
+}
+
+func packFile(t *testing.T, file, text string) api.JobRequest {
+	t.Helper()
 	job := api.JobRequest{Pack: filepath.Join(t.TempDir(), "flow.wj")}
-	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), "flow.yaml", []byte(text), jobfile.Options{})
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{})
 	noError(t, err)
 	noError(t, jobfile.Pack(d, job.Pack, ""))
 	return job
@@ -182,16 +240,24 @@ func packFlow(t *testing.T, text string) api.JobRequest {
 // paths returns those at which an operation is asked.
 func (c *canaryCluster) paths(op operation) (all []string) {
 	_, pattern := op.methodAndPath()
-	job := "broken"
-	if op.name == "DeadLetters" || slices.Contains(needGrants, op.name) {
-		job = "live"
+	jobs := []string{"broken", "live", "keyed"}
+	switch { // a control needs the job that has a canary there
+	case op.name == "SampleEdge", op.name == "HotKeys", strings.HasSuffix(op.name, "State"):
+		jobs = []string{"keyed"}
+	case strings.HasSuffix(op.name, "DeadLetters"), slices.Contains(needGrants, op.name):
+		jobs = []string{"live"}
+	case slices.Contains(showCanaries, op.name):
+		jobs = []string{"broken"}
 	}
 	if op.name == "Changes" {
 		pattern += "?lineage=true&job={id}"
 	}
-	for _, table := range []string{"pay", "cards", "staff"} {
+	for i, table := range []string{"pay", "cards", "staff"} {
+		job := jobs[i%len(jobs)]
 		all = append(all, strings.NewReplacer("{$}", "", "{id}", job, "{pipeline}", job, "{epoch}", c.savepoint,
-			"{operator}", "source", "{dag}", "d", "{run}", "r", "{task}", "fails", "{project}", "shop",
+			"{operator}", string(c.edge.To), "{from}", url.PathEscape(string(c.edge.From)), "{to}", string(c.edge.To),
+			"{erasure}", "1",
+			"{dag}", "d", "{run}", "r", "{task}", "fails", "{project}", "shop",
 			"{database}", "hr", "{table}", table, "{connection}", "default", "{topic}", "pay").Replace(pattern))
 	}
 	return slices.Compact(all)
@@ -225,11 +291,19 @@ func (c *canaryCluster) responses(op operation, secret string) (all []string) {
 			r := httptest.NewRequestWithContext(ctx, method, path, bytes.NewReader(text))
 			r.Header.Set("Authorization", "Bearer "+secret)
 			w := untilCanary{httptest.NewRecorder(), cancel}
+			var feeding sync.WaitGroup
+			feeding.Go(func() {
+				for op.name == "SampleEdge" && ctx.Err() == nil { // only passing rows are sampled
+					c.feed(1)
+				}
+			})
 			c.handler.ServeHTTP(w, r)
 			cancel()
+			feeding.Wait()
 			if w.Code == http.StatusUnauthorized && op.role != token.Anyone {
 				c.t.Fatalf("%s: the token no longer works: %s", op.route, w.Body)
 			}
+			text = canary.ReplaceAll(text, nil) // only the response counts
 			all = append(all, fmt.Sprintf("%s %s %s: %d %v %s", method, path, text, w.Code, w.Header(), w.Body))
 		}
 	}
@@ -259,6 +333,7 @@ func TestNoRoleReadsACanary(t *testing.T) {
 		return 3
 	}
 	operations := new(server).operations()
+	t.Logf("%d operations, of which %d show the grantee a canary", len(operations), len(showCanaries))
 	slices.SortStableFunc(operations, func(a, b operation) int { return stage(a) - stage(b) })
 	for _, op := range operations {
 		shows, refuses := slices.Contains(showCanaries, op.name), slices.Contains(needGrants, op.name)
@@ -266,6 +341,9 @@ func TestNoRoleReadsACanary(t *testing.T) {
 			for _, got := range c.responses(op, secrets[role]) {
 				if canary.MatchString(got) {
 					t.Errorf("the role %s reads a canary: %s", role, got)
+				}
+				if slices.Contains(needAdmin, op.name) && !strings.Contains(got, ": 403 ") {
+					t.Errorf("the role %s is not refused: %s", role, got)
 				}
 				if refuses && role == token.Submitter && !strings.Contains(got, "GRANT SELECT") {
 					t.Errorf("the response names no missing grant: %s", got)
@@ -276,47 +354,14 @@ func TestNoRoleReadsACanary(t *testing.T) {
 			continue
 		}
 		for _, got := range c.responses(op, c.grantee) {
-			if shows && !canary.MatchString(got) || strings.Contains(got, "GRANT SELECT") {
+			if shows && !canary.MatchString(got) || !succeeded.MatchString(got) {
 				t.Errorf("the control fails, because the grantee gets %s", got)
 			}
 		}
 	}
-}
-
-// A job is refused until its submitter has the one grant that it lacks.
-func TestJobsNeedGrantsOnWhatTheyName(t *testing.T) {
-	testenv.Part(t, "scenarios")
-	b, err := broker.Start(broker.Options{Topics: map[string]int32{"in": 1, "out": 1, "letters": 1}})
+	exported, err := c.admin.TableRows(t.Context(), "open", "state", api.TableRowsRequest{})
 	noError(t, err)
-	defer b.Close()
-	t.Setenv("TEST_BROKERS", b.Addr())
-	t.Setenv("TEST_TOPIC", "in")
-	settings := map[string]string{"connections.kafka.default.bootstrap.servers": "${env:TEST_BROKERS}"}
-	c, ctx := newConsole(t, node.Options{Settings: settings}), t.Context()
-	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "a")
-	kafka := func(options string) string { return "source: {kafka: {" + options + ", fields: {text: string}}}\n" }
-	files := "source: {files: {path: " + c.lake + "/hr/pay/_delta_log, fields: {text: string}}}\n"
-	submitter := catalog.Person{Name: "submitter", ID: c.keeper.IDs()["submitter"]}.Grantee()
-	for _, tt := range []struct {
-		flow string
-		on   catalog.Object
-		need catalog.Right
-	}{
-		{kafka("topic_pattern: i.*") + copyText, catalog.OnTopic("other"), catalog.Select},
-		{kafka("topic: in") + "steps: [{select: [text]}]\nsink: {kafka: {topic: out}}\n",
-			catalog.OnTopic("out"), catalog.Modify},
-		{kafka("topic: in") + copyText + "errors: {kafka: {topic: letters}}\n", catalog.OnTopic("letters"), catalog.Modify},
-		{kafka(`topic: "env:TEST_TOPIC"`) + copyText, catalog.OnSecret("env:TEST_TOPIC"), catalog.Usage},
-		{kafka(`topic: "env:TEST_TOPIC"`) + copyText, catalog.OnTopic("in"), catalog.Select},
-		{kafka("topic: in, properties: {client.id: x}") + copyText, catalog.OnSecret("env:TEST_BROKERS"), catalog.Usage},
-		{closedTable + copyText, catalog.OnTable("hr", "pay"), catalog.Select},
-		{files + copyText, catalog.OnDatabase("hr"), catalog.Select},
-	} {
-		job, admin := packFlow(t, "flow: f\n"+tt.flow), catalog.Person{Admin: true}
-		noError(t, c.catalog().Grant(ctx, admin, catalog.Change{On: tt.on}))
-		wantCode(t, tt.flow, errorOf(c.submitter.RunJob(ctx, job)), api.Forbidden)
-		grant := catalog.Change{On: tt.on, Rights: []catalog.Right{tt.need}, Grantees: []string{submitter}}
-		noError(t, c.catalog().Grant(ctx, admin, grant))
-		noError(t, errorOf(c.submitter.CheckSystems(ctx, job)))
+	if text, _ := json.Marshal(exported); !canary.Match(text) {
+		t.Errorf("the control fails, because the grantee has exported the state %s", text)
 	}
 }

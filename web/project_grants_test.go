@@ -1,15 +1,19 @@
 package web
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/broker"
 	"github.com/weirstream/weir/connectors/builtin"
+	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
+	"github.com/weirstream/weir/project/starter"
 )
 
 func TestClosedProject(t *testing.T) {
@@ -52,4 +56,33 @@ func TestClosedProject(t *testing.T) {
 	got, err = apply(c.admin, "closed: false")
 	wantJSON(t, got, err, `"REVOKE SELECT ON TABLE gold.t FROM operator"`)
 	wantCode(t, "a removed grant", read(c.operator, "t"), api.Forbidden)
+}
+
+// The environment that weir init offers closes all that the project writes, and so does one that inherits from it.
+func TestStarterIsClosedInProduction(t *testing.T) {
+	testenv.Part(t, "scenarios")
+	b, err := broker.Start(broker.Options{})
+	noError(t, err)
+	defer b.Close()
+	settings := map[string]string{"connections.kafka.default.bootstrap.servers": b.Addr()}
+	c, _ := newAuthor(t, node.Options{Settings: settings}, nil)
+	ctx, dir := t.Context(), t.TempDir()
+	noError(t, errorOf(starter.Create(dir)))
+	text, err := os.ReadFile(filepath.Join(dir, config.FileName))
+	noError(t, err)
+	edited := strings.ReplaceAll(string(text), "\n  # ", "\n  ") + "  staging: {cluster: '127.0.0.1:1', inherit: prod}\n"
+	file, err := config.Parse(dir, []byte(edited))
+	noError(t, err)
+	loaded, err := project.Load(ctx, builtin.Connectors(), file, project.Options{Environment: "staging"})
+	noError(t, err)
+	plan, err := project.NewPlan(ctx, loaded, c.admin, nil)
+	noError(t, err)
+	var details []string
+	for _, s := range plan.Steps {
+		if s.Kind == "grants" {
+			details = s.Details
+		}
+	}
+	wantJSON(t, details, nil, `["close DATABASE bronze","close DATABASE gold","close DATABASE quarantine",`+
+		`"close DATABASE silver","close TOPIC orders","GRANT SELECT ON DATABASE gold TO GROUP analysts"]`)
 }
