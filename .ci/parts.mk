@@ -191,6 +191,7 @@ test-kafka: ## the Kafka connector on Apache Kafka and a schema registry
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run . -p 1 ./connectors/kafka/driver ./broker
 	$(WITH) kafka registry -- $(TEST) -timeout 60m -run '^Test(RealClients|DefaultSinksOnRealKafka)$$' ./test/jobs
 	$(TEST) -run '^TestAgainstFastavro$$' ./formats/avro
+	$(WITH) registry -- $(TEST) -run '^TestSQLWritesExistingSchema$$' ./test/jobs
 
 # The tests TestReal... start brokers of their own.
 test-kafka-3: export KAFKA_VERSION = 3.9.1
