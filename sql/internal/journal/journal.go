@@ -156,6 +156,7 @@ func (j *Journal) write(ctx context.Context, last bool) {
 		return
 	}
 	file, written := j.file, j.all
+	once := last && j.signed == 0 // the only write of a short session cannot bring back what an erasure has purged
 	j.fresh, j.signed = false, j.clock.Monotonic()
 	if len(j.all) >= inOneFile && !running {
 		j.all = nil
@@ -165,7 +166,7 @@ func (j *Journal) write(ctx context.Context, last bool) {
 	}
 	text := encode(written)
 	j.mu.Unlock()
-	if j.store.Put(ctx, file, text) == nil && j.purge(ctx, file, written) != nil {
+	if j.store.Put(ctx, file, text) == nil && !once && j.purge(ctx, file, written) != nil {
 		j.mu.Lock()
 		j.fresh = true
 		j.mu.Unlock()
