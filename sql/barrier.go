@@ -116,7 +116,15 @@ func (b *barrier) showColumns(ctx context.Context, t stmt.Ref, snap *deltalake.S
 			return err
 		}
 		o.Filter = t.Filter.Predicate(schema, b.s.pruning(ctx))
-		_, err = snap.Export(ctx, w, o)
+		_, err = deltalake.WriteParquet(w, schema, func(yield func(*deltalake.Batch, error) bool) {
+			left := t.Usage.Limit()
+			for batch, err := range snap.Scan(ctx, o) {
+				if !yield(batch, err) || err != nil || left <= batch.Len {
+					return
+				}
+				left -= batch.Len
+			}
+		})
 		return err
 	})
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 
@@ -53,6 +54,9 @@ func (b *barrier) showView(ctx context.Context, t stmt.Ref, v *lake.ViewError) e
 	}
 	copyRows := func(condition string) (string, error) {
 		q := duck.Query{Text: "SELECT " + strings.Join(items, ", ") + " FROM " + view.from + " WHERE " + condition}
+		if n := t.Usage.Limit(); n < math.MaxInt {
+			q.Text += fmt.Sprint(" LIMIT ", n)
+		}
 		return b.s.external.CopyOf(v.Reader.ID+q.Text, "view.parquet", func(w io.Writer) error {
 			view.s.opts.Parquet, view.s.sent = w, false
 			return view.s.sendParquet(ctx, q, &result.Shape{})

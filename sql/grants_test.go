@@ -116,6 +116,8 @@ func TestGrantsCopyWhatIsNeeded(t *testing.T) {
 		"select id from @ where z > '2026-01-01 01:00:00Z' and w <= '2026-01-01 02:00:00'", "select l from @ where p = 1.5",
 		"select id from @ where d > timestamp '2026-01-02 12:00:00'", "select id from @ where agent = 'ANNA' collate nocase",
 		"select (select v.agent) from @ where id <> 2", "select n from @, unnest(l) u(n)", "select id from @ where agent = 'a''b'",
+		"from (select sum(id) from @ limit 1)", "from (select id from @ limit 1 offset 2)", "from (from @ limit 2)",
+		"from (select id from @ where id % 3 = 0 limit 1)", "from (select id from @ order by id desc limit 1)",
 		"select x.id, y.id from @ x full join @ y on x.id = y.id + 1 where x.id is null",
 	} {
 		want := ask(t, root, strings.ReplaceAll(text, "@", "a.v")+" order by 1")
@@ -126,8 +128,12 @@ func TestGrantsCopyWhatIsNeeded(t *testing.T) {
 		speak(t, dialect, anna)
 		wantAnswer(t, anna, "select agent from b.v where id = 2", "eu")
 		wantCopied(t, anna, "[{'id': 2, 'agent': eu}]")
+		wantAnswer(t, anna, "select id from b.v limit 1", "1")
+		wantCopied(t, anna, "[{'id': 1}]")
 		wantAnswer(t, anna, "select n from b.numbers where n = 1", "1") // the hidden row has no number
 	}
+	ask(t, root, "create table hr.big as select i, -i as j from range(99000) r(i); grant select (i) on hr.big to anna")
+	wantAnswer(t, anna, "select count(*) from (select i from hr.big limit 40000); select count(*) from hr.big", "40000 99000")
 }
 
 // A new table has neither the grants of a former one of its name, nor the files of a closed one.
@@ -274,7 +280,8 @@ func BenchmarkGrants(b *testing.B) {
 	for table, run := range map[string]func(*testing.B, string){"open.plain": root, "open.masked": anna, "hr.t": anna} {
 		for name, query := range map[string]string{
 			"key": "select name from %s where id = 1234567", "sum": "select sum(amount) from %s",
-			"whole": "select name from (select columns('id|name') from %s) where id = 1234567",
+			"preview": "select id, name from %s limit 100",
+			"whole":   "select name from (select columns('id|name') from %s) where id = 1234567",
 		} {
 			b.Run(table+"/"+name, func(b *testing.B) {
 				before := cpu()

@@ -2,7 +2,9 @@ package prune
 
 import (
 	"cmp"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -93,4 +95,26 @@ func (u *Usage) SelectsAll() bool {
 		alone := star["relation_name"] == "" && object(u.query["from_table"])["type"] == "BASE_TABLE"
 		return star["class"] == "STAR" && star["expr"] == nil && changes == 0 && (alone || u.isAlias(star["relation_name"]))
 	})
+}
+
+// Limit returns n for a preview such as SELECT a, b FROM t LIMIT n, which any n rows answer, and else math.MaxInt.
+func (u *Usage) Limit() int {
+	if u == nil || len(AnyList(u.query["modifiers"])) != 1 {
+		return math.MaxInt
+	}
+	q, from, limit := u.query, object(u.query["from_table"]), object(AnyList(u.query["modifiers"])[0])
+	plain := from["type"] == "BASE_TABLE" && limit["limit_type"] == "ROW_COUNT" &&
+		q["aggregate_handling"] == "STANDARD_HANDLING" && len(AnyList(q["group_sets"])) == 0
+	for _, clause := range []any{q["where_clause"], q["having"], q["qualify"], q["sample"], from["sample"], limit["offset"]} {
+		plain = plain && clause == nil
+	}
+	walk(q["select_list"], func(x any) bool {
+		plain = plain && slices.Contains([]any{nil, "STAR", "COLUMN_REF", "CAST", "TYPE", "CONSTANT"}, object(x)["class"])
+		return plain
+	})
+	n, err := strconv.Atoi(text(object(object(limit["limit"])["literal"])["text"]))
+	if !plain || err != nil || n < 0 {
+		return math.MaxInt
+	}
+	return n
 }
