@@ -180,7 +180,7 @@ func alterDatabase(r *request) (any, error) {
 func dropDatabase(r *request) (any, error) {
 	name := plain(r.text(1))
 	if err := r.may(name, catalog.Create); err != nil {
-		return nil, err
+		return nil, r.refuseDrop(catalog.OnDatabase(name), err)
 	}
 	if r.yes(3) {
 		tables, err := r.Tables(r, name)

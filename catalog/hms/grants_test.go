@@ -3,6 +3,7 @@ package hms
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -11,14 +12,18 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/internal/clock"
 )
 
 // No call that reads shows a table's statistics or partitions without select on the whole table, and no name leads to
-// its files.
+// its files. The audit log has the drops, also those that were denied.
 func TestGrantsOnTables(t *testing.T) {
-	names, address := start(t, func(_ context.Context, token string) (catalog.Person, error) {
+	log := audit.New(t.TempDir(), clock.Wall(), slog.Default())
+	defer log.Close()
+	names, address := startAudited(t, func(_ context.Context, token string) (catalog.Person, error) {
 		return catalog.Person{Name: strings.TrimPrefix(token, tokenPrefix), Admin: token == "weir_root"}, nil
-	})
+	}, log)
 	as := func(user string) *client {
 		socket := thrift.NewTSocketConf(address, nil)
 		c := open(t, names, socket, thrift.NewTBufferedTransport(socket, 4096))
@@ -76,5 +81,22 @@ func TestGrantsOnTables(t *testing.T) {
 		if got := as("loader").call(name, args); !strings.Contains(fmt.Sprint(got), "loader has no right") {
 			t.Errorf("%s: %v", name, got)
 		}
+	}
+
+	as("stranger").call("drop_table", Struct{1: "hr", 2: "people", 3: true})
+	as("reader").call("drop_table", Struct{1: "hr", 2: "people", 3: true})
+	as("reader").call("drop_database", Struct{1: "hr"})
+	root.call("drop_partition", Struct{1: "hr", 2: "people", 3: texts([]string{"CANARY"})})
+	root.call("drop_table", Struct{1: "hr", 2: "people", 3: true})
+	page, err := log.Search(t.Context(), audit.Query{}, 10)
+	var got []string
+	for _, e := range page.Entries {
+		got = append(got, fmt.Sprint(e.Who, " ", e.What, " ", e.Status))
+	}
+	if err != nil || !slices.Equal(got, []string{
+		"stranger drop TABLE hr.people 403", "reader drop TABLE hr.people 403", "reader drop DATABASE hr 403",
+		"root drop partitions of TABLE hr.people 200", "root drop TABLE hr.people 200",
+	}) {
+		t.Errorf("the audit log has %q, %v", got, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/thrift/lib/go/thrift"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/catalog/audit"
 	"github.com/weirstream/weir/internal/clock"
 )
 
@@ -43,6 +44,13 @@ func open(t *testing.T, names *catalog.Catalog, socket *thrift.TSocket, carried 
 
 func start(t *testing.T, who func(context.Context, string) (catalog.Person, error)) (*catalog.Catalog, string) {
 	t.Helper()
+	return startAudited(t, who, nil)
+}
+
+func startAudited(
+	t *testing.T, who func(context.Context, string) (catalog.Person, error), log *audit.Log,
+) (*catalog.Catalog, string) {
+	t.Helper()
 	c, err := catalog.Open(t.Context(), t.TempDir(), clock.NewFake(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +61,8 @@ func start(t *testing.T, who func(context.Context, string) (catalog.Person, erro
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- (&Server{Catalog: c, Who: who, Log: slog.New(slog.DiscardHandler)}).Serve(ctx, l) }()
+	server := &Server{Catalog: c, Who: who, Audit: log, Log: slog.New(slog.DiscardHandler)}
+	go func() { ended <- server.Serve(ctx, l) }()
 	t.Cleanup(func() {
 		cancel()
 		if err := <-ended; err != nil {

@@ -294,12 +294,20 @@ func (r *request) checkExpected(e *catalog.Entry, environment map[string]string)
 func dropTable(r *request) (any, error) {
 	e, err := r.find(r.text(1), r.text(2))
 	if err != nil {
-		return nil, err
+		return nil, r.refuseDrop(catalog.OnTable(plain(r.text(1)), r.text(2)), err)
 	}
 	if err := r.mayChange(e, catalog.Create); err != nil {
-		return nil, err
+		return nil, r.refuseDrop(catalog.OnTable(e.Database, e.Name), err)
 	}
 	return nil, r.drop(e.Database, e.Name, r.yes(3))
+}
+
+// refuseDrop returns the cause, and reports it to the audit log if it is a missing grant.
+func (r *request) refuseDrop(on catalog.Object, cause error) error {
+	if errors.As(cause, new(*catalog.DeniedError)) {
+		catalog.Observe(r, catalog.Event{Action: "drop", On: on, Denied: true})
+	}
+	return cause
 }
 
 // drop drops a table. The files of an external table stay, although clients ask to delete the data of every table.

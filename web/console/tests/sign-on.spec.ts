@@ -205,6 +205,8 @@ test("the grant of a group follows the groups of a user's last login @long", asy
 test("the audit log has no secrets and no literals @long", async ({ page, company }) => {
   await signOn(page, company, "anna");
   const session = await sessionOf(page);
+  const inLog = await post(company, "/sql", session, { statement: "CREATE TABLE _audit.t (a INT)" });
+  expect(inLog.status).toBe(403); // its VACUUM would delete entries
   const token = company.run(["token", "create", "--name", "ci", "--role", "admin", "--token", secret]).trim();
   const rotated = company.run(["token", "rotate", "ci", "--token", token]).trim();
   const [word, number] = ["walnut", "7357735773577"];
@@ -240,6 +242,8 @@ test("the audit log has no secrets and no literals @long", async ({ page, compan
   const found = company.run(["audit", "--user", "ci", "--object", "hr.notes", "--token", secret]);
   for (const action of ["read", "delete", "drop"]) expect(found).toContain(`${action} TABLE hr.notes`);
 
+  // The control: the word has arrived, and the job manager's own file has it as a key of state.
+  expect(readFileSync(join(company.folder, "jm0/audit.log"), "utf8")).toContain(word);
   const stored = readdirSync(join(company.folder, "lake/_audit"), { recursive: true, withFileTypes: true })
     .filter(({ name }) => name.endsWith(".jsonl"))
     .map(({ parentPath, name }) => readFileSync(join(parentPath, name), "utf8"))
