@@ -136,9 +136,6 @@ func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Righ
 	if strings.Contains(catalog.Top(database), "{") && len(p.rights.Databases) > 0 {
 		return errors.New("some databases here are open to some alone, so say which one it is, as in bronze.{table}")
 	}
-	if strings.HasPrefix(table[0], "_") && p.rights.Strict() { // _trash and _origin have rows of any table or topic
-		return errOwnFiles()
-	}
 	err := p.decide(ctx, catalog.OnTable(database, name), need)
 	if err != nil || need != catalog.Modify || !p.rights.Binds(database) {
 		return err
