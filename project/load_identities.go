@@ -58,7 +58,7 @@ func (l *loader) findIdentity(g *lineage.Graph, text string) (api.Dataset, strin
 		return d, name, nil
 	}
 	return api.Dataset{}, "", fmt.Errorf("%s is not a column of a dataset of the project: write DATASET.COLUMN, "+
-		"such as topic:orders.user, with a name that weir lineage lists", text)
+		"such as topic:orders.user, with a dataset of the project", text)
 }
 
 // withoutCopyMarks returns a copy of some outputs that clusters from before erasures accept.
