@@ -8,7 +8,7 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
 	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
 	kafka-3 interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
-	airflow airflow-tasks airflow-states deploy kubernetes api console
+	airflow airflow-tasks airflow-states deploy kubernetes api console erasure
 
 FUZZTIME ?= 10s
 STORM    ?= 100,30,15
@@ -220,6 +220,9 @@ test-databases: build ## MySQL and MariaDB connectors, and change data capture f
 CDC = WEIR_CDC_HISTORIES=$${WEIR_CDC_HISTORIES:-70} WEIR_CDC_PARALLEL=$${WEIR_CDC_PARALLEL:-8}
 test-cdc: build ## 70 random histories of change data capture from each of PostgreSQL, MySQL and MariaDB
 	$(CDC) $(WITH) postgres mysql mariadb -- $(PART) -v
+
+test-erasure: ## a person is erased from about 100 views and sinks, which are compared with DuckDB, and all files are searched
+	$(WITH) postgres -- $(PART)
 
 test-tables: build ## 40 random histories of jobs, SQL sessions and commands on the same tables, judged by delta-rs
 	$(PART) -v -parallel 3

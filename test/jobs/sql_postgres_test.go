@@ -15,9 +15,8 @@ import (
 	"github.com/weirstream/weir/test/rig"
 )
 
-// The deletes and updates of a table without REPLICA IDENTITY FULL have only its key.
-func TestTotalsOfChangingTable(t *testing.T) {
-	testenv.Part(t, "postgres")
+// newDatabase returns an empty database in PostgreSQL.
+func newDatabase(t *testing.T) (*pgx.Conn, *url.URL) {
 	server, err := url.Parse(testenv.Server(t, "postgres", "WEIR_POSTGRES"))
 	rig.Check(t, err)
 	connect := func() *pgx.Conn {
@@ -37,7 +36,15 @@ func TestTotalsOfChangingTable(t *testing.T) {
 		exec(admin, "DROP DATABASE "+database)
 	})
 	server.Path = "/" + database
-	db := connect()
+	return connect(), server
+}
+
+// The deletes and updates of a table without REPLICA IDENTITY FULL have only its key.
+func TestTotalsOfChangingTable(t *testing.T) {
+	testenv.Part(t, "postgres")
+	db, server := newDatabase(t)
+	database := server.Path[1:]
+	exec := func(conn *pgx.Conn, statement string) { must(conn.Exec(t.Context(), statement))(t) }
 	exec(db, `CREATE TABLE orders (id int PRIMARY KEY, city text, n int); CREATE TABLE totals (city text PRIMARY KEY, total bigint);
 		INSERT INTO orders VALUES (1, 'a', 1), (2, 'a', 2), (3, 'b', 4)`)
 	const prefix = "connections.postgres.default."
