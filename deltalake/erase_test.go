@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -254,6 +255,22 @@ func TestAWriterWhoseFilesWereCutIsRefused(t *testing.T) {
 			t.Errorf("got %v, want a conflict", err)
 		}
 	}
+}
+
+// The cut may have listed the files already, and delete them after the commit.
+func TestAWriterFromBeforeTheSealIsRefusedDuringTheCut(t *testing.T) {
+	var ticks atomic.Int64
+	store := &interruptedStore{Store: deltalake.NewMemoryStore(func() time.Time { return time.Unix(ticks.Add(1), 0) })}
+	g := newGuestList(t, store, deltalake.CreateOptions{})
+	eraser, err := deltalake.Open(t.Context(), store.Store, deltalake.TableOptions{})
+	g.ok(nil, err)
+	store.before = func() { g.ok(eraser.SealHistory(t.Context())) }
+	if _, err := g.add("early"); !errors.As(err, new(*deltalake.ConflictError)) {
+		t.Fatalf("got %v, want a conflict", err)
+	}
+	g.ok(eraser.SealHistory(t.Context()))
+	g.ok(g.add("cy"))
+	g.has("ann", "bob", "cy", canary)
 }
 
 // A writer appends between any two requests of an erasure, and once more after it.

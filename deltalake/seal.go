@@ -200,16 +200,27 @@ func (c historyCut) mayBeOrphan(f ObjectInfo) bool {
 	return false
 }
 
-// checkUncut refuses a commit that passes a seal, if CutHistory has taken one of its new files for an orphan.
+// checkUncut refuses a commit that passes a seal, if CutHistory has taken one of its new files for an orphan, or may
+// still do so. Writers with an AppID are spared the second check, because an erasure waits for their files.
 func (t *Table) checkUncut(ctx context.Context, c *Commit, latest *Snapshot) error {
+	var seal ObjectInfo // zero once the cut has ended, which deletes the entry before the seal last
+	if c.AppID == "" {
+		_, err := t.store.Stat(ctx, commitPath(latest.Sealed()-1))
+		if err == nil {
+			seal, err = t.store.Stat(ctx, commitPath(latest.Sealed()))
+		}
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return err
+		}
+	}
 	var paths []string
 	for _, a := range c.Adds {
 		paths = append(paths, t.Objects(a)...)
 	}
 	return eachAtOnce(ctx, paths, func(ctx context.Context, path string) error {
-		_, err := t.store.Stat(ctx, path)
-		if errors.Is(err, ErrNotFound) {
-			return &ConflictError{ConcurrentDeleteRead, latest.Sealed(), "cut the history, and deleted uncommitted files"}
+		f, err := t.store.Stat(ctx, path)
+		if errors.Is(err, ErrNotFound) || err == nil && f.Modified.Before(seal.Modified) {
+			return &ConflictError{ConcurrentDeleteRead, latest.Sealed(), "began an erasure of uncommitted files"}
 		}
 		return err
 	})
