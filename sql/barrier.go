@@ -32,6 +32,10 @@ type barrier struct {
 	parts int                      // how many narrowed has shown for the statement
 }
 
+// grantToView is the advice for a user who may read a view, but not its tables.
+const grantToView = "a view that masks or filters a table needs GRANT SELECT ON TABLE … TO VIEW …, " +
+	"and its readers then need no grant on the table"
+
 // describe says that a statement needs only columns, until end is called.
 func (b *barrier) describe(text string) (end func()) {
 	b.noRows = !strings.Contains(strings.ToLower(text), "pivot") // whose columns depend on its rows
@@ -96,6 +100,9 @@ func (b *barrier) showColumns(ctx context.Context, t stmt.Ref, snap *deltalake.S
 		default:
 			refusal := fmt.Sprintf("permission denied for column %s of %s: select only %s, or ask for "+
 				"GRANT SELECT (%[1]s) ON %[2]s TO %[4]s", catalog.Quoted(f.Name), t, strings.Join(granted, ", "), user)
+			if len(b.s.open) > 0 { // that grant would show the user what a view masks
+				refusal = fmt.Sprintf("permission denied for column %s of %s: %s", catalog.Quoted(f.Name), t, grantToView)
+			}
 			if t.Usage.Names(f.Name) || !b.noRows && t.Usage.SelectsAll() {
 				on := catalog.OnColumn(catalog.OnTable(stmt.InCatalog(t.Path)), f)
 				catalog.Observe(ctx, catalog.Event{Action: "read", On: on, Denied: true})
@@ -154,6 +161,8 @@ func (b *barrier) censor(ctx context.Context, err error) error {
 		return ctx.Err()
 	case errors.Is(err, errFunctionInView):
 		return errFunctionInView
+	case errors.Is(err, errPrivilegeInView):
+		return errPrivilegeInView
 	case b.user(ctx).Admin:
 		return err
 	}

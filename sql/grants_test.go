@@ -190,6 +190,45 @@ func TestGrantsToViews(t *testing.T) {
 	}
 }
 
+func wantMention(t *testing.T, s *Session, text, want string) {
+	t.Helper()
+	r := &record{}
+	err := s.Run(t.Context(), text, r)
+	if got := fmt.Sprint(r.lines, err); !strings.Contains(got, want) {
+		t.Errorf("%s: got %s, want %q", text, got, want)
+	}
+}
+
+// A mask that was written for PostgreSQL works or is refused.
+func TestMasksOfPostgreSQL(t *testing.T) {
+	t.Parallel()
+	root := canaryLake(t)
+	for condition, want := range map[string]string{
+		"pg_has_role('pay', 'member')":                            "use is_member",
+		`pg_catalog."HAS_TABLE_PRIVILEGE"('hr.people', 'select')`: "use is_member",
+		"user <> 'anna' or current_role <> 'anna'":                "[* * *]",
+	} {
+		ask(t, root, "create or replace view open.v as select if("+condition+", card, '*') as card from hr.people")
+		ask(t, root, "grant select on hr.people to view open.v")
+		wantMention(t, annaOf(t, root), "select * from open.v", want)
+	}
+}
+
+func TestGrantsExplainMistakes(t *testing.T) {
+	t.Parallel()
+	root := canaryLake(t)
+	ask(t, root, "create view open.v as select left(card, 1) as card from hr.people")
+	wantMention(t, root, "grant select on hr.people to group pay", "database hr is now closed")
+	anna := annaOf(t, root)
+	wantMention(t, anna, "select * from open.v", "TO VIEW")
+	wantAnswer(t, root, "grant select (id) on hr.people to anna", "granted")
+	wantMention(t, anna, "select * from open.v", "TO VIEW")
+	for _, rest := range []string{"on hr.people from pay", "(card) on hr.people from group pay", "on schema hr from anna"} {
+		wantMention(t, root, "revoke select "+rest, "nothing was revoked")
+	}
+	wantMention(t, root, "revoke select on hr.people from group pay", "revoked, but")
+}
+
 func TestGrantsFollowNames(t *testing.T) {
 	t.Parallel()
 	root := canaryLake(t)

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,6 +69,9 @@ func (s *Session) showView(ctx context.Context, t stmt.Ref, v *catalog.View) err
 		return fmt.Errorf("view %s is no query: CREATE OR REPLACE VIEW makes it one", t)
 	}
 	q, err := s.prepare(ctx, stmt.New(all[0], v.Within))
+	if len(s.open) == 1 && errors.As(err, new(*catalog.DeniedError)) {
+		return fmt.Errorf("view %s: %w; but %s", t, err, grantToView)
+	}
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}

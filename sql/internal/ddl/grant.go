@@ -42,24 +42,38 @@ func (x *Executor) Grant(ctx context.Context, f *stmt.Fragment, n *syntax.Grant,
 	if err != nil {
 		return err
 	}
-	if err := c.Grant(ctx, who, changes...); err != nil {
-		return err
-	}
-	rights, err := c.Rights(ctx)
+	before, err := c.Rights(ctx)
 	if err != nil {
 		return err
 	}
-	what := "database " + on.Database
-	if on.Database == "" {
-		what = fmt.Sprintf("%s %s", on.Kind, on.Name)
+	if err := c.Grant(ctx, who, changes...); err != nil {
+		return err
+	}
+	after, err := c.Rights(ctx)
+	if err != nil {
+		return err
+	}
+	return out.Done(describeChange(change, before, after), 0)
+}
+
+// describeChange says what a GRANT or a REVOKE has done.
+func describeChange(c catalog.Change, before, after *catalog.Rights) string {
+	what := "database " + c.On.Database
+	if c.On.Database == "" {
+		what = fmt.Sprintf("%s %s", c.On.Kind, c.On.Name)
 	}
 	switch {
-	case !rights.Closed(on):
-		return out.Done("nothing was granted in "+what+": it is open to all", 0)
-	case n.Revoke && on.Kind != catalog.KindDatabase:
-		return out.Done("revoked, but wider grants and those to groups still apply: SHOW GRANTS lists them", 0)
+	case !after.Closed(c.On):
+		return "nothing was granted in " + what + ": it is open to all"
+	case !before.Closed(c.On):
+		return what + " is now closed, so users need a grant for it: SHOW GRANTS lists them"
+	case !c.Revoke:
+		return "granted"
+	case after.Version() == before.Version():
+		return "nothing was revoked, because there is no such grant: name the object and the grantee " +
+			"as SHOW GRANTS ON " + c.On.String() + " does, with GROUP before a group"
 	}
-	return out.Done(what+" is open to those alone who have a right there: SHOW GRANTS lists them", 0)
+	return "revoked, but wider grants and those to groups still apply: SHOW GRANTS lists them"
 }
 
 // tableChanges checks that a table exists, and returns a change for it or for each of some columns.
