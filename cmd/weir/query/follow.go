@@ -63,6 +63,9 @@ process, and needs neither a cluster nor DuckDB. As in Flink, a line begins with
 				_, err = io.WriteString(cmd.OutOrStdout(), job.ExplainPlans())
 				return err
 			}
+			if err := f.checkGrants(ctx, cmd, job); err != nil {
+				return err
+			}
 			if err := f.run(ctx, job); ctx.Err() == nil {
 				return err
 			}
