@@ -7,8 +7,8 @@ CI_PARTS := plugins faults-quick race compat postgres readers views projects pyt
 # make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
 	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
-	kafka-3 interop tables speed spark spark-expressions spark-statements sql-clients flink cookbook \
-	airflow airflow-tasks airflow-states deploy kubernetes api console erasure
+	kafka-3 interop tables speed spark spark-expressions erasure spark-statements sql-clients flink cookbook \
+	airflow airflow-tasks airflow-states deploy kubernetes api console
 
 FUZZTIME ?= 10s
 STORM    ?= 100,30,15
