@@ -122,6 +122,8 @@ func (r *Rights) denial(who Person, on Object, right Right) error {
 			"another role, or ask an admin for a grant or for a database of your own", name, right, place)
 	case byTable || !on.inLake():
 		return denied("%s lacks %s on %s: %s can say GRANT %[2]s ON %[3]s TO %[5]s", name, privilege, on, grantor, grantee)
+	case on.Kind == KindTable && right != Create && r.Strict():
+		target = on // the smallest grant that helps
 	}
 	return denied("%s has no right to %s in %s: %s can say GRANT %s ON %s TO %s",
 		name, right, place, grantor, privilege, target, grantee)

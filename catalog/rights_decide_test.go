@@ -83,3 +83,11 @@ func TestDecide(t *testing.T) {
 		}
 	}
 }
+
+func TestDenialAdvisesTheSmallestGrant(t *testing.T) {
+	r, _ := frozenRights(t, "rights-2.json")
+	err := r.Decide(Person{Name: "zoe", ID: "token:9"}, OnTable("silver", "orders"), Select)
+	if want := "GRANT SELECT ON TABLE silver.orders TO zoe"; err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want the advice %s", err, want)
+	}
+}
