@@ -249,9 +249,12 @@ func (x erasureSteps) cutHistory(ctx context.Context, s *api.ErasureStep) error 
 	}
 	return pollUntil(ctx, func(waited time.Duration) (bool, error) {
 		behind, err := driver.CutHistory(ctx, store, s.Version, orphansBefore)
+		if err == nil {
+			err = jobEraser{x.c}.releaseRetired(ctx, store, s.Dataset, behind)
+		}
 		if err == nil && behind != nil && waited > notesPatience {
-			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up",
-				strings.Join(behind, " and "))
+			err = blockedBy("its earlier versions are needed by %s: let that run until it has caught up, or delete "+
+				"its folder in the table's %s if it will never run again", strings.Join(behind, " and "), driver.ReadersDir)
 		}
 		return behind == nil, err
 	})
