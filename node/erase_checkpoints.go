@@ -60,7 +60,7 @@ func (e jobEraser) purge(
 		"each keeps the local files of a job that was killed or has moved for an hour, and while it is down", "")
 	for _, ref := range savepoints {
 		add("savepoint", ref.Key, "it is from before the erasure, and the job may fall back to it if all later "+
-			"checkpoints are damaged", "dispose of it, and of its copies")
+			"checkpoints are damaged", fmt.Sprintf("run weir savepoint %s --dispose %d, and delete its copies", p, ref.Epoch))
 	}
 	for _, folder := range others {
 		add("files", folder, "this cluster cannot delete that checkpoint", "delete it if no job needs it")

@@ -77,12 +77,16 @@ func (e jobEraser) open(ctx context.Context, folder string) (deltalake.Store, er
 	return cloud.Open(ctx, at)
 }
 
+func stoppedJob(p dataflow.Pipeline) error {
+	return blockedBy("the job %s is stopped: start it with weir restore %[1]s", p)
+}
+
 // running waits for a job that is about to run.
 func (e jobEraser) running(ctx context.Context, p dataflow.Pipeline) (*fsm.Job, error) {
 	for waited := time.Duration(0); ; waited += erasedJobPoll {
 		switch j := e.c.Jobs.Live(p); {
 		case j == nil:
-			return nil, blockedBy("the job %s is stopped: start it", p)
+			return nil, stoppedJob(p)
 		case j.Phase == fsm.Running:
 			return j, nil
 		case waited > erasedJobStarts:

@@ -106,6 +106,7 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 		return plan, err
 	}
 	if err = f.Check(ctx, &plan, req.Values); err == nil && req.DryRun {
+		f.markStopped(&plan)
 		err = f.Count(ctx, &plan, req.Values)
 	}
 	if err != nil {
@@ -113,6 +114,16 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 	}
 	err = f.reportStores(&plan)
 	return plan, err
+}
+
+// markStopped says which steps of a plan would be blocked by a stopped job.
+func (f erasureFacts) markStopped(plan *api.Erasure) {
+	for i, s := range plan.Steps {
+		p := dataflow.Pipeline(s.Job)
+		if s.Action == model.EraseState && f.c.Jobs.Live(p) == nil && !f.finished(s.Job) {
+			plan.Steps[i].Blocked = stoppedJob(p).Error()
+		}
+	}
 }
 
 // reportStores names the copies of a plan's tables that buckets and SQL servers may have.

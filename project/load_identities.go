@@ -28,8 +28,8 @@ func (l *loader) readIdentities() {
 	for i, c := range l.Identities {
 		at := l.Config.Identities[i].Column.Position
 		for _, source := range erase.Unfiltered(g, l.Identities, c) {
-			l.Warnings = append(l.Warnings, l.Config.Fault(at, "%s.%s comes from %s, so a rebuild would bring erased "+
-				"people back: declare the column of that source too", c.Dataset, c.Column, source))
+			l.Warnings = append(l.Warnings, l.Config.Fault(at, "%s.%s comes from %s, so people stay in it if it is "+
+				"a view, and otherwise return with a rebuild: declare \"%[3]s.COLUMN\" too", c.Dataset, c.Column, source))
 		}
 	}
 }

@@ -44,6 +44,23 @@ func Describe(w io.Writer, e api.Erasure) {
 			fmt.Fprintf(w, "    help: %s\n", u.Cure)
 		}
 	}
+	if e.ID == 0 {
+		warnOfPlan(w, e)
+	}
+}
+
+// warnOfPlan writes the reasons not to start an erasure yet.
+func warnOfPlan(w io.Writer, plan api.Erasure) {
+	found := false
+	for _, s := range plan.Steps {
+		found = found || s.Rows > 0
+		if s.Blocked != "" {
+			fmt.Fprintf(w, "warning: the erasure cannot finish, because %s\n", s.Blocked)
+		}
+	}
+	if !found {
+		fmt.Fprintln(w, "warning: no current row was found: check the values, which are compared exactly")
+	}
 }
 
 func subject(s api.ErasureStep) string { return cmp.Or(s.Dataset, "job "+s.Job) }

@@ -40,11 +40,12 @@ func TestEraseCommand(t *testing.T) {
 	f.answers("10010", "select count(*) from crm.people")
 
 	f.Weir("stop", "people")
+	shows(t, f.Weir("erase", "person=1", "--dry-run"), "no current row was found", "weir restore people")
 	f.Refuses("weir erase --resume 1", "erase", "--from", file, "--yes")
 	f.answers("10", "select count(*) from crm.people")
 	f.Weir("apply", "--yes")
 	report := f.Weir("erase", "--resume", "1")
-	if !strings.Contains(report, "(savepoint)") || !strings.Contains(report, "silver.people: time travel ends") {
+	if !strings.Contains(report, "savepoint people --dispose") || !strings.Contains(report, "silver.people: time travel ends") {
 		t.Errorf("the report is\n%s", report)
 	}
 	f.answers("10,700009", "select count(*), max(who) from silver.people")
@@ -52,6 +53,32 @@ func TestEraseCommand(t *testing.T) {
 	f.Weir("sql", "insert into crm.people values (700042)")
 	f.answers("11", "select count(*) from silver.people")
 	f.Weir("verify", "silver.people")
+}
+
+// An erasure does not wait for sources that a change, a rebuild or an earlier erasure has replaced.
+func TestEraseAfterRebuilds(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "topics: {", "identities: {person: ['topic:n.text']}\ntopics: {")
+	p.Write("a.sql", numbersTable+"CREATE MATERIALIZED VIEW s.raw AS SELECT text, v FROM n;")
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.sum AS SELECT text, sum(v) AS v FROM s.raw GROUP BY text;"+
+		"CREATE MATERIALIZED VIEW s.bare AS SELECT v FROM s.raw;")
+	p.prod("apply", "--yes")
+	p.send(`{"text": "zzfirst", "v": 100}`, `{"text": "zzsecond", "v": 10}`, `{"text": "other", "v": 1}`)
+	p.sums("111 111", "sum", "bare")
+	erase := func(person string) {
+		report := p.prod("erase", "person="+person, "--yes")
+		if found := p.filesWith(person); len(found) > 0 {
+			t.Errorf("%s is in %v after\n%s", person, found, report)
+		}
+	}
+	p.Edit("b.sql", "sum(v) AS v", "sum(v) AS v, max(v) AS top")
+	p.prod("apply", "--yes")
+	erase("zzfirst")
+	p.prod("rebuild", "s.raw", "--yes")
+	erase("zzsecond")
+	p.send(`{"text": "other", "v": 2}`)
+	p.sums("3 3", "sum", "bare")
 }
 
 // filesWith returns the files of the cluster that have a text, without those of topics.

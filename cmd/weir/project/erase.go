@@ -9,7 +9,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -114,20 +113,7 @@ func (e *eraser) readValues(stdin io.Reader, args []string) (_ map[string][]stri
 	if err != nil {
 		return nil, err
 	}
-	endsLine := func(r rune) bool { return r == '\n' || r == '\r' }
-	lines := strings.FieldsFunc(strings.TrimPrefix(string(text), "\ufeff"), endsLine)
-	values := map[string][]string{}
-	for i, pair := range slices.Concat(args, lines) {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok {
-			return nil, fmt.Errorf("value %d has no identity: write IDENTITY=VALUE, such as customer=u7", i+1)
-		}
-		if i >= len(args) && value != strings.TrimSpace(value) {
-			return nil, fmt.Errorf("value %d begins or ends with a space: remove that, or give it as an argument", i+1)
-		}
-		values[name] = append(values[name], value)
-	}
-	return values, nil
+	return erase.ParseValues(args, string(text))
 }
 
 // find returns the erasures with some ids, or all of them.

@@ -1,0 +1,49 @@
+package erase
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+)
+
+// ParseValues returns the values of some arguments and of the lines of a file, by identity. Its errors quote none.
+//
+// It refuses what a spreadsheet leaves around a value in a file, because that would match nobody.
+func ParseValues(args []string, file string) (map[string][]string, error) {
+	values := map[string][]string{}
+	for i, pair := range args {
+		name, value, err := splitPair(pair)
+		if err != nil {
+			return nil, fmt.Errorf("argument %d %w", i+1, err)
+		}
+		values[name] = append(values[name], value)
+	}
+	file = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(file, "\ufeff"))
+	for i, line := range strings.Split(file, "\n") {
+		if line == "" {
+			continue
+		}
+		name, value, err := splitPair(line)
+		if err == nil && value != strings.Trim(strings.TrimSpace(value), `"',;`) {
+			err = errors.New("has a value that begins or ends with a space, a quote, a comma or a semicolon: " +
+				"remove that, or give the value as an argument")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("line %d of the file %w", i+1, err)
+		}
+		values[name] = append(values[name], value)
+	}
+	return values, nil
+}
+
+func splitPair(pair string) (name, value string, err error) {
+	name, value, ok := strings.Cut(pair, "=")
+	switch {
+	case !utf8.ValidString(pair) || strings.Contains(name, "\x00"): // JSON would replace the bytes
+		err = errors.New("is not UTF-8 text: convert it to that encoding")
+	case !ok:
+		err = errors.New("has no identity: write IDENTITY=VALUE, such as customer=u7")
+	}
+	return name, value, err
+}
