@@ -36,13 +36,13 @@ type deployment struct {
 	folder   string // of the bucket
 }
 
-// deploy starts both servers on empty folders; they end with the test.
+// deploy starts both servers on empty folders. They end with the test, and their data stays for a diagnosis.
 func deploy(t *testing.T) *deployment {
 	t.Helper()
 	d := &deployment{t: t}
 	d.script("kafka.sh", "wipe", kafkaPort)
 	d.script("s3.sh", "wipe", s3Port)
-	t.Cleanup(func() { d.script("kafka.sh", "wipe", kafkaPort); d.script("s3.sh", "stop", s3Port) })
+	t.Cleanup(func() { d.script("kafka.sh", "kill9", kafkaPort); d.script("s3.sh", "stop", s3Port) })
 	d.brokers = d.script("kafka.sh", "start", kafkaPort)
 	d.endpoint = d.script("s3.sh", "start", s3Port)
 	for _, line := range strings.Split(d.script("s3.sh", "env", s3Port), "\n") {
