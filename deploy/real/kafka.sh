@@ -100,6 +100,7 @@ start() {
 	flock 8
 	if ! running; then
 		format
+		[ ! -e "$dir/log" ] || cat "$dir/log" >>"$dir/log.earlier"
 		: >"$dir/log"
 		(cd "$dir" && exec nohup setsid java -Xms512m -Xmx512m -XX:+UseSerialGC -cp "$libs/*" kafka.Kafka server.properties >log 2>&1 8>&- 9>&- </dev/null &
 			echo $! >"$dir/pid")
