@@ -229,6 +229,21 @@ func TestGrantsExplainMistakes(t *testing.T) {
 	wantMention(t, root, "revoke select on hr.people from group pay", "revoked, but")
 }
 
+func TestGrantsOfFormerHolders(t *testing.T) {
+	t.Parallel()
+	ids := map[string]string{"anna": "1", "bob": "2"}
+	root := begin(t, Options{Lake: t.TempDir(),
+		Person:  func(context.Context) (catalog.Person, error) { return catalog.Person{Name: "root", Admin: true}, nil },
+		Resolve: func(_ context.Context, name string) (string, bool, error) { return ids[name], ids[name] != "", nil },
+	})
+	ask(t, root, `create table hr.t as select 1 as n; grant select on database hr to anna;
+		grant select on hr.t to bob; grant select on hr.t to group pay`)
+	ids = map[string]string{"anna": "3"}
+	ask(t, root, "grant modify on database hr to anna")
+	wantAnswer(t, root, "show grants", "hr|anna|modify hr|anna (former holder)|select "+
+		"TABLE hr.t|bob (former holder)|select TABLE hr.t|GROUP pay|select")
+}
+
 func TestGrantsFollowNames(t *testing.T) {
 	t.Parallel()
 	root := canaryLake(t)

@@ -173,7 +173,7 @@ func (s *Session) listing(ctx context.Context, f *stmt.Fragment, n *syntax.Show,
 	case "USER FUNCTIONS":
 		return s.routines.list(ctx, f, n, out)
 	case "GRANTS":
-		return s.describer.ShowGrants(ctx, f, n, out)
+		return s.describer.ShowGrants(ctx, f, n, s.opts.resolve, out)
 	case "COLUMNS":
 		return s.describer.ShowColumns(ctx, f.Table(n.Name), out)
 	case "INDEXES":
