@@ -59,8 +59,7 @@ func (e jobEraser) purge(
 	add("cache", "task managers",
 		"each keeps the local files of a job that was killed or has moved for an hour, and while it is down", "")
 	for _, ref := range savepoints {
-		add("savepoint", ref.Key, "it is from before the erasure, and the job may fall back to it if all later "+
-			"checkpoints are damaged", fmt.Sprintf("run weir savepoint %s --dispose %d, and delete its copies", p, ref.Epoch))
+		left = append(left, keptSavepoint(p, ref))
 	}
 	for _, folder := range others {
 		add("files", folder, "this cluster cannot delete that checkpoint", "delete it if no job needs it")
@@ -180,4 +179,10 @@ func (e jobEraser) restorable(
 		return nil, err
 	}
 	return &jobmanager.Import{Manifest: from.Manifest, Committed: from.Committed, Copy: state.Copy}, nil
+}
+
+func keptSavepoint(p dataflow.Pipeline, ref checkpoint.Ref) model.Unreached {
+	return model.Unreached{Kind: "savepoint", Name: ref.Key,
+		Reason: "it is from before the erasure, and the job may fall back to it if all later checkpoints are damaged",
+		Cure:   fmt.Sprintf("run weir savepoint %s --dispose %d, and delete its copies", p, ref.Epoch)}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/tablename"
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -98,7 +99,7 @@ func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views []stri
 
 // plan returns the checked plan of a request. That of a dry run has the numbers of rows.
 func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureRequest) (plan api.Erasure, err error) {
-	if err := erasure.CheckValues(p.Identities, req.Values); err != nil {
+	if err := erase.CheckValues(p.Identities, req.Values); err != nil {
 		return plan, api.Wrap(api.InvalidRequest, err)
 	}
 	plan, err = erase.Plan(ctx, f, p, f.c.Overview().Outside(ctx, p), slices.Collect(maps.Keys(req.Values)))
@@ -107,13 +108,42 @@ func (f erasureFacts) plan(ctx context.Context, p *api.Project, req api.ErasureR
 	}
 	if err = f.Check(ctx, &plan, req.Values); err == nil && req.DryRun {
 		f.markStopped(&plan)
-		err = f.Count(ctx, &plan, req.Values)
+		err = errors.Join(f.reportSavepoints(&plan), f.Count(ctx, &plan, req.Values))
 	}
 	if err != nil {
 		return plan, err
 	}
 	err = f.reportStores(&plan)
 	return plan, err
+}
+
+// outgrown reports whether an apply may have added places that an erasure does not know.
+func (f erasureFacts) outgrown(ctx context.Context, p *api.Project, r *erasure.Record) bool {
+	if !p.At.After(r.Began) {
+		return false
+	}
+	now, err := erase.Plan(ctx, f, p, nil, slices.Collect(maps.Keys(r.Keys)))
+	return err != nil || !erase.Covers(&r.Erasure, &now)
+}
+
+// reportSavepoints names those that a plan would leave. An erasure itself reports those that it finds at its end.
+func (f erasureFacts) reportSavepoints(plan *api.Erasure) error {
+	for _, s := range plan.Steps {
+		j := f.c.Jobs.Last(dataflow.Pipeline(s.Job))
+		if s.Action != model.EraseCheckpoints || j == nil {
+			continue
+		}
+		info, err := f.c.Jobs.Job(string(j.ID))
+		if err != nil {
+			return err
+		}
+		for _, e := range info.Epochs {
+			if e.Kind == checkpoint.Savepoint {
+				plan.Report(keptSavepoint(j.Pipeline, e.Ref))
+			}
+		}
+	}
+	return nil
 }
 
 // markStopped says which steps of a plan would be blocked by a stopped job.

@@ -46,7 +46,7 @@ func (e jobEraser) traceJob(
 	}
 	reach = identity.Trace(identity.Job{
 		Name: string(j.Pipeline), Plan: p, LeafWidths: exec.LeafWidths,
-		Datasets: func(n *plan.Node) []identity.Dataset { return datasetsOfNode(n, ends) },
+		Datasets: func(n *plan.Node) []identity.Dataset { return erase.DatasetsOf(n, ends) },
 		DescribesKey: func(name string) bool {
 			op := j.Graph.Operator(dataflow.OperatorID(name))
 			return op != nil && op.Layout != nil && (op.Layout.SQLKey != nil || op.Layout.Key.Kind == dataflow.KeyColumns)
@@ -84,20 +84,6 @@ func (e jobEraser) planOf(ctx context.Context, j *fsm.Job) (*plan.Plan, error) {
 		return nil, err
 	}
 	return d.Plan(d.Parameters(j.Params))
-}
-
-func datasetsOfNode(n *plan.Node, ends map[dataflow.OperatorID][]api.Dataset) (all []identity.Dataset) {
-	own := ends[dataflow.OperatorID(n.Name)]
-	switch op := n.Op.(type) {
-	case plan.LookupTable:
-		own = []api.Dataset{lineage.Table(op.Table)}
-	case plan.Lookup:
-		own = []api.Dataset{lineage.Table(op.Table)}
-	}
-	for _, d := range own {
-		all = append(all, identity.Dataset{Name: d.String(), Table: d.Kind == api.TableDataset})
-	}
-	return all
 }
 
 // traceCode is for a Go job, of which only the declared columns of its outputs are known.

@@ -164,12 +164,16 @@ func (e *Erasures) Resume(ctx context.Context, project string, id int64) (api.Er
 	if erase.Active(r) || !r.Finished.IsZero() {
 		return r.Erasure, nil
 	}
+	p, err := e.erasable(ctx, project, 0)
+	if err != nil {
+		return r.Erasure, err
+	}
+	outgrown := newErasureFacts(e.c).outgrown(ctx, p, r)
 	err = e.whileIdle(ctx, project, func() error {
-		p, err := e.erasable(ctx, project, 0)
-		if err != nil {
+		if _, err := e.erasable(ctx, project, p.Revision); err != nil {
 			return err
 		}
-		if p.At.After(r.Began) {
+		if outgrown {
 			r.Report(api.Unreached{Kind: "project", Name: project, Reason: "it was applied after the plan was made",
 				Cure: "erase again if it has new outputs"})
 		}

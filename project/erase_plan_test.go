@@ -122,3 +122,13 @@ func TestErasureFollowsOnlyCopiesInTasks(t *testing.T) {
 		}
 	}
 }
+
+func TestErasureCoversOnlyWhatItKnows(t *testing.T) {
+	f := fakeFacts{"t": identity.Direct, "vsum": identity.Anonymous}
+	first := planOf(t, f, "topic:a t")
+	for chain, want := range map[string]bool{"topic:a t": true, "topic:a t vsum": false, "topic:b t": false} {
+		if later := planOf(t, f, chain); erase.Covers(&first, &later) != want {
+			t.Errorf("%s: want %v", chain, want)
+		}
+	}
+}

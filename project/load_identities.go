@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,13 +26,76 @@ func (l *loader) readIdentities() {
 		}
 		l.Identities = append(l.Identities, api.IdentityColumn{Identity: x.Name, Dataset: d.String(), Column: name})
 	}
-	for i, c := range l.Identities {
-		at := l.Config.Identities[i].Column.Position
-		for _, source := range erase.Unfiltered(g, l.Identities, c) {
-			l.Warnings = append(l.Warnings, l.Config.Fault(at, "%s.%s comes from %s, so people stay in it if it is "+
-				"a view, and otherwise return with a rebuild: declare \"%[3]s.COLUMN\" too", c.Dataset, c.Column, source))
+	g = lineage.NewGraph(l.Resources()) // now with the marks of copies
+	declared := slices.Clone(l.Identities)
+	for i, c := range declared {
+		if !slices.ContainsFunc(g.Writers(lineage.Parse(c.Dataset)), l.maintainsView) {
+			continue
+		}
+		if err := l.addOrigins(g, c, map[api.IdentityColumn]bool{}); err != nil {
+			l.report(l.Config.Fault(l.Config.Identities[i].Column.Position, "%v", err))
+			return
 		}
 	}
+	for i, c := range declared {
+		at := l.Config.Identities[i].Column.Position
+		for _, source := range erase.Unfiltered(g, l.Identities, c) {
+			l.Warnings = append(l.Warnings, l.Config.Fault(at, "%s.%s comes from %s, so erased people return "+
+				"with a rebuild: declare \"%[3]s.COLUMN\" too", c.Dataset, c.Column, source))
+		}
+	}
+}
+
+func (l *loader) maintainsView(w lineage.Writer) bool {
+	refreshes := func(d *DAG) bool { return d.refresh && d.Definition.Name == w.Resource.Name }
+	return w.Output.Mode == api.WriteView || w.Resource.Kind == api.DAGResource && slices.ContainsFunc(l.DAGs, refreshes)
+}
+
+// addOrigins gives the identity of a column to all that it is a copy of. The view of a job must have such origins,
+// because it loses rows only together with its inputs.
+func (l *loader) addOrigins(g *lineage.Graph, c api.IdentityColumn, seen map[api.IdentityColumn]bool) error {
+	if seen[c] {
+		return nil
+	}
+	seen[c] = true
+	if !slices.Contains(l.Identities, c) {
+		l.Identities = append(l.Identities, c)
+	}
+	for _, w := range g.Writers(lineage.Parse(c.Dataset)) {
+		from, copied, err := l.originsOf(w, c)
+		switch {
+		case err != nil:
+			return err
+		case copied:
+			for _, origin := range from {
+				if err := l.addOrigins(g, origin, seen); err != nil {
+					return err
+				}
+			}
+		case w.Resource.Kind == api.JobResource && w.Output.Mode == api.WriteView:
+			var names []string
+			for _, origin := range from {
+				names = append(names, fmt.Sprintf("%q", origin.Dataset+"."+origin.Column))
+			}
+			return fmt.Errorf("%s.%s is not a plain copy of an input's column, so an erasure cannot start from it: "+
+				"declare %s instead", c.Dataset, c.Column, cmp.Or(strings.Join(names, " or "), "a column of its source"))
+		}
+	}
+	return nil
+}
+
+func (l *loader) originsOf(w lineage.Writer, c api.IdentityColumn) (from []api.IdentityColumn, copied bool, _ error) {
+	for _, j := range l.Jobs {
+		if w.Resource.Kind == api.JobResource && j.Name == w.Resource.Name && j.Definition != nil {
+			p, err := j.Definition.Plan(j.Params)
+			if err != nil {
+				return nil, false, err
+			}
+			return erase.OriginsInJob(p, l.connectors, c)
+		}
+	}
+	from, copied = erase.Origins(w.Output, c)
+	return from, copied, nil
 }
 
 // findIdentity splits DATASET.COLUMN. The column may be the path of a struct's field.

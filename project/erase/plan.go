@@ -85,6 +85,20 @@ func Plan(
 	return p.Erasure, p.err
 }
 
+// Covers reports whether an erasure has all the columns and places of a later plan.
+func Covers(e, later *api.Erasure) bool {
+	named := map[string]bool{}
+	for _, s := range e.Steps {
+		named[s.Dataset], named[s.Job] = true, true
+	}
+	for _, u := range e.Unreached {
+		named[u.Name] = true
+	}
+	return !slices.ContainsFunc(later.Columns, func(c api.IdentityColumn) bool { return !slices.Contains(e.Columns, c) }) &&
+		!slices.ContainsFunc(later.Steps, func(s api.ErasureStep) bool { return !named[s.Dataset] || !named[s.Job] }) &&
+		!slices.ContainsFunc(later.Unreached, func(u api.Unreached) bool { return !named[u.Name] })
+}
+
 func (p *planner) place(name string) *place {
 	if p.places[name] == nil {
 		p.places[name] = new(place)

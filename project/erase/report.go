@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/api"
@@ -38,28 +39,32 @@ func Describe(w io.Writer, e api.Erasure) {
 	if e.ID != 0 && e.Finished.IsZero() && slices.ContainsFunc(e.Steps, isSink) {
 		fmt.Fprintf(w, "  %swork/%d (files): it has their keys until all sinks have the deletes\n", erasure.Dir, e.ID)
 	}
+	var unmatched []string
 	for _, u := range e.Unreached {
+		if u.Kind == unmatchedKind {
+			unmatched = append(unmatched, u.Name)
+			continue
+		}
 		fmt.Fprintf(w, "  %s (%s): %s\n", u.Name, u.Kind, u.Reason)
 		if u.Cure != "" {
 			fmt.Fprintf(w, "    help: %s\n", u.Cure)
 		}
 	}
 	if e.ID == 0 {
-		warnOfPlan(w, e)
+		warnOfPlan(w, e, unmatched)
 	}
 }
 
 // warnOfPlan writes the reasons not to start an erasure yet.
-func warnOfPlan(w io.Writer, plan api.Erasure) {
-	found := false
+func warnOfPlan(w io.Writer, plan api.Erasure, unmatched []string) {
 	for _, s := range plan.Steps {
-		found = found || s.Rows > 0
 		if s.Blocked != "" {
 			fmt.Fprintf(w, "warning: the erasure cannot finish, because %s\n", s.Blocked)
 		}
 	}
-	if !found {
-		fmt.Fprintln(w, "warning: no current row was found: check the values, which are compared exactly")
+	if unmatched != nil {
+		fmt.Fprintf(w, "warning: no current row was found for %s: check the values, which are compared exactly\n",
+			strings.Join(unmatched, ", "))
 	}
 }
 

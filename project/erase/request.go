@@ -10,13 +10,14 @@ import (
 // ParseValues returns the values of some arguments and of the lines of a file, by identity. Its errors quote none.
 //
 // It refuses what a spreadsheet leaves around a value in a file, because that would match nobody.
-func ParseValues(args []string, file string) (map[string][]string, error) {
-	values := map[string][]string{}
+func ParseValues(args []string, file string) (map[string][]string, Places, error) {
+	values, places := map[string][]string{}, Places{}
 	for i, pair := range args {
 		name, value, err := splitPair(pair)
 		if err != nil {
-			return nil, fmt.Errorf("argument %d %w", i+1, err)
+			return nil, nil, fmt.Errorf("argument %d %w", i+1, err)
 		}
+		places[position(name, len(values[name]))] = fmt.Sprint("argument ", i+1)
 		values[name] = append(values[name], value)
 	}
 	file = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(strings.TrimPrefix(file, "\ufeff"))
@@ -30,11 +31,12 @@ func ParseValues(args []string, file string) (map[string][]string, error) {
 				"remove that, or give the value as an argument")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("line %d of the file %w", i+1, err)
+			return nil, nil, fmt.Errorf("line %d of the file %w", i+1, err)
 		}
+		places[position(name, len(values[name]))] = fmt.Sprint("line ", i+1)
 		values[name] = append(values[name], value)
 	}
-	return values, nil
+	return values, places, nil
 }
 
 func splitPair(pair string) (name, value string, err error) {

@@ -3,7 +3,9 @@ package erase
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/api"
@@ -36,6 +38,21 @@ func TypeOf(schema *column.Schema, dataset, path string) (*column.Type, error) {
 	return t, nil
 }
 
+// CheckValues is that of the package erasure, but lists the declared identities after an unknown one.
+func CheckValues(declared []api.IdentityColumn, values map[string][]string) error {
+	known := map[string]bool{}
+	for _, c := range declared {
+		known[c.Identity] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if len(known) > 0 && !known[name] {
+			return fmt.Errorf("no column has the identity %q: use %s, or declare it under identities in weir.yaml",
+				name, strings.Join(slices.Sorted(maps.Keys(known)), " or "))
+		}
+	}
+	return erasure.CheckValues(declared, values)
+}
+
 // Check refuses identity columns that a table lacks, and values that its integer columns would miss.
 func (t Tables) Check(ctx context.Context, plan *api.Erasure, values map[string][]string) error {
 	for _, s := range plan.Steps {
@@ -65,7 +82,7 @@ func (t Tables) Check(ctx context.Context, plan *api.Erasure, values map[string]
 	return nil
 }
 
-// Count sets how many rows the steps of a plan would delete now. It stores nothing.
+// Count sets how many rows the steps of a plan would delete now, and reports the values without any. It stores nothing.
 func (t Tables) Count(ctx context.Context, plan *api.Erasure, values map[string][]string) error {
 	scratch := deltalake.NewMemoryStore(clock.Wall().Now)
 	r, err := erasure.Begin(ctx, scratch, *plan, values)
@@ -76,17 +93,20 @@ func (t Tables) Count(ctx context.Context, plan *api.Erasure, values map[string]
 	if err != nil {
 		return err
 	}
+	found := map[person]bool{}
 	for i, s := range plan.Steps {
 		if s.Action != model.EraseRows {
 			continue
 		}
 		table, err := t.open(ctx, s.Dataset)
 		if table != nil {
-			plan.Steps[i].Rows, err = table.Latest().CountRows(ctx, matcherOf(l, r, &s))
+			m := notingMatcher{matcherOf(l, r, &s), r.ColumnsOf(s.Dataset), found}
+			plan.Steps[i].Rows, err = table.Latest().CountRows(ctx, m)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Dataset, err)
 		}
 	}
+	reportUnmatched(plan, values, found)
 	return nil
 }

@@ -16,7 +16,7 @@ func TestErasureFiltersOrReportsSources(t *testing.T) {
 	f.Env = append(f.Env, "WEIR_ENV=prod")
 	f.Write("weir.yaml", `project: p
 topics: {cars: {partitions: 1}, calls: {partitions: 1}}
-identities: {person: ["topic:cars.who", "topic:calls.who", "files:`+csv+`.who", "files:`+log+`.who"]}
+identities: {person: [s.cars.who, s.people.id, "topic:calls.who", "files:`+csv+`.who", "files:`+log+`.who"]}
 environments: {prod: {cluster: '`+startProduction(t)+"'}}\n")
 	f.Write("filtered.sql", `
 CREATE TABLE visits (n INT, who BIGINT) WITH ('connector' = 'files', 'path' = '`+csv+`',
@@ -25,6 +25,10 @@ CREATE TABLE cars (car STRING, who BIGINT, PRIMARY KEY (car) NOT ENFORCED)
 WITH ('connector' = 'upsert-kafka', 'topic' = 'cars', 'key.format' = 'raw', 'value.fields-include' = 'EXCEPT_KEY');
 CREATE MATERIALIZED VIEW s.visits AS SELECT n FROM visits;
 CREATE MATERIALIZED VIEW s.cars AS SELECT * FROM cars;`)
+	landing := newFolder(t)
+	landing.Write("people.json", "{\"id\":42}\n{\"id\":7}\n")
+	f.Write("people.sql", "CREATE STREAMING TABLE s.people AS SELECT * FROM STREAM read_files('"+landing.Dir+
+		"', format => 'json', schema => 'id BIGINT')")
 	f.Write("missed.sql", `
 CREATE TABLE calls (n BIGINT, who AS n + 1) WITH ('connector' = 'kafka', 'topic' = 'calls');
 CREATE TABLE log (who BIGINT) WITH ('connector' = 'tail', 'path' = '`+log+`', 'format' = 'json');
@@ -36,6 +40,7 @@ a={"who":"042"}
 b={"who":7}`, "topic", "write", "cars", "--key-separator", "="))(t)
 	f.answers("49", "select sum(who) from s.cars")
 	f.answers("3", "select sum(n) from s.visits")
+	f.answers("49", "select sum(id) from s.people")
 
 	report := f.Weir("erase", "person=42", "--yes")
 	if !strings.Contains(report, "the connector tail cannot") || !strings.Contains(report, "does not declare who") ||
@@ -43,7 +48,9 @@ b={"who":7}`, "topic", "write", "cars", "--key-separator", "="))(t)
 		t.Errorf("the report is\n%s", report)
 	}
 	f.Weir("verify", "s.cars")
-	f.Weir("rebuild", "s.cars", "s.visits", "--yes")
+	f.answers("7", "select sum(id) from s.people")
+	f.Weir("rebuild", "s.cars", "s.visits", "s.people", "--yes")
+	f.answers("7", "select sum(id) from s.people")
 	f.answers("b", "select string_agg(car) from s.cars")
 	f.answers("2", "select sum(n) from s.visits")
 }

@@ -22,7 +22,7 @@ func TestEraseCommand(t *testing.T) {
 	f.Weir("sql", "create table crm.people as select 700000 + i as id from range(10010) t(i)")
 	f.Write("people.sql", "CREATE MATERIALIZED VIEW silver.people AS SELECT id AS who FROM crm.people;")
 	f.Refuses("is not a column of a dataset", "apply")
-	f.Edit("weir.yaml", "persons", "people")
+	f.Edit("weir.yaml", "crm.persons.id", "silver.people.who")
 	f.Weir("apply", "--yes")
 	f.answers("1", "select count(*) from silver.people where who = 700042")
 
@@ -32,20 +32,24 @@ func TestEraseCommand(t *testing.T) {
 	}
 	file := newFolder(t).Write("people.txt", people.String())
 	f.Refuses("leading zeros", "erase", "person=042", "--yes")
-	f.Refuses("no column has the identity", "erase", "user=42", "--yes")
+	f.Refuses("use person, or declare", "erase", "user=42", "--yes")
 	f.Refuses("give --yes", "erase", "--from", file)
 	if plan := f.Weir("erase", "--from", file, "--dry-run"); !strings.Contains(plan, "(10000 found)") {
 		t.Errorf("the plan is\n%s", plan)
 	}
+	typo := newFolder(t).Write("typo.txt", "person=700001\n\nperson=70002\nperson=700003\n")
+	shows(t, f.Weir("erase", "person=700004", "person=5", "--from", typo, "--dry-run"), "found for argument 2, line 3:")
 	f.answers("10010", "select count(*) from crm.people")
 
 	f.Weir("stop", "people")
-	shows(t, f.Weir("erase", "person=1", "--dry-run"), "no current row was found", "weir restore people")
+	shows(t, f.Weir("erase", "person=1", "--dry-run"), "no current row was found", "weir restore people",
+		"savepoint people --dispose")
 	f.Refuses("weir erase --resume 1", "erase", "--from", file, "--yes")
 	f.answers("10", "select count(*) from crm.people")
 	f.Weir("apply", "--yes")
 	report := f.Weir("erase", "--resume", "1")
-	if !strings.Contains(report, "savepoint people --dispose") || !strings.Contains(report, "silver.people: time travel ends") {
+	if !strings.Contains(report, "savepoint people --dispose") || !strings.Contains(report, "silver.people: time travel ends") ||
+		strings.Contains(report, "applied after") {
 		t.Errorf("the report is\n%s", report)
 	}
 	f.answers("10,700009", "select count(*), max(who) from silver.people")

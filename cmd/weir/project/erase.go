@@ -72,7 +72,7 @@ func (e *eraser) run(cmd *cobra.Command, args []string) error {
 		}
 		return e.await(ctx, e.resume)
 	}
-	values, err := e.readValues(cmd.InOrStdin(), args)
+	values, places, err := e.readValues(cmd.InOrStdin(), args)
 	if err != nil {
 		return err
 	}
@@ -85,6 +85,7 @@ func (e *eraser) run(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+	places.Locate(&plan)
 	if e.dry {
 		return e.Print(plan, func(w io.Writer) { erase.Describe(w, plan) })
 	}
@@ -103,7 +104,7 @@ func (e *eraser) run(cmd *cobra.Command, args []string) error {
 }
 
 // readValues returns those of the arguments and of --from, by identity. Its errors quote none.
-func (e *eraser) readValues(stdin io.Reader, args []string) (_ map[string][]string, err error) {
+func (e *eraser) readValues(stdin io.Reader, args []string) (_ map[string][]string, _ erase.Places, err error) {
 	var text []byte
 	if e.from == "-" {
 		text, err = io.ReadAll(stdin)
@@ -111,7 +112,7 @@ func (e *eraser) readValues(stdin io.Reader, args []string) (_ map[string][]stri
 		text, err = os.ReadFile(e.from)
 	}
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	return erase.ParseValues(args, string(text))
 }

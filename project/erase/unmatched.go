@@ -1,0 +1,83 @@
+package erase
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+)
+
+const (
+	unmatchedKind = "value" // of the entries of a dry run for the values that no row has
+	maxUnmatched  = 1000    // further ones are only counted
+)
+
+// position names a value of a request without quoting it.
+func position(identity string, i int) string { return fmt.Sprintf("value %d of %s", i+1, identity) }
+
+// Places has the argument or the line of each value, by its position in the request.
+type Places map[string]string
+
+// Locate replaces the positions of a plan's unmatched values with their places.
+func (p Places) Locate(plan *api.Erasure) {
+	for i, u := range plan.Unreached {
+		if u.Kind == unmatchedKind && p[u.Name] != "" {
+			plan.Unreached[i].Name = p[u.Name]
+		}
+	}
+}
+
+type person struct{ identity, value string }
+
+// A notingMatcher notes whose rows it has matched.
+type notingMatcher struct {
+	deltalake.RowMatcher
+	columns []api.IdentityColumn
+	found   map[person]bool
+}
+
+func (m notingMatcher) Rows(b *column.Batch) ([]int32, error) {
+	rows, err := m.RowMatcher.Rows(b)
+	for _, c := range m.columns {
+		v := fieldAt(&column.Vector{Type: b.Schema.Struct(), Len: b.Len, Children: b.Columns}, c.Column)
+		for _, row := range rows {
+			if v != nil && !v.Null(int(row)) {
+				m.found[person{c.Identity, string(column.ScalarAt(v, int(row)).AppendText(nil))}] = true
+			}
+		}
+	}
+	return rows, err
+}
+
+// fieldAt returns the field of a struct at a path, or nil.
+func fieldAt(v *column.Vector, path string) *column.Vector {
+	if i := column.FieldIndex(v.Type.Fields, path); i >= 0 {
+		return v.Member(i)
+	}
+	first, rest, _ := strings.Cut(path, ".")
+	if i := column.FieldIndex(v.Type.Fields, first); i >= 0 {
+		return fieldAt(v.Member(i), rest)
+	}
+	return nil
+}
+
+func reportUnmatched(plan *api.Erasure, values map[string][]string, found map[person]bool) {
+	var names []string
+	for _, identity := range slices.Sorted(maps.Keys(values)) {
+		for i, value := range values[identity] {
+			if !found[person{identity, value}] {
+				names = append(names, position(identity, i))
+			}
+		}
+	}
+	if len(names) > maxUnmatched {
+		names = append(names[:maxUnmatched], fmt.Sprintf("%d more", len(names)-maxUnmatched))
+	}
+	for _, name := range names {
+		plan.Report(api.Unreached{Kind: unmatchedKind, Name: name, Reason: "no current row of a table has it"})
+	}
+}
