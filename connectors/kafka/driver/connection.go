@@ -128,7 +128,7 @@ func credential(props map[string]string, name string) secret.Value {
 			if err != nil {
 				login, _ = parseJAAS(props[jaasConfig]) // saslMechanism reports this error
 			}
-			return login.options[option]
+			return login.jaasOptions[option]
 		})
 	case props[originPrefix+name] == pastedFile:
 		first, _ := ParseProperties(props[pastedFile]) // gather reports this error

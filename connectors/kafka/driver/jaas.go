@@ -42,8 +42,8 @@ var (
 
 // A jaasLogin is the value of jaasConfig.
 type jaasLogin struct {
-	module  string // without its package, which Flink and Spark shade
-	options map[string]string
+	module      string // without its package, which Flink and Spark shade
+	jaasOptions map[string]string
 }
 
 func parseJAAS(text string) (jaasLogin, error) {
@@ -57,7 +57,7 @@ func parseJAAS(text string) (jaasLogin, error) {
 	}
 	login := jaasLogin{entry[1], map[string]string{}}
 	for _, m := range jaasOption.FindAllStringSubmatch(entry[2], -1) {
-		login.options[m[1]] = unescapeJava(m[2]+m[3]) + m[4]
+		login.jaasOptions[m[1]] = unescapeJava(m[2]+m[3]) + m[4]
 	}
 	return login, nil
 }
@@ -68,7 +68,7 @@ func (l jaasLogin) check(mechanism string) error {
 	if accepted == nil {
 		accepted = []string{"username", "password", "serviceName", "tokenauth"}
 	}
-	for _, name := range slices.Sorted(maps.Keys(l.options)) {
+	for _, name := range slices.Sorted(maps.Keys(l.jaasOptions)) {
 		if !slices.Contains(accepted, name) && (mechanism != oauthBearer || !strings.HasPrefix(name, extensionPrefix)) {
 			return fmt.Errorf("kafka: %s has the option %s, and the sasl.mechanism %s takes only %s",
 				jaasConfig, name, mechanism, strings.Join(accepted, ", "))

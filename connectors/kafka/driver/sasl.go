@@ -78,16 +78,16 @@ func saslMechanism(props map[string]string) (sasl.Mechanism, error) {
 	case name == oauthBearer:
 		return newOAuthMechanism(props)
 	case name == mskIAM:
-		return newIAMMechanism(login.options), nil
+		return newIAMMechanism(login.jaasOptions), nil
 	case name == gssapi:
-		return newKerberosMechanism(props, login.options), nil
+		return newKerberosMechanism(props, login.jaasOptions), nil
 	}
 	user, password := credential(props, "sasl.username"), credential(props, "sasl.password")
 	if user.Reveal() == "" {
 		return nil, fmt.Errorf("kafka: security.protocol is %s but sasl.username is not set", props["security.protocol"])
 	}
 	scramAuth := func(context.Context) (scram.Auth, error) {
-		return scram.Auth{User: user.Reveal(), Pass: password.Reveal(), IsToken: login.options["tokenauth"] == "true"}, nil
+		return scram.Auth{User: user.Reveal(), Pass: password.Reveal(), IsToken: login.jaasOptions["tokenauth"] == "true"}, nil
 	}
 	switch name {
 	case "SCRAM-SHA-256":

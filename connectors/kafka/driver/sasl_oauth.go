@@ -65,7 +65,7 @@ func (b *bearer) current(ctx context.Context) (*oauth2.Token, error) {
 func saslExtensions(props map[string]string) (map[string]string, error) {
 	login, err := parseJAAS(props[jaasConfig])
 	all := map[string]string{}
-	for option, value := range login.options {
+	for option, value := range login.jaasOptions {
 		if name, ok := strings.CutPrefix(option, extensionPrefix); ok {
 			all[name] = value
 		}
