@@ -60,13 +60,16 @@ func (l *Lake) Tables(ctx context.Context, database string) ([]string, error) {
 	}), err
 }
 
+// isHidden reports whether a folder of the lake cannot be a database. It is not found, whatever the rights are.
+func isHidden(folder string) bool { return strings.HasPrefix(folder, "_") }
+
 // database checks for any right in a database, and returns its name as the lake spells it.
 func (l *Lake) database(ctx context.Context, name string) (string, error) {
-	if err := l.rights.May(l.who, name, catalog.Browse); err != nil {
+	if err := l.rights.May(l.who, name, catalog.Browse); err != nil && !isHidden(name) {
 		return "", err
 	}
 	spelled, there, err := l.names.Spelled(ctx, "", name, false)
-	if err == nil && !there {
+	if err == nil && (!there || isHidden(name)) {
 		err = api.Errorf(api.NotFound, "there is no database %q", name)
 	}
 	return spelled, err
@@ -74,7 +77,7 @@ func (l *Lake) database(ctx context.Context, name string) (string, error) {
 
 // open returns the entry of a table and its store, which is nil for a view.
 func (l *Lake) open(ctx context.Context, database, name string) (*catalog.Entry, deltalake.Store, error) {
-	if err := l.rights.Read(ctx, l.who, catalog.OnTable(database, name)); err != nil {
+	if err := l.rights.Read(ctx, l.who, catalog.OnTable(database, name)); err != nil && !isHidden(database) {
 		return nil, nil, err
 	}
 	database, err := l.database(ctx, database)
