@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/url"
 	"os/user"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,10 +25,12 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/weirstream/weir/sql/connect/wire"
 )
 
 const (
-	service     = "/spark.connect.SparkConnectService/"
+	service     = "/" + wire.Service + "/"
 	defaultPort = "15002"
 	client      = "weir"
 )
@@ -86,7 +87,7 @@ func Dial(address string) (*Client, error) {
 	}
 	c.conn, err = grpc.NewClient("dns:///"+c.address, grpc.WithTransportCredentials(safe), grpc.WithUserAgent(client),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 5 * time.Minute, Timeout: time.Minute}),
-		grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{}), grpc.MaxCallRecvMsgSize(1<<30)))
+		grpc.WithDefaultCallOptions(grpc.ForceCodec(wire.Codec{}), grpc.MaxCallRecvMsgSize(1<<30)))
 	return c, err
 }
 
@@ -94,16 +95,31 @@ func Dial(address string) (*Client, error) {
 func (c *Client) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	var answer message
-	_ = c.conn.Invoke(c.with(ctx), service+"ReleaseSession", message(slices.Concat(c.me(), field(3, []byte(client)))), &answer) // Spark ends it after an hour, too
+	m := &wire.ReleaseSessionRequest{SessionID: c.session, UserContext: c.me(), ClientType: client}
+	_ = c.conn.Invoke(c.with(ctx), service+"ReleaseSession", m, new([]byte)) // Spark ends it after an hour, too
 	return c.conn.Close()
 }
 
-// me are the first two fields of every request.
-func (c *Client) me() message {
-	who := []byte(c.who)
-	return slices.Concat(field(1, []byte(c.session)), field(2, field(1, who), field(2, who)))
-}
+func (c *Client) me() *wire.UserContext { return &wire.UserContext{UserID: c.who, UserName: c.who} }
+
+// These are the messages of ExecutePlan with their relations left encoded, because Spark may answer with any kind.
+type (
+	request struct {
+		SessionID   string            `pb:"1"`
+		UserContext *wire.UserContext `pb:"2"`
+		Plan        *plan             `pb:"3"`
+		ClientType  string            `pb:"4"`
+		OperationID string            `pb:"6"`
+	}
+	plan struct {
+		Root    []byte        `pb:"1"`
+		Command *wire.Command `pb:"2"`
+	}
+	response struct {
+		ArrowBatch       *wire.ArrowBatch     `pb:"2"`
+		SQLCommandResult *wire.Result[[]byte] `pb:"5"`
+	}
+)
 
 func (c *Client) with(ctx context.Context) context.Context {
 	return metadata.NewOutgoingContext(ctx, c.headers)
@@ -114,21 +130,21 @@ func (c *Client) with(ctx context.Context) context.Context {
 func (c *Client) Run(ctx context.Context, text string, take func(arrow.RecordBatch) error) (answered bool, err error) {
 	// What changes something is done at once, and its answer comes back as a relation; of a
 	// query the relation is the query itself.
-	var relation message
-	if err := c.execute(ctx, field(2, field(5, field(6, field(10, field(1, []byte(text)))))), func(m message) error {
-		if r := m.get(5); r != nil {
-			relation = r.get(1)
+	var relation []byte
+	command := &wire.Command{SQLCommand: &wire.SQLCommand{Input: &wire.Relation{SQL: &wire.SQL{Query: text}}}}
+	if err := c.execute(ctx, &plan{Command: command}, func(m *response) error {
+		if m.SQLCommandResult != nil {
+			relation = m.SQLCommandResult.Result
 		}
 		return nil
 	}); err != nil || relation == nil {
 		return false, err
 	}
-	err = c.execute(ctx, field(1, relation), func(m message) error {
-		batch := m.get(2).get(2)
-		if batch == nil {
+	err = c.execute(ctx, &plan{Root: relation}, func(m *response) error {
+		if m.ArrowBatch == nil {
 			return nil
 		}
-		r, err := ipc.NewReader(bytes.NewReader(batch))
+		r, err := ipc.NewReader(bytes.NewReader(m.ArrowBatch.Data))
 		if err != nil {
 			return fmt.Errorf("spark: its answer: %w", err)
 		}
@@ -148,40 +164,46 @@ func (c *Client) Run(ctx context.Context, text string, take func(arrow.RecordBat
 }
 
 // execute runs a plan. When the context ends Spark is told to end it.
-func (c *Client) execute(ctx context.Context, plan message, take func(message) error) error {
-	id := field(6, []byte(uuid.NewString()))
+func (c *Client) execute(ctx context.Context, p *plan, take func(*response) error) error {
+	id := uuid.NewString()
 	call, stop := context.WithCancel(c.with(ctx))
 	defer stop()
 	stream, err := c.conn.NewStream(call, &grpc.StreamDesc{ServerStreams: true}, service+"ExecutePlan")
 	if err == nil {
-		err = stream.SendMsg(message(slices.Concat(c.me(), field(3, plan), field(4, []byte(client)), id)))
+		err = stream.SendMsg(&request{c.session, c.me(), p, client, id})
 	}
 	if err == nil {
 		err = stream.CloseSend()
 	}
 	for err == nil {
-		var m message
-		if err = stream.RecvMsg(&m); err == nil {
-			err = take(m)
+		var data []byte
+		var m response
+		if err = stream.RecvMsg(&data); err == nil {
+			err = wire.UnmarshalDeclared(data, &m)
+		}
+		if err == nil {
+			err = take(&m)
 		}
 	}
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
 	if ctx.Err() != nil {
-		c.interrupt(id.get(6))
+		c.interrupt(id)
 		return ctx.Err()
 	}
 	return c.explain(err)
 }
 
 // interrupt ends an operation whose caller has gone.
-func (c *Client) interrupt(operation []byte) {
+func (c *Client) interrupt(operation string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	const byID = 3
-	var answer message
-	_ = c.conn.Invoke(c.with(ctx), service+"Interrupt", message(slices.Concat(c.me(), field(3, []byte(client)), number(4, byID), field(6, operation))), &answer)
+	m := &wire.InterruptRequest{
+		SessionID: c.session, UserContext: c.me(), ClientType: client,
+		InterruptType: wire.InterruptOperationID, OperationID: operation,
+	}
+	_ = c.conn.Invoke(c.with(ctx), service+"Interrupt", m, new([]byte))
 }
 
 // explain returns what Spark says of a mistake, without the plan that follows it.
