@@ -173,13 +173,18 @@ func (t *translator) selection(
 // answer runs a query, or with a prefix explains it.
 func (t *translator) answer(ctx context.Context, f *stmt.Fragment, prefix string, q *syntax.Query, out Output) error {
 	o := t.options(ctx, f)
-	o.Readable = true
+	inner, history := unwrap(out)
+	columnar, isColumnar := inner.(*Result)
+	o.Readable = !isColumnar
 	rows, err := t.selection(ctx, f, q, o)
 	switch {
 	case err != nil:
 		return err
 	case prefix != "":
 		return t.s.answer(ctx, duck.Query{Text: prefix + rows.Text, Args: rows.Args}, &explained{out, t.s})
+	case isColumnar:
+		history.Rows, err = columnar.spool(ctx, t.s.db, rows)
+		return err
 	case t.s.opts.Parquet != nil:
 		return t.s.sendParquet(ctx, rows.Query, out)
 	}

@@ -91,15 +91,21 @@ func (p *probe) take(_ context.Context, _ *Session, _ duck.Query, cols []Column)
 	return 0, p.Columns(cols)
 }
 
-// answer gives the result of a query to out.
-func (s *Session) answer(ctx context.Context, q duck.Query, out Output) error {
-	inner, history := out, &Statement{}
+// unwrap returns the Output that the caller of a statement gave, and the statement's entry in the history.
+func unwrap(out Output) (inner Output, history *Statement) {
+	inner, history = out, &Statement{}
 	if staged, ok := inner.(*stagedOutput); ok {
 		inner = staged.Output
 	}
 	if c, ok := inner.(*counted); ok {
 		inner, history = c.Output, c.of
 	}
+	return inner, history
+}
+
+// answer gives the result of a query to out.
+func (s *Session) answer(ctx context.Context, q duck.Query, out Output) error {
+	inner, history := unwrap(out)
 	isQuery := slices.Contains(queryVerbs, syntax.Verb(q.Text))
 	if _, ok := inner.(Incremental); ok && isQuery {
 		return s.db.StreamIncrementally(ctx, q, out)

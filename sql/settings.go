@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column/spark"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
@@ -119,6 +120,17 @@ func duckZoneName(zone *time.Location) (string, error) {
 		return fmt.Sprintf("Etc/GMT%+d", -offset/column.MicrosPerHour), nil
 	}
 	return "", fmt.Errorf("the dialect duckdb has no time zone %s: name a region, such as Asia/Kolkata", zone)
+}
+
+// Set is SET key = value of Spark's dialect. It is no part of the query history.
+func (s *Session) Set(ctx context.Context, key, value string) error {
+	f := s.fragment("", syntax.Span{}).In(syntax.Spark)
+	return s.semantics.set(ctx, f, &syntax.Option{Key: key, Value: value}, &result.Shape{})
+}
+
+// Reset undoes Set.
+func (s *Session) Reset(key string) error {
+	return s.semantics.reset(&syntax.Reset{Key: key}, &result.Shape{})
 }
 
 // SetTimeZone sets the session's time zone.

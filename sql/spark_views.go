@@ -24,12 +24,13 @@ import (
 
 // This file has the temporary views of the dialects spark and flink.
 
-// A temporaryView is a query, or else files.
+// A temporaryView is a query, files, or the rows of Session.Keep.
 type temporaryView struct {
 	query    *syntax.Query
 	names    []syntax.Ident
 	settings dialect.Settings // that the query was created with
 	files    *external.FileSource
+	kept     *ducksql.Table
 }
 
 // temporary returns the temporary view of a name, or nil. The translator may be nil.
@@ -50,6 +51,8 @@ func (t *translator) table(ctx context.Context, f *stmt.Fragment, x syntax.Table
 	case name.AsOf != nil:
 		return nil, f.ErrorAt(name.AsOf.Span, "the temporary view %s has no versions: name a table with its database",
 			name.Name)
+	case v.kept != nil:
+		return v.kept, nil
 	case v.files != nil:
 		return t.s.external.Read(ctx, v.files)
 	default:

@@ -34,8 +34,8 @@ type Options struct {
 	Replay   Replay
 }
 
-// names returns the options of the resolver.
-func (o Options) names() resolve.Options {
+// Names returns the options of the resolver.
+func (o Options) Names() resolve.Options {
 	names := resolve.Options{
 		Scope: o.Scope, Routine: o.Routine, Variable: o.Variable, Parameter: o.Parameter, Session: o.Session,
 		PadChars: o.PadChars, SparkNames: o.SparkNames, Note: o.Note, Groups: o.Groups,
@@ -114,7 +114,7 @@ type Query struct {
 func Print(q *syntax.Query, o Options) (*Query, error) { return new(Statement).Print(q, o) }
 
 func (p *printer) result(q *syntax.Query) *Query {
-	tree := resolved(resolve.Query(q, p.names()))
+	tree := resolved(resolve.Query(q, p.Names()))
 	s := p.rows().query(tree)
 	out := &Query{Ranking: p.ranking(s)}
 	names := make([]string, len(s.columns))

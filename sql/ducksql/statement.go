@@ -75,13 +75,13 @@ func (p *printer) rows() *scope {
 
 // value prints an expression over Options.Rows.
 func (p *printer) value(x syntax.Expr) value {
-	return p.rows().expr(resolved(resolve.Value(x, p.names())))
+	return p.rows().expr(resolved(resolve.Value(x, p.Names())))
 }
 
 // Condition prints an expression as WHERE evaluates it: the text is true exactly where the expression is.
 func (st *Statement) Condition(x syntax.Expr, o Options) (text string, err error) {
 	err = st.run(o, func(p *printer) {
-		text = strings.Join(filter(p.rows().conjuncts(resolved(resolve.Condition(x, p.names())))), " AND ")
+		text = strings.Join(filter(p.rows().conjuncts(resolved(resolve.Condition(x, p.Names())))), " AND ")
 	})
 	return text, err
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/apache/arrow-go/v18/arrow"
-	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -15,15 +14,7 @@ import (
 
 // encode returns a batch as an Arrow IPC stream.
 func encode(b *column.Batch) ([]byte, error) {
-	schema := arrow.NewSchema(arrowcol.Fields(b.Schema.Fields), nil)
-	columns := make([]arrow.Array, len(b.Columns))
-	for i, v := range b.Columns {
-		columns[i] = array.MakeFromData(arrowcol.FromVector(v, schema.Field(i).Type))
-	}
-	var out bytes.Buffer
-	w := ipc.NewWriter(&out, ipc.WithSchema(schema))
-	err := errors.Join(w.Write(array.NewRecordBatch(schema, columns, int64(b.Len))), w.Close())
-	return out.Bytes(), err
+	return arrowcol.Encode(arrowcol.Record(b, arrowcol.Fields(b.Schema.Fields)))
 }
 
 // decode returns the one column of an Arrow IPC stream, which the worker has given the type and the length.

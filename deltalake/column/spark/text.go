@@ -63,14 +63,22 @@ func AppendText(b []byte, v *column.Vector, i int) []byte {
 type Display struct {
 	Zone   *LocalTime
 	Legacy bool // without ANSI mode, a decimal below 0.000001 has an exponent
+	Pretty bool // as DataFrame.show: NULL in capitals, bytes in hexadecimal, and variants as JSON
 }
 
 // AppendText writes row i of a vector as Spark's cast to a string does.
 func (d Display) AppendText(b []byte, v *column.Vector, i int) []byte {
 	if v == nil || v.Null(i) {
+		if d.Pretty {
+			return append(b, "NULL"...)
+		}
 		return append(b, "null"...)
 	}
 	switch t, x := v.Type, column.ScalarAt(v, i); {
+	case d.Pretty && t.Kind == column.KindBinary:
+		return fmt.Appendf(b, "[% X]", v.Bytes(i))
+	case d.Pretty && t.IsVariant():
+		return fmt.Append(b, v.Value(i))
 	case x.Kind == column.FloatScalar:
 		return AppendFloat(b, x.Real, FloatBits(t))
 	case d.Legacy && t.Scale > 6 && x.Decimal.Fits(t.Scale-6):

@@ -67,6 +67,10 @@ func FromVector(v *column.Vector, t arrow.DataType) arrow.ArrayData {
 	add := func(b []byte) { buffers = append(buffers, memory.NewBufferBytes(b)) }
 	var children []arrow.ArrayData
 	switch t := t.(type) {
+	case *arrow.NullType:
+		buffers[0], nulls = nil, v.Len
+	case *arrow.MonthIntervalType:
+		add(arrow.GetBytes(converted[int32](v.Longs)))
 	case *arrow.BooleanType:
 		add(bitmap(v.Bools))
 	case *arrow.Int8Type:
@@ -75,7 +79,7 @@ func FromVector(v *column.Vector, t arrow.DataType) arrow.ArrayData {
 		add(arrow.GetBytes(converted[int16](v.Ints)))
 	case *arrow.Int32Type, *arrow.Date32Type:
 		add(arrow.GetBytes(v.Ints))
-	case *arrow.Int64Type, *arrow.TimestampType:
+	case *arrow.Int64Type, *arrow.TimestampType, *arrow.DurationType:
 		add(arrow.GetBytes(v.Longs))
 	case *arrow.Float32Type:
 		add(arrow.GetBytes(v.Floats))
@@ -134,8 +138,11 @@ func ToVector(a arrow.Array, t *column.Type) *column.Vector {
 		v.Valid = each(v.Len, a.IsValid)
 	}
 	switch a := a.(type) {
-	case *array.Null: // t is an integer
-		v.Valid, v.Ints = make([]bool, v.Len), make([]int32, v.Len)
+	case *array.Null:
+		v = column.NewVector(t)
+		v.AppendNulls(a.Len())
+	case *array.Duration:
+		v.Longs = converted[int64](a.DurationValues())
 	case *array.Boolean:
 		v.Bools = each(v.Len, a.Value)
 	case *array.Int8:
