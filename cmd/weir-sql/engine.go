@@ -33,7 +33,7 @@ func (e *engine) address(cmd *cobra.Command, remote string) (string, error) {
 		}
 		return "", nil
 	}
-	for _, name := range []string{"listen", "memory", "threads", "temp", "once"} {
+	for _, name := range []string{"listen", "spark-listen", "memory", "threads", "temp", "once"} {
 		if cmd.Flags().Changed(name) {
 			return "", fmt.Errorf("--%s is of --engine duckdb alone: Spark has its own settings", name)
 		}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
 	"slices"
@@ -78,13 +77,13 @@ Delta Lake's syntax, and each one is a single commit, unless BEGIN and COMMIT en
 In a project, weir.yaml has the defaults of --dialect, --ansi, --time-zone and --param.
 
 Without STATEMENTS and --file, the statements are read from standard input. With --listen, the
-command serves PostgreSQL clients instead. With --follow, it prints the changes of a streaming query:
-weir sql --follow --help lists the flags of that.`
+command serves PostgreSQL clients instead, and with --spark-listen PySpark. With --follow, it prints
+the changes of a streaming query: weir sql --follow --help lists the flags of that.`
 
 func command() *cobra.Command {
 	var o sql.Options
 	var files, params, allow []string
-	var listen, remote, cache string
+	var remote, cache string
 	server, door := new(sqlServer), new(people.Door)
 	var kafka connections
 	var escapeFormulas, ansi bool
@@ -98,16 +97,17 @@ func command() *cobra.Command {
   weir sql "select * from 'new/*.csv' limit 5" -o json
   weir sql --listen 127.0.0.1:5433`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			serves := server.listen != "" || server.sparkListen != ""
 			if o.Params, err = values(params); err != nil {
 				return err
 			}
 			if o.Spark, err = on.address(cmd, remote); err != nil {
 				return err
 			}
-			if listen == "" && server.Operators != "" {
+			if server.listen == "" && server.Operators != "" {
 				return errors.New("--operators is for a server: add --listen")
 			}
-			if listen != "" && len(allow) > 0 {
+			if serves && len(allow) > 0 {
 				return errors.New("--allow is for the statements of one call: a server keeps to the lake")
 			}
 			if o.Dialect != sql.Dialects[0] && o.Spark != "" {
@@ -115,34 +115,37 @@ func command() *cobra.Command {
 			}
 			o.NonANSI = !ansi
 			given := o.Params
-			if listen == "" { // the clients of a server expect PostgreSQL's syntax, in whatever folder it runs
+			if !serves { // the clients of a server expect PostgreSQL's syntax, in whatever folder it runs
 				if err := enterProject(cmd, &o, files); err != nil {
 					return err
 				}
 			}
-			if err := checkANSI(cmd, o, listen != ""); err != nil {
+			if err := checkANSI(cmd, o, serves || server.forScript); err != nil {
 				return err
 			}
-			if escapeFormulas && (format != "csv" || listen != "") {
+			if escapeFormulas && (format != "csv" || serves) {
 				return errors.New("--escape-formulas needs -o csv; clients of a server use COPY … TO STDOUT (FORMAT csv, ESCAPE_FORMULAS)")
 			}
-			if listen != "" || cache != "" {
+			if serves || cache != "" {
 				if err := shareCache(&o, cache); err != nil {
 					return err
 				}
 				defer o.Cache.Close()
 			}
-			if listen != "" {
+			if serves {
 				if o.External, err = kafka.external(cmd, nil); err != nil {
 					return err
 				}
-				return serve(cmd, door, listen, server, o)
+				return serve(cmd, door, server, o)
 			}
 			if o.External, err = kafka.external(cmd, door.Cluster); err != nil {
 				return err
 			}
 			o.Person, o.Writer, o.Resolve = door.Me, door.Writer, door.Resolve
 			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
+			if server.forScript {
+				return serveScript(cmd, door, server, o)
+			}
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
 				return err
@@ -192,7 +195,6 @@ func command() *cobra.Command {
 	f.StringVar(&cache, "cache", "", "disk space in --temp for data from object stores, shared by all clients (default 2GiB, at most a quarter of the free space)")
 	f.StringVar(&o.Once, "once", "", "idempotency key of this run; a statement that has already committed under this key is not applied again")
 	f.DurationVar(&o.Timeout, "timeout", 0, "cancel a statement that takes longer than this, such as 10m")
-	f.StringVar(&listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
 	addServerFlags(cmd, server)
 	kafka.addFlags(cmd)
 	target.NeedLake(cmd, &o.Lake)
@@ -213,14 +215,21 @@ func checkANSI(cmd *cobra.Command, o sql.Options, serves bool) error {
 	return nil
 }
 
-// A sqlServer has the flags that only --listen uses.
+// A sqlServer has the flags that only servers use.
 type sqlServer struct {
 	pgwire.Server
+	listen, sparkListen  string
+	forScript            bool
 	indexDir, indexCache string
 }
 
 func addServerFlags(cmd *cobra.Command, server *sqlServer) {
 	f := cmd.Flags()
+	f.StringVar(&server.listen, "listen", "", "serve the PostgreSQL wire protocol at this address, such as 127.0.0.1:5433")
+	f.StringVar(&server.sparkListen, "spark-listen", "",
+		"serve Spark Connect at this address, such as 127.0.0.1:15002, with the login, TLS and limits of --listen")
+	f.BoolVar(&server.forScript, "spark-private", false, "serve Spark Connect to the script of weir run")
+	f.Lookup("spark-private").Hidden = true
 	f.StringVar(&server.indexDir, "index-dir", "",
 		"with --listen, the folder that keeps indexes across restarts (default: they are built again in --temp)")
 	f.StringVar(&server.indexCache, "index-cache", "256MiB", "with --listen, the memory that all indexes share")
@@ -271,8 +280,8 @@ func enterProject(cmd *cobra.Command, o *sql.Options, files []string) error {
 	return nil
 }
 
-// serve answers PostgreSQL's clients until the process is told to end.
-func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, o sql.Options) (err error) {
+// serve answers clients until the process is told to end.
+func serve(cmd *cobra.Command, door *people.Door, s *sqlServer, o sql.Options) (err error) {
 	if s.Operators != "" && !slices.Contains(pgwire.Operators, s.Operators) {
 		return fmt.Errorf("--operators must be %s, not %q", strings.Join(pgwire.Operators, " or "), s.Operators)
 	}
@@ -288,16 +297,11 @@ func serve(cmd *cobra.Command, door *people.Door, address string, s *sqlServer, 
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Indexes.Close()) }()
-	l, sealed, err := door.Listen(cmd.Context(), address)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "ready: psql -h 127.0.0.1 -p %d\n", l.Addr().(*net.TCPAddr).Port)
-	s.SQL, s.TLS = o, sealed
+	s.SQL = o
 	s.Who, s.Resolve, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
 	s.Audit = audit.New(o.Lake, clock.Wall(), s.Log)
 	defer s.Audit.Close()
-	return s.Serve(cmd.Context(), l)
+	return serveProtocols(cmd, door, s)
 }
 
 // screen tells whether what is written there is read by people.

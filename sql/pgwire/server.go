@@ -71,15 +71,26 @@ type Server struct {
 	last uint32
 }
 
+// Limits returns the number of connections, and the slots of the statements that read or write tables. A server of
+// another protocol shares those by sending a value for each statement. Call it before Serve.
+func (s *Server) Limits() (connections int, slots chan struct{}, err error) {
+	s.Connections, s.Queries = cmp.Or(s.Connections, DefaultConnections), cmp.Or(s.Queries, s.Connections, DefaultQueries)
+	if least := min(s.Connections, s.Queries); least < 0 {
+		return 0, nil, fmt.Errorf("--connections and --queries must be positive, not %d", least)
+	}
+	if s.scheduler.heavy == nil {
+		s.scheduler.heavy, s.scheduler.light = make(lane, s.Queries), make(lane, s.Queries)
+	}
+	return s.Connections, s.scheduler.heavy, nil
+}
+
 // Serve answers connections until ctx ends.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	s.open = map[uint32]*conn{}
 	s.SQL.Confined, s.SQL.Lazy = true, true
-	s.Connections, s.Queries = cmp.Or(s.Connections, DefaultConnections), cmp.Or(s.Queries, s.Connections, DefaultQueries)
-	if least := min(s.Connections, s.Queries); least < 0 {
-		return fmt.Errorf("--connections and --queries must be positive, not %d", least)
+	if _, _, err := s.Limits(); err != nil {
+		return err
 	}
-	s.scheduler.heavy, s.scheduler.light = make(lane, s.Queries), make(lane, s.Queries)
 	return conns.Serve(ctx, l, func(ctx context.Context, c net.Conn) {
 		err := sql.Unbroken(func() error { return s.serve(ctx, c) })
 		s.tell(err)

@@ -98,7 +98,7 @@ spark.sql.catalogImplementation=hive and spark.hadoop.hive.metastore.uris=thrift
 			}
 			sinks := door.Sinks(cmd)
 			c.Protect(func(ctx context.Context) []catalog.Sink { return sinks(ctx, "") })
-			l, sealed, err := door.Listen(cmd.Context(), listen)
+			l, sealed, err := door.Listen(cmd.Context(), "--listen", listen)
 			if err != nil {
 				return err
 			}

@@ -44,7 +44,7 @@ type devOptions struct {
 	dir, listen, broker, brokerListen, lake, checkpoints, logFile, secrets string
 	brokerAdvertise                                                        string
 	brokerAutoCreate                                                       int32
-	sqlListen, metastoreListen                                             string
+	sqlListen, sparkListen, metastoreListen                                string
 	project                                                                bool // the working folder is a project, which is run
 	fresh, takeOver, retail, untilDone, onDemand                           bool
 	autoscale                                                              *fsm.Autoscale
@@ -99,6 +99,7 @@ code.`,
 	f.StringVar(&o.brokerAdvertise, "broker-advertise", "", advertiseUsage)
 	f.Int32Var(&o.brokerAutoCreate, "broker-auto-create-partitions", 0, autoCreateUsage)
 	f.StringVar(&o.sqlListen, "sql-listen", "", "address of the server for PostgreSQL clients (default: in a project 127.0.0.1:5433, and otherwise none)")
+	f.StringVar(&o.sparkListen, "spark-listen", "", "address of the Spark Connect server (default: in a project 127.0.0.1:15002, and otherwise none)")
 	f.StringVar(&o.metastoreListen, "metastore-listen", "", "address of the Hive Metastore (default: in a project 127.0.0.1:9083, and otherwise none)")
 	f.StringVar(&o.lake, "lake", "", "folder or URL of the tables (default DIR/lake)")
 	f.StringVar(&o.checkpoints, "checkpoints", "", "folder or URL of the checkpoints (default DIR/checkpoints)")

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -65,7 +66,14 @@ func enterProject(flags *pflag.FlagSet, o *devOptions, args []string) (bool, err
 	if err := os.Chdir(dir); err != nil { // the paths in its files are relative to it
 		return false, err
 	}
-	return true, chooseAddresses(flags, usualAddresses)
+	usual := maps.Clone(usualAddresses)
+	if flags.Changed("sql-listen") { // one process serves both, so both leave their usual ports, or are off
+		usual["spark-listen"] = "127.0.0.1:0"
+		if o.sqlListen == "" {
+			delete(usual, "spark-listen")
+		}
+	}
+	return true, chooseAddresses(flags, usual)
 }
 
 // adapt lets a message about a job advise the commands of its project, if it has one.

@@ -28,6 +28,7 @@ import (
 // usualAddresses are those of a project's servers, by their flags.
 var usualAddresses = map[string]string{
 	"listen": "127.0.0.1:8081", "broker-listen": "127.0.0.1:9092", "sql-listen": "127.0.0.1:5433", "metastore-listen": "127.0.0.1:9083",
+	"spark-listen": "127.0.0.1:15002",
 }
 
 // chooseAddresses gives each server that has no flag its usual address, or any port if that is taken.
@@ -52,9 +53,6 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var started []*child.Process
 	start := func(what, address string, program func() (string, error), args ...string) string {
-		if address == "" {
-			return ""
-		}
 		args = append(args, "--listen", address, "--lake", d.data().Location(""), "--secrets", d.opts.secrets, "--job-manager", d.rest)
 		if d.opts.keys.Secret != "" { // or it would let anybody on this machine past the cluster's tokens
 			args = append(args, "--login")
@@ -68,24 +66,41 @@ func (d *dev) startServers(ctx context.Context) (stop func()) {
 			return ""
 		}
 		started = append(started, server)
-		d.out.Linef("%s %s", what, reach)
 		return reach
 	}
-	var connection []string
+	args := []string{"--spark-listen", d.opts.sparkListen}
 	for key, value := range d.settings {
 		if strings.HasPrefix(key, "connections.kafka.default.") {
-			connection = append(connection, "--set", key+"="+value)
+			args = append(args, "--set", key+"="+value)
 		}
 	}
-	psql := start("SQL server", d.opts.sqlListen, func() (string, error) { return sqlproc.Executable(process.Version()) }, connection...)
-	if fields := strings.Fields(psql); len(fields) == 5 { // psql -h HOST -p PORT
-		d.running.SQL = net.JoinHostPort(fields[2], fields[4])
+	if d.opts.sqlListen != "" || d.opts.sparkListen != "" {
+		program := func() (string, error) { return sqlproc.Executable(process.Version()) }
+		d.announce(start("SQL server", d.opts.sqlListen, program, args...))
 	}
-	d.running.Metastore = strings.TrimPrefix(start("metastore", d.opts.metastoreListen, os.Executable, "catalog", "serve"), "thrift://")
+	if d.opts.metastoreListen != "" {
+		d.announce(start("metastore", d.opts.metastoreListen, os.Executable, "catalog", "serve"))
+	}
 	return func() {
 		cancel()
 		for _, server := range started {
 			<-server.Exited()
+		}
+	}
+}
+
+// announce prints and notes how the servers of one process are reached.
+func (d *dev) announce(ready string) {
+	for reach := range strings.SplitSeq(ready, ", ") {
+		switch fields := strings.Fields(reach); {
+		case strings.HasPrefix(reach, "psql ") && len(fields) == 5: // psql -h HOST -p PORT
+			d.running.SQL = net.JoinHostPort(fields[2], fields[4])
+			d.out.Linef("SQL server %s", reach)
+		case strings.HasPrefix(reach, "sc://"):
+			d.out.Linef("Spark Connect %s", reach)
+		case reach != "":
+			d.running.Metastore = strings.TrimPrefix(reach, "thrift://")
+			d.out.Linef("metastore %s", reach)
 		}
 	}
 }

@@ -39,8 +39,8 @@ func (d *Door) AddFlags(cmd *cobra.Command) {
 
 // Listen returns where clients connect, and how connections are encrypted; nil: not at all. Who can be
 // reached from other machines needs a certificate, and asks who people are.
-func (d *Door) Listen(ctx context.Context, address string) (net.Listener, *tls.Config, error) {
-	if err := cli.LoopbackOnly("--listen", address); err != nil && (!d.login || d.cert == "") {
+func (d *Door) Listen(ctx context.Context, flag, address string) (net.Listener, *tls.Config, error) {
+	if err := cli.LoopbackOnly(flag, address); err != nil && (!d.login || d.cert == "") {
 		return nil, nil, err
 	}
 	if (d.cert == "") != (d.key == "") {

@@ -151,6 +151,17 @@ func silent(err error) bool {
 	return ok && (e.Status == 0 || e.Code == api.Unavailable)
 }
 
+// MaySubmit fails unless the holder of a token may run code.
+func (c *Cluster) MaySubmit(ctx context.Context, token string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	me, err := c.me(ctx, token, "")
+	if err == nil && me.Role != "submitter" && me.Role != "admin" {
+		return errors.New("running code on the server needs the role submitter: ask an admin for such a token")
+	}
+	return err
+}
+
 // as returns a client that sends a token. c.mu is held.
 func (c *Cluster) as(token string) (*api.Client, error) {
 	if c.client == nil {

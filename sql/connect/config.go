@@ -1,0 +1,230 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/sql"
+	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sparksql"
+)
+
+// config is spark.conf. It is safe for concurrent use.
+type config struct {
+	defaults map[string]string // constant
+
+	mu     sync.Mutex
+	values map[string]string
+}
+
+const substituteSetting = "spark.sql.variable.substitute"
+
+// ownSettings take effect in the client or in this package, and have these defaults.
+var ownSettings = map[string]string{
+	"spark.sql.execution.arrow.pyspark.selfDestruct.enabled":          "false",
+	"spark.sql.execution.arrow.useLargeVarTypes":                      "false",
+	"spark.sql.execution.pandas.convertToArrowArraySafely":            "true",
+	"spark.sql.execution.pandas.inferPandasDictAsMap":                 "false",
+	"spark.sql.execution.pandas.structHandlingMode":                   "legacy",
+	"spark.sql.execution.pyspark.binaryAsBytes":                       "true",
+	"spark.sql.execution.pythonUDF.arrow.enabled":                     "true",
+	"spark.sql.execution.pythonUDTF.arrow.enabled":                    "true",
+	"spark.sql.pyspark.inferNestedDictAsStruct.enabled":               "false",
+	"spark.sql.pyspark.jvmStacktrace.enabled":                         "false",
+	"spark.sql.pyspark.legacy.inferArrayTypeFromFirstElement.enabled": "false",
+	"spark.sql.pyspark.legacy.inferMapTypeFromFirstPair.enabled":      "false",
+	"spark.sql.connect.serverStacktrace.enabled":                      "false",
+	"spark.sql.repl.eagerEval.enabled":                                "false",
+	"spark.sql.repl.eagerEval.maxNumRows":                             "20",
+	"spark.sql.repl.eagerEval.truncate":                               "20",
+
+	"spark.sql.sources.default": "parquet",
+
+	substituteSetting: "true",
+}
+
+// maxLocalBytes bounds createDataFrame. With it as every limit, the client refuses more rows instead of uploading them.
+var maxLocalBytes = strconv.Itoa(maxMessage - 8<<20)
+
+// fixedSettings can only be confirmed.
+var fixedSettings = map[string]string{
+	"spark.connect.session.planCompression.defaultAlgorithm": "NONE",
+	"spark.connect.session.planCompression.threshold":        "-1",
+	"spark.sql.session.localRelationBatchOfChunksSizeBytes":  maxLocalBytes,
+	"spark.sql.session.localRelationCacheThreshold":          maxLocalBytes,
+	"spark.sql.session.localRelationChunkSizeBytes":          maxLocalBytes,
+	"spark.sql.session.localRelationChunkSizeRows":           maxLocalBytes,
+	"spark.sql.session.localRelationSizeLimit":               maxLocalBytes,
+
+	"spark.sql.timestampType":         "TIMESTAMP_LTZ",
+	"spark.sql.extensions":            "io.delta.sql.DeltaSparkSessionExtension",
+	"spark.sql.catalog.spark_catalog": "org.apache.spark.sql.delta.catalog.DeltaCatalog",
+	sparksql.ColumnNamesSetting:       "spark",
+}
+
+// The engine applies or refuses the settings with one of enginePrefixes, except for those with one of inertPrefixes.
+// All others are only kept: they describe a JVM, or are the script's own.
+var (
+	enginePrefixes = []string{"spark.sql.", "spark.databricks.", "hive.exec."}
+	inertPrefixes  = []string{
+		"spark.sql.catalogImplementation", "spark.sql.debug.", "spark.sql.ui.", "spark.sql.maxPlanStringLength",
+		"spark.sql.hive.metastore.",
+	}
+)
+
+// lakeSettings say where Spark keeps tables that have names.
+var lakeSettings = []string{"spark.sql.warehouse.dir", "hive.metastore.uris", "spark.hadoop.hive.metastore.uris"}
+
+func hasAnyPrefix(key string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(key, p) })
+}
+
+func (c *config) initialize(ctx context.Context, engine *sql.Session, o sql.Options) error {
+	c.values, c.defaults = map[string]string{}, map[string]string{
+		dialect.ZoneKey: cmp.Or(o.TimeZone, "UTC"), dialect.ANSIKey: strconv.FormatBool(!o.NonANSI),
+		sparksql.OverwriteModeSetting: "STATIC", sparksql.AutoMergeSetting: "false",
+		sparksql.RetentionCheckSetting: "true", "spark.sql.caseSensitive": "false",
+		"spark.sql.shuffle.partitions": "200", "spark.sql.adaptive.enabled": "true",
+		"spark.sql.autoBroadcastJoinThreshold": "10485760b", "spark.sql.execution.arrow.pyspark.enabled": "true",
+	}
+	maps.Copy(c.defaults, ownSettings)
+	maps.Copy(c.defaults, fixedSettings)
+	// In a printed plan, ${name} is a part of a value.
+	return errors.Join(engine.Set(ctx, substituteSetting, "false"), engine.Set(ctx, sparksql.ColumnNamesSetting, "spark"))
+}
+
+// get returns the value of a setting, or its default.
+func (c *config) get(key string) (value string, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if value, ok = c.values[key]; !ok {
+		value, ok = c.defaults[key]
+	}
+	return value, ok
+}
+
+// given returns the settings that were set.
+func (c *config) given() map[string]string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.values)
+}
+
+// set changes a setting, or with a nil value resets it. The warning may be empty.
+func (r *request) set(key string, value *string) (warning string, err error) {
+	r.resolver = nil
+	_, own := ownSettings[key]
+	switch fixed := fixedSettings[key]; {
+	case fixed != "" && value != nil && !strings.EqualFold(*value, fixed):
+		err = fmt.Errorf("%s can only be %s here: remove it, or %s", key, fixed, wire.UseSpark)
+	case fixed != "" || own || hasAnyPrefix(key, inertPrefixes...):
+	case slices.Contains(lakeSettings, key):
+		warning = key + " has no effect: tables with names are in Weir's lake"
+	case hasAnyPrefix(key, "spark.hadoop.", "fs."):
+		err = r.setStorage(strings.TrimPrefix(key, "spark.hadoop."), value)
+	case hasAnyPrefix(key, "spark.sql.streaming."):
+		err = checkStreamSetting(key, value)
+	case !hasAnyPrefix(key, enginePrefixes...):
+	case value == nil:
+		err = r.sql.Reset(key)
+	default:
+		err = r.sql.Set(r.ctx, key, *value)
+	}
+	if err != nil {
+		return "", wire.Analysisf("CANNOT_MODIFY_CONFIG", "%s", classify(err).Message)
+	}
+	r.config.mu.Lock()
+	defer r.config.mu.Unlock()
+	delete(r.config.values, key)
+	if value != nil {
+		r.config.values[key] = *value
+	}
+	return warning, nil
+}
+
+// configure ignores Silent, with which a builder asks to drop what is refused. That could change results.
+func (c *call) configure(m *wire.ConfigRequest) error {
+	s, err := c.session(m.SessionID, m.ClientObservedServerSideSessionID)
+	if err != nil {
+		return err
+	}
+	out := &wire.ConfigResponse{SessionID: s.key.id, ServerSideSessionID: s.serverID}
+	switch op := cmp.Or(m.Operation, &wire.ConfigOperation{}); {
+	case op.Set != nil:
+		out.Warnings, err = s.setAll(c.Context(), op.Set.Pairs)
+	case op.Unset != nil:
+		_, err = s.setAll(c.Context(), withoutValues(op.Unset))
+	default:
+		out.Pairs, err = s.config.read(op)
+	}
+	if err != nil {
+		return err
+	}
+	return c.SendMsg(out)
+}
+
+func withoutValues(keys *wire.ConfigKeys) (pairs []*wire.KeyValue) {
+	for _, key := range keys.Keys {
+		pairs = append(pairs, &wire.KeyValue{Key: key})
+	}
+	return pairs
+}
+
+func (s *session) setAll(ctx context.Context, pairs []*wire.KeyValue) (warnings []string, err error) {
+	err = s.do(ctx, func(r *request) error {
+		for _, p := range pairs {
+			warning, err := r.set(p.Key, p.Value)
+			if err != nil {
+				return err
+			}
+			if warning != "" {
+				warnings = append(warnings, warning)
+			}
+		}
+		return nil
+	})
+	return warnings, err
+}
+
+func (c *config) read(op *wire.ConfigOperation) (pairs []*wire.KeyValue, err error) {
+	switch {
+	case op.GetAll != nil:
+		for key, value := range c.given() {
+			if rest, ok := strings.CutPrefix(key, op.GetAll.Prefix); ok {
+				pairs = append(pairs, &wire.KeyValue{Key: rest, Value: &value})
+			}
+		}
+	case op.GetWithDefault != nil: // the caller's default comes before the setting's
+		given := c.given()
+		pairs = op.GetWithDefault.Pairs
+		for _, p := range pairs {
+			if value, ok := given[p.Key]; ok {
+				p.Value = &value
+			}
+		}
+	case op.IsModifiable != nil:
+		pairs = withoutValues(op.IsModifiable)
+		for _, p := range pairs {
+			p.Value = new(strconv.FormatBool(c.defaults[p.Key] != "" && fixedSettings[p.Key] == ""))
+		}
+	case op.Get != nil || op.GetOption != nil:
+		pairs = withoutValues(cmp.Or(op.Get, op.GetOption))
+		for _, p := range pairs {
+			if value, ok := c.get(p.Key); ok {
+				p.Value = &value
+			} else if op.Get != nil {
+				return nil, wire.Errorf(wire.NoSuchElementException, "SQL_CONF_NOT_FOUND",
+					"the setting %q has no value: set it, or pass a default", p.Key)
+			}
+		}
+	}
+	return pairs, nil
+}
