@@ -2,13 +2,13 @@
 # A Go test joins a part by calling testenv.Part. .ci/paths says which changes concern each part.
 
 # Every commit runs these, after make lint and make test.
-CI_PARTS := plugins faults-quick race compat postgres readers views projects python console-quick
+CI_PARTS := plugins faults-quick race compat postgres readers views projects python pyspark console-quick
 
 # make test-all runs these, and CI runs one of them each day. Split a part before it takes 30 minutes.
 ALL_PARTS := full-size race-rest scenarios faults-process faults-flows faults-nodes faults-projects storm disasters \
 	upgrades releases install sim fuzz kafka databases cdc stores servers lineage hdfs real-kills edge metastore \
 	kafka-3 interop tables speed spark spark-expressions erasure spark-statements sql-clients flink cookbook \
-	airflow airflow-tasks airflow-states deploy kubernetes api console
+	pyspark-long airflow airflow-tasks airflow-states deploy kubernetes api console
 
 FUZZTIME ?= 10s
 STORM    ?= 100,30,15
@@ -16,6 +16,7 @@ PART      = $(TEST) -part $(@:test-%=%) -timeout 60m
 SLOW_STORE := WEIR_STORE_LATENCY=30ms
 WITH     := deploy/real/with.sh
 SPARK     = deploy/real/spark.sh && WEIR_SPARK=$(CURDIR)/.real/spark
+PYTEST    = python=$$(deploy/real/py.sh pyspark) && $$python -B -m pytest test/connect
 AIRFLOW   = WEIR_AIRFLOW=$$(deploy/real/py.sh airflow) WEIR_AIRFLOW_OLDER=$$(deploy/real/py.sh airflow-3.2)
 
 PART_TARGETS := $(addprefix test-,$(CI_PARTS) $(ALL_PARTS))
@@ -84,6 +85,10 @@ test-projects: build ## weir apply and weir dev for projects, on real processes
 
 test-python: ## Python functions in real processes
 	$(PART)
+
+test-pyspark: build ## Apache's PySpark client uses the Spark Connect server and weir run
+	$(PART)
+	$(PYTEST) -m 'not long'
 
 test-console-quick: build ## the web console's types, lint and reproducible build, and its main tests in Chromium
 	deploy/console.sh check
@@ -168,6 +173,10 @@ test-spark-statements: ## 500 generated write statements against real Spark with
 
 test-sql-clients: build ## PostgreSQL's drivers, data frame libraries, dbt and Superset use the SQL server
 	deploy/real/sql-clients.sh bin/weir-sql
+
+test-pyspark-long: build ## PySpark's doctests, random DataFrames beside real Spark, and streams under kills
+	deploy/real/spark.sh
+	$(PYTEST) -m long -v
 
 test-airflow: build ## real Airflow reads the same DAG files, and starts a job
 	$(AIRFLOW) $(PART) -v

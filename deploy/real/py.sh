@@ -12,6 +12,7 @@
 #	deploy/real/py.sh ftp        make one with the FTP server pyftpdlib
 #	deploy/real/py.sh formats    make one with Confluent's Kafka client and its serializers
 #	deploy/real/py.sh postgres   make one with psycopg
+#	deploy/real/py.sh pyspark    make one with the Spark Connect client, Delta's Python API and pytest
 #	deploy/real/py.sh lint       make one with ruff and mypy
 #
 # It may be called at the same time by several tests: the first makes it, the
@@ -21,6 +22,7 @@ set -euo pipefail
 PINS="deltalake==1.6.6 duckdb==1.5.5 duckdb-extension-delta==1.5.5 pyarrow==26.0.1 numpy==2.4.6 pandas==3.1.2"
 PINS+=" fastavro==1.15.0"
 READERS="deltalake, duckdb, pyarrow, numpy, pandas, fastavro"
+BARE="" # installed without its dependencies
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
 real=$root/.real
@@ -83,6 +85,14 @@ formats)
 	venv=$real/formats
 	stamp=$venv/.pins
 	;;
+pyspark)
+	PINS="pyspark-client==4.2.0 pyarrow==26.0.1 numpy==2.4.6 pandas==2.3.3 deltalake==1.6.6 pytest==9.0.2"
+	PINS+=" importlib-metadata==8.7.0"
+	BARE="delta-spark==4.4.0" # it requires the full pyspark
+	READERS="pyspark, delta, deltalake, pytest"
+	venv=$real/pyspark
+	stamp=$venv/.pins
+	;;
 lint)
 	PINS="ruff==0.17.8 mypy==2.5.0 numpy==2.4.6"
 	READERS="ruff, mypy"
@@ -90,7 +100,7 @@ lint)
 	stamp=$venv/.pins
 	;;
 *)
-	echo "py.sh: unknown command '$1': want make, path, airflow, airflow-3.2, airflow-2, api, lineage, ftp or lint" >&2
+	echo "py.sh: unknown command '$1': the top of this file lists them" >&2
 	exit 2
 	;;
 esac
@@ -99,13 +109,14 @@ command -v python3 >/dev/null || { echo "py.sh: python3 is missing: install pyth
 mkdir -p "$real"
 exec 9>"$real/py.lock"
 flock 9
-if [ "$(cat "$stamp" 2>/dev/null)" != "$PINS" ]; then
+if [ "$(cat "$stamp" 2>/dev/null)" != "$PINS$BARE" ]; then
 	echo "py.sh: installing $PINS into $venv" >&2
 	rm -rf "$venv"
 	python3 -m venv "$venv"
 	# shellcheck disable=SC2086 # the pins are separate words
 	"$venv/bin/pip" install -q --disable-pip-version-check --no-input $PINS >&2
+	[ -z "$BARE" ] || "$venv/bin/pip" install -q --disable-pip-version-check --no-input --no-deps "$BARE" >&2
 	"$venv/bin/python3" -c "import $READERS"
-	printf %s "$PINS" >"$stamp"
+	printf %s "$PINS$BARE" >"$stamp"
 fi
 echo "$venv/bin/python3"
