@@ -6,6 +6,7 @@ import (
 	"path"
 	"reflect"
 	"slices"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -149,6 +150,9 @@ func (d *decoder) value(data []byte, encoding protowire.Type, to reflect.Value) 
 		x, _ := protowire.ConsumeFixed64(data)
 		to.SetFloat(math.Float64frombits(x))
 	case reflect.String:
+		if !utf8.Valid(data) {
+			return errDamaged
+		}
 		to.SetString(string(data))
 	case reflect.Slice:
 		to.SetBytes(slices.Clip(data))
