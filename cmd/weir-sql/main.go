@@ -162,20 +162,8 @@ func command() *cobra.Command {
 				o.Parquet = cmd.OutOrStdout()
 			}
 			defer auditCommand(cmd, door.Cluster, &o).Close()
-			s, err := sql.New(cmd.Context(), o)
-			if err != nil {
-				return err
-			}
-			err = sql.Unbroken(func() error {
-				if err := s.Limit(cmd.Context(), text, allow...); err != nil {
-					return err
-				}
-				return s.Run(cmd.Context(), text, &printer{w: cmd.OutOrStdout(), as: format, escapeFormulas: escapeFormulas})
-			})
-			if broken, ok := errors.AsType[*sql.BrokenError](err); ok {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s\n", broken.Stack)
-			}
-			return errors.Join(err, s.Close())
+			out := &printer{w: cmd.OutOrStdout(), as: format, escapeFormulas: escapeFormulas}
+			return runStatements(cmd, o, text, allow, out)
 		},
 	}
 	f := cmd.Flags()
@@ -202,6 +190,24 @@ func command() *cobra.Command {
 	cli.SayUsage(cmd)
 	cli.AcceptDays(cmd)
 	return cmd
+}
+
+// runStatements runs a text in a session that opens only the files which the text or allow names.
+func runStatements(cmd *cobra.Command, o sql.Options, text string, allow []string, out sql.Output) error {
+	s, err := sql.New(cmd.Context(), o)
+	if err != nil {
+		return err
+	}
+	err = sql.Unbroken(func() error {
+		if err := s.Limit(cmd.Context(), text, allow...); err != nil {
+			return err
+		}
+		return s.Run(cmd.Context(), text, out)
+	})
+	if broken, ok := errors.AsType[*sql.BrokenError](err); ok {
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s\n", broken.Stack)
+	}
+	return errors.Join(err, s.Close())
 }
 
 // checkANSI refuses a value of --ansi that would have no effect.

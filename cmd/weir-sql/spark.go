@@ -36,17 +36,13 @@ func serveScript(cmd *cobra.Command, door *people.Door, flags *sqlServer, o sql.
 		SQL: o, Secret: rand.Text(), Sessions: sessions, Slots: slots, Cluster: sparkCluster(cmd, door, true),
 		Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)),
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%s/;token=%s\n", sparkAddress(l), s.Secret)
+	// The client sends a token only to the name localhost, at whose IPv6 address another user could listen.
+	fmt.Fprintf(cmd.OutOrStdout(), "sc://%s/;authorization=%s\n", l.Addr(), s.Secret)
 	go func() {
 		_, _ = io.Copy(io.Discard, cmd.InOrStdin())
 		stop()
 	}()
 	return s.Serve(ctx, l)
-}
-
-// sparkAddress says localhost, because only to that name does the client send a token without TLS.
-func sparkAddress(l net.Listener) string {
-	return fmt.Sprintf("sc://localhost:%d", l.Addr().(*net.TCPAddr).Port)
 }
 
 // sharedSpark returns a Spark Connect server with the logins, limits and logs of the server for PostgreSQL's clients.
@@ -89,7 +85,7 @@ func serveProtocols(cmd *cobra.Command, door *people.Door, s *sqlServer) error {
 		}
 		server.TLS = sealed
 		servers = append(servers, func() error { return server.Serve(ctx, l) })
-		ready = append(ready, sparkAddress(l))
+		ready = append(ready, fmt.Sprintf("sc://127.0.0.1:%d", l.Addr().(*net.TCPAddr).Port))
 	}
 	fmt.Fprintln(cmd.ErrOrStderr(), "ready:", strings.Join(ready, ", "))
 	var running sync.WaitGroup

@@ -30,7 +30,7 @@ const maxMessage = 128 << 20
 // A Server answers the calls of Spark Connect. The fields that pgwire.Server has too mean the same.
 type Server struct {
 	SQL sql.Options
-	// Secret, if it is set, makes the server private to one script, which sends it as its token. The script then has
+	// Secret, if it is set, makes the server private to one script, which sends it as a header. The script then has
 	// the rights of the process, as weir sql has: any path, and Python. Otherwise sessions keep to the lake.
 	Secret   string
 	Sessions int           // at a time

@@ -75,9 +75,9 @@ func (c *call) session(id, observed string) (_ *session, err error) {
 }
 
 func (all *sessions) find(key sessionKey) *session {
-all.mu.Lock()
-defer all.mu.Unlock()
-return all.open[key]
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return all.open[key]
 }
 
 func (all *sessions) disconnected(s *session, conn *connection) {
