@@ -43,7 +43,7 @@ fi
 chart=$root/deploy/helm/weir
 given=(--set "checkpoints=s3://b/checkpoints,lake=s3://b/lake,kafka=kafka:9092,config.lease=5s")
 "$bin/helm" lint --quiet --strict "$chart" "${given[@]}"
-for more in jobManagers.count=1 secrets=mine,sql.enabled=true,metastore.enabled=true,webhooks.enabled=true "jobManagers.storageClass=fast,nodeSelector.disk=ssd,taskManagers.stateBudget=2GiB,env[0].name=AWS_REGION,env[0].value=eu,tolerations[0].key=weir,envFrom[0].secretRef.name=bucket"; do
+for more in jobManagers.count=1 secrets=mine,sql.enabled=true,sql.spark=true,metastore.enabled=true,webhooks.enabled=true "jobManagers.storageClass=fast,nodeSelector.disk=ssd,taskManagers.stateBudget=2GiB,env[0].name=AWS_REGION,env[0].value=eu,tolerations[0].key=weir,envFrom[0].secretRef.name=bucket"; do
 	"$bin/helm" template shop "$chart" "${given[@]}" --set "$more" >"$tmp/chart.yaml"
 	"$here/py/bin/kubernetes-validate" --strict --quiet "$tmp/chart.yaml"
 done

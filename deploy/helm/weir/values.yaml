@@ -60,6 +60,7 @@ webhooks:
 sql:
   enabled: false
   count: 1
+  spark: false     # also serve Spark Connect, on port 15002
   memory: 1GiB     # for each running query
   # connections: 1000
   # queries: 4     # that run at a time; if only connections is set, as many as those

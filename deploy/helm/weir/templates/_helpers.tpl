@@ -138,12 +138,16 @@ spec:
   selector: {{- include "weir.selector" (dict "root" .root "role" .pods) | nindent 4 }}
   ports:
     - {name: {{ .role }}, port: {{ .service.port }}, targetPort: {{ .role }}}
+  {{- if .spark }}
+    - {name: spark, port: 15002, targetPort: spark}
+  sessionAffinity: ClientIP # a session of Spark Connect outlasts its connection
+  {{- end }}
 {{- end -}}
 
 {{- /* a server of the lake that listens on .port, from the values .server; .command and .args start it */ -}}
 {{- define "weir.lakeServer" -}}
 {{- $v := .root.Values -}}
-{{ include "weir.service" (dict "root" .root "role" .role "pods" .role "service" .server.service) }}
+{{ include "weir.service" (dict "root" .root "role" .role "pods" .role "service" .server.service "spark" .server.spark) }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -164,6 +168,9 @@ spec:
           command: {{ toJson .command }}
           args:
             - --listen=0.0.0.0:{{ .port }}
+            {{- if .server.spark }}
+            - --spark-listen=0.0.0.0:15002
+            {{- end }}
             - --login
             - --tls-cert=/keys/node.pem
             - --tls-key=/keys/node-key.pem
@@ -179,6 +186,9 @@ spec:
           {{- end }}
           ports:
             - {name: {{ .role }}, containerPort: {{ .port }}}
+            {{- if .server.spark }}
+            - {name: spark, containerPort: 15002}
+            {{- end }}
           startupProbe: {tcpSocket: {port: {{ .role }}}, periodSeconds: 2, failureThreshold: 60}
           livenessProbe: {tcpSocket: {port: {{ .role }}}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           resources: {{- toYaml .server.resources | nindent 12 }}
