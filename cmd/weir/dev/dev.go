@@ -68,8 +68,8 @@ process. All data is kept in one folder. The flows, SQL jobs, packs and Go job f
 line are started as jobs.
 
 In a project, or given its folder, it applies the project's environment dev, and does so again
-whenever a file is saved. It then also starts the SQL server and the metastore. The servers take the
-ports 8081, 9092, 5433 and 9083, or others if those are not free.
+whenever a file is saved. It then also starts the SQL server, Spark Connect and the metastore. The
+servers take the ports 8081, 9092, 5433, 15002 and 9083, or others if those are not free.
 
 The first Ctrl-C stops every job with a checkpoint, and a second one exits immediately. The next
 start resumes the jobs from their checkpoints. Jobs on the command line resume with their current
