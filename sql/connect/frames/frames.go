@@ -1,8 +1,6 @@
 package frames
 
 import (
-	"errors"
-
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/wire"
@@ -37,6 +35,8 @@ type Frame struct {
 	Query     *syntax.Query
 	Fields    []column.Field
 	Streaming bool
+
+	of *dataset // nil unless a Translator made it
 }
 
 // An Input is a DataFrame that a statement such as MERGE has under an alias.
@@ -45,22 +45,88 @@ type Input struct {
 	Alias string
 }
 
-// A Translator translates the plans of one request.
-type Translator struct{ env Env }
+// A Translator translates the plans of one request. Its unexported methods stop at the first mistake by a panic, which
+// the exported ones recover.
+type Translator struct {
+	env        Env
+	attributes []*attribute             // by id - 1
+	namesakes  map[string]int           // how many attributes have a name, in lower case
+	tables     int                      // the aliases so far
+	plans      map[int64][]*instance    // by plan id
+	references map[int64]*wire.Relation // of WithRelations, by plan id
+	outer      *scope                   // around the subquery that is being translated
+}
 
 // New returns a translator.
-func New(env Env) *Translator { return &Translator{env: env} }
+func New(env Env) *Translator {
+	return &Translator{
+		env: env, namesakes: map[string]int{}, plans: map[int64][]*instance{}, references: map[int64]*wire.Relation{},
+	}
+}
 
 // Relation translates a relation.
-func (t *Translator) Relation(r *wire.Relation) (*Frame, error) { return nil, errors.ErrUnsupported }
+func (t *Translator) Relation(r *wire.Relation) (_ *Frame, err error) {
+	defer catch(&err)
+	d := t.within(nil, r)
+	return &Frame{Query: d.query(), Fields: d.fields(), Streaming: d.streaming, of: d}, nil
+}
 
 // Expr translates an expression over some results of Relation. A column becomes Alias.name, or only its name if the
 // alias is empty.
-func (t *Translator) Expr(x *wire.Expression, over ...Input) (syntax.Expr, error) {
-	return nil, errors.ErrUnsupported
+func (t *Translator) Expr(x *wire.Expression, over ...Input) (_ syntax.Expr, err error) {
+	defer catch(&err)
+	d := t.newDataset()
+	for _, in := range over {
+		for i, f := range in.Frame.Fields {
+			c := t.newColumn(f)
+			c.home, c.stored, c.table = d.block, true, in.Alias
+			if of := in.Frame.of; of != nil && i < len(of.columns) {
+				c.origin, c.qualifier = of.columns[i].origin, of.columns[i].qualifier
+			}
+			d.columns = append(d.columns, c)
+			c.qualifier = []string{in.Alias}
+			d.hidden = append(d.hidden, c)
+		}
+	}
+	return d.place(d.scope().expr(x)), nil
 }
 
 // Statement parses spark.sql, which is an SQL relation or a WithRelations around one, and puts its arguments in place.
-func (t *Translator) Statement(r *wire.Relation) (syntax.Statement, error) {
-	return nil, errors.ErrUnsupported
+func (t *Translator) Statement(r *wire.Relation) (_ syntax.Statement, err error) {
+	defer catch(&err)
+	return t.statement(r), nil
+}
+
+type stopped struct{ err error }
+
+// check stops the translation at an error.
+func check(err error) {
+	if err != nil {
+		panic(stopped{err})
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
+
+// mistake stops the translation with an AnalysisException.
+func mistake(class, format string, args ...any) { check(wire.Analysisf(class, format, args...)) }
+
+// require stops at a message that the client would not send.
+func require(ok bool, what string) {
+	if !ok {
+		check(wire.Errorf(wire.InvalidPlanInput, "", "the plan lacks %s", what))
+	}
+}
+
+func catch(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case stopped:
+		*err = p.err
+	default:
+		panic(p)
+	}
 }
