@@ -70,6 +70,15 @@ func (p *python) declare(ctx context.Context, f *stmt.Fragment, n *syntax.Create
 	return out.Done(declared.Name+" is a function of this session", 0)
 }
 
+// DeclareFunction declares a Python function for the dialect spark without a statement, so that its code stays out of
+// the history. It works in a Confined session too: the caller must have checked that the user may run code.
+func (s *Session) DeclareFunction(n *syntax.CreateFunction) error {
+	if _, mistake := s.python.scope.Declare(n, udf.Source{File: "script"}); mistake != nil {
+		return mistake
+	}
+	return nil
+}
+
 // run runs a statement in DuckDB's dialect, with the functions that it names.
 func (p *python) run(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {
 	if n, ok := statement.(*syntax.CreateFunction); ok {
@@ -95,6 +104,9 @@ func (p *python) run(ctx context.Context, f *stmt.Fragment, statement syntax.Sta
 // define makes a function known to DuckDB. That cannot replace a function, so it gets each version under its ID, and
 // a macro for the current one.
 func (p *python) define(ctx context.Context, f *udf.Function) error {
+	if f.PySpark != nil {
+		return fmt.Errorf("%s is a function of PySpark: call it in the dialect spark", f.Name)
+	}
 	parameters, result := f.Signature()
 	if !p.known[f.ID()] {
 		var taken bool

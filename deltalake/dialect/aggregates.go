@@ -184,6 +184,11 @@ func (s Scope) Aggregate(x *syntax.Call, in *column.Schema) (a Aggregation, err 
 	defer catch(&err)
 	c := &aggregateCall{call: call{binder: s.binder(in), x: x, name: strings.ToLower(x.Name.String())}}
 	f, orders, args := catalog().functions[c.name], slices.Concat(x.OrderBy, x.WithinGroup), x.Args
+	if declared := s.Functions[c.name]; isGeneric(declared) {
+		f = genericFunction(declared)
+		args, err = f.positional(x)
+		c.check(x, expr.WrongArguments, err)
+	}
 	switch {
 	case f == nil || f.kind != Aggregate:
 		c.fail(x, expr.UnknownFunction, "there is no aggregate function %s", c.name)

@@ -164,11 +164,14 @@ func Kernels() expr.Functions { return catalog().kernels }
 // so that adding one breaks no job.
 func IsBuiltin(name string) bool { return catalog().reserved[strings.ToLower(name)] }
 
-// KindOf returns the kind of the function that a name means. A declared function is scalar.
+// KindOf returns the kind of the function that a name means.
 func (s Scope) KindOf(name syntax.Name) Kind {
 	key := strings.ToLower(name.String())
 	if f := catalog().functions[key]; f != nil && s.Functions[key] == nil {
 		return f.kind
+	}
+	if f := s.Functions[key]; isGeneric(f) && f.External().Aggregates {
+		return Aggregate
 	}
 	return Scalar
 }

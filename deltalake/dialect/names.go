@@ -116,6 +116,8 @@ func (n namer) text(x syntax.Expr) string {
 		return "1"
 	case *syntax.KeywordArg:
 		return n.text(x.Value)
+	case *syntax.NamedArg:
+		return x.Name.Name + " => " + n.text(x.Value)
 	case *syntax.Aliased:
 		return n.text(x.X) + " AS " + x.Names[0].Name
 	case *syntax.Field:

@@ -39,6 +39,9 @@ func (n namer) call(x *syntax.Call) string {
 		f = new(function)
 	}
 	args, _ := f.positional(x) //nolint:errcheck // the binder reports it
+	if declared := n.Functions[c.name]; isGeneric(declared) {
+		c.name, args = declared.External().Name, x.Args
+	}
 	c.args = n.texts(args)
 	for _, p := range f.params[min(len(c.args), len(f.params)):] {
 		if p.byDefault == "" {

@@ -120,6 +120,9 @@ func (b *binder) declaredFunction(name string) *function {
 	if f == nil {
 		return nil
 	}
+	if isGeneric(f) {
+		return genericFunction(f)
+	}
 	takes := signature{params: slices.Repeat([]param{{letter: 'x'}}, f.Least), least: f.Least}
 	return &function{signature: takes, bind: func(c *call) value {
 		stubs := make([]*expr.Expr, len(c.args))

@@ -12,9 +12,10 @@ import (
 
 // A signature has the parameters of a function.
 type signature struct {
-	params  []param
-	least   int  // arguments
-	repeats bool // the last parameter does
+	params   []param
+	least    int  // arguments
+	repeats  bool // the last parameter does
+	anyNames bool // named arguments keep their positions, whatever their names are
 }
 
 type param struct {
@@ -147,6 +148,9 @@ func (s signature) positional(x *syntax.Call) (args []syntax.Expr, err error) {
 			return nil, fmt.Errorf("an argument of %s without a name follows a named one", x.Name)
 		case !ok:
 			args = append(args, arg)
+			continue
+		case s.anyNames:
+			args, named = append(args, n.Value), true
 			continue
 		}
 		at := slices.IndexFunc(s.params, func(p param) bool { return strings.EqualFold(p.name, n.Name.Name) })

@@ -13,6 +13,7 @@ type CreateFunction struct {
 	Name               Ident
 	Parameters         []*ColumnDef
 	Returns            *Type
+	PySpark            bool // LANGUAGE PYSPARK: Body describes a UDF of a script
 	Deterministic      bool
 	Strict             bool // RETURNS NULL ON NULL INPUT
 	Handler, Comment   *Literal
@@ -58,10 +59,13 @@ func (p *parser) createFunction() Statement {
 	return s
 }
 
-// namesPython reports whether the rest of the statement has LANGUAGE PYTHON.
+// namesPython reports whether the rest of the statement has LANGUAGE PYTHON, or LANGUAGE PYSPARK.
 func (p *parser) namesPython() bool {
 	for i := p.i; i < len(p.toks) && !p.toks[i].Is("SELECT"); i++ {
 		if p.toks[i].Is("LANGUAGE") && p.token(i+1).Is("PYTHON") || p.toks[i].Kind == UnclosedToken {
+			return true
+		}
+		if p.toks[i].Is("LANGUAGE") && p.token(i+1).Is("PYSPARK") {
 			return true
 		}
 	}
@@ -70,8 +74,8 @@ func (p *parser) namesPython() bool {
 
 // functionClauses lists the clauses of CREATE FUNCTION. Those in one group exclude each other.
 var functionClauses = [][]string{
-	{"LANGUAGE PYTHON"}, {"DETERMINISTIC", "NOT DETERMINISTIC"}, {"RETURNS NULL ON NULL INPUT", "CALLED ON NULL INPUT"},
-	{"HANDLER"}, {"COMMENT"}, {"AS"},
+	{"LANGUAGE PYTHON", "LANGUAGE PYSPARK"}, {"DETERMINISTIC", "NOT DETERMINISTIC"},
+	{"RETURNS NULL ON NULL INPUT", "CALLED ON NULL INPUT"}, {"HANDLER"}, {"COMMENT"}, {"AS"},
 }
 
 func (p *parser) functionClauses(s *CreateFunction) {
@@ -84,6 +88,8 @@ func (p *parser) functionClauses(s *CreateFunction) {
 		clause := p.oneOf(all...)
 		switch clause {
 		case "LANGUAGE PYTHON", "NOT DETERMINISTIC", "CALLED ON NULL INPUT":
+		case "LANGUAGE PYSPARK":
+			s.PySpark = true
 		case "DETERMINISTIC":
 			s.Deterministic = true
 		case "RETURNS NULL ON NULL INPUT":
@@ -113,7 +119,9 @@ func (p *printer) createFunction(s *CreateFunction) {
 	p.when(s.Temporary, "TEMPORARY ")
 	p.write("FUNCTION ", s.Name, "(")
 	join(p, ", ", s.Parameters)
-	p.write(") RETURNS ", s.Returns, " LANGUAGE PYTHON")
+	p.write(") RETURNS ", s.Returns)
+	p.when(s.PySpark, " LANGUAGE PYSPARK")
+	p.when(!s.PySpark, " LANGUAGE PYTHON")
 	p.when(s.Deterministic, " DETERMINISTIC")
 	p.when(s.Strict, " RETURNS NULL ON NULL INPUT")
 	p.clause(" HANDLER ", s.Handler)

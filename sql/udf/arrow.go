@@ -14,7 +14,7 @@ import (
 
 // encode returns a batch as an Arrow IPC stream.
 func encode(b *column.Batch) ([]byte, error) {
-	return arrowcol.Encode(arrowcol.Record(b, arrowcol.Fields(b.Schema.Fields)))
+	return arrowcol.Encode(arrowcol.SparkRecord(b))
 }
 
 // decode returns the one column of an Arrow IPC stream, which the worker has given the type and the length.

@@ -46,6 +46,7 @@ type Declaration struct {
 	Handler       string      `json:"handler,omitempty"` // a function in Code, or without Code module.function
 	Deterministic bool        `json:"deterministic,omitempty"`
 	Strict        bool        `json:"strict,omitempty"`
+	PySpark       *PySpark    `json:"pyspark,omitempty"` // in place of Parameters, Code and Handler
 }
 
 // A Parameter is one of a function.
@@ -84,6 +85,12 @@ func declarationOf(s *syntax.CreateFunction) (Declaration, *syntax.Error) {
 		return d, mistake(&s.Name, "the name of a function has only letters, digits and underscores")
 	case dialect.IsBuiltin(d.Name):
 		return d, mistake(&s.Name, "%s is a built-in function: give yours another name", d.Name)
+	case s.PySpark:
+		var invalid *syntax.Error
+		d.PySpark, invalid = pySparkOf(s)
+		if invalid != nil {
+			return d, invalid
+		}
 	case s.Inline && strings.TrimSpace(body) == "":
 		return d, mistake(s.Body, "the function has no code")
 	case s.Inline:

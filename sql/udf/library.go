@@ -110,6 +110,9 @@ func (l *Library) resolve(s *syntax.CreateFunction, at Source) (*Function, *synt
 		return new(*l.resolved[i]), nil
 	}
 	f := &Function{Declaration: d, Requirements: l.Requirements, File: at.File, Line: 1 + strings.Count(at.Text[:at.Offset+s.Body.From], "\n"), Folder: l.Folder}
+	if d.PySpark != nil {
+		f.Requirements = strings.TrimSpace(f.Requirements + "\n" + pySparkRequirements)
+	}
 	err := l.collect(f)
 	if err == nil {
 		err = f.derive()

@@ -93,6 +93,9 @@ func (b Bundle) Bind(others expr.Functions, r *Runtime) expr.Functions {
 	maps.Copy(all, others)
 	for _, f := range b {
 		x := &expr.External{Name: f.Name, ID: f.id, Parameters: f.parameters, Compute: r.Computing(f)}
+		if p := f.PySpark; p != nil {
+			x.Name, x.Parameters, x.Aggregates = p.Name, nil, p.aggregates()
+		}
 		all[f.id] = x.Function(f.result, !f.Deterministic)
 		all[f.Key()] = all[f.id]
 	}

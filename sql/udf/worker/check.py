@@ -23,6 +23,8 @@ def refuse_connections(event: str, _: tuple[Any, ...]) -> None:
 
 def load(declaration: dict[str, Any], result: bytes) -> str:
     """Raises Failed if a function cannot be loaded. Returns why that is not known here, or an empty string."""
+    if "pyspark" in declaration:
+        return "it is the pickle of a PySpark script"
     try:
         if importlib.util.find_spec("pyarrow"):
             from .function import Function

@@ -26,10 +26,13 @@ class Function:
         self.type = self.result.field(0).type
         self.checks = not pa.types.is_primitive(self.type)  # every bit pattern of a number is valid
         self.arguments: pa.Schema | None = None
-        names = parameter_names(declaration)
         with loading(declaration):
-            self.handler = find_handler(declaration)
-            self.forms = column_forms(self.handler, len(names))
+            self.load(declaration)
+
+    def load(self, declaration: dict[str, Any]) -> None:
+        names = parameter_names(declaration)
+        self.handler = find_handler(declaration)
+        self.forms = column_forms(self.handler, len(names))
         # Rows with a null in one of these arguments have a null result. A NumPy array has no way to say null.
         self.needed = [
             i for i in range(len(names)) if declaration.get("strict") or self.forms and self.forms[i] is values.to_numpy
@@ -73,6 +76,23 @@ class Function:
             return values.from_column(result, self.type, batch.num_rows)
         rows = zip(*map(values.to_list, batch.columns), strict=True) if batch.num_columns else [()] * batch.num_rows
         return values.from_list([self.handler(*row) for row in rows], self.type)
+
+
+class PySparkFunction(Function):
+    """A UDF of a PySpark script. The types of its arguments can differ from call to call."""
+
+    def load(self, declaration: dict[str, Any]) -> None:
+        from .spark import UDF
+
+        self.name, self.udf = declaration["pyspark"]["name"], UDF(declaration["pyspark"], self.type)
+
+    def compute(self, batch: pa.RecordBatch) -> pa.Array:
+        self.arguments = None
+        return self.udf.compute(batch.column(0))
+
+
+def load_function(declaration: dict[str, Any], result: bytes) -> Function:
+    return (PySparkFunction if "pyspark" in declaration else Function)(declaration, result)
 
 
 def column_forms(handler: Callable[..., Any], count: int) -> list[values.Form]:

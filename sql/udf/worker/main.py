@@ -60,7 +60,7 @@ def start() -> None:
 
 def serve() -> None:
     if not CHECKS:
-        from .function import Function
+        from .function import Function, load_function
 
     os.chdir("functions")
     sys.path.insert(0, os.getcwd())
@@ -75,7 +75,7 @@ def serve() -> None:
             elif verb == "load" and CHECKS:
                 send("ok", check.load(json.loads(declaration[0]), body).encode(errors="backslashreplace"))
             elif verb == "load":
-                functions[identity] = Function(json.loads(declaration[0]), body)
+                functions[identity] = load_function(json.loads(declaration[0]), body)
                 send("ok")
             else:
                 raise Failed(f"the request {verb} is unknown")

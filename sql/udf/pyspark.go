@@ -1,0 +1,61 @@
+package udf
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/weirstream/weir/internal/syntax"
+)
+
+// pySparkRequirements are added to those of a function of PySpark. Its pickle and worker/spark.py need the client.
+const pySparkRequirements = "pyspark-client==4.2.0\npandas>=2.2,<3"
+
+// PySpark is a UDF of a script. Its JSON is the body of CREATE FUNCTION .. LANGUAGE PYSPARK, and is part of packs.
+type PySpark struct {
+	Name     string `json:"name"`      // in the script, for messages and the names of columns
+	EvalType int32  `json:"eval_type"` // PySpark's number for the kind of function
+	Python   string `json:"python"`    // the version that made the pickle, such as 3.11
+	Pickle   []byte `json:"pickle"`    // of the function and the type of its result
+
+	Unsafe     bool `json:"unsafe,omitempty"`     // results may lose digits on the way to their type
+	Bytearrays bool `json:"bytearrays,omitempty"` // binary arguments are bytearrays
+}
+
+// A Shape says what a kind of UDF gets and returns.
+type Shape uint8
+
+// The shapes of UDFs.
+const (
+	UnknownShape Shape = iota
+	RowToValue
+	GroupToValue
+	GroupToRows // it takes a struct and then the keys of the group, and returns an array of structs
+)
+
+// ShapeOf returns the shape of an EvalType. KINDS in worker/spark.py has the same numbers.
+func ShapeOf(evalType int32) Shape {
+	switch evalType {
+	case 100, 101, 200, 204, 250, 251:
+		return RowToValue
+	case 202, 217, 252, 254:
+		return GroupToValue
+	case 201, 205, 207, 209, 215, 216:
+		return GroupToRows
+	}
+	return UnknownShape
+}
+
+func (p *PySpark) aggregates() bool { return ShapeOf(p.EvalType) != RowToValue }
+
+func pySparkOf(s *syntax.CreateFunction) (*PySpark, *syntax.Error) {
+	if s.Parameters != nil || s.Handler != nil || s.Strict {
+		return nil, mistake(&s.Name,
+			"a function of PySpark has no parameters, HANDLER or RETURNS NULL ON NULL INPUT: write LANGUAGE PYTHON")
+	}
+	p, r := new(PySpark), json.NewDecoder(strings.NewReader(s.Body.Value))
+	r.DisallowUnknownFields()
+	if r.Decode(p) != nil || r.More() || ShapeOf(p.EvalType) == UnknownShape {
+		return nil, mistake(s.Body, "this is no UDF that this version of Weir made of a script: write LANGUAGE PYTHON")
+	}
+	return p, nil
+}
