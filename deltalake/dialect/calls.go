@@ -114,7 +114,7 @@ func (c *call) bindArguments(written []syntax.Expr) {
 				c.fail(k, expr.Unsupported, "%s does not support %s here", c.name, k.Keyword)
 			}
 			c.keywords[k.Keyword], x = k, k.Value
-			if x == nil || strings.HasPrefix(k.Keyword, "DEFAULT") {
+			if x == nil || strings.HasPrefix(k.Keyword, "DEFAULT") || k.Keyword == rowKeyword {
 				continue
 			}
 		}

@@ -17,7 +17,8 @@ func randomFunctions() []*function {
 	return []*function{{
 		names: "rand random", returns: double, nulls: neverNull, label: renamed("rand"),
 		doc: "Returns a random number from 0 up to 1.", example: "rand() < 1",
-		bind: func(c *call) value { return c.unseeded(0) },
+		bind:     (*call).fraction,
+		keywords: rowKeyword, kernels: seededKernels(),
 		kernel: perRow("", double, func(c *expr.Call) error {
 			return c.SetFloat(float64(randomBits()>>11) / (1 << 53))
 		}).volatile(),
@@ -26,8 +27,12 @@ func randomFunctions() []*function {
 	}, {
 		names: "randn", returns: double, nulls: neverNull,
 		doc: "Returns a random number of the standard normal distribution.", example: "randn() < 100",
-		bind: func(c *call) value { // by the Box-Muller transform
-			c.unseeded(0)
+		keywords: rowKeyword,
+		bind: func(c *call) value {
+			if c.hasSeed() {
+				return c.seeded("seeded_randn", double)
+			}
+			// The Box-Muller transform.
 			times := func(a, b value) value { return operation("*", double, a, b) }
 			radius := c.as("sqrt", times(doubleLiteral(-2), c.as("ln", operation("-", double, doubleLiteral(1), c.as("rand")))))
 			return times(radius, c.as("cos", times(doubleLiteral(2*math.Pi), c.as("rand"))))
@@ -43,35 +48,43 @@ func randomFunctions() []*function {
 		notInSpark: "rand_integer",
 		varies:     true,
 	}, {
-		names: "uuid", returns: text, nulls: neverNull,
+		names: "uuid", args: "[seed integral]", returns: text, nulls: neverNull, label: showing(0),
 		doc: "Returns a random UUID.", example: "length(uuid())",
-		bind: func(c *call) value { return random(apply(c.name, text)) },
+		keywords: rowKeyword,
+		bind: func(c *call) value {
+			if c.hasSeed() {
+				return c.seeded("seeded_uuid", text)
+			}
+			return random(apply(c.name, text))
+		},
 		kernel: perRow("", text, func(c *expr.Call) error {
-			a, b := randomBits(), randomBits()
-			c.Out = fmt.Appendf(c.Out, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>50, b&(1<<48-1))
+			c.Out = appendUUID(c.Out, randomBits(), randomBits())
 			return c.SetText(nil)
 		}).volatile(),
 		varies: true,
 	}, {
 		names: "uniform", args: "min any, max any, [seed integral]", result: "common type", nulls: nullIfAny,
 		doc: "Returns a random number between two constants.", example: "uniform(5, 5)",
-		bind:   (*call).uniform,
-		varies: true,
+		keywords: rowKeyword,
+		bind:     (*call).uniform,
+		varies:   true,
 	}, {
 		names: "randstr", args: "length int, [seed integral]", returns: text, nulls: nullIfAny,
 		doc: "Returns a random string of letters and digits.", example: "length(randstr(8))",
+		keywords: rowKeyword,
 		bind: func(c *call) value {
-			c.unseeded(1)
 			if !c.args[0].isConstant(func(x column.Scalar) bool { return x.Int >= 0 && x.Int <= maxText }) {
 				c.fail(c.x, InvalidConstant, "randstr needs a constant length from 0 to %d", maxText)
+			}
+			if c.hasSeed() {
+				return c.seeded("seeded_randstr", text, c.args[0])
 			}
 			return apply(c.name, text, c.args[0], c.as("uuid"))
 		},
 		kernel: perRow("is", text, func(c *expr.Call) error {
-			const alphabet = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 			r := generator(c.Text(1))
 			for range c.Int(0) {
-				c.Out = append(c.Out, alphabet[r.IntN(len(alphabet))])
+				c.Out = append(c.Out, alphanumerics[r.IntN(len(alphanumerics))])
 			}
 			return c.SetText(nil)
 		}),
@@ -79,8 +92,11 @@ func randomFunctions() []*function {
 	}, {
 		names: "shuffle", args: "array array, [seed integral]", result: "array", nulls: keepsParts,
 		doc: "Returns the elements in a random order.", example: "shuffle(array(7, 7))",
+		keywords: rowKeyword, label: showing(1),
 		bind: func(c *call) value {
-			c.unseeded(1)
+			if c.hasSeed() {
+				return c.seeded("seeded_shuffle", c.args[0].t, c.args[0])
+			}
 			return apply(c.name, c.args[0].t, c.args[0], c.as("uuid"))
 		},
 		kernel: selecting("xx", func(all, a []cell) []cell {
@@ -89,6 +105,13 @@ func randomFunctions() []*function {
 		}),
 		varies: true,
 	}}
+}
+
+const alphanumerics = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+
+// appendUUID writes random bits as a UUID of version 4.
+func appendUUID(to []byte, a, b uint64) []byte {
+	return fmt.Appendf(to, "%08x-%04x-4%03x-%04x-%012x", a>>32, uint16(a>>16), a&0xfff, 0x8000|b>>48&0x3fff, b&(1<<48-1))
 }
 
 func random(v value) value {
@@ -100,18 +123,16 @@ func random(v value) value {
 // that only rand and uuid are volatile.
 func generator(uuid []byte) *rand.Rand { return rand.New(rand.NewChaCha8(sha256.Sum256(uuid))) }
 
-// unseeded returns rand(), and refuses a call that has a seed at a position.
-func (c *call) unseeded(seed int) value {
-	if len(c.args) > seed {
-		c.fail(c.args[seed].at, expr.Unsupported,
-			"%s takes no seed, because rows have no fixed order: leave it out, or use xxhash64(key, seed) for "+
-				"repeatable values", c.name)
+// fraction returns a random number from 0 up to 1, by the call's seed if it has one.
+func (c *call) fraction() value {
+	if c.hasSeed() {
+		return c.seeded("seeded_rand", double)
 	}
 	return random(apply("rand", double))
 }
 
 func (c *call) uniform() value {
-	drawn, low, high := c.unseeded(2), c.args[0], c.args[1]
+	drawn, low, high := c.fraction(), c.args[0], c.args[1]
 	if slices.ContainsFunc(c.args, func(v value) bool { return v.varies || !isNumber(v.t) && !v.t.IsVoid() }) {
 		c.fail(c.x, TypeMismatch, "the bounds of uniform must be constant numbers")
 	}

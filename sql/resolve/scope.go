@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
@@ -152,6 +153,8 @@ func (s *scope) call(x *syntax.Call) syntax.Expr {
 		return s.pinParts(&syntax.In{Span: x.Span, X: x.Args[0], List: groups})
 	case x.Args == nil && s.allowsWindow && s.isBuiltin(x, "monotonically_increasing_id"):
 		return infix(s.rowNumber(x).pin(x), "-", literalOf(x, syntax.Number, "1"))
+	case x.Over == nil && s.allowsWindow && s.Session != nil && s.Scope.HasSeed(x): // a job has no session
+		return dialect.WithRowNumber(s.pinParts(x).(*syntax.Call), s.rowNumber(x).pin(x))
 	case x.Over != nil:
 		return s.over(x).pin(x)
 	case s.isAggregate(x):
