@@ -116,6 +116,19 @@ func aggregateFunctions() []*function {
 			}).takingNested(),
 		},
 	}, {
+		names: "binary_listagg binary_string_agg", args: "x binary, [separator binary = NULL]", returns: binary,
+		label:   func(c namedCall) string { return c.as(strings.TrimPrefix(c.name, "binary_")) },
+		doc:     "Joins binary values, of which listagg makes a string.",
+		ordered: true,
+		aggregate: func(c *aggregateCall) {
+			latin := textLiteral("ISO-8859-1")
+			for i, v := range c.args {
+				c.args[i] = apply("decode", text, v, latin)
+			}
+			c.listagg()
+			c.finish(func(r []value) value { return apply("encode", binary, r[0], latin) })
+		},
+	}, {
 		names: "collect_list array_agg", args: "x any", result: "array", nulls: nullsOfCollected,
 		label:     renamed("collect_list"),
 		doc:       "Returns the values that are not null.",

@@ -85,6 +85,14 @@ func conditionalFunctions() []*function {
 		doc: "Returns the name of the type.", example: "typeof(1.5)",
 		bind: func(c *call) value { return textLiteral(sparkTypeName(c.args[0].t)) },
 	}, {
+		names: "collation", args: "str text", returns: text, nulls: neverNull,
+		doc: "Returns the name of the only collation.", example: "collation('a')",
+		bind: func(*call) value { return textLiteral("SYSTEM.BUILTIN.UTF8_BINARY") },
+	}, {
+		names: "current_catalog", returns: text, nulls: neverNull, varies: true,
+		doc: "Returns Spark's name for the lake.", example: "current_catalog()",
+		bind: func(*call) value { return textLiteral("spark_catalog") },
+	}, {
 		names: "raise_error", args: "message string", result: "void",
 		label: template("raise_error(USER_RAISED_EXCEPTION, map(errorMessage, $1))"),
 		doc:   "Fails with a message.", example: "if(true, 1, raise_error('no'))",

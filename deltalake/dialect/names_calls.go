@@ -200,6 +200,16 @@ func toCharLabel(c namedCall) string {
 	}
 }
 
+func modeLabel(c namedCall) string {
+	switch {
+	case len(c.args) < 2:
+		return withinGroupLabel(c)
+	case c.args[1] == "true":
+		return template("mode() WITHIN GROUP (ORDER BY $1 DESC)")(c)
+	}
+	return showing(1)(c)
+}
+
 // withinGroupLabel is for percentiles and mode, whose name in Spark has the opposite direction.
 func withinGroupLabel(c namedCall) string {
 	if c.x.WithinGroup == nil {

@@ -36,11 +36,18 @@ func statisticalFunctions() []*function {
 		doc:       "Returns the excess kurtosis.",
 		aggregate: (*aggregateCall).shape,
 	}, {
+		names: "product", args: "x number", returns: double,
+		doc: "Returns the product.",
+		aggregate: func(c *aggregateCall) {
+			c.overSorted(cast(c.args[0], double), func(sorted value) value { return apply("array_product", double, sorted) })
+		},
+		kernels: kernels{"array_product": ofSorted("x", productRow)},
+	}, {
 		names: "median", args: "x quantity", result: "double or interval",
 		doc:       "Returns the median.",
 		aggregate: func(c *aggregateCall) { c.percentile("percentile_cont", c.measured(c.args[0]), doubleLiteral(0.5)) },
 	}, {
-		names: "mode", args: "[x any], [deterministic boolean]", result: "type of x", label: withinGroupLabel,
+		names: "mode", args: "[x any], [deterministic boolean]", result: "type of x", label: modeLabel,
 		doc:     "Returns the most frequent value.",
 		ordered: true,
 		aggregate: func(c *aggregateCall) {
@@ -248,6 +255,16 @@ func standardMomentRow(out *column.Vector, sorted, a []cell) error {
 	}
 	mean, order := moment(0, 1), float64(a[1].int())
 	return putScalar(out, ofFloat(moment(mean, order)/math.Pow(moment(mean, 2), order/2)))
+}
+
+// productRow keeps the exponent apart, because the small factors all come before the large ones.
+func productRow(out *column.Vector, sorted, _ []cell) error {
+	product, exponent := 1.0, 0
+	for _, c := range sorted {
+		fraction, more := math.Frexp(product * c.scalar().Real)
+		product, exponent = fraction, exponent+more
+	}
+	return putScalar(out, ofFloat(math.Ldexp(product, exponent)))
 }
 
 func modeRow(out *column.Vector, sorted, _ []cell) error {

@@ -22,7 +22,7 @@ func sparkArguments(function string) func(*parser) []Expr {
 	switch {
 	case higherOrder[function]:
 		return func(p *parser) []Expr { return commaList(p, p.lambdaOrArgument) }
-	case function == "struct":
+	case function == "struct" || function == "arrays_zip":
 		return func(p *parser) []Expr { return commaList(p, p.aliasedExpr) }
 	case unitFunctions[function]:
 		return func(p *parser) []Expr {

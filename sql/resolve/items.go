@@ -58,9 +58,25 @@ func (s *scope) resultName(x syntax.Expr) string {
 		return syntax.Print(x, syntax.DuckDB)
 	}
 	if s.SparkNames && name == "" {
-		return s.Scope.ColumnName(x, s.unqualified)
+		return s.Scope.ColumnName(s.withoutStars(x), s.unqualified)
 	}
 	return cmp.Or(name, textOf(x))
+}
+
+// withoutStars puts columns in place of the stars among arguments, as Spark does before it names hash(*).
+func (s *scope) withoutStars(x syntax.Expr) syntax.Expr {
+	return syntax.Replace(x, func(n syntax.Node) syntax.Node {
+		if is[*syntax.Query](n) {
+			return n
+		}
+		call, ok := n.(*syntax.Call)
+		if !ok || !slices.ContainsFunc(call.Args, isStar) || nameOf(call) == "count" && !call.Distinct {
+			return nil
+		}
+		expanded := *call
+		expanded.Args = s.expandArguments(callOf(call, "", call.Args...)).Args
+		return &expanded
+	})
 }
 
 // unqualified returns the name of a column without its table, and its type, for dialect.Scope.ColumnName.
