@@ -131,8 +131,6 @@ func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
 		return r.local(relation.LocalRelation)
 	case relation.CachedRemoteRelation != nil:
 		return r.cached(relation.CachedRemoteRelation)
-	case relation.MapPartitions != nil || relation.GroupMap != nil:
-		return r.mapInPython(relation)
 	case delta != nil && !changesTable(delta):
 		return r.deltaSource(delta)
 	}

@@ -83,7 +83,8 @@ func (d *dataset) inOrder(x syntax.Expr) syntax.Expr {
 		case *syntax.Query:
 			return n
 		case *syntax.Call:
-			if n.Over == nil && n.OrderBy == nil && !n.Distinct && column.ContainsFold(orderedAggregates, n.Name.String()) {
+			ordered := column.ContainsFold(orderedAggregates, n.Name.String()) || d.isPythonAggregate(n)
+			if ordered && n.Over == nil && n.OrderBy == nil && !n.Distinct {
 				sorted := *n
 				sorted.OrderBy = d.order
 				return &sorted

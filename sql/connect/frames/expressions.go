@@ -99,7 +99,7 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 			return call(name, &syntax.Star{})
 		}
 	}
-	if name == "struct" {
+	if name == "struct" || name == "arrays_zip" {
 		for _, it := range s.items(m.Arguments...) {
 			c.Args = append(c.Args, s.structField(it))
 		}

@@ -13,8 +13,8 @@ type Env interface {
 	Resolver() (resolve.Options, error)
 	// Source returns a relation that the translator does not know, such as Read. It may call the translator.
 	Source(*wire.Relation) (*Source, error)
-	// Function declares a Python function for arguments of some types, and returns the name by which SQL calls it.
-	Function(f *wire.UDF, arguments []*column.Type) (syntax.Name, error)
+	// Function declares a Python function, and returns the name by which SQL calls it.
+	Function(*wire.UDF) (syntax.Name, error)
 	// Collect runs a statement with a small result, such as the values of a pivot.
 	Collect(syntax.Statement) (*column.Batch, error)
 }
@@ -55,12 +55,15 @@ type Translator struct {
 	plans      map[int64][]*instance    // by plan id
 	references map[int64]*wire.Relation // of WithRelations, by plan id
 	outer      *scope                   // around the subquery that is being translated
+
+	seeds map[*syntax.Call]syntax.Expr // that the client has drawn, and clientCall has removed
 }
 
 // New returns a translator.
 func New(env Env) *Translator {
 	return &Translator{
 		env: env, namesakes: map[string]int{}, plans: map[int64][]*instance{}, references: map[int64]*wire.Relation{},
+		seeds: map[*syntax.Call]syntax.Expr{},
 	}
 }
 

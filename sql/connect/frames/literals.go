@@ -37,7 +37,8 @@ func double(f float64) syntax.Expr { return floating(f, 64, "D", column.KindDoub
 func floating(f float64, bits int, suffix string, kind column.Kind) syntax.Expr {
 	written := strconv.FormatFloat(f, 'g', -1, bits)
 	if math.IsNaN(f) || math.IsInf(f, 0) {
-		return cast(text(strings.NewReplacer("+", "", "Inf", "Infinity").Replace(written)), column.Of(kind))
+		// Unlike CAST, double('NaN') has the name of the literal.
+		return call(column.Of(kind).String(), text(strings.NewReplacer("+", "", "Inf", "Infinity").Replace(written)))
 	}
 	return number(written + suffix)
 }

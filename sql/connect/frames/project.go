@@ -45,6 +45,9 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 	if isColumn && it.names == nil && groupBy == nil {
 		return output{x: it.x, columns: []named{read}}
 	}
+	if groupBy == nil {
+		it.x = s.withSeeds(it.x)
+	}
 	x := selecting(it.x)
 	x.GroupBy = groupBy
 	if len(it.names) > 1 {

@@ -74,6 +74,10 @@ func (t *Translator) transform(r *wire.Relation) (d *dataset) {
 		from(r.SubqueryAlias.Input).alias(append(slices.Clip(r.SubqueryAlias.Qualifier), r.SubqueryAlias.Alias))
 	case r.Aggregate != nil:
 		from(r.Aggregate.Input).aggregate(r.Aggregate)
+	case r.GroupMap != nil:
+		from(r.GroupMap.Input).applyPython(r.GroupMap.Func, r.GroupMap.GroupingExpressions)
+	case r.MapPartitions != nil:
+		from(r.MapPartitions.Input).applyPython(r.MapPartitions.Func, nil)
 	case r.Deduplicate != nil:
 		from(r.Deduplicate.Input).deduplicate(r.Deduplicate)
 	case r.WithWatermark != nil:

@@ -19,11 +19,13 @@ type scope struct {
 	inputs          []*instance
 	fallbacks       [][]named // for names that the columns lack; the last one comes first
 	around          *scope
+	isBatch         bool // it is that of a dataset that is no stream
 }
 
 func (d *dataset) scope() *scope {
 	return &scope{
 		Translator: d.Translator, columns: d.columns, hidden: d.hidden, inputs: []*instance{d.instance}, around: d.outer,
+		isBatch: !d.streaming,
 	}
 }
 

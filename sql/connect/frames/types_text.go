@@ -134,6 +134,20 @@ func fieldsText(fields []column.Field, beforeType, between string) string {
 	return strings.Join(texts, between)
 }
 
+// NullableText writes a type without NOT NULL and comments, which the types of SQL's expressions do not have.
+func NullableText(t *column.Type) string { return typeText(withPlainFields(t)) }
+
+func withPlainFields(t *column.Type) *column.Type {
+	if t == nil || t.Primitive() || t.IsVariant() {
+		return t
+	}
+	plain := &column.Type{Kind: t.Kind, Key: withPlainFields(t.Key), Elem: withPlainFields(t.Elem), ContainsNull: true}
+	for _, f := range t.Fields {
+		plain.Fields = append(plain.Fields, column.Col(f.Name, withPlainFields(f.Type)))
+	}
+	return plain
+}
+
 func typeText(t *column.Type) string {
 	switch {
 	case t.IsInterval():

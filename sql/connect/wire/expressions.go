@@ -136,7 +136,7 @@ type (
 		EvalType           int32     `pb:"2"`
 		Command            []byte    `pb:"3"`
 		PythonVer          string    `pb:"4"`
-		AdditionalIncludes []string  `pb:"5"`
+		AdditionalIncludes Refused   `pb:"5"`
 	}
 )
 

@@ -241,7 +241,7 @@ type (
 	MapPartitions struct {
 		Input     *Relation `pb:"1"`
 		Func      *UDF      `pb:"2"`
-		IsBarrier bool      `pb:"3"`
+		IsBarrier Ignored   `pb:"3"` // there is one partition
 	}
 	GroupMap struct {
 		Input                  *Relation     `pb:"1"`
