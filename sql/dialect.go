@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
@@ -239,6 +240,9 @@ func (s *Session) printable(ctx context.Context, f *stmt.Fragment, x syntax.Tabl
 		if other, ok := errors.AsType[*lake.NotDeltaError](err); ok {
 			columns, err := other.Table.Columns()
 			return &ducksql.Table{From: from, Columns: columns}, cmp.Or(s.lake.May(ctx, r.Path, catalog.Select), err)
+		}
+		if errors.Is(err, deltalake.ErrNotFound) && r.Version == "" && lake.IsLocation(r.Path) {
+			return nil, s.lake.Unknown(r.String()) // DuckDB would take delta.`out.parquet` for a file
 		}
 		if err != nil { // DuckDB's path knows views, and says what is wrong
 			return s.described(ctx, f, from)

@@ -52,7 +52,17 @@ func (o Openers) Open(ctx context.Context, location string) (Store, error) {
 		slices.Sort(known)
 		return nil, fmt.Errorf("objstore: open %s: no driver for %s://: want one of %s, or a path", Redact(location), u.Scheme, strings.Join(known, ", "))
 	}
+	if defaults, ok := ctx.Value(defaultsKey{}).(func(*url.URL) url.Values); ok && u.RawQuery == "" {
+		u.RawQuery = defaults(u).Encode()
+	}
 	return open(ctx, u)
+}
+
+type defaultsKey struct{}
+
+// WithDefaults returns a context under which Open asks for the options of a URL that has none.
+func WithDefaults(ctx context.Context, defaults func(*url.URL) url.Values) context.Context {
+	return context.WithValue(ctx, defaultsKey{}, defaults)
 }
 
 func openFileURL(u *url.URL) (Store, error) {

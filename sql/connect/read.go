@@ -1,21 +1,133 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
+	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/resolve"
 )
 
 // sources is what a session keeps for its readers and writers.
 type sources struct{}
 
 // read is spark.read.load.
-func (r *request) read(m *wire.DataSource) (*frames.Source, error) { return nil, errors.ErrUnsupported }
+func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
+	format, o, paths := r.sourceFormat(m.Format), newIOOptions(m.Options), m.Paths
+	if m.SourceName != "" || m.Predicates != nil && format != "jdbc" {
+		return nil, wire.Unsupported("a source's name or predicates in this reader", "leave them out")
+	}
+	if at := o.take("path"); at != "" && paths != nil {
+		return nil, errTwoPaths
+	} else if paths == nil {
+		paths = []string{at}
+	}
+	switch format {
+	case "delta":
+		return r.readDelta(paths, m.Schema, o)
+	}
+	return nil, wire.Unsupported("reading the format "+format+" in batch", wire.UseSpark)
+}
+
+var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is both an argument and an option: remove one")
+
+func (r *request) readDelta(paths []string, schema string, o ioOptions) (*frames.Source, error) {
+	if len(paths) > 1 || schema != "" {
+		return nil, wire.Unsupported("a schema or several paths for a Delta table", "load its folder, and select from it")
+	}
+	name, err := r.tableAt(paths[0])
+	if err != nil {
+		return nil, err
+	}
+	switch found, err := r.findTable(&syntax.TableName{Name: name}); {
+	case err != nil:
+		return nil, err
+	case found == nil:
+		return nil, wire.Analysisf("PATH_NOT_FOUND", "Path does not exist: %s, or it is not a Delta table", paths[0])
+	}
+	table, err := versionedTable(name, o)
+	return &frames.Source{Table: table}, err
+}
+
+// findTable returns nil if there is no such table or view.
+func (r *request) findTable(table syntax.Table) (*resolve.Table, error) {
+	names, err := r.Resolver()
+	if err != nil {
+		return nil, err
+	}
+	found, err := names.Table(table)
+	if errors.As(err, new(*sql.NoTableError)) {
+		return nil, nil
+	}
+	return found, err
+}
 
 // readTable is spark.read.table.
 func (r *request) readTable(m *wire.NamedTable) (*frames.Source, error) {
-	return nil, errors.ErrUnsupported
+	q, err := syntax.ParseQuery("SELECT * FROM "+m.UnparsedIdentifier, syntax.Spark)
+	if err != nil {
+		return nil, err
+	}
+	var named *syntax.TableName
+	if all, ok := q.Body.(*syntax.Select); ok {
+		named, _ = all.From[0].(*syntax.TableName)
+	}
+	if named == nil || syntax.Print(q, syntax.Spark) !=
+		syntax.Print(sqltext.SelectAll(&syntax.TableName{Name: named.Name, AsOf: named.AsOf}), syntax.Spark) {
+		return nil, wire.Errorf(wire.ParseException, "PARSE_SYNTAX_ERROR", "%q is not a table's name", m.UnparsedIdentifier)
+	}
+	source := &frames.Source{Table: named, Qualifier: named.Name.Parts()}
+	if len(named.Name) == 1 {
+		names, err := r.Resolver()
+		if err != nil {
+			return nil, err
+		}
+		source.Qualifier = slices.Insert(source.Qualifier, 0, cmp.Or(names.Session["current_database"], catalog.Default))
+	}
+	if named.AsOf != nil {
+		return source, newIOOptions(m.Options).refuseRest("a name with a version")
+	}
+	source.Table, err = versionedTable(named.Name, newIOOptions(m.Options))
+	return source, err
+}
+
+// versionedTable applies the options for time travel and for the change feed.
+func versionedTable(name syntax.Name, o ioOptions) (syntax.Table, error) {
+	o.discard(csvOnlyOptions + "mergeSchema overwriteSchema multiLine")
+	o["readchangefeed"] = cmp.Or(o.take("readChangeFeed"), o.take("readChangeData"))
+	feed, err := o.flag("readChangeFeed")
+	bound := func(version, time string) *syntax.AsOf {
+		switch v, t := o.take(version), o.take(time); {
+		case v != "" && t != "":
+			err = wire.Errorf(wire.IllegalArgumentException, "", "set either %s or %s, not both", version, time)
+		case v != "":
+			return &syntax.AsOf{Kind: "VERSION", Value: sqltext.StringNode(v)}
+		case t != "":
+			return &syntax.AsOf{Kind: "TIMESTAMP", Value: sqltext.StringNode(strings.Trim(t, "'"))}
+		}
+		return nil
+	}
+	if !feed {
+		table := &syntax.TableName{Name: name, AsOf: bound("versionAsOf", "timestampAsOf")}
+		return table, cmp.Or(err, o.refuseRest("reading a table"))
+	}
+	first, last := bound("startingVersion", "startingTimestamp"), bound("endingVersion", "endingTimestamp")
+	if first == nil {
+		return nil, cmp.Or(err, wire.Analysisf("DELTA_NO_START_FOR_CDC_READ", "set startingVersion or startingTimestamp"))
+	}
+	args := []syntax.Expr{sqltext.StringNode(syntax.Print(&syntax.Column{Name: name}, syntax.Spark)), first.Value}
+	if last != nil {
+		args = append(args, last.Value)
+	}
+	changes := &syntax.Call{Name: syntax.Name{{Name: "table_changes"}}, Args: args}
+	return &syntax.TableFunc{Call: changes}, cmp.Or(err, o.refuseRest("reading a change feed"))
 }
 
 // parse is spark.read.json or csv of a DataFrame of strings.

@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"net/url"
 	"sync/atomic"
 
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/catalog/audit"
+	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/frames"
 )
@@ -65,6 +67,9 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	}
 	if err := s.config.initialize(ctx, s.sql, o); err != nil {
 		return nil, errors.Join(err, s.sql.Close())
+	}
+	if server.private() {
+		ctx = objstore.WithDefaults(ctx, func(u *url.URL) url.Values { return s.config.storeOptions(u, true) })
 	}
 	s.ctx, s.cancel = context.WithCancel(ctx)
 	return s, nil

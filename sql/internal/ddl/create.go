@@ -35,8 +35,14 @@ type destination struct {
 
 func (to *destination) name() string { return strings.Join(to.path, ".") }
 
-func (to *destination) exists() error {
-	return fmt.Errorf("table %s exists: CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it", to.name())
+func (to *destination) exists() error { return tableExistsError(to.name()) }
+
+type tableExistsError string
+
+func (tableExistsError) Unwrap() error { return deltalake.ErrExists }
+
+func (name tableExistsError) Error() string {
+	return "table " + string(name) + " exists: CREATE OR REPLACE TABLE replaces it, IF NOT EXISTS leaves it"
 }
 
 func (x *Executor) newDestination(ctx context.Context, f *stmt.Fragment, n *syntax.CreateTable) (*destination, error) {

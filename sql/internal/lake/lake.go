@@ -112,9 +112,14 @@ func (l *Lake) Revisit(ctx context.Context, path []string) {
 	}
 }
 
+// IsLocation reports whether a name is delta.`PLACE`.
+func IsLocation(path []string) bool {
+	return len(path) == 2 && strings.EqualFold(path[0], "delta") && strings.Contains(path[1], "/")
+}
+
 // Location returns where a table is. delta.`PLACE` is one that the lake does not have.
 func (l *Lake) Location(ctx context.Context, path []string) (string, error) {
-	if len(path) == 2 && strings.EqualFold(path[0], "delta") && strings.Contains(path[1], "/") {
+	if IsLocation(path) {
 		if l.Confined {
 			return "", fmt.Errorf("%s is outside of the lake %s, to which this server keeps", path[1], l.shown())
 		}

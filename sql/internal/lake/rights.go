@@ -209,7 +209,7 @@ func (g *guard) mayInOpen(ctx context.Context, on catalog.Object, need []catalog
 
 // below returns the path in the lake of a table that is named by its folder, if it lies there.
 func (l *Lake) below(path []string) []string {
-	if len(path) != 2 || !strings.EqualFold(path[0], "delta") || !strings.Contains(path[1], "/") {
+	if !IsLocation(path) {
 		return path
 	}
 	at := strings.TrimPrefix(path[1], "file:")

@@ -34,8 +34,8 @@ const (
 	ReplaceColumnsSetting = deltaSetting + "replaceWhere.dataColumns.enabled"
 	LateFeedSetting       = deltaSetting + "changeDataFeed.timestampOutOfRange.enabled"
 	UserMetadataSetting   = deltaSetting + "commitInfo.userMetadata"
-	appIDSetting          = deltaSetting + "write.txnAppId"
-	appVersionSetting     = deltaSetting + "write.txnVersion"
+	AppIDSetting          = deltaSetting + "write.txnAppId"
+	AppVersionSetting     = deltaSetting + "write.txnVersion"
 	appResetSetting       = deltaSetting + "write.txnVersion.autoReset.enabled"
 	propertySettings      = deltaSetting + "properties.defaults."
 )
@@ -46,7 +46,7 @@ var sparkSettingValues = map[string][]string{
 	RetentionCheckSetting: sqltext.TrueOrFalse,
 	ReplaceCheckSetting:   sqltext.TrueOrFalse, ReplaceColumnsSetting: sqltext.TrueOrFalse,
 	LateFeedSetting:     sqltext.TrueOrFalse,
-	UserMetadataSetting: nil, appIDSetting: nil, appVersionSetting: nil, appResetSetting: sqltext.TrueOrFalse,
+	UserMetadataSetting: nil, AppIDSetting: nil, AppVersionSetting: nil, appResetSetting: sqltext.TrueOrFalse,
 	substituteSetting: sqltext.TrueOrFalse, ColumnNamesSetting: {"text", "spark"},
 
 	// The session applies these itself. They are here for suggestions.
@@ -84,7 +84,7 @@ func (s Settings) Set(f *stmt.Fragment, o *syntax.Option, out result.Output) err
 		return f.ErrorAt(o.Span, "the setting %s is not supported: %s", o.Key, cure)
 	case values != nil && !column.ContainsFold(values, o.Value):
 		return f.ErrorAt(o.Span, "%s can only be %s here, not %q", o.Key, strings.Join(values, " or "), o.Value)
-	case o.Key == appVersionSetting && notNumber != nil:
+	case o.Key == AppVersionSetting && notNumber != nil:
 		return f.ErrorAt(o.Span, "%s must be a whole number, not %q", o.Key, o.Value)
 	}
 	s[o.Key] = o.Value
@@ -129,16 +129,16 @@ func (s Settings) Properties() map[string]string {
 
 // Idempotent runs a statement that writes rows, under the transaction identifier that the settings give it.
 func (s Settings) Idempotent(ctx context.Context, write func(context.Context) error) error {
-	if s[appIDSetting] == "" && s[appVersionSetting] == "" {
+	if s[AppIDSetting] == "" && s[AppVersionSetting] == "" {
 		return write(ctx)
 	}
-	version, err := strconv.ParseInt(s[appVersionSetting], 10, 64)
-	if err != nil || s[appIDSetting] == "" {
-		return fmt.Errorf("%s and %s belong together: set both, or reset both", appIDSetting, appVersionSetting)
+	version, err := strconv.ParseInt(s[AppVersionSetting], 10, 64)
+	if err != nil || s[AppIDSetting] == "" {
+		return fmt.Errorf("%s and %s belong together: set both, or reset both", AppIDSetting, AppVersionSetting)
 	}
-	err = write(deltalake.Once(ctx, s[appIDSetting], version))
+	err = write(deltalake.Once(ctx, s[AppIDSetting], version))
 	if err == nil && s.Is(appResetSetting, "true") {
-		delete(s, appVersionSetting)
+		delete(s, AppVersionSetting)
 	}
 	return err
 }

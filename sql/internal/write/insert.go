@@ -28,8 +28,15 @@ import (
 
 // Insert is INSERT INTO and INSERT OVERWRITE.
 func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert, out result.Output) error {
+	hint, err := schemaHintOf(f, n)
+	if err != nil {
+		return err
+	}
+	if hint != nil && hint.overwrites {
+		return w.overwriteSchema(ctx, f, n, hint, out)
+	}
 	name, t, err := w.session.Target(ctx, f, n.Table, catalog.Modify)
-	if other, ok := errors.AsType[*lake.NotDeltaError](err); ok {
+	if other, ok := errors.AsType[*lake.NotDeltaError](err); ok && hint == nil {
 		return w.insertFiles(ctx, f, n, other.Table, out)
 	}
 	if err != nil {
@@ -43,6 +50,11 @@ func (w *Writer) Insert(ctx context.Context, f *stmt.Fragment, n *syntax.Insert,
 	into := newTarget(t, n)
 	if err := into.partition(f, n.Partition); err != nil {
 		return err
+	}
+	if hint != nil {
+		if err := into.enforce(hint, t.Latest()); err != nil {
+			return err
+		}
 	}
 	into.evolves = n.EvolveSchema || w.settings.Is(sparksql.AutoMergeSetting, "true")
 	replaced, err := into.replaced(f, n.Overwrite, w.settings.Is(sparksql.OverwriteModeSetting, "dynamic"))
@@ -141,6 +153,7 @@ type target struct {
 
 	listed   bool                // the statement lists the columns
 	evolves  bool                // the table gets the columns that it lacks
+	enforced bool                // by EnforceSchemaHint
 	metadata *deltalake.Metadata // nil unless it is a Delta table
 	matching ducksql.Matching
 }
@@ -331,6 +344,9 @@ func reordered(t, other *deltalake.Type) (moved bool) {
 // shaped runs a query, and gives its columns the names and types of the table's.
 func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection, to *target) (*duck.Rows, error) {
 	names, err := to.namesFor(coldef.Names(q.Columns))
+	if err == nil && to.enforced {
+		err = to.checkEnforced(q.Columns)
+	}
 	if err != nil {
 		return nil, err
 	}
