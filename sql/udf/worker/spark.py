@@ -133,8 +133,9 @@ class UDF:
 
     def to_column(self, column: pa.Array, name: str, frames: bool = False) -> Any:
         """Returns an argument as the function takes it. With frames, pandas gets a DataFrame for a struct."""
+        column = column.cast(in_zone(column.type, self.zone))
         if self.form == ARROW:
-            return column.cast(in_zone(column.type, self.zone))
+            return column
         of = from_arrow_type(column.type, prefer_timestamp_ntz=True)
         return conversion.ArrowArrayToPandasConversion.convert(
             column, of, ser_name=name, timezone=self.zone, struct_in_pandas="dict", df_for_struct=frames
@@ -221,7 +222,7 @@ def or_null(value: Any, t: Any) -> Any:
     if type(value).__module__ == "numpy":
         raise Mismatch(f"it returned NumPy's {type(value).__name__}: convert it with tolist()")
     if isinstance(t, types.StringType):
-        plain = isinstance(value, (float, decimal.Decimal)) and (value == 0 or 1e-3 <= abs(value) < 1e7)
+        plain = isinstance(value, (float, decimal.Decimal)) and (value == 0 or 1e-3 <= abs(float(value)) < 1e7)
         if not plain and not isinstance(value, (str, int)):  # Spark gives Java's text of it
             raise Mismatch(f"it returned the {type(value).__name__} {value!r:.100}: convert it with str()")
     elif isinstance(t, types.BooleanType):
