@@ -241,6 +241,10 @@ def test_tokens_tls_and_grants(weir: Weir) -> None:
             with user(server.remote(), tokens["anna"]) as anna:
                 anna.conf.set("my.own", "x")
                 assert rows(anna.table("hr.pay").select("n", F.current_user())) == [(7, "anna")]
+                with pytest.raises(errors.PySparkException, match="role submitter"):
+                    anna.range(1).select(F.udf(str)("id")).collect()
+                with pytest.raises(errors.PySparkException, match="role submitter"):
+                    anna.udf.register("as_text", str)
                 with pytest.raises(errors.PySparkException, match="lake"):
                     anna.sql(f"SELECT * FROM parquet.`{weir.folder}/outside.parquet`").collect()
                 with user(server.remote(), tokens["ben"], f";session_id={anna.session_id}") as ben:

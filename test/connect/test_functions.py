@@ -1,0 +1,125 @@
+# mypy: allow-untyped-decorators
+"""UDFs, and the calls that the client writes differently from SQL."""
+
+import datetime
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+import pytest
+from harness import rows
+from pyspark import errors
+from pyspark.sql import Window, types
+from pyspark.sql import functions as F
+from pyspark.sql.connect.session import SparkSession
+
+
+def test_calls_of_the_client(spark: SparkSession) -> None:
+    schema = types.StructType().add("a b", "int", nullable=False)
+    assert rows(
+        spark.range(1).select(
+            F.from_json(F.lit('{"a b": 7}'), schema)["a b"],
+            F.like(F.lit("ab"), F.lit("a/%"), F.lit("/")),
+            F.extract(F.lit("month"), F.lit(datetime.date(2026, 3, 1))),
+            F.to_json(F.arrays_zip(F.array("id").alias("n"))),
+        )
+    ) == [(7, False, 3, '[{"n":0}]')]
+    first = [F.nth_value(F.nullifzero("id"), 1, skips).over(Window.orderBy("id")) for skips in (True, False)]
+    assert rows(spark.range(2).select(*first)) == [(1, None), (None, None)]
+    factor = F.when(F.col("id") % 2 == 0, 0.5).otherwise(2.0)
+    assert rows(spark.range(4001).agg(F.product(factor))) == [(0.5,)]
+    assert rows(spark.range(2).agg(F.listagg(F.lit(b"\xff"), b"-"))) == [(b"\xff-\xff",)]
+    assert spark.sql("SELECT hash(*), count(*) FROM range(1) GROUP BY id").columns == ["hash(id)", "count(1)"]
+
+
+def test_random_columns_keep_their_values(spark: SparkSession) -> None:
+    numbers = spark.range(3000)
+    drawn = numbers.select("id", F.uuid().alias("u"), F.rand().alias("r"))
+    everything = rows(drawn)
+    assert len({u for _, u, _ in everything}) == 3000
+    assert rows(drawn.where("r < 0.5 AND id > 9")) == [row for row in everything if row[2] < 0.5 and row[0] > 9]
+    assert rows(numbers.select(F.rand())) != rows(numbers.select(F.rand()))
+    assert numbers.where(F.rand() < 2).select(F.row_number().over(Window.orderBy(F.rand()))).count() == 3000
+    with pytest.raises(errors.UnsupportedOperationException, match="compute that column first"):
+        numbers.where(F.rand(7) < 0.5).count()
+
+
+def test_udfs_of_rows(spark: SparkSession) -> None:
+    two = spark.range(2)
+    shown = F.udf(lambda *values, **named: f"{values} {named}")
+    frame = two.where("id = 1").select(shown(), shown(F.struct("id"), F.lit(None), Key=F.create_map("id", "id")))
+    assert frame.columns[0] == "<lambda>()"
+    assert rows(frame) == [("() {}", "(Row(id=1), None) {'Key': {1: 1}}")]
+    # Without Arrow, Spark makes null of an int where a double is declared.
+    same = [F.udf(lambda n: n, "double", useArrow=arrow)("id") for arrow in (True, False)]
+    assert rows(two.select(*same)) == [(0.0, None), (1.0, None)]
+
+    spark.udf.register("Twice", lambda x: x * 2)
+    frame = spark.sql("SELECT twice(id), twice('a') FROM range(2)")
+    assert (frame.columns, rows(frame)) == (["Twice(id)", "Twice(a)"], [("0", "aa"), ("2", "aa")])
+    spark.udf.register("Twice", lambda x: [x, x], "array<int>")
+    assert rows(spark.sql("SELECT twice(1)")) == [([1, 1],)]
+
+    inverse = F.udf(lambda n: 1 / n, "double")
+    with pytest.raises(errors.PythonException, match="ZeroDivisionError"):
+        two.select(inverse("id")).collect()
+    assert rows(two.where("id > 0").select(inverse("id"))) == [(1.0,)]
+    with pytest.raises(errors.UnsupportedOperationException, match="variants"):
+        two.select(F.udf(lambda: None, types.VariantType())()).collect()
+
+
+def test_udfs_of_columns(spark: SparkSession, tmp_path: Path) -> None:
+    spark.conf.set("spark.sql.session.timeZone", "Europe/Oslo")
+    epoch = F.timestamp_seconds("id")
+    hour, same = F.pandas_udf(lambda s: s.dt.hour, "int"), F.pandas_udf(lambda s: s, "timestamp")
+    assert rows(spark.range(1).select(hour(epoch), F.unix_seconds(same(epoch)))) == [(1, 0)]
+
+    @F.pandas_udf("long")
+    def following(batches: Iterator[pd.Series]) -> Iterator[pd.Series]:
+        (tmp_path / "loaded once").touch(exist_ok=False)
+        for batch in batches:
+            yield batch + 1
+
+    assert rows(spark.range(5000).agg(F.sum(following("id")))) == [(5000 * 5001 // 2,)]
+    with pytest.raises(errors.PySparkException, match="1 values for 2 rows"):
+        spark.range(2).select(F.pandas_udf(lambda s: s[:1], "long")("id")).collect()
+
+
+def test_udfs_of_groups(spark: SparkSession) -> None:
+    sales = spark.createDataFrame([("a", 1), ("a", 3), ("a", None), (None, 5)], "k string, v int")
+
+    @F.pandas_udf("double")
+    def per_row(v: pd.Series) -> float:
+        return v.sum() * 3 / len(v)
+
+    totals = sales.groupBy("k").agg(per_row("v"))
+    assert (totals.columns, rows(totals)) == (["k", "per_row(v)"], [("a", 4.0), (None, 15.0)])
+    assert rows(sales.select(per_row("v").over(Window.partitionBy("k"))).distinct()) == [(15.0,), (4.0,)]
+
+    def centered(key: Any, group: Any) -> Any:
+        return pd.DataFrame({"v": (group.v - group.v.mean()).dropna(), "k": key[0]})
+
+    groups = sales.groupBy(F.upper("k"))
+    assert rows(groups.applyInPandas(centered, "k string, v double")) == [("A", -1.0), ("A", 1.0), (None, 0.0)]
+    with pytest.raises(errors.PySparkException, match="returned the columns"):
+        groups.applyInPandas(centered, "k string, w double").collect()
+
+    def heads(batches: Any) -> Any:
+        return (batch[:1] for batch in batches)
+
+    assert rows(spark.range(12_000).sort(F.desc("id")).mapInPandas(heads, "id long")) == [(11999,), (1999,)]
+    assert rows(spark.range(0).mapInArrow(heads, "id long")) == []
+
+
+def test_udf_in_a_stream_that_restarts(streaming: SparkSession, tmp_path: Path) -> None:
+    source, target = str(tmp_path / "source"), str(tmp_path / "target")
+    streaming.udf.register("twice", lambda n: n * 2, "long")
+    for n in 1, 2:
+        streaming.range(n, n + 1).write.format("delta").mode("append").save(source)
+        stream = streaming.readStream.format("delta").load(source)
+        xs = F.udf(lambda n: "x" * n)("id")
+        stream = stream.select(xs.alias("xs"), F.expr("twice(id) AS n"), F.rand().alias("r"))
+        writer = stream.writeStream.format("delta").option("checkpointLocation", str(tmp_path / "checkpoint"))
+        writer.trigger(availableNow=True).start(target).awaitTermination()
+    assert rows(streaming.read.format("delta").load(target).drop("r")) == [("x", 2), ("xx", 4)]
