@@ -23,6 +23,10 @@ func (d *dataset) aggregate(m *wire.Aggregate) {
 	keys := s.items(m.GroupingExpressions...)
 	by := groupKeys(keys)
 	switch {
+	case m.GroupType == wire.GroupPivot:
+		require(m.Pivot != nil, "the column of a pivot")
+		d.pivot(keys, s.items(m.AggregateExpressions...), s.expr(m.Pivot.Col), m.Pivot.Values)
+		return
 	case m.GroupType == wire.GroupGroupingSets:
 		sets := &syntax.GroupingSets{Keys: by}
 		for _, set := range m.GroupingSets {
@@ -42,6 +46,19 @@ func (d *dataset) aggregate(m *wire.Aggregate) {
 		outputs = append(outputs, s.output(key, by))
 	}
 	d.group(by, append(outputs, s.outputs(m.AggregateExpressions, by)...))
+}
+
+// groupBy shows keys and aggregates that are translated already.
+func (d *dataset) groupBy(keys []item, aggregates ...item) {
+	by := groupKeys(keys)
+	if by == nil {
+		by = oneGroup()
+	}
+	var outputs []output
+	for _, it := range slices.Concat(keys, aggregates) {
+		outputs = append(outputs, d.scope().output(it, by))
+	}
+	d.group(by, outputs)
 }
 
 // groupKeys returns the items of GROUP BY, in which a number would be a position.

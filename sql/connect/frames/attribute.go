@@ -2,6 +2,7 @@ package frames
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -49,6 +50,10 @@ func (c named) field() column.Field {
 }
 
 func (c named) sameAs(other named) bool { return c.origin == other.origin }
+
+func without(columns, others []named) []named {
+	return slices.DeleteFunc(slices.Clone(columns), func(c named) bool { return slices.ContainsFunc(others, c.sameAs) })
+}
 
 func (c named) inner() syntax.Ident { return ident(c.name + c.suffix) }
 

@@ -7,7 +7,7 @@
 // reads it, which is also how a filter or a sort reaches a column that was dropped.
 //
 //	t.filter("a > 0").withColumn("a", col("a") * 2).sort("a").select("b")
-//	=> SELECT `b#1` AS b FROM (SELECT _t1.b AS `b#1`, _t1.a * 2 AS `a#2` FROM t AS _t1 WHERE _t1.a > 0) ORDER BY `a#2`
+//	=> SELECT `b#1` AS b FROM (SELECT _t1.a * 2 AS `a#2`, _t1.b AS `b#1` FROM t AS _t1 WHERE _t1.a > 0) ORDER BY `a#2`
 //
 // Concurrency: a Translator belongs to one goroutine. Durability: none; all I/O is behind Env.
 package frames

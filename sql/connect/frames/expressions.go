@@ -30,7 +30,9 @@ func (s *scope) expr(m *wire.Expression) syntax.Expr {
 	case m.Window != nil:
 		return s.window(m.Window)
 	case m.UnresolvedExtractValue != nil:
-		return &syntax.Index{X: s.expr(m.UnresolvedExtractValue.Child), Index: s.expr(m.UnresolvedExtractValue.Extraction)}
+		return s.extract(m.UnresolvedExtractValue)
+	case m.UpdateFields != nil:
+		return s.draft(m).build()
 	case m.LambdaFunction != nil:
 		lambda := &syntax.Lambda{Body: s.expr(m.LambdaFunction.Function)}
 		for _, v := range m.LambdaFunction.Arguments {
@@ -104,6 +106,9 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 			c.Args = append(c.Args, s.structField(it))
 		}
 		return c
+	}
+	if name == "distributed_sequence_id" { // of zipWithIndex
+		return call("monotonically_increasing_id")
 	}
 	c.Args = s.exprs(m.Arguments)
 	if x := operation(name, c.Args); x != nil {

@@ -30,6 +30,7 @@ func plainItems(xs []syntax.Expr) (items []item) {
 // items translates a list, in which a star or a pattern stands for its columns.
 func (s *scope) items(list ...*wire.Expression) (items []item) {
 	for _, m := range list {
+		require(m != nil, "an expression")
 		switch star := m.UnresolvedStar; {
 		case star != nil && star.PlanID != nil:
 			items = append(items, plainItems(refs(s.columnsOf(*star.PlanID)))...)
@@ -40,6 +41,9 @@ func (s *scope) items(list ...*wire.Expression) (items []item) {
 			items = append(items, plainItems(s.matching(m.UnresolvedRegex))...)
 		case m.ExpressionString != nil:
 			items = append(items, s.writtenItems(parseItem(m.ExpressionString.Expression))...)
+		case m.UpdateFields != nil:
+			changed := s.draft(m)
+			items = append(items, as(changed.build(), changed.Name))
 		case m.Alias != nil:
 			items = append(items, item{s.expr(m), m.Alias.Name, m.Alias.Metadata})
 		case m.Cast != nil && m.Cast.Expr != nil && m.Cast.Expr.Alias != nil:

@@ -2,6 +2,7 @@ package frames
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/wire"
@@ -109,6 +110,27 @@ func (d *dataset) mergeKeys(shown, hidden []named, full bool) {
 		}
 		hidden = keys
 	}
-	rest := slices.DeleteFunc(slices.Clone(d.columns), func(c named) bool { return slices.ContainsFunc(keys, c.sameAs) })
-	d.columns, d.hidden = slices.Concat(shown, rest), slices.Concat(hidden, d.hidden)
+	d.columns, d.hidden = slices.Concat(shown, without(d.columns, keys)), slices.Concat(hidden, d.hidden)
+}
+
+// nearestByJoin ranks all pairs, so its result is exact in both modes.
+func (t *Translator) nearestByJoin(m *wire.NearestByJoin) *dataset {
+	left, right := t.relation(m.Left), t.relation(m.Right)
+	row := left.rowNumber(nil)
+	ranked := &wire.Function{FunctionName: "isnotnull", Arguments: []*wire.Expression{m.RankingExpression}}
+	join := &wire.Join{JoinType: wire.JoinInner, JoinCondition: &wire.Expression{UnresolvedFunction: ranked}}
+	if strings.HasPrefix(strings.ToLower(m.JoinType), "left") {
+		join.JoinType = wire.JoinLeftOuter
+	}
+	d := t.joined(left, right, join)
+	d.needBatch("nearestByJoin")
+	s := d.scope()
+	s.inputs = []*instance{left.instance, right.instance}
+	d.sortBy(d.compute(as(s.expr(m.RankingExpression), "rank")))
+	if strings.EqualFold(m.Direction, "similarity") {
+		d.order[0].Direction = "DESC"
+	}
+	d.where(infix(d.rowNumber([]named{row}).ref(), "<=", rowCount(m.NumResults)))
+	d.order = nil
+	return d
 }

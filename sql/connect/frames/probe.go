@@ -37,26 +37,20 @@ func (t *Translator) options(tables stubs) resolve.Options {
 
 // probe resolves a SELECT that has references and no FROM. The names in its items and errors have no suffixes.
 func (t *Translator) probe(x syntax.Select) (*resolve.Select, error) {
-	var input, aliases []column.Field
-	reads, seen := t.reads(&x), map[*attribute]bool{}
-	for _, c := range reads {
-		f := c.Field
-		f.Name = c.inner().Name
-		switch {
-		case seen[c.attribute]:
-		case c.home == nil: // an earlier item of the same list, which GROUP BY need not have
-			aliases = append(aliases, f)
-		default:
-			input = append(input, f)
+	var input, aliases []named
+	for _, c := range t.reads(&x) {
+		if c.home == nil { // an earlier item of the same list, which GROUP BY need not have
+			aliases = append(aliases, c)
+		} else {
+			input = append(input, c)
 		}
-		seen[c.attribute] = true
 	}
 	tables := stubs{}
-	x.From = append([]syntax.Table{tables.add(input)}, x.From...)
+	x.From = append([]syntax.Table{tables.add(innerFields(input))}, x.From...)
 	o := t.options(tables)
-	o.Rows = []resolve.Row{{Columns: aliases}}
+	o.Rows = []resolve.Row{{Columns: innerFields(aliases)}}
 	tree, err := resolve.Query(&syntax.Query{Body: &x}, o)
-	visible := withoutSuffixes(reads)
+	visible := withoutSuffixes(append(input, aliases...))
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
 		e.Message = visible.Replace(e.Message)
 	}
@@ -69,9 +63,26 @@ func (t *Translator) probe(x syntax.Select) (*resolve.Select, error) {
 	return tree, nil
 }
 
+// innerFields returns a field for each attribute, with its name in SQL.
+func innerFields(columns []named) (fields []column.Field) {
+	seen := map[*attribute]bool{}
+	for _, c := range columns {
+		if !seen[c.attribute] {
+			f := c.Field
+			f.Name = c.inner().Name
+			fields, seen[c.attribute] = append(fields, f), true
+		}
+	}
+	return fields
+}
+
+// withoutSuffixes also names the doubles for which SQL has no literal as Spark names their literals.
 func withoutSuffixes(columns []named) *strings.Replacer {
 	slices.SortFunc(columns, func(a, b named) int { return len(b.name+b.suffix) - len(a.name+a.suffix) })
 	var pairs []string
+	for _, name := range []string{"NaN", "Infinity", "-Infinity"} {
+		pairs = append(pairs, "CAST("+name+" AS DOUBLE)", name)
+	}
 	for _, c := range columns {
 		pairs = append(pairs, c.name+c.suffix, c.name)
 	}

@@ -1,6 +1,8 @@
 package frames
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/syntax"
@@ -40,6 +42,10 @@ func (t *Translator) translate(r *wire.Relation) *dataset {
 		return t.tableFunction(r.UnresolvedTableValuedFunction)
 	case r.Join != nil:
 		return t.join(r.Join)
+	case r.SetOp != nil:
+		return t.setOperation(r.SetOp)
+	case r.NearestByJoin != nil:
+		return t.nearestByJoin(r.NearestByJoin)
 	case r.LateralJoin != nil:
 		return t.lateralJoin(r.LateralJoin)
 	}
@@ -88,6 +94,39 @@ func (t *Translator) transform(r *wire.Relation) (d *dataset) {
 		from(r.Limit.Input).wrapSorted().Limit = rowCount(r.Limit.Limit)
 	case r.Offset != nil:
 		from(r.Offset.Input).wrapSorted().Offset = rowCount(r.Offset.Offset)
+	case r.Tail != nil:
+		from(r.Tail.Input).tail(r.Tail.Limit)
+	case r.ToSchema != nil:
+		from(r.ToSchema.Input).toSchema(must(Type(r.ToSchema.Schema)))
+	case r.Unpivot != nil:
+		from(r.Unpivot.Input).unpivot(r.Unpivot)
+	case r.Transpose != nil:
+		from(r.Transpose.Input).transpose(r.Transpose)
+	case r.Sample != nil:
+		from(r.Sample.Input).sample(r.Sample)
+	case r.SampleBy != nil:
+		from(r.SampleBy.Input).sampleBy(r.SampleBy)
+	case r.FillNA != nil:
+		from(r.FillNA.Input).fillNA(r.FillNA)
+	case r.DropNA != nil:
+		from(r.DropNA.Input).dropNA(r.DropNA)
+	case r.Replace != nil:
+		from(r.Replace.Input).replace(r.Replace)
+	case r.Crosstab != nil:
+		from(r.Crosstab.Input).crosstab(r.Crosstab)
+	case r.FreqItems != nil:
+		from(r.FreqItems.Input).freqItems(r.FreqItems)
+	case r.ApproxQuantile != nil:
+		from(r.ApproxQuantile.Input).approxQuantile(r.ApproxQuantile)
+	case r.Summary != nil:
+		from(r.Summary.Input).summary(nil, r.Summary.Statistics)
+	case r.Describe != nil:
+		from(r.Describe.Input).summary(r.Describe.Cols, []string{"count", "mean", "stddev", "min", "max"})
+	case r.Cov != nil:
+		from(r.Cov.Input).ofPair("covar_samp", r.Cov.Col1, r.Cov.Col2, 0)
+	case r.Corr != nil:
+		require(cmp.Or(r.Corr.Method, "pearson") == "pearson", "a known method of corr")
+		from(r.Corr.Input).ofPair("corr", r.Corr.Col1, r.Corr.Col2, math.NaN())
 	case r.Hint != nil: // Hints and partitions change no row.
 		from(r.Hint.Input)
 	case r.Repartition != nil:
@@ -126,4 +165,14 @@ func (d *dataset) sort(keys []*wire.SortOrder) {
 		order = append(order, ordered(c.ref(), key))
 	}
 	d.order = order
+}
+
+func (d *dataset) sortBy(c named) { d.order = []*syntax.Order{{X: c.ref()}} }
+
+func (d *dataset) tail(n int32) {
+	row := d.rowNumber(nil)
+	d.wrap() // The rows are numbered before another window can change their order.
+	total := d.compute(as(over(call("count", &syntax.Star{}), nil, nil), "rows"))
+	d.where(infix(infix(total.ref(), "-", row.ref()), "<", rowCount(n)))
+	d.sortBy(row)
 }

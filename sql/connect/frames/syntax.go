@@ -57,3 +57,11 @@ func nameParts(name string) (parts []string) {
 }
 
 var namePart = regexp.MustCompile("^(?:`((?:[^`]|``)*)`|([^.`]*))\\.")
+
+var doubleType, stringType = column.Of(column.KindDouble), column.Of(column.KindString)
+
+func isText(t *column.Type) bool { return t.Equal(stringType) }
+
+func isNumber(t *column.Type) bool {
+	return t.Kind >= column.KindByte && t.Kind <= column.KindDecimal && !t.IsInterval() && !t.IsVoid()
+}

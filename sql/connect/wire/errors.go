@@ -76,6 +76,7 @@ var refusals = map[string]struct{ what, cure string }{
 	"UDT":              {what: "user-defined types"},
 	"InitialInput":     {what: "transformWithState"},
 
+	"DirectShufflePartitionID":             {"repartitionById", "leave it out, because there is one partition"},
 	"TransformWithStateInfo":               {what: "transformWithState"},
 	"RegisterDataSource":                   {what: "data sources in Python"},
 	"RegisterTableFunction":                {"table functions in Python", "explode the result of a UDF"},

@@ -39,6 +39,7 @@ type Relation struct {
 	Transpose                     *Transpose               `pb:"42"`
 	UnresolvedTableValuedFunction *Call                    `pb:"43"`
 	LateralJoin                   *LateralJoin             `pb:"44"`
+	NearestByJoin                 *NearestByJoin           `pb:"47"`
 	FillNA                        *NAFill                  `pb:"90"`
 	DropNA                        *NADrop                  `pb:"91"`
 	Replace                       *NAReplace               `pb:"92"`
@@ -60,7 +61,6 @@ type Relation struct {
 	CommonInlineUserDefinedTableFunction Refused `pb:"38"`
 	AsOfJoin                             Refused `pb:"39"`
 	RelationChanges                      Refused `pb:"46"`
-	NearestByJoin                        Refused `pb:"47"`
 	MLRelation                           Refused `pb:"300"`
 }
 
@@ -267,6 +267,15 @@ type (
 		Right         *Relation   `pb:"2"`
 		JoinCondition *Expression `pb:"3"`
 		JoinType      JoinType    `pb:"4"`
+	}
+	NearestByJoin struct {
+		Left              *Relation   `pb:"1"`
+		Right             *Relation   `pb:"2"`
+		RankingExpression *Expression `pb:"3"`
+		NumResults        int32       `pb:"4"`
+		JoinType          string      `pb:"5"`
+		Mode              Ignored     `pb:"6"`
+		Direction         string      `pb:"7"`
 	}
 	SetOperation struct {
 		LeftInput           *Relation `pb:"1"`
