@@ -83,6 +83,16 @@ func (t *Translator) referenced(n syntax.Node) (c named, fields syntax.Name, ok 
 	return named{attribute: a, name: strings.TrimSuffix(x.Name[0].Name, a.suffix)}, x.Name[1:], true
 }
 
+// lastName returns the name of the column or the field that a reference reads, or nothing for another expression.
+// The resolver would cut a name such as "order #" at what it takes for a suffix.
+func (t *Translator) lastName(x syntax.Expr) string {
+	c, fields, _ := t.referenced(x)
+	if len(fields) > 0 {
+		return fields[len(fields)-1].Name
+	}
+	return c.name
+}
+
 // reads returns the column of each reference in a tree.
 func (t *Translator) reads(root syntax.Node) (all []named) {
 	syntax.Walk(root, func(n syntax.Node) bool {

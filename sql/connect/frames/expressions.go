@@ -119,8 +119,8 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 
 // structField gives an argument of struct the name of its field, where SQL would not infer it.
 func (s *scope) structField(it item) syntax.Expr {
-	if c, fields, ok := s.referenced(it.x); ok && it.names == nil && len(fields) == 0 && strings.Contains(c.name, "#") {
-		it.names = []string{c.name}
+	if name := s.lastName(it.x); it.names == nil && strings.Contains(name, "#") {
+		it.names = []string{name}
 	}
 	if index, ok := it.x.(*syntax.Index); ok && it.names == nil {
 		if key, ok := index.Index.(*syntax.Literal); ok && key.Kind == syntax.String {

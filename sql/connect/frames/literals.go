@@ -1,9 +1,11 @@
 package frames
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"math"
+	"math/big"
 	"regexp"
 	"strconv"
 	"strings"
@@ -102,12 +104,15 @@ func literal(m *wire.Literal) syntax.Expr {
 	return typed("x", hex.EncodeToString(m.Binary))
 }
 
-var decimalText = regexp.MustCompile(`^-?\d+(\.\d+)?(E[-+]?\d+)?$`)
+var decimalText = regexp.MustCompile(`^-?\d+\.?(\d*)(?:E([-+]?\d\d?))?$`)
 
 // decimal takes the type from the digits, as spark-submit does. The client sends the same type for all values.
 func decimal(m *wire.DecimalLiteral) syntax.Expr {
-	if !decimalText.MatchString(m.Value) {
+	parts := decimalText.FindStringSubmatch(m.Value)
+	if parts == nil {
 		check(wire.Errorf(wire.NumberFormatException, "", "%q is no decimal number: use a float", m.Value))
 	}
-	return number(m.Value + "BD")
+	value, _ := new(big.Rat).SetString(m.Value)
+	scale := len(parts[1]) - must(strconv.Atoi(cmp.Or(parts[2], "0")))
+	return number(value.FloatString(max(scale, 0)) + "BD")
 }

@@ -1,6 +1,7 @@
 package frames
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -56,7 +57,12 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 		x.Items[0].Alias = ident("value")
 	}
 	o := output{x: it.x, tree: must(s.probe(x))}
+	inherited := s.lastName(it.x)
+	if converted, ok := it.x.(*syntax.Cast); ok {
+		inherited = s.lastName(converted.X)
+	}
 	for i, f := range fieldsOf(o.tree) {
+		f.Name = cmp.Or(inherited, f.Name)
 		if it.names != nil {
 			f.Name = it.names[i]
 		}
@@ -97,7 +103,7 @@ func (d *dataset) add(outputs ...output) {
 		if !o.repeats() {
 			continue
 		}
-		if slices.ContainsFunc(d.reads(o.x), func(c named) bool { return c.home == nil }) {
+		if i > 0 && slices.ContainsFunc(d.reads(o.x), func(c named) bool { return c.home == nil }) {
 			d.add(outputs[:i]...)
 			d.add(outputs[i:]...)
 			return
