@@ -229,7 +229,8 @@ func (d *dataset) rename(m *wire.WithColumnsRenamed) {
 
 func (d *dataset) toDF(names []string) {
 	if len(names) != len(d.columns) {
-		check(wire.Errorf(wire.IllegalArgumentException, "", "toDF has %d names for %d columns", len(names), len(d.columns)))
+		check(wire.Errorf(wire.IllegalArgumentException, "",
+			"toDF has %d names for %d columns", len(names), len(d.columns)))
 	}
 	columns := make([]named, len(names))
 	for i, c := range d.columns {
