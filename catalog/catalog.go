@@ -84,6 +84,9 @@ type Entry struct {
 	delta bool // there is a Delta table in the lake
 }
 
+// OwnsFiles reports whether dropping a table moves its files to the trash.
+func (e *Entry) OwnsFiles() bool { return e.delta || e.Managed }
+
 // A View is a query with a name.
 type View struct {
 	SQL    string          `json:"sql,omitempty"`    // as weir sql reads it; "": it is Spark's

@@ -30,7 +30,7 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 		return err
 	}
 	database = e.Database
-	if e.delta || e.Managed {
+	if e.OwnsFiles() {
 		if !files {
 			return fmt.Errorf("table %s.%s is a folder of the lake: its name goes only with its files", database, name)
 		}
@@ -43,7 +43,7 @@ func (c *Catalog) Drop(ctx context.Context, database, name string, files bool) e
 		return err
 	}
 	Observe(ctx, Event{Action: "drop", On: OnTable(database, name)})
-	if e.delta || e.Managed {
+	if e.OwnsFiles() {
 		if err := c.move(ctx, where(database, name), c.trashFolder(database, name)); err != nil {
 			return err
 		}

@@ -40,7 +40,7 @@ func (x *Executor) DropTable(ctx context.Context, f *stmt.Fragment, n *syntax.Dr
 	if err == nil && e.View != nil {
 		return fmt.Errorf("%s is a view: DROP VIEW takes it away", strings.Join(path, "."))
 	}
-	if err == nil && e.Location != c.Location(e.Database, e.Name) {
+	if err == nil && !e.OwnsFiles() {
 		stay = "; its files stay at " + e.Location
 	}
 	if err == nil && e.Metastore != "" {
