@@ -24,6 +24,7 @@ import (
 type Result struct {
 	Schema  *column.Schema // nil if the statement has no result
 	Changed int64          // rows that such a statement has changed, where that is known
+	Report  result.Report  // of a statement outside a transaction
 
 	spooled *duck.Rows
 	cols    []Column
@@ -89,6 +90,9 @@ func (r *Result) Row(values []any) error {
 	r.few.Len++
 	return nil
 }
+
+// SetReport keeps what result.SendReport passes.
+func (r *Result) SetReport(report result.Report) { r.Report = report }
 
 // End implements Output.
 func (r *Result) End() error { return nil }

@@ -60,6 +60,8 @@ type counted struct {
 
 func (c *counted) Fields(fields []deltalake.Field) { result.Describe(c.Output, fields) }
 
+func (c *counted) SetReport(r result.Report) { result.SendReport(c.Output, r) }
+
 func (c *counted) Columns(cols []Column) error {
 	c.localize = result.InZone(cols, c.zone)
 	return c.Output.Columns(cols)

@@ -2,6 +2,8 @@ package dialect
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 
@@ -163,6 +165,9 @@ func Kernels() expr.Functions { return catalog().kernels }
 // IsBuiltin reports whether users cannot declare a function of a name. Any other built-in function yields to theirs,
 // so that adding one breaks no job.
 func IsBuiltin(name string) bool { return catalog().reserved[strings.ToLower(name)] }
+
+// FunctionNames returns the names of the built-in functions, sorted.
+func FunctionNames() []string { return slices.Sorted(maps.Keys(catalog().functions)) }
 
 // KindOf returns the kind of the function that a name means.
 func (s Scope) KindOf(name syntax.Name) Kind {

@@ -128,6 +128,7 @@ func (d *Describer) Detail(ctx context.Context, f *stmt.Fragment, n *syntax.Desc
 		return err
 	}
 	snap := d.lake.Pinned(t)
+	result.SendReport(out, result.Report{Table: snap})
 	m, protocol := snap.Metadata(), snap.Protocol()
 	const text = `SELECT 'delta' AS format, $1::VARCHAR AS id, $2::VARCHAR AS name, $3::VARCHAR AS description, $4::VARCHAR AS location,
 		make_timestamptz($5::BIGINT) AS createdAt, make_timestamptz($6::BIGINT) AS lastModified,
@@ -188,6 +189,7 @@ func (d *Describer) History(ctx context.Context, f *stmt.Fragment, n *syntax.Des
 	if err != nil {
 		return err
 	}
+	result.SendReport(out, result.Report{History: all})
 	if err := out.Columns(historyColumns); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type Lake struct {
 
 	seen  map[*deltalake.Table]*deltalake.Snapshot // the one version of each table that the statement sees
 	reads reads
+	plain []string // the locations of the tables in Hive's formats that the statement has opened
 	Tx    *Staging
 
 	Warn   func(text string) // may be nil
@@ -68,7 +69,7 @@ func (l *Lake) shown() string { return l.Root }
 
 // Begin forgets what a statement has seen: the next sees what is new.
 func (l *Lake) Begin() {
-	l.letters, l.reads = map[string]Place{}, reads{}
+	l.letters, l.reads, l.plain = map[string]Place{}, reads{}, nil
 	l.now, l.seen = map[string]*deltalake.Table{}, map[*deltalake.Table]*deltalake.Snapshot{}
 }
 
@@ -277,6 +278,9 @@ func (l *Lake) elsewhere(ctx context.Context, path []string, not error) (*deltal
 	if err == nil {
 		err = requireDelta(ctx, c, e)
 	}
+	if errors.As(err, new(*NotDeltaError)) {
+		l.plain = append(l.plain, e.Location)
+	}
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Location == c.Location(e.Database, e.Name) {
 		return nil, not
 	}
@@ -353,6 +357,17 @@ func (l *Lake) Forget(ctx context.Context, path []string) {
 		delete(l.Tables, catalog.Canonical(at))
 		delete(l.now, at)
 	}
+}
+
+// Opened returns the locations of the tables that the statement has opened. Their options may hold secrets.
+func (l *Lake) Opened() []string {
+	locations := slices.Clone(l.plain)
+	for at, t := range l.Tables {
+		if l.seen[t] != nil {
+			locations = append(locations, at)
+		}
+	}
+	return locations
 }
 
 // ColumnNames returns, in order, those of all tables that the statement has opened.

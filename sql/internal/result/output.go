@@ -34,6 +34,21 @@ func Describe(out Output, fields []deltalake.Field) {
 	}
 }
 
+// A Report has the values from which a statement on a Delta table makes its text or its rows.
+type Report struct {
+	Table   *deltalake.Snapshot      // of DESCRIBE DETAIL, and after maintenance
+	Metrics *deltalake.Metrics       // of UPDATE, DELETE, MERGE and maintenance
+	History []deltalake.HistoryEntry // of DESCRIBE HISTORY
+	Files   []string                 // of VACUUM, relative to the table
+}
+
+// SendReport passes a report to an Output that takes one.
+func SendReport(out Output, r Report) {
+	if taker, ok := out.(interface{ SetReport(Report) }); ok {
+		taker.SetReport(r)
+	}
+}
+
 // A Column of a result.
 type Column struct{ Name, Type string }
 

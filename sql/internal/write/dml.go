@@ -91,6 +91,7 @@ func (w *Writer) ChangeRows(ctx context.Context, f *stmt.Fragment, st syntax.Sta
 		if err != nil {
 			return fmt.Errorf("table %s: %w", name, err)
 		}
+		result.SendReport(out, result.Report{Metrics: m})
 		return out.Done(result.WithWarnings(told(name, m), d.legacy.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
 	}
 	return withFallbacks(most, once)
@@ -282,7 +283,19 @@ func (d *dml) explainTwice(ctx context.Context, err error, keyword string, on sy
 			return errors.Join(twice, err)
 		}
 	}
-	return fmt.Errorf("several source rows match the same row of the table%s: make the rows in %s unique by the join condition", key, keyword)
+	return &matchedTwiceError{twice, key, keyword}
+}
+
+type matchedTwiceError struct {
+	cause        error
+	key, keyword string
+}
+
+func (e *matchedTwiceError) Unwrap() error { return e.cause }
+
+func (e *matchedTwiceError) Error() string {
+	return fmt.Sprintf("several source rows match the same row of the table%s: "+
+		"make the rows in %s unique by the join condition", e.key, e.keyword)
 }
 
 // predicate returns a condition as it was written, for the table's history.

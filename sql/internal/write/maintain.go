@@ -29,6 +29,7 @@ func (w *Writer) maintain(
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, w.lake.Censor(ctx, f.Table(table), err))
 	}
+	result.SendReport(out, result.Report{Table: t.Latest(), Metrics: m})
 	return out.Done(told(name, m), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
 }
 
@@ -143,6 +144,7 @@ func (w *Writer) Vacuum(ctx context.Context, f *stmt.Fragment, n *syntax.Vacuum,
 	if err != nil {
 		return fmt.Errorf("table %s: %w", name, err)
 	}
+	result.SendReport(out, result.Report{Files: r.Files})
 	what := "deleted"
 	if o.DryRun {
 		what = "to be deleted"

@@ -1,0 +1,79 @@
+package sql
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/stmt"
+)
+
+// TableInfo describes a table or a stored view.
+type TableInfo struct {
+	Database, Name         string
+	Format                 string // in lower case, such as delta or parquet; empty for a view
+	Location               string // a URI without options
+	External               bool   // DROP TABLE leaves its files
+	Comment                string
+	Columns                []deltalake.Field
+	PartitionBy, ClusterBy []string
+}
+
+// TableInfo returns what a name means in the lake, or nil. Like a statement, it invalidates the session's Resolver.
+func (s *Session) TableInfo(ctx context.Context, name syntax.Name) (*TableInfo, error) {
+	if err := s.lookAgain(ctx); err != nil {
+		return nil, err
+	}
+	path, info := s.fragment("", syntax.Span{}).Table(name), &TableInfo{}
+	info.Database, info.Name = stmt.InCatalog(path)
+	t, err := s.lake.Open(ctx, path)
+	if view, ok := errors.AsType[*lake.ViewError](err); ok {
+		info.Columns, err = view.Fields()
+		return info, err
+	}
+	if other, ok := errors.AsType[*lake.NotDeltaError](err); ok {
+		h := other.Table
+		info.Format, info.Location, info.External = strings.ToLower(h.Provider()), h.Location, !h.Managed
+		info.Comment, info.PartitionBy = h.Property("comment"), h.Keys
+		info.Columns, err = h.Columns()
+		return info, err
+	}
+	if errors.Is(err, deltalake.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	snap := t.Latest()
+	info.Format, info.Comment, info.Columns = "delta", snap.Metadata().Description, snap.Schema().Fields
+	info.PartitionBy, info.ClusterBy = snap.Metadata().PartitionColumns, snap.ClusteringColumns()
+	if info.Location, err = s.lake.TableURI(ctx, path); err != nil {
+		return nil, err
+	}
+	own, err := s.lake.Location(ctx, path)
+	own, _, _ = strings.Cut(own, "?")
+	info.External = catalog.Canonical(own) != catalog.Canonical(info.Location)
+	return info, err
+}
+
+// Opened returns the locations of the tables that the last statement has opened. Their options may hold secrets.
+func (s *Session) Opened() []string { return s.lake.Opened() }
+
+// IsTemporary reports whether a name means a declared table, or a temporary view of Spark's or Flink's dialect.
+func (s *Session) IsTemporary(name syntax.Name) bool {
+	return s.translator.temporary(name) != nil || s.declared.has(name.String())
+}
+
+// TemporaryViews returns the names of those views in lower case, sorted.
+func (s *Session) TemporaryViews() []string {
+	if s.translator == nil {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(s.translator.views))
+}
