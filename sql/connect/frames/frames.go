@@ -56,6 +56,9 @@ type Translator struct {
 	references map[int64]*wire.Relation // of WithRelations, by plan id
 	outer      *scope                   // around the subquery that is being translated
 
+	cacheHits   int
+	bypassCache bool
+
 	seeds map[*syntax.Call]syntax.Expr // that the client has drawn, and clientCall has removed
 }
 
@@ -70,7 +73,7 @@ func New(env Env) *Translator {
 // Relation translates a relation.
 func (t *Translator) Relation(r *wire.Relation) (_ *Frame, err error) {
 	defer catch(&err)
-	d := t.within(nil, r)
+	d := t.root(r)
 	return &Frame{Query: d.query(), Fields: d.fields(), Streaming: d.streaming, of: d}, nil
 }
 
@@ -98,6 +101,12 @@ func (t *Translator) Expr(x *wire.Expression, over ...Input) (_ syntax.Expr, err
 func (t *Translator) Statement(r *wire.Relation) (_ syntax.Statement, err error) {
 	defer catch(&err)
 	return t.statement(r), nil
+}
+
+// ColumnName splits the argument of col into a column and its qualifiers or fields.
+func ColumnName(text string) (_ syntax.Name, err error) {
+	defer catch(&err)
+	return syntax.NewName(nameParts(text)...), nil
 }
 
 type stopped struct{ err error }

@@ -22,6 +22,7 @@ func (t *Translator) relation(r *wire.Relation) *dataset {
 	if r.Common == nil || r.Common.PlanID == nil {
 		return d
 	}
+	d = t.cached(r, d)
 	if id := *r.Common.PlanID; !slices.Contains(t.plans[id], d.instance) { // WithRelations may have the id of its root
 		d.instance = &instance{d.columns}
 		t.plans[id] = append(t.plans[id], d.instance)

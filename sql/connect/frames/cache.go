@@ -1,0 +1,62 @@
+package frames
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+)
+
+// A Cacher is an Env that caches DataFrames.
+type Cacher interface {
+	// CacheKey returns the key of a relation that has some columns now, or "" if it is not cached.
+	CacheKey(*wire.Relation, []column.Field) string
+}
+
+// Keyed returns SELECT * FROM (q) AS key. Whoever runs it may put stored rows in the place of q.
+func Keyed(q *syntax.Query, key string) *syntax.Query {
+	return sqltext.SelectAll(&syntax.DerivedTable{Query: q, Alias: syntax.Alias{Name: ident(key)}})
+}
+
+// cached makes a cached DataFrame a subquery with all its columns, into which no later relation is merged.
+func (t *Translator) cached(r *wire.Relation, d *dataset) *dataset {
+	cacher, ok := t.env.(Cacher)
+	if !ok || t.bypassCache {
+		return d
+	}
+	fields := d.fields()
+	key := cacher.CacheKey(r, fields)
+	if key == "" {
+		return d
+	}
+	t.cacheHits++
+	next := d.successor(&syntax.DerivedTable{Query: Keyed(d.query(), key)}, fields)
+	for _, o := range d.order {
+		by, _, _ := t.referenced(o.X)
+		i := slices.IndexFunc(d.columns, func(c named) bool { return c.attribute == by.attribute })
+		if i < 0 { // The rows are stored in their order.
+			next.order = nil
+			break
+		}
+		next.order = append(next.order, &syntax.Order{X: next.columns[i].ref(), Direction: o.Direction, Nulls: o.Nulls})
+	}
+	return next
+}
+
+// root translates a whole plan. As in Spark, it misses the cache if it needs a column that a cached DataFrame has
+// dropped, as df.select("a").cache().filter("b > 0") does.
+func (t *Translator) root(r *wire.Relation) *dataset {
+	hits := t.cacheHits
+	d, err := func() (_ *dataset, err error) {
+		defer catch(&err)
+		return t.within(nil, r), nil
+	}()
+	if err == nil || hits == t.cacheHits {
+		return must(d, err)
+	}
+	t.bypassCache = true
+	defer func() { t.bypassCache = false }()
+	return t.within(nil, r)
+}
