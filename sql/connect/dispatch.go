@@ -57,7 +57,7 @@ func (r *request) command(c *wire.Command) (*wire.ExecutePlanResponse, error) {
 	case c.WriteOperation != nil && c.WriteOperation.Table != nil:
 		return nil, r.saveTable(c.WriteOperation)
 	case c.WriteOperation != nil:
-		return nil, r.save(c.WriteOperation)
+		return nil, r.saveAndInvalidate(c.WriteOperation)
 	case c.WriteOperationV2 != nil:
 		return nil, r.writeTo(c.WriteOperationV2)
 	case c.MergeIntoTableCommand != nil:
@@ -122,8 +122,11 @@ func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
 	case read != nil && read.IsStreaming:
 		return r.readStream(read)
 	case read != nil && read.NamedTable != nil:
-		return r.readTable(read.NamedTable)
+		return r.readNamed(relation)
+	case relation.Catalog != nil && relation.Catalog.CreateTable != nil: // The client has run it before.
+		return r.readTable(&wire.NamedTable{UnparsedIdentifier: relation.Catalog.CreateTable.TableName})
 	case read != nil && read.DataSource != nil:
+		r.loaded = append(r.loaded, read.DataSource)
 		return r.read(read.DataSource)
 	case relation.Parse != nil:
 		return r.parse(relation.Parse)

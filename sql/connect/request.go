@@ -18,7 +18,8 @@ type request struct {
 	*session
 	ctx      context.Context
 	frames   *frames.Translator
-	resolver *resolve.Options // nil after a statement
+	resolver *resolve.Options   // nil after a statement
+	loaded   []*wire.DataSource // by its plans
 }
 
 // Resolver implements frames.Env.
@@ -57,9 +58,13 @@ func (r *request) runText(text string, out sql.Output) error {
 
 // run runs a statement. The caller closes the result of a query.
 func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
+	statement, done, err := r.withCaches(statement)
+	if err != nil {
+		return nil, err
+	}
 	out := new(sql.Result)
-	err := r.runText(syntax.Print(statement, syntax.Spark), out)
-	if err == nil {
+	if err = r.runText(syntax.Print(statement, syntax.Spark), out); err == nil {
+		done()
 		return out, nil
 	}
 	out.Close()

@@ -46,7 +46,7 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	server, o := c.server, c.server.SQL
 	s := &session{server: server, key: c.key(id), serverID: uuid.NewString(), turn: make(chan struct{}, 1)}
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
-	s.operations.byID = map[string]*operation{}
+	s.operations.byID, s.views = map[string]*operation{}, newViews()
 	if !server.private() {
 		user, from := cmp.Or(c.user.Name, "anyone"), connectionOf(c.Context()).address
 		o.Who, ctx = user+"@"+from, server.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.user.ID, From: from})

@@ -46,7 +46,7 @@ type (
 	}
 	Unpersist struct {
 		Relation *Relation `pb:"1"`
-		Blocking bool      `pb:"2"`
+		Blocking Ignored   `pb:"2"`
 	}
 	StorageLevel struct {
 		UseDisk      bool  `pb:"1"`

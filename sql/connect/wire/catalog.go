@@ -84,18 +84,18 @@ type (
 		StorageLevel *StorageLevel `pb:"2"`
 	}
 	DropTable struct {
-		TableName string `pb:"1"`
-		IfExists  bool   `pb:"2"`
-		Purge     bool   `pb:"3"`
+		TableName string  `pb:"1"`
+		IfExists  bool    `pb:"2"`
+		Purge     Refused `pb:"3"`
 	}
 	DropView struct {
 		ViewName string `pb:"1"`
 		IfExists bool   `pb:"2"`
 	}
 	CreateDatabase struct {
-		DBName      string            `pb:"1"`
-		IfNotExists bool              `pb:"2"`
-		Properties  map[string]string `pb:"3"`
+		DBName      string  `pb:"1"`
+		IfNotExists bool    `pb:"2"`
+		Properties  Refused `pb:"3"`
 	}
 	DropDatabase struct {
 		DBName   string `pb:"1"`
@@ -103,11 +103,11 @@ type (
 		Cascade  bool   `pb:"3"`
 	}
 	ShowCreateTable struct {
-		TableName string `pb:"1"`
-		AsSerde   bool   `pb:"2"`
+		TableName string  `pb:"1"`
+		AsSerde   Refused `pb:"2"`
 	}
 	AnalyzeTable struct {
-		TableName string `pb:"1"`
-		NoScan    bool   `pb:"2"`
+		TableName string  `pb:"1"`
+		NoScan    Ignored `pb:"2"`
 	}
 )

@@ -75,10 +75,10 @@ type (
 		WithSchemaEvolution       bool          `pb:"7"`
 	}
 	Checkpoint struct {
-		Relation     *Relation     `pb:"1"`
-		Local        bool          `pb:"2"`
-		Eager        bool          `pb:"3"`
-		StorageLevel *StorageLevel `pb:"4"`
+		Relation     *Relation `pb:"1"`
+		Local        Ignored   `pb:"2"`
+		Eager        Ignored   `pb:"3"`
+		StorageLevel Ignored   `pb:"4"`
 	}
 	OfCachedRelation struct {
 		Relation *CachedRelation `pb:"1"`

@@ -7,8 +7,8 @@ type (
 		TableOrViewName string     `pb:"2"`
 	}
 	DeltaPath struct {
-		Path       string            `pb:"1"`
-		HadoopConf map[string]string `pb:"2"`
+		Path       string  `pb:"1"`
+		HadoopConf Refused `pb:"2"`
 	}
 	OfDeltaTable struct {
 		Table *DeltaTable `pb:"1"`
@@ -82,13 +82,13 @@ type (
 // Delta's extension of Command.
 type (
 	DeltaCommand struct {
-		CloneTable           *DeltaClone       `pb:"1"`
-		VacuumTable          *DeltaVacuum      `pb:"2"`
-		UpgradeTableProtocol *DeltaUpgrade     `pb:"3"`
-		Generate             *DeltaGenerate    `pb:"4"`
-		CreateDeltaTable     *DeltaCreate      `pb:"5"`
-		AddFeatureSupport    *DeltaAddFeature  `pb:"6"`
-		DropFeatureSupport   *DeltaDropFeature `pb:"7"`
+		CloneTable           *DeltaClone      `pb:"1"`
+		VacuumTable          *DeltaVacuum     `pb:"2"`
+		UpgradeTableProtocol *DeltaUpgrade    `pb:"3"`
+		Generate             *DeltaGenerate   `pb:"4"`
+		CreateDeltaTable     *DeltaCreate     `pb:"5"`
+		AddFeatureSupport    *DeltaAddFeature `pb:"6"`
+		DropFeatureSupport   Refused          `pb:"7"`
 	}
 	DeltaClone struct {
 		Table      *DeltaTable       `pb:"1"`
@@ -138,10 +138,5 @@ type (
 	DeltaAddFeature struct {
 		Table       *DeltaTable `pb:"1"`
 		FeatureName string      `pb:"2"`
-	}
-	DeltaDropFeature struct {
-		Table           *DeltaTable `pb:"1"`
-		FeatureName     string      `pb:"2"`
-		TruncateHistory bool        `pb:"3"`
 	}
 )

@@ -73,6 +73,9 @@ var refusals = map[string]struct{ what, cure string }{
 	"PipelineCommand":  {"declarative pipelines in Python", "write the pipeline in SQL"},
 	"Time":             {"the type TIME", "use a string or a timestamp"},
 	"CalendarInterval": {"intervals of both months and days", "use two intervals"},
+	"HadoopConf":       {"the hadoopConf of a DeltaTable", "use the settings spark.hadoop.fs.*"},
+	"Properties":       {"the properties of a database", "leave them out"},
+	"Purge":            {"dropTable with purge", "leave it out, and the files go to the lake's trash"},
 	"UDT":              {what: "user-defined types"},
 	"InitialInput":     {what: "transformWithState"},
 
