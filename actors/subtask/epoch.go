@@ -213,6 +213,9 @@ func (m *Machine) barrier() {
 	if m.phase >= ended && m.endEpoch == 0 {
 		m.endEpoch = e
 	}
+	if b := m.batcher(); b != nil {
+		b.EndBatch()
+	}
 	if m.src != nil {
 		st := m.src.snapshot()
 		if m.at == nil {

@@ -40,7 +40,7 @@ type source struct {
 	catchUpBy   int64 // when barriers stop waiting for caughtUp, µs; 0 before the first
 	caughtUpAt  int64 // µs
 	settledAt   int64 // µs; 0 until its idle timeout was seen to be over
-	pastBacklog bool  // as caughtUp, for Stats
+	pastBacklog bool  // as caughtUp, for Stats and micro-batches
 }
 
 // A dry source looks every idleTick µs whether it became idle. All of a process do at once, so that it wakes
@@ -216,6 +216,18 @@ func (m *Machine) originate(t spi.EventTime) {
 	}
 }
 
+// batcher returns the head of the chain if its watermark advances in micro-batches, and otherwise nil.
+func (m *Machine) batcher() spi.Batcher {
+	var head any = m.ops[0].cfg.Runner
+	if m.src != nil {
+		head = m.src.gen
+	}
+	if b, ok := head.(spi.Batcher); ok && b.Batched() {
+		return b
+	}
+	return nil
+}
+
 // unsure reports whether splits that seem dry may have rows: the source is backpressured, its server does
 // not answer, or it has not run for a while.
 func (s *source) unsure() bool {
@@ -231,7 +243,7 @@ func (s *source) supplies() []spi.Supply {
 	if !s.timed {
 		return nil
 	}
-	if s.follows && s.unsure() || s.m.ops[0].cfg.Until != nil {
+	if s.follows && s.unsure() || s.m.ops[0].cfg.Until != nil || s.m.batcher() != nil && s.hasBacklog() {
 		for range s.ids {
 			s.supply = append(s.supply, spi.Waiting)
 		}
