@@ -147,6 +147,8 @@ func (t *tracer) compute(n *plan.Node) *rows {
 	case plan.Branch, plan.Contenders, plan.Deduplicate, plan.Expect, plan.Filter, plan.FirstRow, plan.Materialize, plan.Normalize,
 		plan.OnlyDeclared, plan.Repeat, plan.Route, plan.Sample, plan.Sort, plan.Spread, plan.Throttle, plan.Upserts, plan.Versions, plan.Write:
 		// These choose or repeat rows.
+	case plan.Updates:
+		// It drops retractions.
 	case plan.IntervalJoin, plan.Join, plan.TemporalJoin, plan.Union, plan.WindowJoin:
 		// The two sides of a join have no name in common.
 	case plan.LookupJoin:

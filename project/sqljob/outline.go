@@ -63,7 +63,7 @@ func servesInput(n *plan.Node) bool {
 // servesReader reports whether a node prepares rows for the next one.
 func servesReader(n *plan.Node) bool {
 	switch n.Op.(type) {
-	case plan.Upserts, plan.Periods, plan.Stamp, plan.Contenders, plan.CurrentWatermark, plan.Watermark:
+	case plan.Upserts, plan.Updates, plan.Periods, plan.Stamp, plan.Contenders, plan.CurrentWatermark, plan.Watermark:
 		return true
 	}
 	return false

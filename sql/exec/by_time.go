@@ -60,12 +60,29 @@ func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	if !op.Assigns(n.Inputs[0]) {
 		return rows
 	}
+	if op.Batched {
+		return b.batchedWatermark(n, op, rows)
+	}
 	rule := stream.RecordTime[Row](op.Delay).Idle(op.Idle).KeepLag()
 	rows = stream.AssignTime(b.stamp(rows, n.Name, n.Inputs[0], op.Column, 0), n.Name, rule)
 	if b.readsTable(n) { // one subtask reads its commits, and the others would hold the watermark back for ever
 		return rows.Parallelism(1)
 	}
 	return rows
+}
+
+func (b *builder) batchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
+	times := timeColumn{at: n.Schema.Index(op.Column)}
+	rule := stream.EventTime(func(r Row) time.Time {
+		if at, ok := times.of(r); ok {
+			return time.UnixMicro(at)
+		}
+		return noTime
+	}, op.Delay).Ahead(plan.MaxDuration)
+	if !b.Test { // which has no checkpoints
+		rule = rule.AtCheckpoints()
+	}
+	return stream.AssignTime(rows, n.Name, rule).Parallelism(1)
 }
 
 // currentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still

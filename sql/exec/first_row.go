@@ -14,6 +14,9 @@ type deduplication struct {
 	byArrival bool
 	late      lateRows
 	ttl       time.Duration
+
+	op     plan.FirstRow
+	lateAt timeColumn // with op.Time: the watermark from which a row is late
 }
 
 func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, error) {
@@ -26,7 +29,11 @@ func (b *builder) firstRow(n *plan.Node, op plan.FirstRow, rows Rows) (Rows, err
 	if err != nil {
 		return rows, err
 	}
-	d := &deduplication{k, in.TimeOf(first) == plan.ProcessingTime, lateRows{b, n.Name, in.Schema}, b.ttl}
+	d := &deduplication{ranking: k, op: op, late: lateRows{b, n.Name, in.Schema}, ttl: b.ttl}
+	d.byArrival = in.TimeOf(first) == plan.ProcessingTime
+	if op.Time != "" { // SQL's watermark is a microsecond after the engine's
+		d.lateAt = timeColumn{in.Schema.Index(op.Time), in.TimeAttribute(op.Time).Lag.Microseconds() - 1}
+	}
 	if b.plan.ExemptFromTTL(n) {
 		d.ttl = 0
 	}
@@ -64,7 +71,7 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 		renew(ctx, d.ttl)
 		ctx.Emit(packedChange{Kind: kind, Row: f.Best.Row})
 	case d.byArrival:
-		if !f.Emitted {
+		if (d.op.Time == "" || f.onTime(ctx, r)) && !f.Emitted {
 			f.Emitted = true
 			renew(ctx, d.ttl)
 			ctx.Emit(packedChange{Row: d.ranked(nil, r).Row})
@@ -82,8 +89,31 @@ func (f *firstRow) Receive(ctx stream.Context[packedChange], r Row) {
 	}
 }
 
+// onTime drops a row that is late by plan.FirstRow.Time, and lets a first row set the expiry of its partition.
+func (f *firstRow) onTime(ctx stream.Context[packedChange], r Row) bool {
+	d, watermark := f.of, ctx.Watermark().UnixMicro()
+	switch at, timed := d.lateAt.of(r); {
+	case timed && at <= watermark:
+		d.late.drop(ctx, r)
+		if !f.Emitted {
+			ctx.Clear()
+		}
+		return false
+	case f.Emitted || !d.op.Expires:
+	case timed:
+		ctx.SetTimer("expiry", time.UnixMicro(at).Add(d.op.Within))
+	case d.op.Within > 0: // Spark takes a null for 1970, so the next watermark frees it
+		ctx.SetTimer("expiry", time.UnixMicro(max(watermark+1, 0)))
+	}
+	return true
+}
+
 // OnTimer implements stream.Timed.
 func (f *firstRow) OnTimer(ctx stream.Context[packedChange], _ string, _ time.Time) {
+	if f.of.byArrival {
+		ctx.Clear()
+		return
+	}
 	ctx.Emit(packedChange{Row: f.Best.Row})
 	if f.Emitted, f.Best = true, (rankedRow{}); !ctx.Ended() {
 		renew(ctx, f.of.ttl)

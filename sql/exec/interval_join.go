@@ -17,6 +17,7 @@ type intervalJoining struct {
 	endless [2]bool // the rows of that input have no bound
 	unique  plan.JoinInput
 	ttl     time.Duration
+	dropped *reporter // of late rows; nil if they are joined
 }
 
 func (b *builder) intervalJoin(n *plan.Node, op plan.IntervalJoin, in []Rows) (Rows, error) {
@@ -26,6 +27,9 @@ func (b *builder) intervalJoin(n *plan.Node, op plan.IntervalJoin, in []Rows) (R
 	}
 	j := &intervalJoining{endless: [2]bool{op.Left == nil, op.Right == nil}, unique: op.Join.Unique, ttl: b.ttl}
 	j.pads[0], j.pads[1] = op.Join.Kind.Pads()
+	if op.DropsLate {
+		j.dropped = b.late
+	}
 	expiries := [2]*plan.Expiry{op.Left, op.Right}
 	var sides [2]stream.Keyed[string, timedInput]
 	for i, s := range []*joinSide{m.left, m.right} {
@@ -68,6 +72,12 @@ func (j *intervalJoiner) Process(keys timedKeys, side int, rows []timedInput) er
 	unique, settles := j.of.unique.Is(side), j.of.unique.Is(1-side) && !j.of.pads[side]
 	for i := range rows {
 		r, s := &rows[i].timedRow, j.read(keys, i)
+		if j.of.dropped != nil && r.At != math.MinInt64 && r.At-1 <= watermark {
+			keys.Count(lateDroppedMetric, 1)
+			j.of.dropped.add(1, j.name, "the watermark had reached the row")
+			s.dropIfEmpty(keys)
+			continue
+		}
 		if r.At != math.MinInt64 && r.At <= watermark {
 			j.reportLate(keys)
 		}

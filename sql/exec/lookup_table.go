@@ -107,8 +107,7 @@ func declaredColumns(in *column.Batch, want *column.Schema) (*column.Batch, erro
 // A tableJoin joins runs of left rows with the rows that a table has for their keys.
 type tableJoin struct {
 	*matcher
-	schema   *column.Schema
-	residual *term // nil if there is none
+	schema *column.Schema // of a pair
 }
 
 // newTableJoin also returns the function that makes right rows of those of the table.
@@ -119,8 +118,8 @@ func newTableJoin(n *plan.Node, op plan.Join, table plan.LookupTable) (*tableJoi
 	}
 	j := &tableJoin{matcher: m, schema: n.Schema}
 	above, _, err := compileAbove(n.Inputs[1])
-	if op.Residual != nil && err == nil {
-		j.residual, err = compile(op.Residual, n.Schema)
+	if op.Kind >= plan.SemiJoin { // it makes pairs only for its residual condition
+		j.schema = m.both
 	}
 	return j, encodeRight(table.Columns, above, m.right), err
 }
@@ -216,6 +215,15 @@ func (j *tableJoin) find(v *tablecopy.View, run record.Run, size *expansion) (ma
 func (j *tableJoin) emit(out stream.Emitter[Row], rows []Row, from int, run record.Run, m matches) (err error) {
 	if j.residual != nil && len(m.lefts) > 0 {
 		m, err = j.filter(run, m)
+	}
+	if err == nil && j.kind >= plan.SemiJoin {
+		for i := range run.At {
+			if _, found := slices.BinarySearch(m.lefts, int32(i)); found == (j.kind == plan.SemiJoin) {
+				out.For(from + i)
+				out.Emit(rows[from+i])
+			}
+		}
+		return nil
 	}
 	if err == nil && j.kind == plan.LeftJoin {
 		m = m.padded(len(run.At), j.right.nulls)

@@ -294,6 +294,8 @@ func (b *builder) node(n *plan.Node, in []Rows) (Rows, error) {
 		return b.normalize(n, op, in[0])
 	case plan.Upserts:
 		return b.upserts(n, op, in[0])
+	case plan.Updates:
+		return updates(n, in[0]), nil
 	case plan.Expect:
 		return b.expect(n, op, in[0])
 	case plan.Sample:

@@ -67,7 +67,7 @@ func lazyNodes(p *plan.Plan) map[*plan.Node]bool {
 	for _, n := range slices.Backward(p.Nodes) {
 		waits := false
 		switch n.Op.(type) {
-		case plan.Materialize:
+		case plan.Materialize, plan.Updates:
 			waits = true
 		case plan.Project, plan.Filter, plan.Expect, plan.Union, plan.Seed, plan.Aggregate, plan.TopN:
 			waits = lazy[n] && !Windowed(n)

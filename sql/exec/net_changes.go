@@ -237,3 +237,16 @@ func (b *netRows) release(out stream.Emitter[Row], changes []netchange.Change) e
 }
 
 type rowProcessor = stream.BufferedProcessor[Row, Row]
+
+// updates adds the operator of a plan.Updates.
+func updates(n *plan.Node, rows Rows) Rows {
+	gained := func(out stream.Emitter[Row], rows []Row) error {
+		for _, r := range rows {
+			if !r.Gone() {
+				out.Emit(r)
+			}
+		}
+		return nil
+	}
+	return stream.ProcessBuffered(rows, n.Name, func(dir string) rowProcessor { return newNetRows(n, dir, gained) })
+}

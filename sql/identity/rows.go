@@ -153,6 +153,8 @@ func (t *tracer) follow(n *plan.Node, in []rows) rows {
 		if op.Part == "" {
 			return in[0]
 		}
+	case plan.Updates:
+		return in[0].unretracted()
 	case plan.OnlyDeclared:
 		return in[0].edit(func(s *subject) {
 			s.columns = slices.DeleteFunc(s.columns, func(c string) bool { return strings.HasPrefix(c, plan.Rest+".") })

@@ -134,6 +134,9 @@ func narrow(n *plan.Node, wanted names) (plan.Op, names) {
 	case plan.Windows:
 		return op, wanted.with(op.Partition...).cutting(&op.Window)
 	case plan.FirstRow:
+		if op.Time != "" {
+			wanted = wanted.with(op.Time)
+		}
 		return op, wanted.with(op.Partition...).sorting(op.Order)
 	case plan.CurrentWatermark:
 		return op, wanted.with(op.Of)

@@ -136,7 +136,8 @@ func intervalJoin(n *plan.Node, op plan.Join) *plan.Node {
 	}
 	op.Residual = plan.Chain("and", residual...)
 	above := liftResidual(&op)
-	return filter(with(n, plan.IntervalJoin{Join: op, Left: left, Right: right}, n.Inputs...), above)
+	join := plan.IntervalJoin{Join: op, Left: left, Right: right, DropsLate: !byClock && batchedWatermark(n).Batched}
+	return filter(with(n, join, n.Inputs...), above)
 }
 
 // pushIntoProbe is push for a temporal or lookup join. Conditions on its left rows go below it. None goes into the

@@ -203,6 +203,9 @@ func timedTopN(n *plan.Node, op plan.TopN) *plan.Node {
 	if op.Window != nil {
 		return n
 	}
+	if first := batchedFirstRow(n, op); first != nil {
+		return first
+	}
 	var in *plan.Node
 	if op.Window, in, op.Partition = closing(n.Inputs[0], op.Partition, n.Names()); op.Window != nil {
 		return pick(with(n, op, in), n.Names())

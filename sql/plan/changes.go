@@ -45,6 +45,17 @@ func (o Upserts) derive(n *Node) error {
 	return err
 }
 
+// Updates appends, at each checkpoint, the rows that its input has gained since the last one. It drops retractions.
+type Updates struct{}
+
+func (Updates) String() string { return "Updates of each checkpoint" }
+func (Updates) arity() int     { return 1 }
+
+func (Updates) derive(n *Node) error {
+	n.Schema, n.Mode = n.Inputs[0].Schema, Append
+	return needMode(n.Inputs[0], "the output mode update", Append, Retract)
+}
+
 // Expect counts the rows for which a condition is not true, and treats them as OnViolation says.
 type Expect struct {
 	Name        string     `plan:"Name"`

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"errors"
+	"time"
 )
 
 // FirstRow keeps one row of each partition, by an order that begins with a time attribute. By event time it emits the
@@ -11,6 +12,12 @@ type FirstRow struct {
 	Partition []string  `plan:"Partition"`
 	Order     []SortKey `plan:"Order"`
 	Ties      Ties      `plan:"Ties"`
+
+	// Time, for the first row to arrive, is an event time. Rows at or behind its watermark are late. With Expires, a
+	// partition is forgotten when the watermark has reached the Time of its first row plus Within.
+	Time    string        `plan:"Time"`
+	Expires bool          `plan:"Expires"`
+	Within  time.Duration `plan:"Within"`
 }
 
 func (o FirstRow) String() string { return o.Signature() }
@@ -22,7 +29,7 @@ func (o FirstRow) derive(n *Node) error {
 	if err := (TopN{Partition: o.Partition, Order: o.Order, N: 1, Ties: o.Ties}).derive(n); err != nil {
 		return err
 	}
-	if !o.Fits(in) {
+	if !o.Fits(in) || o.Time != "" && in.TimeOf(o.Time) != EventTimeKind {
 		return errors.New("the first row must be that by a time attribute of rows that are only added")
 	}
 	if !o.Order[0].Descending {

@@ -25,7 +25,7 @@ func (n *Node) State() State {
 	switch op := n.Op.(type) {
 	case Input, Union, Filter, Sample, Project, Unnest, Explode, Repeat, Route, Spread, Branch, Provenance, OnlyDeclared,
 		Periods, Lookup, Script, Throttle, Write, Expect, Versions, Contenders, LookupTable, CurrentWatermark, Watermark,
-		Seed, Idle, Inherit:
+		Seed, Idle, Inherit, Updates:
 		return State{}
 	case Scan, Mirror, Values, ViewSeed:
 		if scan, _ := op.(Scan); scan.TruncateKey != nil {
@@ -70,6 +70,9 @@ func (n *Node) State() State {
 		}
 		return State{Keeps: "the rows of the table", Freed: never}
 	case FirstRow:
+		if op.Expires {
+			return State{Keeps: "each partition", Freed: "when the watermark has passed its first row", Expires: true}
+		}
 		return State{Keeps: "each partition, with its row until that is final", Freed: never, Expires: true, Unbounded: len(op.Partition) > 0}
 	case TopN:
 		return op.state(n)

@@ -53,6 +53,7 @@ var storedOps = map[string]reflect.Type{
 	"TopN":             reflect.TypeFor[TopN](),
 	"Union":            reflect.TypeFor[Union](),
 	"Unnest":           reflect.TypeFor[Unnest](),
+	"Updates":          reflect.TypeFor[Updates](),
 	"Upserts":          reflect.TypeFor[Upserts](),
 	"Values":           reflect.TypeFor[Values](),
 	"Versions":         reflect.TypeFor[Versions](),

@@ -86,6 +86,8 @@ type IntervalJoin struct {
 	Join  Join    `plan:"Join"`
 	Left  *Expiry `plan:"Left"` // if Left or Right is nil, the rows of that input are kept for ever
 	Right *Expiry `plan:"Right"`
+	// DropsLate drops the rows at or behind the watermark, which otherwise match those that are still kept.
+	DropsLate bool `plan:"DropsLate"`
 }
 
 // An Expiry is a part of the condition of a join: a row matches only rows of the other input whose time attribute Time
@@ -202,7 +204,9 @@ func (o LookupJoin) String() string { return o.Signature() }
 func (LookupJoin) arity() int       { return 2 }
 
 func (o LookupJoin) derive(n *Node) error {
-	if o.Join.Kind > LeftJoin {
+	table, _ := AskedTable(n.Inputs[1])
+	filters := table.Table != "" && (o.Join.Kind == SemiJoin || o.Join.Kind == AntiJoin)
+	if o.Join.Kind > LeftJoin && !filters {
 		return errors.New("FOR SYSTEM_TIME AS OF needs an INNER or a LEFT JOIN")
 	}
 	// The optimizer checks the left rows, which may yet become final, as those of windows do.

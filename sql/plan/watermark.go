@@ -41,6 +41,10 @@ type Watermark struct {
 	Idle   time.Duration `plan:"Idle"` // as in EventTime, if it Assigns
 	// AtSource says that the scans below compute the same value as their event time. They have the delay.
 	AtSource bool `plan:"AtSource"`
+	// Batched gives it Spark's rules: it advances at checkpoints, a row may lack its time, and deduplications and interval
+	// joins drop late rows. With ExpiresKeys, deduplications forget a key when the delay has passed.
+	Batched     bool `plan:"Batched"`
+	ExpiresKeys bool `plan:"ExpiresKeys"`
 }
 
 func (o Watermark) String() string {

@@ -85,9 +85,11 @@ func (b *Behavior) node(n *plan.Node) {
 	case plan.Scan:
 		b.Scans = append(b.Scans, n)
 	case plan.Watermark:
-		if op.Assigns(n.Inputs[0]) {
+		if op.Batched || op.Assigns(n.Inputs[0]) {
 			b.Doubt = fmt.Sprintf("the watermark of %s follows the order of arrival, so any row may be late", op.Column)
 		}
+	case plan.Updates:
+		b.Obstacle = "the rows of the output mode update depend on when checkpoints were taken"
 	case plan.Match:
 		b.Obstacle = "MATCH_RECOGNIZE has no batch form"
 	case plan.Lookup, plan.LookupJoin:

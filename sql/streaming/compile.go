@@ -287,7 +287,8 @@ func (c *compiler) bind(q *syntax.Query) *relation {
 			c.queryHints(n.Hints)
 			n.Hints = nil
 		case *syntax.Watermarked:
-			if name, ok := n.Table.(*syntax.TableName); ok && !definesCTE(q, name.Name) && !c.isOwnView(name.Name) {
+			name, ok := n.Table.(*syntax.TableName)
+			if ok && c.settings.outputMode == "" && !definesCTE(q, name.Name) && !c.isOwnView(name.Name) {
 				c.watermarks[name.From] = n
 				return name
 			}

@@ -34,7 +34,7 @@ func (c *compiler) definition(view *object, redact bool) (string, udf.Bundle) {
 	}
 	set(dialect.ZoneKey, c.scope.Zone)
 	set(TimeFiltersSetting, string(c.storedTimeFilters(view)))
-	for _, key := range []string{ttlSetting, tiesSetting, latenessSetting} {
+	for _, key := range []string{ttlSetting, tiesSetting, latenessSetting, OutputModeSetting, ExpirySetting} {
 		set(key, c.job.Settings[key])
 	}
 	if policy := c.job.Settings[errorsSetting]; policy != "" && policy != "fail" { // bad records are not part of the result

@@ -163,7 +163,7 @@ func (c *compiler) insertRows(s *syntax.Insert, t *table, rows *relation) {
 		}
 		p.Columns = append(p.Columns, plan.Column{Name: f.Name, Value: c.inDocument(s, to, f, value)})
 	}
-	node := c.add(s, p, rows.node)
+	node := c.add(s, p, c.inOutputMode(s, rows.node))
 	if t.legacy && t.Key == nil && t.sink.Deletes && !t.sink.Log && node.Mode != plan.Append {
 		keyed := *t
 		keyed.Key = keyOfQuery(rows, targets)
@@ -254,7 +254,7 @@ func (c *compiler) print(q *syntax.Query) {
 		value = c.scope.Shown(value, fieldType(rows.node, col.field))
 		p.Columns = append(p.Columns, plan.Column{Name: names[len(names)-1], Value: value})
 	}
-	node := c.add(q, p, rows.node)
+	node := c.add(q, p, c.inOutputMode(q, rows.node))
 	op := plan.Write{Sink: plan.Connector{Name: "console", Options: spec.Values{"format": {"changes"}}}}
 	c.outputs.sinks = append(c.outputs.sinks, &sink{at: q, op: op, schema: node.Schema, retractions: true, rows: []*plan.Node{node}})
 }

@@ -40,6 +40,9 @@ type settings struct {
 
 	earlyFire, dropsNulls bool // of INSERT statements
 
+	outputMode  string // empty unless the file has the rules of Structured Streaming
+	expiresKeys bool
+
 	lateness      time.Duration
 	tiesByArrival bool
 	timeFilters   TimeFilters // as they were named, or empty
@@ -176,6 +179,16 @@ func (c *compiler) setting(o *syntax.Option) {
 		c.settings.timeFilters, err = parseTimeFilters(o.Value)
 	case o.Key == tiesSetting:
 		c.settings.tiesByArrival, err = parseTies(o.Value)
+	case o.Key == OutputModeSetting:
+		c.settings.outputMode = strings.ToLower(o.Value)
+		if !slices.Contains([]string{"append", "update", "complete"}, c.settings.outputMode) {
+			err = errors.New("want append, update or complete")
+		}
+	case o.Key == ExpirySetting:
+		c.settings.expiresKeys = strings.EqualFold(o.Value, "watermark")
+		if !c.settings.expiresKeys || c.job.Settings[OutputModeSetting] == "" {
+			err = errors.New("want watermark, in a file that sets '" + OutputModeSetting + "'")
+		}
 	case o.Key == latenessSetting:
 		c.settings.lateness, err = parseLateness(o.Value)
 	case o.Key == lateFireSetting:

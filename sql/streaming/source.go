@@ -227,6 +227,7 @@ func (c *compiler) chooseChanges(t *table, how reading, input *spec.Input, op *p
 		op.Follow = plan.FollowAppends
 	case follows:
 		op.Follow = plan.FollowChanges
+	case t.connector == "delta" && how.appends && c.settings.outputMode != "": // each change in a feed is a new row
 	case t.connector == "jdbc": // it reads its rows once
 	case t.flavor.upserts, debezium && t.Key != nil:
 		op.Changes = true

@@ -70,7 +70,7 @@ func (c *compiler) materialize(s *syntax.CreateMaterialized) {
 	}
 	var n *plan.Node
 	if s.Schedule == nil {
-		v.Query = c.viewColumns(v.Syntax, rows)
+		v.Query = c.inOutputMode(s, c.viewColumns(v.Syntax, rows))
 		n = c.withTimeFilters(v)
 		o.filtersByTime = v.TimeFilters != ""
 	}

@@ -1,6 +1,7 @@
 package streaming
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -45,6 +46,7 @@ func (c *compiler) isOwnView(name syntax.Name) bool {
 // watermarkOn is builder.addWatermark.
 func (c *compiler) watermarkOn(w *syntax.Watermarked, rows *plan.Node, field string) *plan.Node {
 	op := plan.Watermark{Column: field, Delay: c.lag(w.Delay), Idle: c.settings.idle}
+	op.Batched, op.ExpiresKeys = c.settings.outputMode != "", c.settings.expiresKeys
 	if rows.TimeOf(field) == plan.ProcessingTime {
 		c.fail(w.X, resolve.Invalid, "this is the processing time, which needs no watermark: remove it")
 	}
@@ -52,7 +54,8 @@ func (c *compiler) watermarkOn(w *syntax.Watermarked, rows *plan.Node, field str
 	if op.Assigns(rows) {
 		p := timePush{compiler: c, at: w, delay: op.Delay, value: plan.Col(field), where: plan.Bool(true)}
 		if timed := p.into(rows); timed != nil {
-			return c.add(w.X, plan.Watermark{Column: field, AtSource: true}, timed)
+			op.AtSource, op.Delay, op.Idle = true, 0, 0
+			return c.add(w.X, op, timed)
 		}
 	}
 	return n
@@ -166,6 +169,9 @@ func (p timePush) intoScan(n *plan.Node, op plan.Scan) *plan.Node {
 	op.Time = &plan.EventTime{
 		Field: computedTime, Value: p.value, Where: p.where,
 		Lag: p.delay, Idle: s.clock.idle, FollowClock: s.clock.follow, MaxAhead: s.clock.maxAhead,
+	}
+	if p.settings.outputMode != "" {
+		op.Time.Batched, op.Time.MaxAhead = true, cmp.Or(s.clock.maxAhead, plan.MaxDuration)
 	}
 	for _, timed := range s.timed {
 		if plan.Fingerprint(timed.Op) == plan.Fingerprint(op) {
