@@ -1,0 +1,151 @@
+package connect
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/sql/connect/frames"
+	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/pipeline"
+)
+
+var streamFileFormats = []string{"json", "csv", "parquet", "text", "avro"}
+
+// fileStream reads JSON and CSV as lines, which from_json and from_csv parse as Spark's readers do.
+func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamSource, error) {
+	infers, _ := r.config.get("spark.sql.streaming.schemaInference")
+	if schema == "" && format != "text" && !strings.EqualFold(infers, "true") {
+		return nil, wire.Errorf(wire.IllegalArgumentException, "", "Schema must be specified when creating a streaming "+
+			"source DataFrame: call schema, or set spark.sql.streaming.schemaInference")
+	}
+	limited := o.take("maxFilesPerTrigger")+o.take("maxBytesPerTrigger") != ""
+	o.discard("latestFirst maxCachedFiles checkpointLocation")
+	if clean := o.take("cleanSource"); clean != "" && !strings.EqualFold(clean, "off") {
+		return nil, wire.Unsupported("the option cleanSource", "remove old files by other means")
+	}
+	batch := &wire.DataSource{Format: format, Schema: schema, Options: maps.Clone(o), Paths: []string{path}}
+	files, err := frames.New(r).Relation(&wire.Relation{Read: &wire.Read{DataSource: batch}})
+	if err != nil {
+		return nil, err
+	}
+	location, err := r.jobLocation(path)
+	if err != nil {
+		return nil, err
+	}
+	root, _ := r.location(path) // jobLocation has checked it
+	s := &streamSource{fields: files.Fields, description: "FileStreamSource[" + root + "]", limited: limited}
+	s.options = jobOptions{"connector": "files", "watch": "1 s", "path": strings.Replace(location, root, root+"/**", 1)}
+	if pattern := o.take("pathGlobFilter"); pattern != "" {
+		if s.options["names"], err = pipeline.GlobExpression(pattern); err != nil {
+			return nil, wire.Errorf(wire.IllegalArgumentException, "", "pathGlobFilter: %v", err)
+		}
+	}
+	recursive, _ := o.flag("recursiveFileLookup") // the batch reader has checked the flags
+	record, where := s.fileRecord(format, o)
+	s.columns += ", _path STRING METADATA FROM 'file'"
+	// The path below the root, such as /day=1/a.json. Spark reads no folders other than such partitions.
+	below := fmt.Sprintf("substr(_path, length(substring_index(_path, '/', %d)) + 1)", strings.Count(root, "/")+1)
+	if !recursive {
+		where += " AND " + below + " NOT RLIKE '/[^/=]*/'"
+	}
+	var items []string
+	for _, f := range s.fields {
+		value := "_record." + sqltext.Backticks(f.Name)
+		if f.Type.Primitive() && !recursive {
+			value = fmt.Sprintf(partitionOrField, jobString("/"+f.Name+"="),
+				jobString("/"+regexp.QuoteMeta(f.Name)+"=([^/]*)/"), frames.NullableText(f.Type), value)
+		}
+		items = append(items, value+" AS "+sqltext.Backticks(f.Name))
+	}
+	s.query = fmt.Sprintf("SELECT %s FROM (SELECT %s AS _record, regexp_extract(%s, '.*/', 0) AS _folders "+
+		"FROM records WHERE %s)", strings.Join(items, ", "), record, below, where)
+	return s, o.refuseRest("a stream of files")
+}
+
+// partitionOrField takes a column from the name of a folder, if there is one. A stream may start before there is.
+const partitionOrField = "IF(contains(_folders, %s), CAST(nullif(url_decode(replace(" +
+	"regexp_extract(_folders, %s, 1), '+', '%%2B')), '__HIVE_DEFAULT_PARTITION__') AS %s), %s)"
+
+// fileRecord declares the table for a format. It returns a struct with the fields of a record, and which records count.
+func (s *streamSource) fileRecord(format string, o ioOptions) (record, where string) {
+	header, _ := o.flag("header")
+	multiline, _ := o.flag("multiLine")
+	o.discard("inferSchema mergeSchema samplingRatio")
+	s.options["encoding"] = cmp.Or(o.take("encoding"), o.take("charset"))
+	schema := jobString(jobColumns(s.fields))
+	s.columns, s.options["format"] = "line STRING, _line BIGINT METADATA FROM 'line'", "text"
+	switch {
+	case format == "text":
+		s.options["exact"] = "true"
+		values := `regexp_replace(line, '\r$', '') AS ` + sqltext.Backticks(s.fields[0].Name)
+		return "struct(" + strings.TrimSuffix(values+", "+nullColumns(s.fields[1:]), ", ") + ")", "true"
+	case format == "json" && !multiline:
+		return fmt.Sprintf(`from_json(IF(line RLIKE '^\\s*\\[\\s*\\{', raise_error(%s), line), %s%s)`,
+			jobString("a line of JSON is an array of records: set the option multiLine"), schema, optionsArgument(o)), "true"
+	case format == "csv" && !multiline:
+		return "from_csv(line, " + schema + optionsArgument(o) + ")", fmt.Sprintf("(_line > 1 OR %t)", !header)
+	case format == "csv":
+		s.options["separator"], s.options["header"] = cmp.Or(o.take("sep"), o.take("delimiter"), ","), fmt.Sprint(header)
+		s.options["quote"], s.options["escape"] = o.take("quote"), cmp.Or(o.take("escape"), `\`)
+		s.options["null_value"], s.options["decimal"] = o.take("nullValue"), "."
+	}
+	s.columns, s.options["format"] = jobColumns(s.fields), format
+	return "struct(*)", "true"
+}
+
+// optionsArgument takes all options, for a function such as from_csv. That refuses those that it does not know.
+func optionsArgument(o ioOptions) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		all = append(all, jobString(name), jobString(o.take(name)))
+	}
+	if all == nil {
+		return ""
+	}
+	return ", map(" + strings.Join(all, ", ") + ")"
+}
+
+func (p *streamPlanner) writeFileSink(format, path string, partitions []string, o ioOptions) error {
+	if !p.server.private() {
+		return needsPrivate("the stream writes files")
+	}
+	location, err := p.jobLocation(path)
+	header, headerErr := o.flag("header")
+	if err := cmp.Or(err, headerErr); err != nil {
+		return err
+	}
+	options := jobOptions{
+		"connector": "files", "path": location, "format": format, "partition_by": strings.Join(partitions, ","),
+		"compression":   strings.Replace(strings.ToLower(o.take("compression")), "uncompressed", "none", 1),
+		"max_file_rows": o.take("maxRecordsPerFile"),
+	}
+	o.discard("mergeSchema")
+	var stored, folders []string
+	for i, item := range p.job.namedColumns() {
+		if column.ContainsFold(partitions, p.job.fields[i].Name) {
+			folders = append(folders, item)
+		} else {
+			stored = append(stored, item)
+		}
+	}
+	switch {
+	case format == "text" && len(stored) != 1:
+		return wire.Analysisf("", "the format text writes one column, and the stream has %d", len(stored))
+	case format == "text":
+		options["line_breaks"] = "true"
+	case format == "csv" && header:
+		options["header"], options["separator"] = "true", cmp.Or(o.take("sep"), o.take("delimiter"))
+	case format == "csv", format == "json":
+		options["format"], options["file_suffix"], options["line_breaks"] = "text", "."+format, "true"
+		stored = []string{fmt.Sprintf("to_%s(struct(%s)%s) AS _line", format, strings.Join(stored, ", "), optionsArgument(o))}
+	}
+	p.job.sink = "FileSink[" + location + "]"
+	p.writeTable(options, append(stored, folders...))
+	return nil
+}
