@@ -120,7 +120,7 @@ func (r *request) runFrame(q *syntax.Query, fields []column.Field) (*sql.Result,
 func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
 	switch read, delta := relation.Read, extension[wire.DeltaRelation](relation.Extension); {
 	case read != nil && read.IsStreaming:
-		return r.readStream(read)
+		return r.readStream(relation)
 	case read != nil && read.NamedTable != nil:
 		return r.readNamed(relation)
 	case relation.Catalog != nil && relation.Catalog.CreateTable != nil: // The client has run it before.

@@ -106,7 +106,7 @@ func (r *request) allRows(out *sql.Result) (*column.Batch, error) {
 func (r *request) batchFrame(relation *wire.Relation) (*frames.Frame, error) {
 	f, err := r.frames.Relation(relation)
 	if err == nil && f.Streaming {
-		return nil, wire.Analysisf("", "Queries with streaming sources must be executed with writeStream.start()")
+		return nil, wire.Analysisf("", streamInBatch)
 	}
 	return f, err
 }

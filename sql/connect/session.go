@@ -39,6 +39,8 @@ type session struct {
 	sources   sources
 	views     views
 	functions functions
+
+	streamSources streamSources
 }
 
 // newSession does no I/O. DuckDB starts with the first plan.
@@ -47,6 +49,8 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	s := &session{server: server, key: c.key(id), serverID: uuid.NewString(), turn: make(chan struct{}, 1)}
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
 	s.operations.byID, s.views = map[string]*operation{}, newViews()
+	s.streamSources = streamSources{}
+	s.operations.byID = map[string]*operation{}
 	if !server.private() {
 		user, from := cmp.Or(c.user.Name, "anyone"), connectionOf(c.Context()).address
 		o.Who, ctx = user+"@"+from, server.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.user.ID, From: from})

@@ -134,7 +134,11 @@ func (p *streamPlanner) writeSettings(q *syntax.Query) error {
 // withSortKeys returns a query that has further columns in place of its ORDER BY, because a table has no order.
 func (j *streamJob) withSortKeys(q *syntax.Query) *syntax.Query {
 	top := *q.Body.(*syntax.Select)
-	for _, o := range q.OrderBy {
+	order := q.OrderBy
+	if order == nil && j.mode == "complete" {
+		order = orderOfText(top.From[0])
+	}
+	for _, o := range order {
 		top.Items = append(slices.Clip(top.Items), &syntax.SelectItem{X: o.X})
 		key := *o
 		key.X = &syntax.Column{Name: syntax.NewName(stagedColumn(len(top.Items) - 1))}
@@ -142,6 +146,29 @@ func (j *streamJob) withSortKeys(q *syntax.Query) *syntax.Query {
 	}
 	j.width = len(top.Items)
 	return &syntax.Query{Body: &top}
+}
+
+// orderOfText returns the ORDER BY of spark.sql, as far as it names or repeats items of the SELECT list.
+func orderOfText(from syntax.Table) (order []*syntax.Order) {
+	rows, ok := from.(*syntax.DerivedTable)
+	if !ok {
+		return nil
+	}
+	list, ok := rows.Query.Body.(*syntax.Select)
+	if !ok || len(list.Items) != len(rows.Alias.Columns) {
+		return nil
+	}
+	for _, o := range rows.Query.OrderBy {
+		text := syntax.Print(o.X, syntax.Spark)
+		for i, item := range list.Items {
+			if column.ContainsFold([]string{item.Alias.Name, syntax.Print(item.X, syntax.Spark), fmt.Sprint(i + 1)}, text) {
+				key := *o
+				key.X = &syntax.Column{Name: syntax.Name{rows.Alias.Columns[i]}}
+				order = append(order, &key)
+			}
+		}
+	}
+	return order
 }
 
 // batch returns the DataFrame of some rows with the columns of the staging table.

@@ -231,7 +231,7 @@ func (s *Script) setOption(c *fileCall, a argument) (err error) {
 	case "watch":
 		c.watch = a.value
 	case "pathglobfilter", "filenamepattern":
-		c.names, err = globExpression(a.value)
+		c.names, err = GlobExpression(a.value)
 	default:
 		switch values := impliedOptions[name]; {
 		case slices.Contains(tuningOptions, name):
@@ -272,8 +272,8 @@ func (f *Files) setDates(pattern string) error {
 
 var globPart = regexp.MustCompile(`\[[^]]+]|\{[^{}]*}|\\?.`)
 
-// globExpression returns the regular expression for a pattern of file names, such as *.{csv,tsv}.
-func globExpression(pattern string) (string, error) {
+// GlobExpression returns the regular expression for a pattern of file names, such as *.{csv,tsv}.
+func GlobExpression(pattern string) (string, error) {
 	var convert func(part string) string
 	convert = func(part string) string {
 		switch {

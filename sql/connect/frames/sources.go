@@ -23,7 +23,7 @@ func (t *Translator) source(s *Source) *dataset {
 	_, isQuery := s.Table.(*syntax.DerivedTable)
 	d := t.scan(s.Table, fields, s.Columns == nil && !isQuery)
 	d.alias(s.Qualifier)
-	d.streaming = s.Streaming
+	d.streaming = s.Streaming || ReadsStream(s.Table)
 	return d
 }
 
@@ -157,9 +157,6 @@ func (t *Translator) statement(r *wire.Relation) syntax.Statement {
 		case *syntax.TableName:
 			if frame := frames[n.Name.String()]; frame != nil {
 				d := t.within(nil, frame)
-				if d.streaming {
-					check(wire.Unsupported("a stream as an argument of spark.sql", "use createOrReplaceTempView"))
-				}
 				alias := syntax.Alias{Name: cmp.Or(n.Alias.Name, n.Name[0]), Columns: n.Alias.Columns}
 				return &syntax.DerivedTable{Query: d.query(), Alias: alias}
 			}

@@ -25,6 +25,15 @@ func StreamName(n syntax.Node) string {
 	return ""
 }
 
+// ReadsStream reports whether a tree names the source of a stream.
+func ReadsStream(tree syntax.Node) (found bool) {
+	syntax.Walk(tree, func(n syntax.Node) bool {
+		found = found || StreamName(n) != ""
+		return !found
+	})
+	return found
+}
+
 // withWatermark has no effect on a batch.
 func (d *dataset) withWatermark(m *wire.WithWatermark) {
 	found := d.scope().lookup(m.EventTime, nil)
