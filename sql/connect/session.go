@@ -50,7 +50,6 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
 	s.operations.byID, s.views = map[string]*operation{}, newViews()
 	s.streamSources = streamSources{}
-	s.operations.byID = map[string]*operation{}
 	if !server.private() {
 		user, from := cmp.Or(c.user.Name, "anyone"), connectionOf(c.Context()).address
 		o.Who, ctx = user+"@"+from, server.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.user.ID, From: from})

@@ -189,7 +189,9 @@ func (j *streamJob) batch(rows syntax.Table) *frames.Source {
 }
 
 // stagesAsText reports whether Delta lacks the type of a column.
-func (j *streamJob) stagesAsText(i int) bool { return i < len(j.fields) && j.fields[i].Type.IsInterval() }
+func (j *streamJob) stagesAsText(i int) bool {
+	return i < len(j.fields) && j.fields[i].Type.IsInterval()
+}
 
 // stagedColumn names a column by its position, because the names of a DataFrame may repeat, or be invalid in Delta.
 func stagedColumn(i int) string { return fmt.Sprint("c", i+1) }

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/sql/pipeline"
 )
 
-var streamFileFormats = []string{"json", "csv", "parquet", "text", "avro"}
+var streamFileFormats = []string{"json", "csv", "parquet", "text"}
 
 // fileStream reads JSON and CSV as lines, which from_json and from_csv parse as Spark's readers do.
 func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamSource, error) {
@@ -50,7 +50,8 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 	record, where := s.fileRecord(format, o)
 	s.columns += ", _path STRING METADATA FROM 'file'"
 	// The path below the root, such as /day=1/a.json. Spark reads no folders other than such partitions.
-	below := fmt.Sprintf("substr(_path, length(substring_index(_path, '/', %d)) + 1)", strings.Count(root, "/")+1)
+	store := storeOfURL.FindString(root)
+	below := fmt.Sprintf("regexp_replace(_path, '%s(/[^/]*){%d}', '')", storeOfURL, strings.Count(root[len(store):], "/"))
 	if !recursive {
 		where += " AND " + below + " NOT RLIKE '/[^/=]*/'"
 	}
@@ -67,6 +68,8 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 		"FROM records WHERE %s)", strings.Join(items, ", "), record, below, where)
 	return s, o.refuseRest("a stream of files")
 }
+
+var storeOfURL = regexp.MustCompile(`^([^/]*://[^/]*)?`)
 
 // partitionOrField takes a column from the name of a folder, if there is one. A stream may start before there is.
 const partitionOrField = "IF(contains(_folders, %s), CAST(nullif(url_decode(replace(" +

@@ -103,6 +103,12 @@ func (p *streamPlanner) declareInputs(q *syntax.Query) (_ *syntax.Query, err err
 		}
 		return other
 	})
+	syntax.Walk(q, func(n syntax.Node) bool {
+		if t, ok := n.(*syntax.DerivedTable); ok && strings.HasPrefix(t.Alias.Name.Name, ownPrefix) {
+			t.Alias.Name.Name = "_cached" // the key of a cache differs between sessions
+		}
+		return true
+	})
 	return q, err
 }
 
@@ -137,7 +143,7 @@ func (p *streamPlanner) declareStatic(item syntax.Table) (syntax.Node, error) {
 	}
 	var location string
 	var fields []column.Field
-	if table := onlyTableOf(tree); table != nil && !strings.HasPrefix(table.Name[0].Name, ownPrefix) {
+	if table := onlyTableOf(tree); table != nil {
 		location, fields, err = p.deltaForJob(table.Name)
 	}
 	if err != nil || location != "" && !isName {

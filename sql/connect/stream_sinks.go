@@ -139,7 +139,7 @@ func (p *streamPlanner) deltaTarget(name, path string, create wire.Write) (synta
 		if err == nil && create.ClusteringColumns != nil {
 			err = p.save(&create)
 		}
-		location, locationErr := p.jobLocation(path)
+		location, locationErr := p.tableForJob(path)
 		return table, location, cmp.Or(err, locationErr)
 	}
 	create.Table = &wire.SaveTable{TableName: name, SaveMethod: wire.SaveAsTable}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
@@ -128,15 +129,28 @@ func rateStream(o ioOptions) (*streamSource, error) {
 
 // deltaForJob returns the columns of a Delta table, and where a job finds it. That is empty if the name is of none.
 func (r *request) deltaForJob(name syntax.Name) (location string, fields []column.Field, err error) {
+	if r.sql.IsTemporary(name) {
+		return "", nil, nil
+	}
 	t, err := r.lookupTable(name)
 	if err != nil || t == nil || t.Format != "delta" {
 		return "", nil, err
 	}
-	location, err = r.jobLocation(t.Location)
+	location, err = r.tableForJob(catalog.Canonical(t.Location))
 	for _, f := range t.Columns {
 		fields = append(fields, column.Field{Name: f.Name, Type: f.Type, Nullable: f.Nullable})
 	}
 	return location, fields, err
+}
+
+// tableForJob is jobLocation for a Delta table. A job has the options of the lake's URL only for a path below it.
+func (r *request) tableForJob(path string) (string, error) {
+	at, err := r.location(path)
+	lake, hasOptions := r.lakeFolder()
+	if below, inside := strings.CutPrefix(at, lake+"/"); err != nil || inside && hasOptions {
+		return below, err
+	}
+	return r.jobLocation(at)
 }
 
 // deltaStream fails with the error class missing if there is no such table.

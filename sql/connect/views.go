@@ -76,9 +76,7 @@ func (r *request) createView(m *wire.CreateView) error {
 	if m.Input.Common == nil { // Readers must follow a view that the server replaces, as for the sink memory.
 		return r.runCommand(&syntax.CreateView{Temporary: true, Replace: m.Replace, View: name, Query: f.Query})
 	}
-	v := &tempView{
-		query: inlineViews(r, f.Query), key: frameKey(m.Input), planID: m.Input.Common.PlanID, streaming: f.Streaming,
-	}
+	v := &tempView{query: inlineViews(r, f.Query), key: frameKey(m.Input), planID: m.Input.Common.PlanID}
 	if m.Input.Read != nil || scannedTable(m.Input) != nil {
 		t, ok := v.query.Body.(*syntax.Select).From[0].(*syntax.TableName)
 		if ok && t.AsOf == nil && !r.sql.IsTemporary(t.Name) {
@@ -111,6 +109,7 @@ func (r *request) defineView(name syntax.Name, replace bool, v *tempView) error 
 	if err := r.runCommand(&syntax.CreateView{Temporary: true, Replace: true, View: name, Query: v.query}); err != nil {
 		return err
 	}
+	v.streaming = frames.ReadsStream(inlineViews(r, v.query))
 	v.semantics, r.views.named[key] = r.semantics(), v
 	r.views.retainCheckpoints(v.query)
 	return nil
