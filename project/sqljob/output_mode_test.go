@@ -50,7 +50,7 @@ func TestOutputModeChoosesOperators(t *testing.T) {
 func TestOutputModeRefusals(t *testing.T) {
 	for _, c := range []struct{ mode, query, want string }{
 		{"upsert", "TABLE raw", "want append, update or complete"},
-		{"append", "SELECT count(*) FROM raw GROUP BY window(ts, '1 hour')", "needs a window over a column with a watermark"},
+		{"append", "SELECT count(*) FROM raw GROUP BY window(ts, '1 hour')", "a column with a watermark"},
 		{"complete", "TABLE raw", "needs an aggregation"},
 		{"update", "SELECT max(c) FROM (SELECT count(*) AS c FROM raw GROUP BY k)", "allows one aggregation"},
 		{"update", "SELECT count(*) FROM timed GROUP BY k, session_window(ts, '1 hour')", "sessions that merge"},

@@ -146,7 +146,8 @@ func (p *streamPlanner) writeFileSink(format, path string, partitions []string, 
 		options["header"], options["separator"] = "true", cmp.Or(o.take("sep"), o.take("delimiter"))
 	case format == "csv", format == "json":
 		options["format"], options["file_suffix"], options["line_breaks"] = "text", "."+format, "true"
-		stored = []string{fmt.Sprintf("to_%s(struct(%s)%s) AS _line", format, strings.Join(stored, ", "), optionsArgument(o))}
+		line := fmt.Sprintf("to_%s(struct(%s)%s) AS _line", format, strings.Join(stored, ", "), optionsArgument(o))
+		stored = []string{line}
 	}
 	p.job.sink = "FileSink[" + location + "]"
 	p.writeTable(options, append(stored, folders...))

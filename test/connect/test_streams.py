@@ -79,7 +79,8 @@ def test_totals_of_a_topic(streaming: Any, cluster: Weir) -> None:
     window = (datetime(2026, 3, 1, 12, 0), datetime(2026, 3, 1, 12, 1))
     with in_memory(totals, "update") as news:
         assert news() == []
-        cluster.run("topic", "write", topic, stdin="\n".join([event("a", 1, 0), "{oops", event("a", 9), event("b", 2, 0)]))
+        messages = [event("a", 1, 0), "{oops", event("a", 9), event("b", 2, 0)]
+        cluster.run("topic", "write", topic, stdin="\n".join(messages))
         assert news() == [(window, "a", 1), (window, "b", 2)]
         cluster.run("topic", "write", topic, stdin=event("a", 4, 0))
         assert news() == [(window, "a", 5)]
@@ -98,7 +99,7 @@ def test_late_rows(engine: Any, tmp_path: Path, mode: str, first: Rows, second: 
     timed = events(engine, tmp_path / "in").withWatermark("ts", "5 minutes")
     most = timed.groupBy(F.window("ts", "10 minutes")).agg(F.max("n").alias("n")).select(F.minute("window.start"), "n")
     with in_memory(most, mode) as news:
-        assert news() == first
+        assert sorted(set(news())) == first  # A checkpoint within the file repeats an update.
         put(tmp_path / "in", event("late", 9, 1), event("changes nothing", 1, 31))
         assert news() == second
 

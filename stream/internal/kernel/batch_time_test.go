@@ -38,3 +38,21 @@ func TestBatchedWatermark(t *testing.T) {
 	s.EndBatch()
 	expect("when the splits are gone", 289)
 }
+
+type hostAtStart struct{ spi.Host }
+
+func (hostAtStart) Watermark() int64 { return dataflow.MinTime }
+func (hostAtStart) Now() int64       { return 1000 }
+
+// The watermark of the last batch before a restart is not lost. Its bytes are a stored format.
+func TestBatchedAssignerRestoresItsWatermark(t *testing.T) {
+	const stored = "\x00\x00\x00\x00\x00\x00\x01\x02"
+	a := NewAssigner(SourceOptions[int64]{Watermarks: true, Batched: true}).(*assigner[int64])
+	if err := a.Open(hostAtStart{}, []byte(stored)); err != nil {
+		t.Fatal(err)
+	}
+	a.EndBatch()
+	if got := a.Retime(spi.EventTime{}, spi.Dry).Low; got != 258 || string(a.Extra()) != stored {
+		t.Errorf("the watermark is %d and is stored as %q, want 258", got, a.Extra())
+	}
+}
