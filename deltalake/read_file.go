@@ -21,6 +21,15 @@ func openParquet(ctx context.Context, store Store, path string, size int64) (*pa
 	return parquet.Open(ctx, store, path, size, parquet.FirstRead(size))
 }
 
+// ParquetSchema returns the columns of a Parquet file from its footer. A size of 0 means that it is not known.
+func ParquetSchema(ctx context.Context, store Store, file string, size int64) (*Schema, error) {
+	f, err := openParquet(ctx, store, file, size)
+	if err != nil {
+		return nil, err
+	}
+	return f.Schema()
+}
+
 // ReadParquet yields the rows of one Parquet file with the schema that its
 // footer tells.
 func ReadParquet(ctx context.Context, store Store, file string) iter.Seq2[*Batch, error] {

@@ -247,9 +247,13 @@ func (o recordOptions) zone() *spark.LocalTime {
 	return zone
 }
 
+func (o recordOptions) corruptName() string {
+	return o.or("columnnameofcorruptrecord", "_corrupt_record")
+}
+
 // corruptField returns the position of the field that gets the text of a malformed record, or -1.
 func (o recordOptions) corruptField(t *column.Type) int {
-	name := o.or("columnnameofcorruptrecord", "_corrupt_record")
+	name := o.corruptName()
 	return slices.IndexFunc(t.Fields, func(f column.Field) bool { return f.Name == name })
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/regex"
 )
 
-// A csvSyntax is that of from_csv and to_csv. Unlike the readers of files, they follow Spark's parser in what they make
+// A csvSyntax is that of from_csv and to_csv. Unlike package textfile, they follow Spark's parser in what they make
 // of stray quotes.
 type csvSyntax struct {
 	recordOptions

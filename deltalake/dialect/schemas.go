@@ -92,7 +92,7 @@ func schemaText(t *column.Type, keyword string) string {
 
 // A sampler infers the type of a constant argument.
 type sampler struct {
-	*call
+	*call   // nil for the records of files
 	options recordOptions
 }
 
@@ -191,7 +191,7 @@ func (s sampler) decimal(number string) *column.Type {
 	scale := len(m[2]) - exponent
 	precision := max(len(strings.TrimLeft(m[1]+m[2], "0")), scale, 1)
 	switch {
-	case precision > column.MaxPrecision:
+	case precision > column.MaxPrecision, scale < 0 && s.call == nil:
 		return nil
 	case scale < 0:
 		s.fail(s.args[0].at, InvalidConstant, "no decimal type has the exponent of %s: leave out prefersDecimal", number)
@@ -235,13 +235,17 @@ func (s sampler) csv(sample string) *column.Type {
 	}
 	t := column.StructOf()
 	for i, f := range s.options.csv().split(sample) {
-		var whole *column.Type
-		if !strings.ContainsAny(f.text, ".eE") {
-			whole = s.decimal(f.text)
-		}
-		t.Fields = append(t.Fields, column.Col(fmt.Sprint("_c", i), s.field(f.text, integer, bigint, whole)))
+		t.Fields = append(t.Fields, column.Col(fmt.Sprint("_c", i), s.csvField(f.text)))
 	}
 	return prunedSchema(t, text)
+}
+
+func (s sampler) csvField(field string) *column.Type {
+	var whole *column.Type
+	if !strings.ContainsAny(field, ".eE") {
+		whole = s.decimal(field)
+	}
+	return s.field(field, integer, bigint, whole)
 }
 
 func (s sampler) xml(sample string) *column.Type {

@@ -7,7 +7,9 @@ func (p *parser) write() Statement {
 	with := p.with()
 	switch {
 	case p.at("INSERT OVERWRITE LOCAL DIRECTORY"), p.at("INSERT OVERWRITE DIRECTORY USING"),
-		p.at("INSERT OVERWRITE DIRECTORY") && (p.ahead(3).Kind == StringToken || p.ahead(3).Kind == ParamToken):
+		p.at("INSERT INTO NEW DIRECTORY"), p.at("INSERT INTO DIRECTORY USING"),
+		(p.at("INSERT OVERWRITE DIRECTORY") || p.at("INSERT INTO DIRECTORY")) &&
+			(p.ahead(3).Kind == StringToken || p.ahead(3).Kind == ParamToken):
 		return p.insertDirectory(with)
 	case p.at("INSERT INTO"), p.at("INSERT OVERWRITE"), p.at("INSERT WITH SCHEMA EVOLUTION"):
 		return p.insert(with)
@@ -78,8 +80,9 @@ func (p *parser) insert(with *With) *Insert {
 }
 
 func (p *parser) insertDirectory(with *With) *InsertDirectory {
-	p.expect("INSERT OVERWRITE")
-	s := &InsertDirectory{With: with, Local: p.accept("LOCAL")}
+	p.expect("INSERT")
+	s := &InsertDirectory{With: with, Append: p.accept("INTO"), New: p.accept("NEW")}
+	s.Local = p.accept("OVERWRITE") && p.accept("LOCAL")
 	p.expect("DIRECTORY")
 	if p.peek().Kind == ParamToken {
 		s.Path = p.expr()
@@ -92,6 +95,9 @@ func (p *parser) insertDirectory(with *With) *InsertDirectory {
 	s.Format = p.ident("a file format")
 	if p.accept("OPTIONS") {
 		s.Options = parenList(p, p.property)
+	}
+	if p.accept("PARTITIONED BY") {
+		s.PartitionBy = p.distinctColumns()
 	}
 	s.Query = p.queryOrRaw()
 	return s

@@ -17,12 +17,15 @@ func (p *printer) statement(statement Statement) {
 		p.write(" ", s.Query)
 	case *InsertDirectory:
 		p.when(s.With != nil, s.With, " ")
-		p.write("INSERT OVERWRITE ")
+		p.when(!s.Append, "INSERT OVERWRITE ")
+		p.when(s.Append, "INSERT INTO ")
+		p.when(s.New, "NEW ")
 		p.when(s.Local, "LOCAL ")
 		p.write("DIRECTORY")
 		p.clause(" ", s.Path)
 		p.write(" USING ", s.Format)
 		list(p, " OPTIONS (", s.Options, ")")
+		list(p, " PARTITIONED BY (", s.PartitionBy, ")")
 		p.write(" ", s.Query)
 	case *Update:
 		p.when(s.With != nil, s.With, " ")

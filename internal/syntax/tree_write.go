@@ -32,7 +32,8 @@ type (
 		Query        *Query
 	}
 
-	// InsertDirectory is [WITH ..] INSERT OVERWRITE [LOCAL] DIRECTORY [path] USING format [OPTIONS (..)] query.
+	// InsertDirectory is [WITH ..] INSERT {OVERWRITE [LOCAL] | INTO [NEW]} DIRECTORY [path] USING format [OPTIONS (..)]
+	// [PARTITIONED BY (columns)] query.
 	InsertDirectory struct {
 		Span
 		With    *With
@@ -41,6 +42,9 @@ type (
 		Format  Ident
 		Options []Property
 		Query   *Query
+
+		Append, New bool // INTO, and INTO NEW
+		PartitionBy []Ident
 	}
 
 	// Update is [WITH ..] UPDATE table [alias] SET .. [FROM ..] [WHERE ..].

@@ -33,8 +33,12 @@ func (s *session) batchStatement(statement syntax.Statement) {
 		s.write(n.Table, api.WriteAppend, s.readDatasets(nil, files...).into(s.targetNames(n.Table)))
 	case *syntax.InsertDirectory:
 		columns := s.query(&syntax.Query{With: n.With, Body: n.Query})
+		mode := api.WriteReplace
+		if n.Append {
+			mode = api.WriteAppend
+		}
 		if path, ok := n.Path.(*syntax.Literal); ok {
-			s.writeDataset(named(FilesDataset, path.Value, ""), api.WriteReplace, columns)
+			s.writeDataset(named(FilesDataset, path.Value, ""), mode, columns)
 		} else {
 			s.cannotFollow("its folder is a parameter or an option")
 		}

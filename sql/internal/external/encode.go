@@ -27,6 +27,7 @@ const (
 // writeOptions has the formats that can be written, and their options.
 var writeOptions = map[string]string{
 	"parquet": "compression",
+	"text":    "compression",
 	"json":    textWriteOptions + "ignoreNullFields",
 	"csv": textWriteOptions + "header sep delimiter quote escape quoteAll escapeQuotes nullValue emptyValue " +
 		"ignoreLeadingWhiteSpace ignoreTrailingWhiteSpace",
@@ -42,8 +43,10 @@ var parquetCodecs = map[string]deltalake.Compression{
 	"none": deltalake.Uncompressed, "uncompressed": deltalake.Uncompressed,
 }
 
-// IsWritable reports whether tables and folders can be written in a file format.
-func IsWritable(format string) bool { return writeOptions[strings.ToLower(format)] != "" }
+// IsWritable reports whether tables can be written in a file format. A folder can also have text.
+func IsWritable(format string) bool {
+	return writeOptions[strings.ToLower(format)] != "" && !strings.EqualFold(format, "text")
+}
 
 type batches = iter.Seq2[*deltalake.Batch, error]
 
@@ -60,7 +63,7 @@ type lineFunc func(*deltalake.Batch) (*deltalake.Vector, error)
 
 // newEncoder checks that some columns can be written with a format and its options.
 func (e *Reader) newEncoder(format string, options map[string]string, fields []deltalake.Field) (*encoder, error) {
-	if !IsWritable(format) {
+	if writeOptions[format] == "" {
 		return nil, fmt.Errorf("weir sql does not write the format %s: use PARQUET, CSV or JSON", format)
 	}
 	c := &encoder{format: format, schema: deltalake.NewSchema(fields...)}
@@ -82,6 +85,13 @@ func (e *Reader) newEncoder(format string, options map[string]string, fields []d
 	if format == "parquet" || !slices.Contains([]string{"", "none", "uncompressed", "gzip"}, c.compression) {
 		return nil, fmt.Errorf("the compression %s is not supported: use snappy or zstd for Parquet, gzip for text, or none",
 			c.compression)
+	}
+	if format == "text" {
+		if !isOneString(fields) {
+			return nil, errNotOneString
+		}
+		c.lines = func(b *deltalake.Batch) (*deltalake.Vector, error) { return b.Columns[0], nil }
+		return c, nil
 	}
 	return c, c.prepareText(dialect.Scope{Dialect: dialect.Spark, Settings: e.printer.Settings}, given)
 }
@@ -138,10 +148,11 @@ func compileLines(scope dialect.Scope, format string, options map[string]string,
 }
 
 func (c *encoder) extension() string {
+	extension := "." + strings.Replace(c.format, "text", "txt", 1)
 	if c.compression == "gzip" {
-		return "." + c.format + ".gz"
+		return extension + ".gz"
 	}
-	return "." + c.format
+	return extension
 }
 
 // encode writes one file.

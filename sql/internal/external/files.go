@@ -74,7 +74,21 @@ type FileList struct {
 	Files []deltalake.ObjectInfo
 
 	Skipped map[string]landing.SkipReason // the other files that may have records, by path
+
+	depth  int  // the number of levels that the path's pattern has
+	exists bool // Root has any object, if only _SUCCESS
 }
+
+// A FileError is a state of files that Spark reports during analysis, and that scripts catch.
+type FileError struct{ Class, message string }
+
+func (e *FileError) Error() string { return e.message }
+
+// Classes of a FileError.
+const (
+	PathExists   = "PATH_ALREADY_EXISTS"
+	pathNotFound = "PATH_NOT_FOUND"
+)
 
 func (l *FileList) location(file deltalake.ObjectInfo) string {
 	return strings.TrimSuffix(l.Root, "/") + "/" + file.Path
@@ -112,7 +126,7 @@ func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
 	fixed := strings.IndexAny(at+"/*", localpath.Wildcards+"{")
 	cut := strings.LastIndexByte((at + "/")[:fixed], '/')
 	l, pattern := &FileList{Root: cmp.Or(at[:cut], "/")}, strings.TrimPrefix(at[cut:], "/")
-	l.Skipped = map[string]landing.SkipReason{}
+	l.Skipped, l.depth = map[string]landing.SkipReason{}, strings.Count(at[cut:], "/")
 	if !e.mayCopy() && !e.db.Reaches(l.Root) {
 		if e.db.Confined {
 			return nil, cmp.Or(e.lake.WhyUnreadable(ctx, at),
@@ -129,9 +143,11 @@ func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
 			return nil, err
 		}
 		if info, err := store.Stat(ctx, name); err == nil && info.Size > 0 {
-			return &FileList{store, folder, []deltalake.ObjectInfo{info}, l.Skipped}, nil
+			return &FileList{Store: store, Root: folder, Files: []deltalake.ObjectInfo{info}, Skipped: l.Skipped}, nil
+		} else if at[0] == '/' && (err == nil || errors.Is(err, deltalake.ErrNotFound)) {
+			return nil, &FileError{pathNotFound, "there is no data at " + at + ": check the path"}
 		} else if at[0] == '/' {
-			return nil, fmt.Errorf("there is no data at %s: check the path", at)
+			return nil, err
 		}
 	}
 	var err error
@@ -144,6 +160,7 @@ func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
 		}
 	})
 	for info, err := range l.Store.List(listing, "", "") {
+		l.exists = true
 		switch {
 		case err != nil:
 			return nil, err
@@ -166,8 +183,8 @@ func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
 // hiddenFile matches the paths that Spark skips, such as _SUCCESS and .part.crc.
 var hiddenFile = regexp.MustCompile(`(^|/)(\.|_[^=/]*(/|$))`)
 
-// Keep removes the files that neither match a pattern of Hadoop's nor lie in a folder that does.
-func (l *FileList) Keep(pattern string) error {
+// compileGlob matches the paths of a pattern of Hadoop's, and those below them.
+func compileGlob(pattern string) (*regexp.Regexp, error) {
 	var text strings.Builder
 	braces := 0
 	for _, c := range strings.ReplaceAll(pattern, "[!", "[^") {
@@ -192,7 +209,16 @@ func (l *FileList) Keep(pattern string) error {
 	}
 	matcher, err := regexp.Compile("^" + text.String() + "(/|$)")
 	if err != nil {
-		return fmt.Errorf("%q is not a pattern for files: check its brackets", pattern)
+		return nil, fmt.Errorf("%q is not a pattern for files: check its brackets", pattern)
+	}
+	return matcher, nil
+}
+
+// Keep removes the files that neither match a pattern of Hadoop's nor lie in a folder that does.
+func (l *FileList) Keep(pattern string) error {
+	matcher, err := compileGlob(pattern)
+	if err != nil {
+		return err
 	}
 	l.Files = slices.DeleteFunc(l.Files, func(f deltalake.ObjectInfo) bool { return !matcher.MatchString(f.Path) })
 	maps.DeleteFunc(l.Skipped, func(name string, _ landing.SkipReason) bool {

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"os"
-	"path"
 	"slices"
 	"strings"
 
@@ -38,6 +36,13 @@ func OverwritesDynamically(t *hms.Table, session bool) bool {
 		return strings.EqualFold(mode, "dynamic")
 	}
 	return session || t.Provider() == "hive"
+}
+
+func checkOverwriteMode(mode string) error {
+	if !column.ContainsFold([]string{"", "static", "dynamic"}, mode) {
+		return fmt.Errorf("the option partitionOverwriteMode is static or dynamic, not %q", mode)
+	}
+	return nil
 }
 
 // Insert is INSERT INTO and INSERT OVERWRITE. The caller has checked the right to modify the table.
@@ -102,9 +107,8 @@ func (e *Reader) newTableWrite(ctx context.Context, t *hms.Table, need catalog.R
 	if err != nil {
 		return nil, err
 	}
-	mode := optionOf(t.Options(), overwriteModeOption)
-	if !column.ContainsFold([]string{"", "static", "dynamic"}, mode) {
-		return nil, fmt.Errorf("the option partitionOverwriteMode is static or dynamic, not %q", mode)
+	if err := checkOverwriteMode(optionOf(t.Options(), overwriteModeOption)); err != nil {
+		return nil, err
 	}
 	for _, f := range h.fields {
 		if coldef.IsComputed(f) || duck.HasVariant(f) {
@@ -133,7 +137,8 @@ func (w *tableWrite) insert(ctx context.Context, f *stmt.Fragment, in Insertion,
 	} else if _, err := w.enterPartition(ctx, static, in.Overwrite); err != nil { // It exists even without rows.
 		return err
 	}
-	if err := w.addFiles(ctx, rows, in.Overwrite); err != nil {
+	enter := func(values []string) (folder, error) { return w.enterPartition(ctx, values, in.Overwrite) }
+	if err := w.addFiles(ctx, rows, enter); err != nil {
 		return err
 	}
 	if len(h.Keys) == 0 || !h.ListsPartitions() {
@@ -205,10 +210,7 @@ func (w *tableWrite) dropEmptied(ctx context.Context) error {
 		return fmt.Errorf("%s has the new rows, but its empty partitions are still registered: %w", w.table, err)
 	}
 	for _, p := range empty {
-		dir := catalog.Canonical(p.Location)
-		for path.IsAbs(dir) && strings.HasPrefix(dir, w.root.location+"/") && os.Remove(dir) == nil { // if it is empty
-			dir = path.Dir(dir)
-		}
+		w.removeEmpty(catalog.Canonical(p.Location))
 	}
 	return nil
 }
@@ -223,13 +225,13 @@ func (w *tableWrite) sorted(ctx context.Context, rows *duck.Rows) (*duck.Rows, e
 }
 
 // addFiles writes a file for each partition of rows that are grouped by partition.
-func (w *tableWrite) addFiles(ctx context.Context, rows *duck.Rows, replace bool) error {
+func (w *tableWrite) addFiles(ctx context.Context, rows *duck.Rows, enter func(values []string) (folder, error)) error {
 	next, stop := iter.Pull2(w.runs(rows))
 	defer stop()
 	run, failure, more := next()
 	for more && failure == nil {
 		values := run.values
-		f, err := w.enterPartition(ctx, values, replace)
+		f, err := enter(values)
 		if err != nil {
 			return err
 		}

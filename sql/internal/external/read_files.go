@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/ducksql"
 	"github.com/weirstream/weir/sql/internal/stmt"
@@ -25,6 +26,9 @@ var compressionExtension = regexp.MustCompile(`\.(gz|zst|bz2)$`)
 // ReadFiles returns the rows of a call of read_files. It detects the form of CSV files as a flow does.
 func (e *Reader) ReadFiles(ctx context.Context, call stmt.Ref) (*ducksql.Table, error) {
 	args := call.FileArguments()
+	if strings.EqualFold(args["reader"], "spark") {
+		return e.readAsSpark(ctx, args)
+	}
 	l, err := e.listSome(ctx, args["path"])
 	if err != nil {
 		return nil, err
@@ -49,18 +53,27 @@ func (e *Reader) ReadFiles(ctx context.Context, call stmt.Ref) (*ducksql.Table, 
 		return nil, err
 	}
 	src.detects, src.anyHeader = true, args["header"] != "" && schema == ""
-	if schema != "" {
-		f := stmt.New(schema, "")
-		f.Spark = true
-		columns, err := syntax.ParseColumns(schema, syntax.Spark)
-		if err == nil {
-			src.Columns, err = f.DeclaredFields(columns)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("the schema of %s: %w", stmt.FilesFunction, err)
-		}
+	if src.Columns, err = declaredColumns(schema); err != nil {
+		return nil, err
 	}
 	return e.ReadList(ctx, src, l)
+}
+
+// declaredColumns reads the argument schema, which may be empty.
+func declaredColumns(schema string) (fields []deltalake.Field, err error) {
+	if schema == "" {
+		return nil, nil
+	}
+	f := stmt.New(schema, "")
+	f.Spark = true
+	columns, err := syntax.ParseColumns(schema, syntax.Spark)
+	if err == nil {
+		fields, err = f.DeclaredFields(columns)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the schema of %s: %w", stmt.FilesFunction, err)
+	}
+	return fields, nil
 }
 
 // format returns the format that the extensions of all files name.

@@ -61,7 +61,7 @@ type textPlan struct {
 	// reader returns what reads the file with an index. It may be called concurrently.
 	reader func(file int, form *textfile.Form, rules csvcodec.Rules) intake.ReadFunc
 	rules  csvcodec.Rules
-	// binary, unless it is nil, reads a file that is not text, in place of reader.
+	// binary, unless it is nil, reads a whole file in place of reader.
 	binary func(ctx context.Context, path string, yield func(*deltalake.Batch) bool) error
 	// loads says that every value is stored, so a bad one fails at once and an inexact one gets a warning.
 	loads bool
@@ -69,10 +69,10 @@ type textPlan struct {
 
 // A decodedText is the rows of some files. It is kept while consecutive statements use it.
 type decodedText struct {
-	folder string
-	used   bool // by the current statement
-	fields []deltalake.Field
-	parts  []string
+	folder   string
+	lifetime int // how many more statements it is kept for, unless one uses it
+	fields   []deltalake.Field
+	parts    []string
 
 	mu       sync.Mutex     // guards the rest while the files are decoded
 	badCells map[int]string // the first error of each column that has one
@@ -93,14 +93,14 @@ func (d *decodedText) query() string {
 		strings.Join(items, ", "), sqltext.Literals(d.parts))
 }
 
-// dropUnusedTexts deletes the decoded files that the last statement has not read.
+// dropUnusedTexts deletes the decoded files whose lifetime is over.
 func (e *Reader) dropUnusedTexts() (err error) {
 	for key, d := range e.texts {
-		if !d.used {
+		if d.lifetime == 0 {
 			delete(e.texts, key)
 			err = errors.Join(err, os.RemoveAll(d.folder))
 		}
-		d.used = false
+		d.lifetime--
 	}
 	return err
 }
@@ -119,7 +119,7 @@ func (e *Reader) decode(
 	}
 	key := sqltext.JSON(identity)
 	if d := e.texts[key]; d != nil {
-		d.used = true
+		d.lifetime = 1
 		return d, nil
 	}
 	d := &decodedText{badCells: map[int]string{}, warnings: map[string]string{}}
@@ -138,7 +138,10 @@ func (e *Reader) decode(
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(d.folder))
 	}
-	e.texts[key], d.used = d, !p.loads
+	e.texts[key] = d
+	if !p.loads {
+		d.lifetime = 1
+	}
 	return d, nil
 }
 

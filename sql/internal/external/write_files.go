@@ -15,11 +15,9 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/internal/objstore"
-	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/localpath"
 	"github.com/weirstream/weir/sql/internal/result"
-	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
 // Plain files have no log, so a write has three steps. The query runs to its end, into a temporary file. The new files
@@ -212,49 +210,6 @@ func checkLocation(at string) error {
 		return fmt.Errorf("the location is %q: name a folder, or the URL of an object store", at)
 	}
 	return nil
-}
-
-// WriteDirectory is INSERT OVERWRITE DIRECTORY.
-func (e *Reader) WriteDirectory(
-	ctx context.Context, f *stmt.Fragment, n *syntax.InsertDirectory, query Query, out result.Output,
-) (err error) {
-	options := propertyMap(n.Options)
-	at := optionOf(options, "path")
-	if n.Path != nil && at != "" {
-		return f.ErrorAt(n.Path.Pos(), "the folder is named twice: leave out the option path")
-	} else if n.Path != nil {
-		at, err = f.Constant(n.Path, "a folder or URL in quotes", syntax.String)
-	}
-	if err := cmp.Or(err, checkLocation(at)); err != nil {
-		return err
-	}
-	w := e.newWrite(strings.ToLower(n.Format.Name), catalog.Create, catalog.Modify)
-	w.named, w.nested = true, true
-	at = localpath.Absolute(strings.TrimPrefix(at, "file:"))
-	if n.Local && (e.lake.Confined || !path.IsAbs(at)) {
-		return errors.New("LOCAL means the disk of the machine that runs weir sql, and no server or bucket: leave it out")
-	}
-	if i := strings.IndexByte(at, '?'); i >= 0 && !path.IsAbs(at) && !e.lake.Confined {
-		at, w.options = at[:i], at[i:]
-	}
-	return w.run(ctx, at, at, out, func() (int64, error) {
-		rows, err := query()
-		if err != nil {
-			return 0, err
-		}
-		defer rows.Drop()
-		c, err := e.newEncoder(w.format, options, rows.Schema.Fields)
-		if err != nil {
-			return 0, err
-		}
-		if _, err := w.enter(ctx, at, true); err != nil {
-			return 0, err
-		}
-		if err := w.add(ctx, w.root, c, rows.All); err != nil {
-			return 0, err
-		}
-		return rows.N, w.commit(ctx)
-	})
 }
 
 // optionOf returns the value of an option, whatever the letter case of its name is.
