@@ -128,10 +128,12 @@ func (s *Session) Keep(
 		return nil, errors.Join(err, os.Remove(file.Name()))
 	}
 	views, key := s.translator.views, sqltext.NameKey(syntax.NewName(name))
-	views[key] = &temporaryView{kept: &ducksql.Table{From: sqltext.ReadParquet(file.Name()), Columns: fields}}
-	s.pinned = true
+	view := &temporaryView{kept: &ducksql.Table{From: sqltext.ReadParquet(file.Name()), Columns: fields}}
+	views[key], s.pinned = view, true
 	return func() {
-		delete(views, key)
+		if views[key] == view { // and not a later one of that name
+			delete(views, key)
+		}
 		os.Remove(file.Name())
 	}, nil
 }

@@ -48,7 +48,7 @@ var ownSettings = map[string]string{
 
 	"spark.sql.sources.default": "parquet",
 
-	substituteSetting: "true",
+	substituteSetting: "true", parquetMergeSetting: "false",
 }
 
 // maxLocalBytes bounds createDataFrame. With it as every limit, the client refuses more rows instead of uploading them.
@@ -129,7 +129,7 @@ func (r *request) set(key string, value *string) (warning string, err error) {
 	case slices.Contains(lakeSettings, key):
 		warning = key + " has no effect: tables with names are in Weir's lake"
 	case hasAnyPrefix(key, "spark.hadoop.", "fs."):
-		err = r.setStorage(strings.TrimPrefix(key, "spark.hadoop."), value)
+		warning, err = r.setStorage(strings.TrimPrefix(key, "spark.hadoop."), value)
 	case hasAnyPrefix(key, "spark.sql.streaming."):
 		err = checkStreamSetting(key, value)
 	case !hasAnyPrefix(key, enginePrefixes...):

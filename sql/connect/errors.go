@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/write"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -79,6 +80,7 @@ func classify(err error) *wire.Error {
 	out := &wire.Error{Exception: wire.SparkException, Message: err.Error()}
 	var conflict *deltalake.ConflictError
 	var mismatch *write.SchemaError
+	var files *external.FileError
 	var failure *duckdb.Error
 	switch {
 	case errors.As(err, new(*sql.NoTableError)):
@@ -87,6 +89,8 @@ func classify(err error) *wire.Error {
 		out.Exception = wire.AnalysisException
 	case errors.As(err, new(*deltalake.VersionError)):
 		out.Exception, out.Class = wire.AnalysisException, "DELTA_VERSION_NOT_FOUND"
+	case errors.As(err, &files):
+		out.Exception, out.Class = wire.AnalysisException, files.Class
 	case errors.As(err, &mismatch):
 		out.Exception, out.Class = wire.AnalysisException, mismatch.Class
 	case errors.As(err, new(*deltalake.ChangedTwiceError)):

@@ -15,9 +15,6 @@ import (
 	"github.com/weirstream/weir/sql/resolve"
 )
 
-// sources is what a session keeps for its readers and writers.
-type sources struct{}
-
 // read is spark.read.load.
 func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
 	format, o, paths := r.sourceFormat(m.Format), newIOOptions(m.Options), m.Paths
@@ -32,11 +29,15 @@ func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
 	switch format {
 	case "delta":
 		return r.readDelta(paths, m.Schema, o)
+	case "parquet", "csv", "json", "text":
+		return r.readFiles(format, paths, m.Schema, o)
+	case "jdbc":
+		return r.readJDBC(m, o)
 	}
 	return nil, wire.Unsupported("reading the format "+format+" in batch", wire.UseSpark)
 }
 
-var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is both an argument and an option: remove one")
+var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is given twice: remove the option path")
 
 func (r *request) readDelta(paths []string, schema string, o ioOptions) (*frames.Source, error) {
 	if len(paths) > 1 || schema != "" {
@@ -71,30 +72,19 @@ func (r *request) findTable(table syntax.Table) (*resolve.Table, error) {
 
 // readTable is spark.read.table.
 func (r *request) readTable(m *wire.NamedTable) (*frames.Source, error) {
-	q, err := syntax.ParseQuery("SELECT * FROM "+m.UnparsedIdentifier, syntax.Spark)
+	name, err := r.tableNamed(m.UnparsedIdentifier)
 	if err != nil {
 		return nil, err
 	}
-	var named *syntax.TableName
-	if all, ok := q.Body.(*syntax.Select); ok {
-		named, _ = all.From[0].(*syntax.TableName)
-	}
-	if named == nil || syntax.Print(q, syntax.Spark) !=
-		syntax.Print(sqltext.SelectAll(&syntax.TableName{Name: named.Name, AsOf: named.AsOf}), syntax.Spark) {
-		return nil, wire.Errorf(wire.ParseException, "PARSE_SYNTAX_ERROR", "%q is not a table's name", m.UnparsedIdentifier)
-	}
-	source := &frames.Source{Table: named, Qualifier: named.Name.Parts()}
-	if len(named.Name) == 1 {
+	source := &frames.Source{Qualifier: name.Parts()}
+	if len(name) == 1 {
 		names, err := r.Resolver()
 		if err != nil {
 			return nil, err
 		}
 		source.Qualifier = slices.Insert(source.Qualifier, 0, cmp.Or(names.Session["current_database"], catalog.Default))
 	}
-	if named.AsOf != nil {
-		return source, newIOOptions(m.Options).refuseRest("a name with a version")
-	}
-	source.Table, err = versionedTable(named.Name, newIOOptions(m.Options))
+	source.Table, err = versionedTable(name, newIOOptions(m.Options))
 	return source, err
 }
 
@@ -129,9 +119,3 @@ func versionedTable(name syntax.Name, o ioOptions) (syntax.Table, error) {
 	changes := &syntax.Call{Name: syntax.Name{{Name: "table_changes"}}, Args: args}
 	return &syntax.TableFunc{Call: changes}, cmp.Or(err, o.refuseRest("reading a change feed"))
 }
-
-// parse is spark.read.json or csv of a DataFrame of strings.
-func (r *request) parse(m *wire.Parse) (*frames.Source, error) { return nil, errors.ErrUnsupported }
-
-// inputFiles is DataFrame.inputFiles.
-func (r *request) inputFiles(f *frames.Frame) ([]string, error) { return nil, errors.ErrUnsupported }

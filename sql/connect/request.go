@@ -59,6 +59,9 @@ func (r *request) runText(text string, out sql.Output) error {
 // run runs a statement. The caller closes the result of a query.
 func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
 	statement, done, err := r.withCaches(statement)
+	if err == nil {
+		err = r.fetchSources(statement)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package connect
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"net/url"
 	"regexp"
@@ -39,27 +38,30 @@ const inertStorageSetting = `\.impl(\.|$)|^(fs\.gs|google\.cloud)\.(auth\.servic
 	`committer\.|block\.size|buffer\.dir|change\.detection\.|multiobjectdelete\.|socket\.|directory\.marker\.|` +
 	`readahead\.|experimental\.|vectored\.|max\.total\.tasks|paging\.)`
 
+// refusedStorageSetting matches the other settings that change results, or where, how or as whom files are stored.
+const refusedStorageSetting = `(?i)encrypt|\.acl\.|proxy|endpoint|storage\.class|assumed|auth|\.sas\.|permissions|` +
+	`^(parquet|mapred|mapreduce|hive|dfs|textinputformat|hadoop\.security|fs\.s3n?)\.`
+
 // setStorage checks a setting of Hadoop, such as fs.s3a.endpoint. It takes effect through config.storeOptions.
-func (r *request) setStorage(key string, value *string) error {
-	if value == nil || key == "fs.defaultFS" && strings.TrimRight(*value, "/") == "file:" {
-		return nil
-	}
+func (r *request) setStorage(key string, value *string) (warning string, err error) {
+	matches := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(key) }
+	applies := false
 	for _, s := range storageSettings {
-		if !regexp.MustCompile("^" + s.key + "$").MatchString(key) {
-			continue
-		}
-		if !r.server.private() {
-			return needsPrivate(key + " is a setting for an object store")
-		}
-		return nil
+		applies = applies || matches("^"+s.key+"$")
 	}
-	if key == "fs.defaultFS" {
-		return wire.Unsupported("fs.defaultFS", "remove it, and write each path as a whole URL")
+	switch isDefault := key == "fs.defaultFS" || key == "fs.default.name"; {
+	case value == nil, isDefault && strings.TrimRight(*value, "/") == "file:":
+	case isDefault:
+		err = wire.Unsupported(key, "remove it, and write each path as a whole URL")
+	case applies && !r.server.private():
+		err = needsPrivate(key + " is a setting for an object store")
+	case applies, matches(inertStorageSetting):
+	case matches(refusedStorageSetting):
+		err = wire.Unsupported("Hadoop's setting "+key, "remove it, or "+wire.UseSpark)
+	default:
+		warning = "Hadoop's setting " + key + " is not known, and has no effect: check its spelling"
 	}
-	if !regexp.MustCompile(inertStorageSetting).MatchString(key) {
-		return fmt.Errorf("the setting %s of Hadoop is not supported: remove it, or %s", key, wire.UseSpark)
-	}
-	return nil
+	return warning, err
 }
 
 // storeOptions returns the options that the settings give to the store at a URL.

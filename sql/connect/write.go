@@ -2,15 +2,24 @@ package connect
 
 import (
 	"cmp"
+	"errors"
+	"maps"
+	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // save is DataFrameWriter.save.
 func (r *request) save(m *wire.Write) error {
 	rows, err := r.batchFrame(m.Input)
+	if err == nil {
+		err = checkWritable(rows, m)
+	}
 	if err != nil {
 		return err
 	}
@@ -19,6 +28,9 @@ func (r *request) save(m *wire.Write) error {
 		return errTwoPaths
 	}
 	path := cmp.Or(m.Path, o.take("path"))
+	if format != "delta" && (m.ClusteringColumns != nil || m.WithSchemaEvolution) {
+		return wire.Unsupported("clusterBy or withSchemaEvolution for "+format, "write a Delta table")
+	}
 	switch format {
 	case "delta":
 		table, err := r.tableAt(path)
@@ -26,8 +38,43 @@ func (r *request) save(m *wire.Write) error {
 			return err
 		}
 		return r.writeDelta(table, rows, m)
+	case "parquet", "csv", "json", "text":
+		return r.writeFiles(format, path, rows, m, o)
+	case "jdbc":
+		return r.writeJDBC(rows, m, o)
+	case "noop":
+		out, err := r.run(rows.Query)
+		if err == nil {
+			out.Close()
+		}
+		return err
 	}
 	return wire.Unsupported("writing the format "+format+" in batch", wire.UseSpark)
+}
+
+// writeFiles writes a folder. SQL checks the options.
+func (r *request) writeFiles(format, path string, rows *frames.Frame, m *wire.Write, o ioOptions) error {
+	at, err := r.location(path)
+	if err != nil {
+		return err
+	}
+	n := &syntax.InsertDirectory{Path: sqltext.StringNode(at), Format: syntax.Ident{Name: format}, Query: rows.Query}
+	n.Append = m.Mode != wire.SaveOverwrite
+	n.New = n.Append && m.Mode != wire.SaveAppend
+	n.PartitionBy = syntax.NewName(m.PartitioningColumns...)
+	o.discard("overwriteSchema checkpointLocation maxRecordsPerFile")
+	if format != "csv" {
+		o.discard(csvOnlyOptions)
+	}
+	for _, name := range slices.Sorted(maps.Keys(o)) {
+		n.Options = append(n.Options, syntax.Property{Key: name, Value: o[name]})
+	}
+	_, err = r.run(n)
+	e, ok := errors.AsType[*external.FileError](err)
+	if ok && e.Class == external.PathExists && m.Mode == wire.SaveIgnore {
+		return nil
+	}
+	return err
 }
 
 // checkWritable refuses what no format can write.

@@ -68,7 +68,8 @@ func (s *scope) exprs(list []*wire.Expression) (all []syntax.Expr) {
 
 func (s *scope) attribute(m *wire.Attribute) syntax.Expr {
 	if m.IsMetadataColumn {
-		check(wire.Unsupported("metadataColumn", "use input_file_name()"))
+		require(m.UnparsedIdentifier == "_metadata", "the metadata column _metadata")
+		return s.fileColumn("_metadata").ref()
 	}
 	if m.PlanID != nil {
 		found := s.lookup(m.UnparsedIdentifier, m.PlanID)
@@ -113,6 +114,9 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 	c.Args = s.exprs(m.Arguments)
 	if x := operation(name, c.Args); x != nil {
 		return x
+	}
+	if name := s.fileName(c); name != nil {
+		return name
 	}
 	return s.clientCall(c)
 }

@@ -27,6 +27,7 @@ type Source struct {
 	Columns   []column.Field
 	Qualifier []string // by which expressions may name the columns, such as silver, orders
 	Streaming bool
+	Files     *FileColumns // nil unless Table is a *TableFunc that reads files, and Columns is nil
 }
 
 // A Frame is a DataFrame.
@@ -58,6 +59,7 @@ type Translator struct {
 
 	cacheHits   int
 	bypassCache bool
+	fileScans   []*fileScan
 
 	seeds map[*syntax.Call]syntax.Expr // that the client has drawn, and clientCall has removed
 }

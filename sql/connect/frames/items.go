@@ -140,6 +140,9 @@ func (s *scope) written(root syntax.Expr) syntax.Expr {
 		case *syntax.Star:
 			mistake("INVALID_USAGE_OF_STAR_OR_REGEX", "* is not allowed here: name the columns")
 		case *syntax.Call:
+			if name := s.fileName(x); name != nil {
+				return name
+			}
 			if x.Args != nil {
 				return s.writtenCall(*x)
 			}

@@ -19,13 +19,14 @@ type scope struct {
 	inputs          []*instance
 	fallbacks       [][]named // for names that the columns lack; the last one comes first
 	around          *scope
-	isBatch         bool // it is that of a dataset that is no stream
+	rows            *block // of its dataset
+	isBatch         bool   // it is that of a dataset that is no stream
 }
 
 func (d *dataset) scope() *scope {
 	return &scope{
 		Translator: d.Translator, columns: d.columns, hidden: d.hidden, inputs: []*instance{d.instance}, around: d.outer,
-		isBatch: !d.streaming,
+		isBatch: !d.streaming, rows: d.block,
 	}
 }
 
@@ -86,6 +87,9 @@ func (s *scope) find(parts []string, planID *int64) *match {
 	m := in(s.columns, s.hidden)
 	for i := len(s.fallbacks) - 1; m == nil && i >= 0; i-- {
 		m = in(s.fallbacks[i], nil)
+	}
+	if m == nil && strings.EqualFold(parts[0], "_metadata") && len(s.visibleScans()) == 1 {
+		return s.fileColumn(parts...)
 	}
 	if m == nil {
 		return s.around.find(parts, planID)

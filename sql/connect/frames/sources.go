@@ -22,6 +22,9 @@ func (t *Translator) source(s *Source) *dataset {
 	}
 	_, isQuery := s.Table.(*syntax.DerivedTable)
 	d := t.scan(s.Table, fields, s.Columns == nil && !isQuery)
+	if s.Files != nil {
+		t.fileScans = append(t.fileScans, &fileScan{s.Files, d.block, d.block.From[0].(*syntax.TableFunc), nil})
+	}
 	d.alias(s.Qualifier)
 	d.streaming = s.Streaming || ReadsStream(s.Table)
 	return d
