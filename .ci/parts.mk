@@ -176,7 +176,7 @@ test-sql-clients: build ## PostgreSQL's drivers, data frame libraries, dbt and S
 
 test-pyspark-long: build ## PySpark's doctests, random DataFrames beside real Spark, and streams under kills
 	deploy/real/spark.sh
-	$(PYTEST) -m long -v
+	$(WITH) postgres mysql s3 -- sh -c '$(PYTEST) -m long -v'
 
 test-airflow: build ## real Airflow reads the same DAG files, and starts a job
 	$(AIRFLOW) $(PART) -v
