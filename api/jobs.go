@@ -40,6 +40,8 @@ type (
 	Skip = model.SkipAnswer
 	// A ReplayRequest gives dead letters back to a Go job.
 	ReplayRequest = model.ReplayRequest
+	// A LeaseAction is "pause", "resume" or "release".
+	LeaseAction = model.LeaseAction
 )
 
 // The ways of an output.
@@ -120,6 +122,16 @@ type RescaleParams struct {
 	FromLastCheckpoint bool `query:"from_last_checkpoint" doc:"Do not wait for a checkpoint that stalls for 30 s."`
 }
 
+// A LeaseRenewal is the body of RenewLease.
+type LeaseRenewal struct {
+	DeferCheckpoints bool `json:"defer_checkpoints,omitempty" doc:"Take no periodic checkpoint until the next renewal."`
+}
+
+// A LeaseChange is the body of ChangeLease.
+type LeaseChange struct {
+	Action LeaseAction `json:"action" required:"true" doc:"One of pause, resume and release."`
+}
+
 // FlowText is the flow file that a job runs.
 type FlowText struct {
 	Text []byte `json:"text" doc:"Null for a Go job."`
@@ -168,6 +180,16 @@ func (c *Client) RestoreJob(ctx context.Context, job string, r RestoreRequest) (
 // CancelJob stops a job at once, without a savepoint.
 func (c *Client) CancelJob(ctx context.Context, job string) (JobRef, error) {
 	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}", job).withQuery(CancelParams{"cancel"}))
+}
+
+// RenewLease keeps a job with the option lease alive.
+func (c *Client) RenewLease(ctx context.Context, job string, r LeaseRenewal) (JobRef, error) {
+	return call[JobRef](ctx, c, to("POST", "/jobs/{}/lease", job).withBody(r))
+}
+
+// ChangeLease pauses, resumes or ends a job with the option lease.
+func (c *Client) ChangeLease(ctx context.Context, job string, r LeaseChange) (JobRef, error) {
+	return call[JobRef](ctx, c, to("PATCH", "/jobs/{}/lease", job).withBody(r))
 }
 
 // RescaleJob changes the parallelism of a running job, and returns the checkpoint from which it continues.

@@ -90,9 +90,9 @@ func newestJobs(all []*fsm.Job) []*fsm.Job {
 func isFinal(j *fsm.Job) bool { return j.Phase == fsm.Canceled || j.Phase == fsm.Finished && j.Drain }
 
 // describe returns the views of a graph of a job. Tasks that run their jobs in turns would never meet at one version,
-// and would hold their readers back between their runs, so they take no part.
+// and would hold their readers back between their runs, so they take no part. Neither do the jobs of scripts.
 func (s *diamonds) describe(j *fsm.Job, g *dataflow.Graph) []rounds.View {
-	if j == nil || j.UntilIdle {
+	if j == nil || j.UntilIdle || j.Options.Lease != 0 {
 		return nil
 	}
 	return s.m.opts.Views.Describe(g)

@@ -97,7 +97,8 @@ type Manager struct {
 	mu struct {
 		sync.Mutex
 		drivers map[dataflow.JobID]*driver
-		views   map[dataflow.JobID]*view // of drivers, and of jobs that are over and remembered
+		views   map[dataflow.JobID]*view       // of drivers, and of jobs that are over and remembered
+		leases  map[dataflow.JobID]clock.Timer // each fires when the lease of a live job expires
 		refused []Refusal
 		closed  bool
 	}
@@ -189,6 +190,7 @@ func New(opts Options, replica *Replica, log Log, down control.Link) (*Manager, 
 	m.board.Board = chain.NewBoard()
 	m.diamonds = diamonds{m: m, began: m.opts.Clock.Now(), running: map[dataflow.JobID]*driver{}}
 	m.mu.drivers, m.mu.views = map[dataflow.JobID]*driver{}, map[dataflow.JobID]*view{}
+	m.mu.leases = map[dataflow.JobID]clock.Timer{}
 	return m, nil
 }
 
@@ -280,6 +282,7 @@ func (m *Manager) start(j *fsm.Job) {
 	if m.mu.closed || m.mu.drivers[j.ID] != nil {
 		return
 	}
+	m.watchLease(j)
 	d := newDriver(m, j)
 	if v := m.mu.views[j.ID]; v != nil { // of the driver before
 		d.view = v

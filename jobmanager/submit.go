@@ -97,7 +97,7 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(s.Options.Checkpoint.Validate(), s.Options.Restart.Validate()); err != nil {
+	if err := errors.Join(s.Options.Checkpoint.Validate(), s.Options.Restart.Validate(), m.checkLease(&s)); err != nil {
 		return nil, err
 	}
 	if err := m.checkAutoscale(s.Options.Autoscale, plan.KeyGroups); err != nil {
@@ -118,6 +118,9 @@ func (m *Manager) vet(ctx context.Context, s Submission, p *fsm.Pipeline) (*fsm.
 	from, ref, err := m.restorePoint(ctx, s, p)
 	if err != nil {
 		return nil, err
+	}
+	if from == nil && s.MustResume {
+		return nil, notFound("pipeline %q has no checkpoint in this cluster's checkpoint store", s.Pipeline)
 	}
 	if from != nil {
 		j.SkipState = s.SkipState || forgone(m.machine.job(s.Replaces), from)

@@ -30,7 +30,7 @@ const (
 
 // mayRevive reports whether a job that has ended may be resumed without a user.
 func mayRevive(j *fsm.Job) bool {
-	return j.Phase == fsm.Failed && !j.UntilIdle && !j.Drain &&
+	return j.Phase == fsm.Failed && !j.UntilIdle && j.Options.Lease == 0 && !j.Drain &&
 		clock.Wall().Now().Sub(time.UnixMicro(j.Changed)) < reviveWithin
 }
 

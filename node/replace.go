@@ -110,7 +110,7 @@ func unsaid(now, old fsm.Options) fsm.Options {
 	n.MaxUnfinished, n.RepeatCommit = cmp.Or(n.MaxUnfinished, o.MaxUnfinished), cmp.Or(n.RepeatCommit, o.RepeatCommit)
 	n.CommitTimeout = cmp.Or(n.CommitTimeout, o.CommitTimeout)
 	now.Retain, now.MaxRestarts = cmp.Or(now.Retain, old.Retain), cmp.Or(now.MaxRestarts, old.MaxRestarts)
-	now.Restart = cmp.Or(now.Restart, old.Restart)
+	now.Restart, now.Lease = cmp.Or(now.Restart, old.Restart), cmp.Or(now.Lease, old.Lease)
 	now.RetainOnCancel = now.RetainOnCancel || old.RetainOnCancel
 	return now
 }

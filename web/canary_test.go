@@ -56,7 +56,7 @@ var (
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics Workspace
-		ReadWorkspaceFile SaveWorkspaceFile`)
+		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease`)
 )
 
 func TestEveryOperationIsSearchedForCanaries(t *testing.T) {

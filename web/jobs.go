@@ -36,6 +36,10 @@ func (s *server) jobOperations() []operation {
 			summary: "Let a job compute some of its tables again, and replace their rows"},
 		{name: "CancelJob", route: "PATCH /jobs/{id}", role: token.Operator, handler: withQuery(s.cancelJob),
 			summary: "Stop a job at once, without a savepoint"},
+		{name: "RenewLease", route: "POST /jobs/{id}/lease", role: token.Operator, likeGet: true,
+			handler: withBody(s.renewLease), summary: "Keep a job with a lease alive"},
+		{name: "ChangeLease", route: "PATCH /jobs/{id}/lease", role: token.Operator, fails: []api.Code{api.Conflict},
+			handler: withBody(s.changeLease), summary: "Pause, resume or end a job with a lease"},
 		{name: "Flow", route: "POST /jobs/{id}/flow", role: token.Operator, handler: plain(s.flowText),
 			summary: "Get the flow file that a job runs"},
 		{name: "SkipRecord", route: "POST /jobs/{id}/skips", role: token.Operator, handler: withBody(s.skipRecord),
@@ -142,6 +146,26 @@ func (s *server) cancelJob(r *http.Request, _ api.CancelParams) (api.JobRef, err
 	}
 	if err == nil {
 		err = s.jobs.Cancel(r.Context(), i.ID)
+	}
+	return api.JobRef{Job: i.ID}, err
+}
+
+func (s *server) renewLease(r *http.Request, req api.LeaseRenewal) (api.JobRef, error) {
+	i, err := s.job(r)
+	if err == nil {
+		err = s.jobs.RenewLease(i.ID, req.DeferCheckpoints)
+	}
+	return api.JobRef{Job: i.ID}, err
+}
+
+func (s *server) changeLease(r *http.Request, req api.LeaseChange) (api.JobRef, error) {
+	note(r, "action", string(req.Action))
+	i, err := s.job(r)
+	if err == nil {
+		err = api.Wrap(api.Conflict, s.cluster.Erasures().CheckFree(r.Context(), i.Pipeline))
+	}
+	if err == nil {
+		err = s.jobs.ChangeLease(r.Context(), i.ID, req.Action)
 	}
 	return api.JobRef{Job: i.ID}, err
 }

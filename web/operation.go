@@ -25,7 +25,7 @@ type operation struct {
 	maxBytes int64      // of the body, in whole MiB; maxBodyBytes
 	fails    []api.Code // beside those that follow from the rest of the declaration: see operation.codes
 	textFail string     // what it sends as text with status 503, if anything
-	likeGet  bool       // it is a POST only because its query needs a body
+	likeGet  bool       // it is a POST only because its query needs a body, or it is a heartbeat
 	handler
 }
 

@@ -109,7 +109,20 @@ type JobOptions struct {
 	Restart        Restart           `json:"restart,omitzero"`
 
 	Autoscale *Autoscale `json:"autoscale,omitempty" since:"14"` // nil: the parallelism is fixed
+
+	// Lease, unless it is 0, ends the job when its client has not renewed it for so long.
+	Lease time.Duration `json:"lease,omitempty" since:"18"`
 }
+
+// A LeaseAction is what the client of a job with a lease does to it.
+type LeaseAction string
+
+// The actions. Each can be repeated.
+const (
+	LeasePause   LeaseAction = "pause"   // suspends the job with a checkpoint
+	LeaseResume  LeaseAction = "resume"  // starts a new attempt of a suspended job
+	LeaseRelease LeaseAction = "release" // ends the job, as the expiry of its lease would
+)
 
 // Resumed is what a job goes on from, for people.
 type Resumed struct {

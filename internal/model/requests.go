@@ -98,6 +98,9 @@ type Request struct {
 	SkipState   bool              `json:"allow_non_restored_state,omitempty"` // what the job no longer has, operators or fields, may be dropped
 	LoseOutput  bool              `json:"allow_lost_output,omitempty"`        // of Restore, where nobody is known to have committed it
 
+	// MustResume refuses the job if it would start without a checkpoint.
+	MustResume bool `json:"must_resume,omitempty"`
+
 	// FromLastCheckpoint lets an upgrade start from the last completed checkpoint, if the next one stalls for 30 s.
 	FromLastCheckpoint bool `json:"from_last_checkpoint,omitempty"`
 

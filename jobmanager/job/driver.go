@@ -287,6 +287,8 @@ func (d *Driver) handle(ev Event) {
 		d.request(ev.Kind, false, func(ref checkpoint.Ref, reason string) { d.reply(ev.ID, ref, errorOf(reason)) })
 	case InputRead:
 		d.inputRead(ev)
+	case PutOff:
+		d.step(checkpoint.PutOff(ev))
 	case Disowned:
 		d.disowned(ev.Err)
 	case Garbage:

@@ -16,6 +16,11 @@ type InputRead struct {
 
 func (InputRead) event() {}
 
+// PutOff delays the periodic checkpoints of the running attempt. It replaces the one before.
+type PutOff struct{ For time.Duration }
+
+func (PutOff) event() {}
+
 // mostSlack is how late a checkpoint may be if a sink's transactions may expire. See spi.PacedSink.
 const mostSlack = 10 * time.Second
 
