@@ -78,6 +78,9 @@ func (x *Transition) collect(actions []action) {
 	}
 }
 
+// ChangesData is false for a commit that adds and removes no file, or says that it only rearranges rows.
+func (x *Transition) ChangesData() bool { return x.changesData }
+
 // Rows returns the rows that the commit took out of the table and those that it put in, in some of the columns. Rows
 // that it merely copied to another file may be in both, unless the commit says that it changes no data.
 //
