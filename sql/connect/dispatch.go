@@ -132,6 +132,8 @@ func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
 		return r.parse(relation.Parse)
 	case relation.LocalRelation != nil:
 		return r.local(relation.LocalRelation)
+	case relation.CachedRemoteRelation != nil && hasAnyPrefix(relation.CachedRemoteRelation.RelationID, batchPrefix):
+		return r.batchSource(relation.CachedRemoteRelation.RelationID)
 	case relation.CachedRemoteRelation != nil:
 		return r.cached(relation.CachedRemoteRelation)
 	case delta != nil && !changesTable(delta):

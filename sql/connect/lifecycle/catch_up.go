@@ -110,7 +110,7 @@ func (s *supervisor) commitBacklog(g *catchUp) (done bool, _ error) {
 	}
 	taken, err := s.Cluster.Checkpoint(s.ctx, s.job)
 	if err == nil {
-		g.checkpoints, g.epoch = g.checkpoints+1, taken.Epoch
+		g.checkpoints, g.epoch = g.checkpoints+1, taken
 	}
 	return false, asConflict(err)
 }

@@ -59,15 +59,16 @@ type Location struct {
 
 var unfitForName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// OpenLocation reads the location at a path, and writes nothing. user is empty if the caller may use anybody's.
-func OpenLocation(ctx context.Context, store deltalake.Store, at, user string) (*Location, error) {
+// OpenLocation reads the location at a path, and writes nothing. name begins that of a new pipeline.
+// user is empty if the caller may use anybody's.
+func OpenLocation(ctx context.Context, store deltalake.Store, at, name, user string) (*Location, error) {
 	if err := refuseSparkCheckpoint(ctx, store, at); err != nil {
 		return nil, err
 	}
 	l := &Location{root: store, RunID: uuid.NewString()}
 	switch err := getJSON(ctx, store, identityFile, &l.identity); {
 	case errors.Is(err, deltalake.ErrNotFound):
-		id, name := uuid.NewString(), unfitForName.ReplaceAllString(strings.ToLower(path.Base(at)), "-")
+		id, name := uuid.NewString(), unfitForName.ReplaceAllString(strings.ToLower(name), "-")
 		pipeline := strings.TrimLeft(fmt.Sprintf("%.40s-%.8s", name, id), "-")
 		l.identity, l.isNew = identity{locationVersion, id, pipeline, at, user}, true
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/internal/retry"
@@ -19,7 +20,7 @@ type Cluster interface {
 	// Job returns a job by its id, or the newest one of a pipeline.
 	Job(ctx context.Context, job string) (model.Info, error)
 	// Checkpoint returns when a new checkpoint is complete. Its output may not be committed yet.
-	Checkpoint(ctx context.Context, job string) (model.Ref, error)
+	Checkpoint(ctx context.Context, job string) (dataflow.Epoch, error)
 	RenewLease(ctx context.Context, job string, deferCheckpoints bool) error
 	ChangeLease(ctx context.Context, job string, action model.LeaseAction) error
 }

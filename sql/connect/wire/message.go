@@ -29,6 +29,7 @@ type Extension struct {
 var extensions = map[string]reflect.Type{
 	"delta.connect.DeltaRelation": reflect.TypeFor[DeltaRelation](),
 	"delta.connect.DeltaCommand":  reflect.TypeFor[DeltaCommand](),
+	"weir.connect.NextBatch":      reflect.TypeFor[NextBatch](),
 }
 
 // Kind returns the name of the last field that is set in a message, such as Join for a *Relation.

@@ -104,3 +104,10 @@ type (
 		Name string   `pb:"2"`
 	}
 )
+
+// NextBatch is Weir's own command, by which a script reports the outcome of a batch and waits for the next one.
+type NextBatch struct {
+	RunID    string `pb:"1"`
+	Returned string `pb:"2"` // the relation of the batch that was processed; empty at first
+	Failure  string `pb:"3"` // the traceback with which the query is to end
+}

@@ -1,0 +1,246 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/connect/frames"
+	"github.com/weirstream/weir/sql/connect/lifecycle"
+	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sqltext"
+)
+
+const (
+	foreachBatchSink = "foreachBatch"
+	// scriptOption is set by weir_batches.py, which then asks for the batches.
+	scriptOption = "weir.batches"
+	// batchPrefix begins the id of a batch's DataFrame. The run id and the batch id follow, after blanks.
+	batchPrefix = ownPrefix + "batch "
+)
+
+// A streamingQuery connects a query with its session, and makes DataFrames of its batches.
+type streamingQuery struct {
+	*lifecycle.Query
+	session  *session
+	job      *streamJob
+	sink     string          // the format, or foreachBatchSink
+	inScript bool            // the script asks for its batches
+	console  wire.ShowString // without its input
+	counted  bool            // its end; guarded by queries.mu
+
+	delivering sync.Mutex // held by nextBatch
+	// batch is changed only by the one who delivers, with the session's turn.
+	batch      keptBatch
+	dropMemory func() // drops the rows of the sink memory
+}
+
+// A keptBatch is a batch as a temporary view.
+type keptBatch struct {
+	relation string // empty if there is none
+	source   *frames.Source
+	rows     int64
+	drop     func()
+}
+
+// A batchOffer answers wire.NextBatch, in JSON. It is null when the query has ended.
+type batchOffer struct {
+	ID       int64  `json:"id"`
+	Relation string `json:"relation"`
+	Text     string `json:"text"` // for the console
+}
+
+func (q *streamingQuery) chooseSink(r *request, m *wire.WriteStream, options ioOptions, name string) error {
+	q.sink = r.sourceFormat(m.Format)
+	if m.ForeachBatch != nil {
+		q.sink = foreachBatchSink
+	}
+	q.inScript = options.take(scriptOption) != "" && (m.ForeachBatch != nil || strings.EqualFold(m.Format, "console"))
+	switch {
+	case q.sink == foreachBatchSink && !q.inScript:
+		return wire.Unsupported("foreachBatch with the plain client", "start the script with weir run")
+	case q.sink == "memory" && name == "":
+		return wire.Analysisf("", "queryName must be specified for memory sink")
+	case q.sink != "console":
+		return nil
+	case !q.inScript && r.server.Who != nil: // the rows would be in the server's log
+		return wire.Unsupported("the sink console on a server with logins", "use the sink memory, or weir run")
+	}
+	rows, err := strconv.ParseInt(cmp.Or(options.take("numRows"), "20"), 10, 32)
+	if err != nil {
+		return wire.Errorf(wire.IllegalArgumentException, "", "the option numRows must be a whole number")
+	}
+	q.console.NumRows = int32(rows)
+	options["truncate"] = cmp.Or(options["truncate"], "true")
+	truncates, err := options.flag("truncate")
+	if truncates {
+		q.console.Truncate = 20
+	}
+	return err
+}
+
+// nextBatch takes the outcome of a batch from the script, and waits for the next one.
+func (all *queries) nextBatch(ctx context.Context, m *wire.NextBatch) (*wire.QueryResult, error) {
+	q, err := all.find(m.RunID)
+	if err != nil {
+		return nil, err
+	}
+	if m.Failure != "" {
+		q.Stop(errors.New("[FOREACH_BATCH_USER_FUNCTION_ERROR] " + m.Failure))
+	}
+	q.delivering.Lock()
+	defer q.delivering.Unlock()
+	if !q.inScript || m.Failure == "" && m.Returned != q.batch.relation {
+		return nil, wire.Errorf(wire.InvalidPlanInput, "", "the script does not have the batch %q", m.Returned)
+	}
+	if m.Returned != "" {
+		q.Return(q.batch.rows)
+	}
+	offer, err := q.offer(ctx)
+	if err != nil {
+		q.Stop(err)
+		return nil, err
+	}
+	text, err := json.Marshal(offer)
+	return &wire.QueryResult{Explain: &wire.Result[string]{Result: string(text)}}, err
+}
+
+// deliverAll processes the batches of a sink that needs no script.
+func (q *streamingQuery) deliverAll() error {
+	for {
+		offer, err := q.offer(q.session.ctx)
+		if offer == nil || err != nil {
+			return err
+		}
+		if offer.Text != "" { // as Spark's server does
+			fmt.Fprintln(os.Stderr, offer.Text)
+		}
+		q.Return(q.batch.rows)
+	}
+}
+
+// offer waits for the next batch, and does the server's part of processing it. It returns nil when the query ends.
+func (q *streamingQuery) offer(ctx context.Context) (offer *batchOffer, _ error) {
+	b, err := q.Next(ctx)
+	if err != nil {
+		return nil, err
+	}
+	err = q.session.do(ctx, func(r *request) error {
+		if b == nil {
+			q.dropBatch(r)
+			return nil
+		}
+		if err := q.Location.Check(r.ctx); err != nil {
+			return err
+		}
+		if err := q.keepBatch(r, b); err != nil {
+			return fmt.Errorf("batch %d cannot be read: %w", b.ID, err)
+		}
+		offer = &batchOffer{ID: b.ID, Relation: q.batch.relation}
+		switch {
+		case q.sink == "memory":
+			return q.fillMemoryTable(r)
+		case q.sink == "console":
+			return q.drawBatch(r, offer)
+		case q.job.deliver != nil:
+			return q.job.deliver(r, q.batch.source)
+		}
+		return nil
+	})
+	return offer, err
+}
+
+func (q *streamingQuery) keepBatch(r *request, b *lifecycle.Batch) error {
+	q.dropBatch(r)
+	var count int64
+	kept, drop, err := r.keep(b.Schema(), func(yield func(*column.Batch, error) bool) {
+		for rows, err := range b.Rows(r.ctx) {
+			if err == nil {
+				count += int64(rows.Len)
+			}
+			if !yield(rows, err) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	named := &syntax.DerivedTable{Query: sqltext.SelectAll(kept.Table)}
+	named.Alias.Name = syntax.NewName("batch")[0]
+	for _, f := range b.Schema().Fields {
+		named.Alias.Columns = append(named.Alias.Columns, syntax.NewName(f.Name)...)
+	}
+	source := q.job.batch(&syntax.DerivedTable{Query: sqltext.SelectAll(named)})
+	q.batch = keptBatch{fmt.Sprint(batchPrefix, q.Location.RunID, " ", b.ID), source, count, drop}
+	return nil
+}
+
+func (q *streamingQuery) dropBatch(r *request) {
+	if q.batch.drop != nil {
+		q.batch.drop()
+	}
+	q.batch, r.resolver = keptBatch{}, nil
+}
+
+func (b *keptBatch) frame() *wire.Relation {
+	return &wire.Relation{CachedRemoteRelation: &wire.CachedRelation{RelationID: b.relation}}
+}
+
+// batchSource returns the DataFrame of a batch. A fenced script cannot use that, because its successor may already
+// have written later batches.
+func (r *request) batchSource(relation string) (*frames.Source, error) {
+	runID, _, _ := strings.Cut(strings.TrimPrefix(relation, batchPrefix), " ")
+	q, err := r.queries.find(runID)
+	switch {
+	case err != nil || q.batch.relation != relation:
+		return nil, errors.New("the DataFrame of a batch lasts only until its function returns: collect its rows there")
+	case q.sink == foreachBatchSink:
+		return q.batch.source, q.Location.Check(r.ctx)
+	}
+	return q.batch.source, nil
+}
+
+func (q *streamingQuery) drawBatch(r *request, offer *batchOffer) error {
+	show := q.console
+	show.Input = q.batch.frame()
+	drawn, err := r.show(&show)
+	if err == nil {
+		rule := strings.Repeat("-", 43)
+		offer.Text = fmt.Sprintf("%s\nBatch: %d\n%[1]s\n%[3]s", rule, offer.ID, drawn.Columns[0].Value(0))
+	}
+	return err
+}
+
+// memoryRows names the rows of the sink memory. The name never changes, so views on its table follow.
+func (q *streamingQuery) memoryRows() string { return batchPrefix + q.Location.RunID }
+
+func (q *streamingQuery) createMemoryTable(r *request) (err error) {
+	name := q.memoryRows()
+	if q.dropMemory, err = r.sql.Keep(r.ctx, name, column.NewSchema(q.job.fields...), deltalake.Batches()); err != nil {
+		return err
+	}
+	source := &frames.Source{Table: &syntax.TableName{Name: syntax.NewName(name)}, Columns: q.job.fields}
+	q.batch = keptBatch{relation: name, source: source}
+	return r.createView(&wire.CreateView{Input: q.batch.frame(), Name: q.Name, Replace: true})
+}
+
+func (q *streamingQuery) fillMemoryTable(r *request) error {
+	rows, err := r.query(q.batch.frame())
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	q.dropMemory()
+	q.dropMemory, err = r.sql.Keep(r.ctx, q.memoryRows(), rows.Schema, rows.Batches(r.ctx))
+	return err
+}
