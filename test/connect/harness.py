@@ -1,11 +1,13 @@
 """Starts the built programs for the tests of Spark Connect. WEIR_BIN names their folder."""
 
 import contextlib
+import importlib
 import os
 import re
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -19,6 +21,10 @@ ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get("WEIR_BIN", ROOT / "bin")).resolve()
 PATIENCE = 300
 T = TypeVar("T")
+
+# As weir run does. Without it, foreachBatch is refused.
+sys.path.append(str(ROOT / "sql/connect/batches"))
+importlib.import_module("weir_batches").install()
 
 
 def eventually(what: str, check: Callable[[], T | None]) -> T:
@@ -97,7 +103,7 @@ class Weir:
 
     @contextlib.contextmanager
     def session(self) -> Iterator[SparkSession]:
-        """Opens a session on a private server, as weir run does, but without the launcher's patches."""
+        """Opens a session on a private server, as weir run does, but without the launcher's other patches."""
         with self.serve("--spark-private", "--dialect", "spark") as server, connect(server.remote()) as spark:
             yield spark
 

@@ -59,7 +59,8 @@ func newSupervisor(ctx context.Context, o Options) *supervisor {
 	q.mu.status = wire.QueryStatus{StatusMessage: "Initializing sources", IsActive: true}
 	s := &supervisor{Query: q, positioned: make(chan struct{}), queue: new(queue), goal: new(catchUp)}
 	s.setPosition = sync.OnceFunc(func() { close(s.positioned) })
-	s.answered, s.hadRoom, s.meter.since = now(), now(), now()
+	began := now()
+	s.answered, s.checked, s.tidied, s.hadRoom, s.meter.since = began, began, began, began, began
 	return s
 }
 
@@ -263,6 +264,9 @@ func (s *supervisor) finish(cause error) {
 	class := "STREAM_FAILED"
 	if fenced { // which explains any other error
 		class, cause = "CONCURRENT_STREAM_LOG_UPDATE", ErrFenced
+	}
+	if s.job != "" { // the script may never ask
+		s.Log.Error("the stream has failed", "job", s.job, "reason", cause)
 	}
 	s.err = wire.Errorf(wire.StreamingQueryException, class, "Query %s terminated with exception: %v",
 		cmp.Or(s.Name, s.Location.Pipeline), cause)
