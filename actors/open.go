@@ -301,6 +301,9 @@ func (d *driver) openSource(ctx context.Context, op *dataflow.Operator, c *subta
 	env.Skips, env.Watched = a.opts.skips(&env, c.Splits), c.Watchers != nil
 	env.Until = c.Until
 	c.CatchUp = env.Watched && slices.ContainsFunc(env.Hooks, func(h spi.Hook) bool { return h.Name == spi.CatchUpHook })
+	if slices.ContainsFunc(env.Hooks, func(h spi.Hook) bool { return h.Name == spi.MicroBatchHook }) {
+		env.Watched = true
+	}
 	ctx = jobmem.NewContext(ctx, d.memory(op.Name))
 	if a.opts.SourceContext != nil {
 		ctx = a.opts.SourceContext(ctx)

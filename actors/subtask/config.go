@@ -158,7 +158,7 @@ type Config struct {
 	Clocked  bool           // the head is a spi.Clocked
 
 	// FeedsView says that the chain leads to a materialized view. Its barriers then overtake no timer and no watermark,
-	// so that each version has exactly the windows that its watermark has closed.
+	// so that each version has exactly the windows that its watermark has closed. The spi.MicroBatchHook sets it too.
 	FeedsView bool
 
 	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none

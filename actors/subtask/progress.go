@@ -17,6 +17,9 @@ func hasHook(job spi.Job, op dataflow.OperatorID, name string) bool {
 func (t *Topology) WithHooks(job spi.Job) *Topology {
 	hooked := *t
 	hooked.job, hooked.watchers = job, watchers(t.PlanIndex, job)
+	hooked.microBatches = slices.ContainsFunc(t.Plan.Graph.Operators, func(op dataflow.Operator) bool {
+		return op.Kind == dataflow.KindSource && hasHook(job, op.Name, spi.MicroBatchHook)
+	})
 	return &hooked
 }
 

@@ -17,6 +17,8 @@ type Topology struct {
 	watchers map[dataflow.OperatorID][]dataflow.OperatorID
 	sources  [][2]int // as Config.SourceRanges
 	job      spi.Job  // nil before WithHooks
+
+	microBatches bool // a source has the spi.MicroBatchHook
 }
 
 // NewTopology returns that of a plan, which must not change afterwards.
@@ -75,7 +77,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
 	}
 	c.JobClock, c.Clocked = t.restoredClock(chain, parts), t.Operator(chain.Operators[0]).Type == dataflow.ClockedType
-	c.FeedsView = t.feedsView(chain)
+	c.FeedsView = t.microBatches || t.feedsView(chain)
 	h := t.hearing
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
 	c.SourceRanges = t.sources

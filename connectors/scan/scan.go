@@ -54,6 +54,8 @@ type Scan struct {
 	Envelopes bool
 	// CatchUp gives the source the spi.CatchUpHook.
 	CatchUp bool
+	// MicroBatches gives it the spi.MicroBatchHook.
+	MicroBatches bool
 
 	Prefilter *Prefilter // may be nil
 
@@ -133,6 +135,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 	}
 	if s.Input.Options[spec.FollowOption] != "" && !s.Provenance && len(s.Input.Metadata) == 0 {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.NoOriginsHook, Elem: reflect.TypeFor[T]()})
+	}
+	if s.MicroBatches {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.MicroBatchHook, Elem: reflect.TypeFor[T]()})
 	}
 	if s.CatchUp {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spi.CatchUpHook, Elem: reflect.TypeFor[T]()})

@@ -83,6 +83,7 @@ func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, er
 			h.Freshness[v.Name] = v.Freshness
 		}
 	}
+	h.MicroBatches = compiled.Settings[streaming.OutputModeSetting] != ""
 	h.Language = Language{NonANSI: compiled.Session.NonANSI, Zone: compiled.Session.Zone}
 	if compiled.Settings["sql.dialect"] == "" {
 		h.Dialect = o.Dialect

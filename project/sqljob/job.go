@@ -64,6 +64,8 @@ type header struct {
 	Partial []string `json:"partial_state,omitempty"`
 	// TTLToggled is exec.Options.TTLToggled.
 	TTLToggled bool `json:"ttl_toggled,omitempty"`
+	// MicroBatches says that the text sets an output mode of Structured Streaming.
+	MicroBatches bool `json:"micro_batches,omitempty"`
 	// Readers has the name of the source operator of each scan that shares that of another generation.
 	Readers map[string]string `json:"readers,omitempty"`
 	// JoinOrders run in place of some joins of the plan.
@@ -275,7 +277,7 @@ func (j *Job) Build(params map[string]string) (spi.Job, error) {
 func (j *Job) lowering() exec.Options {
 	return exec.Options{
 		Pipeline: j.Name, Connectors: j.connectors, Lake: j.lake, Replay: j.Replay,
-		Functions: j.allFunctions(), Python: j.python, TTLToggled: j.TTLToggled,
+		Functions: j.allFunctions(), Python: j.python, TTLToggled: j.TTLToggled, MicroBatches: j.MicroBatches,
 	}
 }
 

@@ -48,6 +48,8 @@ type Options struct {
 	LetterTags map[string]string
 	// TTLToggled says that the state of keyed sources began with a TTL and the plan has none, or the reverse.
 	TTLToggled bool
+	// MicroBatches gives all sources the spi.MicroBatchHook.
+	MicroBatches bool
 	// JoinOrders has that member of the declarations of some views, by the names of their nodes.
 	JoinOrders map[string]json.RawMessage
 

@@ -63,6 +63,7 @@ func (b *builder) read(s source, in *spec.Input, suffix string) Rows {
 	name := s.node.Name
 	reader, own := b.sourceReader(s, in), newSourceTrial()
 	reader.Envelopes, reader.Prefilter = s.Envelopes, b.prefilter(s)
+	reader.MicroBatches = b.MicroBatches
 	reader.CatchUp = b.delaysCheckpoints(s.node, s.input.Source.Versioned)
 	if s.rule != nil {
 		rule := *s.rule

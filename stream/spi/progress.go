@@ -16,6 +16,10 @@ const WatermarkHook = "watermark"
 // source whose progress is watched delays the first barrier of an attempt until it has caught up, by up to a minute.
 const CatchUpHook = "catch up"
 
+// MicroBatchHook names a Hook of the sources of a job whose client takes checkpoints for micro-batches. Such a source is
+// Env.Watched, and the job's barriers overtake no timer, so a checkpoint has all windows that its watermark has closed.
+const MicroBatchHook = "micro-batch"
+
 // ProgressSeq is the dataflow.CommitHandle.Seq of a Progress.
 const ProgressSeq = -1
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 from harness import PATIENCE, Weir, connect, dev, eventually, rows
 from pyspark import errors
+from pyspark.sql import functions as F
 
 
 def rest(cluster: Weir, path: str) -> Any:
@@ -161,6 +162,26 @@ def test_the_manager_and_the_sinks_console_and_memory(stream: Stream, cluster: W
     assert count.trigger(availableNow=True).start().awaitTermination(PATIENCE)
     assert f"Batch: 0\n{'-' * 43}\n+-----+\n|count|\n+-----+\n|    3|\n+-----+\n" in capsys.readouterr().out
     assert set(cluster.lake.glob("_streams/*")) == temporary
+
+
+def test_an_empty_partition_is_caught_up(stream: Stream, cluster: Weir) -> None:
+    cluster.run("topic", "create", "queries_sparse", "--partitions", "3")
+    topic = stream.spark.readStream.format("kafka").option("subscribe", "queries_sparse").load()
+    writer = topic.selectExpr("int(string(value)) AS n").writeStream.foreachBatch(stream.record)
+    for number in "1", "2":  # The first run starts behind its record, and stores that position.
+        cluster.run("topic", "write", "queries_sparse", stdin=number)
+        query = writer.trigger(availableNow=True).start(checkpointLocation=str(stream.location))
+        assert query.awaitTermination(PATIENCE)
+    assert stream.batches == [(0, [2])]
+
+
+@pytest.mark.long
+def test_a_batch_has_all_closed_windows(stream: Stream) -> None:
+    stream.add(*range(3, 200_001))
+    timed = stream.frame().selectExpr("n", "timestamp_seconds(n) AS t").withWatermark("t", "0 seconds")
+    windows = timed.groupBy(F.window("t", "1 second")).agg(F.max("n").alias("n")).select("n")
+    assert windows.writeStream.foreachBatch(stream.record).trigger(availableNow=True).start().awaitTermination(PATIENCE)
+    assert [len(numbers) for _, numbers in stream.batches] == [199_999]
 
 
 def test_refusals_leave_the_location_alone(spark: Any, tmp_path: Path) -> None:
