@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/pipeline"
 )
@@ -48,7 +49,8 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 	}
 	recursive, _ := o.flag("recursiveFileLookup") // the batch reader has checked the flags
 	record, where := s.fileRecord(format, o)
-	s.columns += ", _path STRING METADATA FROM 'file'"
+	s.columns += ", _path STRING METADATA FROM 'file', _path_size BIGINT METADATA FROM 'size', " +
+		"_path_time TIMESTAMP METADATA FROM 'modified'"
 	// The path below the root, such as /day=1/a.json. Spark reads no folders other than such partitions.
 	store := storeOfURL.FindString(root)
 	below := fmt.Sprintf("regexp_replace(_path, '%s(/[^/]*){%d}', '')", storeOfURL, strings.Count(root[len(store):], "/"))
@@ -64,10 +66,20 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 		}
 		items = append(items, value+" AS "+sqltext.Backticks(f.Name))
 	}
-	s.query = fmt.Sprintf("SELECT %s FROM (SELECT %s AS _record, regexp_extract(%s, '.*/', 0) AS _folders "+
-		"FROM records WHERE %s)", strings.Join(items, ", "), record, below, where)
+	uri := "replace(replace(IF(_path LIKE '/%', " + jobString(cmp.Or(store, "file:")) + " || _path, _path), " +
+		"'s3://', 's3a://'), ' ', '%20')"
+	s.query = fmt.Sprintf("SELECT %s, %s FROM (SELECT %s AS _record, regexp_extract(%s, '.*/', 0) AS _folders, "+
+		"%s AS _uri, _path_size, _path_time FROM records WHERE %s)",
+		strings.Join(items, ", "), streamFileColumns, record, below, uri, where)
+	s.files = &frames.FileColumns{Fields: external.MetadataColumns()}
+	s.fields = slices.Concat(s.fields, s.files.Fields)
 	return s, o.refuseRest("a stream of files")
 }
+
+// streamFileColumns computes external.MetadataColumns.
+const streamFileColumns = "regexp_replace(_uri, '^file:', 'file://') AS _file_name, named_struct('file_path', _uri, " +
+	"'file_name', substring_index(_uri, '/', -1), 'file_size', _path_size, 'file_modification_time', _path_time) " +
+	"AS _metadata"
 
 var storeOfURL = regexp.MustCompile(`^([^/]*://[^/]*)?`)
 
@@ -79,8 +91,9 @@ const partitionOrField = "IF(contains(_folders, %s), CAST(nullif(url_decode(repl
 func (s *streamSource) fileRecord(format string, o ioOptions) (record, where string) {
 	header, _ := o.flag("header")
 	multiline, _ := o.flag("multiLine")
-	o.discard("inferSchema mergeSchema samplingRatio")
-	s.options["encoding"] = cmp.Or(o.take("encoding"), o.take("charset"))
+	o.discard("inferSchema mergeSchema")
+	o.forReading(format)
+	s.options["encoding"] = o.take("encoding")
 	schema := jobString(jobColumns(s.fields))
 	s.columns, s.options["format"] = "line STRING, _line BIGINT METADATA FROM 'line'", "text"
 	switch {

@@ -21,6 +21,7 @@ import (
 type streamSource struct {
 	view        string
 	fields      []column.Field
+	files       *frames.FileColumns // the last of the fields, if it reads files
 	qualifier   []string
 	description string
 	limited     bool
@@ -62,7 +63,7 @@ func (r *request) readStream(relation *wire.Relation) (*frames.Source, error) {
 		r.streamSources[string(key)] = s
 	}
 	table := &syntax.TableName{Name: syntax.NewName(s.view)}
-	return &frames.Source{Table: table, Columns: s.fields, Qualifier: s.qualifier, Streaming: true}, nil
+	return &frames.Source{Table: table, Columns: s.fields, Qualifier: s.qualifier, Streaming: true, Files: s.files}, nil
 }
 
 const streamInBatch = "Queries with streaming sources must be executed with writeStream.start()"

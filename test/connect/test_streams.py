@@ -152,6 +152,13 @@ def test_files_to_delta_to_files(engine: Any, tmp_path: Path) -> None:
     assert rows(engine.read.format("delta").load(totals)) == [("a", 2), ("b", 1)]
 
 
+def test_file_names_and_null_times(engine: Any, tmp_path: Path) -> None:
+    timed = events(engine, tmp_path / "in").withWatermark("ts", "1 minute")
+    with in_memory(timed.select("k", "ts", F.input_file_name())) as news:
+        put(tmp_path / "in", event("a", 1))
+        assert news() == [("a", None, file.as_uri()) for file in (tmp_path / "in").iterdir()]
+
+
 def test_change_feed_to_a_topic(streaming: Any, cluster: Weir, tmp_path: Path) -> None:
     name = unique()
     cluster.run("topic", "create", name)

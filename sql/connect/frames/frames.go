@@ -27,7 +27,9 @@ type Source struct {
 	Columns   []column.Field
 	Qualifier []string // by which expressions may name the columns, such as silver, orders
 	Streaming bool
-	Files     *FileColumns // nil unless Table is a *TableFunc that reads files, and Columns is nil
+	// Files is nil unless Table reads files. A stream has them as the last of Columns. Any other Table is then a
+	// *TableFunc, and Columns is nil.
+	Files *FileColumns
 }
 
 // A Frame is a DataFrame.

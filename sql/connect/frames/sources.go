@@ -22,7 +22,11 @@ func (t *Translator) source(s *Source) *dataset {
 	}
 	_, isQuery := s.Table.(*syntax.DerivedTable)
 	d := t.scan(s.Table, fields, s.Columns == nil && !isQuery)
-	if s.Files != nil {
+	if s.Files != nil && s.Streaming {
+		shown := len(fields) - len(s.Files.Fields)
+		t.fileScans = append(t.fileScans, &fileScan{home: d.block, columns: d.columns[shown:]})
+		d.columns = d.columns[:shown:shown]
+	} else if s.Files != nil {
 		t.fileScans = append(t.fileScans, &fileScan{s.Files, d.block, d.block.From[0].(*syntax.TableFunc), nil})
 	}
 	d.alias(s.Qualifier)
