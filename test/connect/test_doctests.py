@@ -13,18 +13,37 @@ from harness import Weir
 
 FUNCTIONS = "functions.builtin"
 
-# What public scripts call. All of it must pass.
+# What 34 public scripts call, by module and class. All of it must pass, except for UNMET.
 USED = {
-    FUNCTIONS: """abs array array_contains asc avg broadcast coalesce col collect_list collect_set concat concat_ws
-        count countDistinct current_date current_timestamp date_add date_format date_sub date_trunc datediff dayofmonth
-        dayofweek dense_rank desc explode explode_outer expr first floor from_json from_unixtime get_json_object
-        greatest initcap lag last lead least length lit lower lpad max md5 min month ntile quarter rand rank
-        regexp_extract regexp_replace round row_number sha2 size split stddev struct substring sum to_date to_json
-        to_timestamp trim udf unix_timestamp upper weekofyear when window year""",
-    "dataframe": """agg alias collect columns count createOrReplaceTempView crossJoin distinct drop dropDuplicates
-        dropna dtypes fillna filter first groupBy head isEmpty join limit printSchema schema select selectExpr show
-        sort take toDF union unionByName withColumn withColumnRenamed""",
-    "column": "alias asc between cast contains desc getItem isNotNull isNull isin like otherwise over rlike when",
+    FUNCTIONS: {
+        "": """avg broadcast coalesce col collect_set concat_ws count create_map current_date current_timestamp
+        date_trunc datediff dayofweek desc explode_outer first floor from_json from_unixtime get_json_object hour
+        input_file_name last length lit lower max min month now percentile_approx round row_number sha2 sum to_date
+        to_timestamp trim udf when window year"""
+    },
+    "dataframe": {
+        "DataFrame.": """__getattr__ agg alias cache coalesce collect columns count createOrReplaceTempView distinct
+        drop dropDuplicates dropna exceptAll explain filter groupBy isEmpty join limit printSchema repartition select
+        selectExpr show sort withColumn withColumnRenamed withColumns withWatermark write writeStream"""
+    },
+    "column": {"Column.": "__getitem__ alias asc between cast desc isNotNull isNull isin otherwise over when"},
+    "window": {"Window.": "orderBy partitionBy"},
+    "group": {"GroupedData.": "agg"},
+    "readwriter": {
+        "DataFrameReader.": "csv format json load option parquet schema",
+        "DataFrameWriter.": "format json mode option parquet partitionBy save",
+    },
+    "session": {"SparkSession.": "createDataFrame read sql table"},
+}
+
+# The examples of these print Spark's plan or its partition ids, or start a stream.
+UNMET = {
+    "DataFrame.cache": Verdict.PLAN,
+    "DataFrame.explain": Verdict.PLAN,
+    "DataFrame.coalesce": Verdict.REFUSED,
+    "DataFrame.repartition": Verdict.REFUSED,
+    "DataFrame.withWatermark": Verdict.NOT_RUN,
+    "DataFrame.writeStream": Verdict.NOT_RUN,
 }
 
 # These give another value, as the manual says.
@@ -66,14 +85,16 @@ def having(outcomes: dict[str, Outcome], verdicts: Iterable[Verdict]) -> list[st
 
 @pytest.mark.parametrize("module", USED)
 def test_what_scripts_use(weir: Weir, module: str) -> None:
-    found, prefix = docstrings.find(module), {"dataframe": "DataFrame.", "column": "Column."}.get(module, "")
-    outcomes = judge_all(weir, {prefix + name: found[prefix + name] for name in USED[module].split()})
-    assert having(outcomes, (v for v in Verdict if v > Verdict.REORDERED)) == []
+    found = docstrings.find(module)
+    used = [prefix + name for prefix, names in USED[module].items() for name in names.split()]
+    outcomes = judge_all(weir, {name: found[name] for name in used})
+    unmet = {name: outcome.verdict for name, outcome in outcomes.items() if outcome.verdict > Verdict.REORDERED}
+    assert unmet == {name: UNMET[name] for name in used if name in UNMET}
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(
-    "module", [*USED, "window", "group", "catalog", "readwriter", "tvf", "udf", "pandas.functions", "pandas.group_ops"]
+@pytest.mark.parametrize(  # Other examples of session replace or stop the session.
+    "module", [*(m for m in USED if m != "session"), "catalog", "tvf", "udf", "pandas.functions", "pandas.group_ops"]
 )
 def test_nothing_differs_silently(weir: Weir, module: str) -> None:
     outcomes = judge_all(weir, docstrings.find(module))
