@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	java "github.com/weirstream/weir/internal/properties"
 )
 
 const (
@@ -57,7 +59,7 @@ func parseJAAS(text string) (jaasLogin, error) {
 	}
 	login := jaasLogin{entry[1], map[string]string{}}
 	for _, m := range jaasOption.FindAllStringSubmatch(entry[2], -1) {
-		login.jaasOptions[m[1]] = unescapeJava(m[2]+m[3]) + m[4]
+		login.jaasOptions[m[1]] = java.Unescape(m[2]+m[3]) + m[4]
 	}
 	return login, nil
 }

@@ -3,9 +3,9 @@ package driver
 import (
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
+	java "github.com/weirstream/weir/internal/properties"
 	"github.com/weirstream/weir/internal/secret"
 )
 
@@ -13,9 +13,7 @@ import (
 const pastedFile = "client.properties"
 
 var (
-	propertyLine = regexp.MustCompile(`^([^=:\s]*)\s*[=:]?\s*(.*)$`)
-	javaEscape   = regexp.MustCompile(`\\(u[0-9a-fA-F]{4}|.)`)
-	dottedName   = regexp.MustCompile(`^[a-z]+(\.[a-z]+)+\s*=`)
+	dottedName   = regexp.MustCompile(`^[a-z]+(\.[a-z]+)+$`)
 	listenerName = regexp.MustCompile(`\w+://`)
 	// plainSerializer matches the classes that leave keys and values as the format of a source or sink has them.
 	plainSerializer = regexp.MustCompile(`^(key|value)\.(de)?serializer=org\.apache\.kafka\.[\w.]+\.(String|ByteArray)\w+$`)
@@ -25,23 +23,14 @@ var (
 // Its errors do not quote unknown lines, which may be parts of a password.
 func ParseProperties(text string) (map[string]string, error) {
 	props, all := map[string]string{}, properties()
-	lines := strings.Split(strings.TrimPrefix(text, "\ufeff")+"\n", "\n")
-	for i := 0; i < len(lines); i++ {
-		line, at := strings.TrimSpace(lines[i]), i+1
-		if line == "" || line[0] == '#' || line[0] == '!' {
-			continue
-		}
-		for (len(line)-len(strings.TrimRight(line, `\`)))%2 == 1 { // it ends at the empty last line at the latest
-			i++
-			line = line[:len(line)-1] + strings.TrimSpace(lines[i])
-		}
-		m := propertyLine.FindStringSubmatch(line)
-		name, value := respell(m[1], unescapeJava(m[2]), all)
+	for _, p := range java.Parse(text) {
+		at := p.Line
+		name, value := respell(p.Name, p.Value, all)
 		_, known := all[name]
 		switch {
 		case plainSerializer.MatchString(name + "=" + value):
 			continue
-		case !known && dottedName.MatchString(line):
+		case !known && dottedName.MatchString(p.Name) && value != "":
 			return nil, fmt.Errorf("line %d: Weir has no client property %s: correct or remove it", at, name)
 		case !known:
 			return nil, fmt.Errorf("line %d is not NAME=VALUE with a known client property: correct or remove it", at)
@@ -69,15 +58,6 @@ func respell(name, value string, all map[string]property) (string, string) {
 		}
 	}
 	return name, value
-}
-
-func unescapeJava(text string) string {
-	return javaEscape.ReplaceAllStringFunc(text, func(escape string) string {
-		if c, _, _, err := strconv.UnquoteChar(escape, 0); err == nil && strings.Contains("tnrfu", escape[1:2]) {
-			return string(c)
-		}
-		return escape[1:]
-	})
 }
 
 // pastedProperties returns what a connection has from its pastedFile, as gather does. The map is never nil.
