@@ -92,6 +92,15 @@ func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 	return p, nil
 }
 
+// UnpackWorker writes the Python package weir_worker to a folder.
+func UnpackWorker(dir string) error {
+	code, err := fs.Sub(worker, "worker")
+	if err != nil {
+		return err
+	}
+	return os.CopyFS(filepath.Join(dir, "weir_worker"), code)
+}
+
 // command lays out the worker and the files of a function in a folder, and returns the command that runs there.
 func command(dir, userName string, as *syscall.Credential, f *Function) (*exec.Cmd, error) {
 	python, err := exec.LookPath(cmp.Or(os.Getenv(InterpreterVariable), "python3"))
@@ -101,10 +110,7 @@ func command(dir, userName string, as *syscall.Credential, f *Function) (*exec.C
 	if err != nil {
 		return nil, fmt.Errorf("the function %s needs Python: install python3 with its venv module, or name an interpreter in %s: %w", f.Name, InterpreterVariable, err)
 	}
-	code, err := fs.Sub(worker, "worker")
-	if err == nil {
-		err = errors.Join(os.CopyFS(filepath.Join(dir, "weir_worker"), code), os.Mkdir(filepath.Join(dir, "functions"), 0o700))
-	}
+	err = errors.Join(UnpackWorker(dir), os.Mkdir(filepath.Join(dir, "functions"), 0o700))
 	for name, sum := range f.Files {
 		path := filepath.Join(dir, "functions", name)
 		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, f.contents[sum], 0o600))

@@ -7,8 +7,11 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 )
 
-// pySparkRequirements are added to those of a function of PySpark. Its pickle and worker/spark.py need the client.
-const pySparkRequirements = "pyspark-client==4.2.0\npandas>=2.2,<3"
+// PySparkVersion is that of the client which Weir installs.
+const PySparkVersion = "4.2.0"
+
+// PySparkRequirements are added to those of a function of PySpark. Its pickle and worker/spark.py need the client.
+const PySparkRequirements = "pyspark-client==" + PySparkVersion + "\npandas>=2.2,<3"
 
 // PySpark is a UDF of a script. Its JSON is the body of CREATE FUNCTION .. LANGUAGE PYSPARK, and is part of packs.
 type PySpark struct {

@@ -43,15 +43,18 @@ def existing(requirements: str) -> list[str]:
     return [str(python)] if python.exists() else [sys.executable, "-S"]
 
 
-def interpreter(requirements: str) -> str:
-    """Returns the interpreter of the environment with these requirements, which it builds if there is none."""
+def interpreter(requirements: str, bare: str = "") -> str:
+    """Returns the interpreter of the environment with these requirements, which it builds if there is none.
+
+    bare is one more package, which is installed without its own requirements.
+    """
     try:
-        folder = folder_of(requirements)
+        folder = folder_of(requirements + bare)
         if not folder.exists():
             with open(folder.with_suffix(".lock"), "w") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 if not folder.exists():
-                    build(folder, requirements)
+                    build(folder, requirements, bare)
     except OSError as error:
         raise Failed(
             f"the Python environment cannot be built: {error}; WEIR_PYTHON_CACHE names another folder"
@@ -59,7 +62,7 @@ def interpreter(requirements: str) -> str:
     return str(folder / "bin" / "python")
 
 
-def build(folder: Path, requirements: str) -> None:
+def build(folder: Path, requirements: str, bare: str) -> None:
     print(f"building the Python environment {folder}")
     draft = folder.with_suffix(".draft")
     shutil.rmtree(draft, ignore_errors=True)  # of a process that was killed
@@ -80,6 +83,8 @@ def build(folder: Path, requirements: str) -> None:
             "--disable-pip-version-check",
         ]
         run([*pip, "--requirement", str(listed)], "pip cannot install the requirements of the Python functions")
+        if bare:
+            run([*pip, "--no-deps", bare], f"pip cannot install {bare}")
         draft.rename(folder)
     finally:
         shutil.rmtree(draft, ignore_errors=True)
