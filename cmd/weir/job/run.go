@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/deploy"
+	"github.com/weirstream/weir/cmd/weir/pyspark"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
@@ -28,7 +29,7 @@ func runCommand(c *client.Conn) *cobra.Command {
 	var dags source.DAGReader
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "run FILE | FOLDER [-- KEY=VALUE ...]", Short: "Run a job, an SQL script or a DAG", Args: cobra.MinimumNArgs(1),
+		Use: "run FILE | FOLDER [-- KEY=VALUE ...]", Short: "Run a job, an SQL or PySpark script, or a DAG", Args: cobra.MinimumNArgs(1),
 		Long: `Submits a flow, an SQL job, a pack or the Go job in a folder, waits until it is running, and prints
 its id. A folder is built first. Arguments after -- are parameters, like those of --param.
 
@@ -38,15 +39,26 @@ last given, unless --forget names it or --fresh is given. A job that fails while
 cancelled, unless --detached is given.
 
 A DAG in YAML or an Airflow file is submitted, which also starts its schedule, and one run of it is
-started. A batch SQL script runs as with weir sql -f.`,
+started. A batch SQL script runs as with weir sql -f.
+
+A PySpark script runs on this machine without Java, and gets the arguments after --. It takes the
+options of spark-submit. Its streams are jobs on the cluster, and stop with it.`,
 		Example: `  weir run orders.yaml
   weir run revenue.sql
   weir run ./shop -p 4 --param region=north
   weir run nightly.yaml
+  weir run revenue.py -- --day 2026-01-31
   weir run orders.yaml --bounded                # process the existing input, then finish
   weir run shop.wj --restore "$SAVEPOINT"       # the location that weir stop printed
   weir run shop.wj --state totals=debug.totals  # with state from a table`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			isScript, err := pyspark.IsScript(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			if isScript {
+				return pyspark.Run(cmd, args)
+			}
 			if req.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
@@ -117,6 +129,7 @@ started. A batch SQL script runs as with weir sql -f.`,
 	deploy.AddLoseHistory(cmd, &req.LoseHistory)
 	cli.AddParams(cmd, "the job, the script or the run of the DAG")
 	dags.AddFlags(cmd)
+	pyspark.AddFlags(cmd)
 	f.StringSliceVar(&req.Forget, "forget", nil, deploy.ForgetUsage)
 	addJobOptions(f, &req.Options)
 	cli.AddFlinkConfig(f)

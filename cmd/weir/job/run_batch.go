@@ -1,6 +1,7 @@
 package job
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -35,16 +36,24 @@ func runScript(cmd *cobra.Command, c *client.Conn, path string, params map[strin
 	return process.RunSQL(cmd, append(process.SQLFlags(cmd, params), "--output="+string(c.Format), "--file="+path))
 }
 
+// orScript adds the way out to an error about a file that may have been taken for a DAG by mistake.
+func orScript(err error, path string) error {
+	if source.KindOf(path) != source.PythonFile || !bytes.Contains(bytes.ToLower(source.Head(path)), []byte("spark")) {
+		return err
+	}
+	return fmt.Errorf("%w\nIf %s is a PySpark script and not a DAG file, add --engine weir", err, path)
+}
+
 // runDAG is weir run for the file of a DAG: it submits the DAG and starts a run.
 func runDAG(cmd *cobra.Command, c *client.Conn, session *deploy.Session, r *source.DAGReader,
 	path string, params map[string]string) error {
-	if err := refuseJobFlags(cmd, path, append([]string{"detached"}, source.DAGReaderFlags...)...); err != nil {
-		return err
+	if err := refuseJobFlags(cmd, path, append([]string{"detached", "engine"}, source.DAGReaderFlags...)...); err != nil {
+		return orScript(err, path)
 	}
 	ctx := cmd.Context()
 	all, b, err := session.ReadDAGs(ctx, r, path)
 	if err != nil {
-		return err
+		return orScript(err, path)
 	}
 	if len(all) != 1 {
 		return fmt.Errorf("%s has %d DAGs, and weir run takes one: use weir dag submit, and then weir dag run", path, len(all))

@@ -30,6 +30,11 @@ func ExecSQL(ctx context.Context, args []string, stdin io.Reader, stdout, stderr
 	run := exec.CommandContext(ctx, exe, args...)
 	run.Stdin, run.Stdout, run.Stderr = stdin, stdout, stderr
 	run.Cancel = func() error { return run.Process.Signal(os.Interrupt) }
+	return Foreground(run)
+}
+
+// Foreground runs a program that prints its own errors. If it fails, the error is a cli.ExitError.
+func Foreground(run *exec.Cmd) error {
 	process, err := child.Start(run, child.Options{Mode: child.Foreground})
 	if err == nil {
 		err = process.Wait()

@@ -25,7 +25,7 @@ type Kind struct {
 var (
 	FlowFile    = Kind{"a flow", "check it with weir check FILE, or run it with weir run FILE"}
 	DAGFile     = Kind{"a DAG", "check it with weir check FILE, or schedule it with weir dag submit FILE"}
-	PythonFile  = Kind{"a Python file", "if it defines Airflow DAGs, schedule them with weir dag submit FILE"}
+	PythonFile  = Kind{"a Python file", "if it defines Airflow DAGs, schedule them with weir dag submit FILE; weir run FILE runs a PySpark script"}
 	SQLFile     = Kind{"a SQL script", "run it with weir sql -f FILE"}
 	SQLJobFile  = Kind{"an SQL job", "check it with weir check FILE, or run it with weir run FILE"}
 	GoFile      = Kind{"a Go source file", "pass the folder that contains FILE to weir run or weir build"}

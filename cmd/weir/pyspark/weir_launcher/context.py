@@ -1,0 +1,113 @@
+"""The parts of SparkContext that need no JVM, and the refusal of the others."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable
+from types import SimpleNamespace
+from typing import Any
+
+from pyspark import SparkConf
+from pyspark.sql import SparkSession
+
+USE_SPARK = "run the script on Spark with weir run --engine spark"
+
+
+def refusal(name: str) -> AttributeError:
+    """Also prints it, because scripts take any exception of Hadoop's FileSystem for a missing table."""
+    text = f"{name} is not supported, because Weir has no RDDs and no JVM: use DataFrames, or {USE_SPARK}"
+    print("weir:", text, file=sys.stderr)
+    return AttributeError(text)
+
+
+class Partial:
+    def __getattr__(self, name: str) -> Any:
+        raise AttributeError(name) if name.startswith("__") else refusal(f"{type(self).__name__}.{name}")
+
+
+class RDD(Partial):
+    def __init__(self, frame: Any) -> None:
+        self.isEmpty = frame.isEmpty
+
+    def __class_getitem__(cls, _: object) -> type:
+        return cls
+
+    def getNumPartitions(self) -> int:
+        return 1
+
+
+class HadoopConfiguration(Partial):
+    def __init__(self, conf: Any) -> None:
+        self._conf = conf
+
+    def get(self, key: str, default: str | None = None) -> str | None:
+        return self._conf.get("spark.hadoop." + key, default)
+
+    def set(self, key: str, value: str | int) -> None:
+        self._conf.set("spark.hadoop." + key, value)
+
+    setBoolean = setInt = setLong = set
+
+
+class JavaSparkContext(Partial):
+    def __init__(self, conf: Any) -> None:
+        self.hadoopConfiguration: Callable[[], HadoopConfiguration] = lambda: HadoopConfiguration(conf)
+
+
+class SparkFiles:
+    @staticmethod
+    def get(filename: str) -> str:
+        for path in SparkConf().get("spark.files", "").split(","):
+            if os.path.basename(path) == filename:
+                return path
+        raise FileNotFoundError(f"{filename} is not among the --files of weir run")
+
+
+class SparkContext(Partial):
+    """A view of a session."""
+
+    _active_spark_context = uiWebUrl = None
+    defaultParallelism = os.cpu_count()
+    appName = property(lambda self: self._session.conf.get("spark.app.name"))
+    applicationId = property(lambda self: self._session.conf.get("spark.app.id"))
+    master = property(lambda self: self._session.conf.get("spark.master"))
+    version = property(lambda self: self._session.version)
+    _jsc = property(lambda self: JavaSparkContext(self._session.conf))
+
+    def __init__(self, master: str | None = None, appName: str | None = None, *, conf: Any = None) -> None:
+        builder = SparkSession.builder.config(map=dict(conf.getAll()) if conf else {})
+        self._session = (builder.appName(appName) if appName else builder).getOrCreate()
+
+    @classmethod
+    def getOrCreate(cls, conf: Any = None) -> SparkContext:
+        return cls(conf=conf)
+
+    @classmethod
+    def _of(cls, session: Any) -> SparkContext:
+        context = cls.__new__(cls)
+        context._session = session
+        return context
+
+    def getConf(self) -> Any:
+        return SparkConf().setAll(self._session.conf.getAll.items())
+
+    _conf = property(getConf)
+
+    def broadcast(self, value: Any) -> Any:
+        """The value is pickled with each UDF that uses it, for a process that lacks this module."""
+        return SimpleNamespace(value=value, unpersist=lambda blocking=False: None, destroy=lambda blocking=False: None)
+
+    def setLogLevel(self, *args: Any, **options: Any) -> None:
+        """These concern only Spark's log, its web UI and its scratch files."""
+
+    setJobDescription = setJobGroup = setCheckpointDir = setLogLevel
+
+    def stop(self) -> None:
+        self._session.stop()
+
+    def __enter__(self) -> SparkContext:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
