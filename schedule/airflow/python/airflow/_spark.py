@@ -60,7 +60,8 @@ class SparkSubmitOperator(BaseOperator):
     def command(self) -> list[str]:
         master, extra = self.cluster()
         mode = self.deploy_mode or extra.get("deploy-mode")
-        if (mode or self.conf.get("spark.submit.deployMode")) == "cluster" and not master.startswith("yarn"):
+        waits = master == "weir" or master.startswith("yarn")
+        if (mode or self.conf.get("spark.submit.deployMode")) == "cluster" and not waits:
             raise AirflowFailException(
                 f"in cluster mode on {master}, spark-submit does not report whether the application succeeded: "
                 "use deploy_mode='client'")
@@ -89,6 +90,8 @@ class SparkSubmitOperator(BaseOperator):
         for option, value in options:
             if value:
                 words += ["--" + option] if value is True else ["--" + option, str(value)]
+        if master == "weir":
+            words = ["weir", "run", "--engine=weir", *words[1:], "--"]
         return [*words, self.application, *map(str, self.application_args)]
 
     def execute(self, context: Any) -> None:

@@ -55,12 +55,27 @@ def prepare(folder: str, home: str, airflow2: bool) -> None:
     sys.path += [path for path in (dags, folder, plugins) if os.path.isdir(path) and path not in sys.path]
     _write_no_bytecode_below(folder)
     imports.after("airflow.dag_processing.dagbag", _accept_any_executor)
+    imports.after("airflow.providers.apache.spark.hooks.spark_submit", _add_master_weir)
     legacy.install(airflow2)
 
 
 def _accept_any_executor(dagbag: Any) -> None:
     """Weir has no executors, so none has to be configured. The parser notes that the argument has no effect."""
     dagbag._validate_executor_fields = lambda *args, **kwargs: None
+
+
+def _add_master_weir(module: Any) -> None:
+    """The master weir, which Spark does not have, runs an application with weir run."""
+    build = module.SparkSubmitHook._build_spark_submit_command
+
+    def command(hook: Any, application: str) -> list[str]:
+        words = build(hook, application)
+        if hook._connection["master"] != "weir":
+            return words
+        end = len(words) - len(hook._application_args or ()) - 1
+        return ["weir", "run", "--engine=weir", *words[words.index("--master") : end], "--", *words[end:]]
+
+    module.SparkSubmitHook._build_spark_submit_command = command
 
 
 def _write_no_bytecode_below(folder: str) -> None:

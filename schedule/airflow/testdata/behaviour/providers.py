@@ -12,6 +12,7 @@ os.environ.update(
     AIRFLOW_CONN_LOCAL=json.dumps({"conn_type": "spark", "host": "local[2]"}),
     AIRFLOW_CONN_STANDALONE="spark://localhost:7077",
     AIRFLOW_CONN_YARN="spark://yarn?queue=etl&deploy-mode=client",
+    AIRFLOW_CONN_WEIR="spark://weir",
     AIRFLOW_CONN_SHOP=json.dumps({"conn_type": "sqlite", "host": os.environ["OUT"] + ".db"}),
 )
 OPTIONS = """properties_file files py_files archives driver_class_path jars packages exclude_packages repositories
@@ -25,6 +26,7 @@ with DAG("providers", params={"day": "monday"}) as dag:
         task_id="options", application="/options.py", conn_id="local", application_args=["{{ params.day }}", "a; b"],
         conf={"spark.day": "{{ params.day }}"}, env_vars={"STAGE": "test"}, num_executors=1, total_executor_cores=2,
         executor_cores=3, verbose=True, **{name: name.upper() for name in OPTIONS.split()})
+    SparkSubmitOperator(task_id="weir", application="/weir.py", conn_id="weir", application_args=["--env", "a"])
     fails = SparkSubmitOperator(task_id="fails", application="/fails.py", conn_id="local")
     fails >> SparkSubmitOperator(task_id="never", application="/never.py", conn_id="local")
 
