@@ -15,12 +15,16 @@ import (
 func tpchCommand() *cobra.Command {
 	var o tpch.Options
 	var output cli.Format
+	var generate string
 	cmd := &cobra.Command{
 		Use: "weir bench tpch", Short: "Run the 22 TPC-H queries on Delta tables and on plain Parquet files", Args: cobra.NoArgs, Hidden: true,
 		Long: `Generates the TPC-H tables and times each query on Delta tables and on plain Parquet files. With
 --remote, it also times the queries on Spark.`,
 		Example: `  weir bench tpch --scale 0.1`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if generate != "" {
+				return tpch.Generate(cmd.Context(), o, generate)
+			}
 			out := cmd.OutOrStdout()
 			if output == "table" {
 				fmt.Fprintln(out, "query     lake    files  ratio"+with(o.Spark, "    Spark  ratio"))
@@ -51,6 +55,8 @@ func tpchCommand() *cobra.Command {
 	f.StringVar(&o.Spark, "remote", "", "Spark Connect server on this machine that also runs the queries, such as sc://127.0.0.1:15002")
 	f.StringVar(&o.SQL.Memory, "memory", "8GiB", "memory that a query may use before it spills to disk")
 	f.StringVar(&o.SQL.Temp, "temp", "", "folder for the generated tables")
+	f.StringVar(&generate, "generate", "", "only write the tables and queries to this folder, for weir bench pyspark")
+	f.Lookup("generate").Hidden = true
 	return cmd
 }
 

@@ -7,6 +7,7 @@ package tpch
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -105,6 +106,19 @@ func Run(ctx context.Context, o Options, tell func(Result)) (err error) {
 		tell(r)
 	}
 	return nil
+}
+
+// Generate writes the Delta tables to dir/lake, and the queries with their answers to dir/queries.json.
+func Generate(ctx context.Context, o Options, dir string) error {
+	texts, answers, err := fill(ctx, o, dir)
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(map[string][]string{"tables": tables, "queries": texts, "answers": answers})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "queries.json"), text, 0o600)
 }
 
 // fill makes the tables in both forms, a part after the other, and returns the queries with

@@ -29,7 +29,7 @@ func Command() *cobra.Command {
 		Example: `  weir bench nexmark -q q5`,
 	}
 	cmd.AddCommand(nexmarkCommand(), mainJobCommand(), flowCommand(), paceCommand(), latencyCommand(), hiccupsCommand(), stateCommand(), soakCommand(), tpchCommand(), clusterCommand(), clusterJobCommand(), distanceCommand(), nexmarkJobCommand(), exchangeCommand(), exchangeFarCommand(), dagsCommand(), partsCommand())
-	cmd.AddCommand(fleetCommand())
+	cmd.AddCommand(fleetCommand(), pySparkCommand())
 	return cmd
 }
 
