@@ -139,6 +139,15 @@ def test_missing_things_raise_at_once(weir: Weir) -> None:
     assert run(weir, script) == "missing\n" * 5
 
 
+def test_table_exists_as_in_old_scripts(weir: Weir) -> None:
+    weir.run("sql", "create table shop.orders as select 1 as n")
+    script = """
+        exists = spark._jsparkSession.catalog().tableExists
+        print(exists("shop.orders"), exists("shop", "orders"), exists("shop", "absent"))
+    """
+    assert run(weir, script) == "True True False\n"
+
+
 def test_refused_calls(weir: Weir) -> None:
     calls = {
         "spark.range(1).rdd.map(str)": "RDD.map",

@@ -15,7 +15,7 @@ from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
-from .context import RDD, USE_SPARK, HadoopConfiguration, SparkContext, SparkFiles, refusal
+from .context import RDD, USE_SPARK, HadoopConfiguration, JavaSparkSession, SparkContext, SparkFiles, refusal
 
 LIBRARIES = {"pyspark.ml": "MLlib", "pyspark.mllib": "MLlib", "pyspark.streaming": "DStreams"}
 
@@ -55,7 +55,7 @@ def configure_sessions(address: str, conf: dict[str, str], on_session: Callable[
 
 def add_context() -> None:
     def missing(self: Any, name: str) -> Any:
-        if name in ("_jvm", "_jconf", "_jsparkSession", "newSession"):
+        if name in ("_jvm", "_jconf", "newSession"):
             raise refusal("SparkSession." + name)
         return object.__getattribute__(self, name)
 
@@ -71,6 +71,7 @@ def add_context() -> None:
     SparkSession.__getattr__ = missing
     SparkSession.sparkContext = SparkSession._sc = property(SparkContext._of)
     SparkSession._jsc = property(lambda self: self.sparkContext._jsc)
+    SparkSession._jsparkSession = property(JavaSparkSession)
     for entry in (pyspark.sql.SparkSession, pyspark.sql.SQLContext):
         entry.__new__ = lambda cls, sparkContext, *args, **options: session_of(sparkContext)
     modules: dict[str, dict[str, Any]] = {

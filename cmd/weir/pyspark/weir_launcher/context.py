@@ -55,6 +55,20 @@ class JavaSparkContext(Partial):
         self.hadoopConfiguration: Callable[[], HadoopConfiguration] = lambda: HadoopConfiguration(conf)
 
 
+class JavaCatalog(Partial):
+    def __init__(self, catalog: Any) -> None:
+        self._catalog = catalog
+
+    def tableExists(self, *names: str) -> bool:
+        """PySpark before 3.3 had only this form, in which the database comes first."""
+        return self._catalog.tableExists(*reversed(names))
+
+
+class JavaSparkSession(Partial):
+    def __init__(self, session: Any) -> None:
+        self.catalog: Callable[[], JavaCatalog] = lambda: JavaCatalog(session.catalog)
+
+
 class SparkFiles:
     @staticmethod
     def get(filename: str) -> str:

@@ -71,7 +71,7 @@ class Server:
             stdout=subprocess.PIPE,
             start_new_session=True,  # a script that catches Ctrl-C still needs it
         )
-        os.register_at_fork(after_in_child=self.process.stdin.close)
+        os.register_at_fork(after_in_child=lambda: self.process.stdin.close())
         atexit.register(self.stop)
         signal.signal(signal.SIGTERM, self.terminate)
 
