@@ -98,7 +98,9 @@ func (r *request) allRows(out *sql.Result) (*column.Batch, error) {
 			return nil, err
 		}
 		for i, v := range b.Columns {
-			all.Columns[i].AppendRun(v, 0, b.Len)
+			for row := range b.Len {
+				all.Columns[i].AppendFrom(v, row)
+			}
 		}
 		all.Len += b.Len
 	}
