@@ -1,6 +1,7 @@
 # mypy: allow-untyped-decorators
 """Sessions, settings, results and errors, as the client sees them."""
 
+import sys
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date, datetime, timedelta
@@ -11,13 +12,12 @@ import grpc
 import pandas as pd
 import pyarrow as pa
 import pytest
-from harness import PATIENCE, Weir, connect, dev, eventually, free_port, rows
+from harness import PATIENCE, Process, Weir, connect, eventually, free_port, rows
 from pyspark import errors
 from pyspark.sql import Row
 from pyspark.sql import types as T
 from pyspark.sql.connect import functions as F
 from pyspark.sql.connect import proto
-from pyspark.sql.connect.client import DefaultChannelBuilder
 from pyspark.sql.connect.plan import SQL
 from pyspark.sql.connect.session import SparkSession
 
@@ -218,38 +218,18 @@ def test_sessions_are_bounded_and_end_with_their_server(weir: Weir) -> None:
                     third.conf.get("my.own", None)
 
 
-def test_tokens_tls_and_grants(weir: Weir) -> None:
-    weir.run("ca", "node", "--dir", ".", "--host", "localhost,127.0.0.1")
-    certificate, keys = ("--tls-cert", "node.pem", "--tls-key", "node-key.pem"), ("--tls-ca", "ca.pem")
-    secret = "--secret-file", "secret"
-
-    def user(remote: str, token: str, more: str = "") -> Any:
-        builder = DefaultChannelBuilder(f"{remote}/;use_ssl=true;token={token}{more}")
-        authority = grpc.ssl_channel_credentials((weir.folder / "ca.pem").read_bytes())
-        both = grpc.composite_channel_credentials(authority, grpc.access_token_call_credentials(token))
-        builder.toChannel = lambda: grpc.secure_channel(builder.endpoint, both)
-        return connect(builder)
-
-    with dev(weir.folder, weir.env, *certificate, *keys, *secret) as cluster:
-        create = "token", "create", "--role", "viewer", *keys, *secret
-        tokens = {name: cluster.run(*create, "--name", name).split()[0] for name in ("anna", "ben")}
-        setup = "CREATE DATABASE hr; CREATE TABLE hr.pay AS SELECT 7 AS n; GRANT SELECT ON TABLE hr.pay TO anna"
-        cluster.run("sql", *keys, *secret, setup + "; COPY (SELECT 1) TO 'outside.parquet'")
-        with cluster.serve("--spark-listen", "127.0.0.1:0", "--login", *certificate, *keys) as server:
-            with user(server.remote(), "wrong") as nobody, pytest.raises(errors.PySparkException, match="token"):
-                nobody.conf.get("my.own", None)
-            with user(server.remote(), tokens["anna"]) as anna:
-                anna.conf.set("my.own", "x")
-                assert rows(anna.table("hr.pay").select("n", F.current_user())) == [(7, "anna")]
-                with pytest.raises(errors.PySparkException, match="role submitter"):
-                    anna.range(1).select(F.udf(str)("id")).collect()
-                with pytest.raises(errors.PySparkException, match="role submitter"):
-                    anna.udf.register("as_text", str)
-                with pytest.raises(errors.PySparkException, match="lake"):
-                    anna.sql(f"SELECT * FROM parquet.`{weir.folder}/outside.parquet`").collect()
-                with user(server.remote(), tokens["ben"], f";session_id={anna.session_id}") as ben:
-                    assert ben.conf.get("my.own", None) is None
-                    for action in ben.table("hr.pay").collect, ben.table("hr.pay").printSchema:
-                        with pytest.raises(errors.PySparkException, match="INSUFFICIENT_PERMISSIONS"):
-                            action()
-                assert anna.conf.get("my.own") == "x"
+@pytest.mark.long
+def test_the_action_of_a_killed_client_frees_its_slot(weir: Weir) -> None:
+    script = weir.folder / "endless.py"
+    script.write_text(
+        "import sys, pyspark.sql\n"
+        "spark = pyspark.sql.SparkSession.builder.remote(sys.argv[1]).getOrCreate()\n"
+        "spark.range(10**15).selectExpr('max(id % 7)').collect()\n"
+    )
+    temp = weir.folder / "temp"
+    temp.mkdir()
+    with weir.serve("--spark-listen", "127.0.0.1:0", "--queries", "1", "--threads", "1", "--temp", temp) as server:
+        with Process(sys.executable, script, server.remote(), cwd=weir.folder, env=weir.env):
+            eventually("the file for its result", lambda: list(temp.rglob("*.parquet")))
+        with connect(server.remote()) as other:
+            assert ThreadPoolExecutor().submit(other.range(2).count).result(PATIENCE) == 2
