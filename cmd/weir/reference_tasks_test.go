@@ -42,7 +42,7 @@ var taskEnvironment = []entry{
 
 // internalTaskVariables pass the request of an http task to the process that sends it. Users do not see them.
 var internalTaskVariables = []string{
-	"WEIR_FUNCTIONS", "WEIR_SQL_FUNCTIONS", "WEIR_HTTP_URL", "WEIR_HTTP_METHOD", "WEIR_HTTP_BODY",
+	"WEIR_FUNCTIONS", "WEIR_SQL_FUNCTIONS", "WEIR_PYSPARK", "WEIR_HTTP_URL", "WEIR_HTTP_METHOD", "WEIR_HTTP_BODY",
 }
 
 var taskAnswer = []entry{

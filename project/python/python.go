@@ -171,6 +171,7 @@ func (l *Library) Owns(relativePath string) bool {
 
 // Attach gives each sql and expect task of a DAG the functions that it uses, as files of the DAG. Call it before signing.
 func (l *Library) Attach(d *schedule.DAG) error {
+	l.AttachToScripts(d)
 	for _, t := range d.Tasks {
 		_, rules := t.Rules()
 		script := strings.Join(rules, "\n")
@@ -228,10 +229,15 @@ func attach(d *schedule.DAG, p *schedule.Process, variable string, functions jso
 		return err
 	}
 	name := fmt.Sprintf("functions-%.8x.json", sha256.Sum256(text))
+	d.Files[name] = string(text)
+	setVariable(p, variable, name)
+	return nil
+}
+
+func setVariable(p *schedule.Process, name, value string) {
 	env := map[string]string{} // tasks may share theirs
 	maps.Copy(env, p.Env)
-	d.Files[name], env[variable], p.Env = string(text), name, env
-	return nil
+	env[name], p.Env = value, env
 }
 
 // RoutinesOf returns the SQL functions that Attach has given to the process of a task.

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/dagfolder"
+	"github.com/weirstream/weir/project/python"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/airflow"
 	"github.com/weirstream/weir/schedule/bundle"
@@ -106,7 +107,23 @@ func (r *DAGReader) Read(ctx context.Context, path string) ([]schedule.DAG, *bun
 			dir = c.Path(c.DAGFolder(name))
 		}
 	}
-	return r.readPython(ctx, reader, cmp.Or(r.Folder, dir), path)
+	dags, b, err := r.readPython(ctx, reader, cmp.Or(r.Folder, dir), path)
+	r.attachProject(c, dags)
+	return dags, b, err
+}
+
+// attachProject gives the PySpark scripts of DAGs the settings of their project c, which may be nil.
+func (r *DAGReader) attachProject(c *config.Config, dags []schedule.DAG) {
+	for i := range dags {
+		if c == nil || python.ScriptTasks(&dags[i]) == nil {
+			continue
+		}
+		library, err := python.Load(c)
+		if err != nil {
+			r.Report("warning", []string{fmt.Sprintf("the scripts of %s lack the project's settings: %v", dags[i].Name, err)})
+		}
+		library.AttachToScripts(&dags[i])
+	}
 }
 
 func (r *DAGReader) readPython(ctx context.Context, reader airflow.Reader, dir, path string) ([]schedule.DAG, *bundle.Bundle, error) {
@@ -161,7 +178,14 @@ func (r *DAGReader) ReadFolder(ctx context.Context, dir, checkout string) (*dagf
 	if err != nil {
 		return nil, err
 	}
-	return dagfolder.Read(ctx, dir, reader, bundle.Options{Private: r.private(), Checkout: checkout})
+	folder, err := dagfolder.Read(ctx, dir, reader, bundle.Options{Private: r.private(), Checkout: checkout})
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range folder.Files {
+		r.attachProject(c, f.DAGs)
+	}
+	return folder, nil
 }
 
 // IsFolder reports whether a path names a folder.
