@@ -43,6 +43,8 @@ def run(weir: Weir, script: str, *args: str, start: str = SESSION, fails: bool =
         ("import pyspark\nfrom airflow import DAG", False),
         ("import pyspark\nfrom common.factory import make", False),
         ("import pyspark, company", False),
+        ("import pyspark, plugin", False),
+        ("import pyspark, importlib\nimportlib.import_module('airflow.sdk')", False),
         ("import plain  # pyspark", False),
     ],
 )
@@ -53,18 +55,31 @@ def test_kind(tmp_path: Path, text: str, is_script: bool) -> None:
         "common/inner.py": "from . import session\ndef get():\n    import delta",
         "common/factory.py": FACTORY,
         "site/company/dags.py": FACTORY,
+        "jobs/plugins/plugin.py": FACTORY,
         "site/plain.py": "# for airflow too",
     }
     write(tmp_path, files)
-    command = [sys.executable, str(ROOT / "cmd/weir/pyspark/weir_launcher/kind.py"), "jobs/job.py"]
+    command = [sys.executable, str(ROOT / "cmd/weir/pyspark/kind.py"), "read", "jobs/job.py"]
     assert bool(subprocess.check_output(command, cwd=tmp_path, env={"PYTHONPATH": "site"})) == is_script
 
 
-@pytest.mark.parametrize(("name", "line"), [("seen", "import factory"), ("hidden", "factory = __import__('factory')")])
-def test_dag_that_imports_pyspark(cluster: Weir, tmp_path: Path, name: str, line: str) -> None:
-    write(tmp_path, {"factory.py": FACTORY, "etl.py": f"import pyspark\n{line}\ndag = factory.make('run_{name}')"})
-    started = cluster.run("run", tmp_path / "etl.py", "--python", sys.executable).strip()
-    assert started and started in cluster.run("dag", "runs", f"run_{name}", "-o", "json")
+@pytest.mark.parametrize("case", ["seen", "hidden", "relative", "offline", "no_launch"])
+def test_dag_that_imports_pyspark(cluster: Weir, tmp_path: Path, case: str) -> None:
+    name = {"seen": "'factory'", "relative": "open('name').read()"}.get(case, "'fac' + 'tory'")
+    text = f"def task():\n    import pyspark\ndag = __import__({name}).make('run_{case}')"
+    write(tmp_path, {"dags/factory.py": FACTORY, "dags/etl.py": text, "dags/name": "factory"})
+    weir = Weir(tmp_path, cluster.lake, cluster.env)
+    if case == "offline":  # no environment can be built
+        weir.env |= {"WEIR_PYTHON_INTERPRETER": "", "WEIR_PYTHON_CACHE": os.devnull}
+    if case == "no_launch":
+        weir.env["WEIR_PYSPARK"] = "%"
+    started = weir.run("run", "dags/etl.py", "--python", sys.executable).strip()
+    assert started and started in cluster.run("dag", "runs", f"run_{case}", "-o", "json")
+
+
+def test_script_without_an_environment(weir: Weir) -> None:
+    weir.env |= {"WEIR_PYTHON_INTERPRETER": "", "WEIR_PYTHON_CACHE": os.devnull}
+    assert "the Python environment cannot be built" in run(weir, "", fails=True)
 
 
 def test_classic_session(weir: Weir) -> None:
@@ -77,7 +92,8 @@ def test_classic_session(weir: Weir) -> None:
         sc.setLogLevel("WARN")
         sc._jsc.hadoopConfiguration().set("fs.s3a.path.style.access", "true")
         with SparkSession.builder.master("local[*]").enableHiveSupport().getOrCreate() as spark:
-            assert spark is SparkSession(sc) is SQLContext(sc)
+            assert spark is SparkSession(sc) is SQLContext(sc) is SparkSession.getActiveSession()
+            assert isinstance(spark, SparkSession) and not isinstance(sc, SparkSession)
             print(__name__, sys.argv, spark.sparkContext.appName, spark.range(1).rdd.isEmpty())
             print(sc.getConf().get("spark.hadoop.fs.s3a.path.style.access"))
     """
@@ -98,10 +114,12 @@ def test_pandas_loads_on_demand(weir: Weir) -> None:
 
 def test_options(weir: Weir) -> None:
     write(weir.folder, {"job.conf": "spark.a file\nspark.b=file", "data/n.txt": "7", "beside.py": "N = 10"})
+    write(weir.folder, {"data/added.py": ""})
     with zipfile.ZipFile(weir.folder / "lib.zip", "w") as archive:
         archive.writestr("zipped.py", "N = 100")
     script = """
-        import beside, zipped
+        spark.sparkContext.addPyFile("data/added.py")
+        import added, beside, zipped
         from pyspark import SparkFiles
         from pyspark.sql.functions import udf
         n = spark.sparkContext.broadcast(int(open(SparkFiles.get("n.txt")).read()))
@@ -130,13 +148,14 @@ def test_missing_things_raise_at_once(weir: Weir) -> None:
         for call in (
             lambda: spark.table("absent"), lambda: spark.read.load("absent", "delta"), lambda: spark.range(1)["absent"],
             lambda: DeltaTable.forPath(spark, "absent"), lambda: DeltaTable.forName(spark, "absent"),
+            lambda: spark.range(1).select("absent"),
         ):
             try:
                 call()
             except AnalysisException:
                 print("missing")
     """
-    assert run(weir, script) == "missing\n" * 5
+    assert run(weir, script) == "missing\n" * 6
 
 
 def test_table_exists_as_in_old_scripts(weir: Weir) -> None:
@@ -170,6 +189,7 @@ def test_refused_flags(weir: Weir) -> None:
         "job.py --archives a.zip": "--archives (spark.archives) is not supported",
         "job.py --py-files absent.zip": "--py-files takes files on this machine",
         "job.py --conf spark.sql.unheard=1": "spark.sql.unheard",
+        "job.py --day 1": "weir run job.py -- ARGUMENTS",
         "job.sql --conf a=b": "--conf does not apply",
         "absent.py --engine weir": "no such file",
     }.items():
@@ -202,12 +222,31 @@ def test_nothing_outlives_a_script(weir: Weir, ending: str, code: int) -> None:
     assert not list(weir.folder.glob("weir-pyspark-*"))
 
 
-def test_shell_task(weir: Weir) -> None:
-    dag = 'dag: d\ntasks:\n  a:\n    shell: weir run job.py -- "$WEIR_RUN_DAY"\n'
-    script = "import sys\nprint(sys.argv[1], 'has', spark.range(3).count())"
-    write(weir.folder, {"dag.yaml": dag, "job.py": SESSION + script})
-    weir.env["PATH"] = os.defpath
-    assert "2026-01-31 has 3" in weir.run("dag", "test", "dag.yaml", "--day", "2026-01-31")
+SETTINGS = """print(*spark.sql("select 'hour', hour(timestamp_seconds(0)), cast('a' as int)").first())"""
+DAGS = {
+    "dag.yaml": "dag: d\ntasks:\n  a:\n    shell: weir run job.py\n",
+    "dag.py": """
+        import os
+        from airflow.providers.apache.spark.operators.spark_submit import SparkSubmitOperator
+        from airflow.sdk import DAG
+        with DAG("d"):
+            SparkSubmitOperator(task_id="a", application=os.environ["WEIR_DAG_FOLDER"] + "/job.py")
+    """,
+}
+
+
+@pytest.mark.parametrize("file", DAGS)
+def test_task_has_the_settings_of_its_project(weir: Weir, file: str) -> None:
+    project = "project: shop\ndialect: spark\nansi: false\ntime_zone: Asia/Tokyo\n"
+    write(weir.folder, {"dags/" + file: DAGS[file], "dags/job.py": SESSION + SETTINGS, "weir.yaml": project})
+    weir.env |= {"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "AIRFLOW_CONN_SPARK_DEFAULT": "spark://weir"}
+    assert "hour 9 None" in weir.run("dag", "test", "dags/" + file)
+
+
+def test_stored_settings_of_a_task(weir: Weir) -> None:
+    frozen = "requirements=six%0A&spark.sql.ansi.enabled=false&spark.sql.session.timeZone=Asia%2FTokyo"
+    weir.env |= {"WEIR_TASK": "a", "WEIR_PYSPARK": frozen}
+    assert run(weir, SETTINGS) == "hour 9 None\n"
 
 
 def test_command_of_spark_submit(weir: Weir) -> None:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -82,7 +83,11 @@ func flagFault(cmd *cobra.Command, err error) error {
 	var known []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })
 	name := "--" + unknown.GetSpecifiedName()
-	return fmt.Errorf("%s has no flag %s%s", cmd.CommandPath(), name, orNearest(name, known, cmd))
+	err = fmt.Errorf("%s has no flag %s%s", cmd.CommandPath(), name, orNearest(name, known, cmd))
+	if file := cmd.Flags().Arg(0); cmd.Name() == "run" && strings.HasSuffix(file, ".py") {
+		return fmt.Errorf("%w\nThe arguments of a script come after --, as in weir run %s -- ARGUMENTS", err, file)
+	}
+	return err
 }
 
 // whyWrong says what a flag wants. A flag of our own type says that itself.

@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -36,32 +35,28 @@ type order struct {
 	Server       []string          `json:"server"`
 	Path         []string          `json:"path"` // the start of sys.path
 	Conf         map[string]string `json:"conf"`
-	AsDAG        []string          `json:"as_dag"` // the command for a file that turns out to have DAGs, or nil
+	DAG          *fallback         `json:"dag"`
 }
 
 // sparkRequirement matches the lines of a requirements file that would replace the client.
 const sparkRequirement = `(?mi)^(pyspark([-_](client|connect))?|delta[-_]spark)([ \[<=>~!;@].*)?\n`
 
 // launch replaces this process by Python, so that the script has its terminal, its signals and its exit code.
-func launch(cmd *cobra.Command, args []string, conf map[string]string, requirements string) (err error) {
-	o := order{Client: udf.PySparkVersion, Delta: "delta-spark==4.4.0", Conf: conf}
+func launch(cmd *cobra.Command, args []string, o order, requirements string) (err error) {
+	o.Client, o.Delta = udf.PySparkVersion, "delta-spark==4.4.0"
 	if err := o.configure(args[0]); err != nil {
 		return err
 	}
-	if o.Server, err = serverCommand(cmd, conf); err != nil {
+	if o.Server, err = serverCommand(cmd, o.Conf); err != nil {
 		return err
 	}
-	python, complete := interpreterOf(cmd, conf)
+	python, complete := interpreterOf(cmd, o.Conf)
 	if python, err = exec.LookPath(python); err != nil {
 		return fmt.Errorf("a PySpark script needs Python: install python3, or name an interpreter with --python: %w", err)
 	}
 	if !complete {
 		o.Requirements = regexp.MustCompile(sparkRequirement).ReplaceAllString(requirements, "") +
 			udf.PySparkRequirements + "\nimportlib-metadata"
-	}
-	if weir, err := os.Executable(); err == nil && !cmd.Flags().Changed("engine") {
-		end := slices.Index(append(slices.Clone(os.Args), "--"), "--")
-		o.AsDAG = slices.Concat([]string{weir}, os.Args[1:end], []string{"--engine=airflow"}, os.Args[end:])
 	}
 	text, err := json.Marshal(o)
 	if err != nil {

@@ -2,6 +2,7 @@ package pyspark
 
 import (
 	"cmp"
+	_ "embed"
 	"fmt"
 	"maps"
 	"os"
@@ -9,12 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/weirstream/weir/cmd/weir/source"
-	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/project"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/python"
@@ -48,8 +49,18 @@ func IsScript(cmd *cobra.Command, path string) (bool, error) {
 	return true, nil
 }
 
-// importsSpark asks kind.py, in the interpreter that would read the file's DAGs. That reader reports any failure.
+// importsSpark is false after any failure, which the reader of DAGs then reports.
 func importsSpark(cmd *cobra.Command, path string) bool {
+	words := kindCommand(cmd, "read", path)
+	out, _ := exec.CommandContext(cmd.Context(), words[0], words[1:]...).Output()
+	return strings.HasSuffix(string(out), "script\n")
+}
+
+//go:embed kind.py
+var kindProgram string
+
+// kindCommand returns the command of kind.py, in the interpreter that would read the file's DAGs.
+func kindCommand(cmd *cobra.Command, action, path string) []string {
 	interpreter := value(cmd, "python")
 	if c, _ := config.Find(filepath.Dir(path)); c != nil {
 		interpreter = cmp.Or(interpreter, project.AirflowReader(c).Python)
@@ -58,40 +69,52 @@ func importsSpark(cmd *cobra.Command, path string) bool {
 	if err != nil {
 		interpreter, _ = interpreterOf(cmd, nil)
 	}
-	dir, err := unpack()
-	defer os.RemoveAll(dir)
-	if err != nil {
-		return false
+	const start = "import sys; sys.path = [p for p in sys.path if p]; exec(sys.argv.pop(1))" // without the current folder
+	return []string{interpreter, "-B", "-c", start, kindProgram, action, path}
+}
+
+// A fallback has the commands for a DAG file that was taken for a script, because its import of Airflow is hidden.
+type fallback struct {
+	Test []string `json:"test"` // succeeds if loading the file imports Airflow
+	Run  []string `json:"run"`
+}
+
+// fallbackOf returns nil if the command line has a flag that only a script takes.
+func fallbackOf(cmd *cobra.Command, path string) *fallback {
+	weir, err := os.Executable()
+	if err != nil || slices.ContainsFunc(append(ownFlags(), "engine", "name"), cmd.Flags().Changed) {
+		return nil
 	}
-	args := []string{filepath.Join(dir, "weir_launcher", "kind.py"), path, "."}
-	args = append(args, filepath.SplitList(os.Getenv("PYTHONPATH"))...)
-	out, _ := exec.CommandContext(cmd.Context(), interpreter, args...).Output()
-	return strings.HasSuffix(string(out), "script\n")
+	end := slices.Index(append(slices.Clone(os.Args), "--"), "--")
+	return &fallback{
+		Test: kindCommand(cmd, "load", path),
+		Run:  slices.Concat([]string{weir}, os.Args[1:end], []string{"--engine=airflow"}, os.Args[end:]),
+	}
 }
 
 // Run runs the script args[0] with the other arguments. On Weir's engine, it returns only if Python does not start.
 func Run(cmd *cobra.Command, args []string) error {
+	dag := fallbackOf(cmd, args[0])
+	err := run(cmd, args, dag)
+	if dag != nil && exec.CommandContext(cmd.Context(), dag.Test[0], dag.Test[1:]...).Run() == nil {
+		return syscall.Exec(dag.Run[0], dag.Run, os.Environ())
+	}
+	return err
+}
+
+func run(cmd *cobra.Command, args []string, dag *fallback) error {
 	file, given, err := settings(cmd)
 	if err != nil {
 		return err
 	}
-	functions, c, err := python.ForSession()
+	conf, requirements, err := python.ForScript(args[0])
 	if err != nil {
 		return err
-	}
-	conf := map[string]string{}
-	if c != nil {
-		conf = c.Language.Values()
-		conf[dialect.ZoneKey] = c.Language.ZoneName()
 	}
 	maps.Copy(conf, file)
 	maps.Copy(conf, given)
 	if value(cmd, "engine") == "spark" {
 		return submit(cmd, args, conf, file)
 	}
-	var requirements string
-	if functions != nil {
-		requirements = functions.Requirements
-	}
-	return launch(cmd, args, conf, requirements)
+	return launch(cmd, args, order{Conf: conf, DAG: dag}, requirements)
 }

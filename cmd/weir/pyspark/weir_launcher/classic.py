@@ -53,6 +53,16 @@ def configure_sessions(address: str, conf: dict[str, str], on_session: Callable[
     pyspark.sql.SparkSession.Builder._validate_startup_urls = lambda self: None  # it refuses a master
 
 
+class SessionClass(type):
+    """The client's session does not descend from the classes that scripts import."""
+
+    def __call__(cls, sparkContext: Any, *args: Any, **options: Any) -> Any:
+        return sparkContext if isinstance(sparkContext, SparkSession) else sparkContext._session
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        return isinstance(instance, SparkSession)
+
+
 def add_context() -> None:
     def missing(self: Any, name: str) -> Any:
         if name in ("_jvm", "_jconf", "newSession"):
@@ -64,16 +74,16 @@ def add_context() -> None:
             raise refusal("DataFrame._jdf")
         return find_column(self, name)
 
-    def session_of(owner: Any) -> Any:
-        return owner if isinstance(owner, SparkSession) else owner._session
-
     find_column, DataFrame.__getattr__, DataFrame.rdd = DataFrame.__getattr__, column, property(RDD)
     SparkSession.__getattr__ = missing
     SparkSession.sparkContext = SparkSession._sc = property(SparkContext._of)
     SparkSession._jsc = property(lambda self: self.sparkContext._jsc)
     SparkSession._jsparkSession = property(JavaSparkSession)
-    for entry in (pyspark.sql.SparkSession, pyspark.sql.SQLContext):
-        entry.__new__ = lambda cls, sparkContext, *args, **options: session_of(sparkContext)
+    for name in ("SparkSession", "SQLContext"):
+        entry = getattr(pyspark.sql, name)
+        replacement = SessionClass(name, (entry,), {"__module__": "pyspark.sql"})
+        setattr(pyspark.sql, name, replacement)
+        setattr(sys.modules[entry.__module__], name, replacement)
     modules: dict[str, dict[str, Any]] = {
         "pyspark": {"SparkContext": SparkContext, "SparkFiles": SparkFiles, "RDD": RDD},
         "pyspark.context": {"SparkContext": SparkContext},
@@ -106,6 +116,11 @@ def analyze_early() -> None:
                 raise ValueError(f"hadoopConf of forPath is not supported: set spark.hadoop.{key} for the session")
         return analyzed(for_path(sparkSession, path))
 
+    def select_name(self: Any, *columns: Any) -> Any:
+        frame = select(self, *columns)
+        return analyzed(frame) if len(columns) == 1 and isinstance(columns[0], str) else frame
+
+    select, DataFrame.select = DataFrame.select, select_name
     DataFrameReader._df = lambda self, plan: analyzed(read(self, plan))
     DeltaTable.forPath = staticmethod(open_path)
     DeltaTable.forName = staticmethod(lambda *args, **options: analyzed(for_name(*args, **options)))

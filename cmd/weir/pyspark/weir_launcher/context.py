@@ -72,9 +72,9 @@ class JavaSparkSession(Partial):
 class SparkFiles:
     @staticmethod
     def get(filename: str) -> str:
-        for path in SparkConf().get("spark.files", "").split(","):
+        for path in SparkSession.active().conf.get("spark.files", "").split(","):
             if os.path.basename(path) == filename:
-                return path
+                return os.path.abspath(path)
         raise FileNotFoundError(f"{filename} is not among the --files of weir run")
 
 
@@ -107,6 +107,17 @@ class SparkContext(Partial):
         return SparkConf().setAll(self._session.conf.getAll.items())
 
     _conf = property(getConf)
+
+    def addFile(self, path: str, recursive: bool = False) -> None:
+        if not os.path.exists(path := path.removeprefix("file:")):
+            raise FileNotFoundError(f"{path} is not a file on this machine, and Weir can add no other")
+        files = self._session.conf.get("spark.files", "")
+        self._session.conf.set("spark.files", f"{files},{os.path.abspath(path)}".lstrip(","))
+
+    def addPyFile(self, path: str) -> None:
+        self.addFile(path)
+        path = os.path.abspath(path.removeprefix("file:"))
+        sys.path.insert(1, os.path.dirname(path) if path.endswith(".py") else path)
 
     def broadcast(self, value: Any) -> Any:
         """The value is pickled with each UDF that uses it, for a process that lacks this module."""

@@ -17,25 +17,28 @@ FOLDER = os.path.dirname(os.path.dirname(__file__))
 
 
 def main() -> None:
+    with open(os.path.join(FOLDER, "order.json"), encoding="utf-8") as file:
+        order = json.load(file)
+    dag_file = DAGFile(order["dag"])
     try:
-        with open(os.path.join(FOLDER, "order.json"), encoding="utf-8") as file:
-            order = json.load(file)
         if order["requirements"]:
             enter_environment(order)
         sys.path += [path for path in order.get("packages", ()) if path not in sys.path]
-        server = Server(order)
-        dag_file = DAGFile(order["as_dag"], server)
+        server = dag_file.server = Server(order)
         from . import load
 
         load.client(order["client"])  # while the server starts
         from . import classic
 
         classic.install(server.address(), order["conf"], dag_file.rule_out)
+    except (Exception, SystemExit):
+        dag_file.test()
+        raise
     finally:
         shutil.rmtree(FOLDER, ignore_errors=True)
     sys.meta_path.insert(0, dag_file)
     sys.path[:1], sys.argv = order["path"], sys.argv[1:]
-    run(os.path.abspath(sys.argv[0]))
+    run(os.path.abspath(sys.argv[0]), dag_file)
 
 
 def enter_environment(order: dict[str, Any]) -> None:
@@ -94,20 +97,33 @@ class Server:
 class DAGFile:
     """Hands a file back to weir if it imports Airflow before it has a session, in a way that kind.py cannot see."""
 
-    def __init__(self, command: list[str] | None, server: Server) -> None:
-        self.command, self.server, self.folder, self.env = command, server, os.getcwd(), dict(os.environ)
+    def __init__(self, commands: dict[str, list[str]] | None) -> None:
+        self.commands, self.folder, self.env = commands, os.getcwd(), dict(os.environ)
+        self.server: Server | None = None
 
     def rule_out(self) -> None:
-        self.command = None
+        self.commands = None
 
     def find_spec(self, name: str, path: object, target: object = None) -> None:
-        if name == "airflow" and self.command:
+        if name == "airflow" and self.commands:
+            self.hand_back(self.commands["run"])
+
+    def test(self) -> None:
+        """Follows a failure that a DAG file need not have in its own interpreter and folder."""
+        if self.commands:
+            done = subprocess.run(self.commands["test"], cwd=self.folder, env=self.env, input=b"", capture_output=True)
+            if done.returncode == 0:
+                self.hand_back(self.commands["run"])
+
+    def hand_back(self, command: list[str]) -> None:
+        if self.server:
             self.server.stop()
-            os.chdir(self.folder)
-            os.execve(self.command[0], self.command, self.env)
+        shutil.rmtree(FOLDER, ignore_errors=True)
+        os.chdir(self.folder)
+        os.execve(command[0], command, self.env)
 
 
-def run(script: str) -> None:
+def run(script: str, dag_file: DAGFile) -> None:
     """Unlike runpy, it leaves the script as __main__, for the threads that outlast it."""
     module = sys.modules["__main__"] = types.ModuleType("__main__")
     module.__file__ = script
@@ -116,6 +132,8 @@ def run(script: str) -> None:
             code = compile(file.read(), script, "exec", dont_inherit=True)
         exec(code, vars(module))
     except (Exception, KeyboardInterrupt) as error:
+        if isinstance(error, (ImportError, FileNotFoundError)) or error.args == ("WEIR_DAG_FOLDER",):
+            dag_file.test()
         frames = error.__traceback__.tb_next if error.__traceback__ else None
         sys.excepthook(type(error), error.with_traceback(frames), frames)
         sys.exit(130 if isinstance(error, KeyboardInterrupt) else 1)
