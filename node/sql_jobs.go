@@ -162,6 +162,9 @@ func (j sqlJobs) succeed(
 	}
 	next, err := j.open(ctx, s.PackHash)
 	lake := func(context.Context) (string, error) { return j.c.Lake() }
+	if err == nil && next.MicroBatches {
+		err = j.c.checkSpeaks(ctx, control.MicroBatches, "run PySpark streams or sql.output-mode")
+	}
 	if err == nil {
 		next, err = next.With(ctx, s.Params, lake)
 	}

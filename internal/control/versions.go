@@ -20,8 +20,8 @@ type Versions struct {
 // since 15 writers report their progress, and the jobs below a shared table checkpoint in rounds,
 // since 16 a changed output can be derived, continued or renamed, since 17 an SQL job may have join orders,
 // an aggregate may keep the row ids of its view, and a graph describes the keys of SQL operators,
-// since 18 tokens and users have IDs, and sessions can be ended.
-func Speaks() Versions { return Versions{1, Identities} }
+// since 18 tokens and users have IDs, and sessions can be ended, since 19 a job may have a lease and micro-batches.
+func Speaks() Versions { return Versions{1, MicroBatches} }
 
 // The versions since which there is something that is left out before.
 const (
@@ -45,6 +45,7 @@ const (
 	Identities     = 18
 	ProjectGrants  = 18
 	Erasures       = 18
+	MicroBatches   = 19
 )
 
 // OrFirst returns v, or what a process speaks that does not know of versions.

@@ -111,7 +111,7 @@ type JobOptions struct {
 	Autoscale *Autoscale `json:"autoscale,omitempty" since:"14"` // nil: the parallelism is fixed
 
 	// Lease, unless it is 0, ends the job when its client has not renewed it for so long.
-	Lease time.Duration `json:"lease,omitempty" since:"18"`
+	Lease time.Duration `json:"lease,omitempty" since:"19"`
 }
 
 // A LeaseAction is what the client of a job with a lease does to it.

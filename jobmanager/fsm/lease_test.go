@@ -1,0 +1,20 @@
+package fsm
+
+import (
+	"encoding/json"
+	"testing"
+	"time"
+)
+
+// The entry is frozen as protocol version 19 writes it, but for its plan.
+func TestLeaseEntry(t *testing.T) {
+	var c Command
+	if err := json.Unmarshal([]byte(`{"submit":{"job":{"pipeline":"q","options":{"lease":30000000000}}}}`), &c); err != nil {
+		t.Fatal(err)
+	}
+	c.Submit.Job.Plan = plan(t, 8)
+	l := newRecordsLog(t)
+	if got := l.Job(l.do("", c).Job).Options.Lease; got != 30*time.Second || c.Since() != 19 {
+		t.Errorf("got the lease %v since version %d", got, c.Since())
+	}
+}
