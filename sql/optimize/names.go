@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -50,6 +51,9 @@ func Hash(parts ...string) string {
 // ShortHash is the number of a hash's characters that a name has.
 const ShortHash = 12
 
+// stagingTable matches the table in the checkpoint location of a PySpark stream. Its path is too long for a name.
+var stagingTable = regexp.MustCompile(`/_weir/[-0-9a-f]{36}/batches($|\?)`)
+
 // named names the nodes. Sources and sinks keep the names of their tables. The name of another node has its kind, its
 // first table and a hash of what its state depends on, so equal names stand for equal state.
 func (g *graph) named() *graph {
@@ -67,6 +71,9 @@ func (g *graph) named() *graph {
 		if isView {
 			view.Fingerprint = m.All
 			op, label, hash = view, view.Table, m.All
+			if stagingTable.MatchString(label) {
+				label = "batches"
+			}
 		}
 		n := with(was, op, inputs...)
 		if n.Name == "" || isView {
