@@ -148,22 +148,24 @@ func (c *Catalog) EmptyTrash(ctx context.Context, keep time.Duration) error {
 		if err != nil || !dropped.Before(before) { // what somebody else put there stays
 			continue
 		}
-		if c.folder != "" {
-			if err := os.RemoveAll(filepath.Join(c.folder, trash, name)); err != nil {
-				return err
-			}
-			continue
-		}
-		var paths []string
-		for info, err := range c.store.List(ctx, trash+name+"/", "") {
-			if err != nil {
-				return err
-			}
-			paths = append(paths, info.Path)
-		}
-		if err := each(ctx, paths, c.store.Delete); err != nil {
+		if err := c.DeleteFolder(ctx, trash+name); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// DeleteFolder deletes a folder of the lake for good. It must hold no table that has a name.
+func (c *Catalog) DeleteFolder(ctx context.Context, folder string) error {
+	if c.folder != "" {
+		return os.RemoveAll(filepath.Join(c.folder, folder))
+	}
+	var paths []string
+	for info, err := range c.store.List(ctx, folder+"/", "") {
+		if err != nil {
+			return err
+		}
+		paths = append(paths, info.Path)
+	}
+	return each(ctx, paths, c.store.Delete)
 }

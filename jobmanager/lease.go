@@ -23,6 +23,9 @@ func (m *Manager) checkLease(s *Submission) error {
 	if lease := s.Options.Lease; lease != 0 && lease < time.Second {
 		return fmt.Errorf("the lease %v is too short: want at least a second, in nanoseconds", lease)
 	}
+	if s.Anchor != "" && s.Options.Lease == 0 {
+		return errors.New("only a job with a lease can have an anchor")
+	}
 	if live := m.machine.job(s.Replaces); live != nil && live.Options.Lease != s.Options.Lease {
 		return errors.New("an upgrade cannot change the lease of a job: stop the job first")
 	}

@@ -440,6 +440,11 @@ func (c *Cluster) run(ctx context.Context, r RunRequest, old *fsm.Job) (_ datafl
 		id, err = c.submit(ctx, r, s)
 		return err
 	})
+	if err == nil && r.Anchor != "" {
+		if err := (anchors{c}).note(ctx, s.Pipeline, r.Anchor); err != nil {
+			c.opts.Log.Warn("the job's checkpoints may outlive its anchor", "job", id, "err", err)
+		}
+	}
 	return id, err
 }
 

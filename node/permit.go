@@ -105,6 +105,9 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 	name := secret.WithoutLogin(d.Name)
 	switch d.Kind {
 	case spec.LakeTable:
+		if p.ownsStream(d.Name) {
+			break
+		}
 		table := p.lake.inLake(d.Name)
 		if len(table) == 0 {
 			err = p.mayFiles(d.Name, need)
@@ -126,6 +129,15 @@ func (p *Permit) May(ctx context.Context, does string, d spec.Dataset, need cata
 		return fmt.Errorf("%s %s: %w", does, name, err)
 	}
 	return nil
+}
+
+// ownsStream reports whether a location is in the temporary folder of one of the person's own streams.
+func (p *Permit) ownsStream(location string) bool {
+	if !catalog.InStreamFolder(p.who, strings.Join(p.lake.inLake(location), "/")) || strings.Contains(location, "{") {
+		return false
+	}
+	place, err := reachOf(location)
+	return err == nil && catalog.InStreamFolder(p.who, strings.TrimPrefix(place, realPlace(string(p.lake))))
 }
 
 func (p *Permit) mayTable(ctx context.Context, table []string, need catalog.Right) error {

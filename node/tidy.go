@@ -40,7 +40,7 @@ func (c *Cluster) keepTidy() (end func()) {
 		now := clock.Wall().Now()
 		err := c.prune(ctx, now)
 		if n%passes == 1 { // also in a process that never runs for long
-			err = errors.Join(err, c.tidyLogs(ctx, now.Add(-logsFor)))
+			err = errors.Join(err, c.tidyLogs(ctx, now.Add(-logsFor)), anchors{c}.tidy(ctx, now))
 		}
 		if before := now.Add(-sharedFor); n%passes == 0 {
 			err = errors.Join(err, c.tidy(ctx, before), c.tidySchedules(ctx, before), c.emptyTrash(ctx), c.Jobs.TidyImports(ctx, before))
@@ -192,7 +192,7 @@ func (c *Cluster) tidySchedules(ctx context.Context, before time.Time) error {
 	return nil
 }
 
-// emptyTrash deletes the files of tables that were dropped long ago, if this job manager leads.
+// emptyTrash deletes the files of tables that were dropped long ago and of killed streams, if this job manager leads.
 func (c *Cluster) emptyTrash(ctx context.Context) error {
 	if c.decides.Verify() != nil {
 		return nil
@@ -201,7 +201,7 @@ func (c *Cluster) emptyTrash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return names.EmptyTrash(ctx, cmp.Or(c.opts.KeepDropped, keepDropped))
+	return errors.Join(names.EmptyTrash(ctx, cmp.Or(c.opts.KeepDropped, keepDropped)), names.ExpireStreams(ctx))
 }
 
 // schedulesFolder has all that is kept for schedules beside the log.

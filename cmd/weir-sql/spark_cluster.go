@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/target"
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
@@ -50,6 +51,11 @@ func sparkCluster(cmd *cobra.Command, lake string, private bool) connect.Cluster
 type streamCluster struct {
 	lake   string
 	client func() *api.Client
+}
+
+func (c streamCluster) Me(ctx context.Context) (catalog.Person, error) {
+	me, err := c.client().Me(ctx, api.MeParams{})
+	return catalog.Person{Name: me.Name, ID: me.ID}, clusterError(err)
 }
 
 func (c streamCluster) Submit(ctx context.Context, script string, r api.JobRequest) (string, error) {

@@ -100,6 +100,9 @@ type Request struct {
 
 	// MustResume refuses the job if it would start without a checkpoint.
 	MustResume bool `json:"must_resume,omitempty"`
+	// Anchor is a folder with files, for a job with a lease. If the job manager sees it, then it deletes the pipeline's
+	// checkpoints a week after the folder is gone.
+	Anchor string `json:"anchor,omitempty"`
 
 	// FromLastCheckpoint lets an upgrade start from the last completed checkpoint, if the next one stalls for 30 s.
 	FromLastCheckpoint bool `json:"from_last_checkpoint,omitempty"`

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/catalog"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/duration"
@@ -24,9 +22,7 @@ import (
 
 const (
 	checkpointsSetting = "spark.sql.streaming.checkpointLocation"
-	// temporaryCheckpoints is a folder of the lake, because that is the one place that all nodes reach.
-	temporaryCheckpoints = "_streams"
-	staticRefreshEvery   = time.Minute
+	staticRefreshEvery = time.Minute
 )
 
 // stagingProperties keep the history of a staging table short. The versions that wait are kept all the same.
@@ -59,9 +55,6 @@ func (s *session) startQuery(ctx context.Context, m *wire.WriteStream) (*wire.Wr
 	})
 	if err == nil {
 		err = all.makeWay(&o)
-	}
-	if err == nil {
-		o.Cluster, err = s.server.Cluster(s.token)
 	}
 	if err == nil {
 		q.Query, err = lifecycle.Start(ctx, o)
@@ -110,6 +103,9 @@ func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Optio
 	if err := q.chooseSink(r, &m, options, o.Name); err != nil {
 		return o, err
 	}
+	if o.Cluster, err = r.server.Cluster(r.token); err != nil {
+		return o, err
+	}
 	if err := q.locate(r, &o, options.take("checkpointLocation")); err != nil {
 		return o, err
 	}
@@ -156,23 +152,21 @@ func triggerInterval(m *wire.WriteStream) (time.Duration, error) {
 }
 
 // locate opens the checkpoint location. given may be empty.
-func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) error {
-	lake, _ := r.lakeFolder()
-	root, _ := r.config.get(checkpointsSetting)
-	temporary := given == "" && root == ""
+func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) (err error) {
+	if root, _ := r.config.get(checkpointsSetting); given == "" && root != "" {
+		given = root + "/" + cmp.Or(o.Name, uuid.NewString())
+	}
+	at, name := "", cmp.Or(o.Name, q.sink)
 	switch {
 	case given != "":
-	case root != "":
-		given = root + "/" + cmp.Or(o.Name, uuid.NewString())
+		if at, err = r.location(given); err == nil {
+			name, err = filepath.Base(at), r.mayCheckpointAt(at)
+		}
 	case slices.Contains([]string{foreachBatchSink, "console", "memory", "noop"}, q.sink):
-		given = lake + "/" + temporaryCheckpoints + "/" + uuid.NewString()
+		at, err = r.temporaryCheckpoint(o)
 	default:
-		return wire.Analysisf("CHECKPOINT_LOCATION_NOT_SPECIFIED",
+		err = wire.Analysisf("CHECKPOINT_LOCATION_NOT_SPECIFIED",
 			"checkpointLocation must be specified: set that option, or %s", checkpointsSetting)
-	}
-	at, err := r.location(given)
-	if err == nil && !temporary {
-		err = r.mayCheckpointAt(at)
 	}
 	if err != nil {
 		return err
@@ -182,13 +176,29 @@ func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) 
 	if err != nil {
 		return err
 	}
-	name := at
-	if temporary {
-		name = cmp.Or(o.Name, q.sink)
-		o.Discard = func(ctx context.Context) error { return discardCheckpoint(ctx, store, at) }
+	if o.Location, err = lifecycle.OpenLocation(r.ctx, store, at, name, r.key.user); err != nil {
+		return err
 	}
-	o.Location, err = lifecycle.OpenLocation(r.ctx, store, at, filepath.Base(name), r.key.user)
+	o.Anchor, err = r.jobLocation(at + "/" + o.Location.Anchor())
 	return err
+}
+
+// temporaryCheckpoint returns a new location in the lake, and sets o.Discard.
+func (r *request) temporaryCheckpoint(o *lifecycle.Options) (string, error) {
+	who, err := o.Cluster.Me(r.ctx)
+	if err != nil {
+		return "", lifecycle.NeedsCluster(err)
+	}
+	lake, _ := r.lakeFolder()
+	names, err := catalog.Open(context.WithoutCancel(r.ctx), cmp.Or(r.server.SQL.Lake, lake), clock.Wall())
+	if err != nil {
+		return "", err
+	}
+	folder := catalog.StreamFolder(who, uuid.NewString())
+	o.Discard = func(ctx context.Context) error { // the cluster expires only the folders in its own lake
+		return errors.Join(names.DeleteFolder(ctx, folder), names.ExpireStreams(ctx))
+	}
+	return lake + "/" + folder, nil
 }
 
 // mayCheckpointAt asks for the grants of the database in whose folder a location of a shared server lies.
@@ -211,20 +221,6 @@ func (r *request) mayCheckpointAt(at string) error {
 	lake, _ := r.lakeFolder()
 	database, _, _ := strings.Cut(strings.TrimPrefix(catalog.Canonical(at), lake+"/"), "/")
 	return rights.May(who, database, catalog.Create, catalog.Modify)
-}
-
-func discardCheckpoint(ctx context.Context, store deltalake.Store, at string) error {
-	if filepath.IsAbs(at) { // the store would leave the folders
-		return os.RemoveAll(at)
-	}
-	var files []string
-	for info, err := range store.List(ctx, "", "") {
-		if err != nil {
-			return err
-		}
-		files = append(files, info.Path)
-	}
-	return deltalake.DeleteAll(ctx, store, files)
 }
 
 // stopAfter runs a task that lasts as long as the query, which fails with it.

@@ -142,7 +142,7 @@ def test_a_second_script_fences_the_first(stream: Stream, cluster: Weir, tmp_pat
 
 def test_the_manager_and_the_sinks_console_and_memory(stream: Stream, cluster: Weir, capsys: Any) -> None:
     spark, streams = stream.spark, stream.spark.streams
-    temporary = set(cluster.lake.glob("_streams/*"))
+    temporary = set(cluster.lake.glob("_catalog/.streams/*"))
     writer = stream.frame().writeStream.format("memory").queryName("numbers")
     query = writer.start()
     with pytest.raises(errors.IllegalArgumentException, match="already active"):
@@ -161,7 +161,7 @@ def test_the_manager_and_the_sinks_console_and_memory(stream: Stream, cluster: W
     count = stream.frame().groupBy().count().writeStream.outputMode("complete").format("console")
     assert count.trigger(availableNow=True).start().awaitTermination(PATIENCE)
     assert f"Batch: 0\n{'-' * 43}\n+-----+\n|count|\n+-----+\n|    3|\n+-----+\n" in capsys.readouterr().out
-    assert set(cluster.lake.glob("_streams/*")) == temporary
+    assert set(cluster.lake.glob("_catalog/.streams/*")) == temporary
 
 
 def test_an_empty_partition_is_caught_up(stream: Stream, cluster: Weir) -> None:

@@ -89,6 +89,14 @@ func OpenLocation(ctx context.Context, store deltalake.Store, at, name, user str
 // Staging returns the path of the table of batches within the location.
 func (l *Location) Staging() string { return path.Join(path.Dir(identityFile), l.ID, stagingFolder) }
 
+// Anchor returns a folder within the location that has files from the first claim until the location is deleted.
+func (l *Location) Anchor() string { return path.Join(path.Dir(l.Staging()), runsFolder) }
+
+// touch guards the location against Spark. Its time keeps a temporary one from expiring.
+func (l *Location) touch(ctx context.Context) error {
+	return l.root.Put(ctx, sparkMetadata, []byte(sparkGuard))
+}
+
 // claim makes this run the owner. When it returns, Check fails for all earlier ones.
 func (l *Location) claim(ctx context.Context) (err error) {
 	defer func() {
@@ -96,7 +104,7 @@ func (l *Location) claim(ctx context.Context) (err error) {
 			err = ErrFenced
 		}
 	}()
-	if err := l.root.Put(ctx, sparkMetadata, []byte(sparkGuard)); err != nil {
+	if err := l.touch(ctx); err != nil {
 		return err
 	}
 	if l.isNew {

@@ -16,6 +16,7 @@ import (
 
 // A fakeCluster has one job without sources, which takes checkpoints only on demand.
 type fakeCluster struct {
+	Cluster
 	mu             sync.Mutex
 	job            model.Info
 	deferred, down bool

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
@@ -15,6 +16,8 @@ import (
 
 // Cluster is the REST API, as one user. Its calls may overlap.
 type Cluster interface {
+	// Me returns that user.
+	Me(ctx context.Context) (catalog.Person, error)
 	// Submit compiles and starts an SQL job, and returns its id.
 	Submit(ctx context.Context, script string, r model.Request) (string, error)
 	// Job returns a job by its id, or the newest one of a pipeline.
@@ -47,6 +50,7 @@ var restarts = model.Restart{Strategy: model.FailureRate, Failures: 3, Interval:
 type Options struct {
 	Cluster  Cluster
 	Location *Location
+	Anchor   string // Location.Anchor, as the cluster finds it
 	Log      *slog.Logger
 
 	Name    string   // may be empty
@@ -72,11 +76,16 @@ type Options struct {
 
 func (o *Options) staged() bool { return o.Output.Mode != "" }
 
+// NeedsCluster explains the failure of a query's first request.
+func NeedsCluster(err error) error {
+	return fmt.Errorf("a stream runs as a job on a cluster, so run weir dev or set --job-manager: %w", err)
+}
+
 // Start fences the earlier run of a query, and starts this one. It returns when rows that arrive later are sure to be
 // read, or after startPatience. The query lasts until it is stopped, and uses the values of ctx.
 func Start(ctx context.Context, o Options) (*Query, error) {
 	if _, err := o.Cluster.Job(ctx, o.Location.Pipeline); err != nil && !errors.Is(err, ErrNotFound) {
-		return nil, fmt.Errorf("a stream runs as a job on a cluster, so run weir dev or set --job-manager: %w", err)
+		return nil, NeedsCluster(err)
 	}
 	if err := o.Location.checkOutput(ctx, o.Output); err != nil {
 		return nil, err
@@ -134,7 +143,7 @@ func (s *supervisor) replaceJob(ctx context.Context) error {
 	if err := s.Prepare(ctx); err != nil {
 		return err
 	}
-	r := model.Request{Name: s.Location.Pipeline, MustResume: s.Location.Started}
+	r := model.Request{Name: s.Location.Pipeline, MustResume: s.Location.Started, Anchor: s.Anchor}
 	r.Options = model.JobOptions{Lease: lease, Restart: restarts, RetainOnCancel: s.Discard == nil}
 	r.Options.Checkpoint.Interval = s.Interval
 	if s.Finite && s.staged() && !s.Limited { // all input is one batch

@@ -143,7 +143,11 @@ func (s *supervisor) poll() error {
 	}
 	if since := now() - s.tidied; since >= noteEvery || since >= tidyEvery && s.queue.returned != nil {
 		s.tidied = now()
-		if err := s.queue.tidy(s.ctx); err != nil {
+		err := s.queue.tidy(s.ctx)
+		if err == nil && since >= noteEvery {
+			err = s.Location.touch(s.ctx)
+		}
+		if err != nil {
 			return err
 		}
 	}
