@@ -80,7 +80,8 @@ func (c streamCluster) Submit(ctx context.Context, script string, r api.JobReque
 	r.Pack = uploaded.Pack
 	made, err := c.client().RunJob(ctx, r)
 	if errors.Is(err, api.Refused) && r.MustResume { // its cure names flags that a script does not have
-		err = fmt.Errorf("the stream cannot continue, so undo its change or choose a new checkpointLocation: %w", err)
+		return "", fmt.Errorf("the stream cannot continue: %s. If a change of the query is the cause, undo it or choose a "+
+			"new checkpointLocation", strings.ReplaceAll(err.Error(), ": --allow-non-restored-state accepts that", ""))
 	}
 	return string(made.Job), clusterError(err)
 }

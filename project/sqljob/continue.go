@@ -126,6 +126,19 @@ func (p *planner) continueOutput(o output, old *output, r replay) {
 	}
 }
 
+// continueBatches places a view whose versions are micro-batches. As in Spark, it goes on with its state or not at all.
+// During a rebuild, its script would get the batches of the old query.
+func (p *planner) continueBatches(o output, old *output, why string, usable bool) {
+	p.take(model.WayContinue, why+", and it has an output mode")
+	c := p.newContinuation(o, old, p.replayOf(o))
+	input := c.inPlace(o.Inputs[0], old.Inputs[0])
+	if !usable || input == nil || !c.keepsLayout() || c.startsEmpty(input) {
+		p.refuse("in the output mode complete, the inputs, the aggregation and what follows it cannot change")
+		return
+	}
+	c.place(input, carriesState, c.carriedColumns())
+}
+
 // keepsKey reports whether both versions of the view find their rows by the same key.
 func (c *continuation) keepsKey() bool {
 	now, old := c.now, c.old

@@ -211,6 +211,14 @@ func (c *continuation) onward(n *plan.Node) *plan.Node {
 			return c.named(was.Name, n, n.Op, copied{})
 		}
 		return c.named(inGeneration(n.Name, c.generation), n, n.Op, copied{twice: c.hasRead(n)})
+	case plan.Updates: // it drops retractions, so the aggregation below it can go on
+		for _, was := range c.before {
+			if _, ok := was.Op.(plan.Updates); ok {
+				if kept := c.named(was.Name, n, n.Op, copied{}, c.inPlace(n.Inputs[0], was.Inputs[0])); kept != nil {
+					return kept
+				}
+			}
+		}
 	case plan.Values:
 		for _, was := range c.before {
 			if c.values[was].All == c.values[n].All && !c.belowEmpty {

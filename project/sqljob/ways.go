@@ -100,6 +100,10 @@ func (p *planner) create(o output) {
 // recompute places a view whose rows must be computed again. usable says that the nodes of the old view can run on.
 func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	named := p.facts.names(p.facts.LoseHistory, o.table)
+	if p.MicroBatches && old != nil && !named {
+		p.continueBatches(o, old, why, usable)
+		return
+	}
 	if usable && !named && p.derive(o, old, false) {
 		return
 	}
