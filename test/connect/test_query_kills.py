@@ -1,42 +1,48 @@
 # mypy: allow-untyped-decorators
-"""Kills the script, its server and the task manager under a foreachBatch. Run as a program, this is that script."""
+"""Kills the script, its server and the task manager under a foreachBatch."""
 
 import contextlib
 import json
 import os
 import random
-import sys
+import signal
+import subprocess
 import time
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import pytest
-from harness import Process, Weir, connect, eventually, free_port, rows
+from harness import PATIENCE, Process, Weir, eventually, free_port, rows
 from test_queries import Stream, rest
 
 pytestmark = pytest.mark.long
 KEYS = 7
 
-# It adds, so a row that came in two batches would count twice. Only the batch id makes it idempotent.
-MERGE = """MERGE INTO totals t
-USING (SELECT n % {keys} AS k, sum(n) AS total, count(*) AS seen FROM updates GROUP BY 1) s ON t.k = s.k
-WHEN MATCHED AND t.batch < {id} THEN UPDATE SET total = t.total + s.total, seen = t.seen + s.seen, batch = {id}
-WHEN NOT MATCHED THEN INSERT (k, total, seen, batch) VALUES (s.k, s.total, s.seen, {id})"""
+# The merge adds, so a row that came in two batches would count twice. Only the batch id makes it idempotent.
+# The column unguarded ignores that id, and is the negative control.
+SCRIPT = f"""
+import json, os, time
+from delta.tables import DeltaTable
+from pyspark.sql import SparkSession, functions as F
 
+spark = SparkSession.builder.getOrCreate()
+spark.sql("CREATE TABLE IF NOT EXISTS totals (k LONG, total LONG, seen LONG, unguarded LONG, batch LONG) USING DELTA")
 
-def script(remote: str) -> None:
-    def merge(batch: Any, number: int) -> None:
-        batch.createOrReplaceTempView("updates")
-        batch.sparkSession.sql(MERGE.format(keys=KEYS, id=number))
-        call = json.dumps([number, sorted(row.n for row in batch.collect())])
-        with open("calls", "ab", buffering=0) as calls:
-            calls.write(call.encode() + b"\n")
-        eventually("the test to let the batch return", lambda: not os.path.exists("hold"))
+def merge(batch, number):
+    sums = batch.groupBy(F.expr("n % {KEYS} AS k")).agg(F.sum("n").alias("total"), F.count("*").alias("seen"))
+    sums = sums.withColumn("unguarded", F.col("seen")).withColumn("batch", F.lit(number))
+    always = dict(unguarded="t.unguarded + s.seen")
+    once = dict(always, total="t.total + s.total", seen="t.seen + s.seen", batch="s.batch")
+    into = DeltaTable.forName(spark, "totals").alias("t").merge(sums.alias("s"), "t.k = s.k")
+    into.whenMatchedUpdate("t.batch < s.batch", once).whenMatchedUpdate(set=always).whenNotMatchedInsertAll().execute()
+    with open("calls", "ab", buffering=0) as calls:
+        calls.write(json.dumps([number, sorted(row.n for row in batch.collect())]).encode() + b"\\n")
+    while os.path.exists("hold"):
+        time.sleep(0.1)
 
-    with connect(remote) as spark:
-        spark.sql("CREATE TABLE IF NOT EXISTS totals (k BIGINT, total BIGINT, seen BIGINT, batch BIGINT) USING DELTA")
-        Stream(spark, Path.cwd()).start(merge).awaitTermination()
+numbers = spark.readStream.schema("n long").json("input").dropDuplicates(["n"])
+numbers.writeStream.foreachBatch(merge).start(checkpointLocation="orders").awaitTermination()
+"""
 
 
 class Rig:
@@ -44,10 +50,12 @@ class Rig:
 
     def __init__(self, weir: Weir, stack: contextlib.ExitStack) -> None:
         listen, self.join = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
-        self.weir, self.stack = Weir(weir.folder, weir.lake, weir.env | {"WEIR_JOB_MANAGER": listen}), stack
+        env = weir.env | {"WEIR_JOB_MANAGER": listen, "TMPDIR": str(weir.folder)}
+        self.weir, self.stack = Weir(weir.folder, weir.lake, env), stack
         self.stream, self.count = Stream(None, weir.folder), 0
         self.running: dict[str, Process] = {}
         (weir.folder / "calls").touch()
+        (weir.folder / "script.py").write_text(SCRIPT)
         stack.enter_context(self.weir.start("jobmanager", "--listen", listen, "--task-managers", self.join))
         eventually("the job manager", self.answers)
 
@@ -58,25 +66,31 @@ class Rig:
     def start(self, name: str) -> Process:
         if name == "task manager":
             return self.weir.start("taskmanager", "--job-manager", self.join, "--name", "worker")
-        if name == "server":
-            return self.weir.serve("--spark-private", "--dialect", "spark")
-        remote = self.running["server"].remote()
-        return Process(sys.executable, "-B", __file__, remote, cwd=self.weir.folder, env=self.weir.env)
+        return self.weir.start("run", "--engine", "weir", "--lake", self.weir.lake, "script.py")
 
     def revive(self) -> None:
-        """Starts what is missing. A server whose script is gone stays, for the next script to fence."""
+        """Starts what is missing. The server of a killed script may still be stopping its stream."""
         if "script" in self.running and self.running["script"].popen.poll() is not None:
-            assert "has failed" in self.running.pop("script").output()  # after too many restarts
-        for name in "task manager", "server", "script":
+            output = self.running.pop("script").output()
+            assert "has failed" in output or "add task managers" in output  # after many restarts, or too soon after one
+        for name in "task manager", "script":
             if name not in self.running:
                 self.running[name] = self.stack.enter_context(self.start(name))
 
-    def kill(self, *names: str) -> None:
-        for name in names:
+    def server(self) -> int:
+        self.revive()
+        command = "pgrep", "-P", str(self.running["script"].popen.pid), "weir-sql"
+        return int(subprocess.run(command, capture_output=True, check=False).stdout or 0)
+
+    def kill(self, name: str) -> None:
+        if name != "server":
             self.running.pop(name).kill()
+            return
+        os.kill(eventually("the server", self.server), signal.SIGKILL)
+        assert self.running.pop("script").popen.wait(PATIENCE) != 0
 
     def feed(self) -> None:
-        self.stream.add(*range(self.count, self.count + 20))
+        self.stream.add(*range(self.count, self.count + 20), self.count // 2)  # Only the state drops the last one.
         self.count += 20
 
     def calls(self) -> list[Any]:
@@ -97,15 +111,11 @@ def rig(weir: Weir) -> Iterator[Rig]:
         yield Rig(weir, stack)
 
 
-@pytest.mark.parametrize("server", ["killed too", "loses its input"])
-def test_a_stream_stops_with_its_script(rig: Rig, server: str) -> None:
+@pytest.mark.parametrize("victim", ["script", "server"])
+def test_a_stream_stops_with_its_script(rig: Rig, victim: str) -> None:
     rig.catch_up()
     assert rig.stream.job(rig.weir)["end-time"] < 0
-    if server == "killed too":
-        rig.kill("server", "script")
-    else:
-        rig.kill("script")
-        rig.running.pop("server").popen.communicate()
+    rig.kill(victim)
     eventually("the job to end", lambda: rig.stream.job(rig.weir)["end-time"] > 0)
     rig.catch_up()
 
@@ -114,11 +124,11 @@ def test_thirty_kills_lose_and_double_nothing(rig: Rig) -> None:
     choice, hold = random.Random(5), rig.weir.folder / "hold"
     hold.touch()  # The first kill comes between a merge and the record of its return.
     rig.catch_up()
-    for i, victims in enumerate([["script"], ["server", "script"], ["task manager"]] * 10):
-        for _ in range(choice.randrange(1, 10)):
+    for i, victim in enumerate(["script", "server", "task manager"] * 10):
+        for _ in range(choice.randrange(1, 8)):
             rig.feed()
             time.sleep(choice.uniform(0, 0.4))
-        rig.kill(*victims)
+        rig.kill(victim)
         hold.unlink(missing_ok=True)
         rig.revive()
         if i % 4 != 2:  # Otherwise the next kill comes during the recovery.
@@ -133,8 +143,8 @@ def test_thirty_kills_lose_and_double_nothing(rig: Rig) -> None:
     assert sorted(n for numbers in batches.values() for n in numbers) == list(range(rig.count))
     with rig.weir.session() as spark:
         of_key = [range(k, rig.count, KEYS) for k in range(KEYS)]
-        assert rows(spark.table("totals").drop("batch")) == [(k, sum(ns), len(ns)) for k, ns in enumerate(of_key)]
-
-
-if __name__ == "__main__":
-    script(sys.argv[1])
+        totals = rows(spark.table("totals"))
+    assert [row[:3] for row in totals] == [(k, sum(ns), len(ns)) for k, ns in enumerate(of_key)]
+    unguarded = sum(row[3] for row in totals)
+    assert unguarded > rig.count
+    print(f"{rig.count} rows, {len(batches)} batches, {len(calls)} calls, {unguarded} rows without the batch id")
