@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/lifecycle"
 	"github.com/weirstream/weir/sql/connect/wire"
@@ -240,7 +241,24 @@ func (q *streamingQuery) fillMemoryTable(r *request) error {
 		return err
 	}
 	defer rows.Close()
+	parts := []*sql.Result{rows}
+	if q.job.mode != "complete" {
+		earlier, err := r.run(sqltext.SelectAll(&syntax.TableName{Name: syntax.NewName(q.memoryRows())}))
+		if err != nil {
+			return err
+		}
+		defer earlier.Close()
+		parts = []*sql.Result{earlier, rows}
+	}
 	q.dropMemory()
-	q.dropMemory, err = r.sql.Keep(r.ctx, q.memoryRows(), rows.Schema, rows.Batches(r.ctx))
+	q.dropMemory, err = r.sql.Keep(r.ctx, q.memoryRows(), rows.Schema, func(yield func(*column.Batch, error) bool) {
+		for _, part := range parts {
+			for b, err := range part.Batches(r.ctx) {
+				if !yield(b, err) {
+					return
+				}
+			}
+		}
+	})
 	return err
 }

@@ -124,7 +124,6 @@ func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Optio
 	job := q.job
 	o.Script, o.Sources, o.Sink, o.Watermarked, o.Limited = job.script, job.sources, job.sink, job.watermarked, job.limited
 	o.Prepare = func(ctx context.Context) error { return q.session.do(ctx, job.prepare) }
-	o.Whole = job.mode == "complete" || q.sink == "memory"
 	if q.sink == "memory" && job.mode != "complete" && o.Location.Started {
 		return o, wire.Analysisf("", "the sink memory cannot recover from %s: delete it to start over", o.Location.Path)
 	}

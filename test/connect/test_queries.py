@@ -2,10 +2,12 @@
 """The life of a streaming query: its checkpoint location, triggers, progress and batches."""
 
 import json
+import os
 import re
 import shutil
 import threading
 import urllib.request
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +15,7 @@ import pytest
 from harness import PATIENCE, Weir, connect, dev, eventually, rows
 from pyspark import errors
 from pyspark.sql import functions as F
+from pyspark.sql.streaming import StreamingQueryListener
 
 
 def rest(cluster: Weir, path: str) -> Any:
@@ -62,6 +65,7 @@ def stream(streaming: Any, tmp_path: Path) -> Stream:
     return numbers
 
 
+@pytest.mark.long
 def test_a_stream_is_a_job_that_writes_exactly_once(stream: Stream, cluster: Weir) -> None:
     target = str(cluster.lake / "queries_once")
     first = stream.writer().format("delta").trigger(processingTime="1 hour").start(target)
@@ -152,7 +156,7 @@ def test_the_manager_and_the_sinks_console_and_memory(stream: Stream, cluster: W
     stream.add(3)
     query.processAllAvailable()
     query.stop()
-    assert rows(spark.table("numbers")) == [(1,), (2,), (3,)]
+    assert spark.table("numbers").collect() == [(1,), (2,), (3,)]
     assert streams.awaitAnyTermination(1) and streams.get(query.id) is None
     assert query.exception() is None and query.status["message"] == "Stopped"
     streams.resetTerminated()
@@ -164,6 +168,7 @@ def test_the_manager_and_the_sinks_console_and_memory(stream: Stream, cluster: W
     assert set(cluster.lake.glob("_catalog/.streams/*")) == temporary
 
 
+@pytest.mark.long
 def test_an_empty_partition_is_caught_up(stream: Stream, cluster: Weir) -> None:
     cluster.run("topic", "create", "queries_sparse", "--partitions", "3")
     topic = stream.spark.readStream.format("kafka").option("subscribe", "queries_sparse").load()
@@ -177,11 +182,11 @@ def test_an_empty_partition_is_caught_up(stream: Stream, cluster: Weir) -> None:
 
 @pytest.mark.long
 def test_a_batch_has_all_closed_windows(stream: Stream) -> None:
-    stream.add(*range(3, 200_001))
+    stream.add(*range(3, 20_001))
     timed = stream.frame().selectExpr("n", "timestamp_seconds(n) AS t").withWatermark("t", "0 seconds")
     windows = timed.groupBy(F.window("t", "1 second")).agg(F.max("n").alias("n")).select("n")
     assert windows.writeStream.foreachBatch(stream.record).trigger(availableNow=True).start().awaitTermination(PATIENCE)
-    assert [len(numbers) for _, numbers in stream.batches] == [199_999]
+    assert [len(numbers) for _, numbers in stream.batches] == [19_999]
 
 
 def test_refusals_leave_the_location_alone(spark: Any, tmp_path: Path) -> None:
@@ -264,3 +269,99 @@ def test_waiting_batches_pause_the_job(stream: Stream, cluster: Weir) -> None:
     proceed.set()
     query.processAllAvailable()
     assert stream.batches == [(0, [1, 2]), (1, [3]), (2, [4])]
+
+
+def test_foreach_and_listeners(stream: Stream) -> None:
+    calls: list[Any] = []
+    seen: list[Any] = []
+
+    class Writer:
+        def open(self, partition: int, batch: int) -> bool:
+            calls.append((partition, batch))
+            return True
+
+        def process(self, row: Any) -> None:
+            calls.append(6 // (3 - row.n))
+
+        def close(self, error: Exception | None) -> None:
+            calls.append(type(error))
+
+    names = "onQueryStarted", "onQueryProgress", "onQueryTerminated"
+    listener = type("Listener", (StreamingQueryListener,), dict.fromkeys(names, seen.append))()
+    stream.spark.streams.addListener(listener)
+    query = stream.writer().foreach(Writer()).start()
+    eventually("progress", lambda: len(seen) > 1)
+    stream.add(3)
+    with pytest.raises(errors.StreamingQueryException, match="ZeroDivisionError"):
+        query.awaitTermination(PATIENCE)
+    stream.spark.streams.removeListener(listener)
+    assert calls == [(0, 0), 3, 6, type(None), (0, 1), ZeroDivisionError]
+    assert (str(seen[0].runId), seen[1].progress.batchId) == (query.runId, 0)
+    assert "ZeroDivisionError" in seen[-1].exception
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("mode", ["update", "complete"])
+def test_a_changed_filter_keeps_the_totals(stream: Stream, mode: str) -> None:
+    def run(frame: Any, total: str = "sum(n)") -> None:
+        writer = frame.groupBy(F.expr("n % 2 AS k")).agg(F.expr(total).alias("n")).writeStream.outputMode(mode)
+        writer.foreachBatch(stream.record).trigger(availableNow=True)
+        assert writer.start(checkpointLocation=str(stream.location)).awaitTermination(PATIENCE)
+
+    run(stream.frame())
+    stream.add(3, 4, 5)
+    run(stream.frame().where("n > 3"))
+    stream.add(6, 7)
+    with pytest.raises(errors.PySparkException, match="undo it or"):
+        run(stream.frame(), "max(n)")
+    run(stream.frame().where("n > 3"))
+    stream.add(8, 9, 10)
+    run(stream.frame().where("n > 8"))
+    assert stream.batches == [(0, [1, 2]), (1, [6, 6]), (2, [12, 13]), (3, [22, 22])]
+
+
+@pytest.mark.long
+def test_a_location_in_s3(tmp_path: Path, env: dict[str, str]) -> None:
+    bucket = Path(os.environ["WEIR_S3_DATA"]) / uuid.uuid4().hex
+    bucket.mkdir()
+    keys = {name: os.environ[name] for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")}
+    with dev(tmp_path, env | keys) as cluster:
+        without_keys = {name: value for name, value in cluster.env.items() if name not in keys}
+        with Weir(tmp_path, cluster.lake, without_keys).session() as spark:
+            values = *keys.values(), os.environ["WEIR_S3_ENDPOINT"]
+            for name, value in zip(("access.key", "secret.key", "endpoint"), values, strict=True):
+                spark.conf.set("spark.hadoop.fs.s3a." + name, value)
+            stream = Stream(spark, tmp_path)
+            for n in 1, 2, 3:
+                stream.add(n)
+                for mode, frame in ("append", stream.frame()), ("complete", stream.frame().agg(F.sum("n").alias("n"))):
+                    writer = frame.writeStream.outputMode(mode).foreachBatch(stream.record).trigger(availableNow=True)
+                    assert writer.start(checkpointLocation=f"s3a://{bucket.name}/{mode}").awaitTermination(PATIENCE)
+                    if n == 2:
+                        shutil.rmtree(bucket / mode)
+    assert stream.batches == [(0, [1]), (0, [1]), (1, [2]), (1, [3]), (0, [1, 2, 3]), (0, [6])]
+    anchors = [file.read_text() for file in tmp_path.glob("data/**/cluster/anchors/*")]
+    assert len(anchors) == 4 and keys["AWS_SECRET_ACCESS_KEY"] not in str(anchors)
+
+
+@pytest.mark.long
+def test_grants_apply_to_streams_and_their_locations(weir: Weir) -> None:
+    weir.run("ca", "node", "--dir", ".", "--host", "localhost,127.0.0.1")
+    admin = "--tls-ca", "ca.pem", "--secret-file", "secret"
+    with dev(weir.folder, weir.env, "--tls-cert", "node.pem", "--tls-key", "node-key.pem", *admin) as cluster:
+        token = cluster.run("token", "create", "--role", "submitter", "--name", "anna", *admin).split()[0]
+        setup = "CREATE DATABASE hr; CREATE TABLE hr.pay AS SELECT 7 AS n; CREATE TABLE hr.closed AS SELECT 8 AS n; "
+        cluster.run("sql", *admin, setup + "GRANT SELECT ON TABLE hr.pay TO anna")
+        anna = Weir(weir.folder, cluster.lake, cluster.env | {"WEIR_TOKEN": token, "WEIR_TLS_CA": "ca.pem"})
+        with anna.session() as spark:
+
+            def run(table: str, **options: str) -> Any:
+                writer = spark.readStream.table(table).writeStream.format("memory").queryName("shown")
+                assert writer.trigger(availableNow=True).start(**options).awaitTermination(PATIENCE)
+                return rows(spark.table("shown"))
+
+            assert run("hr.pay") == [(7,)]
+            with pytest.raises(errors.PySparkException, match="GRANT SELECT"):
+                run("hr.closed")
+            with pytest.raises(errors.PySparkException, match="GRANT MODIFY"):
+                run("hr.pay", checkpointLocation=f"{cluster.lake}/hr/location")

@@ -1,12 +1,15 @@
-"""Runs foreachBatch and the sink console in the script's process, where the stock client would send a pickle.
+"""Runs foreachBatch, foreach, the sink console and listeners in the script's process, so that no pickle is sent.
 
 A thread for each query asks the server for one batch after another. Each request reports the outcome of the batch
 before. The messages are wire.NextBatch and batchOffer in the server.
 """
 
+import atexit
 import contextlib
+import datetime
 import json
 import threading
+import time
 import traceback
 from collections.abc import Callable
 from typing import Any
@@ -14,7 +17,9 @@ from typing import Any
 from pyspark.sql.connect import proto
 from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.plan import CachedRemoteRelation
+from pyspark.sql.connect.streaming import query as queries
 from pyspark.sql.connect.streaming.readwriter import DataStreamWriter
+from pyspark.sql.streaming import listener as events
 
 Function = Callable[[Any, int], object]
 _start_on_server = DataStreamWriter._start_internal
@@ -60,7 +65,8 @@ def _deliver(query: Any, function: Function | None) -> None:
                 print(batch["text"], flush=True)
             else:
                 with turn:
-                    function(DataFrame(_Batch(batch["relation"], session), session), batch["id"])
+                    if query.isActive:  # Otherwise the return is not recorded either.
+                        function(DataFrame(_Batch(batch["relation"], session), session), batch["id"])
             batch = _next_batch(query, returned=batch["relation"])
     except BaseException:
         failure = traceback.format_exc()
@@ -76,9 +82,88 @@ def _foreach_batch(self: Any, func: Function) -> Any:
     return self
 
 
+def _foreach(self: Any, f: Any) -> Any:
+    """A batch is one partition."""
+    process = f if callable(f) else f.process
+
+    def write(batch: Any, number: int) -> None:
+        wanted = callable(f) or not hasattr(f, "open") or f.open(0, number)
+        failure = None
+        try:
+            for row in batch.toLocalIterator() if wanted else ():
+                process(row)
+        except Exception as error:
+            failure = error
+            raise
+        finally:
+            if not callable(f) and hasattr(f, "close"):
+                f.close(failure)
+
+    return _foreach_batch(self, write)
+
+
+class _Listeners(queries.StreamingQueryListenerBus):  # type: ignore[misc, unused-ignore]
+    """Makes the events of a session by asking its queries, while it has a listener."""
+
+    def __init__(self, manager: Any) -> None:
+        super().__init__(manager)
+        self._lock: Any = threading.RLock()
+        self._followed: dict[str, tuple[Any, set[str]]] = {}  # by run id, with the entries that were posted
+
+    def append(self, listener: Any) -> None:
+        with self._lock:
+            self._listener_bus.append(listener)
+            if len(self._listener_bus) == 1:
+                self._followed = {q.runId: (q, {p.json for p in q.recentProgress}) for q in self._sqm.active}
+                threading.Thread(target=self._follow, name="stream listeners", daemon=True).start()
+                atexit.register(self._poll)
+
+    def remove(self, listener: Any) -> None:
+        with self._lock:
+            self._poll()
+            self._listener_bus: list[Any] = [other for other in self._listener_bus if other is not listener]
+
+    def started(self, query: Any) -> None:
+        with self._lock:
+            if self._listener_bus:
+                self._followed[query.runId] = query, set()
+                now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
+                self._post(events.QueryStartedEvent, query, name=query.name, timestamp=now)
+
+    def _post(self, kind: Any, query: Any, **fields: Any) -> None:
+        self.post_to_all(kind.fromJson({"id": query.id, "runId": query.runId} | fields))
+
+    def _follow(self) -> None:
+        while self._listener_bus:
+            time.sleep(0.5)
+            self._poll()
+
+    def _poll(self) -> None:
+        with self._lock:
+            for run in list(self._followed) if self._listener_bus else ():
+                if followed := self._followed.pop(run, None):  # a listener that removes itself polls too
+                    self._report(*followed)
+
+    def _report(self, query: Any, posted: set[str]) -> None:
+        active, entries = query.isActive, query.recentProgress
+        for entry in entries:
+            if entry.json in posted:
+                continue
+            if entry.numInputRows or entry.sink.numOutputRows:
+                self.post_to_all(events.QueryProgressEvent(entry))
+            else:
+                self._post(events.QueryIdleEvent, query, timestamp=entry.timestamp)
+        if active:
+            self._followed[query.runId] = query, {entry.json for entry in entries}
+        else:
+            error = query.exception()
+            self._post(events.QueryTerminatedEvent, query, exception=error and str(error), errorClassOnException=None)
+
+
 def _start(self: Any, *args: Any, **options: Any) -> Any:
     self.option("weir.batches", "script")
     query = _start_on_server(self, *args, **options)
+    self._session.streams._sqlb.started(query)
     function = getattr(self, "_weir_function", None)
     if function is not None or self._write_proto.format.lower() == "console":
         threading.Thread(target=_deliver, args=(query, function), name=f"stream {query.id}", daemon=True).start()
@@ -89,4 +174,5 @@ def install() -> None:
     """Patches the client. A second call changes nothing."""
     writer: Any = DataStreamWriter
     _foreach_batch.__doc__ = writer.foreachBatch.__doc__
-    writer.foreachBatch, writer._start_internal = _foreach_batch, _start
+    writer.foreachBatch, writer.foreach, writer._start_internal = _foreach_batch, _foreach, _start
+    vars(queries)["StreamingQueryListenerBus"] = _Listeners

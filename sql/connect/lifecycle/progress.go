@@ -19,12 +19,49 @@ const (
 	progressTime      = "2006-01-02T15:04:05.000Z"
 )
 
+// countsLag is how long a job takes to report the rows that it has read.
+const countsLag = 2 * time.Second
+
 // A meter has what the progress entries so far account for.
 type meter struct {
 	rows    []int64 // of each source
 	since   time.Duration
 	epoch   dataflow.Epoch
 	batches int64 // of a query that is not staged
+
+	// uncounted is the last returned batch while it waits for the count of its input. It may be nil.
+	uncounted *returnedBatch
+	// readSince is when the job was first seen with rows that no entry has, or 0. The checkpoints after readEpoch
+	// began later.
+	readSince time.Duration
+	readEpoch dataflow.Epoch
+}
+
+type returnedBatch struct {
+	id, rows int64
+	at       time.Duration
+}
+
+// reportBatch adds the entry of the last returned batch. Unless forced, it waits a little for its input to be counted,
+// because scripts take an entry without input for the end of their data.
+func (s *supervisor) reportBatch(force bool) {
+	b := s.meter.uncounted
+	if _, read := s.newRows(); b != nil && (force || read > 0 || now()-b.at >= countsLag) {
+		s.meter.uncounted = nil
+		s.reportProgress(b.id, b.rows)
+	}
+}
+
+// inputCommitted reports whether the rows that were seen first since the last entry are committed.
+func (s *supervisor) inputCommitted() bool {
+	m := &s.meter
+	if m.readSince == 0 {
+		m.readSince, m.readEpoch = now(), s.committed+1
+	}
+	if !s.staged() && s.committed > m.epoch { // no batch will claim them
+		return true
+	}
+	return s.committed > m.readEpoch || s.info.Idle() && now()-m.readSince >= s.Interval+countsLag
 }
 
 // newRows returns how many rows each source has read since the last entry.
@@ -53,7 +90,8 @@ func (s *supervisor) newRows() (each []int64, sum int64) {
 
 // reportInput adds an entry for committed input that no batch will report, or for an idle query.
 func (s *supervisor) reportInput(caughtUp bool) {
-	if len(s.queue.waiting) > 0 || s.committed <= s.info.After {
+	s.reportBatch(caughtUp)
+	if len(s.queue.waiting) > 0 || s.meter.uncounted != nil || s.committed <= s.info.After {
 		return
 	}
 	id, written := s.meter.batches, int64(-1) // unknown, as for most of Spark's sinks
@@ -61,7 +99,7 @@ func (s *supervisor) reportInput(caughtUp bool) {
 		id, written = s.queue.next.batch, 0
 	}
 	switch _, read := s.newRows(); {
-	case read > 0 && (caughtUp || s.committed > s.meter.epoch || s.info.Idle()):
+	case read > 0 && (caughtUp || s.inputCommitted()):
 		s.meter.batches++
 		s.reportProgress(id, written)
 	case read == 0 && (caughtUp && s.meter.epoch == 0 || now()-s.meter.since >= max(idleProgressEvery, s.Interval)):
@@ -97,7 +135,7 @@ func (s *supervisor) reportProgress(batch, written int64) {
 	if s.Watermarked {
 		entry["eventTime"] = object{"watermark": time.UnixMicro(max(0, s.info.Watermark)).UTC().Format(progressTime)}
 	}
-	s.meter.since, s.meter.epoch = now(), s.committed
+	s.meter.since, s.meter.epoch, s.meter.readSince = now(), s.committed, 0
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.progress = append(s.mu.progress[max(0, len(s.mu.progress)+1-progressKept):], string(encode(entry)))

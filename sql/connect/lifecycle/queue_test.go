@@ -116,7 +116,7 @@ func interruptAt(t *testing.T, at int, kills bool) (ids []int64, reached bool) {
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
 	var q *queue
-	q, err := claimQueue(ctx, locationIn(t, interrupted{store, func() error {
+	q, err := claimQueue(ctx, locationIn(t, &interrupted{store, func() error {
 		if kills || q != nil { // of two claims, either may win
 			at--
 		}

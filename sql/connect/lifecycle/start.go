@@ -58,8 +58,6 @@ type Options struct {
 	Sources []string // for people; the job's scans are named source_1 and so on
 	Sink    string   // for people
 	Output  Output
-	// Whole says that a batch has all rows so far, and not only the new ones.
-	Whole bool
 	// Watermarked says that closed windows come a checkpoint after the rows that close them.
 	Watermarked bool
 	// Limited says that a source reads only so much between two checkpoints.
@@ -113,7 +111,7 @@ func (s *supervisor) launch(ctx context.Context) (err error) {
 		return err
 	}
 	if s.staged() {
-		if s.queue, err = openQueue(ctx, s.Location, s.Whole); err != nil {
+		if s.queue, err = openQueue(ctx, s.Location, s.Output.Mode == "complete"); err != nil {
 			return err
 		}
 	}

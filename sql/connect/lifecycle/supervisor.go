@@ -129,7 +129,9 @@ func (s *supervisor) recordReturn(rows int64) error {
 	if err := s.queue.pop(ctx); err != nil {
 		return err
 	}
-	s.reportProgress(id, rows)
+	s.reportBatch(true)
+	s.meter.uncounted = &returnedBatch{id, rows, now()}
+	s.reportBatch(false)
 	return nil
 }
 
@@ -259,6 +261,7 @@ func (s *supervisor) finish(cause error) {
 		}
 		err = errors.Join(err, s.queue.tidy(ctx))
 	}
+	s.reportBatch(true)
 	if err != nil {
 		s.Log.Warn("the stream did not end cleanly", "job", s.job, "reason", err)
 	}

@@ -69,7 +69,7 @@ var refusals = map[string]struct{ what, cure string }{
 	"HTMLString":       {"DataFrames as HTML", "call show() or toPandas()"},
 	"RelationChanges":  {"changes()", "set the option readChangeFeed"},
 	"BucketBy":         {"bucketBy", "use partitionBy or clusterBy"},
-	"ForeachWriter":    {"foreach", "use foreachBatch"},
+	"ForeachWriter":    {"foreach with the plain client", "start the script with weir run"},
 	"PipelineCommand":  {"declarative pipelines in Python", "write the pipeline in SQL"},
 	"Time":             {"the type TIME", "use a string or a timestamp"},
 	"CalendarInterval": {"intervals of both months and days", "use two intervals"},
@@ -84,7 +84,7 @@ var refusals = map[string]struct{ what, cure string }{
 	"RegisterDataSource":                   {what: "data sources in Python"},
 	"RegisterTableFunction":                {"table functions in Python", "explode the result of a UDF"},
 	"CommonInlineUserDefinedTableFunction": {"table functions in Python", "explode the result of a UDF"},
-	"StreamingQueryListenerBusCommand":     {"StreamingQueryListener", "read the query's recentProgress"},
+	"StreamingQueryListenerBusCommand":     {"listeners with the plain client", "start the script with weir run"},
 }
 
 func refusal(field string) error {
