@@ -137,7 +137,7 @@ func (view *isolatedView) bind(ctx context.Context, path []string, v *lake.ViewE
 	if err != nil {
 		return err
 	}
-	if err := s.showView(ctx, t, v.View); err != nil {
+	if err := s.showView(ctx, t, v.View, t); err != nil {
 		return err
 	}
 	view.from = t.View()

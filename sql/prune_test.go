@@ -153,6 +153,45 @@ func TestFilesLeftOutUnderSettings(t *testing.T) {
 	}
 }
 
+// A condition reaches the tables of a subquery or a view only where that changes no answer.
+func TestFilesLeftOutBelowSubqueries(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, `create table t partitioned by (a) as select * from (values (1, 3, 0), (2, 2, 0), (3, 1, 0)) v(a, b, c);
+		create view v as select b as a, a as b from t; create view w as select * from v`)
+	for _, c := range []struct {
+		from, want string
+		files      int
+	}{
+		{"(select * from (select b as a, a as b from t order by c))", "3", 1},
+		{"(select a, b from t) q(b, a)", "3", 1},
+		{"(select distinct a::bigint as a, sum(b) as b from t group by a)", "3", 1},
+		{"w", "3", 1},
+		{"(select a, (select sum(b) from w where a > 1) as b from w)", "3", 3},
+		{"(select * from t) q(b, a)", "3", 3},
+		{"(select * replace (b as a) from t)", "1", 3},
+		{"(select * rename (a as b, b as a) from t)", "3", 3},
+		{"(select a - 1 as a, a, b from t)", "2", 3},
+		{"(select unnest({'a': b}), a, b from t)", "1", 3},
+		{"(select a, sum(b) over () as b from t)", "6", 3},
+		{"(select a, b from t qualify rank() over (order by b) = 3)", "3", 3},
+		{"(select a, b from t order by b offset 2)", "3", 3},
+		{"(select distinct on (c) a, b from t order by b)", "", 3},
+		{"(select a, sum(b) as b from t group by rollup (a))", "3", 3},
+		{"(select a, b from range(4) left join t on a = range)", "3", 3},
+	} {
+		got, files := strings.Join(ask(t, s, "select b from "+c.from+" where a = 1"), " "), 0
+		for _, scan := range s.scans {
+			files += scan.Files
+		}
+		if got != c.want || files != c.files {
+			t.Errorf("%s gives %q from %d files, want %q from %d", c.from, got, files, c.want, c.files)
+		}
+	}
+	ask(t, s, "create temp macro total(x) as sum(x) over ()")
+	answers(t, s, "select b from (select a, total(b) as b from t) where a = 1", "6")
+}
+
 func TestPlainComparisonsNeedNoQuery(t *testing.T) {
 	t.Parallel()
 	s := begin(t, Options{Lake: t.TempDir()})

@@ -56,11 +56,16 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 	if view, err := s.barrier.narrowed(ctx, full, tbl, snap, err); view != "" || err != nil {
 		return view, err
 	}
-	if !filtered || err != nil && !isHive || !s.lake.Allows(ctx, full.Path, catalog.Select) {
+	stored, isView := errors.AsType[*lake.ViewError](err)
+	isView = isView && t.Filter != nil
+	if !filtered || err != nil && !isHive && !isView || !s.lake.Allows(ctx, full.Path, catalog.Select) {
 		return "", nil // it is for show to say why
 	}
 	if err := s.lake.May(ctx, full.Path, catalog.Select); err != nil { // which reports the read
 		return "", err
+	}
+	if isView {
+		return s.narrowedView(ctx, full, stored.View)
 	}
 	full.Version = fmt.Sprintf("part%d", len(s.scans)+1)
 	if isHive {
@@ -101,6 +106,18 @@ func (s *Session) narrowed(ctx context.Context, t *stmt.Ref, f *stmt.Fragment) (
 	}
 	s.scan(full, snap, files)
 	return text + full.View(), s.declare(ctx, full, view, shownAt{})
+}
+
+// narrowedView is narrowed for a stored view, whose tables get its filter.
+func (s *Session) narrowedView(ctx context.Context, t stmt.Ref, v *catalog.View) (string, error) {
+	t, err := s.apart(ctx, t)
+	if err != nil {
+		return "", err
+	}
+	s.viewParts++
+	part := t
+	part.Version = fmt.Sprint("view", s.viewParts)
+	return part.View(), s.showView(ctx, t, v, part)
 }
 
 // hasThreePartName tells whether a statement has a name of three parts, which may be a column with its table

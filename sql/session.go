@@ -110,7 +110,8 @@ type Session struct {
 	began  time.Time               // what runs
 	zoned  bool                    // DuckDB's time zone may have been set
 
-	collated bool // DuckDB's default collation may have been set
+	viewParts int  // how many narrowedView has shown for what runs
+	collated  bool // DuckDB's default collation may have been set
 
 	writer    *write.Writer
 	ddl       *ddl.Executor
@@ -380,6 +381,7 @@ func (s *Session) Timeout() time.Duration { return s.timeout }
 
 // renewed begins a statement with the rights of now. What was shown before under others is forgotten.
 func (s *Session) renewed(ctx context.Context) error {
+	s.viewParts = 0
 	s.barrier.end()
 	s.scope.begin()
 	s.routines.begin()

@@ -64,8 +64,8 @@ func (s *Session) tables(ctx context.Context, text string, f *stmt.Fragment) (re
 				walk(e, with)
 			}
 		case map[string]any:
-			if x["type"] == "SELECT_NODE" && x["where_clause"] != nil {
-				prune.Spread(x["from_table"], x["where_clause"])
+			if x["type"] == "SELECT_NODE" {
+				prune.Spread(x, len(s.kept) > 0)
 			}
 			if table, ok := x["from_table"].(map[string]any); ok && x["type"] == "SELECT_NODE" {
 				table["weir_counting"] = prune.CountingOf(x, text)
@@ -91,13 +91,16 @@ func (s *Session) tables(ctx context.Context, text string, f *stmt.Fragment) (re
 				}
 			}
 			for k, e := range x {
-				if k != "cte_map" && k != "weir_where" {
+				if k != "cte_map" {
 					walk(e, with)
 				}
 			}
 		}
 	}
-	walk(top["statements"], nil)
+	for _, statement := range prune.AnyList(top["statements"]) {
+		f.Filter.Restrict(statement)
+		walk(statement, nil)
+	}
 	return placed(f, refs, text), nil
 }
 
@@ -158,10 +161,7 @@ func refOf(x map[string]any, text string) (t stmt.Ref) {
 			t.Path = append(t.Path, name)
 		}
 	}
-	if where := x["weir_where"]; where != nil {
-		alias, _ := x["alias"].(string)
-		t.Filter = &prune.Where{Tree: where, Alias: cmp.Or(alias, t.Path[len(t.Path)-1])}
-	}
+	t.Filter = prune.WhereOf(x)
 	t.Counting, _ = x["weir_counting"].(*prune.Counting)
 	t.Usage, _ = x["weir_usage"].(*prune.Usage)
 	from, _ := x["query_location"].(float64)
@@ -249,7 +249,7 @@ func (s *Session) show(ctx context.Context, t stmt.Ref) error {
 		if s.barrier.isolates(v) {
 			return s.barrier.showView(ctx, stmt.Ref{Path: t.Path, Twin: t.Twin}, v)
 		}
-		return s.showView(ctx, t, v.View)
+		return s.showView(ctx, t, v.View, stmt.Ref{Path: t.Path, Twin: t.Twin})
 	}
 	if errors.As(err, new(*catalog.DeniedError)) {
 		return err

@@ -46,8 +46,8 @@ func (s *Session) found(ctx context.Context, t stmt.Ref, within string) (stmt.Re
 }
 
 // showView makes a view of the catalog one of DuckDB's, each time anew: the tables that it
-// reads may have others columns than before.
-func (s *Session) showView(ctx context.Context, t stmt.Ref, v *catalog.View) error {
+// reads may have others columns than before. It gets the name of as, and at least the rows that pass its filter.
+func (s *Session) showView(ctx context.Context, t stmt.Ref, v *catalog.View, as stmt.Ref) error {
 	printed, err := s.scope.view(ctx, t, v)
 	if err != nil {
 		return err
@@ -68,14 +68,16 @@ func (s *Session) showView(ctx context.Context, t stmt.Ref, v *catalog.View) err
 	if len(all) != 1 {
 		return fmt.Errorf("view %s is no query: CREATE OR REPLACE VIEW makes it one", t)
 	}
-	q, err := s.prepare(ctx, stmt.New(all[0], v.Within))
+	body := stmt.New(all[0], v.Within)
+	body.Filter = as.Filter
+	q, err := s.prepare(ctx, body)
 	if len(s.open) == 1 && errors.As(err, new(*catalog.DeniedError)) {
 		return fmt.Errorf("view %s: %w; but %s", t, err, grantToView)
 	}
 	if err != nil {
 		return fmt.Errorf("view %s: %w", t, err)
 	}
-	return s.declare(ctx, t, q.Text, shownAt{})
+	return s.declare(ctx, as, q.Text, shownAt{})
 }
 
 // entering notes that the text of a view or a function is being read, until leave is called.

@@ -208,7 +208,11 @@ func (b *filterBuilder) compared(x syntax.Expr) (path []string, as *deltalake.Ty
 		return nil
 	}
 	if cast, ok := x.(*syntax.Cast); ok {
-		path, of := b.Column(cast.X)
+		path, of := b.compared(cast.X)
+		if path != nil && (of.Kind == column.KindString || of.Kind == column.KindDate || of.Kind <= column.KindDouble) &&
+			cast.Type.Args == nil && strings.EqualFold(cast.Type.Name, ducksql.TypeName(of)) {
+			return path, of
+		}
 		to, err := expr.TypeOf(cast.Type)
 		if err != nil || path == nil || to.Kind > column.KindDecimal || !column.Widens(of, to) ||
 			to.Kind == column.KindDecimal && cast.Type.Args == nil { // DuckDB has another default scale

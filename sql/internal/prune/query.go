@@ -8,42 +8,6 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// A Where is the WHERE of a query, in DuckDB's syntax tree, for one of the tables in FROM.
-type Where struct {
-	Tree  any
-	Alias string // what the query calls the table
-}
-
-// Spread notes for each table in FROM the WHERE that its rows must pass. A table whose absent rows would show, as on
-// the right of a LEFT JOIN, gets none.
-func Spread(from, where any) {
-	node, _ := from.(map[string]any)
-	switch node["type"] {
-	case "BASE_TABLE":
-		if node["sample"] == nil && len(AnyList(node["column_name_alias"])) == 0 {
-			node["weir_where"] = where
-		}
-	case "JOIN":
-		left, right := false, false
-		if kind := node["ref_type"]; kind == "REGULAR" || kind == "CROSS" || kind == "NATURAL" {
-			switch node["join_type"] {
-			case "INNER":
-				left, right = true, true
-			case "LEFT", "SEMI", "ANTI":
-				left = true
-			case "RIGHT":
-				right = true
-			}
-		}
-		if left {
-			Spread(node["left"], where)
-		}
-		if right {
-			Spread(node["right"], where)
-		}
-	}
-}
-
 // AnyList returns a node of DuckDB's tree as a list, or nil if it is none.
 func AnyList(x any) []any { l, _ := x.([]any); return l }
 
@@ -63,16 +27,16 @@ func (w *Where) Predicate(schema *deltalake.Schema, s Session) *deltalake.Expr {
 	}
 	t := Table{Session: s, Column: func(n syntax.Node) ([]string, *deltalake.Type) {
 		c, ok := n.(*syntax.Column)
-		if !ok || len(c.Name) > 2 || len(c.Name) == 2 && !strings.EqualFold(c.Name[0].Name, w.Alias) {
+		if !ok {
 			return nil, nil
 		}
-		i := schema.Index(c.Name[len(c.Name)-1].Name)
+		i := schema.Index(w.columnOf(c))
 		if i < 0 {
 			return nil, nil
 		}
 		return []string{schema.Fields[i].Name}, schema.Fields[i].Type
 	}}
-	condition, reads := expression(w.Tree), false
+	condition, reads := w.condition(), false
 	syntax.Walk(condition, func(n syntax.Node) bool {
 		path, _ := t.Column(n)
 		reads = reads || path != nil

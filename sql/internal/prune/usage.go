@@ -34,10 +34,8 @@ func walk(tree any, visit func(any) bool) {
 	for _, part := range AnyList(tree) {
 		walk(part, visit)
 	}
-	for key, part := range object(tree) {
-		if key != "weir_where" {
-			walk(part, visit)
-		}
+	for _, part := range object(tree) {
+		walk(part, visit)
 	}
 }
 

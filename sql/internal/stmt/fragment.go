@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
+	"github.com/weirstream/weir/sql/internal/prune"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
@@ -27,6 +28,7 @@ type Fragment struct {
 	Args     map[string]any    // values of parameters
 	Literals map[string]string // parameters that are written out
 	NoTables bool              // it is known to name none, so DuckDB need not parse it to find them
+	Filter   *prune.Where      // what the rows of a view's query must pass, or nil
 }
 
 // New returns a text that is read on its own: without parameters, and in the given database.
