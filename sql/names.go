@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
@@ -55,7 +56,8 @@ func (s *Session) apart(ctx context.Context, t stmt.Ref) (stmt.Ref, error) {
 // notTemporary refuses to change the lake's table under a name that means a temporary one.
 func (s *Session) notTemporary(ctx context.Context, f *stmt.Fragment, table syntax.Name) error {
 	if s.translator.temporary(table) != nil {
-		return fmt.Errorf("%s is a temporary view, and %s needs a table of the lake: name that with its database",
+		return sqltext.Mistakef("",
+			"%s is a temporary view, and %s needs a table of the lake: name that with its database",
 			table, f.Verb)
 	}
 	name, err := s.db.TemporaryName(ctx, table)

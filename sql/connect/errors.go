@@ -21,6 +21,8 @@ import (
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/external"
+	"github.com/weirstream/weir/sql/internal/lake"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/write"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -80,6 +82,7 @@ func classify(err error) *wire.Error {
 	out := &wire.Error{Exception: wire.SparkException, Message: err.Error()}
 	var conflict *deltalake.ConflictError
 	var mismatch *write.SchemaError
+	var mistake *sqltext.MistakeError
 	var files *external.FileError
 	var failure *duckdb.Error
 	switch {
@@ -89,6 +92,10 @@ func classify(err error) *wire.Error {
 		out.Exception = wire.AnalysisException
 	case errors.As(err, new(*deltalake.VersionError)):
 		out.Exception, out.Class = wire.AnalysisException, "DELTA_VERSION_NOT_FOUND"
+	case errors.As(err, &mistake):
+		out.Exception, out.Class = wire.AnalysisException, mistake.Class
+	case errors.As(err, new(*lake.NotDeltaError)), errors.As(err, new(*lake.ViewError)):
+		out.Exception, out.Class = wire.AnalysisException, "UNSUPPORTED_FEATURE.TABLE_OPERATION"
 	case errors.As(err, &files):
 		out.Exception, out.Class = wire.AnalysisException, files.Class
 	case errors.As(err, &mismatch):

@@ -112,9 +112,11 @@ func Find(fields []deltalake.Field, name string) (deltalake.Field, error) {
 	if i < 0 {
 		names := Names(fields)
 		if near := dataflow.Nearest(name, names); near != "" {
-			return deltalake.Field{}, fmt.Errorf("the table has no column %s: did you mean %s?", name, near)
+			return deltalake.Field{}, sqltext.Mistakef("UNRESOLVED_COLUMN.WITH_SUGGESTION",
+				"the table has no column %s: did you mean %s?", name, near)
 		}
-		return deltalake.Field{}, fmt.Errorf("the table has no column %s: it has %s", name, strings.Join(names, ", "))
+		return deltalake.Field{}, sqltext.Mistakef("UNRESOLVED_COLUMN.WITH_SUGGESTION",
+			"the table has no column %s: it has %s", name, strings.Join(names, ", "))
 	}
 	return fields[i], nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/result"
 	"github.com/weirstream/weir/sql/internal/sparksql"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
@@ -145,6 +146,8 @@ func addColumns(
 			return nil, err
 		case n.Def.NotNull:
 			return nil, notAddable(n.Def)
+		case len(n.Parent) == 0 && hasField(t, []string{n.Def.Name.Name}):
+			return nil, sqltext.Mistakef("FIELD_ALREADY_EXISTS", "there is a column %s already", n.Def.Name.Name)
 		default:
 			added = append(added, deltalake.NewField{Within: n.Parent.Parts(), Field: fields[0], First: n.First, After: n.After.Name})
 		}

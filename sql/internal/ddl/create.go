@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/lake"
 	"github.com/weirstream/weir/sql/internal/localpath"
 	"github.com/weirstream/weir/sql/internal/result"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/internal/stmt"
 )
 
@@ -188,7 +189,8 @@ func (x *Executor) CreateTable(ctx context.Context, f *stmt.Fragment, n *syntax.
 	case undefined:
 		return fmt.Errorf("there is no Delta table at %s: say its columns, or AS and a query", to.location)
 	case t != nil && !n.Replace:
-		return fmt.Errorf("there is a Delta table at %s already: leave out its columns or query to name it", to.location)
+		return sqltext.Mistakef("",
+			"there is a Delta table at %s already: leave out its columns or query to name it", to.location)
 	}
 	source := deltalake.Batches()
 	if n.Query != nil {

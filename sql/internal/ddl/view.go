@@ -39,14 +39,16 @@ func (x *Executor) CreateView(ctx context.Context, f *stmt.Fragment, n *syntax.C
 	case rerr != nil:
 		return rerr
 	case err == nil:
-		return fmt.Errorf("%s is a table: a view needs a name of its own", called)
+		return sqltext.Mistakef("TABLE_OR_VIEW_ALREADY_EXISTS",
+			"%s is a table: a view needs a name of its own", called)
 	case !exists && !errors.Is(err, deltalake.ErrNotFound):
 		return err
 	case exists && (n.IfNotExists || !f.Spark && names == nil && (old.View.SQL == text || old.View.SQL == said) &&
 		old.View.Within == f.Within): // a script may say it every night
 		return out.Done(called+" is a view already", 0)
 	case exists && !n.Replace:
-		return fmt.Errorf("view %s exists: CREATE OR REPLACE VIEW replaces it, IF NOT EXISTS leaves it", old.Name)
+		return sqltext.Mistakef("TABLE_OR_VIEW_ALREADY_EXISTS",
+			"view %s exists: CREATE OR REPLACE VIEW replaces it, IF NOT EXISTS leaves it", old.Name)
 	}
 	fields, err := x.session.ViewColumns(ctx, r, body, names == nil)
 	if err != nil {
@@ -58,7 +60,8 @@ func (x *Executor) CreateView(ctx context.Context, f *stmt.Fragment, n *syntax.C
 	}
 	if names != nil {
 		if len(names) != len(fields) {
-			return fmt.Errorf("the query has %d columns, and %d are named", len(fields), len(names))
+			return sqltext.Mistakef("",
+				"the query has %d columns, and %d are named", len(fields), len(names))
 		}
 		for i, name := range names {
 			fields[i].Name = name

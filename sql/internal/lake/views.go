@@ -47,7 +47,8 @@ func (l *Lake) View(ctx context.Context, path []string) (*catalog.View, error) {
 		return nil, l.Unknown(called)
 	}
 	if err == nil {
-		err = fmt.Errorf("%s is a table, no view", called)
+		err = sqltext.Mistakef("WRONG_COMMAND_FOR_OBJECT_TYPE",
+			"%s is a table, no view", called)
 	}
 	return nil, err
 }

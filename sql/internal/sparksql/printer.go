@@ -1,8 +1,6 @@
 package sparksql
 
 import (
-	"fmt"
-
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/syntax"
@@ -58,7 +56,8 @@ func (p *Printer) store(in dialect.Settings, value string, from, to deltalake.Fi
 	a := ducksql.Assignment{Value: &syntax.Column{Name: syntax.NewName(to.Name)}, Column: to, Matching: m}
 	text, err := p.Assign(a, ducksql.Options{Scope: dialect.Scope{Settings: in}, Rows: []ducksql.Row{row}})
 	if err != nil {
-		return "", fmt.Errorf("column %s: %s", to.Name, sqltext.WithoutPosition(err))
+		return "", sqltext.Mistakef("DATATYPE_MISMATCH",
+			"column %s: %s", to.Name, sqltext.WithoutPosition(err))
 	}
 	return text, nil
 }

@@ -2,7 +2,6 @@ package write
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -37,7 +36,8 @@ func (d *dml) assign(ctx context.Context, in binder, kind deltalake.MergeAction,
 		}
 		for _, other := range all {
 			if n := min(len(path), len(other.path)); slices.Equal(path[:n], other.path[:n]) {
-				return clause{}, fmt.Errorf("column %s is named twice", strings.Join(path[:n], "."))
+				return clause{}, sqltext.Mistakef("DELTA_CONFLICT_SET_COLUMN",
+					"column %s is named twice", strings.Join(path[:n], "."))
 			}
 		}
 		to := ducksql.Assignment{Value: a.Value, Column: deltalake.Col(strings.Join(path, "."), of), Matching: ducksql.ByName}
@@ -88,7 +88,8 @@ func (d *dml) inserted(set []*syntax.Assignment) ([]*syntax.Assignment, error) {
 			return nil, err
 		}
 		if len(path) > 1 {
-			return nil, fmt.Errorf("INSERT takes whole columns, and %s is a field: insert the struct %s", a.Column, path[0])
+			return nil, sqltext.Mistakef("",
+				"INSERT takes whole columns, and %s is a field: insert the struct %s", a.Column, path[0])
 		}
 		given = append(given, path[0])
 	}
@@ -109,7 +110,8 @@ func (d *dml) assignable(parts []string) (path []string, of *deltalake.Type, err
 		}
 		if k == 0 && i < 0 {
 			last := len(parts) - 1
-			return nil, nil, fmt.Errorf("SET %s: %s is not the table that is changed: write SET %s", written, strings.Join(parts[:last], "."), parts[last])
+			return nil, nil, sqltext.Mistakef("UNRESOLVED_COLUMN.WITH_SUGGESTION",
+				"SET %s: %s is not the table that is changed: write SET %s", written, strings.Join(parts[:last], "."), parts[last])
 		}
 		parts = parts[k:]
 	}
@@ -121,7 +123,8 @@ func (d *dml) assignable(parts []string) (path []string, of *deltalake.Type, err
 	for _, name := range parts[1:] {
 		i := column.FieldIndex(of.Fields, name)
 		if i < 0 || of.IsVariant() {
-			return nil, nil, fmt.Errorf("SET %s: %s is %s, which has no field %s", written, strings.Join(path, "."), of, name)
+			return nil, nil, sqltext.Mistakef("",
+				"SET %s: %s is %s, which has no field %s", written, strings.Join(path, "."), of, name)
 		}
 		path, of = append(path, of.Fields[i].Name), of.Fields[i].Type
 	}
@@ -177,7 +180,8 @@ func (in *scope) fits(ctx context.Context, value syntax.Expr, to *deltalake.Type
 	}
 	rows.Drop()
 	if lost := lostField(rows.Schema.Fields[0].Type, to, name); lost != "" {
-		return fmt.Errorf("the table has no field %s: leave it out of the value, or add it with MERGE WITH SCHEMA EVOLUTION", lost)
+		return sqltext.Mistakef("",
+			"the table has no field %s: leave it out of the value, or add it with MERGE WITH SCHEMA EVOLUTION", lost)
 	}
 	return nil
 }

@@ -49,7 +49,8 @@ func (w *Writer) partitionFilter(
 		return nil, err
 	}
 	if other := d.unpartitioned(d.reads); other != "" {
-		return nil, fmt.Errorf("the condition of %s may only name partition columns, and %s is none", statement.Verb, other)
+		return nil, sqltext.Mistakef("DELTA_NON_PARTITION_COLUMN_REFERENCE",
+			"the condition of %s may only name partition columns, and %s is none", statement.Verb, other)
 	}
 	return d.filterFor(ctx, bound).Described(predicate(statement, where)), nil
 }
@@ -67,7 +68,8 @@ func (w *Writer) replaceWhere(
 		return 0, err
 	}
 	if other := d.unpartitioned(d.reads); other != "" && w.settings.Is(sparksql.ReplaceColumnsSetting, "false") {
-		return 0, fmt.Errorf("REPLACE WHERE names %s, which is no partition column, and %s is false",
+		return 0, sqltext.Mistakef("",
+			"REPLACE WHERE names %s, which is no partition column, and %s is false",
 			other, sparksql.ReplaceColumnsSetting)
 	}
 	if into.evolves {

@@ -183,13 +183,15 @@ func targetOf(fields []deltalake.Field, parts []string, n *syntax.Insert) *targe
 func (to *target) replaced(f *stmt.Fragment, overwrite, dynamic bool) (*deltalake.OverwriteOptions, error) {
 	switch {
 	case to.where != nil && (to.dynamic || to.inFixed != nil):
-		return nil, errors.New("PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
+		return nil, sqltext.Mistakef("",
+			"PARTITION and REPLACE WHERE cannot be combined: put the partition into the condition, and select its columns")
 	case to.where != nil, !overwrite:
 		return nil, nil
 	case dynamic && len(to.fixed) < len(to.parts), !f.Spark && to.dynamic && to.fixed == nil:
 		return &deltalake.OverwriteOptions{Dynamic: true}, nil
 	case to.dynamic && !f.Spark:
-		return nil, errors.New("PARTITION has values for some columns and none for others: say all of them, or none, or SET " + sparksql.OverwriteModeSetting + " = dynamic")
+		return nil, sqltext.Mistakef("",
+			"PARTITION has values for some columns and none for others: say all of them, or none, or SET "+sparksql.OverwriteModeSetting+" = dynamic")
 	}
 	return &deltalake.OverwriteOptions{Where: to.inFixed}, nil
 }
@@ -241,9 +243,11 @@ func (to *target) partition(f *stmt.Fragment, clause []*syntax.Assignment) error
 		name := p.Column.String()
 		if !slices.ContainsFunc(to.parts, func(c string) bool { return strings.EqualFold(c, name) }) {
 			if len(to.parts) == 0 {
-				return fmt.Errorf("the table has no partitions, by %s or another column: leave out PARTITION to replace all rows, or use REPLACE WHERE", name)
+				return sqltext.Mistakef("NON_PARTITION_COLUMN",
+					"the table has no partitions, by %s or another column: leave out PARTITION to replace all rows, or use REPLACE WHERE", name)
 			}
-			return fmt.Errorf("the table is not partitioned by %s: it is by %s", name, strings.Join(to.parts, ", "))
+			return sqltext.Mistakef("NON_PARTITION_COLUMN",
+				"the table is not partitioned by %s: it is by %s", name, strings.Join(to.parts, ", "))
 		}
 		if p.Value == nil {
 			to.dynamic = true
@@ -285,7 +289,8 @@ func (to *target) namesFor(have []string) ([]string, error) {
 		names = slices.Concat(names, have[len(names):])
 	}
 	if len(names) != len(have) {
-		return nil, fmt.Errorf("the query has %d columns, and %d are wanted: %s", len(have), len(names), strings.Join(names, ", "))
+		return nil, sqltext.Mistakef("DELTA_INSERT_COLUMN_ARITY_MISMATCH",
+			"the query has %d columns, and %d are wanted: %s", len(have), len(names), strings.Join(names, ", "))
 	}
 	return slices.Clone(names), nil
 }
@@ -378,7 +383,8 @@ func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection
 	}
 	for i, name := range names {
 		if column.ContainsFold(names[:i], name) {
-			return nil, fmt.Errorf("column %s gets two values: leave out one", name)
+			return nil, sqltext.Mistakef("COLUMN_ALREADY_EXISTS",
+				"column %s gets two values: leave out one", name)
 		}
 		c, err := coldef.Find(to.fields, name)
 		if err == nil {

@@ -3,7 +3,6 @@ package write
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,7 +81,8 @@ func (d *dml) merge(ctx context.Context, st *syntax.Merge) (*deltalake.Metrics, 
 func (d *dml) loadSource(ctx context.Context, st *syntax.Merge) error {
 	source := &relation{alias: cmp.Or(aliasOf(st.Source), "source")}
 	if d.target.named(source.alias) {
-		return fmt.Errorf("the target and the source are both called %s: give one of them another alias", source.alias)
+		return sqltext.Mistakef("AMBIGUOUS_REFERENCE",
+			"the target and the source are both called %s: give one of them another alias", source.alias)
 	}
 	source.name = []string{source.alias}
 	if table, ok := st.Source.(*syntax.TableName); ok && table.Alias.Name.Name == "" {
@@ -193,14 +193,16 @@ func (d *dml) mergeClause(ctx context.Context, in binder, when *syntax.MergeClau
 // columns of the table, except those whose values the table knows.
 func (d *dml) allColumns(match syntax.Match) (set []*syntax.Assignment, err error) {
 	if match == syntax.NotMatchedBySource {
-		return nil, errors.New("WHEN NOT MATCHED BY SOURCE has no source row for UPDATE SET *: name the columns and their values")
+		return nil, sqltext.Mistakef("",
+			"WHEN NOT MATCHED BY SOURCE has no source row for UPDATE SET *: name the columns and their values")
 	}
 	for _, f := range d.schema.Fields {
 		known := coldef.IsComputed(f) || match == syntax.NotMatched && coldef.HasDefault(f)
 		if d.source.has(f.Name) {
 			set = append(set, &syntax.Assignment{Column: syntax.NewName(f.Name), Value: &syntax.Column{Name: syntax.NewName(d.source.alias, f.Name)}})
 		} else if !known && !d.evolves {
-			return nil, fmt.Errorf("the source has no column %s: * stands for all of the table, so list those that it has, as in UPDATE SET a = s.a or INSERT (a) VALUES (s.a)", f.Name)
+			return nil, sqltext.Mistakef("DELTA_MERGE_UNRESOLVED_EXPRESSION",
+				"the source has no column %s: * stands for all of the table, so list those that it has, as in UPDATE SET a = s.a or INSERT (a) VALUES (s.a)", f.Name)
 		}
 	}
 	for _, name := range d.source.columns {
@@ -209,7 +211,8 @@ func (d *dml) allColumns(match syntax.Match) (set []*syntax.Assignment, err erro
 		}
 	}
 	if set == nil {
-		return nil, errors.New("the source has none of the table's columns, so * stands for nothing")
+		return nil, sqltext.Mistakef("DELTA_MERGE_UNRESOLVED_EXPRESSION",
+			"the source has none of the table's columns, so * stands for nothing")
 	}
 	return set, nil
 }
