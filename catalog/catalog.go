@@ -81,11 +81,15 @@ type Entry struct {
 	// PartitionLog names the log of the table's partitions; "": the name follows from the fields above.
 	PartitionLog string `json:"partition_log,omitempty"`
 
-	delta bool // there is a Delta table in the lake
+	delta   bool // there is a Delta table in the lake
+	located bool // it was created with a location
 }
 
 // OwnsFiles reports whether dropping a table moves its files to the trash.
 func (e *Entry) OwnsFiles() bool { return e.delta || e.Managed }
+
+// IsExternalFolder reports whether a Delta table was declared external, but is in the lake's own folder for its name.
+func (e *Entry) IsExternalFolder() bool { return e.delta && e.located }
 
 // A View is a query with a name.
 type View struct {
@@ -309,7 +313,7 @@ func (c *Catalog) Table(ctx context.Context, database, name string) (*Entry, err
 	if e == nil {
 		e = &Entry{Name: name}
 	}
-	e.Database = database
+	e.Database, e.located = database, !e.Managed && (e.Location != "" || e.Hive != nil)
 	if e.delta = delta; e.View == nil {
 		e.Location = cmp.Or(e.Location, c.Location(database, name))
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/syntax"
@@ -60,6 +61,27 @@ func (s *Session) Release() error {
 	}
 	_, err := s.SetDialect(dialect)
 	return errors.Join(closed, err)
+}
+
+// Trim frees what a session has gathered about each table, version and file that it has ever read. Temporary objects
+// of Spark's and Flink's dialects stay. It does nothing while there is a transaction, a cursor or a view of DuckDB's.
+func (s *Session) Trim(ctx context.Context) error {
+	if !s.Started() || s.tx.Open() || s.openCursors > 0 || len(s.kept) > 0 {
+		return nil
+	}
+	for view := range s.views {
+		drop := "DROP VIEW IF EXISTS " + view
+		if schema, _, _ := strings.Cut(view, `".`); strings.Contains(schema, "@") { // Each version has its own.
+			drop = "DROP SCHEMA IF EXISTS " + schema + `" CASCADE`
+		}
+		delete(s.views, view)
+		if err := s.db.Exec(context.WithoutCancel(ctx), duck.Query{Text: drop}); err != nil {
+			return err
+		}
+	}
+	clear(s.places)
+	clear(s.lake.Tables)
+	return s.db.ForgetFiles()
 }
 
 // statelessVerbs begin the statements, beside queries, that leave nothing in the session which Release would lose.

@@ -26,13 +26,16 @@ type python struct {
 	runtime udf.Runtime
 	release func()
 	known   map[string]bool // the IDs of the functions that DuckDB has
+	loaded  map[string]bool // the IDs of those from DeclareFunction that the processes may have
 }
 
 func newPython(s *Session) *python {
 	if s.opts.Confined && !s.opts.TrustFunctions {
 		s.opts.Functions = nil
 	}
-	return &python{s: s, scope: udf.NewScope(s.opts.Functions), release: func() {}, known: map[string]bool{}}
+	return &python{
+		s: s, scope: udf.NewScope(s.opts.Functions), release: func() {}, known: map[string]bool{}, loaded: map[string]bool{},
+	}
 }
 
 // begin lets a statement call functions. If ctx ends before end is called, their processes are killed.
@@ -73,11 +76,24 @@ func (p *python) declare(ctx context.Context, f *stmt.Fragment, n *syntax.Create
 // DeclareFunction declares a Python function for the dialect spark without a statement, so that its code stays out of
 // the history. It works in a Confined session too: the caller must have checked that the user may run code.
 func (s *Session) DeclareFunction(n *syntax.CreateFunction) error {
-	if _, mistake := s.python.scope.Declare(n, udf.Source{File: "script"}); mistake != nil {
+	p := s.python
+	f, mistake := p.scope.Declare(n, udf.Source{File: "script"})
+	if mistake != nil {
 		return mistake
 	}
+	if len(p.loaded) > maxLoaded {
+		p.runtime.Close()
+		clear(p.loaded)
+	}
+	p.loaded[f.ID()] = true
 	return nil
 }
+
+// maxLoaded is the number of functions after which the processes start again, because they never unload one.
+const maxLoaded = 200
+
+// ForgetFunction undoes DeclareFunction for a name in lower case.
+func (s *Session) ForgetFunction(name string) { s.python.scope.Forget(name) }
 
 // run runs a statement in DuckDB's dialect, with the functions that it names.
 func (p *python) run(ctx context.Context, f *stmt.Fragment, statement syntax.Statement, out Output) error {

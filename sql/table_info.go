@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -60,6 +61,54 @@ func (s *Session) TableInfo(ctx context.Context, name syntax.Name) (*TableInfo, 
 	own, _, _ = strings.Cut(own, "?")
 	info.External = catalog.Canonical(own) != catalog.Canonical(info.Location)
 	return info, err
+}
+
+// externalMark is an empty file in the folder of a table.
+const externalMark = "_weir_external"
+
+// MarkExternal records that the lake's folder for a name was asked for by its path. Statements ignore that.
+func (s *Session) MarkExternal(ctx context.Context, name syntax.Name) error {
+	store, _, err := s.folderOf(ctx, name, catalog.Create)
+	if err != nil {
+		return err
+	}
+	return store.Put(ctx, externalMark, nil)
+}
+
+// IsMarkedExternal reports whether the lake's folder for a name has a table that is marked, or was given as LOCATION.
+func (s *Session) IsMarkedExternal(ctx context.Context, name syntax.Name) (bool, error) {
+	store, path, err := s.folderOf(ctx, name, catalog.See)
+	if err != nil {
+		return false, err
+	}
+	e, err := s.lake.Entry(ctx, strings.Join(path, "."))
+	if err != nil || !e.OwnsFiles() || e.IsExternalFolder() {
+		return err == nil && e.IsExternalFolder(), err
+	}
+	if _, err = store.Get(ctx, externalMark); errors.Is(err, deltalake.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// folderOf opens the lake's folder for a name, and returns its path as it is spelled there.
+func (s *Session) folderOf(
+	ctx context.Context, name syntax.Name, need catalog.Right,
+) (deltalake.Store, []string, error) {
+	if err := s.lookAgain(ctx); err != nil {
+		return nil, nil, err
+	}
+	path := s.fragment("", syntax.Span{}).Table(name)
+	at, err := s.lake.Location(ctx, path)
+	if err := cmp.Or(err, s.lake.May(ctx, path, need)); err != nil {
+		return nil, nil, err
+	}
+	place, err := s.lake.Place(ctx, path)
+	if err != nil {
+		return nil, nil, err
+	}
+	store, err := s.lake.StoreAt(ctx, at)
+	return store, place.Path, err
 }
 
 // Opened returns the locations of the tables that the last statement has opened. Their options may hold secrets.

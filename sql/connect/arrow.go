@@ -63,8 +63,15 @@ func (r *request) local(m *wire.LocalRelation) (*frames.Source, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.locals[key], _, err = r.keep(schema, deltalake.Batches(batches...)); err != nil {
-			return nil, err
+		rows, drop, err := r.keep(schema, deltalake.Batches(batches...))
+		if err != nil || len(schema.Fields) == 0 {
+			return rows, err
+		}
+		locals := r.locals
+		locals[key] = rows
+		r.lifetimes.objects[namesIn(rows.Table)[0]] = func() {
+			drop()
+			delete(locals, key)
 		}
 	}
 	return new(*r.locals[key]), nil

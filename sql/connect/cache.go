@@ -96,6 +96,9 @@ func (r *request) persist(relation *wire.Relation, level *wire.StorageLevel) err
 	key := frameKey(relation)
 	c := cmp.Or(r.views.caches[key], &frameCache{level: level})
 	c.planID, c.byName, c.paths, r.views.caches[key] = relation.Common.PlanID, false, nil, c
+	all := &r.views
+	r.lifetimes.objects[key] = func() { all.uncache(key) }
+	r.lifetimes.hold(cacheHolder(*c.planID), key)
 	for _, m := range r.loaded {
 		for _, path := range append(slices.Clip(m.Paths), newIOOptions(m.Options)["path"]) {
 			if at, err := r.location(path); err == nil {
@@ -266,13 +269,7 @@ func (r *request) saveAndInvalidate(m *wire.Write) error {
 	return nil
 }
 
-// checkpointed is the rows of DataFrame.checkpoint. Their id is the name of their table.
-type checkpointed struct {
-	rows *frames.Source
-	drop func()
-}
-
-// checkpoint is always eager and local.
+// checkpoint is always eager and local. The id of its rows is the name of their table.
 func (r *request) checkpoint(m *wire.Checkpoint) (*wire.CachedRelation, error) {
 	f, err := r.batchFrame(m.Relation)
 	if err != nil {
@@ -287,15 +284,16 @@ func (r *request) checkpoint(m *wire.Checkpoint) (*wire.CachedRelation, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := rows.Table.(*syntax.TableName).Name.String()
-	rows.Columns, r.views.checkpoints[id] = f.Fields, &checkpointed{rows, drop}
+	id := rows.Table.(*syntax.TableName).Name[0].Name
+	rows.Columns, r.views.checkpoints[id], r.lifetimes.objects[id] = f.Fields, rows, drop
+	r.lifetimes.hold(checkpointHolder(id), id)
 	return &wire.CachedRelation{RelationID: id}, nil
 }
 
 // cached returns the rows of a checkpoint.
 func (r *request) cached(m *wire.CachedRelation) (*frames.Source, error) {
 	if c := r.views.checkpoints[m.RelationID]; c != nil {
-		return new(*c.rows), nil
+		return new(*c), nil
 	}
 	return nil, wire.Errorf(wire.InvalidPlanInput, "", "this session has no DataFrame with the id %q", m.RelationID)
 }
@@ -305,19 +303,8 @@ func (r *request) removeCached(m *wire.CachedRelation) error {
 	if m == nil {
 		return errNoPlan
 	}
-	if c := r.views.checkpoints[m.RelationID]; c != nil {
-		c.drop()
-		delete(r.views.checkpoints, m.RelationID)
-	}
+	delete(r.views.checkpoints, m.RelationID)
+	r.lifetimes.hold(checkpointHolder(m.RelationID))
+	r.lifetimes.sweep()
 	return nil
-}
-
-// retainCheckpoints keeps those of a query until the session ends, because Python does not know that it needs them.
-func (v *views) retainCheckpoints(q *syntax.Query) {
-	syntax.Walk(q, func(n syntax.Node) bool {
-		if t, ok := n.(*syntax.TableName); ok && v.checkpoints[t.Name.String()] != nil {
-			v.checkpoints[t.Name.String()].drop = func() {}
-		}
-		return true
-	})
 }

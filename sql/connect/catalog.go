@@ -74,7 +74,7 @@ func (r *request) catalogCall(m *wire.Catalog) (*column.Batch, error) {
 	case m.DropDatabase != nil:
 		d := m.DropDatabase
 		name := databaseNamed(d.DBName)
-		return r.Collect(&syntax.Drop{Kind: "DATABASE", Name: name, IfExists: d.IfExists, Cascade: d.Cascade})
+		return noResult(r.drop(&syntax.Drop{Kind: "DATABASE", Name: name, IfExists: d.IfExists, Cascade: d.Cascade}))
 	case m.ListTables != nil:
 		return resultOf(r.listTables("TABLES", m.ListTables))
 	case m.ListViews != nil:
@@ -142,7 +142,7 @@ func (r *request) tableCall(m *wire.Catalog) (_ *column.Batch, err error) {
 	if *subject, err = r.tableNamed(table); err != nil {
 		return nil, err
 	}
-	rows, err := r.Collect(n)
+	rows, err := r.statementRows(n)
 	if err == nil && m.ListPartitions != nil && len(rows.Columns) > 1 {
 		return nil, wire.Unsupported("listPartitions of a Delta table", "use SHOW PARTITIONS")
 	}
@@ -266,16 +266,17 @@ func (r *request) tableEntry(name syntax.Name) (objectEntry, error) {
 	if err != nil {
 		return objectEntry{}, err
 	}
+	marked, err := r.isExternalFolder(name)
 	kind := "MANAGED"
 	if info.Format == "" {
 		kind = "VIEW"
-	} else if info.External {
+	} else if info.External || marked {
 		kind = "EXTERNAL"
 	}
 	return objectEntry{
 		Name: info.Name, Catalog: new(sessionCatalog), Namespace: []string{info.Database},
 		Description: nullIfEmpty(info.Comment), Kind: &kind,
-	}, nil
+	}, err
 }
 
 // inspectTable is tableExists, getTable or listColumns.

@@ -178,14 +178,26 @@ func (r *request) deltaCommand(m *wire.DeltaCommand) error {
 		return wire.Errorf(wire.IllegalArgumentException, "DELTA_MODE_NOT_SUPPORTED",
 			"generate has no mode %q: use symlink_format_manifest", m.Generate.Mode)
 	case upgrade != nil:
-		return set(upgrade.Table, map[string]string{
-			"delta.minReaderVersion": fmt.Sprint(upgrade.ReaderVersion),
-			"delta.minWriterVersion": fmt.Sprint(upgrade.WriterVersion),
-		})
+		return set(upgrade.Table, protocolFeatures(int(upgrade.ReaderVersion), int(upgrade.WriterVersion)))
 	case feature != nil:
 		return set(feature.Table, map[string]string{"delta.feature." + feature.FeatureName: "supported"})
 	}
 	return errNoPlan
+}
+
+// protocolFeatures returns the properties for the features that a protocol implies, because the engine gives a table
+// the lowest protocol that has its features. Writer version 7 implies none.
+func protocolFeatures(reader, writer int) map[string]string {
+	properties := map[string]string{"delta.minWriterVersion": strconv.Itoa(writer)}
+	for feature, since := range map[string][2]int{
+		"appendOnly": {1, 2}, "invariants": {1, 2}, "checkConstraints": {1, 3}, "changeDataFeed": {1, 4},
+		"generatedColumns": {1, 4}, "columnMapping": {2, 5}, "identityColumns": {1, 6},
+	} {
+		if reader >= since[0] && writer >= since[1] && writer < 7 {
+			properties["delta.feature."+feature] = "supported"
+		}
+	}
+	return properties
 }
 
 func (r *request) cloneTable(m *wire.DeltaClone) (err error) {

@@ -118,6 +118,14 @@ func (r *request) runFrame(q *syntax.Query, fields []column.Field) (*sql.Result,
 
 // Source implements frames.Env.
 func (r *request) Source(relation *wire.Relation) (*frames.Source, error) {
+	source, err := r.leaf(relation)
+	if err == nil && relation.CachedRemoteRelation == nil { // Any client says when it is done with such a one.
+		r.lifetimes.holdFor(relation, source.Table)
+	}
+	return source, err
+}
+
+func (r *request) leaf(relation *wire.Relation) (*frames.Source, error) {
 	switch read, delta := relation.Read, extension[wire.DeltaRelation](relation.Extension); {
 	case read != nil && read.IsStreaming:
 		return r.readStream(relation)

@@ -35,7 +35,12 @@ func (r *request) fetchedSource(definition []byte, fields []column.Field, fetch 
 		if err != nil {
 			return nil, err
 		}
-		at, r.sources = len(r.sources), append(r.sources, &fetchedView{key: key, name: name, schema: schema, drop: drop})
+		s, v := r.session, &fetchedView{key: key, name: name, schema: schema, drop: drop}
+		at, s.sources = len(s.sources), append(s.sources, v)
+		s.lifetimes.objects[name] = func() {
+			v.drop()
+			s.sources = slices.DeleteFunc(s.sources, func(other *fetchedView) bool { return other == v })
+		}
 	}
 	r.sources[at].fetch = fetch
 	return &frames.Source{Table: &syntax.TableName{Name: syntax.NewName(r.sources[at].name)}, Columns: fields}, nil

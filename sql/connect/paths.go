@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 var (
@@ -78,18 +79,16 @@ func (r *request) tableAt(given string) (syntax.Name, error) {
 	if err != nil {
 		return nil, err
 	}
-	lake, hasOptions := r.lakeFolder()
-	rest, inside := strings.CutPrefix(catalog.Canonical(at), lake+"/")
-	parts := strings.Split(rest, "/")
-	switch named := inside && isTableFolder(parts); {
-	case r.server.private() && !(named && hasOptions): // Only a name is opened with the lake's options.
+	_, hasOptions := r.lakeFolder()
+	name := r.folderName(at)
+	switch {
+	case r.server.private() && (name == nil || !hasOptions): // Only a name is opened with the lake's options.
 		return syntax.NewName("delta", at), nil
-	case !named:
+	case name == nil:
 		return nil, needsPrivate(given + " is not a folder that a table's name can mean")
-	case len(parts) == 1:
-		return syntax.NewName(catalog.Default, rest), nil
 	}
-	return syntax.NewName(parts...), nil
+	r.namedByPath = append(r.namedByPath, sqltext.NameKey(name))
+	return name, nil
 }
 
 // isTableFolder reports whether a name with the parts of a path in the lake means that very folder.

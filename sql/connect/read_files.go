@@ -114,9 +114,13 @@ func (r *request) parse(m *wire.Parse) (*frames.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.fetchedSource(wire.Marshal(m), fields, func(r *request, yield func(*column.Batch) bool) error {
+	source, err := r.fetchedSource(wire.Marshal(m), fields, func(r *request, yield func(*column.Batch) bool) error {
 		return text.Decode(r.ctx, fields, r.textsOf(input.Query), yield)
 	})
+	if err == nil {
+		r.lifetimes.hold(namesIn(source.Table)[0], namesIn(input.Query)...)
+	}
+	return source, err
 }
 
 // textsOf runs a query of one string column. A null is empty.

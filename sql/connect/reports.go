@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -172,6 +173,14 @@ func historyRows(history []deltalake.HistoryEntry) (*column.Batch, error) {
 				name = cmp.Or(mergeMetrics[name], name)
 			}
 			metrics[name] = value
+		}
+		if c.Operation == "MERGE" && c.OperationMetrics["numCopiedRows"] != "" {
+			written := 0
+			for _, name := range []string{"numInsertedRows", "numUpdatedRows", "numCopiedRows"} {
+				n, _ := strconv.Atoi(c.OperationMetrics[name]) // Weir has written it.
+				written += n
+			}
+			metrics["numOutputRows"] = strconv.Itoa(written)
 		}
 		rows = append(rows, historyRow{
 			Version: h.Version, Timestamp: h.Time.Truncate(time.Microsecond), Operation: nullIfEmpty(c.Operation),

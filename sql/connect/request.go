@@ -20,6 +20,8 @@ type request struct {
 	frames   *frames.Translator
 	resolver *resolve.Options   // nil after a statement
 	loaded   []*wire.DataSource // by its plans
+
+	namedByPath []string // the keys of the names that tableAt has returned for folders of the lake
 }
 
 // Resolver implements frames.Env.
@@ -58,6 +60,10 @@ func (r *request) runText(text string, out sql.Output) error {
 
 // run runs a statement. The caller closes the result of a query.
 func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
+	folder, err := r.newFolderOf(statement)
+	if err != nil {
+		return nil, err
+	}
 	statement, done, err := r.withCaches(statement)
 	if err == nil {
 		err = r.fetchSources(statement)
@@ -68,7 +74,10 @@ func (r *request) run(statement syntax.Statement) (*sql.Result, error) {
 	out := new(sql.Result)
 	if err = r.runText(syntax.Print(statement, syntax.Spark), out); err == nil {
 		done()
-		return out, nil
+		if folder != nil {
+			err = r.sql.MarkExternal(r.ctx, folder)
+		}
+		return out, err
 	}
 	out.Close()
 	if e, ok := errors.AsType[*syntax.Error](err); ok && e.Code == syntax.Unexpected { // the script did not write it

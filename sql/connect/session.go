@@ -38,6 +38,7 @@ type session struct {
 	locals    map[[sha256.Size]byte]*frames.Source
 	sources   sources
 	views     views
+	lifetimes lifetimes
 	functions functions
 
 	streamSources streamSources
@@ -50,6 +51,7 @@ func newSession(ctx context.Context, c *call, id string) (_ *session, err error)
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
 	s.operations.byID, s.views = map[string]*operation{}, newViews()
 	s.streamSources = streamSources{}
+	s.lifetimes.objects, s.lifetimes.holders = map[string]func(){}, map[any][]string{}
 	if !server.private() {
 		user, from := cmp.Or(c.user.Name, "anyone"), connectionOf(c.Context()).address
 		o.Who, ctx = user+"@"+from, server.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.user.ID, From: from})
@@ -110,7 +112,12 @@ func (s *session) do(ctx context.Context, work func(*request) error) error {
 	}
 	r := &request{session: s, ctx: running}
 	r.frames = frames.New(r)
-	return sql.Unbroken(func() error { return work(r) })
+	return sql.Unbroken(func() error {
+		if err := r.collectGarbage(); err != nil {
+			return err
+		}
+		return work(r)
+	})
 }
 
 // abandon stops the work of a client that is gone. Its settings and temporary views stay, in case it returns.

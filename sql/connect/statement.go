@@ -31,7 +31,8 @@ func (r *request) sqlCommand(m *wire.Relation) (*wire.Relation, error) {
 	if set := setStatement.FindStringSubmatch(text); set != nil {
 		return commandResult(r.setBySQL(set[1], set[2] != "", set[3]))
 	}
-	root.SQL.Query = r.withoutDatabaseClauses(text)
+	words := strings.Fields(strings.ToUpper(strings.TrimRight(text, "; \n")))
+	root.SQL.Query = r.withoutDatabaseClauses(cmp.Or(showQueries[strings.Join(words, " ")], text))
 	statement, err := r.frames.Statement(m)
 	if err == nil {
 		statement, err = r.locatePaths(statement)
@@ -41,11 +42,17 @@ func (r *request) sqlCommand(m *wire.Relation) (*wire.Relation, error) {
 	}
 	switch n := statement.(type) {
 	case *syntax.Query:
-		return r.bindQuery(n)
+		return r.bindQuery(m, n)
 	case *syntax.CreateTable:
 		keepHiveOverwrite(n, text)
 	}
 	return commandResult(r.statementRows(statement))
+}
+
+// showQueries answer the kinds of SHOW that the engine lacks.
+var showQueries = map[string]string{
+	"SHOW CATALOGS":          "SELECT current_catalog() AS catalog",
+	"SHOW CURRENT NAMESPACE": "SELECT current_catalog() AS catalog, current_database() AS namespace",
 }
 
 func commandResult(rows *column.Batch, err error) (*wire.Relation, error) {
@@ -59,12 +66,13 @@ func commandResult(rows *column.Batch, err error) (*wire.Relation, error) {
 }
 
 // bindQuery returns the relation that the client keeps for a query.
-func (r *request) bindQuery(q *syntax.Query) (*wire.Relation, error) {
+func (r *request) bindQuery(command *wire.Relation, q *syntax.Query) (*wire.Relation, error) {
 	if _, err := r.queryFields(q); err != nil {
 		return nil, err
 	}
-	r.views.retainCheckpoints(q)
-	return &wire.Relation{SQL: &wire.SQL{Query: syntax.Print(inlineViews(r, q), syntax.Spark)}}, nil
+	q = inlineViews(r, q)
+	r.lifetimes.holdFor(command, q)
+	return &wire.Relation{SQL: &wire.SQL{Query: syntax.Print(q, syntax.Spark)}}, nil
 }
 
 // statementRows runs a statement that is no query, and returns the rows that Spark has for it.
@@ -84,6 +92,12 @@ func (r *request) statementRows(statement syntax.Statement) (*column.Batch, erro
 		}
 	case *syntax.CreateTable:
 		return noResult(r.createTable(n))
+	case *syntax.Drop:
+		return noResult(r.drop(n))
+	case *syntax.AlterTable:
+		if err := r.checkRename(n); err != nil {
+			return nil, err
+		}
 	case *syntax.Show:
 		return r.showStatement(n)
 	case *syntax.Explain:

@@ -204,6 +204,7 @@ func (p *streamPlanner) addStatic(item syntax.Table, tree *resolve.Select) (stri
 		s.changes = s.changes || isFunction || isName && !strings.HasPrefix(name.Name[0].Name, ownPrefix+"rows")
 		return true
 	})
+	p.lifetimes.hold(staticHolder(s.location), namesIn(item)...)
 	job := p.job
 	job.statics = append(job.statics, s)
 	if s.changes {

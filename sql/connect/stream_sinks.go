@@ -139,6 +139,9 @@ func (p *streamPlanner) deltaTarget(name, path string, create wire.Write) (synta
 		if err == nil && create.ClusteringColumns != nil {
 			err = p.save(&create)
 		}
+		if err == nil {
+			err = p.markSink(table)
+		}
 		location, locationErr := p.tableForJob(path)
 		return table, location, cmp.Or(err, locationErr)
 	}

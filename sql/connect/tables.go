@@ -86,7 +86,8 @@ func (r *request) createTable(n *syntax.CreateTable) error {
 // placeTable resolves LOCATION. A shared server takes only the folder that a Delta table's name means anyway, so that
 // nothing may be left to do.
 func (r *request) placeTable(n *syntax.CreateTable, old *sql.TableInfo) (done bool, err error) {
-	if n.Location.Value, err = r.location(n.Location.Value); err != nil || external.IsWritable(n.Using.Name) {
+	n.Location.Value, err = r.tableLocation(n.Table, n.Using.Name, n.Location.Value)
+	if err != nil || external.IsWritable(n.Using.Name) {
 		return false, err
 	}
 	there, err := r.tableAt(n.Location.Value)
@@ -100,14 +101,31 @@ func (r *request) placeTable(n *syntax.CreateTable, old *sql.TableInfo) (done bo
 				"there is no Delta table at %s: write it first, or declare its columns", n.Location.Value))
 		}
 	}
-	if sqltext.NameKey(there) == sqltext.NameKey(r.withDatabase(n.Table)) {
-		n.Location, n.External = nil, false
-		return onlyNames, nil
+	key := sqltext.NameKey(r.withDatabase(n.Table))
+	if old != nil && !old.External && !n.Replace && sqltext.NameKey(r.folderName(n.Location.Value)) == key {
+		n.IfNotExists = n.IfNotExists || onlyNames || declaresTable(n, old) // The folder has kept its name after DROP.
+	}
+	if sqltext.NameKey(there) == key {
+		n.Table, n.Location, n.External = there, nil, false
+		if old != nil && !old.External && (n.IfNotExists || n.Replace) {
+			err = r.sql.MarkExternal(r.ctx, there)
+		}
+		return onlyNames, err
 	}
 	if !r.server.private() {
 		return false, needsPrivate("LOCATION gives the table " + there.String() + " a second name")
 	}
 	return false, nil
+}
+
+// declaresTable reports whether a statement has the columns and the partitions of a table.
+func declaresTable(n *syntax.CreateTable, table *sql.TableInfo) bool {
+	same := func(def *syntax.ColumnDef, f column.Field) bool {
+		t, err := frames.ParseType(syntax.Print(def.Type, syntax.Spark))
+		return err == nil && strings.EqualFold(def.Name.Name, f.Name) && sameLayout(t, f.Type)
+	}
+	return slices.EqualFunc(n.Columns, table.Columns, same) &&
+		slices.EqualFunc(syntax.Names(n.PartitionBy), table.PartitionBy, strings.EqualFold)
 }
 
 // createCatalogTable is spark.catalog.createTable.
@@ -145,8 +163,11 @@ func (r *request) saveTable(m *wire.Write) error {
 		return err
 	}
 	format, path := r.sourceFormat(m.Source), newIOOptions(m.Options)["path"]
+	if old != nil && m.Source == "" {
+		format = old.Format
+	}
 	if path != "" {
-		if path, err = r.location(path); err != nil {
+		if path, err = r.tableLocation(name, format, path); err != nil {
 			return err
 		}
 	}
@@ -160,13 +181,11 @@ func (r *request) saveTable(m *wire.Write) error {
 		return wire.Analysisf(tableExists, "%s is a view: drop it first", name)
 	case path != "" && folderKey(path) != folderKey(old.Location):
 		return wire.Analysisf("", "%s has another location than %s: leave out the path, or drop the table", name, path)
-	case m.Source != "" && format != old.Format:
+	case format != old.Format:
 		return wire.Analysisf("", "%s has the format %s: write that format, or drop the table", name, old.Format)
-	default:
-		format = old.Format
 	}
 	if format != "delta" {
-		return r.saveFileTable(name, old, format, rows, m)
+		return r.saveFileTable(name, old, format, path, rows, m)
 	}
 	if old != nil || path == "" {
 		return r.writeDelta(name, rows, m)
@@ -186,11 +205,11 @@ func (r *request) saveTable(m *wire.Write) error {
 
 // saveFileTable is saveAsTable for Parquet, CSV and JSON. old is nil, or is appended to or overwritten.
 func (r *request) saveFileTable(
-	name syntax.Name, old *sql.TableInfo, format string, rows *frames.Frame, m *wire.Write,
+	name syntax.Name, old *sql.TableInfo, format, path string, rows *frames.Frame, m *wire.Write,
 ) error {
 	options := newIOOptions(m.Options)
 	options.discard("mergeSchema overwriteSchema") // They mean nothing to these writers.
-	path := options.take("path")
+	options.discard("path")
 	n := &syntax.CreateTable{
 		Table: name, Using: syntax.Ident{Name: format}, Location: optionalLiteral(path), Options: propertyList(options),
 		PartitionBy: syntax.NewName(m.PartitioningColumns...), Query: rows.Query,
@@ -229,7 +248,8 @@ func (r *request) saveExternalFiles(
 	n *syntax.CreateTable, old *sql.TableInfo, rows *frames.Frame, m *wire.Write,
 ) error {
 	files := *m
-	files.Table, files.Source = nil, n.Using.Name
+	files.Table, files.Source, files.Options = nil, n.Using.Name, newIOOptions(m.Options)
+	files.Options["path"] = n.Location.Value
 	err := r.saveAndInvalidate(&files)
 	if err == nil && old != nil {
 		err = r.runCommand(&syntax.Drop{Kind: "TABLE", Name: n.Table})

@@ -40,6 +40,11 @@ func (r *request) Function(m *wire.UDF) (syntax.Name, error) {
 	s.Name.Name = fmt.Sprintf("udf_%.8x", sha256.Sum256([]byte(syntax.Print(s, syntax.Spark))))
 	if r.functions[s.Name.Name] == nil {
 		err = r.declareUDF(s)
+		session, name := r.session, s.Name.Name
+		r.lifetimes.objects[name] = func() {
+			delete(session.functions, name)
+			session.sql.ForgetFunction(name)
+		}
 	}
 	return syntax.Name{s.Name}, err
 }

@@ -22,16 +22,16 @@ import (
 
 // views is what a session keeps of its temporary views and cached DataFrames.
 type views struct {
-	named       map[string]*tempView        // by sqltext.NameKey; the engine has them too
-	read        map[viewRead]*frames.Source // what spark.table meant when it first arrived
-	caches      map[string]*frameCache      // by key
-	checkpoints map[string]*checkpointed    // by id
+	named       map[string]*tempView      // by sqltext.NameKey; the engine has them too
+	read        map[int64]*frames.Source  // what spark.table meant when it first arrived, by plan id
+	caches      map[string]*frameCache    // by key
+	checkpoints map[string]*frames.Source // by id
 }
 
 func newViews() views {
 	return views{
-		named: map[string]*tempView{}, read: map[viewRead]*frames.Source{},
-		caches: map[string]*frameCache{}, checkpoints: map[string]*checkpointed{},
+		named: map[string]*tempView{}, read: map[int64]*frames.Source{},
+		caches: map[string]*frameCache{}, checkpoints: map[string]*frames.Source{},
 	}
 }
 
@@ -43,11 +43,6 @@ type tempView struct {
 	semantics string        // of the session when it was created
 	table     syntax.Name   // if it is a whole table, which statements can then change through it
 	streaming bool
-}
-
-type viewRead struct {
-	planID int64
-	name   string
 }
 
 // globalTemp is the database of global temporary views.
@@ -111,7 +106,7 @@ func (r *request) defineView(name syntax.Name, replace bool, v *tempView) error 
 	}
 	v.streaming = frames.ReadsStream(inlineViews(r, v.query))
 	v.semantics, r.views.named[key] = r.semantics(), v
-	r.views.retainCheckpoints(v.query)
+	r.lifetimes.hold(viewHolder(key), append(namesIn(v.query), v.key)...)
 	return nil
 }
 
@@ -141,6 +136,7 @@ func (r *request) forgetView(name syntax.Name) {
 		v.key = r.newName("view")
 	}
 	delete(r.views.named, key)
+	r.lifetimes.hold(viewHolder(key))
 }
 
 // readNamed is spark.table.
@@ -150,9 +146,9 @@ func (r *request) readNamed(relation *wire.Relation) (*frames.Source, error) {
 	if err != nil || len(m.Options) > 0 || relation.Common == nil || relation.Common.PlanID == nil {
 		return r.readTable(m)
 	}
-	read := viewRead{*relation.Common.PlanID, sqltext.NameKey(name)}
-	if r.views.read[read] == nil {
-		v := r.views.named[read.name]
+	read := *relation.Common.PlanID
+	if r.views.read[read] == nil || !slices.Equal(r.views.read[read].Qualifier, name.Parts()) {
+		v := r.views.named[sqltext.NameKey(name)]
 		if v == nil {
 			return r.readTable(m)
 		}

@@ -38,6 +38,9 @@ func (s *Scope) Declare(n *syntax.CreateFunction, at Source) (*Function, *syntax
 	return f, nil
 }
 
+// Forget removes the function of a name in lower case.
+func (s *Scope) Forget(name string) { delete(s.visible, name) }
+
 // All returns the functions that can be called.
 func (s *Scope) All() (all Bundle) {
 	for _, f := range s.visible {

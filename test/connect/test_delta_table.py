@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 from delta.tables import DeltaTable
-from harness import rows
+from harness import Weir, rows
 from pyspark import errors
+from pyspark.sql import Window
 from pyspark.sql import functions as F
 
 
@@ -34,6 +35,7 @@ def test_merge_runs_each_clause_and_commits_once(spark: Any, stock: Any) -> None
     assert rows(stock.toDF()) == [(1, 15), (3, -30), (4, 40)]
     last = stock.history(1).first()
     assert (last.version, last.operation, last.operationMetrics["numTargetRowsUpdated"]) == (1, "MERGE", "2")
+    assert last.operationMetrics["numOutputRows"] == "3"
 
     wider = changes.alias("s").where("id = 5").withColumn("shop", F.lit("Bern"))
     upsert = stock.merge(wider, stock.toDF().id == F.col("s.id")).whenMatchedUpdateAll().whenNotMatchedInsertAll()
@@ -109,3 +111,40 @@ def test_builder_and_conversion(spark: Any, tmp_path: Path) -> None:
 
     spark.sql("INSERT OVERWRITE DIRECTORY 'data/plain/k=7' USING PARQUET SELECT 1 AS id")
     assert rows(DeltaTable.convertToDelta(spark, "parquet.`data/plain`", "k int").toDF()) == [(1, 7)]
+
+
+def test_a_script_describes_a_table_at_once(weir: Weir) -> None:
+    (weir.folder / "job.py").write_text("""
+from pyspark.sql import SparkSession
+from delta import DeltaTable
+spark = SparkSession.builder.getOrCreate()
+spark.range(1).write.format("delta").save("t")
+table = DeltaTable.forPath(spark, "t")
+history, detail = table.history(), table.detail()
+table.delete()
+print(history.count(), detail.first().numFiles, [row.version for row in table.history(1).collect()])
+""")
+    assert weir.run("run", "job.py") == "1 1 [1]\n"
+
+
+def test_filters_skip_files(spark: Any, capsys: pytest.CaptureFixture[str]) -> None:
+    days = spark.range(3).selectExpr("id", "date_add('2026-01-01', int(id)) AS day", "struct(id AS a) AS s")
+    days.write.format("delta").partitionBy("day").saveAsTable("t", path="data/t")
+    table = spark.read.format("delta").load("data/t")
+    table.createTempView("temporary")
+    spark.sql("CREATE VIEW stored AS SELECT day, id FROM t")
+    for frame, files in [
+        (table, 1),
+        (DeltaTable.forName(spark, "t").toDF().alias("x"), 1),
+        (spark.table("temporary"), 1),
+        (spark.sql("SELECT * FROM stored"), 1),
+        (table.withColumn("x", F.col("s.a") + 1).withColumn("y", F.col("x") * 2).where("y > 0"), 1),
+        (table.toDF("day", "id", "s").distinct().toDF("id", "day", "s"), 1),
+        (table.groupBy("id", "day").count().join(spark.range(9), "id", "left"), 1),
+        (table.limit(9), 3),
+        (table.withColumn("n", F.row_number().over(Window.orderBy("id"))), 3),
+    ]:
+        for condition in (F.col("id") == 2, F.col("day") > "2026-01-02"):
+            frame.where(condition).explain()
+            assert f" {files} of 3 files" in capsys.readouterr().out
+        assert rows(frame.where("id = 2").select("day")) == [(date(2026, 1, 3),)]

@@ -23,14 +23,70 @@ def test_location_names_a_folder(spark: Any, weir: Weir) -> None:
     assert spark.sql("SELECT * FROM delta.`data/t`").count() == 2
 
 
-def test_the_folder_that_a_name_means_is_never_external(spark: Any, weir: Weir) -> None:
-    folder = weir.lake / "gold/t"
-    spark.range(1).write.format("delta").save(str(folder))
-    spark.sql(f"CREATE TABLE gold.t USING DELTA LOCATION '{folder}'")
-    assert spark.catalog.getTable("gold.t").tableType == "MANAGED"
-    with weir.start("sql", "DROP TABLE gold.t") as drop:
-        assert "_trash" in drop.find(r"is dropped(.*)\n")
-    assert not folder.exists()
+def test_a_relative_location_of_files_is_in_the_database(spark: Any, weir: Weir) -> None:
+    spark.sql("CREATE TABLE a USING PARQUET LOCATION 'data/a' AS SELECT 1 AS id")
+    spark.range(1).write.saveAsTable("gold.b", path="data/b")
+    spark.sql("CREATE TABLE gold.c USING PARQUET LOCATION 'c' AS SELECT 1 AS id")
+    for table, folder in {"a": "data/a", "gold.b": "gold/data/b", "gold.c": "gold/c"}.items():
+        spark.sql(f"DROP TABLE {table}")
+        assert spark.read.parquet(str(weir.lake / folder)).count() == 1
+
+
+@pytest.mark.parametrize("flags", [["--spark-private", "--dialect", "spark"], ["--spark-listen", "127.0.0.1:0"]])
+def test_drop_keeps_external_tables_in_the_lake(weir: Weir, flags: list[str]) -> None:
+    gold, kept = weir.lake / "gold", ["earlier", "located", "marked", "saved"]
+    one = "AS SELECT 0::BIGINT AS id"
+    weir.run("sql", f"CREATE TABLE gold.earlier LOCATION '{gold}/earlier' {one}; CREATE TABLE gold.marked {one}")
+    (gold / "marked/_weir_external").touch()  # as docs/internals/format/catalog.md has it
+    with weir.serve(*flags) as server, connect(server.remote()) as spark:
+        spark.range(1).write.format("delta").save(f"{gold}/saved")
+        spark.sql(f"CREATE TABLE gold.located USING DELTA LOCATION '{gold}/located' {one}")
+        for name in kept:
+            for columns in ("", "(id BIGINT)"):
+                spark.sql(f"DROP TABLE IF EXISTS gold.{name.upper()}")
+                spark.sql(f"CREATE TABLE gold.{name} {columns} USING DELTA LOCATION '{gold}/{name}'")
+            assert spark.table(f"gold.{name}").count() == 1
+        assert spark.catalog.getTable("gold.saved").tableType == "EXTERNAL"
+        with pytest.raises(errors.AnalysisException):
+            spark.sql(f"CREATE TABLE gold.saved (id STRING) USING DELTA LOCATION '{gold}/saved'")
+        with pytest.raises(errors.UnsupportedOperationException, match="renaming"):
+            spark.sql("ALTER TABLE gold.saved RENAME TO gold.moved")
+        for drop in ("TABLE gold.managed", "DATABASE gold CASCADE"):
+            spark.range(1).write.format("delta").saveAsTable("gold.new")
+            spark.sql("ALTER TABLE gold.new RENAME TO gold.managed")
+            spark.range(1).write.format("delta").mode("append").save(f"{gold}/managed")
+            spark.sql(f"DROP {drop}")
+            assert sorted(folder.name for folder in gold.iterdir()) == kept
+    with weir.start("sql", "DROP TABLE gold.saved") as dropping:
+        assert "_trash" in dropping.find(r"is dropped(.*)\n")
+
+
+def test_mistakes_are_analysis_exceptions(spark: Any) -> None:
+    spark.sql("CREATE TABLE t (n INT NOT NULL, k STRING) USING DELTA PARTITIONED BY (k)")
+    spark.sql("CREATE TABLE plain (n INT) USING PARQUET")
+    spark.sql("CREATE VIEW v AS SELECT * FROM t")
+    merge = "MERGE INTO t USING (SELECT 1 AS n) s ON t.n = s.n WHEN"
+    for statement, condition in {
+        "UPDATE t SET z = 1": "UNRESOLVED_COLUMN",
+        "UPDATE t SET n.x = 1": "no field x",
+        "INSERT INTO t VALUES (1)": "DELTA_INSERT_COLUMN_ARITY_MISMATCH",
+        "INSERT INTO t (z) VALUES (1)": "UNRESOLVED_COLUMN",
+        "INSERT INTO t VALUES (array(1), 'a')": "DATATYPE_MISMATCH",
+        "INSERT INTO t PARTITION (n = 1) VALUES ('a')": "NON_PARTITION_COLUMN",
+        f"{merge} MATCHED THEN UPDATE SET *": "DELTA_MERGE_UNRESOLVED_EXPRESSION",
+        f"{merge} NOT MATCHED THEN INSERT (z) VALUES (1)": "no column z",
+        "DELETE FROM plain": "UNSUPPORTED_FEATURE.TABLE_OPERATION",
+        "DELETE FROM v": "is a view",
+        "OPTIMIZE t WHERE n = 1": "DELTA_NON_PARTITION_COLUMN_REFERENCE",
+        "ALTER TABLE t ADD COLUMN n INT": "FIELD_ALREADY_EXISTS",
+        "CREATE VIEW v AS SELECT 1 AS n": "TABLE_OR_VIEW_ALREADY_EXISTS",
+        "DROP VIEW t": "WRONG_COMMAND_FOR_OBJECT_TYPE",
+    }.items():
+        with pytest.raises(errors.AnalysisException, match=condition):
+            spark.sql(statement)
+    with pytest.raises(errors.PySparkException, match="DELTA_NOT_NULL") as of_a_row:
+        spark.sql("INSERT INTO t VALUES (NULL, 'a')")
+    assert not isinstance(of_a_row.value, errors.AnalysisException)
 
 
 def test_a_shared_server_gives_no_folder_a_second_name(weir: Weir) -> None:
@@ -106,6 +162,7 @@ def test_catalog(spark: Any) -> None:
     assert [catalog.functionExists(name) for name in ("count", "shop.twice", "twice")] == [True, True, False]
     catalog.setCurrentDatabase("shop")
     assert catalog.currentDatabase() == "shop"
+    assert rows(spark.sql("show current namespace;")) == [("spark_catalog", "shop")]
     assert [tuple(table) for table in catalog.listTables()] == [
         ("t", "spark_catalog", ["shop"], "stock", "MANAGED", False),
         ("v", "spark_catalog", ["shop"], None, "VIEW", False),

@@ -5,7 +5,7 @@ import gc
 from typing import Any
 
 import pytest
-from harness import Weir, rows
+from harness import Weir, connect, rows
 from pyspark import errors
 from pyspark.sql import functions as F
 
@@ -123,3 +123,40 @@ def test_cached_views_and_checkpoints(spark: Any) -> None:
     spark.catalog.clearCache()
     assert rows(spark.table("keyed")) != want
     assert rows(spark.table("fixed")) == want
+
+
+def test_a_session_keeps_only_what_the_script_can_still_use(weir: Weir) -> None:
+    def files(pattern: str) -> int:
+        gc.collect()
+        spark.range(1).collect()
+        return len(list(temp.rglob(pattern)))
+
+    def batch(n: int) -> Any:
+        local = spark.createDataFrame([(n,)], "n int").withColumn("m", F.udf(lambda x: x + n, "int")("n"))
+        with_key(local).cache().createOrReplaceTempView("v")
+        spark.table("v").localCheckpoint().createOrReplaceTempView("fixed")
+        table = spark.table("v").select("m")
+        assert table.columns == ["m"]  # which looks up the view, as weir run does at once
+        return spark.sql("SELECT v.m FROM v JOIN fixed USING (key)"), table
+
+    temp = weir.folder / "temp"
+    temp.mkdir()
+    with weir.serve("--spark-private", "--dialect", "spark", "--temp", temp) as s, connect(s.remote()) as spark:
+        first = batch(1)
+        for n in (2, 3, 4):
+            batch(n)
+            assert files("kept-*") == 6  # the rows, the cache and the checkpoint of the first and the last
+        assert [rows(frame) for frame in first] == [[(2,)], [(2,)]]
+        del first
+        assert files("kept-*") == 3
+
+        spark.range(9).write.format("delta").option("delta.enableDeletionVectors", "true").saveAsTable("t")
+        spark.sql("DELETE FROM t WHERE id > 0")
+        spark.sql("CREATE FUNCTION twice(n BIGINT) RETURN 2 * n")
+        query = spark.sql("SELECT twice(m + t.id) FROM v, t JOIN t VERSION AS OF 0 old USING (id)")
+        assert rows(query) == [(16,)]
+        assert files("files/*") > 0
+        for _ in range(1000):  # trimEvery
+            spark.conf.set("my.key", "a")
+        assert files("files/*") == 0
+        assert rows(query) == [(16,)]

@@ -5,18 +5,21 @@ before. The messages are wire.NextBatch and batchOffer in the server.
 """
 
 import atexit
+import collections
 import contextlib
 import datetime
 import json
 import threading
 import time
 import traceback
+import weakref
 from collections.abc import Callable
 from typing import Any
 
 from pyspark.sql.connect import proto
+from pyspark.sql.connect.client import SparkConnectClient
 from pyspark.sql.connect.dataframe import DataFrame
-from pyspark.sql.connect.plan import CachedRemoteRelation
+from pyspark.sql.connect.plan import SQL, CachedRelation, CachedRemoteRelation, LogicalPlan
 from pyspark.sql.connect.streaming import query as queries
 from pyspark.sql.connect.streaming.readwriter import DataStreamWriter
 from pyspark.sql.streaming import listener as events
@@ -170,9 +173,45 @@ def _start(self: Any, *args: Any, **options: Any) -> Any:
     return query
 
 
+# Each execution tells the server which plans Python has collected, so that it can free their rows: see lifetimes.go.
+_init_plan, _make_request = LogicalPlan.__init__, SparkConnectClient._execute_plan_request_with_metadata
+_unreported: dict[int, collections.deque[int]] = {}  # plan ids, by the id of the client
+_latest = threading.local()
+
+
+def _collected(*plan_ids: int) -> None:
+    for queue in _unreported.copy().values():  # no lock, because the collector may interrupt its holder
+        queue.extend(plan_ids)
+
+
+def _watch_plan(self: Any, *args: Any, **options: Any) -> None:
+    _init_plan(self, *args, **options)
+    weakref.finalize(self, _collected, *{self._root_plan_id, self._plan_id}).atexit = False
+    if isinstance(self, SQL):
+        _latest.command = self
+    elif isinstance(self, CachedRelation):  # the server knows the result of spark.sql by the id of its command
+        vars(self)["_weir_command"] = vars(_latest).pop("command", None)
+
+
+def _report_plans(self: Any, *args: Any, **options: Any) -> Any:
+    if id(self) not in _unreported:
+        _unreported[id(self)] = collections.deque(maxlen=1_000_000)
+        weakref.finalize(self, _unreported.pop, id(self), None).atexit = False
+    request, plan_ids = _make_request(self, *args, **options), []
+    with contextlib.suppress(IndexError):
+        while True:
+            plan_ids.append(str(_unreported[id(self)].popleft()))
+    if plan_ids:
+        request.tags.append("weir.collected " + " ".join(plan_ids))
+    return request
+
+
 def install() -> None:
     """Patches the client. A second call changes nothing."""
     writer: Any = DataStreamWriter
     _foreach_batch.__doc__ = writer.foreachBatch.__doc__
     writer.foreachBatch, writer.foreach, writer._start_internal = _foreach_batch, _foreach, _start
     vars(queries)["StreamingQueryListenerBus"] = _Listeners
+    plan: Any = LogicalPlan
+    client: Any = SparkConnectClient
+    plan.__init__, client._execute_plan_request_with_metadata = _watch_plan, _report_plans

@@ -64,9 +64,23 @@ type Part struct {
 	Name  string // that of no other part of the version
 }
 
+const exportPrefix = "export-"
+
+// ForgetFiles deletes the links and copies that ViewOf has made. Its earlier results no longer run.
+func (db *DB) ForgetFiles() error {
+	files, err := os.ReadDir(db.Temp)
+	for _, f := range files {
+		if strings.HasPrefix(f.Name(), exportPrefix) {
+			err = errors.Join(err, os.Remove(filepath.Join(db.Temp, f.Name())))
+		}
+	}
+	return errors.Join(err, db.Scanner.Reset())
+}
+
 // exported writes a version, or a part of it, to one file of the session.
 func (db *DB) exported(ctx context.Context, snap *deltalake.Snapshot, only *Part) (string, error) {
-	name := filepath.Join(db.Temp, fmt.Sprintf("%x.parquet", sha256.Sum256(fmt.Append(nil, snap.Fingerprint()))))
+	sum := sha256.Sum256(fmt.Append(nil, snap.Fingerprint()))
+	name := filepath.Join(db.Temp, fmt.Sprintf("%s%x.parquet", exportPrefix, sum))
 	if localpath.Exists(name) {
 		return name, nil
 	}

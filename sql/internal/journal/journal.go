@@ -171,7 +171,7 @@ func (j *Journal) write(ctx context.Context, last bool) {
 		j.fresh = true
 		j.mu.Unlock()
 	}
-	if last {
+	if last || len(written) >= inOneFile { // A session may last for months.
 		j.sweep(ctx)
 	}
 }

@@ -27,6 +27,7 @@ def install(address: str, conf: dict[str, str], on_session: Callable[[], None]) 
     configure_sessions(address, conf, on_session)
     add_context()
     analyze_early()
+    describe_early()
     weir_batches.install()
     sys.meta_path.insert(0, RefusedLibraries())
 
@@ -125,6 +126,21 @@ def analyze_early() -> None:
     DeltaTable.forPath = staticmethod(open_path)
     DeltaTable.forName = staticmethod(lambda *args, **options: analyzed(for_name(*args, **options)))
     os.environ.setdefault("PYSPARK_VALIDATE_COLUMN_NAME_LEGACY", "1")
+
+
+def describe_early() -> None:
+    """history and detail describe a table as it is when they are called, and history(n) reads only n commits."""
+
+    def describe(table: Any, what: str, limit: int | None = None) -> Any:
+        name = table._path or table._tableOrViewName
+        if table._path or ("/" in name and "`" not in name):  # clone gives a path as a name
+            name = "delta.`" + name.replace("`", "``") + "/`"
+        if limit is None:
+            return table._spark.sql(f"DESCRIBE {what} {name}")
+        return table._spark.sql(f"DESCRIBE {what} {name} LIMIT {max(limit, 1)}").limit(limit)
+
+    DeltaTable.history = lambda self, limit=None: describe(self, "HISTORY", limit)
+    DeltaTable.detail = lambda self: describe(self, "DETAIL")
 
 
 class RefusedLibraries:
