@@ -1,6 +1,8 @@
 """Makes random chains of DataFrame calls, as Python text that runs on any session and has one right answer."""
 
 import random
+from datetime import date
+from decimal import Decimal
 from typing import Any
 
 from pyspark.errors import AnalysisException
@@ -12,6 +14,15 @@ TABLES: dict[str, tuple[list[Any], str]] = {
         "id long not null, k int, s string, x double",
     ),
     "u": ([(1, "a", 10), (2, "B", None), (2, "", 3), (None, "c", 1)], "k long, s string not null, y int"),
+    "w": (
+        [
+            (1, Decimal("1.25"), date(2024, 2, 29), [2, None]),
+            (2, Decimal("-20.50"), None, []),
+            (2, None, date(1999, 12, 31), None),
+            (3, Decimal("1.25"), date(2024, 2, 29), [1]),
+        ],
+        "k int not null, x decimal(6,2), day date, v array<int>",
+    ),
 }
 NAMES = ["id", "k", "s", "x", "y", "K", "v", "a b", "k#1"]
 JOINS = ["inner", "left", "right", "full", "semi", "anti"]
@@ -55,7 +66,7 @@ class Chain:
         return self.pick(*(self.unique() * 12 + self.types))[0]
 
     def column(self, *kinds: str, otherwise: str = "") -> str:
-        names = [name for name, kind in self.unique() if kind in kinds] if kinds else [self.name()]
+        names = [name for name, kind in self.unique() if kind.startswith(kinds)] if kinds else [self.name()]
         if not names:
             return otherwise
         name = self.pick(*names)
@@ -63,7 +74,7 @@ class Chain:
         return f"d.{name}" if is_attribute and self.pick(True, False) else f"F.col({f'`{name}`'!r})"
 
     def number(self) -> str:
-        return self.column("int", "bigint", "double", otherwise="F.lit(2.5)")
+        return self.column("int", "bigint", "double", "decimal", otherwise="F.lit(2.5)")
 
     def condition(self) -> str:
         a, b, c = self.number(), self.number(), self.column()
@@ -71,7 +82,14 @@ class Chain:
 
     def value(self) -> str:
         a, b, s = self.number(), self.number(), self.column("string", otherwise="F.lit('z')")
+        day = self.column("date", otherwise="F.to_date(F.lit('2026-01-31'))")
+        array = self.column("array", otherwise=f"F.array({a}, {b})")
         return self.pick(
+            self.pick(f"F.year({day})", f"F.date_add({day}, 1)", f"F.date_format({day}, 'yyyy-MM')"),
+            self.pick(f"F.size({array})", f"F.get({array}, 0)", f"F.sort_array({array})"),
+            self.pick(f"F.round({a})", f"F.abs({a})", f"({a} / 4)", f"F.greatest({a}, {b})"),
+            self.pick(f"F.length({s})", f"F.concat_ws('-', {s}, {a})", f"{s}.substr(1, 2)", f"{s}.contains('a')"),
+            f"F.when({self.condition()}, {a}).otherwise({b})",
             f"({a} + {b})",
             f"({a} * 2)",
             f"F.coalesce({a}, F.lit(-1))",

@@ -27,6 +27,8 @@ CHEAP = {
     "spark.sql.adaptive.enabled": "false",
     "spark.sql.codegen.wholeStage": "false",
     "spark.sql.codegen.factoryMode": "NO_CODEGEN",
+    # With this cache, one chain can make Spark lose the plan id of a table, and refuse t.k in later chains.
+    "spark.connect.session.planCache.enabled": "false",
 }
 
 
