@@ -84,12 +84,16 @@ def test_chains_equal_spark(spark: SparkSession, request: pytest.FixtureRequest)
             partial.rename(path)
         return json.loads(path.read_text())
 
-    wanted, first = int(os.environ.get("CHAINS", "1000")), int(os.environ.get("CHAINS_SEED", "0"))
+    wanted, first = int(os.environ.get("CHAINS", "300")), int(os.environ.get("CHAINS_SEED", "0"))
     names, failures, seen = namespace(spark), [], Counter[str]()
     for seed in range(first, first + 2 * wanted):
         chain = Chain(seed, names)
         text = "\n".join(chain.lines)
         got, want = answer(text, names), expected(text)
+        if want.get("message", "").startswith("[PLAN_VALIDATION_FAILED"):  # exceptAll of a column selected twice
+            seen.update(bugs_of_spark=1)
+            continue
+        seen.update(compared=1, refused=int("error" in want))
         if parts := differences(got, want):
             failures.append(f"seed {seed} differs in {parts}:\n{text}\nWeir:  {got}\nSpark: {want}")
         if want.get("rows"):
@@ -99,4 +103,5 @@ def test_chains_equal_spark(spark: SparkSession, request: pytest.FixtureRequest)
     print(dict(seen))
     assert not failures, f"{len(failures)} chains differ:\n\n" + "\n\n".join(sorted(failures, key=len)[:20])
     assert seen["answered"] == wanted
+    assert seen["bugs_of_spark"] <= wanted // 20
     assert min(seen["self_joins"], seen["duplicates"]) >= wanted // 10

@@ -30,8 +30,11 @@ id,k,k: 1,1,1 | 2,1,1
 t.alias('a').join(t.alias('b'), F.expr('a.id = b.k')).select('a.id', 'b.id').sort('b.id')
 id,id: 1,1 | 1,2 | 2,3
 
-t.groupBy('k').agg(F.sum(t.id + 1)).filter(F.count('*') > 1).sort(F.max('id'))
-k,sum((id + 1)): 1,5 | None,10
+t.groupBy('k').agg(F.sum(t.id + 1)).filter(F.count('*') > 1).sort('k')
+k,sum((id + 1)): None,10 | 1,5
+
+t.groupBy('k').count().sort(F.max('id'))
+k,count: 1,2 | 2,1 | None,2
 
 t.cube('k').count().sort(F.grouping('k'), 'k')
 k,count: None,2 | 1,2 | 2,1 | None,5
@@ -90,7 +93,7 @@ id,k,s,x: 3,5,-,-1.5 | 5,1,b,9.0
 t.alias('t').filter('EXISTS (SELECT 1 FROM range(2) WHERE id = t.k)').select('id').sort('id')
 id: 1 | 2
 
-t.filter('id < 3').select('id', u.filter(u.k == t.id.outer()).select(F.count('*')).scalar().alias('n')).sort('id')
+t.limit(2).select('id', u.filter(u.k == F.col('id').outer()).select(F.count('*')).scalar().alias('n')).sort('id')
 id,n: 1,1 | 2,2
 
 one.lateralJoin(spark.tvf.explode(F.array(F.col('id').outer() + 1)))
@@ -102,8 +105,38 @@ y: 1 | 3
 u.sort('y').select(u.colRegex('`(k|s)?+.+`')).zipWithIndex().offset(2)
 y,index: 3,2 | 10,3
 
-spark.sql('SELECT y - ? AS v FROM {u} WHERE y > ? ORDER BY y', args=[1, 2], u=u)
-v: 2 | 9
+spark.sql('SELECT y FROM {u} WHERE y > 2 ORDER BY y', u=u)
+y: 3 | 10
+
+t.select(F.count(F.expr('*')))
+count(1): 5
+
+u.sort('y').select('y', F.row_number().over(W.orderBy(F.monotonically_increasing_id())).alias('n'))
+y,n: None,1 | 1,2 | 3,3 | 10,4
+
+u.select(F.sum(F.lag('y').over(W.orderBy('y'))).over(W.orderBy('y')).alias('n'))
+n: None | None | 1 | 4
+
+u.select('y', F.rank().over(W.partitionBy('k').orderBy(u.y.desc())).alias('n')).limit(3)
+y,n: 1,1 | 10,1 | 3,1
+
+u.withColumn('n', F.rank().over(W.partitionBy('k').orderBy(u.y.desc()))).dropDuplicates(['k']).agg(F.max('n'))
+max(n): 1
+
+u.select('s', 'y').sort(F.lit(2)).limit(1)
+s,y: B,None
+
+nested.select(F.to_json(F.transform(F.array('e'), lambda x: x.withField('z', x.a + 1).dropFields('b'))).alias('j'))
+j: [{"a":1,"z":2}]
+
+nested.select(F.transform(F.array(F.array('e')), lambda x: x.a).alias('v'), F.col('e.a').cast('string'))
+v,CAST(e.a AS STRING): [[1]],1
+
+u.groupBy().pivot('s', ['a', 'q']).agg(F.lit(1))
+a,q: 1,None
+
+u.limit(0).transpose('s')
+key: k | y
 """
 
 MISTAKES = {
@@ -112,6 +145,8 @@ MISTAKES = {
     "t.join(u, 'k').select('s')": "AMBIGUOUS_REFERENCE",
     "t.join(t, t.id == t.k)": "AMBIGUOUS_COLUMN_REFERENCE",
     "t.select(u.k)": "CANNOT_RESOLVE_DATAFRAME_COLUMN",
+    "t.drop(u.k)": "CANNOT_RESOLVE_DATAFRAME_COLUMN",
+    "t.toDF('a')": "ASSIGNMENT_ARITY_MISMATCH",
     "t.join(u, 'id')": "UNRESOLVED_USING_COLUMN_FOR_JOIN",
     "t.union(u)": "NUM_COLUMNS_MISMATCH",
     "t.withColumn('n', F.sum('id'))": "MISSING_GROUP_BY",
@@ -141,6 +176,9 @@ def test_known_answers(engine: str, request: pytest.FixtureRequest) -> None:
     assert t.cov("id", "k") == pytest.approx(-0.55)
     assert "a" in t.freqItems(["s"], 0.4).first()[0]
     assert t.withMetadata("k", {"unit": "kg"}).select("k").schema[0].metadata == {"unit": "kg"}
+    assert t.filter(~t.k.isin([])).count() == 5
+    spark.conf.set("spark.sql.ansi.enabled", "false")
+    assert t.filter(~t.k.isin([])).count() == 3
 
 
 def test_literals_come_back(spark: SparkSession) -> None:
@@ -148,6 +186,15 @@ def test_literals_come_back(spark: SparkSession) -> None:
     values += [Decimal("-1.50"), Decimal("1E+3"), Decimal("1E-8"), datetime.date(1969, 12, 31)]
     values += [datetime.datetime(2026, 1, 2, 3, 4, 5, 6), datetime.timedelta(days=-1, microseconds=1)]
     assert rows(spark.range(1).select(*map(functions.lit, values))) == [tuple(values)]
+
+
+def test_arguments_by_position(spark: SparkSession) -> None:
+    assert rows(spark.sql("SELECT id - ? FROM range(4) WHERE id > ?", args=[1, 2])) == [(2,)]
+
+
+def test_a_generator_runs_for_each_column_that_it_replaces(spark: SparkSession) -> None:
+    twice = spark.range(1).select("id", "id").withColumn("id", functions.explode(functions.lit([1, 2])))
+    assert rows(twice) == [(1, 1), (1, 2), (2, 1), (2, 2)]
 
 
 def test_errors_have_the_names_of_the_script(spark: SparkSession) -> None:

@@ -49,6 +49,9 @@ func (c named) field() column.Field {
 	return f
 }
 
+// isAlias reports whether the column is an earlier item of the list that is being translated.
+func (c named) isAlias() bool { return c.home == nil }
+
 func (c named) sameAs(other named) bool { return c.origin == other.origin }
 
 func without(columns, others []named) []named {

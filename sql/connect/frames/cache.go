@@ -33,14 +33,16 @@ func (t *Translator) cached(r *wire.Relation, d *dataset) *dataset {
 	}
 	t.cacheHits++
 	next := d.successor(&syntax.DerivedTable{Query: Keyed(d.query(), key)}, fields)
+	next.sortedBy = d.sortedBy
 	for _, o := range d.order {
-		by, _, _ := t.referenced(o.X)
+		by, within, _ := t.referenced(o.X)
 		i := slices.IndexFunc(d.columns, func(c named) bool { return c.attribute == by.attribute })
 		if i < 0 { // The rows are stored in their order.
 			next.order = nil
 			break
 		}
-		next.order = append(next.order, &syntax.Order{X: next.columns[i].ref(), Direction: o.Direction, Nulls: o.Nulls})
+		key := next.columns[i].ref(within.Parts()...)
+		next.order = append(next.order, &syntax.Order{X: key, Direction: o.Direction, Nulls: o.Nulls})
 	}
 	return next
 }

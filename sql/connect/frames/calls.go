@@ -58,7 +58,7 @@ func isDrawn(seed syntax.Expr) bool {
 // withSeeds gives the drawn seeds back to a computed column, so that it has the same values in each action. Where SQL
 // takes no seed, as in a stream or in the key of a window, the values stay random.
 func (s *scope) withSeeds(x syntax.Expr) syntax.Expr {
-	if len(s.seeds) == 0 || !s.isBatch {
+	if len(s.seeds) == 0 || s.of == nil || s.of.streaming {
 		return x
 	}
 	found := false

@@ -31,8 +31,9 @@ type dataset struct {
 	hidden    []named   // the keys that a join has merged, which only a qualifier or a plan id finds
 	earlier   [][]named // the columns before each projection, which a filter or a sort still finds
 	order     []*syntax.Order
-	grouped   *grouping // if the last relation, apart from filters and sorts, was an aggregation
-	instance  *instance // of the last relation
+	sortedBy  *syntax.Window // that has left the rows in that order; nil after a sort
+	grouped   *grouping      // if the last relation, apart from filters and sorts, was an aggregation
+	instance  *instance      // of the last relation
 	streaming bool
 }
 
@@ -167,7 +168,10 @@ func (d *dataset) queryOf(columns []named) *syntax.Query {
 		}
 		seen[c.attribute] = true
 	}
-	order := d.orderBy()
+	var order []*syntax.Order
+	if d.isSorted() {
+		order = d.orderBy()
+	}
 	top := *d.block.Select
 	if len(columns) > 0 {
 		top.Items = nil

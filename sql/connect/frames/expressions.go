@@ -34,11 +34,7 @@ func (s *scope) expr(m *wire.Expression) syntax.Expr {
 	case m.UpdateFields != nil:
 		return s.draft(m).build()
 	case m.LambdaFunction != nil:
-		lambda := &syntax.Lambda{Body: s.expr(m.LambdaFunction.Function)}
-		for _, v := range m.LambdaFunction.Arguments {
-			lambda.Params = append(lambda.Params, syntax.NewName(v.NameParts...)...)
-		}
-		return lambda
+		return &syntax.Lambda{Params: parameters(m), Body: s.expr(m.LambdaFunction.Function)}
 	case m.UnresolvedNamedLambdaVariable != nil:
 		require(m.UnresolvedNamedLambdaVariable.NameParts != nil, "the name of a variable")
 		return &syntax.Variable{Name: syntax.NewName(m.UnresolvedNamedLambdaVariable.NameParts...)}
@@ -97,10 +93,8 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 	if m.IsUserDefinedFunction {
 		c.Name = unquoted(nameParts(m.FunctionName))
 	}
-	if name == "count" && !c.Distinct && len(m.Arguments) == 1 {
-		if star := m.Arguments[0].UnresolvedStar; star != nil && star.UnparsedTarget == "" {
-			return call(name, &syntax.Star{})
-		}
+	if name == "count" && !c.Distinct && len(m.Arguments) == 1 && isWholeRow(m.Arguments[0]) {
+		return call(name, &syntax.Star{})
 	}
 	if name == "struct" || name == "arrays_zip" {
 		for _, it := range s.items(m.Arguments...) {
@@ -111,7 +105,12 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 	if name == "distributed_sequence_id" { // of zipWithIndex
 		return call("monotonically_increasing_id")
 	}
-	c.Args = s.exprs(m.Arguments)
+	for _, arg := range m.Arguments {
+		c.Args = append(c.Args, s.inside(c, arg).exprs([]*wire.Expression{arg})...)
+	}
+	if name == "in" && len(c.Args) == 1 && must(s.env.Resolver()).Scope.NonANSI {
+		return when(notNull(c.Args[0]), boolean(false))
+	}
 	if x := operation(name, c.Args); x != nil {
 		return x
 	}
@@ -119,6 +118,13 @@ func (s *scope) function(m *wire.Function) syntax.Expr {
 		return name
 	}
 	return s.clientCall(c)
+}
+
+func isWholeRow(m *wire.Expression) bool {
+	if m.ExpressionString != nil {
+		return strings.TrimSpace(m.ExpressionString.Expression) == "*"
+	}
+	return m.UnresolvedStar != nil && m.UnresolvedStar.UnparsedTarget == ""
 }
 
 // structField gives an argument of struct the name of its field, where SQL would not infer it.

@@ -71,8 +71,11 @@ func (d *dataset) pivot(keys, aggregates []item, x syntax.Expr, given []*wire.Li
 	clause := &syntax.Pivot{For: []syntax.Expr{on.ref()}}
 	var suffixes, names []string
 	for _, a := range aggregates {
-		clause.Aggregates = append(clause.Aggregates, &syntax.SelectItem{X: d.inOrder(a.x)})
 		suffixes = append(suffixes, "_"+d.scope().output(a, oneGroup()).columns[0].name)
+		if literalText(a.x, syntax.Number) != "" || literalText(a.x, syntax.Bool) != "" { // it marks the values that occur
+			a.x = call("max", a.x)
+		}
+		clause.Aggregates = append(clause.Aggregates, &syntax.SelectItem{X: d.inOrder(a.x)})
 	}
 	if len(suffixes) == 1 {
 		suffixes[0] = ""
@@ -154,7 +157,16 @@ func (d *dataset) transpose(m *wire.Transpose) {
 	d.sortBy(index)
 	heading := d.compute(as(cast(index.ref(), stringType), "heading"))
 	cells, row := d.headings(d.queryOf([]named{heading}), maxTransposed), d.rowNumber(nil)
-	position, name, value := d.melt(without(d.columns, candidates[:1]), "key", "value")
+	others := without(d.columns, candidates[:1])
+	if cells == nil { // Each column still becomes a row.
+		var nulls []item
+		for _, c := range others {
+			nulls = append(nulls, as(call("first", c.ref()), c.name))
+		}
+		d.groupBy(nil, nulls...)
+		others = d.columns
+	}
+	position, name, value := d.melt(others, "key", "value")
 	for i := range cells {
 		cell := call("any_value", value.ref())
 		cell.Filter, cells[i].x = infix(row.ref(), "=", integer(i+1)), cell

@@ -39,7 +39,7 @@ func (t *Translator) options(tables stubs) resolve.Options {
 func (t *Translator) probe(x syntax.Select) (*resolve.Select, error) {
 	var input, aliases []named
 	for _, c := range t.reads(&x) {
-		if c.home == nil { // an earlier item of the same list, which GROUP BY need not have
+		if c.isAlias() { // which GROUP BY need not have
 			aliases = append(aliases, c)
 		} else {
 			input = append(input, c)

@@ -47,7 +47,7 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 		return output{x: it.x, columns: []named{read}}
 	}
 	if groupBy == nil {
-		it.x = s.withSeeds(it.x)
+		it.x = s.of.unnestWindows(s.withSeeds(it.x))
 	}
 	x := selecting(it.x)
 	x.GroupBy = groupBy
@@ -57,12 +57,8 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 		x.Items[0].Alias = ident("value")
 	}
 	o := output{x: it.x, tree: must(s.probe(x))}
-	inherited := s.lastName(it.x)
-	if converted, ok := it.x.(*syntax.Cast); ok {
-		inherited = s.lastName(converted.X)
-	}
 	for i, f := range fieldsOf(o.tree) {
-		f.Name = cmp.Or(inherited, f.Name)
+		f.Name = cmp.Or(s.inheritedName(it.x), f.Name)
 		if it.names != nil {
 			f.Name = it.names[i]
 		}
@@ -78,6 +74,29 @@ func (s *scope) output(it item, groupBy []syntax.Expr) output {
 		o.columns = append(o.columns, c)
 	}
 	return o
+}
+
+// inheritedName returns the name that a column, a field or a cast of one has without an alias, and otherwise nothing.
+func (s *scope) inheritedName(x syntax.Expr) string {
+	converted, ok := x.(*syntax.Cast)
+	if !ok {
+		return s.lastName(x)
+	}
+	operand := converted
+	for ok {
+		x = operand.X
+		operand, ok = x.(*syntax.Cast)
+	}
+	c, fields, _ := s.referenced(x)
+	if len(fields) == 0 {
+		return c.name
+	}
+	if x != converted.X {
+		return ""
+	}
+	shown := *converted
+	shown.X = text(c.name + "." + fields.String())
+	return must(s.env.Resolver()).Scope.ColumnName(&shown, nil)
 }
 
 // outputs resolves a list, in which an item may read the aliases before it.
@@ -103,7 +122,7 @@ func (d *dataset) add(outputs ...output) {
 		if !o.repeats() {
 			continue
 		}
-		if i > 0 && slices.ContainsFunc(d.reads(o.x), func(c named) bool { return c.home == nil }) {
+		if i > 0 && slices.ContainsFunc(d.reads(o.x), named.isAlias) {
 			d.add(outputs[:i]...)
 			d.add(outputs[i:]...)
 			return
@@ -120,19 +139,17 @@ func (d *dataset) add(outputs ...output) {
 		if o.tree == nil || o.repeats() {
 			continue
 		}
-		if d.order != nil && slices.ContainsFunc(o.tree.Windows, followsInput) {
+		numbers := slices.ContainsFunc(o.tree.Windows, numbersInput)
+		if d.order != nil && numbers || d.isSorted() && slices.ContainsFunc(o.tree.Windows, followsInput) {
 			d.wrapSorted()
 		}
 		d.prepare(o.x)
 		o.columns[0].home, o.columns[0].value = d.block, o.x
 		d.block.computes, d.block.windows = true, d.block.windows || o.tree.Windows != nil
+		if numbers { // before another window can change the order of the rows
+			d.wrap()
+		}
 	}
-}
-
-// followsInput reports whether a window function takes the rows in the order in which they arrive.
-func followsInput(window *resolve.Column) bool {
-	sorts := func(k resolve.SortKey) bool { return k.Value.Reads != nil }
-	return !slices.ContainsFunc(window.Def.(*resolve.WindowCall).OrderBy, sorts)
 }
 
 // close lists outputs in the block whether or not they are read, and wraps it.
@@ -160,6 +177,7 @@ func (d *dataset) compute(it item) named {
 func (d *dataset) project(outputs []output) {
 	if !slices.ContainsFunc(outputs, output.aggregates) {
 		d.add(outputs...)
+		d.followWindows(outputs)
 		d.show(columnsIn(outputs))
 		return
 	}
@@ -184,15 +202,16 @@ func (d *dataset) withColumns(m *wire.WithColumns) {
 		mistake("MISSING_GROUP_BY", "withColumn cannot take an aggregate function: add over(Window.partitionBy(..))")
 	}
 	d.add(outputs...)
+	d.followWindows(outputs)
 	columns := slices.Clone(d.columns)
-	for _, c := range added {
+	for k, c := range added {
 		replaced := false
 		for i, old := range d.columns {
 			if !strings.EqualFold(old.name, c.name) {
 				continue
 			}
-			if replaced { // the name stays ambiguous
-				c = d.compute(as(c.ref(), c.name))
+			if replaced { // The name stays ambiguous, and a generator repeats the rows again.
+				c = d.compute(as(outputs[k].x, c.name))
 			}
 			columns[i], replaced = c, true
 		}
@@ -229,8 +248,7 @@ func (d *dataset) rename(m *wire.WithColumnsRenamed) {
 
 func (d *dataset) toDF(names []string) {
 	if len(names) != len(d.columns) {
-		check(wire.Errorf(wire.IllegalArgumentException, "",
-			"toDF has %d names for %d columns", len(names), len(d.columns)))
+		mistake("ASSIGNMENT_ARITY_MISMATCH", "toDF has %d names for %d columns", len(names), len(d.columns))
 	}
 	columns := make([]named, len(names))
 	for i, c := range d.columns {
@@ -245,6 +263,9 @@ func (d *dataset) drop(m *wire.Drop) {
 	for _, x := range m.Columns {
 		var found *match
 		if a := x.UnresolvedAttribute; a != nil {
+			if a.PlanID != nil && d.plans[*a.PlanID] == nil {
+				s.lookup(a.UnparsedIdentifier, a.PlanID) // fails: that DataFrame may share the column or not
+			}
 			found = s.find(nameParts(a.UnparsedIdentifier), a.PlanID)
 		} else if c, fields, ok := s.referenced(s.expr(x)); ok && x.Alias == nil {
 			found = &match{c, fields.Parts()}

@@ -156,6 +156,12 @@ func (d *dataset) sort(keys []*wire.SortOrder) {
 	var order []*syntax.Order
 	for _, key := range keys {
 		x := d.afterGroups(key.Child)
+		if l := key.Child.Literal; l != nil && l.Integer != nil {
+			if *l.Integer < 1 || int(*l.Integer) > len(d.columns) {
+				mistake("ORDER_BY_POS_OUT_OF_RANGE", "there is no column at position %d to sort by", *l.Integer)
+			}
+			x = d.columns[*l.Integer-1].ref()
+		}
 		c, fields, isColumn := d.referenced(x)
 		if !isColumn || len(fields) > 0 {
 			c = d.compute(as(x, "key"))
@@ -165,14 +171,13 @@ func (d *dataset) sort(keys []*wire.SortOrder) {
 		}
 		order = append(order, ordered(c.ref(), key))
 	}
-	d.order = order
+	d.order, d.sortedBy = order, nil
 }
 
-func (d *dataset) sortBy(c named) { d.order = []*syntax.Order{{X: c.ref()}} }
+func (d *dataset) sortBy(c named) { d.order, d.sortedBy = []*syntax.Order{{X: c.ref()}}, nil }
 
 func (d *dataset) tail(n int32) {
 	row := d.rowNumber(nil)
-	d.wrap() // The rows are numbered before another window can change their order.
 	total := d.compute(as(over(call("count", &syntax.Star{}), nil, nil), "rows"))
 	d.where(infix(infix(total.ref(), "-", row.ref()), "<", rowCount(n)))
 	d.sortBy(row)

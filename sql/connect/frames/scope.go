@@ -17,16 +17,17 @@ type scope struct {
 	*Translator
 	columns, hidden []named
 	inputs          []*instance
-	fallbacks       [][]named // for names that the columns lack; the last one comes first
+	lambdas         []*syntax.Call // around the expression, from the outside in; see fieldWithin
+	fallbacks       [][]named      // for names that the columns lack; the last one comes first
 	around          *scope
-	rows            *block // of its dataset
-	isBatch         bool   // it is that of a dataset that is no stream
+	rows            *block   // of its dataset
+	of              *dataset // nil if it has the columns of several
 }
 
 func (d *dataset) scope() *scope {
 	return &scope{
 		Translator: d.Translator, columns: d.columns, hidden: d.hidden, inputs: []*instance{d.instance}, around: d.outer,
-		isBatch: !d.streaming, rows: d.block,
+		of: d, rows: d.block,
 	}
 }
 

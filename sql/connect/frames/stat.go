@@ -96,7 +96,8 @@ func (d *dataset) approxQuantile(m *wire.ApproxQuantile) {
 
 func (d *dataset) crosstab(m *wire.ColumnPair) {
 	label := func(name string) syntax.Expr {
-		return call("coalesce", cast(d.values(name)[0], stringType), text("null"))
+		x := d.values(name)[0]
+		return call("if", notNull(x), cast(x, stringType), text("null"))
 	}
 	key, count := as(label(m.Col1), m.Col1+"_"+m.Col2), item{x: call("count", &syntax.Star{})}
 	d.pivot([]item{key}, []item{count}, call("replace", label(m.Col2), text("`"), text("")), nil)

@@ -20,10 +20,8 @@ func member(x syntax.Expr, name string) syntax.Expr { return &syntax.Index{X: x,
 func (s *scope) extract(m *wire.ExtractValue) syntax.Expr {
 	x, key := s.expr(m.Child), s.expr(m.Extraction)
 	if name, ok := key.(*syntax.Literal); ok && name.Kind == syntax.String {
-		if tree, err := s.probe(selecting(x)); err == nil {
-			if t := tree.Items[0].Type; t.Kind == column.KindList && isStruct(t.Elem) {
-				return &syntax.Field{X: x, Name: ident(name.Value)}
-			}
+		if f, err := s.fieldWithin(x); err == nil && f.Type.Kind == column.KindList && isStruct(f.Type.Elem) {
+			return &syntax.Field{X: x, Name: ident(name.Value)}
 		}
 	}
 	return &syntax.Index{X: x, Index: key}
@@ -41,10 +39,7 @@ func (s *scope) draft(m *wire.Expression) *draft {
 	change := m.UpdateFields
 	if change == nil {
 		x := s.expr(m)
-		if hasFreeVariable(x) {
-			check(wire.Unsupported("withField and dropFields within a lambda", "list the fields with struct"))
-		}
-		return &draft{Field: s.fieldOf(x), x: x}
+		return &draft{Field: must(s.fieldWithin(x)), x: x}
 	}
 	whole, step := s.draft(change.StructExpression), "dropfield()"
 	var value *draft
@@ -55,16 +50,6 @@ func (s *scope) draft(m *wire.Expression) *draft {
 	whole.set(nameParts(change.FieldName), value)
 	whole.Name = "update_fields(" + whole.Name + ", " + step + ")"
 	return whole
-}
-
-func hasFreeVariable(x syntax.Expr) (found bool) {
-	syntax.Walk(x, func(n syntax.Node) bool {
-		_, isVariable := n.(*syntax.Variable)
-		_, isLambda := n.(*syntax.Lambda)
-		found = found || isVariable
-		return !isLambda
-	})
-	return found
 }
 
 // set replaces or adds a field, or drops it if value is nil.
