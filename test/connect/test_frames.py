@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from chains import namespace
-from harness import rows
+from harness import Weir, rows
 from pyspark.errors import AnalysisException, PySparkException
 from pyspark.sql import functions
 from pyspark.sql.connect.session import SparkSession
@@ -195,6 +195,21 @@ def test_arguments_by_position(spark: SparkSession) -> None:
 def test_a_generator_runs_for_each_column_that_it_replaces(spark: SparkSession) -> None:
     twice = spark.range(1).select("id", "id").withColumn("id", functions.explode(functions.lit([1, 2])))
     assert rows(twice) == [(1, 1), (1, 2), (2, 1), (2, 2)]
+
+
+SUBMITTED = """
+from pyspark.sql import SparkSession
+d = SparkSession.builder.getOrCreate().sql("SELECT 1 AS k, CAST(NULL AS string) AS s, 'a' AS t")
+print(d.na.fill({"s": 0}).first().s, d.fillna(0, ["s"]).first().s, d.fillna("z", []).first().s)
+print(d.na.drop(subset=[]).count(), d.dropna().count(), d.replace("a", "b", []).first().t)
+print(*d.agg({"k": "mean"}).columns, *d.groupBy().agg({"*": "size"}).columns)
+print(*d.select(d.k.cast("long").cast("string")).columns)
+"""
+
+
+def test_scripts_get_the_results_of_spark_submit(weir: Weir) -> None:
+    (weir.folder / "job.py").write_text(SUBMITTED)
+    assert weir.run("run", "job.py").splitlines() == ["0 None None", "1 0 a", "avg(k) count(1)", "k"]
 
 
 def test_errors_have_the_names_of_the_script(spark: SparkSession) -> None:

@@ -15,6 +15,7 @@ from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
+from . import dataframes
 from .context import RDD, USE_SPARK, HadoopConfiguration, JavaSparkSession, SparkContext, SparkFiles, refusal
 
 LIBRARIES = {"pyspark.ml": "MLlib", "pyspark.mllib": "MLlib", "pyspark.streaming": "DStreams"}
@@ -28,6 +29,7 @@ def install(address: str, conf: dict[str, str], on_session: Callable[[], None]) 
     add_context()
     analyze_early()
     describe_early()
+    dataframes.install()
     weir_batches.install()
     sys.meta_path.insert(0, RefusedLibraries())
 
