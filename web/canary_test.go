@@ -176,7 +176,7 @@ func (c *canaryCluster) startKeyed() {
 	c.feed(20_000) // a key is not hot before
 	job := packFlow(t, "flow: keyed\n"+strings.Replace(closedTopic, "pay", "many", 1)+
 		"steps: [{name: once, dedupe: {by: text, within: 1h}}, {select: [text]}]\nsink: {delta: hr.keyed}\n")
-	job.Parallelism = 2
+	job.Parallelism, job.Options.Lease = 2, time.Hour
 	noError(t, errorOf(c.admin.RunJob(t.Context(), job)))
 	started, err := c.Jobs.Job("keyed")
 	noError(t, err)
@@ -198,6 +198,7 @@ func (c *canaryCluster) canaryBodies(t *testing.T) map[string][]any {
 		"ExportState":       {api.StateRequest{Operator: c.edge.To, To: "open.state"}},
 		"Erase":             {api.ErasureRequest{Values: map[string][]string{"person": {"7"}}, DryRun: true}},
 		"ReplayDeadLetters": {api.ReplayDeadLettersRequest{All: true}},
+		"ChangeLease":       {api.LeaseChange{Action: "pause"}, api.LeaseChange{Action: "resume"}},
 		"CopySavepoint":     {api.CopyRequest{To: filepath.Join(t.TempDir(), "copy")}},
 	}
 	add := func(name string, body any) { all[name] = append(all[name], body) }
