@@ -8,7 +8,7 @@ import random
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
@@ -38,6 +38,7 @@ def merge(batch, number):
     with open("calls", "ab", buffering=0) as calls:
         calls.write(json.dumps([number, sorted(row.n for row in batch.collect())]).encode() + b"\\n")
     while os.path.exists("hold"):
+        open("held", "w").close()
         time.sleep(0.1)
 
 numbers = spark.readStream.schema("n long").json("input").dropDuplicates(["n"])
@@ -78,7 +79,6 @@ class Rig:
                 self.running[name] = self.stack.enter_context(self.start(name))
 
     def server(self) -> int:
-        self.revive()
         command = "pgrep", "-P", str(self.running["script"].popen.pid), "weir-sql"
         return int(subprocess.run(command, capture_output=True, check=False).stdout or 0)
 
@@ -86,7 +86,7 @@ class Rig:
         if name != "server":
             self.running.pop(name).kill()
             return
-        os.kill(eventually("the server", self.server), signal.SIGKILL)
+        os.kill(self.wait("the server", self.server), signal.SIGKILL)
         assert self.running.pop("script").popen.wait(PATIENCE) != 0
 
     def feed(self) -> None:
@@ -96,13 +96,16 @@ class Rig:
     def calls(self) -> list[Any]:
         return [json.loads(line) for line in (self.weir.folder / "calls").read_text().split("\n")[:-1]]
 
-    def catch_up(self) -> None:
-        def merged() -> bool:
+    def wait(self, what: str, check: Callable[[], int]) -> int:
+        def revived() -> int:
             self.revive()
-            return len({n for _, numbers in self.calls() for n in numbers}) == self.count
+            return check()
 
+        return eventually(what, revived)
+
+    def catch_up(self) -> None:
         self.feed()
-        eventually("all rows", merged)
+        self.wait("all rows", lambda: len({n for _, numbers in self.calls() for n in numbers}) == self.count)
 
 
 @pytest.fixture
@@ -111,20 +114,23 @@ def rig(weir: Weir) -> Iterator[Rig]:
         yield Rig(weir, stack)
 
 
-@pytest.mark.parametrize("victim", ["script", "server"])
-def test_a_stream_stops_with_its_script(rig: Rig, victim: str) -> None:
-    rig.catch_up()
-    assert rig.stream.job(rig.weir)["end-time"] < 0
-    rig.kill(victim)
-    eventually("the job to end", lambda: rig.stream.job(rig.weir)["end-time"] > 0)
-    rig.catch_up()
+def test_a_stream_stops_with_its_script(rig: Rig) -> None:
+    for victim in "server", "script":  # The first job ends with its lease.
+        rig.catch_up()
+        assert rig.stream.job(rig.weir)["end-time"] < 0
+        rig.kill(victim)
+        eventually("the job to end", lambda: rig.stream.job(rig.weir)["end-time"] > 0)
 
 
 def test_thirty_kills_lose_and_double_nothing(rig: Rig) -> None:
-    choice, hold = random.Random(5), rig.weir.folder / "hold"
-    hold.touch()  # The first kill comes between a merge and the record of its return.
+    choice, hold, held = random.Random(5), rig.weir.folder / "hold", rig.weir.folder / "held"
     rig.catch_up()
     for i, victim in enumerate(["script", "server", "task manager"] * 10):
+        if i % 4 == 0:  # The kill comes between a merge and the record of its return.
+            held.unlink(missing_ok=True)
+            hold.touch()
+            rig.feed()
+            rig.wait("a merge", held.exists)
         for _ in range(choice.randrange(1, 8)):
             rig.feed()
             time.sleep(choice.uniform(0, 0.4))
