@@ -8,8 +8,9 @@ import (
 
 // The entry is frozen as protocol version 19 writes it, but for its plan.
 func TestLeaseEntry(t *testing.T) {
+	const entry = `{"submit":{"job":{"pipeline":"q","options":{"lease":30000000000}}}}`
 	var c Command
-	if err := json.Unmarshal([]byte(`{"submit":{"job":{"pipeline":"q","options":{"lease":30000000000}}}}`), &c); err != nil {
+	if err := json.Unmarshal([]byte(entry), &c); err != nil {
 		t.Fatal(err)
 	}
 	c.Submit.Job.Plan = plan(t, 8)
