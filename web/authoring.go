@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/flow"
 	"github.com/weirstream/weir/internal/control"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/preview"
 	"github.com/weirstream/weir/project/sqljob"
@@ -87,7 +88,11 @@ func (s *server) jobSource(r *http.Request) (source api.JobSource, err error) {
 		return source, api.Wrap(api.Internal, err)
 	}
 	if j, ok := d.(*sqljob.Job); ok {
-		return api.JobSource{File: j.File, Text: j.SQL, Params: j.Params}, nil
+		source = api.JobSource{File: j.File, Text: j.SQL, Params: j.Params}
+		if isScriptStream(job) {
+			source.Text = viewscript.Redact(j.SQL)
+		}
+		return source, nil
 	}
 	return api.JobSource{File: d.Pipeline() + ".yaml", Text: string(flow.Written(stored)), Params: d.Given(job.Params)}, nil
 }

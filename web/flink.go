@@ -62,7 +62,7 @@ func (s *server) overview(*http.Request) (api.Overview, error) {
 }
 
 func jobOf(i api.JobInfo) api.Job {
-	i.Plan.Graph.Operators = withoutPasswords(i.Plan.Graph.Operators)
+	i.Plan.Graph.Operators = withoutPasswords(i)
 	j := api.Job{JobInfo: i, JID: i.ID, Name: i.Pipeline, Status: statusOf(i.Phase), State: statusOf(i.Phase),
 		Start: i.Submitted.UnixMilli(), End: -1, Modified: i.Changed.UnixMilli(), KeyGroups: i.Plan.KeyGroups}
 	until := clock.Wall().Now().UnixMilli()

@@ -6,9 +6,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
+	"github.com/weirstream/weir/internal/secret/viewscript"
 )
 
 // hidden stands in for what a viewer does not get to see.
@@ -101,18 +103,30 @@ func (f fields) view(body []byte) ([]byte, error) {
 	return append(out, '\n'), err
 }
 
+// isScriptStream reports whether a job was written for a PySpark script. Its author has put no password into its text,
+// but has passed one as an option, which Spark shows to nobody.
+func isScriptStream(job api.JobInfo) bool { return job.Options.Lease != 0 }
+
 // withoutPasswords returns a copy of a job's operators without the plain-text passwords of databases, which Flink's
-// scripts usually have. Clients may rely on the options of other connectors, which operators have always seen.
-func withoutPasswords(operators []dataflow.Operator) []dataflow.Operator {
-	operators = slices.Clone(operators)
+// scripts usually have, and of a script's stream. Clients may rely on other options, which operators have always seen.
+func withoutPasswords(job api.JobInfo) []dataflow.Operator {
+	operators := slices.Clone(job.Plan.Graph.Operators)
 	for i, op := range operators {
-		if op.Connector == nil || op.Connector.Kind != "postgres" && op.Connector.Kind != "mysql" {
+		if op.Connector == nil {
 			continue
 		}
-		if c := *op.Connector; c.Options["password"] != "" && !secret.Refers(c.Options["password"]) {
+		c := *op.Connector
+		switch password := c.Options["password"]; {
+		case isScriptStream(job):
 			c.Options = maps.Clone(c.Options)
-			c.Options["password"], operators[i].Connector = secret.Redacted, &c
+			for key, value := range c.Options {
+				c.Options[key] = viewscript.RedactOption(key, value)
+			}
+		case (c.Kind == "postgres" || c.Kind == "mysql") && password != "" && !secret.Refers(password):
+			c.Options = maps.Clone(c.Options)
+			c.Options["password"] = secret.Redacted
 		}
+		operators[i].Connector = &c
 	}
 	return operators
 }

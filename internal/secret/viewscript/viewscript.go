@@ -41,7 +41,7 @@ func Redact(script string) string {
 		}
 		syntax.Walk(root, func(n syntax.Node) bool {
 			if o, ok := n.(*syntax.Option); ok {
-				clean := &syntax.Option{Key: o.Key, Value: redactOption(o.Key, o.Value)}
+				clean := &syntax.Option{Key: o.Key, Value: RedactOption(o.Key, o.Value)}
 				script = strings.ReplaceAll(script, syntax.Print(o, dialect), syntax.Print(clean, dialect))
 			}
 			return true
@@ -53,7 +53,8 @@ func Redact(script string) string {
 // FunctionPrefix begins the keys of the settings that hold SQL functions. Like the query, these stay as they are.
 const FunctionPrefix = "sql.function."
 
-func redactOption(key, value string) string {
+// RedactOption returns the value of an option without credentials in plain text.
+func RedactOption(key, value string) string {
 	if strings.HasPrefix(key, FunctionPrefix) {
 		return value
 	}
@@ -72,7 +73,7 @@ func Exposed(recorded, stored, clean string) string {
 	}
 	names := resolvedIn(stored, clean)
 	for _, was := range printedOption.FindAllStringSubmatch(stored, -1) {
-		if strings.Contains(clean, was[0]) || redactOption(was[1], was[2]) == was[2] {
+		if strings.Contains(clean, was[0]) || RedactOption(was[1], was[2]) == was[2] {
 			continue
 		}
 		var refs []string
