@@ -48,7 +48,11 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 		}
 	}
 	recursive, _ := o.flag("recursiveFileLookup") // the batch reader has checked the flags
-	record, where := s.fileRecord(format, o)
+	if whole, _ := o.flag("wholetext"); whole {
+		return nil, wire.Unsupported("the option wholetext for a stream", "read lines, or "+wire.UseSpark)
+	}
+	parsed, wellFormed := dropMalformed(s.fields, format, o)
+	record, where := s.fileRecord(format, parsed, o)
 	s.columns += ", _path STRING METADATA FROM 'file', _path_size BIGINT METADATA FROM 'size', " +
 		"_path_time TIMESTAMP METADATA FROM 'modified'"
 	// The path below the root, such as /day=1/a.json. Spark reads no folders other than such partitions.
@@ -69,8 +73,8 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 	uri := "replace(replace(IF(_path LIKE '/%', " + jobString(cmp.Or(store, "file:")) + " || _path, _path), " +
 		"'s3://', 's3a://'), ' ', '%20')"
 	s.query = fmt.Sprintf("SELECT %s, %s FROM (SELECT %s AS _record, regexp_extract(%s, '.*/', 0) AS _folders, "+
-		"%s AS _uri, _path_size, _path_time FROM records WHERE %s)",
-		strings.Join(items, ", "), streamFileColumns, record, below, uri, where)
+		"%s AS _uri, _path_size, _path_time FROM records WHERE %s) WHERE %s",
+		strings.Join(items, ", "), streamFileColumns, record, below, uri, where, wellFormed)
 	s.files = &frames.FileColumns{Fields: external.MetadataColumns()}
 	s.fields = slices.Concat(s.fields, s.files.Fields)
 	return s, o.refuseRest("a stream of files")
@@ -87,14 +91,33 @@ var storeOfURL = regexp.MustCompile(`^([^/]*://[^/]*)?`)
 const partitionOrField = "IF(contains(_folders, %s), CAST(nullif(url_decode(replace(" +
 	"regexp_extract(_folders, %s, 1), '+', '%%2B')), '__HIVE_DEFAULT_PARTITION__') AS %s), %s)"
 
+// dropMalformed takes the mode DROPMALFORMED, which from_json and from_csv lack. It returns the fields to parse, and
+// the condition for keeping a record.
+func dropMalformed(fields []column.Field, format string, o ioOptions) (parsed []column.Field, where string) {
+	byLine := (format == "json" || format == "csv") && !strings.EqualFold(o["multiline"], "true")
+	if !byLine || !strings.EqualFold(o["mode"], "DROPMALFORMED") {
+		return fields, "true"
+	}
+	o.discard("mode")
+	name := cmp.Or(o["columnnameofcorruptrecord"], "_corrupt_record")
+	if column.FieldIndex(fields, name) < 0 {
+		fields = append(slices.Clip(fields), column.Col(name, column.Of(column.KindString)))
+	}
+	return fields, "_record." + sqltext.Backticks(name) + " IS NULL"
+}
+
+// recordsOfJSONLine yields the objects of an array, or else one record. Its arguments are two schemas and the options.
+const recordsOfJSONLine = "explode(coalesce(IF(startswith(ltrim(line), '['), from_json(line, %s%[3]s), NULL), " +
+	"array(from_json(line, %[2]s%[3]s))))"
+
 // fileRecord declares the table for a format. It returns a struct with the fields of a record, and which records count.
-func (s *streamSource) fileRecord(format string, o ioOptions) (record, where string) {
+func (s *streamSource) fileRecord(format string, parsed []column.Field, o ioOptions) (record, where string) {
 	header, _ := o.flag("header")
 	multiline, _ := o.flag("multiLine")
 	o.discard("inferSchema mergeSchema")
 	o.forReading(format)
 	s.options["encoding"] = o.take("encoding")
-	schema := jobString(jobColumns(s.fields))
+	schema := jobString(jobColumns(parsed))
 	s.columns, s.options["format"] = "line STRING, _line BIGINT METADATA FROM 'line'", "text"
 	switch {
 	case format == "text":
@@ -102,12 +125,15 @@ func (s *streamSource) fileRecord(format string, o ioOptions) (record, where str
 		values := `regexp_replace(line, '\r$', '') AS ` + sqltext.Backticks(s.fields[0].Name)
 		return "struct(" + strings.TrimSuffix(values+", "+nullColumns(s.fields[1:]), ", ") + ")", "true"
 	case format == "json" && !multiline:
-		return fmt.Sprintf(`from_json(IF(line RLIKE '^\\s*\\[\\s*\\{', raise_error(%s), line), %s%s)`,
-			jobString("a line of JSON is an array of records: set the option multiLine"), schema, optionsArgument(o)), "true"
+		list := jobString("ARRAY<" + frames.NullableText(column.StructOf(parsed...)) + ">")
+		return fmt.Sprintf(recordsOfJSONLine, list, schema, optionsArgument(o)), "true"
 	case format == "csv" && !multiline:
 		return "from_csv(line, " + schema + optionsArgument(o) + ")", fmt.Sprintf("(_line > 1 OR %t)", !header)
 	case format == "csv":
-		s.options["separator"], s.options["header"] = cmp.Or(o.take("sep"), o.take("delimiter"), ","), fmt.Sprint(header)
+		s.options["separator"], s.options["header"] = cmp.Or(o.take("sep"), o.take("delimiter"), ","), "false"
+		if header { // columns count by position
+			s.options["skip_lines"] = "1"
+		}
 		s.options["quote"], s.options["escape"] = o.take("quote"), cmp.Or(o.take("escape"), `\`)
 		s.options["null_value"], s.options["decimal"] = o.take("nullValue"), "."
 	}
@@ -142,12 +168,12 @@ func (p *streamPlanner) writeFileSink(format, path string, partitions []string, 
 		"max_file_rows": o.take("maxRecordsPerFile"),
 	}
 	o.discard("mergeSchema")
-	var stored, folders []string
+	var stored, names, folders []string
 	for i, item := range p.job.namedColumns() {
 		if column.ContainsFold(partitions, p.job.fields[i].Name) {
 			folders = append(folders, item)
 		} else {
-			stored = append(stored, item)
+			stored, names = append(stored, item), append(names, jobString(p.job.fields[i].Name))
 		}
 	}
 	switch {
@@ -155,14 +181,15 @@ func (p *streamPlanner) writeFileSink(format, path string, partitions []string, 
 		return wire.Analysisf("", "the format text writes one column, and the stream has %d", len(stored))
 	case format == "text":
 		options["line_breaks"] = "true"
-	case format == "csv" && header:
-		options["header"], options["separator"] = "true", cmp.Or(o.take("sep"), o.take("delimiter"))
 	case format == "csv", format == "json":
 		options["format"], options["file_suffix"], options["line_breaks"] = "text", "."+format, "true"
-		line := fmt.Sprintf("to_%s(struct(%s)%s) AS _line", format, strings.Join(stored, ", "), optionsArgument(o))
-		stored = []string{line}
+		style := optionsArgument(o)
+		stored = []string{fmt.Sprintf("to_%s(struct(%s)%s) AS _line", format, strings.Join(stored, ", "), style)}
+		if header && format == "csv" {
+			options["first_line"], err = p.textOf("to_csv(struct(" + strings.Join(names, ", ") + ")" + style + ")")
+		}
 	}
 	p.job.sink = "FileSink[" + location + "]"
 	p.writeTable(options, append(stored, folders...))
-	return nil
+	return err
 }

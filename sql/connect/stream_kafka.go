@@ -67,16 +67,25 @@ func setKafkaStart(to jobOptions, o ioOptions) error {
 			`startingOffsets is earliest, latest or offsets such as {"orders": {"0": 23}}, not %s`, start)
 	}
 	var all []string
+	var others string // where the partitions without an offset start
 	for topic, partitions := range topics {
 		for partition, offset := range partitions {
-			if offset < 0 {
-				return wire.Unsupported("-1 and -2 in startingOffsets", "write latest, earliest, or the offsets themselves")
+			switch end := (map[int64]string{-1: "latest", -2: "earliest"})[offset]; {
+			case end == "":
+				all = append(all, fmt.Sprintf("%s/%d=%d", topic, partition, offset))
+			case others != "" && others != end:
+				return wire.Unsupported("both -1 and -2 in startingOffsets", "write the offsets in place of one of them")
+			default:
+				others = end
 			}
-			all = append(all, fmt.Sprintf("%s/%d=%d", topic, partition, offset))
 		}
 	}
+	if all == nil {
+		to["start"] = others
+		return nil
+	}
 	slices.Sort(all)
-	to["start"], to["start_offsets"] = "specific", strings.Join(all, ",")
+	to["start"], to["start_offsets"], to["start_fallback"] = "specific", strings.Join(all, ","), others
 	return nil
 }
 

@@ -170,12 +170,13 @@ func (r *request) deltaStream(name syntax.Name, missing string, o ioOptions) (*s
 		s.options["start_version"], s.options["start"] = "", "now"
 	}
 	if text := o.take("startingTimestamp"); text != "" {
-		if s.options["start_time"], err = r.instantForJob(text); err != nil {
+		withOffset := fmt.Sprintf(`date_format(TIMESTAMP %s, "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")`, jobString(text))
+		if s.options["start_time"], err = r.textOf(withOffset); err != nil {
 			return nil, err
 		}
 	}
 	for _, choice := range [][2]string{ // the last one that is set counts
-		{"ignoreDeletes", "added"}, {"ignoreChanges", "added"}, {"skipChangeCommits", "skip"},
+		{"ignoreDeletes", "skip_deletes"}, {"ignoreChanges", "added"}, {"skipChangeCommits", "skip"},
 		{"readChangeData", "feed"}, {"readChangeFeed", "feed"},
 	} {
 		if set, err := o.flag(choice[0]); err != nil {
@@ -194,10 +195,9 @@ func (r *request) deltaStream(name syntax.Name, missing string, o ioOptions) (*s
 	return s, o.refuseRest("a stream from a Delta table")
 }
 
-// instantForJob returns a time in the session's zone with its offset.
-func (r *request) instantForJob(text string) (string, error) {
-	q, err := syntax.ParseQuery(fmt.Sprintf(`SELECT date_format(TIMESTAMP %s, "yyyy-MM-dd'T'HH:mm:ss.SSSXXX")`,
-		jobString(text)), syntax.Spark)
+// textOf computes a constant expression in the session.
+func (r *request) textOf(expression string) (string, error) {
+	q, err := syntax.ParseQuery("SELECT "+expression, syntax.Spark)
 	if err != nil {
 		return "", err
 	}

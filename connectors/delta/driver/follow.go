@@ -197,7 +197,15 @@ func (r *reader) addedFiles(c *deltalake.Commits) (added [][]*deltalake.AddFile,
 	}
 	for version := c.First; version < c.End; version++ {
 		files, err := c.Added(version, onChange)
-		if err != nil && r.cfg.follow != "" {
+		if err != nil && r.cfg.changes == "skip_deletes" {
+			if rewritten, _ := c.Added(version, deltalake.AppendsOnly); len(rewritten) == 0 {
+				err = nil
+			}
+		}
+		if err != nil && spec.HasHook(r.env, spi.MicroBatchHook) {
+			return added, fmt.Errorf("version %d updates or deletes rows, and the stream reads only appends: "+
+				"set the option skipChangeCommits (in SQL, changes = skip), or read the change feed: %w", version, spi.ErrStop)
+		} else if err != nil && r.cfg.follow != "" {
 			return added, fmt.Errorf("version %d updates or deletes rows, and the query reads only appends: "+
 				"read the table without STREAM and without a watermark to follow all changes, "+
 				"or start the job with weir run --fresh to read its current rows%s: %w", version, spec.FreshLoses, spi.ErrStop)

@@ -31,7 +31,7 @@ const searchedCommits = 1000
 // byKey is set.
 func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.SplitState, byKey bool) (string, error) {
 	cfg, err := readReading(env.Connector, env.Settings)
-	if err != nil || cfg.changes != "skip" && cfg.changes != "added" && (cfg.changes != feed || byKey) {
+	if err != nil || cfg.changes == "fail" || cfg.changes == feed && byKey {
 		return "", err
 	}
 	store, err := s.openStore(ctx, cfg, env.Settings)

@@ -55,7 +55,7 @@ var sourceOptions = []spec.Option{
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the current rows and reads only later commits."},
 	{Name: "start_version", Type: spec.Integer, Doc: "Starts with the commit of this version."},
 	{Name: "start_time", Type: spec.Time, Doc: "Starts with the first commit from this time on."},
-	{Name: "changes", Type: spec.Choice, Choices: []string{"fail", "skip", "added", feed}, Default: "fail", Doc: "What to do with a commit that changes rows."},
+	{Name: "changes", Type: spec.Choice, Choices: []string{"fail", "skip", "skip_deletes", "added", feed}, Default: "fail", Doc: "What to do with a commit that changes rows."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes at the version that was newest at the start."},
 	{Name: "look_interval", Type: spec.Duration, Doc: "How often to look for new commits. " +
 		"Without it, commits of the cluster's jobs are read at once, and polling for others backs off from 1 s."},

@@ -141,6 +141,12 @@ func (s Sink) configure(o option.Set, format string, fail faultFunc) *sinkConfig
 	if o.Has("name_column") && format != wholeFormat {
 		fail("name_column", "name_column belongs to as: whole: files of records have file_prefix")
 	}
+	if line := o.Text("first_line"); line != "" {
+		c.Header = line + "\n"
+		if c.Sequence != "" || format != "raw" {
+			fail("first_line", "first_line needs format: text, in plain files")
+		}
+	}
 	if c.infers && !c.header {
 		fail("infer_columns", "infer_columns needs format: csv and header: true")
 	}

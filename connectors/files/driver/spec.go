@@ -233,6 +233,7 @@ var sinkOptions = slices.Concat([]spec.Option{
 	{Name: "sequence_file", Type: spec.Choice, Choices: []string{"bytes", "text"}, Doc: "For `text`: writes Hadoop SequenceFiles as Flume does, with `BytesWritable` or `Text` values instead of lines."},
 	{Name: "sequence_key", Type: spec.Column, Doc: "The time column whose milliseconds are the `LongWritable` keys. Without it, or for null, a key is the time of writing."},
 	{Name: "line_breaks", Type: spec.Boolean, Default: "false", Doc: "For `text`: allows values with line breaks, which are bad records otherwise."},
+	{Name: "first_line", Doc: "For `text`: a line that begins each file."},
 	{Name: "header", Type: spec.Boolean, Default: "false", Doc: "For `csv`: names the columns in the first line of each file."},
 	{Name: "separator", Default: ",", Doc: "For `csv`: the field separator, such as `;` or `tab`."},
 	{Name: "infer_columns", Type: spec.Boolean, Default: "false", Doc: "For `csv` with `header`: writes all fields, declared or not. Records with other field names go to other files."},
