@@ -3,6 +3,8 @@ package optimize
 import (
 	"slices"
 
+	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
 )
 
@@ -37,4 +39,34 @@ func batchedFirstRow(n *plan.Node, op plan.TopN) *plan.Node {
 		first.Expires, first.Time = true, op.Partition[key]
 	}
 	return numbered(with(n, first, in), op)
+}
+
+// towardsWatermark returns a condition on the computed columns of a projection as one on its input, if that brings it
+// nearer to a watermark with Spark's rules. Otherwise it returns nil.
+func towardsWatermark(n *plan.Node, condition *expr.Expr) *expr.Expr {
+	op, ok := n.Op.(plan.Project)
+	if !ok || !projectsBatchedWatermark(n) {
+		return nil
+	}
+	moved := plan.Substitute(condition, func(name string) *expr.Expr {
+		value, t := op.Value(name), n.Schema.Fields[n.Schema.Index(name)].Type
+		if value.Op == "lit" || t.Kind == column.KindDecimal { // the type of a result depends on whether this is a column
+			return expr.CastTo(value, t)
+		}
+		return value
+	})
+	if moved == nil || moved.Volatile() || len(moved.Externals()) > 0 || len(moved.Format()) > longestInlined {
+		return nil
+	}
+	return moved
+}
+
+func projectsBatchedWatermark(n *plan.Node) bool {
+	switch op := n.Op.(type) {
+	case plan.Project, plan.Filter:
+		return projectsBatchedWatermark(n.Inputs[0])
+	case plan.Watermark:
+		return op.Batched
+	}
+	return false
 }

@@ -2,6 +2,7 @@ package optimize
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
@@ -53,6 +54,8 @@ func (p *pusher) into(n *plan.Node, conditions []*expr.Expr) *plan.Node {
 	for _, e := range conditions {
 		if moved := plan.Substitute(e, func(name string) *expr.Expr { return source(n, name) }); moved != nil && len(plan.Reads(e)) > 0 {
 			below = append(below, moved)
+		} else if moved := towardsWatermark(n, e); moved != nil {
+			below = append(below, moved)
 		} else {
 			above = append(above, e)
 		}
@@ -78,6 +81,8 @@ func source(n *plan.Node, name string) *expr.Expr {
 		}
 	case plan.During, plan.Union, plan.Repeat:
 		passes = true
+	case plan.Watermark: // in Spark, the rows that such a condition removes do not advance the watermark
+		passes = op.Batched && !strings.EqualFold(name, op.Column)
 	case plan.Explode, plan.Periods:
 		passes = n.Inputs[0].Schema.Index(name) >= 0
 	case plan.Aggregate:

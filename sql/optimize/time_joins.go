@@ -24,6 +24,9 @@ func timedJoin(n *plan.Node, op plan.Join) *plan.Node {
 				op.NullsMatch = append(slices.Clip(op.NullsMatch), false)
 			}
 		}
+		if batchedWatermark(n).Batched { // Spark emits a pair at once, and not when its window closes
+			return pick(intervalJoin(with(n, op, left, right), op), n.Names())
+		}
 		above := liftResidual(&op)
 		join := plan.WindowJoin{Join: op, End: i, Open: l.Open || r.Open, Lateness: max(l.Lateness, r.Lateness)}
 		return pick(filter(with(n, join, left, right), above), n.Names())

@@ -90,7 +90,7 @@ func (m *modeRewrite) windows(n *plan.Node, op plan.Windows) *plan.Node {
 	if w.Open && w.Gap != 0 {
 		m.cannotStream(m.at, "the output mode update cannot take back sessions that merge: use append or complete")
 	}
-	in = m.add(m.at, plan.Filter{Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(w.Time)))}, in)
+	in = m.withTime(in, w.Time)
 	if m.settings.outputMode != "complete" {
 		return m.with(n, op, in)
 	}
@@ -114,12 +114,34 @@ func (m *modeRewrite) aggregate(n *plan.Node, op plan.Aggregate) *plan.Node {
 		return m.add(m.at, plan.Pick(n.Names()), m.add(m.at, first, m.add(m.at, plan.Pick(op.Keys, arrived), in)))
 	}
 	m.aggregates++
+	if at := bareTimeKey(in, op.Keys); at != "" && m.settings.outputMode == "append" { // each time is a window
+		op.Window = &plan.Window{Time: at, Assigned: true}
+		return m.with(n, op, m.withTime(in, at))
+	}
 	if m.settings.outputMode == "update" {
 		count := plan.Call{Name: plan.NewName("rows", slices.Concat(in.Names(), n.Names())), Function: "count"}
 		op.Calls = append(slices.Clip(op.Calls), count)
 		out = m.add(m.at, plan.Pick(n.Names()), m.add(m.at, plan.Updates{}, m.with(n, op, in)))
 	}
 	return out
+}
+
+// bareTimeKey returns the event time among some keys, if none of them is a window. Otherwise it returns "".
+func bareTimeKey(in *plan.Node, keys []string) (found string) {
+	for _, key := range keys {
+		if in.TimeAttribute(key).EndsWindow() || in.TimeAttributeOf(plan.Col(key, "end")).EndsWindow() {
+			return ""
+		}
+		if in.Mode == plan.Append && in.TimeOf(key) == plan.EventTimeKind {
+			found = key
+		}
+	}
+	return found
+}
+
+// withTime drops the rows in which a column is null.
+func (m *modeRewrite) withTime(in *plan.Node, name string) *plan.Node {
+	return m.add(m.at, plan.Filter{Condition: plan.Apply("not", plan.Apply("isnull", plan.Col(name)))}, in)
 }
 
 // staticJoin makes a lookup join of one between a stream and a table that is read without STREAM.

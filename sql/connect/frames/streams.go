@@ -58,7 +58,8 @@ func (d *dataset) withWatermark(m *wire.WithWatermark) {
 func (d *dataset) deduplicateStream(keys []named, withinWatermark bool) {
 	d.wrap()
 	for _, c := range d.columns {
-		if c.Type.Kind == column.KindTimestamp { // the job needs the event time here, even if nothing else reads it
+		// Otherwise, as in Spark, late rows are dropped only if something reads the event time afterwards.
+		if withinWatermark && c.Type.Kind == column.KindTimestamp {
 			d.place(c.ref())
 		}
 	}
