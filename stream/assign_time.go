@@ -2,6 +2,7 @@ package stream
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/weirstream/weir/stream/internal/kernel"
@@ -32,6 +33,18 @@ func AssignTime[T any](s Stream[T], name string, rule TimeRule[T]) Stream[T] {
 		name: name, typ: spi.RetimerType, ins: []input{s.edge.in()}, outs: outs, timed: true, noChain: true,
 		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewAssigner(o), nil },
 	}, uses...)
+}
+
+// AssignTimeInBatches is AssignTime with Spark's watermark: one subtask advances it after a checkpoint, to the newest
+// time less the lag. If the sources have the spi.MicroBatchHook, it first waits for all rows that their inputs had at
+// that checkpoint, so no row of a backlog makes another one late.
+func AssignTimeInBatches[T any](s Stream[T], name string, at func(T) time.Time, lag time.Duration) Stream[T] {
+	o := sourceOptions(EventTime(at, lag), s.g, fmt.Sprintf("operator %q", name))
+	o.Ahead = math.MaxInt64
+	return addOp[T](s.g, opSpec{
+		name: name, typ: spi.RetimerType, ins: []input{s.edge.in()}, timed: true, noChain: true,
+		runner: func(*kernel.Sides) (spi.Runner, error) { return kernel.NewBatchAssigner(o), nil },
+	}).Parallelism(1)
 }
 
 // ExcludeFromTime returns the rows of s, with a watermark that the rows of excluded do not advance. It is for

@@ -26,7 +26,6 @@ type TimeRule[T any] struct {
 
 	follow   time.Duration // negative: FollowClock was given no delay
 	keepLag  bool
-	batched  bool
 	unmarked bool // Punctuated was given no mark
 }
 
@@ -69,14 +68,6 @@ func (r TimeRule[T]) Idle(d time.Duration) TimeRule[T] {
 // lag is then never late, however long the pause before it, and the windows within the lag wait for the next row.
 func (r TimeRule[T]) KeepLag() TimeRule[T] {
 	r.keepLag = true
-	return r
-}
-
-// AtCheckpoints advances the watermark as Spark does between micro-batches: after a checkpoint, once the backlog is
-// read, to the newest row of any split less the lag. So no row of a backlog makes another one late, unless reading it
-// takes more than ten minutes. It replaces Idle and FollowClock. No subtask is ever idle, so use a parallelism of 1.
-func (r TimeRule[T]) AtCheckpoints() TimeRule[T] {
-	r.batched = true
 	return r
 }
 
@@ -183,7 +174,7 @@ func sourceOptions[T any](r TimeRule[T], g *Graph, owner string) kernel.SourceOp
 		g.fault("%s has both FollowClock and Idle: leave Idle out, since a split that follows the clock does not hold time back", owner)
 	}
 	return kernel.SourceOptions[T]{
-		Follow: r.follow.Microseconds(), KeepLag: r.keepLag, Only: r.only, Batched: r.batched,
+		Follow: r.follow.Microseconds(), KeepLag: r.keepLag, Only: r.only,
 		Punctuation: r.mark, At: r.at, AtMany: r.many, Clock: r.now, Watermarks: true, Lag: r.lag.Microseconds(), Idle: r.idle.Microseconds(), Ahead: r.far.Microseconds(), Aside: r.to != nil, Drift: r.near.Microseconds(),
 	}
 }

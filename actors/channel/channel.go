@@ -74,6 +74,8 @@ type Item struct {
 	Complete dataflow.Epoch
 	// Moves says of a Barrier that it is the last of its attempt, and that keyed operators go on in the next one.
 	Moves bool
+	// Behind is by how many epochs the drained one of spi.Batcher precedes that of a Barrier.
+	Behind uint32
 	// Flush is what a Barrier asks of sinks. The barrier carries it because it may overtake the trigger.
 	Flush spi.Flush
 	// Clock is that of a Barrier's epoch, for the same reason.

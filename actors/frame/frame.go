@@ -201,6 +201,9 @@ func AppendItem(dst []byte, ch dataflow.ChannelID, it channel.Item, c Codec) ([]
 		if flags != 0 {
 			p = append(p, flags)
 		}
+		if it.Behind != 0 {
+			p = binary.LittleEndian.AppendUint32(p, it.Behind)
+		}
 	case channel.End:
 	default:
 		panic(fmt.Sprintf("frame: item of %s", it.Kind))
@@ -358,6 +361,9 @@ func (a *Assembler) item(f Frame, p []byte) (channel.Item, error) {
 		want = 16
 	case channel.Barrier:
 		want = 16
+		if at := len(p) - 4; at >= want && at%8 <= 1 && binary.LittleEndian.Uint32(p[at:]) != 0 {
+			it.Behind, p = binary.LittleEndian.Uint32(p[at:]), p[:at]
+		}
 		if len(p) >= 24 && binary.LittleEndian.Uint64(p[16:]) != 0 {
 			it.Clock.Micros, want = int64(binary.LittleEndian.Uint64(p[16:])), 24
 		}

@@ -63,7 +63,8 @@ func randomItem(r *rand.Rand) channel.Item {
 		return channel.Item{Kind: channel.Idle, Source: r.IntN(1000), Time: r.Int64() - r.Int64()}
 	case 2:
 		return channel.Item{Kind: channel.Barrier, Epoch: dataflow.Epoch(r.Uint64()), Complete: dataflow.Epoch(r.Uint64()), Moves: r.IntN(2) == 0,
-			Flush: spi.Flush(r.IntN(3)), Clock: []dataflow.Clock{{}, {Micros: 1000}, {Micros: 2000, Final: true}}[r.IntN(3)]}
+			Behind: r.Uint32N(3),
+			Flush:  spi.Flush(r.IntN(3)), Clock: []dataflow.Clock{{}, {Micros: 1000}, {Micros: 2000, Final: true}}[r.IntN(3)]}
 	}
 	b := fake.NewBatch[blob](4)
 	for range 1 + r.IntN(5) {

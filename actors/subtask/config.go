@@ -158,8 +158,10 @@ type Config struct {
 	Clocked  bool           // the head is a spi.Clocked
 
 	// FeedsView says that the chain leads to a materialized view. Its barriers then overtake no timer and no watermark,
-	// so that each version has exactly the windows that its watermark has closed. The spi.MicroBatchHook sets it too.
+	// so that each version has exactly the windows that its watermark has closed.
 	FeedsView bool
+	// MicroBatches says that the job has the spi.MicroBatchHook. FeedsView is then set too.
+	MicroBatches bool
 
 	// Drift is the least that a source of the job may be ahead of the slowest, µs; 0: none
 	// waits for others.

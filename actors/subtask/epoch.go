@@ -23,6 +23,7 @@ type epochState struct {
 
 	flushEpoch dataflow.Epoch // the newest epoch that asks sinks to flush
 	flush      spi.Flush
+	microBatch microBatch
 
 	open    *cut
 	handles []held
@@ -179,6 +180,7 @@ func (m *Machine) arrived(i int) {
 	}
 	m.Flush(e, it.Flush)
 	m.OrderClock(e, it.Clock)
+	m.microBatch.arrived(e, it.Behind)
 	done, gone := m.align.Barrier(i, e)
 	if gone != 0 {
 		m.decline(gone, fmt.Errorf("epoch %d came before it was aligned", e))
@@ -213,9 +215,6 @@ func (m *Machine) barrier() {
 	if m.phase >= ended && m.endEpoch == 0 {
 		m.endEpoch = e
 	}
-	if b := m.batcher(); b != nil {
-		b.EndBatch()
-	}
 	if m.src != nil {
 		st := m.src.snapshot()
 		if m.at == nil {
@@ -227,6 +226,7 @@ func (m *Machine) barrier() {
 		c.part.Operators[m.ops[0].cfg.Name] = st
 		failpoint.Hit(failpoint.OffsetsSnapshotted, failpoint.Int("epoch", int64(e)), failpoint.Str("subtask", m.cfg.Subtask.String()))
 	}
+	behind := m.endBatch(e)
 	for _, o := range m.ops {
 		st := c.part.Operators[o.cfg.Name]
 		st.Watermark = o.told
@@ -250,7 +250,7 @@ func (m *Machine) barrier() {
 	for _, out := range m.outs {
 		out.broadcast(channel.Item{
 			Kind: channel.Barrier, Epoch: e, Complete: m.completed, Moves: e == m.moves, Flush: m.flushOf(e),
-			Clock: m.clockOf(e),
+			Clock: m.clockOf(e), Behind: behind,
 		})
 	}
 	m.write(c)

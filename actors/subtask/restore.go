@@ -77,7 +77,7 @@ func (t *Topology) Restore(s dataflow.SubtaskID, parts []dataflow.Part) (Config,
 		c.Finished = c.Finished && len(was) > 0 && !slices.ContainsFunc(was, func(f former) bool { return !f.finished })
 	}
 	c.JobClock, c.Clocked = t.restoredClock(chain, parts), t.Operator(chain.Operators[0]).Type == dataflow.ClockedType
-	c.FeedsView = t.microBatches || t.feedsView(chain)
+	c.FeedsView, c.MicroBatches = t.microBatches || t.feedsView(chain), t.microBatches
 	h := t.hearing
 	c.Sources, c.Source, c.Alike = h.Sources, h.Number(s), h.Alike(s.Chain)
 	c.SourceRanges = t.sources

@@ -130,6 +130,7 @@ func (s *source) read(head *op, room int) (n int, moved bool) {
 		}
 		s.dry = true
 		s.noteCaughtUp()
+		s.noteDrained()
 	}
 	return n, s.gave || head.target > before
 }
@@ -216,18 +217,6 @@ func (m *Machine) originate(t spi.EventTime) {
 	}
 }
 
-// batcher returns the head of the chain if its watermark advances in micro-batches, and otherwise nil.
-func (m *Machine) batcher() spi.Batcher {
-	var head any = m.ops[0].cfg.Runner
-	if m.src != nil {
-		head = m.src.gen
-	}
-	if b, ok := head.(spi.Batcher); ok && b.Batched() {
-		return b
-	}
-	return nil
-}
-
 // unsure reports whether splits that seem dry may have rows: the source is backpressured, its server does
 // not answer, or it has not run for a while.
 func (s *source) unsure() bool {
@@ -243,7 +232,7 @@ func (s *source) supplies() []spi.Supply {
 	if !s.timed {
 		return nil
 	}
-	if s.follows && s.unsure() || s.m.ops[0].cfg.Until != nil || s.m.batcher() != nil && s.hasBacklog() {
+	if s.follows && s.unsure() || s.m.ops[0].cfg.Until != nil {
 		for range s.ids {
 			s.supply = append(s.supply, spi.Waiting)
 		}

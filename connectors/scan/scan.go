@@ -80,7 +80,6 @@ type EventTime struct {
 	Idle        time.Duration // after which a silent split no longer holds the watermark back
 	FollowClock time.Duration // if not 0, replaces Idle: after this silence the watermark follows the clock
 	MaxAhead    time.Duration // of the clock; 0 for the default
-	Batched     bool          // as stream.TimeRule.AtCheckpoints; one subtask reads
 
 	// Compute, unless it is nil, gives the value of Field. It returns the time of a batch of one row with the columns Reads.
 	Compute func(row *column.Batch) time.Time
@@ -146,9 +145,6 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		source.Hooks = append(source.Hooks, eraseHook(s, f))
 	}
 	records := stream.Read(g, name, source, timeRules(s, f, formOf)...)
-	if s.Time != nil && s.Time.Batched {
-		records = records.Parallelism(1)
-	}
 	if s.Undecodable != nil && s.Input.Source.BadRecords {
 		s.Undecodable(stream.Rejects(records))
 	}
@@ -204,9 +200,6 @@ func timeRules[T any](s *Scan, f form[T], formOf func(*Scan) form[T]) []stream.T
 		rule = rule.FollowClock(t.FollowClock)
 	} else {
 		rule = rule.Idle(t.Idle).KeepLag()
-	}
-	if t.Batched && !s.Test { // a test has no checkpoints
-		rule = rule.AtCheckpoints()
 	}
 	if t.Accept != nil {
 		rule = rule.Only(func(rec T) bool {

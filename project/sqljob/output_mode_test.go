@@ -21,7 +21,7 @@ CREATE VIEW timed AS SELECT * FROM raw WATERMARK ts DELAY OF INTERVAL 1 MINUTE;
 func TestOutputModeChoosesOperators(t *testing.T) {
 	const windows = "SELECT window.end, max(n) FROM timed GROUP BY window(ts, '1 hour')"
 	for _, c := range []struct{ mode, query, want string }{
-		{"append", windows, `.Time.Batched="true"`},
+		{"append", windows, `.Batched="true"`},
 		{"update", windows, `.Window.Open="true"`},
 		{"update", "SELECT max(n) FROM raw GROUP BY k", `.Calls[1].Function="count"`},
 		{"update", "SELECT max(n) FROM raw", "Updates"},

@@ -73,16 +73,16 @@ func (b *builder) watermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 
 func (b *builder) batchedWatermark(n *plan.Node, op plan.Watermark, rows Rows) Rows {
 	times := timeColumn{at: n.Schema.Index(op.Column)}
-	rule := stream.EventTime(func(r Row) time.Time {
+	timeOf := func(r Row) time.Time {
 		if at, ok := times.of(r); ok {
-			return time.UnixMicro(at)
+			return time.UnixMilli(at / 1000) // as precise as Spark's watermark
 		}
 		return noTime
-	}, op.Delay).Ahead(plan.MaxDuration)
-	if !b.Test { // which has no checkpoints
-		rule = rule.AtCheckpoints()
 	}
-	return stream.AssignTime(rows, n.Name, rule).Parallelism(1)
+	if b.Test { // which has no checkpoints
+		return stream.AssignTime(rows, n.Name, stream.EventTime(timeOf, op.Delay).Ahead(plan.MaxDuration)).Parallelism(1)
+	}
+	return stream.AssignTimeInBatches(rows, n.Name, timeOf, op.Delay)
 }
 
 // currentWatermark adds the operator of a plan.CurrentWatermark. SQL's watermark is the earliest time that may still

@@ -74,7 +74,7 @@ func (b *builder) readsTable(n *plan.Node) bool {
 
 // timeColumn returns the column of a table that is the event time of an SQL job's source, or nil.
 func (b *builder) timeColumn(s source) *progress.Column {
-	if !b.sql || s.Time == nil || s.Time.Batched || !s.input.Source.Versioned || s.node.Mode != plan.Append {
+	if !b.sql || s.Time == nil || !s.input.Source.Versioned || s.node.Mode != plan.Append {
 		return nil
 	}
 	name, shift := s.Time.Column()

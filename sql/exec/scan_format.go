@@ -36,7 +36,6 @@ func (s source) timeRule() (*scan.EventTime, error) {
 		return nil, nil
 	}
 	rule := &scan.EventTime{Field: t.Field, Lag: t.Lag, Idle: t.Idle, FollowClock: t.FollowClock, MaxAhead: t.MaxAhead}
-	rule.Batched = t.Batched
 	value := t.Value
 	if value == nil {
 		if !s.isMetadata(t.Field) && !s.readsEvents() && !s.Events {

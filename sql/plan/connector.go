@@ -82,8 +82,6 @@ type EventTime struct {
 	MaxAhead    time.Duration `plan:"MaxAhead"` // of the clock; 0 for the default
 	// Where, with a Value, says which rows advance the watermark. The others, and those without a time, pass all the same.
 	Where *expr.Expr `plan:"Where"`
-	// Batched advances the watermark as stream.TimeRule.AtCheckpoints does. It follows no writer of a table.
-	Batched bool `plan:"Batched"`
 }
 
 func (o Scan) String() string { return "Scan " + o.Source.Name }

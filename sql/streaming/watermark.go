@@ -1,7 +1,6 @@
 package streaming
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -51,11 +50,10 @@ func (c *compiler) watermarkOn(w *syntax.Watermarked, rows *plan.Node, field str
 		c.fail(w.X, resolve.Invalid, "this is the processing time, which needs no watermark: remove it")
 	}
 	n := c.add(w.X, op, rows)
-	if op.Assigns(rows) {
+	if op.Assigns(rows) && !op.Batched { // which waits for a backlog wherever it is
 		p := timePush{compiler: c, at: w, delay: op.Delay, value: plan.Col(field), where: plan.Bool(true)}
 		if timed := p.into(rows); timed != nil {
-			op.AtSource, op.Delay, op.Idle = true, 0, 0
-			return c.add(w.X, op, timed)
+			return c.add(w.X, plan.Watermark{Column: field, AtSource: true}, timed)
 		}
 	}
 	return n
@@ -64,7 +62,7 @@ func (c *compiler) watermarkOn(w *syntax.Watermarked, rows *plan.Node, field str
 // warnOfAssignedWatermarks takes an optimized plan, because only that has the time attributes of windows and joins.
 func (c *compiler) warnOfAssignedWatermarks(p *plan.Plan) {
 	for _, n := range p.Nodes {
-		if op, ok := n.Op.(plan.Watermark); ok && op.Assigns(n.Inputs[0]) {
+		if op, ok := n.Op.(plan.Watermark); ok && op.Assigns(n.Inputs[0]) && !op.Batched {
 			c.job.Warnings = append(c.job.Warnings, errorAt(n.Pos, Ignored, "the source cannot compute this event time, "+
 				"so the watermark does not wait for a partition or a file that is behind: choose a delay that covers that"))
 		}
@@ -169,9 +167,6 @@ func (p timePush) intoScan(n *plan.Node, op plan.Scan) *plan.Node {
 	op.Time = &plan.EventTime{
 		Field: computedTime, Value: p.value, Where: p.where,
 		Lag: p.delay, Idle: s.clock.idle, FollowClock: s.clock.follow, MaxAhead: s.clock.maxAhead,
-	}
-	if p.settings.outputMode != "" {
-		op.Time.Batched, op.Time.MaxAhead = true, cmp.Or(s.clock.maxAhead, plan.MaxDuration)
 	}
 	for _, timed := range s.timed {
 		if plan.Fingerprint(timed.Op) == plan.Fingerprint(op) {

@@ -46,6 +46,19 @@ type BacklogReader interface {
 	PastBacklog() bool
 }
 
+// A BacklogRenewer is a BacklogReader that can catch up again and again.
+type BacklogRenewer interface {
+	// RenewBacklog lets the next call of PastBacklog count as the first.
+	RenewBacklog()
+}
+
+// A Batcher is a Retimer whose watermark advances in micro-batches.
+type Batcher interface {
+	// EndBatch is called at the barrier of an epoch. It has got all rows that the sources' inputs had at the barrier of
+	// the epoch drained. Without the MicroBatchHook, that is always the same epoch.
+	EndBatch(epoch, drained dataflow.Epoch)
+}
+
 // An IdleTimer is a SourceRunner whose watermark can advance when splits are silent.
 type IdleTimer interface {
 	// IdleTimeout returns the longest time, in microseconds, for which it waits before that.

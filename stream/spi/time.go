@@ -52,14 +52,6 @@ type Follower interface {
 	Follows() bool
 }
 
-// A Batcher is a SourceRunner or a Retimer whose watermark may advance in micro-batches.
-type Batcher interface {
-	// Batched reports whether it does.
-	Batched() bool
-	// EndBatch is called at each barrier. The batch ends once each split has been dry.
-	EndBatch()
-}
-
 // A Spiller is a Host that has a folder on the local disk for temporary files.
 type Spiller interface {
 	// SpillDir returns that folder, which may not exist yet, or "" for that of the system.

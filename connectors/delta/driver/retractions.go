@@ -145,6 +145,13 @@ func (r *reader) CaughtUp() bool {
 	return len(r.shares) == 0 && (r.log == nil || r.coming == 0 && r.newest || r.inRound() != nil)
 }
 
+// RenewBacklog implements spi.BacklogRenewer.
+func (r *reader) RenewBacklog() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.goal = 0
+}
+
 // PastBacklog implements spi.BacklogReader.
 func (r *reader) PastBacklog() bool {
 	r.mu.Lock()

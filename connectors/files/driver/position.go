@@ -173,6 +173,13 @@ func (r *reader) limitHead(most int) int {
 	return most
 }
 
+// RenewBacklog implements spi.BacklogRenewer.
+func (r *reader) RenewBacklog() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.backlog = nil
+}
+
 // PastBacklog implements spi.BacklogReader.
 func (r *reader) PastBacklog() bool {
 	r.mu.Lock()

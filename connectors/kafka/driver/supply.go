@@ -160,6 +160,15 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 	return to
 }
 
+// RenewBacklog implements spi.BacklogRenewer.
+func (r *reader) RenewBacklog() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.splits {
+		s.goal = nil
+	}
+}
+
 // PastBacklog implements spi.BacklogReader.
 func (r *reader) PastBacklog() bool {
 	r.mu.Lock()

@@ -1,51 +1,64 @@
 package kernel
 
-import "github.com/weirstream/weir/stream/spi"
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
 
-// longestBatch is how long a micro-batch waits for a backlog, which a source may never work off.
-const longestBatch = 600_000_000
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
 
-// batchTime is the micro-batch of a source with SourceOptions.Batched.
-type batchTime struct {
-	newest int64 // the highest watermark of a split, which may be gone
-	ending bool  // it ends when no split is behind
-	since  int64 // clock when it began to end
+// A batchAssigner holds back the watermark that the rows before a barrier justify, until it has got all rows that
+// the sources' inputs had at that barrier. So no row makes another one late that was already waiting to be read.
+type batchAssigner[T any] struct {
+	*assigner[T]
+	low     int64
+	pending []epochMark // both members ascend
 }
 
-// Batched implements spi.Batcher.
-func (s *source[T]) Batched() bool { return s.o.Batched }
+type epochMark struct {
+	epoch dataflow.Epoch
+	mark  int64
+}
+
+// NewBatchAssigner returns that operator.
+func NewBatchAssigner[T any](o SourceOptions[T]) spi.Runner {
+	return &batchAssigner[T]{assigner: NewAssigner(o).(*assigner[T])}
+}
+
+var errPendingMark = errors.New("stream: the stored watermark of a micro-batch is damaged")
+
+// Open implements spi.Runner.
+func (a *batchAssigner[T]) Open(h spi.Host, extra []byte) error {
+	if len(extra)%8 != 0 {
+		return errPendingMark
+	}
+	a.H, a.low = h, h.Watermark()
+	mark := a.low
+	for b := range slices.Chunk(extra, 8) {
+		mark = max(mark, int64(binary.BigEndian.Uint64(b)))
+	}
+	a.source.Assign([]string{""}, []int64{mark})
+	return nil
+}
+
+// Extra implements spi.Runner: the watermark that all rows so far justify.
+func (a *batchAssigner[T]) Extra() []byte {
+	return binary.BigEndian.AppendUint64(nil, uint64(a.source.Mark(0)))
+}
 
 // EndBatch implements spi.Batcher.
-func (s *source[T]) EndBatch() {
-	if s.batch.ending {
-		return
+func (a *batchAssigner[T]) EndBatch(epoch, drained dataflow.Epoch) {
+	if n, mark := len(a.pending), a.source.Mark(0); n == 0 || mark > a.pending[n-1].mark {
+		a.pending = append(a.pending, epochMark{epoch, mark})
 	}
-	s.batch.ending, s.batch.since = true, s.clock
-	for i := range s.splits {
-		s.splits[i].behind = true
-	}
-}
-
-// advanceByBatch moves the watermark if the batch has ended. It passes no split that is still behind.
-func (s *source[T]) advanceByBatch(supply []spi.Supply) {
-	for _, p := range s.splits {
-		s.batch.newest = max(s.batch.newest, p.mark)
-	}
-	to, waits := s.batch.newest, false
-	for i := range s.splits {
-		p := &s.splits[i]
-		p.behind = p.behind && (i >= len(supply) || supply[i] == spi.Waiting)
-		if p.behind {
-			to, waits = min(to, p.mark), true
-		}
-	}
-	if s.batch.ending && (!waits || s.clock-s.batch.since >= longestBatch) {
-		s.out, s.batch.ending = max(s.out, to), false
+	for len(a.pending) > 0 && a.pending[0].epoch <= drained {
+		a.low, a.pending = a.pending[0].mark, a.pending[1:]
 	}
 }
 
-// Batched implements spi.Batcher.
-func (a *assigner[T]) Batched() bool { return a.source.Batched() }
-
-// EndBatch implements spi.Batcher.
-func (a *assigner[T]) EndBatch() { a.source.EndBatch() }
+// Retime implements spi.Retimer.
+func (a *batchAssigner[T]) Retime(spi.EventTime, spi.Supply) spi.EventTime {
+	return spi.EventTime{Low: a.low, High: a.low, Last: -1}
+}

@@ -28,22 +28,10 @@ func NewAssigner[T any](o SourceOptions[T]) spi.Runner {
 func (a *assigner[T]) Unbounded() { a.source.Unbounded() }
 
 // Open implements spi.Runner. The watermark that the host restored is the operator's own.
-func (a *assigner[T]) Open(h spi.Host, extra []byte) error {
+func (a *assigner[T]) Open(h spi.Host, _ []byte) error {
 	a.H = h
-	mark := h.Watermark()
-	for ; a.Batched() && len(extra) >= 8; extra = extra[8:] {
-		mark = max(mark, int64(binary.BigEndian.Uint64(extra)))
-	}
-	a.source.Assign([]string{""}, []int64{mark})
+	a.source.Assign([]string{""}, []int64{h.Watermark()})
 	return nil
-}
-
-// Extra implements spi.Runner: the watermark that waits for the end of its micro-batch.
-func (a *assigner[T]) Extra() []byte {
-	if !a.Batched() {
-		return nil
-	}
-	return binary.BigEndian.AppendUint64(nil, uint64(a.source.Mark(0)))
 }
 
 // NewBatch implements spi.Runner.

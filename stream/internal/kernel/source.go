@@ -43,8 +43,6 @@ type SourceOptions[T any] struct {
 	Follow int64
 	// KeepLag keeps the watermark of an idle split behind its newest row by Lag.
 	KeepLag bool
-	// Batched moves the watermark only at the end of a micro-batch. The source is never idle.
-	Batched bool
 	// Only tells whether a row may move time; nil: all may.
 	Only func(T) bool
 }
@@ -68,8 +66,6 @@ type source[T any] struct {
 	aside  *Rows[T]
 	order  []int // scratch of newestCounted
 
-	batch batchTime
-
 	steering spi.Steering
 	byRows   int64 // the watermark that the rows would have given the first split while it was steered
 	writerAt int64 // clock when a writer of that split last started
@@ -83,15 +79,11 @@ type split struct {
 	id   string
 	mark int64
 	seen int64 // clock when it last had something to give
-
-	behind bool // it has not been dry since its micro-batch began to end
 }
 
 // NewSource returns the typed half of one source subtask.
 func NewSource[T any](o SourceOptions[T]) spi.SourceRunner {
-	s := &source[T]{o: o, out: dataflow.MinTime, byRows: dataflow.MinTime, most: cmp.Or(o.Ahead, defaultAhead)}
-	s.batch.newest = dataflow.MinTime
-	return s
+	return &source[T]{o: o, out: dataflow.MinTime, byRows: dataflow.MinTime, most: cmp.Or(o.Ahead, defaultAhead)}
 }
 
 // Unbounded lets rows move time however far ahead of the clock they are, unless the job
@@ -119,7 +111,7 @@ func (s *source[T]) Assign(ids []string, marks []int64) {
 			p.mark = marks[i]
 		}
 		if o, ok := old[id]; ok {
-			p.mark, p.seen, p.behind = max(p.mark, o.mark), o.seen, o.behind
+			p.mark, p.seen = max(p.mark, o.mark), o.seen
 		}
 		if s.o.Clock {
 			s.out = max(s.out, p.mark) // the clock may have been set back since
@@ -255,11 +247,6 @@ func (s *source[T]) Watermark(now int64, supply []spi.Supply) spi.EventTime {
 		t.Low, t.High, t.Idle = s.out, s.out, false
 		return t
 	}
-	if s.o.Batched {
-		s.advanceByBatch(supply)
-		t.Low, t.High, t.Idle = s.out, s.out, false
-		return t
-	}
 	if s.o.Follow > 0 {
 		s.follow(&t, now, supply)
 		return t
@@ -303,9 +290,6 @@ func (s *source[T]) idle(p *split) bool {
 
 // IdleTimeout implements spi.IdleTimer.
 func (s *source[T]) IdleTimeout(supply []spi.Supply) int64 {
-	if s.o.Batched {
-		return 0
-	}
 	timeout := max(s.o.Idle, s.o.Follow)
 	if s.steering.On && !s.steering.Idle {
 		// A writer without a timeout waits emptyIdle for an empty split. Any other gets that long to report its watermark.
