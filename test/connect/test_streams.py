@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import urllib.request
 import uuid
 from collections.abc import Callable, Iterator
 from datetime import datetime
@@ -10,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from harness import Weir, rows
-from pyspark.errors import AnalysisException, UnsupportedOperationException
+from harness import Weir, connect, eventually, rows
+from pyspark.errors import AnalysisException, StreamingQueryException, UnsupportedOperationException
 from pyspark.sql import functions as F
 from pyspark.sql.types import StructType
 
@@ -44,10 +45,10 @@ def events(spark: Any, folder: Path) -> Any:
 
 
 @contextlib.contextmanager
-def in_memory(frame: Any, mode: str = "append") -> Iterator[Callable[[], Rows]]:
+def in_memory(frame: Any, mode: str = "append", every: str = "0 seconds") -> Iterator[Callable[[], Rows]]:
     """Yields a function that waits for the input, and returns the rows that are new since its last call."""
     name = unique()
-    query = frame.writeStream.outputMode(mode).format("memory").queryName(name).start()
+    query = frame.writeStream.outputMode(mode).format("memory").queryName(name).trigger(processingTime=every).start()
     seen: Rows = []
 
     def news() -> Rows:
@@ -102,6 +103,58 @@ def test_late_rows(engine: Any, tmp_path: Path, mode: str, first: Rows, second: 
         assert sorted(set(news())) == first  # A checkpoint within the file repeats an update.
         put(tmp_path / "in", event("late", 9, 1), event("changes nothing", 1, 31))
         assert news() == second
+
+
+@pytest.mark.parametrize("after", ["explode", *(pytest.param(x, marks=pytest.mark.long) for x in ("join", "udf"))])
+def test_a_backlog_makes_no_row_late(engine: Any, tmp_path: Path, after: str) -> None:
+    """Many checkpoints pass between the first row of a file and its last, at the start and later."""
+    put(tmp_path / "in", *[event("a", 1, 20)] * 100_000, event("a", 1, 0))
+    stream = events(engine, tmp_path / "in")
+    if after == "explode":
+        stream = stream.select(F.explode(F.array("ts")).alias("ts"))
+    elif after == "join":
+        put(tmp_path / "keys", event("a", 1))
+        stream = stream.join(events(engine, tmp_path / "keys").select("k"), "k")
+    else:
+        stream = stream.select(F.udf(lambda ts: ts, "timestamp", useArrow=False)("ts").alias("ts"))
+    counts = stream.withWatermark("ts", "1 minute").groupBy(F.window("ts", "10 minutes")).count()
+    with in_memory(counts.select(F.minute("window.start"), "count"), every="20 milliseconds") as news:
+        assert news() == [(0, 1)]
+        put(tmp_path / "in", *[event("a", 1, 50)] * 100_000, event("a", 1, 30), event("a", 1, 0))
+        table = engine.table(engine.streams.active[0].name)
+        eventually("closed windows", lambda: table.count() > 1)  # news would restart the job
+        assert news() == [(20, 100_000), (30, 1)]
+
+
+def in_windows(timed: Any, size: str = "10 minutes") -> Any:
+    return timed.groupBy(F.window("ts", size)).count()
+
+
+def pairs_of_a_window(timed: Any) -> Any:
+    a, b = (timed.select(F.col("n").alias(side), F.window("ts", "10 minutes")) for side in "ab")
+    return a.join(b, "window").where("a < b").select(F.expr("10 * a + b"))
+
+
+UNDER_A_WATERMARK: dict[str, tuple[Callable[[Any], Any], list[list[int]]]] = {
+    "removed rows move no time": (lambda e: in_windows(e.withColumn("u", F.upper("k")).where("u = 'A'")), [[], [3]]),
+    "a time that nothing reads": (lambda e: e.dropDuplicates(["n"]).select("n"), [[1, 2, 3], [4, 5, 6]]),
+    "groups by the time": (lambda e: e.groupBy("ts").sum("n"), [[1, 2], [8]]),
+    "sessions": (lambda e: e.groupBy("k", F.session_window("ts", "9 minutes")).sum("n"), [[3], [8]]),
+    "windows of windows": (lambda e: in_windows(in_windows(e, "5 minutes").toDF("ts", "n")), [[2], [1]]),
+    "a join of windows": (pairs_of_a_window, [[12], [35]]),
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", UNDER_A_WATERMARK)
+def test_under_a_watermark(engine: Any, tmp_path: Path, name: str) -> None:
+    """The answers are the last column of the rows that follow each of two files."""
+    query, (first, second) = UNDER_A_WATERMARK[name]
+    put(tmp_path / "in", event("a", 1, 1), event("a", 2, 7), event("b", 3, 30))
+    with in_memory(query(events(engine, tmp_path / "in").withWatermark("ts", "5 minutes"))) as news:
+        assert [row[-1] for row in news()] == first
+        put(tmp_path / "in", event("a", 4, 2), event("b", 5, 30), event("a", 6, 59))
+        assert [row[-1] for row in news()] == second
 
 
 @pytest.mark.parametrize(("method", "again"), [("dropDuplicates", []), ("dropDuplicatesWithinWatermark", [("a", 5)])])
@@ -167,6 +220,66 @@ def test_change_feed_to_a_topic(streaming: Any, cluster: Weir, tmp_path: Path) -
     feed = streaming.readStream.options(readChangeFeed=True, startingVersion=1).table(name)
     once(feed.selectExpr("_change_type || n AS value").writeStream.format("kafka").option("topic", name), tmp_path)
     assert sorted(cluster.run("topic", "read", name).split()) == ["update_postimage2", "update_preimage1"]
+
+
+def test_options_of_files(engine: Any, tmp_path: Path) -> None:
+    put(tmp_path / "in", f"[{event('a', 1, 1)}, {event('', 2)}]", "{oops", "[]", event('"', 3))
+    files = engine.readStream.schema(SCHEMA).json(str(tmp_path / "in"), mode="DROPMALFORMED")
+    once(files.writeStream.format("csv").options(header=True, path=str(tmp_path / "out")), tmp_path)
+    with in_memory(engine.readStream.text(str(tmp_path / "out"))) as news:
+        assert {line for (line,) in news()} == {"k,n,ts", "a,1,2026-03-01T12:01:00.000Z", '"",2,', r'"\"",3,'}
+
+
+@pytest.mark.long
+def test_ignore_deletes_repeats_no_row(engine: Any, tmp_path: Path) -> None:
+    table = str(tmp_path / "table")
+    engine.range(3).selectExpr("id", "id % 2 AS odd").write.format("delta").partitionBy("odd").save(table)
+    with in_memory(engine.readStream.format("delta").option("ignoreDeletes", True).load(table)) as news:
+        assert len(news()) == 3
+        engine.sql(f"DELETE FROM delta.`{table}` WHERE odd = 1")
+        assert news() == []
+        engine.sql(f"UPDATE delta.`{table}` SET id = 4 WHERE id = 2")
+        with pytest.raises(StreamingQueryException, match="skipChangeCommits"):
+            news()
+
+
+def test_kafka_passwords_are_not_shown(streaming: Any, cluster: Weir) -> None:
+    def ask(method: str, path: str) -> str:
+        address = cluster.env["WEIR_JOB_MANAGER"].removeprefix("http://")
+        with urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", method=method)) as response:
+            return response.read().decode()
+
+    topic, password = unique(), unique()
+    cluster.run("topic", "create", topic)
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule"
+    login = {
+        "kafka.sasl.jaas.config": f"{module} required username='ann'\n password=\"{password}\";",
+        "kafka.ssl.key.password": password,
+    }
+    counts = streaming.readStream.format("kafka").options(subscribe=topic, **login).load().groupBy().count()
+    with in_memory(counts, "complete") as news:
+        news()
+        (job,) = (j["jid"] for j in json.loads(ask("GET", "/jobs"))["jobs"] if topic in ask("GET", "/jobs/" + j["jid"]))
+        for shown in ask("POST", f"/jobs/{job}/source"), ask("GET", f"/jobs/{job}"):
+            assert "sasl.jaas.config" in shown and password not in shown
+        for path in "/jobs", "/lineage", *(f"/jobs/{job}/{part}" for part in ("steps", "plan", "config", "log")):
+            assert password not in ask("GET", path)
+        assert not any(password in log.read_text() for log in cluster.lake.glob("_streams/**/*.json"))
+
+
+@pytest.mark.long
+def test_topic_to_table_on_the_shared_server(cluster: Weir) -> None:
+    name = unique()
+    cluster.run("topic", "create", name, "--partitions", "1")
+    cluster.run("topic", "write", name, stdin="a\nb")
+    with connect(cluster.env["SHARED_REMOTE"]) as spark:
+        options = {"subscribe": name, "startingOffsets": json.dumps({name: {"0": -2}}), "includeHeaders": True}
+        records = spark.readStream.format("kafka").options(**options).load()
+        writer = records.selectExpr("string(value) AS v", "offset", "headers").writeStream
+        query = writer.toTable(name, checkpointLocation=f"checkpoints/{name}")
+        query.processAllAvailable()
+        assert rows(spark.table(name)) == [("a", 0, None), ("b", 1, None)]
+        eventually("the topic in the table's lineage", lambda: "topic" in cluster.run("lineage", name))
 
 
 def test_mistakes(engine: Any, tmp_path: Path) -> None:
