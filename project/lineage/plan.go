@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // OfJob returns the outputs of a flow or an SQL job. An output that reads a view of the same file has that view as its
@@ -97,6 +98,9 @@ func (t *tracer) outputs(p *plan.Plan) ([]api.Output, error) {
 		case plan.Materialize:
 			r := t.written(n)
 			set.add(api.Output{Dataset: Table(op.Table), Mode: api.WriteView, Inputs: r.inputs, Columns: r.describe(n.Schema)})
+			if target := op.Properties[streaming.CopiedToProperty]; target != "" {
+				set.add(api.Output{Dataset: Table(target), Mode: api.WriteReplace, Inputs: r.inputs})
+			}
 		case plan.Write:
 			r := t.written(n)
 			for _, out := range sinks[n.Name] {

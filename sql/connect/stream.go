@@ -56,6 +56,7 @@ type streamPlanner struct {
 	statements []string
 	declared   map[string]string // the tables of the script, by the names of their sources in the session
 	lookups    int
+	copiedTo   string // the Delta table that job.deliver writes
 }
 
 // planStream writes the job of writeStream.start, and submits nothing. It creates the table of toTable.

@@ -106,6 +106,8 @@ func dropMalformed(fields []column.Field, format string, o ioOptions) (parsed []
 	return fields, "_record." + sqltext.Backticks(name) + " IS NULL"
 }
 
+const notBlank = `btrim(line, ' \t') <> ''`
+
 // recordsOfJSONLine yields the objects of an array, or else one record. Its arguments are two schemas and the options.
 const recordsOfJSONLine = "explode(coalesce(IF(startswith(ltrim(line), '['), from_json(line, %s%[3]s), NULL), " +
 	"array(from_json(line, %[2]s%[3]s))))"
@@ -126,9 +128,10 @@ func (s *streamSource) fileRecord(format string, parsed []column.Field, o ioOpti
 		return "struct(" + strings.TrimSuffix(values+", "+nullColumns(s.fields[1:]), ", ") + ")", "true"
 	case format == "json" && !multiline:
 		list := jobString("ARRAY<" + frames.NullableText(column.StructOf(parsed...)) + ">")
-		return fmt.Sprintf(recordsOfJSONLine, list, schema, optionsArgument(o)), "true"
+		return fmt.Sprintf(recordsOfJSONLine, list, schema, optionsArgument(o)), notBlank
 	case format == "csv" && !multiline:
-		return "from_csv(line, " + schema + optionsArgument(o) + ")", fmt.Sprintf("(_line > 1 OR %t)", !header)
+		where = fmt.Sprintf("%s AND (_line > 1 OR %t)", notBlank, !header)
+		return "from_csv(line, " + schema + optionsArgument(o) + ")", where
 	case format == "csv":
 		s.options["separator"], s.options["header"] = cmp.Or(o.take("sep"), o.take("delimiter"), ","), "false"
 		if header { // columns count by position

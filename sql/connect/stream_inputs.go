@@ -6,10 +6,14 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/cloud"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/connect/frames"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/internal/external"
 	"github.com/weirstream/weir/sql/internal/sqltext"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -25,23 +29,39 @@ type staticInput struct {
 func (j *streamJob) prepare(r *request) error { return j.storeStatics(r, true) }
 
 func (j *streamJob) storeStatics(r *request, all bool) error {
-	overwrite := &wire.Write{Mode: wire.SaveOverwrite, Options: map[string]string{
-		"overwriteSchema": "true", "partitionOverwriteMode": "static",
-		"delta.deletedFileRetentionDuration": "interval 1 hour", "delta.logRetentionDuration": "interval 1 hour",
-	}}
 	for _, s := range j.statics {
 		if !all && !s.changes {
 			continue
 		}
-		table := syntax.NewName("delta", s.location)
-		if err := r.writeDelta(table, s.rows, overwrite); err != nil {
-			return err
-		}
-		if _, err := r.Collect(&syntax.Vacuum{Table: table}); err != nil {
+		if err := s.store(r); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// store replaces the table's rows. No statement could, because a temporary location is among the lake's own files.
+func (s staticInput) store(r *request) error {
+	rows, err := r.run(s.rows.Query)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	store, err := cloud.Open(r.ctx, catalog.Reach(r.server.SQL.Lake, s.location))
+	if err != nil {
+		return err
+	}
+	schema := column.NewSchema(external.Nullable(column.StructOf(s.rows.Fields...)).Fields...)
+	o := deltalake.CreateOptions{Schema: schema, Properties: stagingProperties, IfNotExists: true}
+	table, err := deltalake.Create(r.ctx, store, o)
+	if err != nil {
+		return err
+	}
+	if _, err := table.Overwrite(r.ctx, rows.Batches(r.ctx), deltalake.OverwriteOptions{Schema: schema}); err != nil {
+		return err
+	}
+	_, err = table.Vacuum(r.ctx, deltalake.VacuumOptions{})
+	return err
 }
 
 // withoutCTEs writes common table expressions out, so that each subquery shows whether it reads a stream.
@@ -189,9 +209,6 @@ func onlyTableOf(q *resolve.Select) *syntax.TableName {
 
 // addStatic plans to store the rows of an item, and returns the location and the columns of their table.
 func (p *streamPlanner) addStatic(item syntax.Table, tree *resolve.Select) (string, []column.Field, error) {
-	if !p.server.private() {
-		return "", nil, needsPrivate("a stream needs a copy of static rows that are more than a filtered Delta table")
-	}
 	var fields []column.Field
 	for i, c := range tree.Items {
 		fields = append(fields, column.Col(stagedColumn(i), c.Type))

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/sql/connect/wire"
 	"github.com/weirstream/weir/sql/internal/sparksql"
 	"github.com/weirstream/weir/sql/internal/sqltext"
+	"github.com/weirstream/weir/sql/streaming"
 )
 
 // writeSink adds the statements that write the view result.
@@ -74,7 +75,7 @@ func (p *streamPlanner) stage(sink string) {
 		}
 	}
 	if p.job.mode == "complete" {
-		properties := jobOptions{"weir.consistency": "eventual"}
+		properties := jobOptions{"weir.consistency": "eventual", streaming.CopiedToProperty: p.copiedTo}
 		maps.Copy(properties, p.options.properties)
 		p.writef("CREATE MATERIALIZED VIEW %s TBLPROPERTIES (%s) AS SELECT %s FROM result",
 			sqltext.Backticks(p.options.staging), properties, strings.Join(items, ", "))
@@ -104,6 +105,7 @@ func (p *streamPlanner) writeDeltaSink(m *wire.WriteStream, path string, o ioOpt
 		p.job.deliver = func(r *request, batch *frames.Source) error {
 			return r.writeDelta(table, frameOfTable(batch.Table, batch.Columns), write)
 		}
+		p.copiedTo = location
 		p.stage(p.job.sink)
 		clear(o)
 		_, err = p.planDeltaWrite(table, nil, write) // which checks the options

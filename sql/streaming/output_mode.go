@@ -14,6 +14,10 @@ const (
 	ExpirySetting     = "sql.deduplication.expiry"
 )
 
+// CopiedToProperty of a view names a table that a PySpark script overwrites with each of its versions. Only lineage
+// reads it.
+const CopiedToProperty = "weir.copiedTo"
+
 // A modeRewrite applies the output mode to the logical nodes of one output.
 type modeRewrite struct {
 	*compiler
