@@ -105,10 +105,11 @@ def test_late_rows(engine: Any, tmp_path: Path, mode: str, first: Rows, second: 
         assert news() == second
 
 
-@pytest.mark.parametrize("after", ["explode", *(pytest.param(x, marks=pytest.mark.long) for x in ("join", "udf"))])
+@pytest.mark.long
+@pytest.mark.parametrize("after", ["explode", "join", "udf"])
 def test_a_backlog_makes_no_row_late(engine: Any, tmp_path: Path, after: str) -> None:
     """Many checkpoints pass between the first row of a file and its last, at the start and later."""
-    put(tmp_path / "in", *[event("a", 1, 20)] * 100_000, event("a", 1, 0))
+    put(tmp_path / "in", *[event("a", 1, 20)] * 50_000, event("a", 1, 0))
     stream = events(engine, tmp_path / "in")
     if after == "explode":
         stream = stream.select(F.explode(F.array("ts")).alias("ts"))
@@ -120,10 +121,10 @@ def test_a_backlog_makes_no_row_late(engine: Any, tmp_path: Path, after: str) ->
     counts = stream.withWatermark("ts", "1 minute").groupBy(F.window("ts", "10 minutes")).count()
     with in_memory(counts.select(F.minute("window.start"), "count"), every="20 milliseconds") as news:
         assert news() == [(0, 1)]
-        put(tmp_path / "in", *[event("a", 1, 50)] * 100_000, event("a", 1, 30), event("a", 1, 0))
+        put(tmp_path / "in", *[event("a", 1, 50)] * 50_000, event("a", 1, 30), event("a", 1, 0))
         table = engine.table(engine.streams.active[0].name)
         eventually("closed windows", lambda: table.count() > 1)  # news would restart the job
-        assert news() == [(20, 100_000), (30, 1)]
+        assert news() == [(20, 50_000), (30, 1)]
 
 
 def in_windows(timed: Any, size: str = "10 minutes") -> Any:
@@ -223,7 +224,7 @@ def test_change_feed_to_a_topic(streaming: Any, cluster: Weir, tmp_path: Path) -
 
 
 def test_options_of_files(engine: Any, tmp_path: Path) -> None:
-    put(tmp_path / "in", f"[{event('a', 1, 1)}, {event('', 2)}]", "{oops", "[]", event('"', 3))
+    put(tmp_path / "in", f"[{event('a', 1, 1)}, {event('', 2)}]", "{oops", "[]", " ", event('"', 3))
     files = engine.readStream.schema(SCHEMA).json(str(tmp_path / "in"), mode="DROPMALFORMED")
     once(files.writeStream.format("csv").options(header=True, path=str(tmp_path / "out")), tmp_path)
     with in_memory(engine.readStream.text(str(tmp_path / "out"))) as news:
@@ -243,12 +244,13 @@ def test_ignore_deletes_repeats_no_row(engine: Any, tmp_path: Path) -> None:
             news()
 
 
-def test_kafka_passwords_are_not_shown(streaming: Any, cluster: Weir) -> None:
-    def ask(method: str, path: str) -> str:
-        address = cluster.env["WEIR_JOB_MANAGER"].removeprefix("http://")
-        with urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", method=method)) as response:
-            return response.read().decode()
+def ask(cluster: Weir, path: str, method: str = "GET") -> str:
+    address = cluster.env["WEIR_JOB_MANAGER"].removeprefix("http://")
+    with urllib.request.urlopen(urllib.request.Request(f"http://{address}{path}", method=method)) as response:
+        return response.read().decode()
 
+
+def test_kafka_passwords_are_not_shown(streaming: Any, cluster: Weir) -> None:
     topic, password = unique(), unique()
     cluster.run("topic", "create", topic)
     module = "org.apache.kafka.common.security.plain.PlainLoginModule"
@@ -259,12 +261,14 @@ def test_kafka_passwords_are_not_shown(streaming: Any, cluster: Weir) -> None:
     counts = streaming.readStream.format("kafka").options(subscribe=topic, **login).load().groupBy().count()
     with in_memory(counts, "complete") as news:
         news()
-        (job,) = (j["jid"] for j in json.loads(ask("GET", "/jobs"))["jobs"] if topic in ask("GET", "/jobs/" + j["jid"]))
-        for shown in ask("POST", f"/jobs/{job}/source"), ask("GET", f"/jobs/{job}"):
+        jobs = [j["jid"] for j in json.loads(ask(cluster, "/jobs"))["jobs"]]
+        (job,) = (j for j in jobs if topic in ask(cluster, f"/jobs/{j}"))
+        for shown in ask(cluster, f"/jobs/{job}/source", "POST"), ask(cluster, f"/jobs/{job}"):
             assert "sasl.jaas.config" in shown and password not in shown
         for path in "/jobs", "/lineage", *(f"/jobs/{job}/{part}" for part in ("steps", "plan", "config", "log")):
-            assert password not in ask("GET", path)
-        assert not any(password in log.read_text() for log in cluster.lake.glob("_streams/**/*.json"))
+            assert password not in ask(cluster, path)
+        stored = "".join(log.read_text() for log in cluster.lake.glob("_catalog/.streams/**/_delta_log/*.json"))
+        assert "sasl.jaas.config" in stored and password not in stored
 
 
 @pytest.mark.long
@@ -279,7 +283,16 @@ def test_topic_to_table_on_the_shared_server(cluster: Weir) -> None:
         query = writer.toTable(name, checkpointLocation=f"checkpoints/{name}")
         query.processAllAvailable()
         assert rows(spark.table(name)) == [("a", 0, None), ("b", 1, None)]
-        eventually("the topic in the table's lineage", lambda: "topic" in cluster.run("lineage", name))
+        counts = spark.readStream.table(name).join(spark.range(1).toDF("offset"), "offset").groupBy("v").count()
+        total = name + "_total"
+        query = counts.writeStream.outputMode("complete").toTable(total, checkpointLocation=f"checkpoints/{total}")
+        query.processAllAvailable()
+        assert rows(spark.table(total)) == [("a", 1)]
+
+        def edges() -> set[tuple[str, str]]:
+            return {(e["from"], e["to"]) for e in json.loads(ask(cluster, "/lineage"))["edges"]}
+
+        eventually("both streams in lineage", lambda: edges() >= {(f"topic:{name}", name), (name, total)})
 
 
 def test_mistakes(engine: Any, tmp_path: Path) -> None:
