@@ -42,7 +42,7 @@ func (m *Monitor) Overview() *Overview { return m.overview }
 
 func newOverview(opts Options, observer *status.Observer) *Overview {
 	o := &Overview{opts: opts, observer: observer}
-	o.outlines.Connectors = o.opts.Connectors
+	o.outlines.Connectors, o.outlines.Lake = o.opts.Connectors, o.opts.Lake
 	o.outlines.Text = func(id dataflow.JobID) (text []byte, err error) {
 		err = o.detached(func(ctx context.Context) error {
 			text, err = o.opts.Jobs.Records().Flow(ctx, string(id))

@@ -3,13 +3,17 @@ package steps
 import (
 	"context"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/background"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
 )
 
 // Outlines makes the outline of each version of a job once. Its exported fields are required.
@@ -17,6 +21,7 @@ type Outlines struct {
 	Connectors *spec.Registry
 	// Text returns the text in the pack of a job, or nil for a Go job.
 	Text func(dataflow.JobID) ([]byte, error)
+	Lake string // may be empty
 
 	known background.Values[version, *Outline]
 }
@@ -56,7 +61,7 @@ func (c *Outlines) Prepare(jobs []jobmanager.Info) {
 }
 
 func (c *Outlines) loader(j *jobmanager.Info) func() (*Outline, error) {
-	id, graph, params := j.ID, j.Plan.Graph, j.Params
+	id, graph, params, ofScript := j.ID, j.Plan.Graph, j.Params, j.Options.Lease != 0
 	return func() (_ *Outline, err error) {
 		var text []byte
 		if IsFile(&graph) {
@@ -71,6 +76,35 @@ func (c *Outlines) loader(j *jobmanager.Info) func() (*Outline, error) {
 		if err != nil {
 			return nil, err
 		}
-		return OfFile(d, d.Given(params), &graph, c.Connectors)
+		o, err := OfFile(d, d.Given(params), &graph, c.Connectors)
+		if err == nil && ofScript && c.Lake != "" {
+			o.nameTablesIn(c.Lake)
+		}
+		return o, err
+	}
+}
+
+var tableFolder = regexp.MustCompile(`^[a-z0-9_]+(/[a-z0-9_]+)?$`)
+
+// nameTablesIn gives the tables of a lake the names that they have in other jobs. A PySpark stream has their full paths,
+// because its script may use another lake than the cluster.
+func (o *Outline) nameTablesIn(lake string) {
+	root := lineage.Table(catalog.Canonical(lake)).Name + "/"
+	rename := func(d *api.Dataset) {
+		below, inside := strings.CutPrefix(d.Name, root)
+		if d.Kind == api.TableDataset && inside && tableFolder.MatchString(below) {
+			*d = lineage.Table(below)
+		}
+	}
+	for i, out := range o.Outputs {
+		rename(&o.Outputs[i].Dataset)
+		for k := range out.Inputs {
+			rename(&out.Inputs[k].Dataset)
+		}
+	}
+	for _, all := range o.Datasets {
+		for i := range all {
+			rename(&all[i])
+		}
 	}
 }
