@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cmd/weir/target"
-	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/jobfile"
@@ -87,7 +86,7 @@ func (c streamCluster) Submit(ctx context.Context, script string, r api.JobReque
 }
 
 func (c streamCluster) pack(ctx context.Context, name, script, to string) error {
-	o := sqljob.Options{Connectors: builtin.Connectors()}
+	o := sqljob.Options{Connectors: connectors()}
 	o.Lake = func(context.Context) (string, error) { return c.lake, nil }
 	job, err := sqljob.Compile(ctx, name+".sql", []byte(script), o)
 	if err == nil {
