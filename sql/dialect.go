@@ -128,6 +128,7 @@ func (t *translator) dispatchSpark(
 		return out.Done(n.Catalog.Name+" is the lake", 0)
 	case *syntax.Refresh:
 		if t.temporary(n.Table) != nil {
+			t.s.external.ForgetSnapshots()
 			return t.cache(ctx, f, &syntax.Cache{}, out)
 		}
 	case *syntax.Describe:

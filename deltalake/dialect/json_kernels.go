@@ -188,7 +188,9 @@ func jsonMembers(container []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		rest := container[1:]
 		next := func() (value []byte) {
-			rest = bytes.TrimLeft(rest, " \t\r\n,:")
+			for rest[0] <= ' ' || rest[0] == ',' || rest[0] == ':' {
+				rest = rest[1:]
+			}
 			n := jsonLength(rest)
 			value, rest = rest[:n], rest[n:]
 			return value
@@ -208,7 +210,7 @@ func jsonMembers(container []byte) iter.Seq2[[]byte, []byte] {
 // jsonLength returns the length of the value at the start of a text, or 0 before a closing bracket.
 func jsonLength(text []byte) int {
 	if text[0] != '"' && !isContainer(text) {
-		return bytes.IndexAny(text, " \t\r\n,]}")
+		return slices.IndexFunc(text, func(b byte) bool { return b <= ' ' || b == ',' || b == ']' || b == '}' })
 	}
 	for i, depth := 0, 0; ; i++ {
 		switch text[i] {
@@ -230,9 +232,13 @@ func jsonLength(text []byte) int {
 }
 
 func unquote(quoted []byte) []byte {
-	var s string
-	if bytes.IndexByte(quoted, '\\') < 0 || json.Unmarshal(quoted, &s) != nil {
-		return quoted[1 : len(quoted)-1]
+	content := quoted[1 : len(quoted)-1]
+	if bytes.IndexByte(content, '\\') < 0 {
+		return content
+	}
+	var s string // on the heap
+	if json.Unmarshal(quoted, &s) != nil {
+		return content
 	}
 	return []byte(s)
 }

@@ -281,13 +281,21 @@ var (
 	}
 )
 
+// timePattern returns the pattern that the options have for a type, or "".
+func (o recordOptions) timePattern(t *column.Type) string {
+	if t.Kind <= column.KindDecimal {
+		return ""
+	}
+	return o[timeOptions[t.Kind].name]
+}
+
 // parse reads the text of a field.
 func (o recordOptions) parse(text string, t *column.Type) (column.Scalar, bool) {
 	zone := spark.UTC
 	if isInstant(t) {
 		zone = o.zone()
 	}
-	if pattern := o[timeOptions[t.Kind].name]; pattern != "" {
+	if pattern := o.timePattern(t); pattern != "" {
 		signs, _ := datePatterns(pattern) //nolint:errcheck // the binder has checked it
 		at, err := zone.ParseTime(text, pattern, signs)
 		return ofTime(at.UnixMicro()), err == nil

@@ -14,6 +14,8 @@ import (
 type csvSyntax struct {
 	recordOptions
 	separator, quote, escape string
+	trimsLeft, trimsRight    bool // when it reads
+	inFile                   bool // see FileReader
 }
 
 var (
@@ -23,7 +25,11 @@ var (
 
 func (o recordOptions) csv() csvSyntax {
 	separator := separatorEscapes.Replace(cmp.Or(o["sep"], o["delimiter"], ","))
-	return csvSyntax{o, separator, cmp.Or(o.or("quote", `"`), "\x00"), cmp.Or(o.or("escape", `\`), "\x00")}
+	return csvSyntax{
+		recordOptions: o, separator: separator,
+		quote: cmp.Or(o.or("quote", `"`), "\x00"), escape: cmp.Or(o.or("escape", `\`), "\x00"),
+		trimsLeft: o.is("ignoreleadingwhitespace", "true"), trimsRight: o.is("ignoretrailingwhitespace", "true"),
+	}
 }
 
 type csvField struct {
@@ -41,9 +47,14 @@ func (s csvSyntax) skipBlanks(text string) string {
 	return text
 }
 
-func (s csvSyntax) split(line string) (fields []csvField) {
+// split is small enough to be inlined, so that the fields of most lines stay on the stack.
+func (s *csvSyntax) split(line string) []csvField {
+	return s.appendFields(make([]csvField, 0, 32), line)
+}
+
+func (s *csvSyntax) appendFields(fields []csvField, line string) []csvField {
 	for rest, more := line, true; more; {
-		if s.is("ignoreleadingwhitespace", "true") {
+		if s.trimsLeft {
 			rest = s.skipBlanks(rest)
 		}
 		var f csvField
@@ -53,12 +64,14 @@ func (s csvSyntax) split(line string) (fields []csvField) {
 		}
 		var plain string
 		plain, rest, more = strings.Cut(rest, s.separator)
-		if s.is("ignoretrailingwhitespace", "true") {
+		if s.trimsRight {
 			plain = strings.TrimRightFunc(plain, isBlank)
 		}
 		switch {
 		case !f.quoted:
 			f.text = plain
+		case s.inFile && plain != "" && strings.Trim(plain, s.quote) == "":
+			f.text += plain
 		case s.skipBlanks(plain) != "": // The quote was a stray one, and the field stays as it is.
 			f.text = s.quote + f.text + s.quote + plain
 		case f.text == "":
@@ -71,6 +84,10 @@ func (s csvSyntax) split(line string) (fields []csvField) {
 
 // unquote reads up to the closing quote.
 func (s csvSyntax) unquote(text string) (content, rest string) {
+	content, rest, _ = strings.Cut(text, s.quote)
+	if !strings.Contains(content, s.escape) && !strings.HasPrefix(rest, s.escape) {
+		return content, rest
+	}
 	var b []byte
 	for ; text != ""; text = text[1:] {
 		after, escaped := strings.CutPrefix(text, s.escape)
@@ -85,21 +102,40 @@ func (s csvSyntax) unquote(text string) (content, rest string) {
 }
 
 func fromCSV(out *column.Vector, c cell, o recordOptions) error {
-	fields := o.csv().split(c.text())
-	if at := o.corruptField(out.Type); at >= 0 {
+	return o.csv().appendRecord(out, c.text())
+}
+
+func (s csvSyntax) appendRecord(out *column.Vector, line string) error {
+	fields, null := s.split(line), s.recordOptions["nullvalue"]
+	if at := s.corruptField(out.Type); at >= 0 {
 		fields = slices.Insert(fields, min(at, len(fields)), csvField{})
 	}
 	malformed := len(fields) != len(out.Children)
 	for k, child := range out.Children {
-		if k >= len(fields) || fields[k] == (csvField{}) || fields[k].text == o["nullvalue"] {
+		switch {
+		case k >= len(fields) || fields[k] == (csvField{}) || fields[k].text == null:
 			child.AppendNull()
-		} else if x, ok := o.parse(fields[k].text, child.Type); !ok || !child.AppendScalar(x) {
-			child.AppendNull()
-			malformed = true
+		case child.Type.Kind == column.KindString:
+			child.AppendString(fields[k].text)
+		default:
+			x, ok := s.parse(fields[k].text, child.Type)
+			if !ok || s.inFile && !isFinite(x.Real) && isMisspelledNumber(fields[k].text) || !child.AppendScalar(x) {
+				child.AppendNull()
+				malformed = true
+			}
 		}
 	}
 	out.AppendElements()
-	return o.finish(out, malformed, strings.TrimSuffix(c.text(), "\n"))
+	return s.finish(out, malformed, strings.TrimSuffix(line, "\n"))
+}
+
+// isMisspelledNumber reports whether a text that a cast reads as a double is none in a file, such as nan.
+func isMisspelledNumber(field string) bool {
+	if strings.IndexByte(field, 'n') < 0 && strings.IndexByte(field, 'N') < 0 {
+		return false
+	}
+	word := strings.Trim(field, " +-")
+	return word != "NaN" && word != "Infinity" && field != "Inf" && field != "-Inf"
 }
 
 func toCSV(out *column.Vector, c cell, o recordOptions) error {

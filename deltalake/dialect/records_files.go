@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
@@ -13,17 +14,25 @@ import (
 
 // A FileReader reads the records of files as Spark's data sources do: by from_csv or from_json, with the types that
 // schema_of_csv or schema_of_json finds for all of them. It is safe for concurrent use.
+//
+// Unlike those functions, it keeps the exact text of JSON that it reads as a string, such as 1.50. In CSV it takes nan
+// for no number, and keeps the surplus quotes at the end of a field.
 type FileReader struct {
 	csvSyntax
-	isCSV bool
-	drops bool // the mode is DROPMALFORMED, and the options have FAILFAST
+	lenient jsonSyntax
+	isCSV   bool
+	drops   bool // the mode is DROPMALFORMED, and the options have FAILFAST
 }
 
 // FileReader checks the options, in lower case, of the format csv or json. The mode may also be DROPMALFORMED.
 func (s Scope) FileReader(format string, options map[string]string) (*FileReader, error) {
-	o := recordOptions{"timezone": cmp.Or(s.Zone, "UTC")}
+	o := recordOptions{}
+	if !s.InUTC() {
+		o["timezone"] = s.Zone
+	}
 	maps.Copy(o, options)
 	r := &FileReader{csvSyntax: o.csv(), isCSV: format == "csv", drops: o.is("mode", "DROPMALFORMED")}
+	r.inFile, r.lenient = true, o.jsonSyntax()
 	if r.drops {
 		o["mode"] = "FAILFAST"
 	}
@@ -45,7 +54,7 @@ func (r *FileReader) Continues(line string, quoted bool) bool {
 		rest = r.quote + rest
 	}
 	for more := true; more; _, rest, more = strings.Cut(rest, r.separator) {
-		if r.is("ignoreleadingwhitespace", "true") {
+		if r.trimsLeft {
 			rest = r.skipBlanks(rest)
 		}
 		if content, ok := strings.CutPrefix(rest, r.quote); ok {
@@ -85,12 +94,12 @@ func (r *FileReader) Widen(t *column.Type, record string) error {
 		}
 		return nil
 	}
-	lenient := r.jsonSyntax()
+	lenient := r.lenient
 	lenient.nonFinite = infiniteNumber
 	objects, ok := objectsOf(lenient.first([]byte(record)))
 	for _, object := range objects {
-		if found := s.jsonValue(object); !found.Equal(t) {
-			t.Fields = mergedSchema(t, found, text).Fields
+		if !s.holds(t, object) {
+			r.Merge(t, s.jsonValue(object))
 		}
 	}
 	switch {
@@ -98,9 +107,47 @@ func (r *FileReader) Widen(t *column.Type, record string) error {
 	case r.is("mode", "FAILFAST"):
 		return fmt.Errorf("%.80q is no JSON object, and the mode is FAILFAST", record)
 	default:
-		t.Fields = mergedSchema(t, column.StructOf(column.Col(r.corruptName(), text)), text).Fields
+		r.Merge(t, column.StructOf(column.Col(r.corruptName(), text)))
 	}
 	return nil
+}
+
+// Merge changes a struct so that it also holds the records of another.
+func (r *FileReader) Merge(t, other *column.Type) {
+	if !r.isCSV {
+		t.Fields = mergedSchema(t, other, text).Fields
+		return
+	}
+	for i, f := range other.Fields {
+		t.Fields[i].Type = mergedSchema(t.Fields[i].Type, f.Type, text)
+	}
+}
+
+// holds reports whether an inferred type is sure to stay as it is with a JSON value. It builds no nested types.
+func (s sampler) holds(t *column.Type, value []byte) bool {
+	switch {
+	case isText(t) || value[0] == 'n':
+		return true
+	case !isContainer(value):
+		return s.jsonValue(value).Equal(t)
+	case t.Primitive() || (value[0] == '[') != (t.Kind == column.KindList):
+		return false
+	}
+	for key, part := range jsonMembers(value) {
+		of := t.Elem
+		if key != nil {
+			name := unquote(key)
+			at := sort.Search(len(t.Fields), func(i int) bool { return t.Fields[i].Name >= string(name) })
+			if at == len(t.Fields) || t.Fields[at].Name != string(name) {
+				return false
+			}
+			of = t.Fields[at].Type
+		}
+		if !s.holds(of, part) {
+			return false
+		}
+	}
+	return true
 }
 
 // widened returns the type of a CSV column after one more field.
@@ -110,8 +157,10 @@ func (s sampler) widened(t *column.Type, field string) *column.Type {
 		return ok
 	}
 	switch {
-	case isText(t), field == "", isTimestamp(t) && isTime():
+	case isText(t), field == "", field == s.options["nullvalue"], isTimestamp(t) && isTime():
 		return t
+	case isMisspelledNumber(field) && s.reads(field, double):
+		return text
 	case !t.IsVoid() && !isDecimal(t) && !isTimestamp(t) && s.reads(field, t):
 		return t
 	}
@@ -161,34 +210,28 @@ func (r *FileReader) Check(fields []column.Field) (parsed []column.Field, err er
 	return parsed, nil
 }
 
-// Appender returns a function that appends the rows of a record, which is not blank, to a vector of structs.
-func (r *FileReader) Appender(out *column.Vector) func(record string) error {
-	in, read := column.NewVector(text), fromJSON
-	if r.isCSV {
-		read = fromCSV
-	}
-	one := func(record string) error {
-		in.Reset()
-		in.AppendString(record)
-		before := out.Len
-		err := read(out, cell{in, 0}, r.recordOptions)
-		if err != nil && r.drops {
-			out.Truncate(before)
+// Append appends the rows of a record, which is not blank, to a vector of structs.
+func (r *FileReader) Append(out *column.Vector, record string) (err error) {
+	settle := func(malformed error) error {
+		if malformed != nil && r.drops {
+			out.Truncate(out.Len - 1)
 			return nil
 		}
-		return err
+		return malformed
 	}
-	return func(record string) (err error) {
-		if r.isCSV || strings.HasPrefix(record, "{") {
-			return one(record)
-		}
-		objects, ok := objectsOf(r.jsonSyntax().first([]byte(record)))
-		if !ok {
-			return one(record)
-		}
-		for i := 0; i < len(objects) && err == nil; i++ {
-			err = one(string(objects[i]))
-		}
-		return err
+	if r.isCSV {
+		return settle(r.appendRecord(out, record))
 	}
+	reader := jsonReader{recordOptions: r.recordOptions, inFile: true}
+	objects, ok := objectsOf(r.lenient.first([]byte(record)))
+	if !ok {
+		return settle(reader.appendRecord(out, nil, record))
+	}
+	for _, object := range objects {
+		if len(objects) > 1 {
+			record = string(object)
+		}
+		err = cmp.Or(err, settle(reader.appendRecord(out, object, record)))
+	}
+	return err
 }

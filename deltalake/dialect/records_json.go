@@ -19,7 +19,12 @@ func fromJSON(out *column.Vector, c cell, o recordOptions) error {
 	if len(text) == 0 {
 		return putNull(out)
 	}
-	r, value, t := jsonReader{recordOptions: o}, o.jsonSyntax().first(text), out.Type
+	return jsonReader{recordOptions: o}.appendRecord(out, o.jsonSyntax().first(text), c.text())
+}
+
+// appendRecord appends the value of a record, which is valid JSON or nil.
+func (r jsonReader) appendRecord(out *column.Vector, value []byte, record string) error {
+	t := out.Type
 	if value != nil && value[0] == '{' && t.Kind == column.KindList && t.Elem.Kind == column.KindStruct {
 		value = slices.Concat([]byte("["), value, []byte("]"))
 	}
@@ -30,18 +35,25 @@ func fromJSON(out *column.Vector, c cell, o recordOptions) error {
 			out.AppendNull()
 		}
 	}
-	return o.finish(out, r.malformed, c.text())
+	return r.finish(out, r.malformed, record)
 }
 
 // A jsonReader converts JSON to a type. A value of another type makes the nearest field around it null.
 type jsonReader struct {
 	recordOptions
+	inFile    bool // see FileReader
 	malformed bool
 }
 
 func (r *jsonReader) read(out *column.Vector, value []byte) bool {
 	t := out.Type
 	switch {
+	case t.Kind == column.KindString && value[0] == '"':
+		out.AppendBytes(unquote(value))
+		return true
+	case t.Kind == column.KindString && value[0] != 'n' && r.inFile:
+		out.AppendBytes(value)
+		return true
 	case value[0] == 'n' && !(t.IsVariant() && r.is("variants", "exact")) || t.Kind == column.KindString:
 		return out.AppendScalar(jsonText(value))
 	case t.IsVariant():
@@ -57,11 +69,21 @@ func (r *jsonReader) read(out *column.Vector, value []byte) bool {
 	case !isContainer(value) || (value[0] == '[') != (t.Kind == column.KindList):
 		return false
 	}
-	keys, values := splitJSON(value)
-	for k, f := range t.Fields {
-		if child := out.Children[k]; !slices.Contains(keys, f.Name) {
+	keys, values := make([][]byte, 0, 16), make([][]byte, 0, 16)
+	for key, part := range jsonMembers(value) {
+		if key != nil {
+			keys = append(keys, unquote(key))
+		}
+		values = append(values, part)
+	}
+	for k := range t.Fields {
+		last := len(keys) - 1
+		for last >= 0 && string(keys[last]) != t.Fields[k].Name {
+			last--
+		}
+		if child := out.Children[k]; last < 0 {
 			child.AppendNull()
-		} else if !r.read(child, lastMember(keys, values, f.Name)) {
+		} else if !r.read(child, values[last]) {
 			discard(child)
 			child.AppendNull()
 			r.malformed = true
@@ -69,7 +91,7 @@ func (r *jsonReader) read(out *column.Vector, value []byte) bool {
 	}
 	for k := 0; k < len(values) && t.Kind != column.KindStruct; k++ {
 		if t.Kind == column.KindMap {
-			out.Children[0].AppendString(keys[k])
+			out.Children[0].AppendBytes(keys[k])
 		}
 		if !r.read(out.Children[len(out.Children)-1], values[k]) {
 			return false

@@ -199,15 +199,21 @@ func (s sampler) decimal(number string) *column.Type {
 	return column.DecimalOf(precision, scale)
 }
 
-var (
-	timeAlone = regex.Lazy(`^T?\d\d?:\d`)
-	isoDate   = regex.Lazy(`^\d{4}-\d\d-\d\d$`)
-)
+var timeAlone = regex.Lazy(`^T?\d\d?:\d`)
+
+func isISODate(field string) bool {
+	const form = "0000-00-00"
+	ok := len(field) == len(form)
+	for i := 0; ok && i < len(form); i++ {
+		ok = field[i] == form[i] || form[i] == '0' && field[i]-'0' <= 9
+	}
+	return ok
+}
 
 func (s sampler) reads(field string, t *column.Type) bool {
 	switch {
-	case s.options[timeOptions[t.Kind].name] != "":
-	case isDate(t) && !isoDate().MatchString(field):
+	case s.options.timePattern(t) != "":
+	case isDate(t) && !isISODate(field):
 		return false
 	case isTimestamp(t) && timeAlone().MatchString(field):
 		field = "1970-01-01 " + strings.TrimPrefix(field, "T")
@@ -234,7 +240,8 @@ func (s sampler) csv(sample string) *column.Type {
 		s.fail(s.args[0].at, InvalidConstant, "the sample of schema_of_csv is empty")
 	}
 	t := column.StructOf()
-	for i, f := range s.options.csv().split(sample) {
+	form := s.options.csv()
+	for i, f := range form.split(sample) {
 		t.Fields = append(t.Fields, column.Col(fmt.Sprint("_c", i), s.csvField(f.text)))
 	}
 	return prunedSchema(t, text)

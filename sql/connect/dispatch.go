@@ -135,7 +135,7 @@ func (r *request) leaf(relation *wire.Relation) (*frames.Source, error) {
 		return r.readTable(&wire.NamedTable{UnparsedIdentifier: relation.Catalog.CreateTable.TableName})
 	case read != nil && read.DataSource != nil:
 		r.loaded = append(r.loaded, read.DataSource)
-		return r.read(read.DataSource)
+		return r.read(read.DataSource, relation.Common)
 	case relation.Parse != nil:
 		return r.parse(relation.Parse)
 	case relation.LocalRelation != nil:

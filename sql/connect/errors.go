@@ -59,7 +59,7 @@ var rowFailures = []struct {
 }{
 	{`Traceback \(most recent call last\)`, wire.PythonException, ""},
 	{`Error: (raise_error|assert_true): `, wire.RuntimeException, "USER_RAISED_EXCEPTION"},
-	{`(?i) (/|div) 0(\.0*)? has no result`, wire.ArithmeticException, "DIVIDE_BY_ZERO"},
+	{`(?i) (/|div) 0(\.0*)? has no result|div: division by zero`, wire.ArithmeticException, "DIVIDE_BY_ZERO"},
 	{` % 0(\.0*)? has no result`, wire.ArithmeticException, "REMAINDER_BY_ZERO"},
 	{`Out of Range Error: | has no result`, wire.ArithmeticException, "ARITHMETIC_OVERFLOW"},
 	{`Conversion Error: .* out of range`, wire.ArithmeticException, "CAST_OVERFLOW"},

@@ -42,7 +42,7 @@ func (o ioOptions) discard(names string) {
 }
 
 // csvOnlyOptions are those that scripts also give to other formats, for which Spark ignores them.
-const csvOnlyOptions = "header inferSchema sep delimiter "
+const csvOnlyOptions = "header inferSchema sep delimiter quote escape "
 
 // refuseRest fails if an option is left.
 func (o ioOptions) refuseRest(purpose string) error {

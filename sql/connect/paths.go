@@ -67,6 +67,8 @@ func absoluteLocation(at string) (string, error) {
 		return "", wire.Unsupported("options or keys in a path", "use the settings spark.hadoop.fs.*")
 	case scheme == "file", scheme == "dbfs", host == "" && scheme != "hdfs":
 		return "", wire.Unsupported("the path "+at, "name a folder, or the URL of an object store")
+	case strings.ContainsAny(rest, "%#?"): // In a URL, they would mean another place.
+		return "", wire.Unsupported("%, # or ? in the path "+at, "rename the folder, or read it with * in their place")
 	case scheme == "s3a", scheme == "s3n":
 		scheme = "s3"
 	}

@@ -3,7 +3,10 @@ package connect
 import (
 	"cmp"
 	"errors"
+	"path"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/catalog"
@@ -16,7 +19,7 @@ import (
 )
 
 // read is spark.read.load.
-func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
+func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.Source, error) {
 	format, o, paths := r.sourceFormat(m.Format), newIOOptions(m.Options), m.Paths
 	if m.SourceName != "" || m.Predicates != nil && format != "jdbc" {
 		return nil, wire.Unsupported("a source's name or predicates in this reader", "leave them out")
@@ -30,6 +33,9 @@ func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
 	case "delta":
 		return r.readDelta(paths, m.Schema, o)
 	case "parquet", "csv", "json", "text":
+		if plan != nil && plan.PlanID != nil {
+			o["snapshot"] = strconv.FormatInt(*plan.PlanID, 10)
+		}
 		return r.readFiles(format, paths, m.Schema, o)
 	case "jdbc":
 		return r.readJDBC(m, o)
@@ -38,6 +44,8 @@ func (r *request) read(m *wire.DataSource) (*frames.Source, error) {
 }
 
 var errTwoPaths = wire.Errorf(wire.IllegalArgumentException, "", "the path is given twice: remove the option path")
+
+var pathVersion = regexp.MustCompile(`^(.+)@[vV](\d+)$`)
 
 func (r *request) readDelta(paths []string, schema string, o ioOptions) (*frames.Source, error) {
 	if len(paths) > 1 || schema != "" {
@@ -50,6 +58,13 @@ func (r *request) readDelta(paths []string, schema string, o ioOptions) (*frames
 	switch found, err := r.findTable(&syntax.TableName{Name: name}); {
 	case err != nil:
 		return nil, err
+	case found == nil && pathVersion.MatchString(paths[0]) && o["versionasof"] == "":
+		m := pathVersion.FindStringSubmatch(paths[0])
+		o["versionasof"] = m[2]
+		return r.readDelta(m[1:2], schema, o)
+	case found == nil && strings.Contains(path.Base(paths[0]), "="):
+		return nil, wire.Analysisf("PATH_NOT_FOUND",
+			"Path does not exist: %s, or it is a partition: load the table's folder, and filter it", paths[0])
 	case found == nil:
 		return nil, wire.Analysisf("PATH_NOT_FOUND", "Path does not exist: %s, or it is not a Delta table", paths[0])
 	}

@@ -59,9 +59,16 @@ func (r *request) readFiles(format string, paths []string, schema string, o ioOp
 
 const parquetMergeSetting = "spark.sql.parquet.mergeSchema"
 
+// readerDefaults are the options of which only the default is supported.
+var readerDefaults = []string{
+	"ignorecorruptfiles=false", "locale=en-US", "unescapedquotehandling=STOP_AT_DELIMITER",
+	"nanvalue=NaN", "positiveinf=Inf", "negativeinf=-Inf",
+}
+
 // forReading removes limits that Weir does not have, and the options that Spark ignores for a format.
 func (o ioOptions) forReading(format string) {
-	o.discard("compression samplingRatio maxColumns maxCharsPerColumn")
+	o.discard("compression samplingRatio maxColumns maxCharsPerColumn ignoreMissingFiles")
+	maps.DeleteFunc(o, func(name, value string) bool { return slices.Contains(readerDefaults, name+"="+value) })
 	if charset := o.take("charset"); charset != "" {
 		o["encoding"] = cmp.Or(o["encoding"], charset)
 	}

@@ -82,7 +82,8 @@ func (r *request) fileStream(format, path, schema string, o ioOptions) (*streamS
 
 // streamFileColumns computes external.MetadataColumns.
 const streamFileColumns = "regexp_replace(_uri, '^file:', 'file://') AS _file_name, named_struct('file_path', _uri, " +
-	"'file_name', substring_index(_uri, '/', -1), 'file_size', _path_size, 'file_modification_time', _path_time) " +
+	"'file_name', substring_index(_uri, '/', -1), 'file_size', _path_size, " +
+	"'file_block_start', 0L, 'file_block_length', _path_size, 'file_modification_time', _path_time) " +
 	"AS _metadata"
 
 var storeOfURL = regexp.MustCompile(`^([^/]*://[^/]*)?`)

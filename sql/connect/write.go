@@ -58,7 +58,13 @@ func (r *request) writeFiles(format, path string, rows *frames.Frame, m *wire.Wr
 	if err != nil {
 		return err
 	}
-	n := &syntax.InsertDirectory{Path: sqltext.StringNode(at), Format: syntax.Ident{Name: format}, Query: rows.Query}
+	for _, name := range m.PartitioningColumns {
+		if column.FieldIndex(rows.Fields, name) < 0 {
+			return wire.Analysisf("", "the partition column %s is not among %s", name, frames.DDL(rows.Fields))
+		}
+	}
+	n := &syntax.InsertDirectory{Path: sqltext.StringNode(at), Format: syntax.Ident{Name: format}}
+	n.Query = withTypedNulls(rows)
 	n.Append = m.Mode != wire.SaveOverwrite
 	n.New = n.Append && m.Mode != wire.SaveAppend
 	n.PartitionBy = syntax.NewName(m.PartitioningColumns...)
@@ -75,6 +81,23 @@ func (r *request) writeFiles(format, path string, rows *frames.Frame, m *wire.Wr
 		return nil
 	}
 	return err
+}
+
+// withTypedNulls makes each column of lit(None) an int, as which Spark reads the untyped columns of other writers.
+func withTypedNulls(rows *frames.Frame) *syntax.Query {
+	if !slices.ContainsFunc(rows.Fields, func(f column.Field) bool { return f.Type.IsVoid() }) {
+		return rows.Query
+	}
+	typed := &syntax.Select{From: []syntax.Table{&syntax.DerivedTable{Query: rows.Query}}}
+	for _, f := range rows.Fields {
+		name := syntax.NewName(f.Name)
+		item := &syntax.SelectItem{X: &syntax.Column{Name: name}, Alias: name[0]}
+		if f.Type.IsVoid() {
+			item.X = &syntax.Call{Name: syntax.Name{{Name: "int"}}, Args: []syntax.Expr{item.X}}
+		}
+		typed.Items = append(typed.Items, item)
+	}
+	return &syntax.Query{Body: typed}
 }
 
 // checkWritable refuses what no format can write.

@@ -37,7 +37,9 @@ def test_modes_versions_and_changes(spark: SparkSession, tmp_path: Path) -> None
     spark.read.load(f"file://{tmp_path}/t/", "delta").where("a = 2").select("a").write.save("t", "delta", "overwrite")
     assert "userMetadata" not in newest(tmp_path / "t", "commitInfo")
     assert load(spark) == [(2, None)]
-    assert load(spark, versionAsOf=1) == [(1, "x"), (2, "y")]
+    assert load(spark, versionAsOf=1) == rows(spark.read.load("t@v1", "delta")) == [(1, "x"), (2, "y")]
+    first = spark.sql(f"describe history delta.`{tmp_path}/t`").where("version = 0").collect()[0].timestamp
+    assert load(spark, timestampAsOf=str(first)) == [(1, "x")]
     changes = load(spark, readChangeFeed=True, startingVersion=1, endingVersion=1)
     assert [row[:4] for row in changes] == [(2, "y", "insert", 1)]
     with pytest.raises(PySparkException, match="the option versionasoff"):

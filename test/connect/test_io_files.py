@@ -1,6 +1,7 @@
 # mypy: allow-untyped-decorators
 """Readers and writers of Parquet, CSV, JSON and text. Real Spark must give the answers of the shared checks too."""
 
+import json
 from datetime import date
 from pathlib import Path
 from typing import Any
@@ -41,6 +42,12 @@ READS: list[tuple[str, str, dict[str, Any], str, list[tuple[Any, ...]]]] = [
     ("json", '{"a": "x", "b": 1}\n', {"schema": "a int, b string"}, "a:int,b:string", [(None, "1")]),
     ("json", '{"a": 1}\nbad\n', {"mode": "DROPMALFORMED"}, "a:bigint", [(1,)]),
     ("json", '[\n{"a": 1},\n{"a": "x"}\n]\n', {"multiLine": True}, "a:string", [("1",), ("x",)]),
+    ("json", '{"a": 1.50, "b": [1, 2]}', {"schema": "a string, b string"}, "a:string,b:string", [("1.50", "[1, 2]")]),
+    ("csv", "1.5,1\nnan,Inf", {"inferSchema": True}, "_c0:string,_c1:double", [("1.5", 1), ("nan", float("inf"))]),
+    ("csv", 'nan,"a""', {"schema": "x double, s string"}, "x:double,s:string", [(None, 'a"')]),
+    ("csv", "€;b", {"encoding": "ISO-8859-1", "lineSep": ";"}, "_c0:string", [("b",), ("â\x82¬",)]),
+    ("csv", "1", {"schema": "a int", "modifiedAfter": "2020-01-01T00:00:00"}, "a:int", [(1,)]),
+    ("csv", "1", {"schema": "a int", "modifiedBefore": "2020-01-01T00:00:00"}, "a:int", []),
     ("json", "", {"schema": "a int"}, "a:int", []),
     ("text", "a\n\nb\r", {}, "value:string", [("",), ("a",), ("b",)]),
     ("text", "a\nb\n", {"wholetext": True}, "value:string", [("a\nb\n",)]),
@@ -97,8 +104,61 @@ def test_file_names(spark: SparkSession, tmp_path: Path, form: str) -> None:
     assert sorted(frame.inputFiles()) == [file.as_uri() for file in files]
 
 
+def test_long_files_keep_their_order_and_late_types(spark: SparkSession, tmp_path: Path) -> None:
+    want = [(i, 0.5 if i == 5000 else 1, "x" if i == 29_000 else "2") for i in range(30_000)]
+    texts = {
+        "csv": "a,b,c\n" + "".join(f"{a},{b},{c}\n" for a, b, c in want),
+        "json": "".join(json.dumps({"a": a, "b": b, "c": 2 if c == "2" else c}) + "\n" for a, b, c in want),
+    }
+    for form, text in texts.items():
+        file = tmp_path / f"long.{form}"
+        file.write_text(text)
+        found = spark.read.load(str(file), form, header=True, inferSchema=True).toArrow()
+        assert list(zip(*found.to_pydict().values(), strict=True)) == want
+        with pytest.raises(PySparkException, match=file.name):
+            spark.read.load(str(file), form, "a int, b int, c string", header=True, mode="FAILFAST").collect()
+
+
+def test_text_is_written_in_order(spark: SparkSession, tmp_path: Path) -> None:
+    spark.range(3).orderBy(F.desc("id")).withColumn("x", F.lit(None)).write.json("out", lineSep=";")
+    assert [file.read_text() for file in tmp_path.glob("out/part-*")] == ['{"id":2};{"id":1};{"id":0};']
+
+
+def test_a_dataframe_keeps_its_files(spark: SparkSession) -> None:
+    spark.range(1).write.parquet("out")
+    old = spark.read.parquet("out")
+    old.createTempView("old")
+    new = spark.range(3).join(old, "id", "anti")
+    new.write.parquet("out", "append")
+    assert (spark.read.parquet("out").count(), new.count(), spark.table("old").count()) == (3, 2, 1)
+    spark.catalog.refreshTable("old")
+    assert spark.table("old").count() == 3
+    spark.range(5).write.parquet("out", "overwrite")
+    assert old.count() == 5
+
+
+def test_only_the_committed_files_of_a_stream_are_read(spark: SparkSession, real: SparkSession, tmp_path: Path) -> None:
+    source, out = str(tmp_path / "in"), tmp_path / "out"
+    real.range(0, 5, 1, 5).selectExpr("id", "'a /b' k").write.json(source)
+    real.conf.set("spark.sql.streaming.fileSink.log.compactInterval", "3")
+    stream = real.readStream.option("maxFilesPerTrigger", 1).json(source, "id int, k string").writeStream
+    stream.option("checkpointLocation", str(tmp_path / "checkpoint")).trigger(availableNow=True)
+    stream.start(str(out), "json", partitionBy="k").awaitTermination()
+    file = next(out.glob("k=*/part-*"))
+    file.with_name("part-uncommitted.json").write_text('{"id": 9}')
+    (out / "_spark_metadata/0").unlink()
+    for reader in real, spark:
+        assert rows(reader.read.json(str(out))) == [(i, "a /b") for i in range(5)]
+        assert reader.read.json(f"{out}/*").count() == 6
+    for lost, message in (file, "lists are missing"), (out / "_spark_metadata/3", "3 is missing"):
+        lost.unlink()
+        with pytest.raises(PySparkException, match=message):
+            spark.read.json("out").count()
+
+
 def test_spark_gives_the_same_answers(real: SparkSession, tmp_path: Path) -> None:
     test_records(real, tmp_path)
+    test_long_files_keep_their_order_and_late_types(real, tmp_path)
     for form in "parquet", "csv", "json":
         test_partitions_and_modes(real, tmp_path / form, form)
     for form in "parquet", "text":

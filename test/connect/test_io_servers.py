@@ -3,11 +3,12 @@
 
 import os
 import uuid
+from datetime import datetime
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
-from harness import Weir, rows
+from harness import Weir, eventually, rows
 from pyspark.errors import AnalysisException, PySparkException
 from pyspark.sql.connect.session import SparkSession
 
@@ -37,6 +38,13 @@ def test_jdbc_keeps_types_and_values(spark: SparkSession, url: str, table: str) 
     frame.write.jdbc(url, table)
     back = spark.read.jdbc(url, table)
     assert (back.dtypes, rows(back)) == (frame.dtypes, rows(frame))
+
+
+def test_jdbc_reads_times_and_flags(spark: SparkSession, url: str, table: str) -> None:
+    flag, true = ("tinyint(1)", "2") if "mysql" in url else ("bit(1)", "B'1'")
+    for statement in f"create table {table} (a time, b {flag})", f"insert into {table} values ('10:30', {true})":
+        spark.read.load(format="jdbc", url=url, query="select 1 a", sessionInitStatement=statement).collect()
+    assert rows(spark.read.jdbc(url, table)) == [(datetime(1970, 1, 1, 10, 30), True)]
 
 
 def test_jdbc_modes(spark: SparkSession, url: str, table: str) -> None:
@@ -80,7 +88,11 @@ def test_hadoop_settings_open_s3(weir: Weir, table: str) -> None:
             spark.sql("select 'x' v, 1 p").write.save(path, form, partitionBy="p")
             assert (bucket / form / "p=1").is_dir()
             assert rows(spark.read.load(path, form)) == [("x", 1)]
+        for other in "delta#2", "delt%61":
+            with pytest.raises(PySparkException, match="rename the folder"):
+                spark.sql("select 'y' v, 2 p").write.save(f"s3a://{table}/{other}", "delta", "overwrite")
         with pytest.raises(PySparkException, match="encryption.algorithm"):
             spark.conf.set("spark.hadoop.fs.s3a.encryption.algorithm", "SSE-C")
-        history = str(spark.table("information_schema.statements").collect())
-        assert table in history and secret not in history
+        history = spark.table("information_schema.statements")
+        eventually("the history", lambda: f"{table}/json" in str(history.collect()))
+        assert secret not in str(history.collect())

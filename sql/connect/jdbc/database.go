@@ -144,6 +144,10 @@ func (db *Database) Read(
 ) error {
 	b, size := column.NewBatch(column.NewSchema(fields...)), 0
 	usual := func(to *column.Vector, text []byte) bool {
+		isTimestamp := to.Type.Kind == column.KindTimestamp || to.Type.Kind == column.KindTimestampNTZ
+		if isTimestamp && len(text) > 2 && text[2] == ':' { // a time of day
+			text = append([]byte("1970-01-01 "), text...)
+		}
 		x, ok := db.zone.ReadText(string(text), to.Type)
 		return ok && to.AppendScalar(x)
 	}

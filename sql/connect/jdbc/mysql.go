@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -119,7 +120,7 @@ var mySQLKinds = map[uint8][]column.Kind{
 	mysql.MYSQL_TYPE_YEAR:      {column.KindDate},
 	mysql.MYSQL_TYPE_DATETIME:  {column.KindTimestampNTZ},
 	mysql.MYSQL_TYPE_TIMESTAMP: {column.KindTimestamp},
-	mysql.MYSQL_TYPE_TIME:      {column.KindString},
+	mysql.MYSQL_TYPE_TIME:      {column.KindTimestampNTZ},
 	mysql.MYSQL_TYPE_JSON:      {column.KindString},
 }
 
@@ -148,8 +149,12 @@ func (c mySQL) typeOf(f *mysql.Field) *column.Type {
 }
 
 func (mySQL) decode(to *column.Vector, text []byte, usual func(*column.Vector, []byte) bool) bool {
-	if to.Type.Kind == column.KindBoolean && len(text) == 1 && text[0] <= 1 { // BIT(1)
-		text = []byte{'0' + text[0]}
+	if to.Type.Kind == column.KindBoolean { // BIT(1) is a byte. For Connector/J, a number is true if it is -1 or positive.
+		if len(text) == 1 && text[0] <= 1 {
+			text = []byte{'0' + text[0]}
+		} else if n, err := strconv.Atoi(string(text)); err == nil {
+			text = strconv.AppendBool(nil, n == -1 || n > 0)
+		}
 	}
 	return usual(to, text)
 }

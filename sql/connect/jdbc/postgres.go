@@ -82,6 +82,7 @@ var postgresKinds = map[uint32]column.Kind{
 	pgtype.Int8OID: column.KindLong, pgtype.Float4OID: column.KindFloat, pgtype.Float8OID: column.KindDouble,
 	pgtype.ByteaOID: column.KindBinary, pgtype.DateOID: column.KindDate,
 	pgtype.TimestampOID: column.KindTimestampNTZ, pgtype.TimestamptzOID: column.KindTimestamp,
+	pgtype.TimeOID: column.KindTimestampNTZ, pgtype.TimetzOID: column.KindTimestamp,
 }
 
 func (c postgres) typeOf(oid uint32, modifier int32) *column.Type {
@@ -92,6 +93,10 @@ func (c postgres) typeOf(oid uint32, modifier int32) *column.Type {
 	}
 	precision, scale := int(modifier-4)>>16, int(modifier-4)&0xffff
 	switch {
+	case oid == pgtype.BitOID && modifier == 1:
+		return column.Of(column.KindBoolean)
+	case oid == pgtype.OIDOID:
+		return column.DecimalOf(20, 0)
 	case oid != pgtype.NumericOID:
 		return column.Of(cmp.Or(postgresKinds[oid], column.KindString))
 	case modifier < 0 || scale > precision:

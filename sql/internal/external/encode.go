@@ -21,13 +21,13 @@ import (
 
 const (
 	overwriteModeOption = "partitionoverwritemode"
-	textWriteOptions    = "compression dateFormat timestampFormat timestampNTZFormat timeZone encoding "
+	textWriteOptions    = "compression dateFormat timestampFormat timestampNTZFormat timeZone encoding lineSep "
 )
 
 // writeOptions has the formats that can be written, and their options.
 var writeOptions = map[string]string{
 	"parquet": "compression",
-	"text":    "compression",
+	"text":    "compression lineSep",
 	"json":    textWriteOptions + "ignoreNullFields",
 	"csv": textWriteOptions + "header sep delimiter quote escape quoteAll escapeQuotes nullValue emptyValue " +
 		"ignoreLeadingWhiteSpace ignoreTrailingWhiteSpace",
@@ -55,8 +55,9 @@ type encoder struct {
 	format, compression string
 	schema              *deltalake.Schema
 	lines               lineFunc // nil for Parquet
-	header              string   // with its line end
-	nullLine            string   // for a row of one null, because readers skip an empty line
+	lineEnd             string
+	header              string // with its line end
+	nullLine            string // for a row of one null, because readers skip an empty line
 }
 
 type lineFunc func(*deltalake.Batch) (*deltalake.Vector, error)
@@ -66,12 +67,14 @@ func (e *Reader) newEncoder(format string, options map[string]string, fields []d
 	if writeOptions[format] == "" {
 		return nil, fmt.Errorf("weir sql does not write the format %s: use PARQUET, CSV or JSON", format)
 	}
-	c := &encoder{format: format, schema: deltalake.NewSchema(fields...)}
+	c := &encoder{format: format, lineEnd: "\n", schema: deltalake.NewSchema(fields...)}
 	known, given := strings.Fields(writeOptions[format]), map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		switch key := strings.ToLower(name); {
 		case key == "compression", key == "codec":
 			c.compression = strings.ToLower(options[name])
+		case key == "linesep" && format != "parquet":
+			c.lineEnd = cmp.Or(options[name], c.lineEnd)
 		case column.ContainsFold(known, key):
 			given[key] = options[name]
 		case !slices.Contains(otherOptions, key):
@@ -100,8 +103,8 @@ func (c *encoder) prepareText(scope dialect.Scope, options map[string]string) (e
 	header := &deltalake.Batch{Schema: deltalake.NewSchema(), Len: 1}
 	for _, f := range c.schema.Fields {
 		if c.format == "csv" && !isParsed(f.Type) {
-			return fmt.Errorf("CSV cannot hold the column %s of type %s: make it a string, or use JSON or PARQUET",
-				f.Name, f.Type)
+			return &FileError{"UNSUPPORTED_DATA_TYPE_FOR_DATASOURCE", fmt.Sprintf(
+				"CSV cannot hold the column %s of type %s: make it a string, or use JSON or PARQUET", f.Name, f.Type)}
 		}
 		name := column.NewVector(stringType)
 		name.AppendString(f.Name)
@@ -119,7 +122,7 @@ func (c *encoder) prepareText(scope dialect.Scope, options map[string]string) (e
 	}
 	line, err := lines(header)
 	if err == nil {
-		c.header = line.StringAt(0) + "\n"
+		c.header = line.StringAt(0) + c.lineEnd
 	}
 	return err
 }
@@ -185,7 +188,7 @@ func (c *encoder) encodeText(to io.Writer, rows batches) error {
 			} else {
 				w.Write(lines.Bytes(i))
 			}
-			if err := w.WriteByte('\n'); err != nil {
+			if _, err := w.WriteString(c.lineEnd); err != nil {
 				return err
 			}
 		}

@@ -32,6 +32,9 @@ type Reader struct {
 	folder string                  // of the copies; "" until there is one
 	copies map[string]string       // their paths, by what they are copies of
 	texts  map[string]*decodedText // by their files and options
+
+	histories map[string]*fileHistory // by their paths and filters
+	warned    map[string]bool         // see warnOnce
 }
 
 // NewReader returns the Reader of a session.
@@ -40,5 +43,6 @@ func NewReader(
 ) *Reader {
 	return &Reader{
 		session: session, lake: l, db: db, printer: printer, settings: settings, texts: map[string]*decodedText{},
+		histories: map[string]*fileHistory{}, warned: map[string]bool{},
 	}
 }

@@ -225,6 +225,8 @@ func MetadataColumns() []deltalake.Field {
 		deltalake.Field{Name: "file_path", Type: stringType},
 		deltalake.Field{Name: "file_name", Type: stringType},
 		deltalake.Field{Name: "file_size", Type: long},
+		deltalake.Field{Name: "file_block_start", Type: long},
+		deltalake.Field{Name: "file_block_length", Type: long},
 		deltalake.Field{Name: "file_modification_time", Type: deltalake.Of(deltalake.KindTimestamp)},
 	)}}
 }
@@ -245,7 +247,7 @@ func (s *sparkScan) metadataItems() string {
 			name, uri = "file://"+uri, "file:"+uri
 		}
 		names = append(names, sqltext.Literal(name))
-		structs = append(structs, fmt.Sprintf("row(%s, %s, %d, epoch_ms(%d))",
+		structs = append(structs, fmt.Sprintf("row(%s, %s, %d, 0, %[3]d, epoch_ms(%d))",
 			sqltext.Literal(uri), sqltext.Literal(path.Base(uri)), f.Size, f.Modified/1e6))
 	}
 	var items []string

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/sql/duckscan"
 	"github.com/weirstream/weir/sql/internal/coldef"
 	"github.com/weirstream/weir/sql/internal/localpath"
+	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
 // A sparkFile is a file that Spark's reader may read.
@@ -28,7 +29,38 @@ type sparkFile struct {
 }
 
 // listOptions are those that listAsSpark applies.
-const listOptions = "basepath recursivefilelookup pathglobfilter modifiedbefore modifiedafter"
+const listOptions = "basepath recursivefilelookup pathglobfilter modifiedbefore modifiedafter snapshot"
+
+// A fileHistory applies the option snapshot, with which a DataFrame keeps to the files that it found first.
+type fileHistory struct {
+	listings  int
+	since     map[string]int // the listing that first had each current file
+	snapshots map[string]fileSnapshot
+}
+
+type fileSnapshot struct{ listing, files int }
+
+// ForgetSnapshots lets the readers with the option snapshot find new files.
+func (e *Reader) ForgetSnapshots() { clear(e.histories) }
+
+// keep returns the files of a snapshot. If that is new or has lost a file, it becomes all the listed files.
+func (h *fileHistory) keep(name string, listed []sparkFile) (kept []sparkFile) {
+	h.listings++
+	snapshot, known := h.snapshots[name]
+	since := make(map[string]int, len(listed))
+	for _, f := range listed {
+		since[f.location] = cmp.Or(h.since[f.location], h.listings)
+		if since[f.location] <= snapshot.listing {
+			kept = append(kept, f)
+		}
+	}
+	h.since = since
+	if known && len(kept) == snapshot.files {
+		return kept
+	}
+	h.snapshots[name] = fileSnapshot{h.listings, len(listed)}
+	return listed
+}
 
 // listAsSpark returns the files of some paths with their partition values, and the partition columns.
 func (e *Reader) listAsSpark(
@@ -41,6 +73,13 @@ func (e *Reader) listAsSpark(
 			return nil, nil, err
 		}
 		all = append(all, found...)
+	}
+	if name := o["snapshot"]; name != "" {
+		key := sqltext.JSON([]any{paths, o["pathglobfilter"], o["modifiedbefore"], o["modifiedafter"]})
+		if e.histories[key] == nil {
+			e.histories[key] = &fileHistory{snapshots: map[string]fileSnapshot{}}
+		}
+		all = e.histories[key].keep(name, all)
 	}
 	layout := new(FileList)
 	for _, f := range all {
@@ -68,11 +107,18 @@ func (e *Reader) listAsSpark(
 			files = append(files, f.textFile)
 		}
 	}
-	if skipped := len(all) - len(files); skipped > 0 && e.lake.Warn != nil {
-		e.lake.Warn(fmt.Sprintf("%d files in subfolders of %s are skipped: recursiveFileLookup reads them",
-			skipped, paths[0]))
+	if len(all) > len(files) {
+		e.warnOnce("the files in subfolders of " + paths[0] + " are skipped: recursiveFileLookup reads them")
 	}
 	return files, keys, nil
+}
+
+// warnOnce is for listings, of which each action of a script makes several.
+func (e *Reader) warnOnce(text string) {
+	if e.lake.Warn != nil && !e.warned[text] {
+		e.warned[text] = true
+		e.lake.Warn(text)
+	}
 }
 
 // folderTable returns the columns of a folder as a table that no catalog has. Only its partition values can be used.
@@ -95,11 +141,8 @@ func (e *Reader) sparkFiles(ctx context.Context, at string, o sparkOptions) (fil
 	case err != nil:
 		return nil, err
 	}
-	for name := range l.Skipped {
-		if strings.HasPrefix(name, "_spark_metadata/") {
-			return nil, fmt.Errorf("a stream of Spark's writes %s, and its log of committed files is not supported: "+
-				"a pattern such as part-* reads all files", l.Root)
-		}
+	if err := e.keepCommitted(ctx, l); err != nil {
+		return nil, err
 	}
 	if err := e.filterFiles(l, o); err != nil {
 		return nil, err

@@ -14,6 +14,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/transform"
+
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
@@ -22,11 +25,7 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-const (
-	maxTextRecord  = 1 << 30
-	textBatchRows  = 4096
-	textBatchBytes = 4 << 20
-)
+const maxTextRecord = 1 << 30
 
 // Texts are the records of one file, or of a column of strings. They can be read repeatedly.
 type Texts = iter.Seq2[string, error]
@@ -62,10 +61,14 @@ func NewSparkText(in dialect.Settings, format string, options map[string]string)
 // file returns the records of a local file.
 func (t *SparkText) file(path string) Texts {
 	return func(yield func(string, error) bool) {
-		text, err := textfile.Open(path, t.options["encoding"], false)
+		name, decoder := t.options["encoding"], transform.Transformer(transform.Nop)
+		if column.ContainsFold([]string{"iso-8859-1", "latin1"}, name) { // Package textfile takes it for Windows-1252.
+			name, decoder = "", charmap.ISO8859_1.NewDecoder()
+		}
+		text, err := textfile.Open(path, name, false)
 		if err == nil {
 			defer text.Close()
-			err = t.split(text, func(record string) bool {
+			err = t.split(transform.NewReader(text, decoder), func(record string) bool {
 				if !utf8.ValidString(record) {
 					record = string([]rune(record)) // As in Spark, each bad byte becomes U+FFFD.
 				}
@@ -115,7 +118,11 @@ func (t *SparkText) lineSplitter() bufio.SplitFunc {
 		case len(separator) > 0:
 			at, width = bytes.Index(data, separator), len(separator)
 		default:
-			at = bytes.IndexAny(data, "\r\n")
+			line, _, ends := bytes.Cut(data, []byte("\n"))
+			at = bytes.IndexByte(line, '\r')
+			if at < 0 && ends {
+				at = len(line)
+			}
 			if at >= 0 && bytes.HasPrefix(data[at:], []byte("\r\n")) {
 				width = 2
 			}
@@ -136,27 +143,6 @@ func (t *SparkText) skips(line string) bool {
 	return t.records != nil && (strings.TrimSpace(line) == "" || comment != "" && strings.HasPrefix(line, comment))
 }
 
-// each calls visit with the records that are not skipped, until it fails. textfile.ErrStop is no failure.
-func (t *SparkText) each(ctx context.Context, texts Texts, visit func(record string, isHeader bool) error) error {
-	isHeader, n := t.format == "csv" && t.options.has("header"), 0
-	for record, err := range texts {
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-		n++
-		if t.skips(record) {
-			continue
-		}
-		if err := visit(record, isHeader); errors.Is(err, textfile.ErrStop) {
-			return nil
-		} else if err != nil {
-			return fmt.Errorf("record %d is malformed: %w", n, err)
-		}
-		isHeader = false
-	}
-	return nil
-}
-
 // Columns checks the declared columns, or without any finds those of all records.
 func (t *SparkText) Columns(
 	ctx context.Context, declared []deltalake.Field, inputs ...Texts,
@@ -174,18 +160,31 @@ func (t *SparkText) Columns(
 	}
 	found, header := column.StructOf(), ""
 	for _, texts := range inputs {
-		err := t.each(ctx, texts, func(record string, isHeader bool) error {
-			if t.format == "csv" && len(found.Fields) == 0 {
-				found = t.records.Columns(record)
-			}
-			switch {
-			case t.format == "csv" && !t.options.has("inferschema"):
-				return textfile.ErrStop
-			case isHeader || record == header:
-				header = record
+		err := t.each(ctx, texts, func(first string) error {
+			if t.format != "csv" {
 				return nil
 			}
-			return t.records.Widen(found, record)
+			if len(found.Fields) == 0 {
+				found = t.records.Columns(first)
+			}
+			if t.options.has("header") {
+				header = first
+			}
+			if !t.options.has("inferschema") {
+				return textfile.ErrStop
+			}
+			return nil
+		}, func() chunkTask {
+			own := column.StructOf(slices.Clone(found.Fields)...)
+			return chunkTask{visit: func(record string) error {
+				if record == header {
+					return nil
+				}
+				return t.records.Widen(own, record)
+			}, finish: func() bool {
+				t.records.Merge(found, own)
+				return true
+			}}
 		})
 		if err != nil {
 			return nil, err
@@ -225,40 +224,32 @@ func distinctNames(t *deltalake.Type) (err error) {
 func (t *SparkText) Decode(
 	ctx context.Context, fields []deltalake.Field, texts Texts, yield func(*deltalake.Batch) bool,
 ) error {
-	schema, size := deltalake.NewSchema(fields...), 0
-	rows := column.NewVector(schema.Struct())
-	add := func(line string) error {
-		rows.Children[0].AppendString(line)
-		rows.AppendElements()
-		return nil
-	}
-	if t.records != nil {
-		add = t.records.Appender(rows)
-	}
-	flush := func() bool {
-		defer rows.Reset()
-		size = 0
-		return rows.Len == 0 || yield(&deltalake.Batch{Schema: schema, Len: rows.Len, Columns: rows.Children})
-	}
-	err := t.each(ctx, texts, func(record string, isHeader bool) error {
-		if isHeader {
-			return t.checkHeader(record, fields)
+	schema := deltalake.NewSchema(fields...)
+	var spare []*column.Vector
+	return t.each(ctx, texts, func(first string) error { return t.checkHeader(first, fields) }, func() chunkTask {
+		if len(spare) == 0 {
+			spare = append(spare, column.NewVector(schema.Struct()))
 		}
-		if (rows.Len >= textBatchRows || size >= textBatchBytes) && !flush() {
-			return textfile.ErrStop
-		}
-		size += len(record)
-		return add(record)
+		rows := spare[0]
+		spare = spare[1:]
+		rows.Reset()
+		return chunkTask{visit: func(record string) error {
+			if t.records != nil {
+				return t.records.Append(rows, record)
+			}
+			rows.Children[0].AppendString(record)
+			rows.AppendElements()
+			return nil
+		}, finish: func() bool {
+			spare = append(spare, rows)
+			return rows.Len == 0 || yield(&deltalake.Batch{Schema: schema, Len: rows.Len, Columns: rows.Children})
+		}}
 	})
-	if err == nil {
-		flush()
-	}
-	return err
 }
 
 // checkHeader applies enforceSchema = false. Columns match by position in any case.
 func (t *SparkText) checkHeader(header string, fields []deltalake.Field) error {
-	if !strings.EqualFold(t.options["enforceschema"], "false") {
+	if !t.options.has("header") || !strings.EqualFold(t.options["enforceschema"], "false") {
 		return nil
 	}
 	parsed, err := t.records.Check(fields)
