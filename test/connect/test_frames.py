@@ -10,7 +10,7 @@ import pytest
 from chains import namespace
 from harness import Weir, rows
 from pyspark.errors import AnalysisException, PySparkException
-from pyspark.sql import functions
+from pyspark.sql import Window, functions
 from pyspark.sql.connect.session import SparkSession
 
 # Each case is an expression, and then the names and the rows of its result, in their order.
@@ -197,19 +197,36 @@ def test_a_generator_runs_for_each_column_that_it_replaces(spark: SparkSession) 
     assert rows(twice) == [(1, 1), (1, 2), (2, 1), (2, 2)]
 
 
+def test_many_rows_keep_their_order(spark: SparkSession) -> None:
+    shuffled = spark.range(5000).selectExpr("id", "id * 7919 % 5000 AS v", "id * 7919 % 50 AS k")
+    ordered, by_key = shuffled.sort("v"), Window.partitionBy("k")
+    for value, want in [
+        (functions.first("v").over(by_key), "k"),
+        (functions.last("v").over(by_key), "k + 4950"),
+        (functions.collect_list("v").over(by_key), "sort_array(got)"),
+        (functions.row_number().over(by_key.orderBy("k")), "v DIV 50 + 1"),
+        (functions.rank().over(by_key.orderBy("k")), "1"),
+        (functions.count("*").over(by_key), "100"),
+    ]:
+        assert ordered.withColumn("got", value).filter(f"got = {want}").count() == 5000, value
+    assert rows(shuffled.dropDuplicates(["k"]).agg(functions.max("id"))) == [(49,)]
+    elements = ordered.select(functions.explode(functions.lit([2, 0, 1])))
+    assert [row.col for row in elements.collect()] == [2, 0, 1] * 5000
+
+
 SUBMITTED = """
 from pyspark.sql import SparkSession
 d = SparkSession.builder.getOrCreate().sql("SELECT 1 AS k, CAST(NULL AS string) AS s, 'a' AS t")
 print(d.na.fill({"s": 0}).first().s, d.fillna(0, ["s"]).first().s, d.fillna("z", []).first().s)
 print(d.na.drop(subset=[]).count(), d.dropna().count(), d.replace("a", "b", []).first().t)
-print(*d.agg({"k": "mean"}).columns, *d.groupBy().agg({"*": "size"}).columns)
+print(*d.agg({"k": "mean"}).columns, *d.groupBy().agg({"*": "size"}).columns, *d.groupBy().sum("K").columns)
 print(*d.select(d.k.cast("long").cast("string")).columns)
 """
 
 
 def test_scripts_get_the_results_of_spark_submit(weir: Weir) -> None:
     (weir.folder / "job.py").write_text(SUBMITTED)
-    assert weir.run("run", "job.py").splitlines() == ["0 None None", "1 0 a", "avg(k) count(1)", "k"]
+    assert weir.run("run", "job.py").splitlines() == ["0 None None", "1 0 a", "avg(k) count(1) sum(K)", "k"]
 
 
 def test_errors_have_the_names_of_the_script(spark: SparkSession) -> None:

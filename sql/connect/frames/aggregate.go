@@ -91,6 +91,11 @@ func (d *dataset) group(by []syntax.Expr, outputs []output) {
 
 var orderedAggregates = []string{"first", "first_value", "last", "last_value", "collect_list", "array_agg"}
 
+func (t *Translator) dependsOnOrder(c *syntax.Call) bool {
+	ordered := column.ContainsFold(orderedAggregates, c.Name.String()) || t.isPythonAggregate(c)
+	return ordered && c.OrderBy == nil && !c.Distinct
+}
+
 // inOrder gives the order of the rows to the aggregate functions that depend on it.
 //
 //	sort("t").groupBy("k").agg(last("v")) => last(v ORDER BY t)
@@ -100,8 +105,7 @@ func (d *dataset) inOrder(x syntax.Expr) syntax.Expr {
 		case *syntax.Query:
 			return n
 		case *syntax.Call:
-			ordered := column.ContainsFold(orderedAggregates, n.Name.String()) || d.isPythonAggregate(n)
-			if ordered && n.Over == nil && n.OrderBy == nil && !n.Distinct {
+			if n.Over == nil && d.dependsOnOrder(n) {
 				sorted := *n
 				sorted.OrderBy = d.order
 				return &sorted

@@ -134,13 +134,17 @@ func (d *dataset) add(outputs ...output) {
 			d.wrap()
 		}
 		d.close(repeating)
+		if d.isSorted() && !d.streaming { // The elements of an array keep their order.
+			d.order = append(slices.Clip(d.order), d.arrival())
+		}
 	}
 	for _, o := range outputs {
 		if o.tree == nil || o.repeats() {
 			continue
 		}
+		o.x = replaceWindows(o.x, nil, d.breakTies)
 		numbers := slices.ContainsFunc(o.tree.Windows, numbersInput)
-		if d.order != nil && numbers || d.isSorted() && slices.ContainsFunc(o.tree.Windows, followsInput) {
+		if d.order != nil && numbers {
 			d.wrapSorted()
 		}
 		d.prepare(o.x)

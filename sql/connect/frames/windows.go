@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -37,15 +38,66 @@ func replaceWindows(x, except syntax.Expr, by func(syntax.Expr) syntax.Expr) syn
 	})
 }
 
-// followsInput reports whether a window function takes the rows in the order in which they arrive.
-func followsInput(window *resolve.Column) bool {
-	sorts := func(k resolve.SortKey) bool { return k.Value.Reads != nil }
-	return !slices.ContainsFunc(window.Def.(*resolve.WindowCall).OrderBy, sorts)
+// numbersInput reports whether a window function numbers the rows as they arrive, as monotonically_increasing_id does.
+func numbersInput(window *resolve.Column) bool {
+	return window.Def.(*resolve.WindowCall).Syntax.Over == nil
 }
 
-// numbersInput is followsInput for the functions that number the rows.
-func numbersInput(window *resolve.Column) bool {
-	return window.Def.(*resolve.WindowCall).Function == "row_number" && followsInput(window)
+// arrival returns a sort key for the order in which the rows arrive.
+func (d *dataset) arrival() *syntax.Order {
+	order := d.order
+	d.order = nil
+	number := d.compute(as(call("monotonically_increasing_id"), "arrival"))
+	d.order = order
+	return &syntax.Order{X: number.ref()}
+}
+
+var positionalWindows = []string{"row_number", "ntile", "lag", "lead"}
+
+// breakTies gives the order of the rows to a window function that depends on it, because DuckDB's sort is not stable.
+//
+//	sort("t"), then last(v) OVER (PARTITION BY k) => last(v) OVER (PARTITION BY k ORDER BY t ROWS BETWEEN ..)
+func (d *dataset) breakTies(x syntax.Expr) syntax.Expr {
+	c := *x.(*syntax.Call)
+	if c.Over == nil || d.streaming {
+		return x
+	}
+	w := *c.Over
+	switch {
+	case w.OrderBy == nil && w.Unit == "" && d.dependsOnOrder(&c):
+		w.Unit = "ROWS"
+		w.Start, w.End = &syntax.Bound{Kind: "UNBOUNDED PRECEDING"}, &syntax.Bound{Kind: "UNBOUNDED FOLLOWING"}
+	case w.Unit != "ROWS" && !column.ContainsFold(positionalWindows, c.Name.String()):
+		return x
+	}
+	known := map[string]bool{}
+	isNew := func(key syntax.Expr) bool {
+		written := syntax.Print(key, syntax.Spark)
+		seen := known[written]
+		known[written] = true
+		return !seen
+	}
+	for _, key := range w.PartitionBy {
+		isNew(key)
+	}
+	sorts := false
+	for _, o := range w.OrderBy {
+		sorts = isNew(o.X) && d.reads(o.X) != nil || sorts
+	}
+	if sorts && !d.isSorted() {
+		return x
+	}
+	ties := d.order
+	if ties == nil {
+		ties = []*syntax.Order{d.arrival()}
+	}
+	for _, o := range ties {
+		if isNew(o.X) {
+			w.OrderBy = append(slices.Clip(w.OrderBy), o)
+		}
+	}
+	c.Over = &w
+	return &c
 }
 
 // followWindows gives unsorted rows the order of the last window that sorts by columns. Spark leaves them in that

@@ -3,6 +3,7 @@
 import inspect
 from typing import Any
 
+from pyspark.sql.connect import functions
 from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.group import GroupedData
 
@@ -10,7 +11,7 @@ AGGREGATES = {"mean": "avg", "average": "avg", "std": "stddev", "size": "count"}
 
 
 def install() -> None:
-    fill, aggregate = DataFrame.fillna, GroupedData.agg
+    fill, aggregate, of_numbers = DataFrame.fillna, GroupedData.agg, GroupedData._numeric_agg
 
     def fillna(self: Any, value: Any, subset: Any = None) -> Any:
         frame = fill(self, value, subset)
@@ -27,6 +28,12 @@ def install() -> None:
     def agg_all(self: Any, *exprs: Any) -> Any:
         return self.groupBy().agg(*exprs)
 
+    def of_any_case(self: Any, function: str, cols: list[str]) -> Any:
+        spelled = {name.lower(): name for name in self._df.columns}
+        frame = of_numbers(self, function, [spelled.get(name.lower(), name) for name in cols])  # checks the types
+        return self.agg(*(getattr(functions, function)(name) for name in cols)) if cols else frame
+
+    GroupedData._numeric_agg = of_any_case
     DataFrame.fillna, GroupedData.agg, DataFrame.agg = fillna, agg, agg_all
     for name in ("fillna", "dropna", "replace"):
         setattr(DataFrame, name, with_empty_subset(getattr(DataFrame, name)))
