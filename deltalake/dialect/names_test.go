@@ -54,6 +54,7 @@ func TestNullabilityOfParts(t *testing.T) {
 		{"struct(id, n, ids)", "!!?!!"}, {"struct(id, n).id", "!"}, {"map('a', id)", "!!"},
 		{"map_entries(map(id, n))", "!!!?"}, {"arrays_zip(ids)", "!!?"}, {"array_compact(array(n))", "!!"},
 		{"transform(ids, (v, i) -> v + i)", "!!"}, {"transform(ids, v -> v + n)", "!?"},
+		{"id * 1.5 > 1", "?"}, {"id * 1.5 > id", "!"}, {"-1.5 > 1", "!"},
 	} {
 		x, err := parse(Spark, tt.source)
 		must(t, err)

@@ -243,6 +243,8 @@ func (b *binder) binaryNulls(op string, t *column.Type, operands []value) nulls 
 		return nulls{never: true}
 	case slices.Contains([]string{"+", "-", "*", "=", "<>"}, op) && b.narrowsLiteral(operands):
 		return nulls{}
+	case comparisons[op] != "" && b.narrowsLiteral(operands) && !slices.ContainsFunc(operands, isDecimalLiteral):
+		return nulls{}
 	case comparisons[op] != "", op == "-" && isMoment(operands[0].t) && isMoment(operands[len(operands)-1].t):
 		return b.ansi().comparisonNulls(operands)
 	case op == "||":

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 // nullsOfConversion is for to_date and the like. Without a pattern they are casts.
@@ -40,4 +41,14 @@ func upCasts(from, to *column.Type) bool {
 func (b *binder) narrowsLiteral(operands []value) bool {
 	return slices.ContainsFunc(operands, func(v value) bool { return isDecimal(v.t) }) &&
 		slices.ContainsFunc(operands, func(v value) bool { return isInteger(v.t) && castAddsNulls(v.t, b.decimalOperand(v)) })
+}
+
+// isDecimalLiteral reports whether Spark would round a value to compare it with an integer, which then needs no cast.
+func isDecimalLiteral(v value) bool {
+	x := v.at
+	if negative, ok := x.(*syntax.Unary); ok && negative.Op == "-" {
+		x = negative.X
+	}
+	_, ok := x.(*syntax.Literal)
+	return ok && isDecimal(v.t)
 }
