@@ -27,7 +27,7 @@ func recordFunctions() []*function {
 			}
 			return apply(c.name, t, c.withOptions(2, t)...)
 		},
-		kernel: ofRecords(2, fromJSON),
+		kernel: ofRecordBatches(2, jsonRows),
 	}, {
 		names: "to_json", args: "x any, [options map]", returns: text, label: showing(1),
 		doc: "Writes an array, a map, a struct or a variant as JSON.", example: "to_json(map('a', 1))",
@@ -209,13 +209,22 @@ func (c *call) checkOption(at syntax.Node, name, given string) {
 // recordOptions are the options of a function of records, by their names in lower case.
 type recordOptions map[string]string
 
+// A recordFunc appends the result for a value that is not null.
+type recordFunc func(out *column.Vector, c cell, o recordOptions) error
+
 // ofRecords is a kernel of one value. From a position on, its arguments are the names and values of constant options.
-func ofRecords(at int, row func(out *column.Vector, c cell, o recordOptions) error) kernel {
+func ofRecords(at int, row recordFunc) kernel {
+	return ofRecordBatches(at, func(*column.Vector, int, recordOptions) recordFunc { return row })
+}
+
+// ofRecordBatches is ofRecords with a function that is prepared for each batch of n values.
+func ofRecordBatches(at int, prepare func(out *column.Vector, n int, o recordOptions) recordFunc) kernel {
 	return ofColumns(at, maxParts, func(c *expr.ColumnCall) error {
 		o := recordOptions{}
 		for k := len(c.Args) - 2; k >= at && c.Len > 0; k -= 2 {
 			o[c.Args[k].StringAt(0)] = c.Args[k+1].StringAt(0)
 		}
+		row := prepare(c.Out, c.Len, o)
 		for i := range c.Len {
 			if c.Args[0].Null(i) {
 				c.Out.AppendNull()

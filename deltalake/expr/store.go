@@ -84,6 +84,14 @@ func (v *vec) appendTo(out *column.Vector, n, total int) error {
 	case v.kind == column.NullScalar:
 		out.AppendNulls(n)
 		return nil
+	case v.kind == column.OtherScalar && kind == column.KindStruct && n > 0 && !anyFalse(v.valid) && v.nested.Valid == nil:
+		for k, child := range out.Children {
+			child.Gather(v.nested.Children[k], v.from[:n])
+		}
+		for range n {
+			out.AppendElements()
+		}
+		return nil
 	case v.kind == column.OtherScalar:
 		for i := range n {
 			if v.null(i) {
