@@ -66,6 +66,9 @@ func (p *decoderPool[T]) get() *decoder[T] {
 func (p *decoderPool[T]) decode(records []T) (decoded, error) {
 	d := p.get()
 	defer p.pool.Put(d)
+	if at := d.rawColumn(); at >= 0 {
+		return d.copyRaw(records, at), nil
+	}
 	x := d.part(allColumns, false).json
 	out := decoded{batch: x.NewBatch(len(records))}
 	if d.scan.Positions {
