@@ -4,9 +4,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/regex"
 )
 
 const userPrefix = "user:"
@@ -17,7 +18,7 @@ func UserID(issuer, subject string) string { return userPrefix + hash(issuer+"\n
 // IsUser reports whether t is a user of single sign-on.
 func (t *Token) IsUser() bool { return strings.HasPrefix(t.ID, userPrefix) }
 
-var goodUserName = regexp.MustCompile(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
+var goodUserName = regex.Lazy(`^[\pL\pN_][\pL\pN._@+'#-]{0,253}$`)
 
 // SignOn records a user whom the OpenID provider has identified, and returns a session. Their other sessions and their
 // DAGs get the new name, role and groups too. A user without a role is refused, and loses those.
@@ -33,7 +34,7 @@ func (k *Keeper) SignOn(who Caller) (string, error) {
 		}
 		return "", err
 	}
-	if !goodUserName.MatchString(who.Name) || who.Name == openName || who.Name == "public" {
+	if !goodUserName().MatchString(who.Name) || who.Name == openName || who.Name == "public" {
 		return "", fmt.Errorf("a user cannot be named %q: choose another claim with --oidc-name-claim", who.Name)
 	}
 	t := Token{Name: who.Name, Role: who.Role, ID: who.ID, Groups: who.Groups}
