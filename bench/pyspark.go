@@ -94,7 +94,7 @@ func PySpark(ctx context.Context, name string, o PySparkOptions) (r PySparkResul
 		return r, err
 	}
 	script := []string{"--driver-memory", "4g", filepath.Join(dir, "scripts", "pyspark", name+".py")}
-	r.Weir, err = c.measure(slices.Concat([]string{o.Weir, "run"}, target, script), true)
+	r.Weir, err = c.measure(slices.Concat([]string{o.Weir, "run"}, target, script), 2, true)
 	if err != nil || o.Spark == nil {
 		return r, err
 	}
@@ -108,7 +108,11 @@ func PySpark(ctx context.Context, name string, o PySparkOptions) (r PySparkResul
 	} {
 		spark = append(spark, "--conf", setting)
 	}
-	r.Spark, err = c.measure(slices.Concat(spark, o.Spark[1:], script), false)
+	runs := 1 // Weir has read the input, and the first reading of the jars matters only to a short run
+	if name == "small" {
+		runs++
+	}
+	r.Spark, err = c.measure(slices.Concat(spark, o.Spark[1:], script), runs, false)
 	return r, err
 }
 
@@ -142,9 +146,9 @@ func (c *scriptCase) prepareStream(events int64) error {
 	return c.start(remote.DefaultLease)
 }
 
-// measure returns the cost of a script's second run. The first may install packages, and fills the page cache.
-func (c *scriptCase) measure(command []string, withCluster bool) (cost ScriptCost, err error) {
-	for range 2 {
+// measure returns the cost of a script's last run. The first may install packages, and fills the page cache.
+func (c *scriptCase) measure(command []string, runs int, withCluster bool) (cost ScriptCost, err error) {
+	for range runs {
 		before, err := c.cpu()
 		if err = errors.Join(err, os.RemoveAll(filepath.Join(c.dir, "output"))); err != nil {
 			return cost, err

@@ -22,7 +22,7 @@ func pySparkCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "pyspark [CASE ...] [-- SPARK-SUBMIT [OPTION ...]]", Short: "Measure PySpark scripts on Weir and on Spark",
 		Long: `Runs scripts with weir run, and with the spark-submit after --, which needs the jars of Delta and
-Kafka. It checks their results, and reports the second of two runs from its start to its end.
+Kafka. It checks their results, and measures a run from its start to its end, after a warm-up.
 
   small   groups a Delta table of 10,000 rows and overwrites another
   tpch    runs the 22 TPC-H queries on Delta tables
