@@ -91,8 +91,8 @@ def test_totals_of_a_topic(streaming: Any, cluster: Weir) -> None:
     ("mode", "first", "second"),
     [
         ("append", [(0, 2)], []),
-        ("update", [(0, 2), (30, 5)], [(30, 5)]),
-        ("complete", [(0, 2), (30, 5)], [(0, 9), (30, 5)]),
+        pytest.param("update", [(0, 2), (30, 5)], [(30, 5)], marks=pytest.mark.long),
+        pytest.param("complete", [(0, 2), (30, 5)], [(0, 9), (30, 5)], marks=pytest.mark.long),
     ],
 )
 def test_late_rows(engine: Any, tmp_path: Path, mode: str, first: Rows, second: Rows) -> None:
@@ -158,6 +158,7 @@ def test_under_a_watermark(engine: Any, tmp_path: Path, name: str) -> None:
         assert [row[-1] for row in news()] == second
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("method", "again"), [("dropDuplicates", []), ("dropDuplicatesWithinWatermark", [("a", 5)])])
 def test_deduplication(engine: Any, tmp_path: Path, method: str, again: Rows) -> None:
     put(tmp_path / "in", event("a", 1, 1), event("a", 2, 0), event("b", 3, 30))
@@ -168,6 +169,7 @@ def test_deduplication(engine: Any, tmp_path: Path, method: str, again: Rows) ->
         assert [row[:2] for row in news()] == again
 
 
+@pytest.mark.long
 def test_outer_join_of_streams(engine: Any, tmp_path: Path) -> None:
     put(tmp_path / "a", event("paid", 1, 0), event("unpaid", 2, 0), event("open", 3, 40))
     put(tmp_path / "b", event("paid", 4, 1), event("other", 5, 30))
@@ -192,6 +194,7 @@ def test_static_joins_and_sql(engine: Any, tmp_path: Path) -> None:
         assert news() == [(1, "Ann"), (2, None)]
 
 
+@pytest.mark.long
 def test_files_to_delta_to_files(engine: Any, tmp_path: Path) -> None:
     put(tmp_path / "in" / "day=1", "k,n", "a,1", "b,many")
     put(tmp_path / "in" / "day=2", "k,n", "a,3")
@@ -206,6 +209,7 @@ def test_files_to_delta_to_files(engine: Any, tmp_path: Path) -> None:
     assert rows(engine.read.format("delta").load(totals)) == [("a", 2), ("b", 1)]
 
 
+@pytest.mark.long
 def test_file_names_and_null_times(engine: Any, tmp_path: Path) -> None:
     timed = events(engine, tmp_path / "in").withWatermark("ts", "1 minute")
     with in_memory(timed.select("k", "ts", F.input_file_name())) as news:
@@ -213,6 +217,7 @@ def test_file_names_and_null_times(engine: Any, tmp_path: Path) -> None:
         assert news() == [("a", None, file.as_uri()) for file in (tmp_path / "in").iterdir()]
 
 
+@pytest.mark.long
 def test_change_feed_to_a_topic(streaming: Any, cluster: Weir, tmp_path: Path) -> None:
     name = unique()
     cluster.run("topic", "create", name)
@@ -223,6 +228,7 @@ def test_change_feed_to_a_topic(streaming: Any, cluster: Weir, tmp_path: Path) -
     assert sorted(cluster.run("topic", "read", name).split()) == ["update_postimage2", "update_preimage1"]
 
 
+@pytest.mark.long
 def test_options_of_files(engine: Any, tmp_path: Path) -> None:
     put(tmp_path / "in", f"[{event('a', 1, 1)}, {event('', 2)}]", "{oops", "[]", " ", event('"', 3))
     files = engine.readStream.schema(SCHEMA).json(str(tmp_path / "in"), mode="DROPMALFORMED")
