@@ -75,6 +75,12 @@ func timeFunctions() []*function {
 			}),
 		},
 	}, {
+		names: "time_bucket", args: "size any, t timestamp, [origin timestamp]", result: "type of t", nulls: nullIfAny,
+		doc:     "Returns the start of the interval that holds a timestamp. Intervals start at the origin, by default in 1970.",
+		example: "time_bucket(INTERVAL 15 MINUTES, TIMESTAMP '2026-03-01 14:20')",
+		label:   completed(2, "TIMESTAMP '1970-01-01 00:00:00'"),
+		bind:    (*call).timeBucket,
+	}, {
 		names: "timestampadd", args: "unit string, n bigint, t timestamp", returns: timestamp, nulls: nullIfAny,
 		doc: "Adds a number of units.", example: "timestampadd(HOUR, 2, '2026-03-01')",
 		bind: (*call).timestampAdd,
@@ -136,7 +142,13 @@ func timeFunctions() []*function {
 		bind: (*call).makeTimestamp,
 	}, {
 		names: "try_make_timestamp try_make_timestamp_ltz",
-		args:  "year int, month int, day int, hour int, min int, sec number, [timezone zone]", returns: timestamp,
+		label: func(c namedCall) string {
+			if c.name == "try_make_timestamp" { // Spark leaves out its zone
+				c.args = c.args[:min(len(c.args), 6)]
+			}
+			return called(c.name, c.args...)
+		},
+		args: "year int, month int, day int, hour int, min int, sec number, [timezone zone]", returns: timestamp,
 		doc: "Is make_timestamp, but null where that fails.", example: "try_make_timestamp(2026, 13, 1, 0, 0, 0)",
 		bind: (*call).tried,
 	}, {

@@ -176,6 +176,34 @@ func (c *call) timestampDiff() value {
 	return v
 }
 
+// timeBucket counts months and whole days in the session's zone, and shorter sizes in elapsed time.
+func (c *call) timeBucket() value {
+	t := c.asTimestamp(c.args[1])
+	c.orElse(2, textLiteral("1970-01-01"))
+	size, isConstant := c.args[0].constant()
+	if !isConstant || !c.args[0].t.IsInterval() || size.Int <= 0 || c.args[2].varies {
+		c.fail(c.x, InvalidConstant, "time_bucket needs a constant positive interval, and a constant origin")
+	}
+	origin := c.to(c.args[2], t.t)
+	op := func(a value, op string, b value) value { return operation(op, bigint, cast(a, bigint), b) }
+	unit, n, count := "MICROSECOND", size.Int, func(v value) value { return apply("unix_micros", bigint, v) }
+	switch {
+	case c.args[0].t.CountsMonths():
+		unit = "MONTH"
+		count = func(v value) value { return op(op(c.as("year", v), "*", integerLiteral(12)), "+", c.as("month", v)) }
+	case n%column.MicrosPerDay == 0:
+		unit, n = "DAY", n/column.MicrosPerDay
+		count = func(v value) value { return c.as("unix_date", c.to(v, date)) }
+	case n > column.MicrosPerDay && isInstant(t.t) && !c.InUTC():
+		c.fail(c.x, expr.Unsupported, "outside of UTC, time_bucket takes either whole days or less than a day")
+	}
+	after := func(units value) value { return c.as("timestampadd", textLiteral(unit), units, origin) }
+	step, passed := cast(integerLiteral(n), bigint), op(count(t), "-", count(origin))
+	whole := op(passed, "-", c.as("pmod", passed, step))
+	// On its first day or in its first month, a bucket may start after the timestamp.
+	return operation("case", t.t, condition(">", after(whole), t), after(op(whole, "-", step)), after(whole))
+}
+
 // roundTime binds FLOOR(t TO unit) and CEIL(t TO unit), which only Flink has. Its weeks start on Sunday, and for units
 // beyond a day it looks only at the date.
 func (c *call) roundTime(v value, unit string, up bool) value {
