@@ -2,6 +2,7 @@ package ducksql
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,24 +18,33 @@ import (
 type Callback struct {
 	Arguments *column.Schema
 	Result    *column.Type
+	Volatile  bool // DuckDB must not share a result among rows with equal arguments
 	// Compute returns a result for each row. It is safe for concurrent use.
 	Compute func(arguments *column.Batch) (*column.Vector, error)
 }
 
 // Function returns the name under which DuckDB must know the callback.
-func (c *Callback) Function() string { return "weir: " + TypeName(c.Result) }
+func (c *Callback) Function() string {
+	if c.Volatile {
+		return "weir: volatile " + TypeName(c.Result)
+	}
+	return "weir: " + TypeName(c.Result)
+}
 
 // call returns the call of a callback. Callbacks of equal meaning are one, so equal expressions have equal texts.
 func (p *printer) call(meaning string, result *column.Type, args []value, compute func(*column.Batch) (*column.Vector, error)) value {
-	c := &Callback{Arguments: schemaOf(args), Result: result, Compute: compute}
-	key := fmt.Sprintf("%s of %s as %s", meaning, c.Arguments.Struct(), result)
+	return p.invoke(meaning, &Callback{Arguments: schemaOf(args), Result: result, Compute: compute}, args)
+}
+
+func (p *printer) invoke(meaning string, c *Callback, args []value) value {
+	key := fmt.Sprintf("%s of %s as %s", meaning, c.Arguments.Struct(), c.Result)
 	at, ok := p.known[key]
 	if !ok {
 		at, p.known[key] = len(p.callbacks), len(p.callbacks)
 		p.callbacks = append(p.callbacks, c)
 	}
 	all := append([]value{{text: fmt.Sprint(at)}}, args...)
-	v := derived(quote(c.Function())+"("+joinValues(all, ", ")+")", result, args...)
+	v := derived(quote(c.Function())+"("+joinValues(all, ", ")+")", c.Result, args...)
 	v.traits |= fails
 	return v
 }
@@ -89,7 +99,18 @@ func (x evaluation) column(b *column.Batch, t *column.Type) (*column.Vector, err
 // evaluated returns a bound expression as a callback.
 func (in *inputs) evaluated(e *expr.Expr) value {
 	x, t := in.evaluation(e), e.Type()
-	return in.call(x.meaning, t, x.args, func(b *column.Batch) (*column.Vector, error) { return x.column(b, t) })
+	c := &Callback{Arguments: schemaOf(x.args), Result: t, Volatile: in.callsPySpark(e)}
+	c.Compute = func(b *column.Batch) (*column.Vector, error) { return x.column(b, t) }
+	return in.invoke(x.meaning, c, x.args)
+}
+
+// callsPySpark reports whether an expression calls a UDF of PySpark. Those count as deterministic by default, but Spark
+// calls them for each row, and scripts rely on that in udf(lambda: str(uuid4())).
+func (p *printer) callsPySpark(e *expr.Expr) bool {
+	return len(p.Scope.Functions) > 0 && slices.ContainsFunc(e.Externals(), func(id string) bool {
+		f := p.Scope.Functions[id]
+		return f != nil && f.External().Parameters == nil
+	})
 }
 
 // tolerant returns a bound expression that is null where it would fail, and the condition that it does not fail.

@@ -104,6 +104,10 @@ func (in *inputs) print(e *expr.Expr, depth int) value {
 		}
 		return v
 	}
+	// DuckDB's forms of operations may repeat an operand. It has to see only what can be the key of a join.
+	if in.callsPySpark(e) && (e.Op != "=" && e.Op != "and" || !readsColumn(e)) {
+		return in.evaluated(e)
+	}
 	if v, ok := folded(e); ok {
 		return v
 	}

@@ -62,12 +62,13 @@ func (s *scope) query(q *resolve.Select) selection {
 // drawOnce computes random values in a subquery where DuckDB would draw them several times: items that are also read
 // by their alias, and the keys of windows.
 func (b *block) drawOnce() {
+	varies := func(e *resolve.Expr) bool { return e.Bound.Volatile() || b.callsPySpark(e.Bound) }
 	draw := func(id resolve.ColumnID, e *resolve.Expr) {
 		b.add(&b.rows, id, b.expr(e))
 		b.rows, b.where, b.overs = b.wrap(e.Syntax, b.rows, clause(" WHERE ", b.where, " AND ")), nil, 0
 	}
 	for _, c := range b.Items {
-		if e := c.Def.(*resolve.Expr); e.Bound.Volatile() && b.rereads(c) {
+		if e := c.Def.(*resolve.Expr); varies(e) && b.rereads(c) {
 			draw(c.ID, e)
 		}
 	}
@@ -78,7 +79,7 @@ func (b *block) drawOnce() {
 			keys = append(keys, k.Value)
 		}
 		for _, e := range keys {
-			if e.Bound.Volatile() {
+			if varies(e) {
 				b.drawn[e] = b.newID()
 				draw(b.drawn[e], e)
 			}

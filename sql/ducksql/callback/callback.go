@@ -36,7 +36,7 @@ func (r *Registry) Use(q *ducksql.Query) (err error) {
 		if r.registered[c.Function()] {
 			continue
 		}
-		f := &function{registry: r, config: duckdb.ScalarFuncConfig{SpecialNullHandling: true}}
+		f := &function{registry: r, config: duckdb.ScalarFuncConfig{SpecialNullHandling: true, Volatile: c.Volatile}}
 		if f.config.ResultTypeInfo, err = TypeInfo(c.Result); err != nil {
 			return err
 		}
