@@ -21,6 +21,9 @@ func oneGroup() []syntax.Expr { return []syntax.Expr{&syntax.Row{}} }
 func (d *dataset) aggregate(m *wire.Aggregate) {
 	s := d.scope()
 	keys := s.items(m.GroupingExpressions...)
+	for i := range keys {
+		keys[i].x = s.drawFirst(keys[i].x)
+	}
 	by := groupKeys(keys)
 	switch {
 	case m.GroupType == wire.GroupPivot:

@@ -35,6 +35,8 @@ func (s *scope) clientCall(c *syntax.Call) syntax.Expr {
 		if schema := literalText(args[1], syntax.String); json.Valid([]byte(schema)) {
 			args[1] = text(NullableText(must(ParseType(schema))))
 		}
+	case rules.HasSeed(c) && s.of != nil && s.of.streaming: // Spark draws a new seed for each batch.
+		c.Args = args[:n-1]
 	case rules.HasSeed(c) && isDrawn(args[n-1]):
 		c.Args, s.seeds[c] = args[:n-1], args[n-1]
 	}
@@ -56,7 +58,7 @@ func isDrawn(seed syntax.Expr) bool {
 }
 
 // withSeeds gives the drawn seeds back to a computed column, so that it has the same values in each action. Where SQL
-// takes no seed, as in a stream or in the key of a window, the values stay random.
+// takes no seed, as in the argument of an aggregate, the values stay random.
 func (s *scope) withSeeds(x syntax.Expr) syntax.Expr {
 	if len(s.seeds) == 0 || s.of == nil || s.of.streaming {
 		return x
@@ -76,6 +78,25 @@ func (s *scope) withSeeds(x syntax.Expr) syntax.Expr {
 		}
 	}
 	return x
+}
+
+// drawFirst computes the random functions with seeds as columns, because SQL takes no seed in a filter or a key.
+func (s *scope) drawFirst(x syntax.Expr) syntax.Expr {
+	if s.of == nil || s.of.streaming {
+		return x
+	}
+	rules := must(s.env.Resolver()).Scope
+	return syntax.Replace(x, func(n syntax.Node) syntax.Node {
+		switch n := n.(type) {
+		case *syntax.Query, *syntax.Lambda:
+			return n
+		case *syntax.Call:
+			if s.seeds[n] != nil || rules.HasSeed(n) {
+				return s.of.compute(item{x: n}).ref()
+			}
+		}
+		return nil
+	})
 }
 
 func (s *scope) udf(m *wire.UDF) syntax.Expr {

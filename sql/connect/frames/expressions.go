@@ -182,7 +182,9 @@ func (s *scope) cast(m *wire.Cast) syntax.Expr {
 	return x
 }
 
-func (s *scope) sortOrder(m *wire.SortOrder) *syntax.Order { return ordered(s.expr(m.Child), m) }
+func (s *scope) sortOrder(m *wire.SortOrder) *syntax.Order {
+	return ordered(s.drawFirst(s.expr(m.Child)), m)
+}
 
 func ordered(x syntax.Expr, m *wire.SortOrder) *syntax.Order {
 	o := &syntax.Order{X: x}

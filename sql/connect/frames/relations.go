@@ -68,7 +68,7 @@ func (t *Translator) transform(r *wire.Relation) (d *dataset) {
 		d.project(d.scope().outputs(r.Project.Expressions, nil))
 	case r.Filter != nil:
 		from(r.Filter.Input)
-		d.where(d.afterGroups(r.Filter.Condition))
+		d.where(d.scope().drawFirst(d.afterGroups(r.Filter.Condition)))
 	case r.WithColumns != nil:
 		from(r.WithColumns.Input).withColumns(r.WithColumns)
 	case r.WithColumnsRenamed != nil:
