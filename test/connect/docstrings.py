@@ -16,7 +16,7 @@ class Verdict(enum.IntEnum):
     EMPTY = 0  # no error, and nothing to compare
     PASSED = 1
     REORDERED = 2  # the same rows in another order, and nothing sorts them
-    NOT_RUN = 3  # it starts a stream
+    LAST_DIGITS = 3  # the same, but for the last digits of doubles
     PLAN = 4  # explain prints Weir's plan
     REFUSED = 5  # an error says that Weir lacks something
     FAILED = 6  # any other error
@@ -58,8 +58,6 @@ def judge(test: doctest.DocTest, **variables: Any) -> Outcome:
 
 
 def run(example: doctest.Example, names: dict[str, Any], sorts: bool) -> Outcome:
-    if "writeStream" in example.source:
-        return Outcome(Verdict.NOT_RUN)
     printed = io.StringIO()
     try:
         with contextlib.redirect_stdout(printed), warnings.catch_warnings():
@@ -72,17 +70,27 @@ def run(example: doctest.Example, names: dict[str, Any], sorts: bool) -> Outcome
         verdict = Verdict.REFUSED if REFUSAL.search(str(error)) else Verdict.FAILED
         return Outcome(verdict, f"{example.source}{type(error).__name__}: {error}")
     got = printed.getvalue()
+    if ".sleep(" in example.source or ".stop(" in example.source or ".start(" in example.source:
+        got = ""  # In Spark the JVM prints the batches of a console, where doctest does not see them.
     if matches(example.want, got):
         return Outcome(Verdict.PASSED if example.want else Verdict.EMPTY)
     if ".explain(" in example.source:
         return Outcome(Verdict.PLAN)
     if not sorts and same_rows(example.want, got):
         return Outcome(Verdict.REORDERED)
+    if rounded(example.want) == rounded(got) and re.search(r"\.\d{12}", example.want + got):
+        return Outcome(Verdict.LAST_DIGITS)
     return Outcome(Verdict.DIFFERENT, f"{example.source}wanted:\n{example.want}got:\n{got}")
 
 
 def matches(want: str, got: str) -> bool:
     return doctest.OutputChecker().check_output(want, got, FLAGS)
+
+
+def rounded(text: str) -> str:
+    """Rounds fractions to 11 digits, and drops the layout of a table."""
+    text = re.sub(r"(\d+\.\d+)(\.\.\.)?", lambda number: f"{float(number[1]):.10e}", text)
+    return re.sub(r"\s|\+[-+]+\+", "", text)
 
 
 def split_rows(text: str) -> list[str]:

@@ -10,6 +10,7 @@ import docstrings
 import pytest
 from docstrings import Outcome, Verdict
 from harness import Weir
+from pyspark.sql.connect.session import SparkSession
 
 FUNCTIONS = "functions.builtin"
 
@@ -24,7 +25,7 @@ USED = {
     "dataframe": {
         "DataFrame.": """__getattr__ agg alias cache coalesce collect columns count createOrReplaceTempView distinct
         drop dropDuplicates dropna exceptAll explain filter groupBy isEmpty join limit printSchema repartition select
-        selectExpr show sort withColumn withColumnRenamed withColumns withWatermark write writeStream"""
+        selectExpr show sort withColumn withColumnRenamed withColumns write"""
     },
     "column": {"Column.": "__getitem__ alias asc between cast desc isNotNull isNull isin otherwise over when"},
     "window": {"Window.": "orderBy partitionBy"},
@@ -36,22 +37,19 @@ USED = {
     "session": {"SparkSession.": "createDataFrame read sql table"},
 }
 
-# The examples of these print Spark's plan or its partition ids, or start a stream.
+# The examples of these print Spark's plan or its partition ids, or use the type TIME.
 UNMET = {
+    "hour": Verdict.REFUSED,
     "DataFrame.cache": Verdict.PLAN,
     "DataFrame.explain": Verdict.PLAN,
     "DataFrame.coalesce": Verdict.REFUSED,
     "DataFrame.repartition": Verdict.REFUSED,
-    "DataFrame.withWatermark": Verdict.NOT_RUN,
-    "DataFrame.writeStream": Verdict.NOT_RUN,
 }
+STREAMS = ["DataFrame.withWatermark", "DataFrame.writeStream"]  # are used too, but sleep and need a cluster
 
 # These give another value, as the manual says.
 DOCUMENTED = {
     "approx_count_distinct": "it is exact",
-    "cot": "the last digit",
-    "tan": "the last digit",
-    "kurtosis": "the last digit",
     "DataFrame.randomSplit": "other random rows",
     "DataFrame.sample": "other random rows",
     "DataFrame.sampleBy": "other random rows",
@@ -97,9 +95,15 @@ def test_what_scripts_use(weir: Weir, module: str) -> None:
     "module", [*(m for m in USED if m != "session"), "catalog", "tvf", "udf", "pandas.functions", "pandas.group_ops"]
 )
 def test_nothing_differs_silently(weir: Weir, module: str) -> None:
-    outcomes = judge_all(weir, docstrings.find(module))
-    assert [name for name in having(outcomes, [Verdict.DIFFERENT]) if name not in DOCUMENTED] == []
+    outcomes = judge_all(weir, {name: test for name, test in docstrings.find(module).items() if name not in STREAMS})
+    assert set(having(outcomes, [Verdict.DIFFERENT])) == DOCUMENTED.keys() & outcomes.keys()
     assert len(having(outcomes, [Verdict.EMPTY, Verdict.PASSED])) > SAIL.get(module, 0)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", STREAMS)
+def test_examples_that_start_a_stream(streaming: SparkSession, name: str) -> None:
+    assert docstrings.judge(docstrings.find("dataframe")[name], spark=streaming) == Outcome(Verdict.PASSED)
 
 
 REFUSE = ">>> raise OSError('[UNSUPPORTED_FEATURE] no')\n"
@@ -111,6 +115,10 @@ TABLE = r"print('+-+\n|2|\n|1|')"
     [
         (">>> 1\n1", Verdict.PASSED),
         (">>> 1\n2", Verdict.DIFFERENT),
+        (">>> 0.1 + 0.2\n0.3", Verdict.LAST_DIGITS),
+        (">>> 0.1 + 0.2\n0.300000001", Verdict.DIFFERENT),
+        (">>> 0.1 + 0.2\n-0.3", Verdict.DIFFERENT),
+        (">>> 0.3\n0.30", Verdict.DIFFERENT),
         (">>> 1  # doctest: +SKIP\n2", Verdict.EMPTY),
         (">>> 1 / 0\n2", Verdict.FAILED),
         (">>> 1 / 0\nTraceback (most recent call last):\nZeroDivisionError: ...", Verdict.PASSED),
