@@ -33,7 +33,7 @@ func serveScript(cmd *cobra.Command, door *people.Door, flags *sqlServer, o sql.
 		return err
 	}
 	s := &connect.Server{
-		SQL: o, Secret: rand.Text(), Sessions: sessions, Slots: slots, Cluster: sparkCluster(cmd, o.Lake, true),
+		SQL: o, Secret: rand.Text(), Sessions: sessions, Slots: slots, Cluster: sparkCluster(cmd, o, true),
 		Log: slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil)),
 	}
 	// The client sends a token only to the name localhost, at whose IPv6 address another user could listen.
@@ -49,7 +49,7 @@ func serveScript(cmd *cobra.Command, door *people.Door, flags *sqlServer, o sql.
 func sharedSpark(cmd *cobra.Command, door *people.Door, pg *sqlServer) (_ *connect.Server, err error) {
 	s := &connect.Server{
 		SQL: pg.SQL, Log: pg.Log, Audit: pg.Audit, Who: pg.Who, Resolve: pg.Resolve, Sinks: pg.Sinks,
-		Cluster: sparkCluster(cmd, pg.SQL.Lake, false),
+		Cluster: sparkCluster(cmd, pg.SQL, false),
 	}
 	if s.Who != nil || cmd.Flags().Changed("job-manager") { // not whichever cluster has the default address
 		s.MaySubmit = door.MaySubmit

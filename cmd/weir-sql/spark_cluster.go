@@ -19,14 +19,16 @@ import (
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/sql"
 	"github.com/weirstream/weir/sql/connect"
 	"github.com/weirstream/weir/sql/connect/lifecycle"
 	"github.com/weirstream/weir/sql/connect/wire"
+	"github.com/weirstream/weir/sql/udf"
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
 // sparkCluster returns the cluster that runs streams. A private server reaches it with the command's own credential.
-func sparkCluster(cmd *cobra.Command, lake string, private bool) connect.Cluster {
+func sparkCluster(cmd *cobra.Command, o sql.Options, private bool) connect.Cluster {
 	t := target.Find(cmd, ".")
 	newClient := sync.OnceValues(func() (*api.Client, error) {
 		if err := t.Err(); err != nil {
@@ -40,15 +42,15 @@ func sparkCluster(cmd *cobra.Command, lake string, private bool) connect.Cluster
 	return func(token func() string) (lifecycle.Cluster, error) {
 		client, err := newClient()
 		if private {
-			return streamCluster{lake, func() *api.Client { return client }}, err
+			return streamCluster{o, func() *api.Client { return client }}, err
 		}
-		return streamCluster{lake, func() *api.Client { return client.WithToken(token()) }}, err
+		return streamCluster{o, func() *api.Client { return client.WithToken(token()) }}, err
 	}
 }
 
 // A streamCluster implements lifecycle.Cluster.
 type streamCluster struct {
-	lake   string
+	sql    sql.Options
 	client func() *api.Client
 }
 
@@ -87,7 +89,10 @@ func (c streamCluster) Submit(ctx context.Context, script string, r api.JobReque
 
 func (c streamCluster) pack(ctx context.Context, name, script, to string) error {
 	o := sqljob.Options{Connectors: connectors()}
-	o.Lake = func(context.Context) (string, error) { return c.lake, nil }
+	o.Lake = func(context.Context) (string, error) { return c.sql.Lake, nil }
+	if project := c.sql.Functions; project != nil {
+		o.Library = &udf.Library{Requirements: project.Requirements}
+	}
 	job, err := sqljob.Compile(ctx, name+".sql", []byte(script), o)
 	if err == nil {
 		err = jobfile.Pack(job, to, "")

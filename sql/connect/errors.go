@@ -57,7 +57,7 @@ var rowFailures = []struct {
 	exception wire.Exception
 	class     string
 }{
-	{`Traceback \(most recent call last\)`, wire.PythonException, ""},
+	{`the function \S+ (raised|RETURNS|cannot be loaded)`, wire.PythonException, ""},
 	{`Error: (raise_error|assert_true): `, wire.RuntimeException, "USER_RAISED_EXCEPTION"},
 	{`(?i) (/|div) 0(\.0*)? has no result|div: division by zero`, wire.ArithmeticException, "DIVIDE_BY_ZERO"},
 	{` % 0(\.0*)? has no result`, wire.ArithmeticException, "REMAINDER_BY_ZERO"},

@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
@@ -31,77 +33,97 @@ func (f functions) declarations(tree syntax.Node) (all []syntax.Statement) {
 	return all
 }
 
-// Function implements frames.Env. The name follows from the function alone, so that equal scripts make equal jobs.
-func (r *request) Function(m *wire.UDF) (syntax.Name, error) {
-	s, err := r.udfDeclaration(m)
-	if err != nil {
-		return nil, err
-	}
-	s.Name.Name = fmt.Sprintf("udf_%.8x", sha256.Sum256([]byte(syntax.Print(s, syntax.Spark))))
-	if r.functions[s.Name.Name] == nil {
-		err = r.declareUDF(s)
-		session, name := r.session, s.Name.Name
-		r.lifetimes.objects[name] = func() {
-			delete(session.functions, name)
-			session.sql.ForgetFunction(name)
-		}
-	}
-	return syntax.Name{s.Name}, err
-}
+// Function implements frames.Env.
+func (r *request) Function(m *wire.UDF) (syntax.Name, error) { return r.declareUDF(m, "") }
 
 // registerFunction is spark.udf.register.
 func (r *request) registerFunction(m *wire.UDF) error {
-	s, err := r.udfDeclaration(m)
-	if err != nil {
-		return err
-	}
-	s.Name = syntax.Ident{Name: m.FunctionName, Quoted: true}
-	return r.declareUDF(s)
+	_, err := r.declareUDF(m, m.FunctionName)
+	return err
 }
 
-func (r *request) declareUDF(s *syntax.CreateFunction) error {
-	if err := r.sql.DeclareFunction(s); err != nil {
-		return wire.Unsupported("this UDF", classify(err).Message)
+// declareUDF declares a function, if the user may run code. Without a name, it gets one that follows from the function
+// alone, so that equal scripts make equal jobs.
+func (r *request) declareUDF(m *wire.UDF, name string) (syntax.Name, error) {
+	if err := r.mayRunCode(r.ctx); err != nil {
+		return nil, err
+	}
+	if m.PythonUDF == nil || m.PythonUDF.OutputType == nil {
+		return nil, wire.Errorf(wire.InvalidPlanInput, "", "the plan lacks the function %s", m.FunctionName)
+	}
+	returns, typeErr := udfResult(m.PythonUDF)
+	sessionBody, jobBody, bodyErr := r.udfBodies(m)
+	if err := cmp.Or(typeErr, bodyErr); err != nil {
+		return nil, err
+	}
+	s := &syntax.CreateFunction{Replace: true, PySpark: true, Deterministic: m.Deterministic, Inline: true}
+	s.Name, s.Returns = syntax.Ident{Name: name, Quoted: name != ""}, returns
+	s.Body = &syntax.Literal{Kind: syntax.String, Value: string(jobBody)}
+	if name == "" {
+		s.Name.Name = fmt.Sprintf("udf_%.8x", sha256.Sum256([]byte(syntax.Print(s, syntax.Spark))))
+		if r.functions[s.Name.Name] != nil {
+			return syntax.Name{s.Name}, nil
+		}
+		session, own := r.session, s.Name.Name
+		r.lifetimes.objects[own] = func() {
+			delete(session.functions, own)
+			session.sql.ForgetFunction(own)
+		}
+	}
+	ofSession := *s
+	ofSession.Body = &syntax.Literal{Kind: syntax.String, Value: string(sessionBody)}
+	if err := r.sql.DeclareFunction(&ofSession); err != nil {
+		return nil, wire.Unsupported("this UDF", classify(err).Message)
 	}
 	if r.functions == nil {
 		r.functions = functions{}
 	}
 	r.functions[strings.ToLower(s.Name.Name)], r.resolver = s, nil
-	return nil
+	return syntax.Name{s.Name}, nil
 }
 
-// udfDeclaration returns a declaration without a name, if the user may run code.
-func (r *request) udfDeclaration(m *wire.UDF) (*syntax.CreateFunction, error) {
-	if err := r.mayRunCode(r.ctx); err != nil {
-		return nil, err
-	}
-	p := m.PythonUDF
-	if p == nil || p.OutputType == nil {
-		return nil, wire.Errorf(wire.InvalidPlanInput, "", "the plan lacks the function %s", m.FunctionName)
-	}
+func udfResult(p *wire.PythonUDF) (*syntax.Type, error) {
 	returns, err := frames.Type(p.OutputType)
-	switch shape := udf.ShapeOf(p.EvalType); {
+	shape := udf.ShapeOf(p.EvalType)
+	switch {
 	case err != nil:
 		return nil, err
 	case shape == udf.UnknownShape:
 		return nil, wire.Unsupported(fmt.Sprint("UDFs of the evaluation type ", p.EvalType), wire.UseSpark)
-	case shape == udf.GroupToRows:
-		returns = column.ListOf(returns)
 	}
-	isOff := func(key string) bool {
-		value, _ := r.config.get(key)
-		return strings.EqualFold(value, "false")
+	text := frames.NullableText(returns)
+	if returns.Kind == column.KindStruct && len(returns.Fields) == 0 { // of foreach and foreachPartition
+		text = "struct<nothing: boolean>"
 	}
-	body, err := json.Marshal(udf.PySpark{
-		Name: m.FunctionName, EvalType: p.EvalType, Python: p.PythonVer, Pickle: p.Command,
-		Unsafe:     isOff("spark.sql.execution.pandas.convertToArrowArraySafely"),
-		Bytearrays: isOff("spark.sql.execution.pyspark.binaryAsBytes"),
-	})
-	if err != nil {
-		return nil, err
+	if shape == udf.GroupToRows {
+		text = "array<" + text + ">"
 	}
-	s := &syntax.CreateFunction{Replace: true, PySpark: true, Deterministic: m.Deterministic, Inline: true}
-	s.Body = &syntax.Literal{Kind: syntax.String, Value: string(body)}
-	s.Returns, err = syntax.ParseType(frames.NullableText(returns), syntax.Spark)
-	return s, err
+	return syntax.ParseType(text, syntax.Spark)
+}
+
+// udfBodies returns the body of a declaration with the script's environment variables, and without them.
+func (r *request) udfBodies(m *wire.UDF) (ofSession, ofJob []byte, err error) {
+	p := udf.PySpark{Environment: map[string]string{}}
+	pickle := m.PythonUDF.Command
+	// A pickle ends with a dot. weir run adds a line of JSON.
+	if end := bytes.LastIndexByte(pickle, '\n'); end >= 0 && bytes.HasSuffix(pickle, []byte("}")) {
+		if err := json.Unmarshal(pickle[end:], &p); err != nil || p.Environment == nil {
+			return nil, nil, wire.Errorf(wire.InvalidPlanInput, "", "the function %s is no pickle", m.FunctionName)
+		}
+		pickle = pickle[:end]
+	}
+	p.Name, p.EvalType, p.Python, p.Pickle = m.FunctionName, m.PythonUDF.EvalType, m.PythonUDF.PythonVer, pickle
+	settings := r.config.given()
+	p.Files = settings["spark.files"]
+	p.Unsafe = strings.EqualFold(settings["spark.sql.execution.pandas.convertToArrowArraySafely"], "false")
+	p.Bytearrays = strings.EqualFold(settings["spark.sql.execution.pyspark.binaryAsBytes"], "false")
+	for key, value := range settings {
+		if name, ok := strings.CutPrefix(key, "spark.executorEnv."); ok {
+			p.Environment[name] = value
+		}
+	}
+	ofSession, sessionErr := json.Marshal(p)
+	p.Environment = nil
+	ofJob, jobErr := json.Marshal(p)
+	return ofSession, ofJob, cmp.Or(sessionErr, jobErr)
 }

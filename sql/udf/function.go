@@ -152,7 +152,11 @@ func (f *Function) derive() (err error) {
 		f.parameters.Fields = append(f.parameters.Fields, column.Col(p.Name, t))
 	}
 	meaning, err := json.Marshal([]any{f.Declaration, f.Requirements, f.Files})
-	f.id = f.Key() + "#" + checksum(meaning)[:16]
+	name := f.Key()
+	if f.PySpark != nil {
+		name = f.PySpark.stem()
+	}
+	f.id = name + "#" + checksum(meaning)[:16]
 	return err
 }
 

@@ -111,7 +111,7 @@ func (l *Library) resolve(s *syntax.CreateFunction, at Source) (*Function, *synt
 	}
 	f := &Function{Declaration: d, Requirements: l.Requirements, File: at.File, Line: 1 + strings.Count(at.Text[:at.Offset+s.Body.From], "\n"), Folder: l.Folder}
 	if d.PySpark != nil {
-		f.Requirements = strings.TrimSpace(f.Requirements + "\n" + PySparkRequirements)
+		f.Requirements = WithPySpark(f.Requirements)
 	}
 	err := l.collect(f)
 	if err == nil {

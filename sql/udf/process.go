@@ -121,6 +121,9 @@ func command(dir, userName string, as *syscall.Credential, f *Function) (*exec.C
 	cmd := exec.Command(python, "-u", "-m", "weir_worker.main")
 	// Each subtask has a process, so numerical libraries get one thread unless the node says otherwise.
 	cmd.Dir, cmd.Env, cmd.WaitDelay = dir, append([]string{"OMP_NUM_THREADS=1"}, child.Environ()...), time.Second
+	if f.PySpark != nil { // as in Spark, the hash of a string is the same in all processes
+		cmd.Env = append([]string{"PYTHONHASHSEED=0"}, cmd.Env...)
+	}
 	if as != nil && os.Geteuid() == 0 {
 		u, err := user.Lookup(userName)
 		if err != nil {

@@ -2,6 +2,7 @@ package udf
 
 import (
 	"encoding/json"
+	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/internal/syntax"
@@ -10,8 +11,14 @@ import (
 // PySparkVersion is that of the client which Weir installs.
 const PySparkVersion = "4.2.0"
 
-// PySparkRequirements are added to those of a function of PySpark. Its pickle and worker/spark.py need the client.
-const PySparkRequirements = "pyspark-client==" + PySparkVersion + "\npandas>=2.2,<3"
+// sparkRequirement matches the lines of a requirements file that would replace the client.
+const sparkRequirement = `(?mi)^(pyspark([-_](client|connect))?|delta[-_]spark)([ \[<=>~!;@].*)?\n`
+
+// WithPySpark adds the client to a project's requirements, in place of any other PySpark.
+func WithPySpark(requirements string) string {
+	others := regexp.MustCompile(sparkRequirement).ReplaceAllString(requirements, "")
+	return others + "pyspark-client==" + PySparkVersion + "\npandas>=2.2,<3"
+}
 
 // PySpark is a UDF of a script. Its JSON is the body of CREATE FUNCTION .. LANGUAGE PYSPARK, and is part of packs.
 type PySpark struct {
@@ -22,6 +29,10 @@ type PySpark struct {
 
 	Unsafe     bool `json:"unsafe,omitempty"`     // results may lose digits on the way to their type
 	Bytearrays bool `json:"bytearrays,omitempty"` // binary arguments are bytearrays
+
+	Script      map[string]any    `json:"script,omitempty"`      // its folders and local modules, for worker/script.py
+	Files       string            `json:"files,omitempty"`       // spark.files
+	Environment map[string]string `json:"environment,omitempty"` // may have secrets, so no job has it
 }
 
 // A Shape says what a kind of UDF gets and returns.
@@ -46,6 +57,22 @@ func ShapeOf(evalType int32) Shape {
 		return GroupToRows
 	}
 	return UnknownShape
+}
+
+const pySparkPrefix = "pyspark."
+
+// stem returns the part of the function's ID that does not depend on its pickle.
+func (p *PySpark) stem() string {
+	return pySparkPrefix + strings.ToLower(regexp.MustCompile(`\W`).ReplaceAllString(p.Name, ""))
+}
+
+// WithoutPickle returns an expr.Expr's Op without the version of the UDF of PySpark that it may call. A pickle has line
+// numbers, paths and random ids, so the version changes although the function does not.
+func WithoutPickle(op string) string {
+	if strings.HasPrefix(op, "fn:"+pySparkPrefix) {
+		op, _, _ = strings.Cut(op, "#")
+	}
+	return op
 }
 
 func (p *PySpark) aggregates() bool { return ShapeOf(p.EvalType) != RowToValue }

@@ -12,11 +12,13 @@ import (
 
 // Jobs store these two forms, and their plans the ID. None of them may change.
 const (
-	pySparkBody      = `{"name":"Twice","eval_type":101,"python":"3.11","pickle":"gAVOLg==","unsafe":true}`
+	pySparkBody = `{"name":"Twice","eval_type":101,"python":"3.11","pickle":"gAVOLg==","unsafe":true,` +
+		`"script":{"folder":"/a","path":["/a"],"modules":{"m":{"file":"/a/m.py","folders":[],"source":"x = 1"}}},` +
+		`"files":"/a/b"}`
 	pySparkStatement = "CREATE FUNCTION f() RETURNS int LANGUAGE PYSPARK DETERMINISTIC AS $$" + pySparkBody + "$$"
 	pySparkBundle    = `{"functions":[{"name":"f","returns":"int","deterministic":true,"pyspark":` + pySparkBody +
 		`,"requirements":"pyspark-client==4.2.0","file":"job.sql","line":1,"local":true}]}`
-	pySparkID = "f#1a81d1bb84e74d94"
+	pySparkID = "pyspark.twice#c525b108cc3ea27f"
 )
 
 func declarePySpark(t *testing.T, l *Library, text string) (*Function, *syntax.Error) {
@@ -58,7 +60,7 @@ func TestStoredPySparkFunction(t *testing.T) {
 }
 
 func TestPySparkFunctionsAreChecked(t *testing.T) {
-	for from, to := range map[string]string{"101": "300", "unsafe": "newer", "f()": "f(a int)", "true}": "true}{}"} {
+	for from, to := range map[string]string{"101": "300", "unsafe": "newer", "f()": "f(a int)", "}$$": "}{}$$"} {
 		if _, invalid := declarePySpark(t, nil, strings.Replace(pySparkStatement, from, to, 1)); invalid == nil {
 			t.Errorf("a function with %s in place of %s is accepted", to, from)
 		}

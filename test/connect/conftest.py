@@ -65,7 +65,8 @@ def streaming(cluster: Weir, tmp_path: Path) -> Iterator[SparkSession]:
 
 @pytest.fixture(scope="session")
 def real_remote(env: dict[str, str]) -> Iterator[str]:
-    with Process(ROOT / "deploy/real/connect.sh", str(free_port()), cwd=ROOT, env=env | {"MEMORY": "2g"}) as server:
+    env = env | {"MEMORY": "2g", "PYSPARK_PYTHON": sys.executable}  # UDFs need its pandas
+    with Process(ROOT / "deploy/real/connect.sh", str(free_port()), cwd=ROOT, env=env) as server:
         yield server.remote()
 
 

@@ -50,13 +50,14 @@ STREAMS = ["DataFrame.withWatermark", "DataFrame.writeStream"]  # are used too, 
 # These give another value, as the manual says.
 DOCUMENTED = {
     "approx_count_distinct": "it is exact",
+    "DataFrame.observe": "its action is refused, so the observation stays empty",
     "DataFrame.randomSplit": "other random rows",
     "DataFrame.sample": "other random rows",
     "DataFrame.sampleBy": "other random rows",
     "DataFrameStatFunctions.sampleBy": "other random rows",
 }
 
-# Sail 0.7.2 passes so many with Python's plain runner, which takes no other order of rows.
+# Sail 0.7.2 passes so many with Python's plain runner. Here unsorted rows may have any order, since that varies.
 SAIL = {FUNCTIONS: 418, "dataframe": 83}
 LEAVES_STATE = re.compile(r"(?i)conf\.set|catalog|create |view\(|table\(|writeTo|register")
 
@@ -97,7 +98,7 @@ def test_what_scripts_use(weir: Weir, module: str) -> None:
 def test_nothing_differs_silently(weir: Weir, module: str) -> None:
     outcomes = judge_all(weir, {name: test for name, test in docstrings.find(module).items() if name not in STREAMS})
     assert set(having(outcomes, [Verdict.DIFFERENT])) == DOCUMENTED.keys() & outcomes.keys()
-    assert len(having(outcomes, [Verdict.EMPTY, Verdict.PASSED])) > SAIL.get(module, 0)
+    assert len(having(outcomes, [Verdict.EMPTY, Verdict.PASSED, Verdict.REORDERED])) > SAIL.get(module, 0)
 
 
 @pytest.mark.long

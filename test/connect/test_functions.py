@@ -2,21 +2,23 @@
 """UDFs, and the calls that the client writes differently from SQL."""
 
 import datetime
+import uuid
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
 import pytest
-from harness import rows
+from harness import Weir, rows
 from pyspark import errors
 from pyspark.sql import Window, types
 from pyspark.sql import functions as F
 from pyspark.sql.connect.session import SparkSession
+from test_launcher import run, write
 
 
 def test_calls_of_the_client(spark: SparkSession) -> None:
-    schema = types.StructType().add("a b", "int", nullable=False)
+    schema = types.StructType().add("a b", "integer", nullable=False)
     assert rows(
         spark.range(1).select(
             F.from_json(F.lit('{"a b": 7}'), schema)["a b"],
@@ -31,6 +33,8 @@ def test_calls_of_the_client(spark: SparkSession) -> None:
     assert rows(spark.range(4001).agg(F.product(factor))) == [(0.5,)]
     assert rows(spark.range(2).agg(F.listagg(F.lit(b"\xff"), b"-"))) == [(b"\xff-\xff",)]
     assert spark.sql("SELECT hash(*), count(*) FROM range(1) GROUP BY id").columns == ["hash(id)", "count(1)"]
+    with pytest.raises(errors.AnalysisException, match="hll_sketch_agg: this function of Spark is not supported"):
+        spark.range(1).agg(F.hll_sketch_agg("id")).collect()
 
 
 def test_random_columns_keep_their_values(spark: SparkSession) -> None:
@@ -41,11 +45,12 @@ def test_random_columns_keep_their_values(spark: SparkSession) -> None:
     assert rows(drawn.where("r < 0.5 AND id > 9")) == [row for row in everything if row[2] < 0.5 and row[0] > 9]
     assert rows(numbers.select(F.rand())) != rows(numbers.select(F.rand()))
     assert numbers.where(F.rand() < 2).select(F.row_number().over(Window.orderBy(F.rand()))).count() == 3000
-    with pytest.raises(errors.UnsupportedOperationException, match="compute that column first"):
-        numbers.where(F.rand(7) < 0.5).count()
+    half = numbers.where(F.rand() < 0.5)
+    assert rows(half) == rows(half)
+    assert rows(spark.range(10).where("rand(7) < 0.5")) == [(0,), (1,), (6,), (8,)]  # as in Spark
 
 
-def test_udfs_of_rows(spark: SparkSession) -> None:
+def test_udfs_of_rows(spark: SparkSession, tmp_path: Path) -> None:
     two = spark.range(2)
     shown = F.udf(lambda *values, **named: f"{values} {named}")
     frame = two.where("id = 1").select(shown(), shown(F.struct("id"), F.lit(None), Key=F.create_map("id", "id")))
@@ -54,6 +59,13 @@ def test_udfs_of_rows(spark: SparkSession) -> None:
     # Without Arrow, Spark makes null of an int where a double is declared.
     same = [F.udf(lambda n: n, "double", useArrow=arrow)("id") for arrow in (True, False)]
     assert rows(two.select(*same)) == [(0.0, None), (1.0, None)]
+
+    drawn = F.udf(lambda *_: uuid.uuid4().hex)
+    frame = two.withColumn("one", F.lit(1)).select(drawn().alias("u"), F.upper(drawn("one")))
+    assert len({value for row in frame.select("*", F.lower("u")).collect() for value in row}) == 4
+    two.foreach(lambda row: (tmp_path / f"seen {row.id}").touch(exist_ok=False))
+    two.foreachPartition(lambda all: (tmp_path / f"seen {len(list(all))}").touch(exist_ok=False))
+    assert sorted(path.name for path in tmp_path.glob("seen*")) == ["seen 0", "seen 1", "seen 2"]
 
     spark.udf.register("Twice", lambda x: x * 2)
     frame = spark.sql("SELECT twice(id), twice('a') FROM range(2)")
@@ -82,7 +94,7 @@ def test_udfs_of_columns(spark: SparkSession, tmp_path: Path) -> None:
             yield batch + 1
 
     assert rows(spark.range(5000).agg(F.sum(following("id")))) == [(5000 * 5001 // 2,)]
-    with pytest.raises(errors.PySparkException, match="1 values for 2 rows"):
+    with pytest.raises(errors.PythonException, match="1 values for 2 rows"):
         spark.range(2).select(F.pandas_udf(lambda s: s[:1], "long")("id")).collect()
 
 
@@ -105,6 +117,9 @@ def test_udfs_of_groups(spark: SparkSession) -> None:
     with pytest.raises(errors.PySparkException, match="returned the columns"):
         groups.applyInPandas(centered, "k string, w double").collect()
 
+    size = F.udf(lambda k: len(k or ""), "int")
+    assert rows(sales.select(F.sum("v").over(Window.partitionBy(size("k")))).distinct()) == [(4,), (5,)]
+
     def heads(batches: Any) -> Any:
         return (batch[:1] for batch in batches)
 
@@ -112,14 +127,46 @@ def test_udfs_of_groups(spark: SparkSession) -> None:
     assert rows(spark.range(0).mapInArrow(heads, "id long")) == []
 
 
-def test_udf_in_a_stream_that_restarts(streaming: SparkSession, tmp_path: Path) -> None:
-    source, target = str(tmp_path / "source"), str(tmp_path / "target")
-    streaming.udf.register("twice", lambda n: n * 2, "long")
-    for n in 1, 2:
-        streaming.range(n, n + 1).write.format("delta").mode("append").save(source)
-        stream = streaming.readStream.format("delta").load(source)
-        xs = F.udf(lambda n: "x" * n)("id")
-        stream = stream.select(xs.alias("xs"), F.expr("twice(id) AS n"), F.rand().alias("r"))
-        writer = stream.writeStream.format("delta").option("checkpointLocation", str(tmp_path / "checkpoint"))
-        writer.trigger(availableNow=True).start(target).awaitTermination()
-    assert rows(streaming.read.format("delta").load(target).drop("r")) == [("x", 2), ("xx", 4)]
+MODULES = {
+    "lib/shop/prices/__init__.py": "from .tax import gross",
+    "lib/shop/prices/tax.py": """
+        import os, threading
+        from delta import *
+        from pyspark import SparkContext
+        lock = threading.Lock()  # cannot be pickled
+        def gross(n, table: DeltaTable = None):
+            from .. import rates
+            with lock:
+                return f"{n * rates.RATE} {os.environ.get('SECRET')}"
+    """,
+    "lib/shop/rates.py": "RATE = 2",
+    "data/unit.txt": "kr",
+}
+WITH_MODULES = """
+    import os, shutil, sys, uuid
+    from pyspark import SparkFiles
+    from pyspark.sql import functions as F
+    sys.path.append("lib")
+    from shop import prices
+    os.environ["SECRET"] = "known"
+    gross = spark.udf.register("gross", prices.gross)
+    shutil.rmtree("lib")  # as on another machine
+    units = F.udf(lambda: open(SparkFiles.get("unit.txt")).read() + open("data/unit.txt").read())
+    print(*spark.range(1, 2).select(gross("id"), units()).first())
+    assert spark.range(1).select(F.udf(lambda: hash("a"), "long")()).first()[0] == hash("a")
+
+    spark.range(2).write.format("delta").mode("append").save("source")
+    stream = spark.readStream.format("delta").load("source").where(F.rand(7) < 2)
+    stream = stream.withColumn("u", F.udf(lambda: uuid.uuid4().hex)()).dropDuplicates(["u"])
+    counts = stream.groupBy(F.expr("gross(id)").alias("price")).count()
+    writer = counts.writeStream.outputMode("update").option("checkpointLocation", "checkpoint")
+    writer = writer.foreachBatch(lambda batch, _: print(sorted(map(tuple, batch.collect()))))
+    writer.trigger(availableNow=True).start().awaitTermination()
+"""
+
+
+@pytest.mark.long
+def test_udfs_take_the_modules_of_their_script_to_a_stream(cluster: Weir, tmp_path: Path) -> None:
+    weir, flags = Weir(tmp_path, cluster.lake, cluster.env), ("--files", "data/unit.txt")
+    write(tmp_path, MODULES)
+    assert run(weir, WITH_MODULES, *flags) == "2 known krkr\n[('0 None', 1), ('2 None', 1)]\n"

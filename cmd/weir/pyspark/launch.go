@@ -38,9 +38,6 @@ type order struct {
 	DAG          *fallback         `json:"dag"`
 }
 
-// sparkRequirement matches the lines of a requirements file that would replace the client.
-const sparkRequirement = `(?mi)^(pyspark([-_](client|connect))?|delta[-_]spark)([ \[<=>~!;@].*)?\n`
-
 // launch replaces this process by Python, so that the script has its terminal, its signals and its exit code.
 func launch(cmd *cobra.Command, args []string, o order, requirements string) (err error) {
 	o.Client, o.Delta = udf.PySparkVersion, "delta-spark==4.4.0"
@@ -55,8 +52,7 @@ func launch(cmd *cobra.Command, args []string, o order, requirements string) (er
 		return fmt.Errorf("a PySpark script needs Python: install python3, or name an interpreter with --python: %w", err)
 	}
 	if !complete {
-		o.Requirements = regexp.MustCompile(sparkRequirement).ReplaceAllString(requirements, "") +
-			udf.PySparkRequirements + "\nimportlib-metadata"
+		o.Requirements = udf.WithPySpark(requirements) + "\nimportlib-metadata"
 	}
 	text, err := json.Marshal(o)
 	if err != nil {
@@ -68,6 +64,9 @@ func launch(cmd *cobra.Command, args []string, o order, requirements string) (er
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(dir, "order.json"), text, 0o600); err != nil {
+		return err
+	}
+	if err := os.Setenv("PYTHONHASHSEED", "0"); err != nil { // as spark-submit does
 		return err
 	}
 	err = syscall.Exec(python, append([]string{python, "-u", dir}, args...), os.Environ())

@@ -26,7 +26,7 @@ LONGEST_TRACEBACK = 16_000
 @contextlib.contextmanager
 def loading(declaration: dict[str, Any]) -> Iterator[None]:
     """Reports any error as the reason why a function cannot run."""
-    name, folder = declaration["name"], declaration.get("folder", "")
+    name, folder = declaration.get("pyspark", declaration)["name"], declaration.get("folder", "")
     try:
         yield
     except Failed as error:

@@ -6,16 +6,20 @@ import base64
 import decimal
 import inspect
 import itertools
+import json
+import math
 import pickle
 import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
 from pyspark.sql import conversion, types
 from pyspark.sql.pandas.types import from_arrow_type
 
+from . import script
 from .errors import Failed, Mismatch
 from .values import EXACT
 
@@ -31,7 +35,14 @@ class UDF:
                 f"comes from Python {described['python']}, and {sys.executable} is {here}: "
                 "run the script with that version, or name another interpreter in WEIR_PYTHON_INTERPRETER"
             )
-        self.function, self.returns = pickle.loads(base64.b64decode(described["pickle"]))
+        script.enter(described)
+        try:
+            self.function, self.returns = pickle.loads(base64.b64decode(described["pickle"]))
+        except ModuleNotFoundError as error:
+            raise Failed(
+                f"cannot be loaded: {error}: start the script with weir run, which sends its own modules, "
+                "and list packages in the project's requirements.txt"
+            ) from None
         self.method, self.form, self.iterates = KINDS[described["eval_type"]]
         self.result = result
         self.type = result.value_type if self.method in (UDF.map_groups, UDF.map_batches) else result  # of returns
@@ -142,6 +153,8 @@ class UDF:
         )
 
     def to_table(self, rows: pa.StructArray) -> Any:
+        if self.form == PANDAS and self.method is UDF.map_groups:  # as in Spark, integers with nulls become floats
+            return pd.concat(map(self.to_column, rows.flatten(), rows.type.names), axis=1, keys=rows.type.names)
         table = self.to_column(rows, "rows", frames=True)
         if self.form == PANDAS:
             return table
@@ -222,9 +235,9 @@ def or_null(value: Any, t: Any) -> Any:
     if type(value).__module__ == "numpy":
         raise Mismatch(f"it returned NumPy's {type(value).__name__}: convert it with tolist()")
     if isinstance(t, types.StringType):
-        plain = isinstance(value, (float, decimal.Decimal)) and (value == 0 or 1e-3 <= abs(float(value)) < 1e7)
-        if not plain and not isinstance(value, (str, int)):  # Spark gives Java's text of it
-            raise Mismatch(f"it returned the {type(value).__name__} {value!r:.100}: convert it with str()")
+        return java_text(value)
+    elif isinstance(t, types.BinaryType):
+        return value.encode() if isinstance(value, str) else value if isinstance(value, (bytes, bytearray)) else None
     elif isinstance(t, types.BooleanType):
         return value if isinstance(value, bool) else None
     elif isinstance(t, types.IntegralType):
@@ -234,12 +247,29 @@ def or_null(value: Any, t: Any) -> Any:
         return EXACT.quantize(value, decimal.Decimal(1).scaleb(-t.scale)) if type(value) is decimal.Decimal else None
     elif isinstance(t, types.FractionalType):
         return value if isinstance(value, float) else None
-    elif isinstance(t, types.ArrayType) and isinstance(value, (list, tuple)):
-        return [or_null(v, t.elementType) for v in value]
-    elif isinstance(t, types.MapType) and isinstance(value, dict):
+    elif isinstance(t, types.ArrayType):
+        return [or_null(v, t.elementType) for v in value] if isinstance(value, (list, tuple, bytes)) else None
+    elif isinstance(t, types.MapType):
+        if not isinstance(value, dict):
+            return None
         return {or_null(k, t.keyType): or_null(v, t.valueType) for k, v in value.items()}
     elif isinstance(t, types.StructType):
         if not isinstance(value, (list, tuple)):
             value = map((value if isinstance(value, dict) else vars(value)).get, t.names)
         return tuple(or_null(v, field.dataType) for v, field in zip(value, t.fields, strict=True))
     return value
+
+
+def java_text(value: Any) -> str:
+    """Returns what Java prints for a result, unless that has an address or depends on the order of a hash table."""
+    if value is None or isinstance(value, bool):
+        return json.dumps(value)
+    if isinstance(value, float):
+        if value == 0 or 1e-3 <= abs(value) < 1e7 or not math.isfinite(value):
+            return json.dumps(value)
+        return np.format_float_scientific(value, trim="0", exp_digits=1).replace("+", "").upper()
+    if isinstance(value, (str, int, decimal.Decimal)):
+        return str(value)
+    if isinstance(value, list):
+        return f"[{', '.join(map(java_text, value))}]"
+    raise Mismatch(f"it returned the {type(value).__name__} {value!r:.100}: convert it with str()")

@@ -28,9 +28,10 @@ def main() -> None:
         from . import load
 
         load.client(order["client"])  # while the server starts
-        from . import classic
+        from . import classic, udfs
 
         classic.install(server.address(), order["conf"], dag_file.rule_out)
+        udfs.install()
     except (Exception, SystemExit):
         dag_file.test()
         raise
