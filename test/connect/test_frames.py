@@ -214,6 +214,12 @@ def test_many_rows_keep_their_order(spark: SparkSession) -> None:
     assert [row.col for row in elements.collect()] == [2, 0, 1] * 5000
 
 
+def test_generated_keys_depend_only_on_the_rows(spark: SparkSession) -> None:
+    for key in functions.monotonically_increasing_id(), functions.row_number().over(Window.orderBy(functions.lit(1))):
+        up, down = (numbers.distinct().withColumn("key", key) for numbers in (spark.range(99), spark.range(98, -1, -1)))
+        assert rows(up) == rows(down)
+
+
 SUBMITTED = """
 from pyspark.sql import SparkSession
 d = SparkSession.builder.getOrCreate().sql("SELECT 1 AS k, CAST(NULL AS string) AS s, 'a' AS t")

@@ -143,17 +143,19 @@ func (d *dataset) add(outputs ...output) {
 			continue
 		}
 		o.x = replaceWindows(o.x, nil, d.breakTies)
-		numbers := slices.ContainsFunc(o.tree.Windows, numbersInput)
-		if d.order != nil && numbers {
-			d.wrapSorted()
-		}
-		d.prepare(o.x)
-		o.columns[0].home, o.columns[0].value = d.block, o.x
-		d.block.computes, d.block.windows = true, d.block.windows || o.tree.Windows != nil
-		if numbers { // before another window can change the order of the rows
-			d.wrap()
+		if slices.ContainsFunc(o.tree.Windows, numbersInput) {
+			d.number(o)
+		} else {
+			d.define(o)
 		}
 	}
+}
+
+// define makes the block the home of an output with one value for each row.
+func (d *dataset) define(o output) {
+	d.prepare(o.x)
+	o.columns[0].home, o.columns[0].value = d.block, o.x
+	d.block.computes, d.block.windows = true, d.block.windows || o.tree.Windows != nil
 }
 
 // close lists outputs in the block whether or not they are read, and wraps it.

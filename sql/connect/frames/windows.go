@@ -43,13 +43,61 @@ func numbersInput(window *resolve.Column) bool {
 	return window.Def.(*resolve.WindowCall).Syntax.Over == nil
 }
 
+// number is define for an output with such a function.
+func (d *dataset) number(o output) {
+	if settled := d.settledOrder(); settled != nil {
+		order := d.order
+		d.order = settled
+		d.wrapSorted()
+		if order == nil {
+			d.order = nil
+		}
+	}
+	d.define(o)
+	d.wrap() // before another window can change the order of the rows
+}
+
 // arrival returns a sort key for the order in which the rows arrive.
 func (d *dataset) arrival() *syntax.Order {
-	order := d.order
-	d.order = nil
-	number := d.compute(as(call("monotonically_increasing_id"), "arrival"))
-	d.order = order
-	return &syntax.Order{X: number.ref()}
+	o := d.scope().output(as(call("monotonically_increasing_id"), "arrival"), nil)
+	d.define(o)
+	d.wrap()
+	return &syntax.Order{X: o.columns[0].ref()}
+}
+
+// settledOrder returns an order in which the rows get the same numbers in each action, or nil if they arrive in one.
+// Scripts write a table with generated keys, and then join it to look them up.
+func (d *dataset) settledOrder() []*syntax.Order {
+	isWindowed := func(c named) bool { return c.value != nil && shuffles(c.value) }
+	if d.streaming || d.order == nil && !shuffles(d.block.Select) && !slices.ContainsFunc(d.columns, isWindowed) {
+		return nil
+	}
+	order := slices.Clone(d.order)
+	for _, c := range d.columns {
+		if c.Type.Ordered() && !c.Type.IsVoid() {
+			order = append(order, &syntax.Order{X: c.ref()})
+		}
+	}
+	return order
+}
+
+// shuffles reports whether SQL loses the order of its input, and gives the rows no other.
+func shuffles(root syntax.Node) (found bool) {
+	syntax.Walk(root, func(n syntax.Node) bool {
+		switch n := n.(type) {
+		case *syntax.Query:
+			return n.OrderBy == nil
+		case *syntax.SetOp: // The inputs of a union follow each other.
+			found = found || n.Op != "UNION" || !n.All
+			return false
+		case *syntax.Select:
+			found = found || n.Distinct || n.GroupBy != nil
+		case *syntax.Join, *syntax.Window:
+			found = true
+		}
+		return !found
+	})
+	return found
 }
 
 var positionalWindows = []string{"row_number", "ntile", "lag", "lead"}
@@ -88,6 +136,9 @@ func (d *dataset) breakTies(x syntax.Expr) syntax.Expr {
 		return x
 	}
 	ties := d.order
+	if !sorts && w.PartitionBy == nil {
+		ties = d.settledOrder()
+	}
 	if ties == nil {
 		ties = []*syntax.Order{d.arrival()}
 	}
