@@ -2,6 +2,7 @@
 """The fixtures of the tests of Spark Connect."""
 
 import os
+import signal
 import socket
 import sys
 import time
@@ -14,6 +15,7 @@ from pyspark.sql.connect.session import SparkSession
 
 os.environ.update(TZ="UTC", SPARK_CONNECT_MODE_ENABLED="1")
 time.tzset()
+signal.signal(signal.SIGINT, signal.default_int_handler)  # the children of a background job would ignore it
 
 
 def pytest_itemcollected(item: pytest.Function) -> None:

@@ -100,6 +100,7 @@ def test_classic_session(weir: Weir) -> None:
     assert run(weir, script, "--", "--env", "a b", start="") == "__main__ ['job.py', '--env', 'a b'] shop False\ntrue\n"
 
 
+@pytest.mark.long
 def test_pandas_loads_on_demand(weir: Weir) -> None:
     script = """
         import sys
@@ -132,6 +133,7 @@ def test_options(weir: Weir) -> None:
     assert run(weir, script, *options.split(), *inert.split()) == "117 file x,y script job.py\n"
 
 
+@pytest.mark.long
 def test_zone_and_ansi(weir: Weir) -> None:
     script = """print(*spark.sql("select hour(timestamp_seconds(0)), cast('a' as int)").first())"""
     weir.env["TZ"] = "Asia/Tokyo"
@@ -158,6 +160,7 @@ def test_missing_things_raise_at_once(weir: Weir) -> None:
     assert run(weir, script) == "missing\n" * 6
 
 
+@pytest.mark.long
 def test_table_exists_as_in_old_scripts(weir: Weir) -> None:
     weir.run("sql", "create table shop.orders as select 1 as n")
     script = """
@@ -196,6 +199,7 @@ def test_refused_flags(weir: Weir) -> None:
         assert message in weir.run("run", *args.split(), fails=True)
 
 
+@pytest.mark.long
 def test_traceback(weir: Weir) -> None:
     first = f'Traceback (most recent call last):\n  File "{weir.folder}/job.py", line 3'
     assert first in run(weir, "1 / 0", fails=True)
@@ -208,9 +212,10 @@ def test_traceback(weir: Weir) -> None:
         ("os.kill(os.getpid(), signal.SIGTERM)", 143),
         ("os.kill(os.getpid(), signal.SIGKILL)", -signal.SIGKILL),
         ("os.kill(server, signal.SIGKILL); spark.range(1).collect()", 1),
-        ("try: os.killpg(0, signal.SIGINT); signal.pause()\nexcept KeyboardInterrupt: spark.range(1).collect()", 0),
+        ("try:\n os.killpg(0, signal.SIGINT)\n while 1: pass\nexcept KeyboardInterrupt: spark.range(1).count()", 0),
     ],
 )
+@pytest.mark.long
 def test_nothing_outlives_a_script(weir: Weir, ending: str, code: int) -> None:
     script = "import os, signal\nprint('server', server := signal.getsignal(signal.SIGTERM).__self__.process.pid)\n"
     write(weir.folder, {"job.py": SESSION + script + ending})
@@ -236,6 +241,7 @@ DAGS = {
 
 
 @pytest.mark.parametrize("file", DAGS)
+@pytest.mark.long
 def test_task_has_the_settings_of_its_project(weir: Weir, file: str) -> None:
     project = "project: shop\ndialect: spark\nansi: false\ntime_zone: Asia/Tokyo\n"
     write(weir.folder, {"dags/" + file: DAGS[file], "dags/job.py": SESSION + SETTINGS, "weir.yaml": project})
