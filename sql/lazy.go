@@ -84,6 +84,9 @@ func (s *Session) Trim(ctx context.Context) error {
 	return s.db.ForgetFiles()
 }
 
+// DropSnapshot frees what read_files keeps for a value of its option snapshot.
+func (s *Session) DropSnapshot(name string) { s.external.DropSnapshot(name) }
+
 // statelessVerbs begin the statements, beside queries, that leave nothing in the session which Release would lose.
 var statelessVerbs = []string{
 	"(", "SHOW", "DESCRIBE", "DESC", "INSERT", "UPDATE", "DELETE", "MERGE", "TRUNCATE", "COPY", "ALTER", "DROP",

@@ -28,6 +28,7 @@ type frameCache struct {
 	planID *int64             // nil unless it is a DataFrame
 	byName bool               // only cacheTable has asked for it, so it ends with its view
 	paths  []string           // that the DataFrame loads
+	names  []string           // of the objects that it needs
 
 	rows  *frames.Source // nil until it is filled
 	drop  func()
@@ -223,6 +224,7 @@ func (r *request) fillCache(c *frameCache, q *syntax.Query) error {
 	if c.rows != nil {
 		return nil
 	}
+	c.names = namesIn(q)
 	q, reads, err := readCaches(r, q)
 	if err != nil || c.rows != nil { // The view of a cached DataFrame has its key twice.
 		return err
@@ -252,8 +254,14 @@ func folderKey(location string) string {
 func (r *request) invalidate(location string) {
 	folder := folderKey(location)
 	for _, c := range r.views.caches {
-		if slices.ContainsFunc(c.reads, func(read string) bool { return strings.HasPrefix(read, folder) }) {
-			c.release()
+		if !slices.ContainsFunc(c.reads, func(read string) bool { return strings.HasPrefix(read, folder) }) {
+			continue
+		}
+		c.release()
+		for _, name := range c.names { // Its readers list their files again.
+			if id, ok := strings.CutPrefix(name, snapshotPrefix); ok {
+				r.sql.DropSnapshot(id)
+			}
 		}
 	}
 }

@@ -25,6 +25,9 @@ type (
 // collectedTag begins the tag of a request that lists plan ids, after blanks.
 const collectedTag = "weir.collected"
 
+// snapshotPrefix begins the name of a DataFrame's list of files.
+const snapshotPrefix = ownPrefix + "snapshot "
+
 // trimEvery is the number of requests after which the engine forgets the tables and files that it has read.
 const trimEvery = 1000
 
@@ -65,6 +68,10 @@ func namesIn(tree syntax.Node) (names []string) {
 			name = n.Alias.Name.Name
 		case *syntax.Call:
 			name = n.Name.String()
+		case *syntax.NamedArg:
+			if id, ok := n.Value.(*syntax.Literal); ok && n.Name.Name == "snapshot" {
+				name = snapshotPrefix + id.Value
+			}
 		}
 		if hasAnyPrefix(name, ownPrefix, "udf_") {
 			names = append(names, name)

@@ -34,7 +34,8 @@ func (r *request) read(m *wire.DataSource, plan *wire.RelationCommon) (*frames.S
 		return r.readDelta(paths, m.Schema, o)
 	case "parquet", "csv", "json", "text":
 		if plan != nil && plan.PlanID != nil {
-			o["snapshot"] = strconv.FormatInt(*plan.PlanID, 10)
+			engine, id := r.sql, strconv.FormatInt(*plan.PlanID, 10)
+			o["snapshot"], r.lifetimes.objects[snapshotPrefix+id] = id, func() { engine.DropSnapshot(id) }
 		}
 		return r.readFiles(format, paths, m.Schema, o)
 	case "jdbc":

@@ -160,3 +160,21 @@ def test_a_session_keeps_only_what_the_script_can_still_use(weir: Weir) -> None:
             spark.conf.set("my.key", "a")
         assert files("files/*") == 0
         assert rows(query) == [(16,)]
+
+
+def test_a_list_of_files_ends_with_its_last_reader(spark: Any, weir: Weir) -> None:
+    def count() -> int:
+        gc.collect()
+        return spark.sql(f"SELECT * FROM read_files('{folder}', {options})").count()
+
+    folder = weir.folder / "lines"
+    folder.mkdir()
+    (folder / "a").write_text("a")
+    frame = spark.read.text(str(folder))
+    options = f"reader => 'spark', format => 'text', snapshot => '{frame._plan._plan_id}'"
+    frame.createTempView("v")
+    del frame
+    (folder / "b").write_text("b")
+    assert count() == 1
+    spark.catalog.dropTempView("v")
+    assert count() == 2

@@ -43,6 +43,16 @@ type fileSnapshot struct{ listing, files int }
 // ForgetSnapshots lets the readers with the option snapshot find new files.
 func (e *Reader) ForgetSnapshots() { clear(e.histories) }
 
+// DropSnapshot frees a snapshot that no query names any more.
+func (e *Reader) DropSnapshot(name string) {
+	for key, h := range e.histories {
+		delete(h.snapshots, name)
+		if len(h.snapshots) == 0 {
+			delete(e.histories, key)
+		}
+	}
+}
+
 // keep returns the files of a snapshot. If that is new or has lost a file, it becomes all the listed files.
 func (h *fileHistory) keep(name string, listed []sparkFile) (kept []sparkFile) {
 	h.listings++
