@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // This file lets the nodes of a changed query run under the names of old ones, and so with their state.
@@ -86,7 +87,11 @@ func (c *continuation) adopt(n, was *plan.Node) *plan.Node {
 	if aggregates && n.Mode == plan.Append {
 		return c.adoptWindows(n, op, was)
 	}
-	if plan.Fingerprint(n.Op) != plan.Fingerprint(was.Op) {
+	does, did := plan.Fingerprint(n.Op), plan.Fingerprint(was.Op)
+	if aggregates && n.Inputs[0].Mode == plan.Append {
+		does, did = udf.WithoutPickles(does), udf.WithoutPickles(did)
+	}
+	if does != did {
 		return nil
 	}
 	var inputs []*plan.Node

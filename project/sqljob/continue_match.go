@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // This file finds the predecessors of the nodes and the columns of a changed query.
@@ -65,6 +66,9 @@ func (known origins) value(e *expr.Expr, in *plan.Node) string {
 	}
 	own := *e
 	own.Args = nil
+	if in.Mode == plan.Append { // a retraction needs the code that has computed its row
+		own.Op = udf.WithoutPickles(e.Op)
+	}
 	for _, a := range e.Args {
 		own.Args = append(own.Args, plan.Col(known.value(a, in)))
 	}

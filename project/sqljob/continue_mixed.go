@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // This file finds the columns of a continued output whose earlier and later values come from different expressions.
@@ -97,7 +98,7 @@ func (f formulas) of(e *expr.Expr) (all []string) {
 	case len(e.Args) == 0:
 		return []string{e.Format()}
 	}
-	return f.call(e.Op, e.Args...)
+	return f.call(udf.WithoutPickles(e.Op), e.Args...)
 }
 
 func (f formulas) call(op string, args ...*expr.Expr) []string {

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/sql/optimize"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // The files lower*.go turn the typed tree of package resolve into logical nodes, clause by clause.
@@ -293,7 +294,7 @@ func (s *block) extend(at syntax.Node, values ...*expr.Expr) []string {
 		case known[key] != "" && !e.Volatile():
 			names[i] = known[key]
 		default:
-			names[i] = plan.NewName(text, taken)
+			names[i] = plan.NewName(udf.WithoutPickles(text), taken)
 			known[key], taken = names[i], append(taken, names[i])
 			added = append(added, plan.Column{Name: names[i], Value: plan.Formatted(e)})
 		}

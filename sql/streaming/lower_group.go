@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/sql/resolve"
+	"github.com/weirstream/weir/sql/udf"
 )
 
 // MaxGroupingSets bounds the sets of ROLLUP, CUBE and GROUPING SETS, each of which gets a copy of every row.
@@ -62,7 +63,7 @@ func (s *selection) group() {
 		results[i] = s.resultOf(a, mapped(calls[i], func(c plan.Call) string {
 			text := plan.Fingerprint(plan.Aggregate{Calls: []plan.Call{c}}) + s.declaredTypes(plan.Exprs(c)...)
 			if names[text] == "" {
-				c.Name = plan.NewName(c.Signature(), taken)
+				c.Name = plan.NewName(udf.WithoutPickles(c.Signature()), taken)
 				c.Filter = plan.Chain("and", slices.Concat(counted, plan.Operands("and", c.Filter))...)
 				names[text], taken, op.Calls = c.Name, append(taken, c.Name), append(op.Calls, c)
 			}

@@ -66,13 +66,13 @@ func (p *PySpark) stem() string {
 	return pySparkPrefix + strings.ToLower(regexp.MustCompile(`\W`).ReplaceAllString(p.Name, ""))
 }
 
-// WithoutPickle returns an expr.Expr's Op without the version of the UDF of PySpark that it may call. A pickle has line
-// numbers, paths and random ids, so the version changes although the function does not.
-func WithoutPickle(op string) string {
-	if strings.HasPrefix(op, "fn:"+pySparkPrefix) {
-		op, _, _ = strings.Cut(op, "#")
+// WithoutPickles returns the text of an expression without the versions of the UDFs of PySpark that it calls. A pickle
+// has line numbers, paths and random ids, so the version changes although the function does not.
+func WithoutPickles(text string) string {
+	if !strings.Contains(text, pySparkPrefix) {
+		return text
 	}
-	return op
+	return regexp.MustCompile(`(pyspark\.\w*)#[0-9a-f]{16}`).ReplaceAllString(text, "$1")
 }
 
 func (p *PySpark) aggregates() bool { return ShapeOf(p.EvalType) != RowToValue }

@@ -170,3 +170,37 @@ def test_udfs_take_the_modules_of_their_script_to_a_stream(cluster: Weir, tmp_pa
     weir, flags = Weir(tmp_path, cluster.lake, cluster.env), ("--files", "data/unit.txt")
     write(tmp_path, MODULES)
     assert run(weir, WITH_MODULES, *flags) == "2 known krkr\n[('0 None', 1), ('2 None', 1)]\n"
+    write(tmp_path, MODULES | {"lib/shop/rates.py": "RATE = 3"})  # the state outlasts a change of the code
+    assert run(weir, "\n" + WITH_MODULES, *flags) == "3 known krkr\n[('0 None', 2), ('3 None', 1)]\n"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "mode, query, last",
+    [
+        ("complete", lambda s, f: s.groupBy(f("id")).agg(F.sum(f("id"))), [(1, 2), (2, 2), (100, 100)]),
+        ("update", lambda s, f: s.groupBy("id").count().select("id", f("count")), [(1, 2), (2, 1), (100, 1)]),
+        ("append", lambda s, f: s.select(f("id")).distinct(), [(100,), (2,)]),
+        (
+            "append",
+            lambda s, f: (
+                s.select(f("id").alias("k"), F.timestamp_seconds(f("id")).alias("t"))
+                .withWatermark("t", "5 seconds")
+                .groupBy("k", F.window("t", "10 seconds"))
+                .count()
+                .drop("window")
+            ),
+            [(1, 2), (2, 1)],
+        ),
+    ],
+)
+def test_state_outlasts_a_pickle(streaming: SparkSession, tmp_path: Path, mode: str, query: Any, last: Any) -> None:
+    """A pickle has line numbers, paths and the order of sets, so it can differ although the function does not."""
+    source, batches = str(tmp_path / "source"), []
+    for ids in [1], [1, 2, 100]:
+        streaming.createDataFrame([(n,) for n in ids], "id long").write.format("delta").mode("append").save(source)
+        stream = query(streaming.readStream.format("delta").load(source), F.udf(lambda n, _=ids: n, "long"))
+        writer = stream.writeStream.outputMode(mode).option("checkpointLocation", str(tmp_path / "checkpoint"))
+        writer = writer.foreachBatch(lambda batch, _: batches.append(rows(batch)))
+        writer.trigger(availableNow=True).start().awaitTermination()
+    assert sorted(batches[-1]) == sorted(last)
