@@ -70,6 +70,31 @@ def once(writer: Any, folder: Path) -> None:
     writer.option("checkpointLocation", str(folder / unique())).trigger(availableNow=True).start().awaitTermination()
 
 
+@pytest.mark.long
+def test_a_tombstone_is_null(streaming: Any, cluster: Weir, tmp_path: Path) -> None:
+    topic = unique()
+    for name in (topic, topic + "_changes"):
+        cluster.run("topic", "create", name, "--partitions", "1")
+    (tmp_path / f"{topic}.sql").write_text(f"""
+        CREATE TABLE changes (k STRING, v STRING)
+        WITH ('connector' = 'kafka', 'topic' = '{topic}_changes', 'format' = 'debezium-json');
+        CREATE TABLE latest (k STRING PRIMARY KEY NOT ENFORCED, v BINARY)
+        WITH ('connector' = 'upsert-kafka', 'topic' = '{topic}', 'key.format' = 'raw', 'value.format' = 'raw',
+              'value.fields-include' = 'EXCEPT_KEY');
+        INSERT INTO latest SELECT k, unhex(v) FROM changes;
+    """)
+    job = cluster.run("run", tmp_path / f"{topic}.sql").split()[0]
+    records = streaming.readStream.format("kafka").option("subscribe", topic).load()
+    with in_memory(records.selectExpr("hex(value)")) as news:
+        cluster.run("topic", "write", topic, "--key-separator", ":", stdin="empty:")
+        assert news() == [("",)]
+        for op, side, value in ("c", "after", "FF00"), ("d", "before", None):
+            change = {"op": op, side: {"k": "a", "v": "FF00"}}
+            cluster.run("topic", "write", topic + "_changes", stdin=json.dumps(change))
+            assert eventually("the record", news) == [(value,)]
+    cluster.run("cancel", job)
+
+
 def test_totals_of_a_topic(streaming: Any, cluster: Weir) -> None:
     topic = unique()
     cluster.run("topic", "create", topic, "--partitions", "1")
