@@ -108,7 +108,11 @@ func (all *queries) nextBatch(ctx context.Context, m *wire.NextBatch) (*wire.Que
 	}
 	offer, err := q.offer(ctx)
 	if err != nil {
-		q.Stop(err)
+		if ctx.Err() != nil && !errors.Is(context.Cause(ctx), errAbandoned) {
+			q.Stop(nil) // the script has ended, or has interrupted its operations
+		} else {
+			q.Stop(err)
+		}
 		return nil, err
 	}
 	text, err := json.Marshal(offer)

@@ -65,6 +65,13 @@ def stream(streaming: Any, tmp_path: Path) -> Stream:
     return numbers
 
 
+def test_a_cancelled_wait_for_a_batch_is_no_failure(stream: Stream) -> None:
+    query = stream.start()
+    query.processAllAvailable()
+    assert stream.spark.interruptAll()  # as the end of a script does
+    assert query.awaitTermination(PATIENCE) and query.exception() is None
+
+
 @pytest.mark.long
 def test_a_stream_is_a_job_that_writes_exactly_once(stream: Stream, cluster: Weir) -> None:
     target = str(cluster.lake / "queries_once")
