@@ -199,6 +199,35 @@ def test_refused_flags(weir: Weir) -> None:
         assert message in weir.run("run", *args.split(), fails=True)
 
 
+def test_agg_and_to_json_as_under_spark_submit(weir: Weir) -> None:
+    script = """
+        names = "price volume qty amount fare tip tax total cost".split()
+        frame = spark.range(1).selectExpr(*("1 AS " + name for name in names))
+        for count in (4, 9):
+            print(*(name[4:-1] for name in frame.agg(dict.fromkeys(names[:count], "max")).columns))
+        texts = spark.range(2).toJSON()
+        print(*texts.collect(), *texts.take(1), texts.first(), texts.count())
+    """
+    assert run(weir, script).splitlines() == [
+        "volume amount price qty",
+        "price total amount cost qty tip volume fare tax",
+        '{"id":0} {"id":1} {"id":0} {"id":0} 2',
+    ]
+
+
+def test_actions_after_the_main_thread(weir: Weir) -> None:
+    script = """
+        import atexit, threading
+        def late():
+            threading.main_thread().join()
+            print(spark.range(2).count())
+        print(spark.range(1).count())
+        threading.Thread(target=late).start()
+        atexit.register(lambda: print(spark.range(3).count()))
+    """
+    assert run(weir, script).split() == ["1", "2", "3"]
+
+
 @pytest.mark.long
 def test_traceback(weir: Weir) -> None:
     first = f'Traceback (most recent call last):\n  File "{weir.folder}/job.py", line 3'

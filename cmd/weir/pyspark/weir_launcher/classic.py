@@ -44,6 +44,7 @@ def configure_sessions(address: str, conf: dict[str, str], on_session: Callable[
         init_session(self, connection, *args, **options)
         if connection == address:
             self.client.set_retry_policies([])  # a private server never comes back
+            self.client.disable_reattachable_execute()  # its thread pool refuses work once the main thread has ended
         self.conf._set_all(conf, silent=True)
 
     def new_conf(self: Any, loadDefaults: bool = True) -> None:

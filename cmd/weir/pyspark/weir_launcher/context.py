@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import SimpleNamespace
 from typing import Any
 
@@ -35,6 +35,28 @@ class RDD(Partial):
 
     def getNumPartitions(self) -> int:
         return 1
+
+
+class StringRDD(RDD):
+    """The result of toJSON, for which the client has a DataFrame of one column."""
+
+    def __init__(self, frame: Any) -> None:
+        super().__init__(frame)
+        self._frame, self.count = frame, frame.count
+
+    def toLocalIterator(self, prefetchPartitions: bool = False) -> Iterator[str]:
+        return (text for (text,) in self._frame.toLocalIterator())
+
+    def collect(self) -> list[str]:
+        return list(self.toLocalIterator())
+
+    def take(self, num: int) -> list[str]:
+        return [text for (text,) in self._frame.take(num)]
+
+    def first(self) -> str:
+        if found := self.take(1):
+            return found[0]
+        raise ValueError("RDD is empty")
 
 
 class HadoopConfiguration(Partial):

@@ -1,17 +1,21 @@
 """Restores the results of spark-submit where the client's plans would give others."""
 
 import inspect
+import struct
 from typing import Any
 
 from pyspark.sql.connect import functions
 from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.group import GroupedData
 
+from .context import StringRDD
+
 AGGREGATES = {"mean": "avg", "average": "avg", "std": "stddev", "size": "count"}
 
 
 def install() -> None:
     fill, aggregate, of_numbers = DataFrame.fillna, GroupedData.agg, GroupedData._numeric_agg
+    to_json = DataFrame.toJSON
 
     def fillna(self: Any, value: Any, subset: Any = None) -> Any:
         frame = fill(self, value, subset)
@@ -22,7 +26,8 @@ def install() -> None:
 
     def agg(self: Any, *exprs: Any) -> Any:
         if len(exprs) == 1 and isinstance(exprs[0], dict):
-            exprs = ({column: AGGREGATES.get(name.lower(), name) for column, name in exprs[0].items()},)
+            names = exprs[0]
+            exprs = ({key: AGGREGATES.get(names[key].lower(), names[key]) for key in in_jvm_order(list(names))},)
         return aggregate(self, *exprs)
 
     def agg_all(self: Any, *exprs: Any) -> Any:
@@ -35,8 +40,37 @@ def install() -> None:
 
     GroupedData._numeric_agg = of_any_case
     DataFrame.fillna, GroupedData.agg, DataFrame.agg = fillna, agg, agg_all
+    DataFrame.toJSON = lambda self: StringRDD(to_json(self))
     for name in ("fillna", "dropna", "replace"):
         setattr(DataFrame, name, with_empty_subset(getattr(DataFrame, name)))
+
+
+def in_jvm_order(keys: list[str]) -> list[str]:
+    """A dictionary reaches Spark as a Java HashMap, then a Scala Map. Beyond four keys, that is a hash trie."""
+    keys = sorted(keys, key=lambda key: (java_hash(key) ^ java_hash(key) >> 16) % 16)
+    return keys if len(keys) <= 4 else in_trie_order(keys, 0)
+
+
+def in_trie_order(keys: list[str], shift: int) -> list[str]:
+    """A node has a slot for each value of five bits. Keys that are alone in theirs come first."""
+    if len(keys) <= 1 or shift >= 32:
+        return keys
+    slots = [[key for key in keys if (scala_hash(key) >> shift) % 32 == slot] for slot in range(32)]
+    slots.sort(key=lambda slot: len(slot) > 1)
+    return [key for slot in slots for key in in_trie_order(slot, shift + 5)]
+
+
+def java_hash(text: str) -> int:
+    code = 0
+    for (unit,) in struct.iter_unpack(">H", text.encode("utf-16-be")):
+        code = (31 * code + unit) % 2**32
+    return code
+
+
+def scala_hash(text: str) -> int:
+    code = (-511 * java_hash(text) - 1) % 2**32
+    code = 17 * (code ^ code >> 14) % 2**32
+    return code ^ code >> 10
 
 
 def with_empty_subset(method: Any) -> Any:
