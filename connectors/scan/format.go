@@ -53,14 +53,21 @@ func objectOrFormatted[T any](s *Scan, value func(*T) []byte) objectOf[T] {
 
 // recordObject returns the objectOf of records that may have a key.
 func recordObject(s *Scan) objectOf[spec.Record] {
+	other := formatted(s, valueOrKey)
+	object := func(r *spec.Record) ([]byte, error) {
+		if s.isNull(r) {
+			return append(jsoncodec.AppendName([]byte{'{'}, s.Format.Fields[0].Name), "null}"...), nil
+		}
+		return other(r)
+	}
 	if s.KeyFormat == nil {
-		return formatted(s, valueOrKey)
+		return object
 	}
 	keyInValue := s.keyInValue()
 	return func(r *spec.Record) (value []byte, err error) {
 		value, key := []byte("{}"), []byte("{}")
 		if r.Value != nil || r.Change != dataflow.Delete {
-			if value, err = convert(s.Format, r.Value); err != nil || keyInValue {
+			if value, err = object(r); err != nil || keyInValue {
 				return value, err
 			}
 		}

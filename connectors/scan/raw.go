@@ -3,6 +3,7 @@ package scan
 import (
 	"slices"
 
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
 )
@@ -18,12 +19,20 @@ func (d *decoder[T]) rawColumn() int {
 	at := -1
 	for i, f := range d.schema.Fields {
 		if raw := s.Format.Fields[0]; f.Name == raw.Name && f.Type.Kind == column.KindBinary && f.Type.Equal(raw.Type) {
+			if s.Input.NullValues && !f.Nullable {
+				return -1
+			}
 			at = i
 		} else if d.optional == nil || !d.optional[i] || !f.Nullable || f.Name == record.Rest {
 			return -1
 		}
 	}
 	return at
+}
+
+// isNull reports whether the raw column of a record is null.
+func (s *Scan) isNull(r *spec.Record) bool {
+	return r.Value == nil && s.Input.NullValues && s.Format != nil && s.Format.Name == record.Raw
 }
 
 func (d *decoder[T]) copyRaw(records []T, at int) decoded {
@@ -38,7 +47,11 @@ func (d *decoder[T]) copyRaw(records []T, at int) decoded {
 		}
 		v.Data, v.Offsets = make([]byte, 0, size), slices.Grow(v.Offsets, len(records))
 		for i := range records {
-			v.AppendBytes(valueOrKey(d.record(&records[i])))
+			if r := d.record(&records[i]); d.scan.isNull(r) {
+				v.AppendNull()
+			} else {
+				v.AppendBytes(valueOrKey(r))
+			}
 		}
 	}
 	batch.Len = len(records)

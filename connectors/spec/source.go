@@ -124,6 +124,8 @@ type Input struct {
 
 	// Deletes says that the source yields deletes with these options.
 	Deletes bool
+	// NullValues says that the format raw reads a Record without a value as null, and not as no bytes.
+	NullValues bool
 	// ChangeFields are the fields that the source adds to each record if it reads the change log of a table.
 	ChangeFields []string
 	// Identity are the fields that are the same in all changes of a row, and that its delete has too.

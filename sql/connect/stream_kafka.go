@@ -32,13 +32,10 @@ func kafkaStream(o ioOptions) (*streamSource, error) {
 		fields: fixedFields("`key` BINARY, value BINARY, topic STRING, `partition` INT, `offset` BIGINT, " +
 			"`timestamp` TIMESTAMP, timestampType INT"),
 		columns: "`key` BINARY METADATA FROM 'key_bytes', value BINARY, topic STRING METADATA, `partition` INT METADATA, " +
-			"`offset` BIGINT METADATA, `timestamp` TIMESTAMP METADATA, value_text STRING METADATA FROM 'value'",
-		options: kafkaOptions(o),
+			"`offset` BIGINT METADATA, `timestamp` TIMESTAMP METADATA, timestampType AS 0",
+		options: kafkaOptions(o), query: "TABLE records",
 	}
-	// The format raw reads a tombstone as no bytes. Only the metadata tells it from an empty value.
-	s.query = "SELECT `key`, IF(value_text IS NULL, NULL, value) AS value, topic, `partition`, `offset`, `timestamp`, " +
-		"0 AS timestampType"
-	s.options["topic"], s.options["topic_pattern"], s.options["tombstones"] = topics, pattern, "emit"
+	s.options["topic"], s.options["topic_pattern"], s.options["tombstones"] = topics, pattern, "nullify"
 	if strings.EqualFold(o.take("failOnDataLoss"), "false") {
 		s.options["properties.auto.offset.reset"] = "earliest"
 	}
@@ -46,9 +43,9 @@ func kafkaStream(o ioOptions) (*streamSource, error) {
 	if headers {
 		s.fields = append(s.fields, fixedFields("headers ARRAY<STRUCT<`key`: STRING, value: BINARY>>")...)
 		s.columns += ", header_map MAP<STRING, BINARY> METADATA"
-		s.query += ", IF(size(header_map) > 0, map_entries(header_map), NULL) AS headers"
+		s.query = "SELECT * EXCEPT (header_map), IF(size(header_map) > 0, map_entries(header_map), NULL) AS headers " +
+			"FROM records"
 	}
-	s.query += " FROM records"
 	o.discard(csvOnlyOptions + `minOffsetsPerTrigger maxTriggerDelay minPartitions maxRecordsPerPartition groupIdPrefix
 		kafkaConsumer.pollTimeoutMs fetchOffset.numRetries fetchOffset.retryIntervalMs checkpointLocation group.id`)
 	return s, cmp.Or(err, setKafkaStart(s.options, o), o.refuseRest("a stream from Kafka"))

@@ -76,7 +76,8 @@ var sourceOptions = []spec.Option{
 	{Name: "end_offsets", Type: spec.List, Doc: "For `end: specific`: the offsets before which reading ends."},
 	{Name: "discovery_interval", Type: spec.Duration, AllowZero: true, Default: defaultDiscovery.String(), Doc: "The longest time between searches for new partitions. `0s` means never."},
 	{Name: "commit_offsets", Type: spec.Boolean, Default: "true", Doc: "Commits the offsets of each checkpoint to the consumer group."},
-	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit"}, Doc: "Makes a null value a bad record, dropped or an empty record, and not a delete."},
+	{Name: "tombstones", Type: spec.Choice, Choices: []string{"bad", "drop", "emit", "nullify"},
+		Doc: "Makes a null value a bad record, dropped or an empty record, and not a delete. `nullify` is `emit` with a null for SQL's format `raw`."},
 	{Name: "null_keys", Type: spec.Choice, Choices: []string{"allow", "bad"}, Default: "allow", Doc: "Whether a record without a key is a bad record."},
 	{Name: "max_record_bytes", Type: spec.Size, Min: 1, Default: "16MiB", Doc: "A larger record is a bad record."},
 	{Name: "buffer_bytes", Type: spec.Size, Min: 1 << 10, Default: "32MiB", Doc: "How much a subtask fetches ahead."},
@@ -100,7 +101,11 @@ func checkTopic(name string) error { return kafka.To(name).Err }
 func declareSource(in *spec.Input) {
 	option.DeclareBody(in)
 	in.Deletes = !in.Values.Has("tombstones")
+	in.NullValues = in.Values.Text("tombstones") == "nullify"
 	declareFormats(in)
+	if in.NullValues && in.Avro {
+		in.Fail("tombstones", "nullify does not work with Avro: use emit")
+	}
 	for col, name := range in.Values.Entries(spec.MetadataOption) {
 		if slices.Contains([]string{"key", "key_bytes", "topic"}, name) {
 			in.Identity = append(in.Identity, col)
