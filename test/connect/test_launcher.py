@@ -324,3 +324,12 @@ def test_installs_the_client(weir: Weir) -> None:
     script = "import delta, iniconfig, mine\nprint(spark.range(mine.N).count())"
     assert run(weir, script, "--python", "own/bin/python") == "2\n"
     assert not list(weir.folder.glob("cache/**/*.jar"))
+
+
+def test_only_samples_with_a_seed_warn(weir: Weir) -> None:
+    script = """
+        import warnings
+        warnings.filterwarnings("error", ".*a seed")
+        spark.range(9).sample(True, 0.5).randomSplit([1, 2], seed=7)
+    """
+    assert "randomSplit: a seed chooses other rows" in run(weir, script, fails=True)

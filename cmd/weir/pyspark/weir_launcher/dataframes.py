@@ -2,6 +2,7 @@
 
 import inspect
 import struct
+import warnings
 from typing import Any
 
 from pyspark.sql.connect import functions
@@ -43,6 +44,8 @@ def install() -> None:
     DataFrame.toJSON = lambda self: StringRDD(to_json(self))
     for name in ("fillna", "dropna", "replace"):
         setattr(DataFrame, name, with_empty_subset(getattr(DataFrame, name)))
+    for name in ("sample", "sampleBy", "randomSplit"):
+        setattr(DataFrame, name, with_seed_warning(getattr(DataFrame, name)))
 
 
 def in_jvm_order(keys: list[str]) -> list[str]:
@@ -84,5 +87,16 @@ def with_empty_subset(method: Any) -> Any:
         if needed is None:
             needed = given.get("how") == "all"
         return self.filter("false") if needed > 0 else self
+
+    return call
+
+
+def with_seed_warning(method: Any) -> Any:
+    """The server cannot warn: the client draws a seed if the script gives none. No other argument is an int."""
+
+    def call(self: Any, *args: Any, **options: Any) -> Any:
+        if any(type(value) is int for value in (*args, *options.values())):
+            warnings.warn(f"{method.__name__}: a seed chooses other rows in Weir than in Spark", stacklevel=2)
+        return method(self, *args, **options)
 
     return call
