@@ -150,6 +150,8 @@ MISTAKES = {
     "t.join(u, 'id')": "UNRESOLVED_USING_COLUMN_FOR_JOIN",
     "t.union(u)": "NUM_COLUMNS_MISMATCH",
     "t.withColumn('n', F.sum('id'))": "MISSING_GROUP_BY",
+    "t.select(F.row_number().over(W.partitionBy('k')))": "WINDOW_FUNCTION_FRAME_NOT_ORDERED",
+    "t.select(F.rank().over(W.partitionBy('k')))": "WINDOW_FUNCTION_FRAME_NOT_ORDERED",
     "t.limit(-1)": "INVALID_LIMIT_LIKE_EXPRESSION.IS_NEGATIVE",
     "nested.select(nested.e.dropFields('a', 'b'))": "DATATYPE_MISMATCH.CANNOT_DROP_ALL_FIELDS",
 }

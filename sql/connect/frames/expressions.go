@@ -204,6 +204,9 @@ func (s *scope) window(m *wire.Window) syntax.Expr {
 	if !ok || function.Over != nil {
 		mistake("UNSUPPORTED_EXPR_FOR_WINDOW", "over must directly follow an aggregate or a window function")
 	}
+	if len(m.OrderSpec) == 0 && needsOrder(function) {
+		mistake("WINDOW_FUNCTION_FRAME_NOT_ORDERED", "%s needs an ordered window: add orderBy to it", function.Name)
+	}
 	w := &syntax.Window{PartitionBy: s.exprs(m.PartitionSpec)}
 	for _, o := range m.OrderSpec {
 		w.OrderBy = append(w.OrderBy, s.sortOrder(o))

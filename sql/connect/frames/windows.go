@@ -100,7 +100,15 @@ func shuffles(root syntax.Node) (found bool) {
 	return found
 }
 
-var positionalWindows = []string{"row_number", "ntile", "lag", "lead"}
+var (
+	positionalWindows = []string{"row_number", "ntile", "lag", "lead"}
+	rankingWindows    = []string{"rank", "dense_rank", "percent_rank", "cume_dist", "nth_value"}
+)
+
+// needsOrder reports whether Spark refuses a function over a window without an order.
+func needsOrder(c *syntax.Call) bool {
+	return column.ContainsFold(positionalWindows, c.Name.String()) || column.ContainsFold(rankingWindows, c.Name.String())
+}
 
 // breakTies gives the order of the rows to a window function that depends on it, because DuckDB's sort is not stable.
 //
