@@ -81,7 +81,10 @@ func (r *request) command(c *wire.Command) (*wire.ExecutePlanResponse, error) {
 func (r *request) evaluate(root *wire.Relation) (a answer, err error) {
 	switch delta := extension[wire.DeltaRelation](root.Extension); {
 	case root.ShowString != nil:
-		a.batch, err = r.show(root.ShowString)
+		a.batch, err = r.show(root.ShowString, display.text)
+	case root.HTMLString != nil:
+		m := root.HTMLString
+		a.batch, err = r.show(&wire.ShowString{Input: m.Input, NumRows: m.NumRows, Truncate: m.Truncate}, display.html)
 	case root.Catalog != nil:
 		a.batch, err = r.catalogCall(root.Catalog)
 	case delta != nil && changesTable(delta):

@@ -218,7 +218,7 @@ func (r *request) batchSource(relation string) (*frames.Source, error) {
 func (q *streamingQuery) drawBatch(r *request, offer *batchOffer) error {
 	show := q.console
 	show.Input = q.batch.frame()
-	drawn, err := r.show(&show)
+	drawn, err := r.show(&show, display.text)
 	if err == nil {
 		rule := strings.Repeat("-", 43)
 		offer.Text = fmt.Sprintf("%s\nBatch: %d\n%[1]s\n%[3]s", rule, offer.ID, drawn.Columns[0].Value(0))

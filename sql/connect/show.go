@@ -2,6 +2,7 @@ package connect
 
 import (
 	"fmt"
+	"html"
 	"math"
 	"strconv"
 	"strings"
@@ -17,8 +18,8 @@ import (
 	"github.com/weirstream/weir/sql/internal/sqltext"
 )
 
-// show is DataFrame.show. Its answer is one string.
-func (r *request) show(m *wire.ShowString) (*column.Batch, error) {
+// show is DataFrame.show, and the table in a notebook. Its answer is one string.
+func (r *request) show(m *wire.ShowString, draw func(display, *column.Batch) string) (*column.Batch, error) {
 	f, err := r.batchFrame(m.Input)
 	if err != nil {
 		return nil, err
@@ -39,7 +40,7 @@ func (r *request) show(m *wire.ShowString) (*column.Batch, error) {
 		return nil, err
 	}
 	b := column.NewBatch(column.NewSchema(column.Field{Name: "show_string", Type: column.Of(column.KindString)}))
-	b.Columns[0].AppendString(display{limit, int(m.Truncate), m.Vertical, r.sql.TimeZone()}.draw(rows))
+	b.Columns[0].AppendString(draw(display{limit, int(m.Truncate), m.Vertical, r.sql.TimeZone()}, rows))
 	b.Len = 1
 	return b, nil
 }
@@ -57,7 +58,8 @@ const minColumnWidth = 3
 var controlEscaper = strings.NewReplacer(
 	"\n", `\n`, "\r", `\r`, "\t", `\t`, "\f", `\f`, "\b", `\b`, "\v", `\v`, "\a", `\a`)
 
-func (d display) draw(b *column.Batch) string {
+// cells returns the names of the columns, and then the rows.
+func (d display) cells(b *column.Batch) [][]string {
 	values := spark.Display{Zone: spark.NewLocalTime(d.zone), Pretty: true}
 	lines := make([][]string, 1+min(b.Len, d.limit))
 	for k, f := range b.Schema.Fields {
@@ -67,21 +69,50 @@ func (d display) draw(b *column.Batch) string {
 			lines[i+1] = append(lines[i+1], d.shorten(cell))
 		}
 	}
+	return lines
+}
+
+func (d display) text(b *column.Batch) string {
+	lines := d.cells(b)
 	var out strings.Builder
 	if d.vertical {
 		drawRecords(&out, lines[0], lines[1:])
 	} else {
 		drawGrid(&out, lines, d.truncate > 0)
 	}
-	switch {
-	case d.vertical && len(lines) == 1:
-		out.WriteString("(0 rows)")
-	case b.Len > d.limit && d.limit == 1:
-		out.WriteString("only showing top 1 row")
-	case b.Len > d.limit:
-		fmt.Fprintf(&out, "only showing top %d rows", d.limit)
+	if d.vertical && len(lines) == 1 {
+		return "(0 rows)"
+	}
+	return out.String() + d.footer(b.Len)
+}
+
+func (d display) html(b *column.Batch) string {
+	var out strings.Builder
+	out.WriteString("<table border='1'>\n")
+	tag := "th"
+	for _, line := range d.cells(b) {
+		out.WriteString("<tr>")
+		for _, cell := range line {
+			fmt.Fprintf(&out, "<%s>%s</%s>", tag, html.EscapeString(cell), tag)
+		}
+		out.WriteString("</tr>\n")
+		tag = "td"
+	}
+	out.WriteString("</table>\n")
+	if footer := d.footer(b.Len); footer != "" {
+		out.WriteString(footer + "\n")
 	}
 	return out.String()
+}
+
+func (d display) footer(rows int) string {
+	switch {
+	case rows <= d.limit:
+		return ""
+	case d.limit == 1:
+		return "only showing top 1 row"
+	}
+	return fmt.Sprintf("only showing top %d rows", d.limit)
 }
 
 // shorten counts UTF-16 units, as Java does.

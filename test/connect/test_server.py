@@ -102,6 +102,15 @@ def test_show(spark: SparkSession) -> None:
     assert spark.range(5)._show_string(1, vertical=True) == "-RECORD 0--\n id  | 0   \nonly showing top 1 row"
 
 
+def test_notebooks_get_html(spark: SparkSession) -> None:
+    spark.conf.set("spark.sql.repl.eagerEval.enabled", "true")
+    spark.conf.set("spark.sql.repl.eagerEval.maxNumRows", "1")
+    frame = spark.range(2).selectExpr("id", "'<b>' AS `a&b`")
+    table = "<table border='1'>\n<tr><th>id</th><th>a&amp;b</th></tr>\n<tr><td>0</td><td>&lt;b&gt;</td></tr>\n</table>"
+    assert frame._repr_html_() == table + "\nonly showing top 1 row\n"
+    assert frame.limit(1)._repr_html_() == table + "\n"
+
+
 def check_failures(session: SparkSession) -> None:
     for text, exception, condition in FAILURES:
         with pytest.raises(exception) as raised:

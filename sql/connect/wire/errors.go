@@ -66,7 +66,6 @@ var refusals = map[string]struct{ what, cure string }{
 	"ScalarScalaUDF":   {"functions in Scala", "write a Python UDF"},
 	"CollectMetrics":   {"observe", "compute the metrics with agg"},
 	"CoGroupMap":       {"cogroup", "join the DataFrames"},
-	"HTMLString":       {"DataFrames as HTML", "call show() or toPandas()"},
 	"RelationChanges":  {"changes()", "set the option readChangeFeed"},
 	"BucketBy":         {"bucketBy", "use partitionBy or clusterBy"},
 	"ForeachWriter":    {"foreach with the plain client", "start the script with weir run"},

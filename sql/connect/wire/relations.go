@@ -23,6 +23,7 @@ type Relation struct {
 	ToDF                          *ToDF                    `pb:"18"`
 	WithColumnsRenamed            *WithColumnsRenamed      `pb:"19"`
 	ShowString                    *ShowString              `pb:"20"`
+	HTMLString                    *HTMLString              `pb:"35"`
 	Drop                          *Drop                    `pb:"21"`
 	Tail                          *Limit                   `pb:"22"`
 	WithColumns                   *WithColumns             `pb:"23"`
@@ -57,7 +58,6 @@ type Relation struct {
 	CollectMetrics                       Refused `pb:"29"`
 	CoGroupMap                           Refused `pb:"32"`
 	ApplyInPandasWithState               Refused `pb:"34"`
-	HTMLString                           Refused `pb:"35"`
 	CommonInlineUserDefinedTableFunction Refused `pb:"38"`
 	AsOfJoin                             Refused `pb:"39"`
 	RelationChanges                      Refused `pb:"46"`
@@ -207,6 +207,11 @@ type (
 		NumRows  int32     `pb:"2"`
 		Truncate int32     `pb:"3"`
 		Vertical bool      `pb:"4"`
+	}
+	HTMLString struct {
+		Input    *Relation `pb:"1"`
+		NumRows  int32     `pb:"2"`
+		Truncate int32     `pb:"3"`
 	}
 	Hint struct {
 		Input      *Relation     `pb:"1"`
