@@ -234,6 +234,27 @@ def test_traceback(weir: Weir) -> None:
     assert first in run(weir, "1 / 0", fails=True)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("action", "lines"),
+    [
+        ("joined.show()", [7, 5]),
+        ("joined.write.parquet('out')", [7, 5]),
+        ("good.filter('absent').count()", [7]),
+        ("with spark: joined.count()", [7]),
+    ],
+)
+def test_traceback_names_the_wrong_transformation(weir: Weir, action: str, lines: list[int]) -> None:
+    script = f"""
+        good = spark.range(1)
+        bad = good.filter("absent > 0")
+        joined = good.join(bad.limit(1), "id")
+        {action}
+    """
+    places = [line for line in run(weir, script, fails=True).splitlines() if line.startswith("  File ")]
+    assert places == [f'  File "{weir.folder}/job.py", line {n}, in <module>' for n in lines]
+
+
 @pytest.mark.parametrize(
     ("ending", "code"),
     [

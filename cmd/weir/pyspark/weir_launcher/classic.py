@@ -15,7 +15,7 @@ from pyspark.sql.connect.dataframe import DataFrame
 from pyspark.sql.connect.readwriter import DataFrameReader
 from pyspark.sql.connect.session import SparkSession
 
-from . import dataframes
+from . import dataframes, tracebacks
 from .context import RDD, USE_SPARK, HadoopConfiguration, JavaSparkSession, SparkContext, SparkFiles, refusal
 
 LIBRARIES = {"pyspark.ml": "MLlib", "pyspark.mllib": "MLlib", "pyspark.streaming": "DStreams"}
@@ -31,6 +31,7 @@ def install(address: str, conf: dict[str, str], on_session: Callable[[], None]) 
     describe_early()
     dataframes.install()
     weir_batches.install()
+    tracebacks.install()  # after weir_batches, which replaces the constructor of plans
     sys.meta_path.insert(0, RefusedLibraries())
 
 
