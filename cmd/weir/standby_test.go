@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,13 +56,16 @@ errors: {retry: {times: 1, within: 10ms}, then: {files: %q}}
 	if err := json.Unmarshal([]byte(c.output("errors", "list", file, "-o", "json")), &all); err != nil {
 		t.Fatal(err)
 	}
-	if len(all) != 2 || all[1].Step != "server" || !strings.Contains(all[1].Reason, "no b here") || all[1].Offset != 2 || got["c"] != 1 || len(got) != 1 {
+	// A checkpoint may fall between any two rows, so b shares its request with a, with c, or with neither.
+	b := slices.IndexFunc(all, func(r flow.Refusal) bool { return r.Offset == 2 })
+	if b < 0 || all[b].Step != "server" || !strings.Contains(all[b].Reason, "no b here") || len(all) > 2 || len(all)+len(got) != 3 {
 		t.Fatalf("refused: %+v, arrived: %v", all, got)
 	}
 	mu.Lock()
 	mended = true
 	mu.Unlock()
-	if said := c.output("errors", "replay", file); said != "replayed: 2, pending: 0\n" || got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
+	if said := c.output("errors", "replay", file); said != fmt.Sprintf("replayed: %d, pending: 0\n", len(all)) ||
+		got["a"] != 1 || got["b"] != 1 || got["c"] != 1 {
 		t.Errorf("%s, arrived: %v", said, got)
 	}
 	for _, row := range [][]string{{"sku=b"}, {"source " + in + ":2"}} {
