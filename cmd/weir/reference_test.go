@@ -71,7 +71,8 @@ func checkDocumented(t *testing.T, list string, inCode, documented []string) {
 
 // notProduct are folders whose code users do not run.
 var notProduct = []string{
-	"bench", "deploy", "docs", "examples", "test/faults", "test/logic", "test/minicluster", "test/rig", "internal/testenv",
+	"bench", "deploy", "docs", "examples", "test/connect", "test/faults", "test/logic", "test/minicluster", "test/rig",
+	"internal/testenv",
 }
 
 func withoutCommentLines(text string) string {
