@@ -39,7 +39,7 @@ func sparkCluster(cmd *cobra.Command, o sql.Options, private bool) connect.Clust
 		}
 		return t.Client(api.Options{})
 	})
-	return func(token func() string) (lifecycle.Cluster, error) {
+	return func(token func() string) (connect.ClusterClient, error) {
 		client, err := newClient()
 		if private {
 			return streamCluster{o, func() *api.Client { return client }}, err
@@ -48,7 +48,7 @@ func sparkCluster(cmd *cobra.Command, o sql.Options, private bool) connect.Clust
 	}
 }
 
-// A streamCluster implements lifecycle.Cluster.
+// A streamCluster implements connect.ClusterClient.
 type streamCluster struct {
 	sql    sql.Options
 	client func() *api.Client

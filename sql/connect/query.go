@@ -7,13 +7,20 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/sql/connect/lifecycle"
 	"github.com/weirstream/weir/sql/connect/wire"
 )
 
 // Cluster returns the REST API for the holder of a token, which may be replaced while a stream runs.
-type Cluster func(token func() string) (lifecycle.Cluster, error)
+type Cluster func(token func() string) (ClusterClient, error)
+
+// A ClusterClient calls the REST API as one user.
+type ClusterClient interface {
+	lifecycle.Cluster
+	Me(ctx context.Context) (catalog.Person, error)
+}
 
 // endedQueriesKept bounds the queries that a script can still ask about after their end.
 const endedQueriesKept = 100

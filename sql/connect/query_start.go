@@ -103,10 +103,12 @@ func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Optio
 	if err := q.chooseSink(r, &m, options, o.Name); err != nil {
 		return o, err
 	}
-	if o.Cluster, err = r.server.Cluster(r.token); err != nil {
+	client, err := r.server.Cluster(r.token)
+	if err != nil {
 		return o, err
 	}
-	if err := q.locate(r, &o, options.take("checkpointLocation")); err != nil {
+	o.Cluster = client
+	if err := q.locate(r, client, &o, options.take("checkpointLocation")); err != nil {
 		return o, err
 	}
 	staging, err := r.jobLocation(o.Location.Path + "/" + o.Location.Staging())
@@ -151,7 +153,7 @@ func triggerInterval(m *wire.WriteStream) (time.Duration, error) {
 }
 
 // locate opens the checkpoint location. given may be empty.
-func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) (err error) {
+func (q *streamingQuery) locate(r *request, client ClusterClient, o *lifecycle.Options, given string) (err error) {
 	if root, _ := r.config.get(checkpointsSetting); given == "" && root != "" {
 		given = root + "/" + cmp.Or(o.Name, uuid.NewString())
 	}
@@ -162,7 +164,7 @@ func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) 
 			name, err = filepath.Base(at), r.mayCheckpointAt(at)
 		}
 	case slices.Contains([]string{foreachBatchSink, "console", "memory", "noop"}, q.sink):
-		at, err = r.temporaryCheckpoint(o)
+		at, err = r.temporaryCheckpoint(client, o)
 	default:
 		err = wire.Analysisf("CHECKPOINT_LOCATION_NOT_SPECIFIED",
 			"checkpointLocation must be specified: set that option, or %s", checkpointsSetting)
@@ -183,8 +185,8 @@ func (q *streamingQuery) locate(r *request, o *lifecycle.Options, given string) 
 }
 
 // temporaryCheckpoint returns a new location in the lake, and sets o.Discard.
-func (r *request) temporaryCheckpoint(o *lifecycle.Options) (string, error) {
-	who, err := o.Cluster.Me(r.ctx)
+func (r *request) temporaryCheckpoint(client ClusterClient, o *lifecycle.Options) (string, error) {
+	who, err := client.Me(r.ctx)
 	if err != nil {
 		return "", lifecycle.NeedsCluster(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/model"
@@ -16,8 +15,6 @@ import (
 
 // Cluster is the REST API, as one user. Its calls may overlap.
 type Cluster interface {
-	// Me returns that user.
-	Me(ctx context.Context) (catalog.Person, error)
 	// Submit compiles and starts an SQL job, and returns its id.
 	Submit(ctx context.Context, script string, r model.Request) (string, error)
 	// Job returns a job by its id, or the newest one of a pipeline.
