@@ -197,6 +197,8 @@ const (
 	markMicros  = 5_000 // watermarks of a channel leave at most so often
 )
 
+const defaultOverflow = 8 << 20
+
 func (c *Config) defaults() {
 	if c.Monotonic == nil {
 		c.Monotonic = func() int64 { return 0 }
@@ -205,5 +207,5 @@ func (c *Config) defaults() {
 	c.BatchRows = cmp.Or(c.BatchRows, 1024)
 	c.Window = cmp.Or(c.Window, channel.Initial())
 	c.MemoryBudget = cmp.Or(c.MemoryBudget, 64<<20)
-	c.Overflow = cmp.Or(c.Overflow, 8<<20)
+	c.Overflow = cmp.Or(c.Overflow, defaultOverflow)
 }

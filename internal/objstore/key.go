@@ -12,6 +12,8 @@ import (
 // it, in any driver, so that a folder can always be copied to another store.
 const tempDir = ".weir-tmp"
 
+const maxKeyBytes = 1024
+
 // ErrKey reports a key that no store takes; the message says why.
 var ErrKey = errors.New("bad key")
 
@@ -22,8 +24,8 @@ func CheckKey(key string) error {
 	switch {
 	case key == "":
 		return fmt.Errorf("objstore: %w: it is empty", ErrKey)
-	case len(key) > 1024:
-		return fmt.Errorf("objstore: %w %.40q...: %d bytes, at most 1024", ErrKey, key, len(key))
+	case len(key) > maxKeyBytes:
+		return fmt.Errorf("objstore: %w %.40q...: %d bytes, at most %d", ErrKey, key, len(key), maxKeyBytes)
 	case !utf8.ValidString(key):
 		return fmt.Errorf("objstore: %w %q: not UTF-8", ErrKey, key)
 	}

@@ -24,7 +24,9 @@ import (
 
 const pollEvery = 10 * time.Millisecond // a reader does not wake its caller when it finds nothing
 
-func (o *Options) readTimeout() time.Duration { return cmp.Or(o.ReadTimeout, 4*time.Second) }
+const defaultReadTimeout = 4 * time.Second
+
+func (o *Options) readTimeout() time.Duration { return cmp.Or(o.ReadTimeout, defaultReadTimeout) }
 
 // A sample is the input of one source.
 type sample struct {

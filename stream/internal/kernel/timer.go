@@ -221,6 +221,8 @@ func (t *table) loadTimers(p unsafe.Pointer, row []byte) ([]byte, error) {
 	return row, nil
 }
 
+const maxTimerNames = math.MaxUint16
+
 // intern returns the number of a timer name.
 func (t *table) intern(name string) uint16 {
 	for i, n := range *t.names {
@@ -228,8 +230,8 @@ func (t *table) intern(name string) uint16 {
 			return uint16(i)
 		}
 	}
-	if len(*t.names) > math.MaxUint16 {
-		panic(fmt.Sprintf("stream: more than %d names of timers, the last is %q: keep data in the state, not in timer names", math.MaxUint16, name))
+	if len(*t.names) > maxTimerNames {
+		panic(fmt.Sprintf("stream: more than %d names of timers, the last is %q: keep data in the state, not in timer names", maxTimerNames, name))
 	}
 	*t.names = append(*t.names, name)
 	return uint16(len(*t.names) - 1)
