@@ -9,14 +9,15 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
+	"github.com/weirstream/weir/flow"
 )
 
 const rewriteReference = "go test ./flow/flowjob -run Reference -rewrite"
 
-// The page of connector options agrees with the Specs.
+// The page of options agrees with the Specs and the steps.
 func TestReference(t *testing.T) {
 	const page = "docs/connectors/options.md"
-	want := optionsPage(builtin.Connectors())
+	want := optionsPage(builtin.Connectors()) + stepSections()
 	if rewriting() {
 		check(t, os.WriteFile("../../"+page, []byte(want), 0o644))
 	}
@@ -27,7 +28,7 @@ func TestReference(t *testing.T) {
 	}
 }
 
-const optionsIntroduction = `# Connector options
+const optionsIntroduction = `# Options of connectors and steps
 
 <!-- Generated from the connectors' Specs by TestReference in flow/flowjob. Do not edit. -->
 
@@ -44,14 +45,16 @@ source hands over columns without converting them to JSON.
 // pageOf returns the written page that describes a connector.
 func pageOf(connector string) string {
 	switch connector {
-	case "kafka", "delta", "files", "http", "postgres", "mysql":
+	case "kafka", "delta", "files", "http":
 		return connector + ".md"
+	case "postgres", "mysql":
+		return "databases.md"
 	case "webhook":
 		return "http.md"
 	case "tail", "syslog", "lines", "exec", "flume", "flume_kafka":
 		return "logs.md"
 	}
-	return "others.md"
+	return "README.md"
 }
 
 // optionsPage returns the abilities of all connectors, and then a section for each source and sink.
@@ -81,6 +84,16 @@ func optionsSection(name, role, tables string) string {
 	page := pageOf(name)
 	tables = strings.ReplaceAll(tables, "](#", "]("+page+"#")
 	return fmt.Sprintf("\n## %s %s\n\nSee its [behaviour and limits](%s).\n\n%s", name, role, page, tables)
+}
+
+// stepSections returns a section for each step of flows that has options.
+func stepSections() (sections string) {
+	for _, s := range flow.Steps() {
+		if len(s.Settings) > 0 {
+			sections += fmt.Sprintf("\n## %s step\n\nSee its [behaviour](../reference/flows.md#%[1]s).\n\n%s", s.Name, optionTable(s.Settings))
+		}
+	}
+	return sections
 }
 
 func code(text string) string {

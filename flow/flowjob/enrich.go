@@ -11,13 +11,13 @@ import (
 
 var enrichSettings = []Setting{
 	{Name: "by", Type: Text, Required: true, Doc: "the column whose value is looked up"},
-	{Name: "add", Type: Fields, Choices: typeNames, Required: true, Doc: "the columns that are added, with their types: {name: string, group: \"string?\"}. Where one does not end in ?, a row that finds none is refused"},
-	{Name: "table", Type: Text, Dataset: spec.LakeTable, Doc: "a Delta table to look it up in"},
-	{Name: "file", Type: Text, Doc: "a CSV, JSON Lines, Excel or Parquet file to look it up in"},
-	{Name: "url", Type: Text, Doc: "an address that answers with a JSON object; the value is sent as a parameter"},
-	{Name: "key", Type: Text, Doc: "the column of the table or file, or the parameter of the address, that has the value; as by by default"},
-	{Name: "keep", Type: Span, Doc: "how long an answer, or what was read, counts; 10m by default"},
-	{Name: "bearer", Type: Text, Secret: true, Doc: "a token for the address, \"${secret:NAME}\""},
+	{Name: "add", Type: Fields, Choices: typeNames, Required: true, Doc: "the columns to add, with their types; a row without a match is a bad record unless every type ends in ?"},
+	{Name: "table", Type: Text, Dataset: spec.LakeTable, Doc: "a Delta table to search"},
+	{Name: "file", Type: Text, Doc: "a CSV, JSON Lines, Excel or Parquet file to search"},
+	{Name: "url", Type: Text, Doc: "a service that answers a GET request with a JSON object; the value is sent as a query parameter"},
+	{Name: "key", Type: Text, Doc: "the column of the table or file, or the query parameter, that holds the value; by default the name of the column that is looked up"},
+	{Name: "keep", Type: Span, Doc: "how long an answer, or the loaded file or table, is cached; 10m by default"},
+	{Name: "bearer", Type: Text, Secret: true, Doc: "a bearer token for the service"},
 }
 
 // An enrich adds columns that it finds by the value of another.

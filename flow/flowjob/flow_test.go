@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,26 +15,15 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// The manual names every step with all its settings.
+// The manual describes every step. TestReference covers their options.
 func TestManualIsWhole(t *testing.T) {
-	const flows = "reference/flows.md"
-	names := func(page, name string, settings []flow.Setting) {
-		text, err := os.ReadFile("../../docs/" + page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		wanted := []string{name}
-		for _, s := range settings {
-			wanted = append(wanted, s.Name)
-		}
-		for _, word := range wanted {
-			if !strings.Contains(string(text), "`"+word+"`") {
-				t.Errorf("docs/%s does not mention `%s`", page, word)
-			}
-		}
-	}
+	const page = "docs/reference/flows.md"
+	text, err := os.ReadFile("../../" + page)
+	check(t, err)
 	for _, s := range flow.Steps() {
-		names(flows, s.Name, s.Settings)
+		if !regexp.MustCompile(`(?m)^### .*\b` + s.Name + `\b`).Match(text) {
+			t.Errorf("%s has no heading for the step %s", page, s.Name)
+		}
 	}
 }
 

@@ -10,12 +10,12 @@ import (
 )
 
 var scriptSettings = []Setting{
-	{Name: "command", Type: List, Doc: "the program and its arguments, such as [python3, /srv/score.py]. It reads a row a line, as JSON, and answers each by a line: an object, an array of several, null for none, or a text, why the row is refused"},
-	{Name: "wasm", Type: Text, Doc: "a WebAssembly module in place of a command, such as score.wasm: a WASI program, which goes with the flow and runs within its process. It sees no network, no files and no environment but what folder and env name"},
+	{Name: "command", Type: List, Doc: "the program and its arguments, such as [python3, /srv/score.py]; no shell interprets them"},
+	{Name: "wasm", Type: Text, Doc: "a WebAssembly module to run instead of a command, such as score.wasm"},
 	{Name: "fields", Type: Fields, Choices: typeNames, Required: true, Doc: "the fields of its answers with their types: {sku: string, score: double}"},
-	{Name: "folder", Type: Text, Doc: "where a command runs, / by default; which folder a module can read, as /, none by default"},
-	{Name: "env", Type: Block, Doc: "variables of a module's environment, such as {MODEL: \"small\"}"},
-	{Name: "timeout", Type: Span, Doc: "in which time an answer must come; 30s by default. Then it is killed and asked again"},
+	{Name: "folder", Type: Text, Doc: "the working directory of a command, / by default, or the directory that a module can read"},
+	{Name: "env", Type: Block, Doc: "environment variables of a module; a command inherits the environment of its node"},
+	{Name: "timeout", Type: Span, Doc: "the time allowed for one answer; 30s by default"},
 }
 
 // A script makes rows of what a program answers.

@@ -163,8 +163,8 @@ func (passing) demand(*demand) {}
 func (p passing) plan(s *step, in *shape) *shape { return in.with(s.node(p.op, in)) }
 
 var limitSettings = []Setting{
-	{Name: "rows", Type: Whole, Required: true, Doc: "how many rows go on"},
-	{Name: "per", Type: Span, Doc: "in which time; 1s by default"},
+	{Name: "rows", Type: Whole, Required: true, Doc: "how many rows pass in each period"},
+	{Name: "per", Type: Span, Doc: "the period; 1s by default"},
 }
 
 func readLimit(s *step) action {

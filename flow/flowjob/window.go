@@ -16,8 +16,8 @@ import (
 )
 
 var dedupeSettings = []Setting{
-	{Name: "by", Type: List, Required: true, Doc: "the columns that are alike in rows that came twice"},
-	{Name: "within", Type: Span, Required: true, Doc: "how long a row is remembered; one that comes later is new"},
+	{Name: "by", Type: List, Required: true, Doc: "the columns that are equal in duplicates"},
+	{Name: "within", Type: Span, Required: true, Doc: "how long a value is remembered, in event time; a later duplicate counts as new"},
 }
 
 type dedupe struct{ *Settings }
@@ -38,9 +38,9 @@ func (x dedupe) plan(s *step, in *shape) *shape {
 }
 
 var windowSettings = []Setting{
-	{Name: "every", Type: Span, Required: true, Doc: "how often there is a result, such as 1m"},
-	{Name: "over", Type: Span, Doc: "the time that a result covers; as long as every by default"},
-	{Name: "by", Type: List, Doc: "columns; each of their values has results of its own"},
+	{Name: "every", Type: Span, Required: true, Doc: "the interval between results, such as 1m"},
+	{Name: "over", Type: Span, Doc: "the time that each result covers, by default that interval; a longer time gives sliding windows"},
+	{Name: "by", Type: List, Doc: "the grouping columns"},
 	{Name: "select", Type: Fields, Required: true, Doc: "results, which are expressions over aggregates: {sales: count(), revenue: sum(price)}"},
 }
 

@@ -26,7 +26,7 @@ var sinkOptions = append([]spec.Option{
 	{Name: "key", Type: spec.Columns, Doc: "A primary or unique key, for an upsert. Within a checkpoint, the last row of a key wins."},
 	{Name: "match_columns", Type: spec.Boolean, Default: "false", Doc: "Inserts undeclared fields too, matching names without regard to case and underscores. Columns without a field get their defaults. Excludes `key`."},
 	{Name: "extra_fields", Type: spec.Choice, Choices: []string{"refuse", "ignore"}, Default: "refuse", Doc: "With `match_columns`: whether a field without a column makes a bad record."},
-	{Name: "statement", Type: spec.Choice, Choices: []string{"insert", "upsert", "insert_ignore", "update"}, Default: "insert", Doc: "With `match_columns`: [how a row is written](postgres.md#statements)."},
+	{Name: "statement", Type: spec.Choice, Choices: []string{"insert", "upsert", "insert_ignore", "update"}, Default: "insert", Doc: "With `match_columns`: [how a row is written](#statements)."},
 	{Name: "match_key", Type: spec.List, Doc: "The columns by which `statement` finds a row, in place of the primary key."},
 	spec.ChangesOption,
 	{Name: "columns", Internal: true}, // of rows that have no Go type
