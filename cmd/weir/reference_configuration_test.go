@@ -11,8 +11,8 @@ import (
 
 var connectionSettings = []entry{
 	{"kafka", "a Kafka client property, such as `bootstrap.servers` or `security.protocol`. `--kafka` sets `bootstrap.servers` of the connection `default`. See [Kafka](../connectors/kafka.md)."},
-	{"postgres", "a connection parameter, such as `host`, `dbname`, `user` or `password`. See [PostgreSQL](../connectors/postgres.md)."},
-	{"mysql", "a connection parameter, such as `host`, `database`, `user` or `password`. See [MySQL](../connectors/mysql.md)."},
+	{"postgres", "a connection parameter, such as `host`, `dbname`, `user` or `password`. See [PostgreSQL](../connectors/databases.md)."},
+	{"mysql", "a connection parameter, such as `host`, `database`, `user` or `password`. See [MySQL](../connectors/databases.md)."},
 }
 
 var alertSettings = []entry{

@@ -1,5 +1,5 @@
 // Package cost prices the requests that jobs make of an object store, and estimates them in advance.
-// docs/reference/cost.md is the manual.
+// docs/guides/pay.md is the manual.
 //
 // Concurrency: all functions are pure.
 //

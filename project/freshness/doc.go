@@ -1,5 +1,5 @@
 // Package freshness derives the checkpoint intervals of jobs from the freshness goals of their outputs.
-// docs/reference/cost.md is the manual.
+// docs/guides/pay.md is the manual.
 //
 // Concurrency: Solve is a pure function. Durability: none.
 package freshness

@@ -19,7 +19,7 @@ import (
 )
 
 // walkthroughs are the pages whose commands are run as printed.
-var walkthroughs = []string{"README.md", "docs/tutorial.md", "docs/guides/ingest.md", "docs/guides/build.md", "docs/guides/reprocess.md"}
+var walkthroughs = []string{"README.md", "docs/tutorial.md", "docs/guides/ingest.md", "docs/guides/build.md", "docs/guides/go-back.md"}
 
 // queries are the commands that a reader repeats until the result is there. The walkthroughs change nothing with them.
 var queries = []string{

@@ -1,4 +1,4 @@
-# docs/guides/kubernetes.md explains these values.
+# docs/guides/production.md explains these values.
 
 image: weir   # built from the same checkout as this chart; name it with its version in your registry
 pullPolicy: IfNotPresent

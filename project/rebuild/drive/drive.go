@@ -1,5 +1,5 @@
 // Package drive plans and carries out the rebuild of a project's tables through the REST API of a cluster. The
-// commands use it, and so does the job manager that leads. docs/reference/rebuild.md is the manual.
+// commands use it, and so does the job manager that leads. docs/reference/changes.md is the manual.
 //
 // Concurrency: a Driver may be used from any goroutine, and a Plan from one at a time. Durability: the project's
 // record has the steps that are not done, so any Driver can finish what another has begun.
