@@ -11,14 +11,40 @@ import (
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// What a job waits for is told once, until it is something else.
-func TestStatusTellsTrouble(t *testing.T) {
+func TestStatusPrintsOnlyChanges(t *testing.T) {
 	var out strings.Builder
-	s := daemon.NewStatus(&out)
-	for _, trouble := range []string{"in: the server does not let ann in", "in: the server does not let ann in", "in: away"} {
-		s.ShowJobs(time.Now(), []jobmanager.Info{{ID: "j", Pipeline: dataflow.Pipeline("bank"), Phase: fsm.Running, Trouble: trouble}}, nil)
-	}
-	if got := out.String(); strings.Count(got, "bank: in: the server does not let ann in\n") != 1 || !strings.Contains(got, "bank: in: away\n") {
-		t.Errorf("got %q", got)
+	s, started := daemon.NewStatus(&out), time.Unix(1000, 0)
+	old := jobmanager.Info{ID: "old", Pipeline: "old", Phase: fsm.Failed, Changed: started.Add(-time.Hour)}
+	for n, tt := range []struct {
+		phase                 fsm.Phase
+		epoch                 dataflow.Epoch
+		reason, trouble, want string
+	}{
+		{fsm.Created, 0, "", "", "bank has not started yet: see weir why bank\n"},
+		{fsm.Initializing, 0, "", "", ""},
+		{fsm.Running, 0, "", "", "bank is running\n"},
+		{fsm.Running, 1, "", "", ""},
+		{fsm.Restarting, 1, "", "", ""}, // as for a rescale
+		{fsm.Running, 1, "", "in: denied", "bank: in: denied\n"},
+		{fsm.Running, 1, "", "in: denied", ""},
+		{fsm.Running, 1, "", "in: away", "bank: in: away\n"},
+		{fsm.Restarting, 1, "full", "", "bank failed and is restarting: full\n"},
+		{fsm.Running, 1, "full", "", ""},
+		{fsm.Restarting, 1, "full", "", ""},
+		{fsm.Running, 2, "full", "", "bank is running\n"},
+		{fsm.Restarting, 2, "full", "", "bank failed and is restarting: full\n"},
+		{fsm.Failed, 2, "full", "", "bank has failed: full\n"},
+		{fsm.Failed, 2, "full", "", ""},
+	} {
+		var last fsm.EpochRecord
+		last.Epoch = tt.epoch
+		out.Reset()
+		s.ShowChanges(started, []jobmanager.Info{old, {
+			ID: "j", Pipeline: "bank", Phase: tt.phase, Reason: tt.reason, Trouble: tt.trouble, Changed: started,
+			Epochs: []fsm.EpochRecord{last},
+		}})
+		if out.String() != tt.want {
+			t.Errorf("step %d prints %q, want %q", n, out.String(), tt.want)
+		}
 	}
 }

@@ -150,7 +150,7 @@ func runJobManager(ctx context.Context, o managerOptions, out, stderr io.Writer)
 	}
 	defer stopProbes()
 	var logCopy io.Writer
-	if o.logFile == "" && !cli.IsTerminal(stderr) { // a terminal shows the status line instead
+	if o.logFile == "" && !cli.IsTerminal(stderr) { // a terminal shows the changes of jobs instead
 		logCopy = stderr
 	}
 	secrets := secret.New(o.secrets)
@@ -235,7 +235,7 @@ func (m *manager) watch(ctx context.Context, jm *node.JobManager, interrupted <-
 		}
 		c := jm.Leads()
 		if c != nil {
-			m.out.ShowJobs(started, m.out.Jobs(c.Jobs), nil)
+			m.out.ShowChanges(started, m.out.Jobs(c.Jobs))
 		}
 		select {
 		case <-tick.C:

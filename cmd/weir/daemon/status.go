@@ -3,25 +3,24 @@ package daemon
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/examples/retail/load"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
 
-// A Status shows the jobs of a weir dev.
+// A Status reports the changes and the errors of the jobs of a server.
 type Status struct {
 	// Adapt, if it is set, rewrites the failure of a job before it is shown.
 	Adapt func(job, message string) string
 
 	*cli.Progress
-	Out  io.Writer                 // where it tells
-	told map[dataflow.JobID]string // why each job last started again, or what it waits for
+	Out  io.Writer // where it tells
+	told map[dataflow.Pipeline]report
 
 	// The last result of Jobs.
 	jobs     []jobmanager.Info
@@ -29,9 +28,17 @@ type Status struct {
 	revision uint64
 }
 
+// A report is what a Status has last said of a pipeline.
+type report struct {
+	job     dataflow.JobID
+	text    string
+	failing bool
+	epoch   dataflow.Epoch // the newest at the last time that the text held
+}
+
 // NewStatus returns a Status that writes to out.
 func NewStatus(out io.Writer) *Status {
-	return &Status{Progress: cli.NewProgress(out, 5*time.Second), Out: out, told: map[dataflow.JobID]string{}}
+	return &Status{Progress: cli.NewProgress(out, 5*time.Second), Out: out, told: map[dataflow.Pipeline]report{}}
 }
 
 // Jobs returns the jobs of a job manager. While all are idle or have ended, they may be as they were 10 seconds ago.
@@ -43,36 +50,65 @@ func (s *Status) Jobs(m *jobmanager.Manager) []jobmanager.Info {
 	return s.jobs
 }
 
-// ShowJobs reports each new failure once, and updates the status line when it is due. feed may be nil.
-func (s *Status) ShowJobs(started time.Time, infos []jobmanager.Info, feed *load.Feed) {
-	now := time.Now()
+// ShowChanges prints a line for each job that has started, ended, failed or recovered. infos has the oldest job first.
+// Jobs that had ended or were suspended before started are left out.
+func (s *Status) ShowChanges(started time.Time, infos []jobmanager.Info) {
+	newest := map[dataflow.Pipeline]dataflow.JobID{}
 	for _, i := range infos {
-		if i.Phase == fsm.Restarting && i.Reason != "" && i.Reason != s.told[i.ID] {
-			s.told[i.ID] = i.Reason
-			s.tell(i.Pipeline, " failed and is restarting: "+i.Reason)
-		}
-		if i.Phase == fsm.Running && i.Trouble != "" && i.Trouble != s.told[i.ID] {
-			s.told[i.ID] = i.Trouble
-			s.tell(i.Pipeline, ": "+i.Trouble)
-		}
+		newest[i.Pipeline] = i.ID
 	}
-	if !s.Due(now) {
-		return
-	}
-	var parts []string
-	if n := feed.Total(); n > 0 {
-		parts = append(parts, fmt.Sprintf("loaded %s", cli.Short(n)))
-	}
+	maps.DeleteFunc(s.told, func(p dataflow.Pipeline, r report) bool { return newest[p] != r.job })
 	for _, i := range infos {
-		if !i.Phase.Terminal() {
-			parts = append(parts, jobStatus(i))
+		isOld := (i.Phase.Terminal() || i.Phase == fsm.Suspended) && i.Changed.Before(started)
+		if isOld || newest[i.Pipeline] != i.ID {
+			continue
+		}
+		last := s.told[i.Pipeline]
+		now := last.next(&i)
+		s.told[i.Pipeline] = now
+		if now.text != last.text {
+			s.tell(i.Pipeline, now.text)
 		}
 	}
-	if len(parts) == 0 { // a log would fill with empty lines
-		s.Wipe()
-		return
+}
+
+// slowStart is how long a job may wait for its start before that is reported.
+const slowStart = 10 * time.Second
+
+// next returns what is to be said of a job now. That is r itself while the job is between two states.
+func (r report) next(i *jobmanager.Info) report {
+	now := report{job: i.ID}
+	if n := len(i.Epochs); n > 0 {
+		now.epoch = i.Epochs[n-1].Epoch
 	}
-	s.Progress.Show(now, fmt.Sprintf("%4.0fs  %s", now.Sub(started).Seconds(), strings.Join(parts, "  |  ")))
+	switch {
+	case i.Phase == fsm.Restarting && i.Reason != "":
+		now.text, now.failing = " failed and is restarting: "+i.Reason, true
+	case i.Phase == fsm.Running && i.Trouble != "":
+		now.text, now.failing = ": "+i.Trouble, true
+	case i.Phase == fsm.Running && r.failing && now.epoch == r.epoch && !i.Idle():
+		return r // a job in a restart loop also runs for a moment
+	case i.Phase == fsm.Failed:
+		now.text = " has failed: " + i.Reason
+	case i.Phase == fsm.Running, i.Phase == fsm.Suspended, i.Phase.Terminal():
+		now.text = " is " + string(i.Phase)
+	case i.Phase == fsm.Created && time.Since(i.Changed) > slowStart:
+		now.text = " has not started yet: see weir why " + string(i.Pipeline)
+	default:
+		return r
+	}
+	return now
+}
+
+// ShowProgress shows how much the jobs have read, for a user who waits for their end.
+func (s *Status) ShowProgress(started time.Time, infos []jobmanager.Info) {
+	var rows int64
+	for _, i := range infos {
+		rows += jobmanager.TotalsOf(&i).In
+	}
+	if rows > 0 {
+		s.Show(time.Now(), fmt.Sprintf("%4.0fs  %s rows read", time.Since(started).Seconds(), cli.Short(rows)))
+	}
 }
 
 func (s *Status) tell(job dataflow.Pipeline, message string) {
@@ -80,31 +116,4 @@ func (s *Status) tell(job dataflow.Pipeline, message string) {
 		message = s.Adapt(string(job), message)
 	}
 	s.Linef("%s%s", job, message)
-}
-
-func jobStatus(i jobmanager.Info) string {
-	rate := jobmanager.TotalsOf(&i).InRate
-	text := fmt.Sprintf("%s %s/s", i.Pipeline, cli.Short(int64(rate)))
-	if i.Watermark != dataflow.MinTime && i.Watermark != dataflow.MaxTime && i.Watermark != 0 {
-		text += " wm " + time.UnixMicro(i.Watermark).UTC().Format("2006-01-02 15:04")
-	}
-	if n := len(i.Checkpoints); n > 0 {
-		c := i.Checkpoints[n-1]
-		if c.Duration == 0 && n > 1 {
-			c = i.Checkpoints[n-2]
-		}
-		text += fmt.Sprintf(" cp %d %dms", c.Epoch, c.Duration.Milliseconds())
-	}
-	for _, result := range i.Sinks {
-		if v, ok := strings.CutPrefix(result, "version "); ok {
-			text += " v" + v
-		}
-	}
-	if i.Idle() {
-		text += " (idle)"
-	}
-	if i.Phase != "running" {
-		text += " (" + string(i.Phase) + ")"
-	}
-	return text
 }

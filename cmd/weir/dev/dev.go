@@ -62,7 +62,7 @@ type devOptions struct {
 func Command() *cobra.Command {
 	var o devOptions
 	cmd := &cobra.Command{
-		Use: "dev [PROJECT | FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a development cluster with an embedded Kafka broker",
+		Use: "dev [PROJECT | FLOW.yaml | JOB.sql | PACK | FOLDER]...", Short: "Run a project or some jobs on this machine, with an embedded Kafka broker",
 		Long: `Runs a job manager and a task manager in this process, and the embedded Kafka broker in a child
 process. All data is kept in one folder. The flows, SQL jobs, packs and Go job folders on the command
 line are started as jobs.
@@ -70,6 +70,8 @@ line are started as jobs.
 In a project, or given its folder, it applies the project's environment dev, and does so again
 whenever a file is saved. It then also starts the SQL server, Spark Connect and the metastore. The
 servers take the ports 8081, 9092, 5433, 15002 and 9083, or others if those are not free.
+
+It prints changes and errors. weir status and the web console have the current figures.
 
 The first Ctrl-C stops every job with a checkpoint, and a second one exits immediately. The next
 start resumes the jobs from their checkpoints. Jobs on the command line resume with their current
@@ -425,14 +427,17 @@ func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
 	return built.Path, nil
 }
 
-// watch shows the status until the user or the end of the input stops it. It calls stopApplying before it suspends the jobs.
+// watch reports changes until the user or the end of the input stops it. It calls stopApplying before it suspends the jobs.
 func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApplying func()) error {
 	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	draining := false
 	for {
 		infos := d.out.Jobs(d.cluster.Jobs)
-		d.out.ShowJobs(d.started, infos, d.feed)
+		d.out.ShowChanges(d.started, infos)
+		if d.opts.untilDone {
+			d.out.ShowProgress(d.started, infos)
+		}
 		select {
 		case err := <-d.loaded:
 			if err != nil {

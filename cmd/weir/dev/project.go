@@ -90,6 +90,9 @@ func (d *dev) adapt(job, message string) string {
 // reloadEvery is the time between two looks at a project's files.
 const reloadEvery = 300 * time.Millisecond
 
+// slowApply is how long an apply takes before it says what it waits for.
+const slowApply = 30 * time.Second
+
 // A reloader applies a project to its weir dev whenever a file is saved.
 type reloader struct {
 	conn    *client.Conn
@@ -130,7 +133,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 	own := target.OfDev(d.running, d.opts.secrets)
 	own.Keys = cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}
 	r := &reloader{
-		conn:   &client.Conn{Target: own, Out: out, Progress: cli.NewProgress(out, 5*time.Second)},
+		conn:   &client.Conn{Target: own, Out: out, Progress: cli.NewProgress(out, slowApply)},
 		reader: source.ProjectReader{Params: map[string]string{}, Secrets: d.opts.secrets, SecretFile: d.opts.keys.Secret, Stderr: out}, out: out, warned: map[string]bool{}, workspace: d.workspace,
 	}
 	r.reader.Cluster = r.conn.Client
@@ -173,6 +176,7 @@ func fingerprint() string {
 }
 
 func (r *reloader) reload(ctx context.Context) {
+	r.conn.Progress.Hold(clock.Wall().Now())
 	err := r.apply(ctx)
 	r.workspace.Applied(err)
 	if err != nil && ctx.Err() == nil {
