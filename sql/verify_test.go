@@ -156,6 +156,10 @@ func TestVerifySaysWhyItCannot(t *testing.T) {
 		"CREATE MATERIALIZED VIEW v AS SELECT k FROM t MATCH_RECOGNIZE (ORDER BY ts MEASURES a.k AS k PATTERN (a) DEFINE a AS n > 0)": "MATCH_RECOGNIZE",
 	} {
 		o.check(s, situation{script: script, lines: []string{"a 1 1", "b 1 1"}, columns: "k", wrong: "''"}, []string{"'x'"}, Unverifiable, why)
+		v, err := s.Verify(t.Context(), "v", -1, &record{})
+		if rowsDiffer := why == "does not tell apart"; err != nil || v.Unsupported == rowsDiffer {
+			t.Errorf("%s: Unsupported is %t (%v)", why, v.Unsupported, err)
+		}
 	}
 }
 

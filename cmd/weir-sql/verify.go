@@ -30,13 +30,16 @@ func verifyCommand() *cobra.Command {
 	var kafka connections
 	var as cli.Format
 	cmd := &cobra.Command{
-		Use: "weir verify [VIEW]", Short: "Check materialized views against a batch computation of their queries",
-		Args: cobra.MaximumNArgs(1), SilenceUsage: true, SilenceErrors: true,
+		Use:   "weir verify [VIEW | JOB]",
+		Short: "Check materialized views against a batch computation of their queries",
+		Args:  cobra.MaximumNArgs(1), SilenceUsage: true, SilenceErrors: true,
 		Long: `Reads the inputs of a materialized view up to the positions that its last commit reflects, computes
 its query with DuckDB, and prints the rows that differ. It allows for bad records, late rows, open
 windows, floating-point rounding and ties.
 
-Without VIEW, it checks all views of the project or the lake, from the first to the last.
+Without an argument, it checks all views of the project or the lake, from the first to the last.
+With a job, it checks the views of that job. Both skip the views that no batch query can check, such
+as those with MATCH_RECOGNIZE, and say so. That is a failure only if all are skipped.
 
 The exit status is 0 if all rows are equal, 3 if some differ, otherwise 4 if a view cannot be
 verified, and 1 after any other error.`,
@@ -124,7 +127,12 @@ type verdicts struct {
 	w      io.Writer
 	asJSON bool
 	counts map[sql.Verdict]int
+
+	skipsUnsupported bool // the user has not named the views
 }
+
+// skipped stands in the text and the counts for the verdict of a view that is not supported.
+const skipped sql.Verdict = "skipped"
 
 // rows returns the output for the rows that differ.
 func (all *verdicts) rows() sql.Output {
@@ -136,6 +144,16 @@ func (all *verdicts) rows() sql.Output {
 
 func (all *verdicts) verifyView(cmd *cobra.Command, s *sql.Session, name string, version int64) error {
 	v, err := s.Verify(cmd.Context(), name, version, all.rows())
+	if errors.As(err, new(*sql.NoTableError)) {
+		views := target.Find(cmd, ".").TablesOfJob(cmd.Context(), name)
+		if views != nil && version >= 0 {
+			return fmt.Errorf("--version is a version of one view, and %s is a job: name %s",
+				name, strings.Join(views, " or "))
+		}
+		if views != nil {
+			return all.verifyAll(cmd, s, views)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -147,20 +165,29 @@ func (all *verdicts) verifyProject(cmd *cobra.Command, s *sql.Session) error {
 	if err != nil {
 		return err
 	}
+	return all.verifyAll(cmd, s, names)
+}
+
+func (all *verdicts) verifyAll(cmd *cobra.Command, s *sql.Session, names []string) error {
+	all.skipsUnsupported = true
 	if err := s.VerifyAll(cmd.Context(), names, all.rows(), all.add); err != nil || all.asJSON {
 		return err
 	}
-	_, err = fmt.Fprintf(all.w, "%d equal, %d different, %d not verified\n",
-		all.counts[sql.Equal], all.counts[sql.Different], all.counts[sql.Unverifiable])
+	_, err := fmt.Fprintf(all.w, "%d equal, %d different, %d not verified, %d skipped\n",
+		all.counts[sql.Equal], all.counts[sql.Different], all.counts[sql.Unverifiable], all.counts[skipped])
 	return err
 }
 
 func (all *verdicts) add(v sql.Verification) error {
-	all.counts[v.Verdict]++
+	verdict := v.Verdict
+	if v.Unsupported && all.skipsUnsupported {
+		verdict = skipped
+	}
+	all.counts[verdict]++
 	if all.asJSON {
 		return json.NewEncoder(all.w).Encode(v)
 	}
-	text := fmt.Sprintf("%s: version %d of %s", v.Verdict, v.Version, v.Name)
+	text := fmt.Sprintf("%s: version %d of %s", verdict, v.Version, v.Name)
 	switch {
 	case v.Version < 0: // it could not be opened
 		text = fmt.Sprintf("%s: %s", v.Verdict, v.Name)
@@ -184,7 +211,7 @@ func (all *verdicts) status() error {
 	switch {
 	case all.counts[sql.Different] > 0:
 		return exitStatus(3)
-	case all.counts[sql.Unverifiable] > 0:
+	case all.counts[sql.Unverifiable] > 0, all.counts[skipped] > 0 && all.counts[sql.Equal] == 0:
 		return exitStatus(4)
 	}
 	return nil

@@ -51,6 +51,7 @@ tasks:
 
 	f.answers(want, "SELECT * FROM gold.answer")
 	f.Weir("verify", "gold.answer")
+	shows(t, f.Weir("verify", "answer"), "of gold.answer has") // by its job
 	if out := f.Weir("verify"); !strings.Contains(out, "of silver.orders has") || !strings.Contains(out, " 0 different") {
 		t.Errorf("weir verify of the project prints:\n%s", out)
 	}

@@ -33,7 +33,7 @@ With --follow, weir itself prints the changes of a streaming query until it is i
 // VerifyCommand is a command of weir-sql's.
 func VerifyCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "verify [VIEW]", Short: "Check materialized views against a batch computation of their queries",
+		Use: "verify [VIEW | JOB]", Short: "Check materialized views against a batch computation of their queries",
 		DisableFlagParsing: true,
 		Long:               `Recomputes views in the separate program weir-sql. weir verify --help lists its flags.`,
 		Example:            `  weir verify gold.revenue`,

@@ -45,12 +45,22 @@ type Verification struct {
 	Differences int64    `json:"differences,omitempty"` // distinct rows that are missing or unexpected
 	Reason      string   `json:"reason,omitempty"`      // why it cannot be verified, or the versions that it mixes
 	Allowed     []string `json:"allowed,omitempty"`     // what it has allowed for
+
+	// Unsupported reports that the view is Unverifiable because of what it is, and not because something went wrong.
+	Unsupported bool `json:"unsupported,omitempty"`
 }
 
 // An obstacle is a reason why a view cannot be verified.
 type obstacle struct{ error }
 
 func cannot(format string, args ...any) error { return obstacle{fmt.Errorf(format, args...)} }
+
+// A limitation is the cause of an obstacle that every later version of the view will have too.
+type limitation struct{ error }
+
+func unsupported(format string, args ...any) error {
+	return obstacle{limitation{fmt.Errorf(format, args...)}}
+}
 
 // Verify recomputes a version of a materialized view from the inputs that it reflects, and gives the first rows that
 // differ to out. A negative version is the newest.
@@ -68,6 +78,7 @@ func (checker *Checker) Verify(
 	if why, ok := errors.AsType[obstacle](err); ok && ctx.Err() == nil &&
 		!errors.As(why.error, new(*catalog.DeniedError)) {
 		v.Verdict, v.Reason, err = Unverifiable, why.Error(), nil
+		v.Unsupported = errors.As(why.error, new(limitation))
 	} else if err != nil {
 		v.Verdict = Unverifiable
 	}
@@ -118,12 +129,12 @@ func (v *verifier) run(ctx context.Context, out result.Output) error {
 func (v *verifier) checkBatchForm() error {
 	switch {
 	case v.info.Continued:
-		return cannot("it has continued after a change, so its older rows come from an earlier query and from " +
+		return unsupported("it has continued after a change, so its older rows come from an earlier query and from " +
 			"records that cannot be replayed; the views that read its table can still be compared with it")
 	case v.Plan.TTL > 0:
-		return cannot("its job forgets state after a time to live of %v", v.Plan.TTL)
+		return unsupported("its job forgets state after a time to live of %v", v.Plan.TTL)
 	case v.behavior.Obstacle != "":
-		return cannot("%s", v.behavior.Obstacle)
+		return unsupported("%s", v.behavior.Obstacle)
 	}
 	return nil
 }
@@ -145,7 +156,7 @@ func (v *verifier) open(ctx context.Context) (err error) {
 	}
 	switch {
 	case v.View.Node == nil:
-		return cannot("it is refreshed in full by a batch query, which records no input positions")
+		return unsupported("it is refreshed in full by a batch query, which records no input positions")
 	case record == nil:
 		return cannot("its job has not committed a result yet")
 	}
@@ -176,6 +187,9 @@ func (v *verifier) load(ctx context.Context) error {
 			return cannot("the job reads %s in %d ways, and one position in it is needed", table, len(recorded))
 		}
 		in, err := v.read(ctx, v.Tables[at], scan, recorded[0])
+		if err != nil && external.DeltaName(scan) == nil && !replay.Readable(scan.Op.(plan.Scan).Source.Name) {
+			return unsupported("%s cannot be read as the job read it: %w", table, err)
+		}
 		if err != nil {
 			return cannot("%s cannot be read as the job read it: %w", table, err)
 		}
@@ -287,7 +301,7 @@ func (v *verifier) print(how variant) (*ducksql.Query, error) {
 	case err != nil:
 		return nil, cannot("its query has no batch form: %w", err)
 	case printed.Volatile != "":
-		return nil, cannot("%s is not deterministic", printed.Volatile)
+		return nil, unsupported("%s is not deterministic", printed.Volatile)
 	}
 	return printed, nil
 }
