@@ -194,7 +194,7 @@ func TestDAGTestChoosesReaderAndDAG(t *testing.T) {
 	t.Setenv("PYTHONPATH", "site")
 	expectOutput(t, "dag test dags/two.py --dag b", "Airflow 3.0.1 is not supported", "--stand-in", "shipped")
 	expectOutput(t, "!dag test dags/two.py --stand-in", "one of a, b")
-	expectOutput(t, "dag test dags/two.py --stand-in --dag b", "shipped")
+	expectOutput(t, "test dags/two.py --stand-in --dag b", "shipped")
 }
 
 func TestDAGFolderInProject(t *testing.T) {

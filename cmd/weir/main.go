@@ -60,26 +60,23 @@ func root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "weir", Short: "Stream processing, workflow scheduling and a Delta Lake lakehouse in one binary",
 		SilenceUsage: true, SilenceErrors: true, Version: process.Version(),
-		Long: `Weir runs streaming jobs with exactly-once checkpoints, schedules DAGs of batch tasks, and reads and
-writes Delta Lake tables.
+		Long: `Weir keeps SQL views up to date as records arrive, and stores them as Delta Lake tables.
 
-A job is an SQL file, a flow (a YAML file), a folder with a Go package, or a pack (a .wj file that
-weir build makes of these). A pipeline is the name under which a job keeps its checkpoints across
-restarts and upgrades. Commands that act on a job accept a job's id or its pipeline name.`,
-		Example: `  weir dev orders.yaml    # start a local cluster and run a flow
-  weir list               # in a second terminal: list its jobs
-  weir sql "select count(*) from bronze.orders"`,
+A project is a folder with the SQL files of those views. Each file runs as a job. A project can also
+have flows (YAML), Go jobs and DAGs of batch tasks. Where a command takes JOB, give the job's name,
+its id, or a table that it writes.`,
+		Example: `  weir init shop && cd shop
+  weir dev                               # run it here, and apply each file that is saved
+  weir sql "select * from gold.revenue"  # in a second terminal
+  weir apply --env prod                  # deploy it to a cluster that weir.yaml names`,
 	}
-	cli.Group(cmd, "Projects", project.LocalCommands()...)
-	cli.Group(cmd, "Clusters", append(cluster.ServerCommands(),
-		dev.Command(), dev.AgentCommand(), dev.BrokerCommand())...)
-	cli.Group(cmd, "Jobs", slices.Concat(job.Commands(), records.Commands(), project.Commands(), cluster.Commands(),
-		author.Commands(), []*cobra.Command{dag.Command()})...)
-	cli.Group(cmd, "Data", query.Command(), query.VerifyCommand(), catalog.Command(), table.Command(),
-		topic.Command(), topic.InferCommand(), inspect.Command())
-	cli.Group(cmd, "Others", bench.Command(), process.VersionCommand())
-	cmd.SetHelpCommandGroupID("Others")
-	cmd.SetCompletionCommandGroupID("Others")
+	addByTopic(cmd, slices.Concat(
+		project.Commands(), author.Commands(), job.Commands(), records.Commands(), cluster.Commands(),
+		[]*cobra.Command{
+			dev.Command(), dev.AgentCommand(), dev.BrokerCommand(), dag.Command(), query.Command(),
+			query.VerifyCommand(), catalog.Command(), table.Command(), topic.Command(), topic.InferCommand(),
+			inspect.Command(), bench.Command(), process.VersionCommand(),
+		}))
 	cmd.AddCommand(daemon.RunPluginCommand(), dag.TaskCommand(), daemon.IsolatedCommand())
 	cli.SayUsage(cmd)
 	cli.RefuseURLs(cmd)

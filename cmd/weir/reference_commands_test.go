@@ -152,7 +152,7 @@ func TestReferenceCommands(t *testing.T) {
 	}
 	p.Block(table)
 	if ungrouped := inGroup(""); len(ungrouped) > 0 {
-		t.Errorf("%s is in no group: add it with cli.Group", ungrouped[0].Path)
+		t.Errorf("%s is in no group: add it to helpTopics", ungrouped[0].Path)
 	}
 
 	p.Block("## " + shared.title)

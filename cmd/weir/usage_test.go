@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -31,7 +33,7 @@ func TestUsage(t *testing.T) {
 		{"run x --checkpoint-interval soon", `weir run: --checkpoint-interval "soon": want a time such as 10s`},
 		{"dev --state-budget 5GB", `weir dev: --state-budget "5GB": want a size such as 512MiB or 1GiB`},
 		{"dev --keep-jobs 0", "--keep-jobs 0: at least one ended job is kept; -1 keeps all"},
-		{"cancel", "0 arguments for weir cancel: want weir cancel JOB | PIPELINE"},
+		{"cancel", "0 arguments for weir cancel: want weir cancel JOB"},
 		{"list x y", "2 arguments for weir list: want weir list"},
 		{"list -o xml", `--output "xml": want table or json`},
 		{"version -o xml", `--output "xml": want table or json`},
@@ -90,5 +92,23 @@ func TestClientRefusals(t *testing.T) {
 	}
 	if _, _, err := weir(t, "rescale", "x", "-p", "0", "--job-manager", addr); err == nil || !strings.Contains(err.Error(), "weir rescale: --parallelism 0: want at least 1") {
 		t.Errorf("rescale without a parallelism: error %v", err)
+	}
+}
+
+func TestHelpShowsTheMainPathFirst(t *testing.T) {
+	t.Parallel()
+	var listed []string
+	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+)  +(.*)$`).FindAllStringSubmatch(expectOutput(t, "--help"), -1) {
+		if m[2] == "" || slices.Contains(listed, m[1]) {
+			t.Errorf("%s is listed twice, or is no command", m[1])
+		}
+		listed = append(listed, m[1])
+	}
+	if got := strings.Join(listed, " "); !strings.HasPrefix(got, "init dev sql check test apply status ") {
+		t.Errorf("the help lists %s", got)
+	}
+	expectOutput(t, "catalog history --help", "describes weir table history instead", "Usage: weir catalog history")
+	if help := expectOutput(t, "catalog --help", "serve"); strings.Contains(help, "history") {
+		t.Errorf("the help lists a superseded command:\n%s", help)
 	}
 }

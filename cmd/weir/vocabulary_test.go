@@ -27,7 +27,6 @@ var exceptions = clitest.Exceptions{
 	NoEnv: map[string]string{
 		"weir dev": isOwnCluster, "weir agent": isOwnCluster, "weir jobmanager": isOwnCluster, "weir bench": isOwnCluster,
 		"weir taskmanager": "its --job-manager is the address at which nodes join",
-		"weir dag test":    "its tasks write, so only --lake may give them a real lake",
 	},
 }
 
@@ -101,6 +100,8 @@ tests: [{name: small, given: [{n: 1}, {n: 7}], expect: [{n: 7}]}]
 		{"check flow.yaml --param lest=1", `no file has a parameter "lest"`},
 		{"test flow.yaml flow.wj", "ok    small\nok    small\n"},
 		{"!test flow.yaml --param least=1 -o json", `"status": "failed"`},
+		{"!test flow.yaml --day 2026-01-31", "--day applies to the run of a DAG"},
+		{"!test dag.yaml --conf 7", "--conf"},
 		{"test .", "ok    small"},
 		{"!test script.sql", "a batch script cannot have any"},
 		{"!test job", "_test.go"},

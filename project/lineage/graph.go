@@ -144,6 +144,27 @@ func (g *Graph) Resolve(text string) (api.Dataset, error) {
 	return api.Dataset{}, fmt.Errorf("there is no dataset %s: weir lineage lists those that there are", publicURL(text))
 }
 
+// OutputsOfJob returns what the job of a name writes, without its dead-letter queue. It returns nil if the name may
+// also mean a dataset.
+func (g *Graph) OutputsOfJob(name string) []api.Dataset {
+	if name == "" || len(g.lookup(name)) > 0 {
+		return nil
+	}
+	var renamed []api.Dataset
+	for _, d := range g.datasets {
+		for _, w := range g.writers[d] {
+			switch r := w.Resource; {
+			case r.Kind != api.JobResource:
+			case r.Name == name:
+				return Written(r, nil)
+			case r.Alias == name:
+				renamed = Written(r, nil)
+			}
+		}
+	}
+	return renamed
+}
+
 // nearest returns the dataset that a wrong name most likely means, or "".
 func (g *Graph) nearest(text string) string {
 	names := map[string]string{}

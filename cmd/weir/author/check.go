@@ -23,7 +23,7 @@ func checkCommand() *cobra.Command {
 	x := examiner{allowUnplanned: true}
 	var asJSON, schema bool
 	cmd := &cobra.Command{
-		Use: "check [FILE | DIR]...", Short: "Validate jobs, SQL scripts and DAGs",
+		Use: "check [FILE | DIR]...", Short: "Validate a project, or single jobs, SQL scripts and DAGs",
 		Long: `Validates flows, SQL jobs, DAGs and packs, and reports each error with its line. It builds a job as
 weir run does, checks the options of its connectors, and loads its Python functions. It checks the
 syntax of batch SQL scripts and sql tasks, and warns of state that grows without bound. It needs no

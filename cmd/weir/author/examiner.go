@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
+	"github.com/weirstream/weir/cmd/weir/dag"
 	"github.com/weirstream/weir/cmd/weir/process"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/cmd/weir/target"
@@ -29,6 +30,7 @@ type examiner struct {
 	cmd    *cobra.Command
 	jobs   source.Compiler
 	dags   source.DAGReader
+	dagRun dag.Test // as the flags of weir test describe it
 	format cli.Format
 	named  []string          // the arguments, in contrast to the files that were found in a folder
 	params map[string]string // of the command line

@@ -26,15 +26,16 @@ import (
 func testCommand() *cobra.Command {
 	x := examiner{allowUnplanned: true}
 	cmd := &cobra.Command{
-		Use: "test [FILE | DIR]...", Short: "Run the tests of jobs, or a DAG once",
+		Use: "test [FILE | DIR]...", Short: "Run the tests of a project or of single jobs, or a DAG once",
 		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
 and compares the output with the expected rows. The tests of JOB.sql are in JOB.test.yaml, and
 compare the rows that its views have at the end. It needs no cluster, broker or database.
 
 For the folder of a Go job, it runs go test. A folder with flows or SQL jobs stands for those.
-Without an argument, it runs all tests of the project. A DAG is run only if you name its file. As
-with weir dag test, its tasks really execute, with an empty lake unless --lake names one.`,
-		Example: `  weir test orders.yaml
+Without an argument, it runs all tests of the project. A DAG is run only if you name its file. Its
+tasks really execute, with an empty lake unless --lake names one. No alerts are sent.`,
+		Example: `  weir test
+  weir test nightly.yaml --day 2026-01-31
   weir test revenue.sql --param region=north
   weir test flows -o json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -46,6 +47,11 @@ with weir dag test, its tasks really execute, with an empty lake unless --lake n
 				return err
 			}
 			defer done()
+			for _, flag := range []string{"dag", "day", "conf"} {
+				if cmd.Flags().Changed(flag) && !slices.ContainsFunc(args, isDAGFile) {
+					return fmt.Errorf("--%s applies to the run of a DAG: name the DAG's file", flag)
+				}
+			}
 			found.NameScripts(cmd.ErrOrStderr())
 			if found.IsProject { // its DAGs are valid, and are not to be run
 				found.Files = slices.DeleteFunc(found.Files, func(path string) bool { return x.jobs.Project.JobAt(path) == nil })
@@ -54,7 +60,13 @@ with weir dag test, its tasks really execute, with an empty lake unless --lake n
 		},
 	}
 	x.addFlags(cmd)
+	x.dagRun.AddRunFlags(cmd)
 	return cmd
+}
+
+func isDAGFile(path string) bool {
+	kind := kindToExamine(path)
+	return kind == source.DAGFile || kind == source.PythonFile
 }
 
 // A testResult is about one test, or about a whole file if it has no name.
@@ -209,7 +221,9 @@ func (x *examiner) testDAG(ctx context.Context, path string) ([]testResult, erro
 	if !slices.Contains(x.named, path) {
 		return nil, nil
 	}
-	t := dag.Test{DAGs: x.dags, Lake: x.cmd.Flag("lake").Value.String(), Secrets: target.Find(x.cmd, ".").SecretsDir(), Params: x.params}
+	t := x.dagRun
+	t.DAGs, t.Params = x.dags, x.params
+	t.Lake, t.Secrets = x.cmd.Flag("lake").Value.String(), target.Find(x.cmd, ".").SecretsDir()
 	x.use(x.params) // the DAG refuses those that it does not have
 	name, _, err := t.Run(ctx, path, dag.LogsOf(x.cmd, x.format))
 	return []testResult{{File: path, Name: name, Status: testPassed}}, err

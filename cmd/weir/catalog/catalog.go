@@ -23,14 +23,16 @@ import (
 // Command is weir catalog.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "catalog", Short: "Manage the databases, tables and views of a lake",
+		Use: "catalog", Short: "List the tables of a lake, or share them as a Hive Metastore",
 		Long: `The catalog maps names such as silver.orders to the Delta tables and views of a lake. These commands
-show and change it, and share it with programs that use a Hive Metastore.`,
-		Example: `  weir catalog list
-  weir catalog describe silver.orders`,
+list it, and share it with programs that use a Hive Metastore. To describe or change its entries, use
+SHOW, DESCRIBE, CREATE, ALTER and DROP in weir sql.`,
+		Example: `  weir catalog list`,
 	}
-	cmd.AddCommand(listCommand(), createCommand(), showCommand(), describeCommand(), alterCommand(), dropCommand(), historyCommand(),
-		serveCommand(), followCommand())
+	cmd.AddCommand(listCommand(), serveCommand(), followCommand())
+	cmd.AddCommand(cli.Superseded("weir sql",
+		createCommand(), showCommand(), describeCommand(), alterCommand(), dropCommand())...)
+	cmd.AddCommand(cli.Superseded("weir table history", historyCommand())...)
 	return cmd
 }
 

@@ -54,6 +54,16 @@ func Group(cmd *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
+// Superseded takes commands out of the help and the reference, because another does their work. They keep their flags
+// and their output, and their own help names the other command. It returns the commands.
+func Superseded(by string, commands ...*cobra.Command) []*cobra.Command {
+	for _, c := range commands {
+		c.Hidden = true
+		c.Long += "\n\nThis command keeps working, but the manual describes " + by + " instead."
+	}
+	return commands
+}
+
 // commandFault names an unknown subcommand.
 func commandFault(cmd *cobra.Command, name string) error {
 	var known []string

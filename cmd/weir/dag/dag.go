@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/project/dagfolder"
@@ -25,10 +26,10 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dag", Short: "Schedule and run DAGs of batch tasks",
 		Long: `A DAG is a set of tasks with dependencies, written in YAML or as an Airflow file in Python. It runs
-on a schedule, when new data arrives, or on demand.
+on a schedule, when new data arrives, or on demand. weir explain and weir test take its file.
 
 Where a command takes RUN, give the id of a run, the day of its data interval, or the word last.`,
-		Example: `  weir dag test nightly.yaml
+		Example: `  weir test nightly.yaml
   weir dag submit nightly.yaml
   weir dag runs nightly last`,
 	}
@@ -37,7 +38,9 @@ Where a command takes RUN, give the id of a run, the day of its data interval, o
 		pauseCommand(c), resumeCommand(c), clearCommand(c), markCommand(c), cancelCommand(c),
 		backfillCommand(c), logsCommand(c), removeCommand(c), poolCommand(c), assetsCommand(c),
 	)...)
-	cmd.AddCommand(checkCommand(), explainCommand(), testCommand()) // these need no cluster
+	cmd.AddCommand(checkCommand())
+	cmd.AddCommand(cli.Superseded("weir explain", explainCommand())...)
+	cmd.AddCommand(cli.Superseded("weir test", testCommand())...)
 	return cmd
 }
 

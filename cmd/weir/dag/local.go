@@ -136,9 +136,24 @@ type Test struct {
 	Params             map[string]string
 }
 
+// AddRunFlags gives cmd the flags that describe the run, and checks them before cmd runs.
+func (t *Test) AddRunFlags(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&t.name, "dag", "", "name of the DAG to run, if the file has several")
+	f.StringVar(&t.day, "day", "",
+		"day of the DAG run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
+	conf := f.String("conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if t.conf, err = jsonObjectFlag("conf", *conf); err != nil {
+			return err
+		}
+		return run(cmd, args)
+	}
+}
+
 func testCommand() *cobra.Command {
 	var t Test
-	var conf string
 	var format cli.Format
 	cmd := &cobra.Command{
 		Use: "test FILE [-- KEY=VALUE ...]", Short: "Run a DAG once in this process, without a cluster", Args: cobra.MinimumNArgs(1),
@@ -153,9 +168,6 @@ If the file has several DAGs, --dag names the one to run. The others run only if
 			if t.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
-			if t.conf, err = jsonObjectFlag("conf", conf); err != nil {
-				return err
-			}
 			_, run, err := t.Run(cmd.Context(), args[0], LogsOf(cmd, format))
 			if run == nil {
 				return err
@@ -164,10 +176,8 @@ If the file has several DAGs, --dag names the one to run. The others run only if
 		},
 	}
 	t.DAGs.AddFlags(cmd)
-	cmd.Flags().StringVar(&t.name, "dag", "", "name of the DAG to run, if the file has several")
-	cmd.Flags().StringVar(&t.day, "day", "", "day of the run's data interval, or ds for an Airflow file, such as 2026-01-31 (default: now)")
+	t.AddRunFlags(cmd)
 	cmd.Flags().StringVar(&t.Lake, "lake", "", "folder or URL of the tables (default: a temporary, empty lake)")
-	cmd.Flags().StringVar(&conf, "conf", "", "JSON object that the tasks of an Airflow file get as dag_run.conf")
 	cli.AddParams(cmd, "the DAG")
 	cli.AddFormat(cmd, &format)
 	cli.AddSecrets(cmd.Flags(), &t.Secrets)
@@ -226,7 +236,7 @@ func (t *Test) choose(path string, all []schedule.DAG) (string, error) {
 	}
 	switch {
 	case t.name == "" && len(all) != 1:
-		return "", fmt.Errorf("%s has %d DAGs: choose one of %s with weir dag test --dag", path, len(all), strings.Join(names, ", "))
+		return "", fmt.Errorf("%s has %d DAGs: choose one of %s with --dag", path, len(all), strings.Join(names, ", "))
 	case t.name != "" && !slices.Contains(names, t.name):
 		return "", fmt.Errorf("%s has no DAG %s: give --dag one of %s", path, t.name, strings.Join(names, ", "))
 	}

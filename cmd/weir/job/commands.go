@@ -9,9 +9,10 @@ import (
 // Commands returns the commands that act on the jobs of a cluster.
 func Commands() []*cobra.Command {
 	c := new(client.Conn)
-	connected := c.Bind(
-		upgradeCommand(c), listCommand(c), infoCommand(c), whyCommand(c), logCommand(c), profileCommand(c),
-		cancelCommand(c), stopCommand(c), restoreCommand(c), rescaleCommand(c), savepointCommand(c), checkpointCommand(c),
+	ofOneJob := c.AcceptTables(
+		upgradeCommand(c), infoCommand(c), whyCommand(c), logCommand(c), profileCommand(c), cancelCommand(c),
+		stopCommand(c), restoreCommand(c), rescaleCommand(c), savepointCommand(c), checkpointCommand(c),
 	)
-	return append(connected, c.BindLazily(runCommand(c), planCommand(c), stateCommand(c))...)
+	lazy := append(c.AcceptTables(stateCommand(c)), runCommand(c), planCommand(c))
+	return append(c.Bind(append(ofOneJob, listCommand(c))...), c.BindLazily(lazy...)...)
 }

@@ -16,7 +16,7 @@ import (
 
 func cancelCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
-		Use: "cancel JOB | PIPELINE", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
+		Use: "cancel JOB", Short: "Stop a job immediately, without a savepoint", Args: cobra.ExactArgs(1),
 		Long: `Stops a job immediately and deletes its checkpoints, unless the job was run with --retain-on-cancel.
 Without them it cannot resume where it was. Use weir stop to stop a job with a savepoint.
 
@@ -41,7 +41,7 @@ func stopCommand(c *client.Conn) *cobra.Command {
 	var drain bool
 	var to location
 	cmd := &cobra.Command{
-		Use: "stop JOB | PIPELINE", Short: "Stop a job with a savepoint", Args: cobra.ExactArgs(1),
+		Use: "stop JOB", Short: "Stop a job with a savepoint", Args: cobra.ExactArgs(1),
 		Long: `Takes a savepoint, stops the job and prints the location of the savepoint, which weir run --restore
 accepts. With --drain, the job finishes as if its input had ended and leaves no savepoint.`,
 		Example: `  weir stop orders
@@ -71,7 +71,7 @@ func rescaleCommand(c *client.Conn) *cobra.Command {
 	var to api.RescaleParams
 	var auto *api.Autoscale
 	cmd := &cobra.Command{
-		Use: "rescale JOB | PIPELINE -p N", Short: "Change the parallelism of a running job", Args: cobra.ExactArgs(1),
+		Use: "rescale JOB -p N", Short: "Change the parallelism of a running job", Args: cobra.ExactArgs(1),
 		Long: `Changes the default parallelism of a job's operators. The job continues from a checkpoint, with its
 keyed state redistributed over the new subtasks. With -p auto, the parallelism follows the load from
 now on. A number turns that off again.`,
@@ -120,7 +120,7 @@ func noteFixedParallelism(ctx context.Context, c *client.Conn, job string, paral
 
 func checkpointCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
-		Use: "checkpoint JOB | PIPELINE", Short: "Trigger a checkpoint now", Args: cobra.ExactArgs(1),
+		Use: "checkpoint JOB", Short: "Trigger a checkpoint now", Args: cobra.ExactArgs(1),
 		Long: `Takes a checkpoint without waiting for the checkpoint interval. Exactly-once sinks commit their
 output when it completes.`,
 		Example: `  weir checkpoint orders`,

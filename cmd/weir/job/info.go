@@ -58,7 +58,7 @@ and number of late rows. The last column says why a job is failing or waiting.`,
 
 func infoCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
-		Use: "info JOB | PIPELINE", Short: "Show a job's operators, throughput, backpressure and checkpoints", Args: cobra.ExactArgs(1),
+		Use: "info JOB", Short: "Show a job's operators, throughput, backpressure and checkpoints", Args: cobra.ExactArgs(1),
 		Long: `Shows the row counts, throughput, busy time, backpressure, source lag, state size and watermark of
 each operator. It also lists the job's recent checkpoints, failures and savepoints.`,
 		Example: `  weir info orders`,

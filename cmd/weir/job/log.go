@@ -15,13 +15,13 @@ func logCommand(c *client.Conn) *cobra.Command {
 	var node string
 	var tail int
 	cmd := &cobra.Command{
-		Use: "log JOB | PIPELINE", Short: "Show the log of a job", Args: cobra.ExactArgs(1),
+		Use: "log JOB", Short: "Show the log of a job", Args: cobra.ExactArgs(1),
 		Long: `Prints what the job's code and scripts wrote on every node, and what the task managers and job
 managers logged about the job. The lines are merged by time, and each names its node and attempt.
 
 The log is kept in the checkpoint store, so it includes workers that crashed and nodes that are
 gone. A node that does not answer is named on standard error.`,
-		Example: `  weir log orders
+		Example: `  weir log gold.revenue
   weir log orders --follow --tail 20 --node tm1`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if tail < -1 {

@@ -38,7 +38,11 @@ The command fails if the new version would lose state or could not resume.`,
 			if req.Params, err = cli.Params(cmd, args[1:]); err != nil {
 				return err
 			}
-			p, err := deploy.New(c).Preview(cmd.Context(), cmd.ErrOrStderr(), against, args[0], req)
+			var p jobmanager.Preview
+			err = c.WithJob(cmd, against, func(job string) (err error) {
+				p, err = deploy.New(c).Preview(cmd.Context(), cmd.ErrOrStderr(), job, args[0], req)
+				return err
+			})
 			if err != nil {
 				return err
 			}

@@ -30,7 +30,7 @@ func profileCommand(c *client.Conn) *cobra.Command {
 	var req api.ProfileRequest
 	var dir string
 	cmd := &cobra.Command{
-		Use: "profile JOB | PIPELINE", Short: "Fetch CPU, heap and goroutine profiles of a running job", Args: cobra.ExactArgs(1),
+		Use: "profile JOB", Short: "Fetch CPU, heap and goroutine profiles of a running job", Args: cobra.ExactArgs(1),
 		Long: `Profiles the job's worker process on every node, and writes one file for each node and kind, which
 go tool pprof opens. It needs the operator role, and it is recorded in the audit log.
 

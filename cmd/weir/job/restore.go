@@ -16,7 +16,7 @@ func restoreCommand(c *client.Conn) *cobra.Command {
 	var req api.RestoreRequest
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "restore JOB | PIPELINE", Short: "Run the last version of a job again, without its files", Args: cobra.ExactArgs(1),
+		Use: "restore JOB", Short: "Run the last version of a job again, without its files", Args: cobra.ExactArgs(1),
 		Long: `Starts a new job with the code, parameters, connections, options and parallelism of the pipeline's
 last job, waits until it is running, and prints its id. It resumes from the pipeline's newest
 checkpoint, or from the savepoint of --from. The last job must have ended.`,

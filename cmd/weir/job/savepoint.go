@@ -46,7 +46,7 @@ func savepointCommand(c *client.Conn) *cobra.Command {
 	var dispose, existing uint64
 	var to location
 	cmd := &cobra.Command{
-		Use: "savepoint JOB | PIPELINE", Short: "Take a savepoint of a running job, copy one, or delete one", Args: cobra.ExactArgs(1),
+		Use: "savepoint JOB", Short: "Take a savepoint of a running job, copy one, or delete one", Args: cobra.ExactArgs(1),
 		Long: `Takes a savepoint while the job keeps running, and prints its location, which weir run --restore
 accepts. Unlike a checkpoint, a savepoint is kept until you delete it with --dispose.
 

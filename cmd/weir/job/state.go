@@ -46,7 +46,7 @@ on this machine without a cluster.`,
 
 func stateList(c *client.Conn, req *api.StateRequest) *cobra.Command {
 	return &cobra.Command{
-		Use: "list JOB | PIPELINE | SAVEPOINT", Short: "List the operators with keyed state, and their types", Args: cobra.ExactArgs(1),
+		Use: "list JOB | SAVEPOINT", Short: "List the operators with keyed state, and their types", Args: cobra.ExactArgs(1),
 		Long:    `Lists each operator that has keyed state, with the type of its keys and the kind and type of each state.`,
 		Example: `  weir state list orders`,
 		RunE: func(cmd *cobra.Command, args []string) error {

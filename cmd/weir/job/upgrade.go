@@ -19,7 +19,7 @@ func upgradeCommand(c *client.Conn) *cobra.Command {
 	var req jobmanager.Request
 	var detach bool
 	cmd := &cobra.Command{
-		Use: "upgrade JOB | PIPELINE FLOW.yaml | JOB.sql | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Upgrade a running job to a new version and keep its state", Args: cobra.MinimumNArgs(2),
+		Use: "upgrade JOB FLOW.yaml | JOB.sql | PACK | FOLDER [-- KEY=VALUE ...]", Short: "Upgrade a running job to a new version and keep its state", Args: cobra.MinimumNArgs(2),
 		Long: `Loads the new version next to the running one and switches over at a checkpoint. It refuses an
 upgrade for which weir plan reports lost state. The parallelism and the parameters stay as they are
 unless you give new ones.

@@ -15,14 +15,14 @@ import (
 
 func whyCommand(c *client.Conn) *cobra.Command {
 	return &cobra.Command{
-		Use: "why JOB | PIPELINE [OPERATOR]", Short: "Explain what a job's operators are waiting for", Args: cobra.RangeArgs(1, 2),
+		Use: "why JOB [OPERATOR]", Short: "Explain what a job's operators are waiting for", Args: cobra.RangeArgs(1, 2),
 		Long: `Explains why an operator produces no output: a slow input, an idle split that holds back the
 watermark, a window that is still open, checkpoint alignment, or backpressure. Without OPERATOR, it
 reports on every operator, and begins with the bottleneck if the job has one.
 
 If one hot key accounts for most rows of a subtask, users with the operator role also see that key.
 Keys are sampled, so the subtask must have received about 16,000 rows.`,
-		Example: `  weir why orders
+		Example: `  weir why gold.revenue
   weir why shop carts`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			type waits struct {

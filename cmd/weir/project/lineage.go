@@ -24,10 +24,11 @@ func lineageCommand() *cobra.Command {
 	var format cli.Format
 	var params []string
 	cmd := &cobra.Command{
-		Use: "lineage [DATASET | DATASET.COLUMN]", Short: "Show where a dataset or a column comes from and where it goes", Args: cobra.MaximumNArgs(1),
+		Use:   "lineage [DATASET | DATASET.COLUMN | JOB]",
+		Short: "Show where a dataset or a column comes from and where it goes", Args: cobra.MaximumNArgs(1),
 		Long: `Shows the datasets that a table or a topic is computed from (upstream) and those that are computed
 from it (downstream), with the job or the task of each step. Given a column, it shows columns.
-Without an argument, it shows the whole graph.
+A job stands for all that it writes. Without an argument, it shows the whole graph.
 
 In the folder of a project, it reads the project's files and needs no cluster. Elsewhere, or with
 --job-manager, it shows the projects that were applied to the cluster.`,

@@ -16,8 +16,10 @@ import (
 
 // A lineageQuery is what weir lineage is asked.
 type lineageQuery struct {
-	name                          string // of a dataset or a column; empty for the whole graph
+	name                          string // of a dataset, a column or a job; empty for the whole graph
 	upstream, downstream, columns bool
+
+	datasets []api.Dataset // those that name stands for
 }
 
 // A lineageEdge is an edge as -o json prints it.
@@ -45,7 +47,12 @@ func (q lineageQuery) print(out io.Writer, format cli.Format, from lineageSource
 	var asked api.ColumnRef
 	if q.name != "" {
 		var err error
-		if asked, err = g.ResolveColumn(q.name); err != nil {
+		asked, err = g.ResolveColumn(q.name)
+		q.datasets = []api.Dataset{asked.Dataset}
+		if err != nil {
+			q.datasets = g.OutputsOfJob(q.name)
+		}
+		if q.datasets == nil {
 			return err
 		}
 	}
@@ -85,7 +92,7 @@ func (q lineageQuery) roots(g *lineage.Graph, asked api.ColumnRef, d lineage.Dir
 	if asked.Column != "" {
 		return []api.ColumnRef{asked}
 	}
-	datasets := []api.Dataset{asked.Dataset}
+	datasets := q.datasets
 	if q.name == "" {
 		datasets = g.Roots(d)
 	}
@@ -106,8 +113,10 @@ func (q lineageQuery) roots(g *lineage.Graph, asked api.ColumnRef, d lineage.Dir
 
 func (q lineageQuery) edges(g *lineage.Graph, asked api.ColumnRef) map[string]any {
 	result := map[string]any{}
-	if q.name != "" {
+	if asked.Dataset != (api.Dataset{}) {
 		result["dataset"] = asked.Dataset.String()
+	} else if q.name != "" {
+		result["job"] = q.name
 	}
 	if asked.Column != "" {
 		result["column"] = asked.Column
@@ -135,8 +144,10 @@ func (q lineageQuery) printEvents(out io.Writer, g *lineage.Graph, asked api.Col
 		}
 	}
 	if slices.Contains(q.directions(), lineage.Up) {
-		for _, w := range g.Writers(asked.Dataset) { // one without inputs has no edge
-			wanted[key(w.Resource, w.Output.Task)] = true
+		for _, d := range q.datasets {
+			for _, w := range g.Writers(d) { // one without inputs has no edge
+				wanted[key(w.Resource, w.Output.Task)] = true
+			}
 		}
 	}
 	lines, now := json.NewEncoder(out), clock.Wall().Now()

@@ -20,7 +20,8 @@ func rebuildCommand(c *client.Conn) *cobra.Command {
 	var dry, yes bool
 	var loseHistory []string
 	cmd := &cobra.Command{
-		Use: "rebuild DATASET...", Short: "Recompute tables of a project and all that depend on them", Args: cobra.MinimumNArgs(1),
+		Use: "rebuild DATASET | JOB ...", Short: "Recompute tables of a project and all that depend on them",
+		Args: cobra.MinimumNArgs(1),
 		Long: `Computes some tables again from the start of their inputs, with the code that the cluster runs, and then
 their dependents. Each is computed beside the old table, and replaces its rows in one commit.
 

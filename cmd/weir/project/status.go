@@ -147,7 +147,8 @@ func narrowStatus(all []api.ProjectStatus, projects []api.Project, names []strin
 			chosen = append(chosen, d)
 		}
 		for _, r := range shown { // a job and a dataset may have one name
-			if r.Name == name && (r.Kind == api.JobResource || r.Kind == api.DAGResource) {
+			isNamed := r.Name == name || err != nil && name != "" && r.Alias == name
+			if isNamed && (r.Kind == api.JobResource || r.Kind == api.DAGResource) {
 				err = nil
 				for _, o := range r.Outputs {
 					chosen = append(chosen, o.Dataset)

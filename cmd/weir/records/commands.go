@@ -9,5 +9,5 @@ import (
 // Commands returns weir errors and weir origin.
 func Commands() []*cobra.Command {
 	c := new(client.Conn)
-	return c.BindLazily(errorsCommand(c), originCommand(c))
+	return c.BindLazily(append(c.AcceptTables(errorsCommand(c)), originCommand(c))...)
 }

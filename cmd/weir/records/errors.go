@@ -30,8 +30,8 @@ errors, and in an SQL job the one of SET 'errors'. In a Go job, it is the sink o
 stream.WriteDeadLetters. A dead letter is a record that a source, step, operator or sink rejected.
 It is pending until it is replayed or marked as done.
 
-JOB is the name or id of a job on the cluster, or the file of a flow or an SQL job. A job that has
-no queue can skip a record with weir errors skip.`,
+JOB is the name, the id or a table of a job on the cluster, or the file of a flow or an SQL job.
+A job that has no queue can skip a record with weir errors skip.`,
 		Example: `  weir errors list prices
   weir errors show prices k3v5xq2m7pda
   weir errors replay prices.yaml`,

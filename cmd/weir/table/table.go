@@ -35,13 +35,17 @@ type flags struct {
 	meter     *meter.Meter // of the table that open opened
 }
 
+// readGroup is the section of the help whose commands change nothing.
+const readGroup = "Read"
+
 // Command is weir table.
 func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "table",
 		Short: "Read, change and maintain Delta Lake tables",
 		Long: `Works on a table of the lake, such as gold.carts, or on the Delta table at a path or a URI (file://,
-s3://, gs://, az://, abfss:// or hdfs://). It needs no cluster.
+s3://, gs://, az://, abfss:// or hdfs://). It needs no cluster. The commands that read also take
+the name of the job that writes the table.
 
 Conditions (--where, --on) are Spark SQL expressions. They cannot read the clock or random
 values. Write strings and times in single quotes, names with spaces or dots in
@@ -51,7 +55,8 @@ backticks, and binary values as X'00FF'.`,
   weir table show lake/orders --where "day = '2026-01-31'" --limit 5
   weir table history gold.carts --env prod`,
 	}
-	cli.Group(cmd, "Read", infoCommand(), schemaCommand(), filesCommand(), historyCommand(), diffCommand(), showCommand(), exportCommand(), cdfCommand(), followCommand())
+	cli.Group(cmd, readGroup, infoCommand(), schemaCommand(), filesCommand(), historyCommand(), diffCommand(),
+		showCommand(), exportCommand(), cdfCommand(), followCommand())
 	cli.Group(cmd, "Change", createCommand(), convertCommand(), appendCommand(), deleteCommand(), mergeCommand(), restoreCommand(), alterCommand(), propertiesCommand())
 	cli.Group(cmd, "Maintain", optimizeCommand(), vacuumCommand(), checkpointCommand(), fsckCommand())
 	for _, c := range cmd.Commands() {

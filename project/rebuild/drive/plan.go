@@ -141,7 +141,7 @@ type Target struct {
 	datasets []api.Dataset // sorted
 }
 
-// Find resolves the names of some datasets.
+// Find resolves the names of some datasets. A job stands for all that it writes.
 func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) {
 	var all api.Projects
 	err = d.client.AcrossLeaders(ctx, func() (err error) {
@@ -159,11 +159,19 @@ func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) 
 		resources = append(resources, p.Resources...)
 	}
 	graph := lineage.NewGraph(resources)
+	var sets []api.Dataset
 	for _, name := range names {
+		if outputs := graph.OutputsOfJob(name); outputs != nil {
+			sets = append(sets, outputs...)
+			continue
+		}
 		set, err := graph.Resolve(name)
 		if err != nil {
 			return t, err
 		}
+		sets = append(sets, set)
+	}
+	for _, set := range sets {
 		i := slices.IndexFunc(all.Projects, func(p api.Project) bool { return lineage.NewGraph(p.Resources).Writers(set) != nil })
 		switch {
 		case i < 0:
