@@ -53,4 +53,9 @@ var TableKeys = map[string][]string{
 	"gold/baskets":           {"household_id", "basket_id", "opened"},
 	"gold/revenue":           {"category", "window_start", "lines"},
 	"gold/revenue_late":      {"household_id", "basket_id", "product_id", "at"},
+
+	"bronze.checkout_events": {"topic", "partition", "offset"},
+	"silver.sales":           {"basket_id", "product_id"},
+	"gold.daily_revenue":     {"day", "category"},
+	"gold.departments":       {"department"},
 }

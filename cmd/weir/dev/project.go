@@ -43,8 +43,8 @@ func enterProject(flags *pflag.FlagSet, o *devOptions, args []string) (bool, err
 	switch {
 	case !found:
 		return false, nil
-	case o.untilDone || o.retail:
-		return false, errors.New("--until-done and --retail are for jobs that are named on the command line, and not for a project")
+	case o.untilDone:
+		return false, errors.New("--until-done is for jobs that are named on the command line, and not for a project")
 	case flags.Changed("parallelism"):
 		return false, fmt.Errorf("a project has the parallelism of its jobs under jobs in %s: remove --parallelism", config.FileName)
 	case o.listen == "":
