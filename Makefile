@@ -18,7 +18,7 @@ PACKS      = $(JOBS:%=$(BIN)/%.wj)
 BIN       ?= bin
 # Stack traces, profiles and plugins need no symbol table and no debug information. For a debugger: make LDFLAGS_GO=
 LDFLAGS_GO ?= -s -w
-SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs \) -prune \
+SOURCES   := $(shell find . \( -name '.?*' -o -name testdata -o -name node_modules -o -name '*-data' -o -path ./bin -o -path ./dist -o -path ./docs -o -path ./bench/results \) -prune \
 	-o -type f \( -name '*.go' -o -name '*.[sch]' -o -name '*.html' -o -name '*.js' -o -name '*.css' -o -name '*.json' -o -name '*.py' -o -name '*.sql' -o -path './project/starter/*' \) \
 	! -name '*_test.go' ! -name '* *' -print) go.mod go.sum Makefile
 
@@ -91,13 +91,8 @@ include .ci/parts.mk
 lint: tools ## formatting, vet, staticcheck, ruff, mypy and the rules of test/lint
 	@deploy/real/lint.sh
 
-bench: tools bin/weir ## what README's figures come from, on a quiet machine, to BENCH_DIR (default bin/bench; 20 min)
-	@mkdir -p $(BENCH_DIR)
-	bin/weir bench nexmark -q all -o json | tee $(BENCH_DIR)/nexmark.json
-	bin/weir bench mainjob -o json | tee $(BENCH_DIR)/mainjob.json
-	bin/weir bench mainjob -w latency --guarantee none -o json | tee $(BENCH_DIR)/latency.json
-	bin/weir bench state --state-budget 512MiB -o json | tee $(BENCH_DIR)/state.json
-	bin/weir bench cluster -o json | tee $(BENCH_DIR)/cluster.json
+bench: build ## measure and rewrite the figures of docs/benchmarks.md, or only those of BENCH="state fleet"; it resumes
+	@python3 bench/figures.py --dir "$(BENCH_DIR)" $(or $(BENCH),all)
 
 soak: tools bin/weir ## a steady stream for SOAK (default 2h): memory, files and logs, a line a minute
 	bin/weir bench soak --for $(or $(SOAK),2h)

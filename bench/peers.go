@@ -6,10 +6,10 @@ import (
 	"fmt"
 )
 
-//go:embed results/nexmark-peers.json
+//go:embed peers.json
 var nexmarkPeers []byte
 
-// A Peer is another engine, with what it did of Nexmark on the machine of results/nexmark.json.
+// A Peer is another engine, with what it did of Nexmark in a separate run on two cores of a Xeon.
 type Peer struct {
 	Name   string             `json:"name"`
 	PerCPU map[string]float64 `json:"events_per_cpu_second"` // by query

@@ -17,7 +17,7 @@ import (
 // load reads the figures that are kept, an object a line.
 func load[T any](t *testing.T, file string) (all []T) {
 	t.Helper()
-	b, err := os.ReadFile("results/" + file)
+	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func samples(t *testing.T) map[string]string {
 	}
 	delays.Add(31 * time.Millisecond)
 	calm.Add(7 * time.Millisecond)
-	all := load[bench.NexmarkResult](t, "nexmark-all.json")
+	all := load[bench.NexmarkResult](t, "testdata/nexmark-all.json")
 	for i := range all {
 		all[i].Checkpoints.Each = []bench.Taken{{At: 0.4, Took: 3, Bytes: 1 << 12}, {At: all[i].Seconds * 0.9, Took: all[i].Checkpoints.P99 + 1, Bytes: all[i].StateBytes / 3}}
 	}
@@ -58,10 +58,10 @@ func samples(t *testing.T) map[string]string {
 		"nexmark": func(b *bytes.Buffer, at time.Time) error { return report.Nexmark(b, at, all, &latency) },
 		"few":     func(b *bytes.Buffer, at time.Time) error { return report.Nexmark(b, at, all[:1], nil) },
 		"duckdb": func(b *bytes.Buffer, at time.Time) error {
-			return report.Nexmark(b, at, load[bench.NexmarkResult](t, "nexmark-duckdb.json"), nil)
+			return report.Nexmark(b, at, load[bench.NexmarkResult](t, "testdata/nexmark-duckdb.json"), nil)
 		},
 		"mainjob": func(b *bytes.Buffer, at time.Time) error {
-			return report.MainJob(b, at, append(load[bench.MainJobResult](t, "mainjob.json"), load[bench.MainJobResult](t, "latency.json")[:1]...))
+			return report.MainJob(b, at, append(load[bench.MainJobResult](t, "results/mainjob.json"), load[bench.MainJobResult](t, "results/latency.json")[:1]...))
 		},
 		"latency": func(b *bytes.Buffer, at time.Time) error { return report.Latency(b, at, latency) },
 	} {

@@ -69,7 +69,7 @@ func timed(t *testing.T, what string, fn func() error) used {
 	return used{cpuSeconds() - cpu, memory("VmHWM") - before}
 }
 
-// A compared is one line of bench/results/delta.json.
+// A compared is one line of the results.
 type compared struct {
 	Operation string  `json:"operation"`
 	Ours      used    `json:"ours"`

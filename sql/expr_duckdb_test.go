@@ -238,7 +238,7 @@ func cpuPerRow(t *testing.T, rows int, runs ...func()) []float64 {
 	return least
 }
 
-// WEIR_EXPR_SPEED is the number of rows. docs/benchmarks.md describes the method.
+// WEIR_EXPR_SPEED is the number of rows. Both engines hold them in memory and use one thread.
 func TestExpressionSpeedBesideDuckDB(t *testing.T) {
 	testenv.Part(t, "speed")
 	rows, err := strconv.Atoi(os.Getenv("WEIR_EXPR_SPEED"))

@@ -55,6 +55,7 @@ mapfile -t scripts < <(git ls-files '*.py' | grep -vxFf .ci/unchecked-python)
 mapfile -t sources < <(printf '%s\n' "${scripts[@]}" | grep -v /testdata/)
 # PyArrow and scikit-learn have no type information, so their results are Any.
 if python=$(deploy/real/py.sh lint); then
+	check "benchmark figures" "$python" bench/figures.py --check
 	check ruff "$python" -m ruff check --no-cache "${scripts[@]}"
 	check mypy "$python" -m mypy --strict --no-warn-return-any --explicit-package-bases --ignore-missing-imports --cache-dir "$root/.real/lint/cache" "${sources[@]}"
 else

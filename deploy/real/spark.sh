@@ -4,6 +4,7 @@
 #
 #	deploy/real/spark.sh            make it if it is absent or of other versions
 #	deploy/real/spark.sh run FILE ARGS...   make it, and run a Python file in it
+#	deploy/real/spark.sh beside weir bench pyspark ...   run that with this Spark, and the jars of Delta and Kafka
 #	deploy/real/spark.sh tpcds      fetch Spark's texts of the TPC-DS queries, and print their folder
 #	deploy/real/spark.sh pysail     fetch the pysail package for its .feature files, and print its folder
 #
@@ -71,6 +72,20 @@ pysail)
 		--no-compile --only-binary :all: --target "$package" "pysail==$PYSAIL_VERSION" >&2
 	echo "$package"
 	;;
+beside)
+	make
+	for artifact in org.apache.spark:spark-{sql,token-provider}-kafka-0-10_2.13:4.2.0 \
+		org.apache.kafka:kafka-clients:3.9.1 org.apache.commons:commons-pool2:2.13.1; do
+		name=${artifact#*:}
+		[ -f "$home/kafka/${name/:/-}.jar" ] ||
+			mvn -q -B -f "$home/pom" dependency:copy -Dartifact="$artifact" -DoutputDirectory="$home/kafka" >&2
+	done
+	exec 9>&-
+	shift
+	jars=$(printf '%s,' "$home"/{jars,kafka}/*.jar)
+	client=$("$root/deploy/real/py.sh" pyspark)
+	WEIR_PYTHON_INTERPRETER=$client PATH=$home/venv/bin:$PATH exec "$@" -- spark-submit --jars "${jars%,}"
+	;;
 run)
 	make
 	exec 9>&-
@@ -79,5 +94,5 @@ run)
 	export WEIR_SPARK_JARS=${WEIR_SPARK_JARS%,}
 	exec "$home/venv/bin/python3" "$@"
 	;;
-*) die "unknown command '$1': want make, run, tpcds or pysail" ;;
+*) die "unknown command '$1': want make, run, beside, tpcds or pysail" ;;
 esac
