@@ -69,13 +69,14 @@ dist: tools ## a release archive with both programs, and its checksum, in dist/ 
 
 packs: tools $(PACKS) ## build the example jobs as plugins
 
+RETAIL  := examples/retail/project
 DEMO_SQL = bin/weir sql --lake "$(DEMO_DIR)/lake"
-demo: build bin/baskets.wj ## run the retail project, with SQL views and a Go job, on a year of purchases
-	cd examples/retail && ../../bin/weir lineage
-	bin/weir dev --dir "$(DEMO_DIR)" --fresh --retail --until-done examples/retail/sql/sales.sql bin/baskets.wj $(DEMO_FLAGS)
+demo: build ## run the retail project, with SQL views and a Go job, on a year of purchases
+	cd $(RETAIL) && ../../../bin/weir lineage
+	bin/weir dev --dir "$(DEMO_DIR)" --fresh --retail --until-done $(RETAIL)/sql/sales.sql $(RETAIL)/baskets $(DEMO_FLAGS)
 	$(DEMO_SQL) "select * from gold.departments order by revenue desc limit 5"
 	$(DEMO_SQL) "select reason, count(*) as baskets, sum(amount) as revenue from gold.baskets group by reason"
-	@echo; echo "To keep the project running, with the web console: bin/weir dev examples/retail --retail"
+	@echo; echo "To keep the project running, with the web console: bin/weir dev $(RETAIL) --retail"
 
 lakehouse: build ## a retail lakehouse with known answers, to look at (needs Python 3); also read by Spark after deploy/real/spark.sh
 	@$(GO) run ./test/lakehouse $(if $(wildcard .real/spark/.pins),-spark deploy/real/spark.sh)

@@ -29,7 +29,7 @@ func TestDemo(t *testing.T) {
 
 	// weir dev writes into its project, so it gets a copy.
 	for _, file := range []string{"weir.yaml", "sql/sales.sql"} {
-		w.Write("retail/"+file, rig.ReadFile(t, filepath.Join(tree(t), "examples", "retail", file)))
+		w.Write("retail/"+file, rig.ReadFile(t, filepath.Join(tree(t), "examples", "retail", "project", file)))
 	}
 	w.Write("retail/baskets.wj", rig.ReadFile(t, testenv.Pack(t, "baskets")))
 	dev := w.Start("dev", "retail", "--retail", "--retail-limit=100",

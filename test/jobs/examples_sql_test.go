@@ -17,7 +17,7 @@ func TestSQLExamples(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d files: %v", len(files), err)
 	}
-	for _, file := range append(files, "../../examples/retail/sql/sales.sql") {
+	for _, file := range append(files, "../../examples/retail/project/sql/sales.sql") {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)
 			if err != nil {

@@ -5,5 +5,3 @@ topics: # weir dev --retail fills the first two
   checkout_events: {partitions: 4, retention: forever}
   cart_updates: {partitions: 4, retention: forever}
   closed_baskets: {partitions: 4}
-
-ignore: [/bronze, /revenue] # Go alternatives to sql/sales.sql
