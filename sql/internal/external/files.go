@@ -135,6 +135,7 @@ func (e *Reader) Search(ctx context.Context, at string) (*FileList, error) {
 		return nil, duck.NotAllowed(at)
 	}
 	open := func(root string) (deltalake.Store, error) {
+		e.lake.WarnOfURL(root + options)
 		return cloud.Open(ctx, catalog.Reach(e.lake.URI(), root+options))
 	}
 	if folder, name := path.Split(at); pattern == "" && !strings.HasSuffix(folder, "//") && !localpath.IsFolder(at) {

@@ -165,7 +165,11 @@ func (l *Lake) Open(ctx context.Context, path []string) (*deltalake.Table, error
 // warnIfRetired warns once in a session of a view that is no longer updated.
 func (l *Lake) warnIfRetired(t *deltalake.Table, path []string) {
 	info, _ := view.Describe(t.Latest().Protocol(), t.Latest().Metadata())
-	if text := info.Warning(strings.Join(path, ".")); text != "" && l.Warn != nil && !slices.Contains(l.warned, text) {
+	l.warnOnce(info.Warning(strings.Join(path, ".")))
+}
+
+func (l *Lake) warnOnce(text string) {
+	if text != "" && l.Warn != nil && !slices.Contains(l.warned, text) {
 		l.warned = append(l.warned, text)
 		l.Warn(text)
 	}
@@ -183,6 +187,7 @@ func (l *Lake) reopen(ctx context.Context, at string, path []string) (*deltalake
 // OpenAt returns the table that is at a location now. All names of a location give the same Table, so that a
 // statement notices when it writes what it has read.
 func (l *Lake) OpenAt(ctx context.Context, at string) (*deltalake.Table, error) {
+	l.WarnOfURL(at)
 	key := catalog.Canonical(at)
 	if staged := l.Tx.staged(key); staged != nil {
 		t := staged.Table()
