@@ -11,6 +11,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -74,17 +75,45 @@ func (r *Reader) Parse(text []byte, begins string) *yaml.Node {
 func syntaxError(text []byte, err error) (*yaml.Node, string) {
 	at := &yaml.Node{Line: 1, Column: 1}
 	said := strings.TrimPrefix(err.Error(), "yaml: ")
-	if m := yamlLine.FindStringSubmatch(said); m != nil {
+	m := yamlLine.FindStringSubmatch(said)
+	if m != nil {
 		at.Line, _ = strconv.Atoi(m[1]) //nolint:errcheck // digits
 		said = m[2]
 	}
-	if strings.Contains(said, "mapping values are not allowed") || strings.Contains(said, "did not find expected") {
-		said += ": text with a colon, braces, brackets, #, * or ? in it needs quotes"
-	}
 	if tab := tabNear(text, at.Line, said); tab != nil {
-		at, said = tab, "a tab stands before the text: indent with spaces"
-	} else if strings.Contains(said, "cannot start any token") {
-		said = "text that begins with @, % or `, or has a ? within { }, needs quotes"
+		return tab, "the line is indented with a tab: use spaces"
+	}
+	lines := slices.Collect(bytes.Lines(text))
+	switch said {
+	case "did not find expected key", "did not find expected '-' indicator":
+		// The library names the start of the enclosing block. The mistake is in the first line that provokes it.
+		at.Line = 1 + sort.Search(len(lines)-1, func(i int) bool {
+			_, _, partial := documents(bytes.Join(lines[:i+1], nil))
+			return partial != nil && partial.Error() == err.Error()
+		})
+		said = "the line does not fit the block above it: check its indentation, and quote the whole of a value " +
+			"that begins with a quote or a bracket"
+	case "did not find expected ',' or '}'", "did not find expected ',' or ']'":
+		if m != nil { // The library counts these lines from 0.
+			at.Line = min(at.Line+1, len(lines))
+		}
+		said = "a { or [ is not closed: add the missing bracket, comma or quote, and quote values that contain " +
+			"commas or brackets"
+	case "mapping values are not allowed in this context":
+		said = "a colon is not expected here: check the indentation, write the line above as KEY: VALUE, " +
+			"and quote values that contain a colon"
+	case "could not find expected ':'":
+		said = "the line has no key: write it as KEY: VALUE, with a space after the colon"
+	case "found unexpected end of stream":
+		said = "a quote is not closed: add the closing quote"
+	case "did not find expected node content":
+		said = "a value is missing: add it, or close the { or [ before it"
+	case "found character that cannot start any token", "did not find expected alphabetic or numeric character":
+		said = "a value begins with *, &, @, % or `, or has a ? within { }: put it in quotes"
+	default:
+		if strings.HasPrefix(said, "did not find expected") {
+			said += ": put values with special characters in single quotes"
+		}
 	}
 	return at, said
 }
@@ -147,7 +176,7 @@ func (r *Reader) Unknown(key *yaml.Node, what string, known []string) {
 		r.At(key, "there is no %s named %q: did you mean %q?", what, key.Value, near)
 		return
 	}
-	r.At(key, "there is no %s named %q: there are %s", what, key.Value, strings.Join(known, ", "))
+	r.At(key, "there is no %s named %q: use one of %s", what, key.Value, strings.Join(known, ", "))
 }
 
 // Result returns what was found as Faults; nil if nothing was.

@@ -4,7 +4,7 @@ import "testing"
 
 // What people indent with tabs, or begin with a sign that YAML keeps for itself, is said with its cure.
 func TestNoYAML(t *testing.T) {
-	const tab, sign = "this is not valid YAML: a tab stands before the text: indent with spaces", "this is not valid YAML: text that begins with @, % or `, or has a ? within { }, needs quotes"
+	const tab, sign = "this is not valid YAML: the line is indented with a tab: use spaces", "this is not valid YAML: a value begins with *, &, @, % or `, or has a ? within { }: put it in quotes"
 	for text, want := range map[string]string{
 		"a:\n\tb: 1\n":                 "f:2:1: " + tab,
 		"a:\n  b: 1\n  \tc: 2\n":       "f:3:3: " + tab,
