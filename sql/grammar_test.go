@@ -204,3 +204,11 @@ func TestErrorPositions(t *testing.T) {
 		}
 	}
 }
+
+// These are the common mistakes that only weir sql reports. The others are in cmd/weir/testdata/mistakes.
+func TestCommonMistakes(t *testing.T) {
+	t.Parallel()
+	play(t, begin(t, Options{Lake: t.TempDir(), Dialect: "spark"}), `
+		select * from gold.revenue !! start the job that writes it, or choose another lake with --env or --lake
+		create materialized view v as select 1 as n !! needs a job that keeps it up to date: put the statement in`)
+}

@@ -136,6 +136,9 @@ func (s *Session) dispatchSession(ctx context.Context, f *stmt.Fragment, stateme
 			return errors.New("COPY … FROM fills tables of the session alone: INSERT INTO silver.orders SELECT * FROM 'new.csv' writes to one of the lake")
 		}
 		return s.pass(ctx, f, n, out)
+	case *syntax.CreateMaterialized:
+		return f.ErrorAt(n.Pos(), "a materialized view or streaming table needs a job that keeps it up to date: "+
+			"put the statement in an .sql file, and start that with weir dev or weir apply")
 	}
 	return f.ErrorAt(statement.Pos(), "weir sql cannot run this %s statement", f.Verb)
 }

@@ -32,7 +32,7 @@ func TestCheckPipeline(t *testing.T) {
 		{"!explain gold.sql --param source=elsewhere", "cannot be inferred"},
 	})
 	for _, c := range []struct{ file, text, command, want string }{
-		{"gold.sql", gold + "uper(city) AS c FROM orders", missing, "gold.sql:2:14: there is no scalar function uper"},
+		{"gold.sql", gold + "uper(city) AS c FROM orders", missing, "gold.sql:2:14: there is no function uper"},
 		{"gold.sql", gold + "1 AS c FROM orders, odrers", missing, "nothing in the project writes odrers"},
 		{"views.sql", "CREATE TEMPORARY VIEW paid AS\nSELECT cent FROM raw", found, "views.sql:2:8: there is no column cent"},
 	} {

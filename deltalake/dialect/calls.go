@@ -2,6 +2,7 @@ package dialect
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,7 +35,11 @@ func (b *binder) call(x *syntax.Call) value {
 	}
 	switch {
 	case !c.f.isScalar():
-		message := "there is no scalar function " + c.name + ": " + adviceFor(c.name)
+		kind := "function "
+		if c.f != nil {
+			kind = "scalar function "
+		}
+		message := "there is no " + kind + c.name + ": " + adviceFor(c.name)
 		panic(&syntax.Error{Code: expr.UnknownFunction, Pos: x.From, Name: c.name, Message: message})
 	case x.Distinct || x.IgnoreNulls || x.OrderBy != nil || x.WithinGroup != nil || x.Filter != nil || x.Over != nil:
 		b.fail(x, expr.WrongArguments, "%s is a scalar function, and takes no DISTINCT, order, FILTER or OVER", c.name)
@@ -125,7 +130,13 @@ func (c *call) bindArguments(written []syntax.Expr) {
 	}
 	params := c.f.params
 	if len(args) < c.f.least || len(args) > len(params) && !c.f.repeats {
-		c.fail(c.x, expr.WrongArguments, "%s does not take %d arguments", c.name, len(args))
+		takes := fmt.Sprint(c.f.least)
+		if c.f.repeats {
+			takes += " or more"
+		} else if len(params) > c.f.least {
+			takes += fmt.Sprint(" to ", len(params))
+		}
+		c.fail(c.x, expr.WrongArguments, "%s does not take %d arguments: call it with %s", c.name, len(args), takes)
 	}
 	for i, x := range args {
 		c.bindArgument(x, params[min(i, len(params)-1)].letter)

@@ -57,7 +57,7 @@ func TestStoredNames(t *testing.T) {
 func TestMisspelledFunctions(t *testing.T) {
 	for name, want := range map[string]string{"uper": "upper", "lenght": "length", "regex_extrct": "regexp_extract",
 		"frobnicate": "", "fo": ""} {
-		if got := misspelled(name); got != want {
+		if got := misspelled(name, true); got != want {
 			t.Errorf("%s is taken for %q, want %q", name, got, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
@@ -34,19 +35,19 @@ func adviceFor(name string) string {
 				}
 			}
 		}
-		if meant := misspelled(name); meant != "" {
+		if meant := cmp.Or(misspelled(name, true), misspelled(name, false)); meant != "" {
 			return "did you mean " + meant + "?"
 		}
 	}
 	return "docs/reference/functions.md lists the functions"
 }
 
-// misspelled returns the scalar function of which a name is a likely typo, or nothing. The two begin alike, and differ
-// in one letter, in the order of two, or in two letters if they are long.
-func misspelled(name string) (meant string) {
+// misspelled returns the function of which a name is a likely typo, or nothing. The two begin alike, and differ
+// in one letter, in the order of two, or in two letters if they are long. scalar leaves out all other kinds.
+func misspelled(name string, scalar bool) (meant string) {
 	letters, least := []rune(name), int64(3)
 	for _, known := range slices.Sorted(maps.Keys(catalog().functions)) {
-		if len(name) < 4 || known[0] != name[0] || !catalog().functions[known].isScalar() {
+		if len(name) < 4 || known[0] != name[0] || scalar && !catalog().functions[known].isScalar() {
 			continue
 		}
 		others := []rune(known)

@@ -30,7 +30,7 @@ func (s Scope) HasFunction(name string) bool {
 }
 
 // Misspelled returns the scalar function of which a name is a likely typo, or "".
-func (Scope) Misspelled(name string) string { return misspelled(name) }
+func (Scope) Misspelled(name string) string { return misspelled(name, true) }
 
 // MakesVariant reports whether an expression of type variant asks for one, as parse_json does. Any other stands for a
 // value whose type is not declared.

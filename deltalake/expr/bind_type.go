@@ -57,8 +57,8 @@ func TypeOf(t *syntax.Type) (*column.Type, error) {
 	primitive, err := column.ParsePrimitive(name)
 	if err != nil {
 		name = syntax.Print(t, syntax.DuckDB)
-		return nil, errorAt(UnknownType, t.From, name, "type %s is not supported: boolean, byte, short, int, long, float, double, decimal(p,s), "+
-			"string, binary, date, timestamp, timestamp_ntz, array<..>, map<.., ..> and struct<..> are", name)
+		return nil, errorAt(UnknownType, t.From, name, "type %s is not supported: use boolean, byte, short, int, long, float, double, decimal(p,s), "+
+			"string, binary, date, timestamp, timestamp_ntz, array<..>, map<.., ..> or struct<..>", name)
 	}
 	return primitive, nil
 }

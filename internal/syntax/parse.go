@@ -85,6 +85,7 @@ type parser struct {
 	dialect  Dialect
 	toks     []Token
 	brackets map[int]bracket // by the index of the opening token; only those that are closed
+	unclosed bool            // some bracket is not closed
 	i        int
 	depth    int
 	inQuery  bool         // reserved words are not names of columns
@@ -111,7 +112,7 @@ func newParser(text string, d Dialect, toks []Token) *parser {
 		case t.Kind == UnclosedToken && strings.HasPrefix(t.Text, "/*"):
 			p.fail(Unterminated, t.From, "the comment is not closed")
 		case t.Kind == UnclosedToken:
-			p.fail(Unterminated, t.From, "the quote is not closed")
+			p.fail(Unterminated, t.From, "the quote is not closed: add the closing quote")
 		case t.Kind != SymbolToken:
 		case t.Is("("), t.Is("["), t.Is("{"):
 			open = append(open, i)
@@ -121,6 +122,7 @@ func newParser(text string, d Dialect, toks []Token) *parser {
 			p.brackets[from] = bracket{close: i, query: t.Is(")") && p.startsQuery(from+1)}
 		}
 	}
+	p.unclosed = len(open) > 0
 	return p
 }
 
@@ -198,11 +200,11 @@ func (p *parser) expected(what string) {
 		p.fail(Unexpected, t.From, "%s is missing", what)
 		return
 	}
-	p.fail(Unexpected, t.From, "expected %s, found %.40q", what, t.Of(p.src))
+	p.fail(Unexpected, t.From, "expected %s, found %.40q%s", what, t.Of(p.src), p.advice(what))
 }
 
 func (p *parser) unexpected() {
-	p.fail(Unexpected, p.pos(), "%.40q is not expected here", p.peek().Of(p.src))
+	p.fail(Unexpected, p.pos(), "%.40q is not expected here%s", p.peek().Of(p.src), p.advice(""))
 }
 
 func (p *parser) fail(code Code, at int, format string, args ...any) {

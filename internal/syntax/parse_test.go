@@ -159,7 +159,7 @@ func TestErrors(t *testing.T) {
 	}{
 		{"delete from t\n  /* é */ where", Unexpected, "line 2, column 16: a value is missing"},
 		{"delete from t /* where id = 1", Unterminated, "line 1, column 15: the comment is not closed"},
-		{"select 'a", Unterminated, "line 1, column 8: the quote is not closed"},
+		{"select 'a", Unterminated, "line 1, column 8: the quote is not closed: add the closing quote"},
 		{"delete from t where a = 1) or (true", Unexpected, `line 1, column 26: ")" is not expected here`},
 		{"update t set a = (1, b = 2", Unexpected, `line 1, column 27: ")" is missing`},
 		{"update t set a = 1, A = 2", Duplicate, "line 1, column 21: column A is named twice"},

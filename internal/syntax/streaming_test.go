@@ -111,7 +111,7 @@ select cast(a as int`+strings.Repeat(" array", MaxDepth)+`); select 2; select 'a
 		`line 6, column 53: expected INSERT INTO or END, found "select"`,
 		`line 7, column 35: in the hint, expected a value in quotes, found ")"`,
 		"line 8, column 6010: the text nests too deep: the limit is 1000 levels",
-		"line 8, column 6041: the quote is not closed",
+		"line 8, column 6041: the quote is not closed: add the closing quote",
 	}
 	if len(statements) != 2 || !slices.Equal(got, want) {
 		t.Errorf("%d statements, and the mistakes\n%s", len(statements), strings.Join(got, "\n"))

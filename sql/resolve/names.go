@@ -85,7 +85,7 @@ func (s *scope) find(x *syntax.Column) (*named, []syntax.Ident) {
 		c := &s.names[found[0]]
 		differs := func(i int) bool { return !sameItem(s.names[i].Column, c.Column) }
 		if s.Partial == nil && slices.ContainsFunc(found, differs) {
-			fail(x, Ambiguous, "%d columns are named %s: put the name of its table before it, or give it an alias",
+			fail(x, Ambiguous, "%d columns are named %s: write it as TABLE.COLUMN, or rename one with AS",
 				len(found), x.Name[:n])
 		}
 		return c, x.Name[n:]

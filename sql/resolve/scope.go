@@ -161,6 +161,15 @@ func (s *scope) call(x *syntax.Call) syntax.Expr {
 		return s.aggregate(x).pin(x)
 	case s.generatesInSelect(x):
 		unsupported(x, "%s must be a whole column of a SELECT: use it in FROM", x.Name)
+	case s.groups != nil && !s.Scope.HasFunction(name):
+		// In summ(price), the mistake is the name, and not that price is missing from GROUP BY.
+		var pinned syntax.Expr
+		err := s.try(func() { pinned = s.pinParts(s.expandArguments(x)) })
+		if err != nil {
+			s.bind(x, &syntax.Call{Span: x.Span, Name: x.Name}) // which reports the name
+		}
+		pass(err)
+		return pinned
 	}
 	return s.pinParts(s.expandArguments(x))
 }

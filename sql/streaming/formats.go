@@ -143,7 +143,8 @@ func (e *endpoint) format(prefix string, named *syntax.Option, fields []column.F
 			e.readSchemaFormat(prefix, f, named)
 			break
 		}
-		e.reject(named, errors.New("that format is not supported: json, csv, raw, debezium-json, avro-confluent, debezium-avro-confluent, protobuf-confluent and json-confluent are"))
+		e.reject(named, errors.New("that format is not supported: use json, csv, raw, debezium-json, "+
+			"avro-confluent, debezium-avro-confluent, protobuf-confluent or json-confluent"))
 		e.takeAll(func(o *syntax.Option) bool { return strings.HasPrefix(o.Key, prefix) })
 	}
 	return f

@@ -19,7 +19,8 @@ func (c *compiler) parameterValue(name string, pos int) string {
 		value, ok = c.settings.defaults[name]
 	}
 	if !ok {
-		cure := fmt.Sprintf("give it when the job is started, or a default with SET '%s%s' = '..'", parameterPrefix, name)
+		cure := fmt.Sprintf("set it under parameters in weir.yaml, pass --param %s=VALUE, or give it a default with "+
+			"SET '%s%[1]s' = 'VALUE'", name, parameterPrefix)
 		if near := dataflow.Nearest(name, slices.Sorted(maps.Keys(c.settings.defaults))); near != "" {
 			cure = fmt.Sprintf("did you mean %s?", near)
 		}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
-	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/resolve"
 )
@@ -53,13 +52,6 @@ func (t *Translator) probe(x syntax.Select) (*resolve.Select, error) {
 	tree, err := resolve.Query(&syntax.Query{Body: &x}, o)
 	visible := withoutSuffixes(append(input, aliases...))
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		if x.GroupBy != nil { // An unknown aggregate function shows as a column that is not in GROUP BY.
-			x.GroupBy = nil
-			_, ungrouped := resolve.Query(&syntax.Query{Body: &x}, o)
-			if cause, ok := errors.AsType[*syntax.Error](ungrouped); ok && cause.Code == expr.UnknownFunction {
-				return nil, cause
-			}
-		}
 		e.Message = visible.Replace(e.Message)
 	}
 	if err != nil {

@@ -117,7 +117,8 @@ func (l *Lake) lacks(name string) string {
 		return fmt.Sprintf("there is no table %s in %s, nor any other that is open to you", name, l.shown())
 	}
 	if err != nil || len(all) == 0 {
-		return fmt.Sprintf("there is no table %s, nor any other in %s: --lake says where tables are", name, l.shown())
+		return fmt.Sprintf("there is no table %s, and no other table was found in %s: "+
+			"start the job that writes it, or choose another lake with --env or --lake", name, l.shown())
 	}
 	if slices.Contains(all, name) {
 		return fmt.Sprintf("%s is a table in a folder of that very name, with dots: delta.`%s` names it",
