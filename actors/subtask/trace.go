@@ -1,6 +1,11 @@
 package subtask
 
-import "github.com/weirstream/weir/stream/spi"
+import (
+	"errors"
+	"strings"
+
+	"github.com/weirstream/weir/stream/spi"
+)
 
 // When the job's code has failed, the next attempt is to say at which record. So that no
 // row ever carries that otherwise, rows then travel one by one, each in a batch that names
@@ -72,12 +77,22 @@ type CodeError struct {
 
 func (m *Machine) ofCode(err error) error { return &CodeError{err, m.place} }
 
-// Error names the place behind the cause.
+// A curable error has a message that ends with its cure.
+type curable interface {
+	error
+	Cure() string
+}
+
+// Error names the place after the cause, and before the cure.
 func (e *CodeError) Error() string {
 	if e.Place == "" {
 		return e.Err.Error()
 	}
-	return e.Err.Error() + ", with a row of " + e.Place
+	cure := ""
+	if c, ok := errors.AsType[curable](e.Err); ok {
+		cure = c.Cure()
+	}
+	return strings.TrimSuffix(e.Err.Error(), cure) + ". The job failed at " + e.Place + cure
 }
 
 // Unwrap returns the cause.

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -222,15 +223,15 @@ func differs(want *yaml.Node, got any, path string) string {
 		}
 		for key, value := range yamlfile.Pairs(want) {
 			if _, ok := v[key.Value]; !ok {
-				return as("has no " + key.Value)
+				return as("has no field " + key.Value + ", but the test expects one")
 			}
 			if d := differs(value, v[key.Value], strings.TrimPrefix(path+"."+key.Value, ".")); d != "" {
 				return d
 			}
 			delete(v, key.Value)
 		}
-		for name := range v {
-			return as("has " + name + ", too")
+		if len(v) > 0 {
+			return as("has fields that the test does not expect: " + strings.Join(slices.Sorted(maps.Keys(v)), ", "))
 		}
 		return ""
 	case []any:
@@ -245,7 +246,7 @@ func differs(want *yaml.Node, got any, path string) string {
 		return ""
 	case nil:
 		if want.Tag != "!!null" {
-			return as("is null")
+			return as("is null" + butExpected(want))
 		}
 		return ""
 	}
@@ -253,7 +254,20 @@ func differs(want *yaml.Node, got any, path string) string {
 	if want.Kind == yaml.ScalarNode && want.Tag != "!!null" && (text == want.Value || sameNumber(text, want.Value)) {
 		return ""
 	}
-	return as("is " + text)
+	return as("is " + text + butExpected(want))
+}
+
+func butExpected(want *yaml.Node) string {
+	text := cmp.Or(want.Value, `""`)
+	switch {
+	case want.Kind == yaml.MappingNode:
+		text = "an object"
+	case want.Kind == yaml.SequenceNode:
+		text = "a list"
+	case want.Tag == "!!null":
+		text = "null"
+	}
+	return ", but the test expects " + text
 }
 
 func sameNumber(a, b string) bool {

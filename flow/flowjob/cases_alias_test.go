@@ -11,7 +11,7 @@ func TestExpectedRowsMayBeAliases(t *testing.T) {
 	if err := yaml.Unmarshal([]byte("[&n 1, &row {ids: [*n]}, *row]"), &doc); err != nil {
 		t.Fatal(err)
 	}
-	for got, want := range map[string]string{`{"ids": [1]}`: "", `{"ids": [2]}`: "ids[0] is 2"} {
+	for got, want := range map[string]string{`{"ids": [1]}`: "", `{"ids": [2]}`: "ids[0] is 2, but the test expects 1"} {
 		if says := Differs(doc.Content[0].Content[2], []byte(got)); says != want {
 			t.Errorf("%s: got %q, want %q", got, says, want)
 		}

@@ -183,7 +183,7 @@ func compare(want *yaml.Node, marks []string, rows []flow.Row) (says []string) {
 	}
 	for k, i := range missing {
 		if k < len(got) {
-			says = append(says, fmt.Sprintf("row %d: %s, in %s", i+1, differs(want.Content[i], got[k]), got[k]))
+			says = append(says, fmt.Sprintf("row %d: %s. The row is %s", i+1, differs(want.Content[i], got[k]), got[k]))
 		} else {
 			says = append(says, fmt.Sprintf("row %d is missing", i+1))
 		}
@@ -210,7 +210,8 @@ func refused(want []string, rows []flow.Row) (says []string) {
 		case i >= len(rows):
 			says = append(says, fmt.Sprintf("no record was refused because of %q", want[i]))
 		case i >= len(want):
-			says = append(says, fmt.Sprintf("refused: %s, in %s", rows[i].Value(1).Text(), rows[i].Value(2).Text()))
+			says = append(says, fmt.Sprintf("a record was refused: %s. The record is %s. Correct it, or list the reason "+
+				"under refused in the test", rows[i].Value(1).Text(), rows[i].Value(2).Text()))
 		case !strings.Contains(rows[i].Value(1).Text(), want[i]):
 			says = append(says, fmt.Sprintf("refused because %q, not because of %q", rows[i].Value(1).Text(), want[i]))
 		}

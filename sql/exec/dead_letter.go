@@ -107,6 +107,24 @@ type rejecter interface {
 	Time() time.Time
 }
 
+// The cures for a bad record follow another sentence.
+const (
+	flowRecordCure = ". To keep such records as dead letters, add `errors: {files: {path: FOLDER}}` to the flow. " +
+		"To drop them, add `errors: drop`"
+	sqlRecordCure = ". To keep such records as dead letters, add `SET 'errors' = 'files'; SET 'errors.path' = 'FOLDER';` " +
+		"to the job. To drop them, add `SET 'errors' = 'drop';`"
+)
+
+// A recordError is a record that fails its job.
+type recordError struct{ why, record, cure string }
+
+func (e *recordError) Error() string {
+	return fmt.Sprintf("%s. The record is %.500s%s", e.why, e.record, e.cure)
+}
+
+// Cure returns the end of the message. The subtask puts the record's position before it.
+func (e *recordError) Cure() string { return e.cure }
+
 // reject applies the error policy to a record that a step cannot process. An error fails the job.
 func (b *builder) reject(out rejecter, step, text string, from *record.Origin, err error) error {
 	if udf.IsFailure(err) {
@@ -114,14 +132,14 @@ func (b *builder) reject(out rejecter, step, text string, from *record.Origin, e
 	}
 	why := reason(err)
 	if _, ok := errors.AsType[fatal](err); ok {
-		return fmt.Errorf("%s, in %.500s", why, text)
+		return &recordError{why: why, record: text}
 	}
 	switch b.action {
 	case plan.Fail:
 		if b.sql {
-			return fmt.Errorf("%s, in %.500s: SET 'errors' = 'drop' skips such records, and SET 'errors' = 'files' with 'errors.path' keeps them", why, text)
+			return &recordError{why, text, sqlRecordCure}
 		}
-		return fmt.Errorf("%s, in %.500s (errors: drop skips such records, and errors: {files: {path: ...}} keeps them)", why, text)
+		return &recordError{why, text, flowRecordCure}
 	case plan.Drop:
 		b.dropped.add(1, step, why)
 	}

@@ -52,5 +52,6 @@ func (e *Env) Refuse(b Batch, i int, r Refusal) error {
 		e.DeadLetter(Rejected{Source: r.Sink, Offset: -1, Error: r.Err.Error(), Key: r.Key, Value: r.Value}, b.Head().Times[i])
 		return nil
 	}
-	return fmt.Errorf("%w: errors: drop in a flow drops such rows, and errors: {files: {path: ...}} keeps them; in Go the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them", r.Err)
+	return fmt.Errorf("%w: in a flow, set errors to {files: {path: FOLDER}} to keep such rows as dead letters, "+
+		"or to drop to discard them; in Go, read the Rejects of Write, or give the sink BadRows(stream.DropBad)", r.Err)
 }

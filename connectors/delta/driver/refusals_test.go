@@ -31,7 +31,7 @@ func TestBadRows(t *testing.T) {
 		{everything{At: time.Unix(0, 0), Money: decimal(t, "12345678901.5")}, `column money: 12345678901.50 has more digits than decimal(12,2)`},
 		{everything{At: time.Unix(0, 0), Tags: []string{"a", "\xff"}}, `column tags.element: the text is not UTF-8`},
 	} {
-		want := `delta sink: table "gold/t" cannot hold a row of driver.everything: ` + tt.want + ": errors: drop in a flow drops such rows, and errors: {files: {path: ...}} keeps them; in Go the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them"
+		want := `delta sink: table "gold/t" cannot hold a row of driver.everything: ` + tt.want + ": in a flow, set errors to {files: {path: FOLDER}} to keep such rows as dead letters, or to drop to discard them; in Go, read the Rejects of Write, or give the sink BadRows(stream.DropBad)"
 		if _, err := w.Write(batchOf(tt.row), 0); err == nil || err.Error() != want {
 			t.Errorf("got  %v\nwant %s", err, want)
 		}

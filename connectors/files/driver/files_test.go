@@ -453,7 +453,7 @@ func TestSinkFaults(t *testing.T) {
 		})
 	}
 	w := s.writer(s.env(0, 1, "path", dir))
-	if _, err := w.Write(&lines{Values: []string{"a\nb"}}, 0); err == nil || err.Error() != `files sink: folder "`+dir+`": a row of string cannot be a line: it holds a line break: errors: drop in a flow drops such rows, and errors: {files: {path: ...}} keeps them; in Go the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them` {
+	if _, err := w.Write(&lines{Values: []string{"a\nb"}}, 0); err == nil || err.Error() != `files sink: folder "`+dir+`": a row of string cannot be a line: it holds a line break: in a flow, set errors to {files: {path: FOLDER}} to keep such rows as dead letters, or to drop to discard them; in Go, read the Rejects of Write, or give the sink BadRows(stream.DropBad)` {
 		t.Errorf("line break: %v", err)
 	}
 	if n, err := s.writer(s.env(1, 1, "path", t.TempDir(), "line_breaks", "true")).Write(&lines{Values: []string{"a\nb"}}, 0); n != 1 || err != nil {

@@ -38,7 +38,8 @@ func As(elem reflect.Type) string {
 
 // Cure says what helps with a record that a source of package name cannot use.
 func Cure(name string, elem reflect.Type) string {
-	return Advice(elem, "errors: drop passes over such records, and errors: {files: {path: ...}} keeps them",
+	return Advice(elem, "in a flow, add `errors: {files: {path: FOLDER}}` to keep such records as dead letters, "+
+		"or `errors: drop` to drop them",
 		name+".BadRecords(stream.DropBad) drops such records, stream.Rejects reads them")
 }
 

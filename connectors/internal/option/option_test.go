@@ -78,8 +78,8 @@ func TestFaultsOfRecords(t *testing.T) {
 	type sale struct{}
 	for elem, want := range map[reflect.Type]string{
 		reflect.TypeFor[sale]():   " as option_test.sale: files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them",
-		reflect.TypeFor[[]byte](): ": errors: drop passes over such records, and errors: {files: {path: ...}} keeps them (in a Go job, files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them)",
-		spec.RecordType:           ": errors: drop passes over such records, and errors: {files: {path: ...}} keeps them",
+		reflect.TypeFor[[]byte](): ": in a flow, add `errors: {files: {path: FOLDER}}` to keep such records as dead letters, or `errors: drop` to drop them (in a Go job, files.BadRecords(stream.DropBad) drops such records, stream.Rejects reads them)",
+		spec.RecordType:           ": in a flow, add `errors: {files: {path: FOLDER}}` to keep such records as dead letters, or `errors: drop` to drop them",
 	} {
 		if got := option.As(elem) + ": " + option.Cure("files", elem); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)

@@ -69,7 +69,7 @@ func TestSinkBadRows(t *testing.T) {
 		}
 		t.Run("fail", func(t *testing.T) {
 			topic, _, _, err := run(t, "fail")
-			want := fmt.Sprintf("kafka sink: a row of driver.measure cannot be written to topic %q: %s: errors: drop in a flow drops such rows, and errors: {files: {path: ...}} keeps them; in Go the sink's option BadRows(stream.DropBad) drops such rows, Rejects of what Write returned reads them", topic, notJSON)
+			want := fmt.Sprintf("kafka sink: a row of driver.measure cannot be written to topic %q: %s: in a flow, set errors to {files: {path: FOLDER}} to keep such rows as dead letters, or to drop to discard them; in Go, read the Rejects of Write, or give the sink BadRows(stream.DropBad)", topic, notJSON)
 			if err == nil || err.Error() != want {
 				t.Errorf("got  %v\nwant %s", err, want)
 			}

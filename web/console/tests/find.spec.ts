@@ -25,7 +25,7 @@ test("the cause of last night's failure of a job", async ({ page, click }) => {
   await expect(problem).toContainText(/Stale because of it\s*gold.losses/);
   await click(problem.getByRole("link").first());
   const failure = page.getByRole("region", { name: /^Failure at/ }).first();
-  await expect(failure).toContainText('7 / 0 has no result, in {"id":42');
+  await expect(failure).toContainText('7 / 0 has no result. The record is {"id":42');
   await click(link(failure, "Line 6"));
   await expect(page.locator(".cm-activeLine")).toContainText("amount / items");
 });
