@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"os"
 	"reflect"
 	"strings"
 	"sync/atomic"
@@ -173,7 +174,11 @@ func transportError(host string, err error, connected, answered bool) error {
 	case isUntrusted:
 		return Errorf(UntrustedCertificate, "the certificate of %s is not accepted: %w", host, untrusted.Err)
 	case !connected:
-		return Errorf(Unreachable, "no job manager answers at %s: %w", host, err)
+		cause := err // without the layers that repeat the address
+		if call, ok := errors.AsType[*os.SyscallError](err); ok {
+			cause = call.Err
+		}
+		return &Error{Code: Unreachable, Message: fmt.Sprintf("no job manager answers at %s (%v)", host, cause), cause: err}
 	case answered && !broken && !errors.Is(err, io.ErrUnexpectedEOF):
 		return Errorf(NotHTTP, "%s sends no valid HTTP response: %w", host, err)
 	}

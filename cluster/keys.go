@@ -120,7 +120,7 @@ func UserTLS(ca string) (*tls.Config, error) {
 	}
 	roots, err := reload.Authorities(reload.File{Flag: "--tls-ca", Path: ca})
 	if err != nil {
-		return nil, fmt.Errorf("%w: weir ca makes one", err)
+		return nil, fmt.Errorf("%w: ask an admin of the cluster for its ca.pem, which weir ca created", err)
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error { return signedBy(roots.Get(), s.PeerCertificates[0]) }}, nil
 }

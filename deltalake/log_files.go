@@ -322,7 +322,15 @@ func bestCheckpoint(files []logFile, version int64, skip map[string]bool) []logF
 }
 
 // errNoTable reports that the folder holds no Delta log.
-var errNoTable = fmt.Errorf("%w: no Delta table here (_delta_log holds no commit)", ErrNotFound)
+var errNoTable = error(noTableError{})
+
+type noTableError struct{}
+
+func (noTableError) Unwrap() error { return ErrNotFound }
+
+func (noTableError) Error() string {
+	return "there is no Delta table here: check the name, or start the job that writes it"
+}
 
 // VersionError reports that a version of the table cannot be had: it does not
 // exist yet, or its history was cleaned up.

@@ -34,7 +34,7 @@ func (m *Manager) WhileLeading(ctx context.Context, f func(context.Context) erro
 func (m *Manager) Source(ctx context.Context, name dataflow.Pipeline, e dataflow.Epoch) (*checkpoint.Source, error) {
 	p := m.machine.pipeline(name)
 	if p == nil {
-		return nil, notFound("there is no job or pipeline %q: weir list shows them", name)
+		return nil, notFound("there is no job or pipeline %q: run weir list to see the jobs of this cluster", name)
 	}
 	var kept []string
 	for _, rec := range p.Epochs {

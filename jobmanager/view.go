@@ -297,7 +297,7 @@ func (m *Manager) Job(id string) (Info, error) {
 			return m.info(j), nil
 		}
 	}
-	return Info{}, notFound("there is no job or pipeline %q: weir list shows them", id)
+	return Info{}, notFound("there is no job or pipeline %q: run weir list to see the jobs of this cluster", id)
 }
 
 func (m *Manager) info(j *fsm.Job) Info {

@@ -2,6 +2,7 @@ package project
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -51,7 +52,8 @@ func (l *loader) readDeclarations() {
 			l.report(l.Config.Fault(own.Sample.Position, "only weir dev writes a sample: move it to the topic at the top of the file"))
 		}
 		if _, err := os.Stat(l.Config.Path(t.Sample.Value)); err != nil {
-			l.report(l.Config.Fault(t.Sample.Position, "the sample cannot be read: %v", err))
+			l.report(l.Config.Fault(t.Sample.Position, "the sample cannot be read (%v): give its path relative to %s",
+				errors.Unwrap(err), config.FileName))
 		}
 	}
 	for _, t := range l.Config.Tables {

@@ -174,16 +174,18 @@ func (s *source) read() error {
 
 // whyStray says what is wrong with a file that nothing uses.
 func whyStray(s source) string {
-	why := "this file begins with neither flow: NAME nor dag: NAME"
+	why := "this file begins with neither flow: NAME nor dag: NAME: add that line"
 	switch {
 	case strings.HasSuffix(s.File, sqljob.TestSuffix):
-		why = "these are the tests of " + strings.TrimSuffix(path.Base(s.File), sqljob.TestSuffix) + ".sql, which does not exist"
+		why = "these are the tests of " + strings.TrimSuffix(path.Base(s.File), sqljob.TestSuffix) +
+			".sql, which does not exist: name the file after its job"
 	case jobfile.IsSQL(s.File):
-		why = "this file has no materialized view and no streaming INSERT, and no DAG runs it"
+		why = "this file has no materialized view and no streaming INSERT, and no DAG runs it: " +
+			"write CREATE MATERIALIZED VIEW NAME AS before its query"
 	case !jobfile.IsFlow(s.File):
-		why = "this file defines no Airflow DAG, is not in the folder of the functions, and no DAG uses it"
+		why = "this file defines no Airflow DAG, is not in the folder of the functions, and no DAG uses it: move it"
 	}
-	return why + ": correct that, or list it under ignore in " + config.FileName
+	return why + ", or list the file under ignore in " + config.FileName
 }
 
 // fault returns a mistake at the first place where the file has one of some names, or else at its start.

@@ -108,10 +108,10 @@ func (l *loader) whyUnknown(d api.Dataset, more []api.Dataset) string {
 		add(known)
 	}
 	slices.Sort(names)
-	cure := "list it under external in " + config.FileName + " if others own it"
+	cure := "add a job that writes it, or list it under external in " + config.FileName
 	text := fmt.Sprintf("nothing in the project writes %s", d)
 	if d.Kind == api.TopicDataset {
-		text, cure = fmt.Sprintf("%s is not a topic of the project", d), "declare it under topics in "+config.FileName+", or under external if others own it"
+		text, cure = fmt.Sprintf("%s is not a topic of the project", d), "declare it under topics in "+config.FileName+", or under external if it is managed elsewhere"
 	}
 	if near := didYouMean(d.String(), names); near != "" {
 		return text + near + " If not, " + cure
@@ -168,7 +168,8 @@ func cycleOfJobs(cycle []*Job, reads func(reader, writer *Job) api.Dataset) yaml
 		next := cycle[(i+1)%len(cycle)]
 		steps = append(steps, fmt.Sprintf("%s reads %s from %s", j.File, reads(j, next), next.File))
 	}
-	return cycle[0].fault(spellings(reads(cycle[0], cycle[1])), "the jobs form a cycle, so none can start first: %s", strings.Join(steps, ", and "))
+	return cycle[0].fault(spellings(reads(cycle[0], cycle[1])), "the jobs form a cycle, so none can start first: %s. "+
+		"Remove one of these reads, or put the views into one file", strings.Join(steps, ", and "))
 }
 
 // sortAfter returns nodes with each after those that it needs. If there is a cycle, it returns one, in which each node

@@ -280,7 +280,7 @@ func (r *reader) task(t *Task, name, n *yaml.Node) {
 	r.applyLanguage(t, name, dialect)
 	switch {
 	case len(does) == 0:
-		r.At(name, "task %s does nothing: say one of %s", t.Name, strings.Join(kinds, ", "))
+		r.At(name, "task %s does nothing: give it one of the keys %s", t.Name, strings.Join(kinds, ", "))
 	case len(does) > 1:
 		r.At(name, "task %s has %s: make a task of each", t.Name, strings.Join(does, " and "))
 	case t.Job == nil && (job.Parallelism != 0 || job.Autoscale != nil || job.Fresh || job.Endless):

@@ -80,7 +80,7 @@ func TestMistakes(t *testing.T) {
 		{"two kinds of schedule", "dag: d\nschedule: {cron: '0 2 * * *', table: x}\ntasks: {a: {shell: ls}}", "not both"},
 		{"nothing to do", task("{after: a}"), "x.yaml:4:3: task b does nothing"},
 		{"two things to do", task("{shell: ls, sql: select 1}"), "task b has shell and sql"},
-		{"unknown task", task("{shell: ls, after: aa}"), `x.yaml:4:25: it waits for "aa", which is no task: did you mean "a"?`},
+		{"unknown task", task("{shell: ls, after: aa}"), `x.yaml:4:25: there is no task "aa" to wait for: did you mean "a"?`},
 		{"a circle", "dag: d\ntasks:\n  a: {shell: ls, after: b}\n  b: {shell: ls, after: a}", "tasks wait for each other: a after b after a"},
 		{"a wrong trigger", task("{shell: ls, after: a, when: all_good}"), `it begins when "all_good"`},
 		{"a value in SQL", task(`{sql: "select '${run:day}'"}`), "x.yaml:4:21: values are not put into commands and SQL: use :day"},

@@ -66,7 +66,8 @@ func (rt *router) serve(op *operation, w http.ResponseWriter, r *http.Request) {
 		if who, err = rt.keeper.Who(tokenOf(r)); err != nil {
 			rt.audit.stranger(r)
 			w.Header().Set("WWW-Authenticate", challenge(r))
-			api.Errorf(api.Unauthenticated, "%w, and this needs the role %s: pass a token that has it with --token or WEIR_TOKEN, or the cluster's secret with --secret-file; with single sign-on, run weir login", err, op.role).Write(w)
+			api.Errorf(api.Unauthenticated, "%w, and this needs the role %s: pass a token with --token or WEIR_TOKEN, "+
+				"or the cluster secret with --secret-file; with single sign-on, run weir login", err, op.role).Write(w)
 			return
 		}
 	}

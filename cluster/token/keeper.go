@@ -173,7 +173,7 @@ func (k *Keeper) Who(said string) (Caller, error) {
 		return Caller{Name: openName, Role: Admin}, nil
 	}
 	if said == "" {
-		return Caller{}, errors.New("this cluster asks who you are")
+		return Caller{}, errors.New("you are not logged in")
 	}
 	if slices.ContainsFunc(k.secrets(), func(s string) bool { return subtle.ConstantTimeCompare([]byte(said), []byte(s)) == 1 }) {
 		return Caller{Name: secretName, Role: Admin}, nil
@@ -185,7 +185,7 @@ func (k *Keeper) Who(said string) (Caller, error) {
 		return k.resume(said)
 	}
 	if !strings.HasPrefix(said, prefix) {
-		return Caller{}, errors.New("this is not the secret of this cluster, and no token")
+		return Caller{}, errors.New("the token or secret is not valid for this cluster")
 	}
 	return k.holder(hash(said))
 }

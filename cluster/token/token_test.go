@@ -63,8 +63,8 @@ func TestKeeper(t *testing.T) {
 	is("anna", anna, Caller{Name: "anna", Role: Viewer}, "")
 	is("ben", ben, Caller{Name: "ben", Role: Operator}, "")
 	is("the cluster's secret", k.Secret, Caller{Name: secretName, Role: Admin}, "")
-	is("nobody", "", Caller{}, "asks who you are")
-	is("another secret", "0123", Caller{}, "not the secret of this cluster")
+	is("nobody", "", Caller{}, "not logged in")
+	is("another secret", "0123", Caller{}, "not valid for this cluster")
 	is("somebody else", "weir_", Caller{}, "was revoked, or is of another cluster")
 	for name, want := range map[string]string{"anna": "already", "": "cannot be named", "a b": "cannot be named"} {
 		if _, err := k.Create(name, Viewer, 0); err == nil || !strings.Contains(err.Error(), want) {

@@ -19,7 +19,7 @@ func TestCARefuses(t *testing.T) {
 	}
 	for _, tt := range []struct{ dir, args, want string }{
 		{dir, "a", "use --renew"},
-		{dir, "--renew", "0 arguments"},
+		{dir, "--renew", "an argument is missing"},
 		{dir, "--renew b", "no certificate of b"},
 		{dir, "--rotate-secret drop", "the next one in " + dir + " is add"},
 		{dir, "--rotate-ca finish", "want add, switch or drop"},

@@ -60,7 +60,7 @@ func TestCatalogSays(t *testing.T) {
 		{"create silver id", "silver is the name of a database"},
 		{"drop gold.days --cascade", "--cascade is for databases"},
 		{"create gold.x --property a", `--property "a": want KEY=VALUE`},
-		{"describe", "0 arguments for weir catalog describe"},
+		{"describe", "an argument is missing: write weir catalog describe"},
 	} {
 		if _, _, err := weir(t, append([]string{"catalog"}, strings.Fields(tt.args)...)...); err == nil || !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: %v, want %s", tt.args, err, tt.want)

@@ -53,7 +53,7 @@ func TestGuardedAPI(t *testing.T) {
 		want string
 	}{
 		{"with both", []string{"--tls-ca", in("ca.pem"), "--secret-file", in("secret")}, ""},
-		{"without the secret", []string{"--tls-ca", in("ca.pem")}, "the cluster's secret with --secret-file"},
+		{"without the secret", []string{"--tls-ca", in("ca.pem")}, "the cluster secret with --secret-file"},
 		{"without TLS", []string{"--secret-file", in("secret")}, "--tls-ca"},
 	} {
 		_, _, err := weir(t, append([]string{"list", "--job-manager", strings.TrimPrefix(at, "https://")}, tt.args...)...)

@@ -71,7 +71,7 @@ func TestWho(t *testing.T) {
 		{anna, catalog.Person{Name: "anna", Viewer: true}, ""},
 		{k.Secret, catalog.Person{Name: "cluster secret", Admin: true}, ""},
 		{"weir_x", catalog.Person{}, "revoked, or is of another cluster"},
-		{"", catalog.Person{}, "this cluster asks who you are"},
+		{"", catalog.Person{}, "you are not logged in"},
 	} {
 		if got, err := c.Who(t.Context(), tt.token); !reflect.DeepEqual(got, tt.want) || (err == nil) != (tt.why == "") || err != nil && !strings.Contains(err.Error(), tt.why) {
 			t.Errorf("%q: %v, %v", tt.token, got, err)

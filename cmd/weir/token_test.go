@@ -34,7 +34,7 @@ func TestTokenCommand(t *testing.T) {
 	t.Setenv("WEIR_TOKEN", anna)
 	run("JOB", "list")
 	run("anna has the role viewer, and this needs the role operator", "cancel", "x")
-	run("asks who you are", "list", "--token", "")
+	run("not logged in", "list", "--token", "")
 	run("want viewer|operator|submitter|admin", "token", "create", "--role", "boss", "--name", "ben")
 	next := run("weir_", "token", "rotate", "anna", "--secret-file", secret)
 	run("JOB", "list")

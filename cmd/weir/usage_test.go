@@ -33,14 +33,14 @@ func TestUsage(t *testing.T) {
 		{"run x --checkpoint-interval soon", `weir run: --checkpoint-interval "soon": want a time such as 10s`},
 		{"dev --state-budget 5GB", `weir dev: --state-budget "5GB": want a size such as 512MiB or 1GiB`},
 		{"dev --keep-jobs 0", "--keep-jobs 0: at least one ended job is kept; -1 keeps all"},
-		{"cancel", "0 arguments for weir cancel: want weir cancel JOB"},
-		{"list x y", "2 arguments for weir list: want weir list"},
+		{"cancel", "an argument is missing: write weir cancel JOB"},
+		{"list x y", "there are too many arguments: write weir list"},
 		{"list -o xml", `--output "xml": want table or json`},
 		{"version -o xml", `--output "xml": want table or json`},
-		{"run /nowhere/x", "job /nowhere/x: stat /nowhere/x: no such file or directory: name a flow (.yaml), an SQL job (.sql), a pack (.wj) or the folder of a job"},
-		{"list --job-manager 127.0.0.1:1", "127.0.0.1:1: connect: connection refused: start one with weir dev, or name it with --job-manager"},
+		{"run /nowhere/x", "there is no file or folder /nowhere/x: name a flow (.yaml), an SQL job (.sql), a pack (.wj) or the folder of a job"},
+		{"list --job-manager 127.0.0.1:1", "127.0.0.1:1 (connection refused): start a local cluster with weir dev"},
 		{"plan x", "weir plan: name the job or pipeline to compare with in --against"},
-		{"list --job-manager a b:1", "1 arguments for weir list"},
+		{"list --job-manager a b:1", "too many arguments: write weir list"},
 	} {
 		_, _, err := weir(t, strings.Fields(tt.args)...)
 		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "\n") {

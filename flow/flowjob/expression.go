@@ -227,7 +227,8 @@ func (c *compiler) cutShort(n *yaml.Node, brackets ...string) bool {
 	if n.Style != 0 || !slices.ContainsFunc(brackets, unclosed) {
 		return false
 	}
-	c.at(n, "%s ends too early: text with a comma or a bracket in it needs quotes here, \"%s...\"", n.Value, n.Value)
+	c.at(n, "%s is cut off, because a comma ends a value within { } or [ ]: "+
+		"quote the whole value, as in \"%s...\"", n.Value, n.Value)
 	return true
 }
 

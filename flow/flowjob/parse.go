@@ -156,7 +156,7 @@ func (c *compiler) parts(root *yaml.Node) {
 		case a != nil && b != nil:
 			c.at(b, "there are %s and %s: write all under %s", single, several, several)
 		case a == nil && b == nil:
-			c.at(root, "the flow has no %s: say where rows %s", single, map[string]string{"source": "come from", "sink": "go"}[single])
+			c.at(root, "the flow has no %s: add one, such as %[1]s: {kafka: {topic: NAME}}", single)
 		case b != nil && b.Kind != yaml.MappingNode:
 			c.at(b, "%s have a name each: %s: {NAME: {kafka: ...}}", several, several)
 		}

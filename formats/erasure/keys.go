@@ -53,7 +53,10 @@ func CheckValues(columns []model.IdentityColumn, values map[string][]string) err
 		}
 		total += len(values[identity])
 	}
-	if total == 0 || total > maxValues {
+	if total == 0 {
+		return errors.New("the erasure names nobody: give at least one IDENTITY=VALUE, such as customer=u7")
+	}
+	if total > maxValues {
 		return fmt.Errorf("the erasure has %d values: give between 1 and %d at a time", total, maxValues)
 	}
 	return nil

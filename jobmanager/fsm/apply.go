@@ -28,7 +28,8 @@ type LiveError struct {
 }
 
 func (e *LiveError) Error() string {
-	return fmt.Sprintf("pipeline %q already runs as job %s: weir upgrade lets it go on with this version, another --name runs beside it", e.Pipeline, e.Job)
+	return fmt.Sprintf("pipeline %q already runs as job %s: use weir upgrade to deploy a new version, "+
+		"or another --name to run a second copy", e.Pipeline, e.Job)
 }
 
 // A Command is one entry of the log. Exactly one field besides At and Term is set.

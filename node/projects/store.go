@@ -191,7 +191,8 @@ func (s *Store) MayErase(ctx context.Context) bool {
 }
 
 func notFound(name string) error {
-	return api.Errorf(api.NotFound, "the cluster has no project %q: weir apply creates it", name)
+	return api.Errorf(api.NotFound, "the cluster has no project %q: deploy it with weir apply, "+
+		"or choose another cluster with --env", name)
 }
 
 // Get returns the newest record of a project that has resources.

@@ -208,5 +208,6 @@ func (c *Config) Environment(name string) (*Environment, error) {
 	if near := dataflow.Nearest(name, names); near != "" {
 		return nil, fmt.Errorf("%s has no environment %q: did you mean %q?", c.Path(FileName), name, near)
 	}
-	return nil, fmt.Errorf("%s has no environment %q: it has %s", c.Path(FileName), name, strings.Join(names, ", "))
+	return nil, fmt.Errorf("%s has no environment %q: add it under environments, or use %s",
+		c.Path(FileName), name, strings.Join(names, " or "))
 }

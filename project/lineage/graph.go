@@ -141,7 +141,7 @@ func (g *Graph) Resolve(text string) (api.Dataset, error) {
 	if nearest := g.nearest(text); nearest != "" {
 		return api.Dataset{}, fmt.Errorf("there is no dataset %s: did you mean %s?", publicURL(text), nearest)
 	}
-	return api.Dataset{}, fmt.Errorf("there is no dataset %s: weir lineage lists those that there are", publicURL(text))
+	return api.Dataset{}, fmt.Errorf("there is no dataset %s: run weir lineage to list the datasets", publicURL(text))
 }
 
 // OutputsOfJob returns what the job of a name writes, without its dead-letter queue. It returns nil if the name may

@@ -81,7 +81,7 @@ func TestWrongNames(t *testing.T) {
 		"silver.orders.zzz":   "--columns lists them",
 		"orders":              "may be silver.orders or topic:orders",
 		"orders.total":        "may be silver.orders or topic:orders",
-		"zzzzzz":              "there is no dataset zzzzzz: weir lineage lists",
+		"zzzzzz":              "there is no dataset zzzzzz: run weir lineage to list",
 		"s3://k:secret@b/x":   "there is no dataset s3://b/x",
 	} {
 		if _, err := g.ResolveColumn(name); err == nil || !strings.Contains(err.Error(), want) {

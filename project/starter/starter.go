@@ -48,7 +48,8 @@ func Create(dir string) (written []string, err error) {
 		case err != nil:
 			return err
 		case file != "README.md" && file != ".gitignore":
-			return fmt.Errorf("%s exists, and weir init replaces no file: name a new folder", filepath.Join(dir, file))
+			return fmt.Errorf("%s already exists, and weir init does not overwrite files: run weir init NEW_FOLDER",
+				filepath.Join(dir, file))
 		}
 		return nil
 	})

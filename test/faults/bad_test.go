@@ -296,7 +296,7 @@ func TestBadCommandLines(t *testing.T) {
 		{"unknown command", []string{"rum"}, []string{"rum", "run"}},
 		{"dir", []string{"dev", "--kafka", w.brokers, "--dir", "/sys/weir"}, []string{"--dir", "/sys/weir"}},
 		{"dir is a file", []string{"dev", "--kafka", w.brokers, "--dir", notPack + "/x"}, []string{"--dir", "not a directory"}},
-		{"no pack", []string{"dev", "--kafka", w.brokers, "--dir", w.dir, "--listen", "", "gone.wj"}, []string{"gone.wj", "no such file", ".wj"}},
+		{"no pack", []string{"dev", "--kafka", w.brokers, "--dir", w.dir, "--listen", "", "gone.wj"}, []string{"gone.wj", "no file or folder", ".wj"}},
 		{"broken pack", []string{"dev", "--kafka", w.brokers, "--dir", w.dir, "--listen", "", notPack}, []string{notPack, "pack"}},
 		{"set", []string{"dev", "--kafka", w.brokers, "--dir", w.dir, "--listen", "", "--set", "novalue"}, []string{"--set", "novalue", "KEY=VALUE"}},
 		{"listen", []string{"dev", "--kafka", w.brokers, "--dir", w.dir, "--listen", strings.Split(w.brokers, ",")[0]}, []string{"--listen", "in use", "choose another"}},

@@ -55,7 +55,7 @@ func (u *users) next(r *rand.Rand) (q question, door string) {
 
 var (
 	// untold are answers that say nothing of the thing, and have done nothing to it.
-	untold = regexp.MustCompile(`no job manager leads|connect: connection refused|there is no task manager|the job needs \d+ slot|no longer the newest checkpoint`)
+	untold = regexp.MustCompile(`no job manager leads|connection refused|there is no task manager|the job needs \d+ slot|no longer the newest checkpoint`)
 	// denied are those that say that it is there already, or is not.
 	denied = regexp.MustCompile(`already|there is no token|there is no job|no such live job|is over:`)
 )

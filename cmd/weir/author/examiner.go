@@ -178,7 +178,8 @@ func (x *examiner) enterProject() (files []string, whole bool, done func(), err 
 	case err != nil:
 		return nil, false, nil, err
 	case l == nil && len(x.named) == 0:
-		return nil, false, nil, fmt.Errorf("weir %s: name flows, SQL jobs or a folder that contains them, or run it in a project", x.cmd.Name())
+		return nil, false, nil, fmt.Errorf("this folder is not in a project, which has a weir.yaml with project: NAME. "+
+			"Change to the project's folder, or name the files, as in weir %s orders.sql", x.cmd.Name())
 	case l == nil:
 		return nil, false, done, nil
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -33,12 +34,7 @@ func SayUsage(cmd *cobra.Command) {
 			return commandFault(cmd, args[0])
 		}
 	} else if count := cmd.Args; count != nil {
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := count(cmd, args); err != nil {
-				return fmt.Errorf("%d arguments for %s: want %s", len(args), cmd.CommandPath(), cmd.UseLine())
-			}
-			return nil
-		}
+		cmd.Args = func(cmd *cobra.Command, args []string) error { return checkArguments(cmd, args, count) }
 	}
 	for _, c := range cmd.Commands() {
 		SayUsage(c)
@@ -64,6 +60,23 @@ func Superseded(by string, commands ...*cobra.Command) []*cobra.Command {
 	return commands
 }
 
+// checkArguments says what a command line has too much or too little of.
+func checkArguments(cmd *cobra.Command, args []string, count cobra.PositionalArgs) error {
+	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
+	if count(cmd, args) != nil {
+		for n := range args {
+			if count(cmd, args[:n]) == nil && count(cmd, append(slices.Clone(args), "")) != nil {
+				return fmt.Errorf("there are too many arguments: write %s, and quote any value that contains spaces", usage)
+			}
+		}
+		return fmt.Errorf("an argument is missing: write %s", usage)
+	}
+	if cmd.ValidateRequiredFlags() != nil {
+		return fmt.Errorf("a required flag is missing: write %s", usage)
+	}
+	return nil
+}
+
 // commandFault names an unknown subcommand.
 func commandFault(cmd *cobra.Command, name string) error {
 	var known []string
@@ -86,9 +99,16 @@ func flagFault(cmd *cobra.Command, err error) error {
 	if wrong, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return fmt.Errorf("%s: --%s %q: %w", cmd.CommandPath(), wrong.GetFlag().Name, wrong.GetValue(), whyWrong(wrong))
 	}
+	if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		return fmt.Errorf("the flag --%s has no value: write --%[1]s VALUE", bare.GetFlag().Name)
+	}
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok || unknown.GetSpecifiedShortnames() != "" {
+	if !ok {
 		return fmt.Errorf("%s: %w", cmd.CommandPath(), err)
+	}
+	if unknown.GetSpecifiedShortnames() != "" {
+		return fmt.Errorf("%s has no flag -%s: write long flags with two dashes, and see --help for a list",
+			cmd.CommandPath(), unknown.GetSpecifiedName())
 	}
 	var known []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, "--"+f.Name) })

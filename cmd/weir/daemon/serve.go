@@ -3,9 +3,11 @@ package daemon
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
+	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/cluster"
@@ -16,8 +18,12 @@ import (
 // URL.
 func ServeAPI(listen string, keys *cluster.Keys, h http.Handler) (stop func(), at string, err error) {
 	l, err := net.Listen("tcp", listen)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return nil, "", fmt.Errorf("--listen %s: %w: stop the weir or other program that uses it, or choose another port",
+			listen, syscall.EADDRINUSE)
+	}
 	if err != nil {
-		return nil, "", fmt.Errorf("--listen %s: %w: another weir may be running there; choose another address", listen, err)
+		return nil, "", fmt.Errorf("--listen %s: %w: give HOST:PORT with an address of this machine", listen, err)
 	}
 	at = "http://" + l.Addr().String()
 	if t := keys.API(); t != nil {

@@ -42,8 +42,8 @@ func (s *Session) Submit(ctx context.Context, said io.Writer, job string, req jo
 
 // reachFor is Conn.Reach for a command that names a job's code, which it checks first.
 func reachFor(ctx context.Context, c *client.Conn, job string) error {
-	if _, err := os.Stat(job); err != nil {
-		return fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)
+	if _, err := source.Stat(job); err != nil {
+		return err
 	}
 	return c.Reach(ctx)
 }

@@ -398,9 +398,9 @@ func (d *dev) compiler() (source.Compiler, error) {
 
 // pack returns the path of a pack, building it in dir from a folder, a flow or an SQL job.
 func (d *dev) pack(ctx context.Context, job, dir string) (string, error) {
-	st, err := os.Stat(job)
+	st, err := source.Stat(job)
 	if err != nil {
-		return "", fmt.Errorf("job %s: %w: %s", job, err, source.NameAJob)
+		return "", err
 	}
 	if !st.IsDir() && !source.IsJobFile(job) {
 		return job, source.CheckPack(job)

@@ -28,6 +28,15 @@ import (
 // NameAJob is the cure for an argument that is no job.
 const NameAJob = "name a flow (.yaml), an SQL job (.sql), a pack (" + pack.Suffix + ") or the folder of a job"
 
+// Stat is os.Stat for an argument that should name a job.
+func Stat(job string) (fs.FileInfo, error) {
+	info, err := os.Stat(job)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("there is no file or folder %s: %s", job, NameAJob)
+	}
+	return info, err
+}
+
 // IsJobFile reports whether a file is a flow, by its name, or an SQL job, by its name and its statements.
 func IsJobFile(path string) bool { return jobfile.IsFlow(path) || KindOf(path) == SQLJobFile }
 
@@ -111,6 +120,8 @@ func FindJobs(places ...string) (s Search, err error) {
 		before := len(s.Files)
 		err = filepath.WalkDir(at, func(path string, d fs.DirEntry, err error) error {
 			switch {
+			case errors.Is(err, fs.ErrNotExist):
+				return fmt.Errorf("there is no file or folder %s: check the path and the working folder", path)
 			case err != nil:
 				return err
 			case path == at && !d.IsDir():

@@ -55,7 +55,7 @@ func (c Cluster) UserClient(patience time.Duration) (*api.Client, error) {
 
 // cures say which flag helps if no job manager is reached.
 var cures = map[api.Code]string{
-	api.Unreachable:          "start one with weir dev, or name it with --job-manager",
+	api.Unreachable:          "start a local cluster with weir dev, or choose another with --env or --job-manager",
 	api.NoResponse:           "is a job manager there? --job-manager names it",
 	api.NotJobManager:        "is a job manager there? --job-manager names it",
 	api.NotHTTP:              "give --job-manager the address of the web console and REST API, not the one at which nodes join",

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/api"
@@ -113,7 +114,8 @@ func (w *where) open(ctx context.Context, topic string) (*kgo.Client, *browse.To
 func (w *where) topic(ctx context.Context, cl *kgo.Client, name string) (*browse.Topic, error) {
 	t, err := browse.OpenTopic(ctx, cl, name)
 	if errors.Is(err, api.NotFound) {
-		err = fmt.Errorf("%w on %s: create it with weir topic create, weir topic list shows what is there", err, w.brokers)
+		err = fmt.Errorf("%w on %s: create it with weir topic create, or check its name with weir topic list",
+			err, w.brokers)
 	}
 	return t, err
 }
@@ -153,6 +155,9 @@ func createCommand(w *where) *cobra.Command {
 func refusal(topic, message string, err error) error {
 	if err == nil {
 		return nil
+	}
+	if errors.Is(err, kerr.TopicAlreadyExists) {
+		return fmt.Errorf("topic %q exists already: use it as it is, or choose another name", topic)
 	}
 	if message != "" {
 		return fmt.Errorf("topic %q: %s", topic, message)

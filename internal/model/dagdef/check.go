@@ -78,11 +78,11 @@ func (d *DAG) Check() error {
 		}
 		for _, before := range t.After {
 			if !slices.Contains(names, before) {
-				text := fmt.Sprintf("it waits for %q, which is no task", before)
+				cure := "add that task, or remove it from after"
 				if near := dataflow.Nearest(before, names); near != "" {
-					text += fmt.Sprintf(": did you mean %q?", near)
+					cure = fmt.Sprintf("did you mean %q?", near)
 				}
-				return no("after", "%s", text)
+				return no("after", "there is no task %q to wait for: %s", before, cure)
 			}
 		}
 	}
@@ -150,7 +150,8 @@ func (d *DAG) sort() error {
 			for at := rest[0]; ; {
 				next := at.After[slices.IndexFunc(at.After, func(b string) bool { return !placed[b] })]
 				if i := slices.Index(circle, next); i >= 0 {
-					return &TaskError{next, "after", "tasks wait for each other: " + strings.Join(append(circle[i:], next), " after ")}
+					return &TaskError{next, "after", "tasks wait for each other: " + strings.Join(append(circle[i:], next), " after ") +
+						". Remove one of these dependencies"}
 				}
 				circle = append(circle, next)
 				at = rest[slices.IndexFunc(rest, func(t Task) bool { return t.Name == next })]

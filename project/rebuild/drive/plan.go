@@ -152,7 +152,8 @@ func (d Driver) Find(ctx context.Context, names []string) (t Target, err error) 
 		return t, err
 	}
 	if len(all.Projects) == 0 {
-		return t, errors.New("the cluster has no project, and only the tables of one can be rebuilt: run weir apply in the project's folder first")
+		return t, errors.New("the cluster has no project, and only a project's tables can be rebuilt: " +
+			"run weir apply in the project's folder first")
 	}
 	var resources []api.Resource
 	for _, p := range all.Projects {

@@ -162,7 +162,7 @@ test("weir login serves commands and SQL until weir logout @long", async ({ page
   await login.says("logged in as anna@example.com with the role operator");
   expect(company.run(["list"])).toContain("JOB");
   expect(company.run(["sql", pay])).toContain("4200");
-  expect(() => company.run(["list", "--job-manager", company.managers[1].rest])).toThrow("asks who you are");
+  expect(() => company.run(["list", "--job-manager", company.managers[1].rest])).toThrow("not logged in");
 
   const session = company.run(["login", "--print", "--no-browser"]).trim();
   expect((await me(company, session)).name).toBe("anna@example.com");
