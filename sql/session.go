@@ -273,13 +273,24 @@ func (s *Session) RunWith(ctx context.Context, src string, args map[string]any, 
 		}
 		if err != nil {
 			if len(all) > 1 {
-				return fmt.Errorf("statement %d: %w", i+1, err)
+				return &StatementError{Number: i + 1, From: span.From, To: span.To, Err: err}
 			}
 			return err
 		}
 	}
 	return nil
 }
+
+// A StatementError says which of several statements has failed.
+type StatementError struct {
+	Number   int // counted from 1
+	From, To int // its bytes in the script
+	Err      error
+}
+
+func (e *StatementError) Error() string { return fmt.Sprintf("statement %d: %v", e.Number, e.Err) }
+
+func (e *StatementError) Unwrap() error { return e.Err }
 
 // statement runs one statement of a script in the session's dialect.
 func (s *Session) statement(ctx context.Context, script string, span syntax.Span, out Output) error {

@@ -202,7 +202,12 @@ func runStatements(cmd *cobra.Command, o sql.Options, text string, allow []strin
 		if err := s.Limit(cmd.Context(), text, allow...); err != nil {
 			return err
 		}
-		return s.Run(cmd.Context(), text, out)
+		err := s.Run(cmd.Context(), text, out)
+		files, _ := cmd.Flags().GetStringArray("file")
+		if err != nil && len(files) == 1 && os.Getenv("WEIR_TASK") != "" {
+			logFailedStatement(cmd.ErrOrStderr(), files[0], text, err)
+		}
+		return err
 	})
 	if broken, ok := errors.AsType[*sql.BrokenError](err); ok {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s\n", broken.Stack)

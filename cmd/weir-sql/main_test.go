@@ -118,3 +118,27 @@ func TestAllow(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskLogsItsFailedStatement(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const heading, second = "This statement of a.sql failed:\n", "SELECT ';';\n-- no;\nSELECT\r\n  nothing;\nSELECT 3"
+	for _, tt := range []struct{ task, script, want string }{
+		{"load", second, heading + "   3 | SELECT\n   4 |   nothing\n"},
+		{"load", "SELECT nothing\n", heading + "   1 | SELECT nothing\n"},
+		{"", second, ""},
+	} {
+		t.Setenv("WEIR_TASK", tt.task)
+		if err := os.WriteFile("a.sql", []byte(tt.script), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out, log bytes.Buffer
+		cmd := command()
+		cmd.SilenceErrors = true
+		cmd.SetArgs([]string{"--lake", t.TempDir(), "--file", "a.sql"})
+		cmd.SetOut(&out)
+		cmd.SetErr(&log)
+		if err := cmd.Execute(); err == nil || log.String() != tt.want {
+			t.Errorf("%q in the task %q: %v, with the log %q, want %q", tt.script, tt.task, err, log.String(), tt.want)
+		}
+	}
+}
