@@ -59,6 +59,8 @@ type Run struct {
 	Queued bool           `json:"queued,omitempty" doc:"It waits because of max_active_runs, or for its time."`
 	Tasks  []TaskRun      `json:"tasks"`
 
+	Params map[string]string `json:"parameters,omitempty" doc:"With the defaults. A list of runs leaves them out."`
+
 	RunID       string          `json:"run_id,omitempty" doc:"Airflow's id of the run."`
 	LogicalDate time.Time       `json:"logical_date,omitzero"`
 	Conf        json.RawMessage `json:"conf,omitempty"`
@@ -94,12 +96,33 @@ type GridRun struct {
 	Phase model.RunPhase `json:"phase"`
 	Tasks []GridTask     `json:"tasks"`
 	Day   string         `json:"day"`
+	Began time.Time      `json:"began,omitzero"`
+	Ended time.Time      `json:"ended,omitzero"`
 }
 
 // A GridTask is one cell of a grid.
 type GridTask struct {
 	Name  string         `json:"task"`
 	Phase model.RunPhase `json:"phase"`
+}
+
+// A DAGCodeRequest selects a version of a DAG.
+type DAGCodeRequest struct {
+	Run string `json:"run,omitempty" doc:"The run whose version is wanted. The default is the newest version."`
+}
+
+// DAGCode is one version of a DAG.
+type DAGCode struct {
+	Definition json.RawMessage `json:"definition" doc:"As it was submitted, but without its files."`
+	Files      []DAGFile       `json:"files" nullable:"false" doc:"The file that defines it, and those that its tasks run."`
+	Notes      []string        `json:"notes,omitempty" doc:"Why files are missing."`
+}
+
+// A DAGFile is a file with code of a DAG.
+type DAGFile struct {
+	Name  string   `json:"name"`
+	Text  string   `json:"text"`
+	Tasks []string `json:"tasks,omitempty" doc:"Those whose commands name it."`
 }
 
 // MaxRuns is how many runs one response lists at most, and by default.
@@ -201,6 +224,11 @@ func (c *Client) DAGs(ctx context.Context, p DAGParams) (DAGs, error) {
 // DAG returns a DAG with its tasks and its newest runs.
 func (c *Client) DAG(ctx context.Context, dag string, p DAGParams) (DAG, error) {
 	return call[DAG](ctx, c, to("GET", "/dags/{}", dag).withQuery(p))
+}
+
+// DAGCode returns the definition and the source files of a DAG.
+func (c *Client) DAGCode(ctx context.Context, dag string, r DAGCodeRequest) (DAGCode, error) {
+	return call[DAGCode](ctx, c, to("POST", "/dags/{}/code", dag).withBody(r).ifSupported())
 }
 
 // SubmitDAG adds a DAG, or replaces the one of its name.

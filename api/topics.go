@@ -55,12 +55,25 @@ type MessagesRequest struct {
 	Partition *int32 `json:"partition,omitempty" minimum:"0" doc:"The default is all partitions."`
 	Offset    *int64 `json:"offset,omitempty" minimum:"0" doc:"Where to start, which requires a partition. The default is the newest messages."`
 	Limit     int    `json:"limit,omitempty" minimum:"0" maximum:"1000" doc:"The default is 100."`
+
+	Timestamp *int64        `json:"timestamp,omitempty" minimum:"0" doc:"Start at this time, in milliseconds since 1970."`
+	Search    string        `json:"search,omitempty" doc:"A text that the key, the value or a header has, in any case."`
+	Rest      []OffsetRange `json:"rest,omitempty" doc:"That of the previous response. The other fields must not change."`
+}
+
+// An OffsetRange is a part of a partition.
+type OffsetRange struct {
+	Partition int32 `json:"partition" required:"true"`
+	From      int64 `json:"from" required:"true"`
+	To        int64 `json:"to" required:"true" doc:"The first offset after it."`
 }
 
 // Messages are messages of a topic, oldest first: by offset for one partition, and by time for several.
 type Messages struct {
 	Messages []Message `json:"messages" nullable:"false"`
 	Next     *int64    `json:"next,omitempty" doc:"The offset to continue from, if the request named a partition."`
+
+	Rest []OffsetRange `json:"rest,omitempty" doc:"What is left to read. A search may stop before it has found anything."`
 }
 
 // A Message is a Kafka record. Its bytes are unchanged, and null differs from empty.
@@ -75,8 +88,22 @@ type Message struct {
 
 // A MessageHeader is a header of a message. Keys may repeat.
 type MessageHeader struct {
-	Key   string `json:"key"`
-	Value []byte `json:"value"`
+	Key   string `json:"key" required:"true"`
+	Value []byte `json:"value" required:"true"`
+}
+
+// A NewMessage is a message to write.
+type NewMessage struct {
+	Partition *int32          `json:"partition,omitempty" minimum:"0" doc:"By default, the key decides as in Kafka's client."`
+	Key       []byte          `json:"key"`
+	Value     []byte          `json:"value" doc:"null writes a tombstone, which needs a key."`
+	Headers   []MessageHeader `json:"headers,omitempty"`
+}
+
+// A MessageRef says where a message was written.
+type MessageRef struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
 }
 
 // Topics lists the topics of a named Kafka connection. The embedded broker is the connection default.
@@ -92,4 +119,9 @@ func (c *Client) Topic(ctx context.Context, connection, topic string) (Topic, er
 // Messages reads committed messages of a topic.
 func (c *Client) Messages(ctx context.Context, connection, topic string, r MessagesRequest) (Messages, error) {
 	return call[Messages](ctx, c, to("POST", "/kafka/{}/topics/{}/messages", connection, topic).withBody(r).ifSupported())
+}
+
+// WriteMessage writes one message to a topic that exists.
+func (c *Client) WriteMessage(ctx context.Context, connection, topic string, m NewMessage) (MessageRef, error) {
+	return call[MessageRef](ctx, c, to("POST", "/kafka/{}/topics/{}/write", connection, topic).withBody(m).ifSupported())
 }

@@ -37,7 +37,7 @@ var (
 	showCanaries = strings.Fields(`
 		Jobs JobsOverview Job JobExceptions History Lineage ProjectStatus DAGs DAG Runs Run TaskLog
 		Instances TableRows Lookup Messages DeadLetters RunSQL FollowSQL PreviewFlow SampleEdge HotKeys
-		GetState JobLog JobSteps Changes ReplayDeadLetters`)
+		GetState JobLog JobSteps Changes ReplayDeadLetters DAGCode`)
 	// These refuse all but a grantee, and name the missing grant.
 	needGrants = strings.Fields(`
 		ListState ExportState DeadLetterGroups Table
@@ -55,7 +55,7 @@ var (
 		ReplayLetters Projects Project ProjectHistory PutProject PutProjectFiles ProjectFiles
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
-		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics Workspace
+		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics WriteMessage Workspace
 		ReadWorkspaceFile SaveWorkspaceFile RenewLease ChangeLease`)
 )
 
@@ -136,7 +136,7 @@ func newCanaryCluster(t *testing.T) *canaryCluster {
 	shell := func(script string) *schedule.Process {
 		return &schedule.Process{Command: []string{"/bin/sh", "-c", strings.ReplaceAll(script, "@", `CAN""ARY`)}}
 	}
-	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Tasks: []schedule.Task{
+	noError(t, c.SubmitDAG(ctx, schedule.DAG{Name: "d", Parameters: map[string]string{"p": "CANARY"}, Tasks: []schedule.Task{
 		{Name: "result", Process: shell(`echo "{\"result\": \"@\"}" >$WEIR_ANSWER`)},
 		{Name: "fails", Process: shell(`echo @; exit 3`)},
 	}}, ""))
@@ -317,6 +317,8 @@ func TestNoRoleReadsACanary(t *testing.T) {
 	c := newCanaryCluster(t)
 	few, err := c.operator.RunSQL(t.Context(), api.SQLRequest{Statement: "SELECT f.text, id FROM hr.few f, hr.cards"})
 	wantJSON(t, few.Rows.Rows, err, `[["shown",1152921504606846976]]`)
+	_, err = c.admin.WithToken(c.grantee).WriteMessage(t.Context(), "default", "pay", api.NewMessage{Value: []byte("{}")})
+	wantCode(t, "a write with only the grant to read", err, api.Forbidden)
 
 	roles, secrets := []token.Role{token.Viewer, token.Operator, token.Submitter}, map[token.Role]string{}
 	for _, role := range roles {

@@ -103,6 +103,7 @@ func (a dagAPI) runs(r *http.Request, p api.RunParams) (page api.Runs, err error
 func (a dagAPI) oneRun(r *http.Request) (run api.Run, err error) {
 	err = runHistory(a).find(r, func(s *book.State, of *book.Run, _ *book.Restore) error {
 		run = a.viewRun(s, of)
+		run.Params = runner.Values(s, of).Parameters
 		return nil
 	})
 	a.explainRestarts(run)

@@ -32,6 +32,8 @@ func (a dagAPI) operations() []operation {
 			summary: "Add a DAG, or replace the one of its name"},
 		{name: "DAG", route: "GET /dags/{dag}", role: token.Viewer, viewer: dagFields.view, handler: withQuery(a.show),
 			summary: "Get a DAG with its tasks, and its newest runs or a grid of them"},
+		{name: "DAGCode", route: "POST /dags/{dag}/code", role: token.Operator, handler: withOptionalBody(a.code),
+			summary: "Get the definition and the source files of a DAG, or of one of its runs"},
 		{name: "PauseDAG", route: "PATCH /dags/{dag}", role: token.Operator, handler: withBody(a.pause),
 			summary: "Pause or resume the schedule of a DAG"},
 		{name: "RemoveDAG", route: "DELETE /dags/{dag}", role: token.Submitter, handler: plain(a.remove),
@@ -119,7 +121,7 @@ func viewDAG(s *book.State, name string, d *book.DAG) api.DAG {
 
 func viewGrid(s *book.State, r *book.Run) api.GridRun {
 	values := runner.Values(s, r)
-	v := api.GridRun{ID: r.ID, Phase: r.Phase, Day: values.Day()}
+	v := api.GridRun{ID: r.ID, Phase: r.Phase, Day: values.Day(), Began: timeOf(r.Began), Ended: timeOf(r.Ended)}
 	for _, t := range s.Definitions[r.Definition].Tasks {
 		v.Tasks = append(v.Tasks, api.GridTask{Name: t.Name, Phase: r.Tasks[t.Name].Phase})
 	}
@@ -176,6 +178,31 @@ func (a dagAPI) show(r *http.Request, p api.DAGParams) (v api.DAG, err error) {
 		v.Runs, _, err = viewRuns(r.Context(), runHistory(a), name, "", 20, a.viewRun)
 	}
 	return v, err
+}
+
+func (a dagAPI) code(r *http.Request, q api.DAGCodeRequest) (_ api.DAGCode, err error) {
+	name := r.PathValue("dag")
+	var hash string
+	var def schedule.DAG
+	if q.Run == "" {
+		err = a.look(name, func(s *book.State, d *book.DAG) error {
+			hash, def = d.Definition, *s.Definitions[d.Definition]
+			return nil
+		})
+	} else {
+		noteName(r, "run", q.Run)
+		err = runHistory(a).findRun(r.Context(), name, q.Run, func(s *book.State, run *book.Run, _ *book.Restore) error {
+			hash, def = run.Definition, *s.Definitions[run.Definition]
+			return nil
+		})
+	}
+	if err == nil {
+		err = quotesFor(a.c, r)(api.DAGResource, name)
+	}
+	if err != nil {
+		return api.DAGCode{}, err
+	}
+	return a.c.DAGFolders().Code(r.Context(), hash, def)
 }
 
 func (a dagAPI) submit(r *http.Request, d api.DAGDefinition) (empty, error) {

@@ -26,7 +26,10 @@ func (s *server) topicOperations() []operation {
 			viewer:  fields{"problem": masked}.showing("topic", "config", "partitions", "groups").view,
 			summary: "Get the partitions and offsets of a topic, and the lag of its consumer groups"},
 		{name: "Messages", route: "POST /kafka/{connection}/topics/{topic}/messages", role: token.Operator, fails: fails, handler: withOptionalBody(s.messages),
-			summary: "Read the newest committed messages of a topic, or those from an offset"},
+			summary: "Read or search the committed messages of a topic: the newest, or those from an offset or a time"},
+		{name: "WriteMessage", route: "POST /kafka/{connection}/topics/{topic}/write", role: token.Submitter,
+			fails: fails, handler: withBody(s.writeMessage),
+			summary: "Write one message to a topic"},
 	}
 }
 
@@ -89,6 +92,12 @@ func (s *server) messages(r *http.Request, req api.MessagesRequest) (page api.Me
 	if err := cmp.Or(inRange("limit", req.Limit, maxPage), inRange("offset", *cmp.Or(req.Offset, new(int64)), math.MaxInt64)); err != nil {
 		return page, err
 	}
+	if req.Offset != nil && req.Timestamp != nil {
+		return page, api.Errorf(api.InvalidRequest, "offset and timestamp both say where to start: give one of them")
+	}
+	if err := inRange("timestamp", *cmp.Or(req.Timestamp, new(int64)), math.MaxInt64); err != nil {
+		return page, err
+	}
 	req.Limit = cmp.Or(req.Limit, defaultPage)
 	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
 		t, err := s.openTopic(ctx, cl, r.PathValue("topic"), catalog.Select)
@@ -99,4 +108,22 @@ func (s *server) messages(r *http.Request, req api.MessagesRequest) (page api.Me
 	})
 	note(r, "messages", strconv.Itoa(len(page.Messages)))
 	return page, err
+}
+
+func (s *server) writeMessage(r *http.Request, m api.NewMessage) (at api.MessageRef, err error) {
+	if m.Key == nil && m.Value == nil {
+		return at, api.Errorf(api.InvalidRequest, "the message is empty: give a value, or for a tombstone a key")
+	}
+	err = s.withKafka(r, func(ctx context.Context, cl *kgo.Client) error {
+		t, err := s.openTopic(ctx, cl, r.PathValue("topic"), catalog.Modify)
+		if err == nil {
+			at, err = t.Write(ctx, m)
+		}
+		return err
+	})
+	if err == nil {
+		note(r, "partition", strconv.Itoa(int(at.Partition)))
+		note(r, "offset", strconv.FormatInt(at.Offset, 10))
+	}
+	return at, err
 }

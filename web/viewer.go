@@ -53,7 +53,7 @@ var (
 		"tries":  fields{"reason": masked}.showing("node").filter,
 	}.showing("task", "after", "phase", "node", "since", "due")
 
-	runFields = fields{"tasks": taskRunFields.filter, "callback": taskRunFields.filter}.
+	runFields = fields{"tasks": taskRunFields.filter, "callback": taskRunFields.filter, "parameters": setting}.
 			showing("dag", "run", "run_id", "logical_date", "reason", "kind", "phase", "day", "interval_start", "interval_end", "began", "ended")
 )
 

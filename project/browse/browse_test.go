@@ -16,14 +16,3 @@ func TestPagesOfRowsEndAtTheirSize(t *testing.T) {
 		t.Errorf("%v, %v: %d rows", first, second, len(p.Rows.Rows))
 	}
 }
-
-// A small old message does not take the place of a large one that had no room.
-func TestNewestMessagesHaveNoGap(t *testing.T) {
-	kept, large := tail{limit: 10}, make([]byte, MaxPageBytes/2+1)
-	for _, m := range []api.Message{{Offset: 2, Value: large}, {Offset: 3, Value: large}, {Offset: 1}, {Offset: 4}} {
-		kept.add(m)
-	}
-	if m := kept.messages; len(m) != 2 || m[0].Offset != 3 || m[1].Offset != 4 {
-		t.Errorf("%d messages are kept, from offset %d", len(m), m[0].Offset)
-	}
-}

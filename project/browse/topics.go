@@ -29,7 +29,8 @@ func Topics(ctx context.Context, cl *kgo.Client) ([]api.TopicSummary, error) {
 // A Topic is a Kafka topic that exists, as the REST API describes it.
 type Topic struct {
 	*fetch.Topic
-	adm *kadm.Client
+	adm  *kadm.Client
+	opts []kgo.Opt // of its client
 }
 
 // OpenTopic finds a topic. The error for a missing one has the code api.NotFound.
@@ -41,7 +42,7 @@ func OpenTopic(ctx context.Context, cl *kgo.Client, name string) (*Topic, error)
 	if err != nil {
 		return nil, err
 	}
-	return &Topic{t, kadm.NewClient(cl)}, nil
+	return &Topic{t, kadm.NewClient(cl), cl.Opts()}, nil
 }
 
 // Describe returns the topic's partitions and settings.

@@ -90,6 +90,17 @@ func Verify(archive io.Reader, hash string) error {
 	return read(archive, hash, func(*tar.Header, io.Reader) error { return nil })
 }
 
+// ReadFile returns one file of a bundle, or nil if it has none of that name.
+func ReadFile(archive io.Reader, hash, name string) (text []byte, err error) {
+	err = read(archive, hash, func(h *tar.Header, content io.Reader) (err error) {
+		if h.Name == name {
+			text, err = io.ReadAll(content)
+		}
+		return err
+	})
+	return text, err
+}
+
 // Unpack writes the files of a bundle to an empty folder. They are read-only, and readable by every user who can
 // reach the folder. After an error, the caller must discard the folder.
 func Unpack(archive io.Reader, hash, dir string) error {

@@ -13,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
@@ -49,7 +48,7 @@ keeps printing new records.`,
 				return err
 			}
 			defer cl.Close()
-			spans, err := o.spans(cmd.Context(), kadm.NewClient(cl), t, args[0])
+			spans, err := o.spans(cmd.Context(), t, args[0])
 			if err != nil {
 				return err
 			}
@@ -72,7 +71,7 @@ keeps printing new records.`,
 }
 
 // spans returns the offsets that --partition and --from select.
-func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Topic, topic string) (map[int32]fetch.Span, error) {
+func (o *readOptions) spans(ctx context.Context, t *browse.Topic, topic string) (map[int32]fetch.Span, error) {
 	spans, err := t.Spans(ctx)
 	if err != nil {
 		return nil, err
@@ -82,7 +81,7 @@ func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Top
 			return nil, fmt.Errorf("--partition %d: topic %q has partitions 0 to %d", p, topic, len(spans)-1)
 		}
 	}
-	from, err := o.offsets(ctx, adm, topic)
+	from, err := o.offsets(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +94,7 @@ func (o *readOptions) spans(ctx context.Context, adm *kadm.Client, t *browse.Top
 }
 
 // offsets reads --from. The function that it returns may give an offset before a partition's start or after its end.
-func (o *readOptions) offsets(ctx context.Context, adm *kadm.Client, topic string) (func(partition int32) int64, error) {
+func (o *readOptions) offsets(ctx context.Context, t *browse.Topic) (func(partition int32) int64, error) {
 	switch o.from {
 	case "start", "beginning", "earliest":
 		return func(int32) int64 { return 0 }, nil
@@ -113,16 +112,7 @@ func (o *readOptions) offsets(ctx context.Context, adm *kadm.Client, topic strin
 		}
 		at = time.Now().Add(-ago)
 	}
-	after, err := adm.ListOffsetsAfterMilli(ctx, at.UnixMilli(), topic)
-	if err = errors.Join(err, after.Error()); err != nil {
-		return nil, fmt.Errorf("topic %q: %w", topic, err)
-	}
-	return func(partition int32) int64 {
-		if o, ok := after.Lookup(topic, partition); ok && o.Offset >= 0 {
-			return o.Offset
-		}
-		return math.MaxInt64
-	}, nil
+	return t.OffsetsAt(ctx, at.UnixMilli())
 }
 
 // A printer prints records up to the limit.
