@@ -39,9 +39,9 @@ test("a page at another port cannot act for the user", async ({ page, context, s
 });
 
 const forOperators =
-  /^(Savepoint|Rescale|Stop|Run|Backfill|Pause|Clear|Mark success|Mark failed|Look up|Profile for.*|Sample again)$/;
+  /^(Savepoint|Rescale|Stop|Run|Backfill|Pause|Clear|Mark success|Mark failed|Look up|Profile for.*|Sample again|Skip the record)$/;
 const forSubmitters =
-  /^(Submit a job|Upgrade|Restore|Rebuild|Save|Create a view|Fix and replay|Mark as done|Replay all.*)$/;
+  /^(Submit a job|Upgrade|Restore|Rebuild|Save|Create a view|Fix and replay|Mark as done|Replay all.*|Write a message)$/;
 const rows = /North|"free"|refused the file|has no result|written by the tills/i;
 
 // An admin is the negative control: the same walk finds the rows and the buttons.

@@ -55,8 +55,8 @@ export function Dialog({ title, onClose, children }: Closable & { title: string;
 
 interface ActionProps extends Closable {
   title: string;
-  /** The command that does the same. */
-  command: string;
+  /** The command that does the same, if there is one. */
+  command?: string;
   confirm: string;
   danger?: boolean;
   disabled?: boolean;
@@ -99,10 +99,12 @@ export function ActionDialog({
         }}
       >
         {children}
-        <div className="field">
-          <small>The same on the command line</small>
-          <CommandLine text={command} />
-        </div>
+        {command && (
+          <div className="field">
+            <small>The same on the command line</small>
+            <CommandLine text={command} />
+          </div>
+        )}
         {action.error && <Failure error={action.error} />}
         <div className="row end">
           <Button onClick={onClose}>{action.isPending ? "Continue in the background" : "Back"}</Button>

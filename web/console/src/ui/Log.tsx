@@ -62,6 +62,14 @@ function useLog(read: ReadLog): State | undefined {
 const toneOfLine = (line: string): string | undefined =>
   /\bERROR\b/.test(line) ? "bad" : /\bWARN(ING)?\b/.test(line) ? "warn" : undefined;
 
+/** Returns which lines quote the statement at which an SQL task has failed. */
+function failedStatement(lines: string[]): boolean[] {
+  let inside = false;
+  return lines.map(
+    (line) => (inside = /^This statement of .* failed:$/.test(line) || (inside && /^ *\d+ \|/.test(line))),
+  );
+}
+
 /** A log that grows while it is open. Give it another key for another log. */
 export function Log({ read, filter = "" }: { read: ReadLog; filter?: string }): ReactNode {
   const log = useLog(read);
@@ -83,6 +91,8 @@ export function Log({ read, filter = "" }: { read: ReadLog; filter?: string }): 
     .split("\n")
     .filter((line) => matches(filter, line));
   if (lines.length === 0) return <Empty title="No line matches the filter" />;
+  const shown = lines.slice(-mostLines);
+  const failed = failedStatement(shown);
   return (
     <>
       {log.warning && <Notice tone="warn">{log.warning}</Notice>}
@@ -100,8 +110,8 @@ export function Log({ read, filter = "" }: { read: ReadLog; filter?: string }): 
           (following.current = pre.scrollHeight - pre.scrollTop - pre.clientHeight < 24)
         }
       >
-        {lines.slice(-mostLines).map((line, i) => (
-          <span key={i} className={toneOfLine(line)}>
+        {shown.map((line, i) => (
+          <span key={i} className={failed[i] ? "bad" : toneOfLine(line)}>
             {line + "\n"}
           </span>
         ))}

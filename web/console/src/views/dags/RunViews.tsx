@@ -8,7 +8,7 @@ import { Graph } from "../../ui/Graph";
 import { Empty } from "../../ui/States";
 import { Name } from "../../ui/Text";
 import { Cell } from "./Cell";
-import { attemptsOf, oldestFirst, tasksOf } from "./runs";
+import { attemptsOf, oldestFirst, secondsOf, tasksOf } from "./runs";
 
 interface Props {
   dag: Schema["DAG"];
@@ -19,6 +19,7 @@ interface Props {
 export function RunGrid({ dag, run: current, task }: Props): ReactNode {
   const runs = oldestFirst(dag.grid ?? []);
   const names = [...new Set([...(dag.tasks ?? []), ...runs.flatMap((run) => run.tasks ?? [])].map((t) => t.task))];
+  const longest = Math.max(0, ...runs.map((run) => secondsOf(run) ?? 0));
   const box = useRef<HTMLDivElement>(null);
   useEffect(() => {
     box.current?.scrollTo(box.current.scrollWidth, 0);
@@ -28,6 +29,28 @@ export function RunGrid({ dag, run: current, task }: Props): ReactNode {
     <div ref={box} className="scroll run-grid" tabIndex={0} role="group" aria-label="Runs and tasks">
       <table aria-label="Runs and tasks">
         <thead>
+          {longest > 0 && (
+            <tr>
+              <th>Up to {duration(longest)}</th>
+              {runs.map((run) => {
+                const seconds = secondsOf(run);
+                const label = `${run.run} took ${duration(seconds)}`;
+                return (
+                  <td key={run.run} data-current={run.run === current?.run}>
+                    {seconds !== undefined && (
+                      <span
+                        className={`run-bar ${toneOfTask(run.phase)}`}
+                        style={{ height: (seconds / longest) * 40 }}
+                        role="img"
+                        aria-label={label}
+                        title={label}
+                      />
+                    )}
+                  </td>
+                );
+              })}
+            </tr>
+          )}
           <tr>
             <th>Run</th>
             {runs.map(({ run, phase, day }) => (

@@ -1,8 +1,8 @@
 import { useCallback, useState, type ReactNode } from "react";
 import { api, type Schema } from "../../api/client";
-import { useCan } from "../../api/session";
+import { needs, useCan } from "../../api/session";
 import { dateTime, duration, sentence } from "../../format";
-import { setQuery, useRoute } from "../../route";
+import { dagHref, setQuery, useRoute } from "../../route";
 import { Badge, toneOfTask } from "../../ui/Badge";
 import { Select } from "../../ui/Controls";
 import { Log, type ReadLog } from "../../ui/Log";
@@ -39,7 +39,7 @@ function TaskLog({
 }
 
 export function TaskDetails({ run, task }: { run: Schema["Run"]; task: Schema["TaskRun"] }): ReactNode {
-  const readsLogs = useCan()("operator");
+  const can = useCan();
   const chosenItem = Number(useRoute().query.get("item"));
   const [chosenTry, setTry] = useState("");
   const items = (run.tasks ?? []).filter((t) => t.task === task.task && t.item);
@@ -48,7 +48,17 @@ export function TaskDetails({ run, task }: { run: Schema["Run"]; task: Schema["T
   const attempt = attempts.find(({ number }) => String(number) === chosenTry) ?? attempts.at(-1);
   const target = { dag: run.dag, run: run.run, task: task.task };
   return (
-    <Card title={`Task ${task.task}`} tools={<TaskActions {...target} phase={task.phase} />}>
+    <Card
+      title={`Task ${task.task}`}
+      tools={
+        <>
+          {can(needs.DAGCode) && (
+            <a href={dagHref(run.dag, run.run, { tab: "code", task: task.task })}>Show the code</a>
+          )}
+          <TaskActions {...target} phase={task.phase} />
+        </>
+      }
+    >
       {shown.reason && <Notice tone={shown.phase === "failed" ? "bad" : "info"}>{sentence(shown.reason)}</Notice>}
       <Facts
         items={[
@@ -83,7 +93,7 @@ export function TaskDetails({ run, task }: { run: Schema["Run"]; task: Schema["T
       {!attempt ? (
         <Empty title="The task has not started, so it has no log" />
       ) : (
-        readsLogs && (
+        can("operator") && (
           <TaskLog key={`${shown.item} ${attempt.number}`} {...target} item={shown.item} attempt={attempt.number} />
         )
       )}

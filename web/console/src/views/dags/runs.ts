@@ -6,6 +6,10 @@ export const oldestFirst = (grid: Schema["GridRun"][]): Schema["GridRun"][] => g
 /** The tasks of a run, without the items of mapped tasks. */
 export const tasksOf = (run: Schema["Run"]): Schema["TaskRun"][] => (run.tasks ?? []).filter((task) => !task.item);
 
+/** Returns how long a run took, if it has ended. */
+export const secondsOf = ({ began, ended }: { began?: string; ended?: string }): number | undefined =>
+  began && ended ? (Date.parse(ended) - Date.parse(began)) / 1000 : undefined;
+
 export interface Attempt {
   number: number;
   began: number;

@@ -1,110 +1,19 @@
 import { useQuery } from "@tanstack/react-query";
-import { RefreshCw } from "lucide-react";
+import { Send } from "lucide-react";
 import type { ReactNode } from "react";
 import { api, body, type Schema } from "../../api/client";
-import { onDemand } from "../../api/queries";
 import { needs, useCan } from "../../api/session";
 import { count, dateTime, rate } from "../../format";
-import { href, setQuery, useRoute } from "../../route";
-import { Button, Select } from "../../ui/Controls";
-import { Grid } from "../../ui/Grid";
+import { href } from "../../route";
+import { ActionButton } from "../../ui/Dialog";
 import { List } from "../../ui/List";
 import { Card, Facts, Page, Tabs } from "../../ui/Page";
 import { Empty, Load, Notice } from "../../ui/States";
 import { Name } from "../../ui/Text";
-import { useSettled } from "../../ui/useSettled";
-import type { Rows } from "../../ui/values";
+import type { TopicPath } from "./kafka";
+import { Messages } from "./Messages";
 import { Trouble, Usage, useDataset } from "./Usage";
-
-interface Path {
-  connection: string;
-  topic: string;
-}
-
-/** Returns bytes as text if they are UTF-8, and otherwise in hexadecimal. */
-function decode(base64: string | null): string | null {
-  if (base64 === null) return null;
-  const bytes = Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    return `binary: ${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(" ")}`;
-  }
-}
-
-function rowsOf(messages: Schema["Message"][]): Rows {
-  const headersOf = (m: Schema["Message"]): string =>
-    m.headers?.map(({ key, value }) => `${key}=${decode(value)}`).join("\n") ?? "";
-  return {
-    columns: ["value", "key", "time", "partition", "offset", "headers"].map((name) => ({ name })),
-    rows: messages.map((m) => [
-      decode(m.value),
-      decode(m.key),
-      dateTime(m.timestamp),
-      m.partition,
-      m.offset,
-      headersOf(m),
-    ]),
-  };
-}
-
-function Messages({ path, partitions }: { path: Path; partitions: Schema["Partition"][] }): ReactNode {
-  const { query } = useRoute();
-  const partition = query.get("partition") ?? "";
-  const offset = query.get("offset") ?? "";
-  const from = useSettled(offset);
-  const request = {
-    partition: partition ? Number(partition) : undefined,
-    offset: partition && from ? Number(from) : undefined,
-    limit: 200,
-  };
-  const messages = useQuery({
-    queryKey: ["messages", path, request],
-    queryFn: async () => {
-      const { messages } = await body(
-        api.POST("/kafka/{connection}/topics/{topic}/messages", { params: { path }, body: request }),
-      );
-      return rowsOf(request.offset === undefined ? messages.reverse() : messages);
-    },
-    ...onDemand,
-  });
-  const tools = (
-    <>
-      <Select
-        label="Partition"
-        value={partition}
-        options={[["", "All"], ...partitions.map((p): [string, string] => [`${p.partition}`, `${p.partition}`])]}
-        onChange={(p) => setQuery({ partition: p, offset: "" })}
-      />
-      {partition && (
-        <label className="inline-field">
-          From offset{" "}
-          <input type="number" min={0} value={offset} onChange={(event) => setQuery({ offset: event.target.value })} />
-        </label>
-      )}
-      <Button icon={RefreshCw} busy={messages.isFetching} onClick={() => void messages.refetch()}>
-        Refresh
-      </Button>
-    </>
-  );
-  return (
-    <Card
-      title={request.offset === undefined ? "Newest messages" : `Messages from offset ${request.offset}`}
-      tools={tools}
-      flush
-    >
-      <Load query={messages}>
-        {(data) =>
-          data.rows.length ? (
-            <Grid label="Messages" data={data} />
-          ) : (
-            <Empty title="There is no committed message here" />
-          )
-        }
-      </Load>
-    </Card>
-  );
-}
+import { WriteMessage } from "./WriteMessage";
 
 function Partitions({ topic }: { topic: Schema["Topic"] }): ReactNode {
   return (
@@ -154,7 +63,7 @@ function Consumers({ topic }: { topic: Schema["Topic"] }): ReactNode {
   );
 }
 
-export default function TopicPage(path: Path): ReactNode {
+export default function TopicPage(path: TopicPath): ReactNode {
   const can = useCan();
   const dataset = useDataset(href(["topics", path.connection, path.topic]));
   const query = useQuery({
@@ -162,7 +71,16 @@ export default function TopicPage(path: Path): ReactNode {
     queryFn: () => body(api.GET("/kafka/{connection}/topics/{topic}", { params: { path } })),
   });
   return (
-    <Page title={path.topic} parent={["Data", "#data"]} status={<span className="badge neutral">topic</span>}>
+    <Page
+      title={path.topic}
+      parent={["Data", "#data"]}
+      status={<span className="badge neutral">topic</span>}
+      actions={
+        <ActionButton text="Write a message" icon={Send} role={needs.WriteMessage} hidden={!query.data}>
+          {(close) => <WriteMessage path={path} partitions={query.data?.partitions ?? []} onClose={close} />}
+        </ActionButton>
+      }
+    >
       <Trouble dataset={dataset} />
       <Load query={query}>
         {(topic) => {

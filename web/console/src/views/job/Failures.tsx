@@ -8,6 +8,7 @@ import { Card } from "../../ui/Page";
 import { Empty } from "../../ui/States";
 import { Code, Name, When } from "../../ui/Text";
 import { History } from "../cluster/History";
+import { Skips } from "./Skip";
 
 type Step = Schema["Step"];
 
@@ -28,6 +29,7 @@ export function Failures({ job }: { job: Schema["Job"] }): ReactNode {
   const failures = (job.failures ?? []).toReversed();
   return (
     <>
+      <Skips job={job} />
       {failures.length === 0 && (
         <Card>
           <Empty title="This job has not failed" />

@@ -13,6 +13,7 @@ import { Checkpoints } from "./Checkpoints";
 import { Failures } from "./Failures";
 import { FlameGraph } from "./FlameGraph";
 import { JobLog } from "./JobLog";
+import { SkipButton } from "./Skip";
 import { Starting } from "./Starting";
 import { State } from "./State";
 import { Steps } from "./Steps";
@@ -36,7 +37,14 @@ export default function Job({ name }: { name: string }): ReactNode {
       title={job?.pipeline ?? name}
       parent={["Jobs", "#jobs"]}
       status={job && <Badge state={job.phase} />}
-      actions={job && <Actions job={job} language={steps?.language} />}
+      actions={
+        job && (
+          <>
+            <SkipButton job={job} />
+            <Actions job={job} language={steps?.language} />
+          </>
+        )
+      }
     >
       {starting ? (
         <Starting />
