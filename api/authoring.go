@@ -20,6 +20,9 @@ type FlowComponent struct {
 	Options   []Option `json:"options,omitempty" doc:"Of a block."`
 	Short     string   `json:"short,omitempty" doc:"The option whose value may stand alone in place of the block."`
 	NeedsName bool     `json:"needs_name,omitempty" doc:"The step has state, which is kept under its name."`
+
+	SharedOnly bool     `json:"shared_only,omitempty" doc:"The step cannot be among the steps of one sink."`
+	Synonyms   []string `json:"synonyms,omitempty" doc:"What other systems call it. They are for searches, and not valid in a flow file."`
 }
 
 // An Option is a setting of a FlowComponent.

@@ -79,6 +79,13 @@ func TestFlowComponents(t *testing.T) {
 			}
 		}
 	}
+	for _, step := range all.Steps {
+		faults := c.check("f.yaml", "flow: f\nsource: {kafka: t}\nsink: {kafka: u, steps: [{"+step.Name+": {}}]}").Faults
+		if refused := strings.Contains(fmt.Sprint(faults), "step of one sink"); refused != step.SharedOnly {
+			t.Errorf("%s has shared_only %v, and in a branch the faults %v", step.Name, step.SharedOnly, faults)
+		}
+	}
+	wantJSON(t, all.Steps[0].Synonyms, nil, `["filter"]`)
 	kafka := all.Sources[0]
 	wantJSON(t, []any{kafka.Name, kafka.Short, kafka.Options[0].Dataset, slices.ContainsFunc(kafka.Options, func(o api.Option) bool { return o.Name == "fields" })},
 		nil, `["kafka","topic","topic",true]`)

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/flow"
+	"github.com/weirstream/weir/flow/flowjob"
 )
 
 func flowComponents(*http.Request) (all api.FlowComponents, err error) {
@@ -16,7 +17,7 @@ func flowComponents(*http.Request) (all api.FlowComponents, err error) {
 	}
 	for _, s := range flow.Steps() {
 		c := componentOf(s.Name, s.Doc, s.Type, s.Settings)
-		c.NeedsName = s.State
+		c.NeedsName, c.SharedOnly = s.State, s.SharedOnly()
 		all.Steps = append(all.Steps, c)
 	}
 	for _, s := range connectors.Sinks() {
@@ -26,7 +27,7 @@ func flowComponents(*http.Request) (all api.FlowComponents, err error) {
 }
 
 func componentOf(name, doc string, kind flow.Type, settings []flow.Setting) api.FlowComponent {
-	c := api.FlowComponent{Name: name, Doc: doc, Type: kind.String(), Options: optionsOf(settings)}
+	c := api.FlowComponent{Name: name, Doc: doc, Type: kind.String(), Options: optionsOf(settings), Synonyms: flowjob.Synonyms(name)}
 	if short := flow.Short(settings); short != "fields" { // a mapping cannot stand alone, because it is taken for the block
 		c.Short = short
 	}

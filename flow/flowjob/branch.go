@@ -11,7 +11,10 @@ import (
 // stepsKey stands beside a sink, before the steps that only its rows pass.
 const stepsKey = "steps"
 
-// sharedOnly are the steps that decide something for the whole flow: its sinks, its watermark or its changes.
+// SharedOnly reports whether the step decides something for the whole flow: its sinks, its watermark or its changes.
+// Such a step cannot be in a branch.
+func (s Step) SharedOnly() bool { return slices.Contains(sharedOnly, s.Name) }
+
 var sharedOnly = []string{"route", "spread", "window", "dedupe", "sql"}
 
 // A branch is the part of a flow between its shared steps and one sink.

@@ -138,6 +138,17 @@ var elsewhere = map[string]string{
 	"add": "set", "remove": "drop", "exclude": "drop",
 }
 
+// Synonyms returns what other systems call a source, a step or a sink, in alphabetical order.
+func Synonyms(name string) (words []string) {
+	for word, ours := range elsewhere {
+		if ours == name {
+			words = append(words, word)
+		}
+	}
+	slices.Sort(words)
+	return words
+}
+
 // unknown names the word that is meant here.
 func (c *compiler) unknown(key *yaml.Node, what string, known []string) {
 	if word := elsewhere[key.Value]; slices.Contains(known, word) {
