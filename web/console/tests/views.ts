@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { AxeBuilder } from "@axe-core/playwright";
 import { button, expect, link, table } from "./fixtures";
 
@@ -6,6 +7,13 @@ const presses = (name, then) => async (page) => {
   await button(page, name).click();
   await then(page);
 };
+
+/** Opens a flow with a route, the steps of one sink, a failover sink and a dead-letter queue, from the view Flows. */
+export async function openBranches(page) {
+  await expect(button(page, "Open a file")).toBeVisible();
+  await page.locator("input[type=file]").setInputFiles(join(import.meta.dirname, "testdata/branches.yaml"));
+  await presses(/^step route/, shows(/Rows after route.*osl/s))(page);
+}
 
 /** Each view of the project in testdata/shop: its name, its URL, and what brings it into its final state. */
 export const views = [
@@ -63,6 +71,7 @@ export const views = [
   ["flows", "flows", shows(/flows\/orders.yaml.*Writes/s)],
   ["canvas-empty", "flows/new", shows("Drag a source")],
   ["canvas", "flows/file/flows%2Forders.yaml", presses(/^step select/, shows(/Rows after select.*North/s))],
+  ["canvas-branches", "flows", openBranches],
   ["canvas-source", "flows/job/orders", presses(/^source kafka/, shows("rejected record"))],
   ["canvas-yaml", "flows/file/flows%2Forders.yaml?yaml=on", shows(/written by the tills.*North/s)],
   ["cluster", "cluster", shows("Task managers")],

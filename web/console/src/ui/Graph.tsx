@@ -45,6 +45,8 @@ export interface GraphEdge {
   dashed?: boolean;
   /** It turns at once, to pass beside the nodes between its ends. */
   bypass?: boolean;
+  /** It runs downwards in right angles. */
+  square?: boolean;
   tone?: Tone;
   label?: ReactNode;
 }
@@ -59,16 +61,24 @@ interface Props {
   distance?: number;
   /** The node to show first, if the graph is too large to be read as a whole. */
   focus?: string;
-  /** The least height, if the graph is not to be as low as its content. */
-  minHeight?: number;
+  /** The graph is as high as its parent, runs downwards, and is moved with the wheel. */
+  fill?: boolean;
   /** Lets the user draw edges. */
   onConnect?: (from: string, to: string) => void;
 }
 
+/** The room for a graph. fullHeight is 0 unless the graph fills its parent. */
+interface Box {
+  boxWidth: number;
+  fullHeight: number;
+}
+
 const readableZoom = 0.72;
 const margin = 28;
+const minHeight = 200;
 const maxHeight = 640;
 const phoneHeight = 460; // leaves room to scroll the page, because a finger on the graph moves the graph
+const narrow = 560;
 const largeGraph = 60; // nodes, from which only the visible ones are rendered
 
 // React Flow gets only the geometry, so new figures do not make it measure and place everything again.
@@ -93,8 +103,11 @@ function BoxNode({
 }
 
 function CurveEdge(props: EdgeProps): ReactNode {
-  const { active, dashed, bypass, tone = "neutral", label } = useContext(Content).edges.get(props.id) ?? {};
-  const [path, x, y] = bypass ? getSmoothStepPath({ ...props, offset: 10, stepPosition: 0 }) : getBezierPath(props);
+  const { active, dashed, bypass, square, tone = "neutral", label } = useContext(Content).edges.get(props.id) ?? {};
+  const [path, ...middle] =
+    bypass || square ? getSmoothStepPath({ ...props, offset: square ? 6 : 10, stepPosition: 0 }) : getBezierPath(props);
+  // Edges that fan out downwards are too close at their middles, so their labels stand above their targets.
+  const [x, y] = square ? [props.targetX, props.targetY - 20] : middle;
   return (
     <>
       <BaseEdge
@@ -123,12 +136,13 @@ function Drawing({
   edges,
   nodeSize: [width, height],
   focus,
-  minHeight = 200,
+  fill,
   onConnect,
   layout,
   down,
   boxWidth,
-}: Props & { layout: Layout; down: boolean; boxWidth: number }): ReactNode {
+  fullHeight,
+}: Props & Box & { layout: Layout; down: boolean }): ReactNode {
   const flow = useReactFlow();
   const content = useMemo(
     () => ({ nodes: new Map(nodes.map((n) => [n.id, n])), edges: new Map(edges.map((e) => [edgeId(e), e])) }),
@@ -178,11 +192,10 @@ function Drawing({
     [edgeIds],
   );
 
-  const zoom = Math.min(1, Math.max(readableZoom, (boxWidth - 2 * margin) / layout.width));
-  const boxHeight = Math.min(
-    down ? phoneHeight : maxHeight,
-    Math.max(minHeight, layout.height * zoom + 2 * margin + 20),
-  );
+  const fitsHeight = fill ? (fullHeight - 20 - 2 * margin) / layout.height : 1;
+  const zoom = Math.max(readableZoom, Math.min(1, fitsHeight, (boxWidth - 2 * margin) / layout.width));
+  const boxHeight =
+    fullHeight || Math.min(down ? phoneHeight : maxHeight, Math.max(minHeight, layout.height * zoom + 2 * margin + 20));
   const latestFocus = useRef(focus);
   useEffect(() => {
     latestFocus.current = focus;
@@ -234,14 +247,15 @@ function Drawing({
           onConnect={({ source, target }) => onConnect?.(source, target)}
           connectionRadius={60}
           zoomOnScroll={false}
-          preventScrolling={false}
+          panOnScroll={fill}
+          preventScrolling={fill === true}
           deleteKeyCode={null}
           panActivationKeyCode={null}
           onlyRenderVisibleElements={boxes.length > largeGraph}
         >
           <Background gap={18} color="var(--border)" />
           <Controls showInteractive={false} orientation="horizontal" />
-          {overflows && !down && boxes.length <= 2 * largeGraph && (
+          {overflows && boxWidth >= narrow && boxes.length <= 2 * largeGraph && (
             <MiniMap pannable ariaLabel="Overview of the graph" style={{ width: 150, height: 90 }} />
           )}
         </ReactFlow>
@@ -250,7 +264,7 @@ function Drawing({
   );
 }
 
-function Placed(props: Props & { boxWidth: number }): ReactNode {
+function Placed(props: Props & Box): ReactNode {
   const {
     nodes,
     edges,
@@ -258,7 +272,7 @@ function Placed(props: Props & { boxWidth: number }): ReactNode {
     distance = 56,
     boxWidth,
   } = props;
-  const down = boxWidth < 560;
+  const down = props.fill === true || boxWidth < narrow;
   const layout = useLayout({
     nodes: nodes.map(({ id }) => id),
     edges: (props.skeleton ?? edges).map(({ from, to }) => [from, to]),
@@ -274,16 +288,25 @@ function Placed(props: Props & { boxWidth: number }): ReactNode {
 export function Graph(props: Props): ReactNode {
   const box = useRef<HTMLDivElement>(null);
   const [boxWidth, setBoxWidth] = useState(0);
+  const [fullHeight, setFullHeight] = useState(0);
+  const { fill } = props;
   useLayoutEffect(() => {
     const element = box.current!;
-    const observer = new ResizeObserver(() => setBoxWidth(element.clientWidth));
+    const measure = (): void => {
+      if (element.clientWidth === 0) return; // keeps the layout while there is no room
+      setBoxWidth(element.clientWidth);
+      if (fill) setFullHeight(element.clientHeight);
+    };
+    const observer = new ResizeObserver(measure);
     observer.observe(element);
-    setBoxWidth(element.clientWidth);
+    measure();
     return () => observer.disconnect();
-  }, []);
+  }, [fill]);
   return (
-    <div ref={box} className="graph">
-      <ReactFlowProvider>{boxWidth > 0 && <Placed {...props} boxWidth={boxWidth} />}</ReactFlowProvider>
+    <div ref={box} className={fill ? "graph fill" : "graph"}>
+      <ReactFlowProvider>
+        {boxWidth > 0 && <Placed {...props} boxWidth={boxWidth} fullHeight={fullHeight} />}
+      </ReactFlowProvider>
     </div>
   );
 }

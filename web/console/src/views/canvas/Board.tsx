@@ -1,47 +1,15 @@
-// The palette of components, and the graph that they are dropped on.
-import { ArrowRightFromLine, ArrowRightToLine, Cog } from "lucide-react";
+// The graph of a flow, on which components are dropped.
+import { Plus, Split } from "lucide-react";
 import { useCallback, useEffect, useRef, useState, type DragEvent, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
-import { plural, sentence } from "../../format";
+import { plural } from "../../format";
 import { Badge } from "../../ui/Badge";
 import { Graph } from "../../ui/Graph";
 import { Empty } from "../../ui/States";
 import { Name } from "../../ui/Text";
-import { idOf, type Part, type Role, type Value } from "./document";
-
-const icons = { source: ArrowRightFromLine, step: Cog, sink: ArrowRightToLine };
-const dragged = "application/x-weir-component";
-
-export const componentsOf = (all: Schema["FlowComponents"], role: Role): Schema["FlowComponent"][] => all[`${role}s`];
-
-type Add = (role: Role, kind: string, at?: number) => void;
-
-export function Palette({ components, onAdd }: { components: Schema["FlowComponents"]; onAdd: Add }): ReactNode {
-  return (
-    <section className="palette card" aria-label="Components">
-      {(["source", "step", "sink"] as const).map((role) => (
-        <div key={role} role="group" aria-label={`${sentence(role)}s`}>
-          <h2>{sentence(role)}s</h2>
-          <div>
-            {componentsOf(components, role).map(({ name, doc }) => (
-              <button
-                key={name}
-                type="button"
-                draggable
-                aria-label={`Add the ${role} ${name}`}
-                title={sentence(doc)}
-                onClick={() => onAdd(role, name)}
-                onDragStart={(event) => event.dataTransfer.setData(dragged, `${role} ${name}`)}
-              >
-                {name}
-              </button>
-            ))}
-          </div>
-        </div>
-      ))}
-    </section>
-  );
-}
+import type { Value } from "./document";
+import { choosesSinks, slotAt, titleOf, type Flow, type Link, type Part, type Role, type Slot } from "./flow";
+import { dragType, icons, roles } from "./Palette";
 
 /** Says in a few words what a part is set to. */
 function summaryOf(value: Value, role: Role): string {
@@ -53,89 +21,133 @@ function summaryOf(value: Value, role: Role): string {
     : [...value].map(([key, item]) => (item === key ? key : `${key}: ${summaryOf(item, role)}`)).join(", ");
 }
 
-export interface Status {
-  faulty: boolean;
-  rows?: number;
-  rejected?: number;
-}
-
 interface Props {
-  parts: Part[];
+  flow: Flow;
+  links: Link[];
   selected?: Part;
-  statusOf: (part: Part) => Status;
+  /** The link on which the next step is inserted. */
+  target?: Link;
+  statusOf: (part: Part) => { fault?: string; stage?: Schema["PreviewStage"] };
   onSelect: (part: Part) => void;
-  onAdd: Add;
+  onTarget: (link?: Link) => void;
+  onAdd: (role: Role, kind: string, slot?: Slot) => void;
+  onRemove: (part: Part) => void;
   onConnect: (from: Part, to: Part) => void;
 }
 
-/** Returns how many steps lie before the point where something was dropped. */
-function stepsBefore({ currentTarget, clientX, clientY }: DragEvent): number {
-  const down = currentTarget.querySelector(".react-flow__handle-bottom, .react-flow__handle-top") !== null;
-  const boxes = [...currentTarget.querySelectorAll("[data-role=step]")].map((node) => node.getBoundingClientRect());
-  return boxes.filter((box) => (down ? box.y + box.height / 2 < clientY : box.x + box.width / 2 < clientX)).length;
+const draggedRole = ({ dataTransfer }: DragEvent): Role | undefined =>
+  roles.find((role) => dataTransfer.types.includes(dragType(role)));
+
+/** Returns the data-drop of the part or link that is nearest to the pointer. */
+function nearest({ currentTarget, clientX: x, clientY: y }: DragEvent): string | undefined {
+  const distance = (element: Element): number => {
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    return Math.hypot(Math.max(left - x, 0, x - right), Math.max(top - y, 0, y - bottom));
+  };
+  const all = [...currentTarget.querySelectorAll<HTMLElement>("[data-drop]")];
+  return all.sort((a, b) => distance(a) - distance(b))[0]?.dataset.drop;
 }
 
-export function Board({ parts, selected, statusOf, onSelect, onAdd, onConnect }: Props): ReactNode {
-  const [over, setOver] = useState(false);
+export function Board({
+  flow,
+  links,
+  selected,
+  target,
+  statusOf,
+  onSelect,
+  onTarget,
+  onAdd,
+  onRemove,
+  onConnect,
+}: Props): ReactNode {
+  const { parts } = flow;
+  const [over, setOver] = useState<string>();
   const latest = useRef({ parts, onConnect });
   useEffect(() => {
     latest.current = { parts, onConnect };
   });
   const connect = useCallback((...ids: string[]) => {
-    const [from, to] = ids.map((id) => latest.current.parts.find((part) => idOf(part) === id));
+    const [from, to] = ids.map((id) => latest.current.parts.find((part) => part.id === id));
     if (from && to) latest.current.onConnect(from, to);
   }, []);
-  const withRole = (role: Role): Part[] => parts.filter((part) => part.role === role);
-  const stages = [withRole("source"), ...withRole("step").map((step) => [step]), withRole("sink")];
-  const edges = stages.flatMap((stage, i) =>
-    stage.flatMap((from) => (stages[i + 1] ?? []).map((to) => ({ from: idOf(from), to: idOf(to) }))),
-  );
+  const edges = links.map((link) => {
+    const { from, to, slot, label } = link;
+    const drop = `to ${to.id}`;
+    const content = (
+      <span className="link-label" data-drop={slot && drop} data-over={over === drop || link === target}>
+        {label && (
+          <button type="button" onClick={() => onSelect(slot ? from : to)}>
+            <Name text={label} />
+          </button>
+        )}
+        {slot && (
+          <button
+            type="button"
+            aria-label={`Insert a step before ${titleOf(to)}`}
+            title="Insert a step"
+            onClick={() => onTarget(link === target ? undefined : link)}
+          >
+            <Plus aria-hidden />
+          </button>
+        )}
+      </span>
+    );
+    const repeated = from.role === "source" && from.index > 0;
+    return { from: from.id, to: to.id, square: true, dashed: !slot, label: repeated ? undefined : content };
+  });
   const nodes = parts.map((part) => {
-    const { role, kind, name, value } = part;
-    const { faulty, rows, rejected } = statusOf(part);
-    const Icon = icons[role];
+    const { id, role, kind, name, value, standby } = part;
+    const { fault, stage } = statusOf(part);
+    const Icon = choosesSinks(kind) ? Split : icons[role];
     const content = (
       <button
         type="button"
-        className={`node ${faulty ? "bad" : ""}`}
-        data-role={role}
+        className={`node ${fault ? "bad" : ""}`}
+        title={fault}
+        data-role={standby ?? role}
+        data-drop={standby ? undefined : id}
+        data-over={over === id}
         aria-pressed={part === selected}
         onClick={() => onSelect(part)}
+        onKeyDown={({ key, repeat }) => ["Delete", "Backspace"].includes(key) && !repeat && onRemove(part)}
       >
         <span className="node-title">
-          <Icon role="img" aria-label={role} />
+          <Icon role="img" aria-label={standby ?? role} />
           <Name text={name && name !== kind ? `${name} (${kind})` : kind} />
+          {stage && <small>{plural(stage.rows.length, "row")}</small>}
         </span>
         <span className="node-foot">
-          <Name text={summaryOf(value, role) || "not set up"} />
-        </span>
-        <span className="node-foot">
-          {rows !== undefined && <span>{plural(rows, "row")}</span>}
-          {faulty ? (
+          <Name text={summaryOf(value, role) || (fault ? "not set up" : "")} />
+          {fault ? (
             <Badge state="needs attention" tone="bad" />
-          ) : rejected ? (
-            <Badge state={`${rejected} rejected`} tone="warn" />
-          ) : null}
+          ) : (
+            stage?.rejected && <Badge state={`${stage.rejected.length} rejected`} tone="warn" />
+          )}
         </span>
       </button>
     );
-    return { id: idOf(part), content, inlet: role !== "source", outlet: role !== "sink" };
+    return { id, content, inlet: role !== "source" };
   });
   return (
     <section
       className="board card"
       aria-label="Canvas"
-      data-over={over}
+      data-over={over === "board"}
       onDragOver={(event) => {
-        if (!event.dataTransfer.types.includes(dragged)) return;
+        const role = draggedRole(event);
+        if (!role) return;
         event.preventDefault();
-        setOver(true);
+        setOver((role === "step" && nearest(event)) || "board");
       }}
-      onDragLeave={() => setOver(false)}
+      onDragLeave={() => setOver(undefined)}
       onDrop={(event) => {
-        const [role, kind] = event.dataTransfer.getData(dragged).split(" ");
-        setOver(false);
-        if (kind) onAdd(role as Role, kind, role === "step" ? stepsBefore(event) : undefined);
+        const [role, at] = [draggedRole(event), nearest(event)];
+        if (!role) return;
+        event.preventDefault();
+        setOver(undefined);
+        const part = parts.find(({ id }) => id === at);
+        const slot = links.find(({ to }) => `to ${to.id}` === at)?.slot ?? slotAt(flow, part);
+        onAdd(role, event.dataTransfer.getData(dragType(role)), slot);
       }}
     >
       {parts.length ? (
@@ -143,15 +155,17 @@ export function Board({ parts, selected, statusOf, onSelect, onAdd, onConnect }:
           label="Parts of the flow"
           nodes={nodes}
           edges={edges}
-          nodeSize={[168, 88]}
-          distance={44}
-          minHeight={240}
-          focus={selected && idOf(selected)}
+skeleton={edges.toReversed()} // the layout puts later branches to the left
+
+          nodeSize={[216, 58]}
+          distance={56}
+          fill
+          focus={selected?.id}
           onConnect={connect}
         />
       ) : (
         <Empty title="Drag a source here, or click one">
-          Then add steps and a sink. Each is connected where you drop it.
+          Then add steps and sinks. Each sink is a branch, and a route chooses its rows.
         </Empty>
       )}
     </section>

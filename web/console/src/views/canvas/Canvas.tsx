@@ -1,4 +1,14 @@
-import { Download, Play, Redo2, Save as SaveIcon, Settings2, Undo2 } from "lucide-react";
+import {
+  Download,
+  PanelBottom,
+  PanelLeft,
+  PanelRight,
+  Play,
+  Redo2,
+  Save as SaveIcon,
+  Settings2,
+  Undo2,
+} from "lucide-react";
 import { useMemo, useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { needs } from "../../api/session";
@@ -15,14 +25,29 @@ import { rowsOfObjects } from "../../ui/values";
 import Deploy from "../deploy/Deploy";
 import { languageOf } from "../deploy/languages";
 import { Faults } from "../deploy/PlanView";
-import { Board, componentsOf, Palette } from "./Board";
-import { add, edit, expand, idOf, move, read, remove, type Part, type Role } from "./document";
+import { Board } from "./Board";
+import { edit } from "./document";
+import {
+  errorsOf,
+  lastSlot,
+  linksOf,
+  listOf,
+  partWith,
+  read,
+  slotAt, titleOf,
+  type Link,
+  type Part,
+  type Role,
+  type Slot,
+} from "./flow";
 import type { Change } from "./Inputs";
 import { FlowForm, PartForm } from "./Inspector";
 import { Form } from "./OptionField";
-import { Preview, stageOf, usePreview } from "./Preview";
+import { Palette } from "./Palette";
+import { Preview, stageOf, usePreview, usePreviewOf } from "./Preview";
 import { Save } from "./Save";
 import { useUndo } from "./useUndo";
+import { addEnd, addStep, connect, expand, remove } from "./wiring";
 
 interface Props {
   /** Names the draft, which lasts until it is saved or discarded. */
@@ -33,6 +58,12 @@ interface Props {
   /** The project of weir dev, if the flow is saved there. */
   project?: string;
 }
+
+const panes = [
+  ["palette", PanelLeft],
+  ["preview", PanelBottom],
+  ["form", PanelRight],
+] as const;
 
 function download({ file, text }: Schema["JobSource"]): void {
   const link = Object.assign(document.createElement("a"), {
@@ -56,17 +87,22 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
   const settled = useSettled(text, asText ? 700 : 100) === text;
   const preview = usePreview(source, settled && flow.parts.length > 0);
   const faults = preview.data?.text === text ? preview.data.faults : undefined;
-  const faultsOf = (part: Part): Schema["Fault"][] =>
-    faults?.filter(({ line }) => line >= part.firstLine && line <= part.lastLine) ?? [];
+  const hidden = query.get("hide")?.split(",") ?? [];
+  const show = (pane: string, shown: boolean): void =>
+    setQuery({ hide: (shown ? hidden.filter((other) => other !== pane) : [...hidden, pane]).join() });
 
-  const selected = flow.parts.find((part) => idOf(part) === selectedId);
-  const steps = flow.parts.filter(({ role }) => role === "step");
-  const componentOf = (role: Role, kind: string): Schema["FlowComponent"] | undefined =>
-    componentsOf(components, role).find((c) => c.name === kind);
-  const component = selected && componentOf(selected.role, selected.kind);
+  const links = useMemo(() => linksOf(flow), [flow]);
+  const [marked, mark] = useState<Link>();
+  const target = links.find((link) => link === marked); // any edit ends the insertion
+  const selected = flow.parts.find(({ id }) => id === selectedId);
+  const componentOf = ({ role, kind }: Pick<Part, "role" | "kind">): Schema["FlowComponent"] | undefined =>
+    components[`${role}s`].find((c) => c.name === kind);
+  const component = selected && componentOf(selected);
   const change: Change = (how) => {
     try {
-      set(edit(text, how));
+      let id: string | undefined;
+      set(edit(text, (doc) => (id = how(doc) || undefined)));
+      if (id) select(id);
     } catch (error) {
       toast(`This change was not made. ${(error as Error).message}`);
     }
@@ -76,28 +112,36 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
       if (selected && component) expand(doc, selected, component);
       how(doc);
     });
-  const addPart = (role: Role, kind: string, at?: number): void =>
-    change((doc) => select(idOf({ role, index: add(doc, flow, role, componentOf(role, kind)!, at) })));
-  const moveStep = ({ index: from }: Part, index: number): void => {
-    change((doc) => move(doc, from, index));
-    select(idOf({ role: "step", index }));
+  const addPart = (role: Role, kind: string, slot?: Slot): void => {
+    const added = componentOf({ role, kind })!;
+    const near = slotAt(flow, selected);
+    const at = slot ?? target?.slot ?? (near.sink && added.shared_only ? lastSlot(flow) : near);
+    change((doc) => (role === "step" ? addStep(doc, flow, added, at) : addEnd(doc, flow, role, added)));
   };
-  const connect = (from: Part, to: Part): void => {
-    if (to.role === "step") moveStep(to, from.role === "source" ? 0 : from.index + (from.index < to.index ? 1 : 0));
-    else if (from.role === "step") moveStep(from, steps.length - 1);
-    else if (steps.length > 0)
-      toast("All rows of a flow pass its steps. Remove the steps to connect a source to a sink.");
+  const removePart = (part: Part): void => {
+    change((doc) => remove(doc, flow, part));
+    select(undefined);
   };
-  const upstream =
-    selected?.role === "source"
-      ? selected
-      : ((selected?.role === "sink" ? steps.at(-1) : steps[(selected?.index ?? 0) - 1]) ?? flow.parts[0]);
-  const columns = rowsOfObjects(stageOf(preview.data, upstream)?.rows ?? []).columns.map((column) => column.name);
-  const previewed = selected ?? flow.parts.findLast((part) => stageOf(preview.data, part)) ?? flow.parts[0];
-  const complete = flow.parts.some(({ role }) => role === "sink");
+  const open = (part?: Part): void => {
+    select(part?.id);
+    mark(undefined);
+    show("form", true);
+  };
+
+  const upstream = links.find(({ to }) => to === selected)?.from ?? selected;
+  const input = stageOf(usePreviewOf(upstream, preview, source, settled).data, upstream);
+  const columns = rowsOfObjects(input?.rows ?? []).columns.map((column) => column.name);
+  const previewed =
+    selected ?? flow.parts.findLast((part) => !part.standby && stageOf(preview.data, part)) ?? flow.parts[0];
+  const output = usePreviewOf(previewed, preview, source, settled);
+  const complete = listOf(flow, "sink").length > 0;
+  const namedFaults = faults?.flatMap((fault) => {
+    const part = partWith(flow, fault);
+    return part || complete ? { ...fault, line: 0, message: (part ? `${titleOf(part)}: ` : "") + fault.message } : [];
+  });
 
   const rejected = preview.data?.stages.flatMap((stage) => stage.rejected ?? [])[0];
-  const warning = rejected && (flow.top.get("errors") ?? "fail") === "fail" && (
+  const warning = rejected && errorsOf(flow.top).policy === "fail" && (
     <Notice tone="bad">
       The preview has a record that would fail the job: {rejected.reason}. To drop or keep such records, change Bad
       records in the settings of the flow.
@@ -122,7 +166,17 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
         ]}
         onChange={(view) => setQuery({ yaml: view === "yaml" ? "on" : "" })}
       />
-      <Button icon={Settings2} label="Settings of the flow" onClick={() => select(undefined)} />
+      {!asText &&
+        panes.map(([pane, icon]) => (
+          <Button
+            key={pane}
+            icon={icon}
+            kind="quiet"
+            label={`${hidden.includes(pane) ? "Show" : "Hide"} the ${pane}`}
+            onClick={() => show(pane, hidden.includes(pane))}
+          />
+        ))}
+      <Button icon={Settings2} label="Settings of the flow" onClick={() => open()} />
       <Button icon={Download} label="Download the YAML file" onClick={() => download(source)} />
       <ActionButton
         text="Run"
@@ -175,48 +229,56 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
             />
           </Card>
           <Faults faults={faults} />
-          {previewed && <Preview query={preview} part={previewed} />}
+          {previewed && <Preview query={output} part={previewed} />}
         </>
       ) : (
         <div className="studio">
-          <Palette components={components} onAdd={addPart} />
+          {(target || !hidden.includes("palette")) && (
+            <Palette components={components} target={target} onAdd={addPart} onCancel={() => mark(undefined)} />
+          )}
           <Board
-            parts={flow.parts}
+            flow={flow}
+            links={links}
             selected={selected}
+            target={target}
             statusOf={(part) => ({
-              faulty: faultsOf(part).length > 0,
-              rows: stageOf(preview.data, part)?.rows.length,
-              rejected: stageOf(preview.data, part)?.rejected?.length,
+              fault: faults?.find((fault) => partWith(flow, fault) === part)?.message,
+              stage:
+                part.standby === "failover" ? undefined : stageOf((part === previewed ? output : preview).data, part),
             })}
-            onSelect={(part) => select(idOf(part))}
+            onSelect={open}
+            onTarget={mark}
             onAdd={addPart}
-            onConnect={connect}
+            onRemove={removePart}
+            onConnect={(from, to) => change((doc) => connect(doc, flow, from, to, componentOf))}
           />
-          <div className="inspector" key={selectedId}>
+          <div className="inspector" key={selectedId} hidden={hidden.includes("form")}>
             <Form value={{ text, change: changePart, columns }}>
               {selected ? (
                 <PartForm
+                  flow={flow}
                   part={selected}
                   component={component}
                   detected={stageOf(preview.data, selected)?.fields}
-                  onEarlier={selected.index > 0 ? () => moveStep(selected, selected.index - 1) : undefined}
-                  onLater={selected.index < steps.length - 1 ? () => moveStep(selected, selected.index + 1) : undefined}
-                  onRemove={() => {
-                    change((doc) => remove(doc, selected));
-                    select(undefined);
-                  }}
+                  connectors={components.sinks}
+                  rewire={change}
+                  onRemove={() => removePart(selected)}
                 />
               ) : (
                 <FlowForm flow={flow} />
               )}
             </Form>
           </div>
-          <div className="results stack">
+          <div
+            className="results"
+            role="group"
+            aria-label="Results"
+            tabIndex={0}
+            hidden={hidden.includes("preview") || !previewed}
+          >
             {warning}
-            <Faults
-              faults={(complete ? faults : flow.parts.flatMap(faultsOf))?.map((fault) => ({ ...fault, line: 0 }))}
-            />
-            {previewed && <Preview query={preview} part={previewed} />}
+<Faults faults={namedFaults} />
+            {previewed && <Preview query={output} part={previewed} />}
           </div>
         </div>
       )}

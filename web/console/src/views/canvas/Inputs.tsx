@@ -5,7 +5,8 @@ import type { Document } from "yaml";
 import { Button } from "../../ui/Controls";
 import { put, rename, scalar, type Path, type Value } from "./document";
 
-export type Change = (change: (doc: Document) => void) => void;
+/** Edits the flow. If the edit returns the id of a part, that part is selected. */
+export type Change = (change: (doc: Document) => string | void) => void;
 
 interface DraftProps extends Omit<ComponentProps<"input">, "value" | "ref"> {
   value: string;

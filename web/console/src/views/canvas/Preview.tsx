@@ -10,20 +10,23 @@ import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
 import { Empty, Failure, Loading } from "../../ui/States";
 import { rowsOfObjects } from "../../ui/values";
-import type { Part } from "./document";
+import { titleOf, type Part } from "./flow";
+import { cutAfter } from "./wiring";
 
-/** A preview, with the text that it is of. */
-export type Previewed = Schema["FlowPreview"] & { text: string };
+/** A preview, with the text that it is of and the step at which a branch was cut. */
+export type Previewed = Schema["FlowPreview"] & { text: string; step?: string };
 
-export function usePreview(source: Schema["JobSource"], enabled: boolean): UseQueryResult<Previewed> {
+/** Previews a flow. With the step of a branch, that branch ends at the step. */
+export function usePreview(source: Schema["JobSource"], enabled: boolean, step?: Part): UseQueryResult<Previewed> {
   return useQuery({
-    queryKey: ["preview", source],
-    queryFn: async ({ signal }) => ({
-      ...(await exactBody<Schema["FlowPreview"]>(
-        api.POST("/flows/preview", { body: source, parseAs: "text", signal }),
-      )),
-      text: source.text,
-    }),
+    queryKey: ["preview", source, step?.id],
+    queryFn: async ({ signal }) => {
+      const body = step ? { ...source, text: cutAfter(source.text, step) } : source;
+      const preview = await exactBody<Schema["FlowPreview"]>(
+        api.POST("/flows/preview", { body, parseAs: "text", signal }),
+      );
+      return { ...preview, text: source.text, step: step?.id };
+    },
     enabled,
     placeholderData: keepPreviousData,
     structuralSharing: false,
@@ -31,14 +34,32 @@ export function usePreview(source: Schema["JobSource"], enabled: boolean): UseQu
   });
 }
 
-export const stageOf = (preview: Previewed | undefined, part?: Part): Schema["PreviewStage"] | undefined =>
-  preview?.stages.find(({ role, index }) => role === part?.role && index === part.index);
+/** Returns the preview that has the rows of a part. That of the whole flow has none within branches. */
+export function usePreviewOf(
+  part: Part | undefined,
+  whole: UseQueryResult<Previewed>,
+  source: Schema["JobSource"],
+  enabled: boolean,
+): UseQueryResult<Previewed> {
+  const step = part?.role === "step" && part.owner ? part : undefined;
+  const cut = usePreview(source, enabled && step !== undefined, step);
+  return step ? cut : whole;
+}
+
+export function stageOf(preview: Previewed | undefined, part?: Part): Schema["PreviewStage"] | undefined {
+  if (part?.owner && (part.standby || part.id === preview?.step)) return stageOf(preview, part.owner);
+  if (part?.id !== "errors") return preview?.stages.find(({ role, index }) => `${role} ${index}` === part?.id);
+  const rows = preview?.stages.flatMap(({ rejected }) => rejected ?? []);
+  return rows && { role: "sink", index: 0, name: "errors", rows };
+}
 
 export function Preview({ query, part }: { query: UseQueryResult<Previewed>; part: Part }): ReactNode {
-  const stage = stageOf(query.data, part);
+  const stage = useMemo(() => stageOf(query.data, part), [query.data, part]);
   const data = useMemo(() => rowsOfObjects(stage?.rows ?? []), [stage]);
   const title =
-    part.role === "sink" ? `Rows that ${part.name ?? part.kind} would get` : `Rows after ${part.name ?? part.kind}`;
+    part.role === "sink"
+      ? `Rows that ${titleOf(part)} would get${part.owner ? " in a failover" : ""}`
+      : `Rows after ${titleOf(part)}`;
   const note = stage?.note && sentence(stage.note);
   const tools = (
     <>

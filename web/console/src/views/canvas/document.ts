@@ -6,7 +6,6 @@ import {
   isPair,
   isScalar,
   isSeq,
-  LineCounter,
   Pair,
   parseDocument,
   Scalar,
@@ -15,39 +14,11 @@ import {
   type Document,
   type Node,
 } from "yaml";
-import type { Schema } from "../../api/client";
 
-export type Role = "source" | "step" | "sink";
 export type Path = (string | number)[];
-
-/** A source, a step or a sink. */
-export interface Part {
-  role: Role;
-  /** Among the parts of its role. */
-  index: number;
-  /** The name in the file. A single source or sink has none there. */
-  name?: string;
-  kind: string;
-  /** Of the mapping that has its kind as a key. */
-  path: Path;
-  /** What follows its kind. Scalars are texts as they are written. */
-  value: Value;
-  /** Its other keys, such as failover. */
-  extras: string[];
-  firstLine: number;
-  lastLine: number;
-}
 
 export type Value = string | null | Value[] | Map<string, Value>;
 
-export interface Flow {
-  top: Map<string, Value>;
-  parts: Part[];
-  /** Why the canvas cannot show the text. */
-  unreadable?: string;
-}
-
-const roles: Role[] = ["source", "step", "sink"];
 const keyOrder = [
   "flow",
   "description",
@@ -62,9 +33,7 @@ const keyOrder = [
   "tests",
 ];
 
-export const idOf = ({ role, index }: Pick<Part, "role" | "index">): string => `${role} ${index}`;
-
-const keyOf = ({ key }: Pair): string => (isScalar(key) ? (key.source ?? String(key.value)) : String(key));
+export const keyOf = ({ key }: Pair): string => (isScalar(key) ? (key.source ?? String(key.value)) : String(key));
 
 /** Returns the value of a node. An alias is shown as it is written. */
 export function valueOf(node: unknown): Value {
@@ -74,48 +43,7 @@ export function valueOf(node: unknown): Value {
   return isScalar(node) && node.value !== null ? (node.source ?? (node.value as string)) : null;
 }
 
-function partsOf(doc: Document, lines: LineCounter): Part[] {
-  const partAt = (role: Role, index: number, path: Path, node: unknown, from: unknown, name?: string): Part => {
-    const value = valueOf(node);
-    const keys = value instanceof Map ? [...value.keys()].filter((key) => key !== "name") : [];
-    const kind = keys.find((key) => key !== "failover" && key !== "steps") ?? (typeof value === "string" ? value : "");
-    const lineOf = (n: unknown, end: 0 | 1): number =>
-      lines.linePos(Math.max(0, (isNode(n) ? (n.range?.[end] ?? 0) : 0) - end)).line;
-    const own = value instanceof Map ? value : new Map<string, Value>();
-    const stepName = own.get("name");
-    return {
-      role,
-      index,
-      path,
-      kind,
-      name: typeof stepName === "string" ? stepName : name,
-      value: own.get(kind) ?? null,
-      extras: keys.filter((key) => key !== kind),
-      firstLine: lineOf(from, 0),
-      lastLine: lineOf(node, 1),
-    };
-  };
-  return roles.flatMap((role) => {
-    const [single, many] = [pairAt(doc.contents, role), doc.get(`${role}s`, true)];
-    if (isSeq(many)) return many.items.map((node, i) => partAt(role, i, ["steps", i], node, node));
-    if (isMap(many))
-      return many.items.map((pair, i) => partAt(role, i, [`${role}s`, keyOf(pair)], pair.value, pair.key, keyOf(pair)));
-    return single && valueOf(single.value) !== null ? [partAt(role, 0, [role], single.value, single.key)] : [];
-  });
-}
-
-export function read(text: string): Flow {
-  const lineCounter = new LineCounter();
-  const doc = parseDocument(text, { lineCounter, intAsBigInt: true });
-  const top = valueOf(doc.contents);
-  const unreadable =
-    doc.errors[0]?.message ?? (top instanceof Map ? undefined : "A flow is a mapping that begins with flow: NAME.");
-  return unreadable
-    ? { top: new Map(), parts: [], unreadable }
-    : { top: top as Map<string, Value>, parts: partsOf(doc, lineCounter) };
-}
-
-function pairAt(map: unknown, key: string): Pair | undefined {
+export function pairAt(map: unknown, key: string): Pair | undefined {
   return isMap(map) ? map.items.find((pair) => keyOf(pair) === key) : undefined;
 }
 
@@ -165,12 +93,13 @@ export function sequence(items: string[]): YAMLSeq {
 }
 
 /** Returns the mapping at a path, and creates what is missing of it. */
-function mapAt(doc: Document, path: Path): YAMLMap {
+export function mapAt(doc: Document, path: Path): YAMLMap {
   const node = nodeAt(doc, path);
   if (isMap(node)) {
     if (node.items.length === 0) node.flow = false;
     return node;
   }
+  if (isAlias(node)) throw new Error(`*${node.source} is an alias. Edit it in the YAML view.`);
   const map = new YAMLMap();
   put(doc, path, map);
   return map;
@@ -207,67 +136,19 @@ export function rename(doc: Document, path: Path, name: string): void {
   if (isPair(pair) && isScalar(pair.key)) Object.assign(pair.key, { value: name, source: name });
 }
 
-/** Renames a source or a sink. A route to the sink follows. */
-export function renamePart(doc: Document, { role, path, name = "" }: Part, to: string): void {
-  rename(doc, path, to);
-  const steps = nodeAt(doc, ["steps"]);
-  if (role !== "sink" || !isSeq(steps)) return;
-  const route = ["steps", steps.items.length - 1, "route"];
-  const conditions = isMap(nodeAt(doc, [...route, "all"])) ? [...route, "all"] : route;
-  if (pairAt(nodeAt(doc, conditions), name)) rename(doc, [...conditions, name], to);
-}
-
-/** Writes the short forms "sink: console" and "kafka: orders" in full, so that options can be added. */
-export function expand(doc: Document, { path, kind }: Part, { type, short }: Schema["FlowComponent"]): void {
-  if (isScalar(nodeAt(doc, path))) put(doc, [...path, kind], new YAMLMap());
-  const value = nodeAt(doc, [...path, kind]);
-  if (type !== "block" || !short || !isNode(value) || isMap(value) || valueOf(value) === null) return;
-  const alone = value.clone() as Node;
-  value.comment = undefined;
-  put(doc, [...path, kind, short], alone);
-}
-
-function unusedName(flow: Flow, stem: string): string {
-  const taken = new Set(flow.parts.map(({ name, role }) => name ?? role));
-  let name = stem;
-  for (let n = 2; taken.has(name); n++) name = `${stem}_${n}`;
-  return name;
-}
-
-/** Adds a part, and returns its index. A step goes before the step at an index, and by default to the end. */
-export function add(doc: Document, flow: Flow, role: Role, component: Schema["FlowComponent"], at?: number): number {
-  const count = flow.parts.filter((part) => part.role === role).length;
-  const part = new YAMLMap();
-  if (component.needs_name) part.items.push(new Pair(scalar("name"), scalar(unusedName(flow, component.name))));
-  const mapping = ["block", "fields", "selection"].includes(component.type);
-  part.items.push(new Pair(scalar(component.name), mapping ? new YAMLMap() : scalar("")));
-  if (role === "step") {
-    if (count === 0) put(doc, ["steps"], new YAMLSeq());
-    (nodeAt(doc, ["steps"]) as YAMLSeq).items.splice(at ?? count, 0, part);
-    return at ?? count;
-  }
-  const single = pairAt(doc.contents, role);
-  if (count > 0 && single) {
-    // The first part keeps its name, under which checkpoints have its state.
-    single.value = Object.assign(new YAMLMap(), { items: [new Pair(scalar(role), single.value)] });
-    rename(doc, [role], `${role}s`);
-  }
-  put(doc, pairAt(doc.contents, `${role}s`) ? [`${role}s`, unusedName(flow, component.name)] : [role], part);
-  return count;
-}
-
-export function remove(doc: Document, { path }: Part): void {
-  put(doc, path, undefined);
-  const rest = nodeAt(doc, path.slice(0, 1));
-  if ((isMap(rest) || isSeq(rest)) && rest.items.length === 0) put(doc, path.slice(0, 1), undefined);
-}
-
-/** Moves a step to another index, with the comment above it. */
-export function move(doc: Document, from: number, to: number): void {
-  const steps = nodeAt(doc, ["steps"]) as YAMLSeq<Node>;
-  const [first] = steps.items;
-  if (first && steps.commentBefore) [first.commentBefore, steps.commentBefore] = [steps.commentBefore, undefined];
-  steps.items.splice(to, 0, ...steps.items.splice(from, 1));
+/** Moves the last key of a path to an index of its mapping, with the comment above it. */
+export function reorder(doc: Document, path: Path, to: number): void {
+  const map = mapAt(doc, path.slice(0, -1));
+  const first = map.items[0]?.key;
+  if (isNode(first) && map.commentBefore) [first.commentBefore, map.commentBefore] = [map.commentBefore, undefined];
+  map.items.splice(
+    to,
+    0,
+    ...map.items.splice(
+      map.items.findIndex((pair) => keyOf(pair) === path.at(-1)),
+      1,
+    ),
+  );
 }
 
 /** Returns the YAML of the value at a path, for a value that no form fits. */
