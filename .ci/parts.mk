@@ -96,8 +96,8 @@ test-console-quick: build ## the web console's types, lint and reproducible buil
 
 # Parts of make test-all
 
-test-console: build ## all tests of the web console in Chromium: also axe on every view, a leader change and a minute offline
-	deploy/console.sh test --project short --project long
+test-console: build ## all tests of the web console in Chromium, with axe on every view and a leader change, and its main tests in Firefox
+	deploy/console.sh test --project short --project long --project firefox
 
 test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short: all their seeds and sizes, and their slow variants
 	$(TEST) -timeout 30m $(EVERY_PACKAGE)

@@ -3,7 +3,7 @@
 #
 #	deploy/console.sh build           write web/console/dist
 #	deploy/console.sh check           run the type checker and the linters, and compare dist with a new build
-#	deploy/console.sh test [ARG...]   run Playwright with bin/weir and Chromium
+#	deploy/console.sh test [ARG...]   run Playwright with bin/weir and Chromium, and Firefox for --project firefox
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../web/console"
 
@@ -16,6 +16,18 @@ if ! cmp -s package-lock.json node_modules/.installed; then
 fi
 
 generate() { "${GO:-go}" run ../describe | npm run -s generate; }
+
+# Playwright needs the BiDi command emulation.setMediaFeaturesOverride, which Debian's Firefox ESR 153 lacks.
+install_firefox() {
+	local to
+	to=$(cd ../.. && pwd)/.real/firefox
+	if [ ! -e "$to/.done" ]; then
+		command -v micromamba >/dev/null || die "install micromamba, or name a current Firefox in WEIR_FIREFOX"
+		micromamba create -y -q -p "$to" -c conda-forge 'firefox>=154'
+		touch "$to/.done"
+	fi
+	export WEIR_FIREFOX=$to/bin/firefox
+}
 
 case ${1:-} in
 build)
@@ -36,6 +48,7 @@ test)
 		if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then die "install chromium, or name its executable in WEIR_CHROMIUM"; fi
 		{ apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends chromium; } >/dev/null
 	fi
+	if [[ -z ${WEIR_FIREFOX:-} && ($* == *firefox* || $* != *--project*) ]]; then install_firefox; fi
 	npm test -s -- "$@"
 	;;
 *) die "want build, check or test" ;;

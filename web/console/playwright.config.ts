@@ -4,6 +4,13 @@ import { defineConfig } from "@playwright/test";
 const chromium =
   process.env.WEIR_CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
 
+// The channel drives a stock Firefox over WebDriver BiDi, where Playwright would otherwise need its own build.
+const firefox = {
+  browserName: "firefox",
+  channel: "moz-firefox",
+  launchOptions: { executablePath: process.env.WEIR_FIREFOX },
+} as const;
+
 // As long as testenv.Patience, because a busy machine can stall the browser. Only a failing test uses it up.
 const patience = 120_000;
 
@@ -23,6 +30,13 @@ export default defineConfig({
   projects: [
     { name: "short", testMatch: "*.spec.ts", grepInvert: /@long/ },
     { name: "long", testMatch: "*.spec.ts", grep: /@long/ },
+    {
+      name: "firefox",
+      testMatch: "*.spec.ts",
+      testIgnore: "document.spec.ts",
+      grepInvert: /@long/,
+      use: firefox,
+    },
     { name: "bench", testMatch: "*.bench.ts", timeout: 900_000 },
   ],
 });

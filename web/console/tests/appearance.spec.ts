@@ -4,6 +4,7 @@ import { open, overflow, seriousFindings, views } from "./views";
 
 const short = ["home", "job", "table", "sql", "dag", "replay", "canvas"];
 const screenshots = process.env.WEIR_SCREENSHOTS ?? "test-results/screenshots";
+const pathOf = (name) => `${screenshots}/${test.info().project.name === "firefox" ? "firefox/" : ""}${name}.png`;
 
 for (const view of views) {
   const [name] = view;
@@ -14,12 +15,12 @@ for (const view of views) {
       await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
       await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
       expect.soft(await seriousFindings(page), colorScheme).toEqual([]);
-      await page.screenshot({ path: `${screenshots}/${name}-${colorScheme}.png` });
+      await page.screenshot({ path: pathOf(`${name}-${colorScheme}`) });
     }
     expect(await overflow(page)).toBe(0);
     await page.setViewportSize({ width: 390, height: 844 });
     await expect.poll(() => overflow(page)).toBe(0);
-    await page.screenshot({ path: `${screenshots}/${name}-phone.png`, fullPage: true });
+    await page.screenshot({ path: pathOf(`${name}-phone`), fullPage: true });
   });
 }
 
@@ -31,7 +32,7 @@ test("the login is accessible, and axe notices a fault", async ({ page, shop }) 
     await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
     expect(await seriousFindings(page)).toEqual([]);
   }
-  await page.screenshot({ path: `${screenshots}/login-light.png` });
+  await page.screenshot({ path: pathOf("login-light") });
   await page.locator("h1").evaluate((heading) => (heading.style.color = "#eee"));
   expect(await seriousFindings(page)).toHaveLength(1);
 });
