@@ -113,7 +113,7 @@ func (c *Client) send(ctx context.Context, r request) (resp response, err error)
 		}
 		lost := errors.Is(err, Unavailable) || errors.Is(err, NoResponse)
 		if again := errors.Is(err, Unreachable) && r.stream == nil || lost && r.method == http.MethodGet; !again {
-			c.current.Store(int64(server))
+			c.current.CompareAndSwap(int64(first), int64(server)) // a slow request must not undo a later choice
 			return resp, err
 		}
 	}
