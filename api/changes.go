@@ -21,6 +21,8 @@ const (
 	TaskManagerChanged ChangeKind = "taskmanager" // Node, State
 	RunChanged         ChangeKind = "run"         // DAG, Run, State
 	TaskChanged        ChangeKind = "task"        // DAG, Run, Task, Try, State
+	ProjectChanged     ChangeKind = "project"     // a project has a new record
+	DeploymentChanged  ChangeKind = "deployment"  // an apply has reported its progress
 	LeaderChanged      ChangeKind = "leader"      // Node; a Reload follows
 	Reload             ChangeKind = "reload"      // earlier changes are not available: read again what you show
 	Heartbeat          ChangeKind = "heartbeat"   // nothing has changed for HeartbeatInterval
@@ -41,7 +43,7 @@ const EventStream = "text/event-stream"
 // A Change is an event of the stream of changes. It has names, states and figures, and no rows.
 type Change struct {
 	ID       string            `json:"id" doc:"The value for Last-Event-ID to continue after this event."`
-	Kind     ChangeKind        `json:"kind" doc:"One of job, checkpoint, taskmanager, run, task, leader, reload, heartbeat, lineage and steps."`
+	Kind     ChangeKind        `json:"kind" doc:"One of job, checkpoint, taskmanager, run, task, project, deployment, leader, reload, heartbeat, lineage and steps."`
 	Job      dataflow.JobID    `json:"job,omitempty"`
 	Pipeline dataflow.Pipeline `json:"pipeline,omitempty"`
 	Attempt  dataflow.Attempt  `json:"attempt,omitempty"`

@@ -21,6 +21,7 @@ func (x erasureSteps) purgeTexts(ctx context.Context, s *api.ErasureStep) (int64
 	case erase.QueryHistory:
 		return erasure.PurgeStatements(ctx, x.lake, x.ledger.People(x.record), clock.Wall().Now())
 	case erase.JobLogs:
+		x.c.Projects().Deployments.ForgetErrors()
 		return x.purgeLogs(ctx)
 	default:
 		return x.purgeLetterFiles(ctx, s)

@@ -63,6 +63,9 @@ func (p *Permit) readsAll() bool {
 // quotesTimeout keeps a lake that is down from blocking the list of jobs.
 const quotesTimeout = 3 * time.Second
 
+// AnyResource asks MayQuote about a text that may quote any job, DAG or table.
+const AnyResource api.ResourceKind = "any"
+
 // MayQuote returns a function that says why the caller of ctx may not see the errors and the output of a job or a DAG,
 // which can quote rows. While the lake is down, errors matter most, so the last known grants apply then.
 func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name string) error {
@@ -80,6 +83,8 @@ func (c *Cluster) MayQuote(ctx context.Context) func(kind api.ResourceKind, name
 		switch {
 		case err != nil || !p.rights.Strict() || p.readsAll():
 			return err
+		case kind == AnyResource:
+			return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true})
 		case kind == api.DAGResource: // nobody knows what a task reads, but it has only its submitter's grants
 			return p.rights.MayReadAllOf(p.who, c.submitterOf(ctx, name))
 		}

@@ -31,6 +31,7 @@ type application struct {
 	*Plan
 	record    api.Project
 	finished  func(*Step)
+	progress  *reporter
 	stepOf    map[*Job]*Step
 	starting  map[*Step]string // jobs that were submitted and not yet seen to run, with their ids
 	settled   map[*Job]error   // the writers that were waited for
@@ -65,6 +66,10 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 	if err := a.save(ctx, api.Applying); err != nil {
 		return err
 	}
+	return a.reporting(ctx, a.applySteps)
+}
+
+func (a *application) applySteps(ctx context.Context) error {
 	for _, part := range []func(context.Context) error{
 		a.applyGrants, a.remove, a.applyDatasets, a.handOverViews, a.applyJobs, a.retireViews, a.applyIndexes,
 		a.applyDAGs, a.finishRebuilds,
@@ -79,7 +84,7 @@ func (p *Plan) Apply(ctx context.Context, v Version, finished func(*Step)) error
 func (p *Plan) newApplication(ctx context.Context, finished func(*Step)) *application {
 	nodes, slots, _ := p.taskManagers(ctx) // the next request reports an error
 	return &application{
-		Plan: p, finished: finished, nodes: nodes, slots: max(slots, 1),
+		Plan: p, finished: finished, progress: newReporter(p), nodes: nodes, slots: max(slots, 1),
 		stepOf: map[*Job]*Step{}, starting: map[*Step]string{}, settled: map[*Job]error{},
 	}
 }
@@ -120,6 +125,7 @@ func (a *application) end(ctx context.Context, s *Step, err error) error {
 			s.Failed = strings.ReplaceAll(s.Failed, s.request.Pack, s.File) // the cluster knows only its own copy
 		}
 	}
+	a.progress.end(s)
 	a.finished(s)
 	return nil
 }
@@ -133,6 +139,7 @@ func (a *application) applyDatasets(ctx context.Context) error {
 	}
 	requests := []api.DatasetsRequest{a.datasetsRequest(false)}
 	for _, s := range steps {
+		a.progress.begin(s)
 		if s.table != nil {
 			requests = append(requests, api.DatasetsRequest{Tables: []api.TableDefinition{*s.table}})
 		}
@@ -161,11 +168,10 @@ func (a *application) applyDatasets(ctx context.Context) error {
 }
 
 func (a *application) remove(ctx context.Context) error {
-	for _, s := range a.Steps {
+	for _, s := range a.steps((*Step).disowns) {
+		a.progress.begin(s)
 		var err error
 		switch {
-		case !s.disowns():
-			continue
 		case s.Action == Retire:
 			err = a.retry(ctx, func() error { return a.cluster.RetireDAG(ctx, s.Name) })
 		case s.Kind == api.DAGResource:
@@ -188,6 +194,7 @@ func (a *application) remove(ctx context.Context) error {
 
 func (a *application) applyDAGs(ctx context.Context) error {
 	for _, s := range a.steps(func(s *Step) bool { return s.dag != nil }) {
+		a.progress.begin(s)
 		err := a.retry(ctx, func() error { return a.ops.SubmitDAG(ctx, s.dag) })
 		if err == nil && s.dag.refresh {
 			err = a.retry(ctx, func() error { // a second refresh does no harm
@@ -208,6 +215,7 @@ func (a *application) finishRebuilds(ctx context.Context) (err error) {
 		if slices.ContainsFunc(a.Steps, func(s *Step) bool { return s.Failed != "" }) {
 			err = a.end(ctx, s, errors.New("it was left out, because an earlier step failed"))
 		} else {
+			a.progress.begin(s)
 			err = a.rebuild(ctx, s)
 		}
 		if err != nil {
@@ -262,6 +270,7 @@ func (a *application) finish(ctx context.Context) error {
 	}
 	if s := steps[key{projectKind, a.Project}]; s != nil {
 		s.Done = true
+		a.progress.end(s)
 		a.finished(s)
 	}
 	if state == api.ApplyFailed {

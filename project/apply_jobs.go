@@ -136,6 +136,7 @@ func (a *application) usedToRead(s *Step, writer *Job) bool {
 }
 
 func (a *application) applyJob(ctx context.Context, s *Step) error {
+	a.progress.begin(s)
 	s.request.Pending = nil
 	for i := range s.request.Inputs { // their logs tell by now, so a repeated request rebuilds nothing twice
 		s.request.Inputs[i].Replaced = false

@@ -103,6 +103,8 @@ func (a *application) settle(ctx context.Context, j *Job) error {
 	}))
 	interrupted := a.before.State == api.Applying && a.selects(api.JobResource, j.Name) && a.jobs[j.Name] != nil
 	if started || interrupted || a.isRestored(j) {
+		a.progress.await(j.Name)
+		defer a.progress.await("")
 		a.settled[j] = a.retry(ctx, func() error { return a.catchUp(ctx, j.Name) })
 	}
 	return a.settled[j]

@@ -35,7 +35,7 @@ import (
 var (
 	// A grantee gets a canary from these.
 	showCanaries = strings.Fields(`
-		Jobs JobsOverview Job JobExceptions History Lineage ProjectStatus DAGs DAG Runs Run TaskLog
+		Deployment Jobs JobsOverview Job JobExceptions History Lineage ProjectStatus DAGs DAG Runs Run TaskLog
 		Instances TableRows Lookup Messages DeadLetters RunSQL FollowSQL PreviewFlow SampleEdge HotKeys
 		GetState JobLog JobSteps Changes ReplayDeadLetters DAGCode`)
 	// These refuse all but a grantee, and name the missing grant.
@@ -53,6 +53,7 @@ var (
 		CreateAssetEvent Pools SetPool MarkDeadLettersDone Why Profile Overview Config JobStatus
 		JobPlan JobConfig Checkpoints UploadPack RestoreJob RebuildTables CancelJob Flow SkipRecord
 		ReplayLetters Projects Project ProjectHistory PutProject PutProjectFiles ProjectFiles
+		Deployments ReportDeployment
 		RebuildDatasets ApplyDatasets TakeCheckpoint TakeSavepoint StopJob RescaleJob PollCheckpoint
 		PollSavepoint PollRescale CheckSavepointTarget DisposeSavepoint Liveness Readiness Metrics LogIn
 		LogOut BeginSignOn FinishSignOn Trends FlameGraph Databases Tables Topics WriteMessage Workspace
@@ -124,6 +125,12 @@ func newCanaryCluster(t *testing.T) *canaryCluster {
 
 	record := shopRecord(nil)
 	record.Resources = []api.Resource{c.runFlow("broken", closedTable+castText+"sink: {delta: open.broken}\n")}
+	record.State = api.Applying
+	noError(t, errorOf(c.admin.PutProject(ctx, record)))
+	noError(t, c.admin.ReportDeployment(ctx, "shop", 1, api.DeploymentReport{Steps: []api.DeploymentStep{
+		{Kind: api.JobResource, Name: "broken", State: api.StepFailed, Error: "CANARY-step"},
+	}}))
+	record.State, record.Revision = api.Applied, 1
 	noError(t, errorOf(c.admin.PutProject(ctx, record)))
 	startFile(t, c.Cluster, "live.yaml", "flow: live\n"+closedTopic+liveText)
 	poll(t, func(ctx context.Context) (api.DeadLetters, error) {
@@ -257,7 +264,7 @@ func (c *canaryCluster) paths(op operation) (all []string) {
 		job := jobs[i%len(jobs)]
 		all = append(all, strings.NewReplacer("{$}", "", "{id}", job, "{pipeline}", job, "{epoch}", c.savepoint,
 			"{operator}", string(c.edge.To), "{from}", url.PathEscape(string(c.edge.From)), "{to}", string(c.edge.To),
-			"{erasure}", "1",
+			"{erasure}", "1", "{revision}", "1",
 			"{dag}", "d", "{run}", "r", "{task}", "fails", "{project}", "shop",
 			"{database}", "hr", "{table}", table, "{connection}", "default", "{topic}", "pay").Replace(pattern))
 	}

@@ -159,7 +159,7 @@ func (s *server) leaderAddress() string {
 	return s.JobManager.Address()
 }
 
-// survey shows a feed the jobs, task managers and runs of the cluster.
+// survey shows a feed the jobs, task managers, projects and runs of the cluster.
 func (s *server) survey(f *changeFeed) {
 	var noStamp [2]int64
 	for _, j := range s.jobs.Statuses() {
@@ -177,6 +177,9 @@ func (s *server) survey(f *changeFeed) {
 		}
 		f.see("", t.ID, api.Change{Kind: api.TaskManagerChanged, Node: t.ID, State: state}, noStamp)
 	}
+	projects := s.cluster.Projects()
+	f.see("", "", api.Change{Kind: api.ProjectChanged}, [2]int64{projects.Written()})
+	f.see("", "", api.Change{Kind: api.DeploymentChanged}, [2]int64{projects.Deployments.Written()})
 	s.cluster.Book().Look(func(state *book.State) {
 		for _, run := range state.Runs {
 			f.seeRun(run)

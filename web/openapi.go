@@ -30,9 +30,10 @@ func describe(operations []operation) *huma.OpenAPI {
 	}
 	operations = slices.DeleteFunc(slices.Clone(operations), func(op operation) bool { return op.name == "" })
 	// Requests come first, so that the registry has only their types when their fields are made optional.
-	bodies := map[string]*huma.RequestBody{}
 	for _, op := range operations {
-		bodies[op.name] = op.requestBody(types)
+		if !op.wholeBody {
+			op.requestBody(types)
+		}
 	}
 	forEachField(types, func(object *huma.Schema, name string, f reflect.StructField) {
 		if f.Tag.Get("required") != "true" {
@@ -41,7 +42,7 @@ func describe(operations []operation) *huma.OpenAPI {
 	})
 	for _, op := range operations {
 		described := op.describe(types)
-		described.RequestBody = bodies[op.name]
+		described.RequestBody = op.requestBody(types)
 		doc.AddOperation(described)
 	}
 	addShadowed(types)
@@ -192,6 +193,7 @@ var pathDocs = map[string]string{
 	"request":           "The request-id of an earlier response.",
 	"connection":        "The name of a Kafka connection in the cluster's settings, such as default.",
 	"erasure":           "The id of an erasure.",
+	"revision":          "A revision of the project that the apply has written. A report names the first.",
 	"epoch":             "The number of a savepoint.",
 	"from":              "The operator that sends the rows.",
 	"to":                "The operator that receives the rows.",

@@ -84,6 +84,12 @@ func TestFieldsOfOneNameInGoAreBothDescribed(t *testing.T) {
 	}
 }
 
+func TestAWholeBodyLeavesTheFieldsOfResponsesRequired(t *testing.T) {
+	if got := described().Components.Schemas.Map()["ProjectCost"].Required; !slices.Contains(got, "total") {
+		t.Errorf("the required fields are %v", got)
+	}
+}
+
 func TestEveryOperationHasSchemas(t *testing.T) {
 	typed := func(content map[string]*huma.MediaType) bool {
 		for _, media := range content {

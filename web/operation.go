@@ -27,6 +27,9 @@ type operation struct {
 	textFail string     // what it sends as text with status 503, if anything
 	likeGet  bool       // it is a POST only because its query needs a body, or it is a heartbeat
 	handler
+
+	// wholeBody keeps the fields of the body required in the description, because responses have the same types.
+	wholeBody bool
 }
 
 // maxBodyBytes is the largest body that an operation takes, unless it has a limit of its own.

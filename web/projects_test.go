@@ -2,6 +2,7 @@ package web
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -55,6 +56,28 @@ func TestProjectRecords(t *testing.T) {
 
 	p.Name, p.Environment, p.Resources[0].Name = "blog", "dev", "posts"
 	noError(t, errorOf(Client(New(c.Cluster, Options{Development: true})).PutProject(ctx, p)))
+}
+
+func TestDeploymentHidesTextsFromViewers(t *testing.T) {
+	t.Parallel()
+	c, ctx, p := newConsole(t, node.Options{}), t.Context(), shopRecord(nil)
+	p.State = api.Applying
+	noError(t, errorOf(c.submitter.PutProject(ctx, p)))
+	texts := []string{"MARK"}
+	report := api.DeploymentReport{Warnings: texts, Steps: []api.DeploymentStep{{
+		Kind: api.JobResource, Name: "orders", State: api.StepFailed, Error: "MARK", Details: texts, Loses: texts,
+		Datasets: []api.OutputChange{{Way: api.WayRebuild, Why: "MARK", After: &api.OutputVersion{SQL: "MARK"}}},
+	}}}
+	wantCode(t, "another token", c.admin.ReportDeployment(ctx, "shop", 1, report), api.Forbidden)
+	noError(t, c.submitter.ReportDeployment(ctx, "shop", 1, report))
+	for client, want := range map[*api.Client]int{c.viewer: 0, c.operator: 6} {
+		d, err := client.Deployment(ctx, "shop", 1)
+		noError(t, err)
+		text, err := json.Marshal(d)
+		if err != nil || strings.Count(string(text), "MARK") != want || d.Report.Steps[0].Name != "orders" {
+			t.Errorf("got %s, %v; want %d texts", text, err, want)
+		}
+	}
 }
 
 func TestOnlyAdminsAddSettingsWhereCodeIsSigned(t *testing.T) {

@@ -107,7 +107,8 @@ func (s *server) operations() []operation {
 		dagAPI{s.cluster}.operations(), s.tableOperations(), s.topicOperations(), s.sqlOperations(), s.deadLetterOperations(),
 		s.signOnOperations(), s.lineageOperations(), s.stepOperations(),
 		s.authoringOperations(), s.workspaceOperations(),
-		s.changeOperations(), s.projectOperations(), dagAPI{s.cluster}.folderOperations())
+		s.changeOperations(), s.projectOperations(),
+		s.deploymentOperations(), dagAPI{s.cluster}.folderOperations())
 }
 
 // processOperations are those that every job manager answers for itself.

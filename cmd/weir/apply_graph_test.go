@@ -290,6 +290,28 @@ func TestGraphRepeatsLostRequests(t *testing.T) {
 	}
 }
 
+func TestGraphReportsItsDeployments(t *testing.T) {
+	testenv.Part(t, "projects")
+	r := newGraphRig(t)
+	r.define("a", "SELECT v FROM src")
+	r.applies("a")
+	r.define("a", "SELECT v + id AS v FROM src")
+	r.interrupted("/jobs/a/upgrade")
+	r.applies("a")
+	var states []string
+	all := must(r.Projects().Deployments.List(r.Context(), "p"))
+	for _, d := range all {
+		states = append(states, fmt.Sprint(d.State, " ", d.Done))
+	}
+	if want := []string{"applied 1", "interrupted 0", "applied 1"}; !slices.Equal(states, want) {
+		t.Fatalf("the deployments are %q, want %q", states, want)
+	}
+	step := must(r.Projects().Deployments.Get(r.Context(), "p", all[0].Last.Revision)).Report.Steps[0]
+	if step.Elapsed == 0 || !strings.Contains(step.Datasets[0].After.SQL, "v + id") {
+		t.Errorf("the last step is %+v", step)
+	}
+}
+
 // The new flow takes a checkpoint for each file of its backlog.
 func TestGraphNewReaderWaitsForItsInput(t *testing.T) {
 	testenv.Part(t, "projects")

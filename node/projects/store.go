@@ -52,7 +52,10 @@ type Options struct {
 
 // A Store has the records of all projects, for one term of a leader.
 type Store struct {
-	opts Options
+	Deployments Deployments
+
+	opts    Options
+	written atomic.Int64
 
 	newest atomic.Pointer[records] // nil until the store has been read, and after a write whose outcome is unknown
 	mu     sync.Mutex              // held while newest is read from the store or replaced
@@ -83,7 +86,14 @@ func index(byName map[string]*api.Project) *records {
 }
 
 // NewStore returns a Store. It reads nothing yet.
-func NewStore(o Options) *Store { return &Store{opts: o} }
+func NewStore(o Options) *Store {
+	s := &Store{opts: o}
+	s.Deployments.records = s
+	return s
+}
+
+// Written returns how many records this leader has stored.
+func (s *Store) Written() int64 { return s.written.Load() }
 
 // list returns the revisions of each project whose key has a prefix, oldest first.
 func (s *Store) list(ctx context.Context, prefix string) (map[string][]int64, error) {
@@ -253,6 +263,7 @@ func (s *Store) Put(ctx context.Context, p api.Project) (*api.Project, error) {
 	byName := maps.Clone(now.byName)
 	byName[p.Name] = &p
 	s.newest.Store(index(byName))
+	s.written.Add(1)
 	s.prune(ctx, &p, listed[p.Name])
 	return &p, nil
 }
@@ -291,7 +302,11 @@ func (s *Store) prune(ctx context.Context, p *api.Project, revisions []int64) {
 			return
 		}
 		key := keyOf(p.Name, revision)
-		if err := s.opts.Objects.Delete(ctx, key); err != nil {
+		err := s.Deployments.delete(ctx, p.Name, revision)
+		if err == nil {
+			err = s.opts.Objects.Delete(ctx, key)
+		}
+		if err != nil {
 			s.opts.Log.Warn("an old record of a project stays until the next apply", "key", key, "err", err)
 			return
 		}
@@ -309,25 +324,32 @@ func (s *Store) History(ctx context.Context, name string) (all []api.ProjectRevi
 		return nil, err
 	}
 	for _, revision := range slices.Backward(listed[name]) {
-		if r, ok := s.revisions.Load(keyOf(name, revision)); ok {
-			all = append(all, r.(api.ProjectRevision))
-			continue
-		}
-		p, err := s.read(ctx, name, revision)
+		r, err := s.revision(ctx, name, revision)
 		if errors.Is(err, objstore.ErrNotFound) { // it has just been pruned
 			break
 		}
 		if err != nil {
 			return nil, err
 		}
-		r := api.ProjectRevision{Revision: revision, Environment: p.Environment, State: p.State, Commit: p.Commit, Dirty: p.Dirty,
-			User: p.User, By: p.By, At: p.At, Resources: len(p.Resources), Rebuilds: len(p.Rebuilds),
-			Files: p.Files, Partial: p.Partial, Restores: p.Restores}
-		s.revisions.Store(keyOf(name, revision), r)
 		all = append(all, r)
 	}
 	if len(all) == 0 {
 		return nil, notFound(name)
 	}
 	return all, nil
+}
+
+func (s *Store) revision(ctx context.Context, name string, revision int64) (api.ProjectRevision, error) {
+	if r, ok := s.revisions.Load(keyOf(name, revision)); ok {
+		return r.(api.ProjectRevision), nil
+	}
+	p, err := s.read(ctx, name, revision)
+	if err != nil {
+		return api.ProjectRevision{}, err
+	}
+	r := api.ProjectRevision{Revision: revision, Environment: p.Environment, State: p.State, Commit: p.Commit,
+		Dirty: p.Dirty, User: p.User, By: p.By, At: p.At, Resources: len(p.Resources), Rebuilds: len(p.Rebuilds),
+		Files: p.Files, Partial: p.Partial, Restores: p.Restores}
+	s.revisions.Store(keyOf(name, revision), r)
+	return r, nil
 }

@@ -1,0 +1,233 @@
+package projects
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/objstore"
+)
+
+const (
+	reportVersion = 1
+	// silenceLimit is the time without a report after which an apply counts as interrupted.
+	silenceLimit = 3 * api.DeploymentHeartbeat
+)
+
+func reportKey(project string, revision int64) string {
+	return fmt.Sprintf("project-plans/%s/%020d.json", project, revision)
+}
+
+// Deployments keeps the plans and the progress that applies report. They are only shown: no decision depends on them.
+type Deployments struct {
+	records *Store
+	writing sync.Mutex // held while a report is checked and stored
+	written atomic.Int64
+
+	tallies sync.Map // of tally by key
+	// causes has the errors of the steps, as a []string by key. They may quote rows, so they are not stored.
+	causes sync.Map
+}
+
+// A storedReport is a report as it is stored. It is zero for a revision that has none.
+type storedReport struct {
+	Version int                  `json:"version"`
+	At      time.Time            `json:"at"`
+	Report  api.DeploymentReport `json:"report"`
+}
+
+// A tally is what a list needs of a report.
+type tally struct {
+	steps, done, failed int
+	final               bool
+	at                  time.Time
+}
+
+func (r *storedReport) tally() tally {
+	t := tally{steps: len(r.Report.Steps), final: r.Report.Final, at: r.At}
+	for _, s := range r.Report.Steps {
+		switch s.State {
+		case api.StepDone:
+			t.done++
+		case api.StepFailed:
+			t.failed++
+		}
+	}
+	return t
+}
+
+// Written returns how many reports this leader has stored.
+func (d *Deployments) Written() int64 { return d.written.Load() }
+
+// ForgetErrors drops the errors of all steps.
+func (d *Deployments) ForgetErrors() { d.causes.Clear() }
+
+func (d *Deployments) read(ctx context.Context, key string) (r storedReport, err error) {
+	var text []byte
+	err = objstore.Backoff{}.Do(ctx, func() (err error) {
+		text, err = objstore.ReadAll(ctx, d.records.opts.Objects, key)
+		return err
+	})
+	switch {
+	case errors.Is(err, objstore.ErrNotFound):
+		return r, nil
+	case err != nil:
+		return r, err
+	case json.Unmarshal(text, &r) != nil || r.Version != reportVersion:
+		return r, api.Errorf(api.Internal, "the plan %s in the checkpoint store is damaged or of a newer weir: "+
+			"use that version, or delete the object, which no apply needs", key)
+	}
+	return r, nil
+}
+
+func (d *Deployments) tallyOf(ctx context.Context, key string) (tally, error) {
+	t, known := d.tallies.Load(key)
+	if !known {
+		r, err := d.read(ctx, key)
+		if err != nil {
+			return tally{}, err
+		}
+		t, _ = d.tallies.LoadOrStore(key, r.tally()) // a report may have come meanwhile
+	}
+	return t.(tally), nil
+}
+
+func (d *Deployments) delete(ctx context.Context, project string, revision int64) error {
+	key := reportKey(project, revision)
+	d.tallies.Delete(key)
+	d.causes.Delete(key)
+	return d.records.opts.Objects.Delete(ctx, key)
+}
+
+func noDeployment(project string, revision int64) error {
+	return api.Errorf(api.NotFound, "the project %.80q has no apply with revision %d: "+
+		"weir status --history lists the revisions", project, revision)
+}
+
+// checkReporter refuses all but the token that has begun an apply with a revision.
+func (d *Deployments) checkReporter(ctx context.Context, project string, revision int64, by string) error {
+	if !plainName.MatchString(project) {
+		return notFound(project)
+	}
+	r, err := d.records.revision(ctx, project, revision)
+	switch {
+	case errors.Is(err, objstore.ErrNotFound), err == nil && r.State != api.Applying:
+		return noDeployment(project, revision)
+	case err == nil && r.By != by:
+		return api.Errorf(api.Forbidden, "%s has begun this apply, so only that token may report its progress", r.By)
+	}
+	return err
+}
+
+// Report replaces the report of the apply that began with a revision. by names the caller's token.
+func (d *Deployments) Report(
+	ctx context.Context, project string, revision int64, by string, report api.DeploymentReport,
+) error {
+	states := []api.StepState{api.StepPending, api.StepRunning, api.StepDone, api.StepFailed}
+	invalid := func(s api.DeploymentStep) bool { return !slices.Contains(states, s.State) }
+	if len(report.Steps) == 0 || slices.ContainsFunc(report.Steps, invalid) {
+		return api.Errorf(api.InvalidRequest, "a report needs steps, each with one of the states %v", states)
+	}
+	if err := d.checkReporter(ctx, project, revision, by); err != nil {
+		return err
+	}
+	d.writing.Lock()
+	defer d.writing.Unlock()
+	key, opts := reportKey(project, revision), d.records.opts
+	if before, err := d.tallyOf(ctx, key); err != nil || before.final { // a request that timed out may arrive late
+		return err
+	}
+	report.Steps = slices.Clone(report.Steps)
+	causes := make([]string, len(report.Steps))
+	for i := range report.Steps {
+		causes[i], report.Steps[i].Error = report.Steps[i].Error, ""
+	}
+	stored := storedReport{reportVersion, opts.Clock.Now().UTC(), report}
+	text, err := json.Marshal(stored)
+	if err != nil {
+		return err
+	}
+	if err := opts.Leads(); err != nil {
+		return api.Wrap(api.Unavailable, err)
+	}
+	err = objstore.Backoff{}.Do(ctx, func() error { return objstore.PutBytes(ctx, opts.Objects, key, text) })
+	if err != nil {
+		return api.Wrap(api.Internal, err)
+	}
+	d.causes.Store(key, causes)
+	d.tallies.Store(key, stored.tally())
+	d.written.Add(1)
+	return nil
+}
+
+// List returns the applies of a project without their reports, newest first.
+//
+// An apply writes one or more records with the state Applying, and then one with its result. Any further record with
+// a result is that of a rebuild.
+func (d *Deployments) List(ctx context.Context, project string) ([]api.Deployment, error) {
+	history, err := d.records.History(ctx, project)
+	if err != nil {
+		return nil, err
+	}
+	all := []api.Deployment{}
+	var open *api.Deployment // the last of all, while it has no result
+	for _, r := range slices.Backward(history) {
+		if r.State != api.Applying {
+			if open != nil {
+				open.Last, open.State = r, r.State
+			}
+			open = nil
+			continue
+		}
+		t, err := d.tallyOf(ctx, reportKey(project, r.Revision))
+		if err != nil {
+			return nil, err
+		}
+		if open != nil {
+			if f := open.First; t.steps == 0 && f.Files == r.Files && f.Commit == r.Commit && f.User == r.User {
+				open.Last = r
+				continue
+			}
+			open.State = api.Interrupted
+		}
+		all = append(all, api.Deployment{First: r, Last: r, State: r.State, Steps: t.steps, Done: t.done, Failed: t.failed})
+		open = &all[len(all)-1]
+		if t.final || t.steps > 0 && d.records.opts.Clock.Now().Sub(t.at) > silenceLimit {
+			open.State = api.Interrupted // unless a result follows
+		}
+	}
+	slices.Reverse(all)
+	return all, nil
+}
+
+// Get returns the apply that has written a revision, with its report.
+func (d *Deployments) Get(ctx context.Context, project string, revision int64) (api.Deployment, error) {
+	all, err := d.List(ctx, project)
+	if err != nil {
+		return api.Deployment{}, err
+	}
+	i := slices.IndexFunc(all, func(x api.Deployment) bool {
+		return x.First.Revision <= revision && revision <= x.Last.Revision
+	})
+	if i < 0 {
+		return api.Deployment{}, noDeployment(project, revision)
+	}
+	found, key := all[i], reportKey(project, all[i].First.Revision)
+	stored, err := d.read(ctx, key)
+	if err != nil || stored.Version == 0 {
+		return found, err
+	}
+	found.Report = &stored.Report
+	kept, _ := d.causes.Load(key)
+	causes, _ := kept.([]string)
+	for i := range min(len(causes), len(stored.Report.Steps)) {
+		stored.Report.Steps[i].Error = causes[i]
+	}
+	return found, nil
+}

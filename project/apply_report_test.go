@@ -1,0 +1,58 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/internal/clock"
+)
+
+func TestReporterSendsChangesAndHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		step, began := new(Step), clock.Wall().Monotonic()
+		r := newReporter(&Plan{Steps: []*Step{step}})
+		ctx, interrupt := context.WithCancel(t.Context())
+		var got []string
+		stop := r.start(ctx, func(ctx context.Context, report api.DeploymentReport) error {
+			got = append(got, fmt.Sprintf("%v %s %v", clock.Wall().Monotonic()-began, report.Steps[0].State, report.Final))
+			if len(got) == 1 {
+				return api.Unavailable
+			}
+			return ctx.Err()
+		})
+		<-clock.After(clock.Wall(), 9*time.Second)
+		r.begin(step)
+		<-clock.After(clock.Wall(), 70*time.Second)
+		step.Failed = "no slot"
+		r.end(step)
+		interrupt()
+		want := []string{
+			"0s pending false", "2s pending false", "10s running false", "1m8s running false", "1m19s failed true",
+		}
+		if err := stop(hastyTimeout); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %q, %v; want %q", got, err, want)
+		}
+	})
+}
+
+func TestReporterGivesUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old := func(context.Context, api.DeploymentReport) error { return api.NoRoute }
+		if err := newReporter(new(Plan)).start(t.Context(), old)(hastyTimeout); err != nil {
+			t.Errorf("an older cluster: %v", err)
+		}
+		frozen := func(ctx context.Context, _ api.DeploymentReport) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		if err := newReporter(new(Plan)).start(t.Context(), frozen)(hastyTimeout); !errors.Is(err, context.Canceled) {
+			t.Errorf("a frozen cluster: %v", err)
+		}
+	})
+}
