@@ -22,6 +22,7 @@ const Queues = lazy(() => import("./views/letters/Queues"));
 const Letters = lazy(() => import("./views/letters/Letters"));
 const Flows = lazy(() => import("./views/canvas/Flows"));
 const OpenFlow = lazy(() => import("./views/canvas/OpenFlow"));
+const Deployments = lazy(() => import("./views/deploy/Deployments"));
 const Cluster = lazy(() => import("./views/cluster/Cluster"));
 
 interface View extends Subscription {
@@ -56,6 +57,8 @@ function viewOf({ path }: Route): View {
       return { section, content: first ? <Letters job={first} /> : <Queues />, lineage: true };
     case "flows":
       return { section, content: first ? <OpenFlow from={first} name={second ?? ""} /> : <Flows /> };
+    case "deployments":
+      return { section, content: <Deployments project={first} revision={second} />, lineage: second !== undefined };
     case "cluster":
     case "audit":
     case "history":

@@ -7,6 +7,7 @@ import {
   LogOut,
   Menu,
   Moon,
+  Rocket,
   Search as SearchIcon,
   Server,
   SquareTerminal,
@@ -18,6 +19,7 @@ import { useEvents, type Subscription } from "./api/events";
 import { logOut, MeContext, needs, useCan, type Role } from "./api/session";
 import { dateTime } from "./format";
 import logo from "./logo.svg";
+import { CurrentProject } from "./Project";
 import { setTheme, useTheme } from "./theme";
 import { Button } from "./ui/Controls";
 import { Boundary, Loading, Notice } from "./ui/States";
@@ -41,6 +43,7 @@ const sections: Section[] = [
   { path: "dags", label: "Schedules", icon: CalendarClock },
   { path: "dead-letters", label: "Dead letters", icon: Inbox },
   { path: "flows", label: "Flows", icon: Workflow, role: needs.CompileJob },
+  { path: "deployments", label: "Deployments", icon: Rocket },
   { path: "cluster", label: "Cluster", icon: Server },
 ];
 
@@ -98,6 +101,7 @@ export function Shell({ section, page, subscription, children }: Props): ReactNo
             onClick={() => setMenuOpen(!menuOpen)}
           />
         </span>
+        <CurrentProject />
         <nav aria-label="Sections" onClick={() => setMenuOpen(false)}>
           {allowed.map(({ path, label, icon: Icon }) => (
             <a key={path} href={`#${path}`} aria-current={path === section ? "page" : undefined}>

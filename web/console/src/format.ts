@@ -13,6 +13,11 @@ export const rate = (n: Figure): string => (n == null ? missing : `${short(n)}/s
 export const percent = (share: Figure): string => (share == null ? missing : `${Math.round(share * 100)}%`);
 export const plural = (n: number, noun: string): string => `${count(n)} ${noun}${n === 1 ? "" : "s"}`;
 
+export const dollars = (n: Figure): string => (n == null ? missing : `$${n.toFixed(2)}`);
+
+export const commitOf = ({ commit, dirty }: { commit?: string; dirty?: boolean }): string =>
+  commit ? `${commit.slice(0, 7)}${dirty ? " with changes" : ""}` : "no commit";
+
 /** Capitalizes a message, unless it starts with a name, as in "etl: ..." or "gold.revenue has ...". */
 export const sentence = (text: string): string =>
   /^\S*[:._]/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);

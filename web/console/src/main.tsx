@@ -7,6 +7,7 @@ import "./styles/base.css";
 import "./styles/shell.css";
 import "./styles/components.css";
 import "./styles/graph.css";
+import "./styles/layers.css";
 import "./styles/views.css";
 import { lineageQuery, queries } from "./api/queries";
 import { finishSignOn } from "./api/signOn";

@@ -60,6 +60,10 @@ export const dagHref = (dag: string, run?: string, query?: Query): string =>
   href(run ? ["dags", dag, run] : ["dags", dag], query);
 export const lettersHref = (job: string): string => href(["dead-letters", job]);
 
+/** Returns the id that a dataset has in the lineage, such as gold.carts or topic:orders@eu. */
+export const datasetId = ({ kind, name, connection }: Schema["Dataset"]): string =>
+  `${kind === "table" ? "" : `${kind}:`}${name}${connection ? `@${connection}` : ""}`;
+
 /** Returns the page of a table of the lake or of a topic. Other datasets have none. */
 export function datasetHref({ kind, name, connection }: Schema["Dataset"]): string | undefined {
   if (kind === "topic") return href(["topics", connection ?? "default", name]);

@@ -17,7 +17,7 @@ export async function openBranches(page) {
 
 /** Each view of the project in testdata/shop: its name, its URL, and what brings it into its final state. */
 export const views = [
-  ["home", "", shows(/Stale because of it.*updated/s)],
+  ["home", "", shows(/Stale because of it.*Sources/s)],
   [
     "search",
     "",
@@ -49,7 +49,7 @@ export const views = [
   ["table", "tables/bronze/orders", shows("North")],
   ["table-schema", "tables/bronze/orders?tab=schema", shows("decimal(10,2)")],
   ["table-versions", "tables/shop/prices?tab=versions", shows("UPDATE")],
-  ["table-usage", "tables/bronze/orders?tab=usage", shows(/reads.*updated/s)],
+  ["table-usage", "tables/bronze/orders?tab=usage", shows(/reads.*Sources/s)],
   ["topic", "topics/default/orders", shows("North")],
   ["topic-search", "topics/default/orders?search=north&timestamp=1772366400000", shows("2 messages")],
   ["topic-write", "topics/default/orders", presses("Write a message", shows("Tombstone"))],
@@ -74,6 +74,8 @@ export const views = [
   ["canvas-branches", "flows", openBranches],
   ["canvas-source", "flows/job/orders", presses(/^source kafka/, shows("rejected record"))],
   ["canvas-yaml", "flows/file/flows%2Forders.yaml?yaml=on", shows(/written by the tills.*North/s)],
+  ["deployments", "deployments", shows(/applied.*steps/s)],
+  ["deployment", "deployments/shop/1", shows("Create job")],
   ["cluster", "cluster", shows("Task managers")],
   ["history", "history", shows("Details")],
   ["audit", "audit", shows("POST /session")],

@@ -49,6 +49,12 @@ function apply(change: Schema["Change"], job: string | undefined): void {
       outdate(["dags"], 1000);
       outdate(["history"], 1000);
       break;
+    case "project":
+      for (const key of ["projects", "deployments", "status"]) outdate([key]);
+      break;
+    case "deployment":
+      outdate(["deployments"]);
+      break;
     case "taskmanager":
       outdate(["nodes"]);
       break;

@@ -36,7 +36,7 @@ export const useWorkspace = (): UseQueryResult<Schema["Workspace"]> =>
   useQuery({ queryKey: ["workspace"], queryFn: () => body(api.GET("/workspace")) });
 
 export const useProjects = (): UseQueryResult<Schema["Projects"]> =>
-  useQuery({ queryKey: ["projects"], queryFn: () => body(api.GET("/projects")), ...onDemand });
+  useQuery({ queryKey: ["projects"], queryFn: () => body(api.GET("/projects")), staleTime: 10_000 });
 
 async function allPages<P extends { next?: string }>(
   read: (query: { after?: string; limit: number }) => Promise<P>,

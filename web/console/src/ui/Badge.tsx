@@ -3,9 +3,20 @@ import { percent } from "../format";
 import type { Tone } from "./States";
 
 const states: Record<Exclude<Tone, "neutral">, string[]> = {
-  ok: ["running", "success", "ok", "completed", "ready", "leader"],
-  info: ["created", "initializing", "stopping", "cancelling", "in_progress", "queued"],
-  warn: ["restarting", "retrying", "upstream_failed", "stale", "suspended", "paused", "drained", "aborted"],
+  ok: ["running", "success", "ok", "completed", "ready", "leader", "applied", "done", "met"],
+  info: ["created", "initializing", "stopping", "cancelling", "in_progress", "queued", "applying"],
+  warn: [
+    "restarting",
+    "retrying",
+    "upstream_failed",
+    "stale",
+    "suspended",
+    "paused",
+    "drained",
+    "aborted",
+    "interrupted",
+    "violated",
+  ],
   bad: ["failed", "broken", "silent", "missing"],
 };
 

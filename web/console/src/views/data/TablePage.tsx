@@ -1,23 +1,27 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { Hammer, SquareTerminal } from "lucide-react";
-import { useState, type ReactNode } from "react";
+import { lazy, Suspense, useState, type ReactNode } from "react";
 import { api, body, exactBody, type Schema } from "../../api/client";
-import { onDemand, type TableName } from "../../api/queries";
+import { onDemand, useLineage, type TableName } from "../../api/queries";
 import { needs, useCan } from "../../api/session";
 import { bytes, count, dateTime } from "../../format";
-import { href, setQuery, useRoute } from "../../route";
+import { datasetId, href, setQuery, useRoute } from "../../route";
 import { Badge } from "../../ui/Badge";
 import { Button } from "../../ui/Controls";
 import { ActionButton } from "../../ui/Dialog";
 import { Grid } from "../../ui/Grid";
-import { List } from "../../ui/List";
 import { Card, Facts, Page, Tabs } from "../../ui/Page";
-import { Empty, Load } from "../../ui/States";
-import { Code, Name } from "../../ui/Text";
+import { Empty, Load, Loading } from "../../ui/States";
 import { linkTo } from "../sql/names";
+import { Checks } from "./Checks";
+import { Columns } from "./Columns";
+import { Cost } from "./Cost";
+import { Behind, Freshness } from "./Freshness";
 import { Rebuild } from "./Rebuild";
 import { Trouble, Usage, useDataset } from "./Usage";
 import { Stepper, Versions } from "./Versions";
+
+const Definition = lazy(() => import("./Definition"));
 
 const pageRows = 500;
 
@@ -73,49 +77,6 @@ function TableRows({ name, current }: { name: TableName; current: number }): Rea
   );
 }
 
-function Columns({ table }: { table: Schema["Table"] }): ReactNode {
-  const notes = ({ name, not_null: notNull }: Schema["Column"]): string =>
-    [
-      notNull && "not null",
-      table.partition_by?.includes(name) && "partition column",
-      table.cluster_by?.includes(name) && "clustering column",
-    ]
-      .filter(Boolean)
-      .join(", ");
-  return (
-    <>
-      <Card flush>
-        <List
-          label="Columns"
-          rows={table.columns}
-          columns={[
-            { title: "Column", cell: (c) => <Name text={c.name} /> },
-            { title: "Type", kind: "text", cell: (c) => <code>{c.type}</code> },
-            { title: "Notes", cell: notes },
-          ]}
-        />
-      </Card>
-      {table.view && (
-        <Card title="Query">
-          <Code text={table.view} />
-        </Card>
-      )}
-      {table.properties && (
-        <Card title="Properties" flush>
-          <List
-            label="Properties"
-            rows={Object.entries(table.properties)}
-            columns={[
-              { title: "Name", cell: ([name]) => <Name text={name} /> },
-              { title: "Value", kind: "text", cell: ([, value]) => <span className="clamp">{value}</span> },
-            ]}
-          />
-        </Card>
-      )}
-    </>
-  );
-}
-
 export default function TablePage(name: TableName): ReactNode {
   const can = useCan();
   const chosen = useRoute().query.get("version");
@@ -123,6 +84,9 @@ export default function TablePage(name: TableName): ReactNode {
   const newest = useTable(name, undefined, dataset?.updated);
   const shown = useTable(name, chosen ? Number(chosen) : undefined, dataset?.updated);
   const rebuilds = dataset?.projects && (dataset.jobs ?? dataset.dags) && !dataset.dead_letter_queue;
+  const failedChecks = useLineage().data?.problems.filter(
+    (p) => p.kind === "check_failed" && p.datasets?.some((d) => datasetId(d) === dataset?.id),
+  );
   const actions = (
     <>
       {can(needs.RunSQL) && (
@@ -157,6 +121,7 @@ export default function TablePage(name: TableName): ReactNode {
                   ["Size", bytes(table.bytes)],
                   ["Files", count(table.files)],
                   ["Committed", dateTime(table.time)],
+                  !chosen && !!dataset?.jobs && ["Freshness", <Behind dataset={dataset} />],
                 ]}
               />
             )}
@@ -174,13 +139,38 @@ export default function TablePage(name: TableName): ReactNode {
                       />
                     ),
                   },
-                { id: "schema", label: "Schema", content: <Columns table={table} /> },
+                { id: "schema", label: "Columns", content: <Columns table={table} /> },
+                {
+                  id: "definition",
+                  label: "Definition",
+                  content: (
+                    <Suspense fallback={<Loading />}>
+                      <Definition table={table} dataset={dataset} />
+                    </Suspense>
+                  ),
+                },
+                {
+                  id: "checks",
+                  label: "Checks",
+                  count: failedChecks?.length,
+                  content: <Checks table={table} dataset={dataset} />,
+                },
+                !!dataset && {
+                  id: "freshness",
+                  label: "Freshness and cost",
+                  content: (
+                    <>
+                      <Freshness dataset={dataset} />
+                      <Cost dataset={dataset} />
+                    </>
+                  ),
+                },
                 !table.view && {
                   id: "versions",
                   label: "Versions",
                   content: <Versions name={name} newest={newest.data?.version ?? 0} />,
                 },
-                { id: "usage", label: "Writers and readers", content: <Usage dataset={dataset} /> },
+                { id: "usage", label: "Lineage", content: <Usage dataset={dataset} /> },
               ]}
             />
           </>

@@ -2,12 +2,12 @@ import type { ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { useLineage } from "../../api/queries";
 import { dagHref, datasetHref, jobHref } from "../../route";
+import { around } from "../../ui/arrange";
 import { Badge, toneOfTask } from "../../ui/Badge";
 import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
 import { Empty, Load, Notice } from "../../ui/States";
 import { Name } from "../../ui/Text";
-import { around } from "../home/lineage";
 import { LineageGraph } from "../home/LineageGraph";
 
 type Dataset = Schema["LineageDataset"];
@@ -51,7 +51,7 @@ export function Usage({ dataset }: { dataset?: Dataset }): ReactNode {
     <Load query={useLineage()}>
       {(lineage) => {
         if (!dataset) return <Empty title="No job or DAG of this cluster reads or writes it" />;
-        const related = around(lineage, [dataset]);
+        const related = around(lineage.edges, [dataset.id]);
         return (
           <>
             <Card title="Writers and readers" flush>
@@ -70,6 +70,7 @@ export function Usage({ dataset }: { dataset?: Dataset }): ReactNode {
             <Card title="Lineage" flush>
               <LineageGraph
                 lineage={lineage}
+                current={dataset.id}
                 datasets={lineage.datasets.filter((d) => d === dataset || (related.has(d.id) && !d.dead_letter_queue))}
               />
             </Card>

@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 import type { Schema } from "../../api/client";
+import { plural } from "../../format";
 import { Badge } from "../../ui/Badge";
 import { Notice } from "../../ui/States";
 
@@ -26,7 +27,7 @@ function only(script: string, other: string): string {
   return lines.filter((line) => !shared.has(line)).join("\n");
 }
 
-const amount = (n: number | undefined, unit: string): string => (n ? `, ${n.toLocaleString("en")} ${unit}` : "");
+const amount = (n: number | undefined, unit: string): string => (n ? `, ${plural(n, unit)}` : "");
 
 function OneChange({ change }: { change: Change }): ReactNode {
   const { name, way, why, before, after, reads, loses, rewrites, notes } = change;
@@ -39,7 +40,7 @@ function OneChange({ change }: { change: Change }): ReactNode {
       {columns && <p>It {columns}.</p>}
       {reads?.map(({ input, records, files, bytes, missing }) => (
         <p key={input}>
-          It reads {input} from its start{amount(records, "records") + amount(files, "files") + amount(bytes, "bytes")}
+          It reads {input} from its start{amount(records, "record") + amount(files, "file") + amount(bytes, "byte")}
           {missing && `; ${missing}`}.
         </p>
       ))}

@@ -4,14 +4,15 @@ import { useLineage } from "../../api/queries";
 import { needs, useCan } from "../../api/session";
 import { count, plural, rate, short } from "../../format";
 import { setQuery, useRoute } from "../../route";
-import { Checkbox, Filter, Select, useFilter } from "../../ui/Controls";
+import { around } from "../../ui/arrange";
+import { Button, Checkbox, Filter, Select, useFilter } from "../../ui/Controls";
 import { Card, Facts, Page } from "../../ui/Page";
 import { Empty, Load } from "../../ui/States";
 import { CommandLine, matches } from "../../ui/Text";
 import { SubmitButton } from "../deploy/SubmitButton";
 import { JobList } from "./Jobs";
 import { LineageGraph } from "./LineageGraph";
-import { around, inProject } from "./lineage";
+import { inProject } from "./lineage";
 import { Problems, RecentFailures } from "./Problems";
 
 type Lineage = Schema["Lineage"];
@@ -37,35 +38,44 @@ function Summary({ lineage: { jobs, problems, datasets } }: { lineage: Lineage }
 
 function GraphCard({ lineage }: { lineage: Lineage }): ReactNode {
   const filter = useFilter();
-  const queues = useRoute().query.has("queues");
+  const { query } = useRoute();
+  const traced = filter ? undefined : (query.get("trace") ?? undefined);
   const datasets = lineage.datasets.filter(
-    (d) => queues || !d.dead_letter_queue || lineage.edges.some((edge) => edge.from === d.id),
+    (d) =>
+      query.has("queues") ||
+      !d.dead_letter_queue ||
+      d.id === traced ||
+      lineage.edges.some((edge) => edge.from === d.id),
   );
-  const wanted = filter
-    ? around(
-        lineage,
-        datasets.filter((d) => matches(filter, d.id, ...(d.jobs ?? []), ...(d.dags ?? []))),
-      )
-    : undefined;
+  const starts = traced
+    ? [traced]
+    : datasets.filter((d) => matches(filter, d.id, ...(d.jobs ?? []), ...(d.dags ?? []))).map(({ id }) => id);
+  const wanted = filter || traced ? around(lineage.edges, starts, query.has("direct") ? 1 : Infinity) : undefined;
+  const option = (name: string, label: string): ReactNode => (
+    <Checkbox label={label} checked={query.has(name)} onChange={(on) => setQuery({ [name]: on ? "on" : "" })} />
+  );
   const shown = datasets.filter((d) => wanted?.has(d.id) ?? true);
   const tools = (
     <>
-      {lineage.datasets.some((d) => d.dead_letter_queue) && (
-        <Checkbox
-          label="Dead-letter queues"
-          checked={queues}
-          onChange={(on) => setQuery({ queues: on ? "shown" : "" })}
-        />
+      {wanted && (
+        <>
+          <Button onClick={() => setQuery({ trace: "", filter: "", direct: "" })}>
+            Show all {count(datasets.length)}
+          </Button>
+          {option("direct", "Neighbors only")}
+        </>
       )}
+      {option("expanded", "All details")}
+      {lineage.datasets.some((d) => d.dead_letter_queue) && option("queues", "Dead-letter queues")}
       <Filter label="Trace a dataset or job" />
     </>
   );
   return (
     <Card title="Lineage" tools={tools} flush>
       {shown.length ? (
-        <LineageGraph lineage={lineage} datasets={shown} />
+        <LineageGraph lineage={lineage} datasets={shown} current={traced} expanded={query.has("expanded")} />
       ) : (
-        <Empty title={filter ? "Nothing matches the filter" : "No job reads or writes a named dataset"} />
+        <Empty title={wanted ? "Nothing matches the filter" : "No job reads or writes a named dataset"} />
       )}
     </Card>
   );

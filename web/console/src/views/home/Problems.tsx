@@ -1,7 +1,7 @@
 import { useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
 import { count, sentence, withoutPlace } from "../../format";
-import { dagHref, datasetHref, jobHref } from "../../route";
+import { dagHref, datasetHref, href, jobHref } from "../../route";
 import { Badge } from "../../ui/Badge";
 import { Button } from "../../ui/Controls";
 import { List } from "../../ui/List";
@@ -13,7 +13,8 @@ type Lineage = Schema["Lineage"];
 const firstProblems = 4;
 const firstDatasets = 6;
 
-function pageOf({ kind, job, dag, datasets }: Schema["Problem"]): string | undefined {
+function pageOf({ kind, project, job, dag, datasets }: Schema["Problem"]): string | undefined {
+  if (kind === "apply_unfinished") return href(["deployments", project]);
   if (job) return jobHref(job, { tab: kind === "job_failed" || kind === "job_restarting" ? "failures" : undefined });
   return dag
     ? dagHref(dag, undefined, { show: kind.endsWith("_failed") ? "failure" : undefined })
