@@ -210,6 +210,17 @@ test("a deployment appears with its plan, and the commit follows @long", async (
   await expect(page.locator("main")).toContainText("weir apply --env prod --revision 2");
 });
 
+test("a table of a DAG has the SQL of its task @long", async ({ page, mall }) => {
+const sql = "CREATE OR REPLACE TABLE gold.report AS SELECT revenue FROM gold.revenue";
+writeFileSync(join(mall.folder, "mall/report.sql"), sql);
+writeFileSync(join(mall.folder, "mall/report.yaml"), "dag: report\ntasks: {write: {sql: report.sql}}\n");
+mall.run(apply);
+mall.run(["dag", "run", "report"]);
+await expect.poll(async () => (await mall.get("/databases/gold/tables/report")).rows).toBe(1);
+await page.goto(`${mall.url}/#tables/gold/report?tab=definition`);
+await expect(page.getByRole("textbox", { name: "Definition" })).toContainText(sql);
+});
+
 test("a running deployment shows each step as it is reported @long", async ({ page, mall }) => {
   const put = async (data: object): Promise<{ revision: number }> =>
     (await page.request.post(`${mall.url}/projects`, { data, failOnStatusCode: true })).json();

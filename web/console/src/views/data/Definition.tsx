@@ -1,7 +1,8 @@
 import { StandardSQL } from "@codemirror/lang-sql";
+import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
-import type { Schema } from "../../api/client";
-import { useJob, useLineage, useProjects } from "../../api/queries";
+import { api, body, type Schema } from "../../api/client";
+import { onDemand, useJob, useLineage, useProjects } from "../../api/queries";
 import { needs } from "../../api/session";
 import { dagHref, datasetId, jobHref, useRoute } from "../../route";
 import { Editor } from "../../ui/Editor";
@@ -52,11 +53,17 @@ function OfDag({ name, table }: { name: string; table: string }): ReactNode {
   const { data } = useProjects();
   const outputs = data && dagsOf(data).find((dag) => dag.name === name)?.outputs;
   const tasks = outputs?.filter(({ dataset }) => datasetId(dataset!) === table).map(({ task }) => task);
-  return (tasks ?? [undefined]).map((task, i) => (
-    <Card key={i} title={`DAG ${name}`}>
-      <a href={dagHref(name, undefined, { tab: "code", task })}>The code of {task ? `the task ${task}` : "the DAG"}, which writes this table</a>
-    </Card>
-  ));
+const code = useQuery({
+queryKey: ["code", name],
+queryFn: () => body(api.POST("/dags/{dag}/code", { params: { path: { dag: name } }, body: {} })),
+...onDemand,
+});
+const whole = <a href={dagHref(name, undefined, { tab: "code" })}>The DAG {name}</a>;
+return <Load query={code}>{({ files }) => {
+const scripts = files.filter((file) => file.tasks?.some((task) => tasks?.includes(task)));
+if (scripts.length === 0) return <Empty title="A task writes it">{whole}</Empty>;
+return scripts.map((file) => <Card key={file.name} title={file.name} tools={whole}><Editor label="Definition" text={file.text} language={languageOf(file.name)} /></Card>);
+}}</Load>;
 }
 
 /** The SQL or the flow that computes a table, as its author wrote it. An earlier version has the query of its time. */
