@@ -14,12 +14,21 @@ async function enter(page, label, text) {
 /** Drags a component. Playwright has no native drag over BiDi, so in Firefox the test sends its events. */
 async function drag(component, target) {
   if (test.info().project.name !== "firefox") return component.dragTo(target);
-  await component.evaluate((from, to) => {
-    const { x, y, width, height } = to.getBoundingClientRect();
-    const init = { bubbles: true, cancelable: true, dataTransfer: new DataTransfer(), clientX: x + width / 2, clientY: y + height / 2 };
-    from.dispatchEvent(new DragEvent("dragstart", init));
-    if (!to.dispatchEvent(new DragEvent("dragover", init))) to.dispatchEvent(new DragEvent("drop", init));
-  }, await target.elementHandle());
+  await component.evaluate(
+    (from, to) => {
+      const { x, y, width, height } = to.getBoundingClientRect();
+      const init = {
+        bubbles: true,
+        cancelable: true,
+        dataTransfer: new DataTransfer(),
+        clientX: x + width / 2,
+        clientY: y + height / 2,
+      };
+      from.dispatchEvent(new DragEvent("dragstart", init));
+      if (!to.dispatchEvent(new DragEvent("dragover", init))) to.dispatchEvent(new DragEvent("drop", init));
+    },
+    await target.elementHandle(),
+  );
 }
 
 test("build and run the weather flow without typing YAML", async ({ page, click, shop }) => {
@@ -192,7 +201,7 @@ test("the palette describes each component, and finds it by name and description
   for (const [words, first] of [
     ["SQL", "step sql"],
     ["sink kaf", "sink kafka"],
-   
+
     ["element array", "step each"],
   ]) {
     await page.getByLabel("Search components").fill(words);

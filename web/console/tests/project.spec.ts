@@ -81,7 +81,8 @@ const flaws = (graph: Locator): Promise<string[]> =>
 
 test("layers keep their order and their limit of columns, also with a cycle", () => {
   // Node 20 lacks it.
-  Map.groupBy ??= (all, keyOf) => [...all].reduce((map, x) => map.set(keyOf(x), [...(map.get(keyOf(x)) ?? []), x]), new Map());
+  Map.groupBy ??= (all, keyOf) =>
+    [...all].reduce((map, x) => map.set(keyOf(x), [...(map.get(keyOf(x)) ?? []), x]), new Map());
   const path = ["z1", "m1", "m2", "m3", "a1", "m4"];
   const links = path.slice(1).map((to, i) => ({ from: path[i], to }));
   const columns = (most: number): string =>
@@ -127,17 +128,24 @@ test("the lineage of 25 datasets fits, in layers and with whole names @long", as
 test("the lineage of 500 datasets fits, and leads to each of them @long", async ({ page, site }) => {
   const layers = ["raw", "bronze", "silver", "gold", "marts"];
   const idOf = (n: number): string => `${layers[Math.floor(n / 100)]}.customer_orders_by_region_${n % 100}`;
-const dataset = (n: number): object => ({ kind: "table", name: idOf(n) });
-const outputs = Array.from({ length: 400 }, (_, n) => ({ dataset: dataset(n + 100), mode: "replace", inputs: [{ dataset: dataset(n) }] }));
-// A record declares them, which is much cheaper than the jobs of scale.bench.ts. The missing job breaks its table.
-const resources = [{ kind: "job", name: "missing", outputs: outputs.splice(277, 1) }, { kind: "dag", name: "load", outputs }];
-site.use(await freeAddress());
-await site.start(["dev", "--listen", site.env.WEIR_JOB_MANAGER]).says("web console");
-writeFileSync(join(site.folder, "load.yaml"), "dag: load\ntasks: {all: {shell: exit}}\n");
-site.run(["dag", "submit", "load.yaml"]);
-const data = { project: "large", environment: "dev", state: "applied", resources };
-await page.request.post(`${site.url}/projects`, { data, failOnStatusCode: true });
-await page.goto(site.url);
+  const dataset = (n: number): object => ({ kind: "table", name: idOf(n) });
+  const outputs = Array.from({ length: 400 }, (_, n) => ({
+    dataset: dataset(n + 100),
+    mode: "replace",
+    inputs: [{ dataset: dataset(n) }],
+  }));
+  // A record declares them, which is much cheaper than the jobs of scale.bench.ts. The missing job breaks its table.
+  const resources = [
+    { kind: "job", name: "missing", outputs: outputs.splice(277, 1) },
+    { kind: "dag", name: "load", outputs },
+  ];
+  site.use(await freeAddress());
+  await site.start(["dev", "--listen", site.env.WEIR_JOB_MANAGER]).says("web console");
+  writeFileSync(join(site.folder, "load.yaml"), "dag: load\ntasks: {all: {shell: exit}}\n");
+  site.run(["dag", "submit", "load.yaml"]);
+  const data = { project: "large", environment: "dev", state: "applied", resources };
+  await page.request.post(`${site.url}/projects`, { data, failOnStatusCode: true });
+  await page.goto(site.url);
   const graph = group(page, "Lineage graph");
   await expect(graph.locator(".layer-head .wrapped")).toHaveText(layers);
   await expect(graph.locator("[data-dataset]")).toHaveCount(500);
@@ -211,14 +219,14 @@ test("a deployment appears with its plan, and the commit follows @long", async (
 });
 
 test("a table of a DAG has the SQL of its task @long", async ({ page, mall }) => {
-const sql = "CREATE OR REPLACE TABLE gold.report AS SELECT revenue FROM gold.revenue";
-writeFileSync(join(mall.folder, "mall/report.sql"), sql);
-writeFileSync(join(mall.folder, "mall/report.yaml"), "dag: report\ntasks: {write: {sql: report.sql}}\n");
-mall.run(apply);
-mall.run(["dag", "run", "report"]);
-await expect.poll(async () => (await mall.get("/databases/gold/tables/report")).rows).toBe(1);
-await page.goto(`${mall.url}/#tables/gold/report?tab=definition`);
-await expect(page.getByRole("textbox", { name: "Definition" })).toContainText(sql);
+  const sql = "CREATE OR REPLACE TABLE gold.report AS SELECT revenue FROM gold.revenue";
+  writeFileSync(join(mall.folder, "mall/report.sql"), sql);
+  writeFileSync(join(mall.folder, "mall/report.yaml"), "dag: report\ntasks: {write: {sql: report.sql}}\n");
+  mall.run(apply);
+  mall.run(["dag", "run", "report"]);
+  await expect.poll(async () => (await mall.get("/databases/gold/tables/report")).rows).toBe(1);
+  await page.goto(`${mall.url}/#tables/gold/report?tab=definition`);
+  await expect(page.getByRole("textbox", { name: "Definition" })).toContainText(sql);
 });
 
 test("a running deployment shows each step as it is reported @long", async ({ page, mall }) => {

@@ -108,7 +108,7 @@ function Fitted({ label, nodes, edges, heading, expanded, width, height }: Props
   const level = expanded ? 0 : hopeless ? forms.length - 1 : tried.task === task ? tried.level : 0;
   const lists = forms[level] === "lists";
   useLayoutEffect(() => {
-const limit = level === 0 ? height : height + aboveGraph / 2; // the edges are worth scrolling past the summary
+    const limit = level === 0 ? height : height + aboveGraph / 2; // the edges are worth scrolling past the summary
     if (!expanded && !lists && element.current!.offsetHeight > limit) setTried({ task, level: level + 1 });
   }, [expanded, lists, height, task, level]);
 
@@ -166,12 +166,11 @@ export function Layers(props: Props): ReactNode {
   const [room, setRoom] = useState<Room>();
   useLayoutEffect(() => {
     // Observing the element would loop where a form decides whether the page has a scroll bar.
-    const measure = (): void =>
-{
-const width = box.current!.clientWidth;
-const screens = width < 2 * columnWidth ? 2 : 1; // on a phone, the layers are above each other
-setRoom({ width, height: screens * Math.max(leastHeight, innerHeight - aboveGraph) });
-};
+    const measure = (): void => {
+      const width = box.current!.clientWidth;
+      const screens = width < 2 * columnWidth ? 2 : 1; // on a phone, the layers are above each other
+      setRoom({ width, height: screens * Math.max(leastHeight, innerHeight - aboveGraph) });
+    };
     measure();
     addEventListener("resize", measure);
     return () => removeEventListener("resize", measure);

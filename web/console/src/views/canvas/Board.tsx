@@ -155,7 +155,7 @@ export function Board({
           label="Parts of the flow"
           nodes={nodes}
           edges={edges}
-skeleton={edges.toReversed()} // the layout puts later branches to the left
+          skeleton={edges.toReversed()} // the layout puts later branches to the left
 
           nodeSize={[216, 58]}
           distance={56}

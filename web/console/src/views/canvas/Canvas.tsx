@@ -34,7 +34,8 @@ import {
   listOf,
   partWith,
   read,
-  slotAt, titleOf,
+  slotAt,
+  titleOf,
   type Link,
   type Part,
   type Role,
@@ -277,7 +278,7 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
             hidden={hidden.includes("preview") || !previewed}
           >
             {warning}
-<Faults faults={namedFaults} />
+            <Faults faults={namedFaults} />
             {previewed && <Preview query={output} part={previewed} />}
           </div>
         </div>

@@ -14,13 +14,15 @@ import { dagsOf, useOutline, type TableProps } from "./writers";
 
 /** An expectation is named after its view. If the view was renamed since, it is the one that begins before it. */
 function viewOf({ name, line = 0 }: Schema["Step"], steps: Schema["Step"][]): string | undefined {
-const views = steps.filter(({ kind }) => kind === "view").sort((a, b) => (b.line ?? 0) - (a.line ?? 0));
-const named = views.find(({ dataset }) => name.startsWith(`${dataset?.name} expects `));
-return (named ?? views.find((view) => (view.line ?? 0) <= line))?.dataset?.name;
+  const views = steps.filter(({ kind }) => kind === "view").sort((a, b) => (b.line ?? 0) - (a.line ?? 0));
+  const named = views.find(({ dataset }) => name.startsWith(`${dataset?.name} expects `));
+  return (named ?? views.find((view) => (view.line ?? 0) <= line))?.dataset?.name;
 }
 
 function Expectations({ job, table }: { job: Schema["Job"]; table: string }): ReactNode {
-const rowsOf = ({ steps }: Schema["JobSteps"]) => steps.filter((step) => step.kind === "expect" && viewOf(step, steps) === table)
+  const rowsOf = ({ steps }: Schema["JobSteps"]) =>
+    steps
+      .filter((step) => step.kind === "expect" && viewOf(step, steps) === table)
       .map((step) => {
         const figures = job.operators?.find(({ operator }) => step.operators.includes(operator));
         const [, name = step.name, rule = step.detail] = /^([^[].*?): (.*)$/s.exec(step.detail ?? "") ?? [];

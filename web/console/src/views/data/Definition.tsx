@@ -53,17 +53,25 @@ function OfDag({ name, table }: { name: string; table: string }): ReactNode {
   const { data } = useProjects();
   const outputs = data && dagsOf(data).find((dag) => dag.name === name)?.outputs;
   const tasks = outputs?.filter(({ dataset }) => datasetId(dataset!) === table).map(({ task }) => task);
-const code = useQuery({
-queryKey: ["code", name],
-queryFn: () => body(api.POST("/dags/{dag}/code", { params: { path: { dag: name } }, body: {} })),
-...onDemand,
-});
-const whole = <a href={dagHref(name, undefined, { tab: "code" })}>The DAG {name}</a>;
-return <Load query={code}>{({ files }) => {
-const scripts = files.filter((file) => file.tasks?.some((task) => tasks?.includes(task)));
-if (scripts.length === 0) return <Empty title="A task writes it">{whole}</Empty>;
-return scripts.map((file) => <Card key={file.name} title={file.name} tools={whole}><Editor label="Definition" text={file.text} language={languageOf(file.name)} /></Card>);
-}}</Load>;
+  const code = useQuery({
+    queryKey: ["code", name],
+    queryFn: () => body(api.POST("/dags/{dag}/code", { params: { path: { dag: name } }, body: {} })),
+    ...onDemand,
+  });
+  const whole = <a href={dagHref(name, undefined, { tab: "code" })}>The DAG {name}</a>;
+  return (
+    <Load query={code}>
+      {({ files }) => {
+        const scripts = files.filter((file) => file.tasks?.some((task) => tasks?.includes(task)));
+        if (scripts.length === 0) return <Empty title="A task writes it">{whole}</Empty>;
+        return scripts.map((file) => (
+          <Card key={file.name} title={file.name} tools={whole}>
+            <Editor label="Definition" text={file.text} language={languageOf(file.name)} />
+          </Card>
+        ));
+      }}
+    </Load>
+  );
 }
 
 /** The SQL or the flow that computes a table, as its author wrote it. An earlier version has the query of its time. */

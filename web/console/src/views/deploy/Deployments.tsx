@@ -41,7 +41,7 @@ function OfProject({ project }: { project: string }): ReactNode {
               { title: "State", cell: (d) => <Badge state={d.state} /> },
               { title: "Progress", cell: (d) => <Progress deployment={d} /> },
               { title: "Commit", cell: (d) => commitOf(d.first) },
-{ title: "By", kind: "text", cell: appliedBy },
+              { title: "By", kind: "text", cell: appliedBy },
               { title: "Began", cell: (d) => dateTime(d.first.applied) },
               { title: "Took", kind: "number", cell: took },
             ]}

@@ -66,7 +66,12 @@ export function LineageGraph({ lineage, datasets, current, expanded }: Props): R
       layer: layerOf(d, read.has(d.id)),
       state: d.state,
       content: (withFigures: boolean) => (
-        <div className={`node ${toneOf(d.state)}`} data-dataset={d.id} title={(d.jobs ?? d.dags) && `Written by ${[d.jobs ?? [], d.dags ?? []].flat().join(", ")}`} aria-current={d.id === current}>
+        <div
+          className={`node ${toneOf(d.state)}`}
+          data-dataset={d.id}
+          title={(d.jobs ?? d.dags) && `Written by ${[d.jobs ?? [], d.dags ?? []].flat().join(", ")}`}
+          aria-current={d.id === current}
+        >
           <div className="node-title">
             {d.state === "broken" && <CircleAlert role="img" aria-label="broken" />}
             {d.state === "stale" && <TriangleAlert role="img" aria-label="stale" />}
@@ -76,7 +81,11 @@ export function LineageGraph({ lineage, datasets, current, expanded }: Props): R
             </a>
           </div>
           {withFigures && <Figures dataset={d} now={lineage.at} />}
-{d.jobs?.[0] && d.dead_letters ? (<a className="badge warn" href={lettersHref(d.jobs[0])}>{short(d.dead_letters)} dead {d.dead_letters === 1 ? "letter" : "letters"}</a>) : null}
+          {d.jobs?.[0] && d.dead_letters ? (
+            <a className="badge warn" href={lettersHref(d.jobs[0])}>
+              {short(d.dead_letters)} dead {d.dead_letters === 1 ? "letter" : "letters"}
+            </a>
+          ) : null}
         </div>
       ),
     }));
