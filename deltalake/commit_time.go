@@ -89,8 +89,7 @@ func (t *Table) versionAt(ctx context.Context, at time.Time) (int64, error) {
 }
 
 // versionUpTo is versionAt among the versions up to newest, whose metadata is m: by the
-// times in the commits where the table keeps them, else by those of the log's files,
-// which are made to grow, as Delta does, where clocks went back.
+// times in the commits where the table keeps them, else by those of the log's files.
 func (t *Table) versionUpTo(ctx context.Context, newest int64, m *Metadata, at time.Time) (int64, error) {
 	from, to, err := t.versionsAround(ctx, newest, m, at.UnixMilli())
 	if err != nil {
@@ -118,9 +117,9 @@ func (t *Table) versionUpTo(ctx context.Context, newest int64, m *Metadata, at t
 	if len(old) == 0 {
 		return 0, errNoTable
 	}
-	best, last := int64(-1), int64(-1<<62)
-	for i := range old {
-		if last = max(old[i].info.Modified.UnixMilli(), last+1); last <= want {
+	best := int64(-1)
+	for i, millis := range fileTimes(old) {
+		if millis <= want {
 			best = old[i].version
 		}
 	}
@@ -128,6 +127,17 @@ func (t *Table) versionUpTo(ctx context.Context, newest int64, m *Metadata, at t
 		return 0, tooOld(want, old[0].info.Modified.UnixMilli(), old[0].version)
 	}
 	return best, nil
+}
+
+// fileTimes returns the times of commits, oldest first, in milliseconds. As in Delta, each is later than the one
+// before it, also where the store's clock stood still or went back.
+func fileTimes(commits []logFile) []int64 {
+	times, last := make([]int64, len(commits)), int64(-1<<62)
+	for i := range commits {
+		last = max(commits[i].info.Modified.UnixMilli(), last+1)
+		times[i] = last
+	}
+	return times
 }
 
 // versionsAround narrows a long log down to the versions around a time, so that it need not be listed whole. Each

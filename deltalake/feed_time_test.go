@@ -53,3 +53,34 @@ func TestChangesByTime(t *testing.T) {
 		}
 	}
 }
+
+// The store stamps a commit after its writer did, and S3 does so in whole seconds.
+func TestTimeTravelFindsTheVersionsOfTheHistory(t *testing.T) {
+	for _, inCommit := range []string{"false", "true"} {
+		ctx, clock := context.Background(), &testClock{time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
+		store := NewMemoryStore(func() time.Time { return clock.at.Add(2 * time.Second).Truncate(time.Second) })
+		tbl, err := Create(ctx, store, CreateOptions{Schema: NewSchema(Col("id", Of(KindLong))), Table: TableOptions{Now: clock.now},
+			Properties: map[string]string{"delta.enableInCommitTimestamps": inCommit}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range 5 {
+			clock.at = clock.at.Add(400 * time.Millisecond)
+			b := NewBatch(tbl.Latest().Schema())
+			b.Columns[0].AppendLong(1)
+			b.Len = 1
+			if _, err := tbl.Append(ctx, Batches(b), WriteOptions{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		history, err := tbl.History(ctx, 0)
+		if err != nil || len(history) != 6 {
+			t.Fatal(history, err)
+		}
+		for _, h := range history {
+			if got, err := tbl.versionAt(ctx, h.AsOf); err != nil || got != h.Version {
+				t.Errorf("in-commit timestamps %s: the time of version %d finds version %d, %v", inCommit, h.Version, got, err)
+			}
+		}
+	}
+}

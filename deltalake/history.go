@@ -14,6 +14,9 @@ type HistoryEntry struct {
 	Time    time.Time  `json:"time"`
 	Info    CommitInfo `json:"info"`          // zero when the writer left none
 	App     string     `json:"app,omitempty"` // who must not commit it twice, as Commit.AppID has it
+	// AsOf is the earliest time for which time travel finds this version. Without in-commit timestamps, the store's
+	// clock decides that, so it can be later than Time.
+	AsOf time.Time `json:"as_of,omitzero"`
 }
 
 // ReadHistory is History of the table at the root of store. It needs no version that can
@@ -44,6 +47,8 @@ func (t *Table) History(ctx context.Context, limit int) ([]HistoryEntry, error) 
 		return nil, errNoTable
 	}
 	files = slices.DeleteFunc(files, func(f logFile) bool { return f.kind != logCommit })
+	asOf := fileTimes(files)
+	slices.Reverse(asOf)
 	slices.Reverse(files)
 	if limit > 0 {
 		files = files[:min(limit, len(files))]
@@ -56,7 +61,7 @@ func (t *Table) History(ctx context.Context, limit int) ([]HistoryEntry, error) 
 		}
 		defer room.Release(weight)
 		actions, err := t.readCommit(ctx, f, true)
-		h := HistoryEntry{Version: f.version, Time: f.info.Modified}
+		h := HistoryEntry{Version: f.version, Time: f.info.Modified, AsOf: time.UnixMilli(asOf[i])}
 		for j := range actions {
 			if txn := actions[j].Txn; txn != nil {
 				h.App = txn.AppID
@@ -66,6 +71,7 @@ func (t *Table) History(ctx context.Context, limit int) ([]HistoryEntry, error) 
 				switch {
 				case c.InCommitTimestamp != nil:
 					h.Time = time.UnixMilli(*c.InCommitTimestamp)
+					h.AsOf = h.Time
 				case c.Timestamp != 0:
 					h.Time = time.UnixMilli(c.Timestamp)
 				}

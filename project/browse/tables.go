@@ -259,7 +259,7 @@ func (l *Lake) History(ctx context.Context, database, name string, before int64,
 	all, err := deltalake.ReadHistory(ctx, store, int(skip)+limit)
 	for _, h := range all {
 		if h.Version < before && len(page.Commits) < limit {
-			page.Commits = append(page.Commits, api.TableCommit{Version: h.Version, Time: h.Time.UTC(), Operation: h.Info.Operation,
+			page.Commits = append(page.Commits, api.TableCommit{Version: h.Version, Time: h.AsOf.UTC(), Operation: h.Info.Operation,
 				Writer: catalog.Writer(&h), Parameters: h.Info.OperationParameters, Metrics: h.Info.OperationMetrics})
 		}
 	}

@@ -2,7 +2,6 @@ package table
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,7 +27,7 @@ func historyCommand() *cobra.Command {
 			return f.print(w, h, func() error {
 				rows := [][]string{{"version", "time", "operation", "parameters", "metrics", "engine"}}
 				for _, e := range h {
-					rows = append(rows, []string{fmt.Sprint(e.Version), e.Time.UTC().Format(time.RFC3339), e.Info.Operation,
+					rows = append(rows, []string{fmt.Sprint(e.Version), e.AsOf.UTC().Format("2006-01-02T15:04:05.000Z"), e.Info.Operation,
 						joinMap(e.Info.OperationParameters), joinMap(e.Info.OperationMetrics), e.Info.EngineInfo})
 				}
 				return printGrid(w, rows, maxCell)

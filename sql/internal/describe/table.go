@@ -194,7 +194,7 @@ func (d *Describer) History(ctx context.Context, f *stmt.Fragment, n *syntax.Des
 		return err
 	}
 	for _, h := range all {
-		if err := out.Row([]any{h.Version, h.Time, h.Info.Operation, sqltext.JSON(h.Info.OperationParameters),
+		if err := out.Row([]any{h.Version, h.AsOf, h.Info.Operation, sqltext.JSON(h.Info.OperationParameters),
 			sqltext.JSON(h.Info.OperationMetrics), catalog.Writer(&h)}); err != nil {
 			return err
 		}
