@@ -220,7 +220,7 @@ test-hdfs: $(BIN)/faults.wj ## checkpoints and tables on HDFS, with Kerberos, fa
 test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real servers
 	$(WITH) redis mqtt opensearch sftp -- $(TEST) -timeout 60m -run . -skip '^Test(S3|FTP|HDFS|OthersReadTheFiles)$$' \
 		./connectors/redis/driver ./connectors/mqtt/driver ./connectors/http/driver ./connectors/files/driver
-	$(WITH) redis -- $(PART)
+	$(WITH) redis -- $(TEST) -run '^TestChangedInsertIntoRedis$$' ./test/jobs
 
 test-databases: build ## MySQL and MariaDB connectors, and change data capture from all three databases under kills
 	$(WITH) mysql mariadb -- $(PART)
