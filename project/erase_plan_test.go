@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake/column"
@@ -120,6 +121,51 @@ func TestErasureFollowsOnlyCopiesInTasks(t *testing.T) {
 		if reported := plan.Unreached[0].Name == "b"; got != want || reported != (want == "") {
 			t.Errorf("%s: the identity is in %q, want %q; the report is %v", query, got, want, plan.Unreached)
 		}
+	}
+}
+
+// Rows that belong to a person only through a join stay, so the plan must name their table.
+func TestErasureReportsLinkedDatasets(t *testing.T) {
+	f := fakeFacts{"vsum": identity.Anonymous, "t": identity.Direct, "vjoin": identity.Follows}
+	for _, tt := range []struct{ inputs, want string }{
+		{"t returns", "returns"},
+		{"t topic:returns", "topic:returns"},
+		{"t topic:a", ""},
+		{"t vsum", ""},
+		{"shops returns", ""},
+	} {
+		view := api.Output{Dataset: lineage.Parse("vjoin"), Mode: api.WriteView}
+		for name := range strings.FieldsSeq(tt.inputs) {
+			view.Inputs = append(view.Inputs, api.Input{Dataset: lineage.Parse(name)})
+		}
+		letters := api.Output{Dataset: lineage.Parse("letters"), Mode: api.WriteDeadLetters,
+			Inputs: append([]api.Input{{Dataset: lineage.Parse("unrelated")}}, view.Inputs...)}
+		job := api.Resource{Kind: api.JobResource, Name: "vjoin", Outputs: []api.Output{view, letters}}
+		plan, got := planOf(t, f, "topic:a t vsum", job), ""
+		without := plan
+		without.Unreached = nil
+		for _, u := range plan.Unreached {
+			if u.Kind == "linked" {
+				got += u.Name
+			} else {
+				without.Report(u)
+			}
+		}
+		if got != tt.want {
+			t.Errorf("a join of %s: the plan names %q, want %q", tt.inputs, got, tt.want)
+		}
+		if !erase.Covers(&without, &plan) {
+			t.Errorf("a join of %s: a linked dataset outdates an earlier erasure", tt.inputs)
+		}
+	}
+}
+
+func TestErasureProgress(t *testing.T) {
+	e := planOf(t, fakeFacts{"t": identity.Direct}, "topic:a t")
+	e.Steps[0].Done = time.Unix(1, 0)
+	want := "1 of 7 steps are done; job t: pause it, and remove them from its state"
+	if got := erase.Progress(e); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

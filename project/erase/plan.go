@@ -92,11 +92,12 @@ func Covers(e, later *api.Erasure) bool {
 		named[s.Dataset], named[s.Job] = true, true
 	}
 	for _, u := range e.Unreached {
-		named[u.Name] = true
+		named[u.Name] = named[u.Name] || u.Kind != linkedKind
 	}
+	isNew := func(u api.Unreached) bool { return !named[u.Name] && u.Kind != linkedKind } // no copy reaches a linked one
 	return !slices.ContainsFunc(later.Columns, func(c api.IdentityColumn) bool { return !slices.Contains(e.Columns, c) }) &&
 		!slices.ContainsFunc(later.Steps, func(s api.ErasureStep) bool { return !named[s.Dataset] || !named[s.Job] }) &&
-		!slices.ContainsFunc(later.Unreached, func(u api.Unreached) bool { return !named[u.Name] })
+		!slices.ContainsFunc(later.Unreached, isNew)
 }
 
 func (p *planner) place(name string) *place {

@@ -55,6 +55,16 @@ func Describe(w io.Writer, e api.Erasure) {
 	}
 }
 
+// Progress returns one line on a running erasure, with its first unfinished step.
+func Progress(e api.Erasure) string {
+	left := slices.DeleteFunc(slices.Clone(e.Steps), func(s api.ErasureStep) bool { return !s.Done.IsZero() })
+	text := fmt.Sprintf("%d of %d steps are done", len(e.Steps)-len(left), len(e.Steps))
+	if len(left) > 0 {
+		text += fmt.Sprintf("; %s: %s", subject(left[0]), describeStep(left[0]))
+	}
+	return text
+}
+
 // warnOfPlan writes the reasons not to start an erasure yet.
 func warnOfPlan(w io.Writer, plan api.Erasure, unmatched []string) {
 	for _, s := range plan.Steps {

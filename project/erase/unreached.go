@@ -47,6 +47,28 @@ func (p *planner) reportReaders(d api.Dataset, missed bool, outside *lineage.Gra
 	}
 }
 
+// linkedKind is the kind of a dataset that may refer to the people by another key, as returns do by their purchase.
+const linkedKind = "linked"
+
+// reportLinked names the datasets without an identity that a job or a task combines with the people's rows.
+func (p *planner) reportLinked() {
+	isPersonal := func(d api.Dataset) bool { return p.personal(d.String()) }
+	combines := func(w lineage.Writer) bool {
+		return w.Output.Mode != api.WriteDeadLetters && slices.ContainsFunc(p.graph.Inputs(w), isPersonal)
+	}
+	for _, d := range p.graph.Datasets() {
+		at, readers := p.place(d.String()), p.graph.Readers(d)
+		i := slices.IndexFunc(readers, combines)
+		if i < 0 || isPersonal(d) || at.missed || at.way != "" {
+			continue
+		}
+		p.Report(api.Unreached{Kind: linkedKind, Name: d.String(),
+			Reason: fmt.Sprintf("it has none of these identities, so its rows stay, but %s combines them with the people's",
+				readers[i].Output.Dataset),
+			Cure: "if they are personal, declare its key as an identity, and look up the people's keys before you erase both"})
+	}
+}
+
 // reportRest names the places beside the walk in which the people may stay.
 func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn, outside *lineage.Graph) {
 	for _, c := range declared {
@@ -83,6 +105,7 @@ func (p *planner) reportRest(project *api.Project, declared []api.IdentityColumn
 				"drop it, or declare it under external and identities, and erase again")
 		}
 	}
+	p.reportLinked()
 	p.Report(api.Unreached{Kind: "other", Name: "copies", Reason: "lineage does not know ad-hoc tables, clones, " +
 		"exports, backups, sample files, the output and results of tasks, the logs of processes, " +
 		"or the uncommitted files of a writer that is killed during the erasure"})

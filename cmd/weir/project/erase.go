@@ -155,6 +155,8 @@ func (e *eraser) showReports(ctx context.Context, ids []string) error {
 
 // await prints the report of an erasure when it has finished or stopped.
 func (e *eraser) await(ctx context.Context, id int64) error {
+	defer e.Progress.Wipe()
+	e.Progress.Hold(clock.Wall().Now())
 	for pause := 200 * time.Millisecond; ; pause = min(pause*5/4, 5*time.Second) {
 		found, err := e.find(ctx, strconv.FormatInt(id, 10))
 		if err != nil {
@@ -165,8 +167,10 @@ func (e *eraser) await(ctx context.Context, id int64) error {
 			err = fmt.Errorf("the erasure has not finished: remove the cause, and run weir erase --resume %d", id)
 		}
 		if err != nil || !x.Finished.IsZero() {
+			e.Progress.Wipe()
 			return cmp.Or(e.Print(x, func(w io.Writer) { erase.Describe(w, x) }), err)
 		}
+		e.Progress.Show(clock.Wall().Now(), erase.Progress(x))
 		if err := clock.Sleep(ctx, clock.Wall(), pause); err != nil {
 			return err
 		}
