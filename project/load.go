@@ -187,8 +187,12 @@ func (l *loader) checkFiles() {
 			l.report(s.fault(nil, "%s", whyStray(s)))
 		}
 	}
+	authorities := map[string]bool{}
+	for _, e := range l.Config.Environments {
+		authorities[l.Config.Path(e.TLSCA)] = true
+	}
 	for _, s := range l.files[unknownFile] {
-		if !l.used[s.Path] {
+		if !l.used[s.Path] && !authorities[s.Path] {
 			l.Warnings = append(l.Warnings, s.fault(nil, "this file is skipped, because it is of no kind that a project has: list it under ignore in %s", config.FileName))
 		}
 	}

@@ -168,6 +168,19 @@ func TestWhatIsAllowed(t *testing.T) {
 	}
 }
 
+func TestAuthorityOfAnyEnvironmentIsNoUnknownFile(t *testing.T) {
+	p, err := load(t, "dev", files{
+		"weir.yaml":     "project: p\ntopics: {orders: {}}\nenvironments: {prod: {cluster: 'a:1', tls_ca: deploy/ca.pem}}\n",
+		"deploy/ca.pem": "x", "deploy/other.pem": "x",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := p.Warnings.Error(); strings.Contains(text, "ca.pem") || !strings.Contains(text, "other.pem") {
+		t.Errorf("the warnings are %s", text)
+	}
+}
+
 func TestJobsGetOnlyTheirConnections(t *testing.T) {
 	p, err := load(t, "prod", files{
 		config.FileName: "project: shop\ntopics: {orders: , orders@eu: }\nenvironments: {prod: {cluster: a, connections: {kafka: {eu: {bootstrap.servers: 'b:1'}}}}}\n",
