@@ -128,7 +128,7 @@ func (f Facts) lostColumn(old, next *plan.Plan) string {
 	for _, r := range tableReads(old) {
 		change, _ := f.changeOf(r.Table)
 		if name := r.LostColumn(change, tableReads(next)); name != "" {
-			return fmt.Sprintf("the column %s of %s is dropped or gets another type", name, change.Table)
+			return fmt.Sprintf("the column %s of %s is renamed, dropped or retyped", name, change.Table)
 		}
 	}
 	return ""

@@ -51,6 +51,8 @@ func (p *planner) place(o output, was []output) {
 	case visible == nil && len(was) > 0 && p.hasSeed(was[0]) && p.derive(o, &was[0], false): // it has the only old state
 	case visible == nil:
 		p.create(o)
+	case p.sameStatement(o, *visible):
+		p.recompute(o, visible, "an input, parameter, function or setting of "+o.table+" has changed", true)
 	default:
 		p.recompute(o, visible, "the query of "+o.table+" has changed", true)
 	}
@@ -160,4 +162,10 @@ func (p *planner) refuseUnlessForced(format string, args ...any) {
 
 func (p *planner) refuse(format string, args ...any) {
 	p.refusals = append(p.refusals, fmt.Errorf(format, args...))
+}
+
+// sameStatement reports whether an output's own statement is known, and was not edited.
+func (p *planner) sameStatement(now, was output) bool {
+	text := statementAt(p.SQL, now.Pos)
+	return text != "" && text == statementAt(p.previous.SQL, was.Pos)
 }

@@ -90,6 +90,17 @@ func TestTheCheapestRightWayIsTaken(t *testing.T) {
 	}
 }
 
+func TestOnlyAnEditedQueryIsSaidToHaveChanged(t *testing.T) {
+	const views = "CREATE MATERIALIZED VIEW a AS SELECT uid FROM orders WHERE id > 1;\n" +
+		"CREATE MATERIALIZED VIEW b AS SELECT count(*) AS n FROM a;"
+	u, err := compile(t, tables+strings.Replace(views, "> 1", "< 100", 1)).Upgrade(compile(t, tables+views), Facts{})
+	for _, want := range []string{"the query of a has changed", "setting of b has changed"} {
+		if got := fmt.Sprint(u.Changes); err != nil || !strings.Contains(got, want) {
+			t.Errorf("got %s, %v; want %q", got, err, want)
+		}
+	}
+}
+
 func TestStateThatHasExpiredIsNotDerivedFrom(t *testing.T) {
 	u, err := compile(t, tables+counts).After(compile(t, tables+counts+"SET 'table.exec.state.ttl' = '1 d'"), true)
 	if err == nil {
