@@ -100,7 +100,7 @@ func projectViews(cmd *cobra.Command) (names []string, err error) {
 	}
 	client, err := t.UserClient(0)
 	if err == nil {
-		err = target.Connect(cmd.Context(), client)
+		err = t.Connect(cmd.Context(), client)
 	}
 	if err != nil {
 		return nil, err

@@ -84,7 +84,7 @@ func (c *Conn) Reach(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = target.Connect(ctx, c.API)
+	err = c.Target.Connect(ctx, c.API)
 	c.reached = err == nil
 	return err
 }

@@ -113,7 +113,7 @@ func connected(ctx context.Context, t *target.Target) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return rest, target.Connect(ctx, rest)
+	return rest, t.Connect(ctx, rest)
 }
 
 func lineageOfCluster(ctx context.Context, t *target.Target) ([]api.Project, error) {

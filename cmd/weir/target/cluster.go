@@ -64,8 +64,12 @@ var cures = map[api.Code]string{
 }
 
 // Connect finds a job manager that answers soon. Its error names the flag that helps.
-func Connect(ctx context.Context, client *api.Client) error {
+func (t *Target) Connect(ctx context.Context, client *api.Client) error {
 	err := client.Connect(ctx)
+	deployed := t.Named && t.Env != "" || strings.Contains(t.Address, ",") // so weir dev is no cure
+	if deployed && errors.Is(err, api.Unreachable) {
+		return fmt.Errorf("%w: check that the cluster at %s has started, and that this machine can reach it", err, t.Address)
+	}
 	if e, ok := errors.AsType[*api.Error](err); ok && cures[e.Code] != "" {
 		return fmt.Errorf("%w: %s", err, cures[e.Code])
 	}
@@ -96,7 +100,7 @@ func (t *Target) ask(ctx context.Context, kind string) (api.Connection, error) {
 	}
 	client, err := t.UserClient(0)
 	if err == nil {
-		err = Connect(ctx, client)
+		err = t.Connect(ctx, client)
 	}
 	if err != nil {
 		return api.Connection{}, err

@@ -16,7 +16,7 @@ func (t *Target) TablesOfJob(ctx context.Context, name string) (tables []string)
 		return nil
 	}
 	client, err := t.UserClient(0)
-	if err != nil || Connect(ctx, client) != nil {
+	if err != nil || t.Connect(ctx, client) != nil {
 		return nil
 	}
 	job, err := client.Job(ctx, name)

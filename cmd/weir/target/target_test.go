@@ -56,6 +56,8 @@ func TestFind(t *testing.T) {
 		{dir: "plain", line: "WEIR_JOB_MANAGER=OTHER", address: "OTHER", lake: "s3://other/lake", kafka: "other:9092"},
 		{dir: "plain", line: "WEIR_JOB_MANAGER=OTHER --job-manager=PROD", address: "PROD", lake: "s3://prod/lake"},
 		{dir: "node", line: "WEIR_JOB_MANAGER=GONE", lake: "!cannot use the lake of the cluster", kafka: "!no job manager answers"},
+		{dir: "node", line: "--job-manager=GONE,GONE", kafka: "!check that the cluster at"},
+		{dir: "shop", line: "--env=prod --job-manager=GONE", kafka: "!check that the cluster at"},
 		{dir: "node", line: "--job-manager=GONE --login", lake: DefaultLake, warning: "serving ./weir-data/lake"},
 		{dir: "plain", line: "--job-manager=GONE --login", lake: "!cannot use the lake of the cluster"},
 		{dir: "plain", line: "--job-manager=FAR", lake: "!which this machine does not have"},
