@@ -186,6 +186,9 @@ func (p *Port) refused(c net.Conn, err error) {
 	if errors.Is(err, io.EOF) {
 		return // it has only looked whether somebody listens
 	}
+	if errors.Is(err, errNotTaken) {
+		return // normal while a node starts or stops, and the caller has the reason
+	}
 	host, _, _ := net.SplitHostPort(c.RemoteAddr().String())
 	name, reason := "a process at "+cmp.Or(host, "this machine"), err.Error()
 	if errors.Is(err, net.ErrClosed) {
@@ -206,6 +209,9 @@ func (p *Port) refused(c net.Conn, err error) {
 		p.opts.Refused(name, reason)
 	}
 }
+
+// errNotTaken refuses a member of the cluster that asks for a kind of connection that has no listener.
+var errNotTaken = errors.New("cluster: no listener for this kind")
 
 // A strangerError refuses a process that has not what those of the cluster have.
 type strangerError struct{ name, reason string }
@@ -237,7 +243,7 @@ func (p *Port) greet(raw net.Conn) error {
 		}
 		return &strangerError{cmp.Or(proved, said), err.Error()}
 	case k == nil:
-		return refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)) // yet, perhaps
+		return errors.Join(errNotTaken, refuse(c, waitStart, fmt.Sprintf("nobody takes %q there", name)))
 	}
 	if _, err := io.WriteString(c, accepted+"\n"); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -69,7 +70,9 @@ func TestPort(t *testing.T) {
 		{"certificates of one side alone", word, b, "x", "does not speak TLS", ""},
 	} {
 		told := ""
-		p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0", Keys: tt.server, Refused: func(name, reason string) { told = name + ": " + reason }})
+		var log strings.Builder
+		p, err := OpenPort(PortOptions{Listen: "127.0.0.1:0", Keys: tt.server, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			Refused: func(name, reason string) { told = name + ": " + reason }})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -95,6 +98,9 @@ func TestPort(t *testing.T) {
 		}
 		if err := p.Close(); err != nil {
 			t.Error(err)
+		}
+		if tt.kind == "y" && log.Len() > 0 {
+			t.Errorf("%s: a member that calls too early is logged: %s", tt.name, &log)
 		}
 		unheard := told == "" && tt.client == other // its alert may be lost with the connection
 		if !unheard && (!strings.HasPrefix(told, tt.told) || (told == "") != (tt.told == "")) {
