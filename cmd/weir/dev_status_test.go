@@ -9,6 +9,8 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
+	"github.com/weirstream/weir/schedule/book"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 func TestStatusPrintsOnlyChanges(t *testing.T) {
@@ -46,5 +48,55 @@ func TestStatusPrintsOnlyChanges(t *testing.T) {
 		if out.String() != tt.want {
 			t.Errorf("step %d prints %q, want %q", n, out.String(), tt.want)
 		}
+	}
+}
+
+func TestStatusReportsBadRecords(t *testing.T) {
+	var out strings.Builder
+	s := daemon.NewStatus(&out)
+	job := jobmanager.Info{ID: "j", Pipeline: "bank", Phase: fsm.Running}
+	show := func(counts ...int64) {
+		for _, n := range counts {
+			job.Operators = []jobmanager.OperatorInfo{{Counts: map[string]int64{spi.RejectedRecords: n}}}
+			s.ShowChanges(time.Time{}, []jobmanager.Info{job})
+		}
+	}
+	show(0, 2, 2, 3, 4, 0, 3, 4)
+	job.Phase, job.Plan.Graph.Operators = fsm.Finished, []dataflow.Operator{{Elem: "stream.DeadLetter"}}
+	show(4, 4)
+	const want = `bank is running
+bank has rejected bad records (2 so far): see weir log bank
+bank has rejected bad records (4 so far): see weir log bank
+bank has rejected bad records (3 so far): see weir log bank
+bank is finished
+bank has rejected bad records (4 so far): see weir errors list bank
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
+	}
+}
+
+func TestStatusReportsFailedRuns(t *testing.T) {
+	var out strings.Builder
+	s, state := daemon.NewStatus(&out), book.State{Runs: map[string]*book.Run{}}
+	tasks := map[string]*book.Task{"after": {Phase: book.UpstreamFailed}, "load": {Phase: book.Failed, Reason: "full\nstack"}}
+	for _, r := range []*book.Run{
+		{ID: "before-the-start", Phase: book.Failed},
+		{ID: "a", Phase: book.Succeeded},
+		{ID: "b", Phase: book.Failed, Tasks: tasks},
+		{ID: "c", Phase: book.Failed, Reason: "timed out"},
+		{ID: "d", Phase: book.Succeeded},
+		{ID: "e", Phase: book.Succeeded},
+	} {
+		state.Ends++
+		r.DAG, r.Order, r.Ended, state.Runs[r.ID] = "night", state.Ends, int64(state.Ends), r
+		s.ShowRuns(time.UnixMicro(2), func(look func(*book.State)) { look(&state) })
+	}
+	const want = `run b of DAG night failed in task load: full (see weir dag logs night b load)
+run c of DAG night failed: timed out (see weir dag runs night c)
+run d of DAG night succeeded
+`
+	if out.String() != want {
+		t.Errorf("got\n%swant\n%s", &out, want)
 	}
 }

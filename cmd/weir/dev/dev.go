@@ -435,6 +435,7 @@ func (d *dev) watch(ctx context.Context, interrupted <-chan os.Signal, stopApply
 	for {
 		infos := d.out.Jobs(d.cluster.Jobs)
 		d.out.ShowChanges(d.started, infos)
+		d.out.ShowRuns(d.started, d.cluster.Book().Look)
 		if d.opts.untilDone {
 			d.out.ShowProgress(d.started, infos)
 		}
