@@ -61,6 +61,7 @@ func (f *Flow) compile(params map[string]string) (*compiled, error) {
 		c.planMirror()
 	default:
 		d := c.demand()
+		c.warnOfTypos(d)
 		c.chooseChanges(d)
 		c.planSinks(c.planSteps(c.steps, c.planSources(d)))
 	}

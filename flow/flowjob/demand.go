@@ -1,9 +1,13 @@
 package flowjob
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/flow/nifi"
 	"github.com/weirstream/weir/formats/record"
@@ -33,6 +37,7 @@ type demand struct {
 type wanted struct {
 	name     string
 	optional bool
+	at       *yaml.Node // the expression that first reads it; nil if an option does
 }
 
 // demand visits the steps and the sinks in their order.
@@ -56,6 +61,23 @@ func (c *compiler) demand() *demand {
 	return d
 }
 
+// warnOfTypos warns of each undeclared field whose name is nearly that of a declared one. It is no error, because
+// the records may have both.
+func (c *compiler) warnOfTypos(d *demand) {
+	var declared []string
+	for _, s := range c.sources {
+		for _, f := range s.input.Fields {
+			declared = append(declared, f.Name)
+		}
+	}
+	for _, w := range d.fields {
+		if meant := dataflow.Misspelled(w.name, declared); meant != "" {
+			c.warn(cmp.Or(w.at, c.flow.sources), "the flow reads the undeclared field %q: did you mean %q? "+
+				"If not, add it to the fields of the source", w.name, meant)
+		}
+	}
+}
+
 // define notes names that a step gives a value, or removes.
 func (d *demand) define(names ...string) { d.known = append(d.known, names...) }
 
@@ -67,7 +89,7 @@ func (d *demand) field(name string, optional bool) {
 	d.readsKind = d.readsKind || strings.EqualFold(name, record.KindField)
 	i := slices.IndexFunc(d.fields, func(w wanted) bool { return strings.EqualFold(w.name, name) })
 	if i < 0 {
-		d.fields = append(d.fields, wanted{name, optional})
+		d.fields = append(d.fields, wanted{name: name, optional: optional})
 	} else if optional {
 		d.fields[i].optional = true
 	}
@@ -82,8 +104,13 @@ func (d *demand) columns(names []string) {
 
 // reads notes the fields that an expression reads. It may be nil.
 func (d *demand) reads(e *expression) {
-	if e != nil {
-		d.visit(e.tree, false)
+	if e == nil {
+		return
+	}
+	before := len(d.fields)
+	d.visit(e.tree, false)
+	for i := before; i < len(d.fields); i++ {
+		d.fields[i].at = e.at
 	}
 }
 
