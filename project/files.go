@@ -194,20 +194,22 @@ func (s source) fault(names []string, format string, args ...any) yamlfile.Fault
 	return yamlfile.Fault{File: s.Path, Line: line, Column: column, Text: fmt.Sprintf(format, args...)}
 }
 
-// find returns where one of some names first stands as a word outside comments. An earlier name is preferred.
+// find returns where one of some names first stands as a word outside comments. An earlier name is preferred, and in
+// SQL so is the place of a table, since a column or an alias may have the same name.
 func (s source) find(names []string) (line, column int, found bool) {
-	comment := "#"
+	comment, prefixes := `#.*`, []string{`^|[^\w.]`}
 	if jobfile.IsSQL(s.File) {
-		comment = "--"
+		comment = `--.*`
+		prefixes = slices.Insert(prefixes, 0, `\b(?:FROM|JOIN|STREAM|INTO|UPDATE|TABLE|VIEW|EXISTS)[\s("\x60]+`)
 	}
+	code := regexp.MustCompile(comment).ReplaceAll(s.text, nil)
 	for _, name := range names {
-		word := regexp.MustCompile(`(?i)(?:^|[^\w.])(` + regexp.QuoteMeta(strings.ToValidUTF8(name, "")) + `)(?:[^\w.]|$)`)
-		line = 0
-		for text := range bytes.Lines(s.text) {
-			line++
-			code, _, _ := bytes.Cut(text, []byte(comment))
+		name = regexp.QuoteMeta(strings.ToValidUTF8(name, ""))
+		for _, prefix := range prefixes {
+			word := regexp.MustCompile(`(?i)(?:` + prefix + `)(` + name + `)(?:[^\w.]|$)`)
 			if at := word.FindSubmatchIndex(code); at != nil {
-				return line, utf8.RuneCount(code[:at[2]]) + 1, true
+				lines := bytes.Split(code[:at[2]], []byte("\n"))
+				return len(lines), utf8.RuneCount(lines[len(lines)-1]) + 1, true
 			}
 		}
 	}
