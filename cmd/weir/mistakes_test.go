@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -21,6 +22,7 @@ import (
 //
 //	edit FILE |OLD|NEW|   replaces the first OLD in a file, or creates the file if OLD is empty
 //	$ weir ARGUMENTS      runs a command, and prints its error or "ok"
+//	warnings ARGUMENTS    runs a weir command that succeeds, and prints its standard error
 //	failure JOB           waits until a job has failed, and prints why
 func TestMistakes(t *testing.T) {
 	r := newKafkaRig(t)
@@ -46,6 +48,10 @@ func TestMistakes(t *testing.T) {
 			case "$":
 				args := strings.Fields(strings.ReplaceAll(rest, "$CLOSED", closed))
 				got = append(got, line, r.complaint(args[1:]))
+			case "warnings":
+				_, said, err := r.weir(strings.Fields(rest)...)
+				r.must(err)
+				got = append(got, line, cmp.Or(strings.TrimSpace(said), "none"))
 			case "failure":
 				r.eventually(line, func() bool { return must(r.Jobs.Job(rest)).Phase == fsm.Failed })
 				got = append(got, line, must(r.Jobs.Job(rest)).Reason)

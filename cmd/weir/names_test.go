@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/project/starter"
 )
 
 func TestJobsAndTablesNameEachOther(t *testing.T) {
@@ -40,6 +41,20 @@ func TestJobsAndTablesNameEachOther(t *testing.T) {
 	if phase := must(r.Jobs.Job("two")).Phase; phase.Terminal() {
 		t.Errorf("the other job is %s", phase)
 	}
+}
+
+func TestJobsAndTablesStandForFiles(t *testing.T) {
+	r := newRig(t, node.Options{})
+	must(starter.Create(r.path("shop")))
+	t.Chdir(r.path("shop/dags"))
+	r.says("sums each shop", "test", "gold.revenue")
+	r.says("orders.yaml is valid", "check", "silver", "orders")
+	if got, want := r.ok("explain", "bronze.orders"), r.ok("explain", "../flows/orders.yaml"); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	r.refuses("is not a file", "test", "gold.days") // which must not run its DAG
+	r.write("shop/sql/gold.sql", "CREATE MATERIALIZED VIEW gold.revenue AS SELECT prize FROM silver.orders")
+	r.refuses("prize", "test", "gold.revenue")
 }
 
 // The cluster has no jobs here, so its error names the one that a command has chosen.

@@ -27,6 +27,8 @@ type Case struct {
 	Expect  map[string]*yaml.Node // rows by sink
 	Refused []string              // what the reasons say, one for each refused record
 	Final   bool                  // Expect has the rows that remain after all changes, and not the changes
+
+	Warnings Faults // about what is valid, but may not be meant
 }
 
 // caseSettings are those of a test.

@@ -1,8 +1,11 @@
 package sqljob
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,7 +13,10 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
+	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/sql/exec"
 	"github.com/weirstream/weir/sql/plan"
@@ -64,9 +70,55 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 	}
 	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
 	for i := range cases {
+		cases[i].Warnings = j.checkGiven(r.File, cases[i])
 		cases[i].Final, cases[i].Given = true, recordsByScan(scans, cases[i].Given)
 	}
 	return cases, err
+}
+
+// checkGiven warns of the fields in the records of a test that their tables ignore. The records of a topic or a file
+// often have more fields than its table declares, so there it reports only likely typos.
+func (j *Job) checkGiven(file string, c flowjob.Case) (warnings flowjob.Faults) {
+	if j.Compiled == nil {
+		return nil
+	}
+	for _, t := range j.Compiled.Tables {
+		var columns []string
+		known := map[string]bool{cell.Fold(record.KindField): true}
+		for _, f := range t.Schema.Fields {
+			columns, known[cell.Fold(f.Name)] = append(columns, f.Name), true
+		}
+		for _, name := range givenFields(c, t.Name) {
+			meant := dataflow.Misspelled(name, columns)
+			if known[cell.Fold(name)] || meant == "" && t.Syntax != nil {
+				continue
+			}
+			cure := "remove it, or use one of " + strings.Join(columns, ", ")
+			if meant != "" {
+				cure = fmt.Sprintf("did you mean %q?", meant)
+			}
+			text := fmt.Sprintf("%s has no column %q, so the test ignores that field under given: %s", t.Name, name, cure)
+			warnings = append(warnings, flowjob.Fault{File: file, Line: c.Line, Column: 1, Text: text})
+		}
+	}
+	return warnings
+}
+
+// givenFields returns the names of the fields in the JSON objects that a test gives to a table.
+func givenFields(c flowjob.Case, table string) []string {
+	all := map[string]json.RawMessage{}
+	for scan, records := range c.Given {
+		if streaming.TableOfScan(scan) != table {
+			continue
+		}
+		for _, text := range records {
+			var fields map[string]json.RawMessage
+			if json.Unmarshal(text, &fields) == nil {
+				maps.Copy(all, fields)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(all))
 }
 
 // recordsByScan gives the records of a table to each of its scans, except to one for which a test has its own.

@@ -23,7 +23,7 @@ func checkCommand() *cobra.Command {
 	x := examiner{allowUnplanned: true}
 	var asJSON, schema bool
 	cmd := &cobra.Command{
-		Use: "check [FILE | DIR]...", Short: "Validate a project, or single jobs, SQL scripts and DAGs",
+		Use: "check [FILE | DIR | JOB]...", Short: "Validate a project, or single jobs, SQL scripts and DAGs",
 		Long: `Validates flows, SQL jobs, DAGs and packs, and reports each error with its line. It builds a job as
 weir run does, checks the options of its connectors, and loads its Python functions. It checks the
 syntax of batch SQL scripts and sql tasks, and warns of state that grows without bound. It needs no
@@ -131,7 +131,7 @@ func (c *checker) check(ctx context.Context, found source.Search) error {
 	return c.reportFaults(all)
 }
 
-func (c *checker) warn(of error) { fmt.Fprintf(c.cmd.ErrOrStderr(), "warning: %v\n", of) }
+func (x *examiner) warn(of error) { fmt.Fprintf(x.cmd.ErrOrStderr(), "warning: %v\n", of) }
 
 // printNotes says what was not checked. The notes qualify the result, so they follow it unless that is JSON.
 func (c *checker) printNotes() {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/dag"
 	"github.com/weirstream/weir/cmd/weir/process"
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/project/config"
 	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/sqljob"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/taskmanager/pack"
@@ -173,7 +175,11 @@ func (x *examiner) enterProject() (files []string, whole bool, done func(), err 
 	if dir, found := config.Locate(at); found {
 		reader.Lake = target.Find(x.cmd, dir).RevealedLake
 	}
-	l, done, err := reader.Around(x.cmd.Context(), at)
+	within := at
+	if mayBeName(at) {
+		within = "."
+	}
+	l, done, err := reader.Around(x.cmd.Context(), within)
 	switch {
 	case err != nil:
 		return nil, false, nil, err
@@ -203,8 +209,53 @@ func (x *examiner) findInProject() (found source.Search, done func(), err error)
 	if err != nil || whole {
 		return source.Search{Files: files, IsProject: true}, done, err
 	}
-	if found, err = x.find(); err != nil {
+	if err = x.resolveJobs(); err == nil {
+		found, err = x.find()
+	}
+	if err != nil {
 		done()
 	}
 	return found, done, err
+}
+
+// mayBeName reports whether an argument is no path and does not look like one.
+func mayBeName(arg string) bool {
+	_, err := os.Stat(arg)
+	return err != nil && filepath.Base(arg) == arg && !jobfile.IsSQL(arg) && !jobfile.IsFlow(arg)
+}
+
+// resolveJobs replaces each argument that is no file, but a job of the project or a table, by the files of its jobs.
+func (x *examiner) resolveJobs() error {
+	l := x.jobs.Project
+	if l == nil {
+		return nil
+	}
+	var all []string
+	for _, name := range x.named {
+		if !mayBeName(name) {
+			all = append(all, name)
+			continue
+		}
+		var files []string
+		for _, j := range l.Jobs {
+			if j.Name == name {
+				files = []string{j.Path}
+				break
+			}
+			if slices.ContainsFunc(j.Outputs, func(o api.Output) bool { return o.Dataset == lineage.Parse(name) }) {
+				files = append(files, j.Path)
+			}
+		}
+		switch {
+		case files != nil:
+			all = append(all, files...)
+		case l.Mistakes != nil: // a job with a mistake has no name and no outputs
+			return l.Mistakes
+		default:
+			return fmt.Errorf("%s is not a file, a folder, a job or a job's table: "+
+				"check the path, or list the project's names with weir lineage", name)
+		}
+	}
+	x.named = all
+	return nil
 }

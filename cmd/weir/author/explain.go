@@ -25,7 +25,7 @@ func explainCommand() *cobra.Command {
 	var x examiner
 	var logical bool
 	cmd := &cobra.Command{
-		Use: "explain FILE | DIR [-- KEY=VALUE ...]", Short: "Show what a job, an SQL script or a DAG does", Args: cobra.MinimumNArgs(1),
+		Use: "explain FILE | DIR | JOB [-- KEY=VALUE ...]", Short: "Show what a job, an SQL script or a DAG does", Args: cobra.MinimumNArgs(1),
 		Long: `Lists the sources, steps and sinks of a flow, says which of them are exactly-once, and gives the
 reasons. For an SQL job it also shows each node of the plan with its key, its change mode, the state
 that it keeps and when that is freed, and the plans of the file's EXPLAIN statements.

@@ -26,7 +26,7 @@ import (
 func testCommand() *cobra.Command {
 	x := examiner{allowUnplanned: true}
 	cmd := &cobra.Command{
-		Use: "test [FILE | DIR]...", Short: "Run the tests of a project or of single jobs, or a DAG once",
+		Use: "test [FILE | DIR | JOB]...", Short: "Run the tests of a project or of single jobs, or a DAG once",
 		Long: `Runs the tests that flows define under tests. Each test feeds its records through the flow's steps
 and compares the output with the expected rows. The tests of JOB.sql are in JOB.test.yaml, and
 compare the rows that its views have at the end. It needs no cluster, broker or database.
@@ -35,6 +35,7 @@ For the folder of a Go job, it runs go test. A folder with flows or SQL jobs sta
 Without an argument, it runs all tests of the project. A DAG is run only if you name its file. Its
 tasks really execute, with an empty lake unless --lake names one. No alerts are sent.`,
 		Example: `  weir test
+  weir test gold.revenue
   weir test nightly.yaml --day 2026-01-31
   weir test revenue.sql --param region=north
   weir test flows -o json`,
@@ -177,6 +178,15 @@ func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, 
 	}
 	if err != nil {
 		return nil, err
+	}
+	cases, err := d.Cases()
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range cases {
+		for _, w := range c.Warnings {
+			x.warn(w)
+		}
 	}
 	return runCases(d, path, x.jobs.Params)
 }
