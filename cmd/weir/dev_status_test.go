@@ -54,6 +54,7 @@ func TestStatusPrintsOnlyChanges(t *testing.T) {
 func TestStatusReportsBadRecords(t *testing.T) {
 	var out strings.Builder
 	s := daemon.NewStatus(&out)
+	s.QuietStarts = true
 	job := jobmanager.Info{ID: "j", Pipeline: "bank", Phase: fsm.Running}
 	show := func(counts ...int64) {
 		for _, n := range counts {
@@ -64,8 +65,7 @@ func TestStatusReportsBadRecords(t *testing.T) {
 	show(0, 2, 2, 3, 4, 0, 3, 4)
 	job.Phase, job.Plan.Graph.Operators = fsm.Finished, []dataflow.Operator{{Elem: "stream.DeadLetter"}}
 	show(4, 4)
-	const want = `bank is running
-bank has rejected bad records (2 so far): see weir log bank
+	const want = `bank has rejected bad records (2 so far): see weir log bank
 bank has rejected bad records (4 so far): see weir log bank
 bank has rejected bad records (3 so far): see weir log bank
 bank is finished

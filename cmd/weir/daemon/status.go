@@ -21,6 +21,8 @@ import (
 type Status struct {
 	// Adapt, if it is set, rewrites the failure of a job before it is shown.
 	Adapt func(job, message string) string
+	// QuietStarts leaves out the jobs that start without trouble, because an apply reports them.
+	QuietStarts bool
 
 	*cli.Progress
 	Out  io.Writer // where it tells
@@ -78,7 +80,8 @@ func (s *Status) ShowChanges(started time.Time, infos []jobmanager.Info) {
 		}
 		last := s.told[i.Pipeline]
 		now := last.next(&i)
-		if now.text != last.text {
+		isStart := last.text == "" && i.Phase == fsm.Running && !now.failing
+		if now.text != last.text && (!isStart || !s.QuietStarts) {
 			s.tell(i.Pipeline, now.text)
 		}
 		s.showRejected(&i, &now)

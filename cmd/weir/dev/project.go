@@ -128,7 +128,7 @@ func (d *dev) startProject(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	d.out.Adapt = d.adapt
+	d.out.Adapt, d.out.QuietStarts = d.adapt, true
 	out := lineWriter{ctx, d.lines}
 	own := target.OfDev(d.running, d.opts.secrets)
 	own.Keys = cluster.KeyFiles{CA: d.opts.keys.CA, Secret: d.opts.keys.Secret}
