@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/jsoncodec"
 	"github.com/weirstream/weir/stream/spi"
@@ -119,6 +121,30 @@ func Once(t *testing.T, driver spi.SinkDriver, settings map[string]string, query
 	s.check(err)
 	if got, want := query("SELECT id, text FROM weir_once ORDER BY id"), `[[1 last 2] [10 \n"] [20 \n"]]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// Together starts several sinks at once in a database that has no table of epochs.
+func Together(t *testing.T, driver spi.SinkDriver, settings map[string]string, query func(sql string) string) {
+	s := openDatabase(t, driver, settings, query, map[string]string{})
+	for range 10 {
+		query("DROP TABLE weir_epochs")
+		var sinks errgroup.Group
+		for i := range 8 {
+			sinks.Go(func() error {
+				env := s.env
+				env.Operator = dataflow.OperatorID(fmt.Sprint("out", i))
+				c, err := driver.OpenCommitter(t.Context(), env)
+				if err != nil {
+					return err
+				}
+				return c.Close()
+			})
+		}
+		s.check(sinks.Wait())
+		if got := query("SELECT count(*) FROM weir_epochs"); got != "[[8]]" {
+			t.Fatalf("%s sinks have an epoch, want 8", got)
+		}
 	}
 }
 

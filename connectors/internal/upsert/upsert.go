@@ -172,12 +172,21 @@ func newCommitter(ctx context.Context, o Options, d Dialect, env spi.Env) (*Comm
 	c := &Committer{target: t, env: env, s: s, app: d.Literal(string(env.Pipeline)+"/"+string(env.Operator), column.Of(column.KindString))}
 	policy := spi.BadRecords(env.Connector.Options[spi.BadRecordsOption])
 	c.refuses = policy == spi.BadDrop || policy == spi.BadRoute
-	if err = c.do(ctx, "CREATE TABLE IF NOT EXISTS weir_epochs (sink varchar(400) PRIMARY KEY, epoch bigint NOT NULL)",
-		"INSERT INTO weir_epochs (sink, epoch) SELECT s, 0 FROM (SELECT "+c.app+" AS s) x WHERE NOT EXISTS (SELECT 1 FROM weir_epochs WHERE sink = "+c.app+")"); err != nil {
+	if err := c.register(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%s: %w", o.Who, err)
 	}
 	return c, nil
+}
+
+// register gives the sink its row in the table of epochs. Other sinks may do so at the same time.
+func (c *Committer) register(ctx context.Context) error {
+	const create = "CREATE TABLE IF NOT EXISTS weir_epochs (sink varchar(400) PRIMARY KEY, epoch bigint NOT NULL)"
+	// In PostgreSQL, the loser of a race fails once the winner has committed, so a second try finds the table.
+	if err := c.do(ctx, create); err != nil && c.do(ctx, create) != nil {
+		return err
+	}
+	return c.do(ctx, "INSERT INTO weir_epochs (sink, epoch) VALUES ("+c.app+", 0)"+c.dialect.Conflict([]string{"sink"}, nil))
 }
 
 func (c *Committer) do(ctx context.Context, statements ...string) error {

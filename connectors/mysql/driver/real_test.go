@@ -230,7 +230,7 @@ func TestGrowing(t *testing.T) {
 func TestSink(t *testing.T) {
 	testenv.Part(t, "databases")
 	onServers(t, func(d *database) {
-		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched, batchtest.Statements} {
+		for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Together, batchtest.Refuses, batchtest.Matched, batchtest.Statements} {
 			try(d.t, Sink{}, d.settings, d.all)
 		}
 	})

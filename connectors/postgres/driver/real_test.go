@@ -413,7 +413,7 @@ func TestGrowingTime(t *testing.T) {
 func TestSink(t *testing.T) {
 	testenv.Part(t, "postgres")
 	d := realDatabase(t)
-	for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Refuses, batchtest.Matched, batchtest.Statements, batchtest.Settles} {
+	for _, try := range []func(*testing.T, spi.SinkDriver, map[string]string, func(string) string){batchtest.Once, batchtest.Together, batchtest.Refuses, batchtest.Matched, batchtest.Statements, batchtest.Settles} {
 		try(t, Sink{}, d.settings, d.all)
 	}
 }
