@@ -105,9 +105,11 @@ func (s *secret) keysOf(values []string) Keys {
 	var hashes [][]byte
 	lengths := map[int]bool{}
 	for _, value := range values {
-		d := s.hash([]byte(value))
-		hashes = append(hashes, d[:])
-		lengths[len(value)] = true
+		for _, spelling := range []string{value, Canonical(value)} { // earlier versions look only for the first
+			d := s.hash([]byte(spelling))
+			hashes = append(hashes, d[:])
+			lengths[len(spelling)] = true
+		}
 	}
 	slices.SortFunc(hashes, bytes.Compare)
 	return Keys{slices.Concat(slices.CompactFunc(hashes, bytes.Equal)...), slices.Sorted(maps.Keys(lengths))}

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/model"
 )
 
-// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared exactly, as text,
-// so the number 42 equals the string "42". The zero Matcher matches nothing.
+// A Matcher recognizes erased people by some columns, of which any one is enough. Values are compared as text, so the
+// number 42 equals the string "42". Only a UUID has several spellings. The zero Matcher matches nothing.
 type Matcher struct {
 	// IsInteger, if set, names the columns in which JSON accepts any spelling of an integer.
 	IsInteger func(column string) bool
@@ -52,6 +52,9 @@ func (m *Matcher) add(s *secret, r *Record, columns []model.IdentityColumn, cut 
 		}
 		e := m.columns[i]
 		e.lengths = append(e.lengths, keys.Lengths...)
+		if slices.Contains(keys.Lengths, uuidBytes) {
+			e.lengths = append(e.lengths, bareUUIDBytes)
+		}
 		slices.Sort(e.lengths)
 		e.lengths = slices.Compact(e.lengths)
 		for d := range slices.Chunk(keys.Hashes, digestBytes) {
@@ -61,6 +64,18 @@ func (m *Matcher) add(s *secret, r *Record, columns []model.IdentityColumn, cut 
 }
 
 func (e *erasedValues) has(value []byte, at Position) bool {
+	if e.hasExactly(value, at) {
+		return true
+	}
+	id, ok := parseUUID(value)
+	if !ok {
+		return false
+	}
+	canonical := id.String()
+	return canonical != string(value) && e.hasExactly([]byte(canonical), at)
+}
+
+func (e *erasedValues) hasExactly(value []byte, at Position) bool {
 	return slices.Contains(e.lengths, len(value)) &&
 		slices.ContainsFunc(e.cuts[e.secret.hash(value)], func(c *Cut) bool { return c == nil || c.covers(at) })
 }

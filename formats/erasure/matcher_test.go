@@ -37,6 +37,22 @@ func TestRows(t *testing.T) {
 	}
 }
 
+func TestSpellingsOfAUUID(t *testing.T) {
+	const id = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
+	bare := strings.ReplaceAll(id, "-", "")
+	spellings := []string{id, bare, strings.ToUpper(id), strings.ToUpper(bare), "{" + id + "}", "urn:uuid:" + id}
+	for _, given := range spellings {
+		m := giftsMatcher(t, given)
+		for i, stored := range append(spellings, "b"+id[1:], "x"+id+"y", bare+"0") {
+			record := []byte(`{"giver": "` + stored + `"}`)
+			got := []bool{m.Equals(stored), m.Letter(record), m.Mentions(record)}
+			if want := i < len(spellings); slices.Contains(got, !want) {
+				t.Errorf("after the erasure of %s, %s matches %v, want %v", given, stored, got, want)
+			}
+		}
+	}
+}
+
 func TestTexts(t *testing.T) {
 	m := giftsMatcher(t, "42", "Zoë O'Neil", "null")
 	for _, tt := range []struct {

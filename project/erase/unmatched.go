@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/erasure"
 )
 
 const (
@@ -46,7 +47,8 @@ func (m notingMatcher) Rows(b *column.Batch) ([]int32, error) {
 		v := fieldAt(&column.Vector{Type: b.Schema.Struct(), Len: b.Len, Children: b.Columns}, c.Column)
 		for _, row := range rows {
 			if v != nil && !v.Null(int(row)) {
-				m.found[person{c.Identity, string(column.ScalarAt(v, int(row)).AppendText(nil))}] = true
+				value := string(column.ScalarAt(v, int(row)).AppendText(nil))
+				m.found[person{c.Identity, erasure.Canonical(value)}] = true
 			}
 		}
 	}
@@ -69,7 +71,7 @@ func reportUnmatched(plan *api.Erasure, values map[string][]string, found map[pe
 	var names []string
 	for _, identity := range slices.Sorted(maps.Keys(values)) {
 		for i, value := range values[identity] {
-			if !found[person{identity, value}] {
+			if !found[person{identity, erasure.Canonical(value)}] {
 				names = append(names, position(identity, i))
 			}
 		}
