@@ -252,6 +252,9 @@ func (c *continuation) report(nodes []*plan.Node, columns []plan.CarriedColumn) 
 		for _, from := range m.inherits {
 			kept[from.Predecessor().Name] = true
 		}
+		for side := range n.Inputs {
+			c.reportNarrowed(c.made[m.inherits[side]].narrows)
+		}
 		if m.again {
 			c.noteRewrites([]*plan.Node{n})
 		}
@@ -289,6 +292,21 @@ func (c *continuation) report(nodes []*plan.Node, columns []plan.CarriedColumn) 
 		c.lose("the rows that %s has now are no longer updated or deleted", table)
 	}
 	c.reportColumns(nodes[len(nodes)-1], columns)
+}
+
+// reportNarrowed records the casts of inherited state, unless a column of the view shows the same cast. The old query
+// may have dropped a total, or have used it only in a condition.
+func (c *continuation) reportNarrowed(all []narrowing) {
+	for _, n := range all {
+		shows := func(now model.OutputColumn) bool {
+			return c.change.View && now.From != "" && c.origins.column(c.now.Node, now.Name) == n.origin &&
+				!holdsAll(typeOf(c.now.Node, now.Name), typeOf(c.old.Node, now.From))
+		}
+		if !slices.ContainsFunc(c.change.After.Columns, shows) {
+			c.lose("the old values of %s in the state of %s are cast to %s, which may round them or make them null",
+				n.name, c.now.table, n.to)
+		}
+	}
 }
 
 // reportScan records that a scan starts at the beginning.

@@ -205,6 +205,17 @@ func continuesTotal(now, was expr.AggregateCall) bool {
 	return now.Argument.Equal(was.Argument) || isNumber(now.Argument) && isNumber(was.Argument)
 }
 
+// totalType returns the type to which a call of an aggregate casts what it inherits. That of its result may be wider:
+// an average of integers is a double, and keeps an integer sum.
+func totalType(n *plan.Node, name string) *column.Type {
+	calls := n.Op.(plan.Aggregate).Calls
+	call := calls[slices.IndexFunc(calls, func(c plan.Call) bool { return c.Name == name })]
+	if f, err := call.Bind(n.Inputs[0]); err == nil && f.Function != "count" && (f.Function != "sum" || f.Distinct) {
+		return f.Argument
+	}
+	return typeOf(n, name)
+}
+
 func typeOf(n *plan.Node, name string) *column.Type {
 	return n.Schema.Fields[n.Schema.Index(name)].Type
 }

@@ -40,10 +40,17 @@ type copied struct {
 	unknown  []string           // the columns that have no values from earlier records
 	partial  []string           // the calls that do not count earlier records
 	succeeds []string           // of a plan.Inherit: the origins of the columns that take the values of another origin
+	narrows  []narrowing        // of a plan.Inherit
 	blind    bool               // an unknown column decides which rows it has
 	empty    bool               // its state lacks the earlier records
 	again    bool               // it gets earlier records again
 	twice    bool               // it emits records that the view has already
+}
+
+// A narrowing is a total or a column of inherited state whose new type may not hold its values.
+type narrowing struct {
+	name, origin string
+	to           *column.Type
 }
 
 func (p *planner) newContinuation(o output, old *output, r replay) *continuation {
@@ -392,6 +399,9 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 			m.succeeds = append(m.succeeds, origin)
 		}
 	}
+	narrow := func(name string, to *column.Type) {
+		m.narrows = append(m.narrows, narrowing{name, c.origins.column(in, name), to})
+	}
 	switch now := n.Op.(type) {
 	case plan.Join, plan.Over:
 		seed.Part = [...]string{plan.SeedLeft, plan.SeedRight}[oldSide]
@@ -402,6 +412,8 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 			succeed(call.Name, op.Calls[i])
 			if op.Calls[i] == "" {
 				m.partial = append(m.partial, call.Name)
+			} else if to := totalType(n, call.Name); !holdsAll(to, totalType(was, op.Calls[i])) {
+				narrow(call.Name, to)
 			}
 		}
 	case plan.Normalize:
@@ -418,6 +430,8 @@ func (c *continuation) inherit(n, in, onward, was *plan.Node, oldSide int) *plan
 		value := converted(old, from, t)
 		if value == nil {
 			m.unknown = append(m.unknown, name)
+		} else if !holdsAll(t, typeOf(old, from)) {
+			narrow(name, t)
 		}
 		project.Columns = append(project.Columns, plan.Column{Name: name, Value: cmp.Or(value, plan.Null(t))})
 	}

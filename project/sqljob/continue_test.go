@@ -240,7 +240,7 @@ func TestADroppedTotalComesBackWhole(t *testing.T) {
 		streamtest.PushAll(scratch, "e", records)
 	}
 	change := func(next *Job, way string, settle func(*Job) (*Job, error)) {
-		u, err := next.Upgrade(job, Facts{Inputs: afterRetention})
+		u, err := next.Upgrade(job, Facts{Inputs: afterRetention, Force: way == "continue"}) // its type is narrower
 		if err != nil || waysOf(u) != way || u.Changes[0].Partial != nil {
 			t.Fatalf("got %+v, %v; want %s without partial columns", u.Changes, err, way)
 		}
@@ -294,6 +294,38 @@ func TestTheOnlyCopyOfARemovedFlowStays(t *testing.T) {
 			if err != nil || waysOf(u) != want || lost != "" && u.Changes[0].Reads != nil {
 				t.Errorf("%s: got %+v, %v; want %s", columns, u.Changes, err, want)
 			}
+		}
+	}
+}
+
+// State that gets a narrower type needs consent, once, also if no column of the old view shows that type.
+func TestNarrowingStateNeedsConsent(t *testing.T) {
+	const total = "k, count(*) AS n, sum(x) AS s FROM e GROUP BY k"
+	for _, c := range []struct {
+		query, between, from, to string
+		losses                   int
+	}{
+		{total, "k, count(*) AS n FROM e GROUP BY k", "DOUBLE", "INT", 1},
+		{total, "", "DOUBLE", "INT", 1},
+		{total, "", "BIGINT", "INT", 0},
+		{"avg(x) AS a FROM e", "", "DOUBLE", "INT", 1},
+		{"avg(x) AS a FROM e", "", "INT", "DOUBLE", 0},
+		{"count(x) AS n FROM e", "", "DOUBLE", "INT", 0},
+		{"k FROM e GROUP BY k HAVING max(x) > 1", "", "DECIMAL(9, 2)", "DECIMAL(9, 1)", 1},
+		{"count(*) AS n FROM e GROUP BY x", "", "DOUBLE", "INT", 1},
+	} {
+		version := func(query, x string) *Job {
+			text := strings.NewReplacer("x @t", "x "+x, "@t", "INT").Replace(continuedTables)
+			return compile(t, text+"CREATE MATERIALIZED VIEW v AS SELECT "+query)
+		}
+		job, facts := version(c.query, c.from), Facts{Inputs: afterRetention}
+		if c.between != "" {
+			u, err := version(c.between, c.from).Upgrade(job, facts)
+			job = mustIn(t)(mustIn(t)(u.Job, err).Published())
+		}
+		_, err := version(c.query, c.to).Upgrade(job, facts)
+		if strings.Count(fmt.Sprint(err), "may round") != c.losses || c.losses == 0 && err != nil {
+			t.Errorf("%+v: got %v", c, err)
 		}
 	}
 }
