@@ -75,6 +75,22 @@ func TestSessionZone(t *testing.T) {
 	}
 }
 
+// A conversion between text and Unix time says once that it ignores the session's zone.
+func TestSessionZoneOfUnixTime(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, "create table s.e as select 0 as n, '1970-01-01 01:00:00' as said, '' as a, '' as b")
+	for zone, want := range map[string]int{"UTC": 0, "Europe/Berlin": 1} {
+		ask(t, s, "set timezone='"+zone+"'")
+		for _, call := range []string{"from_unixtime(n)", "unix_timestamp(said)", "to_unix_timestamp(said)"} {
+			got := ask(t, s, "update s.e set a = "+call+", b = "+call)[0]
+			if strings.Count(got, "computes in UTC") != want {
+				t.Errorf("%s in %s says %q, want %d warnings", call, zone, got, want)
+			}
+		}
+	}
+}
+
 // A CASE of a MERGE keeps its own WHEN and THEN.
 func TestMergeCase(t *testing.T) {
 	t.Parallel()

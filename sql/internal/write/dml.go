@@ -35,6 +35,8 @@ type dml struct {
 	snap  *deltalake.Snapshot
 	path  []string // of the table
 
+	warnings []string
+
 	with   *syntax.With
 	target *relation
 	others []syntax.Table // of UPDATE .. FROM and DELETE .. USING
@@ -92,7 +94,7 @@ func (w *Writer) ChangeRows(ctx context.Context, f *stmt.Fragment, st syntax.Sta
 			return fmt.Errorf("table %s: %w", name, err)
 		}
 		result.SendReport(out, result.Report{Metrics: m})
-		return out.Done(result.WithWarnings(told(name, m), d.legacy.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
+		return out.Done(result.WithWarnings(told(name, m), d.warnings), m.RowsInserted+m.RowsUpdated+m.RowsDeleted)
 	}
 	return withFallbacks(most, once)
 }

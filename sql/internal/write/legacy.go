@@ -42,7 +42,6 @@ const comparedRows = 1000
 type legacyRun struct {
 	fallback    fallback
 	comparisons []*legacyExpr
-	warnings    []string
 }
 
 // withFallbacks runs a statement with more and more fallbacks, while it fails in an expression.
@@ -269,7 +268,7 @@ func (d *dml) compareReleases(ctx context.Context) {
 		if d.legacy.fallback != noFallback {
 			cure += ". Rows on which DuckDB failed got the old value, so both forms may now be stored"
 		}
-		d.legacy.warnings = append(d.legacy.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir ac35262 gave %.100s. %s.",
+		d.warnings = append(d.warnings, fmt.Sprintf("%.200s gives %.100s, where Weir ac35262 gave %.100s. %s.",
 			sqltext.Print(e.written), shownValue(row[0]), shownValue(row[1]), cure))
 	}
 }

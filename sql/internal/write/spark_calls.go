@@ -245,6 +245,11 @@ func (r *callRewriter) call(ctx context.Context, c *syntax.Call) (syntax.Expr, e
 var onlyDuckDB = strings.Fields(`dayofweek weekday regexp_replace regexp_extract regexp_extract_all
 	if greatest least mod nullif`)
 
+// epochConversions depend on the time zone even if they neither take nor return a timestamp. Such a call is not refused,
+// because releases have run it, and the zone cancels out in from_unixtime(unix_timestamp(text, a), b).
+var epochConversions = strings.Fields(`from_unixtime unix_timestamp to_unix_timestamp
+	unix_seconds unix_millis unix_micros`)
+
 // fromCatalog returns a call with the meaning that it has in a flow. If it has none, it returns the call.
 func (r *callRewriter) fromCatalog(ctx context.Context, name string, c *syntax.Call) (syntax.Expr, error) {
 	call, d := callNode(name), r.in.d
@@ -266,17 +271,25 @@ func (r *callRewriter) fromCatalog(ctx context.Context, name string, c *syntax.C
 		}
 		e.schema.Fields[i].Type, timed = of, timed || isTimestamp(of)
 	}
+	var warning string
 	if zone := d.w.db.Zone; zone != "" {
+		inUTC := fmt.Sprintf("the time zone of this session is %s, and %s computes in UTC: "+
+			"use DuckDB's functions or the dialect spark, or SET TimeZone = 'UTC' first", zone, name)
 		_, value, _ := dialect.Scope{Dialect: dialect.Flow}.Bind(call, &e.schema) //nolint:errcheck // callback finds it
 		if ofParts := strings.Contains(name, "array") || strings.HasSuffix(name, "element_at"); !ofParts &&
 			(timed || isTimestamp(value.Type)) {
-			return c, fmt.Errorf("the time zone of this session is %s, and %s computes in UTC: "+
-				"use DuckDB's functions or the dialect spark, or SET TimeZone = 'UTC' first", zone, name)
+			return c, errors.New(inUTC)
+		}
+		if slices.Contains(epochConversions, name) {
+			warning = inUTC
 		}
 	}
 	as, err := d.callback(e, dialect.Flow, nil)
 	if err != nil {
 		return c, nil //nolint:nilerr // DuckDB's refusal stands
+	}
+	if warning != "" && !slices.Contains(d.warnings, warning) {
+		d.warnings = append(d.warnings, warning)
 	}
 	r.made[as] = name
 	return as, nil
