@@ -17,16 +17,12 @@ fi
 
 generate() { "${GO:-go}" run ../describe | npm run -s generate; }
 
-# Playwright needs the BiDi command emulation.setMediaFeaturesOverride, which Debian's Firefox ESR 153 lacks.
-install_firefox() {
-	local to
-	to=$(cd ../.. && pwd)/.real/firefox
-	if [ ! -e "$to/.done" ]; then
-		command -v micromamba >/dev/null || die "install micromamba, or name a current Firefox in WEIR_FIREFOX"
-		micromamba create -y -q -p "$to" -c conda-forge 'firefox>=154'
-		touch "$to/.done"
-	fi
-	export WEIR_FIREFOX=$to/bin/firefox
+# need_browser PACKAGE VARIABLE installs Debian's package, unless the variable names an executable.
+need_browser() {
+	if [ -n "${!2:-}" ] || command -v "$1" >/dev/null; then return; fi
+	if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then die "install $1, or name the browser's executable in $2"; fi
+	apt-get -qq update >/dev/null
+	DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends "$1" >/dev/null
 }
 
 case ${1:-} in
@@ -44,11 +40,8 @@ check)
 	;;
 test)
 	shift
-	if [ -z "${WEIR_CHROMIUM:-}" ] && ! command -v chromium >/dev/null; then
-		if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then die "install chromium, or name its executable in WEIR_CHROMIUM"; fi
-		{ apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends chromium; } >/dev/null
-	fi
-	if [[ -z ${WEIR_FIREFOX:-} && ($* == *firefox* || $* != *--project*) ]]; then install_firefox; fi
+	need_browser chromium WEIR_CHROMIUM
+	if [[ $* == *firefox* || $* != *--project* ]]; then need_browser firefox-esr WEIR_FIREFOX; fi
 	npm test -s -- "$@"
 	;;
 *) die "want build, check or test" ;;

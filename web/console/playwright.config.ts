@@ -1,14 +1,18 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { defineConfig } from "@playwright/test";
 
-const chromium =
-  process.env.WEIR_CHROMIUM ?? execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim();
+const onPath = (name: string) => spawnSync("sh", ["-c", `command -v ${name}`], { encoding: "utf8" }).stdout.trim();
+const chromium = process.env.WEIR_CHROMIUM ?? onPath("chromium");
 
 // The channel drives a stock Firefox over WebDriver BiDi, where Playwright would otherwise need its own build.
+// Playwright stays at 1.64: later versions send emulation.setMediaFeaturesOverride, which Firefox ESR 153 lacks.
 const firefox = {
   browserName: "firefox",
   channel: "moz-firefox",
-  launchOptions: { executablePath: process.env.WEIR_FIREFOX },
+  launchOptions: {
+    executablePath: process.env.WEIR_FIREFOX ?? onPath("firefox-esr"),
+    firefoxUserPrefs: { "ui.prefersReducedMotion": 1 },
+  },
 } as const;
 
 // As long as testenv.Patience, because a busy machine can stall the browser. Only a failing test uses it up.

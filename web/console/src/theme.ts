@@ -18,6 +18,7 @@ function apply(): void {
 
 apply();
 systemIsDark.addEventListener("change", apply);
+addEventListener("storage", apply); // another tab has chosen a theme
 
 function subscribe(changed: () => void): () => void {
   listeners.add(changed);

@@ -6,14 +6,24 @@ const short = ["home", "job", "table", "sql", "dag", "replay", "canvas"];
 const screenshots = process.env.WEIR_SCREENSHOTS ?? "test-results/screenshots";
 const pathOf = (name) => `${screenshots}/${test.info().project.name === "firefox" ? "firefox/" : ""}${name}.png`;
 
+/** Changes the system's color scheme. Firefox cannot emulate one, so there the theme is chosen as by another tab. */
+async function setScheme(page, colorScheme) {
+  if (test.info().project.name !== "firefox") await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+  else
+    await page.evaluate((theme) => {
+      localStorage.setItem("weir.theme", theme);
+      dispatchEvent(new StorageEvent("storage"));
+    }, colorScheme);
+  await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+}
+
 for (const view of views) {
   const [name] = view;
   test(`${name} is accessible and fits${short.includes(name) ? "" : " @long"}`, async ({ page, shop }) => {
     await logIn(page, shop, "admin");
     await open(page, shop, view);
     for (const colorScheme of ["dark", "light"]) {
-      await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
-      await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+      await setScheme(page, colorScheme);
       expect.soft(await seriousFindings(page), colorScheme).toEqual([]);
       await page.screenshot({ path: pathOf(`${name}-${colorScheme}`) });
     }
@@ -28,8 +38,7 @@ test("the login is accessible, and axe notices a fault", async ({ page, shop }) 
   await page.goto(shop.url);
   await expect(page.getByLabel("Access token")).toBeFocused();
   for (const colorScheme of ["dark", "light"]) {
-    await page.emulateMedia({ colorScheme });
-    await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+    await setScheme(page, colorScheme);
     expect(await seriousFindings(page)).toEqual([]);
   }
   await page.screenshot({ path: pathOf("login-light") });

@@ -50,6 +50,15 @@ async function startShop(site) {
   await expect.poll(async () => (await site.get("/databases/gold/tables/revenue")).rows).toBe(3);
 }
 
+/** Playwright enters text in Firefox by assigning it, which React does not notice. This makes the browser insert it. */
+function insertTextNatively() {
+  const insert = (text) => void document.execCommand("insertText", false, text);
+  Object.defineProperty(window, "__pw_bidiInsertText", { get: () => insert, set() {} });
+}
+
+// The hash of "body {}", a style sheet that Playwright adds for a screenshot in Firefox.
+const screenshotStyle = "sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT+SmwNZWA=";
+
 export const test = base.extend({
   /** weir dev with the project in testdata/shop. */
   shop: [
@@ -72,9 +81,10 @@ export const test = base.extend({
   },
 
   /** No test may cause a script error, a violation of the Content-Security-Policy, or a request to another host. */
-  page: async ({ page }, use) => {
+  page: async ({ page, browserName }, use) => {
+    if (browserName === "firefox") await page.addInitScript(insertTextNatively);
     const faults = [];
-    page.on("pageerror", (error) => faults.push(error.stack));
+    page.on("pageerror", (error) => error.message.includes(screenshotStyle) || faults.push(error.stack));
     page.on(
       "console",
       (message) =>

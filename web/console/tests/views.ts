@@ -101,4 +101,5 @@ export async function seriousFindings(page) {
 }
 
 /** Returns by how many pixels the page is wider than the window. */
-export const overflow = (page) => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+export const overflow = (page) =>
+  page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
