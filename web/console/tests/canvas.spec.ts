@@ -89,6 +89,7 @@ test("reorder by connecting, undo, and save with the comments", async ({ page, c
   await click(section(page, "Flows"));
   await click(link(page, "flows/orders.yaml"));
   await expect(parts(page)).toHaveText(["kafka", "where", "select", "delta", "delta"]);
+  await expect(link(page, "Job: running")).toHaveAttribute("href", "#jobs/orders");
   const handle = (id, type) => page.locator(`.react-flow__handle.${type}[data-nodeid="${id}"]`);
   await handle("source 0", "source").dragTo(handle("step 1", "target"));
   await expect(parts(page)).toHaveText(["kafka", "select", "where", "delta", "delta"]);
@@ -201,7 +202,9 @@ test("the palette describes each component, and finds it by name and description
   for (const [words, first] of [
     ["SQL", "step sql"],
     ["sink kaf", "sink kafka"],
-
+    ["", "step where"],
+    ["ConsumeKafka", "source kafka"],
+    ["RouteOnAttribute", "step route"],
     ["element array", "step each"],
   ]) {
     await page.getByLabel("Search components").fill(words);
@@ -253,7 +256,7 @@ test("the canvas fills the window, and takes the room of hidden panes", async ({
   }
   for (const part of await parts(page).all()) await expect(part).toBeInViewport();
   for (const pane of ["palette", "preview", "form"]) await click(button(page, `Hide the ${pane}`));
-  await expect.poll(() => edges(page.getByRole("group", { name: "Parts of the flow" }))).toEqual([0, 1440, 900, 900]);
+  await expect.poll(() => edges(page.getByLabel("Parts of the flow"))).toEqual([0, 1440, 900, 900]);
   await click(button(page, /^step route/));
   await expect(page.getByLabel("Rows for frost")).toBeVisible();
 });

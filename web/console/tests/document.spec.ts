@@ -208,3 +208,12 @@ test("a fault belongs to the innermost part, even on one line", () => {
     "sink 0 failover",
   ]);
 });
+
+test("the tests of a flow follow the names of its sources and sinks", () => {
+  let text = "flow: f\nsource: {kafka: a}\nsink: console\ntests:\n  - given: {kafka: a.jsonl}\n    expect: [{n: 1}]\n";
+  for (const role of ["source", "sink"]) text = wire(text, addEnd, role, kafka);
+  expect(parse(text).tests).toEqual([{ given: { source: "a.jsonl" }, expect: { sink: [{ n: 1 }] } }]);
+  text = wire(wire(text, renamePart, "source 0", "in"), renamePart, "sink 0", "out");
+  expect(parse(text).tests).toEqual([{ given: { in: "a.jsonl" }, expect: { out: [{ n: 1 }] } }]);
+  expect(parse(wire(text, remove, "sink 0")).tests).toEqual([{ given: { in: "a.jsonl" }, expect: {} }]);
+});

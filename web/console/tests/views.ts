@@ -72,7 +72,11 @@ export const views = [
   ["canvas-empty", "flows/new", shows("Drag a source")],
   ["canvas", "flows/file/flows%2Forders.yaml", presses(/^step select/, shows(/Rows after select.*North/s))],
   ["canvas-branches", "flows", openBranches],
-  ["canvas-source", "flows/job/orders", presses(/^source kafka/, shows("rejected record"))],
+  [
+    "canvas-source",
+    "flows/job/orders",
+    presses(/^source kafka/, presses(/^\d+ rejected$/, shows(/Rejected record.*"free"/s))),
+  ],
   ["canvas-yaml", "flows/file/flows%2Forders.yaml?yaml=on", shows(/written by the tills.*North/s)],
   ["deployments", "deployments", shows(/applied.*steps/s)],
   ["deployment", "deployments/shop/1", shows("Create job")],

@@ -230,7 +230,6 @@ function Drawing({
       <Content value={content}>
         <ReactFlow
           aria-label={label}
-          role="group"
           className={onConnect ? "editable" : undefined}
           nodes={boxes}
           edges={curves}

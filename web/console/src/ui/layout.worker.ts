@@ -52,7 +52,8 @@ function layOut(shape: Shape): Layout {
     layout.height = Math.max(layout.height, top + size.height);
     left += size.width + shape.distance;
   }
-  return layout;
+  // The keyboard visits the nodes in this order.
+  return { ...layout, positions: new Map(shape.nodes.map((id) => [id, layout.positions.get(id)!])) };
 }
 
 onmessage = ({ data, ports }: MessageEvent<Shape>) => ports[0]?.postMessage(layOut(data));

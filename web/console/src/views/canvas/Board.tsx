@@ -117,7 +117,7 @@ export function Board({
           {stage && <small>{plural(stage.rows.length, "row")}</small>}
         </span>
         <span className="node-foot">
-          <Name text={summaryOf(value, role) || (fault ? "not set up" : "")} />
+          <Name text={summaryOf(value, role)} />
           {fault ? (
             <Badge state="needs attention" tone="bad" />
           ) : (
@@ -156,7 +156,6 @@ export function Board({
           nodes={nodes}
           edges={edges}
           skeleton={edges.toReversed()} // the layout puts later branches to the left
-
           nodeSize={[216, 58]}
           distance={56}
           fill

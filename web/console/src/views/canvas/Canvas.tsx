@@ -11,6 +11,7 @@ import {
 } from "lucide-react";
 import { useMemo, useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
+import { useLineage } from "../../api/queries";
 import { needs } from "../../api/session";
 import { go, jobHref, setQuery, useRoute } from "../../route";
 import { Button, Segments } from "../../ui/Controls";
@@ -138,7 +139,8 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
   const complete = listOf(flow, "sink").length > 0;
   const namedFaults = faults?.flatMap((fault) => {
     const part = partWith(flow, fault);
-    return part || complete ? { ...fault, line: 0, message: (part ? `${titleOf(part)}: ` : "") + fault.message } : [];
+    const place = part && !fault.message.startsWith(`${titleOf(part)} `) ? `${titleOf(part)}: ` : "";
+    return part || complete ? { ...fault, line: 0, message: place + fault.message } : [];
   });
 
   const rejected = preview.data?.stages.flatMap((stage) => stage.rejected ?? [])[0];
@@ -149,13 +151,25 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
     </Notice>
   );
 
-  const saved = (job: string): void => {
+  const saved = (savedAs: string): void => {
     discard();
-    go(jobHref(job, { starting: project }));
+    go(jobHref(savedAs, { starting: project }));
   };
 
   const actions = (
     <>
+      {!asText &&
+        panes.map(([pane, icon]) => (
+          <Button
+            key={pane}
+            icon={icon}
+            kind="quiet"
+            label={`${hidden.includes(pane) ? "Show" : "Hide"} the ${pane}`}
+            onClick={() => show(pane, hidden.includes(pane))}
+          />
+        ))}
+      {!asText && <Button icon={Settings2} label="Settings of the flow" onClick={() => open()} />}
+      <Button icon={Download} label="Download the YAML file" onClick={() => download(source)} />
       <Button icon={Undo2} label="Undo" disabled={!undo} onClick={undo} />
       <Button icon={Redo2} label="Redo" disabled={!redo} onClick={redo} />
       <Segments
@@ -167,18 +181,6 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
         ]}
         onChange={(view) => setQuery({ yaml: view === "yaml" ? "on" : "" })}
       />
-      {!asText &&
-        panes.map(([pane, icon]) => (
-          <Button
-            key={pane}
-            icon={icon}
-            kind="quiet"
-            label={`${hidden.includes(pane) ? "Show" : "Hide"} the ${pane}`}
-            onClick={() => show(pane, hidden.includes(pane))}
-          />
-        ))}
-      <Button icon={Settings2} label="Settings of the flow" onClick={() => open()} />
-      <Button icon={Download} label="Download the YAML file" onClick={() => download(source)} />
       <ActionButton
         text="Run"
         icon={Play}
@@ -210,11 +212,15 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
       </ActionButton>
     </>
   );
-  const status = text !== opened.text && (
-    <button type="button" className="link" onClick={() => set(opened.text)}>
-      Discard changes
-    </button>
-  );
+  const job = useLineage().data?.jobs.find((other) => other.name === name);
+  const status =
+    text === opened.text ? (
+      job && <a href={jobHref(name)}>Job: {job.phase}</a>
+    ) : (
+      <button type="button" className="link" onClick={() => set(opened.text)}>
+        Discard changes
+      </button>
+    );
   return (
     <Page title={name} parent={["Flows", "#flows"]} status={status} actions={actions}>
       {flow.unreadable && <Notice tone="bad">The canvas cannot show this text. {flow.unreadable}</Notice>}
@@ -235,7 +241,13 @@ export function Canvas({ draft, opened, components, project }: Props): ReactNode
       ) : (
         <div className="studio">
           {(target || !hidden.includes("palette")) && (
-            <Palette components={components} target={target} onAdd={addPart} onCancel={() => mark(undefined)} />
+            <Palette
+              components={components}
+              hasSource={listOf(flow, "source").length > 0}
+              target={target}
+              onAdd={addPart}
+              onCancel={() => mark(undefined)}
+            />
           )}
           <Board
             flow={flow}

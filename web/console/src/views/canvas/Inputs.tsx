@@ -86,7 +86,7 @@ export function Entries({ label, path, entries, valueName, suggestions, change }
       remove: () => setFresh(undefined),
     });
   return (
-    <div className="entries">
+    <div className="entries" data-of={valueName}>
       {rows.map(({ name, value, setName, setValue, remove }, i) => (
         <div key={i} className="entry">
           <Draft

@@ -71,7 +71,7 @@ export function OptionField({ option, path, value, own }: Props): ReactNode {
             label={name}
             path={path}
             entries={entries}
-            valueName={typed ? "type" : type === "selection" ? "expression" : "value"}
+            valueName={typed ? "type" : ["select", "set"].includes(name) ? "expression" : "value"}
             suggestions={option.choices ?? suggestions}
             change={change}
           />

@@ -6,6 +6,7 @@ import { Button, Segments } from "../../ui/Controls";
 import { Empty } from "../../ui/States";
 import { Doc, matches, Name } from "../../ui/Text";
 import { titleOf, type Link, type Role } from "./flow";
+import { nifiProcessors } from "./nifi";
 
 export const roles: Role[] = ["source", "step", "sink"];
 export const icons = { source: ArrowRightFromLine, step: Cog, sink: ArrowRightToLine };
@@ -15,11 +16,13 @@ export const dragType = (role: Role): string => `application/x-weir-${role}`;
 
 type Entry = Schema["FlowComponent"] & { role: Role };
 
-/** Returns the entries that have all words: first in their names, then in their synonyms, descriptions and options. */
+const withoutExamples = (doc: string): string => doc.replace(/: [{"].*/, "");
+
+/** Returns the entries that have all words: first in their names, then in synonyms, descriptions, NiFi and options. */
 function search(entries: Entry[], words: string): Entry[] {
   const rank = ({ role, name, synonyms = [], doc, options = [] }: Entry): number => {
     const settings = options.flatMap((option) => [option.name, ...(option.choices ?? [])]);
-    const texts = [name, synonyms.join(" "), doc, settings.join(" ")];
+    const texts = [name, synonyms.join(" "), doc, nifiProcessors[`${role} ${name}`], settings.join(" ")];
     const depth = texts.findIndex((_, i) => matches(words, role, ...texts.slice(0, i + 1)));
     return depth < 0 || words.toLowerCase().split(/\s+/).includes(name) ? depth : depth + 0.5;
   };
@@ -28,13 +31,15 @@ function search(entries: Entry[], words: string): Entry[] {
 
 interface Props {
   components: Schema["FlowComponents"];
+  /** A flow that has a source is offered steps and sinks first. */
+  hasSource: boolean;
   /** The link on which a step is being inserted. Only the steps that fit there are offered. */
   target?: Link;
   onAdd: (role: Role, kind: string) => void;
   onCancel: () => void;
 }
 
-export function Palette({ components, target, onAdd, onCancel }: Props): ReactNode {
+export function Palette({ components, hasSource, target, onAdd, onCancel }: Props): ReactNode {
   const [words, setWords] = useState("");
   const [only, setOnly] = useState<Role | "">("");
   const input = useRef<HTMLInputElement>(null);
@@ -42,7 +47,8 @@ export function Palette({ components, target, onAdd, onCancel }: Props): ReactNo
   useEffect(() => {
     if (target) input.current?.focus();
   }, [target]);
-  const offered = roles
+  const order: Role[] = hasSource ? ["step", "sink", "source"] : roles;
+  const offered = order
     .flatMap((role) => components[`${role}s`].map((component) => ({ ...component, role })))
     .filter(({ role, shared_only }) =>
       target ? role === "step" && !(shared_only && target.slot?.sink) : !only || role === only,
@@ -76,7 +82,7 @@ export function Palette({ components, target, onAdd, onCancel }: Props): ReactNo
           onChange={setOnly}
         />
       )}
-      <div className="components" key={`${only} ${words} ${target?.to.id}`}>
+      <div className="components" key={`${hasSource} ${only} ${words} ${target?.to.id}`}>
         {found.map((entry, i) => {
           const { role, name, doc } = entry;
           const Icon = icons[role];
@@ -85,6 +91,7 @@ export function Palette({ components, target, onAdd, onCancel }: Props): ReactNo
               key={`${role} ${name}`}
               type="button"
               draggable
+              data-role={role}
               aria-label={`Add the ${role} ${name}`}
               aria-describedby={`${id}-${i}`}
               onClick={() => add(entry)}
@@ -94,13 +101,15 @@ export function Palette({ components, target, onAdd, onCancel }: Props): ReactNo
                 <Icon aria-hidden /> {name} <small>{role}</small>
               </span>
               <small id={`${id}-${i}`}>
-                <Doc text={sentence(doc)} />
+                <Doc text={sentence(withoutExamples(doc))} />
               </small>
             </button>
           );
         })}
         {found.length === 0 && (
-          <Empty title="No component matches">Try a system, a format or a task, such as Parquet or filter.</Empty>
+          <Empty title="No component matches">
+            Try a format, a task or a NiFi processor, such as Parquet, filter or PutFile.
+          </Empty>
         )}
       </div>
     </section>

@@ -1,10 +1,10 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 import { RefreshCw } from "lucide-react";
-import { useMemo, type ReactNode } from "react";
+import { useMemo, useState, type ReactNode } from "react";
 import { api, exactBody, type Schema } from "../../api/client";
 import { onDemand } from "../../api/queries";
 import { plural, sentence } from "../../format";
-import { Button } from "../../ui/Controls";
+import { Button, Segments } from "../../ui/Controls";
 import { Grid } from "../../ui/Grid";
 import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
@@ -61,9 +61,23 @@ export function Preview({ query, part }: { query: UseQueryResult<Previewed>; par
       ? `Rows that ${titleOf(part)} would get${part.owner ? " in a failover" : ""}`
       : `Rows after ${titleOf(part)}`;
   const note = stage?.note && sentence(stage.note);
+  const [chosen, choose] = useState<string>();
+  const shown = chosen ?? (data.rows.length > 0 ? "rows" : "rejected");
   const tools = (
     <>
-      <small>Nothing is written.</small>
+      {stage?.rejected ? (
+        <Segments
+          label="Records to show"
+          value={shown}
+          options={[
+            ["rows", plural(data.rows.length, "row")],
+            ["rejected", `${stage.rejected.length} rejected`],
+          ]}
+          onChange={choose}
+        />
+      ) : (
+        <small>Nothing is written.</small>
+      )}
       <Button
         icon={RefreshCw}
         label="Read new records"
@@ -77,6 +91,19 @@ export function Preview({ query, part }: { query: UseQueryResult<Previewed>; par
     <Card title={title} tools={tools} flush>
       {query.error ? (
         <Failure error={query.error} />
+      ) : stage?.rejected && shown === "rejected" ? (
+        <List
+          label="Rejected records"
+          rows={stage.rejected}
+          columns={[
+            {
+              title: "Rejected record",
+              kind: "text",
+              cell: ({ record }) => <code className="clamp">{record}</code>,
+            },
+            { title: "Reason", kind: "text", cell: ({ reason }) => reason },
+          ]}
+        />
       ) : data.rows.length > 0 ? (
         <>
           <Grid label="Preview" data={data} />
@@ -88,21 +115,6 @@ export function Preview({ query, part }: { query: UseQueryResult<Previewed>; par
         <Empty title="No rows reach this point">
           {note ?? (stage ? undefined : "Complete this part and those before it.")}
         </Empty>
-      )}
-      {stage?.rejected && (
-        <List
-          label="Rejected records"
-          first={3}
-          rows={stage.rejected}
-          columns={[
-            {
-              title: plural(stage.rejected.length, "rejected record"),
-              kind: "text",
-              cell: ({ record }) => <code className="clamp">{record}</code>,
-            },
-            { title: "Reason", kind: "text", cell: ({ reason }) => reason },
-          ]}
-        />
       )}
     </Card>
   );

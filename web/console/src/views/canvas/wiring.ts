@@ -1,5 +1,5 @@
-// Adds, moves and removes the parts of a flow, and keeps its route in step with its sinks. A function that returns a
-// string returns the new id of its part. One that throws says why a flow cannot have that shape.
+// Adds, moves and removes the parts of a flow, and keeps its route and tests in step. A function that returns a string
+// returns the new id of its part. One that throws says why a flow cannot have that shape.
 import {
   isAlias,
   isCollection,
@@ -70,12 +70,35 @@ function blank(flow: Flow, { name, type, needs_name }: Component): YAMLMap {
   return part;
 }
 
+/** Returns the paths at which the flow's tests have the rows of its sources, or of its sinks. */
+function testedAt(doc: Document, role: Role): Path[] {
+  const tests = nodeAt(doc, ["tests"]);
+  return (isSeq(tests) ? tests.items : [])
+    .map((_, i) => ["tests", i, role === "source" ? "given" : "expect"])
+    .filter((path) => nodeAt(doc, path));
+}
+
+/** Returns the paths of the entries that name a source or a sink, in the route and in tests. */
+function mentionsOf(doc: Document, flow: Flow, { role, name }: Part): Path[] {
+  if (role === "step" || name === undefined) return [];
+  const route = role === "sink" ? routeOf(flow) : undefined;
+  return [...(route ? [route.path] : []), ...testedAt(doc, role)]
+    .filter((path) => pairAt(nodeAt(doc, path), name))
+    .map((path) => [...path, name]);
+}
+
 /** Turns "sink:" into "sinks:". The part keeps its name, under which checkpoints have its state. */
 function pluralize(doc: Document, role: Role): void {
   const single = pairAt(doc.contents, role);
   if (!single) return;
   single.value = valueOf(single.value) === null ? new YAMLMap() : mapOf(role, single.value);
   rename(doc, [role], `${role}s`);
+  for (const path of testedAt(doc, role)) {
+    const rows = pairAt(nodeAt(doc, path.slice(0, -1)), String(path.at(-1)))!;
+    if (isAlias(rows.value) && isMap(rows.value.resolve(doc))) continue; // renamed at its anchor
+    if (!isMap(rows.value)) rows.value = mapOf(role, rows.value);
+    else if (rows.value.items[0]) rows.value.items[0].key = scalar(role); // it was the name of the connector
+  }
 }
 
 function removeIfEmpty(doc: Document, path: Path): void {
@@ -176,18 +199,16 @@ export function duplicate(doc: Document, flow: Flow, part: Part): string {
 }
 
 /** Renames a source or a sink. */
-export function renamePart(doc: Document, flow: Flow, { role, path, name = "" }: Part, to: string): void {
-  rename(doc, path, to);
-  const route = routeOf(flow);
-  if (role === "sink" && route?.conditions.has(name)) rename(doc, [...route.path, name], to);
+export function renamePart(doc: Document, flow: Flow, part: Part, to: string): void {
+  for (const path of [part.path, ...mentionsOf(doc, flow, part)]) rename(doc, path, to);
 }
 
 /** Removes a part. A regular sink takes its branch along, and a standby sink is replaced by its own failover. */
-export function remove(doc: Document, flow: Flow, { role, path, name, standby }: Part): void {
+export function remove(doc: Document, flow: Flow, part: Part): void {
+  const { path, standby } = part;
   put(doc, path, standby && (nodeAt(doc, [...path, "failover"]) as Node | undefined));
   if (path.length > 1) removeIfEmpty(doc, path.slice(0, -1));
-  const route = routeOf(flow);
-  if (role === "sink" && route && name) put(doc, [...route.path, name], undefined);
+  for (const mention of mentionsOf(doc, flow, part)) put(doc, mention, undefined);
 }
 
 /** Moves a step to a slot of the flow as it is before the move. */
