@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/danielgtaylor/huma/v2"
+	"github.com/danielgtaylor/huma/v2/validation"
 )
 
 var described = sync.OnceValue(func() *huma.OpenAPI { return describe(new(server).operations()) })
@@ -51,7 +53,10 @@ func faultsOfResponse(op *operation, status int, mediaType string, body []byte) 
 	}
 	var result huma.ValidateResult
 	huma.Validate(described().Components.Schemas, response.Content[mediaType].Schema, huma.NewPathBuffer(nil, 0), huma.ModeReadFromServer, v, &result)
-	return result.Errors
+	return slices.DeleteFunc(result.Errors, func(err error) bool { // huma wrongly refuses the base64 of no bytes
+		fault, ok := errors.AsType[*huma.ErrorDetail](err)
+		return ok && fault.Value == "" && fault.Message == validation.MsgExpectedBase64String
+	})
 }
 
 func checkResponse(t *testing.T, op *operation, w *httptest.ResponseRecorder) {
