@@ -58,6 +58,7 @@ type MessagesRequest struct {
 
 	Timestamp *int64        `json:"timestamp,omitempty" minimum:"0" doc:"Start at this time, in milliseconds since 1970."`
 	Search    string        `json:"search,omitempty" doc:"A text that the key, the value or a header has, in any case."`
+	Paged     bool          `json:"paged,omitempty" doc:"The newest messages of several partitions have a rest only with this."`
 	Rest      []OffsetRange `json:"rest,omitempty" doc:"That of the previous response. The other fields must not change."`
 }
 

@@ -97,6 +97,28 @@ func TestTopics(t *testing.T) {
 	}
 }
 
+// A request of a released client gets the latest times, even if they are not at the end of their partition.
+func TestNewestMessagesWithTimesOutOfOrder(t *testing.T) {
+	b, err := broker.Start(broker.Options{Topics: map[string]int32{"t": 2}})
+	noError(t, err)
+	defer b.Close()
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	noError(t, err)
+	defer cl.Close()
+	for partition, times := range [][]int64{{99, 9, 1}, {4, 5}} {
+		for _, at := range times {
+			rec := &kgo.Record{Topic: "t", Partition: int32(partition), Timestamp: time.UnixMilli(at)}
+			noError(t, cl.ProduceSync(t.Context(), rec).FirstErr())
+		}
+	}
+	c := newConsole(t, node.Options{Settings: map[string]string{"connections.kafka.eu.bootstrap.servers": b.Addr()}})
+	page, err := c.operator.Messages(t.Context(), "eu", "t", api.MessagesRequest{Limit: 2})
+	wantJSON(t, page, err, `{"messages":[{"partition":1,"offset":1,"timestamp":5,"key":null,"value":null},`+
+		`{"partition":0,"offset":1,"timestamp":9,"key":null,"value":null}]}`)
+	page, err = c.operator.Messages(t.Context(), "eu", "t", api.MessagesRequest{Limit: 2, Paged: true})
+	wantJSON(t, []any{len(page.Messages), len(page.Rest) > 0}, err, `[2,true]`)
+}
+
 func TestWriteMessage(t *testing.T) {
 	ctx := t.Context()
 	b, err := broker.Start(broker.Options{Topics: map[string]int32{"t": 3}})

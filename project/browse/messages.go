@@ -25,6 +25,10 @@ func (t *Topic) Messages(ctx context.Context, r api.MessagesRequest) (api.Messag
 	if err != nil {
 		return api.Messages{}, err
 	}
+	if len(spans) > 1 && !r.Paged && r.Timestamp == nil && r.Search == "" && len(r.Rest) == 0 {
+		all, err := newest(ctx, t.Read, spans, r.Limit)
+		return api.Messages{Messages: all}, err
+	}
 	return scan(ctx, t.Read, spans, r, searchBytes)
 }
 

@@ -19,13 +19,17 @@ import (
 func TestNewestMessagesHaveNoGap(t *testing.T) {
 	page, large := newMessagePage(map[int32]fetch.Span{0: {To: 5}, 1: {To: 5}}, 10, false), make([]byte, MaxPageBytes/2+1)
 	page.advance(5)
+	kept := tail{limit: 10}
 	for _, m := range []api.Message{
 		{Offset: 2, Value: large}, {Offset: 3, Value: large}, {Offset: 1}, {Partition: 1}, {Offset: 4},
 	} {
 		page.add(m)
+		kept.add(m)
 	}
-	if m := page.result().Messages; len(m) != 2 || m[0].Offset != 3 || m[1].Offset != 4 {
-		t.Errorf("%d messages are kept, from offset %d", len(m), m[0].Offset)
+	for _, m := range [][]api.Message{page.result().Messages, kept.messages} {
+		if len(m) != 2 || m[0].Offset != 3 || m[1].Offset != 4 {
+			t.Errorf("%d messages are kept, from offset %d", len(m), m[0].Offset)
+		}
 	}
 }
 
