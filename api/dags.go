@@ -43,6 +43,7 @@ type Task struct {
 	Name  string   `json:"task"`
 	After []string `json:"after,omitempty"`
 	Does  string   `json:"does"`
+	Rules []string `json:"rules,omitempty" doc:"Those of an expect task."`
 }
 
 // A Run is one run of a DAG.
@@ -113,7 +114,7 @@ type DAGCodeRequest struct {
 
 // DAGCode is one version of a DAG.
 type DAGCode struct {
-	Definition json.RawMessage `json:"definition" doc:"As it was submitted, but without its files."`
+	Definition json.RawMessage `json:"definition" doc:"As it was submitted, but without its files and its plain-text env values."`
 	Files      []DAGFile       `json:"files" nullable:"false" doc:"The file that defines it, and those that its tasks run."`
 	Notes      []string        `json:"notes,omitempty" doc:"Why files are missing."`
 }

@@ -165,7 +165,8 @@ func (a dagAPI) show(r *http.Request, p api.DAGParams) (v api.DAG, err error) {
 	err = a.look(name, func(s *book.State, d *book.DAG) error {
 		v = viewDAG(s, name, d)
 		for _, t := range s.Definitions[d.Definition].Tasks {
-			v.Tasks = append(v.Tasks, api.Task{Name: t.Name, After: t.After, Does: t.Does()})
+			_, rules := t.Rules()
+			v.Tasks = append(v.Tasks, api.Task{Name: t.Name, After: t.After, Does: t.Does(), Rules: rules})
 		}
 		v.Params = s.Definitions[d.Definition].Parameters
 		return nil
@@ -202,7 +203,7 @@ func (a dagAPI) code(r *http.Request, q api.DAGCodeRequest) (_ api.DAGCode, err 
 	if err != nil {
 		return api.DAGCode{}, err
 	}
-	return a.c.DAGFolders().Code(r.Context(), hash, def)
+	return a.c.DAGFolders().Code(r.Context(), caller(r), hash, def)
 }
 
 func (a dagAPI) submit(r *http.Request, d api.DAGDefinition) (empty, error) {

@@ -44,7 +44,7 @@ var (
 		"schedule":   location,
 		"parameters": setting,
 		"runs":       runFields.filter,
-		"tasks":      fields{"does": masked}.showing("task", "after").filter,
+		"tasks":      fields{"does": masked, "rules": masked}.showing("task", "after").filter,
 	}.showing("dag", "description", "next", "submitted_by", "submitted", "backfill", "grid")
 
 	taskRunFields = fields{
