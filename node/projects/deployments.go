@@ -16,12 +16,16 @@ import (
 
 const (
 	reportVersion = 1
+	// maxReportBytes and keptRevisions bound what the plans of a project take in the store.
+	maxReportBytes = 2 << 20
 	// silenceLimit is the time without a report after which an apply counts as interrupted.
 	silenceLimit = 3 * api.DeploymentHeartbeat
 )
 
+func reportFolder(project string) string { return "project-plans/" + project + "/" }
+
 func reportKey(project string, revision int64) string {
-	return fmt.Sprintf("project-plans/%s/%020d.json", project, revision)
+	return fmt.Sprintf("%s%020d.json", reportFolder(project), revision)
 }
 
 // Deployments keeps the plans and the progress that applies report. They are only shown: no decision depends on them.
@@ -40,6 +44,25 @@ type storedReport struct {
 	Version int                  `json:"version"`
 	At      time.Time            `json:"at"`
 	Report  api.DeploymentReport `json:"report"`
+}
+
+// encode leaves out the details of the datasets if the report is too large with them.
+func (r storedReport) encode() ([]byte, error) {
+	text, err := json.Marshal(r)
+	if err != nil || len(text) <= maxReportBytes {
+		return text, err
+	}
+	r.Report.Steps = slices.Clone(r.Report.Steps)
+	for i := range r.Report.Steps {
+		r.Report.Steps[i].Datasets = nil
+	}
+	r.Report.Warnings = append(slices.Clip(r.Report.Warnings), "the plan is too large to keep the changes of each dataset")
+	text, err = json.Marshal(r)
+	if len(text) > maxReportBytes {
+		return nil, api.Errorf(api.InvalidRequest, "the plan has more than %d MiB, so the cluster does not keep it",
+			maxReportBytes>>20)
+	}
+	return text, err
 }
 
 // A tally is what a list needs of a report.
@@ -98,11 +121,30 @@ func (d *Deployments) tallyOf(ctx context.Context, key string) (tally, error) {
 	return t.(tally), nil
 }
 
-func (d *Deployments) delete(ctx context.Context, project string, revision int64) error {
-	key := reportKey(project, revision)
+// prune deletes the reports up to a revision. It lists them, because an earlier release deletes only their records.
+func (d *Deployments) prune(ctx context.Context, project string, last int64) error {
+	if last < 1 {
+		return nil
+	}
+	objects := d.records.opts.Objects
+	for info, err := range objstore.All(ctx, objects, reportFolder(project), "") {
+		if err != nil {
+			return err
+		}
+		if info.Key > reportKey(project, last) {
+			break
+		}
+		d.forget(info.Key)
+		if err := objects.Delete(ctx, info.Key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *Deployments) forget(key string) {
 	d.tallies.Delete(key)
 	d.causes.Delete(key)
-	return d.records.opts.Objects.Delete(ctx, key)
 }
 
 func noDeployment(project string, revision int64) error {
@@ -149,7 +191,7 @@ func (d *Deployments) Report(
 		causes[i], report.Steps[i].Error = report.Steps[i].Error, ""
 	}
 	stored := storedReport{reportVersion, opts.Clock.Now().UTC(), report}
-	text, err := json.Marshal(stored)
+	text, err := stored.encode()
 	if err != nil {
 		return err
 	}

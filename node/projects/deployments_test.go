@@ -1,8 +1,11 @@
 package projects
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -96,11 +99,53 @@ func TestDeploymentReportsAreCheckedAndPruned(t *testing.T) {
 		}
 		s.Deployments.ForgetErrors()
 	}
+	if err := objects.Delete(ctx, keyOf("shop", 1)); err != nil { // as an earlier release prunes
+		t.Fatal(err)
+	}
 	for revision := int64(3); revision <= keptRevisions+1; revision++ {
 		putState(t, s, revision, api.Applied)
 		_, err := objstore.ReadAll(ctx, objects, reportKey("shop", 1))
 		if errors.Is(err, objstore.ErrNotFound) != (revision > keptRevisions) {
 			t.Fatalf("at revision %d, reading the first plan gives %v", revision, err)
 		}
+	}
+}
+
+func TestLargePlansAreCut(t *testing.T) {
+	s, ctx, long := leader(newMem()), t.Context(), strings.Repeat("x", maxReportBytes)
+	putState(t, s, 1, api.Applying)
+	r := reportOf(api.StepDone, false)
+	r.Steps[0].Datasets = []api.OutputChange{{Why: long}}
+	if err := s.Deployments.Report(ctx, "shop", 1, "ci", r); err != nil {
+		t.Fatal(err)
+	}
+	d, err := s.Deployments.Get(ctx, "shop", 1)
+	if err != nil || d.Done != 1 || d.Report.Steps[0].Datasets != nil || len(d.Report.Warnings) != 1 {
+		t.Errorf("got %.80v, %v; want the step without its datasets, and a warning", d.Report, err)
+	}
+	r.Warnings = []string{long}
+	if err := s.Deployments.Report(ctx, "shop", 1, "ci", r); !errors.Is(err, api.InvalidRequest) {
+		t.Errorf("a plan that cannot be cut gives %v", err)
+	}
+}
+
+// The file has every stored field of version 1. Never change it: users have such objects.
+func TestPlanVersion1IsFrozen(t *testing.T) {
+	objects, ctx := newMem(), t.Context()
+	s := leader(objects)
+	putState(t, s, 1, api.Applying)
+	text, err := os.ReadFile("testdata/plan-v1.json")
+	var want bytes.Buffer
+	const key = "project-plans/shop/00000000000000000001.json"
+	if err := errors.Join(err, json.Compact(&want, text), objstore.PutBytes(ctx, objects, key, text)); err != nil {
+		t.Fatal(err)
+	}
+	d, err := s.Deployments.Get(ctx, "shop", 1)
+	if err != nil || d.Steps != 4 || d.Done != 1 || d.Failed != 1 {
+		t.Fatalf("got %+v, %v", d, err)
+	}
+	got, err := storedReport{1, time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), *d.Report}.encode()
+	if err != nil || string(got) != want.String() {
+		t.Errorf("got %s, %v; want %s", got, err, &want)
 	}
 }

@@ -297,20 +297,20 @@ func (s *Store) write(ctx context.Context, p *api.Project) error {
 
 // prune deletes those of a project's revisions that its newest record has made too old.
 func (s *Store) prune(ctx context.Context, p *api.Project, revisions []int64) {
+	if err := s.Deployments.prune(ctx, p.Name, p.Revision-keptRevisions); err != nil {
+		s.opts.Log.Warn("old plans of a project stay until the next apply", "project", p.Name, "err", err)
+	}
 	for _, revision := range revisions {
 		if revision > p.Revision-keptRevisions {
 			return
 		}
 		key := keyOf(p.Name, revision)
-		err := s.Deployments.delete(ctx, p.Name, revision)
-		if err == nil {
-			err = s.opts.Objects.Delete(ctx, key)
-		}
-		if err != nil {
+		if err := s.opts.Objects.Delete(ctx, key); err != nil {
 			s.opts.Log.Warn("an old record of a project stays until the next apply", "key", key, "err", err)
 			return
 		}
 		s.revisions.Delete(key)
+		s.Deployments.forget(reportKey(p.Name, revision))
 	}
 }
 
