@@ -22,6 +22,7 @@ test("the cause of last night's failure of a job", async ({ page, click }) => {
     .getByRole("region", { name: "Problems" })
     .getByRole("article")
     .filter({ hasText: "Job refunds" });
+  await expect(page.locator(".reason code").first()).toHaveText(/^weir errors skip refunds .* --offset 1$/);
   await expect(problem).toContainText(/Stale because of it\s*gold.losses/);
   await click(problem.getByRole("link").first());
   const failure = page.getByRole("region", { name: /^Failure at/ }).first();

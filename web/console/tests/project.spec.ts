@@ -50,11 +50,15 @@ const row = (page: Page, list: string, name: RegExp): Locator => table(page, lis
 /** Checks that a view is accessible and fits a phone, and keeps its screenshots. */
 async function inspect(page: Page, name: string): Promise<void> {
   const [size, folder] = [page.viewportSize(), process.env.WEIR_SCREENSHOTS ?? "test-results/screenshots"];
-  await page.screenshot({ path: `${folder}/${name}.png` });
-  expect.soft(await seriousFindings(page)).toEqual([]);
+  for (const colorScheme of ["dark", "light"] as const) {
+    await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
+    await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
+    await page.screenshot({ path: `${folder}/${name}-${colorScheme}.png` });
+    expect.soft(await seriousFindings(page), colorScheme).toEqual([]);
+  }
   await page.setViewportSize({ width: 390, height: 844 });
   await expect.poll(() => overflow(page)).toBe(0);
-  await page.screenshot({ path: `${folder}/${name}-phone.png` });
+  await page.screenshot({ path: `${folder}/${name}-phone.png`, fullPage: true });
   await page.setViewportSize(size);
 }
 
@@ -211,7 +215,7 @@ test("a deployment appears with its plan, and the commit follows @long", async (
   await row(page, "Deployments of mall", new RegExp(head(mall)))
     .getByRole("link")
     .click();
-  await expect(page.getByRole("listitem", { name: "rebuild job gold" })).toContainText(/^done.*adds highest/s);
+  await expect(page.getByRole("listitem", { name: "rebuild job gold" })).toContainText(/^done.*adds the column highest/s);
   await inspect(page, "deployment");
   await page.goBack();
   await first.getByRole("link").click();

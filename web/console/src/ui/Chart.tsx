@@ -20,12 +20,14 @@ interface Props {
   /** The top of the y axis, unless a value is higher. */
   atLeast?: number;
   height?: number;
+  /** Leaves room for so many bars, so that a few do not fill the chart. */
+  leastBars?: number;
 }
 
 const seriesColors = 5;
 
 function optionsOf(latest: () => Props, element: HTMLElement): uPlot.Options {
-  const { x, xLabel, time = false, series, format, atLeast = 0, height = 170 } = latest();
+  const { x, xLabel, time = false, series, format, atLeast = 0, height = 170, leastBars = 0 } = latest();
   const style = getComputedStyle(element);
   const color = (name: string): string => style.getPropertyValue(name).trim();
   const bars = typeof x[0] === "string";
@@ -49,7 +51,7 @@ function optionsOf(latest: () => Props, element: HTMLElement): uPlot.Options {
     height,
     cursor: { y: false, sync: time ? { key: "time" } : undefined, points: { show: !bars } },
     scales: {
-      x: { time, range: bars ? (plot) => [-0.5, plot.data[0].length - 0.5] : undefined },
+      x: { time, range: bars ? (plot) => [-0.5, Math.max(plot.data[0].length, leastBars) - 0.5] : undefined },
       y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max((high ?? 0) * 1.05, atLeast) || 1] },
     },
     axes: [

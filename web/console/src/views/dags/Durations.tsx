@@ -1,7 +1,7 @@
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { api, body, type Schema } from "../../api/client";
-import { duration, plural } from "../../format";
+import { duration } from "../../format";
 import { dagHref, hrefWith, useRoute } from "../../route";
 import { Meter } from "../../ui/Badge";
 import { Chart } from "../../ui/Chart";
@@ -51,11 +51,11 @@ function Figures({ dag, runs }: { dag: string; runs: Schema["Run"][] }): ReactNo
           xLabel="Run"
           x={shown.samples.map(({ run }) => run.run.replace("T", " "))}
           series={[{ label: "Duration", values: shown.samples.map(({ seconds }) => seconds) }]}
-          format={duration}
+          format={duration} leastBars={10}
         />
       </Card>
       <Card
-        title={`The last ${plural(runs.length, "run")}`}
+        title={runs.length === 1 ? "The last run" : `The last ${runs.length} runs`}
         tools={<small>A task counts with its last try.</small>}
         flush
       >

@@ -77,7 +77,7 @@ function OfDag({ dag, tasks }: { dag: string; tasks: string[] }): ReactNode {
         task,
         runs: runs.toReversed(),
         last: runs.find(({ phase }) => phase === "success" || phase === "failed"),
-        rules: all?.find((t) => t.task === task)?.does.replace(/^weir task expect \S+ |( --[\w-]+=\S+)+$/g, ""),
+        rules: all?.find((t) => t.task === task)?.rules,
         cause: problems?.find(({ kind, id }) => kind === "check_failed" && id.endsWith(`/${dag}/${task}`))?.cause,
       };
     });
@@ -90,13 +90,13 @@ function OfDag({ dag, tasks }: { dag: string; tasks: string[] }): ReactNode {
             rows={rowsOf(found)}
             columns={[
               { title: "Task", cell: ({ task, last }) => <Name text={task} to={dagHref(dag, last?.run, { task })} /> },
-              { title: "Rules", kind: "text", cell: ({ rules }) => <code>{rules}</code> },
+              { title: "Rules", kind: "text", cell: ({ rules }) => rules?.map((rule, i) => <div key={i}><code>{rule}</code></div>) },
               {
                 title: "Result",
                 kind: "text",
                 cell: ({ last, cause }) => (
                   <>
-                    <Badge state={last?.phase ?? "not run"} /> {cause}
+                    <Badge state={last?.phase ?? "not run"} /> {cause?.replace(/^exit code \d+: (weir: )?(table \S+: )?/, "")}
                   </>
                 ),
               },

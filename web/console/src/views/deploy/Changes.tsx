@@ -12,7 +12,7 @@ function columnChanges({ before, after }: Change): string[] {
   const now = after.columns ?? [];
   const changed = now.flatMap(({ name, type, from }) => {
     const was = old.find((column) => column.name === from);
-    if (!was) return [`adds ${name} ${type}`];
+    if (!was) return [`adds the column ${name} (${type})`];
     const renamed = was.name === name ? [] : [`renames ${was.name} to ${name}`];
     return was.type === type ? renamed : [...renamed, `changes ${name} from ${was.type} to ${type}`];
   });

@@ -41,6 +41,7 @@ interface Props {
 }
 
 const troubles = ["stale", "broken"];
+const names = new Intl.Collator("en", { numeric: true });
 
 export function LineageGraph({ lineage, datasets, current, expanded }: Props): ReactNode {
   const byId = new Map(datasets.map((d) => [d.id, d]));
@@ -60,7 +61,7 @@ export function LineageGraph({ lineage, datasets, current, expanded }: Props): R
     });
   const urgency = (d: Dataset): number => (d.id === current ? troubles.length : troubles.indexOf(d.state));
   const nodes = datasets
-    .toSorted((a, b) => urgency(b) - urgency(a))
+    .toSorted((a, b) => urgency(b) - urgency(a) || names.compare(a.id, b.id))
     .map((d) => ({
       id: d.id,
       layer: layerOf(d, read.has(d.id)),

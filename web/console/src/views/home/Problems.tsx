@@ -1,12 +1,13 @@
 import { useState, type ReactNode } from "react";
 import type { Schema } from "../../api/client";
-import { count, sentence, withoutPlace } from "../../format";
+import { count, sentence } from "../../format";
 import { dagHref, datasetHref, href, jobHref } from "../../route";
 import { Badge } from "../../ui/Badge";
 import { Button } from "../../ui/Controls";
 import { List } from "../../ui/List";
 import { Card } from "../../ui/Page";
 import { Name, When } from "../../ui/Text";
+import { Reason } from "../job/Reason";
 
 type Lineage = Schema["Lineage"];
 
@@ -47,20 +48,16 @@ export function Problems({ lineage: { problems, datasets, at } }: { lineage: Lin
               <strong className="name">
                 <Name text={sentence(problem.summary)} to={pageOf(problem)} />
               </strong>
-              {problem.since && (
-                <small>
-                  began <When time={problem.since} now={at} />
-                </small>
-              )}
-            </div>
-            {problem.cause && <p className="cause">{withoutPlace(problem.cause)}</p>}
-            <div className="row between">
-              <span className="row">
-                <Affected label="Broken" datasets={affected.filter((d) => d.state === "broken")} />
-                <Affected label="Stale because of it" datasets={affected.filter((d) => d.state === "stale")} />
-              </span>
-              <code className="name">{problem.help}</code>
-            </div>
+<span className="row">
+<code className="name muted">{problem.help}</code>
+{problem.since && (<small>began <When time={problem.since} now={at} /></small>)}
+</span>
+</div>
+{problem.cause && <Reason text={problem.cause} />}
+{affected.length > 0 && (<div className="row">
+<Affected label="Broken" datasets={affected.filter((d) => d.state === "broken")} />
+<Affected label="Stale because of it" datasets={affected.filter((d) => d.state === "stale")} />
+</div>)}
           </article>
         );
       })}

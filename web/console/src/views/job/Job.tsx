@@ -3,7 +3,7 @@ import { lazy, type ReactNode } from "react";
 import { api, body, hasCode, ofJob } from "../../api/client";
 import { useJob } from "../../api/queries";
 import { needs, useCan } from "../../api/session";
-import { sentence, withoutPlace } from "../../format";
+import { sentence } from "../../format";
 import { jobHref, lettersHref, useRoute } from "../../route";
 import { Badge } from "../../ui/Badge";
 import { Page, Tabs } from "../../ui/Page";
@@ -13,6 +13,7 @@ import { Checkpoints } from "./Checkpoints";
 import { Failures } from "./Failures";
 import { FlameGraph } from "./FlameGraph";
 import { JobLog } from "./JobLog";
+import { Reason } from "./Reason";
 import { SkipButton } from "./Skip";
 import { Starting } from "./Starting";
 import { State } from "./State";
@@ -54,7 +55,7 @@ export default function Job({ name }: { name: string }): ReactNode {
             <>
               {(job.phase === "failed" || job.phase === "restarting") && job.reason && (
                 <Notice tone="bad" action={<a href={jobHref(name, { tab: "failures" })}>Details</a>}>
-                  <span className="clamp">{withoutPlace(job.reason)}</span>
+                  <Reason text={job.reason} />
                 </Notice>
               )}
               {steps?.trouble && <Notice tone="warn">{sentence(steps.trouble)}</Notice>}
