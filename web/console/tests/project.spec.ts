@@ -215,7 +215,9 @@ test("a deployment appears with its plan, and the commit follows @long", async (
   await row(page, "Deployments of mall", new RegExp(head(mall)))
     .getByRole("link")
     .click();
-  await expect(page.getByRole("listitem", { name: "rebuild job gold" })).toContainText(/^done.*adds the column highest/s);
+  await expect(page.getByRole("listitem", { name: "rebuild job gold" })).toContainText(
+    /^done.*adds the column highest/s,
+  );
   await inspect(page, "deployment");
   await page.goBack();
   await first.getByRole("link").click();

@@ -56,7 +56,10 @@ function RunDetails({ run }: { run: Schema["Run"] }): ReactNode {
           ["State", <Badge state={run.queued ? "queued" : run.phase} tone={toneOfTask(run.phase)} />],
           ["Kind", run.kind],
           ["Day", run.day],
-          run.interval_start !== run.interval_end && ["Data interval, in your time zone", `${dateTime(run.interval_start)} to ${dateTime(run.interval_end)}`],
+          run.interval_start !== run.interval_end && [
+            "Data interval, in your time zone",
+            `${dateTime(run.interval_start)} to ${dateTime(run.interval_end)}`,
+          ],
           ["Started", dateTime(run.began)],
           run.ended !== undefined && ["Duration", duration(secondsOf(run))],
           parameters.length > 0 && ["Parameters", <Name text={parameters.join(", ")} />],

@@ -51,7 +51,8 @@ function Figures({ dag, runs }: { dag: string; runs: Schema["Run"][] }): ReactNo
           xLabel="Run"
           x={shown.samples.map(({ run }) => run.run.replace("T", " "))}
           series={[{ label: "Duration", values: shown.samples.map(({ seconds }) => seconds) }]}
-          format={duration} leastBars={10}
+          format={duration}
+          leastBars={10}
         />
       </Card>
       <Card

@@ -90,13 +90,23 @@ function OfDag({ dag, tasks }: { dag: string; tasks: string[] }): ReactNode {
             rows={rowsOf(found)}
             columns={[
               { title: "Task", cell: ({ task, last }) => <Name text={task} to={dagHref(dag, last?.run, { task })} /> },
-              { title: "Rules", kind: "text", cell: ({ rules }) => rules?.map((rule, i) => <div key={i}><code>{rule}</code></div>) },
+              {
+                title: "Rules",
+                kind: "text",
+                cell: ({ rules }) =>
+                  rules?.map((rule, i) => (
+                    <div key={i}>
+                      <code>{rule}</code>
+                    </div>
+                  )),
+              },
               {
                 title: "Result",
                 kind: "text",
                 cell: ({ last, cause }) => (
                   <>
-                    <Badge state={last?.phase ?? "not run"} /> {cause?.replace(/^exit code \d+: (weir: )?(table \S+: )?/, "")}
+                    <Badge state={last?.phase ?? "not run"} />{" "}
+                    {cause?.replace(/^exit code \d+: (weir: )?(table \S+: )?/, "")}
                   </>
                 ),
               },
@@ -136,7 +146,7 @@ export function Checks({ table: { properties = {} }, dataset }: TableProps): Rea
         return (
           <>
             {dags}
-            {job && <OfJob name={job} table={dataset!.id} />}
+            {job && <OfJob name={job} table={dataset.id} />}
             {constraints.length > 0 && (
               <Card title="Constraints" tools={<small>Every write must meet them</small>} flush>
                 <List

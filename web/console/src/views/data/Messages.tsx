@@ -37,7 +37,8 @@ function Results({ path, request }: { path: TopicPath; request: Schema["Messages
   const [wanted, setWanted] = useState(pageSize);
   const { data, error, isFetching, hasNextPage, fetchNextPage } = useInfiniteQuery({
     queryKey: ["messages", path, request],
-    queryFn: ({ pageParam: rest, signal }) => readMessages(path, { ...request, rest, paged: true, limit: pageSize }, signal),
+    queryFn: ({ pageParam: rest, signal }) =>
+      readMessages(path, { ...request, rest, paged: true, limit: pageSize }, signal),
     initialPageParam: undefined as Schema["Messages"]["rest"],
     getNextPageParam: (page) => page.rest,
     ...onDemand,

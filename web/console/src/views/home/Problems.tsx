@@ -48,16 +48,22 @@ export function Problems({ lineage: { problems, datasets, at } }: { lineage: Lin
               <strong className="name">
                 <Name text={sentence(problem.summary)} to={pageOf(problem)} />
               </strong>
-<span className="row">
-<code className="name muted">{problem.help}</code>
-{problem.since && (<small>began <When time={problem.since} now={at} /></small>)}
-</span>
-</div>
-{problem.cause && <Reason text={problem.cause} />}
-{affected.length > 0 && (<div className="row">
-<Affected label="Broken" datasets={affected.filter((d) => d.state === "broken")} />
-<Affected label="Stale because of it" datasets={affected.filter((d) => d.state === "stale")} />
-</div>)}
+              <span className="row">
+                <code className="name muted">{problem.help}</code>
+                {problem.since && (
+                  <small>
+                    began <When time={problem.since} now={at} />
+                  </small>
+                )}
+              </span>
+            </div>
+            {problem.cause && <Reason text={problem.cause} />}
+            {affected.length > 0 && (
+              <div className="row">
+                <Affected label="Broken" datasets={affected.filter((d) => d.state === "broken")} />
+                <Affected label="Stale because of it" datasets={affected.filter((d) => d.state === "stale")} />
+              </div>
+            )}
           </article>
         );
       })}
