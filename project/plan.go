@@ -66,8 +66,7 @@ type Step struct {
 	table *api.TableDefinition // of a table that is not altered together with the declared ones
 	waits []api.Wait           // the changes of tables that the job cannot follow before this step
 
-	losesHistory bool          // the rewrite of its table does
-	losesDeletes []api.Dataset // the targets of the INSERTs that move to its job and delete keys
+	losesHistory bool // the rewrite of its table does
 	indexes      *api.IndexChanges
 }
 

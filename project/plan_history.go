@@ -68,7 +68,7 @@ func (p *Plan) namesOfDatasets() map[string][]api.Dataset {
 // scratch, only the cluster knows.
 func (s *Step) mayLose(d api.Dataset) bool {
 	switch {
-	case s.rebuild != nil && slices.Contains(s.rebuild.Tables, d.String()), slices.Contains(s.losesDeletes, d):
+	case s.rebuild != nil && slices.Contains(s.rebuild.Tables, d.String()):
 		return true
 	case s.job == nil:
 		return s.Name == d.String() && (s.losesHistory || s.Refused != "")

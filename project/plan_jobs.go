@@ -44,7 +44,6 @@ func (p *Plan) planJobs(ctx context.Context) error {
 		p.describeRename(s)
 		p.guardSwitchedInputs(s)
 		p.guardSharedTables(s)
-		p.guardMovedInserts(s)
 		if s.Action != "" {
 			p.noteOutputs(p.add(s))
 		}

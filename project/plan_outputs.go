@@ -1,7 +1,6 @@
 package project
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/project/jobfile"
-	"github.com/weirstream/weir/project/lineage"
 )
 
 // isKept reports whether an output is a table or a topic that keeps the results of its job.
@@ -56,51 +54,6 @@ func (p *Plan) takeOutputs(s *Step) {
 				"the cluster or, if the file was renamed, add SET 'pipeline.name' = '%[2]s'", o.Dataset, other)
 		}
 	}
-}
-
-// guardMovedInserts refuses to move an INSERT that deletes keys, unless the consent names its table. The new job starts
-// with the rows that its inputs have by then, so it never deletes a key that has gone since the old job stopped.
-func (p *Plan) guardMovedInserts(s *Step) {
-	if !s.submit || p.older { // an older cluster does not know that consent
-		return
-	}
-	for _, o := range s.job.Outputs {
-		other := p.formerWriter(s, o)
-		if other == "" {
-			continue
-		}
-		table := s.job.deletingInsert(o.Dataset)
-		if table == "" {
-			continue
-		}
-		s.losesDeletes = append(s.losesDeletes, o.Dataset)
-		if !p.mayLoseHistory(lineage.Table(table)) && !p.mayLoseHistory(o.Dataset) {
-			s.Refused = cmp.Or(s.Refused, fmt.Sprintf("only the job %s knows the keys that it has written to %s, so those "+
-				"that are deleted during the move would stay for good: leave the INSERT in that job, declare a renamed job "+
-				"under renamed in weir.yaml, write to a new target, or accept stale keys with --lose-history %s",
-				other, o.Dataset, table))
-		}
-	}
-}
-
-// deletingInsert returns the name of an INSERT of the job that may delete keys from a dataset, or "".
-func (j *Job) deletingInsert(d api.Dataset) string {
-	if job := sqlOf(j); job != nil {
-		for _, table := range job.DeletingInserts() {
-			if j.datasetOf(api.OutputChange{Name: table}) == d {
-				return table
-			}
-		}
-	}
-	return ""
-}
-
-// staleKeys ends the consent for an output whose state is gone already. It is empty if the job deletes no keys there.
-func (j *Job) staleKeys(d api.Dataset) string {
-	if j.deletingInsert(d) == "" {
-		return ""
-	}
-	return "; keys that were deleted in the meantime stay, unless you empty it first"
 }
 
 func (p *Plan) stillWrites(name string, d api.Dataset) bool {
@@ -152,7 +105,7 @@ func (p *Plan) resumeInserts(s *Step) {
 			continue
 		}
 		if d := s.job.datasetOf(c); p.before.Writers[d.String()] == s.Name && p.owned[key{s.Kind, s.Name}].Digest != "" {
-			loss := fmt.Sprintf("%s keeps the rows of an earlier INSERT, and may get them again%s", d, s.job.staleKeys(d))
+			loss := fmt.Sprintf("%s keeps the rows of an earlier INSERT, and may get them again", d)
 			s.Loses, s.Datasets[i].Loses = append(s.Loses, loss), append(c.Loses, loss)
 		}
 	}

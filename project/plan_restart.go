@@ -24,7 +24,7 @@ func (p *Plan) startFresh(s *Step, why string) {
 		if c := &s.Datasets[i]; c.Way == api.WayRebuild && c.View {
 			c.ReplacesRows = true
 		} else if c.Way == api.WayRebuild {
-			c.Loses = []string{c.Name + " keeps its rows, and gets them again" + s.job.staleKeys(lineage.Parse(c.Name))}
+			c.Loses = []string{c.Name + " keeps its rows, and gets them again"}
 			s.Loses = append(s.Loses, c.Loses...)
 		}
 	}

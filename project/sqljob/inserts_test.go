@@ -73,26 +73,3 @@ func TestPhasesOfAKeyedInsert(t *testing.T) {
 		})
 	}
 }
-
-func TestDeletingInserts(t *testing.T) {
-	const (
-		insert = "CREATE TABLE o (a BIGINT, b BIGINT, PRIMARY KEY (a) NOT ENFORCED) WITH ('connector' = 'upsert-kafka', " +
-			"'topic' = 'o', 'key.format' = 'json', 'value.format' = 'json'); INSERT INTO o SELECT "
-		newest = " FROM (SELECT *, row_number() OVER (PARTITION BY k ORDER BY ts DESC) AS n FROM e) WHERE n = 1"
-	)
-	for want, queries := range map[string][]string{
-		"": {"k, x FROM e", "k + 1, sum(x) FROM e GROUP BY k", "k, x" + newest, "k, z FROM e LEFT JOIN u ON k = id"},
-		"o": {
-			"id, z FROM u", "z, count(*) FROM u GROUP BY z", "sum(x), k FROM e GROUP BY k", "x, k" + newest,
-			"k, sum(x) FROM e GROUP BY k HAVING sum(x) < 9", "k, z FROM e JOIN u ON k = id",
-			"z, k FROM e LEFT JOIN u ON k = id",
-		},
-	} {
-		for _, query := range queries {
-			job := compile(t, strings.ReplaceAll(continuedTables, "@t", "INT")+insert+query)
-			if got := strings.Join(job.DeletingInserts(), " "); got != want {
-				t.Errorf("%s deletes from %q, want %q", query, got, want)
-			}
-		}
-	}
-}

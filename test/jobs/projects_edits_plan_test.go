@@ -106,7 +106,7 @@ func (r planReview) check() error {
 			return fmt.Errorf("%w: %s", errNoConsent, d.name)
 		}
 		if was == nil || was.job != d.job || r.before.readsTopic(was) != r.after.readsTopic(d) { // it has no state here
-			if isNamed && !r.expired && !isMovedSink(was, d) {
+			if isNamed && !r.expired {
 				return fmt.Errorf("%w: %s loses history, though the topic has all records", errNeedlessHarm, d.name)
 			}
 			mayLose = mayLose || was != nil || isNamed
@@ -141,10 +141,6 @@ func (r planReview) check() error {
 		return fmt.Errorf("%w: it asks for consent to %q", errNeedlessHarm, losses)
 	}
 	return nil
-}
-
-func isMovedSink(was, d *dataset) bool {
-	return d.kind == sinkDataset && was != nil && was.job != d.job
 }
 
 // allowedWays returns those that an output may take if it stays in its job.

@@ -48,9 +48,6 @@ type editWorld struct {
 	minuteAt  int      // the first record of the open window
 	took      time.Duration
 
-	moved     []*dataset // the sinks that this edit has moved with --lose-history
-	staleRows []string   // what such moves have left behind, each after the name of its sink
-
 	counts map[string]int
 	story  strings.Builder
 }
@@ -245,9 +242,6 @@ func (w *editWorld) play(e edit) {
 			w.t.Errorf("edit %d: %v", number, err)
 		}
 		rig.Check(w.t, w.accept(e.draft, plan, first, w.shops))
-		w.moved = e.draft.where(func(d *dataset) bool {
-			return isMovedSink(w.applied.dataset(d.id), d) && slices.Contains(named, d.name)
-		})
 		w.applied = e.draft
 		w.checkReplaced()
 	} else if e.kind != "fail-now" || !strings.Contains(err.Error(), "has no result") {
@@ -260,7 +254,6 @@ func (w *editWorld) play(e edit) {
 	w.changeShop()
 	w.endMinute(number, 2)
 	w.settle()
-	w.moved = nil
 	w.count(e, plan, named)
 	if err == nil && (number == editsPerHistory || w.r.IntN(8) == 0) {
 		if again := w.dryRun(w.command(e)).plan; len(again.Steps) > 0 {
@@ -425,7 +418,7 @@ func (w *editWorld) compareDataset(d *dataset) (err error) {
 		if i < 0 {
 			return fmt.Errorf("%s has lost a key that no job wrote", d.name)
 		}
-		got = w.withoutStaleRows(d, slices.Delete(got, i, i+1))
+		got = slices.Delete(got, i, i+1)
 	case r.table == nil:
 		return fmt.Errorf("the table %s does not exist", d.name)
 	default:
@@ -448,22 +441,6 @@ func (w *editWorld) compareDataset(d *dataset) (err error) {
 	}
 	slices.Sort(got)
 	return compareRows(d, got, want)
-}
-
-// withoutStaleRows leaves out the surplus rows of a sink that the consent to its move has accepted.
-func (w *editWorld) withoutStaleRows(d *dataset, got []string) []string {
-	moved := slices.Contains(w.moved, d)
-	if moved {
-		w.staleRows = slices.DeleteFunc(w.staleRows, func(row string) bool { return strings.HasPrefix(row, d.name+" ") })
-	}
-	want := w.rows(w.query(w.applied, d, w.promises[d.id][0], true))
-	return slices.DeleteFunc(got, func(row string) bool {
-		surplus := !slices.Contains(want, row)
-		if surplus && moved {
-			w.staleRows = append(w.staleRows, d.name+" "+row)
-		}
-		return surplus && slices.Contains(w.staleRows, d.name+" "+row)
-	})
 }
 
 func (w *editWorld) count(e edit, plan *editPlan, named []string) {

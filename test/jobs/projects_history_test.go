@@ -276,36 +276,6 @@ func TestViewsMoveBetweenJobs(t *testing.T) {
 	p.applies("")
 }
 
-func TestAnInsertThatDeletesMovesOnlyIfNamed(t *testing.T) {
-	testenv.Part(t, "projects")
-	p := newNumbersProject(t)
-	const insert = `CREATE TABLE o (v BIGINT, PRIMARY KEY (v) NOT ENFORCED) WITH ('connector' = 'delta', 'table' = 's.once');
-INSERT INTO o SELECT v FROM n GROUP BY v HAVING count(*) = 1;`
-	p.Write("a.sql", numbersTable+sumView+insert)
-	p.prod("apply")
-	p.send(`{"v": 1}`, `{"v": 2}`, `{"v": 4}`)
-	p.sums("7", "once")
-
-	p.rename("a.sql", "renamed.sql")
-	p.applies("rename a")
-	p.Edit("renamed.sql", insert, "")
-	p.Write("b.sql", numbersTable+maxView+insert)
-	p.Refuses("accept stale keys with --lose-history o", "apply", "--yes", "--env", "prod")
-	p.send(`{"v": 1}`)
-	p.sums("6", "once")
-
-	p.prod("apply", "--yes", "--lose-history", "s.once")
-	p.send(`{"v": 8}`)
-	p.sums("14", "once")
-	p.send(`{"v": 2}`)
-	p.sums("12", "once")
-
-	p.Edit("b.sql", insert, "")
-	p.prod("apply", "--yes")
-	p.Write("b.sql", numbersTable+maxView+insert)
-	shows(t, p.prod("apply", "--dry-run"), "deleted in the meantime stay")
-}
-
 func TestSkippedRecordStaysSkipped(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newNumbersProject(t)
