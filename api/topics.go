@@ -56,10 +56,11 @@ type MessagesRequest struct {
 	Offset    *int64 `json:"offset,omitempty" minimum:"0" doc:"Where to start, which requires a partition. The default is the newest messages."`
 	Limit     int    `json:"limit,omitempty" minimum:"0" maximum:"1000" doc:"The default is 100."`
 
-	Timestamp *int64        `json:"timestamp,omitempty" minimum:"0" doc:"Start at this time, in milliseconds since 1970."`
-	Search    string        `json:"search,omitempty" doc:"A text that the key, the value or a header has, in any case."`
-	Paged     bool          `json:"paged,omitempty" doc:"The newest messages of several partitions have a rest only with this."`
-	Rest      []OffsetRange `json:"rest,omitempty" doc:"That of the previous response. The other fields must not change."`
+	Timestamp *int64 `json:"timestamp,omitempty" minimum:"0" doc:"Start at this time, in milliseconds since 1970."`
+	Search    string `json:"search,omitempty" doc:"A text that the key, the value or a header has, in any case."`
+	Paged     bool   `json:"paged,omitempty" doc:"The newest messages of several partitions have a rest only with this."`
+	// It is a pointer so that requests stay comparable.
+	Rest *[]OffsetRange `json:"rest,omitempty" doc:"That of the previous response. The other fields must not change."`
 }
 
 // An OffsetRange is a part of a partition.

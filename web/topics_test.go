@@ -63,7 +63,7 @@ func TestTopics(t *testing.T) {
 		{`["y"]`, api.MessagesRequest{Partition: new(int32), Limit: 1}},
 		{`["x"]`, api.MessagesRequest{Partition: new(int32(1)), Offset: new(int64)}},
 		{`[]`, api.MessagesRequest{Partition: new(int32), Offset: new(int64(2))}},
-		{`["y"]`, api.MessagesRequest{Partition: new(int32), Offset: new(int64), Rest: first.Rest}},
+		{`["y"]`, api.MessagesRequest{Partition: new(int32), Offset: new(int64), Rest: &first.Rest}},
 		{`["x" "y"]`, api.MessagesRequest{Timestamp: new(int64(3000))}},
 		{`["y"]`, api.MessagesRequest{Timestamp: new(int64(3001))}},
 		{`[]`, api.MessagesRequest{Timestamp: new(int64(99_000))}},

@@ -25,7 +25,7 @@ func (t *Topic) Messages(ctx context.Context, r api.MessagesRequest) (api.Messag
 	if err != nil {
 		return api.Messages{}, err
 	}
-	if len(spans) > 1 && !r.Paged && r.Timestamp == nil && r.Search == "" && len(r.Rest) == 0 {
+	if len(spans) > 1 && !r.Paged && r.Timestamp == nil && r.Search == "" && r.Rest == nil {
 		all, err := newest(ctx, t.Read, spans, r.Limit)
 		return api.Messages{Messages: all}, err
 	}
@@ -45,7 +45,7 @@ func (t *Topic) selectSpans(ctx context.Context, r api.MessagesRequest) (map[int
 		}
 	}
 	rest := map[int32]api.OffsetRange{}
-	for _, part := range r.Rest {
+	for _, part := range *cmp.Or(r.Rest, &[]api.OffsetRange{}) {
 		if err := t.checkPartition(&part.Partition); err != nil {
 			return nil, err
 		}
