@@ -38,7 +38,7 @@ type authoring struct {
 }
 
 func (s *server) authoringOperations() []operation {
-	slow := []api.Code{api.Timeout}
+	slow := []api.Code{api.NotFound, api.Timeout}
 	return []operation{
 		{name: "FlowComponents", route: "GET /flow-components", role: token.Viewer, viewer: everything, handler: plain(flowComponents),
 			summary: "List the sources, steps and sinks of flows, with their options"},
