@@ -63,7 +63,7 @@ def failing_calls(path: str) -> list[str]:
             "dag.tasks": "is a dictionary in the stand-in: use dag.task_dict.values()",
         },
     )
-    return calls.check(os.environ.get("WEIR_DAG_FOLDER") or _load.folder, path, runtime)
+    return list(calls.check(os.environ.get("WEIR_DAG_FOLDER") or _load.folder, path, runtime))
 
 
 def describe(dag: DAG, file: str, python: str) -> dict[str, Any]:
