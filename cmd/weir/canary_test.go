@@ -44,6 +44,8 @@ var canaryOptions = map[string]string{
 	"webhook":     "address=127.0.0.1:0 path=/<JOB>",
 	"exec":        "command=<DIR>/print-key",
 	"redis":       "url=redis://<WEB> stream=in",
+	"postgres":    "url=postgres://<WEB>/shop user=ann table=t",
+	"mysql":       "url=mysql://<WEB>/shop user=ann table=t",
 	"mqtt source": "url=mqtt://<WEB> topics=in",
 	"mqtt sink":   "url=mqtt://<WEB> topic=out",
 
@@ -233,7 +235,7 @@ func canaryFlow(s canarySite, name, dead string, options map[string]string) stri
 	own, _ := json.Marshal(map[string]any{s.connector: tree}) // it has only strings
 	other := fmt.Sprintf("sink: {files: %s-rows}", dead)
 	if s.side == "sink" {
-		other = "source: {datagen: {number_of_rows: 1, fields: {n: long, s: string}}}"
+		other = "source: {datagen: {number_of_rows: 1, fields: {n: long, s: string}}}\nsteps: [{select: {n: n, s: s}}]"
 	}
 	return fmt.Sprintf("flow: %s\nparameters: {key: none}\n%s: %s\n%s\nerrors: {retry: {times: 1, within: 1s}, then: {files: %s}}\n",
 		name, s.side, own, other, dead)
