@@ -222,8 +222,9 @@ test-servers: ## the connectors for Redis, MQTT, OpenSearch and SFTP on real ser
 		./connectors/redis/driver ./connectors/mqtt/driver ./connectors/http/driver ./connectors/files/driver
 	$(WITH) redis -- $(TEST) -run '^TestChangedInsertIntoRedis$$' ./test/jobs
 
+# One package at a time, because one of them kills the servers.
 test-databases: build ## MySQL and MariaDB connectors, and change data capture from all three databases under kills
-	$(WITH) mysql mariadb -- $(PART)
+	$(WITH) mysql mariadb -- $(PART) -p 1
 	for database in postgres mysql mariadb; do deploy/real/databases.sh bin/weir $$database || exit; done
 
 CDC = WEIR_CDC_HISTORIES=$${WEIR_CDC_HISTORIES:-70} WEIR_CDC_PARALLEL=$${WEIR_CDC_PARALLEL:-8}
