@@ -10,7 +10,11 @@ import (
 // DatabaseAt returns the database whose rights count for the table at a folder or URL, or "" if that is outside
 // the lake.
 func (c *Catalog) DatabaseAt(place string) string {
-	if u, err := url.Parse(place); err == nil && u.Scheme != "" && u.Path != "" { // as a store would read it
+	escaped := place
+	if strings.HasPrefix(place, "file:") { // it has no options and no fragment
+		escaped = strings.NewReplacer("#", "%23", "?", "%3F").Replace(place)
+	}
+	if u, err := url.Parse(escaped); err == nil && u.Scheme != "" && u.Path != "" { // as a store would read it
 		place = u.Scheme + "://" + u.Host + path.Clean(u.Path)
 	}
 	rest, inside := strings.CutPrefix(Canonical(place), Canonical(c.uri)+"/")

@@ -53,6 +53,7 @@ func TestRightsOutliveDatabasesThatShareThem(t *testing.T) {
 
 func TestDatabaseAt(t *testing.T) {
 	for _, tt := range []struct{ lake, place, want string }{
+		{"file:/a#1/b?", "file:/a#1/b?/gold/t", "gold"}, {"file:/lake", "file:/lake/open/t#/../../closed/t", "closed"},
 		{"file:/data/lake", "/data/lake/Silver/orders", "silver"},
 		{"file:/data/lake", "file:///data/lake/mine/../silver.db/orders/", "silver"},
 		{"file:/data/lake", "file:/data/lake/%73ilver/orders", "silver"},
