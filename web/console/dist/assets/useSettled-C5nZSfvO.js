@@ -1,1 +1,0 @@
-import{xn as e,yn as t}from"./index-BOC2qW64.js";var n=e(t(),1);function r(e,t=350){let[r,i]=n.useState(e);return n.useEffect(()=>{let n=setTimeout(()=>i(e),t);return()=>clearTimeout(n)},[e,t]),r}export{r as t};
