@@ -130,6 +130,7 @@ func runsOf(t *testing.T, d schedule.DAG) map[string][]run {
 // Scheduled runs, with and without catch-up, and backfills have Airflow's times, logical dates and data intervals.
 func TestRunTimesAsAirflow(t *testing.T) {
 	testenv.Part(t, "airflow")
+	t.Setenv("AIRFLOW__DAG_PROCESSOR__DAG_FILE_PROCESSOR_TIMEOUT", "600") // one file has all DAGs
 	lines, written := []string{timetablesHead}, map[string]string{}
 	for seed := range testenv.Seeds(1000) {
 		name := fmt.Sprint("seed", seed)
