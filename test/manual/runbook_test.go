@@ -22,7 +22,7 @@ func TestRunbook(t *testing.T) {
 		return c.words[0] == "count" || slices.ContainsFunc([]string{"history", "dag runs"}, c.is) || c.is("nodes") && !c.is("nodes keys") && !c.is("nodes drain")
 	}
 	// Each block is a process of its own, so variables and functions pass from one to the next in a file.
-	rig.WriteFile(t, filepath.Join(r.bin, "weir.sh"), fmt.Sprintf("unset BASH_ENV\nPATH=%q:$PATH\nsession=%q\n[ ! -e \"$session\" ] || . \"$session\"\ntrap '{ export -p; declare -f; } >\"$session\"' EXIT\n",
+	rig.WriteFile(t, filepath.Join(r.bin, "weir.sh"), fmt.Sprintf("unset BASH_ENV WEIR_LAKE\nPATH=%q:$PATH\nsession=%q\n[ ! -e \"$session\" ] || . \"$session\"\ntrap '{ export -p; declare -f; } >\"$session\"' EXIT\n",
 		filepath.Dir(testenv.Weir(t)), filepath.Join(r.bin, "session.sh")))
 	t.Cleanup(func() {
 		if t.Failed() { // otherwise the page has stopped them
