@@ -226,7 +226,7 @@ def may_be_cut(task: BaseOperator) -> bool:
 
 def sources(dag: DAG, file: str) -> dict[str, str]:
     """The file itself, the modules beside it that it imports, and the templates that its tasks name."""
-    paths = local_modules(os.path.join(_load.folder, file))
+    paths = set(local_modules(os.path.join(_load.folder, file)))
     for task in dag.tasks.values():
         for field in task.template_fields:
             for value in texts(getattr(task, field, None)):

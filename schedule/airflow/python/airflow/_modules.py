@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import ast
+import functools
 import os
 import sys
 from collections.abc import Iterator
@@ -13,7 +14,8 @@ def is_local(path: str) -> bool:
     return path.startswith(_load.folder + os.sep) and not path.startswith(_load.HERE) and "site-packages" not in path
 
 
-def local_modules(file: str) -> set[str]:
+@functools.lru_cache(maxsize=1)  # each DAG of the file asks
+def local_modules(file: str) -> frozenset[str]:
     """Returns the path of the DAG file and of each module in its folder that is loaded or that an import names."""
     loaded = (os.path.abspath(getattr(module, "__file__", None) or os.sep) for module in list(sys.modules.values()))
     found = {file, *(path for path in loaded if path.endswith(".py") and is_local(path))}
@@ -23,7 +25,7 @@ def local_modules(file: str) -> set[str]:
             if path not in found and is_local(path) and os.path.isfile(path):
                 found.add(path)
                 queue.append(path)
-    return found
+    return frozenset(found)
 
 
 def candidates(file: str) -> Iterator[str]:
