@@ -50,6 +50,8 @@ var canaryOptions = map[string]string{
 	"mqtt sink":   "url=mqtt://<WEB> topic=out",
 
 	"flume_kafka sink":     "topic=out body=s",
+	"postgres source":      "growing=n",
+	"mysql source":         "growing=n",
 	"http password":        "user=ann",
 	"opensearch password":  "user=ann",
 	"oauth2.client_secret": "oauth2.token_url=http://<WEB>/refuse oauth2.client_id=weir",
