@@ -117,6 +117,8 @@ func TestWithoutJournalRowsAreDoubled(t *testing.T) {
 	requireSecret(t)
 	for kind, strike := range map[disasterKind]func(*drill){
 		lostDisks: func(d *drill) {
+			// The new job collides with each epoch of the old one, and waits up to 30 s after each.
+			d.w.patient = 20 * time.Minute
 			d.loseDisks(false)
 			d.startJob()
 		},
