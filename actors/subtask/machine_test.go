@@ -566,3 +566,13 @@ func TestCutOfTheLastEpoch(t *testing.T) {
 	}
 	b.expect("cut 2 files 2", "ack 2 files 2 commits 0 finished false")
 }
+
+func TestRebalanceAlternatesPartialBatches(t *testing.T) {
+	b := newBench(t, 1, &fake.Each{F: pass}, func(cfg *subtask.Config) {
+		cfg.Outs[0].Channels = []dataflow.ChannelID{{Edge: 1}, {Edge: 1, To: 1}, {Edge: 1, To: 2}}
+	})
+	for i := range 7 {
+		b.give(0, rows(10, 20))
+		b.turn(0, 9, fmt.Sprintf("%d: 2 rows", i%3))
+	}
+}

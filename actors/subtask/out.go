@@ -209,7 +209,6 @@ func (e *out) hand(b spi.Batch, from int, owned bool) (at int, kept bool) {
 				c.open, c.since = b, e.m.now
 				if n >= e.m.cfg.BatchRows {
 					e.flush(c)
-					e.turn()
 				}
 				return end, true
 			}
@@ -220,9 +219,6 @@ func (e *out) hand(b spi.Batch, from int, owned bool) (at int, kept bool) {
 		}
 		e.append(c, b, from, from+n)
 		from += n
-		if c.open == nil || c.open.Len() == 0 {
-			e.turn() // it was full and left
-		}
 	}
 	return from, false
 }
@@ -284,6 +280,9 @@ func (e *out) recycle(b spi.Batch) {
 func (e *out) flush(c *outChan) {
 	if c.open == nil || c.open.Len() == 0 {
 		return
+	}
+	if c == e.chans[e.next] {
+		e.turn() // also after a partial batch, or one receiver would get all of a slow stream
 	}
 	b := c.open
 	c.open, c.since = nil, -1
