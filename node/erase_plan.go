@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -86,13 +87,20 @@ func (f erasureFacts) finished(job string) bool {
 	return f.c.Jobs.Live(p) == nil && f.c.Jobs.Drained(p)
 }
 
-func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views []string) error {
+func (f erasureFacts) CheckRebuild(ctx context.Context, job string, views, later []string) error {
 	if f.c.Jobs.Live(dataflow.Pipeline(job)) == nil {
-		return errors.New("its job does not run")
+		return fmt.Errorf("the job %s does not run", job)
 	}
+	return f.checkReplacement(ctx, job, views, later)
+}
+
+// checkReplacement is CheckRebuild for a job that need not run.
+func (f erasureFacts) checkReplacement(ctx context.Context, job string, views, later []string) error {
 	started, err := f.c.Rebuild(ctx, job, api.RebuildRequest{ID: "erasure", Tables: views, DryRun: true})
-	if err == nil && len(started.Readers) > 0 {
-		return errors.New("that would stop the jobs that read only its appends")
+	for _, r := range started.Readers {
+		if err == nil && !slices.Contains(later, string(r.Pipeline)) {
+			return fmt.Errorf("that would stop the job %s, which reads only the appends of %s", r.Pipeline, r.Table)
+		}
 	}
 	return err
 }

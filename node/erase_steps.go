@@ -174,21 +174,24 @@ func (x erasureSteps) awaitTasks(ctx context.Context, table string) error {
 // left the job's plan.
 func (x erasureSteps) rebuild(ctx context.Context, s *api.ErasureStep) error {
 	p := dataflow.Pipeline(s.Job)
-	var views []string
-	for _, other := range x.record.Steps {
-		if other.Action == model.EraseRebuild && other.Job == s.Job {
-			views = append(views, other.Dataset)
-		}
+	at := 0
+	for &x.record.Steps[at] != s {
+		at++
 	}
-	if views[0] != s.Dataset { // it has waited for that step
+	views, later := erase.RebuildAt(x.record.Steps, at)
+	if views == nil {
 		return nil
 	}
+	check := x.CheckRebuild
+	if j := x.c.Jobs.Last(p); j != nil && j.Phase == fsm.Failed { // as it may when its input is replaced
+		check = x.checkReplacement
+	}
 	if _, staged := rebuilding(x.c.Jobs.Live(p)); staged == nil {
-		if err := x.CheckRebuild(ctx, s.Job, views); err != nil {
+		if err := check(ctx, s.Job, views, later); err != nil {
 			return fmt.Errorf("it cannot be rebuilt: %w", err)
 		}
 	}
-	id := fmt.Sprintf("erasure-%d-%s", x.record.ID, s.Dataset)
+	id := fmt.Sprintf("erasure-%d-%d", x.record.ID, at)
 	started, err := x.c.Rebuild(ctx, s.Job, api.RebuildRequest{ID: id, Tables: views})
 	if err != nil {
 		return err

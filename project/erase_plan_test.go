@@ -39,7 +39,7 @@ func (fakeFacts) Schema(_ context.Context, table string) (*column.Schema, bool, 
 	return &column.Schema{Fields: []column.Field{column.Col("id", long), column.Col("n", long)}}, table[0] == 'v', nil
 }
 
-func (fakeFacts) CheckRebuild(_ context.Context, job string, _ []string) error {
+func (fakeFacts) CheckRebuild(_ context.Context, job string, _, _ []string) error {
 	if job == "vold" {
 		return errors.New("its input is gone")
 	}
@@ -96,6 +96,42 @@ func TestErasurePlan(t *testing.T) {
 		}
 		if want += " copies"; got != want {
 			t.Errorf("%s:\n got %s\nwant %s", chain, got, want)
+		}
+	}
+}
+
+// Views that read the appends of a rebuilt view are rebuilt right after it. If one cannot be, none is.
+func TestErasureRebuildsReadersOfAppends(t *testing.T) {
+	f := fakeFacts{"vmax": identity.Stuck, "va": identity.Anonymous, "vb": identity.Anonymous}
+	for readers, want := range map[string]string{
+		"va<vmax":            "[vmax][va] [va][] ",
+		"vb<vmax,va va<vmax": "[vmax][va vb] [va][vb] [vb][] ",
+		"va<vmax vold<va":    "",
+		"va<vmax t<va":       "",
+		"topic:b<vmax":       "",
+		"va<vmax,postgres:a": "",
+	} {
+		var jobs []api.Resource
+		for reader := range strings.FieldsSeq(readers) {
+			name, inputs, _ := strings.Cut(reader, "<")
+			o := api.Output{Dataset: lineage.Parse(name), Mode: api.WriteAppend}
+			if name[0] == 'v' {
+				o.Mode = api.WriteView
+			}
+			for in := range strings.SplitSeq(inputs, ",") {
+				o.Inputs = append(o.Inputs, api.Input{Dataset: lineage.Parse(in), AppendsOnly: true})
+			}
+			jobs = append(jobs, api.Resource{Kind: api.JobResource, Name: name, Outputs: []api.Output{o}})
+		}
+		plan, got := planOf(t, f, "topic:a vmax", jobs...), ""
+		for i, s := range plan.Steps {
+			if s.Action == "rebuild" {
+				views, later := erase.RebuildAt(plan.Steps, i)
+				got += fmt.Sprintf("%v%v ", views, later)
+			}
+		}
+		if got != want {
+			t.Errorf("%s: the rebuilds are %q, want %q", readers, got, want)
 		}
 	}
 }

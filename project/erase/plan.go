@@ -30,8 +30,8 @@ type Facts interface {
 	Trace(ctx context.Context, job string, known []api.IdentityColumn, changed []string) (identity.Reach, error)
 	// Schema returns that of a Delta table, or nil if there is no such table. A retired view counts as a table.
 	Schema(ctx context.Context, table string) (_ *column.Schema, isView bool, _ error)
-	// CheckRebuild returns why some views cannot be rebuilt without harm.
-	CheckRebuild(ctx context.Context, job string, views []string) error
+	// CheckRebuild returns why some views cannot be rebuilt without harm, if the later jobs are rebuilt afterwards.
+	CheckRebuild(ctx context.Context, job string, views, later []string) error
 	// Dropped returns the folders in the lake's trash, by the names that their tables had.
 	Dropped(context.Context) (map[string][]string, error)
 }
@@ -52,6 +52,7 @@ type planner struct {
 	api.Erasure
 	ctx    context.Context
 	facts  Facts
+	record *api.Project
 	graph  *lineage.Graph
 	places map[string]*place
 	jobs   map[string]bool // false while the job's inputs are visited
@@ -64,7 +65,7 @@ type planner struct {
 func Plan(
 	ctx context.Context, f Facts, project *api.Project, outside []api.Resource, identities []string,
 ) (api.Erasure, error) {
-	p := &planner{ctx: ctx, facts: f, graph: lineage.NewGraph(project.Resources)}
+	p := &planner{ctx: ctx, facts: f, record: project, graph: lineage.NewGraph(project.Resources)}
 	p.Project, p.places, p.jobs = project.Name, map[string]*place{}, map[string]bool{}
 	datasets := slices.Clone(p.graph.Datasets())
 	for _, c := range project.Identities {

@@ -68,7 +68,7 @@ func (p *planner) visitJob(r *api.Resource) {
 	}
 	samples := "_origin/" + cmp.Or(r.Alias, r.Name)
 	schema, _, err := p.facts.Schema(p.ctx, samples)
-	if p.err = err; schema != nil {
+	if p.err = cmp.Or(p.err, err); schema != nil {
 		p.add(api.ErasureStep{Action: model.EraseRows, Dataset: samples, Way: model.BySamples, Reads: reads}, state)
 	}
 }
@@ -87,44 +87,6 @@ func Trace(ctx context.Context, f Facts, e *api.Erasure, s *api.ErasureStep) (_ 
 	}
 	slices.Sort(lines)
 	return reach, fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(lines, "")))), err
-}
-
-// planRebuilds plans those of the views that need and allow it, and takes what that cures out of reach.
-func (p *planner) planRebuilds(
-	job string, reach *identity.Reach, views map[string]bool, reads []string, after []int,
-) (steps []int) {
-	unfiltered := slices.IndexFunc(reads, func(name string) bool {
-		return !slices.ContainsFunc(p.Steps, func(s api.ErasureStep) bool { return s.Dataset == name })
-	})
-	var replaced []api.Unreached
-	for i := range reach.Outputs {
-		o := &reach.Outputs[i]
-		clean := o.Way != identity.Stuck && o.Why == "" && o.Upstream == nil
-		if clean || !views[o.Dataset] || o.Way == identity.Anonymous {
-			continue
-		}
-		obstacle := ""
-		if unfiltered >= 0 {
-			obstacle = "; a rebuild would read the people from " + reads[unfiltered]
-		} else if err := p.facts.CheckRebuild(p.ctx, job, []string{o.Dataset}); err != nil {
-			obstacle = "; it is not rebuilt: " + err.Error()
-		} else {
-			if o.Way == identity.Stuck {
-				o.Way = identity.Follows
-			}
-			replaced = append(replaced, o.Upstream...)
-			o.Why, o.Counts, o.Upstream = "", false, nil
-			steps = p.add(api.ErasureStep{Action: model.EraseRebuild, Dataset: o.Dataset, Job: job}, after, steps)
-		}
-		if o.Why != "" {
-			o.Why += obstacle
-		}
-	}
-	reach.Unreached = slices.DeleteFunc(reach.Unreached, func(u api.Unreached) bool {
-		needs := func(o identity.Output) bool { return slices.Contains(o.Upstream, u) }
-		return slices.Contains(replaced, u) && !slices.ContainsFunc(reach.Outputs, needs)
-	})
-	return steps
 }
 
 // currentBuild stands for the build of a view until its step has run.

@@ -25,8 +25,14 @@ func Describe(w io.Writer, e api.Erasure) {
 	default:
 		fmt.Fprintf(w, "Erasure %d finished at %s.\n", e.ID, e.Finished.Format(time.RFC3339))
 	}
+	rebuilt := map[string]bool{}
 	for _, s := range e.Steps {
 		text := describeStep(s)
+		if s.Action == model.EraseRebuild {
+			rebuilt[s.Dataset] = true
+		} else if s.Way == model.Anonymous && rebuilt[s.Dataset] {
+			text = "purge its files"
+		}
 		if e.ID != 0 && s.Done.IsZero() {
 			text += "; NOT DONE: " + cmp.Or(s.Blocked, "it waits")
 		} else if s.Rows > 0 || s.Action == model.EraseRows && s.Way == model.ByIdentity {

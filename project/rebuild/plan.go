@@ -48,6 +48,38 @@ func Of(p *api.Project, datasets []api.Dataset, fromScratch ...string) (Plan, er
 	return Plan{steps, slices.SortedFunc(maps.Keys(r.followers), api.Dataset.Compare)}, err
 }
 
+// OfViews plans the least that must be rebuilt with some views of one job: the views that read them in the same job, or
+// read only their appends, and so on. The first step is that job's. It refuses any other reader of appends.
+func OfViews(p *api.Project, views []string) ([]api.Rebuild, error) {
+	r := planner{graph: lineage.NewGraph(p.Resources), tables: map[api.Dataset]bool{}}
+	for _, name := range views {
+		r.addView(lineage.Parse(name))
+	}
+	if len(r.refusals) > 0 {
+		return nil, r.refusals[0]
+	}
+	return r.order(p.Resources)
+}
+
+func (p *planner) addView(view api.Dataset) {
+	if p.tables[view] {
+		return
+	}
+	p.tables[view] = true
+	for _, w := range p.graph.Readers(view) {
+		o := w.Output
+		sameJob := slices.ContainsFunc(w.Resource.Outputs, func(o api.Output) bool { return o.Dataset == view })
+		appends := slices.ContainsFunc(o.Inputs, func(in api.Input) bool { return in.Dataset == view && in.AppendsOnly })
+		switch {
+		case w.Resource.Kind != api.JobResource || o.Mode == api.WriteDeadLetters:
+		case o.Mode == api.WriteView && (sameJob || appends):
+			p.addView(o.Dataset)
+		case appends && !sameJob:
+			p.refuse("that would stop the job %s, which writes the appends of %s to %s", w.Resource.Name, view, o.Dataset)
+		}
+	}
+}
+
 type planner struct {
 	graph     *lineage.Graph
 	tables    map[api.Dataset]bool // that are to be replaced

@@ -106,9 +106,8 @@ func readings(query string) (all [][2]string) {
 	return all
 }
 
-// newErasedProject spreads the shapes over jobs, in which they share nodes, and puts further views on some. If
-// blocks is set, another job may read the appends of a view, which keeps that from being rebuilt.
-func newErasedProject(r *rand.Rand, blocks bool, jdbc string) *erasedProject {
+// newErasedProject spreads the shapes over jobs, in which they share nodes, and puts further views on some.
+func newErasedProject(r *rand.Rand, jdbc string) *erasedProject {
 	p := &erasedProject{jobs: map[string]string{"searched": searchedViews}}
 	for _, table := range []string{"orders", "visits", "accounts"} {
 		p.view("bronze", "SELECT * FROM "+table, erasedOutput{name: "bronze." + table, batch: "FROM " + table})
@@ -123,8 +122,8 @@ func newErasedProject(r *rand.Rand, blocks bool, jdbc string) *erasedProject {
 				read[1] = strings.ReplaceAll(shape[1], "$", "bronze.")
 			}
 			p.view(job, read[1], erasedOutput{name: name, batch: shape[1]})
-			refilled := blocks && shape[0] == "by_item"
-			if refilled || r.IntN(2) == 0 && (blocks || read[0] == "table") {
+			refilled := shape[0] == "by_item"
+			if refilled || r.IntN(2) == 0 {
 				job = "chained"
 			}
 			if refilled || r.IntN(6) == 0 {

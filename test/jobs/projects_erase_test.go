@@ -85,6 +85,31 @@ func TestEraseAfterRebuilds(t *testing.T) {
 	p.sums("3 3", "sum", "bare")
 }
 
+// A join by another key needs a rebuild. One erasure suffices, although other jobs read only its appends.
+func TestEraseRebuildsReadersOfAppends(t *testing.T) {
+	testenv.Part(t, "projects")
+	p := newNumbersProject(t)
+	p.Edit("weir.yaml", "topics: {", "identities: {person: ['topic:n.text']}\ntopics: {")
+	p.Write("a.sql", numbersTable+
+		"CREATE MATERIALIZED VIEW s.joined AS SELECT l.text, r.v FROM n l JOIN n r ON l.v = r.v;")
+	p.Write("b.sql", "CREATE MATERIALIZED VIEW s.copy AS SELECT * FROM s.joined;"+
+		"CREATE MATERIALIZED VIEW s.again AS SELECT * FROM s.copy;")
+	p.Write("c.sql", "CREATE MATERIALIZED VIEW s.total AS SELECT sum(v) AS v FROM s.joined;"+
+		"CREATE MATERIALIZED VIEW s.top AS SELECT max(text) AS t, sum(v) AS v FROM s.again;")
+	p.prod("apply", "--yes")
+	p.send(`{"text": "zzcanary", "v": 100}`, `{"text": "other", "v": 1}`)
+	p.sums("101 101", "total", "top")
+	if len(p.filesWith("zzcanary")) == 0 {
+		t.Fatal("before the erasure, the search finds nothing")
+	}
+	report := p.prod("erase", "person=zzcanary", "--yes")
+	if found := p.filesWith("zzcanary"); len(found) > 0 || strings.Contains(report, "weir rebuild") {
+		t.Errorf("the person is in %v after\n%s", found, report)
+	}
+	p.send(`{"text": "other", "v": 2}`)
+	p.sums("3 3 3 3", "joined", "again", "total", "top")
+}
+
 // filesWith returns the files of the cluster that have a text, without those of topics.
 func (p *numbersProject) filesWith(text string) []string {
 	found, err := search.Files(p.home.Dir, text)

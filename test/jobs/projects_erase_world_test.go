@@ -103,7 +103,7 @@ func newErasedWorld(t *testing.T, seed uint64) *erasedWorld {
 	w.lake = &lake{t, w.cluster.program.Dir}
 	w.client = must(api.NewClient(api.Options{Addresses: []string{w.cluster.address}}))(t)
 	at, user := server.Host+server.Path, server.User.Username()
-	w.erasedProject = newErasedProject(w.rand, seed%2 == 1, "jdbc:postgresql://"+at+"?user="+user)
+	w.erasedProject = newErasedProject(w.rand, "jdbc:postgresql://"+at+"?user="+user)
 	config := "project: p\nenvironments: {prod: {cluster: '" + w.cluster.address + "'}}\n" +
 		"external: ['topic:orders', 'topic:visits', 'topic:items', 'topic:accounts']\n" +
 		"identities: {person: ['topic:orders.who', 'topic:visits.who', 'topic:accounts.who', mirror.people.who]}\njobs:\n"
