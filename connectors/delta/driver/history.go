@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -39,19 +40,43 @@ func (s Source) LostHistory(ctx context.Context, env spi.Env, _ []dataflow.Split
 		return "", err
 	}
 	history, err := deltalake.ReadHistory(ctx, store, searchedCommits)
-	if cfg.changes == feed && len(history) > 0 {
-		return lostChanges(ctx, cfg, store, history[len(history)-1].Version)
+	if err != nil || len(history) == 0 {
+		return "", err
 	}
+	oldest := history[len(history)-1].Version
+	if cfg.changes == feed {
+		return lostChanges(ctx, cfg, store, oldest, nil)
+	}
+	rebuilds := map[int64]bool{}
 	for _, commit := range history {
 		if op := commit.Info.Operation; op == "DELETE" || op == "TRUNCATE" {
 			return fmt.Sprintf("the rows that version %d deleted from the table %q", commit.Version, cfg.path), nil
 		}
+		rebuilds[commit.Version] = isRebuild(&commit)
 	}
-	return "", err
+	return lostChanges(ctx, cfg, store, oldest, rebuilds)
 }
 
-// lostChanges is LostHistory for the change feed from a version on, if a new reader starts with a snapshot.
-func lostChanges(ctx context.Context, cfg *reading, store deltalake.Store, next int64) (string, error) {
+// clearedTask matches the application id of a task that runs again: DAG/RUN/TASK/0.REDONE/STATEMENT.
+var clearedTask = regexp.MustCompile(`^[^/]+/[^/]+/[^/]+/0\.[1-9]\d*/`)
+
+// isRebuild reports whether a job or a task corrected its own result in a commit. The old rows are no loss.
+func isRebuild(h *deltalake.HistoryEntry) bool {
+	if h.Info.EngineInfo == "weir-sql" && clearedTask.MatchString(h.App) {
+		return true
+	}
+	switch h.Info.Operation {
+	case "WRITE", "RESTORE", "REFRESH MATERIALIZED VIEW", "ALTER MATERIALIZED VIEW":
+		return h.Info.OperationParameters["queryId"] != ""
+	}
+	return false
+}
+
+// lostChanges describes the first commit from a version on that removes rows, if a new reader starts with a snapshot.
+// Erasures, compaction and the exempt versions do not count.
+func lostChanges(
+	ctx context.Context, cfg *reading, store deltalake.Store, next int64, exempt map[int64]bool,
+) (string, error) {
 	t, err := deltalake.Open(ctx, store, deltalake.TableOptions{Engine: "weir", ForgetRemoved: true})
 	if err != nil {
 		return "", err
@@ -65,7 +90,7 @@ func lostChanges(ctx context.Context, cfg *reading, store deltalake.Store, next 
 			return "", err
 		}
 		for ; next < c.End; next++ {
-			if _, changed := c.Added(next, deltalake.RefuseChanges); changed != nil {
+			if _, changed := c.Added(next, deltalake.RefuseChanges); changed != nil && !exempt[next] {
 				return fmt.Sprintf("the rows that version %d updated or deleted in the table %q, unless it gets a "+
 					"start_version", next, cfg.path), nil
 			}

@@ -155,3 +155,37 @@ func TestASnapshotIsNoReplayOfTheChangeFeed(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestRemovedRowsAreLostHistoryUnlessRebuilt(t *testing.T) {
+	job := map[string]string{"queryId": "orders"}
+	for name, tt := range map[string]struct {
+		commit deltalake.Commit
+		lost   bool
+	}{
+		"overwrite":    {deltalake.Commit{Operation: "WRITE"}, true},
+		"merge":        {deltalake.Commit{Operation: "MERGE"}, true},
+		"upsert":       {deltalake.Commit{Operation: "STREAMING UPDATE", Parameters: job}, true},
+		"task":         {deltalake.Commit{AppID: "dag/run/task/0.0/1", AppVersion: 1}, true},
+		"cleared task": {deltalake.Commit{AppID: "dag/run/task/0.1/1", AppVersion: 1}, false},
+		"rebuild":      {deltalake.Commit{Operation: "WRITE", Parameters: job}, false},
+		"erasure":      {deltalake.Commit{Operation: "ERASE", Parameters: map[string]string{"weirErasure": "1"}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newStage(t)
+			table := must(deltalake.Open(t.Context(), s.lake(nil).Store(), deltalake.TableOptions{Engine: "weir-sql"}))
+			s.add(table, items(0, 9))
+			s.add(table, items(9, 12))
+			must(table.Optimize(t.Context(), deltalake.OptimizeOptions{}))
+			tx := tt.commit
+			tx.Base = table.Latest()
+			for _, f := range tx.Base.Files() {
+				tx.Removes = append(tx.Removes, f.Removal(tx.Base.Timestamp(), true))
+			}
+			must(table.Commit(t.Context(), tx))
+			got := must(Source{}.LostHistory(t.Context(), env[item](s, 0, 1, "changes", "skip"), nil, false))
+			if (got != "") != tt.lost {
+				t.Errorf("got %q, want a loss: %v", got, tt.lost)
+			}
+		})
+	}
+}
