@@ -195,7 +195,7 @@ type Options struct {
 	// BatchRows is the number of rows at which a batch is full; 1024.
 	BatchRows int
 	// Trace lets failures of the job's code name the record, at some expense, until an epoch
-	// is complete.
+	// with rows is complete.
 	Trace bool
 	// Skips are records that sources must not read.
 	Skips []dataflow.Skip

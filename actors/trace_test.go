@@ -3,6 +3,7 @@ package actors_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/actors"
@@ -12,21 +13,30 @@ import (
 )
 
 // An attempt that traces names the record that the job's code fails of, on either side of an
-// exchange, until an epoch is complete. Others carry no places.
+// exchange, until an epoch with rows is complete. Others carry no places.
 func TestTrace(t *testing.T) {
 	const splits = 4
 	for _, tt := range []struct {
 		op           dataflow.OperatorID
 		trace, epoch bool
-	}{{"even", true, false}, {"count", true, false}, {"count", false, false}, {"count", true, true}} {
-		t.Run(fmt.Sprintf("%s/%v/%v", tt.op, tt.trace, tt.epoch), func(t *testing.T) {
+		late         bool // the first row comes after two epochs
+	}{
+		{"even", true, false, false}, {"count", true, false, false}, {"count", false, false, false},
+		{"count", true, true, false}, {"count", true, false, true},
+	} {
+		t.Run(fmt.Sprintf("%s/%v/%v/%v", tt.op, tt.trace, tt.epoch, tt.late), func(t *testing.T) {
 			rt := actors.New(actors.RuntimeOptions{})
 			defer rt.Close()
 			j := job(2)
 			bad := make(chan int64, 1) // the time of the row to fail of
+			started := make(chan struct{}, 2)
 			j.Runners[tt.op] = func() spi.Runner {
-				at := int64(-1)
+				at, fresh := int64(-1), true
 				return &fake.Each{F: func(r fake.Row, tm int64, emit func(fake.Row, int64)) {
+					if fresh {
+						fresh = false
+						started <- struct{}{}
+					}
 					if at < 0 {
 						select {
 						case at = <-bad:
@@ -41,14 +51,30 @@ func TestTrace(t *testing.T) {
 			}
 			s := &setup{job: j, gen: &fake.Gen{Splits: splits, Rows: -1, Keys: 10}, table: &fake.Table{}, world: &fake.World{}, plan: plan(t, j, 2),
 				tune: func(o *actors.Options) { o.Trace = tt.trace }}
+			var limit atomic.Int32
+			wakes := make(chan func(), 2)
+			if tt.late {
+				s.gen.Limit = func(int) int { return int(limit.Load()) }
+				s.gen.Opened = func(env spi.Env) { wakes <- env.Wake }
+			}
 			b := s.start(t, rt, 1, 0, nil)
 			if tt.epoch {
+				<-started
+				<-started
+			}
+			if tt.epoch || tt.late {
 				for e := dataflow.Epoch(1); e <= 2; e++ {
 					b.a.Trigger(e)
 					b.wait("an epoch", func() bool { return b.finished == e })
 				}
 			}
 			bad <- 1000
+			if tt.late {
+				limit.Store(512)
+				for range 2 {
+					(<-wakes)()
+				}
+			}
 			b.mu.Lock()
 			for len(b.failed) == 0 {
 				b.cond.Wait()

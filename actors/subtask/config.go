@@ -168,7 +168,7 @@ type Config struct {
 	Drift int64
 
 	BatchRows    int   // a batch is full at; 1024
-	Trace        bool  // until an epoch is complete, rows travel one by one with their place
+	Trace        bool  // until an epoch with rows is complete, they travel one by one with their place
 	MemoryBudget int64 // bytes that runners may hold; 64 MiB
 	Overflow     int64 // bytes that one user call may overshoot; 8 MiB
 

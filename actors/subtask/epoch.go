@@ -133,7 +133,7 @@ func (m *Machine) Complete(e dataflow.Epoch) {
 	}
 	m.completed = e
 	m.completeClock(e)
-	m.untrace(e > m.cfg.LastEpoch) // else it is the one that was restored
+	m.untrace(m.firstWithRows != 0 && e >= m.firstWithRows)
 	m.handles = slices.DeleteFunc(m.handles, func(h held) bool { return h.acked != 0 && h.acked <= e })
 	if m.cfg.Store != nil {
 		m.cfg.Store.Completed(e)

@@ -4,13 +4,14 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
 
 // When the job's code has failed, the next attempt is to say at which record. So that no
 // row ever carries that otherwise, rows then travel one by one, each in a batch that names
-// its place, until an epoch is complete: the failure lies behind it, or is met again from
-// there.
+// its place, until an epoch with rows is complete: the failure lies behind it, or is met again
+// from there. An epoch without rows brings the next attempt no closer to the record.
 
 // traceMicros is how long a subtask traces at most: no epoch may ever be complete.
 const traceMicros = 60_000_000
@@ -20,6 +21,8 @@ type tracing struct {
 	full  int    // Config.BatchRows afterwards; 0: rows are not traced
 	until int64  // when it ends, µs
 	place string // of the row in hand
+
+	firstWithRows dataflow.Epoch // the first epoch to cover a traced row; 0 before any row
 }
 
 func (m *Machine) trace() {
@@ -47,6 +50,9 @@ func (m *Machine) untrace(now bool) {
 func (m *Machine) enterRow(b spi.Batch) {
 	if m.full > 0 {
 		m.place = b.Head().Place
+		if m.firstWithRows == 0 && b.Len() > 0 {
+			m.firstWithRows = m.lastCut + 1
+		}
 	}
 }
 

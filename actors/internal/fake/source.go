@@ -20,6 +20,8 @@ type Gen struct {
 	Lag    int64 // watermark = time of the last row - Lag
 	// Limit says how many more rows a split may give now; nil: no limit.
 	Limit func(split int) int
+	// Opened is called for each new reader, unless it is nil.
+	Opened func(spi.Env)
 	// Until is the time at which rows are not there yet; 0: all are.
 	Until int64
 	// Done is told positions of complete epochs.
@@ -39,6 +41,9 @@ func (g *Gen) Check(dataflow.Connector, map[string]string) error { return nil }
 
 // Open opens the splits that are owned: split k by k mod parallelism.
 func (g *Gen) Open(ctx context.Context, env spi.Env, restored []dataflow.SplitState, _ spi.SourceRunner) (spi.Reader, error) {
+	if g.Opened != nil {
+		g.Opened(env)
+	}
 	r := &reader{g: g}
 	for k := env.Index; k < g.Splits; k += env.Parallelism {
 		r.splits = append(r.splits, k)
