@@ -206,3 +206,12 @@ func TestLetters(t *testing.T) {
 		}
 	}
 }
+
+func TestWriterOfAViewIsItsJob(t *testing.T) {
+	for engine, want := range map[string]string{"weir": "orders", "Apache-Spark": "Apache-Spark"} {
+		info := deltalake.CommitInfo{EngineInfo: engine, OperationParameters: map[string]string{"queryId": "orders"}}
+		if got := Writer(&deltalake.HistoryEntry{Info: info}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -18,6 +18,9 @@ func Writer(h *deltalake.HistoryEntry) string {
 	if h.Info.EngineInfo == "weir" && json.Unmarshal([]byte(h.Info.UserMetadata), &note) == nil && note.Pipeline != "" {
 		return note.Pipeline
 	}
+	if job := h.Info.OperationParameters["queryId"]; job != "" && h.Info.EngineInfo == "weir" {
+		return job
+	}
 	if m := once.FindStringSubmatch(h.App); m != nil && h.Info.EngineInfo == "weir-sql" {
 		return m[1] + "/" + m[2]
 	}
