@@ -13,6 +13,9 @@ import (
 )
 
 func TestParseAutoscale(t *testing.T) {
+	if got, err := model.ParseAutoscale("auto:1-2:1min"); err != nil || got.String() != "auto:1-2:1m0s" {
+		t.Errorf("a window of 1min is read as %v (%v)", got, err)
+	}
 	for _, text := range []string{"auto", "auto:2-8", "auto:2-", "auto:10s", "auto:1-1:1m30s"} {
 		if got, err := model.ParseAutoscale(text); err != nil || got.String() != text {
 			t.Errorf("%s is read as %v (%v)", text, got, err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // Autoscale lets the job manager choose the default parallelism of a job. A zero field means its default.
@@ -88,7 +89,7 @@ func ParseAutoscale(text string) (*Autoscale, error) {
 		}
 	}
 	if len(rest) > 0 {
-		window, err := time.ParseDuration(rest[0])
+		window, err := duration.Parse(rest[0])
 		a.Window, valid = window, valid && err == nil && window > 0 && len(rest) == 1
 	}
 	if !valid {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/duration"
 )
 
 // URLOptions are the options of a driver by their names in a URL's query: each is
@@ -48,7 +50,7 @@ func (o URLOptions) set(name, value string) (err error) {
 	case *int64:
 		*p, err = strconv.ParseInt(value, 10, 64)
 	case *time.Duration:
-		*p, err = time.ParseDuration(value)
+		*p, err = duration.Parse(value)
 	default:
 		panic(fmt.Sprintf("objstore: option %s is a %T", name, p))
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/child"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/joblog"
 )
 
@@ -65,7 +66,7 @@ type process struct {
 func (r *Runtime) start(l *lease, f *Function) (*process, error) {
 	p := &process{timeout: defaultTimeout, loaded: map[string]bool{}, ended: make(chan struct{})}
 	if text := os.Getenv(timeoutVariable); text != "" {
-		if p.timeout, _ = time.ParseDuration(text); p.timeout <= 0 {
+		if p.timeout, _ = duration.Parse(text); p.timeout <= 0 {
 			return nil, fmt.Errorf("%s is %q: want a duration such as 5m", timeoutVariable, text)
 		}
 	}
