@@ -173,7 +173,8 @@ func (t *Table) compact(ctx context.Context, s *Snapshot, bin []*AddFile, o Opti
 			rest.Gather(b, live)
 			if all != nil {
 				if size := all.Bytes(); size > t.opts.Memory*4 {
-					return fmt.Errorf("deltalake: a partition of more than %d bytes cannot be ordered in memory; narrow it with Where or give TableOptions.Memory more", size)
+					return fmt.Errorf("deltalake: a partition of more than %d bytes cannot be ordered in memory: "+
+						"exclude it with WHERE, or use an unpartitioned table with CLUSTER BY, which orders in chunks", size)
 				}
 				return nil
 			}

@@ -40,6 +40,9 @@ func (r *restarts) refuse(now time.Time, before, most int) string {
 	case r.how.Strategy == fsm.NoRestart:
 		return "its restart strategy is none"
 	case most != 0 && before >= max(most, 0):
+		if before == 1 {
+			return "restarted once, max_restarts allows no more"
+		}
 		return fmt.Sprintf("restarted %d times, max_restarts allows no more", before)
 	case r.how.Strategy == fsm.FailureRate:
 		r.failed = slices.DeleteFunc(append(r.failed, now), func(t time.Time) bool { return now.Sub(t) > r.how.Interval })

@@ -144,6 +144,9 @@ func (o Aggregate) state(n *Node) State {
 
 func (o TopN) state(n *Node) State {
 	keeps := fmt.Sprintf("the first %d rows of each partition", o.N)
+	if o.N == 1 {
+		keeps = "the first row of each partition"
+	}
 	if n.Inputs[0].Mode != Append {
 		keeps = "all rows of each partition"
 	}
