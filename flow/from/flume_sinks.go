@@ -191,7 +191,7 @@ func (f *flume) sink(name string, e *events, needs map[string]string, failover b
 		x.idle("events are discarded as they come", "batchSize", "logEveryNEvents")
 		x.end()
 	case "file_roll":
-		o.text = "files: {path: " + quoted(x.text("sink.directory", "")) + ", format: text}"
+		o.text = "files: {path: " + quoted(x.text("sink.directory", "")) + ", format: text, column: line, line_breaks: true}"
 		x.only("sink.serializer", "TEXT", "each event is a line")
 		x.only("sink.serializer.appendNewline", "true", "each event is a line")
 		x.idle("a file appears with each checkpoint", "sink.rollInterval", "sink.batchSize", "sink.pathManager", "sink.pathManager.prefix", "sink.pathManager.extension")
