@@ -27,7 +27,7 @@ var publicHeaders = []string{"Accept", "Accept-Encoding", "Accept-Language", "If
 // of the first request, the request loses all headers that could hold a credential. A request that would take its
 // body there is refused, because a body can hold a credential too and cannot be left out.
 func CheckRedirect(to *http.Request, via []*http.Request) error {
-	if len(via) >= maxRedirects {
+	if len(via) > maxRedirects {
 		return fmt.Errorf("%w: the server redirects more than %d times", ErrRedirect, maxRedirects)
 	}
 	trusted := Trusts(via[len(via)-1].URL, to.URL)

@@ -79,3 +79,17 @@ func TestWithParameter(t *testing.T) {
 		}
 	}
 }
+
+func TestRedirectLimit(t *testing.T) {
+	for n, want := range map[int]error{maxRedirects: nil, maxRedirects + 1: ErrRedirect} {
+		client := New()
+		client.Transport = &chain{status: http.StatusFound, next: strings.Fields(strings.Repeat("/a ", n))}
+		res, err := client.Get("https://api.test/")
+		if err == nil {
+			res.Body.Close()
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("%d redirects: %v, want %v", n, err, want)
+		}
+	}
+}
