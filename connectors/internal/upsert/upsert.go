@@ -182,11 +182,17 @@ func newCommitter(ctx context.Context, o Options, d Dialect, env spi.Env) (*Comm
 // register gives the sink its row in the table of epochs. Other sinks may do so at the same time.
 func (c *Committer) register(ctx context.Context) error {
 	const create = "CREATE TABLE IF NOT EXISTS weir_epochs (sink varchar(400) PRIMARY KEY, epoch bigint NOT NULL)"
-	// In PostgreSQL, the loser of a race fails once the winner has committed, so a second try finds the table.
-	if err := c.do(ctx, create); err != nil && c.do(ctx, create) != nil {
-		return err
+	// This can fail although the table exists: the user may not create tables, or another sink has just won the race.
+	// It still comes first, so that a table further down PostgreSQL's search path is not preferred to the user's own.
+	notCreated := c.do(ctx, create)
+	err := c.do(ctx, "INSERT INTO weir_epochs (sink, epoch) VALUES ("+c.app+", 0)"+c.dialect.Conflict([]string{"sink"}, nil))
+	switch {
+	case err == nil:
+		return nil
+	case notCreated != nil:
+		return fmt.Errorf("cannot create the table weir_epochs (%w) or write to it: %w", notCreated, err)
 	}
-	return c.do(ctx, "INSERT INTO weir_epochs (sink, epoch) VALUES ("+c.app+", 0)"+c.dialect.Conflict([]string{"sink"}, nil))
+	return fmt.Errorf("table weir_epochs: %w", err)
 }
 
 func (c *Committer) do(ctx context.Context, statements ...string) error {
