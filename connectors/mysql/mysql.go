@@ -48,7 +48,7 @@ func Tables[T any](tables []string, rows stream.Codec[T], options ...Option) str
 	return source("tables", strings.Join(tables, ","), rows, options)
 }
 
-// Query declares a source of the rows of a query, which ends with them; with Growing it goes on.
+// Query declares a source of the rows of a query, which ends with them. It cannot be combined with Growing.
 // Option query.
 func Query[T any](query string, rows stream.Codec[T], options ...Option) stream.Source[T] {
 	return source("query", query, rows, options)

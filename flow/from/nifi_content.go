@@ -85,7 +85,7 @@ func (n *nifi) content(p, at *processor, w *way) string {
 		kind := all[slices.IndexFunc(all, (*processor).parses)].readerKind()
 		w.unread = at.allReaders(func(x *processor) bool { return x.readerKind() == kind })
 		if kind == "" || kind == "JsonTreeReader" {
-			n.note(p.at, "%s: each line of a file is a record: a document of several lines stops the flow, unless errors has a place for them", p.name)
+			n.note(p.at, "%s: a record that cannot be read as JSON stops the flow, unless errors has a place for it", p.name)
 			w.errors = "fail" // NiFi could read what would be dropped
 		}
 		w.files, w.keeps = true, true

@@ -119,7 +119,7 @@ func (r *Reader) nulls(ctx context.Context, s Session, g *growth, first bool) er
 			r.Env.Log.Warn(r.Who+": rows with null in the incremental column are not read", "table", g.rel.Name, "column", r.Growing, "rows", n)
 		}
 	case !first && n > *r.At.Nulls:
-		return Stop("%s has new rows with null in the incremental column %s, and polling cannot find them: give them a value and the column a default, or leave them out with a query that has WHERE %s IS NOT NULL", g.rel.Name, r.Growing, g.column)
+		return Stop("%s has new rows with null in the incremental column %s, and polling cannot find them: give them a value and the column a default, or, in PostgreSQL only, leave them out with a query that has WHERE %s IS NOT NULL", g.rel.Name, r.Growing, g.column)
 	default:
 		r.At.Nulls = &n
 	}

@@ -36,11 +36,11 @@ func adaptForPreview(options map[string]string, _ int) error {
 var sourceOptions = []spec.Option{
 	{Name: "table", Stored: spec.NotStored, Doc: "A table: its rows, and then their changes."},
 	{Name: "tables", Type: spec.List, Dataset: spec.DatabaseTable, Doc: "Several tables that are read together."},
-	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `growing` or `repeat`."},
+	{Name: "query", Doc: "A `SELECT` statement. It runs once, or repeatedly with `repeat` or (PostgreSQL only) `growing`."},
 	{Name: "repeat", Type: spec.Duration, Doc: "Runs `query` again at this interval, and emits all its rows each time."},
 	cron.Option, cron.Zone,
 	option.Connection, option.DatabaseURL, option.User, option.Password,
-	{Name: "growing", Doc: "An incremental column of one table or a query, to poll in place of the log. Deletes are not seen."},
+	{Name: "growing", Doc: "An incremental column of one table or (PostgreSQL only) a query, to poll in place of the log. Deletes are not seen."},
 	{Name: "every", Type: spec.Duration, Default: "5s", Doc: "The polling interval for `growing`."},
 	{Name: "start", Type: spec.Choice, Choices: []string{"beginning", "now"}, Default: "beginning", Doc: "`now` skips the snapshot and reads only later changes."},
 	{Name: "until_end", Stored: "once", Type: spec.Boolean, Default: "false", Doc: "Finishes after the rows that exist at the start."},

@@ -10,7 +10,7 @@ import (
 
 // Spec describes the PostgreSQL connector.
 func Spec(stores objstore.Openers) spec.Spec {
-	const guarantee = "checkpoints hold the position in the database's log and never split a transaction. The server keeps the log while the flow is stopped; when you remove the flow, drop its slot: SELECT pg_drop_replication_slot('weir_FLOW_SOURCE')"
+	const guarantee = "checkpoints hold the position in the database's log and never split a transaction. The server keeps the log while the flow is stopped; when you remove the flow, find its slot in pg_replication_slots and drop it with pg_drop_replication_slot"
 	return spec.Spec{
 		Name:   postgres.Kind,
 		Source: changes.Spec(Source{}, "PostgreSQL tables and their changes (change data capture)", guarantee, sourceOptions),
