@@ -186,9 +186,9 @@ func (f *forwarder) Close() error {
 	return f.chooser.Close()
 }
 
-// drop reports whether rows that the sink can never write are dropped, and counts them if so.
-func (c *chooser) drop(rows int, why error) bool {
-	if c.dropped == nil || c.sinks[1].Kind != "" {
+// drop reports whether the rejected rows that would go to sink k are dropped, and counts them if so.
+func (c *chooser) drop(k, rows int, why error) bool {
+	if c.dropped == nil || c.sinks[k].Kind != "" {
 		return false
 	}
 	c.env.Count("bad_records_total", int64(rows))

@@ -57,7 +57,7 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 		c.sides = append(c.sides, x)
 	}
 	for _, x := range c.sides {
-		if x.last || x.rejects != spec.RejectsInTransaction { // a table that is not there is told at once
+		if x.essential || x.rejects != spec.RejectsInTransaction { // a table that is not there is told at once
 			continue
 		}
 		w, err := x.driver.OpenWriter(ctx, x.env, nil)

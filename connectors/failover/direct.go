@@ -40,7 +40,7 @@ func (c *chooser) staged(handles []dataflow.CommitHandle) bool {
 // adopt notes an epoch of direct batches, with the decision that the first sink has them. It copies their rows, because
 // the sink deletes a batch when it has sent it. The batches keep their keys. It returns nil if all were sent before.
 func (c *chooser) adopt(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (*note, error) {
-	if c.turned == nil && !c.alone {
+	if c.failovers > 0 || c.turned == nil && !c.alone {
 		return nil, fmt.Errorf("rows of checkpoint %d were staged for %s before it had a failover: remove the failover until it has them: %w", epoch, c.sinks[0].Name, spi.ErrStop)
 	}
 	n := &note{Epoch: epoch}

@@ -65,11 +65,11 @@ type Config struct {
 	// Continues lets several targets restore a checkpoint that the first one took alone.
 	Continues bool
 
-	// The rest applies only if there is one target.
+	// With several targets, DeadLetters and Dropped get only the rows that the last one rejects, and there is no buffer.
 
 	DeadLetters *DeadLetters           // may be nil
 	Buffer      int64                  // the size of the disk buffer in bytes; 0 means none
-	Dropped     func(n int, why error) // if set, buffered rows that can never be written are reported here and dropped
+	Dropped     func(n int, why error) // if set, staged rows that can never be written are reported here and dropped
 }
 
 // defaultQuota is about how many bytes of rows may wait until a sink has them.
@@ -80,20 +80,20 @@ const defaultQuota = 1 << 30
 func Declare(operator string, c Config) stream.Sink {
 	first := c.Targets[0]
 	s := &chain{sinks: slices.Clone(c.Targets), connectors: c.Connectors, patience: c.Retry, most: defaultQuota}
+	if c.DeadLetters != nil {
+		s.turned = c.DeadLetters.Convert
+		s.sinks = append(s.sinks, Target{Name: "the errors", Sink: c.DeadLetters.Sink})
+		s.sinks = append(s.sinks, c.DeadLetters.Failover...)
+	} else if len(c.Targets) == 1 || c.Dropped != nil {
+		s.sinks = append(s.sinks, Target{Name: "the errors"})
+	}
 	if len(c.Targets) > 1 {
+		s.failovers, s.dropped = len(c.Targets)-1, c.Dropped
 		to := s.declared(operator)
 		if c.Continues {
 			s.continues, to.Options["continues"] = true, first.Kind
 		}
 		return to
-	}
-	last := Target{Name: "the errors"}
-	if c.DeadLetters != nil {
-		last.Sink, s.turned = c.DeadLetters.Sink, c.DeadLetters.Convert
-	}
-	s.sinks = append(s.sinks, last)
-	if c.DeadLetters != nil {
-		s.sinks = append(s.sinks, c.DeadLetters.Failover...)
 	}
 	buffered := c.Buffer > 0 && s.spec(0).Remote
 	switch {
@@ -121,6 +121,7 @@ func Declare(operator string, c Config) stream.Sink {
 // A chain is the driver of a failover sink. Its writers are in staged.go, and its committer is in choose.go.
 type chain struct {
 	sinks      []Target // two or more, the preferred one first
+	failovers  int      // how many targets follow the first; the sinks behind them are for errors
 	connectors *spec.Registry
 	patience   Retry                                // with each but the last, before the next takes over
 	alone      bool                                 // the second gets only what the first can never write; its Kind may be ""
@@ -131,13 +132,17 @@ type chain struct {
 }
 
 // storedIn returns the chain that a job's stored graph describes. Earlier releases left out the failover of dead
-// letters, which such a job gets with its next upgrade.
+// letters, and the dead letters of several targets. Such a job gets them with its next upgrade.
 func (s *chain) storedIn(c dataflow.Connector) *chain {
-	if s.turned == nil || len(s.sinks) == 2 || len(s.connector(2, c).Options) > 0 {
+	n := max(2, s.failovers+1) // the sinks that every release stored
+	if s.turned == nil || len(s.sinks) == n || len(s.connector(n, c).Options) > 0 {
 		return s
 	}
 	stored := *s
-	stored.sinks = s.sinks[:2]
+	stored.sinks = s.sinks[:n]
+	if s.failovers > 0 {
+		stored.turned = nil
+	}
 	return &stored
 }
 

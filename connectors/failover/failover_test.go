@@ -382,3 +382,40 @@ func TestIdleChainRetries(t *testing.T) {
 		}
 	}
 }
+
+// The error policy gets the rows that the last failover rejects, and none of an outage.
+func TestErrorsBehindFailover(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		status := map[string]int{"/ok": 200, "/bad": 400, "/gone": 404, "/down": 503}
+		w.WriteHeader(status[r.URL.Path])
+	}))
+	defer server.Close()
+	made := column.NewBatch(column.NewSchema(column.Col("x", column.Of(column.KindDouble))))
+	for _, x := range []float64{1, math.NaN()} { // the writers reject the second
+		made.Columns[0].AppendDouble(x)
+		made.Len++
+	}
+	for path, want := range map[string]int{"/ok": 1, "/bad": 2, "/gone": 1, "/down": 1} {
+		for _, queue := range []bool{false, true} {
+			got := 0
+			config := Config{Targets: targets("a,b", weirhttp.To(server.URL+"/bad"), weirhttp.To(server.URL+path))}
+			if queue {
+				config.DeadLetters = &DeadLetters{Sink: files.Sink(t.TempDir(), "json"), Convert: func(rows []Row, _ []error) []Row {
+					got += len(rows)
+					return slices.Repeat(textRow().rows[:1], len(rows))
+				}}
+			} else {
+				config.Dropped = func(n int, _ error) { got += n }
+			}
+			w, c := openChain(t, Declare("sink", config).Driver.(*chain))
+			_, handles := prepare(t, w, 1, &rowBatch{rows: record.All(made), head: spi.Head{Times: make([]int64, made.Len)}})
+			if _, err := c.Commit(t.Context(), 1, handles); got != want || (err != nil) != (path == "/gone" || path == "/down") {
+				t.Errorf("%s, queue %v: %d bad records, want %d: %v", path, queue, got, want, err)
+			}
+			old := Declare("sink", Config{Targets: config.Targets})
+			if s := c.storedIn(dataflow.Connector{Options: old.Options}); queue && (len(s.sinks) != 2 || s.turned != nil) {
+				t.Errorf("a graph that was stored without the queue has the sinks %v", s.names(len(s.sinks)))
+			}
+		}
+	}
+}

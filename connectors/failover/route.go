@@ -39,6 +39,9 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		x := c.sides[k]
 		if x.why == nil {
 			p, others, err := c.offer(ctx, n, k, left)
+			if err != nil && x.essential {
+				return nil, false, c.allRefuse(k, left, err)
+			}
 			if x.rejects == spec.RejectsInTransaction && errors.Is(err, spi.ErrStop) {
 				return nil, false, err
 			}
@@ -61,7 +64,7 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 			}
 		}
 	}
-	if c.drop(left.rows.Len(), left.whys[0]) {
+	if c.drop(k, left.rows.Len(), left.whys[0]) {
 		return parts, false, nil
 	}
 	if c.sinks[k].Kind == "" {
@@ -78,14 +81,20 @@ func (c *chooser) give(ctx context.Context, n *note, k int, left share, last boo
 		p, _, err = c.sides[k].take(ctx, n.Epoch, rows.alone())
 	}
 	if err != nil {
-		refuse := " refuses"
-		if k > 1 {
-			refuse = " refuse"
-		}
-		return nil, false, fmt.Errorf("%s%s rows (%w), and so does %s: %w", strings.Join(c.names(k), " and "), refuse, left.whys[0], c.sinks[k].Name, err)
+		return nil, false, c.allRefuse(k, left, err)
 	}
 	c.env.Count("standby_rows_total", int64(rows.Len()))
 	return append(parts, part{Sink: k, Kind: c.sinks[k].Kind, Handles: p.Handles}), false, nil
+}
+
+// allRefuse returns the error of a commit in which sink k fails on the rows that those before it left.
+func (c *chooser) allRefuse(k int, left share, err error) error {
+	refuse := " refuses"
+	if k > 1 {
+		refuse = " refuse"
+	}
+	return fmt.Errorf("%s%s rows (%w), and so does %s: %w",
+		strings.Join(c.names(k), " and "), refuse, left.whys[0], c.sinks[k].Name, err)
 }
 
 // offer prepares the rows that a sink can write, and returns the others with a reason each.

@@ -33,7 +33,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 		} else {
 			said, err = x.commit(ctx, n.Epoch, p.Handles)
 		}
-		if err != nil && (x.last || errors.Is(err, spi.ErrStop) || errors.Is(err, errSecond)) {
+		if err != nil && (x.essential || errors.Is(err, spi.ErrStop) || errors.Is(err, errSecond)) {
 			return "", err
 		}
 		if err != nil {
@@ -59,6 +59,12 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 	return result, nil
 }
 
+// blamesContent reports whether a server rejected a whole batch for its rows, and not, say, for the credentials.
+func blamesContent(err error) bool {
+	var answer interface{ BlamesContent() bool }
+	return errors.As(err, &answer) && answer.BlamesContent()
+}
+
 // post sends the batches of an epoch to a server, and gives those that it refuses for good to the sinks behind it.
 // It reads the epoch's rows only to pass them on: after a crash in through, the epoch comes again without them.
 func (c *chooser) post(ctx context.Context, n *note, p part) (result string, more []part, err error) {
@@ -77,6 +83,9 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 			if i > 0 && errors.Is(err, spi.ErrNotSent) { // but batches before this one were
 				err = errors.New(err.Error())
 			}
+			return "", nil, err
+		}
+		if err != nil && !is && x.essential && !blamesContent(err) {
 			return "", nil, err
 		}
 		count := 0
@@ -105,12 +114,16 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 	if result = fmt.Sprintf("%d rows", from-len(never)); len(never) == 0 {
 		return result, nil, nil
 	}
-	if c.drop(len(never), whys[0]) {
+	if c.drop(p.Sink+1, len(never), whys[0]) {
 		return result, nil, nil
 	}
 	all, err := c.rows(ctx, n)
 	if err != nil {
 		return "", nil, err
+	}
+	if x.essential && p.Only == nil && p.Without == nil && from != all.Len() { // a last sink's part has no row numbers
+		return "", nil, fmt.Errorf("%s rejects rows that it got before it had a dead-letter queue: %w: "+
+			"make it accept them, or set errors: drop: %w", x.name, whys[0], spi.ErrStop)
 	}
 	left := p.of(all).some(never)
 	left.whys = whys

@@ -22,6 +22,7 @@ type side struct {
 	name      string // for people
 	rejects   spec.Rejection
 	last      bool // it passes no rejected rows on: it is the last sink, or takes dead letters
+	essential bool // nothing stands in for it, so its outage fails the commit: it is last, or the last failover
 	driver    spi.SinkDriver
 	env       spi.Env
 	writer    spi.Writer    // nil: it is to be opened
@@ -37,7 +38,7 @@ type side struct {
 	tableObject string
 	table       []byte
 
-	// While it refuses rows, which the last never does: that is a fault of the commit.
+	// While it refuses rows, which an essential one never does: that is a fault of the commit.
 	why   error
 	tries int
 	next  time.Duration // when it is asked again
@@ -45,7 +46,8 @@ type side struct {
 
 func (s *chain) side(k int, env spi.Env) (*side, error) {
 	x := &side{name: s.sinks[k].Name, rejects: s.spec(k).Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
-	x.last = x.last || k > 0 && s.turned != nil
+	x.last = x.last || k > s.failovers && s.turned != nil
+	x.essential = x.last || k > 0 && k == s.failovers
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}

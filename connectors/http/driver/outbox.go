@@ -87,7 +87,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 	return c, err
 }
 
-func (r *refused) blamesContent() bool {
+func (r *refused) BlamesContent() bool {
 	return slices.Contains([]int{http.StatusBadRequest, http.StatusConflict, http.StatusRequestEntityTooLarge, http.StatusUnprocessableEntity}, r.status)
 }
 
@@ -100,7 +100,7 @@ func (p *poster) drops() bool {
 func (p *poster) postOrDrop(ctx context.Context, key string, body []byte) error {
 	err := p.post(ctx, key, body)
 	no, ok := errors.AsType[*refused](err)
-	if !ok || !p.drops() || !no.blamesContent() {
+	if !ok || !p.drops() || !no.BlamesContent() {
 		return err
 	}
 	rows, err := outbox.Rows(body)

@@ -105,7 +105,7 @@ func (s *rowSender) sendRow(ctx context.Context, key string, row []byte) (why, e
 		_, err = s.exchange(ctx, url, s.contentType(), key, body)
 		no, ok := errors.AsType[*refused](err)
 		gone := ok && s.form.template != nil && (no.status == http.StatusNotFound || no.status == http.StatusGone)
-		if !ok || !gone && !no.blamesContent() {
+		if !ok || !gone && !no.BlamesContent() {
 			return nil, err
 		}
 		why = no
