@@ -42,7 +42,7 @@ func Describe(ctx context.Context, python, file string, older bool) ([]schedule.
 }
 
 // describeIn is Describe for a file that may also import the modules of a DAG folder above it. It also returns
-// warnings about calls that will fail in a task.
+// warnings about differences from Airflow, and about calls that will fail in a task.
 func describeIn(ctx context.Context, python, folder, file string, older bool) ([]schedule.DAG, []string, error) {
 	python = cmp.Or(python, "python3")
 	folder, folderErr := filepath.Abs(folder)

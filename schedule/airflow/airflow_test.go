@@ -247,3 +247,36 @@ func TestJSON(t *testing.T) {
 		t.Errorf("%v: got\n%s\nwant\n%s", err, again, text)
 	}
 }
+
+// expectWarnings checks that the stand-in accepts a file, with exactly these warnings. The text starts in line 4.
+func expectWarnings(t *testing.T, text string, older bool, want ...string) []schedule.DAG {
+	t.Helper()
+	testenv.Program(t, "python3")
+	const imports = `from datetime import datetime
+from airflow.sdk import DAG, task
+from airflow.operators.bash import BashOperator
+`
+	file := filepath.Join(t.TempDir(), "a.py")
+	if err := os.WriteFile(file, []byte(imports+text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	dags, got, err := describeIn(t.Context(), "", filepath.Dir(file), file, older)
+	if err != nil || len(got) != len(want) {
+		t.Fatalf("got the warnings %q, want %q: %v", got, want, err)
+	}
+	for i := range want {
+		if !strings.Contains(got[i], want[i]) {
+			t.Errorf("got %q, want %q", got[i], want[i])
+		}
+	}
+	return dags
+}
+
+func TestWarnsOfIgnoredMappedArguments(t *testing.T) {
+	expectWarnings(t, `with DAG("a"):
+    BashOperator.partial(task_id="t", run_as_user="nobody", email="a@b", retrys=1).expand(bash_command=["id"])
+    BashOperator.partial(task_id="fine", owner="ada", queue=None, cwd="/", retries=1).expand(bash_command=["id"])
+    task(lambda x: x, task_id="f", max_active_tis_per_dag=1, end_date=datetime(2024, 1, 1)).expand(x=[1])
+`, false, "a.py:5: mapped task t: the stand-in ignores run_as_user", "ignores email", "ignores retrys",
+		"ignores max_active_tis_per_dag", "ignores end_date")
+}

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any, Callable, Optional, Union
 
 from . import _load
-from ._load import fault
+from ._load import fault, warn
 
 made: list[DAG] = []  # all DAGs of the file
 _inside: list[Union[DAG, TaskGroup]] = []  # the `with` blocks around the line that runs
@@ -324,6 +324,11 @@ class TaskGroup(Node):
         _inside.pop()
 
 
+def argument_names(operator: type) -> set[str]:
+    named = {name for c in operator.__mro__ if "__init__" in vars(c) for name in inspect.signature(vars(c)["__init__"]).parameters}
+    return {*named, *BaseOperator.unknown, *BaseOperator.notes.split()}
+
+
 class _Operators(type):
     """Gives each operator the default_args that its __init__ takes, and finds whose results it reads."""
 
@@ -336,8 +341,7 @@ class _Operators(type):
         for outer in reversed(list(group.around()) if group else []):
             defaults.update(outer.default_args)
         defaults.update(kwargs.pop("default_args", None) or {})
-        taken = {name for c in cls.__mro__ if "__init__" in vars(c) for name in inspect.signature(vars(c)["__init__"]).parameters}
-        taken |= {*BaseOperator.unknown, *BaseOperator.notes.split()}
+        taken = argument_names(cls)
         kwargs = {**{k: v for k, v in defaults.items() if k in taken}, **kwargs, "dag": dag, "task_group": group}
         task = super().__call__(**kwargs)
         task.given = {**task.given, **kwargs}
@@ -486,7 +490,7 @@ class BaseOperator(Node, metaclass=_Operators):
 
     @classmethod
     def partial(cls, **kwargs: Any) -> Partial:
-        return Partial(lambda values: cls(**{**kwargs, **values}), kwargs)
+        return Partial(cls, lambda values: cls(**{**kwargs, **values}), kwargs)
 
 
 def seconds(value: Union[timedelta, float]) -> float:
@@ -539,8 +543,8 @@ def references(value: Any) -> Iterator[XComArg]:
 class Partial:
     """An operator that lacks what expand gives each of its runs."""
 
-    def __init__(self, make: Callable[[dict[str, Any]], Any], kwargs: dict[str, Any]) -> None:
-        self.make, self.kwargs = make, kwargs
+    def __init__(self, operator: type, make: Callable[[dict[str, Any]], Any], kwargs: dict[str, Any]) -> None:
+        self.operator, self.make, self.kwargs = operator, make, kwargs
 
     def expand(self, **values: Any) -> Any:
         if len(values) == 1 and isinstance(next(iter(values.values())), XComArg):
@@ -556,8 +560,28 @@ class Partial:
         return self.mapped(values, dict)
 
     def mapped(self, items: Any, name: Callable[[Any], dict[str, Any]]) -> Any:
-        return Mapped(items=items, make=lambda item: self.make(name(item)), kwargs=self.kwargs, **{
+        task = Mapped(items=items, make=lambda item: self.make(name(item)), kwargs=self.kwargs, **{
             k: v for k, v in self.kwargs.items() if k in inspect.signature(BaseOperator.__init__).parameters and k != "self"})
+        for argument, cure in self.ignored(task):
+            warn("mapped task %s: the stand-in ignores %s: %s" % (task.task_id, argument, cure))
+        return task
+
+    def ignored(self, task: Mapped) -> Iterator[tuple[str, str]]:
+        """The arguments without effect, each with its cure. Released versions accepted them, so they are no faults."""
+        defaults = self.kwargs.get("default_args") or {}
+        given = {**defaults, **self.kwargs}
+        for name, cure in BaseOperator.unknown.items():
+            if given.get(name):
+                yield name, cure
+        for name in ("start_date", "end_date"):
+            if given.get(name) and given[name] != (getattr(task, name) or getattr(task.dag, name, None)):
+                yield name, "put it in the default_args of a TaskGroup around the task"
+        mail = {**task.given, **given}
+        if mail.get("email") and (mail.get("email_on_failure", True) or mail.get("email_on_retry", True)):
+            yield "email", "tags=['alert:ops'] of the DAG tells the channel ops"
+        if self.operator.__module__.startswith("airflow."):  # a user's class may take any name from **kwargs
+            for name in sorted(set(self.kwargs) - argument_names(self.operator) - {"default_args"}):
+                yield name, "it knows no such argument of " + self.operator.__name__
 
 
 class Mapped(BaseOperator):

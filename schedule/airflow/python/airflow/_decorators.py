@@ -60,7 +60,7 @@ class Task:
         return Task(self.function, self.operator, {**self.kwargs, **kwargs})
 
     def partial(self, **fixed: Any) -> Partial:
-        return PartialTask(lambda values: self.make((), {**fixed, **values}), {**self.kwargs, "task_id": self.free_name(), "op_kwargs": fixed})
+        return PartialTask(self.operator, lambda values: self.make((), {**fixed, **values}), {**self.kwargs, "task_id": self.free_name(), "op_kwargs": fixed})
 
     def expand(self, **values: Any) -> Any:
         return self.partial().expand(**values)
