@@ -280,3 +280,14 @@ func TestWarnsOfIgnoredMappedArguments(t *testing.T) {
 `, false, "a.py:5: mapped task t: the stand-in ignores run_as_user", "ignores email", "ignores retrys",
 		"ignores max_active_tis_per_dag", "ignores end_date")
 }
+
+func TestWarnsOfMissingAirflow2Schedule(t *testing.T) {
+	const text = `for name, more in {"old": {}, "b": {"schedule": None}, "c": {"schedule_interval": None}}.items():
+    with DAG(name, start_date=datetime(2024, 1, 1), **more):
+        BashOperator(task_id="t", bash_command="id")
+`
+	expectWarnings(t, text, false)
+	if got := expectWarnings(t, text, true, "a.py:5: DAG old has no schedule")[0].Schedule.When; got != "" {
+		t.Errorf("got the schedule %q, want none", got)
+	}
+}

@@ -15,6 +15,7 @@ from ._load import fault, warn
 
 made: list[DAG] = []  # all DAGs of the file
 _inside: list[Union[DAG, TaskGroup]] = []  # the `with` blocks around the line that runs
+_UNSET: Any = object()  # an argument that was left out, where None has another meaning
 
 
 class TriggerRule(str, enum.Enum):
@@ -219,8 +220,8 @@ class DAG:
     }
 
     def __init__(
-        self, dag_id: str, description: Optional[str] = None, schedule: Any = None, start_date: Optional[datetime] = None,
-        end_date: Optional[datetime] = None, *, schedule_interval: Any = None, timetable: Any = None, catchup: Optional[bool] = None,
+        self, dag_id: str, description: Optional[str] = None, schedule: Any = _UNSET, start_date: Optional[datetime] = None,
+        end_date: Optional[datetime] = None, *, schedule_interval: Any = _UNSET, timetable: Any = None, catchup: Optional[bool] = None,
         default_args: Optional[dict[str, Any]] = None, params: Optional[Mapping[str, Any]] = None, max_active_runs: int = 16,
         template_searchpath: Union[str, Sequence[str], None] = None, user_defined_macros: Optional[dict[str, Any]] = None,
         user_defined_filters: Optional[dict[str, Any]] = None, render_template_as_native_obj: bool = False,
@@ -229,11 +230,14 @@ class DAG:
         refuse("DAG " + dag_id, others, self.unknown, self.notes)
         self.max_failed_runs: int = others.get("max_consecutive_failed_dag_runs", 0)
         self.dag_id, self.description = dag_id, description
-        self.schedule = next((s for s in (schedule, schedule_interval, timetable) if s is not None), None)
+        self.schedule = next((s for s in (schedule, schedule_interval, timetable) if s is not None and s is not _UNSET), None)
         self.schedule_interval = self.schedule
         self.default_args = dict(default_args or {})
         self.start_date = start_date or self.default_args.get("start_date")
         self.end_date = end_date or self.default_args.get("end_date")
+        if _load.older and self.start_date and schedule is _UNSET and schedule_interval is _UNSET and timetable is None:
+            warn("DAG %s has no schedule, so the stand-in runs it only when asked, while Airflow 2 runs it daily: "
+                 "set schedule=timedelta(days=1) or schedule=None" % dag_id)
         self.catchup = _load.older if catchup is None else catchup
         self.params = dict(params or {})
         self.max_active_runs = max_active_runs
