@@ -307,11 +307,23 @@ func (l lakeLook) Topic(ctx context.Context, dag, name string) (end int64, err e
 	return kafka.End(ctx, settings, name)
 }
 
+// splitPattern splits an absolute path or a URL after the last slash before the first * of its path.
+func splitPattern(pattern string) (dir, rest string) {
+	start := 0
+	if scheme, after, ok := strings.Cut(pattern, "://"); ok {
+		host, _, _ := strings.Cut(after, "/") // its login may contain a *
+		start = len(scheme) + len("://") + len(host)
+	}
+	fixed, _, _ := strings.Cut(pattern[start:], "*")
+	dir, _ = path.Split(pattern[:start] + fixed)
+	return dir, pattern[len(dir):]
+}
+
 // File implements runner.Look.
 func (l lakeLook) File(ctx context.Context, pattern string) (newest time.Time, err error) {
 	lake := l.c.opts.Lake
-	if dir, file := path.Split(pattern); strings.Contains(pattern, "://") || filepath.IsAbs(pattern) {
-		lake, pattern = dir, file
+	if strings.Contains(pattern, "://") || filepath.IsAbs(pattern) {
+		lake, pattern = splitPattern(pattern)
 	}
 	store, err := builtin.Openers().Open(ctx, lake)
 	if err != nil {

@@ -196,3 +196,24 @@ func TestIdleness(t *testing.T) {
 		}
 	}
 }
+
+func TestFileWaitMatchesWildcardFolders(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "[in]")
+	if err := os.MkdirAll(filepath.Join(dir, "x"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "x", "a.csv"), []byte("1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	look := lakeLook{&Cluster{opts: Options{Lake: dir}}}
+	for _, base := range []string{"", dir + "/", "file://" + dir + "/"} {
+		for pattern, want := range map[string]bool{"x/a.csv": true, "*/a.csv": true, "x*/*.csv": true, "*/b.csv": false, "*.csv": false} {
+			if at, err := look.File(t.Context(), base+pattern); err != nil || at.IsZero() == want {
+				t.Errorf("%s: got %v, %v; want a match: %v", base+pattern, at, err, want)
+			}
+		}
+	}
+	if got, rest := splitPattern("s3://ada:a*b@shop/in/*/a.csv"); got != "s3://ada:a*b@shop/in/" || rest != "*/a.csv" {
+		t.Errorf("got %q and %q", got, rest)
+	}
+}
