@@ -291,3 +291,10 @@ func TestWarnsOfMissingAirflow2Schedule(t *testing.T) {
 		t.Errorf("got the schedule %q, want none", got)
 	}
 }
+
+func TestWarnsOfDifferentTriggerRule(t *testing.T) {
+	expectWarnings(t, `with DAG("a"):
+    for rule in ("all_done", "all_done_min_one_success"):
+        BashOperator(task_id=rule, bash_command="id", trigger_rule=rule)
+`, false, "with all_done_min_one_success, Airflow skips the task")
+}
