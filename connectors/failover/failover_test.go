@@ -419,3 +419,23 @@ func TestErrorsBehindFailover(t *testing.T) {
 		}
 	}
 }
+
+// answering returns the address of a server that answers every request with one status.
+func answering(t *testing.T, status int) string {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) }))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestFailoverDropsNoBulkRequest(t *testing.T) {
+	url := answering(t, http.StatusBadRequest)
+	index := stream.Sink{Kind: "opensearch", Options: map[string]string{"url": url, "index": "i"}}
+	config := Config{Targets: targets("a,b", weirhttp.To(url), index)}
+	config.Dropped = func(n int, why error) { t.Errorf("dropped %d rows: %v", n, why) }
+	w, c := openChain(t, Declare("sink", config).Driver.(*chain))
+	_, handles := prepare(t, w, 1, textRow())
+	if _, err := c.Commit(t.Context(), 1, handles); !errors.Is(err, spi.ErrStop) || errors.Is(err, errSecond) {
+		t.Errorf("got %v, want the rejection of the request", err)
+	}
+}

@@ -59,10 +59,15 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 	return result, nil
 }
 
-// blamesContent reports whether a server rejected a whole batch for its rows, and not, say, for the credentials.
-func blamesContent(err error) bool {
+// passesOn reports whether a whole batch that sink k rejected goes to the next sink or to the error policy. Otherwise
+// the job stops and keeps the rows.
+func (c *chooser) passesOn(k int, err error) bool {
 	var answer interface{ BlamesContent() bool }
-	return errors.As(err, &answer) && answer.BlamesContent()
+	content := errors.As(err, &answer) && answer.BlamesContent() // and not, say, the credentials
+	if c.sides[k].essential && c.sinks[k+1].Kind == "" {         // drop only what the sink would drop on its own
+		return content && c.spec(k).Stores(spec.DropRejectedOption)
+	}
+	return content || !c.sides[k].essential
 }
 
 // post sends the batches of an epoch to a server, and gives those that it refuses for good to the sinks behind it.
@@ -85,7 +90,7 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 			}
 			return "", nil, err
 		}
-		if err != nil && !is && x.essential && !blamesContent(err) {
+		if err != nil && !is && !c.passesOn(p.Sink, err) {
 			return "", nil, err
 		}
 		count := 0
