@@ -439,3 +439,16 @@ func TestFailoverDropsNoBulkRequest(t *testing.T) {
 		t.Errorf("got %v, want the rejection of the request", err)
 	}
 }
+
+func TestBufferDropsOnlyForContent(t *testing.T) {
+	for status, want := range map[int]int{400: 1, 401: 0, 404: 0} {
+		got := 0
+		sinks := targets("http,the errors", weirhttp.To(answering(t, status)), stream.Sink{})
+		w, c := openChain(t, &chain{sinks: sinks, alone: true, most: 1 << 20, dropped: func(n int, _ error) { got += n }})
+		_, handles := prepare(t, w, 1, textRow())
+		_, err := c.Commit(t.Context(), 1, handles)
+		if got != want || len(c.queue) != 1-want || errors.Is(err, spi.ErrStop) != (want == 0) {
+			t.Errorf("status %d: dropped %d rows, want %d; %d epochs wait: %v", status, got, want, len(c.queue), err)
+		}
+	}
+}

@@ -64,7 +64,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 func (c *chooser) passesOn(k int, err error) bool {
 	var answer interface{ BlamesContent() bool }
 	content := errors.As(err, &answer) && answer.BlamesContent() // and not, say, the credentials
-	if c.sides[k].essential && c.sinks[k+1].Kind == "" {         // drop only what the sink would drop on its own
+	if c.sinks[k+1].Kind == "" {                                 // drop only what the sink would drop on its own
 		return content && c.spec(k).Stores(spec.DropRejectedOption)
 	}
 	return content || !c.sides[k].essential
