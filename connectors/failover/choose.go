@@ -20,6 +20,7 @@ import (
 //
 // Invariants:
 //   - rows go to a sink only when nothing that it prepared before is open, and those before it refuse them;
+//     but a table collects the rows of an epoch for one commit (see nextPart);
 //   - rows that a sink has prepared go on to the next one only if its system cannot have any: it was never reached;
 //   - what a sink has prepared is made visible only when the decision for it is in the lake, and of an epoch
 //     there is one decision.
@@ -54,6 +55,7 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 		if err != nil {
 			return nil, err
 		}
+		x.hasPart = func() bool { return c.hasPart(k) }
 		c.sides = append(c.sides, x)
 	}
 	for _, x := range c.sides {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/connectors/spec"
@@ -152,7 +151,7 @@ func (c *chooser) move(ctx context.Context, n *note, last bool) (bool, error) {
 		if wait || err != nil {
 			return false, err
 		}
-		return true, c.keep(ctx, n, slices.Concat(n.parts[:i], more, n.parts[i+1:]))
+		return true, c.keep(ctx, n, c.replacePart(n, i, more))
 	}
 	return false, nil
 }

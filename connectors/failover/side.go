@@ -21,8 +21,10 @@ const takeTimeout = 15 * time.Second
 type side struct {
 	name      string // for people
 	rejects   spec.Rejection
-	last      bool // it passes no rejected rows on: it is the last sink, or takes dead letters
-	essential bool // nothing stands in for it, so its outage fails the commit: it is last, or the last failover
+	last      bool        // it passes no rejected rows on: it is the last sink, or takes dead letters
+	essential bool        // nothing stands in for it, so its outage fails the commit: it is last, or the last failover
+	once      bool        // it recognizes a repeated commit by its epoch, so it takes one commit per epoch
+	hasPart   func() bool // see chooser.hasPart
 	driver    spi.SinkDriver
 	env       spi.Env
 	writer    spi.Writer    // nil: it is to be opened
@@ -48,6 +50,7 @@ func (s *chain) side(k int, env spi.Env) (*side, error) {
 	x := &side{name: s.sinks[k].Name, rejects: s.spec(k).Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
 	x.last = x.last || k > s.failovers && s.turned != nil
 	x.essential = x.last || k > 0 && k == s.failovers
+	x.once = s.spec(k).BindsTable || x.rejects == spec.RejectsInTransaction
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}
@@ -76,7 +79,7 @@ func (s *chain) side(k int, env spi.Env) (*side, error) {
 	return x, err
 }
 
-// open opens what is not open yet. Everything that the sink prepared before must be committed.
+// open opens what is not open yet. Unless the sink is a table, all that it prepared before must be committed.
 func (x *side) open(ctx context.Context) (err error) {
 	if x.writer != nil {
 		return nil
@@ -89,8 +92,11 @@ func (x *side) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err = w.Start(ctx); err != nil {
-		return errors.Join(err, w.Close())
+	// Start of a sink that rejects rows only empties its outbox, which would delete the batches of a part.
+	if x.rejects == spec.RejectsNothing || !x.hasPart() {
+		if err = w.Start(ctx); err != nil {
+			return errors.Join(err, w.Close())
+		}
 	}
 	x.writer = w
 	return nil
