@@ -431,7 +431,7 @@ func answering(t *testing.T, status int) string {
 
 func TestFailoverDropsNoBulkRequest(t *testing.T) {
 	url := answering(t, http.StatusBadRequest)
-	index := stream.Sink{Kind: "opensearch", Options: map[string]string{"url": url, "index": "i"}}
+	index := weirhttp.Bulk(url, "rows")
 	config := Config{Targets: targets("a,b", weirhttp.To(url), index)}
 	config.Dropped = func(n int, why error) { t.Errorf("dropped %d rows: %v", n, why) }
 	w, c := openChain(t, Declare("sink", config).Driver.(*chain))
