@@ -20,7 +20,8 @@ import (
 //
 // Invariants:
 //   - rows go to a sink only when nothing that it prepared before is open, and those before it refuse them;
-//     but a table collects the rows of an epoch for one commit (see nextPart);
+//     but rows that are passed on late may find a part open (see side.open);
+//   - the parts with the same Sink and Via are committed in the order of their epochs, and an epoch has at most one;
 //   - rows that a sink has prepared go on to the next one only if its system cannot have any: it was never reached;
 //   - what a sink has prepared is made visible only when the decision for it is in the lake, and of an epoch
 //     there is one decision.
@@ -55,7 +56,6 @@ func (s *chain) chooser(ctx context.Context, env spi.Env) (*chooser, error) {
 		if err != nil {
 			return nil, err
 		}
-		x.hasPart = func() bool { return c.hasPart(k) }
 		c.sides = append(c.sides, x)
 	}
 	for _, x := range c.sides {
@@ -106,7 +106,7 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 		c.unsettled.Store(len(c.queue) > 0 || slices.ContainsFunc(c.sides, func(x *side) bool { return x.why != nil }))
 	}()
 	if c.continues && !c.staged(handles) {
-		return c.sides[0].commitHandles(ctx, epoch, handles)
+		return c.sides[0].commitHandles(ctx, epoch, nil, handles)
 	}
 	n, last, err := noteOf(epoch, handles)
 	if err != nil {
@@ -159,16 +159,15 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 // NeedsCheckpoint implements spi.Idler. Only a Commit retries queued rows and notices that a sink is back.
 func (c *chooser) NeedsCheckpoint() bool {
 	return c.unsettled.Load() || slices.ContainsFunc(c.sides, func(x *side) bool {
-		m := x.maintainer.Load()
-		return m != nil && (*m).NeedsCheckpoint()
+		return slices.ContainsFunc(x.maintained(), spi.Maintainer.NeedsCheckpoint)
 	})
 }
 
 // Completed implements spi.Maintainer.
 func (c *chooser) Completed(epoch dataflow.Epoch) {
 	for _, x := range c.sides {
-		if m := x.maintainer.Load(); m != nil {
-			(*m).Completed(epoch)
+		for _, m := range x.maintained() {
+			m.Completed(epoch)
 		}
 	}
 }
@@ -201,5 +200,5 @@ func (c *chooser) advance(ctx context.Context, last bool) (result string, err er
 			result = cmp.Or(said, result)
 		}
 	}
-	return result, nil
+	return result, c.sweep(ctx)
 }

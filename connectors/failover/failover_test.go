@@ -22,7 +22,6 @@ import (
 	"github.com/weirstream/weir/connectors/files"
 	weirhttp "github.com/weirstream/weir/connectors/http"
 	"github.com/weirstream/weir/dataflow"
-	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
@@ -450,48 +449,6 @@ func TestBufferDropsOnlyForContent(t *testing.T) {
 		_, err := c.Commit(t.Context(), 1, handles)
 		if got != want || len(c.queue) != 1-want || errors.Is(err, spi.ErrStop) != (want == 0) {
 			t.Errorf("status %d: dropped %d rows, want %d; %d epochs wait: %v", status, got, want, len(c.queue), err)
-		}
-	}
-}
-
-// A table gets the rows that the writer and the server reject in one commit, even with an outage and a restart between.
-func TestTableGetsOneCommitPerEpoch(t *testing.T) {
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	made := column.NewBatch(column.NewSchema(column.Col("x", column.Of(column.KindDouble))))
-	for _, x := range []float64{1, math.NaN()} {
-		made.Columns[0].AppendDouble(x)
-		made.Len++
-	}
-	for _, statuses := range [][]int{{400}, {503, 400}} {
-		path := filepath.Join(t.TempDir(), "table")
-		sinks := targets("http,the errors", weirhttp.To(answering(t, http.StatusOK)), textTable(path))
-		s := &chain{sinks: sinks, alone: true, most: 1 << 20}
-		s.turned = func([]Row, []error) []Row { return textRow().rows }
-		w, first := openChain(t, s)
-		env := first.env
-		env.Now = func() int64 { return 1 }
-		_, handles := prepare(t, w, 1, &rowBatch{rows: record.All(made), head: spi.Head{Times: make([]int64, made.Len)}})
-		for _, status := range statuses {
-			env.Connector.Options["first.url"] = answering(t, status)
-			c, err := s.chooser(t.Context(), env)
-			check(err)
-			_, err = c.Commit(t.Context(), 1, handles)
-			check(errors.Join(err, c.Close()))
-		}
-		table, err := deltalake.Open(t.Context(), deltalake.NewFolderStore(path), deltalake.TableOptions{})
-		check(err)
-		rows := 0
-		for _, err := range table.Latest().Rows(t.Context(), deltalake.ScanOptions{}) {
-			check(err)
-			rows++
-		}
-		if rows != 2 {
-			t.Errorf("after the statuses %v the table has %d rows, want 2", statuses, rows)
 		}
 	}
 }

@@ -31,6 +31,7 @@ type part struct {
 	Handles [][]byte `json:"handles"`
 	Without []int    `json:"without,omitempty"` // numbers of rows that it did not get, for its writer refused them
 	Only    []int    `json:"only,omitempty"`    // of those that it got, if others refused just some
+	Via     []int    `json:"via,omitempty"`     // the sinks that had prepared the rows before; see side.committer
 	fresh   bool     // this process decided it, and the sink's system was sent nothing yet
 }
 
@@ -130,6 +131,12 @@ func (c *chooser) note(ctx context.Context, n *note) (bool, error) {
 	if err == nil {
 		err = c.box.Put(ctx, n.path(c.box.Folder, noteEnd), text)
 	}
+	if err == nil {
+		has, err = c.box.Has(ctx, n.Objects[len(n.Objects)-1])
+	}
+	if err == nil && !has { // another process has delivered it meanwhile
+		return false, c.box.Delete(ctx, n.path(c.box.Folder, noteEnd))
+	}
 	return err == nil, err
 }
 
@@ -152,6 +159,39 @@ func (c *chooser) through(ctx context.Context, n *note) error {
 		return err
 	}
 	c.queue = slices.DeleteFunc(c.queue, func(q *note) bool { return q == n })
+	return nil
+}
+
+// sweep deletes abandoned batches from the sinks' own outboxes. A batch is written after the note of its epoch. So if
+// no note exists after the listing, nobody needs the listed batches, not even a process that has replaced this one.
+func (c *chooser) sweep(ctx context.Context) error {
+	for _, x := range c.sides {
+		if !x.unswept || c.adopting || len(c.queue) > 0 {
+			continue
+		}
+		box, err := outbox.OpenBox(ctx, c.connectors.LakeStores(), x.env, "")
+		if err != nil {
+			return err
+		}
+		var abandoned []string
+		for o, err := range box.List(ctx, box.Folder, "") {
+			if err != nil {
+				return err
+			}
+			if strings.Contains(strings.TrimPrefix(o.Path, box.Folder), ".json") { // or a note about a batch
+				abandoned = append(abandoned, o.Path)
+			}
+		}
+		if waiting, err := noted(ctx, c.box); len(waiting) > 0 || err != nil {
+			return err
+		}
+		for _, object := range abandoned {
+			if err := box.Delete(ctx, object); err != nil {
+				return err
+			}
+		}
+		x.unswept = false
+	}
 	return nil
 }
 

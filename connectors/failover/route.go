@@ -151,7 +151,7 @@ func (c *chooser) move(ctx context.Context, n *note, last bool) (bool, error) {
 		if wait || err != nil {
 			return false, err
 		}
-		return true, c.keep(ctx, n, c.replacePart(n, i, more))
+		return true, c.keep(ctx, n, n.passOn(i, more))
 	}
 	return false, nil
 }

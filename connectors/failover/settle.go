@@ -17,9 +17,12 @@ var errSecond = errors.New("no sink takes the rows")
 // settle makes the rows of an epoch visible. What a sink does not answer for stays its own.
 func (c *chooser) settle(ctx context.Context, n *note) (result string, err error) {
 	best := len(c.sides) // that has said something
-	for i := c.nextPart(n); i >= 0; i = c.nextPart(n) {
+	for i := len(n.parts) - 1; i >= 0; i-- {
 		p := n.parts[i]
 		x := c.sides[p.Sink]
+		if x.why != nil {
+			continue
+		}
 		if err := c.rememberTable(ctx, x); err != nil {
 			return "", err
 		}
@@ -28,7 +31,7 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 		if !x.last && x.rejects != spec.RejectsNothing {
 			said, more, err = c.post(ctx, n, p)
 		} else {
-			said, err = x.commit(ctx, n.Epoch, p.Handles)
+			said, err = x.commit(ctx, n.Epoch, p.Via, p.Handles)
 		}
 		if err != nil && (x.essential || errors.Is(err, spi.ErrStop) || errors.Is(err, errSecond)) {
 			return "", err
@@ -41,13 +44,14 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 		if p.Sink < best && said != "" {
 			best, result = p.Sink, said
 		}
-		left := c.replacePart(n, i, more)
+		left := n.passOn(i, more)
 		if len(left) == 0 {
 			return result, c.through(ctx, n)
 		}
 		if err := c.keep(ctx, n, left); err != nil {
 			return "", err
 		}
+		i += len(more)
 	}
 	if len(n.parts) == 0 {
 		return result, c.through(ctx, n)
@@ -55,43 +59,13 @@ func (c *chooser) settle(ctx context.Context, n *note) (result string, err error
 	return result, nil
 }
 
-// nextPart returns the index of the last part that can be committed now, or -1. A sink that takes one commit per epoch
-// waits for the sinks before it, which may pass on more rows. It does not wait if later epochs could overtake this one.
-func (c *chooser) nextPart(n *note) int {
-	for i, p := range slices.Backward(n.parts) {
-		goesFirst := func(q part) bool {
-			y := c.sides[q.Sink]
-			return q.Sink < p.Sink && !y.last && (y.why == nil || c.alone || q.Sink == 0 && q.fresh)
-		}
-		if x := c.sides[p.Sink]; x.why == nil && (!x.once || !slices.ContainsFunc(n.parts, goesFirst)) {
-			return i
-		}
+// passOn returns the parts of the epoch with more in place of part i, whose rows they have taken over.
+func (n *note) passOn(i int, more []part) []part {
+	from := n.parts[i]
+	for k := range more {
+		more[k].Via = append(slices.Clone(from.Via), from.Sink)
 	}
-	return -1
-}
-
-// replacePart returns the parts of an epoch with more in place of part i. A sink that takes one commit per epoch keeps
-// a single part.
-func (c *chooser) replacePart(n *note, i int, more []part) []part {
-	parts := slices.Concat(n.parts[:i], n.parts[i+1:])
-	var added []part
-	for _, p := range more {
-		at := slices.IndexFunc(parts, func(q part) bool { return q.Sink == p.Sink })
-		if at < 0 || !c.sides[p.Sink].once {
-			added = append(added, p)
-			continue
-		}
-		q := &parts[at]
-		q.Handles, q.Only = slices.Concat(q.Handles, p.Handles), slices.Concat(q.Only, p.Only)
-	}
-	return slices.Insert(parts, i, added...)
-}
-
-// hasPart reports whether sink k has prepared rows that wait for their commit.
-func (c *chooser) hasPart(k int) bool {
-	return slices.ContainsFunc(c.queue, func(n *note) bool {
-		return slices.ContainsFunc(n.parts, func(p part) bool { return p.Sink == k })
-	})
+	return slices.Concat(n.parts[:i], more, n.parts[i+1:])
 }
 
 // passesOn reports whether a whole batch that sink k rejected goes to the next sink or to the error policy. Otherwise
@@ -116,7 +90,7 @@ func (c *chooser) post(ctx context.Context, n *note, p part) (result string, mor
 		some = [][][]byte{p.Handles}
 	}
 	for i, handles := range some {
-		_, err := x.commit(ctx, n.Epoch, handles)
+		_, err := x.commit(ctx, n.Epoch, p.Via, handles)
 		refused := new(spi.RowsError)
 		is := errors.As(err, &refused)
 		if err != nil && !is && (x.rejects == spec.RejectsInTransaction || !errors.Is(err, spi.ErrStop)) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -21,20 +22,20 @@ const takeTimeout = 15 * time.Second
 type side struct {
 	name      string // for people
 	rejects   spec.Rejection
-	last      bool        // it passes no rejected rows on: it is the last sink, or takes dead letters
-	essential bool        // nothing stands in for it, so its outage fails the commit: it is last, or the last failover
-	once      bool        // it recognizes a repeated commit by its epoch, so it takes one commit per epoch
-	hasPart   func() bool // see chooser.hasPart
+	last      bool // it passes no rejected rows on: it is the last sink, or takes dead letters
+	essential bool // nothing stands in for it, so its outage fails the commit: it is last, or the last failover
+	byEpoch   bool // it skips a commit unless the epoch is newer than all that it has from the operator
+	unswept   bool // its outbox may have abandoned batches; see chooser.sweep
 	driver    spi.SinkDriver
 	env       spi.Env
-	writer    spi.Writer    // nil: it is to be opened
-	committer spi.Committer // likewise
-	state     []byte        // of the last writer
+	writer    spi.Writer // nil: it is to be opened
+	state     []byte     // of the last writer
 	wake      chan struct{}
 	within    time.Duration  // it counts as one that refuses rows when it did not take those of a checkpoint
 	refused   []spi.Rejected // by the writer, since the last look; it is called by Write alone
 
-	maintainer atomic.Pointer[spi.Maintainer] // committer, if it is one; for any goroutine
+	committers  map[dataflow.OperatorID]spi.Committer // those that are open
+	maintainers atomic.Pointer[[]spi.Maintainer]      // among them; for any goroutine
 
 	// Of a Delta sink: the object that identifies its table, and its content. See bound.go.
 	tableObject string
@@ -48,9 +49,10 @@ type side struct {
 
 func (s *chain) side(k int, env spi.Env) (*side, error) {
 	x := &side{name: s.sinks[k].Name, rejects: s.spec(k).Rejects, last: k == len(s.sinks)-1, env: env, wake: make(chan struct{}, 1), within: takeTimeout}
+	x.committers = map[dataflow.OperatorID]spi.Committer{}
 	x.last = x.last || k > s.failovers && s.turned != nil
 	x.essential = x.last || k > 0 && k == s.failovers
-	x.once = s.spec(k).BindsTable || x.rejects == spec.RejectsInTransaction
+	x.byEpoch = s.spec(k).BindsTable || x.rejects == spec.RejectsInTransaction
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}
@@ -92,8 +94,8 @@ func (x *side) open(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	// Start of a sink that rejects rows only empties its outbox, which would delete the batches of a part.
-	if x.rejects == spec.RejectsNothing || !x.hasPart() {
+	// Start of a sink that rejects rows only empties its outbox, which would delete the batches of open parts.
+	if x.unswept = x.rejects != spec.RejectsNothing; !x.unswept {
 		if err = w.Start(ctx); err != nil {
 			return errors.Join(err, w.Close())
 		}
@@ -186,27 +188,23 @@ func (x *side) write(ctx context.Context, rows *rowBatch) error {
 }
 
 // commit makes visible what was prepared for an epoch.
-func (x *side) commit(ctx context.Context, epoch dataflow.Epoch, handles [][]byte) (result string, err error) {
+func (x *side) commit(ctx context.Context, epoch dataflow.Epoch, via []int, handles [][]byte) (string, error) {
 	var all []dataflow.CommitHandle
 	for i, h := range handles {
 		all = append(all, dataflow.CommitHandle{Epoch: epoch, Seq: i, Data: h})
 	}
-	return x.commitHandles(ctx, epoch, all)
+	return x.commitHandles(ctx, epoch, via, all)
 }
 
 func (x *side) commitHandles(
-	ctx context.Context, epoch dataflow.Epoch, all []dataflow.CommitHandle,
+	ctx context.Context, epoch dataflow.Epoch, via []int, all []dataflow.CommitHandle,
 ) (result string, err error) {
-	if x.committer == nil {
-		if x.committer, err = x.driver.OpenCommitter(ctx, x.env); err != nil {
-			return "", err
-		}
-		if m, ok := x.committer.(spi.Maintainer); ok {
-			x.maintainer.Store(&m)
-		}
+	committer, err := x.committer(ctx, via)
+	if err != nil {
+		return "", err
 	}
 	if len(all) > 0 {
-		if result, err = x.committer.Commit(ctx, epoch, all); err != nil {
+		if result, err = committer.Commit(ctx, epoch, all); err != nil {
 			return "", err
 		}
 	}
@@ -216,13 +214,48 @@ func (x *side) commitHandles(
 	return result, nil
 }
 
+// committer returns the committer for rows that other sinks had prepared before, if any. Such rows may arrive after
+// other rows of their epoch, or of later ones. Epochs only grow along one route, so a sink that deduplicates by epoch
+// sees each route as an operator of its own.
+func (x *side) committer(ctx context.Context, via []int) (spi.Committer, error) {
+	env := x.env
+	if x.byEpoch {
+		for _, k := range via {
+			env.Operator += dataflow.OperatorID(".via-" + ordinal(k))
+		}
+	}
+	if c := x.committers[env.Operator]; c != nil {
+		return c, nil
+	}
+	c, err := x.driver.OpenCommitter(ctx, env)
+	if err != nil {
+		return nil, err
+	}
+	x.committers[env.Operator] = c
+	if m, ok := c.(spi.Maintainer); ok {
+		all := append(slices.Clone(x.maintained()), m)
+		x.maintainers.Store(&all)
+	}
+	return c, nil
+}
+
+// maintained returns the open committers that are maintainers.
+func (x *side) maintained() []spi.Maintainer {
+	if all := x.maintainers.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
 func (x *side) close() (err error) {
 	if x.writer != nil {
 		err = x.writer.Close()
 	}
-	if x.committer != nil {
-		err = errors.Join(err, x.committer.Close())
+	for _, c := range x.committers {
+		err = errors.Join(err, c.Close())
 	}
-	x.writer, x.committer = nil, nil
+	x.writer = nil
+	clear(x.committers)
+	x.maintainers.Store(nil)
 	return err
 }
