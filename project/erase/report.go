@@ -104,6 +104,6 @@ func describeStep(s api.ErasureStep) string {
 		model.EraseSink:        "send deletes for their keys",
 		model.EraseHistory:     "delete all earlier versions, and the rows kept for going back",
 		model.EraseCheckpoints: "delete its earlier checkpoints but no savepoint, which may pause it again",
-		model.EraseTexts:       "remove the texts that name them",
+		model.EraseTexts:       "remove the texts that contain the erased values",
 	}[s.Action]
 }
