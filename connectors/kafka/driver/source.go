@@ -67,6 +67,9 @@ func (s Source) Open(ctx context.Context, env spi.Env, restored []dataflow.Split
 		r.wg.Add(1)
 		go r.tails()
 	}
+	if len(restored) > 0 && !r.cfg.bounded() {
+		r.wg.Go(r.learnLag)
+	}
 	every, ends := r.cfg.lookEvery(gen)
 	if env.Watched && !ends && !r.cfg.bounded() { // an empty partition would never be known to be read to its end
 		every, ends = cmp.Or(every, defaultDiscovery), true

@@ -101,6 +101,23 @@ func TestSourceReadsAllOnce(t *testing.T) {
 	}
 }
 
+// weir dev --until-done and a DAG's wait for a job need the lag, also if nothing is left to read after a restore.
+func TestRestoredSourceLearnsItsLag(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, map[string]int32{"in": 2})
+	produce(t, client(t, c.ListenAddrs()), events("in", 1, 0, 10)...)
+	w := newWorld()
+	first := open(t, w.env("src", 0, 1, source(), c.ListenAddrs()), nil)
+	drain[event](t, first, w, 10)
+	r := open(t, newWorld().env("src", 0, 1, source(), c.ListenAddrs()), first.Snapshot())
+	testenv.Within(t, testenv.Patience, "the lag", func() error {
+		if lag := r.Lag(); lag != 0 {
+			return fmt.Errorf("it is %d, want 0", lag)
+		}
+		return nil
+	})
+}
+
 // A bounded source ends at the last stable offset of its first start, also where
 // that lies behind a transaction marker, and a restore does not move the end.
 func TestSourceBounded(t *testing.T) {

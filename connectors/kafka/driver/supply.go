@@ -2,6 +2,7 @@ package driver
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -65,6 +66,40 @@ func (r *reader) look(every time.Duration, ends bool) {
 		}
 		r.env.Requests.Report("the Kafka brokers", err)
 		failed = err != nil
+	}
+}
+
+// quietAfter is how long a restored reader waits for its first records before it asks for its lag.
+const quietAfter = 5 * time.Second
+
+// learnLag makes the lag known although no record comes. The client does not report a fetch without records.
+func (r *reader) learnLag() {
+	for clock.Sleep(r.ctx, r.clock, quietAfter) == nil && r.Lag() < 0 {
+		r.mu.Lock()
+		splits := slices.Clone(r.splits)
+		r.mu.Unlock()
+		if len(splits) == 0 {
+			return
+		}
+		ask := asker{r: r, ctx: r.ctx}
+		for _, s := range splits {
+			ask.topics = append(ask.topics, s.topic)
+		}
+		ask.topics = slices.Compact(ask.topics)
+		var ends []int64
+		for _, s := range splits {
+			end, err := ask.latest(s)
+			if err != nil { // the fetches report an outage
+				ends = nil
+				break
+			}
+			ends = append(ends, end)
+		}
+		r.mu.Lock()
+		for i, end := range ends {
+			splits[i].high = max(splits[i].high, end)
+		}
+		r.mu.Unlock()
 	}
 }
 
