@@ -82,7 +82,7 @@ func Search(pattern string, skipped func(folder string, why error)) ([]string, e
 			case err != nil:
 				skipped(name, err)
 				return fs.SkipDir
-			case entry.IsDir() && name != root && Hidden(entry.Name()):
+			case entry.IsDir() && name != root && Hidden(entry.Name()) && !asksFor(strings.Split(tail, "/"), entry.Name()):
 				skipped(name, ErrHidden)
 				return fs.SkipDir
 			case entry.Type() == fs.ModeSymlink && isFolder(name):
@@ -95,6 +95,11 @@ func Search(pattern string, skipped func(folder string, why error)) ([]string, e
 	}
 	slices.Sort(all)
 	return slices.Compact(all), nil
+}
+
+// asksFor reports whether a part of a pattern names a hidden folder.
+func asksFor(parts []string, folder string) bool {
+	return slices.ContainsFunc(parts, func(part string) bool { return Hidden(part) && Match(part, folder) })
 }
 
 func isFolder(name string) bool {
@@ -142,8 +147,7 @@ func HiddenFolder(pattern, name string) string {
 	}
 	for ; i < len(folders); i++ {
 		folder := folders[i]
-		asked := slices.ContainsFunc(parts, func(part string) bool { return Hidden(part) && Match(part, folder) })
-		if Hidden(folder) && !asked && (folder[0] == '.' || !strings.Contains(folder, "=")) {
+		if Hidden(folder) && !asksFor(parts, folder) && (folder[0] == '.' || !strings.Contains(folder, "=")) {
 			return strings.Join(folders[:i+1], "/")
 		}
 	}

@@ -28,6 +28,7 @@ func TestFiles(t *testing.T) {
 		"**/x/*.csv":      "in/x/a.csv out/x/a.csv",
 		"*/**/y/**/a.csv": "in/x/y/a.csv",
 		"in/*.csv":        "in/a.csv",
+		"**/_tmp/*.csv":   "in/_tmp/a.csv",
 		"no/**/*.csv":     "",
 	} {
 		got, err := glob.Files(pattern)
