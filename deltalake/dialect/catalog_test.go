@@ -74,6 +74,7 @@ func TestRefusalsNameTheCure(t *testing.T) {
 	in := loadTable(t)
 	for _, tt := range []struct{ source, want string }{
 		{"hll_sketch_estimate(s)", "count(DISTINCT x)"},
+		{"collate(s, 'UTF8_LCASE')", "compare the results of lower"},
 		{"rand(7)", "xxhash64"},
 		{"from_csv(s, 'a INT', map('seperator', ';'))", "the option seperator"},
 		{"to_json(m, map('pretty', 'yes'))", "true or false"},

@@ -374,7 +374,7 @@ func (p *parser) star(table Name) Expr {
 // named reads a column, table.* or a call.
 func (p *parser) named() Expr {
 	t, next := p.peek(), p.ahead(1)
-	callable := next.Is("(") && (t.Is("ARRAY") || p.dialect != DuckDB && (t.Is("ANY") || t.Is("SOME")))
+	callable := next.Is("(") && (t.Is("ARRAY") || p.dialect != DuckDB && (t.Is("ANY") || t.Is("SOME") || t.Is("COLLATE")))
 	window := p.dialect != DuckDB && t.Is("WINDOW") // the column that Spark's window() makes
 	plain := p.dialect == Spark && sparkNames.has(t) && !next.Is("BY")
 	if p.inQuery && reserved.has(t) && !plain && !callable && !window && !p.at("DEFAULT .") {
