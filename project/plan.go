@@ -410,6 +410,11 @@ func (p *Plan) planRecord() {
 			s.Details = append(s.Details, part.what)
 		}
 	}
+	for _, c := range p.before.Identities {
+		if !slices.Contains(now.Identities, c) {
+			s.Details = append(s.Details, c.Dataset+"."+c.Column+" is no longer declared as the identity "+c.Identity)
+		}
+	}
 	if p.before.Revision > 0 {
 		s.Details = append(s.Details, changesOfSQL(p.before.SQL, now.SQL)...)
 	}

@@ -98,7 +98,7 @@ func describeStep(s api.ErasureStep) string {
 		}[s.Way], "delete their rows")
 	}
 	return map[model.ErasureAction]string{
-		model.EraseFilter:      "never read their earlier records again",
+		model.EraseFilter:      "never read these people's earlier records again",
 		model.EraseRebuild:     "rebuild it",
 		model.EraseState:       "pause it, and remove them from its state",
 		model.EraseSink:        "send deletes for their keys",

@@ -108,6 +108,8 @@ func TestEraseRebuildsReadersOfAppends(t *testing.T) {
 	}
 	p.send(`{"text": "other", "v": 2}`)
 	p.sums("3 3 3 3", "joined", "again", "total", "top")
+	p.Edit("weir.yaml", "identities: {person: ['topic:n.text']}\n", "")
+	shows(t, p.prod("apply", "--dry-run"), "topic:n.text is no longer declared as the identity person")
 }
 
 // filesWith returns the files of the cluster that have a text, without those of topics.
