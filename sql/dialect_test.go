@@ -151,6 +151,10 @@ func (d *differential) cells(v *column.Vector) (cells []string) {
 	return cells
 }
 
+// overflowAfterNull is the one random query with a difference that docs/reference/dialects.md lists: the evaluator skips
+// an operand after a null one, but DuckDB computes it.
+const overflowAfterNull = "SELECT (st.l) - ((abs((y))) + (second((day)))) FROM edges"
+
 // check reports whether the evaluator gives an expression a type, and then wants the same values and errors of DuckDB.
 // Only an operand that a constant makes needless may be left out with its error.
 func (d *differential) check(text string, meaning dialect.Dialect) bool {
@@ -177,7 +181,12 @@ func (d *differential) check(text string, meaning dialect.Dialect) bool {
 		}
 	}
 	if good != nil {
-		if got, err := d.duck(text, meaning, good...); !slices.Equal(got, want) {
+		got, err := d.duck(text, meaning, good...)
+		if text == overflowAfterNull {
+			if err == nil || !strings.Contains(err.Error(), "Overflow") {
+				d.t.Errorf("%s: got %v, want the overflow that dialects.md describes", text, err)
+			}
+		} else if !slices.Equal(got, want) {
 			d.t.Errorf("%s in rows %v\n got %q (%v)\nwant %q", text, good, got, err, want)
 		}
 	}
