@@ -185,12 +185,17 @@ func TestIdleSlot(t *testing.T) {
 	const rested = `SELECT max(state_change) FROM pg_stat_activity
 		WHERE datname = current_database() AND backend_type = 'client backend' AND pid <> pg_backend_pid()
 		HAVING bool_and(xact_start IS NULL)`
+	was, moves := placeOf(t, last), 0
 	for seen := map[string]bool{"": true}; len(seen) < 4; seen[d.one(rested)] = true {
-		was, now := placeOf(t, last), placeOf(t, position())
-		was.At = now.At
-		if !reflect.DeepEqual(was, now) {
-			t.Fatalf("the position has changed from %+v to %+v", was, now)
+		now := placeOf(t, position())
+		if was.At = now.At; reflect.DeepEqual(was, now) {
+			continue
 		}
+		// The catalog's horizon may still follow the insert above, or an autovacuum. Then it must rest.
+		if moves++; moves > 3 {
+			t.Fatalf("the position keeps changing, last from %+v to %+v", was, now)
+		}
+		was.Catalog, seen = now.Catalog, map[string]bool{"": true}
 	}
 	x.Close()
 	d.do("INSERT INTO a VALUES (2)")
