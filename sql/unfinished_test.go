@@ -97,6 +97,8 @@ func TestUnfinished(t *testing.T) {
 			try(text[:cut.From] + text[cut.To:])
 		}
 		_ = s.Run(t.Context(), text, &record{}) // so that the next finds its table
+		// The statement may have begun a transaction.
+		_ = s.Run(t.Context(), "rollback", &record{})
 	}
 	if n < 5000 {
 		t.Errorf("there are %d statements", n)
