@@ -183,7 +183,7 @@ func historyRows(history []deltalake.HistoryEntry) (*column.Batch, error) {
 			metrics["numOutputRows"] = strconv.Itoa(written)
 		}
 		rows = append(rows, historyRow{
-			Version: h.Version, Timestamp: h.Time.Truncate(time.Microsecond), Operation: nullIfEmpty(c.Operation),
+			Version: h.Version, Timestamp: h.AsOf, Operation: nullIfEmpty(c.Operation),
 			Parameters: c.OperationParameters, ReadVersion: c.ReadVersion, IsolationLevel: nullIfEmpty(c.IsolationLevel),
 			IsBlindAppend: c.IsBlindAppend, Metrics: metrics,
 			UserMetadata: nullIfEmpty(c.UserMetadata), EngineInfo: nullIfEmpty(c.EngineInfo),

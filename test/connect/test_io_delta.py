@@ -2,6 +2,7 @@
 """Readers and writers of Delta tables, and their paths."""
 
 import json
+import os
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +39,8 @@ def test_modes_versions_and_changes(spark: SparkSession, tmp_path: Path) -> None
     assert "userMetadata" not in newest(tmp_path / "t", "commitInfo")
     assert load(spark) == [(2, None)]
     assert load(spark, versionAsOf=1) == rows(spark.read.load("t@v1", "delta")) == [(1, "x"), (2, "y")]
+    for entry in tmp_path.glob("t/_delta_log/*.json"):  # The store's clock is ahead of the writer's.
+        os.utime(entry, (0, entry.stat().st_mtime + 0.05))
     first = spark.sql(f"describe history delta.`{tmp_path}/t`").where("version = 0").collect()[0].timestamp
     assert load(spark, timestampAsOf=str(first)) == [(1, "x")]
     changes = load(spark, readChangeFeed=True, startingVersion=1, endingVersion=1)
