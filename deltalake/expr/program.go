@@ -26,6 +26,8 @@ type Program struct {
 	root *node
 	expr *Expr
 	pool sync.Pool // of *frame
+
+	copiesVariant bool // it only reads a whole column of variants, in which JSON's null stays a value
 }
 
 // Compile makes a program for batches of a schema.
@@ -57,6 +59,8 @@ func (e *Expr) Matches(b *column.Batch) ([]int32, error) {
 // program compiles a bound expression.
 func (e *Expr) program(mode Mode) *Program {
 	p := &Program{root: (&compiler{mode: mode}).compile(e), expr: e}
+	p.copiesVariant = mode == ANSI && e.Op == "col" && len(e.Name) == 1 && !e.Maybe && e.Field != nil &&
+		e.Field.IsVariant()
 	p.pool.New = func() any { return &frame{} }
 	return p
 }

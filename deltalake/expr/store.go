@@ -24,6 +24,10 @@ func (p *Program) Column(b *column.Batch, t *column.Type, name string) (*column.
 	if err := checkCast(p.root.typ, t); err != nil {
 		return out, fmt.Errorf("deltalake: column %q: %w", name, err)
 	}
+	if p.copiesVariant && t.IsVariant() {
+		out.Gather(b.Columns[p.expr.Path[0]], column.AllRows(b.Len))
+		return out, nil
+	}
 	if p.root.kind != mixed && holdsAs(p.root.typ, t) {
 		return out, p.each(b, func(v *vec, _, n int) error { return v.appendTo(out, n, b.Len) })
 	}
