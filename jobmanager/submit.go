@@ -40,6 +40,9 @@ type Submission struct {
 	Abandoned     string // as in fsm.Job
 	MergesSources bool   // likewise
 
+	// RecomputesRemoved says that it computes again all output of the sinks that it removes from the job Replaces.
+	RecomputesRemoved bool
+
 	// Unprobed are the sources and sinks of Request.Pending, for a Preview.
 	Unprobed []dataflow.OperatorID
 
@@ -77,7 +80,9 @@ func (m *Manager) Submit(ctx context.Context, s Submission) (dataflow.JobID, err
 				return "", r.Err
 			}
 		}
-		return j.ID, m.replace(job.Upgrade{Job: j, Strict: !s.SkipState, FromLast: s.FromLastCheckpoint})
+		return j.ID, m.replace(job.Upgrade{
+			Job: j, Strict: !s.SkipState, FromLast: s.FromLastCheckpoint, RecomputesRemoved: s.RecomputesRemoved,
+		})
 	}
 	r := m.append(ctx, fsm.Command{Submit: submit})
 	if r.Err != nil {

@@ -157,7 +157,12 @@ func (c *Cluster) prepareUpgrade(ctx context.Context, s *jobmanager.Submission, 
 	if s.Replaces != "" && last != nil && from != nil && from.Pack != last.PackHash {
 		s.SkipState = s.SkipState || last.SkipState // that state was given up by the upgrade before
 	}
-	if from != nil && s.Restore == "" && sqljob.RecomputesRemoved(&from.Plan.Graph, &s.Graph) {
+	s.RecomputesRemoved = s.Replaces != "" && last != nil && sqljob.RecomputesRemoved(&last.Graph, &s.Graph)
+	recomputes := s.RecomputesRemoved // the job's first checkpoint may complete meanwhile
+	if from != nil {
+		recomputes = sqljob.RecomputesRemoved(&from.Plan.Graph, &s.Graph)
+	}
+	if recomputes && s.Restore == "" {
 		s.LoseOutput = true // a query that fails may never commit its last checkpoint
 	}
 	isStaged := func(op dataflow.Operator) bool { return sqljob.IsStaged(&op) }

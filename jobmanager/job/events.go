@@ -59,6 +59,8 @@ type (
 
 		FromLast bool // as that of Rescale
 
+		RecomputesRemoved bool // the sinks that it removes need not publish their output
+
 		Unprobed []dataflow.OperatorID // as that of control.Prepare
 	}
 	// Take takes a checkpoint or a savepoint now.

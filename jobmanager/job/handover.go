@@ -29,7 +29,8 @@ type handover struct {
 	fromLast bool         // it need not wait for a stalled checkpoint
 	scaling  *fsm.Scaling // what it changes about autoscaling; nil: nothing
 
-	unprobed []dataflow.OperatorID
+	unprobed          []dataflow.OperatorID
+	recomputesRemoved bool
 
 	placed []Placement
 	heard  map[string]bool // nodes that are prepared
@@ -67,6 +68,7 @@ func (d *Driver) upgrade(ev Upgrade) {
 	}
 	d.handOverAsked(&handover{
 		asked: ev.ID, job: ev.Job, code: true, trial: ev.Trial, fromLast: ev.FromLast, unprobed: ev.Unprobed,
+		recomputesRemoved: ev.RecomputesRemoved,
 	})
 }
 

@@ -69,7 +69,8 @@ func (d *Driver) checkDisplaced(next *dataflow.Graph) error {
 // strands reports whether a handover without a last checkpoint could leave output of a displaced sink unpublished.
 func (d *Driver) strands(n *handover) bool {
 	return slices.ContainsFunc(d.job.Plan.Graph.Operators, func(op dataflow.Operator) bool {
-		return Displaces(&n.job.Plan.Graph, op) && (Buffers(op) || d.committing())
+		recomputed := n.recomputesRemoved && n.job.Plan.Graph.Operator(op.Name) == nil
+		return !recomputed && Displaces(&n.job.Plan.Graph, op) && (Buffers(op) || d.committing())
 	})
 }
 
