@@ -439,7 +439,15 @@ func (w *world) command(d *datadriven.TestData) {
 	case "upgrade": // n: parallelism
 		j := *w.job()
 		j.Pack, j.Plan = "newer", w.planOf(n)
-		w.step(job.Upgrade{ID: id, Job: j, Trial: d.HasArg("trial")})
+		if d.HasArg("other-sink") {
+			g := graph()
+			g.Operators[2].Name, g.Edges[1].To = "other", "other"
+			var err error
+			if j.Plan, err = dataflow.MakePlan(g, n, 16); err != nil {
+				w.t.Fatal(err)
+			}
+		}
+		w.step(job.Upgrade{ID: id, Job: j, Trial: d.HasArg("trial"), RecomputesRemoved: d.HasArg("recomputes")})
 	case "rescale":
 		w.step(job.Rescale{ID: id, Plan: w.planOf(n)})
 	default:
