@@ -74,6 +74,20 @@ func (w *writer) lingering(ctx context.Context, below int) (ids []string) {
 	return ids
 }
 
+// blocking returns those ids of another prefix whose open transactions hold up the consumers of this sink's topic.
+// The others must not be fenced, because the job that took a restored savepoint may still use them.
+func (w *writer) blocking(ctx context.Context, ids []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, startTry)
+	defer cancel()
+	described, err := kadm.NewClient(w.raw).DescribeTransactions(ctx, ids...)
+	if err != nil {
+		w.env.Log.Warn("kafka sink: open transactions of the former prefix may stay until their timeout", "error", err)
+	}
+	return slices.DeleteFunc(ids, func(id string) bool {
+		return described[id].State != "Ongoing" || len(described[id].Topics[w.cfg.topic]) == 0
+	})
+}
+
 // errTimeout says that the brokers do not let a transaction be open for so long.
 func (w *writer) errTimeout() error {
 	return fmt.Errorf("kafka sink: transaction.timeout.ms %d is more than the brokers' transaction.max.timeout.ms allows: raise theirs, or lower it (it is the time between two checkpoints and some minutes at least): %w", w.cfg.txnTimeout.Milliseconds(), spi.ErrStop)

@@ -121,13 +121,13 @@ func (w *writer) prepareOpen(ctx context.Context, producers *Producers, restored
 	}
 	w.forget = w.idsLive(ctx)
 	w.fence = w.lingering(ctx, math.MaxInt)
-	return w.plan(restored)
+	return w.plan(ctx, restored)
 }
 
 // plan works out the pool and the ids to fence: those of this subtask and, where
 // there were more subtasks once, those of every former one whose index falls to
 // this one.
-func (w *writer) plan(restored map[int][]byte) error {
+func (w *writer) plan(ctx context.Context, restored map[int][]byte) error {
 	for _, former := range slices.Sorted(mapKeys(restored)) {
 		if former%w.env.Parallelism != w.env.Index || len(restored[former]) == 0 {
 			continue
@@ -136,9 +136,14 @@ func (w *writer) plan(restored map[int][]byte) error {
 		if err := json.Unmarshal(restored[former], &st); err != nil || st.IDs < 0 || st.IDs > math.MaxInt16 {
 			return fmt.Errorf("kafka sink: restored state of subtask %d is damaged: %q", former, restored[former])
 		}
+		var ids []string
 		for k := range st.IDs {
-			w.fence = append(w.fence, transactionalID(st.Prefix, former, st.First+k))
+			ids = append(ids, transactionalID(st.Prefix, former, st.First+k))
 		}
+		if st.Prefix != w.cfg.prefix && len(ids) > 0 {
+			ids = w.blocking(ctx, ids)
+		}
+		w.fence = append(w.fence, ids...)
 		if former == w.env.Index && st.Prefix == w.cfg.prefix {
 			w.ids = max(w.ids, st.IDs)
 		}
