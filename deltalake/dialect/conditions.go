@@ -48,7 +48,7 @@ func conditionalFunctions() []*function {
 		doc: "Returns null for zero, and otherwise x.", example: "nullifzero(0)",
 		bind: func(c *call) value { return c.as("nullif", c.args[0], integerLiteral(0)) },
 	}, {
-		names: "zeroifnull", args: "x any", result: "type of x", nulls: neverNull,
+		names: "zeroifnull", args: "x any", result: "common type of x and int", nulls: neverNull,
 		doc: "Returns zero for null, and otherwise x.", example: "zeroifnull(null)",
 		bind: func(c *call) value { return c.as("coalesce", c.args[0], integerLiteral(0)) },
 	}, {

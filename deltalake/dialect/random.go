@@ -63,8 +63,8 @@ func randomFunctions() []*function {
 		}).volatile(),
 		varies: true,
 	}, {
-		names: "uniform", args: "min any, max any, [seed integral]", result: "common type", nulls: nullIfAny,
-		doc: "Returns a random number between two constants.", example: "uniform(5, 5)",
+		names: "uniform", args: "min any, max any, [seed any]", result: "common type", nulls: nullIfAny,
+		doc: "Returns a random number between two constants. The seed is an int or a bigint.", example: "uniform(5, 5)",
 		keywords: rowKeyword,
 		bind:     (*call).uniform,
 		varies:   true,
@@ -132,6 +132,11 @@ func (c *call) fraction() value {
 }
 
 func (c *call) uniform() value {
+	if c.hasSeed() {
+		if t := c.args[2].t; !t.IsVoid() && !t.Equal(integer) && !t.Equal(column.Of(column.KindLong)) {
+			c.fail(c.args[2].at, TypeMismatch, "the seed of uniform must be an INT or a BIGINT, not %s", typeName(t))
+		}
+	}
 	drawn, low, high := c.fraction(), c.args[0], c.args[1]
 	if slices.ContainsFunc(c.args, func(v value) bool { return v.varies || !isNumber(v.t) && !v.t.IsVoid() }) {
 		c.fail(c.x, TypeMismatch, "the bounds of uniform must be constant numbers")

@@ -43,10 +43,13 @@ func (c *call) seeded(kernel string, t *column.Type, more ...value) value {
 		c.fail(seed.at, expr.Unsupported, "%s takes a seed only as a column of a batch query in Spark's dialect: "+
 			"compute that column first, leave the seed out, or use xxhash64(key, seed) for repeatable values", c.name)
 	}
-	if seed.varies {
+	if seed.varies || seed.size > maxOperations {
 		c.fail(seed.at, InvalidConstant, "the seed of %s must be a constant", c.name)
 	}
-	x, _ := seed.constant() // null is 0
+	x, err := seed.evaluate() // null is 0
+	if err != nil {
+		c.fail(seed.at, InvalidConstant, "the seed of %s must be an integer: %v", c.name, err)
+	}
 	args := []value{textLiteral(strconv.FormatInt(x.Int, 10)), c.bind(row.Value)}
 	return random(apply(kernel, t, append(args, more...)...))
 }

@@ -50,3 +50,15 @@ func TestSeededValues(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidSeedsAreRefused(t *testing.T) {
+	for _, source := range []string{"rand('x')", "uuid(1 div 0)", "uniform(1, 9, '4')", "uniform(null, 9, 4Y)"} {
+		x, err := parse(Spark, source)
+		must(t, err)
+		row := &syntax.Literal{Kind: syntax.Number, Value: "1"}
+		_, err = Spark.Expr(WithRowNumber(x.(*syntax.Call), row), column.NewSchema())
+		if err == nil || !strings.Contains(err.Error(), "the seed of") {
+			t.Errorf("%s: got %v, want an error about the seed", source, err)
+		}
+	}
+}

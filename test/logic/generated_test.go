@@ -35,6 +35,7 @@ var knownDifferences = map[string]string{
 	"cast(l as timestamp)":                     "Spark clamps a time beyond its range, and Weir fails",
 	"initcap(to_csv(struct(s, s)))":            "Weir refuses a struct with two fields of one name",
 	"function-aggregate-sum.settings.logic:46": "Spark fails in the cast of a row that FILTER excludes",
+	"function-array-sequence.plain.logic:85":   "Spark draws no seeded number for a row that does not need it",
 
 	"unix_seconds(timestamp((trunc(to_date('2026-07', 'yyyy-MM-dd HH:mm:ss'), 'MINUTE') + interval 3 days)))": "" +
 		"Spark skips the failing operand of trunc with an invalid unit",
