@@ -41,8 +41,8 @@ var (
 var kindByExtension = map[string]Kind{".py": PythonFile, ".sql": SQLFile, ".go": GoFile, ".jar": JarFile, pack.Suffix: PackFile}
 
 var (
-	flowKey = regexp.MustCompile(`(?m)^flow:`)
-	dagKey  = regexp.MustCompile(`(?m)^dag:`)
+	flowKey = regexp.MustCompile(`(?m)^\x{feff}?(\{ *)?["']?flow["']? *:`)
+	dagKey  = regexp.MustCompile(`(?m)^\x{feff}?(\{ *)?["']?dag["']? *:`)
 )
 
 // KindOf tells what a file is, by its extension or else by how it begins. It does not read pipes, which would

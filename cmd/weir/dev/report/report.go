@@ -3,12 +3,15 @@ package report
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/table"
@@ -113,6 +116,10 @@ func (d Data) Write(ctx context.Context, out *cli.Progress, started time.Time,
 				r.Tables[op.Connector.Options["path"]] = t
 			case "kafka":
 				n, err := d.records(ctx, op.Connector.Options["topic"])
+				if errors.Is(err, kerr.TopicAuthorizationFailed) { // a sink may be allowed only to write
+					out.Linef("the records of topic %s are not counted, which needs READ on it", op.Connector.Options["topic"])
+					continue
+				}
 				if err != nil {
 					return err
 				}
