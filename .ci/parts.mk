@@ -38,8 +38,11 @@ TOGETHER := plugins+readers+views+projects+python
 test-$(TOGETHER): build packs
 	WEIR_NO_SKIP=1 $(PART) -p 3 -parallel 4
 
+# Each line is a step of .ci/run. The last two run at the same time, because each needs less than one core.
 ci-parts:
-	@echo $(TOGETHER) $(filter-out $(subst +, ,$(TOGETHER)),$(CI_PARTS))
+	@echo $(TOGETHER) $(filter-out $(subst +, ,$(TOGETHER)) postgres pyspark console-quick,$(CI_PARTS))
+	@echo pyspark postgres
+	@echo console-quick
 
 all-parts:
 	@echo $(ALL_PARTS)
