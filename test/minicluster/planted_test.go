@@ -35,7 +35,7 @@ var planted = []struct {
 	{aim: Options{Without: OwnNumbers, User: true}, skip: 22},
 	{aim: Options{Without: OwnIDs, Unrest: 1, Drowsy: true}, skip: 22},
 	{aim: Options{Without: LostGoes, Unrest: 2}, skip: 10},
-	{aim: Options{Without: LeaseEnds, User: true, Hurry: 8, Unrest: 3, Long: 30}, rare: true},
+	{aim: Options{Without: LeaseEnds, User: true, Hurry: 8, Unrest: 1, Long: 100}, rare: true},
 	{aim: Options{Without: OneLease, Unrest: 3, Long: 10}},
 	{aim: Options{Without: TermFence, Unrest: 5}},
 	{aim: Options{Without: HandoverWaits, User: true, Hurry: 3}},
