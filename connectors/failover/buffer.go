@@ -54,7 +54,7 @@ func (s *buffer) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer,
 	if err != nil {
 		return nil, err
 	}
-	c.sides[0].within = bufferedTake
+	c.sides[0].within, c.maySweep = bufferedTake, true
 	for name, value := range c.spec(0).WhenBuffered {
 		options := c.sides[0].env.Connector.Options
 		options[name] = cmp.Or(options[name], value)
@@ -116,6 +116,9 @@ func (f *forwarder) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	}
 	if f.failed == nil && (is && full || last && f.left > 0) {
 		return "", fmt.Errorf("%s: %d MB of %d checkpoints", cmp.Or(f.said, "rows wait on the disk for "+c.sinks[0].Name), f.bytes>>20, f.left)
+	}
+	if last && f.failed == nil { // nothing is left, so the goroutine does not use the chooser
+		return f.said, c.sweep(ctx)
 	}
 	return f.said, f.failed
 }

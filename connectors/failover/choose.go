@@ -35,6 +35,8 @@ type chooser struct {
 
 	// adopting tells that direct batches of further epochs may follow, which the first sink's writer would delete when it opens.
 	adopting bool
+	// maySweep is false while a batch without a note may still belong to the restored checkpoint.
+	maySweep bool
 
 	unsettled atomic.Bool // the last Commit left rows in the queue, or a sink that is down
 }
@@ -113,7 +115,9 @@ func (c *chooser) Commit(ctx context.Context, epoch dataflow.Epoch, handles []da
 		return "", err
 	}
 	known := len(n.Objects) == 0 || slices.ContainsFunc(c.queue, func(q *note) bool { return q.Epoch == epoch })
-	if c.adopting = isDirect(n); c.adopting && !known {
+	c.adopting = isDirect(n)
+	c.maySweep = len(handles) > 0 && !c.adopting
+	if c.adopting && !known {
 		if n, err = c.adopt(ctx, epoch, handles); err != nil {
 			return "", err
 		}

@@ -166,7 +166,7 @@ func (c *chooser) through(ctx context.Context, n *note) error {
 // no note exists after the listing, nobody needs the listed batches, not even a process that has replaced this one.
 func (c *chooser) sweep(ctx context.Context) error {
 	for _, x := range c.sides {
-		if !x.unswept || c.adopting || len(c.queue) > 0 {
+		if !x.unswept || !c.maySweep || len(c.queue) > 0 {
 			continue
 		}
 		box, err := outbox.OpenBox(ctx, c.connectors.LakeStores(), x.env, "")

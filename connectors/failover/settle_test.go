@@ -187,18 +187,40 @@ func (tt lateCase) run(t *testing.T, f fault) int {
 	return -left
 }
 
+// Abandoned batches are deleted even if their sink gets no further row, and so never opens a writer.
 func TestAbandonedBatchesAreSwept(t *testing.T) {
-	sink := weirhttp.To(answering(t, http.StatusOK))
-	w, c := openChain(t, &chain{sinks: targets("a,b", sink, sink), most: 1 << 20})
-	const batch = "_outbox/p/sink/0-old.json"
-	if err := c.box.Put(t.Context(), batch, []byte("[]")); err != nil {
-		t.Fatal(err)
-	}
-	_, handles := prepare(t, w, 1, textRow())
-	if _, err := c.Commit(t.Context(), 1, handles); err != nil {
-		t.Fatal(err)
-	}
-	if has, err := c.box.Has(t.Context(), batch); has || err != nil {
-		t.Errorf("the batch is still there: %v", err)
+	last := []dataflow.CommitHandle{{Data: []byte(`{"last":true}`)}}
+	for name, tt := range map[string]struct {
+		handles              []dataflow.CommitHandle
+		rows, buffered, kept bool
+	}{
+		"rows":                      {rows: true},
+		"no rows":                   {handles: last},
+		"buffer without rows":       {handles: last, buffered: true},
+		"direct batches may follow": {kept: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sink := weirhttp.To(answering(t, http.StatusOK))
+			w, c := openChain(t, &chain{sinks: targets("a,b", sink, sink), most: 1 << 20})
+			const batch = "_outbox/p/sink/0-old.json"
+			err := c.box.Put(t.Context(), batch, []byte("[]"))
+			var committer spi.Committer = c
+			if err == nil && tt.buffered {
+				committer, err = (&buffer{c.chain}).OpenCommitter(t.Context(), c.env)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer committer.Close()
+			if tt.rows {
+				_, tt.handles = prepare(t, w, 1, textRow())
+			}
+			if _, err := committer.Commit(t.Context(), 1, tt.handles); err != nil {
+				t.Fatal(err)
+			}
+			if has, err := c.box.Has(t.Context(), batch); has != tt.kept || err != nil {
+				t.Errorf("the batch exists: %t, want %t: %v", has, tt.kept, err)
+			}
+		})
 	}
 }

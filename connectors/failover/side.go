@@ -56,7 +56,7 @@ func (s *chain) side(k int, env spi.Env) (*side, error) {
 	if s.sinks[k].Kind == "" {
 		return x, nil // it gets nothing
 	}
-	x.driver = s.spec(k).Driver
+	x.driver, x.unswept = s.spec(k).Driver, x.rejects != spec.RejectsNothing
 	x.env.Connector, x.env.Hooks, x.env.Index, x.env.Parallelism = s.connector(k, env.Connector), s.sinks[k].Hooks, 0, 1
 	x.env.Connector.Options = maps.Clone(x.env.Connector.Options)
 	x.env.Connector.Options[spi.BadRecordsOption] = string(spi.BadRoute)
