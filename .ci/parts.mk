@@ -154,9 +154,9 @@ test-sim: ## 20,000 seeds of the simulated cluster, its planted bugs, and one jo
 	WEIR_WAYS=50 $(TEST) -timeout 60m -run EveryWay ./node
 
 test-fuzz: ## every fuzz target for FUZZTIME (default 10s); a failing input is kept under testdata/fuzz
-	@failed=; for p in $$(git grep -l '^func Fuzz' -- '*_test.go' | xargs -n 1 dirname | sort -u); do \
-		targets=$$($(GO) test -list '^Fuzz' ./$$p | grep '^Fuzz') || exit 1; \
-		for f in $$targets; do echo "== $$p $$f"; $(GO) test -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) ./$$p || failed="$$failed $$p.$$f"; done; \
+	@failed=; for hit in $$(git grep -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's/:func /:/'); do \
+		p=$${hit%/*} f=$${hit#*:}; echo "== $$p $$f"; \
+		GOGC=400 $(GO) test -vet=off -tags $(WEIR_TEST_TAGS) -run '^$$' -fuzz "^$$f\$$" -fuzztime $(FUZZTIME) ./$$p || failed="$$failed $$p.$$f"; \
 	done; test -z "$$failed" || { echo "failed:$$failed"; exit 1; }
 
 test-interop: ## 40 random histories written in turn by Weir, delta-rs and Spark
