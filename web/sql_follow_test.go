@@ -107,6 +107,17 @@ func TestFollowUntilTheEnd(t *testing.T) {
 	}
 	wantJSON(t, []any{all[1].Changes[0], rows, all[len(all)-1]}, nil, `[{"row":["a","x"]},5000,{"done":true}]`)
 
+	for _, query := range []string{ // their plans have constant rows
+		"SELECT 1", "SELECT count(*) FROM t", "SELECT n FROM t JOIN (VALUES ('a', 1)) AS v(k, n) ON text = k",
+	} {
+		all = events(table + query)
+		if last := all[len(all)-1]; !last.Done {
+			t.Fatalf("%s: the last event is %+v", query, last)
+		}
+		changes := all[len(all)-2].Changes
+		wantJSON(t, changes[len(changes)-1], nil, `{"row":[1]}`)
+	}
+
 	all = events(table + "SELECT cast(text AS INT) FROM t")
 	if last := all[len(all)-1]; !strings.HasPrefix(last.Error, "the query failed") {
 		t.Errorf("the last event is %+v", last)

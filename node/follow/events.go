@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/connectors/builtin"
 	console "github.com/weirstream/weir/connectors/console/driver"
 	delta "github.com/weirstream/weir/connectors/delta/driver"
+	gen "github.com/weirstream/weir/connectors/gen/driver"
 	kafka "github.com/weirstream/weir/connectors/kafka/driver"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/formats/record"
@@ -53,7 +54,7 @@ func connectors(to *browse.ChangeBatcher) *spec.Registry {
 		in.Options["commit_offsets"] = "false" // the query may name the consumer group of a job
 	}
 	topics.Sink, tables.Sink, out.Sink.Driver = nil, nil, sink{to: to}
-	return spec.NewRegistry(topics, tables, out)
+	return spec.NewRegistry(topics, tables, out, gen.Spec()) // gen yields the constant rows of a plan, such as VALUES
 }
 
 // A sink gives its rows to a batcher, and has nothing to commit.
