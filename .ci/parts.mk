@@ -62,8 +62,10 @@ CONCURRENT := ./node/... ./state/... ./stream ./stream/internal/... ./stream/str
 	./deltalake/cloud ./flow/flowjob ./internal/tablewatch ./sql/index
 RACE_FLAGS := -race -tags invariants,$(WEIR_TEST_TAGS) -short
 RACE = $(TEST) $(RACE_FLAGS) -timeout 30m
+# These check sizes after many writes, which takes minutes under the race detector. test-race-rest runs them.
+SIZE_TESTS := '^Test(UploadedBytes|ChainShrinks.*|TimersDoNotPileUp)$$'
 test-race: ## the concurrent packages under the race detector, with the checks of the build tag invariants
-	$(RACE) -p 3 $(CONCURRENT)
+	$(RACE) -p 3 -skip $(SIZE_TESTS) $(CONCURRENT)
 	$(PART) $(RACE_FLAGS)
 	$(RACE) -run 'Race$$|Racing|BesideWriters|IdentityBeside|Stores$$|LogShapes|ViewIsNeverHalfBuilt' ./deltalake ./test/jobs
 
@@ -109,6 +111,7 @@ test-full-size: build $(BIN)/faults.wj ## the tests of make test without -short:
 test-race-rest: ## simulations and other mostly single-threaded packages under the race detector
 	$(RACE) ./actors/subtask/... ./actors/internal/... ./stream/agg ./stream/pattern ./stream/spi/... ./formats ./formats/codec ./formats/jsoncodec ./test/minicluster/... \
 		./schedule/airflow ./internal/calendar
+	$(RACE) -run $(SIZE_TESTS) ./state ./stream/internal/kernel
 
 test-scenarios: build $(BIN)/faults.wj ## the other tests with real processes: bad input, full disks, restores, the runbook
 	$(PART)
