@@ -238,7 +238,7 @@ func (r *reader) copied(l *log, p *part, all *family) bool {
 // follow adds the parts that a log was since its last one, and the one that it is now.
 func (r *reader) follow(l *log, all *family) {
 	for _, p := range slices.Clone(all.older) {
-		if l.follows(p) && (all.now == nil || !all.now.same(p)) {
+		if (l.follows(p) || l.followsByName(p, all)) && (all.now == nil || !all.now.same(p)) {
 			all.take(p)
 			p.over, l.since = true, p.written()
 			r.add(l, p)
@@ -261,6 +261,23 @@ func (p *part) same(q *part) bool {
 // follows reports whether a file that the log was is newer than those that are known.
 func (l *log) follows(q *part) bool {
 	return q.written() > l.since && !slices.ContainsFunc(l.parts, func(p *part) bool { return p.same(q) })
+}
+
+// followsByName reports whether a file has the time of the newest known parts, and its name puts it after all of them.
+// Equal times come from coarse clocks, and from copying a folder of logs.
+func (l *log) followsByName(q *part, all *family) (follows bool) {
+	if q.written() != l.since {
+		return false
+	}
+	earlier := all.order[:slices.Index(all.order, q)]
+	for _, p := range l.parts {
+		if p.written() == l.since {
+			if follows = slices.ContainsFunc(earlier, p.same); !follows {
+				return false
+			}
+		}
+	}
+	return follows
 }
 
 // copiedSince reports whether a part, of which nothing was read, was copied and cut since it was opened: its copy is
@@ -317,7 +334,8 @@ func (r *reader) resume(l *log, places []place, past int64) error {
 		}
 		past = max(past, at.Mod)
 		if l.since = at.Mod; !at.Done {
-			r.env.Log.Warn("tail source: a log was rotated and deleted while it was not read: what it got behind this line is gone", "log", l.name, "line", at.Line)
+			r.env.Log.Warn("tail source: a log was rotated before it was read to its end, and was then deleted, or compressed "+
+				"with something other than gzip, zstd or bzip2: its later lines are lost", "log", l.name, "line", at.Line)
 		}
 	}
 	l.past = past

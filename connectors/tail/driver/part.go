@@ -2,6 +2,7 @@ package driver
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"hash/crc32"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -207,6 +209,16 @@ func logOf(path string) (name string, older bool) {
 	return name, older
 }
 
+var numbered = regexp.MustCompile(`\.(\d{1,3})(\.[a-z]\w*)*$`)
+
+// rotations returns the number in a name such as app.log.2.gz, which is higher for older files. It is 0 for a date.
+func rotations(path string) (n int) {
+	if m := numbered.FindStringSubmatch(path); m != nil {
+		n, _ = strconv.Atoi(m[1])
+	}
+	return n
+}
+
 // olderParts returns the files that a log was before it was rotated, the oldest first.
 func olderParts(log string) (out []string, err error) {
 	type file struct {
@@ -236,7 +248,7 @@ func olderParts(log string) (out []string, err error) {
 			all = append(all, file{path, info.ModTime()})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b file) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(all, func(a, b file) int { return cmp.Or(a.at.Compare(b.at), rotations(b.path)-rotations(a.path)) })
 	for _, f := range all {
 		out = append(out, f.path)
 	}
@@ -250,6 +262,7 @@ var errMoving = errors.New("it is being rotated")
 type family struct {
 	now   *part   // nil: there is none
 	older []*part // the oldest first
+	order []*part // older as it was opened, before any was taken
 }
 
 // openAll opens all files of a log. The error is errMoving if one got another name meanwhile.
@@ -274,7 +287,7 @@ func openAll(log string) (f family, err error) {
 		if err != nil {
 			return f, err
 		}
-		f.older = append(f.older, p)
+		f.older, f.order = append(f.older, p), append(f.order, p)
 	}
 	again, err := olderParts(log)
 	if err != nil {
