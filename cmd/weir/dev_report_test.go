@@ -27,3 +27,26 @@ func TestAllRead(t *testing.T) {
 		}
 	}
 }
+
+// A generator with a rate has no lag between two rows. One with a number of rows is read only when it has ended.
+func TestAllReadWaitsForAGenerator(t *testing.T) {
+	const columns = `{"type":"struct","fields":[{"name":"n","type":"integer","nullable":true,"metadata":{}}]}`
+	for _, tt := range []struct {
+		source    dataflow.Connector
+		watermark int64
+		want      bool
+	}{
+		{dataflow.Connector{Kind: "gen", Options: map[string]string{"count": "9"}}, 0, false},
+		{dataflow.Connector{Kind: "gen", Options: map[string]string{"count": "9"}}, dataflow.MaxTime, true},
+		{dataflow.Connector{Kind: "gen"}, 0, true},
+		{dataflow.Connector{Kind: "datagen", Options: map[string]string{"columns": columns, "number_of_rows": "9"}}, 0, false},
+		{dataflow.Connector{Kind: "datagen", Options: map[string]string{"columns": columns}}, 0, true},
+	} {
+		job := jobmanager.Info{Phase: "running", Attempt: 1}
+		job.Operators = []jobmanager.OperatorInfo{{Operator: "in", LagKnown: true, Watermark: tt.watermark}}
+		job.Plan.Graph.Operators = []dataflow.Operator{{Name: "in", Kind: dataflow.KindSource, Connector: &tt.source}}
+		if got := report.AllRead([]jobmanager.Info{job}, nil); got != tt.want {
+			t.Errorf("%+v: all is read: %v", tt, got)
+		}
+	}
+}

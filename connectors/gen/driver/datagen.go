@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/connectors/internal/option"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
@@ -57,6 +58,15 @@ func readDataset(stored map[string]string) (*dataset, error) {
 		d.options["count"] = strconv.FormatInt(r.rows, 10)
 	}
 	return d, r.finish()
+}
+
+// Ends reports whether a source is a generator of a fixed number of rows.
+func Ends(c *dataflow.Connector) bool {
+	if c.Kind == "datagen" {
+		d, err := readDataset(c.Options)
+		return err == nil && d.options["count"] != ""
+	}
+	return c.Kind == gen.Kind && c.Options["count"] != ""
 }
 
 func declareDatagen(in *spec.Input) {

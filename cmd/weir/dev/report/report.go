@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/cmd/weir/cli"
 	"github.com/weirstream/weir/cmd/weir/table"
 	deltadriver "github.com/weirstream/weir/connectors/delta/driver"
+	gendriver "github.com/weirstream/weir/connectors/gen/driver"
 	"github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
@@ -78,6 +79,9 @@ func AllRead(infos []jobmanager.Info, held map[string]int64) bool {
 			o := &i.Operators[at]
 			if sqljob.EmittedConstants(&op, o.Watermark) {
 				continue
+			}
+			if gendriver.Ends(op.Connector) && o.Watermark != dataflow.MaxTime {
+				return false // its lag counts only the rows that are due at its rate
 			}
 			want := int64(0) // what waits is known as of the last answer only
 			for _, topic := range strings.Split(op.Connector.Options["topics"], ",") {

@@ -97,7 +97,7 @@ func (d Data) sayTables(ctx context.Context, out *cli.Progress, r devReport, pat
 		if options != "" {
 			options = "?..."
 		}
-		out.Linef("more: bin/weir table show %s%s", at, options)
+		out.Linef("more: weir table show %s%s", at, options)
 	}
 	return nil
 }
