@@ -79,8 +79,8 @@ func warnOfPlan(w io.Writer, plan api.Erasure, unmatched []string) {
 		}
 	}
 	if unmatched != nil {
-		fmt.Fprintf(w, "warning: no current row was found for %s: check the values, which are compared exactly\n",
-			strings.Join(unmatched, ", "))
+		fmt.Fprintf(w, "warning: no current row was found for %s: unless they have been erased already, check the "+
+			"values, which are compared exactly\n", strings.Join(unmatched, ", "))
 	}
 }
 

@@ -212,7 +212,8 @@ func (l *Loader) scan(ctx context.Context, t *streaming.Table, source replay.Sou
 			if in.Skipped++; skip {
 				return nil
 			}
-			return fmt.Errorf("%s: the option 'json.ignore-parse-errors' = 'true' skips such records", reason)
+			return fmt.Errorf("%s: the format's option ignore-parse-errors skips such records, as in "+
+				"'json.ignore-parse-errors' = 'true' or 'csv.ignore-parse-errors' = 'true'", reason)
 		})
 	})
 	if err == nil && erased != nil {
