@@ -17,6 +17,17 @@ async function setScheme(page, colorScheme) {
   await expect(page.locator("html")).toHaveAttribute("data-theme", colorScheme);
 }
 
+/** Returns the column names that are cut, and the buttons that are out of view until their table is scrolled. */
+const cutInTables = (page) =>
+  page.evaluate(() => {
+    const right = (element) => element.getBoundingClientRect().right;
+    const names = [...document.querySelectorAll(".grid th .name")].filter((n) => n.scrollWidth > n.clientWidth);
+    const buttons = [...document.querySelectorAll("td.action button")].filter(
+      (b) => right(b) > right(b.closest(".scroll")),
+    );
+    return [...names, ...buttons].map((element) => element.textContent);
+  });
+
 for (const view of views) {
   const [name] = view;
   test(`${name} is accessible and fits${short.includes(name) ? "" : " @long"}`, async ({ page, shop }) => {
@@ -28,6 +39,7 @@ for (const view of views) {
       await page.screenshot({ path: pathOf(`${name}-${colorScheme}`) });
     }
     expect(await overflow(page)).toBe(0);
+    expect(await cutInTables(page)).toEqual([]);
     await page.setViewportSize({ width: 390, height: 844 });
     await expect.poll(() => overflow(page)).toBe(0);
     await page.screenshot({ path: pathOf(`${name}-phone`), fullPage: true });

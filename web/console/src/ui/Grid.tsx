@@ -6,12 +6,13 @@ import { isNumber, textOf, type Rows } from "./values";
 
 const rowHeight = 30;
 const charWidth = 7.6;
+const headingWidth = 1.25; // of a heading's bold character, relative to that of a cell
 const mostChars = 300; // of a cell; the row's dialog has the whole value
 
 function shapeOf({ columns, rows }: Rows): { width: number; numeric: boolean }[] {
   const sample = rows.slice(0, 100);
   const lengths = columns.map(({ name, type = "" }, i) =>
-    Math.max(4, name.length, type.length, ...sample.map((row) => textOf(row[i]).length)),
+    Math.max(4, name.length * headingWidth, type.length, ...sample.map((row) => textOf(row[i]).length)),
   );
   const longest = lengths.indexOf(Math.max(...lengths));
   return lengths.map((chars, i) => ({

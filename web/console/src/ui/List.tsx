@@ -5,7 +5,7 @@ import { Button } from "./Controls";
 export interface Column<T> {
   title: string;
   cell: (row: T) => ReactNode;
-  /** number aligns to the right, text lets long text wrap, and action stays in view on a phone. */
+  /** number aligns to the right, text lets long text wrap, and action stays in view when the table scrolls. */
   kind?: "number" | "text" | "action";
 }
 

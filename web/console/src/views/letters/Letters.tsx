@@ -56,7 +56,7 @@ function GroupLetters({
     );
   const tools = can(needs.ReplayDeadLetters) && (
     <Button icon={RotateCcw} onClick={() => open(<ReplayGroup job={job} group={group} onClose={close} />)}>
-      Replay all {count(group.count)}
+      Replay all ({count(group.count)})
     </Button>
   );
   return (
