@@ -95,7 +95,9 @@ func (g *Graph) optIn(e *edge) {
 func (o *opSpec) canUndo() error {
 	switch o.typ {
 	case "map", "filter", "flatmap", "process", "call", "lookup":
-		return nil
+		if !o.buffered {
+			return nil
+		}
 	case "read":
 		return errors.New("it is a source: Rejects returns the records that it cannot decode")
 	case "write":

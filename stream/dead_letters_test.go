@@ -117,6 +117,10 @@ func TestDeadLettersAreRefused(t *testing.T) {
 	refuses(t, "first", "combines several rows", func(g *stream.Graph) {
 		stream.Discard(stream.First(stream.KeyBy(rowsOf[string](g, "in"), strings.ToLower), "first", time.Hour).DeadLetters(), "out")
 	})
+	refuses(t, "held", "combines several rows", func(g *stream.Graph) {
+		open := func(string) stream.BufferedProcessor[heldCount, heldCount] { return new(rowQueue) }
+		stream.Discard(stream.ProcessBuffered(rowsOf[heldCount](g, "in"), "held", open).DeadLetters(), "out")
+	})
 	refuses(t, "time", "cannot have the option", func(g *stream.Graph) {
 		stream.Discard(stream.AssignTime(plain(g, "map"), "time", stream.RecordTime[string](0)).DeadLetters(), "out")
 	})

@@ -49,6 +49,7 @@ type opSpec struct {
 	bounds      string // likewise
 	timed       bool   // it is a source with a rule for event time
 	unsteady    bool   // its changes have the event times of chance
+	buffered    bool   // it holds rows until the next checkpoint
 	timeless    bool   // it is a source whose connector gives rows no time
 
 	changelog func() changelog // what it guarantees about the changes that it makes; nil: nothing

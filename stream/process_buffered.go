@@ -36,7 +36,7 @@ func ProcessBuffered[In, Out any](s Stream[In], name string, open func(dir strin
 		}
 	}
 	out := kernel.RowsOf[Out]()
-	op := &opSpec{name: name, typ: "process", ins: []input{s.edge.in()}}
+	op := &opSpec{name: name, typ: "process", buffered: true, ins: []input{s.edge.in()}}
 	op.runner = func(sides *kernel.Sides) (spi.Runner, error) {
 		return kernel.NewProcessBuffered(s.edge.rows, out, bind, sides), nil
 	}

@@ -48,6 +48,29 @@ func TestProcessLoaded(t *testing.T) {
 	}
 }
 
+// A dead letter costs neither the rows after it nor another load.
+func TestProcessLoadedWithDeadLetters(t *testing.T) {
+	loads := int64(0)
+	load := func(context.Context) (int64, error) { loads++; return 12, nil }
+	divide := func(out stream.Emitter[int64], loaded int64, rows []int64) error {
+		for _, n := range rows {
+			out.Emit(loaded / n)
+		}
+		return nil
+	}
+	h := streamtest.New(t, func(g *stream.Graph) error {
+		stream.Discard(stream.ProcessLoaded(rowsOf[int64](g, "in"), "shares", load, 0, divide).DeadLetters(), "end")
+		stream.WriteDeadLetters(g, "letters", stream.Sink{Kind: "mine"})
+		return nil
+	}, nil)
+	h.Push("in", int64(1), int64(0), int64(2), int64(0), int64(3))
+	h.Drain()
+	got, letters := streamtest.Rows[int64](h, "shares"), streamtest.Rows[stream.DeadLetter](h, "letters")
+	if want := []int64{12, 6, 4}; !slices.Equal(got, want) || len(letters) != 2 || loads != 1 {
+		t.Errorf("got %v, %d letters and %d loads, want %v, 2 and 1", got, len(letters), loads, want)
+	}
+}
+
 // After a quiet spell, rows wait for a new value. Before the value expires, they only start the load.
 func TestProcessFresh(t *testing.T) {
 	var price int64

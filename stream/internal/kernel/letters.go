@@ -49,11 +49,15 @@ func Guard(newRunner func(*Sides) (spi.Runner, error), newSides func() *Sides, l
 	if err != nil {
 		return nil, err
 	}
-	if g, ok := r.(interface{ guard(*Letters) }); ok {
-		g.guard(l)
-		return r, nil
+	switch r := r.(type) {
+	case interface{ guard(*Letters) }:
+		r.guard(l)
+	case *processLoaded:
+		r.isolate(newSides, l)
+	default:
+		return newIsolated(func() (spi.Runner, error) { return newRunner(newSides()) }, l), nil
 	}
-	return newIsolated(func() (spi.Runner, error) { return newRunner(newSides()) }, l), nil
+	return r, nil
 }
 
 // GuardRouter makes the router in front of a guarded operator survive a key function that panics. Such a row

@@ -16,6 +16,8 @@ const ReloadsFailed = "reloads_failed_total"
 // before the value is there, so it never holds one.
 type processLoaded struct {
 	processMany
+	emits   RowType
+	rows    spi.Runner // handles the rows once the value is there: processMany, or an isolated one
 	load    func(context.Context) (ManyFunc, error)
 	refresh int64 // microseconds; 0: never
 	maxAge  int64 // microseconds after a load from which rows wait for the next; 0: they never do
@@ -32,16 +34,23 @@ type processLoaded struct {
 // NewProcessLoaded returns that operator. load returns the function for the value that it has loaded.
 func NewProcessLoaded(in, out RowType, load func(context.Context) (ManyFunc, error), refresh, maxAge int64,
 	sides *Sides) spi.Runner {
-	p := &processLoaded{load: load, refresh: refresh, maxAge: maxAge}
+	p := &processLoaded{emits: out, load: load, refresh: refresh, maxAge: maxAge}
 	p.in, p.out = in, Emission{Sides: sides, Main: NewPort(0, out)}
+	p.rows = &p.processMany
 	return p
+}
+
+// isolate makes dead letters of the rows on which the function fails. The loaded value outlives those failures.
+func (p *processLoaded) isolate(newSides func() *Sides, l *Letters) {
+	current := func(e *Emission, in spi.Batch, from, to int) error { return p.f(e, in, from, to) }
+	p.rows = newIsolated(func() (spi.Runner, error) { return NewProcessMany(p.in, p.emits, current, newSides()), nil }, l)
 }
 
 // Open implements spi.Runner.
 func (p *processLoaded) Open(h spi.Host, _ []byte) error {
 	p.H = h
 	p.start()
-	return nil
+	return p.rows.Open(h, nil)
 }
 
 func (p *processLoaded) start() {
@@ -80,7 +89,7 @@ func (p *processLoaded) Step(port int, batch spi.Batch, from int) (int, error) {
 	if p.expired {
 		return 0, nil
 	}
-	return p.processMany.Step(port, batch, from)
+	return p.rows.Step(port, batch, from)
 }
 
 // Room implements spi.Waiter.
