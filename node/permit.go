@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/connectors/flume"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/internal/clock"
@@ -198,8 +199,9 @@ func (p *Permit) MayConnect(ctx context.Context, kind string, options, settings 
 	if name := options[spec.ConnectionOption]; !secret.Refers(name) {
 		prefix += cmp.Or(name, "default") + "."
 	}
+	usesKafka := kind == kafka.Kind || kind == flume.KafkaKind
 	for _, option := range slices.Sorted(maps.Keys(options)) {
-		if kind == kafka.Kind && strings.Contains(option, ".") && option != "group.id" { // only properties have dots
+		if usesKafka && strings.Contains(option, ".") && option != "group.id" { // only properties have dots
 			if err := p.MayRefer(ctx, control.SettingsUnder(settings, prefix)); err != nil {
 				return fmt.Errorf("%s overrides a connection that has secrets: %w", option, err)
 			}

@@ -61,8 +61,10 @@ func TestJobsNeedGrantsOnWhatTheyName(t *testing.T) {
 	noError(t, err)
 	defer b.Close()
 	t.Setenv("TEST_BROKERS", b.Addr())
+	t.Setenv("FLUME_BROKERS", b.Addr())
 	t.Setenv("GROUP", "readers")
-	settings := map[string]string{"connections.kafka.default.bootstrap.servers": "${env:TEST_BROKERS}"}
+	settings := map[string]string{"connections.kafka.default.bootstrap.servers": "${env:TEST_BROKERS}",
+		"connections.kafka.flume.bootstrap.servers": "${env:FLUME_BROKERS}"}
 	c, ctx := newConsole(t, node.Options{Settings: settings}), t.Context()
 	writeTable(t, filepath.Join(c.lake, "hr", "pay"), "a")
 	kafka := func(options string) string { return "source: {kafka: {" + options + ", fields: {text: string}}}\n" }
@@ -80,6 +82,8 @@ func TestJobsNeedGrantsOnWhatTheyName(t *testing.T) {
 		{kafka(`topic: in, properties: {group.id: "env:GROUP"}`) + copyText, catalog.OnSecret("env:GROUP"), catalog.Usage},
 		{kafka("topic: in") + copyText, catalog.OnTopic("in"), catalog.Select},
 		{kafka("topic: in, properties: {client.id: x}") + copyText, catalog.OnSecret("env:TEST_BROKERS"), catalog.Usage},
+		{"source: {flume_kafka: {connection: flume, topic: in, properties: {client.id: x}, fields: {text: string}}}\n" +
+			copyText, catalog.OnSecret("env:FLUME_BROKERS"), catalog.Usage},
 		{insert, catalog.OnTopic("a"), catalog.Select},
 		{insert, catalog.OnTopic("b"), catalog.Modify},
 		{closedTable + copyText, catalog.OnTable("hr", "pay"), catalog.Select},

@@ -19,6 +19,9 @@ import (
 // Kind is the name under which the implementations are linked.
 const Kind = "flume"
 
+// KafkaKind is that name for Flume events in a Kafka topic.
+const KafkaKind = "flume_kafka"
+
 // An Event is Flume's unit of data.
 type Event struct {
 	Headers map[string]string `json:"headers"`

@@ -82,7 +82,7 @@ func KafkaSpec() spec.Spec {
 		out.Values = values
 		declareEvents(out)
 	}
-	return spec.Spec{Name: "flume_kafka", Source: &source, Sink: &sink}
+	return spec.Spec{Name: flume.KafkaKind, Source: &source, Sink: &sink}
 }
 
 // pick returns the named options and the internal ones.
