@@ -172,7 +172,14 @@ func (s *server) changeLease(r *http.Request, req api.LeaseChange) (api.JobRef, 
 
 func (s *server) flowText(r *http.Request) (api.FlowText, error) {
 	file, err := s.jobs.Records().Flow(r.Context(), r.PathValue("id"))
-	return api.FlowText{Text: file}, api.Wrap(api.Internal, err)
+	if err != nil {
+		return api.FlowText{}, api.Wrap(api.Internal, err)
+	}
+	if job, err := s.job(r); err == nil && hasHiddenCredentials(job, file) {
+		return api.FlowText{}, api.Errorf(api.Forbidden, "the plan of the PySpark stream %s has credentials as plain text, "+
+			"so the cluster does not return it: refer to a secret in the stream's options", job.Pipeline)
+	}
+	return api.FlowText{Text: file}, nil
 }
 
 func (s *server) skipRecord(r *http.Request, req api.SkipRequest) (api.Skip, error) {

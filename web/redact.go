@@ -8,9 +8,12 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/connectors/builtin"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/secret/viewscript"
+	"github.com/weirstream/weir/project/jobfile"
+	"github.com/weirstream/weir/project/sqljob"
 )
 
 // hidden stands in for what a viewer does not get to see.
@@ -106,6 +109,16 @@ func (f fields) view(body []byte) ([]byte, error) {
 // isScriptStream reports whether a job was written for a PySpark script. Its author has put no password into its text,
 // but has passed one as an option, which Spark shows to nobody.
 func isScriptStream(job api.JobInfo) bool { return job.Options.Lease != 0 }
+
+// hasHiddenCredentials reports whether the stored file of a job has credentials that no caller may see.
+func hasHiddenCredentials(job api.JobInfo, stored []byte) bool {
+	if !isScriptStream(job) || stored == nil {
+		return false
+	}
+	d, err := jobfile.Open(builtin.Connectors(), string(job.Pipeline), stored)
+	j, ok := d.(*sqljob.Job)
+	return err != nil || ok && viewscript.Redact(j.SQL) != j.SQL
+}
 
 // withoutPasswords returns a copy of a job's operators without the plain-text passwords of databases, which Flink's
 // scripts usually have, and of a script's stream. Clients may rely on other options, which operators have always seen.

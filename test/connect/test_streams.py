@@ -3,6 +3,7 @@
 
 import contextlib
 import json
+import urllib.error
 import urllib.request
 import uuid
 from collections.abc import Callable, Iterator
@@ -298,6 +299,8 @@ def test_kafka_passwords_are_not_shown(streaming: Any, cluster: Weir) -> None:
             assert "sasl.jaas.config" in shown and password not in shown
         for path in "/jobs", "/lineage", *(f"/jobs/{job}/{part}" for part in ("steps", "plan", "config", "log")):
             assert password not in ask(cluster, path)
+        with pytest.raises(urllib.error.HTTPError, match="403"):
+            ask(cluster, f"/jobs/{job}/flow", "POST")
         stored = "".join(log.read_text() for log in cluster.lake.glob("_catalog/.streams/**/_delta_log/*.json"))
         assert "sasl.jaas.config" in stored and password not in stored
 
