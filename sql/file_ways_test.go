@@ -152,7 +152,7 @@ func polled(o *world, f saleFile, schema *deltalake.Schema) iter.Seq2[*deltalake
 func TestSparkDefaultsForFiles(t *testing.T) {
 	duck, s := bothDialects(t)
 	landFiles(t, s, "semi.csv", "a;b\n1.234;x\n", "names.csv", "a, b ,,A\n\"\", x,\\N,\"p\\\"q\"\n,,,\n",
-		"one.csv", "a\n\nb\n",
+		"one.csv", "a\n\nb\n", "nulls/a.csv", `,N,""`,
 		"bad/a.csv", "1,x\ntwo,y\n", "time.csv", "at\n2026-07-01 12:00:00\n2026-07-01T12:00:00Z\n", "short.csv", "a,b\n1\n",
 		"casts.json", `{"t": 1700000000, "d": "2026-01", "m": 1.255, "o": {}, "v": [1]}`, "case.json", `{"a": 1, "A": 2}`)
 	landFiles(t, s, "nan.json", `[{"a": NaN, "b": "NaN"}, {"a": -Infinity}]`, "mac.csv", "a\rb\rc\n",
@@ -174,6 +174,10 @@ func TestSparkDefaultsForFiles(t *testing.T) {
 		select * from json.´DIR/case.json´ !! differ only in letter case
 		create table bad (n int, s string) using csv location 'DIR/bad'
 		select s from bad => x y
+		create table nulls (a string, b string, c string) using csv options (nullValue 'N') location 'DIR/nulls'
+		select a is null, b is null, c is null from nulls => true|true|false`+
+		view+`using csv options (path 'DIR/nulls', nullValue 'N')
+		select _c0 is null, _c1 is null, _c2 is null from v => true|true|false
 		select count(n) from bad !! a.csv: line 2: field n: "two" is not a number
 		set time zone 'Europe/Oslo'
 		select unix_seconds(at) % 86400 div 3600 from read_files('DIR/time.csv') => 10 12

@@ -29,6 +29,7 @@ const (
 type CSV struct {
 	Delimiter, Quote, Escape string
 	Null                     *string // nil: no text is null
+	EmptyIsNull              bool    // an empty cell without quotes is null too, as in Spark
 	Encoding                 string  // "" for UTF-8
 	HeaderLines              int
 }
@@ -172,7 +173,7 @@ func sparkCSV(options map[string]string) (*CSV, error) {
 		case "escape":
 			c.Escape = value
 		case "nullvalue":
-			c.Null = &value
+			c.Null, c.EmptyIsNull = &value, true
 		case "header":
 			allowed = []string{"false", "true"}
 			c.HeaderLines = slices.Index(allowed, strings.ToLower(value))

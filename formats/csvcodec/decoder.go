@@ -18,6 +18,7 @@ type Rules struct {
 	cell.Parser
 	Nulls       []string // the cells that are null in a column of any type
 	QuotedNulls bool     // they are null in quotes too
+	EmptyIsNull bool     // an empty cell without quotes is null too
 
 	// SkipBlank skips records of only separators and repeated headers, and refuses others that have no wanted value.
 	// Without it, such a record is skipped only if it cannot be a row.
@@ -188,7 +189,7 @@ func (d *Decoder) appendValue(v *column.Vector, text []byte, t *target) error {
 }
 
 func (r *Rules) isNull(text []byte, quoted bool) bool {
-	return (!quoted || r.QuotedNulls) && slices.Contains(r.Nulls, string(text))
+	return r.EmptyIsNull && !quoted && len(text) == 0 || (!quoted || r.QuotedNulls) && slices.Contains(r.Nulls, string(text))
 }
 
 func (r *Rules) checkText(text []byte, quoted bool) error {

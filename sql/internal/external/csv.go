@@ -41,7 +41,7 @@ func (src *FileSource) setCSVOptions(p *textPlan, known []deltalake.Field) error
 		p.options.SetStyle(o["decimal"], o["dates"])); err != nil {
 		return err
 	}
-	p.options.Columns, p.rules.Nulls = textfile.ColumnsOf(known), []string{"", o["nullvalue"]}
+	p.options.Columns, p.rules.Nulls, p.rules.EmptyIsNull = textfile.ColumnsOf(known), []string{o["nullvalue"]}, true
 	if src.detects {
 		p.options.Defaults, p.options.Syntax.Literal, p.options.Of = false, false, "the schema"
 		p.rules.SkipBlank, p.rules.ShortRows, p.rules.QuotedNulls, p.rules.Exponents = true, true, false, false
@@ -177,6 +177,7 @@ func (h *hiveTable) csvQuery(ctx context.Context, c *hms.CSV, files []textFile) 
 	if c.Null != nil {
 		p.rules.Nulls = []string{*c.Null}
 	}
+	p.rules.EmptyIsNull = c.EmptyIsNull
 	p.reader = func(_ int, form *textfile.Form, rules csvcodec.Rules) intake.ReadFunc {
 		return csvcodec.NewDecoder(form, rules, deltalake.NewSchema(p.fields...), nil).Read
 	}
