@@ -345,6 +345,9 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Hints.Waits, i.Hints.NextRound = rounds.waits, v.nextRound()
 	i.Scaling = v.scaling
 	now, before := v.merged(at)
+	if j.Phase.Terminal() { // the view may learn that later than the caller
+		before = control.Report{}
+	}
 	if v.stalled != 0 && halted == "" {
 		nameStall(&i, now.Operators, v.stalled)
 	}
