@@ -84,7 +84,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.operator }} of {{ $labels.pipeline }} dropped {{ $value | humanize }} rows that came too late"
-          description: A longer lag in EventTime, or AllowedLateness, takes them in; the late output shows them.
+          description: A longer watermark delay or allowed lateness would include them.
 
       - alert: WeirLostTaskManager
         expr: count(weir_task_manager_slots) < max_over_time(count(weir_task_manager_slots)[1h:1m])

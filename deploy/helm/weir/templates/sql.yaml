@@ -1,3 +1,4 @@
+{{- if and (.Values.sql).spark (not .Values.sql.enabled) }}{{ fail "sql.spark needs the SQL server: also set sql.enabled=true" }}{{ end -}}
 {{- if (.Values.sql).enabled -}}
 {{- $s := .Values.sql -}}
 {{- $args := list "--temp=/tmp" (printf "--memory=%s" $s.memory) (printf "--connections=%d" (int ($s.connections | default 1000))) (printf "--queries=%d" (int ($s.queries | default $s.connections | default 4))) -}}

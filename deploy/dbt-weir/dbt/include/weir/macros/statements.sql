@@ -92,7 +92,7 @@
 
 {% macro weir__apply_grants(relation, grant_config, should_revoke=true) %}
   {% if grant_config %}
-    {% do exceptions.raise_compiler_error('Weir grants rights on databases: run GRANT .. ON DATABASE in a hook') %}
+    {% do exceptions.raise_compiler_error('dbt-weir does not apply the grants config: run GRANT in a hook') %}
   {% endif %}
 {% endmacro %}
 
