@@ -26,7 +26,8 @@ func rebuildCommand(c *client.Conn) *cobra.Command {
 their dependents. Each is computed beside the old table, and replaces its rows in one commit.
 
 The command checks all steps before it changes anything. It refuses if an input no longer reaches back far
-enough, or if an output is not a Delta table. If it is interrupted, the same command finishes the rebuild.`,
+enough, or if an output is neither a Delta table nor a sink with a key. If it is interrupted, the same command
+finishes the rebuild.`,
 		Example: `  weir rebuild silver.orders --dry-run
   weir rebuild silver.orders --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -23,7 +23,8 @@ var metadata = []spec.Metadata{
 		"When the transaction was committed. It is 1970-01-01 for the rows of a snapshot or a query.",
 		func(to *column.Vector, header []byte) { to.AppendLong(int64(binary.BigEndian.Uint64(header))) }),
 	commitMetadata("log_position", column.KindString,
-		"Sorts the changes of one server in the order of its log, also within a transaction.",
+		"Sorts the changes of one server in the order of its log, also within a transaction. "+
+			"In MySQL it starts again when another server becomes the primary.",
 		func(to *column.Vector, header []byte) { to.AppendString(hex.EncodeToString(header[8:])) }),
 }
 
