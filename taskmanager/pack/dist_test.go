@@ -15,7 +15,7 @@ import (
 )
 
 // The release archive matches its checksums. Its programs are stripped and run a flow and SQL
-// with nothing on the PATH. A Go job builds against it, as a plugin and as a static pack.
+// with nothing on the PATH. They run the tutorial, and a Go job builds against them, as a plugin and as a static pack.
 func TestReleaseArchive(t *testing.T) {
 	testenv.Part(t, "install")
 	const version = "v0.0.1-test"
@@ -40,6 +40,7 @@ func TestReleaseArchive(t *testing.T) {
 	if err := os.Symlink(filepath.Join(dir, name, "bin", "weir"), link); err != nil {
 		t.Fatal(err)
 	}
+	followTutorial(t, link)
 	dev := []string{"dev", "--dir", "data", "--listen", "", "--kafka", "127.0.0.1:9", "--until-done"}
 
 	t.Run("no compiler", func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -105,7 +106,21 @@ func zipTree(t *testing.T, path, prefix string, files map[string][]byte) {
 	}
 }
 
-// The README's installation and the guide to Go jobs work by copy and paste: go install makes
+// ownEnvironment has the GOFLAGS that this test was built with. Tests change theirs.
+var ownEnvironment = os.Environ()
+
+// followTutorial runs the walkthrough of docs/tutorial.md with an installed weir.
+func followTutorial(t *testing.T, program string) {
+	t.Helper()
+	const walkthrough = "TestWalkthroughs/docs/tutorial.md"
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-count=1", "-v", "-run", walkthrough, "./test/manual")
+	cmd.Dir, cmd.Env = tree(t), slices.Concat(ownEnvironment, []string{"WEIR_MANUAL_PROGRAM=" + program})
+	if out := rig.Run(t, cmd); !strings.Contains(out, "--- PASS: "+walkthrough) {
+		t.Errorf("the tutorial did not run:\n%s", out)
+	}
+}
+
+// The README's installation, the tutorial and the guide to Go jobs work by copy and paste: go install makes
 // a weir that says its version, finds weir-sql, builds the job of a module that requires it and runs it.
 func TestFirstScreen(t *testing.T) {
 	testenv.Part(t, "install")
@@ -126,6 +141,7 @@ func TestFirstScreen(t *testing.T) {
 	if out := w.Weir("sql", "--lake", t.TempDir(), "select 6 * 7"); !strings.Contains(out, "42") {
 		t.Errorf("weir sql printed %q, want 42", out)
 	}
+	followTutorial(t, w.Program)
 
 	dev := rig.Start(t, rig.InGroup(shell("", screen[0])))
 	defer dev.Stop(syscall.SIGTERM)

@@ -3,6 +3,7 @@ package manual
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -69,9 +70,17 @@ if [ "$1" = dev ] && [ -e weir.yaml ]; then set -- "$@" --{broker,sql,metastore}
 if [ "$1" = dev ]; then exec %[1]q "$@" --listen 127.0.0.1:0; fi
 %[1]q "$@"
 }
-`, testenv.Weir(t))
+`, program(t))
 	rig.WriteFile(t, filepath.Join(r.bin, "weir.sh"), wrapper)
 	return r
+}
+
+// program returns the weir that readers use. The tests of the installation name theirs in WEIR_MANUAL_PROGRAM.
+func program(t *testing.T) string {
+	if installed := os.Getenv("WEIR_MANUAL_PROGRAM"); installed != "" {
+		return installed
+	}
+	return testenv.Weir(t)
 }
 
 // follow saves the files of a page and runs its commands. It stops at the first fault, since later steps depend on it.
