@@ -165,7 +165,7 @@ func (r *rereads) examine(ctx context.Context, s *jobmanager.Submission, scan sq
 	}
 	if sizer, ok := source.(inputSizer); ok && err == nil {
 		size, _ := sizer.InputSize(ctx, env) // an input that is new to the job need not exist yet
-		in.Records, in.Bytes, in.Files = size.Records, size.Bytes, size.Files
+		in.Records, in.Bytes, in.Files, in.AtEnd = size.Records, size.Bytes, size.Files, size.AtEnd
 		if size.Expired {
 			in.Unread = "retention has deleted its oldest records"
 		}

@@ -250,6 +250,9 @@ func TestSQLJobCommands(t *testing.T) {
 		return r.write("shop.sql", queue+strings.Replace(checkoutsTable, "'in'", "'in', "+options, 1)+countsView+changed)
 	}
 	r.says("its start is latest", "plan", starting("'scan.startup.mode' = 'latest-offset'"), "--against", "shop", "--allow-non-restored-state")
+	const news = "CREATE TABLE news (n INT) WITH ('connector' = 'kafka', 'topic' = 'letters', 'scan.startup.mode' = 'latest-offset');\n"
+	switched := r.write("shop.sql", queue+checkoutsTable+news+countsView+strings.Replace(totalView, "checkouts", "news", 1))
+	r.says("it gets none of the records that news has now", "plan", switched, "--against", "shop")
 	later := starting("'scan.startup.mode' = 'specific-offsets', 'scan.startup.specific-offsets' = 'partition:0,offset:10'")
 	r.says("gold.total: continue", "plan", later, "--against", "shop", "--allow-non-restored-state")
 	r.says("is upgraded", "upgrade", "shop", later, "--lose-history", "gold.total")

@@ -20,6 +20,7 @@ func (g HistoryGap) Error() string {
 type InputSize struct {
 	Records, Bytes, Files int64
 	Expired               bool // retention has deleted older records
+	AtEnd                 bool // the reader starts at the end, and skips all that is there
 }
 
 // SeedOption is "true" for a source that reads once what a view of its own job had when the source was added.

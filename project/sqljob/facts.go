@@ -54,6 +54,8 @@ type Input struct {
 	Exclusive bool
 	// Unread says which records are gone that the old version of the output, if there is one, has not read either.
 	Unread string
+	// AtEnd says that the reader skips all records that are there.
+	AtEnd bool
 }
 
 // names reports whether a list has a table.
@@ -68,6 +70,7 @@ type replay struct {
 	reads     []model.InputRead
 	gap       string // why that is not their full history, or ""
 	unread    string // which other records are gone, or ""
+	atEnd     string // an input whose reader skips the records that are there, or ""
 	exclusive bool   // it cannot read them beside the previous version
 }
 
@@ -86,6 +89,9 @@ func (p *planner) replayOf(o output) (r replay) {
 	for i, in := range inputs {
 		in.Input = scans[i].Table
 		r.reads = append(r.reads, in.InputRead)
+		if in.AtEnd {
+			r.atEnd = in.Input
+		}
 		if in.Unread != "" {
 			r.unread = in.Input + " is incomplete: " + in.Unread
 		}

@@ -116,6 +116,10 @@ func (p *planner) recompute(o output, old *output, why string, usable bool) {
 	switch {
 	case usable && !named && !p.replaysNewStart(o) && p.deriveFromRows(o, old, r):
 		return
+	case r.gap == "" && r.atEnd != "": // an input that it has read before would have a gap
+		p.take(model.WayRebuild, why+", and its new input "+r.atEnd+" starts at its end")
+		p.note("its old rows are replaced, and it gets none of the records that %s has now: "+
+			"to include them, let that input start at its beginning", r.atEnd)
 	case r.gap == "" && r.unread != "":
 		p.take(model.WayRebuild, why+", and its inputs still have all that it has read")
 	case r.gap == "":

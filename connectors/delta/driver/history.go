@@ -101,6 +101,9 @@ func lostChanges(
 
 // InputSize returns the size of the table's newest version, if a new reader starts with that.
 func (s Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, err error) {
+	if env.Connector.Options["start"] == "now" {
+		return spec.InputSize{AtEnd: true}, nil
+	}
 	cfg, err := readReading(env.Connector, env.Settings)
 	if err != nil {
 		return size, err

@@ -153,6 +153,9 @@ func (Source) InputSize(ctx context.Context, env spi.Env) (size spec.InputSize, 
 		return size, err
 	}
 	defer r.client.Close()
+	if r.cfg.start == "latest" {
+		return spec.InputSize{AtEnd: true}, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, probeWithin)
 	defer cancel()
 	topics, _, err := r.lookup(ctx)
