@@ -110,7 +110,7 @@ func (r *reader) root(root *yaml.Node) {
 	}
 	for _, name := range files {
 		if !r.along(name) {
-			r.At(root, "%s is not a text file next to this one", name)
+			r.At(root, "%s is not a UTF-8 text file of at most %d MiB next to this one", name, mostFile>>20)
 		}
 	}
 	for key, value := range yamlfile.Pairs(tasks) {

@@ -122,7 +122,8 @@ func IsLocation(path []string) bool {
 func (l *Lake) Location(ctx context.Context, path []string) (string, error) {
 	if IsLocation(path) {
 		if l.Confined {
-			return "", fmt.Errorf("%s is outside of the lake %s, to which this server keeps", path[1], l.shown())
+			return "", fmt.Errorf("this server reads no table by a path such as %s, which could be outside of the lake %s: "+
+				"use the table's name", path[1], l.shown())
 		}
 		return path[1], nil
 	}
