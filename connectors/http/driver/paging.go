@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -193,15 +194,27 @@ func (p *poller) checkComplete(at position, got *page) error {
 	return nil
 }
 
-// repeatsLastPage reports whether the server answers every higher page number with its last page. Two pages can be
-// equal by chance, so the page after them has to be the same too.
+// farAhead is the distance of a page that is taken to differ, however many equal records follow each other.
+const farAhead = 100
+
+// repeatsLastPage reports whether the server answers every higher page number with its last page. Pages can be equal
+// because their records are, so the page after them and one far ahead have to be the same too.
 func (p *poller) repeatsLastPage(at position, got *page) (bool, error) {
 	if len(got.items) == 0 || at.Previous != digest(got.items) {
 		return false, nil
 	}
-	following, err := p.fetch(p.nextNumber(at, got))
+	ahead := p.nextNumber(at, got)
+	following, err := p.fetch(ahead)
 	if err != nil || digest(following.items) != at.Previous {
 		return false, err
+	}
+	for range farAhead {
+		ahead = p.nextNumber(ahead, got)
+	}
+	if far, err := p.fetch(ahead); errors.Is(err, errClosed) {
+		return false, err
+	} else if err == nil && digest(far.items) != at.Previous { // a refusal of so high a number proves nothing
+		return false, nil
 	}
 	if p.byOffset() {
 		return false, fmt.Errorf("%s has the same items as the page before, so the server seems to ignore or limit the offset %q: correct its name, or set more or total", at.Page, p.counter())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -88,6 +89,26 @@ func TestEndOfPages(t *testing.T) {
 				t.Errorf("got %q and %v, want %q and %q", skus(rows), err, tt.rows, tt.err)
 			}
 		})
+	}
+}
+
+// A sorted list with duplicates has equal pages, which are not the end.
+func TestEqualPagesInTheMiddle(t *testing.T) {
+	records := []int{1, 2, 2, 2, 2, 3}
+	s := newStage(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+		page, err := strconv.Atoi(r.FormValue("page"))
+		if err != nil || page > len(records) {
+			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		fmt.Fprintf(w, "[%s]", items(records[page-1], 1))
+	})
+	r, err := open[price](s, nil, httpdecl.Items("$[*]"), httpdecl.PageNumber("page", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if rows, err := take[price](s, r, all); err != nil || skus(rows) != "A1 A2 A2 A2 A2 A3" {
+		t.Errorf("got %s, %v", skus(rows), err)
 	}
 }
 
