@@ -3,7 +3,6 @@ package driver
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -37,6 +36,7 @@ type stage struct {
 	clock  *clock.Fake
 	wake   chan struct{}
 	asked  atomic.Int64
+	log    strings.Builder
 	answer func(n int, w http.ResponseWriter, r *http.Request)
 }
 
@@ -73,7 +73,7 @@ func open[T any](s *stage, restored []dataflow.SplitState, options ...httpdecl.S
 		s.t.Fatal(err)
 	}
 	r, err := Source{Clock: s.clock}.Open(context.Background(), spi.Env{
-		Parallelism: 1, Connector: c, Elem: elem, Value: json, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Count: func(string, int64) {},
+		Parallelism: 1, Connector: c, Elem: elem, Value: json, Log: slog.New(slog.NewTextHandler(&s.log, nil)), Count: func(string, int64) {},
 		Wake: func() {
 			select {
 			case s.wake <- struct{}{}:

@@ -211,9 +211,11 @@ func (p *poller) repeatsLastPage(at position, got *page) (bool, error) {
 	for range farAhead {
 		ahead = p.nextNumber(ahead, got)
 	}
-	if far, err := p.fetch(ahead); errors.Is(err, errClosed) {
-		return false, err
-	} else if err == nil && digest(far.items) != at.Previous { // a refusal of so high a number proves nothing
+	far, refusal := p.fetch(ahead)
+	if errors.Is(refusal, errClosed) {
+		return false, refusal
+	}
+	if refusal == nil && digest(far.items) != at.Previous {
 		return false, nil
 	}
 	if p.byOffset() {
@@ -221,6 +223,10 @@ func (p *poller) repeatsLastPage(at position, got *page) (bool, error) {
 	}
 	if at.Number == p.firstPage()+1 {
 		return false, fmt.Errorf("%s has the same items as the first page, so the server seems to ignore the parameter %q: name the parameter that counts its pages", at.Page, p.Text("page_parameter"))
+	}
+	if refusal != nil { // a refusal of so high a number proves nothing
+		p.env.Log.Warn("http source: three equal pages are taken for the end of the list, because the server refuses a much higher "+
+			"page number: set more or total if records can follow", "page", at.Number, "reason", refusal)
 	}
 	return true, nil
 }

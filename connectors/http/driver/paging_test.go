@@ -112,6 +112,30 @@ func TestEqualPagesInTheMiddle(t *testing.T) {
 	}
 }
 
+// If the server refuses the page that would show whether equal pages are the end, the source warns.
+func TestEqualPagesBeforeARefusal(t *testing.T) {
+	for limit, warns := range map[int]bool{50: true, 500: false} {
+		s := newStage(t, func(_ int, w http.ResponseWriter, r *http.Request) {
+			page, err := strconv.Atoi(r.FormValue("page"))
+			if err != nil || page > limit {
+				w.WriteHeader(http.StatusBadRequest)
+				return
+			}
+			fmt.Fprintf(w, "[%s]", items(min(page, 2), 1))
+		})
+		r, err := open[price](s, nil, httpdecl.Items("$[*]"), httpdecl.PageNumber("page", 1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if rows, err := take[price](s, r, all); err != nil || skus(rows) != "A1 A2" {
+			t.Errorf("limit %d: got %s, %v", limit, skus(rows), err)
+		}
+		if strings.Contains(s.log.String(), "three equal pages") != warns {
+			t.Errorf("limit %d: want a warning: %t, got the log %q", limit, warns, s.log.String())
+		}
+	}
+}
+
 // With only_changed, a change on a later page arrives although the first page is the same. The source starts from a
 // position with the validator of the first page, as older versions wrote it, and is restarted after each poll.
 func TestOnlyChangedPages(t *testing.T) {
