@@ -171,11 +171,15 @@ func (s *server) changeLease(r *http.Request, req api.LeaseChange) (api.JobRef, 
 }
 
 func (s *server) flowText(r *http.Request) (api.FlowText, error) {
-	file, err := s.jobs.Records().Flow(r.Context(), r.PathValue("id"))
+	job, err := s.job(r)
+	if err != nil {
+		return api.FlowText{}, err
+	}
+	file, err := s.jobs.Records().Flow(r.Context(), string(job.ID))
 	if err != nil {
 		return api.FlowText{}, api.Wrap(api.Internal, err)
 	}
-	if job, err := s.job(r); err == nil && hasHiddenCredentials(job, file) {
+	if hasHiddenCredentials(job, file) {
 		return api.FlowText{}, api.Errorf(api.Forbidden, "the plan of the PySpark stream %s has credentials as plain text, "+
 			"so the cluster does not return it: refer to a secret in the stream's options", job.Pipeline)
 	}
