@@ -49,6 +49,8 @@ for more in jobManagers.count=1 secrets=mine,sql.enabled=true,sql.spark=true,met
 done
 if said=$("$bin/helm" template shop "$chart" 2>&1); then die "the chart takes no bucket for an answer"; fi
 grep -q "checkpoints is missing" <<<"$said" || die "$said"
+if said=$("$bin/helm" template shop "$chart" "${given[@]}" --set sql.spark=true 2>&1); then die "the chart accepts sql.spark without sql.enabled"; fi
+grep -q "also set sql.enabled=true" <<<"$said" || die "$said"
 plain=$root/deploy/kubernetes
 HELM=$bin/helm "$plain/render.sh" | diff "$plain/weir.yaml" - || die "deploy/kubernetes/weir.yaml is not what the chart gives: write it anew with render.sh"
 "$here/py/bin/kubernetes-validate" --strict --quiet "$plain/weir.yaml"
