@@ -68,9 +68,17 @@ var correctedStatements = map[string]string{
 	"update z set day = ts": "`SET TimeZone`",
 	"merge into t using (select '02' as id) s on t.id = s.id when matched then update set name = s.id": "`'02'`",
 	"merge into t using s on t.id = s.id when matched then update set s.n = 1":                         "`SET s.n`",
-	"= abs(day)":        "`abs` of a date",
 	"= d % 2":           "`%` of a decimal",
 	"= length((d % i))": "`%` of a decimal",
+}
+
+func TestManualListsCorrectedStatements(t *testing.T) {
+	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
+	for _, words := range correctedStatements {
+		if !strings.Contains(manual, words) {
+			t.Errorf("docs/upgrading.md does not mention %q", words)
+		}
+	}
 }
 
 // The statements of sql/testdata/golden that succeed on a release give the same rows today, or warn. The files are
@@ -80,12 +88,6 @@ func TestReleasedStatements(t *testing.T) {
 	testenv.Part(t, "releases")
 	corpus := filepath.Join(testenv.OlderTree(t, "c49e4537"), "sql/testdata/golden")
 	seed, _ := strconv.ParseUint(os.Getenv("WEIR_RELEASES_SEED"), 10, 64)
-	manual := rig.ReadFile(t, filepath.Join(testenv.Root(t), "docs/upgrading.md"))
-	for _, words := range correctedStatements {
-		if !strings.Contains(manual, words) {
-			t.Errorf("docs/upgrading.md does not mention %q", words)
-		}
-	}
 	forReleases(t, func(t *testing.T, release string) {
 		for _, file := range filesIn(t, corpus, "*.txt") {
 			var flags []string
