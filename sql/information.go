@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -84,7 +85,8 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 		for i, r := range rows {
 			of[i] = "(" + strings.Join(r, ", ") + ")"
 		}
-		return s.informed(ctx, "statements", "id, who, state, began, ended, rows, bytes, statement, error", of)
+		const columns = "id, who, state, began TIMESTAMPTZ, ended TIMESTAMPTZ, rows BIGINT, bytes BIGINT, statement, error"
+		return s.informed(ctx, "statements", columns, of)
 	}
 	all, err := s.Tables(ctx)
 	if err != nil {
@@ -117,7 +119,7 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 		{"schemata", "catalog_name, schema_name", schemas},
 		{"tables", "table_catalog, table_schema, table_name, table_type", tables},
 		{"views", "table_catalog, table_schema, table_name, view_definition", views},
-		{"columns", "table_catalog, table_schema, table_name, column_name, ordinal_position, is_nullable, data_type", columns},
+		{"columns", "table_catalog, table_schema, table_name, column_name, ordinal_position INTEGER, is_nullable, data_type", columns},
 	} {
 		if err := s.informed(ctx, v.name, v.columns, v.rows); err != nil {
 			return err
@@ -126,12 +128,19 @@ func (s *Session) inform(ctx context.Context, asked string) error {
 	return nil
 }
 
-// informed makes rows a view of the lake's information_schema.
+// informed makes rows a view of the lake's information_schema. A column is a name and its type, by default VARCHAR.
+// The types are declared, because DuckDB would infer other ones from no rows or from small numbers.
 func (s *Session) informed(ctx context.Context, name, columns string, rows []string) error {
+	var names, casts []string
+	for c := range strings.SplitSeq(columns, ", ") {
+		column, kind, _ := strings.Cut(c, " ")
+		names = append(names, column)
+		casts = append(casts, fmt.Sprintf("v.%[1]s::%[2]s AS %[1]s", sqltext.Ident(column), cmp.Or(kind, "VARCHAR")))
+	}
 	end := ""
 	if len(rows) == 0 {
-		rows, end = []string{"(" + strings.Repeat("'', ", strings.Count(columns, ",")) + "'')"}, " WHERE false"
+		rows, end = []string{"(" + strings.Repeat("NULL, ", len(names)-1) + "NULL)"}, " WHERE false"
 	}
-	return s.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("CREATE SCHEMA IF NOT EXISTS %[1]s; CREATE OR REPLACE VIEW %[1]s.%[2]s AS SELECT * FROM (VALUES %[3]s) AS v(%[4]s)%[5]s",
-		sqltext.Ident(information), name, strings.Join(rows, ", "), columns, end)})
+	return s.db.Exec(ctx, duck.Query{Text: fmt.Sprintf("CREATE SCHEMA IF NOT EXISTS %[1]s; CREATE OR REPLACE VIEW %[1]s.%s AS SELECT %s FROM (VALUES %s) AS v(%s)%s",
+		sqltext.Ident(information), name, strings.Join(casts, ", "), strings.Join(rows, ", "), strings.Join(names, ", "), end)})
 }

@@ -24,6 +24,21 @@ func TestHistoryLacksTheScriptOfAView(t *testing.T) {
 	}
 }
 
+func TestInformationSchemaHasItsTypesWithoutRows(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	const types = "select count(*), typeof(max(began)), typeof(max(ended)), typeof(max(rows)), typeof(max(bytes)), typeof(max(error)) " +
+		"from information_schema.statements"
+	testenv.Eventually(t, "a statement in the history", func() bool {
+		count, got, _ := strings.Cut(ask(t, s, types)[0], "|")
+		if got != "TIMESTAMP WITH TIME ZONE|TIMESTAMP WITH TIME ZONE|BIGINT|BIGINT|VARCHAR" {
+			t.Fatalf("with %s rows, the types are %s", count, got)
+		}
+		return count != "0"
+	})
+	answers(t, s, "select count(*) from information_schema.columns where ordinal_position > 1", "0")
+}
+
 // The lake keeps what every session ran: who, when, rows, bytes and how it ended. What runs is seen
 // and stopped from another session.
 func TestHistory(t *testing.T) {

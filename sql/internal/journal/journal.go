@@ -330,8 +330,8 @@ func Rows(ctx context.Context, l *lake.Lake, now time.Time, of func(Statement) b
 				ended = sqltext.Literal(s.Ended.Format(time.RFC3339Nano))
 			}
 			rows = append(rows, []string{sqltext.Literal(s.ID), sqltext.Literal(s.Who), sqltext.Literal(state),
-				"TIMESTAMPTZ " + sqltext.Literal(s.Began.Format(time.RFC3339Nano)), ended + "::TIMESTAMPTZ",
-				fmt.Sprint(s.Rows), fmt.Sprint(s.Bytes), sqltext.Literal(s.Text), null(s.Error) + "::VARCHAR"})
+				sqltext.Literal(s.Began.Format(time.RFC3339Nano)), ended,
+				fmt.Sprint(s.Rows), fmt.Sprint(s.Bytes), sqltext.Literal(s.Text), null(s.Error)})
 		}
 	}
 	slices.Reverse(rows)
