@@ -247,7 +247,8 @@ func TestAwayBehindOpenTransaction(t *testing.T) {
 			commit(t, cm, dataflow.Epoch(epoch+1), h)
 		}
 		done, err := parseHandle(all[1][0].Data)
-		if is, e := fateOf(t.Context(), cm.(*committer).client, topic, done); err != nil || e != nil || is != committed {
+		// Kafka acknowledges a commit before it writes the marker, so this has to wait.
+		if is, e := cm.(*committer).decided(t.Context(), cm.(*committer).client, topic, done); err != nil || e != nil || is != committed {
 			t.Errorf("what was committed is %d, %v, %v", is, e, err)
 		}
 		if err := other.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
