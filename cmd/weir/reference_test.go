@@ -69,10 +69,10 @@ func checkDocumented(t *testing.T, list string, inCode, documented []string) {
 	}
 }
 
-// notProduct are folders whose code users do not run.
+// notProduct are folders whose code users do not run. Tests put the sources of released versions in bin.
 var notProduct = []string{
 	"bench", "deploy", "docs", "examples", "test/connect", "test/faults", "test/logic", "test/minicluster", "test/rig",
-	"internal/testenv",
+	"internal/testenv", "bin", "dist", "web/console/node_modules",
 }
 
 func withoutCommentLines(text string) string {
