@@ -12,6 +12,10 @@ import (
 	"github.com/weirstream/weir/internal/retry"
 )
 
+// RewritePause is the least pause after the answer 429. Google Cloud Storage and Cloudflare R2 allow one write a second
+// to a key, so a shorter pause would only use up the tries.
+const RewritePause = 1100 * time.Millisecond
+
 // A Backoff repeats calls that failed in passing. Its zero value tries 8 times
 // over about 6 s, without jitter. It is a value, safe for concurrent use.
 type Backoff struct {

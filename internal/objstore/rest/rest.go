@@ -20,6 +20,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 )
 
@@ -278,8 +279,13 @@ func (c *Client) ReOpen(ctx context.Context, r Request) (resp *http.Response, er
 // Again calls f until it succeeds or fails for good, or the tries are used up. A
 // lost answer counts as a reason to repeat: f must bear it.
 func (c *Client) Again(ctx context.Context, f func() error) error {
-	err := c.pause().Do(ctx, func() error {
+	backoff, least := c.pause(), time.Duration(0)
+	backoff.Sleep = func(ctx context.Context, d time.Duration) error { return clock.Sleep(ctx, clock.Wall(), max(d, least)) }
+	err := backoff.Do(ctx, func() error {
 		err := f()
+		if refusal, ok := errors.AsType[apiError](err); ok && refusal.a.Status == http.StatusTooManyRequests {
+			least = objstore.RewritePause
+		}
 		if errors.Is(err, objstore.ErrAmbiguous) {
 			return again{err}
 		}

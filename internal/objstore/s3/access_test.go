@@ -127,3 +127,44 @@ func TestProgramsOnMinIO(t *testing.T) {
 	}
 	run("5050", role+key, "sql", statements)
 }
+
+// An agent renews the keys in AWS's file, and the server at once refuses the old ones.
+func TestRenewedCredentialsFile(t *testing.T) {
+	var valid atomic.Value
+	testenv.IsolateAWS(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.Contains(r.Header.Get("Authorization"), fmt.Sprint("Credential=", valid.Load(), "/")) {
+			http.Error(w, "<Error><Code>ExpiredToken</Code></Error>", http.StatusBadRequest)
+		}
+	})).Endpoint)
+	file := t.TempDir() + "/credentials"
+	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
+	write := func(text string) {
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	renew := func(key string) {
+		write("[default]\naws_access_key_id = " + key + "\naws_secret_access_key = s\n")
+		valid.Store(key)
+	}
+	renew("first")
+	s := openURL(t, "s3://b")
+	for _, step := range []struct {
+		name    string
+		do      func()
+		allowed bool
+	}{
+		{"the first keys", func() {}, true},
+		{"renewed keys", func() { renew("the-second") }, true},
+		{"a file that is being replaced", func() { write("") }, true},
+		{"keys that have expired", func() { valid.Store("third") }, false},
+		{"keys that were renewed late", func() { renew("third") }, true},
+	} {
+		step.do()
+		if err := objstore.PutBytes(t.Context(), s, "k", nil); (err == nil) != step.allowed {
+			t.Errorf("%s: %v", step.name, err)
+		}
+	}
+}

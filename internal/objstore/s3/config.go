@@ -2,6 +2,7 @@ package s3
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"net"
 	"net/http"
@@ -23,7 +24,7 @@ import (
 )
 
 const (
-	// configLifetime is how long new stores get the same configuration. The files of AWS are then read again.
+	// configLifetime is how long new stores get the same configuration. It is then loaded again.
 	configLifetime = time.Minute
 	// idleConnections is the size of a pool. A burst of more requests has to connect again each time.
 	idleConnections = 512
@@ -39,6 +40,7 @@ var configs = struct {
 type configKey struct {
 	options     Options
 	environment string
+	files       fileStamps
 }
 
 type loadedConfig struct {
@@ -46,10 +48,10 @@ type loadedConfig struct {
 	expires time.Duration // on the monotonic clock
 }
 
-func sharedConfig(ctx context.Context, opts Options) (aws.Config, error) {
+func sharedConfig(ctx context.Context, opts Options, files fileStamps) (aws.Config, error) {
 	opts.Bucket, opts.Prefix, opts.KMSKey, opts.PathStyle = "", "", "", nil
 	env := slices.DeleteFunc(os.Environ(), func(pair string) bool { return !strings.HasPrefix(pair, "AWS_") })
-	key, now := configKey{opts, strings.Join(env, "\x00")}, clock.Wall().Monotonic()
+	key, now := configKey{opts, strings.Join(env, "\x00"), files}, clock.Wall().Monotonic()
 	configs.Lock()
 	defer configs.Unlock()
 	maps.DeleteFunc(configs.loaded, func(_ configKey, c loadedConfig) bool { return c.expires < now })
@@ -85,6 +87,8 @@ func loadConfig(ctx context.Context, opts Options) (aws.Config, error) {
 		cfg.Retryer = func() aws.Retryer {
 			return retry.NewStandard(func(o *retry.StandardOptions) {
 				o.MaxAttempts, o.RateLimiter = opts.Tries, ratelimit.None
+				o.Retryables = append(o.Retryables, retry.RetryableHTTPStatusCode{Codes: map[int]struct{}{http.StatusTooManyRequests: {}}})
+				o.Backoff = retry.BackoffDelayerFunc(backoff)
 			})
 		}
 	}
@@ -92,6 +96,15 @@ func loadConfig(ctx context.Context, opts Options) (aws.Config, error) {
 		cfg.Credentials = assumeRole(cfg, opts)
 	}
 	return cfg, err
+}
+
+// backoff is the SDK's pause before a request is repeated, but long enough for a store that limits the writes to a key.
+func backoff(attempt int, cause error) (time.Duration, error) {
+	pause, err := retry.NewExponentialJitterBackoff(retry.DefaultMaxBackoff).BackoffDelay(attempt, cause)
+	if answer, ok := errors.AsType[*awshttp.ResponseError](cause); ok && answer.HTTPStatusCode() == http.StatusTooManyRequests {
+		pause = max(pause, objstore.RewritePause)
+	}
+	return pause, err
 }
 
 // A countingClient counts each request that it sends.

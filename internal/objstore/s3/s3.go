@@ -21,13 +21,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/weirstream/weir/internal/objstore"
 )
@@ -133,6 +131,8 @@ type Store struct {
 	client *s3.Client
 	opts   Options
 	base   string // what keys are prefixed with: empty, or ends in '/'
+
+	bucketID string // in unorderedBuckets
 }
 
 // New returns the store that opts describe. It makes no request.
@@ -140,9 +140,13 @@ func New(ctx context.Context, opts Options) (*Store, error) {
 	if err := opts.fill(); err != nil {
 		return nil, fmt.Errorf("objstore/s3: open s3://%s/%s: %w", opts.Bucket, opts.Prefix, err)
 	}
-	cfg, err := sharedConfig(ctx, opts)
+	files := stampFiles()
+	cfg, err := sharedConfig(ctx, opts, files)
 	if err != nil {
 		return nil, fmt.Errorf("objstore/s3: open s3://%s: load the AWS configuration: %w", opts.Bucket, err)
+	}
+	if opts.AccessKey == "" {
+		cfg.Credentials = &fileCredentials{opts: opts, files: files, provider: cfg.Credentials}
 	}
 	cfg.HTTPClient = countingClient{cfg.HTTPClient, objstore.CounterOf(ctx)}
 	s := &Store{opts: opts}
@@ -159,6 +163,7 @@ func New(ctx context.Context, opts Options) (*Store, error) {
 			o.UsePathStyle = *opts.PathStyle
 		}
 	})
+	s.bucketID = aws.ToString(s.client.Options().BaseEndpoint) + "/" + opts.Bucket
 	return s, nil
 }
 
@@ -248,59 +253,6 @@ func (s *Store) Stat(ctx context.Context, key string) (objstore.Info, error) {
 		return objstore.Info{}, s.fail(ctx, reading, "stat", key, err)
 	}
 	return objstore.Info{Key: key, Size: aws.ToInt64(out.ContentLength), ModTime: aws.ToTime(out.LastModified), ETag: etag(out.ETag)}, nil
-}
-
-// List implements objstore.Store. Keys that no store takes, such as the folder
-// marks of other tools, are left out.
-func (s *Store) List(ctx context.Context, prefix, startAfter string, limit int) ([]objstore.Info, error) {
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if limit <= 0 || limit > 1000 {
-		limit = 1000
-	}
-	in := &s3.ListObjectsV2Input{Bucket: &s.opts.Bucket, Prefix: aws.String(s.base + prefix), MaxKeys: aws.Int32(int32(limit)),
-		EncodingType: types.EncodingTypeUrl} // XML cannot hold every key that others may have put here
-	if startAfter != "" {
-		in.StartAfter = aws.String(s.base + startAfter)
-	}
-	if objstore.WantsFolders(ctx) {
-		in.Delimiter = aws.String("/")
-	}
-	for {
-		out, err := s.client.ListObjectsV2(ctx, in)
-		if err != nil {
-			return nil, s.fail(ctx, reading, "list", prefix, err)
-		}
-		objects := len(out.Contents)
-		for _, folder := range out.CommonPrefixes {
-			out.Contents = append(out.Contents, types.Object{Key: folder.Prefix})
-		}
-		var page []objstore.Info
-		for i, o := range out.Contents {
-			name := aws.ToString(o.Key)
-			if out.EncodingType == types.EncodingTypeUrl { // the server knows it
-				if name, err = url.QueryUnescape(name); err != nil {
-					return nil, fmt.Errorf("objstore/s3: list %s: key %q: %w", s.name(prefix), aws.ToString(o.Key), err)
-				}
-			}
-			key, ok := strings.CutPrefix(name, s.base)
-			isFolder := i >= objects && key > startAfter // a server may repeat the folder that ended the last page
-			if ok && (isFolder || objstore.Listable(ctx, key, aws.ToInt64(o.Size), objstore.CheckKey)) {
-				page = append(page, objstore.Info{Key: key, Size: aws.ToInt64(o.Size), ModTime: aws.ToTime(o.LastModified), ETag: etag(o.ETag)})
-			}
-		}
-		if len(out.CommonPrefixes) > 0 {
-			slices.SortFunc(page, func(a, b objstore.Info) int { return strings.Compare(a.Key, b.Key) })
-		}
-		if len(page) > 0 && out.IsTruncated != nil {
-			page[len(page)-1].Last = !*out.IsTruncated
-		}
-		if len(page) > 0 || !aws.ToBool(out.IsTruncated) {
-			return page, nil
-		}
-		in.ContinuationToken = out.NextContinuationToken
-	}
 }
 
 // Delete implements objstore.Store.

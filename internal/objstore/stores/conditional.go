@@ -124,7 +124,10 @@ func (s *probed) probe(ctx context.Context, folder string) (denied bool, err err
 		_ = s.Delete(ctx, key) // a writer that may only append must still be able to write
 	}()
 	if err == nil {
-		err = objstore.PutBytesIfAbsent(ctx, s.Store, key, []byte("2"))
+		// Starting over with another key would never get past a store that allows one write a second to a key.
+		err = objstore.Backoff{Tries: 3, First: objstore.RewritePause}.Do(ctx, func() error {
+			return objstore.PutBytesIfAbsent(ctx, s.Store, key, []byte("2"))
+		})
 	}
 	switch {
 	case err == nil:

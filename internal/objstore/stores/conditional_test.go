@@ -14,9 +14,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/deltalake/tablestore"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
+	"github.com/weirstream/weir/internal/objstore/meter"
 )
 
 // A server is a bucket with faults.
@@ -130,5 +133,35 @@ func TestPublicOptions(t *testing.T) {
 		if options, hidden := objstore.PublicOptions(location); fmt.Sprint(options.Encode(), " ", hidden) != want {
 			t.Errorf("%s: %v, %v, want %s", location, options, hidden, want)
 		}
+	}
+}
+
+// A store that allows one write a second to a key is probed, written twice in a row, and left without the probe.
+func TestOneWriteASecond(t *testing.T) {
+	t.Parallel()
+	bucket, written := objstore.NewMem(nil), sync.Map{}
+	inner := meter.Server(bucket)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			now := clock.Wall().Now()
+			if last, ok := written.Load(r.URL.Path); ok && now.Sub(last.(time.Time)) < time.Second {
+				http.Error(w, "<Error><Code>TooManyRequests</Code></Error>", http.StatusTooManyRequests)
+				return
+			}
+			written.Store(r.URL.Path, now)
+		}
+		inner.ServeHTTP(w, r)
+	}))
+	defer server.Close()
+	ctx := t.Context()
+	s, err := Openers().Open(ctx, "s3://b?access_key=a&secret_key=s&endpoint="+server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(objstore.PutBytesIfAbsent(ctx, s, "k", []byte("1")), objstore.PutBytes(ctx, s, "k", []byte("2"))); err != nil {
+		t.Fatal(err)
+	}
+	if left, err := bucket.List(ctx, "", "", 0); err != nil || len(left) != 1 {
+		t.Errorf("the bucket has %v: %v", left, err)
 	}
 }

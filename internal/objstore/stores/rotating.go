@@ -6,7 +6,9 @@ import (
 	"io"
 	"net/url"
 	"sync"
+	"time"
 
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/objstore"
 	"github.com/weirstream/weir/internal/secret"
 )
@@ -21,25 +23,28 @@ func followSecrets(o objstore.Openers) objstore.Openers {
 	return o
 }
 
-// withRotation returns an opener whose stores follow the secrets that their URL was resolved from.
+// reopenAfter is the least age at which a store is opened again because a request was refused. It keeps a lasting lack
+// of permission from doubling the requests.
+const reopenAfter = 5 * time.Second
+
+// withRotation returns an opener whose stores follow their credentials, wherever those come from.
 func withRotation(open objstore.Opener) objstore.Opener {
 	return func(ctx context.Context, u *url.URL) (objstore.Store, error) {
-		query := secret.QueryOf(u)
-		if !query.Refers() {
-			return open(ctx, u)
-		}
-		r := &rotating{open: open, query: query, url: *u}
-		if _, err := r.refresh(ctx); err != nil {
+		lasting := context.WithoutCancel(ctx) // it has the counter of the store's requests
+		r := &rotating{query: secret.QueryOf(u), url: *u}
+		r.open = func(u *url.URL) (objstore.Store, error) { return open(lasting, u) }
+		if _, err := r.refresh(nil); err != nil {
 			return nil, err
 		}
 		return r, nil
 	}
 }
 
-// A rotating store reads its secrets again when a call fails, and repeats the call if they have changed. It keeps
-// credentials that work, because the files of a key pair are not replaced at the same instant.
+// A rotating store looks for new credentials when a call fails, and then repeats the call. Those in the URL come from
+// secrets, which it compares. The driver finds all others when it is opened, so after a refusal it is opened again.
+// Credentials that work are kept, because the files of a key pair are not replaced at the same instant.
 type rotating struct {
-	open  objstore.Opener
+	open  func(*url.URL) (objstore.Store, error)
 	query secret.Value
 
 	mu    sync.Mutex // guards the rest
@@ -48,26 +53,51 @@ type rotating struct {
 }
 
 // An opened is a store with one set of credentials. Its address identifies it, since a Store may not be comparable.
-type opened struct{ objstore.Store }
+type opened struct {
+	objstore.Store
+	at time.Time
+}
 
-// refresh returns a store with the current credentials.
-func (r *rotating) refresh(ctx context.Context) (*opened, error) {
+// refresh returns a store with the current credentials. refused is the store whose call was refused, or nil.
+func (r *rotating) refresh(refused *opened) (*opened, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	u := r.url
-	u.RawQuery = r.query.Reveal()
-	if r.store != nil && u == r.url {
+	u, now := r.url, clock.Wall().Now()
+	if r.query.Refers() {
+		u.RawQuery = r.query.Reveal()
+	}
+	if r.store != nil && u == r.url && (r.store != refused || now.Sub(refused.at) < reopenAfter) {
 		return r.store, nil
 	}
-	store, err := r.open(ctx, &u)
+	store, err := r.open(&u)
 	if err != nil {
 		return nil, err
 	}
 	if r.store != nil {
 		_ = r.store.Close() // the cloud drivers only close idle connections, so calls in flight go on
 	}
-	r.store, r.url = &opened{store}, u
+	r.store, r.url = &opened{store, now}, u
 	return r.store, nil
+}
+
+// renew returns the store with which to repeat a call of used that has ended with err, or else the call's error.
+func (r *rotating) renew(ctx context.Context, used *opened, err error) (*opened, error) {
+	is := func(class error) bool { return errors.Is(err, class) }
+	if err == nil || is(objstore.ErrNotFound) || is(objstore.ErrExists) || is(objstore.ErrRange) || ctx.Err() != nil {
+		return nil, err
+	}
+	refused := used
+	if is(objstore.ErrRetry) || is(objstore.ErrAmbiguous) {
+		refused = nil
+	}
+	store, openErr := r.refresh(refused)
+	switch {
+	case openErr != nil:
+		return nil, errors.Join(err, openErr)
+	case store == used, is(objstore.ErrAmbiguous): // a repeated write could find its own object
+		return nil, err
+	}
+	return store, nil
 }
 
 func (r *rotating) current() *opened {
@@ -78,15 +108,8 @@ func (r *rotating) current() *opened {
 
 func (r *rotating) do(ctx context.Context, call func(objstore.Store) error) error {
 	used := r.current()
-	err := call(used)
-	if err == nil || errors.Is(err, objstore.ErrNotFound) || errors.Is(err, objstore.ErrExists) || ctx.Err() != nil {
-		return err
-	}
-	store, openErr := r.refresh(ctx)
-	switch {
-	case openErr != nil:
-		return errors.Join(err, openErr)
-	case store == used, errors.Is(err, objstore.ErrAmbiguous): // a repeated write could find its own object
+	store, err := r.renew(ctx, used, call(used))
+	if store == nil {
 		return err
 	}
 	return call(store)
@@ -104,11 +127,13 @@ func (r *rotating) write(ctx context.Context, body io.Reader, call func(objstore
 			})
 		}
 	}
-	store, err := r.refresh(ctx)
+	store, err := r.refresh(nil)
 	if err != nil {
 		return err
 	}
-	return call(store)
+	err = call(store)
+	_, _ = r.renew(ctx, store, err) // for the caller's next try
+	return err
 }
 
 // Get implements objstore.Store, as do the other methods.
