@@ -13,6 +13,7 @@
 #
 # KAFKA_VERSION=3.9.1 starts that release. A restart without it upgrades the broker.
 # KAFKA_SETTINGS="NAME=VALUE ..." are broker settings for a new data folder.
+# KAFKA_JOINS=PORT makes a new broker join the cluster of that one. Its node id is its own port.
 #
 # PORT is the client port, 19092 if not given; PORT+1 is the controller's. Each port
 # is a broker of its own with data under .real/kafka/b-PORT. Start prints
@@ -87,7 +88,13 @@ format() {
 	PROPS
 	printf '%s\n' ${KAFKA_SETTINGS:-} >>"$dir/server.properties"
 	local id
-	id=$(java -cp "$libs/*" kafka.tools.StorageTool random-uuid 2>/dev/null)
+	if [ -n "${KAFKA_JOINS:-}" ]; then
+		printf '%s\n' process.roles=broker "node.id=$port" "listeners=PLAINTEXT://127.0.0.1:$port" \
+			"controller.quorum.voters=1@127.0.0.1:$((KAFKA_JOINS + 1))" >>"$dir/server.properties"
+		id=$(sed -n 's/^cluster.id=//p' "$home/b-$KAFKA_JOINS/data/meta.properties")
+	else
+		id=$(java -cp "$libs/*" kafka.tools.StorageTool random-uuid 2>/dev/null)
+	fi
 	java -cp "$libs/*" kafka.tools.StorageTool format -t "$id" -c "$dir/server.properties" >"$dir/format.log" 2>&1 ||
 		die "format failed: $(tail -n 3 "$dir/format.log")"
 	touch "$dir/formatted"

@@ -118,12 +118,15 @@ const (
 
 	TableWatermarks Guard = "table-watermarks" // the reader of a table follows the watermark of its writer
 	Rounds          Guard = "rounds"           // the jobs of a diamond checkpoint at the same versions of its tables
+	DatabaseHistory Guard = "database-history" // a CDC source resumes only on a server whose history has its position
+	KafkaMarkers    Guard = "kafka-markers"    // the Kafka sink checks that each partition has the outcome of a transaction
 )
 
 // Guards returns every guard.
 func Guards() []Guard {
 	return []Guard{
 		TxnCheck, Alignment, AckChain, Handover, Halt, Lease, Verify, Journal, Publish, Secrets, TableWatermarks, Rounds,
+		DatabaseHistory, KafkaMarkers,
 	}
 }
 

@@ -35,10 +35,32 @@ const (
 	gone // its records were deleted, so that nothing tells any more
 )
 
-// fateOf asks the topic itself, whatever the coordinator has forgotten: the leader of a
-// partition knows which transactions were aborted in the part that it serves.
+// fateOf asks each partition of the topic, whatever the coordinator has forgotten. They can disagree if one has missed
+// its marker (see outcome.go), and that is an error.
 func fateOf(ctx context.Context, client *kgo.Client, topic string, h handle) (fate, error) {
-	at := h.stretches()[0]
+	found := map[fate][]stretch{}
+	for _, at := range h.stretches() {
+		is, err := fateIn(ctx, client, topic, h, at)
+		if err != nil || is == undecided {
+			return undecided, err
+		}
+		found[is] = append(found[is], at)
+	}
+	switch {
+	case found[committed] != nil && found[aborted] != nil:
+		return undecided, fmt.Errorf("the transaction %v is committed in some partitions and aborted in others (KAFKA-20734), "+
+			"so consumers lack %s: copy those records with a read_uncommitted consumer, or reprocess into a new topic: %w",
+			h, describeStretches(topic, found[aborted]), spi.ErrStop)
+	case found[committed] != nil:
+		return committed, nil
+	case found[aborted] != nil:
+		return aborted, nil
+	}
+	return gone, nil
+}
+
+// fateIn asks the leader of one partition, which knows the transactions that were aborted in the part that it serves.
+func fateIn(ctx context.Context, client *kgo.Client, topic string, h handle, at stretch) (fate, error) {
 	raw, err := fetchRaw(ctx, client, place{topic, h.Topic, int32(at.Partition), at.First}, kgo.ReadCommitted(), 1)
 	switch {
 	case errors.Is(err, kerr.OffsetOutOfRange), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -46,20 +68,19 @@ func fateOf(ctx context.Context, client *kgo.Client, topic string, h handle) (fa
 	case err != nil:
 		return undecided, err
 	case raw.LastStableOffset <= at.First: // it is open, or another one before it
-		return marked(ctx, client, topic, h)
+		return marked(ctx, client, topic, h, at)
 	}
 	for _, a := range raw.AbortedTransactions {
 		if a.ProducerID == h.PID && a.FirstOffset == at.First {
 			return aborted, nil
 		}
 	}
-	return shows(ctx, client, topic, h)
+	return shows(ctx, client, topic, h, at)
 }
 
 // marked looks for the control record that ended a transaction: it comes behind its
 // records, and perhaps many others.
-func marked(ctx context.Context, client *kgo.Client, topic string, h handle) (fate, error) {
-	at := h.stretches()[0]
+func marked(ctx context.Context, client *kgo.Client, topic string, h handle, at stretch) (fate, error) {
 	for from := (place{topic, h.Topic, int32(at.Partition), at.Last + 1}); ; {
 		got, after, err := fetchOnce(ctx, client, from, kgo.ReadUncommitted(), 1<<20)
 		if err != nil {
@@ -86,48 +107,53 @@ func marked(ctx context.Context, client *kgo.Client, topic string, h handle) (fa
 
 // shows tells committed from gone by the records themselves: compaction takes aborted
 // ones away, and what the leader knows of them too.
-func shows(ctx context.Context, client *kgo.Client, topic string, h handle) (fate, error) {
-	for _, s := range h.stretches() {
-		from := place{topic, h.Topic, int32(s.Partition), s.First}
-		for from.offset <= s.Last {
-			got, after, err := fetchOnce(ctx, client, from, kgo.ReadCommitted(), 1)
-			if err != nil {
-				return undecided, err
-			}
-			for _, r := range got.Records {
-				if r.ProducerID == h.PID && r.ProducerEpoch == h.Epoch && !r.Attrs.IsControl() {
-					return committed, nil
-				}
-			}
-			if after <= from.offset {
-				break
-			}
-			from.offset = after
+func shows(ctx context.Context, client *kgo.Client, topic string, h handle, at stretch) (fate, error) {
+	from := place{topic, h.Topic, int32(at.Partition), at.First}
+	for from.offset <= at.Last {
+		got, after, err := fetchOnce(ctx, client, from, kgo.ReadCommitted(), 1)
+		if err != nil {
+			return undecided, err
 		}
+		for _, r := range got.Records {
+			if r.ProducerID == h.PID && r.ProducerEpoch == h.Epoch && !r.Attrs.IsControl() {
+				return committed, nil
+			}
+		}
+		if after <= from.offset {
+			break
+		}
+		from.offset = after
 	}
 	return gone, nil
 }
 
 // bringBack brings the records of a prepared transaction into the topic although its commit
-// was refused with code, unless they are there.
-func (c *committer) bringBack(ctx context.Context, h handle, code error) error {
+// was refused with code, unless they are there. It returns the transaction that has them.
+func (c *committer) bringBack(ctx context.Context, h handle, code error) (ending, error) {
 	c.reaches(1)
+	if err := c.awaitTimeout(ctx, h); err != nil {
+		return ending{}, err
+	}
 	was, err := c.decided(ctx, c.client, c.cfg.topic, h)
 	if err != nil || was == committed {
-		return err
+		return h.ending(true), err
 	}
-	if is, err := c.triedBefore(ctx, h, fateOf); err != nil || is == committed {
-		return err
+	if is, try, err := c.triedBefore(ctx, h, fateOf); err != nil || is == committed {
+		return h.rewrittenBy(try), err
 	}
 	if err := c.superseded(ctx, h); err != nil {
-		return err
+		return ending{}, err
 	}
 	next, err := c.prepareAgain(ctx, h, was)
-	if err != nil || next == nil {
-		return err
+	if err != nil {
+		return ending{}, err
+	}
+	if next == nil { // another try was committed meanwhile
+		_, try, err := c.triedBefore(ctx, h, c.decided)
+		return h.rewrittenBy(try), err
 	}
 	if err := c.superseded(ctx, h); err != nil {
-		return err
+		return ending{}, err
 	}
 	c.reaches(6)
 	c.env.Log.Warn("kafka sink: a prepared transaction was aborted before it could be committed: its records were written again",
@@ -136,15 +162,37 @@ func (c *committer) bringBack(ctx context.Context, h handle, code error) error {
 	for {
 		code, err := c.protocols.endTxn(ctx, *next, true)
 		if err == nil && code == nil {
-			return nil
+			return next.ending(true), nil
 		}
 		if err == nil && !waits(code) {
-			return fmt.Errorf("nor were its records when they were written again as %v: %w", next, code) // the next try finds out
+			return ending{}, fmt.Errorf("nor were its records when they were written again as %v: %w", next, code) // the next try finds out
 		}
 		if clock.Sleep(ctx, c.clock, commitPause) != nil {
-			return errors.Join(err, code)
+			return ending{}, errors.Join(err, code)
 		}
 	}
+}
+
+// awaitTimeout waits until all partitions have the abort of a transaction, if it has timed out.
+func (c *committer) awaitTimeout(ctx context.Context, h handle) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTry)
+	defer cancel()
+	all, err := kadm.NewClient(c.client).DescribeTransactions(ctx, h.ID)
+	now := all[h.ID]
+	if err != nil || !strings.HasSuffix(now.State, "Abort") || now.ProducerID != h.PID || now.ProducerEpoch > h.Epoch+1 {
+		return nil // the topic decides
+	}
+	return c.outcomes.await(ctx, h.ending(false))
+}
+
+// rewrittenBy returns the committed transaction that has written the records of h again. Its note has only one
+// partition, but the records have kept theirs.
+func (h handle) rewrittenBy(try handle) ending {
+	e := try.ending(true)
+	for _, s := range h.stretches() {
+		e.last[int32(s.Partition)] = anywhere
+	}
+	return e
 }
 
 // reaches tells a test which step of the protocol comes next.
@@ -160,12 +208,12 @@ func (c *committer) decided(ctx context.Context, client *kgo.Client, topic strin
 	defer cancel()
 	loop := retry.Policy{First: commitPause}.Start(c.clock)
 	for {
-		if is, err = fateOf(wait, client, topic, h); is != undecided {
+		if is, err = fateOf(wait, client, topic, h); is != undecided || errors.Is(err, spi.ErrStop) {
 			return is, err
 		}
 		if loop.Wait(wait) != nil {
 			if err == nil {
-				err = fmt.Errorf("it is still open in topic %q, at offset %d of partition %d", topic, h.At[0][1], h.At[0][0])
+				err = fmt.Errorf("it is still open in topic %q, in one of %s", topic, describeStretches(topic, h.stretches()))
 			}
 			return is, err
 		}
@@ -196,18 +244,18 @@ func (c *committer) superseded(ctx context.Context, h handle) error {
 func (h handle) againID() string { return fmt.Sprintf("%s~%d-%d", h.ID, h.PID, h.Epoch) }
 
 // triedBefore returns what became of the records of h where they were written again, as
-// find tells: committed if one try was, else gone if that of one is, else aborted.
-func (c *committer) triedBefore(ctx context.Context, h handle, find func(context.Context, *kgo.Client, string, handle) (fate, error)) (fate, error) {
+// find tells: committed, with that try, if one was, else gone if that of one is, else aborted.
+func (c *committer) triedBefore(ctx context.Context, h handle, find func(context.Context, *kgo.Client, string, handle) (fate, error)) (fate, handle, error) {
 	tries, err := c.tries(ctx, h.againID())
 	all := aborted
 	for _, t := range tries {
 		is, err := find(ctx, c.client, c.cfg.topic, t)
 		if err != nil || is == committed {
-			return is, err
+			return is, t, err
 		}
 		all = max(all, is)
 	}
-	return all, err
+	return all, handle{}, err
 }
 
 // prepareAgain writes the records of an aborted transaction into a new one, and returns
@@ -240,7 +288,7 @@ func (c *committer) prepareAgain(ctx context.Context, h handle, was fate) (*hand
 		return nil, err
 	}
 	c.reaches(3)
-	is, err := c.triedBefore(ctx, h, c.decided)
+	is, _, err := c.triedBefore(ctx, h, c.decided)
 	if err != nil || is == committed {
 		return nil, err
 	}
@@ -257,14 +305,18 @@ func (c *committer) prepareAgain(ctx context.Context, h handle, was fate) (*hand
 	return next, c.note(ctx, *next)
 }
 
+func describeStretches(topic string, all []stretch) string {
+	var at []string
+	for _, s := range all {
+		at = append(at, fmt.Sprintf("%s/%d offsets %d to %d (%d)", topic, s.Partition, s.First, s.Last, s.Records))
+	}
+	return strings.Join(at, ", ")
+}
+
 // errGone names what nobody can bring back.
 func (c *committer) errGone(h handle, found string) error {
-	var at []string
-	for _, s := range h.stretches() {
-		at = append(at, fmt.Sprintf("%s/%d offsets %d to %d (%d)", c.cfg.topic, s.Partition, s.First, s.Last, s.Records))
-	}
 	return fmt.Errorf("it was open longer than transaction.timeout.ms (%d), and its records are no longer in the topic%s: %s: restore an older checkpoint whose input is still there to write them again: %w",
-		c.cfg.txnTimeout.Milliseconds(), found, strings.Join(at, ", "), spi.ErrStop)
+		c.cfg.txnTimeout.Milliseconds(), found, describeStretches(c.cfg.topic, h.stretches()), spi.ErrStop)
 }
 
 // copy reads the records of h back and writes them in the transaction of next.

@@ -30,6 +30,7 @@ type committer struct {
 	cfg       *sinkConfig
 	protocols *protocols  // nil unless exactly once
 	client    *kgo.Client // their common one
+	outcomes  *outcomeCheck
 	clock     clock.Clock
 	before    func(step int) // of bringing records back, for tests; nil: nobody looks
 }
@@ -48,6 +49,7 @@ func (s Sink) OpenCommitter(ctx context.Context, env spi.Env) (spi.Committer, er
 		return nil, err
 	}
 	c.client = c.protocols.common()
+	c.outcomes = &outcomeCheck{env: env, topic: cfg.topic, protocols: c.protocols, clock: c.clock}
 	if err := c.protocols.negotiate(ctx, c.clock, cfg); err != nil {
 		c.protocols.close()
 		return nil, err
@@ -60,7 +62,7 @@ func (c *committer) Check(context.Context, dataflow.Epoch) error { return nil }
 
 // Commit ends every prepared transaction. It may be repeated: a committed one
 // answers the same again until its id is initialised anew, which no writer does
-// before the epoch is finished.
+// before the epoch is finished. It returns when every partition has the commit.
 func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []dataflow.CommitHandle) (string, error) {
 	if c.client == nil || len(handles) == 0 {
 		return "nothing to commit", nil
@@ -78,32 +80,38 @@ func (c *committer) Commit(ctx context.Context, epoch dataflow.Epoch, handles []
 	ctx, cancel := context.WithTimeout(ctx, commitTry)
 	defer cancel()
 	errs := make([]error, len(handles))
+	ended := make([]ending, len(handles))
 	slots := make(chan struct{}, commitsAtOnce)
 	var wg sync.WaitGroup
 	for i := range parsed {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			errs[i] = c.end(ctx, whole, epoch, handles[i], parsed[i])
+			ended[i], errs[i] = c.end(ctx, whole, epoch, handles[i], parsed[i])
 		})
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return "", err
 	}
+	check, cancel := context.WithTimeout(whole, commitTry)
+	defer cancel()
+	if err := c.outcomes.await(check, ended...); err != nil {
+		return "", err
+	}
 	return fmt.Sprintf("%d transactions of %d records", len(handles), records), nil
 }
 
 // end commits one transaction, repeating through answers that only mean wait. Where
-// records must be written again it has the time of whole.
-func (c *committer) end(ctx, whole context.Context, epoch dataflow.Epoch, from dataflow.CommitHandle, h handle) error {
+// records must be written again it has the time of whole. It returns the transaction that has the records.
+func (c *committer) end(ctx, whole context.Context, epoch dataflow.Epoch, from dataflow.CommitHandle, h handle) (ending, error) {
 	failpoint.Hit(failpoint.KafkaBeforeEndTxn, failpoint.Int("epoch", int64(epoch)), failpoint.Str("id", h.ID), failpoint.Int("records", h.Records))
 	for {
 		code, err := c.protocols.endTxn(ctx, h, true)
 		switch {
 		case err == nil && code == nil:
 			failpoint.Hit(failpoint.KafkaAfterEndTxn, failpoint.Int("epoch", int64(epoch)), failpoint.Str("id", h.ID), failpoint.Int("records", h.Records))
-			return nil
+			return h.ending(true), nil
 		case err == nil && !waits(code):
 			if h.Marked {
 				look, cancel := context.WithTimeout(ctx, adminTry)
@@ -111,26 +119,30 @@ func (c *committer) end(ctx, whole context.Context, epoch dataflow.Epoch, from d
 				cancel()
 				if in {
 					c.env.Log.Info("kafka sink: the commit marker shows that a transaction was committed before", "id", h.ID, "epoch", epoch, "answer", code)
-					return nil
+					if _, err := fateOf(ctx, c.client, c.cfg.topic, h); errors.Is(err, spi.ErrStop) { // a partition says otherwise
+						return ending{}, fmt.Errorf("kafka sink: %q epoch %d: %w", c.env.Operator, epoch, err)
+					}
+					return h.ending(true), nil
 				}
 				if err != nil {
 					c.env.Log.Warn("kafka sink: the commit marker cannot be read", "id", h.ID, "epoch", epoch, "error", err)
 				}
 			}
 			if len(h.At) > 0 {
-				if err := c.bringBack(whole, h, code); err != nil {
-					return fmt.Errorf("kafka sink: %q epoch %d: the transaction %v that subtask %d prepared in epoch %d with %d records was not committed (%w): %w",
+				e, err := c.bringBack(whole, h, code)
+				if err != nil {
+					return e, fmt.Errorf("kafka sink: %q epoch %d: the transaction %v that subtask %d prepared in epoch %d with %d records was not committed (%w): %w",
 						c.env.Operator, epoch, h, from.Subtask, from.Epoch, h.Records, code, err)
 				}
-				return nil
+				return e, nil
 			}
-			return fmt.Errorf("kafka sink: %q epoch %d: the transaction %v that subtask %d prepared in epoch %d with %d records was not committed: %w: it was open longer than transaction.timeout.ms (%d), its id has expired, or another job uses the prefix %q; whether its records are in topic %q must be looked up before going on: %w",
+			return ending{}, fmt.Errorf("kafka sink: %q epoch %d: the transaction %v that subtask %d prepared in epoch %d with %d records was not committed: %w: it was open longer than transaction.timeout.ms (%d), its id has expired, or another job uses the prefix %q; whether its records are in topic %q must be looked up before going on: %w",
 				c.env.Operator, epoch, h, from.Subtask, from.Epoch, h.Records, code, c.cfg.txnTimeout.Milliseconds(), c.cfg.prefix, c.cfg.topic, spi.ErrStop)
 		case err == nil:
 			err = code
 		}
 		if clock.Sleep(ctx, c.clock, commitPause) != nil {
-			return fmt.Errorf("kafka sink: committing the transaction %v of epoch %d: %w", h, epoch, err)
+			return ending{}, fmt.Errorf("kafka sink: committing the transaction %v of epoch %d: %w", h, epoch, err)
 		}
 	}
 }

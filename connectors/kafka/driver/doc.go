@@ -15,7 +15,8 @@
 // in smaller batches (again.go). The committer sends a raw EndTxn for every handle.
 // Start calls InitProducerID for the whole pool, which fences what no manifest names. A
 // transaction that the brokers aborted before its commit is written again from its
-// aborted records (away.go). Each transaction has its own producer epoch, on Kafka 3 too (protocol.go).
+// aborted records (away.go). No transaction is forgotten until all its partitions have its outcome (outcome.go).
+// Each transaction has its own producer epoch, on Kafka 3 too (protocol.go).
 //
 // Concurrency: Reader and Writer belong to their subtask's turn; what their
 // goroutines share with it is behind a mutex named in each struct. A Committer

@@ -25,6 +25,10 @@ func (w *writer) Start(ctx context.Context) error {
 	fence := append(slices.Clone(w.fence), w.lingering(ctx, firstID(w.env.Attempt))...)
 	slices.Sort(fence)
 	fence = slices.Compact(fence)
+	outcomes := &outcomeCheck{env: w.env, topic: w.cfg.topic, protocols: w.protocols, clock: w.clock}
+	describe, cancel := context.WithTimeout(ctx, startTry)
+	defer cancel()
+	aborted := outcomes.aborts(describe, w.out.partitions, fence...) // fencing erases what the coordinator knows of them
 	errs := make([]error, len(fence))
 	slots := make(chan struct{}, commitsAtOnce)
 	var wg sync.WaitGroup
@@ -47,7 +51,9 @@ func (w *writer) Start(ctx context.Context) error {
 			return err // they are all alike
 		}
 	}
-	return nil
+	check, cancel := context.WithTimeout(ctx, max(w.cfg.startup, commitTry))
+	defer cancel()
+	return outcomes.await(check, aborted...)
 }
 
 // lingering lists open transactions of this sink under ids with numbers below a bound. No
