@@ -44,11 +44,7 @@ func (t *Table) WriteVectors(ctx context.Context, files []*AddFile, deleted []Ro
 	return t.writeVectors(ctx, vectors)
 }
 
-// inlineVectorBytes is the size up to which a materialized view keeps a deletion vector in its log, which saves
-// requests for the writer and for each reader. That is about 50 rows.
-const inlineVectorBytes = 128
-
-// writeVectors stores deletion vectors in one object.
+// writeVectors stores deletion vectors in one object. None is inline, however small, because Trino refuses those.
 func (t *Table) writeVectors(ctx context.Context, vectors []pendingVector) (adds []*AddFile, err error) {
 	id := uuid.New()
 	var sets [][]byte
@@ -58,13 +54,8 @@ func (t *Table) writeVectors(ctx context.Context, vectors []pendingVector) (adds
 		if err != nil {
 			return nil, err
 		}
-		d := &DeletionVector{SizeInBytes: int32(len(set)), Cardinality: v.rows.count}
-		if t.opts.MaintainsView && len(set) <= inlineVectorBytes {
-			d.StorageType, d.PathOrInlineDv = "i", z85Encode(set)
-		} else {
-			d.StorageType, d.PathOrInlineDv = "u", z85Encode(id[:])
-			sets, stored = append(sets, set), append(stored, d)
-		}
+		d := &DeletionVector{StorageType: "u", PathOrInlineDv: z85Encode(id[:]), SizeInBytes: int32(len(set)), Cardinality: v.rows.count}
+		sets, stored = append(sets, set), append(stored, d)
 		n := *v.add
 		n.DeletionVector, n.DataChange = d, true
 		n.Stats = strings.Replace(n.Stats, `"tightBounds":true`, `"tightBounds":false`, 1)

@@ -19,7 +19,7 @@ for k, v in duckdb.sql("SELECT k, v FROM rows ORDER BY k").fetchall():
     print(k, v)
 `
 
-// The view was compacted and swept, and has a Delta checkpoint and both inline and stored deletion vectors.
+// The view was compacted and swept, and has a Delta checkpoint and deletion vectors, all of them in files.
 func TestDeltaRSReadsAMaintainedView(t *testing.T) {
 	testenv.Part(t, "readers")
 	l, dir := newLake(t), t.TempDir()
@@ -42,7 +42,7 @@ func TestDeltaRSReadsAMaintainedView(t *testing.T) {
 	}
 	cmd := exec.CommandContext(t.Context(), testenv.Python(t), "-c", readWithDeltaRS, dir)
 	cmd.Stderr = &stderr
-	if got, err := cmd.Output(); string(got) != want.String() || len(kinds) != 2 {
+	if got, err := cmd.Output(); string(got) != want.String() || len(kinds) != 1 || !kinds["u"] {
 		t.Errorf("with the vectors %v, delta-rs read %.200s\n%v\n%s", kinds, got, err, stderr.String())
 	}
 }

@@ -1,9 +1,15 @@
 package view_test
 
 import (
+	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -113,4 +119,66 @@ func TestPandasReadsAViewThatHadVectors(t *testing.T) {
 			t.Errorf("after %d commits without deletion vectors, to_pandas gives %.500s", commits, got)
 		}
 	}
+}
+
+// inlineVectors rewrites the newest commit of a view in a folder as earlier releases wrote it.
+func (u *load) inlineVectors(dir string) {
+	const z85 = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#"
+	table := u.table()
+	name := filepath.Join(dir, fmt.Sprintf("_delta_log/%020d.json", table.Latest().Version()))
+	commit, err := os.ReadFile(name)
+	check(u.t, err)
+	for _, a := range table.Latest().Files() {
+		v := a.DeletionVector
+		if v == nil {
+			continue
+		}
+		file, err := os.ReadFile(filepath.Join(dir, table.Objects(a)[1]))
+		check(u.t, err)
+		inline := deltalake.DeletionVector{StorageType: "i", SizeInBytes: v.SizeInBytes, Cardinality: v.Cardinality}
+		for word := range slices.Chunk(file[*v.Offset+4:][:(v.SizeInBytes+3)/4*4], 4) {
+			for place := uint32(85 * 85 * 85 * 85); place > 0; place /= 85 {
+				inline.PathOrInlineDv += string(z85[binary.BigEndian.Uint32(word)/place%85])
+			}
+		}
+		stored := regexp.MustCompile(`\{"storageType":"u","pathOrInlineDv":"[^"]*","offset":` + fmt.Sprint(*v.Offset) + `,[^}]*\}`)
+		text, err := json.Marshal(inline)
+		check(u.t, err)
+		commit = stored.ReplaceAllLiteral(commit, text)
+	}
+	check(u.t, os.WriteFile(name, commit, 0o600))
+}
+
+// A view of an earlier release loses its inline vectors without new input, and keeps its data files.
+func TestInlineVectorsMoveToFiles(t *testing.T) {
+	l, dir := newLake(t), t.TempDir()
+	l.store = deltalake.NewFolderStore(dir)
+	u := l.load(byKey, 1500)
+	files := func(wantStorage string) (paths []string) {
+		t.Helper()
+		u.has(u.rows...)
+		storage := ""
+		for _, a := range u.newest().Files() {
+			if paths = append(paths, a.Path); a.DeletionVector != nil {
+				storage += a.DeletionVector.StorageType
+			}
+		}
+		if storage != wantStorage {
+			t.Fatalf("the storage types are %q, want %q", storage, wantStorage)
+		}
+		return slices.Sorted(slices.Values(paths))
+	}
+	u.change(5)
+	files("u")
+	u.stop()
+	u.inlineVectors(dir)
+	before := files("i")
+	check(t, u.start())
+	u.checkpoint()
+	u.idle(time.Minute)
+	if after := files("u"); !slices.Equal(after, before) {
+		t.Errorf("the files %v became %v", before, after)
+	}
+	u.change(5)
+	u.has(u.rows...)
 }

@@ -35,6 +35,17 @@ mkdir "$WEIR_S3_DATA/shop"
 export WEIR_LAKE="s3://shop/lake?endpoint=$WEIR_S3_ENDPOINT&path_style=true"
 "$weir" sql "create table silver.orders (id bigint, name string, price decimal(10,2)) partitioned by (name);
 	insert into silver.orders values (1, 'a', 1.50), (2, 'b', 2.25); delete from silver.orders where id = 1" 2>/dev/null
+# A view that is too large to be rewritten, and in which one group changes, gets a small deletion vector.
+"$weir" sql "create table bronze.events as select range as k from range(5000)" 2>/dev/null
+echo "CREATE MATERIALIZED VIEW views.counts AS SELECT k, count(*) AS n FROM bronze.events GROUP BY k;" >"$tmp/counts.sql"
+"$weir" dev "$tmp/counts.sql" --dir "$tmp/dev" --lake "$WEIR_LAKE" --listen "127.0.0.1:$(free)" --broker-listen "127.0.0.1:$(free)" >"$tmp/dev.log" 2>&1 &
+server=$!
+counted() { until [ "$("$weir" sql -o csv "select sum(n) from views.counts" 2>/dev/null | tail -n 1)" = "$1" ]; do kill -0 "$server"; sleep 0.5; done; }
+counted 5000
+"$weir" sql "insert into bronze.events values (7)" 2>/dev/null
+counted 5001
+kill "$server"
+grep -qr '"deletionVector"' "$WEIR_S3_DATA/shop/lake/views/counts/_delta_log"
 "$weir" catalog serve --listen 127.0.0.1:0 2>"$tmp/log" &
 server=$!
 until grep -q ready "$tmp/log"; do kill -0 "$server"; sleep 0.1; done

@@ -218,7 +218,7 @@ func (c *committer) apply(ctx context.Context, l *log, cp *checkpoint) error {
 	moved := string(inputs) != l.inputs || !reflect.DeepEqual(cp.progress.Watermark, l.record.Watermark) ||
 		cp.progress.Ended != l.record.Ended
 	due := cp.ended || cp.progress.Ended && !l.record.Ended || c.now().Sub(l.snap.Timestamp()) >= positionsEvery
-	purges := l.files == nil && c.dropsVectors(l) // compaction starts only after a commit
+	purges := l.files == nil && c.hasOutdatedVectors(l) // compaction starts only after a commit
 	if len(cp.changes) == 0 && !purges && tx.Metadata == nil && l.record.Build != "" && !(moved && due) {
 		if moved {
 			c.positionsDue.Store(l.snap.Timestamp().Add(positionsEvery).UnixMicro())

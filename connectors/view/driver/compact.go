@@ -154,7 +154,7 @@ func (c *committer) planCompaction() (*compaction, error) {
 		}
 		p.merges, bytes = append(p.merges, m), bytes+m.bytes
 	}
-	if len(p.merges) == 0 && !c.dropsVectors(l) {
+	if len(p.merges) == 0 && !c.hasOutdatedVectors(l) {
 		return nil, nil
 	}
 	return p, nil
@@ -196,6 +196,12 @@ func (c *committer) commitCompaction(ctx context.Context, p *compaction) error {
 		}
 		x.add(m.result)
 		results, copied = append(results, m.result), copied+m.rows
+	}
+	if valid {
+		for _, f := range x.inlineVectors() {
+			tx.remove(f.add, false)
+			results = append(results, f)
+		}
 	}
 	if valid && c.dropsVectors(l) && !x.hasVectors() {
 		tx.Protocol = withoutVectors(l.snap.Protocol())

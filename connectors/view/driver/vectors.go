@@ -24,6 +24,29 @@ func (t *target) dropsVectors(l *log) bool {
 		slices.Contains(l.snap.Protocol().Features(), vectorsFeature)
 }
 
+// isInline reports whether a file's deletion vector is in the log, as earlier releases wrote small ones. Trino refuses
+// such a table, so compaction stores the vector in a file, and leaves the rows where they are.
+func isInline(a *deltalake.AddFile) bool {
+	return a.DeletionVector != nil && a.DeletionVector.StorageType == "i"
+}
+
+// hasOutdatedVectors reports whether compaction has deletion vectors to remove or to move.
+func (t *target) hasOutdatedVectors(l *log) bool {
+	if l.files != nil { // which is cheaper to walk than the snapshot
+		return len(l.files.inlineVectors()) > 0 || t.dropsVectors(l)
+	}
+	return slices.ContainsFunc(l.snap.Files(), isInline) || t.dropsVectors(l)
+}
+
+func (x *fileIndex) inlineVectors() (files []*dataFile) {
+	for _, f := range x.files {
+		if isInline(f.add) {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
 func (x *fileIndex) hasVectors() bool {
 	for _, f := range x.files {
 		if f.live < f.rows {

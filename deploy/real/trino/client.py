@@ -8,6 +8,7 @@ import trino
 STATEMENTS = """
 show tables;
 describe orders;
+select count(*), sum(n) from views.counts;
 select * from orders;
 insert into orders values (3, 'c', 4.5);
 update orders set price = 9 where id = 3;
