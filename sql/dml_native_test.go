@@ -220,3 +220,18 @@ os._exit(0)`
 		}
 	}
 }
+
+// Since version 2.0.1, DuckDB itself applies one of several source rows that match a row. No MERGE may do that.
+func TestMergeRefusesSeveralMatches(t *testing.T) {
+	s, _ := bothDialects(t)
+	const using = "USING (VALUES (1, 1), (1, 2)) u(id, n) ON t.id = u.id WHEN MATCHED"
+	play(t, s, `
+		CREATE TABLE t AS SELECT 1 AS id, 0 AS n
+		MERGE INTO t `+using+` THEN UPDATE SET n = u.n !! several source rows match
+		CREATE TEMP TABLE own AS FROM t
+		EXPLAIN ANALYZE MERGE INTO own t `+using+` THEN UPDATE SET n = u.n !! several source rows match
+		EXPLAIN MERGE INTO own t `+using+` THEN UPDATE SET n = u.n
+		SELECT n FROM t UNION ALL SELECT n FROM own => n 0 0
+		EXPLAIN ANALYZE MERGE INTO own t `+using+` AND u.n = 2 THEN UPDATE SET n = u.n
+		SELECT n FROM own => n 2`)
+}

@@ -228,6 +228,9 @@ func (s *Session) pass(ctx context.Context, f *stmt.Fragment, statement syntax.S
 	if done, err := s.ignoreIndex(ctx, f, out); done {
 		return err
 	}
+	if err := s.checkAnalyzedMerge(ctx, f); err != nil {
+		return err
+	}
 	q, err := s.prepare(ctx, f)
 	if err != nil {
 		return err
